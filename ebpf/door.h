@@ -1,4 +1,5 @@
-// SPDX-License-Identifier: BSD-3-Clause Loads the programs of the slow path through the kernel
+// SPDX-License-Identifier: BSD-3-Clause
+// Loads the programs of the slow path through the kernel
 // (door.bpf.c), and attaches them in this network namespace. Main lcore, at start: CAP_BPF,
 // CAP_NET_ADMIN.
 #pragma once

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // libendpoint: the client of a Blindrelay relay, without any I/O. It registers the addresses of a
 // delivery key and keeps them, over epochs and changes of network; sends to contacts; opens,
-// accepts and keeps calls. The wire format is docs/protocol.md.
+// accepts and keeps calls. The wire format is docs/protocol/native.md.
 //
 // Datagrams, the time and the user's wishes go in by functions. Datagrams, events and the time of
 // the next call come out by struct endpoint_output. endpoint/driver.h runs it on a libuv loop with
@@ -158,7 +158,7 @@ enum endpoint_event_type {
 };
 
 // Why a registration is refused. Those up to ENDPOINT_REFUSED_LAST are the relay's words (the
-// numbers of docs/protocol.md, "Reasons").
+// numbers of docs/protocol/native.md, "Reasons").
 enum endpoint_refusal {
 	ENDPOINT_REFUSED_EPOCH = 2,   // the clocks disagree; detail: the relay's epoch
 	ENDPOINT_REFUSED_DEVICES = 6, // as many devices as may be have this address

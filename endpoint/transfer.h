@@ -121,8 +121,8 @@ struct endpoint_transfer;
 int endpoint_transfer_send(struct endpoint_transfer **out,
 	const struct endpoint_transfer_output *output, uint64_t size, struct endpoint_time now);
 // Works as endpoint_transfer_send with frames of at most 1,005 bytes, for calls through circuits
-// (docs/onion.md). The receiver needs no setting. A receiver that predates this function accepts up
-// to ENDPOINT_TRANSFER_NARROW bytes, and acknowledges nothing of a larger transfer.
+// (docs/protocol/onion.md). The receiver needs no setting. A receiver that predates this function
+// accepts up to ENDPOINT_TRANSFER_NARROW bytes, and acknowledges nothing of a larger transfer.
 int endpoint_transfer_send_narrow(struct endpoint_transfer **out,
 	const struct endpoint_transfer_output *output, uint64_t size, struct endpoint_time now);
 // Begins to receive the `size` bytes that were offered, and allocates 600 KiB. Copies output.

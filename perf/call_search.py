@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Finds how many calls one core carries without loss, on af_xdp and on af_packet, beside coturn.
 
-The traffic is relayload's (docs/load-test.md). Each call sends at its true rate, and a staircase changes the number of
+The traffic is relayload's (docs/operators/load-test.md). Each call sends at its true rate, and a staircase changes the number of
 calls (staircase.py). A packet between two clients counts once. All threads of a server share core 1 (browser_trial.sh),
 and the servers take turns (labs.py). A mode of coturn that cannot set these calls up carries 0 calls.
 """

@@ -23,6 +23,6 @@ struct hello {
 // missing, and *needed is how many must be there for the next step; -EBADMSG if this is no
 // ClientHello. If the records are longer than HELLO_MAX together, *hello stays empty.
 int hello_read(const uint8_t *bytes, size_t count, struct hello *hello, size_t *needed);
-// Returns true if the client may be one of docs/services.md. The choice cannot wait for the first
-// request, because relay-services has a TLS key of its own.
+// Returns true if the client may be one of docs/protocol/services.md. The choice cannot wait for
+// the first request, because relay-services has a TLS key of its own.
 bool hello_is_for_services(const struct hello *hello);

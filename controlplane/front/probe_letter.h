@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Stores, fetches and deletes a letter as a client of docs/services.md does. One thread.
+// Stores, fetches and deletes a letter as a client of docs/protocol/services.md does. One thread.
 //
 // After a failure the probe takes another queue, so it fails for long only if most of the store
 // does. The machines of a site send the same letter for ten seconds, which bounds the writes. So

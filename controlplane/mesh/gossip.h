@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// How records get around (docs/protocol.md, "Records"). A record that is new here goes at once to
-// four neighbours, and its number to the others. Those who still lack it after a second ask for it.
-// A neighbour that has told of the record itself gets neither. And each minute, and over a new
-// trunk, one neighbour is asked whether its book differs.
+// How records get around (docs/protocol/native.md, "Records"). A record that is new here goes at
+// once to four neighbours, and its number to the others. Those who still lack it after a second ask
+// for it. A neighbour that has told of the record itself gets neither. And each minute, and over a
+// new trunk, one neighbour is asked whether its book differs.
 //
 // So nobody has to be believed: a record that is forged shows that its sender does not check what
 // it passes on, and it is not listened to any more. Relays only get what they ask for, beside news.

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // One handshake between two relays, on either side: Noise_XKhfs_25519+MLKEM1024_AESGCM_SHA512 in
-// three messages (docs/protocol.md). The relay that begins knows the other's key; the other learns
-// its key from the last message. Versions, session and terms are in the transcript, so nobody on
-// the way can lower them. A repeated message is answered by the same bytes again, and a forged one
-// ends nothing. Secrecy is post-quantum, authentication classical.
+// three messages (docs/protocol/native.md). The relay that begins knows the other's key; the other
+// learns its key from the last message. Versions, session and terms are in the transcript, so
+// nobody on the way can lower them. A repeated message is answered by the same bytes again, and a
+// forged one ends nothing. Secrecy is post-quantum, authentication classical.
 //
 // Datagrams and messages in and out; no I/O, no clock, no slots (answering.h has those). Secrets
 // lie in the struct, and mesh_handshake_wipe wipes them.

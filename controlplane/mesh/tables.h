@@ -18,7 +18,7 @@ enum { MESH_TABLE_ID_DIGITS = 8, MESH_TABLE_SIGNATURES_MOST = 500 };
 
 static inline const char *mesh_table_trouble(const struct admin_peer *peer)
 {
-	// BYE's reasons, docs/protocol.md.
+	// BYE's reasons, docs/protocol/native.md.
 	static const char *const byes[] = {
 		"refuses", "does not admit this relay", "is full", "is draining"};
 	static const char *const troubles[] = {"", "does not answer", "has to dial this relay",

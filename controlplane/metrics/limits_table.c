@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Every limit that refuses a client. A new limit needs a counter in `relayctl stats`, a row here,
-// and a row in docs/metrics.md.
+// and a row in docs/operators/metrics.md.
 #include "controlplane/metrics/limits.h"
 
 #define RELOAD    ", then run \"relayctl reload\""

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Holds boxes for devices with cover traffic (docs/cover.md). Such a device sends itself loops. A
-// box for it waits for the next loop and is delivered in its place, so its wire shows no extra
-// datagram. If loops stop or a limit is reached, boxes are delivered without one. Memory is used
-// only while loops come.
+// Holds boxes for devices with cover traffic (docs/protocol/cover.md). Such a device sends itself
+// loops. A box for it waits for the next loop and is delivered in its place, so its wire shows no
+// extra datagram. If loops stop or a limit is reached, boxes are delivered without one. Memory is
+// used only while loops come.
 #pragma once
 
 #include "lib/wire/box.h"

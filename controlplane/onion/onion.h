@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Circuits that clients build through this relay and others (docs/onion.md), as a core without I/O.
-// Messages, the dataplane's answers and the time go in; requests and datagrams come out through
-// struct onion_output.
+// Circuits that clients build through this relay and others (docs/protocol/onion.md), as a core
+// without I/O. Messages, the dataplane's answers and the time go in; requests and datagrams come
+// out through struct onion_output.
 //
 //    CREATE of a client            handshake, API_CIRCUIT_SET, CREATED
 //    EXTEND of another relay       the same, EXTENDED

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // REGISTER: making, renewing, moving and withdrawing a lease. The checks stand in the order of
-// docs/protocol.md, cheap before dear; the cookie was the worker's.
+// docs/protocol/native.md, cheap before dear; the cookie was the worker's.
 #include "controlplane/registration/private.h"
 #include "lib/crypto/epoch.h"
 

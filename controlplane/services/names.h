@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // HTTP routes of the name service. The relay sees ids and sealed cards, never a name
-// (docs/names.md).
+// (docs/users/names.md).
 #pragma once
 
 #include "controlplane/services/budget.h"

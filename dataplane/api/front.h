@@ -1,4 +1,5 @@
-// SPDX-License-Identifier: BSD-3-Clause Rings in shared memory that carry messages between
+// SPDX-License-Identifier: BSD-3-Clause
+// Rings in shared memory that carry messages between
 // relay-front and the workers. Each worker has one ring for each direction. relay-front connects to
 // <run>/rings.sock, which only its user may do. The dataplane answers with one struct front_welcome
 // and the descriptors listed there. The rings live as long as the connection.

@@ -1,4 +1,5 @@
-// SPDX-License-Identifier: BSD-3-Clause Starts DPDK's environment from the configuration: lcores,
+// SPDX-License-Identifier: BSD-3-Clause
+// Starts DPDK's environment from the configuration: lcores,
 // memory, no telemetry, no files. DPDK's log is buffered, and shown only after a failure. Main
 // lcore.
 #pragma once

@@ -1,4 +1,5 @@
-// SPDX-License-Identifier: BSD-3-Clause The descriptors that outlast the process, because the
+// SPDX-License-Identifier: BSD-3-Clause
+// The descriptors that outlast the process, because the
 // control plane (the keeper) holds a copy of each (api/keeper.h). While no dataplane runs, the
 // sockets and the sk_lookup program keep the kernel from sending "port unreachable", and a TAP
 // keeps its addresses. Any thread may change the set, and the main lcore tells the keeper.

@@ -1,4 +1,5 @@
-// SPDX-License-Identifier: BSD-3-Clause Adds interrupts and prefetching to DPDK's memif driver,
+// SPDX-License-Identifier: BSD-3-Clause
+// Adds interrupts and prefetching to DPDK's memif driver,
 // which has no API for them.
 //
 // Interrupts: each memif ring has an eventfd, and a flag ("mask interrupts") that tells the sender

@@ -1,4 +1,5 @@
-// SPDX-License-Identifier: BSD-3-Clause Prefetches and wipes the frames in an AF_PACKET socket's
+// SPDX-License-Identifier: BSD-3-Clause
+// Prefetches and wipes the frames in an AF_PACKET socket's
 // rings, where received and sent packets would otherwise remain. The rings are a mapping of the
 // socket, receive frames first, then as many to transmit; the driver uses TPACKET_V2, so each frame
 // begins with struct tpacket2_hdr.

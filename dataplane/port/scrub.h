@@ -1,4 +1,5 @@
-// SPDX-License-Identifier: BSD-3-Clause A pool that scrubs each buffer when it is freed, for ports
+// SPDX-License-Identifier: BSD-3-Clause
+// A pool that scrubs each buffer when it is freed, for ports
 // that receive straight into its buffers (af_xdp, pci). Their drivers keep thousands of free
 // buffers, which the kernel or the NIC may fill at any moment. Nothing may write to those, so they
 // have to be clean before a driver gets them.

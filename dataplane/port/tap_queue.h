@@ -1,4 +1,5 @@
-// SPDX-License-Identifier: BSD-3-Clause The driver of one queue of an exception TAP. It passes
+// SPDX-License-Identifier: BSD-3-Clause
+// The driver of one queue of an exception TAP. It passes
 // whole frames to and from the kernel's network stack, and never waits. Only the worker that owns
 // the queue calls it.
 #pragma once

@@ -1,4 +1,5 @@
-// SPDX-License-Identifier: BSD-3-Clause Wakes a sleeping worker by a descriptor that becomes
+// SPDX-License-Identifier: BSD-3-Clause
+// Wakes a sleeping worker by a descriptor that becomes
 // readable when a packet arrives. Some drivers keep the descriptor readable while packets are
 // pending. Others signal only while armed. So a worker arms its queues, looks at them once more,
 // and only then sleeps (rest.h).

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Data by address (docs/protocol.md, first byte 5): from anybody who has shown to receive at its
-// source, to all devices that hold a lease of the address. Nothing is kept of either: the cookie is
-// checked by computing it again. A burst goes in passes, so that its hashes overlap, and its cache
-// misses. Owner worker.
+// Data by address (docs/protocol/native.md, first byte 5): from anybody who has shown to receive at
+// its source, to all devices that hold a lease of the address. Nothing is kept of either: the
+// cookie is checked by computing it again. A burst goes in passes, so that its hashes overlap, and
+// its cache misses. Owner worker.
 #include "dataplane/stage/native_answer.h"
 #include "dataplane/stage/native_punt.h"
 #include "dataplane/stage/relay_usual.h"

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Data by handle (docs/protocol.md, first byte 6): the voice fast path. The header names a line
-// of table/handles.h, which has all that the packet needs; nothing is hashed and nothing written. A
-// handle is bound to the transport address that it was opened from: from elsewhere the packet goes
-// nowhere and is answered by a path check. On the way the handle becomes the peer's, index ^ 1. If
-// the peer is at another relay, far_data.c takes the packet. Owner worker.
+// Data by handle (docs/protocol/native.md, first byte 6): the voice fast path. The header names a
+// line of table/handles.h, which has all that the packet needs; nothing is hashed and nothing
+// written. A handle is bound to the transport address that it was opened from: from elsewhere the
+// packet goes nowhere and is answered by a path check. On the way the handle becomes the peer's,
+// index ^ 1. If the peer is at another relay, far_data.c takes the packet. Owner worker.
 #include "dataplane/stage/far.h"
 #include "dataplane/stage/handle_line.h"
 #include "dataplane/stage/native_answer.h"

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Control messages of the native protocol (docs/protocol.md, first byte 4). What needs no key of
-// a client's and no policy is answered here; REGISTER, OPEN, OPEN_AT, ACCEPT, LIST, REACH and
-// CREATE go to the control plane, once their sender has shown a cookie, with what the leases say of
-// the source. Nothing is learnt from a message, and nothing larger than it is sent, before that.
-// Owner worker.
+// Control messages of the native protocol (docs/protocol/native.md, first byte 4). What needs no
+// key of a client's and no policy is answered here; REGISTER, OPEN, OPEN_AT, ACCEPT, LIST, REACH
+// and CREATE go to the control plane, once their sender has shown a cookie, with what the leases
+// say of the source. Nothing is learnt from a message, and nothing larger than it is sent, before
+// that. Owner worker.
 #include "dataplane/stage/control.h"
 
 #include "dataplane/stage/cell.h"

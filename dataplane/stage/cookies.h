@@ -1,9 +1,10 @@
-// SPDX-License-Identifier: BSD-3-Clause Cookies and path tokens of the native protocol
-// (docs/protocol.md). Both prove that a client receives packets at a transport address, without
-// state in the relay. Each has 12 bytes: `issued` (4, big endian) and a keyed hash of the holder
-// (8). All workers share the keys, which are new at each start (native_settings.h). A cookie uses
-// cookie_mac.h. A path token uses the reference SipHash-2-4, and also covers the handle. The two
-// keys differ, so neither passes for the other.
+// SPDX-License-Identifier: BSD-3-Clause
+// Cookies and path tokens of the native protocol
+// (docs/protocol/native.md). Both prove that a client receives packets at a transport address,
+// without state in the relay. Each has 12 bytes: `issued` (4, big endian) and a keyed hash of the
+// holder (8). All workers share the keys, which are new at each start (native_settings.h). A cookie
+// uses cookie_mac.h. A path token uses the reference SipHash-2-4, and also covers the handle. The
+// two keys differ, so neither passes for the other.
 //
 // `issued` is a tick (table/ticks.h, 1 to 2 ms) plus a random offset per start, which hides the
 // machine's uptime. Its signed difference orders two cookies. The replay checks of leases and moved

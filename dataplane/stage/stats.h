@@ -1,4 +1,5 @@
-// SPDX-License-Identifier: BSD-3-Clause What the dataplane counts: packets and cycles per stage,
+// SPDX-License-Identifier: BSD-3-Clause
+// What the dataplane counts: packets and cycles per stage,
 // packets per drop reason, events. No counter identifies a client. Each worker has one block.
 // worker: rw, main: ro (plain 64-bit loads; a reading may be a burst old).
 #pragma once

@@ -1,5 +1,6 @@
-// SPDX-License-Identifier: BSD-3-Clause Declarations that the trunk stages share (docs/protocol.md,
-// first byte 8).
+// SPDX-License-Identifier: BSD-3-Clause
+// Declarations that the trunk stages share
+// (docs/protocol/native.md, first byte 8).
 //
 //    from a relay   trunk_open -> from_relay (data by address) -> transmit
 //                              -> from_far (data by handle) -> transmit

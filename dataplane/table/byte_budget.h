@@ -1,4 +1,5 @@
-// SPDX-License-Identifier: BSD-3-Clause Rate limits in bytes a second for data by address: for each
+// SPDX-License-Identifier: BSD-3-Clause
+// Rate limits in bytes a second for data by address: for each
 // sender, and for each destination address. A keyed hash picks a slot in a table of fixed size.
 // Keys that collide share the slot, as in guard_budgets.h. The table stores no address. A full slot
 // allows one second of traffic. Owner worker.

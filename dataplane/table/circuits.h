@@ -1,5 +1,6 @@
-// SPDX-License-Identifier: BSD-3-Clause Onion circuits (docs/onion.md, lib/wire/cell.h): this
-// relay's part of each, with its keys, replay window and budgets. Pairs of clients are in a
+// SPDX-License-Identifier: BSD-3-Clause
+// Onion circuits (docs/protocol/onion.md, lib/wire/cell.h):
+// this relay's part of each, with its keys, replay window and budgets. Pairs of clients are in a
 // separate table, that of handles.
 //
 //    client's side --- index 2k | index 2k + 1 --- next relay, or nothing: the circuit ends here

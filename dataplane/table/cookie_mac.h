@@ -1,4 +1,5 @@
-// SPDX-License-Identifier: BSD-3-Clause The hash in a cookie (stage/cookies.h): a 64-bit MAC of the
+// SPDX-License-Identifier: BSD-3-Clause
+// The hash in a cookie (stage/cookies.h): a 64-bit MAC of the
 // holder and the time of issue, under a key of 128 bits. On AES instructions it is the CBC-MAC with
 // AES-128: one block for IPv4, two for IPv6. CBC-MAC is a pseudorandom function on prefix-free
 // inputs (Bellare, Kilian and Rogaway, 2000). The family in the first block makes the inputs

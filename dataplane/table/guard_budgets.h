@@ -1,4 +1,5 @@
-// SPDX-License-Identifier: BSD-3-Clause Rate limits on the work that unauthenticated senders can
+// SPDX-License-Identifier: BSD-3-Clause
+// Rate limits on the work that unauthenticated senders can
 // cause.
 //
 // Each source prefix (/24, /56) has budgets for bytes of unauthenticated replies and for punts

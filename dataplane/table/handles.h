@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Handles of the native protocol (docs/protocol.md): the two ends of a conversation through the
-// relay. One table for all workers: any of them finds any handle by its index, nothing is handed
-// over. One end may be at another relay; handles_far.h has what is different then.
+// Handles of the native protocol (docs/protocol/native.md): the two ends of a conversation through
+// the relay. One table for all workers: any of them finds any handle by its index, nothing is
+// handed over. One end may be at another relay; handles_far.h has what is different then.
 //
 // A handle is a cache line and its index the line's position. Lines 2k and 2k+1 are a pair, so the
 // peer's handle is index ^ 1, of the same generation. A line has all that a packet from its client
@@ -28,9 +28,9 @@
 //
 // One source network gets a share of the handles (prefix_shares.h), closed pairs included.
 //
-// All memory is taken at the start, locked, and kept out of dumps (docs/performance.md, "Memory").
-// The shares take 256 KiB. A handle takes 4 bytes more in a relay with trunks, and 64 more where it
-// is counted (tallies.h).
+// All memory is taken at the start, locked, and kept out of dumps (docs/operators/performance.md,
+// "Memory"). The shares take 256 KiB. A handle takes 4 bytes more in a relay with trunks, and 64
+// more where it is counted (tallies.h).
 #pragma once
 
 #include "dataplane/table/flow_table.h"

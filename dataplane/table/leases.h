@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Leases of the native protocol: which transport addresses an address (32 bytes,
-// docs/protocol.md) is delivered to. One table for all workers.
+// docs/protocol/native.md) is delivered to. One table for all workers.
 //
 // An entry is one device of one address, 128 bytes. Its first line has all that a packet to an IPv4
 // device needs. The sequence guards both lines. Entries of one address are a chain, newest first;
@@ -34,8 +34,8 @@
 // One source network gets a share of the entries (prefix_shares.h), tombstones included: making and
 // withdrawing would take the table as well.
 //
-// All memory is taken at the start, locked, and kept out of dumps (docs/performance.md, "Memory").
-// The shares take 256 KiB.
+// All memory is taken at the start, locked, and kept out of dumps (docs/operators/performance.md,
+// "Memory"). The shares take 256 KiB.
 #pragma once
 
 #include "dataplane/table/flow_table.h"

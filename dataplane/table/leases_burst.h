@@ -1,4 +1,5 @@
-// SPDX-License-Identifier: BSD-3-Clause Finds the leases of a whole burst, so that its cache misses
+// SPDX-License-Identifier: BSD-3-Clause
+// Finds the leases of a whole burst, so that its cache misses
 // overlap (fetch.h). The caller takes the three steps in their order. Work between two steps runs
 // while cache lines are being fetched. Any worker.
 #pragma once

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The workers' settings for the native protocol (docs/protocol.md): those of API_NATIVE_SETTINGS,
-// and the keys of this start. They are a part of stage/worker_settings.h, so they never change
-// while a worker reads them. The protocol is off until the control plane has sent them.
+// The workers' settings for the native protocol (docs/protocol/native.md): those of
+// API_NATIVE_SETTINGS, and the keys of this start. They are a part of stage/worker_settings.h, so
+// they never change while a worker reads them. The protocol is off until the control plane has sent
+// them.
 #pragma once
 
 #include <stdbool.h>

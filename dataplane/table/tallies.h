@@ -1,6 +1,7 @@
-// SPDX-License-Identifier: BSD-3-Clause Counts the datagrams of a pair of handles, for clients that
-// measure their path (MEASURE in docs/protocol.md). A pair is counted from its first MEASURE on.
-// Both of its lines say so by HANDLE_COUNTED, and packets of other pairs touch nothing of this.
+// SPDX-License-Identifier: BSD-3-Clause
+// Counts the datagrams of a pair of handles, for clients that
+// measure their path (MEASURE in docs/protocol/native.md). A pair is counted from its first MEASURE
+// on. Both of its lines say so by HANDLE_COUNTED, and packets of other pairs touch nothing of this.
 //
 // One cache line for a handle, at its index, because the two ends may come to different workers.
 // The table is mapped, and takes no memory until a pair is counted. A tally is wiped with its pair,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Trunks, the encrypted links to other relays (docs/protocol.md, first byte 8): keys, replay
+// Trunks, the encrypted links to other relays (docs/protocol/native.md, first byte 8): keys, replay
 // windows, and where each one leads.
 //
 //    frame's index -> bucket of indexes -> receive key: schedule, 16 windows

@@ -1,4 +1,5 @@
-// SPDX-License-Identifier: BSD-3-Clause A worker's end of relay-front's rings (api/front.h). The
+// SPDX-License-Identifier: BSD-3-Clause
+// A worker's end of relay-front's rings (api/front.h). The
 // worker puts a datagram's headers before each message from a TCP client, and runs the stages. It
 // strips the headers from packets to such a client. Main makes the struct and gives it to the
 // worker by a command, and takes it away in the same way. Worker's lcore.

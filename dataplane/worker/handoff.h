@@ -1,4 +1,5 @@
-// SPDX-License-Identifier: BSD-3-Clause Passes packets from one worker to another, through a ring
+// SPDX-License-Identifier: BSD-3-Clause
+// Passes packets from one worker to another, through a ring
 // with one producer and one consumer. The producer counts each flow's packets, so that a few heavy
 // flows cannot fill the ring.
 //

@@ -1,4 +1,5 @@
-// SPDX-License-Identifier: BSD-3-Clause Switches a worker's real-time scheduling policy on and off.
+// SPDX-License-Identifier: BSD-3-Clause
+// Switches a worker's real-time scheduling policy on and off.
 // A normal thread that wakes may wait for its core until the kernel's next tick, up to 4 ms. A
 // real-time thread gets the core at once. The operator must allow this, because other programs may
 // need the core: it makes several relays on two cores five times slower.

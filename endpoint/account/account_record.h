@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The signed record that names an account's card and devices. docs/accounts.md has its rules, and
-// docs/client-formats.md its format. Pure functions of any thread.
+// The signed record that names an account's card and devices. docs/users/accounts.md has its rules,
+// and docs/protocol/client-formats.md its format. Pure functions of any thread.
 #pragma once
 
 #include "endpoint/account/keyring.h"

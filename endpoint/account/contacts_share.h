@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Keeps contacts, blocks and privacy settings equal on the user's devices (docs/accounts.md).
+// Keeps contacts, blocks and privacy settings equal on the user's devices (docs/users/accounts.md).
 //
 // An item holds all stored facts about one key. Its version vector lets a device tell a later
 // change from a concurrent change. Functions return 0, or a negative errno and a reason.

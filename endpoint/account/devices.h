@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The devices of an identity, and the code with which a new device asks to join. Each device except
-// the first is a "further" device. docs/client-formats.md has the formats. Any thread.
+// the first is a "further" device. docs/protocol/client-formats.md has the formats. Any thread.
 #pragma once
 
 #include "endpoint/contact.h"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // An encrypted copy of the identity, the signing key, the contacts, the names and the rooms. It has
-// no prekeys and no messages. docs/client-formats.md has the format.
+// no prekeys and no messages. docs/protocol/client-formats.md has the format.
 #pragma once
 
 #include "endpoint/account/record.h"

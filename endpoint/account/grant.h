@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A grant holds the identity, the contacts and their marks. The first device sends it to a new
-// device in letters of kind 'd', or as a file if it is large. docs/client-formats.md has the
-// format.
+// device in letters of kind 'd', or as a file if it is large. docs/protocol/client-formats.md has
+// the format.
 #pragma once
 
 #include "endpoint/account/identity.h"

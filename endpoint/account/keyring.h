@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The secret keys of the user's current and former cards. A removal of a device replaces them
-// (docs/accounts.md). The structs hold secrets, so their owners wipe them. Pure functions.
+// (docs/users/accounts.md). The structs hold secrets, so their owners wipe them. Pure functions.
 #pragma once
 
 #include "endpoint/account/identity.h"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Room cards, invitations, and the record "rooms". docs/client-formats.md has the formats.
+// Room cards, invitations, and the record "rooms". docs/protocol/client-formats.md has the formats.
 //
 // A room card is a contact card under another scheme. Its identity key is the owner's. Its
 // namespace id is the room's secret seed, and its delivery key is that seed's public key.

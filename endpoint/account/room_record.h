@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What the owner of a room has decided: its name, its relays and its people. Each entry has its own
-// number and signature, so two copies merge without losing a removal. docs/client-formats.md has
-// the format. No I/O; one thread at a time.
+// number and signature, so two copies merge without losing a removal.
+// docs/protocol/client-formats.md has the format. No I/O; one thread at a time.
 #pragma once
 
 #include "endpoint/account/account_record.h"

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The number that people compare to verify a card (docs/security.md). It covers the namespace id,
-// the identity key, the delivery key and the keys of the relays, but no address of a relay.
+// The number that people compare to verify a card (docs/protocol/security.md). It covers the
+// namespace id, the identity key, the delivery key and the keys of the relays, but no address of a
+// relay.
 #pragma once
 
 #include "endpoint/contact.h"

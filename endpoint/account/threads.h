@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The record "threads": keys from hybrid sessions, for text messages in boxes and datagrams
-// (docs/messages.md). A thread has one direction. Only its sender needs to know that both ends have
-// the key. The record is a cache: if it cannot be read, there are no threads.
-// `now` is the own clock, in seconds since 1970.
+// (docs/users/messages.md). A thread has one direction. Only its sender needs to know that both
+// ends have the key. The record is a cache: if it cannot be read, there are no threads. `now` is
+// the own clock, in seconds since 1970.
 #pragma once
 
 #include "endpoint/account/contacts.h"

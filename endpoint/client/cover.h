@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The cover traffic of a listener (docs/cover.md). Boxes leave to each own relay at random times. A
-// coin makes each one a loop, which returns, or a drop, which does not. A text or a receipt
-// replaces a drop, and the relay delivers an incoming box in the place of a loop.
+// The cover traffic of a listener (docs/protocol/cover.md). Boxes leave to each own relay at random
+// times. A coin makes each one a loop, which returns, or a drop, which does not. A text or a
+// receipt replaces a drop, and the relay delivers an incoming box in the place of a loop.
 //
 // Invariant: no text or receipt changes whether or when a datagram leaves.
 #pragma once

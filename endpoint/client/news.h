@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The account's part in rounds of letters (docs/accounts.md).
+// The account's part in rounds of letters (docs/users/accounts.md).
 //
 //     a fetch: former mailboxes -> own relays -> new keys -> the user's other devices -> contacts
 #pragma once

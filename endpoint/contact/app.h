@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The application that an identity belongs to. Its namespace id carries the application's tag, so
-// every card does, and no stored format changes. docs/client-formats.md has the bytes.
+// every card does, and no stored format changes. docs/protocol/client-formats.md has the bytes.
 #pragma once
 
 #include "lib/wire/app_id.h"

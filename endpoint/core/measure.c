@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What the relay counts of an open call (MEASURE in docs/protocol.md). Nothing is repeated here:
-// the application asks again. An older relay does not answer, and is left alone for a minute. One
-// that has answered before is left alone for a moment, and only if it is silent altogether.
+// What the relay counts of an open call (MEASURE in docs/protocol/native.md). Nothing is repeated
+// here: the application asks again. An older relay does not answer, and is left alone for a minute.
+// One that has answered before is left alone for a moment, and only if it is silent altogether.
 #include "endpoint/core/private.h"
 
 #include <sodium.h>

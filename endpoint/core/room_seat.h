@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A seat in a room (docs/protocol.md, "Rooms"). It is a bare call of endpoint.h: data, events and
-// the end are the same. ENDPOINT_OPENED has the seat's number as its one byte. The rules of
-// endpoint.h apply.
+// A seat in a room (docs/protocol/native.md, "Rooms"). It is a bare call of endpoint.h: data,
+// events and the end are the same. ENDPOINT_OPENED has the seat's number as its one byte. The rules
+// of endpoint.h apply.
 #pragma once
 
 #include "endpoint/endpoint.h"

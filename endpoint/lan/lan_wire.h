@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The datagrams of the LAN and their tags. docs/client-formats.md has the bytes. Any thread.
+// The datagrams of the LAN and their tags. docs/protocol/client-formats.md has the bytes. Any
+// thread.
 #pragma once
 
 #include "endpoint/endpoint.h"

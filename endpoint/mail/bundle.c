@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// See bundle.h. Each *_fields function is a table of docs/letters.md.
+// See bundle.h. Each *_fields function is a table of docs/protocol/letters.md.
 #include "endpoint/mail/bundle.h"
 
 #include "lib/crypto/derive.h"

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What somebody leaves at a relay so that strangers can write a first letter: a bundle, which each
-// of them gets, and one-time items, which one of them gets. docs/letters.md has the fields.
+// of them gets, and one-time items, which one of them gets. docs/protocol/letters.md has the
+// fields.
 //
 // Both are signed by the owner's identity key and sealed under a key that follows from the contact
 // card and the month. So the relay cannot tell whose they are, and holders of the card see that

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// How a file is cut into chunks and encrypted (docs/letters.md). Chunks have 4 MiB as long as they
-// are full, then 1 MiB, 256 KiB and 64 KiB; the last one is padded with zeros. Each block of 64 KiB
-// holds 65,520 bytes of the file, sealed with AES-256-GCM.
+// How a file is cut into chunks and encrypted (docs/protocol/letters.md). Chunks have 4 MiB as long
+// as they are full, then 1 MiB, 256 KiB and 64 KiB; the last one is padded with zeros. Each block
+// of 64 KiB holds 65,520 bytes of the file, sealed with AES-256-GCM.
 //
 // Plain functions of any thread. sodium_init comes first.
 #pragma once

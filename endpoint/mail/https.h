@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// HTTPS to the services of one relay (docs/services.md), by libcurl on a libuv loop: straight, or
-// through the proxy that the environment names.
+// HTTPS to the services of one relay (docs/protocol/services.md), by libcurl on a libuv loop:
+// straight, or through the proxy that the environment names.
 //
 //     https_open -> each address of the relay on port 443, then on its own port, 250 ms apart, is
 //     asked for GET /v1/node. The first that proves to have the relay's key is `ready`; the others

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Seals and opens letters (docs/letters.md). A relay sees random bytes of one of three sizes.
+// Seals and opens letters (docs/protocol/letters.md). A relay sees random bytes of one of three
+// sizes.
 //
 //     first   E 32, ids 12 + 16, ML-KEM ciphertext 1,568, sender's keys 64 + 16, content + 16
 //     next    tag 16, content + 16

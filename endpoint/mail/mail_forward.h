@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Reaches a contact's relay through our own one (docs/forwarding.md). No I/O: the caller sends each
-// request to our own relay.
+// Reaches a contact's relay through our own one (docs/users/forwarding.md). No I/O: the caller
+// sends each request to our own relay.
 //
 //   mail_forward_begin                      our own relay has shown its node body
 //   mail_forward_next, mail_forward_answer  until FORWARD_READY brings the target's node body

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A visit that finds or changes one name (docs/names.md). No I/O.
+// A visit that finds or changes one name (docs/users/names.md). No I/O.
 //
 //     the relay's keys -> the name's id -> its record -> a new record, until the relay holds it
 #pragma once

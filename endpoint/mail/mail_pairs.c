@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Derives and reads pair queues, which take a contact's letters while the main queue is flooded
-// (docs/letters.md#flooded-queues). A secret of the two identities replaces the namespace in the
-// address, so a flooder cannot name such a queue.
+// (docs/protocol/letters.md#flooded-queues). A secret of the two identities replaces the namespace
+// in the address, so a flooder cannot name such a queue.
 #include "endpoint/mail/private.h"
 
 #include "lib/crypto/derive.h"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Pays postage: the proof of work with which a crowded queue still takes a letter
-// (docs/services.md#postage).
+// (docs/protocol/services.md#postage).
 //
 // The relay cannot tell the senders of one network apart, so each client limits itself. The more
 // letters it has paid for, the lower is the price that it accepts. The price rises as the queue

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Reminds a contact's relay of a letter that has no receipt, so that the relay pushes again
-// (docs/waking.md#lost-pushes). After a power cut, only the sender still knows the letter's
+// (docs/users/waking.md#lost-pushes). After a power cut, only the sender still knows the letter's
 // address.
 //
 // Only the newest letter of each device needs reminders, because a woken device fetches all.

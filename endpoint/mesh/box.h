@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Sends single messages in boxes (docs/onion.md) to an address at another relay. A box passes our
-// own relay, two random relays that are chosen anew each time, and the address's relay. None of
-// them knows both ends. No I/O: datagrams from our own relay and the time go in, datagrams to it
-// come out.
+// Sends single messages in boxes (docs/protocol/onion.md) to an address at another relay. A box
+// passes our own relay, two random relays that are chosen anew each time, and the address's relay.
+// None of them knows both ends. No I/O: datagrams from our own relay and the time go in, datagrams
+// to it come out.
 //
 //     hidden_boxes_create -> asks our own relay which relays there are -> HIDDEN_BOXES_READY
 //     hidden_boxes_post   -> the message leaves, and by two other ways if no receipt comes

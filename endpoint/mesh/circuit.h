@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// One onion circuit of a client (docs/onion.md). It runs a handshake with each relay of the path in
-// turn, then exchanges datagrams with the last relay. No I/O: the caller supplies the time, and
-// carries the datagrams to and from the first relay.
+// One onion circuit of a client (docs/protocol/onion.md). It runs a handshake with each relay of
+// the path in turn, then exchanges datagrams with the last relay. No I/O: the caller supplies the
+// time, and carries the datagrams to and from the first relay.
 //
 //     hidden_circuit_begin -> HIDDEN_BUILDING -> HIDDEN_READY -> hidden_circuit_send
 //     HIDDEN_FAILED: no relay has answered, one has refused, or the path has fallen silent. The

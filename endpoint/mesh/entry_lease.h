@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Pays for circuits at a first relay that admits by token (docs/onion.md). One token buys a lease
-// for a random key. Each circuit registers that lease through its first hop, and the relay then
-// admits the circuit. Moving a lease is free, so further circuits need no token. No I/O.
+// Pays for circuits at a first relay that admits by token (docs/protocol/onion.md). One token buys
+// a lease for a random key. Each circuit registers that lease through its first hop, and the relay
+// then admits the circuit. Moving a lease is free, so further circuits need no token. No I/O.
 #pragma once
 
 #include "endpoint/endpoint.h"

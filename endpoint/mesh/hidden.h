@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Carries datagrams to one relay through circuits, so that the relay does not learn the client's IP
-// address (docs/onion.md). This module sits between the client and its socket. Datagrams that come
-// out look as if the relay had sent them. None is ever sent directly.
+// address (docs/protocol/onion.md). This module sits between the client and its socket. Datagrams
+// that come out look as if the relay had sent them. None is ever sent directly.
 //
 //     hidden_create -> asks our own relay which relays there are -> builds a circuit -> asks the
 //     relay at its end for others -> HIDDEN_EVENT_READY -> hidden_send

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // One text message or file in a call by the relay (endpoint.h), protected by the hybrid session.
-// docs/client-formats.md has the frames.
+// docs/protocol/client-formats.md has the frames.
 //
 //     sender                                    receiver
 //     live_invite, endpoint_open           -->  live_invited

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A short message under the key of a thread (docs/client-formats.md):
+// A short message under the key of a thread (docs/protocol/client-formats.md):
 //
 //     1, 'k', nonce 24, XChaCha20-Poly1305 of: message id 16, content; tag 16
 //

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Whether our relay reaches others, so that calls to clients of those need not leave it: REACH for
-// any relay (docs/protocol.md), with the cookie that CHALLENGE brings. A relay without calls
+// any relay (docs/protocol/native.md), with the cookie that CHALLENGE brings. A relay without calls
 // through other relays does not answer, and nothing is known then.
 #include "endpoint/netcheck/private.h"
 

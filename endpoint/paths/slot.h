@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A slot is a frame of one size that carries other frames (docs/cover.md):
+// A slot is a frame of one size that carries other frames (docs/protocol/cover.md):
 //
 //     header 8 (kind 6)    items: size 1, kind 1, the rest of that frame behind its header    zeros
 //

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Calls that ring on all devices of the callee, for programs of this repository.
-// docs/client-formats.md has the messages.
+// docs/protocol/client-formats.md has the messages.
 //
 // A relay gives a leg to the first device that accepts it. That device tells the caller that there
 // are others. The caller ends the call, and makes a forked one, which a device accepts only when

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Covered calls (docs/cover.md), for programs of this repository. phone.h has the rules. All frames
-// of such a call wait for slots of one size. The program keeps the pace, because the phone's
-// deadlines are whole milliseconds. Its voice packets must be 20 ms and 80 bytes at most.
+// Covered calls (docs/protocol/cover.md), for programs of this repository. phone.h has the rules.
+// All frames of such a call wait for slots of one size. The program keeps the pace, because the
+// phone's deadlines are whole milliseconds. Its voice packets must be 20 ms and 80 bytes at most.
 #pragma once
 
 #include "endpoint/phone/phone.h"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Locates loss and delay on a call's path. The relay's counts (MEASURED in docs/protocol.md)
+// Locates loss and delay on a call's path. The relay's counts (MEASURED in docs/protocol/native.md)
 // describe the link between it and us. The receiver's reports describe the whole path. Comparing
 // both shows which part is at fault. No I/O; one thread at a time.
 //

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Asking our own relays what they are called and which others their operators name (LIST,
-// docs/protocol.md): once a relay answers, and then every quarter of an hour. The first LIST
+// docs/protocol/native.md): once a relay answers, and then every quarter of an hour. The first LIST
 // shows no cookie and is answered with one; the list comes in parts. Answers count from the address
 // that was asked, with a transaction that nobody else has seen.
 #include "endpoint/relaymap/private.h"

@@ -8,8 +8,8 @@
 // Each relay is asked by STUN, three times within a quarter of a second, and again every three
 // minutes and at once on another network; its round trip is the shortest of the last three. Our own
 // relays are asked, too, what they are called and which others their operator names (LIST,
-// docs/protocol.md). The relay that was chosen stays the one until another is faster by 10 ms and
-// a third, or it has been silent for 8 s while another answers.
+// docs/protocol/native.md). The relay that was chosen stays the one until another is faster by 10
+// ms and a third, or it has been silent for 8 s while another answers.
 //
 // Sources rank. What we were configured with stands above what a card says, and that above what
 // a relay tells of others: nobody changes a key or an address that somebody above has given, and

@@ -49,7 +49,7 @@ enum {
 	CONFIG_ALTERNATE_PORT = 3479, // is served for RFC 5780 only; any other one always
 };
 
-// What a listen address is for. docs/sites.md explains the last two.
+// What a listen address is for. docs/operators/sites.md explains the last two.
 enum config_role { CONFIG_ROLE_OWN, CONFIG_ROLE_HOME, CONFIG_ROLE_ENTRANCE };
 
 enum config_transport { CONFIG_BY_UDP = 1, CONFIG_BY_TCP = 2, CONFIG_BY_TLS = 4 };
@@ -269,7 +269,7 @@ struct config {
 		unsigned new_allocations; // of each worker
 		enum config_unallocated unallocated;
 	} guard;
-	// The native protocol, docs/protocol.md.
+	// The native protocol, docs/protocol/native.md.
 	struct {
 		bool enabled;
 		enum config_admission admission;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The keys of coturn's turnserver.conf, versions 4.5 to 4.17, and our equivalent of each.
-// docs/coturn.md has the same for people. Any thread.
+// docs/operators/coturn.md has the same for people. Any thread.
 #pragma once
 
 #include <stdbool.h>

@@ -15,7 +15,8 @@ static const struct config_key keys[] = {
 		.name = "circuits",
 		CONFIG_NUMBER(onion.circuits, 0, CIRCUITS_MAX),
 		.usual = "16384",
-		.help = "Maximum number of [circuits](onion.md) through this relay. 0: none.",
+		.help = "Maximum number of [circuits](../protocol/onion.md) through this relay. 0: "
+			"none.",
 		.details =
 			"The dataplane allocates the table of circuits when it first serves "
 			"circuits. Raising `circuits` later needs a restart of `relay-dataplane`.",
@@ -30,7 +31,8 @@ static const struct config_key keys[] = {
 		.name = "boxes",
 		CONFIG_NUMBER(onion.boxes, 0, BOXES_MAX),
 		.usual = "500",
-		.help = "[Boxes](onion.md#boxes) (single hidden messages) per second that this "
+		.help = "[Boxes](../protocol/onion.md#boxes) (single hidden messages) per second "
+			"that this "
 			"relay opens and forwards. 0: none.",
 		.details = "With `circuits = 0`, the relay also forwards no boxes.",
 	},

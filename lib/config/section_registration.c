@@ -44,7 +44,7 @@ static const struct config_key keys[] = {
 			"registrations per second. The puzzle gets harder as the rate rises.\n"
 			"- `token`: a [token](#tokens) from `relayctl token`, which the "
 			"registration spends. A caller that hides behind a circuit [spends a token "
-			"only at its own relay](onion.md#tokens).",
+			"only at its own relay](../protocol/onion.md#tokens).",
 	},
 	{
 		.name = "lease",
@@ -97,7 +97,7 @@ static const struct config_key keys[] = {
 			"One source network gets at most a quarter of `handles`, or 256 if that is "
 			"more.",
 		.details = "A handle takes 64 bytes more if its client "
-			   "[measures](protocol.md#measure) the path to the relay.",
+			   "[measures](../protocol/native.md#measure) the path to the relay.",
 	},
 	{
 		.name = "sender-bytes",

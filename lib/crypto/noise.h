@@ -1,4 +1,5 @@
-// SPDX-License-Identifier: BSD-3-Clause Noise (revision 34) for any of its patterns over X25519 and
+// SPDX-License-Identifier: BSD-3-Clause
+// Noise (revision 34) for any of its patterns over X25519 and
 // AES-256-GCM, with pre-shared keys and the extension for hybrid forward secrecy (tokens e1, ekem1)
 // over ML-KEM-1024. A pattern is a table of tokens and one interpreter runs it. So the published
 // test vectors of other patterns also test the code that runs ours (endpoint/session/handshake.h).

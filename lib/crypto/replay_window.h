@@ -1,4 +1,5 @@
-// SPDX-License-Identifier: BSD-3-Clause A session's anti-replay window, as in RFC 6479. Each
+// SPDX-License-Identifier: BSD-3-Clause
+// A session's anti-replay window, as in RFC 6479. Each
 // sequence number has a bit in a ring of blocks, which are cleared as the window advances. Numbers
 // older than the window count as seen. Check a packet's number, authenticate the packet, then mark
 // the number. So a forgery cannot move the window.

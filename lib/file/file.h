@@ -1,4 +1,5 @@
-// SPDX-License-Identifier: BSD-3-Clause Reads, replaces and locks small files as a whole.
+// SPDX-License-Identifier: BSD-3-Clause
+// Reads, replaces and locks small files as a whole.
 #pragma once
 
 #include <limits.h>

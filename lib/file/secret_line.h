@@ -1,4 +1,5 @@
-// SPDX-License-Identifier: BSD-3-Clause Tells a secret from the other text that people put into a
+// SPDX-License-Identifier: BSD-3-Clause
+// Tells a secret from the other text that people put into a
 // file of secrets. Any thread. The caller passes a non-empty line without blanks at its ends. No
 // result quotes the line.
 #pragma once

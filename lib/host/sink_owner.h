@@ -1,4 +1,5 @@
-// SPDX-License-Identifier: BSD-3-Clause The user id of the dataplane's sink sockets
+// SPDX-License-Identifier: BSD-3-Clause
+// The user id of the dataplane's sink sockets
 // (dataplane/server/sink_sockets.h). Readers of /proc/net/udp use it to tell these sockets from the
 // sockets of other programs.
 #pragma once

@@ -1,4 +1,5 @@
-// SPDX-License-Identifier: BSD-3-Clause The operator's rules about peers, as merged lists
+// SPDX-License-Identifier: BSD-3-Clause
+// The operator's rules about peers, as merged lists
 // (ranges.h). The control plane checks new peers against them. After a change, the dataplane checks
 // the existing peers. An address is judged both as written and in its canonical form. Any thread.
 #pragma once

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Proofs that a host receives packets at an IP address, for a peer that is about to send many
 // there. A relay that both can ask is the witness. It keeps nothing, and does not learn that the
-// two have to do with each other (docs/protocol.md, "Proofs of address").
+// two have to do with each other (docs/protocol/native.md, "Proofs of address").
 //
 //     wants a proof                          gives it
 //     secret s, random

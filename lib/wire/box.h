@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Boxes: single messages that pass several relays, each of which knows only its neighbours. A box
 // is a datagram of first byte 7, as a cell is, and as long as a large one. It needs no circuit, and
-// no relay keeps anything of it but a hash. docs/protocol.md specifies the bytes.
+// no relay keeps anything of it but a hash. docs/protocol/native.md specifies the bytes.
 //
 //    offset  size
 //         0     4   7, 3, relays that may follow, day of the relay's key (its low bits)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Onion cells (first byte 7): datagrams of one size that pass several relays, each of which knows
 // only its neighbours. This is the client's side, which has the keys of all relays of its path; one
-// relay's work is in tests/unit/fixtures/cell_relay.h. docs/protocol.md specifies the bytes.
+// relay's work is in tests/unit/fixtures/cell_relay.h. docs/protocol/native.md specifies the bytes.
 //
 //    offset  size
 //         0     2   7, class
@@ -69,7 +69,7 @@ enum {
 	CELL_CIRCUIT_S = 4 * 3600, // longest life of a circuit
 };
 #define CELL_NUMBER_BIT UINT32_C(0x80000000)
-static_assert(CELL_SMALL_SIZE == 316 && CELL_LARGE_SIZE == 1148, "docs/protocol.md");
+static_assert(CELL_SMALL_SIZE == 316 && CELL_LARGE_SIZE == 1148, "docs/protocol/native.md");
 
 // A circuit's handle has this bit in its index, so it is never that of a pair of clients. Bit 0
 // tells the two ends of a relay's part: 0 towards the client, 1 towards the next relay.

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Data by address for a device at another relay (docs/protocol.md, 05 02): from a client to its own
-// relay, and between two relays inside a frame. One parser and one builder for each. A parsed
-// message borrows the datagram. No state, any thread. Parsers are inline, because a worker needs
-// few of the fields.
+// Data by address for a device at another relay (docs/protocol/native.md, 05 02): from a client to
+// its own relay, and between two relays inside a frame. One parser and one builder for each. A
+// parsed message borrows the datagram. No state, any thread. Parsers are inline, because a worker
+// needs few of the fields.
 //
 //    client -> relay   05 02, hops 1, zero 1, cookie 12, address 32, relay id 16, payload
 //    relay -> relay    05 02, hops 1, zero 1, address 32, payload

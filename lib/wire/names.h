@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The bodies of requests for names, and the rules for replacing a name's record. docs/services.md
-// specifies both. Each struct has the layout of the wire. No state, any thread.
+// The bodies of requests for names, and the rules for replacing a name's record.
+// docs/protocol/services.md specifies both. Each struct has the layout of the wire. No state, any
+// thread.
 #pragma once
 
 #include "lib/crypto/blinding.h"

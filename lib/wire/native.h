@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The native protocol's messages (first bytes 4, 5 and 6), as docs/protocol.md specifies them
-// byte by byte: one parser and one builder each, used by relay, endpoint, tests and fuzzers alike.
+// The native protocol's messages (first bytes 4, 5 and 6), as docs/protocol/native.md specifies
+// them byte by byte: one parser and one builder each, used by relay, endpoint, tests and fuzzers
+// alike.
 //
 // A parsed message borrows the datagram; every pointer in it has as many bytes as its comment says
 // and lies inside. A builder takes the same struct, writes at most `room` bytes and returns the

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The native protocol's messages between a client and its relay: registering, keeping alive,
-// measuring, path checks. Each function below is a row of docs/protocol.md's table, read and
+// measuring, path checks. Each function below is a row of docs/protocol/native.md's table, read and
 // written alike (lib/wire/native_fields.h). No state, any thread.
 #include "lib/wire/native_fields.h"
 

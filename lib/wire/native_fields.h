@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // How the native protocol's control messages are laid out once for both directions: a message is
-// one function that names its fields in the order of docs/protocol.md's table, and the same
+// one function that names its fields in the order of docs/protocol/native.md's table, and the same
 // function reads them (from a cursor) or writes them (into bounded room), so a parser and its
 // builder cannot differ. Private to lib/wire/native_*.c and trunk.c; its
 // contract is lib/wire/native.h and trunk.h.

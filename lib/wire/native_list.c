@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The native protocol's messages by which a client learns of relays. Each function below is a row
-// of docs/protocol.md's tables, read and written alike (lib/wire/native_fields.h). No state, any
-// thread.
+// of docs/protocol/native.md's tables, read and written alike (lib/wire/native_fields.h). No state,
+// any thread.
 #include "lib/wire/native_fields.h"
 
 static void list_fields(struct native_fields *f, struct native_list *m)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The native protocol's messages of a pair of handles, from OPEN to CLOSED. Each function below is
-// a row of docs/protocol.md's table, read and written alike (lib/wire/native_fields.h). No state,
-// any thread.
+// a row of docs/protocol/native.md's table, read and written alike (lib/wire/native_fields.h). No
+// state, any thread.
 #include "lib/wire/native_fields.h"
 
 static void open_first(struct native_fields *f, struct native_open *m)

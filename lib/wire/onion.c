@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The messages of onion.h. Each function below is a row of docs/protocol.md's tables, read and
-// written alike (lib/wire/native_fields.h). No state, any thread.
+// The messages of onion.h. Each function below is a row of docs/protocol/native.md's tables, read
+// and written alike (lib/wire/native_fields.h). No state, any thread.
 #include "lib/wire/onion.h"
 
 #include "lib/wire/native_fields.h"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The native control messages by which a client finds relays and builds circuits (docs/onion.md).
-// The rules of native.h apply. EXTEND and EXTENDED are allowed only inside trunks. lib/wire/cell.h
-// has the cells.
+// The native control messages by which a client finds relays and builds circuits
+// (docs/protocol/onion.md). The rules of native.h apply. EXTEND and EXTENDED are allowed only
+// inside trunks. lib/wire/cell.h has the cells.
 //
 //    client -> first relay   CREATE    or through the circuit, to the relay where it ends so far
 //    that relay -> the next  EXTEND    the same bytes, if CREATE names another relay

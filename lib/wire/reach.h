@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The messages by which relays behind NATs are reached (docs/protocol.md, "Relays behind NATs"):
-// native control messages that are allowed only inside a trunk. One parser and one builder each, as
-// in trunk.h.
+// The messages by which relays behind NATs are reached (docs/protocol/native.md, "Relays behind
+// NATs"): native control messages that are allowed only inside a trunk. One parser and one builder
+// each, as in trunk.h.
 #pragma once
 
 #include "lib/wire/native.h"

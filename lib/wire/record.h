@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A record is a relay's signed description of itself (docs/protocol.md, "Records"). Records pass
-// through many relays, so the sender proves nothing. Only the signature by the described relay
+// A record is a relay's signed description of itself (docs/protocol/native.md, "Records"). Records
+// pass through many relays, so the sender proves nothing. Only the signature by the described relay
 // counts.
 //
 // The relay key is an X25519 key, and records are signed with Ed25519. Both use the same secret

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The parts of group call messages that a relay reads (docs/protocol.md, "Rooms"). The rules of
-// native.h apply.
+// The parts of group call messages that a relay reads (docs/protocol/native.md, "Rooms"). The rules
+// of native.h apply.
 #pragma once
 
 #include "lib/wire/native.h"

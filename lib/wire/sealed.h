@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The encryption between a client and a relay that it reaches through other relays
-// (docs/services.md). Each request is one HPKE message. Its answer is sealed under the exported
-// secret with a random nonce, because a forwarding relay can repeat a request.
+// (docs/protocol/services.md). Each request is one HPKE message. Its answer is sealed under the
+// exported secret with a random nonce, because a forwarding relay can repeat a request.
 //
 // A greeting is an encapsulated key alone. Its answer brings the certificate of the relay's sealing
 // key. Input and output never overlap. No state, any thread; call sodium_init first.

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// See services.h. Each *_fields function is a table of docs/services.md, read and written alike.
+// See services.h. Each *_fields function is a table of docs/protocol/services.md, read and written
+// alike.
 #include "lib/wire/services.h"
 
 #include "lib/crypto/blake3.h"

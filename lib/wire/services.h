@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The bodies of HTTP requests to relay-services and of its answers, as docs/services.md specifies
-// them byte by byte: one parser and one builder each.
+// The bodies of HTTP requests to relay-services and of its answers, as docs/protocol/services.md
+// specifies them byte by byte: one parser and one builder each.
 //
 // A parsed body borrows its buffer; each pointer leads into that buffer, to as many bytes as its
 // comment says. Parsers return 0 or -EBADMSG. A builder writes at most `room` bytes and returns the

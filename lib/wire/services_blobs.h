@@ -1,6 +1,8 @@
-// SPDX-License-Identifier: BSD-3-Clause Files on relay-services, as docs/services.md specifies
-// them: the body that announces a chunk, the paths and headers for uploads and downloads, and how a
-// letter names a file. The rules of services.h hold here, too. A range excludes its `end`.
+// SPDX-License-Identifier: BSD-3-Clause
+// Files on relay-services, as docs/protocol/services.md
+// specifies them: the body that announces a chunk, the paths and headers for uploads and downloads,
+// and how a letter names a file. The rules of services.h hold here, too. A range excludes its
+// `end`.
 #pragma once
 
 #include "lib/wire/services.h"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// How the bodies of docs/services.md are laid out once for both directions. Private to
+// How the bodies of docs/protocol/services.md are laid out once for both directions. Private to
 // lib/wire/services*.c; native_fields.h has the fields.
 #pragma once
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The bodies of requests that one relay forwards to another, as docs/services.md specifies them.
-// Parsers and builders behave as those of services.h.
+// The bodies of requests that one relay forwards to another, as docs/protocol/services.md specifies
+// them. Parsers and builders behave as those of services.h.
 #pragma once
 
 #include "lib/wire/services_blobs.h"

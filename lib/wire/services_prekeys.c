@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// See services_prekeys.h. Each *_fields function is a table of docs/services.md.
+// See services_prekeys.h. Each *_fields function is a table of docs/protocol/services.md.
 #include "lib/wire/services_prekeys.h"
 
 #include "lib/wire/services_fields.h"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Bodies of HTTP requests to relay-services for prekeys, and of their answers: the keys that people
-// leave at their relay, so that strangers can write to them while they are away. docs/services.md
-// specifies them byte by byte. The rules of services.h apply.
+// leave at their relay, so that strangers can write to them while they are away.
+// docs/protocol/services.md specifies them byte by byte. The rules of services.h apply.
 #pragma once
 
 #include "lib/wire/services.h"

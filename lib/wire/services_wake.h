@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Bodies of HTTP requests to relay-services for waking. docs/services.md specifies them. The rules
-// of services.h hold here, except that a parsed token is a copy.
+// Bodies of HTTP requests to relay-services for waking. docs/protocol/services.md specifies them.
+// The rules of services.h hold here, except that a parsed token is a copy.
 #pragma once
 
 #include "lib/wire/services.h"

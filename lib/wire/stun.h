@@ -77,7 +77,7 @@ enum stun_attribute_type {
 	STUN_ICE_CONTROLLING = 0x802A,
 	STUN_RESPONSE_ORIGIN = 0x802B,
 	STUN_OTHER_ADDRESS = 0x802C,
-	// Blindrelay's, assigned to nobody: address_proof.h, docs/protocol.md.
+	// Blindrelay's, assigned to nobody: address_proof.h, docs/protocol/native.md.
 	STUN_PROOF_SECRET = 0xC2AE,
 	STUN_PROOF_CHALLENGE = 0xC2AF,
 };

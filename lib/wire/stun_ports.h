@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Ports on which a relay answers Binding requests and nothing else, so that a client learns in one
 // round trip what its NAT does for each destination port: port + 2 to port + 1 + count, for
-// whatever port it is reached at (docs/protocol.md). The relay does not announce them, and may have
-// fewer, or none. Arithmetic only, any thread. Ports in host order; port + 1 + count is at most
-// 65535.
+// whatever port it is reached at (docs/protocol/native.md). The relay does not announce them, and
+// may have fewer, or none. Arithmetic only, any thread. Ports in host order; port + 1 + count is at
+// most 65535.
 #pragma once
 
 #include <stdbool.h>

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A push subscription as applications have it, in JSON. docs/waking.md lists the forms. Any thread.
+// A push subscription as applications have it, in JSON. docs/users/waking.md lists the forms. Any
+// thread.
 #pragma once
 
 #include "lib/wire/services_wake.h"

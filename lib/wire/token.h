@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A token as its holder shows it: a nonce that the holder chose, and the token key, which only the
 // issuer could help to make (VOPRF, lib/crypto/voprf.h) and cannot recognise. To spend it the nonce
-// is named and the token key proven: by the mac of a REGISTER (docs/protocol.md), or as the
+// is named and the token key proven: by the mac of a REGISTER (docs/protocol/native.md), or as the
 // password of a TURN user. No state, any thread; constant time in keys.
 #pragma once
 

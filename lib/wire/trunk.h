@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Datagrams between relays (first byte 8), what a trunk's handshake carries, and the control
-// messages that only go through trunks, as docs/protocol.md specifies them byte by byte: one parser
-// and one builder each.
+// messages that only go through trunks, as docs/protocol/native.md specifies them byte by byte: one
+// parser and one builder each.
 //
 // A parsed message borrows the datagram; each pointer leads into it, to as many bytes as its
 // comment says. A builder writes at most `room` bytes and returns the size, or 0 if it does not fit

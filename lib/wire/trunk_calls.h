@@ -1,6 +1,7 @@
-// SPDX-License-Identifier: BSD-3-Clause The messages by which two relays set up a call between
-// their clients, inside a trunk (docs/protocol.md): one parser and one builder each, under the
-// rules of trunk.h.
+// SPDX-License-Identifier: BSD-3-Clause
+// The messages by which two relays set up a call between
+// their clients, inside a trunk (docs/protocol/native.md): one parser and one builder each, under
+// the rules of trunk.h.
 //
 //    caller's relay -> callee's   CALL
 //    callee's relay -> caller's   ANSWER   both have a pair of handles now, or the call is refused

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // PARCEL, the control message that carries a forwarded request or its answer through a trunk, in
-// pieces (docs/services.md). Parser and builder behave as those of trunk.h.
+// pieces (docs/protocol/services.md). Parser and builder behave as those of trunk.h.
 #pragma once
 
 #include "lib/wire/native.h"

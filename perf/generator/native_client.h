@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A client of the native protocol (docs/protocol.md) for load: an address that is its own, and
-// its requests as whole Ethernet frames (IPv4, UDP). No I/O.
+// A client of the native protocol (docs/protocol/native.md) for load: an address that is its own,
+// and its requests as whole Ethernet frames (IPv4, UDP). No I/O.
 //
 // Signatures are real ones under a key of the client's own. Nearly all that signing costs is the
 // point of its nonce, of which no message is a part: it is made ahead (native_client_prepare), for

@@ -6,5 +6,5 @@
     judging    tells whether a figure is valid, and whether it meets its target
     tables     makes the summary for a terminal, TABLE.md and MATRIX.md
     plot       makes plot.svg
-    pages      makes the figures of README.md and docs/performance.md
+    pages      makes the figures of README.md and docs/operators/performance.md
 """

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Makes the headline of README.md, and the figures and the sizing table of docs/performance.md.
+"""Makes the headline of README.md, and the figures and the sizing table of docs/operators/performance.md.
 
 perf/figures.json says what they show. A row is left out if its figure is not valid or not measured.
 
@@ -112,8 +112,8 @@ def texts(results: Results, rows: Rows) -> dict[pathlib.Path, str]:
     """Returns both pages, with new text between their markers."""
     made: dict[pathlib.Path, str] = {}
     for name, begin, part in (("README.md", BEGIN, grid(results, rows["headline"])),
-                              ("docs/performance.md", BEGIN, grid(results, rows["table"])),
-                              ("docs/performance.md", SIZING, sizing.table(results))):
+                              ("docs/operators/performance.md", BEGIN, grid(results, rows["table"])),
+                              ("docs/operators/performance.md", SIZING, sizing.table(results))):
         path = origin.ROOT / name
         before, _, rest = (made.get(path) or path.read_text(encoding="utf-8")).partition(begin)
         _, end, after = rest.partition(END)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Calculates the calls to plan for each core, if a fifth of the clients use TLS. docs/performance.md explains it."""
+"""Calculates the calls to plan for each core, if a fifth of the clients use TLS. docs/operators/performance.md explains it."""
 from . import origin
 from .judging import flaw
 from .reading import Figure, Results, figures_of

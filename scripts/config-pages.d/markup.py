@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Converts the Markdown of help texts and of docs/configuration.md: paragraphs, lists, indented code, `code`, links."""
+"""Converts the Markdown of help texts and of docs/operators/configuration.md: paragraphs, lists, indented code, `code`, links."""
+import os
 import re
 import textwrap
 from collections.abc import Iterator
 
+FOLDER = "docs/operators/"  # links are relative to it
 LINK = re.compile(r"\[([^\[\]]+)\]\(([^)#]*)[^)]*\)")
 CODE = re.compile(r"`([^`]*)`")
 GLUE = "\0"  # a blank at which no line ends
@@ -64,7 +66,7 @@ def bold(code: re.Match[str]) -> str:
 
 def sentences(text: str) -> Iterator[str]:
     """Yields a paragraph as lines of roff, one sentence each. A link to another page names that page."""
-    text = LINK.sub(lambda link: f"{link[1]} (docs/{link[2]})" if link[2] else link[1], text)
+    text = LINK.sub(lambda link: f"{link[1]} ({os.path.normpath(FOLDER + link[2])})" if link[2] else link[1], text)
     for sentence in re.split(r"(?<=\.) (?=[A-Z0-9`])(?=(?:[^`]*`[^`]*`)*[^`]*$)", text):
         yield CODE.sub(bold, escaped(sentence))
 

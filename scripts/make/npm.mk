@@ -63,11 +63,11 @@ $(npm_work)/node_modules/.package-lock.json: endpoint/web/package.json endpoint/
 	$(call show,GET,node_modules)cd $(npm_work) && npm ci --loglevel=error --ignore-scripts --no-audit --no-fund >/dev/null
 
 # The package has no other page of the manual, so its README names them, and drops pictures.
-unlink_pages := s/!\[[^]]*\]\([^)]*\)\n*//g; s/\[([^]]*)\]\((?!\x23|https:)([^)\x23]*)[^)]*\)/$$1 (`docs\/$$2`)/g; s/docs\/\.\.\///g
+unlink_pages := s/!\[[^]]*\]\([^)]*\)\n*//g; s/\[([^]]*)\]\((?!\x23|https:)([^)\x23]*)[^)]*\)/$$1 (`docs\/users\/$$2`)/g; s/users\/\.\.\///g; s/docs\/\.\.\///g
 
-$(npm_work)/copied: $(npm_work)/node_modules/.package-lock.json $(wildcard $(addprefix endpoint/web/,*.js *.json src/* example/*)) docs/applications.md
+$(npm_work)/copied: $(npm_work)/node_modules/.package-lock.json $(wildcard $(addprefix endpoint/web/,*.js *.json src/* example/*)) docs/users/applications.md
 	@rm -rf $(npm_work)/{src,example} && cp -r endpoint/web/{eslint.config.js,tsconfig.json,src,example} $(npm_work)
-	@perl -0pe '$(unlink_pages)' docs/applications.md >$(npm_work)/README.md && touch $@
+	@perl -0pe '$(unlink_pages)' docs/users/applications.md >$(npm_work)/README.md && touch $@
 
 $(npm_tarball): $(npm_work)/copied build/wasm/blindrelay.wasm
 	@rm -rf $(npm_work)/dist && mkdir $(npm_work)/dist && cp build/wasm/blindrelay.wasm $(npm_work)/dist && cp LICENSE $(npm_work)

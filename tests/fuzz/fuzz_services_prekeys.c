@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Any bytes as each body about prekeys in docs/services.md. Held: what is accepted is the same
-// bytes when it is built again.
+// Any bytes as each body about prekeys in docs/protocol/services.md. Held: what is accepted is the
+// same bytes when it is built again.
 //
 // topic: services
 #include "lib/wire/services_prekeys.h"

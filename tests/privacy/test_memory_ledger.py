@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 # topic: server
-"""The ledger holds the addresses of live calls only, and is wiped when docs/privacy.md says so. LONG=1 also waits 30 s."""
+"""The ledger holds the addresses of live calls only, and is wiped when docs/protocol/privacy.md says so. LONG=1 also
+waits 30 s."""
 import os
 import pathlib
 import sys

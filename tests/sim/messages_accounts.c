@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // sim-messages --accounts: the changes in one person's life, in an order from the seed. Alice has
 // three devices. After each change, programs run with crashes and lost requests, then without, and
-// then a promise of docs/accounts.md has to hold.
+// then a promise of docs/users/accounts.md has to hold.
 #include "tests/sim/messages_sim.h"
 
 #include "endpoint/account/contacts.h"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Each relay has one name, for which four people compete. The real client and names_judge
-// decide. A ledger written from docs/names.md says what they should decide.
+// decide. A ledger written from docs/users/names.md says what they should decide.
 #include "tests/sim/messages_sim.h"
 
 #include "tests/unit/fixtures/name_relay.h"

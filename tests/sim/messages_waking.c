@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Waking: the relay's directory and a push provider as models, what apps do with them, and the
-// promises of docs/waking.md. Each subscription has a number, which is its device token.
+// promises of docs/users/waking.md. Each subscription has a number, which is its device token.
 #include "tests/sim/messages_sim.h"
 
 #include "tests/sim/map.h"

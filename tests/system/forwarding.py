@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""A client of docs/services.md, written from that page alone. It has the requests of letter_files.Client."""
+"""A client of docs/protocol/services.md, written from that page alone. It has the requests of letter_files.Client."""
 import os
 import struct
 import time

@@ -18,7 +18,7 @@ MADE = []
 
 
 def framed(data, is_native):
-    """A datagram as it stands in the stream (RFC 8656 12.5; docs/protocol.md)."""
+    """A datagram as it stands in the stream (RFC 8656 12.5; docs/protocol/native.md)."""
     if is_native:
         return struct.pack("!BBH", 9, 0, len(data)) + data
     return data + bytes(-len(data) % 4) if data[0] >= 0x40 else data

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The datagrams of docs/client-formats.md over IPv4, written from that page. They use the keys of a lan_lab.Person."""
+"""The datagrams of docs/protocol/client-formats.md over IPv4, written from that page. They use the keys of a lan_lab.Person."""
 import base64
 import os
 import re

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Files of docs/services.md, written from that page alone: chunks, and a client that leaves and fetches them."""
+"""Files of docs/protocol/services.md, written from that page alone: chunks, and a client that leaves and fetches them."""
 import http.client
 import os
 import struct

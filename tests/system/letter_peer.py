@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""A second implementation of letters, written from docs/letters.md: prekeys, first letters, threads and chunks of files.
+"""A second implementation of letters, written from docs/protocol/letters.md: prekeys, first letters, threads and chunks of files.
 It shares no code with endpoint/mail. XChaCha20-Poly1305 and Ed25519 are libsodium's, ML-KEM is mlkem.py.
 
 `tests/system/letter_peer.py >tests/vectors/letters.h` writes the vectors of tests/unit/mail/test_letter_vectors.c.

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""A client of docs/services.md, written from that page alone, and the two programs that it needs, on loopback."""
+"""A client of docs/protocol/services.md, written from that page alone, and the two programs that it needs, on loopback."""
 import base64
 import ctypes
 import hashlib

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""A client of docs/services.md that shares no code with the product, and users of relaycall at a relay on loopback."""
+"""A client of docs/protocol/services.md that shares no code with the product, and users of relaycall at a relay on loopback."""
 import ctypes
 import hashlib
 import itertools

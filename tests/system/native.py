@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The native protocol's messages (docs/protocol.md), each described by one line, and a client of it for exact tests.
+"""The native protocol's messages (docs/protocol/native.md), each described by one line, and a client of it for exact tests.
 
 Written from that page alone. Messages can be built wrong on purpose: `build` takes any bytes for any field.
 """

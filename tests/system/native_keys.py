@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """What a client of the native protocol computes: BLAKE3, blinded keys, addresses, signatures, proofs, puzzles.
 
-Written from lib/crypto/epoch.h and docs/protocol.md and sharing no code with the relay, so that a misreading on
+Written from lib/crypto/epoch.h and docs/protocol/native.md and sharing no code with the relay, so that a misreading on
 one side shows. Curve arithmetic, SHA-512 and SipHash are libsodium's; BLAKE3 is plain Python, and takes some ms for 1,024
 bytes.
 """

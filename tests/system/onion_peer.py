@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""A circuit's handshake, cells and boxes, written from docs/protocol.md and RFC 9180, sharing no code with lib/wire.
+"""A circuit's handshake, cells and boxes, written from docs/protocol/native.md and RFC 9180, sharing no code with lib/wire.
 Curves and AES-GCM are python3-cryptography's.
 
 `tests/system/onion_peer.py >tests/vectors/onion.h` writes what tests/unit/onion/test_onion_peer.c holds lib/wire to, both ways;

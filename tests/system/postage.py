@@ -9,7 +9,7 @@ SOLVED = [(960, 16, 238345), (960, 16, 24475), (960, 17, 28079), (16320, 19, 251
 
 
 def put(client, bits, size=960, which=0, address=ADDRESS):
-    """Sends a letter whose postage has exactly so many zero bits by docs/services.md. Returns the relay's answer."""
+    """Sends a letter whose postage has exactly so many zero bits by docs/protocol/services.md. Returns the relay's answer."""
     place = [at for at, solved in enumerate(SOLVED) if solved[:2] == (size, bits)][which]
     letter, solution = bytes([place + 1]) * size, SOLVED[place][2]
     hashed = blake3_derive("Blindrelay 2026-12 credit puzzle", blake3(ADDRESS + letter)[:16], solution.to_bytes(8, "little"))

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The requests of docs/services.md for prekeys, written from that page alone."""
+"""The requests of docs/protocol/services.md for prekeys, written from that page alone."""
 import os
 import struct
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Another relay whose clients have calls and send messages, written from docs/protocol.md ("Calls between relays")."""
+"""Another relay whose clients have calls and send messages, written from docs/protocol/native.md ("Calls between relays")."""
 import os
 import struct
 import time

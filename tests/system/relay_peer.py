@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Another relay's side of a trunk, written from docs/protocol.md ("Between relays") and sharing no code with the relay. Noise
-is noise_hfs.py's, ML-KEM mlkem.py's, AES-GCM python3-cryptography's."""
+"""Another relay's side of a trunk, written from docs/protocol/native.md ("Between relays") and sharing no code with
+the relay. Noise is noise_hfs.py's, ML-KEM mlkem.py's, AES-GCM python3-cryptography's."""
 import ipaddress
 import os
 import struct

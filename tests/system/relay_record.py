@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Records of relays and the messages about them, written from docs/protocol.md ("Records") and sharing no code with the
+"""Records of relays and the messages about them, written from docs/protocol/native.md ("Records") and sharing no code with the
 relay. Curve and hash are libsodium's and native_keys.py's."""
 import ipaddress
 import os

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""A member of a room as the relay sees it, written from docs/protocol.md."""
+"""A member of a room as the relay sees it, written from docs/protocol/native.md."""
 import os
 
 import lab

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Machines that share a store in Ceph, as docs/ceph.md sets them up, and what an outsider finds in its pool."""
+"""Machines that share a store in Ceph, as docs/operators/ceph.md sets them up, and what an outsider finds in its pool."""
 import ctypes
 import os
 import shutil

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""A client of docs/services.md, and a network namespace in which each address is the test's own."""
+"""A client of docs/protocol/services.md, and a network namespace in which each address is the test's own."""
 import contextlib
 import json
 import os

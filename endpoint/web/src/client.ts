@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The client that applications use. docs/applications.md is its manual.
+// The client that applications use. docs/users/applications.md is its manual.
 import {Downloads} from "./downloads.js";
 import {Engine, type Settings} from "./engine.js";
 import {ADVICE, CLOSED, type Fields, ownError, toContact, toName, toSent, toSentOrQueued} from "./events.js";

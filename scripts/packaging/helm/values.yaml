@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-# docs/kubernetes.md explains these values.
+# docs/operators/kubernetes.md explains these values.
 image: ""
 imagePullSecrets: []
 turnSecret: ""

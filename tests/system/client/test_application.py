@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 # needs: build/asan/tests/application
-"""Applications of client.h: those of docs/library.md, and one under ASan that does everything on its own event loop."""
+"""Applications of client.h: those of docs/users/library.md, and one under ASan that does everything on its own event loop."""
 import os
 import pathlib
 import re
@@ -27,7 +27,7 @@ for who, whom in ("alice", "bob"), ("bob", "alice"):
 
 @check("the programs of the manual have 25 lines at most, and reach a contact who is away")
 def _():
-    page = (lab.ROOT / "docs/library.md").read_text()
+    page = (lab.ROOT / "docs/users/library.md").read_text()
     for name, source in zip(("inbox", "tell"), re.findall(r"```c\n(.*?)```", page, re.S), strict=True):
         assert source.count("\n") <= 25
         (DIR / f"{name}.c").write_text(source)

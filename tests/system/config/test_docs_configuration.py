@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
-"""docs/configuration.md tells the truth: each default is the one of `relayctl config show`, and of each range that a
+"""docs/operators/configuration.md tells the truth: each default is the one of `relayctl config show`, and of each range that a
 row names, the program takes both ends and refuses what lies beyond them. blindrelay.conf(5) names the same numbers."""
 import json
 import os
@@ -23,7 +23,7 @@ wrong = []
 def rows():
     """Section, key, default and values of each row of a table of keys."""
     section = values = None
-    for line in (ROOT / "docs/configuration.md").read_text(encoding="utf-8").splitlines():
+    for line in (ROOT / "docs/operators/configuration.md").read_text(encoding="utf-8").splitlines():
         if found := re.match(r"##+ (?:\[(\w+)\])?", line):
             section = found[1]
         cells = [cell.strip() for cell in line.strip("|").split("|")]

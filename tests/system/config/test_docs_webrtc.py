@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Chromium calls with the snippets of docs/webrtc.md, while the relay's machine has the ruleset of docs/firewall.md."""
+"""Chromium calls with the snippets of docs/operators/webrtc.md, while the relay's machine has the ruleset of
+docs/operators/firewall.md."""
 import base64
 import hmac
 import json
@@ -22,7 +23,7 @@ EXPIRY = int(time.time()) + 86400
 
 
 def snippet(page, language):
-    text = re.search(f"```{language}\n(.*?)```", pathlib.Path(lab.ROOT, "docs", page).read_text(), re.S)[1]
+    text = re.search(f"```{language}\n(.*?)```", pathlib.Path(lab.ROOT, "docs/operators", page).read_text(), re.S)[1]
     return text.replace("relay.example.org", lab.RELAY4).replace("SECRET", lab.LAB_SECRET)
 
 

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Runs each recipe of docs/port-443.md as the page has it. Only the folder of the certificates is another one.
+"""Runs each recipe of docs/operators/port-443.md as the page has it. Only the folder of the certificates is another one.
 
     client == TLS 443 ==> nginx or HAProxy == PROXY ==> relay-front ==> relay == UDP ==> peer
                                   '========== PROXY ==> nginx as the web server
@@ -28,7 +28,7 @@ lab.enter(front_lines="enabled = yes", services_lines="enabled = yes\n[letters]\
 if lab.coturn():
     lab.skip("relay-front is not coturn's")
 DIR, WEB, RELAY = pathlib.Path(lab.LAB_DIR), "www.example.org", "relay.example.org"
-PAGE = (lab.ROOT / "docs/port-443.md").read_text().replace("/etc/ssl", lab.LAB_DIR)
+PAGE = (lab.ROOT / "docs/operators/port-443.md").read_text().replace("/etc/ssl", lab.LAB_DIR)
 BLOCKS = {part.split("\n")[0]: textwrap.dedent("".join(re.findall(r"(?m)^    .*\n", part))) for part in PAGE.split("\n## ")}
 WEB_LINES = " ".join(re.findall("`([^`]*(?:127.0.0.1|proxy_protocol);)`", PAGE))
 PEER = lab.udp("peer", lab.PEER4)

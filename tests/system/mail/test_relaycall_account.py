@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
-"""An account keeps the promises of docs/accounts.md. sim-messages --accounts plays the thieves and the months.
+"""An account keeps the promises of docs/users/accounts.md. sim-messages --accounts plays the thieves and the months.
 
   a: everybody -- old relay == mesh == new relay, and a third one for hidden letters
 """

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 # limit: 300
-"""Several devices of one identity keep the promises of docs/devices.md.
+"""Several devices of one identity keep the promises of docs/users/devices.md.
 
   a: alice -- own relay == mesh == far relay -- b: Bob's desk, phone and tablet, and the push provider
 """

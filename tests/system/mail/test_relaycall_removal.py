@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 # limit: 400
-"""A removed device loses the account, and all others keep it (docs/accounts.md#new-keys).
+"""A removed device loses the account, and all others keep it (docs/users/accounts.md#new-keys).
 
   a: Alice's desk, phone and laptop; Bob; Olga, who never hears of it -- relay -- b: the push provider
 

@@ -75,7 +75,7 @@ def stopped(program):
 def _():
     wait_for_ready()
     wait_for_calls("serving", udp=3478, tcp=3478, hairpin=True)
-    section = (lab.ROOT / "docs/metrics.md").read_text().split("## Limits")[1].split("\n## ")[0]
+    section = (lab.ROOT / "docs/operators/metrics.md").read_text().split("## Limits")[1].split("\n## ")[0]
     expect("limits", refusals(), dict.fromkeys(re.findall(r"(?m)^\| `(\w+)`", section), 0))
 
 

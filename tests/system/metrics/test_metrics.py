@@ -223,7 +223,7 @@ def _():
 
 @check("the manual's bill covers 30 days, and is empty if Prometheus has fewer")
 def _():
-    query = re.search(r"(?s)    (sum by \(tenant\).*?)\n\n", (lab.ROOT / "docs/tenants.md").read_text())[1]
+    query = re.search(r"(?s)    (sum by \(tenant\).*?)\n\n", (lab.ROOT / "docs/operators/tenants.md").read_text())[1]
     inputs = {'up{job="blindrelay"}': "1x40", 'blindrelay_tenant_relayed_bytes_total{tenant="acme"}': "0+1000x40"}
     promtool_test(inputs, f"round({query})", {"15d": {}, "35d": {'{tenant="acme"}': 30000}}, "1d")
 

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Registering addresses with the native protocol: what each message is answered with, and whom data by address reaches
-afterwards. Clients and relay were written apart, from docs/protocol.md.
+afterwards. Clients and relay were written apart, from docs/protocol/native.md.
 
     devices of several owners == SOLICIT, REGISTER ==> relay <== data by address == anybody with a cookie
 """

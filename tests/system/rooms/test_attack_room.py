@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 # needs: build/tests/room_peer
-"""Attacks a room at a real relay (docs/client-formats.md): entering without the card, amplification, and listening
+"""Attacks a room at a real relay (docs/protocol/client-formats.md): entering without the card, amplification, and listening
 after a removal."""
 import pathlib
 import sys

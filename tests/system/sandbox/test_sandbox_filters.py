@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""The seccomp filter of each running daemon forbids what docs/sandbox.md says. A child of the test loads a copy of it and
-tries. The child is root, so only the filter can refuse it."""
+"""The seccomp filter of each running daemon forbids what docs/protocol/sandbox.md says. A child of the test loads a
+copy of it and tries. The child is root, so only the filter can refuse it."""
 # light
 # sanitizers
 import os

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
-"""perf/run writes only valid figures into README.md and docs/performance.md, each with its machine and commit,
+"""perf/run writes only valid figures into README.md and docs/operators/performance.md, each with its machine and commit,
 and resumes a run. A copy of it runs made-up scenarios in a repository of its own; no namespaces, no traffic."""
 import json
 import os
@@ -79,10 +79,10 @@ class Repository:
         return json.loads((self.root / f"perf/results/{name}.json").read_text())
 
     def pages(self):
-        return [(self.root / name).read_text() for name in ("README.md", "docs/performance.md")]
+        return [(self.root / name).read_text() for name in ("README.md", "docs/operators/performance.md")]
 
     def reset_pages(self):
-        for name in "README.md", "docs/performance.md":
+        for name in "README.md", "docs/operators/performance.md":
             self.write(name, OLD)
 
     def asks_for(self, names, *arguments, **environment):
@@ -167,8 +167,8 @@ def pages_need_only_what_they_quote(repository):
 def damage_is_told(repository):
     repository.commit()
     repository.reset_pages()
-    repository.write("docs/performance.md", "no markers")
-    assert "docs/performance.md: the markers are missing" in repository.run(status=1)
+    repository.write("docs/operators/performance.md", "no markers")
+    assert "docs/operators/performance.md: the markers are missing" in repository.run(status=1)
     assert repository.pages() == [OLD, "no markers"]
     repository.write("perf/figures.json", json.dumps(ROWS | {"table": [{"figure": "fast"}]}))
     assert "expected figure and question" in repository.run("--report", status=1)

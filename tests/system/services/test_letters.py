@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Letters for people who are away, between real programs. A client that was written from docs/services.md puts and pulls.
+"""Letters for people who are away, between real programs. A client that was written from docs/protocol/services.md
+puts and pulls.
 
     sender, owner == HTTPS on loopback ==> relay-services --> letters on disk
                                            relay-controlplane: settings, signature

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Files for people who are away, between real programs. A client that was written from docs/services.md leaves chunks in
+"""Files for people who are away, between real programs. A client that was written from docs/protocol/services.md leaves chunks in
 pieces and fetches them, while connections break and relay-services is killed.
 
 KILLS=100 kills relay-services that often, at random moments, instead of 4 times.

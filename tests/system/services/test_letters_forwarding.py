@@ -3,7 +3,7 @@
 # limit: 300
 # light
 # sanitizers
-"""Relays forward sealed requests as docs/forwarding.md says, and each one sees one end.
+"""Relays forward sealed requests as docs/users/forwarding.md says, and each one sees one end.
 
   a -- own relay == mesh, with a middle relay == far relay -- b
 """

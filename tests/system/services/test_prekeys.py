@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Keys for first letters, between real programs. A client that was written from docs/services.md leaves and takes them.
+"""Keys for first letters, between real programs. A client that was written from docs/protocol/services.md leaves and takes them.
 
     owner, strangers == HTTPS on loopback ==> relay-services --> records and items of a month, on disk
 """

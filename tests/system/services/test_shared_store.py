@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""The way of docs/ceph.md: a relay moves its store into Ceph, two more machines join, and each serves what the others took.
+"""The way of docs/operators/ceph.md: a relay moves its store into Ceph, two more machines join, and each serves what
+the others took.
 
     clients == HTTPS on loopback ==> A, B, C: relay-services and relay-controlplane ==> Ceph: one monitor, one OSD
 """

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Real clients call through an entrance: with each value of [turn] redirect.
-The test fails if the table of docs/sites.md says something else. `make test-long T=site`.
+The test fails if the table of docs/operators/sites.md says something else. `make test-long T=site`.
 
     client ==== router ==== relay, relay2, relay3
 """
@@ -72,7 +72,7 @@ def counter(tree, name):
 
 
 def outcome(call):
-    """Returns the word for the table of docs/sites.md."""
+    """Returns the word for the table of docs/operators/sites.md."""
     before = redirects()
     try:
         call()
@@ -99,9 +99,9 @@ def switch(old, new):
         one.reload(f"redirect = {old}", f"redirect = {new}")
 
 
-@check("with redirect = both, the clients behave as docs/sites.md says")
+@check("with redirect = both, the clients behave as docs/operators/sites.md says")
 def _():
-    page = (lab.ROOT / "docs/sites.md").read_text()
+    page = (lab.ROOT / "docs/operators/sites.md").read_text()
     rows = [f"| {name} | {' | '.join(row)} |" for name, row in outcomes().items()]
     expect("rows that the page lacks", [row for row in rows if row not in page], [])
 

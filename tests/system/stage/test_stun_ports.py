@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
-"""The relay's further ports for STUN (docs/protocol.md): one round trip shows what a NAT does for each destination port, and
-nothing but Binding requests is served there. And the relay as a witness of where somebody receives.
+"""The relay's further ports for STUN (docs/protocol/native.md): one round trip shows what a NAT does for each
+destination port, and nothing but Binding requests is served there. And the relay as a witness of where somebody receives.
 
     host == its NAT == core == relay:3478, 3480-3495
 """

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Bandwidth limits, tenants and secrets in files, as docs/tenants.md promises them.
+"""Bandwidth limits, tenants and secrets in files, as docs/operators/tenants.md promises them.
 
     clients == UDP (channel cache), TCP, TLS ==> relay, two workers, 1,024 tenants ==> peers
 """

@@ -3,7 +3,7 @@
 # light
 # limit: 300
 # needs: build/npm/blindrelay.tgz
-"""The npm package keeps the promises of docs/applications.md in Node. web_lab.py draws the network."""
+"""The npm package keeps the promises of docs/users/applications.md in Node. web_lab.py draws the network."""
 import base64
 import contextlib
 import gzip
@@ -73,7 +73,7 @@ def _():
 
 @check("the manual's program answers a text and a file")
 def _():
-    program = re.search(r"```js\n(.*?)```", pathlib.Path(lab.ROOT, "docs/applications.md").read_text(), re.S)[1]
+    program = re.search(r"```js\n(.*?)```", pathlib.Path(lab.ROOT, "docs/users/applications.md").read_text(), re.S)[1]
     assert program.count("\n") <= 10, "more than ten lines"
     file, came = people.file("Grüße 1.bin", web_lab.SIZE), []
     with Node(program, env={**os.environ, "RELAY": OPTIONS["relay"], "KEY": OPTIONS["key"], "FRIEND": BOB}) as node:

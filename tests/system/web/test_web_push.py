@@ -19,7 +19,7 @@ waking.isolate()
 RELAY, APP = letters.Relay(), "org.example.chat"
 PROVIDER = Provider(RELAY.folder, waking.PUBLIC)
 SAFARI = Device(PROVIDER, "web", system="safari")
-WORKER = next(block for block in re.findall(r"```js\n(.*?)```", (ROOT / "docs/applications.md").read_text(), re.S)
+WORKER = next(block for block in re.findall(r"```js\n(.*?)```", (ROOT / "docs/users/applications.md").read_text(), re.S)
               if '"push"' in block).partition("\n")[2]
 SCOPE = """import * as api from "./package/dist/node.js";
 let open = options => api.open({...options, store: "bob"}), onPush;

@@ -6,7 +6,8 @@
 #include <stdarg.h>
 #include <cmocka.h>
 
-// Computed from the formula of docs/security.md, with the BLAKE3 of tests/system/native_keys.py.
+// Computed from the formula of docs/protocol/security.md, with the BLAKE3 of
+// tests/system/native_keys.py.
 static const char expected[] = "47370 14611 91926 99971 78323 47767 17777 94699";
 
 static void covers_each_key(void **state)

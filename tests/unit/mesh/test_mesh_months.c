@@ -211,7 +211,7 @@ static void have_outage(uint64_t longest)
 	if (has_public && length >= HOUR)
 		expect_healed();
 	// Without its book and its trunks, a relay cannot know that it has just opened its
-	// firewall. docs/mesh.md names this limit.
+	// firewall. docs/operators/mesh.md names this limit.
 	const bool still_open = outage == MACHINE && length < MAPPING_MS;
 	for (unsigned i = 0; i < count; i++)
 		come_back(i, randombytes_uniform(4) != 0 || (kinds[i] == 'F' && still_open));

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Datagrams between relays and the control messages inside trunks: each typed out once in hex, as
-// docs/protocol.md has it, read and built, one byte shorter and longer, and with each byte that has
-// to be zero set.
+// docs/protocol/native.md has it, read and built, one byte shorter and longer, and with each byte
+// that has to be zero set.
 #include "lib/wire/reach.h"
 #include "lib/wire/trunk_calls.h"
 #include "tests/unit/fixtures/wire_rows.h"

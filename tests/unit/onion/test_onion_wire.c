@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The messages about circuits and relays' records: each typed out once in hex, as docs/protocol.md
-// has it.
+// The messages about circuits and relays' records: each typed out once in hex, as
+// docs/protocol/native.md has it.
 #include "lib/wire/onion.h"
 #include "tests/unit/fixtures/record_make.h"
 #include "tests/unit/fixtures/wire_rows.h"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Bodies, paths and headers of chunks: typed out as docs/services.md has them, and each mistake in
-// them.
+// Bodies, paths and headers of chunks: typed out as docs/protocol/services.md has them, and each
+// mistake in them.
 #include "lib/wire/services_blobs.h"
 #include "tests/unit/fixtures/wire_rows.h"
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The bodies about prekeys in docs/services.md: typed out in hex where they are short, and built
-// from numbers where they hold keys.
+// The bodies about prekeys in docs/protocol/services.md: typed out in hex where they are short, and
+// built from numbers where they hold keys.
 #include "lib/wire/services_prekeys.h"
 #include "tests/unit/fixtures/wire_rows.h"
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The bodies of docs/services.md: typed out in hex where they are short, and built from numbers
-// where they hold letters. Then what is signed in them.
+// The bodies of docs/protocol/services.md: typed out in hex where they are short, and built from
+// numbers where they hold letters. Then what is signed in them.
 #include "lib/wire/native.h"
 #include "lib/wire/record.h"
 #include "lib/wire/services.h"

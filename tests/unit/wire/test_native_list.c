@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// LIST and LISTED (docs/protocol.md): golden bytes both ways, and what no relay may be told as.
+// LIST and LISTED (docs/protocol/native.md): golden bytes both ways, and what no relay may be told
+// as.
 #include "lib/wire/native.h"
 
 #include <errno.h>
