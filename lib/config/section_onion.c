@@ -32,8 +32,7 @@ static const struct config_key keys[] = {
 		CONFIG_NUMBER(onion.boxes, 0, BOXES_MAX),
 		.usual = "500",
 		.help = "[Boxes](../protocol/onion.md#boxes) (single hidden messages) per second "
-			"that this "
-			"relay opens and forwards. 0: none.",
+			"that this relay opens and forwards. 0: none.",
 		.details = "With `circuits = 0`, the relay also forwards no boxes.",
 	},
 	{
