@@ -436,13 +436,10 @@ static const struct config_key keys[] = {
 		.help = "An address of this machine that clients use and peers see.\n\n"
 			"With two addresses of one family, the relay supports NAT behaviour "
 			"discovery (RFC 5780). Behind 1:1 NAT, as on AWS, GCP, Azure and "
-			"OpenStack, the machine has a private address and the world sees a public "
-			"one. Write both addresses on one line, the private one first: `listen = "
-			"10.0.0.5 external=203.0.113.9`.",
-		.details = "In [a site of several machines](sites.md), the word `entrance` after "
-			   "an address means that all machines announce this address for TURN. The "
-			   "word `home` marks the floating address of the native protocol and the "
-			   "mesh. A `listen` address with the word `entrance` or `home` needs a "
+			"OpenStack, add the public address to the private one: `listen = 10.0.0.5 "
+			"external=203.0.113.9`.",
+		.details = "In [a site of several machines](sites.md), the word `entrance` or "
+			   "`home` after an address marks it as shared. A marked address needs a "
 			   "second `listen` address of its family without such a word. Marked "
 			   "addresses do not count for RFC 5780.",
 	},
@@ -463,15 +460,14 @@ static const struct config_key keys[] = {
 			"the `listen` address of the same family. If that family has several "
 			"`listen` addresses, add a slash and the matching `listen` address. "
 			"`PUBLIC` may be a host name, such as a dynamic DNS name.",
-		.details =
-			"`relay-services` resolves the host name every 10 seconds and at each "
-			"reload, even while `[services]` is off. `relay-services` is in the "
-			"package blindrelay-services. A host name without `LISTEN` stands for "
-			"IPv4, if the relay listens on IPv4. While a look-up fails, the relay "
-			"keeps the last address and warns. If the host name has several addresses, "
-			"the relay keeps the one in use. With a host name, the rules of `[peers]` "
-			"recognise the relay only by its `listen` address. When the external "
-			"address changes, calls through the old address need an ICE restart.",
+		.details = "`relay-services` (package blindrelay-services) resolves the host name "
+			   "every 10 seconds and at each reload, even while `[services]` is off. A "
+			   "host name without `LISTEN` stands for IPv4, if the relay listens on "
+			   "IPv4. While a look-up fails, the relay keeps the last address and "
+			   "warns. If the host name has several addresses, the relay keeps the one "
+			   "in use. With a host name, the rules of `[peers]` recognise the relay "
+			   "only by its `listen` address. When the external address changes, calls "
+			   "through the old address need an ICE restart.",
 	},
 	{
 		.name = "entrance-delay",
@@ -491,10 +487,8 @@ static const struct config_key keys[] = {
 		.example = "192.0.2.11 2001:db8::11",
 		.help = "The own addresses of a site's machines, as clients see them. All machines "
 			"may have the same list.",
-		.details =
-			"With `machine` lines and `[front]`, the machines of a site ask each other "
-			"[how healthy they are](sites.md#health). A full machine then passes new "
-			"clients on, and a fault of all machines changes no route.",
+		.details = "With `machine` lines and `[front]`, the machines of a site ask each "
+			   "other [how healthy they are](sites.md#health).",
 	},
 	{
 		.name = "port",
@@ -520,8 +514,8 @@ static const struct config_key keys[] = {
 		.restart = CONFIG_RESTART_BOTH,
 		.help = "Number of extra ports, starting at `port` + 2, that answer only STUN "
 			"Binding requests. 0: none.\n\n"
-			"With the defaults, the extra STUN ports are 3480-3495. Clients query "
-			"several of these ports at once to learn how their NAT behaves.",
+			"Clients query these ports (by default 3480-3495) to learn how their NAT "
+			"behaves.",
 		.details = "Other programs on this machine receive no UDP on the extra STUN ports "
 			   "of a `listen` address.",
 	},

@@ -110,28 +110,22 @@ static const struct config_key keys[] = {
 		.walk = config_port_walk,
 		.values = "`TYPE:TARGET,OPTION...`",
 		.example = "af_xdp:eth0",
-		.help = "A network port of the relay.\n"
-			"\n"
-			"The value begins with a type and its target:\n"
-			"\n"
+		.help = "A network port of the relay.\n\n"
+			"The value begins with a type and its target:\n\n"
 			"- `af_xdp:INTERFACE`: an AF_XDP socket. The kernel keeps the interface, "
 			"and the relay takes only its own UDP traffic.\n"
 			"- `af_packet:INTERFACE`: like `af_xdp`, but through a packet socket. This "
-			"type is slower, and is meant for interfaces without AF_XDP.\n"
+			"type is slower.\n"
 			"- `socket`: ordinary UDP sockets on all interfaces, loopback included. "
-			"This "
-			"type is the slowest, and needs no capability. It has no options, and must "
-			"be the only port.\n"
-			"- `pci:ADDRESS`: a NIC bound to vfio-pci, such as `pci:0000:01:00.0`. The "
-			"kernel gets its own traffic through a TAP. If the kernel still drives the "
-			"NIC, the port falls back to `af_xdp`.\n"
+			"This type is the slowest, and needs no capability. It has no options, and "
+			"must be the only port.\n"
+			"- `pci:ADDRESS`: a NIC bound to vfio-pci, such as `pci:0000:01:00.0`. If "
+			"the kernel still drives the NIC, the port falls back to `af_xdp`.\n"
 			"- `tap:NAME`: a TAP interface that the relay creates.\n"
 			"- `memif:PATH`: shared memory with another DPDK program.\n"
-			"- `ring` or `ring:NAME`: a ring inside the process, for tests.\n"
-			"\n"
+			"- `ring` or `ring:NAME`: a ring inside the process, for tests.\n\n"
 			"Options follow, separated by commas, as in "
-			"`memif:/run/other.sock,id=1,role=server,queues=2`:\n"
-			"\n"
+			"`memif:/run/other.sock,id=1,role=server,queues=2`:\n\n"
 			"- `queues=`: 1 to 64 queues. By default, a port uses one queue for each "
 			"worker, or the number of queues that its interface has.\n"
 			"- `kernel=`: name of the TAP by which the kernel gets its own packets, "
@@ -165,8 +159,9 @@ static const struct config_key keys[] = {
 		.restart = CONFIG_RESTART_DATAPLANE,
 		.help = "Whether the dataplane uses 2 MiB hugepages.\n\n"
 			"With `auto` the relay uses hugepages if enough are free (sysctl "
-			"`vm.nr_hugepages`). Reserve the hugepages on the NUMA node of the main "
-			"thread. With `yes` the relay does not start without hugepages.",
+			"`vm.nr_hugepages`). Reserve them on [the right NUMA "
+			"node](nics.md#hugepages-and-numa-nodes). With `yes` the relay does not "
+			"start without hugepages.",
 	},
 	{
 		.name = "memory",
@@ -174,8 +169,7 @@ static const struct config_key keys[] = {
 		.unit = &config_mebibytes,
 		.usual = "512",
 		.restart = CONFIG_RESTART_DATAPLANE,
-		.help = "Memory for packets and tables. `relayctl config check` reports if the "
-			"value is too small.",
+		.help = "Memory for packets and tables.",
 	},
 	{
 		.name = "routes",
@@ -211,9 +205,9 @@ static const struct config_key keys[] = {
 		CONFIG_CHOICE(dataplane.idle, idle_modes),
 		.usual = "poll",
 		.help = "What a worker does while no packets arrive.\n\n"
-			"With `poll` a worker polls for packets continuously. A polling worker "
-			"uses its whole CPU, and has the lowest latency. With `sleep` a worker "
-			"sleeps until a packet comes, which suits machines with other work.",
+			"With `poll` a worker uses its whole CPU, and has the lowest latency. With "
+			"`sleep` a worker sleeps until a packet comes, which suits machines with "
+			"other work.",
 		.details = "A worker goes to sleep after some microseconds without a packet. With "
 			   "ring ports, and with PCI devices without an interrupt for each queue, "
 			   "the worker pauses for up to 40 us at a time instead. If a reload "
@@ -231,8 +225,7 @@ static const struct config_key keys[] = {
 			"A higher `latency` saves CPU time. With 0, packets never wait, and each "
 			"packet wakes the worker.",
 		.details = "If the worker expects several packets within `latency`, it waits and "
-			   "relays them in one batch. A batch costs much less CPU time than a "
-			   "wake-up for each packet. The time to relay the batch adds to the "
+			   "relays them in one batch. The time to relay the batch adds to the "
 			   "delay. A lone packet leaves at once. `relay-front` also batches "
 			   "packets, so a packet to a client by TCP or TLS can wait twice.",
 	},
@@ -253,10 +246,10 @@ static const struct config_key keys[] = {
 		CONFIG_CHOICE(dataplane.keep_calls, config_yes_no),
 		.usual = "yes",
 		.restart = CONFIG_RESTART_DATAPLANE,
-		.help = "Whether TURN calls survive a crash or restart of the dataplane.",
-		.details = "With `yes`, the control plane keeps the mappings of live calls in "
-			   "memory for up to 30 s after the dataplane has ended. A client with one "
-			   "channel takes 256 bytes, in addition to `memory`.",
+		.help = "Whether TURN calls [survive a crash or "
+			"restart](maintenance.md#calls-survive-the-dataplane) of the dataplane.",
+		.details = "With `yes`, a client with one channel takes 256 bytes, in addition to "
+			   "`memory`.",
 	},
 	{
 		.name = "channel-cache",
@@ -270,8 +263,7 @@ static const struct config_key keys[] = {
 			"NIC. With `yes` the cache also works on virtual interfaces, and between "
 			"ports.",
 		.details = "Set `yes` only if each interface of the relay can send the frames of "
-			   "an XDP program. If an interface cannot send such frames, the calls "
-			   "through that interface go silent.",
+			   "an XDP program. Otherwise the calls through that interface go silent.",
 	},
 };
 

@@ -163,9 +163,9 @@ static const struct config_key keys[] = {
 		CONFIG_CHOICE(federation.mode, modes),
 		.usual = "off",
 		.help = "Which relays get a trunk.\n\n"
-			"With `off` there are no trunks. With `closed` each relay that is listed "
-			"as `peer` gets a trunk, if it also admits this relay. With `open` any "
-			"other relay that connects gets a trunk as well.",
+			"With `closed` each relay that is listed as `peer` gets a trunk, if it "
+			"also admits this relay. With `open` any other relay that connects gets a "
+			"trunk as well.",
 	},
 	{
 		.name = "peer",
@@ -178,9 +178,8 @@ static const struct config_key keys[] = {
 		.example =
 			"W8F+RIOgn+/Jf+Ork2JmlbZoGTZMOyWEg+P6PfTxdHE= 192.0.2.7 [2001:db8::7]:3478",
 		.help = "A relay to which this relay keeps a trunk.\n\n"
-			"`KEY` is the public key that `relayctl status` prints on the peer. Up to "
-			"four addresses follow, written as in `[relays]`. A peer without an "
-			"address has to connect to this relay.",
+			"The key and up to four addresses are written as in `[relays]`. A peer "
+			"without an address has to connect to this relay.",
 	},
 	{
 		.name = "seed",
@@ -192,8 +191,7 @@ static const struct config_key keys[] = {
 		.values = "`KEY ADDRESS...`",
 		.example = "W8F+RIOgn+/Jf+Ork2JmlbZoGTZMOyWEg+P6PfTxdHE= 192.0.2.7",
 		.help = "With `mode = open`: a relay by which this one joins a mesh.\n\n"
-			"A seed is written like a `peer`, but needs an address. One seed is "
-			"enough, because this relay learns of the other relays from the seed.",
+			"A seed is written like a `peer`, but needs an address.",
 	},
 	{
 		.name = "refuse",
@@ -210,9 +208,6 @@ static const struct config_key keys[] = {
 		CONFIG_NUMBER(federation.trunks, 1, TRUNKS_MAX),
 		.usual = "1024",
 		.help = "Maximum number of trunks to relays that are not listed as `peer`.",
-		.details =
-			"The dataplane allocates the table of trunks when `mode` is first switched "
-			"on. Raising `trunks` later needs a restart of `relay-dataplane`.",
 	},
 	{
 		.name = "trunk-bytes",

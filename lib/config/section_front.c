@@ -247,16 +247,11 @@ static const struct config_key keys[] = {
 		.walk = walk_certificates,
 		.values = "`CHAIN KEY`, two PEM files",
 		.example = "/etc/ssl/relay.pem /etc/ssl/relay.key",
-		.help = "A chain of certificates and its key. With several entries, the server "
-			"name that the client requests selects one.\n\n"
-			"Browsers refuse the relay's default, self-signed certificate. The relay "
-			"notices [renewed certificate files](tls.md#renewal) by itself.",
-		.details = "The certificate files may belong to any user. The control plane's "
-			   "systemd unit hides all files below `/home`, `/root` and `/tmp`. "
-			   "`relayctl config check` and `relayctl reload --check` report if a file "
-			   "cannot be used, or if clients would refuse a certificate. The server "
-			   "name that a client asks for may contain only letters, digits, `-` and "
-			   "`.` characters. With other characters the TLS handshake fails.",
+		.help = "A [chain of certificates](tls.md#certificates) and its key.\n\n"
+			"Browsers refuse the relay's default, self-signed certificate.",
+		.details = "The files may belong to any user, but must be outside `/home`, `/root` "
+			   "and `/tmp`. The server name that a client asks for may contain only "
+			   "letters, digits, `-` and `.`, or the TLS handshake fails.",
 	},
 	{
 		.name = "metrics",
@@ -280,8 +275,7 @@ static const struct config_key keys[] = {
 		.name = "prefix-connections",
 		CONFIG_NUMBER(front.prefix_connections, 1, CONNECTIONS_MAX),
 		.usual = "4096",
-		.help = "Maximum number of connections from one source network (/24, or /56 for "
-			"IPv6).",
+		.help = "Maximum number of connections from one source network.",
 	},
 	{
 		.name = "linger",
@@ -296,8 +290,7 @@ static const struct config_key keys[] = {
 		CONFIG_NUMBER(front.threads, 1, CONFIG_FRONT_THREADS_MAX),
 		.usual = "1",
 		.restart = CONFIG_RESTART_FRONT,
-		.help = "Threads of `relay-front` that share the connections. A change takes "
-			"effect after `systemctl reload relay-front`.",
+		.help = "Threads of `relay-front` that share the connections.",
 	},
 };
 

@@ -94,9 +94,8 @@ static const struct config_key keys[] = {
 		.print = print_block,
 		.values = "address or prefix",
 		.example = "198.51.100.0/24",
-		.help = "Addresses that the relay takes nothing from and sends nothing to.",
-		.details = "[A block](firewall.md#block-a-source) holds for all services of the "
-			   "relay, but not for the machine's other programs.",
+		.help = "Addresses that the relay [takes nothing from and sends nothing "
+			"to](firewall.md#block-a-source).",
 	},
 	{
 		.name = "allow",
@@ -108,7 +107,6 @@ static const struct config_key keys[] = {
 		.example = "198.51.100.7",
 		.help = "Exceptions from `block`. The longest prefix that matches the source "
 			"decides.",
-		.details = "The same prefix must not be in both `block` and `allow`.",
 	},
 	{
 		.name = "reply-bytes",
@@ -152,8 +150,7 @@ static const struct config_key keys[] = {
 		.name = "new-allocations",
 		CONFIG_NUMBER(guard.new_allocations, 1, RATE_MAX),
 		.usual = "20000",
-		.help = "New allocations per second for each worker. Existing allocations are not "
-			"affected.",
+		.help = "New allocations per second for each worker.",
 	},
 	{
 		.name = "unallocated",

@@ -17,15 +17,15 @@ static const struct config_key keys[] = {
 		CONFIG_NUMBER(letters.count, 1, COUNT_MAX),
 		.usual = "512",
 		.help = "Waiting letters of one epoch (an hour by default) that fill the queue of "
-			"an address. One network gets half of them. A full queue still admits new "
-			"networks, and letters with a proof of work, up to 16 times this number.",
+			"an address. With [postage](../protocol/services.md#postage), a queue "
+			"holds up to 16 times this number.",
 	},
 	{
 		.name = "kib",
 		CONFIG_NUMBER(letters.kib, 16, KIB_MAX),
 		.usual = "2048",
 		.help = "KiB of waiting letters of one epoch that fill the queue of an address. "
-			"The rules of count apply.",
+			"The rules of `count` apply.",
 	},
 };
 

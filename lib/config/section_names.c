@@ -38,15 +38,15 @@ static const struct config_key keys[] = {
 		.name = "enabled",
 		CONFIG_CHOICE(names.enabled, config_yes_no),
 		.usual = "yes",
-		.help = "Whether `relay-services` serves user names such as `@alice`. With `no`, "
-			"stored names stay until they expire.",
+		.help = "Whether `relay-services` serves [user names](../users/names.md) such as "
+			"`@alice`. With `no`, stored names stay until they expire.",
 	},
 	{
 		.name = "asks",
 		CONFIG_NUMBER(names.asks, 1, 10000000),
 		.usual = "600",
-		.help = "How many names one source network (/24, or /56 for IPv6) may look up in "
-			"an hour. The limit slows down guessing.",
+		.help = "How many names one source network may look up in an hour. The limit slows "
+			"down guessing.",
 	},
 	{
 		.name = "puzzle",

@@ -61,8 +61,7 @@ static const struct config_key keys[] = {
 		.usual = "notice",
 		.help = "The log level. Each level includes the levels before it.\n\n"
 			"At the level `debug`, the relay logs its decisions and their reasons "
-			"every ten seconds. No log line names a client. Restart the dataplane to "
-			"change its log level.",
+			"every ten seconds.",
 	},
 	{
 		.name = "bandwidth",
@@ -71,9 +70,8 @@ static const struct config_key keys[] = {
 		.print = print_bandwidth,
 		.usual = "0",
 		.values = "a rate, like `400Mbit` or `10Gbit`",
-		.help = "Highest rate at which the relay sends, over all protocols together. 0: no "
-			"limit.",
-		.details = "See [bandwidth limits](tenants.md#limit-all-traffic).",
+		.help = "Highest rate at which the relay sends, over [all protocols "
+			"together](tenants.md#limit-all-traffic). 0: no limit.",
 	},
 };
 

@@ -17,9 +17,6 @@ static const struct config_key keys[] = {
 		.usual = "16384",
 		.help = "Maximum number of [circuits](../protocol/onion.md) through this relay. 0: "
 			"none.",
-		.details =
-			"The dataplane allocates the table of circuits when it first serves "
-			"circuits. Raising `circuits` later needs a restart of `relay-dataplane`.",
 	},
 	{
 		.name = "creations",

@@ -110,11 +110,9 @@ static const struct config_key keys[] = {
 		.values = "address, prefix or `FIRST-LAST`",
 		.example = "10.20.0.0/16",
 		.help = "Special-purpose addresses that the relay may send to.",
-		.details = "If a line names a single address of this machine, clients can also "
-			   "reach the programs on this machine at that address, such as a media "
-			   "server. Such a line opens all ports of that address except the relay's "
-			   "own. If an `allow` line names a whole network that contains this "
-			   "machine's address, the machine's own ports stay closed.",
+		.details = "If a line names a single address of this machine, clients can reach "
+			   "all its ports except the relay's own, as a local media server needs. A "
+			   "line with a whole network does not open this machine's ports.",
 	},
 	{
 		.name = "deny",

@@ -31,20 +31,17 @@ static const struct config_key keys[] = {
 		CONFIG_CHOICE(registration.enabled, config_yes_no),
 		.usual = "yes",
 		.help = "Whether the native protocol is served. With `no` its packets are dropped.",
-		.details = "With `[turn] enabled = no`, the default is `no`.",
+		.details = "With `[turn] enabled = no`, the default is `no`, because the native "
+			   "protocol also relays traffic.",
 	},
 	{
 		.name = "admission",
 		CONFIG_CHOICE(registration.admission, admissions),
 		.usual = "open",
 		.help = "The proof that a device needs to register.\n\n"
-			"There are three kinds of proof:\n\n"
-			"- `open`: no proof.\n"
-			"- `pow`: a solved puzzle, while there are more than `puzzle-above` "
-			"registrations per second. The puzzle gets harder as the rate rises.\n"
-			"- `token`: a [token](#tokens) from `relayctl token`, which the "
-			"registration spends. A caller that hides behind a circuit [spends a token "
-			"only at its own relay](../protocol/onion.md#tokens).",
+			"With `pow`, a device solves a puzzle while there are more than "
+			"`puzzle-above` registrations per second. The puzzle gets harder as the "
+			"rate rises. With `token`, each registration spends a [token](#tokens).",
 	},
 	{
 		.name = "lease",
@@ -77,10 +74,8 @@ static const struct config_key keys[] = {
 		CONFIG_NUMBER(registration.leases, 1, TABLE_MAX),
 		.usual = "65536",
 		.restart = CONFIG_RESTART_DATAPLANE,
-		.help = "Maximum number of registered clients. Their leases use `[dataplane] "
-			"memory`; the page about performance says how much.\n\n"
-			"One source network (/24, or /56 for IPv6) gets at most a quarter of "
-			"`leases`, or 256 if that is more.",
+		.help = "Maximum number of registered clients. Their leases "
+			"[use](performance.md#memory) `[dataplane] memory`.",
 		.details = "A client has two leases, and three in the last quarter of an epoch. If "
 			   "the memory does not hold three leases for each client, the relay "
 			   "admits fewer clients than `leases`.",
@@ -93,9 +88,7 @@ static const struct config_key keys[] = {
 		.parse = parse_handles,
 		.values = "even",
 		.help = "Maximum number of handles. A call has one handle for each of its two "
-			"ends. Handles use `[dataplane] memory`.\n\n"
-			"One source network gets at most a quarter of `handles`, or 256 if that is "
-			"more.",
+			"ends. Handles use `[dataplane] memory`.",
 		.details = "A handle takes 64 bytes more if its client "
 			   "[measures](../protocol/native.md#measure) the path to the relay.",
 	},
@@ -132,9 +125,7 @@ static const struct config_key keys[] = {
 		CONFIG_NUMBER(registration.rooms, 0, ROOMS_MAX),
 		.usual = "4096",
 		.help = "Maximum number of rooms for group calls. Each member takes two `handles`. "
-			"With 0, no new room can be opened.\n\n"
-			"One source network may open at most a quarter of `rooms`, or 256 if that "
-			"is more.",
+			"With 0, no new room can be opened.",
 	},
 	{
 		.name = "seats",

@@ -50,16 +50,14 @@ static const struct config_key keys[] = {
 		CONFIG_NUMBER(services.source_mib, 1, SOURCE_MIB_MAX),
 		.unit = &config_mebibytes,
 		.usual = "4096",
-		.help = "Volume of letters and files that one source network (/24, or /56 for "
-			"IPv6) may upload in an hour.\n\n"
+		.help = "Volume of letters and files that one source network may upload in an "
+			"hour.\n\n"
 			"A source network's unused upload allowance accumulates for up to a day.",
-		.details = "A day's allowance is at most a quarter of the store's free space, and "
-			   "a smaller part as the store fills. For files, the allowance is "
-			   "computed only from the space that `[store] blobs` gives to files. With "
-			   "the defaults and an empty disk of 50 GB, a user can upload a file of 5 "
-			   "GB without waiting. On a smaller disk, an upload of 5 GB pauses until "
-			   "the network's allowance has refilled. One network that floods an empty "
-			   "store for 30 days leaves about a tenth of the space to others.",
+		.details = "The store's free space [limits a day's "
+			   "allowance](../protocol/services.md#credit), too. With the defaults and "
+			   "an empty disk of 50 GB, a user can upload a file of 5 GB without "
+			   "waiting. One network that floods an empty store for 30 days leaves "
+			   "about a tenth of the space to others.",
 	},
 };
 

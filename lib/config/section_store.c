@@ -64,9 +64,6 @@ static const struct config_key keys[] = {
 		.example = "/var/lib/blindrelay-store",
 		.help = "Where letters and files are stored, encrypted. After a change of folder, "
 			"the store starts empty.",
-		.details = "The unit of `relay-services` can write to the default folder only. For "
-			   "another folder, add `ReadWritePaths=` with `systemctl edit "
-			   "relay-services`. The appliance has only the default folder.",
 	},
 	{
 		.name = "reserve",
@@ -93,11 +90,10 @@ static const struct config_key keys[] = {
 		.values = "absolute path of Ceph's configuration file, then a pool",
 		.example = "/etc/ceph/blindrelay.conf blindrelay",
 		.help = "Keeps letters, files, prekeys, names, push tokens and spent tokens in a "
-			"Ceph "
-			"pool that the machines of a site share. `folder` then holds only the "
-			"store's keys.",
+			"[Ceph pool](ceph.md) that the machines of a site share. `folder` then "
+			"holds only the store's keys.",
 		.details = "With this key, `reserve` and `blobs` apply to the Ceph pool instead of "
-			   "the disk. See [Ceph](ceph.md).",
+			   "the disk.",
 	},
 };
 

@@ -19,12 +19,11 @@ static const struct config_key keys[] = {
 		CONFIG_NUMBER(tokens.spent, 1, SPENT_MAX),
 		.usual = "4194304",
 		.restart = CONFIG_RESTART_CONTROLPLANE,
-		.help = "How many spent tokens the relay remembers, for all keys together. Each "
-			"takes at most 128 bytes of disk.\n\n"
+		.help = "How many spent tokens the relay remembers, for all keys together.\n\n"
 			"When the token store is full, the relay accepts no token until you retire "
 			"a key with `relayctl token rotate`.",
-		.details = "A spent token usually takes about 64 bytes of disk. The token store "
-			   "may take another 192 MiB.",
+		.details = "A spent token takes about 64 bytes of disk, and at most 128. The token "
+			   "store may take another 192 MiB.",
 	},
 };
 

@@ -333,10 +333,8 @@ static const struct config_key keys[] = {
 		.usual = "yes",
 		.help = "Whether TURN is served. With `no` the relay is a STUN server, and needs "
 			"no `auth`.",
-		.details = "With `no`, each TURN request gets error 403. The native protocol also "
-			   "relays traffic, so `[registration] enabled` defaults to `no` when TURN "
-			   "is off. `[federation]` and `[services]` have switches of their own, "
-			   "which are off by default.",
+		.details = "With `no`, each TURN request gets error 403. `[federation]` and "
+			   "`[services]` have switches of their own.",
 	},
 	{
 		.name = "realm",
@@ -349,8 +347,8 @@ static const struct config_key keys[] = {
 		.values = "at most 44 bytes, or 127 with `auth = open`",
 		.example = "example.org",
 		.help = "The realm that the relay sends to clients.",
-		.details = "The realm must not contain a quote or a backslash. The realm's length "
-			   "is limited, because a longer challenge would exceed the size that the "
+		.details = "The realm must not contain a quote or a backslash. Its length is "
+			   "limited, because a longer challenge would exceed the size that the "
 			   "relay may send to an unauthenticated client.",
 	},
 	{
@@ -367,8 +365,7 @@ static const struct config_key keys[] = {
 			"- `static`: the name and password of a `user` line.\n"
 			"- `rest`: time-limited credentials that your application server derives "
 			"from a `secret`.\n"
-			"- `token`: a [token](#tokens) that this relay has issued (`relayctl "
-			"token`). A client spends one token on each allocation.\n"
+			"- `token`: a [token](#tokens) of this relay for each allocation.\n"
 			"- `open`: no proof. Everybody may relay, so use `open` only in closed "
 			"networks and tests.",
 		.details = "With `rest`, the user name is `EXPIRY:NAME`, `NAME:EXPIRY` or "
@@ -394,9 +391,7 @@ static const struct config_key keys[] = {
 		.example = "change-me",
 		.sample_sets = true,
 		.help = "A secret for `auth = rest`. Generate one with `openssl rand -hex 32`.\n\n"
-			"While you change the secret, list both the new and the old secret: the "
-			"relay accepts credentials made with either. The relay does not start with "
-			"the secret of the sample file, because everybody knows it.",
+			"While you change the secret, list both the new and the old one.",
 	},
 	{
 		.name = "secret-file",
@@ -405,8 +400,8 @@ static const struct config_key keys[] = {
 		.print = print_secret_file,
 		.values = "an absolute path, or the name of a systemd credential",
 		.example = "/etc/blindrelay/secret",
-		.help = "A file with secrets for `auth = rest`, one per line.",
-		.details = "See [secrets in files](tenants.md#keep-secrets-in-files).",
+		.help = "A [file with secrets](tenants.md#keep-secrets-in-files) for `auth = "
+			"rest`, one per line.",
 	},
 	{
 		.name = "tenant",
@@ -421,10 +416,10 @@ static const struct config_key keys[] = {
 		.walk = config_tenant_walk,
 		.values = "`NAME OPTION...`",
 		.example = "acme secret-file=/etc/blindrelay/acme quota=500 bandwidth=200Mbit",
-		.help = "A customer with its own secret for `auth = rest`, its own limits, and its "
-			"own traffic totals.",
+		.help = "A [customer](tenants.md#add-a-tenant) with its own secret for `auth = "
+			"rest`, its own limits, and its own traffic totals.",
 		.details = "The options are `secret=TEXT`, `secret-file=FILE`, `quota=NUMBER` and "
-			   "`bandwidth=RATE`. See [tenants](tenants.md#add-a-tenant).",
+			   "`bandwidth=RATE`.",
 	},
 	{
 		.name = "user",
@@ -440,12 +435,11 @@ static const struct config_key keys[] = {
 		.values = "`NAME:PASSWORD`",
 		.example = "alice:a-long-password",
 		.help = "A user for `auth = static`, one per line.",
-		.details = "The relay does not start with the password of the sample file, because "
-			   "everybody knows it. A password may be given as coturn stores it: `0x` "
-			   "and the 32 hexadecimal digits of MD5 over `name:realm:password`. Such "
-			   "a password hash is valid for one realm only. No SHA-256 key can be "
-			   "derived from the hash, so all clients use MD5 keys while any user has "
-			   "a hashed password. Put a password that looks like a hash in quotes.",
+		.details = "A password may be given as coturn stores it: `0x` and the 32 "
+			   "hexadecimal digits of MD5 over `name:realm:password`. Such a password "
+			   "hash is valid for one realm only. No SHA-256 key can be derived from "
+			   "the hash, so all clients use MD5 keys while any user has a hashed "
+			   "password. Put a password that looks like a hash in quotes.",
 	},
 	{
 		.name = "block-user",
@@ -485,13 +479,12 @@ static const struct config_key keys[] = {
 		.name = "prefix-quota",
 		CONFIG_NUMBER(turn.prefix_quota, 0, 1000000),
 		.usual = "2048",
-		.help = "Maximum number of allocations of one source network (/24, or /56 for "
-			"IPv6). 0: no limit.\n\n"
+		.help = "Maximum number of allocations of one source network. 0: no limit.\n\n"
 			"A call of 12 people without a media server takes 264 allocations, often "
 			"all from one office's address.",
 		.details = "On each of its network interfaces, a browser makes one allocation for "
-			   "every other participant. The default quota for a network is an eighth "
-			   "of the default range of `relay-ports`.",
+			   "every other participant. The default quota is an eighth of the default "
+			   "`relay-ports`.",
 	},
 	{
 		.name = "total-quota",
@@ -508,8 +501,8 @@ static const struct config_key keys[] = {
 		.print = print_allocation_bandwidth,
 		.usual = "0",
 		.values = "a rate, like `800kbit` or `2.5Mbit`",
-		.help = "Highest rate of one allocation, in each direction. 0: no limit.",
-		.details = "See [bandwidth limits](tenants.md#limit-bandwidth).",
+		.help = "[Highest rate](tenants.md#limit-bandwidth) of one allocation, in each "
+			"direction. 0: no limit.",
 	},
 	{
 		.name = "bandwidth",
@@ -537,9 +530,7 @@ static const struct config_key keys[] = {
 		.help = "In a site: which clients the relay redirects from an entrance or home "
 			"address to this machine's own address, with error 300. `both` means UDP "
 			"and TCP.",
-		.details = "Clients that are not redirected stay at the site's shared address. "
-			   "Their calls end when the shared address moves to another machine. Not "
-			   "every client [follows error 300](sites.md#clients).",
+		.details = "Not every client [follows error 300](sites.md#clients).",
 	},
 	{
 		.name = "alternate-server",
@@ -553,11 +544,10 @@ static const struct config_key keys[] = {
 			"instead of serving them.\n\n"
 			"Without a transport, the line applies to UDP and TCP. With several lines, "
 			"the relay names the servers in turn. The default port is 3478.",
-		.details = "The relay does not redirect a client if no `alternate-server` line has "
-			   "the client's transport and address family. The relay also does not "
-			   "redirect a client that already uses the address and port of a matching "
-			   "`alternate-server` line. The relay does not check whether the other "
-			   "server works.",
+		.details = "The relay does not redirect a client if no line has the client's "
+			   "transport and address family. The same holds if the client already "
+			   "uses the address and port of a matching line. The relay does not check "
+			   "whether the other server works.",
 	},
 };
 
