@@ -3,7 +3,8 @@
 // workers write it without system calls. Nothing is pinned: the kernel frees table and programs
 // when the dataplane ends.
 //
-// Main lcore, but for steer_cache_now. Errors as in load.h.
+// Only the main lcore calls these functions, except steer_cache_now. Errors are negative errno
+// values, as in load.h.
 #pragma once
 
 #include "ebpf/cache.h"
@@ -12,12 +13,12 @@
 #include <stdint.h>
 
 struct steer_cache {
-	struct cache_set *sets; // CACHE_SETS; NULL: not open
+	struct cache_set *sets; // the table: CACHE_SETS hash buckets; NULL: not open
 	int map;
 	int64_t clock_offset; // ns that this process's monotonic clock is ahead of the kernel's
 };
 
-// The program of one port.
+// The descriptors of one port's XDP program for the channel cache.
 struct steer_cache_program {
 	bool loaded;
 	int program, instead, tallies;
@@ -26,7 +27,8 @@ struct steer_cache_program {
 int steer_cache_open(struct steer_cache *cache);
 // Wipes and releases the table. Does nothing if it is not open.
 void steer_cache_close(struct steer_cache *cache);
-// Reads the clock of cache_entry.expires. Any thread; no system call.
+// Returns the current time in ns, on the kernel clock that cache_entry.expires uses. Any thread may
+// call it, and it makes no system call.
 uint64_t steer_cache_now(const struct steer_cache *cache);
 
 // Loads the cache program with the maps of steering_fd, the port's XDP program. The cache program
@@ -37,7 +39,8 @@ void steer_cache_unload(struct steer_cache_program *program);
 // Switches the cache program on or off. While on, it runs instead of the port's steering program.
 // Needs no privilege.
 int steer_cache_switch(const struct steer_cache_program *program, bool on);
-// Adds one of the program's counters to *sum. Needs no privilege.
+// Adds the program's packet and byte counter number `key`, summed over all CPUs, to *sum. Needs no
+// privilege.
 int steer_cache_tally(
 	const struct steer_cache_program *program, uint32_t key, struct cache_tally *sum);
 

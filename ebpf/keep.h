@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The steering program of a port that is opened again. Loading a program and finding its maps by id
-// take privileges that the dataplane gives up after its start. So it keeps descriptors of the
-// loaded program: attached anew, it goes on with all its maps, rules and counters.
+// Keeps a port's steering program loaded while the port is closed and opened again. Loading a
+// program and finding its maps by id need privileges that the dataplane drops after its start. So
+// the dataplane keeps descriptors of the loaded program. When the program is attached again, it
+// still has all its maps, rules and counters.
 //
-// Main lcore. Errors as in load.h.
+// Only the main lcore calls these functions. Errors are negative errno values, as in load.h.
 #pragma once
 
 #include "ebpf/load.h"
@@ -20,11 +21,12 @@ int steer_keep(const char *ifname, struct steer_kept *kept);
 int steer_tc_keep(const char *ifname, struct steer_kept *kept);
 void steer_kept_close(struct steer_kept *kept);
 
-// Provides the file of a placeholder XDP program for the driver to load. Call it instead of
-// steer_program_file if a program was kept.
+// Creates a memory file with a placeholder XDP program for DPDK's driver to load, and writes its
+// path. Call it instead of steer_program_file if steer_keep has kept the real program.
 int steer_pass_file(char path[static STEER_PATH_SIZE]);
-// Attaches the kept XDP program in the place of the driver's, and gives it the sockets of queues 0
-// to count - 1. Needs CAP_NET_ADMIN and CAP_BPF.
+// Replaces the placeholder program that the driver has attached with the XDP program that
+// steer_keep has kept. Gives that program the AF_XDP sockets of queues 0 to count - 1. Needs
+// CAP_NET_ADMIN and CAP_BPF.
 int steer_attach_kept(
 	const char *ifname, const struct steer_kept *kept, const int *sockets, unsigned count);
 // Attaches the kept tc program. Needs CAP_NET_ADMIN.

@@ -11,10 +11,11 @@
 
 enum {
 	API_TENANT_NONE = 0,
-	API_TENANT_PROBE = 1, // the relay's own client, which no limit stops
+	API_TENANT_PROBE = 1, // the relay's own test client, exempt from limits
 	API_TENANT_FIRST = 2,
-	API_TENANTS_MAX = 2048, // numbers; removed tenants keep theirs while they have allocations
-	API_TENANT_SHIFT = 5,   // in an allocation's flags
+	// The number of tenant numbers. A removed tenant keeps its number while it has allocations.
+	API_TENANTS_MAX = 2048,
+	API_TENANT_SHIFT = 5, // bit position of the tenant number in an allocation's flags
 	API_TENANT_NAME_SIZE = 64,
 };
 static_assert(API_TENANTS_MAX << API_TENANT_SHIFT == 1 << 16, "all flags name a valid number");
@@ -23,25 +24,27 @@ enum api_direction { API_TO_CLIENT, API_TO_PEER, API_DIRECTIONS };
 
 struct api_bandwidth {
 	uint64_t allocation, relay;
-	uint32_t has_tenants; // not 0: count traffic, also without a limit
-	uint32_t node_kbit;   // kbit/s of all that the relay sends; ignored before version 11
+	uint32_t has_tenants; // not 0: the dataplane counts traffic, even if no limit is set
+	uint32_t node_kbit;   // limit on all outgoing traffic, in kbit/s; ignored before version 11
 };
 static_assert(sizeof(struct api_bandwidth) == 24, "wire");
 
-// API_BANDWIDTH_CHARGE counts bytes that another program has sent against node_kbit. The answer has
-// the bytes that this program may send now without harm to calls.
+// The payload of API_BANDWIDTH_CHARGE and of its answer. The request charges bytes that another
+// program has sent to the limit api_bandwidth.node_kbit. The answer gives the bytes that this
+// program may send now without harm to calls.
 struct api_bandwidth_bytes {
 	uint64_t bytes;
 };
 static_assert(sizeof(struct api_bandwidth_bytes) == 8, "wire");
 
 struct api_tenant_sums {
-	uint64_t bytes[API_DIRECTIONS]; // of relayed payload
-	uint64_t dropped;               // packets, by any of the three limits
+	uint64_t bytes[API_DIRECTIONS]; // relayed payload bytes in each direction
+	uint64_t dropped; // packets dropped by the allocation's, tenant's or relay's limit
 };
 
-// API_TENANT_SET ignores the sums. They begin at 0 when a number gets another name. -EINVAL: the
-// number is out of range, or the name is empty or not terminated.
+// One tenant: its name, bandwidth limit and traffic counters (`sums`). API_TENANT_SET ignores
+// `sums`. The counters restart at 0 when a number gets another name. The request fails with -EINVAL
+// if the number is out of range, or if the name is empty or not terminated.
 struct api_tenant {
 	char name[API_TENANT_NAME_SIZE];
 	uint64_t bandwidth;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Rings in shared memory that carry messages between
-// relay-front and the workers. Each worker has one ring for each direction. relay-front connects to
-// <run>/rings.sock, which only its user may do. The dataplane answers with one struct front_welcome
-// and the descriptors listed there. The rings live as long as the connection.
+// Rings in shared memory that carry messages between relay-front and the workers. Each worker has
+// one ring for each direction. relay-front connects to <run>/rings.sock, which only its user may
+// do. The dataplane answers with one struct front_welcome and the descriptors listed there. The
+// rings live as long as the connection.
 //
 // A ring has one producer and one consumer. Messages lie in it one after the other, each padded to
 // FRONT_ALIGN bytes. None wraps, because each side maps the ring twice in a row.
@@ -31,36 +31,39 @@
 
 enum {
 	FRONT_VERSION = 1,
-	FRONT_RING = 1 << 20, // bytes
+	FRONT_RING = 1 << 20, // size of one ring, in bytes
 	FRONT_ALIGN = 64,
 	// The longest datagram from a client. A message to a client may be longer by TURN's
 	// headers.
 	FRONT_DATAGRAM_MAX = 9216,
-	FRONT_ENDS = ARCHITECTURE_PAGE_MAX, // bytes before the first ring, which begins a page
+	// Bytes of shared memory before the first ring, which is page-aligned. They hold the rings'
+	// positions (struct front_ends).
+	FRONT_ENDS = ARCHITECTURE_PAGE_MAX,
 	FRONT_MEMORY = FRONT_ENDS + 2 * FRONT_RING,
-	FRONT_WAYS = 3, // TCP ports of a front
+	FRONT_WAYS = 3, // the most TCP listen ports of one front
 	FRONT_WORKERS_MAX = 64,
 	FRONT_THREADS_MAX = 64,
 	FRONT_WAKE_BATCH = 64, // bytes read from a pipe at once
 };
 
-// The dataplane's answer to a new front. It carries these descriptors: the pipe that wakes the
-// front, then for each worker its memory and the pipe that wakes it.
+// The dataplane's answer to a relay-front process that has just connected. The first attached
+// descriptor is the pipe that wakes the front. For each worker, its shared memory and the pipe that
+// wakes it follow.
 //
-// Two fronts may be connected, while one replaces the other. A client is identified by its address,
-// port and transport number (way). The way is `ways` plus the number of the front's port, from 1
-// on. 0 is UDP.
+// Two fronts may be connected while one replaces the other. So the dataplane identifies a client by
+// its address, its port and a transport number, the "way" (ways.h). A front numbers its TCP ports
+// from 1, and adds `ways` to get the way. Way 0 is UDP.
 struct front_welcome {
 	uint32_t version;
-	uint16_t workers; // the front pins each connection to one worker
+	uint16_t workers; // number of workers; the front pins each connection to one of them
 	uint8_t ways;
 	uint8_t threads; // how many front threads may have their own rings; 0 means 1
 };
 static_assert(sizeof(struct front_welcome) == 8, "crosses a process boundary");
 
-// The front sends one such request for each further thread, numbered from 1. The dataplane answers
-// with another struct front_welcome, and the descriptors of that thread's rings. front_thread
-// chooses the thread whose rings carry the messages to a client.
+// A front's request for the rings of one more of its threads. These threads are numbered from 1.
+// The dataplane answers with another struct front_welcome, and the descriptors of that thread's
+// rings. front_thread() chooses the thread whose rings carry the messages to a client.
 struct front_more {
 	uint64_t key; // hash key for front_thread; the same in all requests
 	uint32_t thread;
@@ -71,9 +74,9 @@ static_assert(sizeof(struct front_more) == 16, "crosses a process boundary");
 enum front_kind {
 	FRONT_DATAGRAM = 0,
 	FRONT_CLOSED = 1, // to the worker: the client's connection has ended
-	// To the worker: the connection has outlived the last dataplane. A restored allocation ends
-	// soon without this message. If the client has no allocation, the worker answers
-	// FRONT_LOST.
+	// To the worker: the client's TCP connection has survived a restart of the dataplane.
+	// Without this message, the client's restored allocation ends soon. If the client has no
+	// allocation, the worker answers with FRONT_LOST.
 	FRONT_KEPT,
 	FRONT_LOST,
 };
@@ -86,9 +89,10 @@ struct front_message {
 	uint8_t way;
 	uint16_t length;
 	uint16_t kind; // enum front_kind
-	// Release 0.2 sends 0, and ignores both.
+	// The member in use depends on the direction. Release 0.2 sends 0 here, and ignores both
+	// members.
 	union {
-		uint32_t latency_us; // to the front: how long it may coalesce datagrams
+		uint32_t latency_us; // to the front: how long it may delay datagrams to batch them
 		uint32_t is_plain;   // to the worker: 1 if the client uses TCP without TLS
 	};
 };
@@ -96,28 +100,29 @@ static_assert(sizeof(struct front_message) == 32, "crosses a process boundary");
 
 enum front_direction { FRONT_TO_WORKER, FRONT_TO_CLIENT };
 
-// The positions of a ring, in shared memory. They count bytes since the start, and wrap.
+// The write and read positions of a ring, in shared memory. Both count bytes since the ring was
+// made, and wrap around at 2^32.
 struct front_ends {
-	_Alignas(64) _Atomic uint32_t head; // producer: w, consumer: ro
-	_Alignas(64) _Atomic uint32_t tail; // consumer: w, producer: ro
-	_Atomic uint32_t sleeping;          // the consumer sets it, the producer clears it
-	// The dataplane writes this in the first ring only. 1: its allocations would survive a
-	// restart now (keeper.h). Release 0.3 leaves it 0.
+	_Alignas(64) _Atomic uint32_t head; // write position; only the producer changes it
+	_Alignas(64) _Atomic uint32_t tail; // read position; only the consumer changes it
+	_Atomic uint32_t sleeping; // 1 while the consumer sleeps; the producer clears it to wake it
+	// 1 if the dataplane's allocations would survive a restart now (keeper.h). The dataplane
+	// writes this in the first ring only. Release 0.3 leaves it 0.
 	_Atomic uint32_t keeps;
 };
 static_assert(2 * sizeof(struct front_ends) <= FRONT_ENDS, "before the rings");
 static_assert(FRONT_ENDS % ARCHITECTURE_PAGE_MAX == 0 && FRONT_RING % ARCHITECTURE_PAGE_MAX == 0,
 	"each ring is mapped twice, so it consists of whole pages");
 
-// One side's view of one ring.
+// The producer's or the consumer's private state of one ring.
 struct front_ring {
 	struct front_ends *ends;
-	uint8_t *bytes; // mapped twice in a row
-	uint32_t own;   // the head if this side produces, else the tail
+	uint8_t *bytes; // the ring's memory, mapped twice in a row so that no message wraps
+	uint32_t own;   // this side's position: the head for a producer, the tail for a consumer
 };
 
 struct front_rings {
-	void *memory; // ends and both rings, twice each; NULL: not mapped
+	void *memory; // one mapping of the positions and both rings; NULL: not mapped
 	struct front_ring ring[2];
 };
 
@@ -127,9 +132,9 @@ static inline uint32_t front_padded(uint32_t length)
 	       ~(uint32_t)(FRONT_ALIGN - 1);
 }
 
-// Returns the worker that takes over a client's allocation at a restart. All workers share the
-// clients of a worker that no longer exists. The lowest bit is left out, because Linux connects
-// from even ports.
+// Returns the worker that takes over a client's allocation after a restart. `earlier` is the worker
+// that owned the allocation, and keeps it if it still exists. Otherwise the client's port picks one
+// of the `workers`. The port's lowest bit is ignored, because Linux connects from even ports.
 static inline unsigned front_next_worker(unsigned earlier, unsigned workers, uint16_t client_port)
 {
 	return earlier < workers ? earlier : workers > 1 ? client_port / 2u % workers : 0;
@@ -150,7 +155,7 @@ static inline unsigned front_thread(
 	return (unsigned)((mixed >> 32 ^ (mixed & UINT32_MAX)) * threads >> 32);
 }
 
-// ---- mapping: once, any thread ----
+// ---- mapping the rings into memory: once for each connection, by any thread ----
 
 static inline void front_unmap(struct front_rings *rings)
 {
@@ -201,7 +206,8 @@ static inline uint8_t *front_next(const struct front_ring *ring)
 	return ring->bytes + ring->own % FRONT_RING + sizeof(struct front_message);
 }
 
-// Publishes the message whose payload the caller has written.
+// Writes the header `message`, and makes the message visible to the consumer. The caller has
+// already written the payload at front_next().
 static inline void front_put(struct front_ring *ring, const struct front_message *message)
 {
 	memcpy(ring->bytes + ring->own % FRONT_RING, message, sizeof(*message));
@@ -209,13 +215,15 @@ static inline void front_put(struct front_ring *ring, const struct front_message
 	atomic_store_explicit(&ring->ends->head, ring->own, memory_order_release);
 }
 
-// Wakes the consumer if it sleeps. Call it after front_put. pipe: the consumer's, non-blocking.
+// Wakes the consumer if it sleeps. Call it after front_put. `pipe` is the non-blocking write end of
+// the pipe that the consumer waits on.
 static inline void front_ring_bell(struct front_ring *ring, int pipe)
 {
 	atomic_thread_fence(memory_order_seq_cst);
 	if (atomic_load_explicit(&ring->ends->sleeping, memory_order_relaxed) &&
 		atomic_exchange(&ring->ends->sleeping, 0) && write(pipe, "", 1) < 0) {
-		// The pipe is full and thus readable, or the consumer is gone.
+		// Ignore the error: a full pipe wakes the consumer anyway, and a closed pipe means
+		// that the consumer is gone.
 	}
 }
 
@@ -226,8 +234,9 @@ static inline bool front_empty(const struct front_ring *ring)
 	return atomic_load_explicit(&ring->ends->head, memory_order_acquire) == ring->own;
 }
 
-// Reads the oldest message without removing it. The other side can still change the payload.
-// Returns 1, 0 if the ring is empty, or -EBADMSG if the ring is corrupt.
+// Copies the oldest message's header to *message and points *bytes at its payload, without removing
+// the message. The producer can still change the payload. Returns 1 if there is a message, 0 if the
+// ring is empty, or -EBADMSG if the ring is corrupt.
 static inline int front_peek(
 	const struct front_ring *ring, struct front_message *message, const uint8_t **bytes)
 {
@@ -238,7 +247,7 @@ static inline int front_peek(
 		return -EBADMSG;
 	const uint8_t *at = ring->bytes + ring->own % FRONT_RING;
 	memcpy(message, at, sizeof(*message));
-	// The compiler must not read the ring again instead of keeping the copy.
+	// Make the compiler use the copied header. It must not read the shared memory again.
 	atomic_signal_fence(memory_order_seq_cst);
 	*bytes = at + sizeof(*message);
 	return front_padded(message->length) <= used ? 1 : -EBADMSG;
@@ -260,12 +269,13 @@ static inline void front_announce_sleep(struct front_ring *ring)
 	atomic_thread_fence(memory_order_seq_cst);
 }
 
-// Marks the consumer as awake. rung: the pipe was readable, and has to be emptied.
+// Marks the consumer as awake. If `rung` is true, the wake-up pipe was readable, and this function
+// drains it.
 static inline void front_awake(struct front_ring *ring, int pipe, bool rung)
 {
 	char wakes[FRONT_WAKE_BATCH];
 	atomic_store_explicit(&ring->ends->sleeping, 0, memory_order_relaxed);
 	if (rung && read(pipe, wakes, sizeof(wakes)) < 0) {
-		// The pipe was empty.
+		// Ignore the error: the pipe was already empty.
 	}
 }

@@ -15,13 +15,14 @@ struct guard_range {
 
 struct guard_table {
 	struct guard_filter filter;
-	unsigned count[2]; // [0] IPv4, [1] IPv6
+	unsigned count[2]; // number of ranges: [0] IPv4, [1] IPv6
 	struct guard_range *ranges[2];
-	size_t size; // bytes, including `storage`
+	size_t size; // size of this struct in bytes, including `storage`
 	struct guard_range storage[];
 };
 
-// Builds a table from rules in any order, one for each prefix. Returns NULL without memory.
+// Builds a lookup table from `count` rules. The rules may be in any order, but each prefix may have
+// only one. Returns NULL if out of memory.
 struct guard_table *guard_table_create(const struct api_guard_rule *rules, unsigned count);
 // Wipes and frees the table.
 void guard_table_free(struct guard_table *table);
@@ -30,7 +31,7 @@ void guard_table_free(struct guard_table *table);
 __attribute__((pure)) bool guard_table_search(
 	const struct guard_table *table, const uint8_t *source, unsigned family);
 
-// Tells if a source of 4 or 16 bytes is blocked. Any thread.
+// Returns true if the source address (4 or 16 bytes) is blocked. Any thread may call it.
 static inline __attribute__((always_inline)) bool guard_table_blocks(
 	const struct guard_table *table, const uint8_t *source, unsigned family)
 {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The messages of <run>/ledger.sock (SOCK_SEQPACKET). The control plane listens there as the
-// keeper: it holds the descriptor of the ledger (table/ledger.h) from one dataplane to the next.
+// The messages of <run>/ledger.sock (SOCK_SEQPACKET), by which calls survive a restart of the
+// dataplane. The ledger is a copy of the live TURN mappings in shared memory (table/ledger.h). The
+// control plane listens on the socket as the "keeper": it holds the ledger's descriptor from one
+// dataplane to the next.
 //
 //     dataplane                                       control plane
 //         |<-- KEEPER_OFFER, the old ledger or none --------|
@@ -21,8 +23,10 @@
 #define KEEPER_SOCKET "ledger.sock"
 
 enum {
-	KEEPER_GAP_MS = 30000, // calls end after so long without a dataplane (RFC 7675 5.1)
-	KEEPER_GROUPS = 32768, // of 64 descriptors: more than all ports of 16 addresses
+	KEEPER_GAP_MS = 30000, // Calls end if no dataplane runs for this long (RFC 7675 5.1).
+	// The most groups of 64 descriptors. That is more than one socket for each UDP port of 16
+	// addresses.
+	KEEPER_GROUPS = 32768,
 };
 
 enum keeper_kind {
@@ -31,31 +35,33 @@ enum keeper_kind {
 	KEEPER_RESTARTS,
 	KEEPER_STOPS,
 	KEEPER_COPIES,
-	// The dataplane ends with an error. Its TAPs must go, because a NIC that returns to the
-	// kernel may need the name.
+	// The dataplane exits with an error. The keeper must close its copies of the TAPs, because
+	// a NIC that returns to the kernel may need a TAP's name.
 	KEEPER_FAILS,
 };
 
-// Changes among 64 descriptors of the dataplane. Bit n stands for the number 64 * group + n.
+// Tells the keeper which descriptors have changed in one group of 64. Bit n of each mask stands for
+// the dataplane's descriptor 64 * group + n.
 struct keeper_copies {
 	uint64_t group;
-	uint64_t changed;  // the keeper closes its copies of these
+	uint64_t changed;  // descriptors whose old copies the keeper must close
 	uint64_t attached; // the changed descriptors that the message carries, in bit order
 };
 
-// The result of a replay.
+// What a new dataplane has restored from the previous dataplane's ledger.
 struct keeper_counts {
 	uint64_t allocations, permissions, channels;
-	uint64_t skipped; // records that were damaged or no longer fit
+	uint64_t skipped; // ledger records that were damaged or no longer fit
 };
 
 struct keeper_message {
 	uint32_t kind;     // enum keeper_kind
 	uint32_t replayed; // 1: the dataplane got a readable ledger at its start
-	uint64_t instance; // as in struct api_hello_answer
+	uint64_t instance; // identifies this run of the dataplane, as in struct api_hello_answer
 	union {
-		struct keeper_counts restored; // of KEEPER_DEPOSIT, like the two members above
-		struct keeper_copies copies;   // of KEEPER_COPIES
+		// Only KEEPER_DEPOSIT sets this member, `replayed` and `instance`.
+		struct keeper_counts restored;
+		struct keeper_copies copies; // the payload of KEEPER_COPIES
 	};
 };
 static_assert(sizeof(struct keeper_message) == 48, "crosses a process boundary");

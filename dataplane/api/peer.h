@@ -4,7 +4,8 @@
 #pragma once
 
 enum {
-	// The address is this machine's, and programs on it may be reached there. Without this
-	// flag, only the relayed ports of the relay's addresses are reachable.
+	// The peer's address belongs to this machine, and the client may reach local programs at
+	// it. Without this flag, the client reaches only relayed ports at the relay's own
+	// addresses.
 	API_PEER_HOST = 1,
 };

@@ -6,26 +6,32 @@
 #include "dataplane/api/messages.h"
 
 enum {
-	// In route.prefix.reserved: the routing table of the prefix. Table 0 applies to all
-	// packets. Table 1 + n applies to packets from listen address n, and is searched first.
-	// Tables 1 + n + 16 * k are searched after table 0, for k from 1 to API_TABLES_BEHIND.
-	// Table 1 + n + API_TABLES_SOURCE adds the source routes of address n to table 0. The
-	// longer prefix wins, and the source route wins a tie. An older dataplane refuses these
-	// tables.
+	// The index in route.prefix.reserved of the route's table number. For a packet from listen
+	// address n, the dataplane searches table 1 + n first, and then table 0, which applies to
+	// all packets. Then it searches the tables 1 + n + 16 * k, for k from 1 to
+	// API_TABLES_BEHIND.
+	//
+	// Table 1 + n + API_TABLES_SOURCE holds the source routes of address n, and is searched
+	// together with table 0. The longer prefix wins, and the source route wins a tie. An older
+	// dataplane refuses these tables.
 	API_PREFIX_TABLE = 0,
-	API_PREFIX_BACK = 1, // 1: a match continues the lookup in the next table
-	API_PREFIX_KERNEL =
-		2, // 1: if the route has no hops, the kernel sends its packets; it is no blackhole
+	// Index of a flag in route.prefix.reserved. 1: a match continues the lookup in the next
+	// table, as a "throw" route of Linux does.
+	API_PREFIX_BACK = 1,
+	// Index of a flag in route.prefix.reserved. 1: if the route has no next hops, its packets
+	// go to the kernel instead of being dropped.
+	API_PREFIX_KERNEL = 2,
 	API_TABLES_EACH = 16,
 	API_TABLES_BEHIND = 4,
 	API_TABLES_SOURCE = API_TABLES_EACH * (1 + API_TABLES_BEHIND),
 	API_TABLES = 1 + API_TABLES_SOURCE + API_TABLES_EACH,
-	// In route.reserved.
-	API_ROUTE_MTU = 0,        // 0: use the link's MTU
+	// Indexes in route.reserved.
+	API_ROUTE_MTU = 0,        // the route's MTU; 0: use the link's MTU
 	API_ROUTE_MTU_LOCKED = 1, // 1: ignore a smaller path MTU
 };
 
-// Returns the hop's weight minus 1, which gateway.reserved holds. An older dataplane ignores it.
+// Returns the next hop's multipath weight minus 1, which is stored in gateway.reserved. An older
+// dataplane ignores the weight.
 static inline uint16_t api_hop_extra_weight(const struct api_next_hop *hop)
 {
 	uint16_t extra;
@@ -33,7 +39,7 @@ static inline uint16_t api_hop_extra_weight(const struct api_next_hop *hop)
 	return extra;
 }
 
-// Returns the hop with the weight 1 + extra.
+// Returns a copy of the next hop whose multipath weight is 1 + extra.
 static inline struct api_next_hop api_hop_weighted(struct api_next_hop hop, uint16_t extra)
 {
 	memcpy(hop.gateway.reserved, &extra, sizeof(extra));

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A "way" numbers a client's transport. The dataplane identifies a client by its address, port and
-// way. Messages carry the way in the reserved member of the server's struct net_endpoint.
+// A "way" is a number for the transport by which a client is connected: UDP, or a TCP port of
+// relay-front. The dataplane identifies a client by its address, port and way. Messages carry the
+// way in the reserved member of the server's struct net_endpoint.
 #pragma once
 
 #include <stdbool.h>
@@ -8,7 +9,7 @@
 enum {
 	WAY_UDP = 0,
 	WAY_KERNEL = 4, // UDP that the kernel's NAT has redirected to the listen port
-	WAYS_MAX = 8,   // all others are TCP ports of a front (front.h)
+	WAYS_MAX = 8,   // all other ways below this are TCP ports of relay-front (front.h)
 };
 
 static inline bool way_is_front(unsigned way)

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Finds the file descriptors that a DPDK driver has opened for a queue. A worker needs them to
-// sleep, and to wipe their rings. The drivers do not expose them, so this file compares the open
-// descriptors before and after. Main lcore, while ports are set up.
+// sleep, and to wipe their rings. The drivers do not expose them, so this file compares the
+// process's open descriptors before and after the queue's setup. The main lcore calls these
+// functions while it sets up ports.
 #pragma once
 
 #include <stdbool.h>
@@ -15,7 +16,7 @@ enum descriptor_kind {
 	DESCRIPTOR_XDP,    // AF_XDP socket
 	DESCRIPTOR_PACKET, // AF_PACKET socket
 	DESCRIPTOR_TUN,    // TUN/TAP device
-	DESCRIPTOR_BPF,    // program, map or its types
+	DESCRIPTOR_BPF,    // BPF program, map or BTF type data
 };
 
 struct descriptors {
@@ -23,25 +24,26 @@ struct descriptors {
 };
 
 void descriptors_note(struct descriptors *descriptors);
-// Returns the lowest descriptor of that kind, from `from` on, that is not in `before`. Returns -1
-// if there is none.
+// Returns the lowest open descriptor of that kind that is at least `from` and is not in the
+// snapshot `before`. Returns -1 if there is none.
 int descriptors_new(const struct descriptors *before, enum descriptor_kind kind, int from);
 
 // Closes the descriptors of that kind that were opened between the two snapshots.
 void descriptors_close_new(const struct descriptors *before, const struct descriptors *after,
 	enum descriptor_kind kind);
 
-// Returns true for an eventfd.
+// Returns true if fd is an eventfd.
 bool descriptors_is_event(int fd);
 
-// Returns the address at which this process has mapped `offset` of a socket, or NULL. Sets *length
-// to whole pages.
+// Returns the address at which this process has mmap()ed the socket at `offset`, or NULL. Sets
+// *length to the mapping's size in bytes, a multiple of the page size.
 void *descriptors_mapping(int socket, uint64_t offset, size_t *length);
 
-// A socket that its driver may leave open or mapped. Either would keep the socket alive.
+// Identifies a driver's socket for later cleanup. The driver may leave the socket open or mapped,
+// and either would keep it alive.
 struct descriptors_socket {
 	int fd;
-	uint64_t inode; // 0: none
+	uint64_t inode; // the socket's inode; 0: there is no socket
 };
 struct descriptors_socket descriptors_socket(int fd);
 // Unmaps and closes the socket, unless its driver has done so.

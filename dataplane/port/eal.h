@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Starts DPDK's environment from the configuration: lcores,
-// memory, no telemetry, no files. DPDK's log is buffered, and shown only after a failure. Main
-// lcore.
+// Starts DPDK's environment (EAL) with the configured lcores and memory, without telemetry and
+// without files. DPDK's log is buffered, and shown only after a failure. Only the main lcore calls
+// these functions.
 #pragma once
 
 #include "lib/config/config.h"
@@ -14,14 +14,14 @@ enum { EAL_ERROR_SIZE = 1024 };
 struct eal {
 	bool hugepages;
 	int node;          // the NUMA node of the hugepages; -1: any
-	char warning[256]; // about hugepages; "": none
+	char warning[256]; // a warning about hugepages for the log; "": none
 	unsigned main_core;
 	unsigned worker_cores[64];  // CPU of each worker
 	unsigned worker_lcores[64]; // EAL's lcore id of each worker
 	bool shared_cores;          // fewer CPUs than lcores: some CPUs run several lcores
 };
 
-// Starts DPDK. Returns 0, or a negative errno and a message.
+// Starts DPDK and fills *eal. Returns 0, or a negative errno with a message in `error`.
 int eal_start(const struct config *config, struct eal *eal, char error[static EAL_ERROR_SIZE]);
 // Stops DPDK. Call it at exit, after the devices are closed.
 void eal_stop(void);

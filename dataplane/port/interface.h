@@ -7,7 +7,8 @@
 
 #include <stdint.h>
 
-// Reads the facts that interface_verdict needs. A fact that the driver does not report stays 0.
+// Reads the properties of the interface that interface_verdict needs to judge whether a port can
+// use it. A property that the driver does not report stays 0.
 int interface_facts(const char *name, struct interface_facts *out);
 // Returns the interface's index. It changes if the interface is deleted and created again.
 int interface_index(const char *name);

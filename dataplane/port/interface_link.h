@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// One interface as rtnetlink describes it.
+// Reads the properties of one network interface from rtnetlink.
 #pragma once
 
 #include "lib/net/interface_verdict.h"
 
 #include <stddef.h>
 
-// Reads an answer to RTM_GETLINK. Fills name, index, up, mtu, tx_dropped, mac, hardware and kind of
-// *out, and *master with the index of its master (0: none). Returns 0, the kernel's negative errno,
-// or -EBADMSG for any other message.
+// Parses the kernel's answer to RTM_GETLINK. Fills the members name, index, up, mtu, tx_dropped,
+// mac, hardware and kind of *out. Sets *master to the index of the interface's master, such as a
+// bridge, or to 0. Returns 0, the kernel's negative errno, or -EBADMSG for any other message.
 int interface_link_read(
 	const void *message, size_t length, struct interface_facts *out, uint32_t *master);
 // Queries the kernel for an interface by name, or by index if name is "". Fills its outputs and

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Opens the kernel's UDP sockets, for the socket port and the kernel's door. Any thread.
+// Opens ordinary UDP sockets, for the port type `socket` and for the slow path through the kernel
+// (server/host.h). Any thread may call these functions.
 #pragma once
 
 #include "lib/net/address.h"
@@ -15,23 +16,25 @@ union udp_name {
 enum kernel_socket_flags {
 	KERNEL_SOCKET_SHARED = 1, // each worker binds this address: SO_REUSEPORT
 	KERNEL_SOCKET_MERGES = 2, // one read may return many datagrams: UDP_GRO
-	KERNEL_SOCKET_BUSY = 4,   // it serves many flows, and gets larger buffers
-	KERNEL_SOCKET_ERRORS = 8, // it queues ICMP errors, which the caller must read: IP_RECVERR
+	KERNEL_SOCKET_BUSY = 4,   // the socket serves many flows, and gets larger buffers
+	KERNEL_SOCKET_ERRORS = 8, // IP_RECVERR: the caller must read queued ICMP errors
 };
 
 // Writes a socket address, and returns its length. address: 4 or 16 bytes.
 socklen_t udp_name_set(
 	union udp_name *name, unsigned family, const uint8_t *address, uint16_t port);
-// Converts a socket address. An IPv4 address that an IPv6 socket shows becomes IPv4 again.
+// Converts a socket address to a struct net_endpoint. An IPv4-mapped IPv6 address becomes an IPv4
+// address.
 struct net_endpoint udp_name_endpoint(const union udp_name *name);
 
 // Binds a socket, even if a socket of the previous dataplane still has the address (lasting.h).
-// Sets errno if it fails.
+// Returns false and sets errno if it fails.
 bool kernel_socket_bind(int fd, const struct net_endpoint *at);
 
-// Opens a bound socket that never blocks, sends without DF, and reports what worker/udp_reader.h
-// needs. An IPv6 socket takes datagrams from the `own` addresses, 16 at most, only by the loopback
-// interface. For IPv4 the kernel checks that itself. Returns the descriptor or a negative errno.
+// Opens a non-blocking UDP socket that is bound to `at`. The socket sends without DF, and delivers
+// the control messages that worker/udp_reader.h needs. `own` lists up to 16 addresses of the relay.
+// An IPv6 socket accepts datagrams from these addresses only on the loopback interface. For IPv4
+// the kernel checks that itself. Returns the descriptor or a negative errno.
 int kernel_socket_open(const struct net_endpoint *at, unsigned flags, const struct net_address *own,
 	unsigned own_count);
 

@@ -1,16 +1,17 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The descriptors that outlast the process, because the
-// control plane (the keeper) holds a copy of each (api/keeper.h). While no dataplane runs, the
-// sockets and the sk_lookup program keep the kernel from sending "port unreachable", and a TAP
-// keeps its addresses. Any thread may change the set, and the main lcore tells the keeper.
+// The set of descriptors that survive a restart of the dataplane. The control plane, called the
+// keeper here, holds a copy of each (api/keeper.h). While no dataplane runs, the sockets and the
+// sk_lookup program keep the kernel from sending "port unreachable". A TAP keeps its addresses. Any
+// thread may change the set, and the main lcore tells the keeper.
 #pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
 
-enum { LASTING_GROUPS = 32768 }; // of 64 descriptors
+enum { LASTING_GROUPS = 32768 }; // the most groups of 64 descriptors
 
-// Sends the changes of one group, with a bit for each descriptor. Returns false if that fails.
+// A callback that sends the changes in one group of 64 descriptors over the socket `keeper`.
+// `changed` and `added` have a bit for each descriptor. Returns false if sending fails.
 typedef bool lasting_sender(int keeper, unsigned group, uint64_t changed, uint64_t added);
 
 // Adds a descriptor to the set that survives a restart. Ignores a negative one.
@@ -18,14 +19,16 @@ void lasting_add(int fd);
 // Removes a descriptor from the set. Call it before close(), unless the process is ending.
 void lasting_remove(int fd);
 
-// Marks the whole set as changed, for a new keeper. Main lcore.
+// Marks every descriptor of the set as changed, so that lasting_send sends all to a newly connected
+// control plane. Main lcore.
 void lasting_renew(void);
-// Sends the set's changes to the keeper. If the connection is full, the next call sends the rest.
-// Main lcore.
+// Sends the set's changes to the control plane over the socket `keeper`. If the socket is full, the
+// next call sends the rest. Main lcore.
 void lasting_send(int keeper, lasting_sender *send);
 
-// Notes whether the keeper holds the previous dataplane's set. Call it while no worker runs.
+// Records whether the control plane still holds the previous dataplane's descriptors. Call it while
+// no worker runs.
 void lasting_set_inherited(bool inherited);
-// Returns true while the keeper holds the previous dataplane's descriptors. A port or an interface
-// that is in use may then be taken over.
+// Returns true while the control plane holds the previous dataplane's descriptors. This dataplane
+// may then take over a UDP port or an interface that is in use.
 bool lasting_inherited(void);

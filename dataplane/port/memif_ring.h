@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Adds interrupts and prefetching to DPDK's memif driver,
-// which has no API for them.
+// Adds interrupts and prefetching to DPDK's memif driver, which has no API for them.
 //
 // Interrupts: each memif ring has an eventfd, and a flag ("mask interrupts") that tells the sender
 // not to write to it. DPDK's driver creates the eventfds and honours the flag on both sides. But it
@@ -21,8 +20,8 @@
 
 struct rte_mempool;
 
-// Returns true if the receive queue has a known layout. The main lcore calls it after the port has
-// started with `pool`.
+// Returns true if the driver's private struct for this receive queue has a layout that memif_ring.c
+// knows. The main lcore calls it after the port has started with `pool`.
 bool memif_ring_known(uint16_t port, uint16_t queue, const struct rte_mempool *pool);
 
 // Enables or disables the peer's interrupts for this receive queue. Returns the eventfd, or -1 if
@@ -33,7 +32,7 @@ bool memif_ring_known(uint16_t port, uint16_t queue, const struct rte_mempool *p
 // visible when the peer's store buffer drains, well within a few polls.
 int memif_ring_interrupts(uint16_t port, uint16_t queue, bool wanted);
 
-// Prefetch the ring's memory: of up to `most` packets to receive, or of `count` packets to send.
-// The queue's worker calls them.
+// Prefetch packet memory in the ring: fetch_next for up to `most` packets to be received, and
+// fetch_free for `count` packets to be sent. The queue's worker calls them.
 void memif_ring_fetch_next(uint16_t port, uint16_t queue, unsigned most);
 void memif_ring_fetch_free(uint16_t port, uint16_t queue, unsigned count);

@@ -1,16 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Prefetches and wipes the frames in an AF_PACKET socket's
-// rings, where received and sent packets would otherwise remain. The rings are a mapping of the
-// socket, receive frames first, then as many to transmit; the driver uses TPACKET_V2, so each frame
-// begins with struct tpacket2_hdr.
+// Prefetches and wipes the frames in an AF_PACKET socket's rings, where received and sent packets
+// would otherwise remain. The rings are one mapping of the socket: the receive frames, then as many
+// transmit frames. The driver uses TPACKET_V2, so each frame begins with struct tpacket2_hdr.
 //
 // Free transmit frames belong to this worker, which can wipe them at any time. The kernel may write
 // to a free receive frame at any moment, but it fills them in ring order. So the worker skips the
 // next PACKET_RING_DISTANCE frames until no packet has come for a second. After that, a packet is
 // damaged only if it arrives within the 100 ns or so in which its frame is zeroed.
 //
-// Set-up and packet_ring_count_drops: main lcore. The rest: the worker that owns the queue. It
-// wipes right after it found no packet.
+// The main lcore calls the set-up functions and packet_ring_count_drops. The worker that owns the
+// queue calls the rest. It wipes right after a poll that found no packet.
 #pragma once
 
 #include <stdbool.h>
@@ -23,17 +22,18 @@ enum {
 };
 
 struct packet_ring {
-	uint8_t *receive, *transmit; // NULL: the rings were not found
+	uint8_t *receive, *transmit; // each ring's first frame; NULL: the rings were not found
 	uint32_t frame_size;
-	uint32_t frames;  // in each ring; a power of two
-	uint32_t taken;   // frames that the driver has received; the worker adds them
-	uint32_t newest;  // the frame received last when the wiping pass began
-	uint32_t visited; // frames of both rings in this pass; 2 * frames: the pass is done
+	uint32_t frames; // number of frames in each ring; a power of two
+	uint32_t taken;  // frames that the driver has received so far, as counted by the worker
+	uint32_t newest; // the frame received last when the wiping pass began
+	// Frames of both rings that this wiping pass has checked; at most 2 * frames.
+	uint32_t visited;
 };
 
-// Returns the number of frames for each ring: 4,096, and down to 1,024 for jumbo frames. The
-// receive ring has to hold the packets that come while another thread has the worker's core. Under
-// RLIMIT_MEMLOCK it returns 128 to 1,024, or 0 if those do not fit.
+// Returns how many frames each ring should have: 4,096, or as few as 1,024 for jumbo frames. The
+// receive ring has to hold the packets that come while another thread has the worker's core. If
+// RLIMIT_MEMLOCK limits the process, returns 128 to 1,024, or 0 if even those do not fit.
 uint32_t packet_ring_frames(uint32_t frame_size, unsigned queues);
 
 // Finds the rings of an AF_PACKET socket by its mapping. If that fails, returns -ENOENT and leaves

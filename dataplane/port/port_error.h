@@ -4,7 +4,8 @@
 
 #include "dataplane/port/port.h"
 
-// Writes "port NAME: " and the message. Returns result, for the caller to return.
+// Writes "port NAME: " and the formatted message into `error`. Returns `result` unchanged, so that
+// the caller can write `return port_fail(...)`.
 int port_fail(char error[static PORT_ERROR_SIZE], const struct port *port, int result,
 	const char *format, ...) __attribute__((format(printf, 4, 5)));
 // Writes a message as port_fail does, and appends the end of DPDK's log.

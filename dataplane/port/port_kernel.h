@@ -9,13 +9,14 @@ enum { PORT_ARGUMENTS_SIZE = 256 };
 bool port_sits_on_interface(const struct config_port *config);
 // Checks that the port's interface exists and is usable. Returns as port_check does.
 int port_kernel_check(struct port *port, char error[static PORT_ERROR_SIZE]);
-// Writes the driver's arguments, and sets the members that follow from the interface, such as
-// queues and mtu. Returns as port_check.
+// Writes the device arguments for DPDK's driver. Also sets the members of *port that depend on the
+// interface, such as `queues` and `mtu`. Returns 0, or a negative errno and a message.
 int port_kernel_arguments(struct port *port, char arguments[static PORT_ARGUMENTS_SIZE],
 	char error[static PORT_ERROR_SIZE]);
-// Steers the relay's packets to the started port.
+// Configures the BPF steering program, so that the relay's packets reach the started port.
 int port_kernel_steer(
 	struct port *port, const struct steer_config *config, char error[static PORT_ERROR_SIZE]);
-// Writes the cause of a failed queue setup, if it is known. result: the driver's error.
+// Writes a message into `error` that explains a failed queue setup, with the cause if it is known.
+// `result` is the driver's error, and is returned.
 int port_kernel_explain(const struct port *port, const struct rte_mempool *pool, int result,
 	char error[static PORT_ERROR_SIZE]);

@@ -10,7 +10,7 @@ struct rte_eth_dev_info;
 
 enum port_health {
 	PORT_HEALTHY,
-	PORT_RECOVERING, // the driver is at work, and the device must not be stopped
+	PORT_RECOVERING, // the driver is recovering from an error: do not stop the device
 	PORT_RESET,      // the port has to be closed and made again
 };
 
@@ -18,10 +18,12 @@ enum port_health {
 int port_pci_probe(struct port *port, char error[static PORT_ERROR_SIZE]);
 // Lowers the default number of queues to what the device reports.
 void port_pci_limit_queues(struct port *port, const struct rte_eth_dev_info *info);
-// Configures the device and calls `start`. After a failure it tries again with less: without
-// interrupts, without the planned RSS key, with fewer queues. port->warning says what is missing.
+// Configures the device and calls `start`. After a failure it retries with fewer features: without
+// interrupts, without the planned RSS key, with fewer queues. port->warning then names what is
+// missing.
 int port_pci_start(struct port *port, struct rte_mempool *pool,
 	int (*start)(struct port *, struct rte_mempool *, char[static PORT_ERROR_SIZE]),
 	char error[static PORT_ERROR_SIZE]);
-// Returns what the driver has reported since the start. Other types of ports are always healthy.
+// Returns whether the driver has reported a reset or a recovery since the port started. Ports other
+// than pci are always PORT_HEALTHY.
 enum port_health port_pci_health(const struct port *port);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A pool that scrubs each buffer when it is freed, for ports
-// that receive straight into its buffers (af_xdp, pci). Their drivers keep thousands of free
-// buffers, which the kernel or the NIC may fill at any moment. Nothing may write to those, so they
+// A buffer pool that zeroes ("scrubs") each buffer when it is freed. It serves ports that receive
+// straight into its buffers (af_xdp, pci). Their drivers keep thousands of free buffers, which the
+// kernel or the NIC may fill at any moment. The dataplane must not write to those buffers, so they
 // have to be clean before a driver gets them.
 //
 // DPDK's cache of a pool would hand a freed buffer out again without a callback. So this pool has
@@ -26,7 +26,7 @@ struct rte_mempool;
 int scrub_attach(struct rte_mempool *pool, struct rte_mempool *store, bool paged);
 
 bool scrub_is_attached(const struct rte_mempool *pool);
-// Tells if no buffer of a pool crosses a page, which a zero-copy driver needs.
+// Returns true if no buffer of the pool crosses a page boundary. A zero-copy driver needs that.
 bool scrub_is_paged(const struct rte_mempool *pool);
 // Returns the pool whose caches and ring hold the free buffers: the store if `pool` scrubs, else
 // `pool` itself.
@@ -36,9 +36,11 @@ struct rte_mempool *scrub_store(struct rte_mempool *pool);
 // or copied into buffers of a scrubbing pool.
 void scrub_note(struct rte_mbuf **mbufs, unsigned count);
 
-// Marks buffers that a worker transmits on a PCI port. The driver keeps a sent buffer until it
-// reuses the ring's slot, and not every driver can free it sooner.
+// Marks buffers that a worker transmits on a PCI port, so that scrub_sent can zero them later. The
+// driver keeps a sent buffer until it reuses the ring's slot, and not every driver can free it
+// sooner.
 void scrub_note_sent(struct rte_mbuf **mbufs, unsigned count, unsigned worker);
-// Zeroes a worker's marked buffers among the next few of the pool. The worker calls it long after
-// they were sent. from: NULL at first, then the last result. Returns NULL at the end of the pool.
+// Scans the next few buffers of the pool, and zeroes those that scrub_note_sent has marked for this
+// worker. The worker calls it long after they were sent. Returns the position to pass as `from` in
+// the next call, or NULL at the end of the pool. The first call passes NULL.
 const void *scrub_sent(struct rte_mempool *pool, const void *from, unsigned worker);

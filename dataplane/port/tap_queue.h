@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The driver of one queue of an exception TAP. It passes
-// whole frames to and from the kernel's network stack, and never waits. Only the worker that owns
-// the queue calls it.
+// Reads and writes one queue of an exception TAP, the interface that carries a port's non-relay
+// traffic to and from the kernel. The functions pass whole frames, and never block. Only the worker
+// that owns the queue calls them.
 #pragma once
 
 #include <stdbool.h>

@@ -9,15 +9,17 @@
 // Returns the capability that is missing for bringing up the ports ("CAP_NET_ADMIN", ...), or NULL.
 // If all ports are af_packet, CAP_NET_RAW and CAP_CHOWN are enough.
 const char *privileges_missing(const struct config *config);
-// Returns true if privileges_missing has found that no BPF program may be attached.
+// Returns true if privileges_missing has found that the process lacks the capabilities to attach
+// BPF programs.
 bool privileges_without_programs(void);
-// Lets workers take a real-time policy when they have no capabilities any more (real_time.h).
-// Returns 0, or a negative errno if that is not permitted, as in containers. The caller then logs
-// it and goes on.
+// Allows workers to switch to real-time scheduling after the process has dropped its capabilities
+// (real_time.h). Returns 0, or a negative errno if that is not permitted, as in containers. The
+// caller then logs the error and goes on.
 int privileges_real_time(void);
 // Locks all current and future memory, and excludes DPDK's memory from dumps. Call it once memory
 // and devices are set up. Returns 0, or a negative errno if that is not permitted, as in
 // containers. The caller then warns and goes on.
 int privileges_lock_memory(void);
-// Enters the sandbox. Call it before the workers read their first packet. Returns as sandbox_enter.
+// Enters the sandbox. Call it before the workers read their first packet. Returns the result of
+// sandbox_enter.
 int privileges_drop(char error[static SANDBOX_ERROR_SIZE]);

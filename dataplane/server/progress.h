@@ -9,5 +9,6 @@ enum { PROGRESS_SAY_MS = 5000 };
 void progress_begin(void);
 // Names the current step, for example "opening port af_xdp:eth0". Copies the text.
 void progress_step(const char *step);
-// Stops reporting. Call it before the process drops its privileges. It needs no progress_begin.
+// Stops reporting. Call it before the process drops its privileges. It is safe to call without
+// progress_begin.
 void progress_end(void);

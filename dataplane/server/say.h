@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The dataplane's log: its start, its ports and its end. Never anything about a packet, a client or
-// a peer. Main lcore.
+// Writes the dataplane's log, which covers its start, its ports and its exit. The log must never
+// mention a packet, a client or a peer. Only the main lcore logs.
 #pragma once
 
 #include <syslog.h> // LOG_ERR, LOG_WARNING, LOG_NOTICE, LOG_INFO

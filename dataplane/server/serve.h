@@ -18,19 +18,22 @@ struct serve {
 	struct watch watch;
 	struct sharing sharing;
 	uint64_t sockets_ms; // time of the next check for deleted socket files
-	uint64_t links_ms;   // when the links are read again
+	uint64_t links_ms;   // time of the next check of the ports' link states
 	struct unanswered unanswered;
-	bool stops_for_good; // SIGINT has come; after SIGTERM, calls wait for the next dataplane
+	// True after SIGINT, which ends all calls. After SIGTERM, calls wait for the next
+	// dataplane.
+	bool stops_for_good;
 };
 
-// Makes epoll, the doorbell and the signalfd (SIGTERM, SIGINT, SIGHUP are blocked for it). Returns
-// 0 or a negative errno.
+// Creates the epoll set, the doorbell by which workers wake the main lcore, and a signalfd. Blocks
+// SIGTERM, SIGINT and SIGHUP, so that they arrive on the signalfd. Returns 0 or a negative errno.
 int serve_open(struct serve *serve, struct dataplane *dataplane);
 // Opens the exception TAPs of the ports that need one. Returns 0, or a negative errno and a
 // message.
 int serve_exceptions(struct serve *serve, char error[static SOCKET_ERROR_SIZE]);
-// Opens the slow path through the kernel (server/host.h), or the socket port instead. Returns 0, or
-// a negative errno and the cause. The relay can run without the slow path.
+// Opens the slow path through the kernel (server/host.h). If the port's type is `socket`, opens its
+// listening sockets instead. Returns 0, or a negative errno and the cause. The relay can run
+// without the slow path.
 int serve_host(struct serve *serve, char error[static SOCKET_ERROR_SIZE]);
 // Applies the setting [guard] unallocated, which can leave unallocated relayed ports to the kernel.
 // Call it after serve_host. Returns 0, or a negative errno and a message.

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Cookies and path tokens of the native protocol
-// (docs/protocol/native.md). Both prove that a client receives packets at a transport address,
-// without state in the relay. Each has 12 bytes: `issued` (4, big endian) and a keyed hash of the
-// holder (8). All workers share the keys, which are new at each start (native_settings.h). A cookie
-// uses cookie_mac.h. A path token uses the reference SipHash-2-4, and also covers the handle. The
-// two keys differ, so neither passes for the other.
+// Cookies and path tokens of the native protocol (docs/protocol/native.md). Both prove that a
+// client receives packets at a transport address, without state in the relay. Each has 12 bytes:
+// `issued` (4, big endian) and a keyed hash of the holder (8). All workers share the keys, which
+// are new at each start (native_settings.h). A cookie uses cookie_mac.h. A path token uses the
+// reference SipHash-2-4, and also covers the handle. The two keys differ, so neither passes for the
+// other.
 //
 // `issued` is a tick (table/ticks.h, 1 to 2 ms) plus a random offset per start, which hides the
 // machine's uptime. Its signed difference orders two cookies. The replay checks of leases and moved
@@ -21,7 +21,8 @@
 #include <string.h>
 
 enum {
-	// A cookie may seem this far ahead, because the TSCs of two cores differ slightly.
+	// A cookie's time of issue may lie this far in the future, because the TSCs of two cores
+	// differ slightly.
 	COOKIE_AHEAD_TICKS = 64,
 };
 
@@ -51,7 +52,7 @@ static inline uint64_t cookie_tick(
 	const uint8_t *cookie, uint32_t offset, uint64_t now, int32_t *age)
 {
 	uint64_t tick = now >> TICKS_SHIFT;
-	// A slightly negative age means that the cookie is ahead of this clock.
+	// A slightly negative age means that a core whose clock is ahead has issued the cookie.
 	*age = (int32_t)((uint32_t)tick + offset - cookie_issued(cookie));
 	return tick - (uint64_t)(int64_t)*age;
 }
@@ -63,7 +64,7 @@ static inline bool cookie_good(const uint8_t *cookie, uint64_t hash, int32_t age
 	return (hash == have) & ((uint32_t)age + COOKIE_AHEAD_TICKS <= oldest + COOKIE_AHEAD_TICKS);
 }
 
-// ---- cookies. now: TSC; oldest: cookie_ticks ----
+// ---- cookies. `now` is the TSC; `oldest` is the highest valid age, from cookie_ticks ----
 
 static inline void cookie_make(const struct native_settings *native,
 	const struct cookie_holder *holder, uint64_t now, uint8_t out[static NATIVE_COOKIE_SIZE])
@@ -74,7 +75,8 @@ static inline void cookie_make(const struct native_settings *native,
 	cookie_write(out, native->tick_offset, tick, cookie_mac_of(&mac, holder, tick));
 }
 
-// Checks a cookie with a MAC that the caller has opened with native->cookie_key, once for a burst.
+// Returns true if the cookie was issued to this client, and is at most `oldest` ticks old. The
+// caller has prepared `mac` by cookie_mac_open with native->cookie_key, once for a whole burst.
 static inline __attribute__((always_inline)) bool cookie_check_by(const struct cookie_mac *mac,
 	const struct native_settings *native, const struct cookie_holder *holder, uint64_t now,
 	uint32_t oldest, const uint8_t *cookie)
@@ -92,9 +94,10 @@ static inline bool cookie_check(const struct native_settings *native,
 	return cookie_check_by(&mac, native, holder, now, oldest, cookie);
 }
 
-// ---- path tokens: for one handle at one source ----
+// ---- path tokens: each is valid for one handle at one source address ----
 
-// IPv4's and IPv6's inputs have different lengths, and SipHash hashes the length too.
+// Returns the keyed hash of a path token. IPv4 and IPv6 inputs cannot collide, because their
+// lengths differ and SipHash hashes the length too.
 static inline uint64_t path_token_hash(const struct native_settings *native,
 	const struct cookie_holder *holder, const struct native_handle *handle, uint64_t tick)
 {
@@ -104,7 +107,7 @@ static inline uint64_t path_token_hash(const struct native_settings *native,
 	input[words - 1] = handle->index | (uint64_t)handle->generation << 32;
 	struct siphash_key key;
 	memcpy(&key, native->path_key, sizeof(key));
-	// 40 bits of ticks are 50 years.
+	// Only 40 bits of the tick count are hashed. They cover 50 years.
 	const uint64_t last = (holder->port | tick << 16) & 0xFFFFFFFFFFFFFF;
 	return siphash_bytes(&key, input, words, last | (uint64_t)(words * 8 + 7) << 56, 2, 4);
 }

@@ -11,11 +11,11 @@ struct api_trunk_send;
 struct rte_mbuf;
 struct worker;
 
-// Takes a received burst through all stages; owns the mbufs.
+// Runs all stages on a burst that was received on `port`. Takes ownership of the mbufs.
 void pipeline_run(struct worker *worker, uint16_t port, struct rte_mbuf **mbufs, uint16_t count,
 	uint64_t now);
-// Runs the stages on up to BURST_MAX messages of the front's clients (api/front.h). They have the
-// form of received frames, and share one transport (way).
+// Runs the stages on up to BURST_MAX messages from TCP clients of relay-front (api/front.h). Each
+// mbuf looks like a received frame. All have the transport number `way` (api/ways.h).
 void pipeline_front(
 	struct worker *worker, unsigned way, struct rte_mbuf **mbufs, unsigned count, uint64_t now);
 // Runs the stages on datagrams from the worker's own sockets (worker/sockets.h).
@@ -31,10 +31,12 @@ int pipeline_send(struct worker *worker, const struct api_packet_send *send, con
 // Returns the number of devices, or a negative errno. Never blocks.
 int pipeline_deliver(struct worker *worker, const struct api_native_deliver *deliver,
 	const uint8_t *payload, uint64_t now);
-// Sends one message that the relay originates through a trunk (API_TRUNK_SEND), in this worker's
-// lane. Returns 0, or a negative errno that the API message lists. Never blocks.
+// Sends one message that the relay originates through a trunk to another relay (API_TRUNK_SEND).
+// The frame gets this worker's next frame number. Returns 0, or a negative errno that the API
+// message lists. Never blocks.
 int pipeline_trunk_send(struct worker *worker, const struct api_trunk_send *send,
 	const uint8_t *message, uint64_t now);
-// Retries packets held for unresolved neighbours or permissions, and gives up on old ones. Bounded
-// work; called once per loop turn when something is held.
+// Retries the packets that wait for a neighbour's MAC address or for a permission, and drops those
+// that have waited too long. Each call does a bounded amount of work. The loop calls it once a turn
+// while any packet waits.
 void pipeline_held(struct worker *worker, uint64_t now);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Ends the permissions and channels whose peers the rules no longer permit. Their allocations stay.
-// Owner worker.
+// Only the worker that owns the mappings calls it.
 #pragma once
 
 #include <stdbool.h>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Declarations that the trunk stages share
+// Declarations that the trunk stages share. A trunk is an encrypted link to another relay
 // (docs/protocol/native.md, first byte 8).
 //
 //    from a relay   trunk_open -> from_relay (data by address) -> transmit
@@ -9,7 +9,7 @@
 //    from a client  by_address -> to_relay -> trunk_seal -> transmit
 //                   by_handle -> trunk_seal -> transmit
 //
-// Owner worker.
+// Each worker calls these functions on its own state only.
 #pragma once
 
 #include "dataplane/stage/pass.h"
@@ -18,23 +18,24 @@
 
 // Events of a trunk that a worker reports to the main lcore.
 enum trunk_event_kind {
-	TRUNK_EVENT_HEARD = 1, // a first frame under a key
-	TRUNK_EVENT_PLACE,     // a frame from another transport address
+	TRUNK_EVENT_HEARD = 1, // the first frame under a new key has arrived
+	TRUNK_EVENT_PLACE,     // a frame has come from an address other than the trunk's
 	TRUNK_EVENT_PING,
 	TRUNK_EVENT_PONG,
-	TRUNK_EVENT_SAY,   // a message to send, from a worker with no lane in the trunk
-	TRUNK_EVENT_CHAFF, // a dummy frame that asks for an answer
+	// Asks main to send a message, because this worker cannot send in the trunk.
+	TRUNK_EVENT_SAY,
+	TRUNK_EVENT_CHAFF, // a dummy frame (cover traffic) has arrived that asks for an answer
 };
 struct trunk_event {
 	uint32_t slot;
 	uint16_t generation;
 	uint8_t kind;
-	uint8_t size; // of message
+	uint8_t size; // bytes used in `message`
 	union {
 		struct {
-			struct net_endpoint remote; // the source
-			uint64_t time;              // of PING and PONG
-			bool carried;               // it came inside another trunk
+			struct net_endpoint remote; // the frame's source address
+			uint64_t time;              // the `time` field of a PING or PONG
+			bool carried;               // the frame came inside another trunk's frame
 			uint8_t transaction[NATIVE_TRANSACTION_SIZE];
 		};
 		uint8_t message[48];
@@ -43,8 +44,8 @@ struct trunk_event {
 
 // Reports an event to the main lcore. worker/trunk_doors.c implements this function and the next.
 void worker_trunk_event(struct worker *worker, const struct trunk_event *event);
-// Passes a trunk's message to the control plane, and owns the mbuf. Fills in remote, server, length
-// and worker.
+// Passes a message from a trunk to the control plane, and takes ownership of the mbuf. The caller
+// need not set remote, server, length and worker of *punt: this function supplies them.
 void worker_punt_trunk(struct worker *worker, struct rte_mbuf *mbuf, const struct headers *headers,
 	const struct api_trunk_punt *punt);
 
@@ -61,15 +62,16 @@ static inline struct net_endpoint trunk_source(const struct headers *h)
 	return source;
 }
 
-// Compares an address of the packet's family with its source. A memcmp whose length is not a
-// constant would be a call.
+// Returns true if `address`, of the packet's family, equals the packet's source address. Each
+// memcmp has a constant length, so that the compiler inlines it.
 static inline bool same_source(const uint8_t *address, const struct headers *h)
 {
 	return h->family == NET_IPV4 ? memcmp(address, h->source, 4) == 0
 				     : memcmp(address, h->source, 16) == 0;
 }
 
-// Decrypts frames that arrived inside the frames of another trunk. headers[] describes them.
+// Decrypts the listed frames, which have arrived inside the frames of another trunk. The burst's
+// headers[] must describe these inner frames.
 void trunk_open_carried(struct pass *pass, const struct pass_list *list);
 // Handles a handshake packet: HELLO, COOKIE or PART.
 void trunk_handshake(struct pass *pass, unsigned at);
@@ -80,8 +82,8 @@ void trunk_control(
 // that. Takes ownership of the packet.
 void trunk_punt(struct pass *pass, unsigned at, struct api_trunk_punt *punt);
 
-// A frame's header (its first 16 bytes) and nonce. Each is written by one store, because the cipher
-// loads it as a whole right afterwards. Several stores would stall store forwarding.
+// 16 bytes that are written by a single store: a frame's header, or its nonce. The cipher loads
+// them as a whole right afterwards, and several smaller stores would stall store forwarding.
 typedef uint64_t trunk_pair __attribute__((vector_size(16), aligned(1), may_alias));
 static inline void trunk_nonce(uint8_t out[static 16], const struct trunk_frame *frame)
 {
@@ -97,7 +99,9 @@ static inline void trunk_header(
 	*(trunk_pair *)out = (trunk_pair){first, __builtin_bswap64(frame->number)};
 }
 
-// Bytes a second of one trunk, of this worker; a second's worth at once.
+// Charges `bytes` to this worker's rate limit for one trunk, a token bucket that holds one second
+// of native->trunk_bytes. Returns false, and charges nothing, if the limit is exceeded. A trunk
+// with API_TRUNK_PEER has no limit.
 static inline bool trunk_affords(
 	const struct worker *worker, struct trunk_line *line, unsigned bytes, uint32_t tick)
 {
@@ -120,8 +124,9 @@ static inline bool trunk_affords(
 	return true;
 }
 
-// Hands a packet from a client, as received, to a worker that has a lane in that trunk. Returns
-// false if this worker has a lane, or the packet was handed over before.
+// Passes a client's packet, unchanged, to another worker if this worker cannot send in the trunk.
+// Only workers with an id below line->lanes can. Returns true if it has passed the packet on.
+// Returns false if this worker can send, or if the packet was handed over before.
 static inline bool trunk_hand_off(struct pass *pass, unsigned at, const struct trunk_line *line)
 {
 	struct worker *worker = pass->burst.worker;
@@ -133,18 +138,20 @@ static inline bool trunk_hand_off(struct pass *pass, unsigned at, const struct t
 	return true;
 }
 
-// Queues the payload of headers[at] for encryption into that trunk. TRUNK_FRAME_HEADER bytes must
-// be free between the headers and the payload.
+// Queues the payload of packet `at` for encryption into the trunk in `slot`. TRUNK_FRAME_HEADER
+// bytes must be free between the packet's headers and its payload.
 static inline void trunk_seal_later(struct pass *pass, unsigned at, uint32_t slot)
 {
 	pass->trunk_slot[at] = slot;
 	pass_list_add(&pass->seal, at);
 }
 
-// Encrypts a burst that other workers have handed over for this worker's lane (PACKET_INTO_TRUNK).
+// Encrypts a burst that other workers have handed over for this worker to send into trunks
+// (PACKET_INTO_TRUNK).
 void trunk_seal_handed(struct pass *pass);
 
-// Seals `size` bytes at `inside` in place: the header goes before them, the tag behind. Returns the
-// frame's size, or 0 if this worker has no key.
+// Encrypts `size` bytes at `inside` in place as one trunk frame. Writes the frame's header before
+// them, and the tag after them. Returns the frame's size, or 0 if this worker has no key for the
+// trunk.
 size_t trunk_seal_bytes(struct worker *worker, struct trunk_line *line, uint8_t *inside,
 	size_t size, uint32_t tick);

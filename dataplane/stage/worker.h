@@ -14,69 +14,76 @@
 struct rte_mbuf;
 struct rte_mempool;
 struct mappings;     // table/mappings.h: this worker's allocations, permissions, channels
-struct relay_ports;  // table/relay_ports.h: shared, port -> owner
-struct next_hops;    // table/next_hops.h: shared, main writes
-struct client_index; // table/client_index.h: shared, client -> owner
-struct guard;        // table/guard_budgets.h: this worker's budgets
-struct guard_table;  // table/guard_rules.h
-struct leases;       // table/leases.h: shared, main writes
-struct handles;      // table/handles.h: shared
-struct meter_limits; // table/meters.h
+struct relay_ports;  // table/relay_ports.h: the worker that owns each relayed port; shared
+struct next_hops;    // table/next_hops.h: routes and neighbours; shared, main writes them
+struct client_index; // table/client_index.h: the worker that owns each client; shared
+struct guard;        // table/guard_budgets.h: this worker's rate limits for strangers
+struct guard_table;  // table/guard_rules.h: the blocked source prefixes
+struct leases;       // table/leases.h: where native clients are reached; shared, main writes
+struct handles;      // table/handles.h: the ends of native calls; shared
+struct meter_limits; // table/meters.h: bandwidth limits
 struct native_settings;
-struct node_addresses; // table/own_addresses.h
+struct node_addresses; // table/own_addresses.h: the relay's own addresses and ports
 struct worker_machine; // worker/worker_machine.h: queues, rings, buffers
 
 struct worker {
 	uint16_t id;
 	uint16_t core;
-	bool backlog;       // packets pile up in the receive queue of the present burst
-	bool sends_control; // the frames that leave now have priority under the node's limit
-	const struct node_addresses *addresses; // worker: rw, main: rw before it runs
+	bool backlog; // packets pile up in the receive queue of the present burst
+	// The frames being sent are control messages, with priority under [node] bandwidth.
+	bool sends_control;
+	const struct node_addresses *addresses; // main sets it only before the worker runs
 	struct mappings *mappings;
 	struct relay_ports *relay_ports;
 	struct next_hops *next_hops;
-	struct client_index *client_index; // shared; NULL: one worker
+	struct client_index *client_index; // shared by all workers; NULL if there is only one
 	struct guard *guard;
-	const struct guard_table *blocked;    // worker: rw, main: rw before it runs; NULL: none
-	struct leases *leases;                // shared
-	struct handles *handles;              // shared
-	const struct native_settings *native; // worker: rw, main: rw before it runs
-	struct meter_limits *limits;          // shared; NULL: none
+	// The blocked source prefixes, or NULL if there are none. Main sets it only before the
+	// worker runs.
+	const struct guard_table *blocked;
+	struct leases *leases;                // shared by all workers
+	struct handles *handles;              // shared by all workers
+	const struct native_settings *native; // main sets it only before the worker runs
+	struct meter_limits *limits;          // bandwidth limits, shared by all workers; NULL: none
 	struct rte_mempool *pool;
-	struct stats stats; // worker: rw, main: ro
+	struct stats stats; // the worker writes these counters, and main reads them
 	// True: packets from this port never have a partial UDP checksum (offload).
 	bool port_checksums_whole[PORTS_MAX];
 	// True: the kernel gets this port's other packets directly (AF_XDP, AF_PACKET), so the
 	// worker drops packets that are not for the relay.
 	bool port_has_kernel[PORTS_MAX];
-	struct worker_machine *machine; // the stages do not use it
+	struct worker_machine *machine; // queues, rings and buffers; the stages do not use them
 };
 
-// ---- doors out of the stages; worker/doors.c implements them, unit tests fake them. Each takes
-// ownership of the mbuf, and none waits. ----
+// ---- The functions ("doors") by which packets leave the stages. worker/doors.c implements them,
+// and unit tests fake them. Each takes ownership of its mbufs, and none blocks. ----
 
 // Buffers finished frames for one port, in order. The loop sends them at the end of its turn.
 void worker_transmit(struct worker *worker, struct rte_mbuf **mbufs, unsigned count, uint16_t port);
-// Passes a UDP payload to the control plane. context: the client's allocation, or allocation_id 0.
-// The mbuf holds the whole frame, which headers describes.
+// Passes a UDP payload to the control plane. `context` describes the client's allocation; its
+// allocation_id is 0 if the client has none. The mbuf holds the whole frame, which `headers`
+// describes.
 void worker_punt(struct worker *worker, struct rte_mbuf *mbuf, const struct headers *headers,
 	uint16_t port, const struct api_allocation_context *context);
-// Passes a native message to the control plane. Fills in source, destination, worker, port and
-// length.
+// Passes a message of the native protocol to the control plane. The caller need not set source,
+// destination, worker, port and length of *punt: this function supplies them.
 void worker_punt_native(struct worker *worker, struct rte_mbuf *mbuf, const struct headers *headers,
 	uint16_t port, const struct api_native_punt *punt);
-// Passes a frame to the kernel by the port's exception TAP. Drops and counts it if the port has
-// none. With API_NO_PORT, it passes an IP packet by a socket (worker/sockets.h).
+// Passes a frame to the kernel through the port's TAP interface. Drops and counts the frame if the
+// port has no TAP. If `port` is API_NO_PORT, the mbuf holds an IP packet, which is sent through a
+// socket (worker/sockets.h).
 void worker_to_kernel(struct worker *worker, struct rte_mbuf *mbuf, uint16_t port);
-// Hands a frame, as received, to the worker that owns its mapping. A hairpinned packet has been
-// rewritten as if the peer had sent it.
+// Hands a frame, as it was received, to the worker `owner` that has its mapping. A packet from one
+// relayed port to another (hairpin) must already look as if the peer had sent it.
 void worker_hand_off(struct worker *worker, uint16_t owner, struct rte_mbuf *mbuf, uint16_t port);
-// Asks the control plane to have the kernel resolve a neighbour; rate limited by the caller.
+// Asks the control plane to have the kernel resolve a neighbour's MAC address. The caller limits
+// the rate of these requests.
 void worker_want_neighbour(struct worker *worker, const struct api_neighbour_wanted *wanted);
 // Tells the control plane that the dataplane has ended an allocation, for example by expiry.
 void worker_expired(struct worker *worker, uint64_t allocation_id);
-// Prepares the kernel for a relayed port that this worker has claimed (worker/sockets.c). Returns 0
-// or a negative errno: -EADDRINUSE if another program has it, -EMFILE if no descriptor is left.
+// Prepares the kernel for a relayed port that this worker has claimed (worker/sockets.c). `own` is
+// the index of the relay's address. Returns 0 or a negative errno: -EADDRINUSE if another program
+// has the port, -EMFILE if no descriptor is left.
 int worker_open_port(struct worker *worker, unsigned own, uint16_t port);
 // Undoes worker_open_port. Call it before the port is released.
 void worker_close_port(struct worker *worker, unsigned own, uint16_t port);

@@ -12,7 +12,7 @@ struct guard_table; // table/guard_rules.h
 struct worker_settings {
 	struct node_addresses addresses;
 	struct native_settings native;
-	const struct guard_table *blocked; // NULL: no source is blocked
-	bool may_rest;                     // idle = sleep
-	unsigned latency_us;               // how long a sleeping worker may coalesce packets
+	const struct guard_table *blocked; // the blocked source prefixes; NULL: none
+	bool may_rest;                     // an idle worker may sleep: the setting `idle = sleep`
+	unsigned latency_us; // how long a worker may sleep to collect packets into one burst
 };

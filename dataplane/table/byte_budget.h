@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Rate limits in bytes a second for data by address: for each
-// sender, and for each destination address. A keyed hash picks a slot in a table of fixed size.
-// Keys that collide share the slot, as in guard_budgets.h. The table stores no address. A full slot
-// allows one second of traffic. Owner worker.
+// Rate limits, in bytes a second, for native data that is sent to an address instead of a handle.
+// One table limits each sender, and another each destination address. A keyed hash picks a slot in
+// a table of fixed size. Keys that collide share the slot, as in guard_budgets.h. The table stores
+// no address. A full slot allows one second of traffic. Each worker has its own tables.
 //
-// A slot is the word of a token bucket (lib/rate/token_bucket.h). Its time counts in bytes, so a
-// packet needs no multiplication.
+// A slot is a token bucket in one word: the time at which the bucket is full again
+// (lib/rate/token_bucket.h). The clock counts in bytes, so a packet needs no multiplication.
 #pragma once
 
 #include "dataplane/table/keyed_hash.h"
@@ -20,27 +20,29 @@
 enum { BYTE_BUDGET_SLOTS = 1 << 15 };
 
 struct byte_clock {
-	uint64_t now;   // bytes that a slot could have regained since the start
-	uint64_t limit; // one second later; no slot is above it
+	// The current time, in bytes that a bucket could have regained since the start.
+	uint64_t now;
+	uint64_t limit; // `now` plus one second of bytes; no slot's value exceeds it
 };
 
 struct byte_budget {
 	struct keyed_hash_key key;
-	uint64_t *slots; // 0 is full, so fresh memory needs no setting up
+	uint64_t *slots; // token buckets; 0 means full, so zeroed memory is ready for use
 	struct byte_clock clock;
-	uint32_t rate, tick; // at the last use of the clock
+	uint32_t rate, tick; // bytes a second, and the tick, at the last update of `clock`
 	uint64_t hz;
-	uint64_t per_tick; // bytes of that rate, times 256
-	uint8_t fraction;  // of a byte that the clock lacks, times 256
+	uint64_t per_tick; // bytes that a bucket regains in one tick, times 256
+	uint8_t fraction;  // the remainder of clock.now, in 1/256 of a byte
 };
 
 // Allocates the table. Returns false without memory.
 bool byte_budget_open(struct byte_budget *budget, uint64_t hz, int socket);
 void byte_budget_close(struct byte_budget *budget);
-// Sets the clock for another tick or another rate.
+// Advances budget->clock to `tick`, and applies `rate` (bytes a second) from then on.
 void byte_budget_advance(struct byte_budget *budget, uint32_t rate, uint32_t tick);
 
-// Makes the key of a sender: an IPv4 address or an IPv6 /56, whatever ports it has.
+// Returns the key that identifies a sender: its IPv4 address or its IPv6 /56 prefix. The port is
+// ignored.
 static inline uint64_t byte_budget_sender_key(const uint8_t *source, unsigned family)
 {
 	// Loads whole words, because a word that was stored in pieces stalls store forwarding.
@@ -73,7 +75,7 @@ static inline void byte_budget_prefetch(const struct byte_budget *budget, uint64
 	__builtin_prefetch(byte_budget_slot(budget, hash), 1);
 }
 
-// Returns the clock at a tick. rate: bytes a second.
+// Returns the budget's clock after advancing it to `tick`. `rate` is in bytes a second.
 static inline struct byte_clock byte_budget_clock(
 	struct byte_budget *budget, uint32_t rate, uint32_t tick)
 {
@@ -82,13 +84,15 @@ static inline struct byte_clock byte_budget_clock(
 	return budget->clock;
 }
 
-// Returns the value of a slot after a charge. The charge is allowed if that is at most clock.limit.
+// Returns the value that the token bucket `slot` would have after a charge of `bytes`. The charge
+// is allowed if the result is at most clock.limit.
 static inline uint64_t byte_slot_charged(uint64_t slot, struct byte_clock clock, unsigned bytes)
 {
 	return token_bucket_after(slot, clock.now, bytes);
 }
 
-// Charges a slot. Over budget, it returns false and charges nothing.
+// Takes `bytes` from the token bucket *slot. Returns false, and takes nothing, if the bucket has
+// too few.
 static inline bool byte_slot_spend(uint64_t *slot, struct byte_clock clock, unsigned bytes)
 {
 	const uint64_t charged = byte_slot_charged(*slot, clock, bytes);

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// One worker's entries in the channel cache of the XDP programs (ebpf/cache.h). An entry is a copy
-// of one direction of a session. It is wiped with its session at the latest.
-// stage/cache_upkeep.c decides what is in the cache.
+// One worker's entries in the channel cache, from which the XDP programs relay packets without a
+// worker (ebpf/cache.h). An entry is a copy of one direction of a session, which is a bound TURN
+// channel. The entry is wiped when its session ends, at the latest. stage/cache_upkeep.c decides
+// what is in the cache.
 //
-// Owner worker. Main creates and frees this, and sets `exits`, while no worker runs.
+// Only the owning worker uses this struct. Main creates and frees it, and sets `exits`, while no
+// worker runs.
 #pragma once
 
 #include "dataplane/table/limits.h"
@@ -22,8 +24,8 @@ struct cached_channel {
 	enum cache_direction direction;
 };
 
-// A direction of a session that needs a review: it had a packet without a cache entry, or its entry
-// is stale.
+// One direction of a channel that cache_upkeep has to look at. Either the worker has relayed a
+// packet that had no cache entry, or the entry is stale.
 struct cached_note {
 	uint32_t session;
 	enum cache_direction direction;
@@ -31,41 +33,44 @@ struct cached_note {
 
 // An egress port of the XDP programs.
 struct cached_exit {
-	uint32_t ifindex; // 0: the programs cannot send through this port
+	uint32_t ifindex; // the port's interface; 0: the XDP programs cannot send through it
 	uint8_t tally;
-	bool redirects; // it takes frames from other ports' programs
+	bool redirects; // the XDP programs of other ports can redirect frames to this port
 };
 
-// The walk over all entries that renews them.
+// The state of the periodic pass over all cache entries that renews them.
 struct cached_sweep {
-	uint32_t cursor;  // position that was reviewed last; it moves down
-	uint32_t length;  // of the list when this pass began
-	uint32_t tick;    // of the last step
-	uint32_t hurried; // entries that are left to review since next hops changed
-	uint32_t epochs;  // of the next hops, at the last step
-	uint64_t credit;  // remainder of entries * ticks, below one period
+	uint32_t cursor;  // index in `list` of the entry that was checked last; it counts down
+	uint32_t length;  // number of entries when this pass began
+	uint32_t tick;    // time of the pass's last step
+	uint32_t hurried; // entries still to check at the faster pace after next hops have changed
+	uint32_t epochs;  // the next hops' change counter (epoch) at the last step
+	uint64_t credit; // carry between steps, in entries * ticks; each full period buys one entry
 };
 
 struct cached_channels {
 	const struct steer_cache *shared;
-	uint16_t owner; // as cache_entry has it
+	uint16_t owner; // worker number + 1, the value of cache_entry.owner
 	struct cached_exit exits[PORTS_MAX];
 	struct cached_sweep sweep;
 	uint32_t sessions;
-	uint32_t (*places)[CACHE_DIRECTIONS]; // of each session: position in `list` + 1; 0: none
+	// For each session and direction, the index of its entry in `list` plus 1, or 0 if it has
+	// no entry.
+	uint32_t (*places)[CACHE_DIRECTIONS];
 	uint32_t note_count;
 	struct cached_note notes[CACHED_NOTES_MAX];
 	uint32_t count;
 	struct cached_channel list[CACHE_ENTRIES];
 };
 
-// Returns NULL if there is no memory. sessions: size of the worker's pool.
+// Creates a worker's empty list of cache entries. `sessions` is the size of the worker's pool of
+// channels. Returns NULL if out of memory.
 struct cached_channels *cached_channels_create(
 	const struct steer_cache *shared, uint16_t worker, uint32_t sessions);
-// Wipes the worker's entries, and frees the rest. NULL is fine.
+// Wipes the worker's entries in the shared cache, and frees `cached`. Accepts NULL.
 void cached_channels_free(struct cached_channels *cached);
 
-// Returns NULL if that direction of the session has no entry.
+// Returns the cache entry for that direction of the session, or NULL if there is none.
 static inline struct cached_channel *cached_channels_find(
 	struct cached_channels *cached, uint32_t session, enum cache_direction direction)
 {
@@ -73,11 +78,12 @@ static inline struct cached_channel *cached_channels_find(
 	return place ? &cached->list[place - 1] : NULL;
 }
 
-// Claims an entry in the set of `from`. It relays nothing before cached_channel_write. Returns NULL
-// if the set is full.
+// Claims a free cache entry in the hash bucket (set) of the flow `from`. The entry relays nothing
+// until cached_channel_write fills it. Returns NULL if the bucket is full.
 struct cached_channel *cached_channels_add(struct cached_channels *cached, uint32_t session,
 	enum cache_direction direction, const union cache_flow *from);
-// Sets what the entry does, and until when. If only the time changes, no packet misses the entry.
+// Fills a cache entry: the XDP program applies `rewrite` to packets of the flow `from` until
+// `expires`. If only `expires` changes, the entry stays usable during the write.
 void cached_channel_write(const struct cached_channel *channel, const union cache_flow *from,
 	const struct cache_rewrite *rewrite, uint64_t expires);
 // Tells if the entry has relayed a packet since the last call.
@@ -85,10 +91,12 @@ bool cached_channel_was_used(const struct cached_channel *channel);
 // Wipes the entry. The list's last entry takes its position.
 void cached_channels_remove(struct cached_channels *cached, struct cached_channel *channel);
 
-// Notes the sessions of packets that the worker has relayed itself. Skips MAPPINGS_NONE.
+// Notes the sessions whose packets the worker has relayed itself, as candidates for the cache.
+// Skips elements that are MAPPINGS_NONE.
 void cached_channels_offer(struct cached_channels *cached, enum cache_direction direction,
 	const uint32_t *sessions, unsigned count);
-// Has the session's entries reviewed at the end of this turn. cached may be NULL.
+// Notes that a session has changed, so that cache_upkeep updates its entries at the end of this
+// turn. `cached` may be NULL.
 void cached_channels_changed(struct cached_channels *cached, uint32_t session);
 // Wipes the session's entries. cached may be NULL.
 void cached_channels_end(struct cached_channels *cached, uint32_t session);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// AES-256-GCM for workers: nonces of 12 bytes, tags of 16, always in place.
-// x86-64 takes it and the CRC-32 from IPsec-MB. arm64 takes Nettle, and its CRC instructions.
+// AES-256-GCM for workers, with nonces of 12 bytes and tags of 16, always in place. On x86-64, the
+// cipher and the CRC-32 come from IPsec-MB. On arm64, they come from Nettle and the processor's CRC
+// instructions.
 //
 // Up to version 1.3 of IPsec-MB, each call clears its variable imb_errno. Workers that seal and
 // open at the same time would wait for that variable's cache line at each packet. So each worker
@@ -19,7 +20,7 @@
 
 struct cipher {
 	aes_gcm_enc_dec_t encrypt, decrypt;
-	crc32_fn_t crc; // NULL: not opened
+	crc32_fn_t crc; // NULL until ciphers_open has prepared this cipher
 };
 #else
 #include "dataplane/table/gcm_nettle.h"
@@ -29,11 +30,12 @@ struct gcm_key_data {
 };
 
 struct cipher {
-	uint32_t (*crc)(const void *data, uint64_t size); // NULL: not opened
+	uint32_t (*crc)(const void *data, uint64_t size); // NULL until ciphers_open
 };
 #endif
 
-// Main: w before a worker needs it; workers: ro.
+// One cipher for each worker. Main writes an element before its worker needs it, and the worker
+// only reads it.
 extern struct cipher ciphers[WORKERS_MAX];
 
 static inline const struct cipher *cipher_of(unsigned worker)
@@ -86,7 +88,8 @@ static inline uint32_t cipher_crc(const struct cipher *cipher, const uint8_t *da
 // Prepares the ciphers for that number of workers. Keeps the ciphers that are already open. Returns
 // false without memory, or on a processor without AES or carry-less multiplication.
 bool ciphers_open(unsigned workers);
-// Expands a key for all workers. Needs ciphers_open.
+// Computes the AES-GCM key schedule, which any worker may then use. Call ciphers_open first.
 void ciphers_expand(const uint8_t key[static AES256GCM_KEY_SIZE], struct gcm_key_data *out);
-// Tells whether the library uses VAES, which reads other parts of a key. Needs ciphers_open.
+// Returns true if the library uses VAES instructions, with which it reads other parts of an
+// expanded key. Call ciphers_open first.
 bool ciphers_use_vaes(void);

@@ -1,17 +1,18 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Onion circuits (docs/protocol/onion.md, lib/wire/cell.h):
-// this relay's part of each, with its keys, replay window and budgets. Pairs of clients are in a
-// separate table, that of handles.
+// This relay's part of each onion circuit: its keys, replay window and rate limits
+// (docs/protocol/onion.md, lib/wire/cell.h). A circuit is a path through several relays, and
+// carries datagrams of fixed size (cells). Calls between clients are in a separate table, that of
+// handles.
 //
 //    client's side --- index 2k | index 2k + 1 --- next relay, or nothing: the circuit ends here
 //
 // Both indexes have CELL_INDEX_BIT set, so they never collide with a pair's indexes.
 //
-// Place. A client behind a circuit that ends here gets a transport address that no host can have:
-// 0.a.b.c or 0:ab::c, and a port. Its packets pass the stages with that source address, and packets
-// to that address go back as cells. So leases, handles, cookies and budgets treat it like any other
-// client. The port is the circuit's position + 1, c is the low half of its generation, and ab is
-// the same for all circuits of one trunk or of one client network.
+// Place. If a circuit ends here, its client gets a placeholder address ("place") that no host can
+// have: 0.a.b.c or 0:ab::c, and a port. The client's packets pass the stages with that source
+// address, and packets to that address go back as cells. So leases, handles, cookies and budgets
+// treat it like any other client. The port is the circuit's position + 1, and c is the low byte of
+// its generation. ab is the same for all circuits of one trunk or of one client network.
 //
 // Paced circuits. The relay sends exactly one cell back for each client cell that ends here.
 // Packets for the client wait in `held` for its next cell, so timing does not reveal whether cells
@@ -39,70 +40,83 @@
 #include <stdint.h>
 
 enum {
-	CIRCUITS_PORT = 0xFFFE, // in place of a port's number: leads to cell_seal
-	// The MTU towards a client behind a circuit: the longest datagram to a client behind IPv6's
-	// headers.
+	// A pseudo port number: packets sent to it go to the stage cell_seal.
+	CIRCUITS_PORT = 0xFFFE,
+	// The MTU towards a client behind a circuit: the longest datagram that a large cell carries
+	// to it, plus the IPv6 and UDP headers.
 	CIRCUITS_MTU = HEADERS_IPV6_LENGTH + HEADERS_UDP_LENGTH + CELL_LARGE_TEXT - CELL_LENGTH -
 		       CELL_CUT_MAX,
 	CIRCUITS_SWEEP_MS = 100,
-	CIRCUITS_SWEEP_PART = 1024, // places
-	CIRCUITS_HELD = 8,          // for one client
-	CIRCUITS_HELD_ALL = 4096,   // packet buffers
+	CIRCUITS_SWEEP_PART = 1024, // table slots that circuits_expire scans as one part
+	CIRCUITS_HELD = 8,          // the most packets queued for one paced circuit
+	CIRCUITS_HELD_ALL = 4096,   // the most packets queued for all paced circuits together
 };
 
-enum circuit_way { CIRCUIT_AWAY, CIRCUIT_BACK, CIRCUIT_WAYS }; // from the client, and to it
+// The direction of a cell: away from the client, or back to it.
+enum circuit_way { CIRCUIT_AWAY, CIRCUIT_BACK, CIRCUIT_WAYS };
 
 struct circuit {
-	_Alignas(64) _Atomic uint16_t generation; // 0: not live
-	// main: w before generation; workers: ro
-	uint8_t class;        // enum cell_class
-	uint8_t server;       // listen address of the client or its place, as in struct allocation
-	uint8_t family;       // of client: enum net_family or NET_TRUNK
-	uint8_t place_family; // enum net_family
+	_Alignas(64) _Atomic uint16_t generation; // 0: the slot holds no live circuit
+	// Main writes the members from `class` to `deadline` before it sets `generation`. Workers
+	// only read them.
+	uint8_t class;  // enum cell_class
+	uint8_t server; // index of the listen address that the client uses, as in struct allocation
+	uint8_t family; // address family of `client`: enum net_family, or NET_TRUNK
+	uint8_t place_family; // enum net_family of the client's placeholder address
 	uint16_t client_port;
-	uint8_t client[16]; // NET_TRUNK: struct api_trunk_place
-	uint32_t deadline;  // tick
-	_Atomic uint32_t
-		heard; // workers: rw; tick of the last cell from the client, or a bit before
-	// main: w, once: the next relay. 0: the circuit ends here
-	_Atomic uint64_t next;        // handles_far_word of the trunk
-	_Atomic uint64_t next_handle; // generation << 32 | index
-	_Atomic uint64_t hop; // workers: rw; to a client's address: next hop | its epoch << 32
+	uint8_t client[16]; // the client's IP address; with NET_TRUNK, a struct api_trunk_place
+	uint32_t deadline;  // tick at which the circuit expires
+	// The tick of the last cell from the client, or slightly earlier. Workers write it.
+	_Atomic uint32_t heard;
+	// Main writes `next` and `next_handle` once. 0 means that the circuit ends here.
+	_Atomic uint64_t next; // the trunk to the next relay, packed by handles_far_word
+	// The circuit's handle at the next relay: generation << 32 | index.
+	_Atomic uint64_t next_handle;
+	// The cached next hop towards the client's address: next hop | its epoch << 32. Workers
+	// write it.
+	_Atomic uint64_t hop;
 
-	_Alignas(64) _Atomic uint32_t number; // workers: rw; of the next cell to the client
-	_Atomic uint8_t over; // workers: w; why the circuit must end, and which side asked
-	bool paced;           // main: w before generation
-	uint16_t network;     // of its place
-	_Atomic uint64_t paid[CIRCUIT_WAYS]; // workers: rw; token buckets, as full_at (TSC)
+	// Number of the next cell to the client; workers write it.
+	_Alignas(64) _Atomic uint32_t number;
+	_Atomic uint8_t over; // why the circuit must end, and which side asked; workers write it
+	bool paced; // one cell goes back for each that comes; main sets it before `generation`
+	uint16_t network; // the network part of the client's placeholder address
+	// A token bucket for each direction, stored as the TSC at which it is full again. Workers
+	// write them.
+	_Atomic uint64_t paid[CIRCUIT_WAYS];
 	uint8_t path_key[NATIVE_PATH_KEY_SIZE];
-	struct trunk_window window; // of cells from the client
+	struct trunk_window window; // replay window for cells from the client
 	_Alignas(64) struct gcm_key_data away, back;
 
-	// The queue of a paced circuit: its write and read counters. workers: rw
+	// The packets that wait for the client of a paced circuit: a ring with its write and read
+	// counters. Workers write all three members.
 	_Alignas(64) _Atomic uint32_t held_put;
 	_Atomic uint32_t held_taken;
 	struct rte_mbuf *_Atomic held[CIRCUITS_HELD];
 };
 
-// One worker's burst counter. While it is odd, the worker may be using circuits.
+// Counts one worker's calls of circuits_enter and circuits_leave. While the count is odd, the
+// worker may be using circuits.
 struct circuits_worker {
 	_Alignas(64) _Atomic uint32_t bursts;
 };
 
-struct circuits_main; // circuits.c's own
+struct circuits_main; // state of the main lcore, private to circuits.c
 struct rte_mbuf;
 
 struct circuits {
-	// since start; workers: ro
+	// Set when the table is created. Workers only read these members, except `held`.
 	struct circuit *circuits;
 	uint32_t count;
 	unsigned worker_count;
 	struct circuits_worker *workers;
-	uint8_t key_lines[CELL_LARGE + 1]; // circuit_key_prefetch's, by class
-	uint64_t hz;                       // of the TSC
-	uint64_t each[CELL_LARGE + 1];     // a cell's cost in TSC cycles, by class
-	_Atomic uint32_t held;             // workers: rw; packet buffers of paced circuits
-	uint32_t silent;                   // idle timeout: ticks without a cell from the client
+	// For each cell class, the cache lines of a key that circuit_key_prefetch fetches: first <<
+	// 4 | last.
+	uint8_t key_lines[CELL_LARGE + 1];
+	uint64_t hz;                   // TSC frequency
+	uint64_t each[CELL_LARGE + 1]; // a cell's cost in a token bucket, in TSC cycles, by class
+	_Atomic uint32_t held;         // packets queued for all paced circuits; workers write it
+	uint32_t silent;               // idle timeout: ticks without a cell from the client
 	struct circuits_main *main;
 };
 
@@ -124,9 +138,10 @@ static inline void circuits_leave(const struct circuits *c, unsigned worker)
 		memory_order_release);
 }
 
-// Prefetches the parts of a key that the cipher reads: the schedule in the first four cache lines,
-// and powers of the hash key. With VAES, a short text needs the last of the 48 powers. It avoids
-// __builtin_prefetch, because gcc removes calls of a function that only prefetches.
+// Prefetches the parts of an expanded key that the cipher reads. These are the AES schedule in the
+// first four cache lines, and some powers of the GHASH key. With VAES, a short text needs the last
+// of the 48 powers. The function avoids __builtin_prefetch, because gcc removes calls of a function
+// that only prefetches.
 static inline void circuit_key_prefetch(
 	const struct circuits *c, const struct gcm_key_data *key, unsigned class)
 {
@@ -138,7 +153,8 @@ static inline void circuit_key_prefetch(
 		rte_prefetch0(at + 64 * i);
 }
 
-// Returns the circuit at this index, or NULL. The caller compares the generation.
+// Returns the table slot that a cell's index names, or NULL if the index is invalid. The caller
+// must check the slot's generation.
 static inline struct circuit *circuits_find_by_index(const struct circuits *c, uint32_t index)
 {
 	const uint32_t at = (index & ~CELL_INDEX_BIT) / 2;
@@ -150,16 +166,16 @@ static inline uint32_t circuits_index(const struct circuits *c, const struct cir
 	return CELL_INDEX_BIT | (uint32_t)(circuit - c->circuits) * 2;
 }
 
-// Tells if an address is the virtual address (place) of a client behind a circuit. No place has the
-// network 0, so ::1 does not match.
+// Returns true if `address` is a placeholder address ("place") of a client behind a circuit. The
+// network part of a placeholder is never 0, so ::1 does not match.
 static inline bool circuit_place(unsigned family, const uint8_t *address)
 {
 	return address[0] == 0 &&
 	       (family == NET_IPV4 || (address[1] == 0 && (address[2] | address[3])));
 }
 
-// Returns the live circuit with that virtual client address (place), or NULL. address: 4 or 16
-// bytes.
+// Returns the live circuit whose client has this placeholder address and port, or NULL. `address`
+// has 4 or 16 bytes.
 static inline struct circuit *circuits_find_by_place(
 	const struct circuits *c, unsigned family, const uint8_t *address, uint16_t port)
 {
@@ -176,7 +192,7 @@ static inline struct circuit *circuits_find_by_place(
 		       : NULL;
 }
 
-// Writes the circuit's virtual client address (16 bytes), and returns its port.
+// Writes the placeholder address of the circuit's client (16 bytes), and returns its port.
 static inline uint16_t circuit_place_write(
 	const struct circuits *c, const struct circuit *circuit, uint8_t address[static 16])
 {
@@ -188,8 +204,9 @@ static inline uint16_t circuit_place_write(
 	return (uint16_t)(circuit - c->circuits + 1);
 }
 
-// Charges a cell to a token bucket that holds one second. Two workers at once may charge two cells
-// as one. now: TSC.
+// Charges one cell to the circuit's rate limit in direction `way`, which allows a burst of one
+// second. Returns false if the limit is exceeded. If two workers charge at once, their two cells
+// may count as one. `now` is the TSC.
 static inline bool circuit_charge_cell(
 	const struct circuits *c, struct circuit *circuit, enum circuit_way way, uint64_t now)
 {
@@ -210,8 +227,8 @@ static inline void circuit_heard(const struct circuits *c, struct circuit *circu
 		atomic_store_explicit(&circuit->heard, tick, memory_order_relaxed);
 }
 
-// Queues a packet for the client of a paced circuit. Returns a packet to drop, possibly this one,
-// or NULL.
+// Queues a packet until the client of a paced circuit sends its next cell. Returns NULL, or a
+// packet that the caller must drop for lack of space. That may be `mbuf` itself.
 struct rte_mbuf *circuits_hold(struct circuits *c, struct circuit *circuit, struct rte_mbuf *mbuf);
 // Takes the oldest queued packet, or returns NULL.
 struct rte_mbuf *circuits_take_held(struct circuits *c, struct circuit *circuit);
@@ -220,40 +237,44 @@ struct rte_mbuf *circuits_take_held(struct circuits *c, struct circuit *circuit)
 // CIRCUITS_SWEEP_MS. Returns false if no circuit has that handle.
 bool circuits_mark_closed(
 	struct circuits *c, struct native_handle handle, uint64_t trunk, uint8_t reason);
-// Handles the client's CLOSE at the first relay. Returns false unless it has a valid proof for a
-// circuit.
+// Handles a client's CLOSE at the first relay of its circuit. Returns true if the message names a
+// circuit and has a valid proof.
 bool circuits_close(struct circuits *c, const struct native_close *close);
 
-// ---- main. now: TSC ----
+// ---- for the main lcore. `now` is the TSC ----
 
 // Creates the table. Returns NULL without memory, or if the processor lacks AES instructions.
 struct circuits *circuits_create(uint32_t count, unsigned workers, uint64_t hz);
-void circuits_free(struct circuits *c); // wipes
+void circuits_free(struct circuits *c); // also wipes the keys
 // Sets the highest number of live circuits.
 void circuits_limit(struct circuits *c, uint32_t most);
 
-// Executes API_CIRCUIT_SET, whose addresses the caller has checked. server, family: the listen
-// address that the client or trunk uses. Returns 0, -EINVAL or -ENOSPC.
+// Executes API_CIRCUIT_SET, whose addresses the caller has checked. `server` and `family` are the
+// index and the family of the listen address that the client or trunk uses. Returns 0, -EINVAL or
+// -ENOSPC.
 int circuits_set(struct circuits *c, const struct api_circuit_set *set, unsigned server,
 	unsigned family, uint64_t now, struct api_circuit_made *out);
-// Executes API_HANDLES_JOIN for a circuit's next hop. Returns as struct api_handles_join describes.
+// Links a circuit to its next relay (API_HANDLES_JOIN). The comment of struct api_handles_join
+// lists the results.
 int circuits_join(struct circuits *c, const struct api_handles_join *join);
 
 // Describes a circuit that has ended. The caller wipes it.
 struct circuit_ended {
 	struct native_handle handle;
 	uint8_t family, server;
-	uint8_t client[16]; // NET_TRUNK: struct api_trunk_place
+	uint8_t client[16]; // the client's IP address; with NET_TRUNK, a struct api_trunk_place
 	uint16_t client_port;
 	uint8_t path_key[NATIVE_PATH_KEY_SIZE];
-	struct api_trunk_place next; // slot API_TRUNK_NEW: none
+	struct api_trunk_place next; // the next relay; its slot is API_TRUNK_NEW if there is none
 	uint8_t reason;              // enum native_close_reason
-	bool told[CIRCUIT_WAYS];     // that side already knows of the end
+	bool told[CIRCUIT_WAYS];     // for each side of the circuit: it already knows of the end
 };
 // Executes API_CIRCUIT_END. Returns false if no circuit has that handle.
 bool circuits_end(struct circuits *c, struct native_handle handle, struct circuit_ended *out);
-// Ends the next expired circuit from *position on. trunk_live tells if a trunk still exists.
-// Returns false if this part of the table has none left. After the last part, *position is 0.
+// Scans the table from *position on, ends the next circuit that is due to end, and describes it in
+// *out. With `all`, every circuit is due. The callback `trunk_live` tells if a trunk still exists.
+// Returns false at the end of each part of CIRCUITS_SWEEP_PART slots. After the last part,
+// *position is 0.
 bool circuits_expire(struct circuits *c, uint64_t now,
 	bool (*trunk_live)(void *context, uint32_t slot, uint16_t generation), void *context,
 	bool all, uint32_t *position, struct circuit_ended *out);

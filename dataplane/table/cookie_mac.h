@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The hash in a cookie (stage/cookies.h): a 64-bit MAC of the
-// holder and the time of issue, under a key of 128 bits. On AES instructions it is the CBC-MAC with
-// AES-128: one block for IPv4, two for IPv6. CBC-MAC is a pseudorandom function on prefix-free
-// inputs (Bellare, Kilian and Rogaway, 2000). The family in the first block makes the inputs
-// prefix-free. So an attacker who has seen any cookies guesses another one with a chance of 2^-64 a
-// try, as with SipHash-2-4, which machines without these instructions have. Only the relay that
-// made a cookie checks it.
+// The hash in a cookie (stage/cookies.h): a 64-bit MAC of the client's transport address and the
+// time of issue, under a 128-bit key. Only the relay that made a cookie checks it.
+//
+// With AES instructions, the MAC is CBC-MAC with AES-128: one block for IPv4, two for IPv6. CBC-MAC
+// is a pseudorandom function on prefix-free inputs (Bellare, Kilian and Rogaway, 2000). The family
+// in the first block makes the inputs prefix-free. So an attacker who has seen other cookies
+// guesses a new one with a chance of 2^-64 a try. Machines without AES instructions use
+// SipHash-2-4, with the same chance.
 //
 // The round keys are made once for a burst. Any worker.
 #pragma once
@@ -15,8 +16,8 @@
 
 #include <string.h>
 
-// The client that holds a cookie. address: 4 or 16 bytes as the family says, network order; port:
-// host order.
+// The transport address of the client that a cookie is for. `address` has 4 or 16 bytes in network
+// order, depending on `family`. `port` is in host order.
 struct cookie_holder {
 	const uint8_t *address;
 	uint16_t port;
@@ -34,8 +35,9 @@ struct cookie_mac {
 	__m128i keys[COOKIE_MAC_ROUNDS + 1];
 };
 
-// Expands the key (FIPS 197 section 5.2). The last word, rotated by a byte, stands in all four
-// columns. So the last round of encryption is SubWord of it, and adds the round constant.
+// Expands an AES-128 key into its round keys (FIPS 197 section 5.2). Each step copies the previous
+// round key's last word, rotated by a byte, into all four columns. AESENCLAST then computes SubWord
+// of that word, and adds the round constant.
 static inline void cookie_mac_open(struct cookie_mac *mac, const uint8_t key[static 16])
 {
 	const __m128i turned = _mm_set1_epi32(0x0C0F0E0D);

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The CRC-32 of STUN's FINGERPRINT, by carry-less multiplication of 256 bits. Without AVX-512,
-// IPsec-MB multiplies only 128 bits at once, which is most of the work on Firefox's video.
-// Any thread.
+// Computes the CRC-32 of STUN's FINGERPRINT by carry-less multiplication of 256 bits. Without
+// AVX-512, IPsec-MB multiplies only 128 bits at once. Its CRC is then most of the work of relaying
+// Firefox's video packets. Any thread may call these functions.
 #pragma once
 
 #include <stdint.h>
 
-// Returns what zlib's crc32 does. The processor must have AVX2 and VPCLMULQDQ.
+// Returns the same CRC-32 as zlib's crc32. The processor must have AVX2 and VPCLMULQDQ.
 uint32_t crc_avx2(const void *data, uint64_t size);
 
 // Computes the CRC as crc_avx2 does, and prefetches all but the first cache line of `later`. It

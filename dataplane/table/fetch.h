@@ -1,20 +1,22 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Brings the table lines of a whole burst from memory, so that their cache misses overlap. A caller
-// starts all lines in one short loop, may do other work, and waits for all before it uses the
-// first. The loop must be short, because a prefetch that misses the TLB holds up the instructions
-// behind it. Page walks overlap only if their prefetches stand close together. Any thread.
+// Prefetches the cache lines that a whole burst needs from the tables, so that the cache misses
+// overlap. The caller starts all prefetches in one short loop, may do other work, and calls
+// fetch_wait before it uses any line. The loop must be short, because a prefetch that misses the
+// TLB holds up the instructions behind it. Page walks overlap only if their prefetches stand close
+// together. Any thread may call these functions.
 #pragma once
 
 #include <stdint.h>
 
-// Prefetches a line into the L2 cache. L1 has room for fewer misses than a burst has packets, and
-// AMD's Zen drops the prefetches that do not fit.
+// Prefetches a cache line into L2. It avoids L1, which tracks fewer outstanding misses than a burst
+// has packets. AMD's Zen drops the prefetches that exceed that number.
 static inline __attribute__((always_inline)) void fetch_start(const void *line)
 {
 	__builtin_prefetch(line, 0, 2);
 }
 
-// Prefetches many cache lines. Use it if finding each line takes a long chain of instructions.
+// Prefetches `count` cache lines in one tight loop. Use it instead of fetch_start if computing each
+// address takes many instructions.
 static inline __attribute__((always_inline)) void fetch_start_all(
 	const void *const *lines, unsigned count)
 {
@@ -23,8 +25,9 @@ static inline __attribute__((always_inline)) void fetch_start_all(
 		fetch_start(lines[i]);
 }
 
-// Reads a byte of each line. A processor may drop prefetches into L2, too, and at times drops all.
-// These loads then miss together, where a stage's long loop would miss line by line.
+// Waits until the prefetched cache lines have arrived, by reading a byte of each. The processor may
+// have dropped some or all of the prefetches. The misses then overlap in this short loop, instead
+// of coming one by one in a stage's long loop.
 static inline void fetch_wait(const void *const *lines, unsigned count)
 {
 #pragma GCC unroll 8

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Rate limits on the work that unauthenticated senders can
-// cause.
+// Rate limits on the work that unauthenticated senders can cause.
 //
-// Each source prefix (/24, /56) has budgets for bytes of unauthenticated replies and for punts
-// without an allocation, and a larger budget for punts with one. Each worker has a table of fixed
-// size. A hash with a random key picks a prefix's slot, and prefixes that collide share it. Slots
-// hold no address, so spoofed sources cause no growth and no eviction. A flood from many prefixes
-// may cost a new client a retransmission, but never harms a live mapping.
+// Each source prefix (/24, /56) has three budgets. One limits the bytes of unauthenticated replies.
+// One limits punts (packets passed to the control plane) from clients without an allocation. A
+// larger one limits punts from clients with an allocation.
+//
+// Each worker has a table of fixed size. A hash with a random key picks a prefix's slot, and
+// prefixes that collide share it. Slots hold no address, so spoofed sources cause no growth and no
+// eviction. A flood from many prefixes may cost a new client a retransmission, but never harms a
+// live mapping.
 //
 // Punts without an allocation also have a total rate, because a million prefixes within their
 // budgets would still overload main and the control plane. Three quarters of this rate are open to
@@ -20,7 +22,7 @@
 // other clients. Signed requests get half of the open share, with a burst of an eighth of a second.
 // So when all clients register anew, new TURN clients do not wait behind them.
 //
-// The flood rule limits each worker's new allocations a second.
+// A further limit applies to the new allocations of each worker in a second.
 //
 // Only the owning worker calls these functions, but main calls guard_limits_set while workers run.
 // Each limit is one atomic word, so a worker sees the old or the new value. A mix of old and new
@@ -34,46 +36,48 @@
 
 enum {
 	GUARD_KNOWN = 1 << 18,
-	// Of GUARD_KEPT_OF parts of the total, one is kept for known prefixes.
+	// 1/GUARD_KEPT_OF of the total request rate is reserved for prefixes that have a live
+	// allocation.
 	GUARD_KEPT_OF = 4,
-	GUARD_SHORT_BURST = 256, // requests, see guard_total_exceeded
+	GUARD_SHORT_BURST = 256, // requests beyond the rate that guard_total_exceeded tolerates
 	// Defaults of struct api_guard_limits.
 	GUARD_REPLY_BYTES = 256 * 1024,
 	GUARD_PUNTS = 2000,
 	GUARD_PUNTS_WITH_ALLOCATION = 20000,
 	GUARD_PUNTS_TOTAL = 50000,
 	GUARD_NEW_ALLOCATIONS = 20000,
-	// The cost of a signed request against punts_with_allocation, which by default allows 2,500
-	// a second, and against punts_total. A core verifies some 16,700 signatures a second;
-	// strangers get 6,250 of them.
+	// A signed request counts as this many ordinary requests against its prefix's limit
+	// (punts_with_allocation), and against the total limit (punts_total). By default, a prefix
+	// can thus send 2,500 signed requests a second, and all unknown prefixes together 6,250.
+	// One core verifies about 16,700 signatures a second.
 	GUARD_SIGNED_OF_PREFIX = 8,
 	GUARD_SIGNED_OF_TOTAL = 3,
-	GUARD_SIGNED_SHARE = 2, // signed requests get 1/n of the open share
-	GUARD_SIGNED_BURST = 8, // their burst is 1/n of a second
-	// The budget for the bytes by which Binding replies exceed 1.4 times their request. (With
-	// RFC 5780's attributes, the reply to a bare request is 1.75 times as large.) So each
-	// worker sends a prefix at most 1.4 times its bytes, plus 512 bytes at once and 128 a
-	// second.
+	GUARD_SIGNED_SHARE = 2, // signed requests get 1/n of the unreserved part of the total rate
+	GUARD_SIGNED_BURST = 8, // signed requests may come in a burst of 1/n of a second
+	// A Binding reply normally has at most 1.4 times the bytes of its request. With RFC 5780's
+	// attributes, the reply to a bare request is 1.75 times as large. These two values limit
+	// the excess for each prefix and worker: 128 bytes a second, with a burst of 512 bytes.
 	GUARD_EXCESS_BYTES = 128,
 	GUARD_EXCESS_BURST = 512,
 };
 
 struct guard;
-struct byte_budget; // byte_budget.h
+struct byte_budget; // defined in byte_budget.h
 
 // Creates a worker's budgets before it runs. Returns NULL without memory. Main lcore.
 struct guard *guard_create(unsigned workers, int socket);
 void guard_free(struct guard *guard);
 
-// Replaces the default limits. Each is from 1 to 10^9 a second, with a burst of one second. Main
-// lcore.
+// Replaces the default rate limits. Each limit is from 1 to 10^9 a second, and allows a burst of
+// one second. Main lcore.
 void guard_limits_set(struct guard *guard, const struct api_guard_limits *limits, unsigned workers);
 
 // Prefetches the token buckets of the source's prefix.
 void guard_prefetch(const struct guard *guard, const uint8_t *source, unsigned family);
 
-// Charges a reply of so many IP bytes. Over budget, this and the next functions return false and
-// charge nothing. tick: see ticks.h.
+// Charges a reply of `bytes` IP bytes to the budget of the source's prefix. Returns false, and
+// charges nothing, if the budget is spent. guard_excess does the same for the budget of
+// GUARD_EXCESS_BYTES. `tick` is the time (ticks.h).
 bool guard_reply(
 	struct guard *guard, const uint8_t *source, unsigned family, unsigned bytes, uint32_t tick);
 bool guard_excess(
@@ -87,23 +91,28 @@ enum guard_verdict {
 enum guard_verdict guard_punt(struct guard *guard, const uint8_t *source, unsigned family,
 	bool has_allocation, uint32_t tick);
 
-// Tells if unknown prefixes have sent more than a short burst beyond their share of the total rate.
+// Returns true if prefixes without an allocation have exceeded their share of the total request
+// rate by more than GUARD_SHORT_BURST requests.
 bool guard_total_exceeded(struct guard *guard, uint32_t tick);
 // Tells if the source's prefix has a live allocation on this worker.
 bool guard_knows(const struct guard *guard, const uint8_t *source, unsigned family);
 
-// Charges the punt of a signed native request, as guard_punt does. has_lease: the source has a
-// lease. The request then still counts against the total, but as from a known prefix.
+// Charges a signed request of the native protocol before it goes to the control plane, and returns
+// whether the budgets admit it. `has_lease` is true if the source is a registered client. The
+// request then still counts against the total rate, but may use the share that is reserved for
+// known prefixes.
 enum guard_verdict guard_punt_signed(
 	struct guard *guard, const uint8_t *source, unsigned family, bool has_lease, uint32_t tick);
 
-// Return this worker's byte budgets for native data by address: for each sender, and for each
-// recipient.
+// These two functions return the worker's byte rate limits for native data that is sent to an
+// address. The first table limits each sender, and the second each recipient.
 struct byte_budget *guard_senders(struct guard *guard);
 struct byte_budget *guard_addresses(struct guard *guard);
 
-// Charges a new allocation to the worker's rate. Returns false over budget. now: TSC.
+// Charges a new allocation to the worker's rate limit. Returns false if the limit is exceeded.
+// `now` is the TSC.
 bool guard_allocation(struct guard *guard, uint64_t now);
-// Counts a new (change 1) or ended (-1) allocation for the client's prefix.
+// Updates the count of live allocations in the client's prefix. `change` is 1 for a new allocation,
+// and -1 for an ended one.
 void guard_count_allocation(
 	struct guard *guard, const uint8_t *client, unsigned family, int change);

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Which sources are blocked: the operator's prefixes, from the configuration and from relayctl. The
-// longest prefix that holds an address decides; a prefix has one rule, the last one set.
+// The rules that block source prefixes. The operator sets them in the configuration or by relayctl.
+// The longest prefix that matches an address decides. Each prefix has one rule, and a new rule
+// replaces the old one.
 //
 // Main keeps the rules, and builds an immutable table from them: sorted address ranges, each
 // blocked or not, for a binary search. Workers get the table with their settings
-// (stage/worker_settings.h); without a rule there is none, and a burst costs them one comparison.
-// The table that workers use stays until each worker has switched to the next. Rules never change
-// while they do so (server/publish.h), so there are two tables at most.
+// (stage/worker_settings.h). Without a rule there is no table, and a burst costs one comparison.
+// The old table stays until each worker has switched to the new one. Rules never change during that
+// switch (server/publish.h), so at most two tables exist.
 #pragma once
 
 #include "dataplane/api/messages.h"
@@ -18,15 +19,16 @@
 
 enum { GUARD_RULES_MAX = API_GUARD_RULES_MAX };
 
-// main: rw
+// All block rules and the lookup table built from them. Only the main lcore uses this struct.
 struct guard_rules {
 	struct api_guard_rule *rules;
 	unsigned count;
-	struct guard_table *table;   // built from all rules; NULL: none
-	struct guard_table *retired; // workers use it, but it is no longer `table`
+	struct guard_table *table;   // the lookup table built from all rules; NULL: no rules
+	struct guard_table *retired; // the previous table, which workers still use
 	bool in_use;                 // workers use `table`
-	bool defers;   // set by the caller: changes build no table, because more follow
-	bool is_stale; // `table` lacks deferred changes
+	// Set by the caller before a series of changes: do not rebuild `table` for each.
+	bool defers;
+	bool is_stale; // `table` lacks changes that were made while `defers` was set
 };
 
 // Creates an empty set of rules, or returns NULL without memory. Main lcore. Free it only while no
@@ -40,8 +42,8 @@ const struct api_guard_rule *guard_rules_find(
 // Checks a rule. Returns 0, -EINVAL for a bad prefix, action or origin, or -ENOSPC at
 // GUARD_RULES_MAX rules. Main lcore.
 int guard_rules_check(const struct guard_rules *rules, const struct api_guard_rule *rule);
-// Adds or replaces the rule of a prefix. Returns as guard_rules_check, or -ENOMEM. An error changes
-// nothing. Main lcore.
+// Adds or replaces the rule of a prefix. Returns 0, an error of guard_rules_check, or -ENOMEM. An
+// error changes nothing. Main lcore.
 int guard_rules_set(struct guard_rules *rules, const struct api_guard_rule *rule);
 // Removes a rule. Returns 0, -ENOENT, -EINVAL, or -ENOMEM, after which the rule stays. Main lcore.
 int guard_rules_remove(struct guard_rules *rules, const struct net_prefix *prefix);

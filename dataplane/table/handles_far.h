@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Calls to clients of other relays: pairs of handles of which one end, the far one, lies in a
-// trunk.
+// Calls to clients of other relays. A call is a pair of handles, one for each end. Here one end,
+// the "far" one, is reached through a trunk (an encrypted link to the other relay).
 //
 //    C -- A ====== B -- D      at A: [C | trunk to B, far handle]
 //                              at B: [trunk to A, far handle | D]
@@ -25,13 +25,15 @@ static_assert(sizeof(struct api_trunk_place) == sizeof(((struct handle_fields *)
 		      sizeof(struct api_trunk_place) == NATIVE_PROOF_SIZE,
 	"it takes the place of a client's address, and of a proof");
 
-// Packs a trunk's slot and generation into the word that binds a far end.
+// Packs a trunk's slot and generation into one word. A handle's entry stores that word instead of a
+// client's address if its end is at another relay.
 static inline uint64_t handles_far_word(uint32_t slot, uint16_t generation)
 {
 	return slot | (uint64_t)generation << 32;
 }
 
-// Decodes a far handle. It must be known.
+// Converts the other relay's handle from its 8 bytes on the wire. Call it only if that handle is
+// known, so the bytes are not all zero.
 static inline struct native_handle handles_far_decode(const uint8_t far_handle[static 8])
 {
 	uint64_t word;
@@ -41,48 +43,55 @@ static inline struct native_handle handles_far_decode(const uint8_t far_handle[s
 }
 
 // ---- any worker ----
-// handle: our handle, as the far relay has sent it. trunk: handles_far_word of the trunk that
-// carried the message. The verdict is HANDLE_HERE, HANDLE_ELSEWHERE if the handle belongs to
-// another trunk, HANDLE_NONE or HANDLE_BUSY.
+// Copies the table entry of `handle` to *out, for a message from another relay. `trunk` is the
+// handles_far_word of the trunk that carried the message. Returns HANDLE_HERE if the handle is
+// bound to that trunk, or HANDLE_ELSEWHERE if it belongs to another trunk. Returns HANDLE_NONE if
+// the handle is not live, or HANDLE_BUSY if a writer holds the entry.
 
 enum handle_verdict handles_far_read(const struct handles *handles, struct native_handle handle,
 	uint64_t trunk, uint32_t tick, struct handle_fields *out, uint32_t *sequence);
 enum handle_verdict handles_far_keepalive(
 	struct handles *handles, struct native_handle handle, uint64_t trunk, uint32_t tick);
-// Ends a pair after a message from the far relay. reason: the enum native_close_reason for our
-// client, or 0 if the far relay only requests the end.
+// Ends a call after a message from the other relay. `reason` is the enum native_close_reason to
+// tell our client, or 0 if the other relay only requests the end.
 enum handle_verdict handles_far_end_pair(struct handles *handles, struct native_handle handle,
 	uint64_t trunk, uint8_t reason, uint32_t tick, struct handles_ended *out);
-// Returns true if the pair was closed recently. Then it also gives the far end and the reason.
+// Returns true if the call of this handle was closed recently. Then sets *place to the call's end
+// at the other relay, and *reason to why it was closed.
 bool handles_far_closed(const struct handles *handles, struct native_handle handle, uint64_t trunk,
 	uint32_t tick, struct api_trunk_place *place, uint8_t *reason);
 
 // ---- for main ----
 
-// Allocates the state for so many trunk slots, before the first far end. Returns false without
-// memory.
+// Allocates the state for calls over `trunks` trunk slots. Call it before the first call to another
+// relay. Returns false if out of memory.
 bool handles_far_open(struct handles *handles, uint32_t trunks);
-void handles_far_close(struct handles *handles); // wipes
-// Returns true if a pair has its far end in that trunk.
+void handles_far_close(struct handles *handles); // wipes and frees that state
+// Returns true if any call goes through the trunk in `slot`.
 bool handles_far_has(const struct handles *handles, uint32_t slot);
-// Executes API_HANDLES_JOIN. Returns as struct api_handles_join describes. After -ENOENT, the
-// caller sends *reason to the far relay.
+// Executes API_HANDLES_JOIN, which supplies the other relay's handle for a call. The comment of
+// struct api_handles_join lists the results. After -ENOENT, the caller sends *reason to the other
+// relay.
 int handles_far_join(struct handles *handles, const struct api_handles_join *join, uint8_t *reason);
-// Marks all pairs of a trunk as lost, because the trunk has ended or its relay has restarted.
+// Marks all calls through the trunk in `slot` as lost, because the trunk has ended or its relay has
+// restarted. handles_far_end_lost then ends them.
 void handles_far_lost(struct handles *handles, uint32_t slot);
-// Ends one lost pair. Returns false if none is left, or *budget is used up.
+// Ends one call that handles_far_lost has marked, and describes it in *out. *budget limits the
+// work. Returns false if no such call is left, or if *budget is used up.
 bool handles_far_end_lost(
 	struct handles *handles, uint64_t now, unsigned *budget, struct handles_ended *out);
 
 // ---- for handles.c ----
 
-// Returns which end of a request is far, 0 or 1. Returns -ENOENT if none is, or -EINVAL or
-// -EOPNOTSUPP as the API describes.
+// Returns which end of the requested call is at another relay, 0 or 1. Returns -ENOENT if both ends
+// are local, or -EINVAL or -EOPNOTSUPP as the API describes.
 int handles_far_end(const struct handles *handles, const struct api_handles_install *in);
-// Binds the far end to its trunk. The caller has locked both lines.
+// Binds the handle at `index` to the trunk that `client` names. The caller has locked the entries
+// of both handles of the call.
 void handles_far_bind(struct handles *handles, uint32_t index, const struct net_endpoint *client);
-// Returns true if a repeated request names the same far end. Stores its handle if that was unknown.
-// The caller has locked both lines.
+// Returns true if a repeated install request names the same end at the other relay. Also stores
+// that relay's handle, if it was not known yet. The caller has locked the entries of both handles
+// of the call.
 bool handles_far_again(struct handles *handles, uint32_t index, const struct net_endpoint *client);
-// Removes an ended pair from its trunk's ring.
+// Removes an ended call from the list of calls through its trunk.
 void handles_far_forget(struct handles *handles, uint32_t pair);

@@ -24,41 +24,44 @@ enum { LEDGER_VERSION = 1 };
 
 enum ledger_pool { LEDGER_ALLOCATIONS, LEDGER_PERMISSIONS, LEDGER_CHANNELS, LEDGER_POOLS };
 
-// The flags of an allocation tell which relayed addresses it still has. Those of a permission or a
-// channel are PEER_OURS and PEER_HOST.
+// The flags in an allocation's record: the families in which it still has a relayed address. The
+// record of a permission or a channel has the flags PEER_OURS and PEER_HOST instead.
 enum { LEDGER_IPV4 = 1, LEDGER_IPV6 = 2 };
 
 struct ledger_head {
 	uint32_t version, workers;
-	uint32_t allocations, entries; // slots of a worker
+	// Per worker: slots for allocations; for permissions and channels each.
+	uint32_t allocations, entries;
 	uint8_t tag_key[16];
 	uint8_t secret[32];
 };
 static_assert(sizeof(struct ledger_head) == 64, "format");
 
 struct ledger_summary {
-	uint64_t drain_deadline_ms; // by ledger_clock_ms; UINT64_MAX: none
+	uint64_t drain_deadline_ms; // on the clock of ledger_clock_ms; UINT64_MAX: no deadline
 	uint32_t draining;
 	uint32_t tenant_count;
-	uint32_t fronts[FRONTS_MAX]; // the process at each place; 0: none
+	uint32_t fronts[FRONTS_MAX]; // the process of each connected relay-front; 0: none
 	struct api_bandwidth bandwidth;
-	struct relay_range relay_ports[2]; // the configured range, and the earlier one
+	// The configured range of relayed ports, and the previous one.
+	struct relay_range relay_ports[2];
 	uint32_t channel_last;
 	uint32_t rule_count;
-	struct api_guard_rule rules[API_GUARD_RULES_MAX]; // those added at run time
+	struct api_guard_rule rules[API_GUARD_RULES_MAX]; // block rules that were added at run time
 	struct api_tenant tenants[API_TENANTS_MAX];
 };
 static_assert(sizeof(struct ledger_summary) == 64 + 4096 * 28 + 2048 * 104, "format");
 
-// The body of a permission or a channel. An allocation's body is its install message.
+// The body of a permission's or a channel's record. An allocation's record holds its struct
+// api_allocation_install instead.
 struct ledger_peer {
 	uint64_t allocation_id;
 	struct net_address address;
-	uint16_t port, channel; // 0 in a permission
+	uint16_t port, channel; // the peer's port and the channel number; 0 in a permission
 };
 static_assert(sizeof(struct ledger_peer) == 32, "format");
 
-// A record as the reader gets it.
+// One allocation, permission or channel, as ledger_read returns it.
 struct ledger_record {
 	union {
 		struct api_allocation_install allocation;
@@ -68,9 +71,10 @@ struct ledger_record {
 	uint8_t flags;
 };
 
-// One worker's records. With zeros there is no ledger, and writing does nothing.
+// One worker's part of the ledger. If the struct is all zeros, there is no ledger, and the write
+// functions do nothing.
 struct ledger_part {
-	uint32_t *reached; // of each pool: no slot from here on was ever written
+	uint32_t *reached; // for each pool, the high-water mark: no later slot was ever written
 	uint64_t *records[LEDGER_POOLS];
 	uint32_t slots[LEDGER_POOLS];
 };
@@ -80,18 +84,19 @@ struct ledger_view {
 	struct ledger_head head;
 };
 
-// Returns CLOCK_BOOTTIME, which all processes share.
+// Returns CLOCK_BOOTTIME in milliseconds. All processes share that clock.
 uint64_t ledger_clock_ms(void);
-// Returns the bytes of a ledger with this head.
+// Returns the size in bytes of a ledger with this header.
 size_t ledger_size(const struct ledger_head *head);
-// Begins a ledger in zeroed memory of ledger_size bytes.
+// Initialises an empty ledger in `memory`, which must be ledger_size(head) zeroed bytes.
 void ledger_format(struct ledger_view *ledger, void *memory, const struct ledger_head *head);
 // Opens another process's ledger. Returns 0, -EPROTONOSUPPORT for another version, or -EBADMSG.
 int ledger_parse(struct ledger_view *ledger, void *memory, size_t size);
 struct ledger_part ledger_part_of(const struct ledger_view *ledger, unsigned worker);
 
 void ledger_write_summary(const struct ledger_view *ledger, const struct ledger_summary *summary);
-// Copies the newest whole summary. Returns false if there is none.
+// Copies the newer of the ledger's two summaries, skipping one that is incomplete. Returns false if
+// neither is complete.
 bool ledger_read_summary(const struct ledger_view *ledger, struct ledger_summary *out);
 
 // Writes a record. If the slot has one already, only its lifetime and flags change.
@@ -103,7 +108,7 @@ void ledger_clear_flags(
 	const struct ledger_part *part, enum ledger_pool pool, uint32_t slot, uint8_t flags);
 void ledger_erase(const struct ledger_part *part, enum ledger_pool pool, uint32_t slot);
 
-// Returns how many slots a reader has to look at.
+// Returns how many slots of the pool a reader has to scan. Later slots were never written.
 uint32_t ledger_slots_to_scan(const struct ledger_part *part, enum ledger_pool pool);
 // Copies a record, which the caller wipes. Returns 0, -ENOENT if the slot is free or the record has
 // expired, or -EBADMSG if it is damaged.

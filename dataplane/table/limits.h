@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The highest counts that tables and arrays are made for.
+// The upper limits that set the sizes of tables and arrays.
 #pragma once
 
 #include "dataplane/api/ways.h"
@@ -7,6 +7,8 @@
 enum {
 	WORKERS_MAX = 64,
 	PORTS_MAX = 16,
-	BURST_MAX = 64, // packets that go through the stages together
-	FRONTS_MAX = 2, // each has a range of ways (api/ways.h), whose first is not for TCP
+	BURST_MAX = 64, // the most packets that go through the stages together
+	// The most relay-front processes at once. Each has its own range of transport numbers
+	// (api/ways.h). The first number of a range is not used for TCP.
+	FRONTS_MAX = 2,
 };

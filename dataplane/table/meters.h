@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The state of bandwidth limits, and the sums of tenants. stage/meter.h works on it.
+// The token buckets of the bandwidth limits, and the traffic counters of tenants. stage/meter.h
+// charges packets to them.
 //
 // An allocation belongs to one worker, and so do its token buckets. The buckets of a tenant and of
 // the relay are shared. A worker takes about a millisecond's worth from them at once and keeps it
@@ -14,55 +15,60 @@
 #include <stdatomic.h>
 
 enum {
-	METER_HEADERS =
-		28, // a packet costs these bytes of IPv4 and UDP, too, so empty ones are not free
+	// Bytes of IPv4 and UDP headers that are added to each packet's cost, so that empty packets
+	// are not free.
+	METER_HEADERS = 28,
 	METER_PACE_SHIFT = 20,
 	METER_SLOTS = 1 << 24,     // the most allocations of a worker
-	METER_GRANT_MAX = 1 << 16, // bytes
+	METER_GRANT_MAX = 1 << 16, // the most bytes of credit that a worker takes at once
 };
 
-// The node's limit has no directions. Its second bucket is the reserve for control messages.
+// Indexes of the two buckets of the limit on all outgoing traffic (meter_limits.node), which has no
+// directions. METER_CONTROL is the reserve for control messages.
 enum { METER_ALL, METER_CONTROL };
 
 struct meter_limit {
-	// main: rw, workers: ro
-	_Atomic uint64_t pace;  // cycles a byte << METER_PACE_SHIFT; 0: no limit
+	// Main writes the next two members, and workers read them.
+	_Atomic uint64_t pace;  // TSC cycles for each byte, << METER_PACE_SHIFT; 0: no limit
 	_Atomic uint32_t grant; // bytes of credit that a worker takes at once
-	// workers: rw
-	_Atomic uint64_t full_at[API_DIRECTIONS]; // as in struct token_bucket
+	// All workers write the token buckets.
+	_Atomic uint64_t full_at[API_DIRECTIONS]; // TSC at which each bucket is full again
 };
 
 // The limits that all workers share. Zeros mean no limit.
 struct meter_limits {
-	_Atomic bool on;               // main: rw, workers: ro
-	struct meter_limit allocation; // only its pace is used
+	_Atomic bool on; // packets have to be metered; main writes it, and workers read it
+	struct meter_limit allocation; // the limit of each allocation; only `pace` is used
 	struct meter_limit tenants[API_TENANTS_MAX];
-	struct meter_limit relay; // all of TURN
-	struct meter_limit node;  // all that leaves; independent of `on`
+	struct meter_limit relay; // the limit on all TURN traffic together
+	struct meter_limit node; // the limit on all outgoing traffic; applies even if `on` is false
 };
 
-// The token buckets of one allocation. They are wiped with it.
+// The token buckets of one allocation. They are wiped when the allocation ends.
 struct allocation_meter {
 	struct token_bucket bucket[API_DIRECTIONS];
 	uint32_t tenant;
 } __attribute__((aligned(32)));
 
 struct tenant_meter {
-	int64_t credit; // bytes
-	uint64_t bytes; // worker: rw, main: ro
+	// Bytes that this worker has taken from the tenant's bucket and not used yet.
+	int64_t credit;
+	uint64_t bytes; // bytes relayed for the tenant; the worker writes it, and main reads it
 };
 
-// One for each worker. Pages that no packet has used take no memory.
+// One worker's state of all bandwidth limits. Pages that no packet has used take no memory.
 struct meters {
 	struct tenant_meter tenants[API_TENANTS_MAX][API_DIRECTIONS];
-	uint64_t dropped[API_TENANTS_MAX]; // worker: rw, main: ro
+	uint64_t dropped[API_TENANTS_MAX]; // dropped packets of each tenant; main only reads them
 	int64_t relay_credit[API_DIRECTIONS];
 	int64_t node_credit;
-	// Bytes that the node's limit has admitted in the burst at that TSC, and not yet charged.
+	// `pending` is the bytes that the limit on all outgoing traffic has admitted but not yet
+	// charged. `pending_at` is the TSC of their burst.
 	uint64_t pending, pending_at;
 	struct flow_loads loads;
-	uint64_t has_room[METER_SLOTS / 64];   // a bit for each slot: it is far from all limits
-	struct allocation_meter allocations[]; // by slot
+	// A bit for each allocation that is far below all its limits.
+	uint64_t has_room[METER_SLOTS / 64];
+	struct allocation_meter allocations[]; // indexed by the allocation's slot
 };
 
 static inline bool meters_have_room(const struct meters *meters, uint32_t slot)
@@ -82,19 +88,23 @@ static inline bool meter_limits_on(const struct meter_limits *limits)
 	return limits && atomic_load_explicit(&limits->on, memory_order_relaxed);
 }
 
-// Tells if the node has a limit. limits may be NULL. Any thread.
+// Returns true if all outgoing traffic has a limit ([node] bandwidth). `limits` may be NULL. Any
+// thread may call it.
 static inline bool meter_limits_node(const struct meter_limits *limits)
 {
 	return limits && atomic_load_explicit(&limits->node.pace, memory_order_relaxed) != 0;
 }
 
-// Returns the cycles in which a bucket regains so many bytes.
+// Returns the TSC cycles in which a token bucket regains `bytes`. `pace` is as in struct
+// meter_limit.
 static inline uint64_t meter_cost(uint64_t bytes, uint64_t pace)
 {
 	return (uint64_t)((double)bytes * (double)pace / (1 << METER_PACE_SHIFT));
 }
 
-// Charges a shared bucket. Returns false instead if its full_at is later than `latest`. Any thread.
+// Charges `cost` TSC cycles to a token bucket that workers share. *bucket is the time at which the
+// bucket is full again. If that is later than `latest`, returns false and charges nothing. Any
+// thread may call it.
 static inline bool meter_bucket_take(
 	_Atomic uint64_t *bucket, uint64_t now, uint64_t cost, uint64_t latest)
 {
@@ -107,15 +117,17 @@ static inline bool meter_bucket_take(
 	return true;
 }
 
-// Charges the node's limit with another program's bytes. Returns the bytes in the top quarter of
-// the bucket; the rest is kept for calls. Main lcore.
+// Charges bytes that another program has sent to the limit on all outgoing traffic. Returns how
+// many bytes that program may send now. It may use only the top quarter of the token bucket,
+// because the rest is kept for calls. Main lcore.
 static inline uint64_t meter_limit_share(
 	struct meter_limit *node, uint64_t bytes, uint64_t now, uint64_t hz)
 {
 	const uint64_t pace = node->pace;
 	if (pace == 0)
 		return 0;
-	// A late report covers a long time, and must not silence the calls.
+	// Charge half a second at most. A late report covers a long time, and must not silence the
+	// calls.
 	const uint64_t most = (hz / 2 << METER_PACE_SHIFT) / pace;
 	(void)meter_bucket_take(&node->full_at[METER_ALL], now,
 		meter_cost(bytes < most ? bytes : most, pace), UINT64_MAX);
@@ -123,7 +135,7 @@ static inline uint64_t meter_limit_share(
 	return used < hz / 4 ? ((hz / 4 - used) << METER_PACE_SHIFT) / pace : 0;
 }
 
-// Sets a rate in bit/s; 0: no limit. hz: of the TSC. Main lcore.
+// Sets the limit to `rate` bit/s; 0 removes the limit. `hz` is the TSC frequency. Main lcore.
 static inline void meter_limit_set(struct meter_limit *limit, uint64_t rate, uint64_t hz)
 {
 	const uint64_t grant = rate / 8000;

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Counts the datagrams of a pair of handles, for clients that
-// measure their path (MEASURE in docs/protocol/native.md). A pair is counted from its first MEASURE
-// on. Both of its lines say so by HANDLE_COUNTED, and packets of other pairs touch nothing of this.
+// Counts the datagrams of a call (a pair of handles), for clients that measure their path (MEASURE
+// in docs/protocol/native.md). Counting starts at the call's first MEASURE, which sets
+// HANDLE_COUNTED in both table entries. Packets of other calls never touch the counters.
 //
-// One cache line for a handle, at its index, because the two ends may come to different workers.
-// The table is mapped, and takes no memory until a pair is counted. A tally is wiped with its pair,
-// and names nobody.
+// Each handle has its counters ("tally") in its own cache line, because the two ends may come to
+// different workers. The table is mapped, and takes no memory until a call is counted. A tally is
+// wiped with its call, and identifies no client.
 //
 // Workers count without a lock. The datagrams of one client come to one worker, as long as its
 // address stays. When it changes, two workers may count at the same moment, and a few datagrams are
@@ -15,20 +15,20 @@
 
 #include "dataplane/table/handles.h"
 
-enum { TALLIES_A_SECOND = 5 }; // most MEASURE answers for one handle
+enum { TALLIES_A_SECOND = 5 }; // the most MEASURE answers a second for one handle
 
-// The counters of the client with that handle.
+// The datagram counters of one handle, that is, of one end of a call.
 struct tally {
 	_Atomic uint64_t since; // TSC at which counting began for the pair
 	_Atomic uint32_t came;  // datagrams from the client
-	_Atomic uint32_t went;  // how many of them were forwarded to the peer
-	_Atomic uint32_t asked; // tick of its last MEASURE that was answered; 0: none
-	_Atomic uint32_t owed;  // answers to its MEASURE that another relay may still send
+	_Atomic uint32_t went;  // datagrams from the client that were forwarded to the peer
+	_Atomic uint32_t asked; // tick of the client's last answered MEASURE; 0: none
+	_Atomic uint32_t owed;  // answers to the client's MEASURE that another relay may still send
 } __attribute__((aligned(64)));
 static_assert(sizeof(struct tally) == 64, "one cache line");
 
 struct tally_reading {
-	uint32_t ms; // since the pair is counted
+	uint32_t ms; // milliseconds since counting began for the call
 	uint32_t in, out;
 };
 
@@ -38,7 +38,8 @@ static inline void tally_add(_Atomic uint32_t *number)
 	atomic_store_explicit(number, before + 1, memory_order_relaxed);
 }
 
-// Counts a datagram received by a handle whose line has HANDLE_COUNTED. Any worker.
+// Counts a datagram that was received for the handle at `index`. The handle must have the flag
+// HANDLE_COUNTED. Any worker may call it.
 static inline void tally_came(const struct handles *handles, uint32_t index)
 {
 	tally_add(&handles->tallies[index].came);
@@ -50,7 +51,8 @@ static inline void tally_went(const struct handles *handles, uint32_t index)
 	tally_add(&handles->tallies[index].went);
 }
 
-// Returns true if the client waits for an answer from another relay, and counts that answer.
+// Returns true if the handle's client still expects a MEASURE answer from another relay. Then also
+// reduces the number of expected answers by one.
 static inline bool tally_take_answer(const struct handles *handles, uint32_t index)
 {
 	uint32_t owed = handles->tallies[index].owed;
@@ -58,13 +60,17 @@ static inline bool tally_take_answer(const struct handles *handles, uint32_t ind
 	       atomic_compare_exchange_strong(&handles->tallies[index].owed, &owed, owed - 1);
 }
 
-// Wipes the tallies of a pair, if it has any. The caller has locked both lines. index: of either.
+// Wipes the counters of a call, if it has any. `index` may name either handle. The caller has
+// locked the entries of both handles.
 void tallies_wipe(struct handles *handles, uint32_t index);
-// Wipes and frees the table. Call it before the handles' lines are freed.
+// Wipes and frees the table of counters. Call it before the entries of the handles are freed.
 void tallies_free(struct handles *handles);
 
-// Reads the counters for a MEASURE; the first one starts them. Returns HANDLE_HERE and *out,
-// HANDLE_ELSEWHERE if it comes too soon after the last, HANDLE_NONE if the pair has ended, or
-// HANDLE_BUSY. line: as read when this MEASURE kept the handle alive. now: TSC. Any worker.
+// Reads a handle's counters into *out, to answer a MEASURE. The call's first MEASURE starts the
+// counters. `line` is the handle's entry, as the caller read it when it refreshed the handle. `now`
+// is the TSC. Any worker may call it.
+//
+// Returns HANDLE_HERE on success, or HANDLE_ELSEWHERE if the MEASURE comes too soon after the last.
+// Returns HANDLE_NONE if the call has ended, or HANDLE_BUSY if a writer holds the entry.
 enum handle_verdict tallies_read(struct handles *handles, struct native_handle handle,
 	const struct handle_fields *line, uint64_t now, struct tally_reading *out);

@@ -52,44 +52,51 @@ enum {
 	TRUNKS_MAX = 16384,
 	TRUNK_SETS = 2,
 	TRUNKS_INDEX_BUCKET = 8,
-	TRUNKS_RETIRED = 4096,   // remembered
-	TRUNK_OLD_MS = 30000,    // for which an old receive key works
-	TRUNK_KEYS_MS = 3600000, // longest life of keys
-	TRUNK_FIRST_PART = 64,   // a new trunk begins with 1/n of trunk_bytes
+	TRUNKS_RETIRED = 4096,   // how many retired keys are remembered, to refuse their reuse
+	TRUNK_OLD_MS = 30000,    // how long a replaced receive key keeps working
+	TRUNK_KEYS_MS = 3600000, // the longest lifetime of a set of keys
+	TRUNK_FIRST_PART = 64,   // a new trunk's token bucket starts with 1/n of trunk_bytes
 };
 
-// Shared by all workers. main: w before an index leads to it; workers: windows and heard rw.
+// One receive key of a trunk and its replay windows, shared by all workers. Main fills the struct
+// before it publishes the key's index. Workers write only `windows` and `heard`.
 struct trunk_receive {
 	_Alignas(64) struct gcm_key_data key;
 	uint32_t slot;
-	uint32_t deadline;  // tick
-	_Atomic bool heard; // a frame has come
+	uint32_t deadline;  // tick at which the key expires
+	_Atomic bool heard; // a frame has arrived under this key
 	_Alignas(64) struct trunk_window windows[TRUNK_LANES_MAX];
 };
 
-// One worker's state of one trunk. Worker: rw; main: ro, but for counts.
+// One worker's state of one trunk. The worker writes it. Main only reads it.
 struct trunk_line {
-	// to send; a cache line
-	_Alignas(64) uint64_t number;   // of the next frame
-	const struct gcm_key_data *key; // NULL: nothing can be sent
-	uint32_t index;                 // names the far relay's receive key
-	uint32_t deadline;              // of the key, tick
-	uint8_t remote[16];             // where it leads; NET_TRUNK: struct api_trunk_place
+	// The first cache line holds what the worker needs to send a frame.
+	_Alignas(64) uint64_t number;   // sequence number of the next frame
+	const struct gcm_key_data *key; // the send key; NULL: nothing can be sent
+	uint32_t index;    // sent in each frame, so that the other relay finds its receive key
+	uint32_t deadline; // tick at which the send key expires
+	// The other relay's IP address; with NET_TRUNK, a struct api_trunk_place.
+	uint8_t remote[16];
 	uint16_t remote_port, source_port;
 	uint8_t server, family;
-	uint16_t hop; // next hop towards it, NEXT_HOP_NONE: not looked up
+	uint16_t hop; // cached next hop towards `remote`; NEXT_HOP_NONE: not looked up yet
 	uint32_t hop_epoch;
-	uint16_t generation; // 0: no trunk
+	uint16_t generation; // the trunk's generation; 0: the slot holds no trunk
 	uint16_t room;
 	uint8_t flags; // API_TRUNK_*
-	uint8_t lanes; // workers with this id or higher have no lane, and hand packets over
+	// Only workers with an id below this number send frames. The others hand their packets
+	// over.
+	uint8_t lanes;
 	uint8_t reserved[6];
-	// both ways
+	// The second cache line serves both sending and receiving.
 	uint8_t id[TRUNK_ID_SIZE];
-	uint64_t sent_packets, sent_bytes, received_packets, received_bytes; // inside frames
-	uint32_t heard_tick;        // of the last frame that came; 0: none has
-	uint32_t spent, spent_tick; // of trunk_bytes; UINT32_MAX: a new trunk
-	uint32_t used_tick;         // of data of clients or other relays, either way; 0: none
+	// Frames and their payload.
+	uint64_t sent_packets, sent_bytes, received_packets, received_bytes;
+	uint32_t heard_tick; // tick of the last received frame; 0: none yet
+	// Bytes charged to the rate limit trunk_bytes, and the tick of the last refill. `spent` is
+	// UINT32_MAX for a new trunk.
+	uint32_t spent, spent_tick;
+	uint32_t used_tick; // tick of the last data of clients or other relays, in or out; 0: none
 };
 static_assert(sizeof(struct trunk_line) == 128, "two cache lines");
 
@@ -101,47 +108,51 @@ enum trunk_set_state {
 	TRUNK_SET_RETIRING,
 };
 
-// main: rw
+// The state of one set of keys: a receive key and a send key. Only the main lcore uses it.
 struct trunk_set {
 	uint8_t state; // enum trunk_set_state
 	uint32_t receive_index, send_index;
-	uint32_t deadline; // tick: of the keys; of an old set, when it stops receiving
-	uint64_t since;    // TSC
-	uint64_t mark;     // keyed hash of both keys
+	uint32_t deadline; // tick at which the keys expire, or at which an old set stops receiving
+	uint64_t since;    // TSC at which the set was installed
+	uint64_t mark;     // keyed hash of both keys, to refuse their reuse
 };
 
-// main: rw, workers: ro in trunks_adopt
+// The main lcore's state of one trunk. Workers read it only in trunks_adopt.
 struct trunk {
 	bool live;
 	uint8_t server; // index of the listen address
 	uint16_t generation;
 	uint16_t lanes, room, flags;
-	unsigned pending; // workers that have not adopted the last change yet
+	unsigned pending; // workers that have not yet called trunks_adopt for the last change
 	uint8_t id[TRUNK_ID_SIZE];
 	uint64_t instance;
-	uint64_t made; // TSC
+	uint64_t made; // TSC at which the trunk was made
 	struct net_endpoint remote;
 	struct trunk_set sets[TRUNK_SETS];
 };
 
-// The bytes that one worker has charged to a transit budget.
+// One worker's token bucket for the traffic that it forwards between other relays (transit): the
+// bytes spent, and the tick of the last refill.
 struct trunk_transit_spent {
 	uint32_t bytes, tick;
 };
 
 struct trunks {
 	uint32_t count, workers;
-	uint64_t hz; // of the TSC
+	uint64_t hz; // TSC frequency
 	struct trunk *trunks;
-	struct trunk_receive *receive; // [slot * TRUNK_SETS + set]
-	struct gcm_key_data *send;     // the same
-	struct trunk_line *lines;      // [worker * count + slot]
-	_Atomic uint64_t *indexes;     // index (32) | place in `receive` + 1 (32)
-	uint32_t index_mask;           // buckets - 1
+	struct trunk_receive *receive; // receive keys, at [slot * TRUNK_SETS + set]
+	struct gcm_key_data *send;     // send keys, at [slot * TRUNK_SETS + set]
+	struct trunk_line *lines; // each worker's state of each trunk, at [worker * count + slot]
+	// A hash table that finds a frame's receive key. Each word is: the frame's index << 32 |
+	// (position in `receive` + 1).
+	_Atomic uint64_t *indexes;
+	uint32_t index_mask; // number of buckets in `indexes`, minus 1
 	struct relay_ids ids;
 	struct relay_ways ways;
-	struct trunk_transit_spent *transit; // trunks_transit; each worker its own: rw
-	// main: rw
+	// Rate limits of forwarded traffic; each worker writes its own (trunks_transit).
+	struct trunk_transit_spent *transit;
+	// Only the main lcore uses the remaining members.
 	uint32_t live;
 	uint8_t mark_key[16];
 	uint64_t *retired;
@@ -156,8 +167,9 @@ static inline struct trunk_line *trunks_line(
 	return &trunks->lines[(size_t)worker * trunks->count + slot];
 }
 
-// Returns the array stride of a worker's transit budgets, padded to whole cache lines. There is one
-// budget for each outgoing trunk, and a last one for all relays that are not in `ways`.
+// Returns how many elements of trunks->transit belong to one worker, padded to whole cache lines. A
+// worker has one token bucket for each outgoing trunk. A last bucket serves all relays that are not
+// in trunks->ways.
 static inline size_t trunks_transit_stride(const struct trunks *trunks)
 {
 	return (trunks->count + 8u) & ~7u;
@@ -181,7 +193,8 @@ static inline struct trunk_receive *trunks_receive(const struct trunks *trunks, 
 	return NULL;
 }
 
-// Returns the slot of the trunk to a relay, or API_TRUNK_NEW. Its line may have no key yet.
+// Returns the slot of the trunk to the relay `id`, or API_TRUNK_NEW if there is none. The worker's
+// struct trunk_line for that slot may have no key yet.
 static inline uint32_t trunks_find(
 	const struct trunks *trunks, unsigned worker, const uint8_t id[static TRUNK_ID_SIZE])
 {
@@ -196,15 +209,15 @@ static inline uint32_t trunks_find(
 	return API_TRUNK_NEW;
 }
 
-// Takes main's last change of a trunk into the worker's line.
+// Copies main's last change of a trunk into this worker's struct trunk_line.
 void trunks_adopt(struct trunks *trunks, unsigned worker, uint32_t slot,
 	const struct node_addresses *addresses);
 
-// ---- for main. now: TSC ----
+// ---- for the main lcore. `now` is the TSC ----
 
 // Creates the table. Returns NULL without memory, or if the processor lacks AES instructions.
 struct trunks *trunks_create(uint32_t count, unsigned workers, uint64_t hz);
-void trunks_free(struct trunks *trunks); // wipes
+void trunks_free(struct trunks *trunks); // also wipes the keys
 
 // Returns the live trunk with that slot and generation, or NULL.
 struct trunk *trunks_named(struct trunks *trunks, uint32_t slot, uint16_t generation);
@@ -213,24 +226,26 @@ static inline uint32_t trunks_slot(const struct trunks *trunks, const struct tru
 	return (uint32_t)(trunk - trunks->trunks);
 }
 
-// Executes API_TRUNK_SET, whose addresses the caller has checked. Returns as struct api_trunk_set
-// describes, or -EAGAIN until the trunk's last change is settled. Sets *changed to a trunk that all
-// workers must adopt, or to NULL, also with -EAGAIN.
+// Creates or changes a trunk (API_TRUNK_SET). The caller has checked the addresses. Returns a
+// result that struct api_trunk_set lists, or -EAGAIN while the trunk's last change is not settled.
+// Sets *changed to a trunk for which all workers must call trunks_adopt, or to NULL. Check *changed
+// even after -EAGAIN.
 int trunks_set(struct trunks *trunks, const struct api_trunk_set *set, unsigned server,
 	uint64_t now, struct api_trunk_name *out, struct trunk **changed);
-// Call the following functions only while the trunk has no pending change. All workers must adopt
-// the trunk afterwards.
+// The following functions change a trunk: trunks_move gives it another remote address, and
+// trunks_end ends it. Call them and trunks_age only while the trunk has no pending change.
+// Afterwards, all workers must call trunks_adopt.
 void trunks_move(struct trunk *trunk, unsigned server, const struct net_endpoint *remote);
 void trunks_end(struct trunks *trunks, struct trunk *trunk);
-// Switches to a key set under which a frame has arrived, and retires an old one. Returns true if it
-// changed the trunk.
+// Rotates a trunk's keys: switches to a new set once a frame has arrived under it, and retires an
+// old set. Returns true if it has changed the trunk.
 bool trunks_age(struct trunks *trunks, struct trunk *trunk, uint64_t now);
-// Returns true if the current or waiting keys are too old.
+// Returns true if the trunk's current keys, or its new keys that are not in use yet, are too old.
 bool trunks_keys_expired(const struct trunk *trunk, uint64_t now);
 // Wipes the keys that the trunk's last change has retired. Call it once all workers have adopted
 // the change.
 void trunks_settled(struct trunks *trunks, struct trunk *trunk);
-// Returns the largest payload of a frame.
+// Returns the largest payload, in bytes, that one frame of this trunk can carry.
 uint16_t trunk_room(const struct trunk *trunk);
 // Returns the current key set, or NULL.
 const struct trunk_set *trunk_current_keys(const struct trunk *trunk);

@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The dataplane's clock. Ticks (ticks.h), paces and costs are whole numbers of its cycles, and are
-// fine enough only from 1 GHz on. The TSC of x86-64 is that fast. The counter of arm64 often has 25
-// MHz, where a tick would last 168 ms. So it is multiplied by a power of two. Any thread.
+// The dataplane's clock, which the code calls the TSC on every processor. Ticks (ticks.h) and rate
+// limits count whole cycles, so they need a clock of at least 1 GHz. The TSC of x86-64 is that
+// fast. The counter of arm64 often runs at 25 MHz, where a tick would last 168 ms. So this file
+// multiplies a slow counter by a power of two. Any thread may call these functions.
 #pragma once
 
 #include <rte_cycles.h>
 
 #include <stdint.h>
 
-// Returns the shift that brings a counter below 1 GHz to between 2.1 and 4.3 GHz.
+// Returns the left shift that scales a counter slower than 1 GHz to between 2.1 and 4.3 GHz.
+// Returns 0 for a faster counter.
 static inline unsigned tsc_shift(void)
 {
 #ifdef __x86_64__
@@ -24,7 +26,7 @@ static inline uint64_t tsc_now(void)
 	return rte_rdtsc() << tsc_shift();
 }
 
-// Returns the cycles of a second, or 0 before DPDK has started.
+// Returns the frequency of tsc_now in cycles a second, or 0 before DPDK has started.
 static inline uint64_t tsc_hz(void)
 {
 	return rte_get_tsc_hz() << tsc_shift();

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Commands from the main lcore to one worker, and their results back: a fixed set of slots per
-// worker and two rings of slot pointers. Main takes a slot, fills it and submits it; the worker
-// executes commands in order and gives the slots back in the same order; main reads the result and
-// releases the slot, which wipes it. There are never more slots in flight than a ring holds, so no
-// ring is ever full.
+// Carries commands from the main lcore to one worker, and their results back. Each worker has a
+// fixed set of slots, and two rings of slot pointers (struct command_lane). Main takes a slot,
+// fills it and submits it. The worker executes the commands in order, and returns the slots in the
+// same order. Main reads the result and releases the slot, which wipes it. Each ring can hold all
+// slots, so it is never full.
 #pragma once
 
 #include <stdbool.h>
@@ -18,26 +18,32 @@ struct worker_front;    // worker/front.h
 struct worker_settings; // stage/worker_settings.h
 
 enum {
-	COMMAND_SLOTS = 256, // per worker, a power of two
+	COMMAND_SLOTS = 256, // slots of each worker; a power of two
 	COMMAND_PAYLOAD_MAX = 2048,
-	// The items of one COMMAND_SNAPSHOT. Half a million allocations take 2,500 round trips.
+	// The most items that one COMMAND_SNAPSHOT returns. Half a million allocations then take
+	// 2,500 round trips.
 	COMMAND_SNAPSHOT_ITEMS = 200,
 };
 
 enum command_kind {
-	COMMAND_INSTALL = 1, // API_ALLOCATION_INSTALL ... API_CHANNEL_BIND
-	COMMAND_SEND,        // API_PACKET_SEND
-	COMMAND_SNAPSHOT,    // fills the lane's snapshot from `position` on; result: items
-	COMMAND_END_ALL,     // ends allocations from `position` on; -EAGAIN: not all yet
-	COMMAND_SETTINGS,    // payload: struct command_settings
-	COMMAND_DELIVER,     // API_NATIVE_DELIVER; result: devices
-	COMMAND_TRUNK,       // payload: struct command_trunk; id: the slot
-	COMMAND_TRUNK_SEND,  // API_TRUNK_SEND
-	COMMAND_FRONT,       // payload: struct command_front; id: its place; -EAGAIN: not done yet
-	COMMAND_REVOKE,      // payload: struct command_revoke; -EAGAIN: not done yet
+	COMMAND_INSTALL = 1, // executes a request from API_ALLOCATION_INSTALL to API_CHANNEL_BIND
+	COMMAND_SEND,        // sends a datagram (API_PACKET_SEND)
+	// Lists the live allocations from `position` on in command_lane.snapshot. The result is the
+	// number of items.
+	COMMAND_SNAPSHOT,
+	COMMAND_END_ALL,    // ends allocations from `position` on; result -EAGAIN: more remain
+	COMMAND_SETTINGS,   // switches to new settings; payload: struct command_settings
+	COMMAND_DELIVER,    // executes API_NATIVE_DELIVER; result: the number of devices
+	COMMAND_TRUNK,      // adopts a trunk's change; payload: struct command_trunk; id: its slot
+	COMMAND_TRUNK_SEND, // sends a message to another relay (API_TRUNK_SEND)
+	// Attaches or detaches a relay-front. The payload is a struct command_front, and `id` is
+	// the front's index. The result -EAGAIN means that work remains.
+	COMMAND_FRONT,
+	COMMAND_REVOKE, // payload: struct command_revoke; result -EAGAIN: work remains
 };
 
-// End the permissions and channels that the lists forbid. NULL: end all allocations.
+// Tells a worker to end the permissions and channels whose peers `lists` forbids. If `lists` is
+// NULL, the worker ends all its allocations.
 struct command_revoke {
 	const struct peer_lists *lists;
 };
@@ -46,13 +52,14 @@ struct command_settings {
 	const struct worker_settings *settings;
 };
 
-// Attaches a front; each worker uses the struct at its own number. NULL detaches the front, and
-// ends its clients' allocations.
+// Tells a worker to attach a relay-front process. `fronts` is an array that is indexed by the
+// worker's number. If it is NULL, the worker detaches the front, and ends the allocations of the
+// front's clients.
 struct command_front {
 	struct worker_front *fronts;
 };
 
-// Tells a worker to adopt main's last change of a trunk.
+// Tells a worker to copy main's last change of a trunk into its own state (trunks_adopt).
 struct command_trunk {
 	struct trunks *trunks;
 	uint32_t slot;
@@ -61,11 +68,11 @@ struct command_trunk {
 struct command {
 	uint32_t kind;       // enum command_kind
 	uint32_t type;       // enum api_type
-	uint32_t id;         // of the request
+	uint32_t id;         // id of the API request that this command executes
 	uint32_t size;       // bytes of payload
-	uint64_t connection; // serial of the asking connection; 0: nobody waits
+	uint64_t connection; // serial number of the API connection that gets the answer; 0: none
 	int32_t result;
-	uint32_t position; // snapshot: where to go on
+	uint32_t position; // where a command that works in steps, such as a snapshot, continues
 	uint16_t worker;
 	_Alignas(8) uint8_t payload[COMMAND_PAYLOAD_MAX];
 };
@@ -74,12 +81,12 @@ struct command_lane {
 	struct rte_ring *to_worker; // main produces, worker consumes
 	struct rte_ring *to_main;   // worker produces, main consumes
 	struct command *slots;
-	struct command *free[COMMAND_SLOTS]; // main: rw
-	unsigned free_count;                 // main: rw
-	// For one command at a time, from command_take_snapshot to command_release. Worker: w,
-	// then main: rw.
+	struct command *free[COMMAND_SLOTS]; // stack of unused slots; only main uses it
+	unsigned free_count;                 // number of slots in `free`; only main uses it
+	// The output buffer of COMMAND_SNAPSHOT. One command owns it from command_take_snapshot to
+	// command_release. The worker fills it, and then main uses it.
 	struct api_snapshot_item *snapshot;
-	bool snapshot_taken; // main: rw
+	bool snapshot_taken; // a command owns `snapshot`; only main uses this flag
 };
 
 // Allocates a worker's slots and rings. Returns 0 or -ENOMEM.
@@ -92,12 +99,12 @@ struct command *command_take(struct command_lane *lane);
 // snapshot.
 struct command *command_take_snapshot(struct command_lane *lane);
 void command_submit(struct command_lane *lane, struct command *command);
-// Returns the next executed command, or NULL. The main lcore releases it, or submits a snapshot
-// again.
+// Returns the next command that the worker has executed, or NULL. The main lcore then releases the
+// command, or submits it again to continue a snapshot.
 struct command *command_completed(struct command_lane *lane);
 void command_release(struct command_lane *lane, struct command *command);
 bool command_lane_idle(const struct command_lane *lane);
 
-// Worker: executes up to `budget` commands. Returns how many.
+// Executes up to `budget` waiting commands, and returns how many. Only the worker calls it.
 unsigned command_execute(
 	struct worker *worker, struct command_lane *lane, uint64_t now, unsigned budget);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A worker's end of relay-front's rings (api/front.h). The
-// worker puts a datagram's headers before each message from a TCP client, and runs the stages. It
-// strips the headers from packets to such a client. Main makes the struct and gives it to the
-// worker by a command, and takes it away in the same way. Worker's lcore.
+// A worker's end of the rings to relay-front, which serves clients by TCP (api/front.h). The worker
+// puts a datagram's headers before each message from such a client, and runs the stages. It strips
+// the headers from packets to such a client. Main makes struct worker_front, and attaches and
+// detaches it by a command. The functions run on the worker's lcore.
 #pragma once
 
 #include "dataplane/api/front.h"
@@ -19,45 +19,52 @@ enum {
 	// A datagram of this size fits every link. Larger ones get buffers of their own, and may be
 	// fragmented (stage/fragment.h).
 	FRONT_USUAL = 1280 - 48,
-	// Bytes kept free for answers, because a TCP client does not retransmit a request.
+	// Bytes of the ring that are reserved for answers to requests, because a TCP client does
+	// not retransmit a request.
 	FRONT_RESERVE = FRONT_RING / 8,
-	// Once the ring is half full, a client gets at most a sixteenth of the new bytes. So a
-	// flooded client does not harm the others. Hash buckets tell the clients apart.
+	// Once the ring holds FRONT_CONTENDED bytes, one client gets at most a sixteenth of the new
+	// bytes. So a flooded client does not harm the others. A hash assigns each client to one of
+	// FRONT_BUCKETS counters.
 	FRONT_CONTENDED = FRONT_RING / 2,
 	FRONT_SHARE = FRONT_RING / 16,
 	FRONT_BUCKETS = 1024,
 };
 
-struct front_lane { // to one thread of the front
+struct front_lane { // the rings to one thread of relay-front
 	struct front_rings rings;
-	int wake_front;                 // pipe: wakes the thread
-	bool broken;                    // the ring is corrupt, and is no longer read
-	bool told;                      // a message was added since the last wake-up
-	uint32_t shares_from;           // position in the ring since which `shares` count
-	uint32_t shares[FRONT_BUCKETS]; // bytes
+	int wake_front;       // the pipe that wakes that thread
+	bool broken;          // the ring is corrupt, and is no longer read
+	bool told;            // the worker has added a message since it last woke the thread
+	uint32_t shares_from; // position in the ring at which `shares` began to count
+	uint32_t shares[FRONT_BUCKETS]; // bytes queued for the clients of each hash bucket
 };
 
 struct worker_front {
-	uint8_t ways;              // base of its clients' ways (struct front_welcome)
-	int wake, wake_end;        // pipe: readable when the front has rung
+	// Base of the transport numbers of this front's clients (struct front_welcome).
+	uint8_t ways;
+	int wake, wake_end; // read and write end of the pipe by which the front wakes the worker
 	struct rte_mempool *large; // buffers for large datagrams; NULL: none
-	_Atomic bool large_used;   // worker sets, main clears: `large` needs wiping
-	uint64_t key;             // of front_thread; main writes it before the second lane is there
-	_Atomic uint32_t threads; // lanes in use; main: w, worker: ro
+	_Atomic bool large_used;   // `large` needs wiping; the worker sets it, and main clears it
+	uint64_t key; // hash key for front_thread(); main writes it before it adds a second thread
+	// Elements of `lanes` in use; main writes it, and the worker reads it.
+	_Atomic uint32_t threads;
 	struct front_lane lanes[FRONT_THREADS_MAX];
 };
 
-// Takes in up to BURST_MAX messages of each thread. Returns how many.
+// Reads up to BURST_MAX messages from each thread of relay-front, and runs the stages on them.
+// Returns how many it has read.
 unsigned front_receive(struct worker *worker, struct worker_front *front, uint64_t now);
 // Returns true if a message of the front waits.
 bool front_has_messages(const struct worker_front *front);
-// Tell the front that the worker sleeps, or is awake again. rung: `wake` was readable.
+// These two functions tell relay-front that the worker sleeps, or is awake again. `rung` is true if
+// the pipe front->wake was readable.
 void front_mark_worker_asleep(struct worker_front *front);
 void front_mark_worker_awake(struct worker_front *front, bool rung);
 
-// Passes finished frames of a front's port (PORT_FRONT) to that front. front is NULL if none is
-// connected.
+// Passes frames for TCP clients to relay-front. `port` is the front's pseudo port (PORT_FRONT).
+// `front` is NULL if no front is connected.
 void front_transmit(struct worker *worker, struct worker_front *front, struct rte_mbuf **mbufs,
 	unsigned count, uint16_t port);
-// Wakes the front if it has new messages. Call it at the end of a turn.
+// Wakes relay-front if the worker has queued new messages for it. Call it at the end of each turn
+// of the loop.
 void front_flush(struct worker_front *front);

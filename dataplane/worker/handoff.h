@@ -1,17 +1,19 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Passes packets from one worker to another, through a ring
-// with one producer and one consumer. The producer counts each flow's packets, so that a few heavy
-// flows cannot fill the ring.
+// Passes packets from one worker to another, through a ring with one producer and one consumer. The
+// producer counts each flow's packets, so that a few heavy flows cannot fill the ring.
 //
-// Packets for the other worker are gathered and enqueued a burst at a time. While the ring is less
-// than half full any flow may use it. Above that a flow may hold at most 1/16 of it: eight flows
-// that send as fast as they can fill their half, and the other half is for the rest. Flows are told
-// apart by HANDOFF_BUCKETS buckets under a random multiplier (two flows in one bucket share). How
-// many packets of a bucket are in the ring is exact: the producer remembers the bucket of every
-// packet it enqueued, in order, and the ring's own consumer index tells how many of them are gone.
-// So only the ring is written by both sides.
+// The producer collects the packets for the other worker, and enqueues them a burst at a time.
+// While the ring is less than half full, any flow may use it. Above that, a flow may hold at most
+// 1/16 of the ring. So eight flows at full speed fill one half, and the other half remains for the
+// rest.
 //
-// Thread: the producing worker, but for create and free (main, no worker running).
+// A hash with a random multiplier assigns each flow to one of HANDOFF_BUCKETS buckets. Flows in one
+// bucket share their limit. The count of a bucket's packets in the ring is exact. The producer
+// remembers the bucket of each enqueued packet, and the ring's consumer index tells how many have
+// left. So the two workers share no memory but the ring.
+//
+// The producing worker calls these functions. Only handoff_create and handoff_free run on the main
+// lcore, while no worker runs.
 #pragma once
 
 #include "dataplane/stage/burst.h"
@@ -25,28 +27,30 @@ struct rte_ring;
 
 enum {
 	HANDOFF_RING = 1024,
-	HANDOFF_NOTED = 2 * HANDOFF_RING,     // a full ring, and a burst that finds no room
-	HANDOFF_CONTENDED = HANDOFF_RING / 2, // above this, HANDOFF_SHARE limits a flow
+	// Size of `bucket_of`: enough for a full ring and one more burst.
+	HANDOFF_NOTED = 2 * HANDOFF_RING,
+	// With more packets in the ring, HANDOFF_SHARE limits each flow.
+	HANDOFF_CONTENDED = HANDOFF_RING / 2,
 	HANDOFF_SHARE = HANDOFF_RING / 16,
 	HANDOFF_BUCKET_BITS = 10,
 	HANDOFF_BUCKETS = 1 << HANDOFF_BUCKET_BITS,
 };
 
 struct handoff {
-	struct rte_ring *ring; // the other worker consumes
+	struct rte_ring *ring; // the ring to the other worker
 	struct doorbell *bell; // wakes the other worker
-	uint32_t multiplier;   // random, odd
+	uint32_t multiplier;   // a random odd number that hashes a flow to its bucket
 	uint32_t enqueued, released;
-	uint16_t count; // waiting for the next enqueue
+	uint16_t count; // packets in `waiting`, for the next handoff_flush
 	struct rte_mbuf *waiting[BURST_MAX];
 	uint32_t flows[BURST_MAX];
-	uint16_t held[HANDOFF_BUCKETS];    // packets of a bucket in the ring
-	uint16_t bucket_of[HANDOFF_NOTED]; // of the packets enqueued, by their number
+	uint16_t held[HANDOFF_BUCKETS];    // for each bucket of flows, its packets in the ring
+	uint16_t bucket_of[HANDOFF_NOTED]; // the bucket of each enqueued packet, as a circular log
 };
 
-// Divides `waiting` after a flush. The first `sent` packets are in the ring, the next `full` found
-// no space, and the last `unfair` exceeded their flow's share. The caller drops the last two
-// groups.
+// The result of handoff_flush, which sorts handoff->waiting into three groups. The first `sent`
+// packets are in the ring. The next `full` packets found no space, and the last `unfair` packets
+// exceeded their flow's share. The caller drops the last two groups.
 struct handoff_result {
 	unsigned sent, full, unfair;
 };

@@ -18,43 +18,48 @@
 #include <stdatomic.h>
 
 struct worker_sockets {
-	struct udp_source wake;    // the epoll set, or the door's socket
-	struct rte_mempool *large; // for datagrams that fit no buffer of the ports
-	_Atomic bool large_used;   // worker sets, main clears: `large` needs wiping
+	// What the worker waits on: the epoll set, or the slow path's one socket.
+	struct udp_source wake;
+	// Buffers for datagrams that are too large for the ports' buffers.
+	struct rte_mempool *large;
+	_Atomic bool large_used; // `large` needs wiping; the worker sets it, and main clears it
 
-	// The socket port.
-	struct udp_source *bound; // index: listen address << 16 | port; fd 0: none
+	// Members for the port type `socket`.
+	struct udp_source *bound; // at [listen address index << 16 | port]; fd 0: no socket
 	unsigned addresses;
-	int fd_limit; // higher descriptors are left to the main thread
+	int fd_limit; // higher descriptor numbers are reserved for the main thread
 	struct epoll_event ready[BURST_MAX];
 	int ready_count, ready_next;
 
-	// The kernel's door; server/host.c owns these.
-	int raw[2];                      // [0] IPv4, [1] IPv6
-	struct steer_door_workers *door; // ebpf/door_map.h
+	// Members for the slow path through the kernel (the kernel's door). server/host.c owns
+	// them.
+	int raw[2];                      // raw sockets for sending: [0] IPv4, [1] IPv6
+	struct steer_door_workers *door; // tells which worker gets a datagram (ebpf/door_map.h)
 
 	struct udp_reader *reader;
 	struct udp_writer writer;
-	uint64_t read_due, read_last; // TSC: next poll; last poll that found a datagram
+	uint64_t read_due, read_last; // TSC of the next poll, and of the last that found a datagram
 	bool was_full;                // the last poll found a whole burst
-	unsigned from_clients;        // datagrams of this turn at the listen port
-	uint64_t packets, bytes;      // received; worker: rw, main: ro
+	unsigned from_clients;        // datagrams that came to the listen port in this turn
+	uint64_t packets, bytes;      // received so far; the worker writes, and main reads
 };
 
-// Gives the worker its sockets, and owns `wake`. addresses: the listen addresses of a socket port;
-// 0 for the door. Returns NULL if there is no memory.
+// Creates the worker's state for kernel sockets, and takes ownership of the descriptor `wake`. For
+// the port type `socket`, `addresses` is the number of listen addresses. For the slow path through
+// the kernel it is 0. Returns NULL if out of memory.
 struct worker_sockets *sockets_create(
 	struct worker *worker, int wake, unsigned addresses, struct rte_mempool *large);
 // Closes the worker's sockets, if it has any. The worker must not be running.
 void sockets_free(struct worker_machine *machine);
 
-// Opens a socket of the socket port. own: index of the listen address; flags: of
-// port/kernel_socket.h. Returns 0 or a negative errno.
+// Opens a UDP socket on `port`, for the port type `socket`. `own` is the index of the listen
+// address, and `flags` are enum kernel_socket_flags. Returns 0 or a negative errno.
 int sockets_bind(struct worker *worker, unsigned own, uint16_t port, unsigned flags);
 
-// Queues an IP packet for the kernel, and owns it. It leaves in the same turn. While the socket
-// port has a backlog from clients, it waits UDP_WRITER_BURSTS turns on average.
+// Queues an IP packet for sending through a kernel socket, and takes ownership of the mbuf. The
+// packet normally leaves in the same turn of the loop. While a `socket` port has a backlog from
+// clients, it waits UDP_WRITER_BURSTS turns on average.
 void sockets_send(struct worker *worker, struct rte_mbuf *mbuf);
-// Takes waiting datagrams through the stages, and sends queued packets. Returns how many came
-// or are still queued.
+// Reads waiting datagrams from the sockets, runs the stages on them, and sends the queued packets.
+// Returns the number of datagrams read, plus the packets that are still queued.
 unsigned sockets_turn(struct worker *worker, uint64_t now);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The machinery of one worker lcore: which queues it polls, its transmit buffers, and the rings
-// that tie it to the other workers and to the main lcore. Every ring has one producer and one
-// consumer; the comment beside it says which.
+// The I/O state of one worker: the queues that it polls, its transmit buffers, and its rings. The
+// rings connect it to the other workers and to the main lcore. Each ring has one producer and one
+// consumer, which the ring's comment names.
 //
 //    worker A --handed_out[B]--> worker B            frames of B's mappings, frames for B's queues
 //    worker   --punts----------> main                STUN messages for the control plane
@@ -43,17 +43,17 @@ struct machine_queue {
 	uint16_t port;
 	uint16_t queue;
 	bool vlan_reported;  // the driver strips VLAN tags: put them back into the frame
-	bool memif;          // fetched ahead, see port/memif_ring.h
-	uint8_t full_bursts; // in a row, up to a backlog
-	uint16_t sends_to;   // the port that its last packets left by
+	bool memif;          // a memif queue whose packets are prefetched (port/memif_ring.h)
+	uint8_t full_bursts; // consecutive polls that returned a full burst, up to BACKLOG_BURSTS
+	uint16_t sends_to;   // the port by which this queue's last packets have left
 	struct wake wake;
-	struct packet_ring packet_ring; // of an AF_PACKET socket; absent for other drivers
+	struct packet_ring packet_ring; // the rings of an AF_PACKET socket; unused otherwise
 };
 
 struct machine_transmit {
-	bool own; // `queue` is ours; otherwise `owner` transmits for us
+	bool own; // this worker transmits on `queue`; if false, the worker `owner` transmits for it
 	bool memif, xdp;
-	bool keeps; // the driver keeps buffers that it has sent: pci
+	bool keeps; // the driver keeps buffers after it has sent them, as on a pci port
 	uint16_t queue;
 	uint16_t owner;
 	uint16_t count;
@@ -61,39 +61,41 @@ struct machine_transmit {
 };
 
 struct worker_machine {
-	struct doorbell *main;    // rung after something was queued for the main lcore
-	const _Atomic bool *stop; // main: rw; ends worker_run
-	bool scrubs;              // main: rw before it runs; see port/scrub.h
-	unsigned worker_count;    // of all workers; main: rw before it runs
+	struct doorbell *main;    // wakes the main lcore after the worker has queued something
+	const _Atomic bool *stop; // main sets it to end worker_run
+	bool scrubs; // the pool zeroes freed buffers (port/scrub.h); set before the worker runs
+	unsigned worker_count; // number of all workers; set before the worker runs
 	unsigned queue_count;
 	struct machine_queue queues[MACHINE_QUEUES_MAX];
 	struct machine_transmit transmit[PORTS_MAX];
 	uint16_t port_count;
-	uint16_t sent_to; // port of the last packets in `transmit`
+	uint16_t sent_to; // the port for which packets were last added to `transmit`
 
-	struct handoff *handed_out[WORKERS_MAX]; // this worker produces; NULL for itself
-	struct rte_ring *handed_in[WORKERS_MAX]; // this worker consumes
-	struct rte_ring *punts;                  // worker produces, main consumes
-	struct rte_ring *kernel;                 // worker produces and consumes
-	struct rte_ring *from_main;              // main produces, worker consumes
-	struct event_ring events;                // worker produces, main consumes
+	// A ring to each other worker, which this worker fills. Its own element is NULL.
+	struct handoff *handed_out[WORKERS_MAX];
+	struct rte_ring *handed_in[WORKERS_MAX]; // a ring from each other worker
+	struct rte_ring *punts;     // packets for the control plane, from the worker to main
+	struct rte_ring *kernel;    // frames that wait for a TAP; the worker produces and consumes
+	struct rte_ring *from_main; // datagrams of the kernel's slow path, from main to the worker
+	struct event_ring events;   // events such as expiries, from the worker to main
 	struct command_lane lane;
-	struct worker_front *fronts[FRONTS_MAX]; // NULL: none
-	struct worker_sockets *sockets;          // NULL: none
-	struct worker_taps *taps;                // NULL: none
-	uint64_t sockets_due;                    // TSC of the next poll
-	bool ring_doorbell;                      // something for main was queued in this turn
+	// The rings to each relay-front; NULL: not connected.
+	struct worker_front *fronts[FRONTS_MAX];
+	struct worker_sockets *sockets; // the worker's kernel sockets; NULL: it has none
+	struct worker_taps *taps;       // the worker's TAP queues; NULL: it has none
+	uint64_t sockets_due;           // TSC at which `sockets` are polled next
+	bool ring_doorbell; // main must be woken, because this turn has queued something for it
 	struct rest rest;
 
 	struct launder launder;
 
-	// worker: rw, main: ro
+	// Statistics. The worker writes them, and main reads them.
 	uint64_t busy_cycles, idle_cycles;
 	uint64_t received, transmitted, handed_in_count, handed_out_count;
 };
 
-// Allocates a worker's machine and rings. server/queues.c adds handed_out and handed_in. Returns
-// NULL without memory.
+// Allocates a worker's I/O state and its rings. server/queues.c adds the rings between workers
+// later. Returns NULL if out of memory.
 struct worker_machine *machine_create(struct doorbell *main, const _Atomic bool *stop);
 // Frees every mbuf in the rings that this worker or main consumes. No worker may be running.
 void machine_drain(struct worker_machine *machine);
@@ -104,7 +106,8 @@ void machine_free(struct worker_machine *machine);
 struct rte_ring *machine_ring_create(const char *name, unsigned count);
 void machine_ring_free(struct rte_ring *ring);
 
-// Sends what worker_transmit has buffered; drops and counts what does not fit.
+// Transmits the frames that worker_transmit has buffered. Drops and counts those that do not fit
+// into the port's queue.
 void machine_flush(struct worker *worker);
 void machine_flush_port(struct worker *worker, uint16_t port);
 
@@ -116,9 +119,11 @@ static inline void machine_keep_awake(struct worker_machine *machine)
 		rest_wake(machine);
 }
 
-// Runs one turn of the worker's loop: packets, commands and expiry. now: TSC. *next_expiry is kept
-// between turns. Returns the number of packets and commands.
+// Runs one turn of the worker's loop: packets, commands and expiry. `now` is the TSC. The caller
+// keeps *next_expiry, the time of the next expiry scan, between turns. Returns the number of
+// packets and commands handled.
 unsigned worker_turn(struct worker *worker, uint64_t now, uint64_t *next_expiry);
 
-// The lcore's loop (rte_eal_remote_launch): runs until *stop.
+// Runs the worker's loop until *machine->stop is true. It is the lcore's entry point for
+// rte_eal_remote_launch.
 int worker_run(void *worker);

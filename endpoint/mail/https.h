@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// HTTPS to the services of one relay (docs/protocol/services.md), by libcurl on a libuv loop:
-// straight, or through the proxy that the environment names.
+// An HTTPS client for the services of one relay (docs/protocol/services.md), built on libcurl and a
+// libuv loop. It connects directly, or through the proxy that the environment names.
 //
-//     https_open -> each address of the relay on port 443, then on its own port, 250 ms apart, is
-//     asked for GET /v1/node. The first that proves to have the relay's key is `ready`; the others
-//     are given up. No other request leaves on a connection with another TLS key.
+// https_open sends GET /v1/node to each address of the relay, 250 ms apart: on port 443 first, then
+// on the relay's own port. The first connection that proves the relay's key is reported by `ready`,
+// and the others are closed. No other request is ever sent on a connection with another TLS key.
 //
-// One request at a time. On the loop's thread; callbacks may call every function.
+// Only one request runs at a time. Call all functions on the loop's thread. Callbacks may call any
+// of them.
 #pragma once
 
 #include "endpoint/contact.h"
@@ -18,50 +19,53 @@ enum https_trouble {
 	HTTPS_SILENT,      // no address answers
 	HTTPS_UNAVAILABLE, // a relay answers, and its service for letters is down
 	HTTPS_NO_SERVICES, // a relay answers, but offers no storage services
-	HTTPS_STRANGER,    // something with another key answers
+	HTTPS_STRANGER,    // the server that answers does not have the relay's key
 	HTTPS_CLOCK,       // the relay's key is right, and its clock differs by days from ours
 	HTTPS_PROXY,       // https_proxy names no usable proxy
 	HTTPS_BACKEND,     // libcurl's TLS backend cannot pin a key
-	HTTPS_BROKEN,      // no answer to a request; it may have been done
+	HTTPS_BROKEN,      // a request got no answer; the relay may still have executed it
 };
 
 struct https_request {
 	const char *method, *path;
-	const uint8_t *body; // stays until the answer; size 0: none
+	const uint8_t *body; // must stay valid until the answer; unused if `size` is 0
 	size_t size;
 	const char *header; // an extra header, such as "Range: bytes=0-"; NULL: none
 };
 
 struct https_answer {
 	unsigned status;
-	const uint8_t *body; // until the callback returns
+	const uint8_t *body; // valid until the callback returns
 	size_t size;
-	bool broken; // the connection has ended within the body
+	bool broken; // the body is incomplete, because the connection has ended
 };
 
 struct https_calls {
-	// Reports a verified connection. relay_key: the card's X25519 key, or the relay's own if
-	// the card has none.
+	// Reports a verified connection. `node` is the relay's answer to GET /v1/node. `relay_key`
+	// is the relay's X25519 key from the contact card, or from that answer if the card has
+	// none.
 	void (*ready)(void *context, const uint8_t *node, const uint8_t *relay_key);
 	void (*answer)(void *context, const struct https_answer *answer);
 	// Reports a failure, with a sentence for the user. https_reconnect can retry.
 	void (*trouble)(void *context, enum https_trouble trouble, const char *text);
-	// Writes the site's entrance address and returns true, if the next requests may use it. The
-	// entrance spreads clients over the site's machines, and is tried first. This callback and
-	// `named` may be NULL.
+	// Asks for the relay's entrance: an address that spreads clients over all machines of its
+	// site. If the next requests may use it, the callback writes it to *out and returns true.
+	// That address is then tried first. This callback and `named` may be NULL.
 	bool (*entrance)(void *context, struct endpoint_contact_address *out);
-	// Reports the entrance that the relay names, as "ADDRESS:PORT" or empty, before `ready`.
+	// Reports the entrance address that the relay advertises, as "ADDRESS:PORT", or "" if it
+	// has none. It is called before `ready`.
 	void (*named)(void *context, const char *entrance);
 };
 
-// Starts to connect. Copies relay, and borrows calls. Returns NULL without memory.
+// Starts to connect to the relay. Copies *relay, but keeps the pointer `calls`. Returns NULL if out
+// of memory.
 struct https *https_open(struct uv_loop_s *loop, const struct endpoint_contact_relay *relay,
 	const struct https_calls *calls, void *context);
 // Connects again after a failure.
 void https_reconnect(struct https *https);
 void https_send(struct https *https, const struct https_request *request);
-// Paces requests while a call shares the link. Call it every TCP_PACE_MS (tcp_pace.h) during the
-// call.
+// Limits the upload rate while a call shares the link, which `yields` tells. Call it every
+// TCP_PACE_MS (tcp_pace.h) during the call.
 void https_yield(struct https *https, bool yields);
 // Aborts the running request, if any. The bytes received so far are reported as an incomplete
 // answer.

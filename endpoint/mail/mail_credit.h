@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Buys and holds a credit, which pays for requests to one relay, and holds its cookie. No I/O.
+// Buys and holds a credit: an upload allowance that pays for requests to one relay. Also holds that
+// relay's cookie. No I/O.
 #pragma once
 
 #include "endpoint/mail/mail.h"
@@ -7,10 +8,11 @@
 struct mail_credit {
 	bool is_held;
 	uint8_t cookie[SERVICES_COOKIE_SIZE], bytes[SERVICES_CREDIT_SIZE];
-	uint32_t left_kib; // at first; the caller may count it down
+	uint32_t left_kib; // the credit's size when it was obtained; the caller may count it down
 	uint8_t admission, difficulty;
 	bool solving;
-	// A token that a busy relay has not taken. The next purchase offers it again.
+	// State of an admission token that a busy relay has not accepted yet. The next purchase
+	// offers the same token again.
 	bool keeps_token, repeats_token;
 	struct endpoint_token token;
 	uint8_t purchase[SERVICES_TOKEN_COVERED + SERVICES_MAC_SIZE];
@@ -19,29 +21,32 @@ struct mail_credit {
 
 enum { MAIL_WALLET_ITEMS = 1024 };
 
-// The credits that a client has bought at one of its relays. They outlive a visit, because each
-// costs a token or a puzzle.
+// The credits (upload allowances) that a client has bought at one of its relays. The client keeps
+// them between connections, because each costs an admission token or a proof of work.
 struct mail_wallet {
 	uint8_t relay_key[MAIL_KEY_SIZE];
 	struct mail_credit own, forwarding;
-	// A ring of the one-time prekeys that our letters have used. For a minute, the relay serves
-	// the same prekey again for the same credit.
+	// A ring buffer of the one-time prekeys that our letters have used. It detects repeats: for
+	// a minute, the relay serves the same prekey again for the same credit.
 	uint32_t used_items[MAIL_WALLET_ITEMS], used_count;
 };
 
-// Empties a wallet if it belongs to another relay. Returns the wallet.
+// Prepares the wallet for the relay with this key: empties it if it holds another relay's credits.
+// Returns `wallet`.
 struct mail_wallet *mail_wallet_at(
 	struct mail_wallet *wallet, const uint8_t relay_key[static MAIL_KEY_SIZE]);
 // Marks a one-time prekey as used. Returns false if it was already marked.
 bool mail_wallet_use_item(struct mail_wallet *wallet, uint32_t item);
-// Lets the visit that has just begun use and refill a wallet. Borrows the wallet.
+// Lets the requests after mail_visit spend the wallet's credits, and store new credits in it. The
+// wallet is not copied, and must stay valid.
 void mail_use_wallet(struct mail *mail, struct mail_wallet *wallet);
 
 // Copies the cookie, the price and any free credit from the relay's answer to GET /v1/node. Keeps
 // the current credit if the answer has none.
 void mail_credit_take_node(struct mail_credit *credit, const struct services_node *node);
-// Builds the request that buys a credit, using calls->random and calls->token. Returns MAIL_ASK,
-// MAIL_AGAIN while it solves a puzzle, or MAIL_FAILED with the cause in *trouble.
+// Builds the request that buys a credit, using calls->random and calls->token. Returns MAIL_ASK if
+// the request is ready, or MAIL_AGAIN while the proof of work is unfinished. Returns MAIL_FAILED
+// with the cause in *trouble.
 enum mail_step mail_credit_buy(struct mail_credit *credit, const struct mail_calls *calls,
 	struct mail_request *request, enum mail_trouble *trouble);
 // Handles the relay's answer to the request of mail_credit_buy, which may be a refusal.

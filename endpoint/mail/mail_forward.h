@@ -15,37 +15,39 @@ enum forward_result {
 	FORWARD_GOES_ON, // call mail_forward_next
 	FORWARD_READY,
 	FORWARD_ANSWERED,
-	// Failures. A posted request may have been done.
-	FORWARD_OWN_OLD, // our relay forwards nothing
+	// The remaining values are failures. The target relay may still have executed the request.
+	FORWARD_OWN_OLD, // our own relay does not offer forwarding
 	FORWARD_OWN_BUSY,
-	FORWARD_OWN_TOKEN, // it wants a token, and we have no good one
+	FORWARD_OWN_TOKEN, // our own relay demands an admission token, and we have no valid one
 	FORWARD_OWN_REFUSES,
-	FORWARD_NO_MIDDLE, // it names no third relay that has services
+	FORWARD_NO_MIDDLE, // our own relay knows no third relay that can serve as the middle one
 	FORWARD_MIDDLE_FAILS,
-	FORWARD_UNKNOWN, // the target is not in the mesh
+	FORWARD_UNKNOWN, // the target relay is not known in the mesh of relays
 	FORWARD_SILENT,
 	FORWARD_BUSY,
 	FORWARD_NOT_SERVED,
 	FORWARD_OLD,
-	FORWARD_FORGED, // an answer is not the target's
-	FORWARD_CLOCK,  // its certificate has expired by our clock
+	FORWARD_FORGED, // an answer does not come from the target relay
+	FORWARD_CLOCK,  // a relay's certificate has expired according to our clock
 };
 
-// Creates a forwarder to the relay with the key `target`. Returns NULL if out of memory. Borrows
-// `credit`, which pays our own relay and can serve later visits. Uses only calls->token and
-// calls->random. hidden: adds a middle relay.
+// Creates a forwarder to the relay with the key `target`. If `hidden` is true, requests also pass a
+// middle relay. `credit` pays our own relay; it must stay valid, and can be reused afterwards. Of
+// `calls`, only `token` and `random` are used. Returns NULL if out of memory.
 struct mail_forward *mail_forward_create(const uint8_t target[static MAIL_KEY_SIZE], bool hidden,
 	struct mail_credit *credit, const struct mail_calls *calls);
 void mail_forward_free(struct mail_forward *forward);
 
-// Starts or restarts with our relay's answer to GET /v1/node. Forgets the posted request.
+// Starts or restarts forwarding. `node` is our own relay's answer to GET /v1/node. Discards a
+// request that mail_forward_post has set.
 void mail_forward_begin(struct mail_forward *forward, const uint8_t node[static SERVICES_NODE_SIZE],
 	const uint8_t own_key[static MAIL_KEY_SIZE]);
 // Sets the next request for the target relay. Its body must stay valid until the answer.
 void mail_forward_post(
 	struct mail_forward *forward, const struct mail_request *request, uint64_t now_ms);
-// Builds the next request to our own relay. Returns MAIL_ASK, MAIL_AGAIN, MAIL_NOTHING if nothing
-// is posted, or MAIL_FAILED with the cause in *failure.
+// Builds the next request to our own relay. Returns MAIL_ASK if *request is ready, or MAIL_AGAIN if
+// the caller should call again. Returns MAIL_NOTHING if no request waits to be forwarded, or
+// MAIL_FAILED with the cause in *failure.
 enum mail_step mail_forward_next(
 	struct mail_forward *forward, struct mail_request *request, enum forward_result *failure);
 // Unwraps our relay's answer: replaces *status, *body and *size with the target relay's answer. The
@@ -53,7 +55,7 @@ enum mail_step mail_forward_next(
 enum forward_result mail_forward_answer(struct mail_forward *forward, uint32_t now, uint64_t now_ms,
 	unsigned *status, const uint8_t **body, size_t *size);
 
-// Returns true if a request is posted.
+// Returns true if a request of mail_forward_post is still pending.
 bool mail_forward_is_posted(const struct mail_forward *forward);
 // Returns how many bytes of a file one request should carry. The number shrinks on a slow path and
 // after a failure, because a sealed request is lost as a whole.

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A visit that finds or changes one name (docs/users/names.md). No I/O.
+// Looks up or changes one user name at a relay (docs/users/names.md). No I/O. The requests fetch or
+// write these things, in this order:
 //
 //     the relay's keys -> the name's id -> its record -> a new record, until the relay holds it
 #pragma once
@@ -14,15 +15,17 @@ enum name_action {
 	NAME_CLAIM,
 	NAME_GIVE,
 	NAME_RELEASE,
-	NAME_RENEW, // claims only a missing name, and replaces only an old record or another card
+	// Claims the name if it is missing. Replaces our own record only if it is old or has
+	// another card.
+	NAME_RENEW,
 };
 
 enum name_outcome {
-	NAME_OPEN, // the relay has not answered all requests
+	NAME_OPEN, // no outcome yet: the relay has not answered all requests
 	NAME_DONE,
 	NAME_MISSING,
 	NAME_TAKEN,
-	NAME_HELD, // for its last owner
+	NAME_HELD, // the name is not in use, but is reserved for its last owner
 	NAME_BAD_CARD,
 	NAME_OTHER_APP,
 	NAME_NOT_OFFERED,
@@ -31,29 +34,34 @@ enum name_outcome {
 };
 
 struct name_job {
-	// The caller sets these, and zeroes the rest.
+	// The caller sets the members from here to `was_given`, and zeroes the rest.
 	enum name_action action;
 	struct name_address address;
-	struct name_card own;        // unused by NAME_FIND and NAME_RELEASE
+	// Our card for the name's record; NAME_FIND and NAME_RELEASE ignore it.
+	struct name_card own;
 	uint8_t heir[MAIL_KEY_SIZE]; // the identity key that NAME_GIVE offers the name to
-	bool wants_proof; // a new record is read once more, because the answer to a PUT covers our
-			  // credit
-	// The user's name stays offered to the key `guard`. The holder of that key can then take
-	// the name back after the identity's keys were replaced.
+	// Read the record again after writing it, to get a proof that others may see. The answer to
+	// the PUT cannot serve, because it covers our credit.
+	bool wants_proof;
+	// If `has_guard` is set, the name's record permanently offers the name to the recovery key
+	// `guard`. The holder of that key can then take the name back after the identity's keys
+	// were replaced.
 	bool has_guard;
 	uint8_t guard[MAIL_KEY_SIZE];
-	bool reclaims;  // takes the name back, if the ring has the guard's seed
-	bool was_given; // this device has made the offer that a renewal keeps
-	// A visit sets these. The caller may bring them from an earlier one, which saves a lookup.
+	bool reclaims; // take the name back with the recovery key, if the keyring has its seed
+	// This device has offered the name to another user, so a renewal keeps the offer.
+	bool was_given;
+	// The job fills these members. The caller may copy them from an earlier job, which saves a
+	// lookup.
 	bool has_output;
 	struct voprf_output output;
-	struct name_proof proof; // as of the last lookup
+	struct name_proof proof; // the proof of ownership, from the last lookup
 	uint8_t relay_key[MAIL_KEY_SIZE];
 
 	enum name_outcome outcome;
-	struct names_answer answer;    // the last one
-	struct endpoint_contact found; // by NAME_FIND
-	bool unsure;                   // a new record has left, and no answer has come
+	struct names_answer answer;    // the relay's last answer
+	struct endpoint_contact found; // the name's owner, as found by NAME_FIND
+	bool unsure; // a new record was sent without an answer, so the relay may have stored it
 
 	// ---- private ----
 	enum { NAME_AT_KEY, NAME_AT_ASK, NAME_AT_FIND, NAME_AT_PUT } step;
@@ -62,11 +70,12 @@ struct name_job {
 	struct names_find find;
 	struct names_put put;
 	unsigned puzzle, puts, cut_answers;
-	bool is_moving; // the last new record only brings the name to our current keys, unguarded
+	// The last record sent only moves the name to our current keys, without `guard`.
+	bool is_moving;
 };
 
-// Makes the visit that mail_visit has just begun do only this job. Borrows the job. After a broken
-// connection, the next visit can continue it.
+// Makes the series of requests that mail_visit has just begun do only this job. The job is not
+// copied, and must stay valid. After a broken connection, the next visit can continue it.
 void mail_visit_name(struct mail *mail, struct name_job *job);
-// Returns true if the relay's record offers the name to the job's guard.
+// Returns true if the name's record at the relay offers the name to the recovery key job->guard.
 bool name_job_shows_guard(const struct name_job *job);

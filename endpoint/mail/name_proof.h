@@ -8,7 +8,7 @@
 
 // The proof that a sender owns a name, in its wire layout.
 struct name_proof {
-	char name[32]; // ends with zeros
+	char name[32]; // the name, padded with zeros
 	struct names_certificate certificate;
 	uint8_t blind[VOPRF_SCALAR_SIZE];
 	struct names_evaluated evaluated;
@@ -16,7 +16,8 @@ struct name_proof {
 	struct names_answer answer;
 };
 
-// Returns true if this identity has owned the name within the last week. Sets the name and its
-// relay's key. app: the reader's tag; now: s since 1970. A pure function.
+// Returns true if the proof shows that this identity has owned the name within the last week. Then
+// writes the name and its relay's key to *out. `app` is the tag of the reader's application, and
+// `now` is in seconds since 1970. The function has no side effects.
 bool name_proof_check(const struct name_proof *proof, const uint8_t identity_key[static 32],
 	uint64_t app, uint32_t now, struct name_address *out);

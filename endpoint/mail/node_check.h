@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Checks that the answer to GET /v1/node comes from the relay of a card.
+// Checks that the answer to GET /v1/node comes from the relay that a user's contact card names.
 #pragma once
 
 #include "endpoint/mail/https.h"
@@ -11,9 +11,10 @@
 	"the server at the relay's address is not the relay: it answers with another key"
 
 struct node_check {
-	uint8_t relay_key[ENDPOINT_KEY_SIZE]; // the card's, else the one that the relay has shown
-	uint8_t tls_key[32];                  // that the relay has signed
-	enum https_trouble trouble;           // of a failure
+	// The relay's key from the card. If the card has none, the key from the relay's answer.
+	uint8_t relay_key[ENDPOINT_KEY_SIZE];
+	uint8_t tls_key[32];        // the TLS key that the relay has signed
+	enum https_trouble trouble; // why the check has failed
 	const char *text;
 };
 
@@ -24,7 +25,8 @@ bool node_check(struct node_check *out, const struct endpoint_contact_relay *rel
 
 enum { NODE_CHECK_PLACE_SIZE = 64 };
 
-// Writes "ADDRESS:PORT" from `address`, an HTTP header's value, and the port of `place`
-// ("HOST:PORT"). Writes "" if address is NULL. Returns out.
+// Writes "ADDRESS:PORT" into `out`, and returns `out`. ADDRESS is `address`, the value of an HTTP
+// header. PORT is the port in `place`, which has the form "HOST:PORT". Writes "" if `address` is
+// NULL.
 const char *node_check_format_address(
 	char out[static NODE_CHECK_PLACE_SIZE], const char *address, const char *place);

@@ -11,17 +11,17 @@ enum {
 	TCP_PACE_MARKS = 512,
 };
 
-// Zeros mean that the connection is not paced.
+// The pacing state of one TCP connection. A zeroed struct means that the connection is not paced.
 struct tcp_pace {
 	bool yields;
 	struct bucket bucket;
-	uint64_t sent, acknowledged; // bytes, at the last look
+	uint64_t sent, acknowledged; // the connection's byte counts at the last call of tcp_pace
 	struct tcp_mark {
 		uint64_t sent, at_ns;
-	} marks[TCP_PACE_MARKS]; // of what is not acknowledged yet, in order
+	} marks[TCP_PACE_MARKS]; // send times of the unacknowledged bytes, as a ring in order
 	unsigned first, count;
 };
 
-// Sets the socket's pacing rate. yields: a call shares the link. If the socket refuses the option,
-// its rate stays.
+// Adjusts the socket's pacing rate. `yields` is true while a call shares the link. If the socket
+// refuses the option, its rate does not change.
 void tcp_pace(struct tcp_pace *pace, int socket, bool yields, uint64_t now_ns);
