@@ -2,8 +2,9 @@
 // The Blindrelay client: identity, contacts, text messages, files and calls. endpoint_client(3) is
 // the manual, and lists the settings and the fields of each event.
 //
-// Sending, listening, fetching and calling are operations. Each has an id, runs beside the others
-// while the loop turns, and ends with BR_DONE. A pointer for an id may be NULL.
+// Sending, listening, fetching and calling are operations. Each operation has an id, runs
+// concurrently with the others in the client's event loop, and ends with the event BR_DONE. A
+// parameter `br_id *id` may be NULL.
 //
 // One thread at a time uses a client. Different clients may run on different threads at once. A
 // callback may call each function except br_process, br_wait and br_close. The client copies its
@@ -23,74 +24,77 @@ struct br;
 struct br_event;
 struct uv_loop_s;
 
-typedef uint64_t br_id; // of an operation, an offer or a call; never 0
+typedef uint64_t br_id; // identifies an operation, an offer or a call; never 0
 
 // The result of functions that return int, and of operations. br_reason tells the cause.
 enum br_result {
 	BR_OK,
-	BR_ERROR,       // either end cannot read or write
+	BR_ERROR,       // this end or the other end cannot read or write its data
 	BR_INVALID,     // a wrong argument or setting
 	BR_UNREACHABLE, // the relay does not answer, or refuses
 	BR_PEER,        // the contact is absent, declines, or has another identity
-	BR_STOPPED,     // by br_end or br_close, before its work was done
-	BR_RUNNING,     // br_wait's time is over, and the operation goes on
+	BR_STOPPED,     // br_end or br_close has stopped the operation before it was done
+	BR_RUNNING,     // br_wait has timed out, and the operation continues
 };
 
 // ---- events ----
 
 // A later library may add types. Ignore those that you do not know.
 enum br_event_type {
-	BR_NOTICE = 1,       // the user should read its description
+	BR_NOTICE = 1,       // a warning or hint; show its field "description" to the user
 	BR_IDENTITY_CHANGED, // a message or call was refused, because the contact has another key
 	BR_DONE,             // the last event of an operation
-	BR_ITEM,             // of br_contacts, br_names, br_outbox and br_rooms
-	BR_REGISTERED,       // the client is reachable at a relay
+	BR_ITEM,       // one entry of a list, as from br_contacts, br_names, br_outbox or br_rooms
+	BR_REGISTERED, // the client is reachable at a relay
 	BR_TEXT,
-	BR_FILE,  // a complete file is in the folder
-	BR_OFFER, // waits for br_accept or br_end
+	BR_FILE,  // a received file is complete in the download folder
+	BR_OFFER, // an offer, such as a file, waits for br_accept or br_end
 	BR_OFFER_GONE,
 	BR_RECEIPT,  // a stored message has been received, or has expired
 	BR_INCOMING, // a call waits for br_accept or br_end
 	BR_ANSWERED,
-	BR_CALL, // other news of a call
+	BR_CALL, // the state of a call has changed in another way, such as ringing
 	BR_HUNG_UP,
-	BR_PROGRESS, // of a file that is sent, or of br_fetch
+	BR_PROGRESS, // progress of a file that is being sent, or that br_fetch downloads
 	// Each sent message has exactly one of these outcomes.
-	BR_DELIVERED, // the contact has it
-	BR_STORED,    // the contact's relay keeps it
-	BR_SENT,      // by address, without a confirmation
+	BR_DELIVERED, // the contact has received the message
+	BR_STORED,    // the contact's relay has stored the message
+	BR_SENT,      // the message has left as one datagram, without a confirmation
 	BR_FAILED,
-	BR_QUEUED, // the outbox keeps it until a relay answers
-	// The rest are no outcomes.
+	BR_QUEUED, // the outbox keeps the message until a relay answers
+	// The types below are not outcomes of a sent message.
 	BR_BYTES,
-	BR_CARD,       // of a sender who is no contact
+	BR_CARD,       // a sender who is not a contact has sent its card
 	BR_NAME,       // a name was found, claimed, offered, released or lost
-	BR_WAKING,     // the state of waking at one relay, or the key of br_wake_key
-	BR_DEVICE,     // of br_devices
+	BR_WAKING,     // the state of push notifications at one relay, or the key of br_wake_key
+	BR_DEVICE,     // a result of br_devices
 	BR_LAN,        // a listener has or lacks a local network, or br_lan has found a contact
-	BR_ROOM,       // we have a seat in a room, or have lost it; also the status
-	BR_MEMBER,     // news of another member; br_accept lets it in, and br_end removes it
+	BR_ROOM,       // the user has entered a room or was interrupted, or a status report is due
+	BR_MEMBER,     // news about another member of a room; br_accept admits, br_end removes
 	BR_INBOX,      // a message waits in the inbox
 	BR_FILE_OFFER, // a file waits at the relay for br_fetch or br_discard
 	BR_PART,       // the next bytes of a streamed file
-	BR_ONLINE,     // the user's relays have come or gone, while br_receive runs
+	BR_ONLINE,     // the user's relays became reachable or unreachable during br_receive
 	BR_DEQUEUED,   // a relay has stored a message that waited in the outbox
 };
 
-// Takes an event, which is valid until the callback returns. Returns true, unless it cannot take a
-// BR_TEXT, BR_BYTES or BR_CARD: then the sender gets no receipt.
+// The application's event callback. The event is valid until the callback returns. Return true
+// normally. Return false if the application cannot accept a BR_TEXT, BR_BYTES or BR_CARD; the
+// sender then gets no receipt.
 typedef bool br_event_fn(void *context, const struct br_event *event);
 
 enum br_event_type br_event_type(const struct br_event *event);
 br_id br_event_id(const struct br_event *event);
-// Returns a field that is a string, else NULL. The field "description" is an English sentence for
-// the user, or "".
+// Returns the value of an event's string field, or NULL if the event has no such string field. The
+// field "description" is an English sentence for the user, or "".
 const char *br_event_text(const struct br_event *event, const char *field);
 // Returns the content of BR_TEXT, BR_BYTES or BR_PART, else NULL. The field "bytes" is its size.
 const void *br_event_data(const struct br_event *event);
-// Returns a field that is an integer, 1 for true, else 0.
+// Returns the value of an event's integer field. A boolean field gives 1 or 0. A missing field, or
+// a field of another type, gives 0.
 int64_t br_event_number(const struct br_event *event, const char *field);
-// Returns the fields as a JSON object, which the caller frees. NULL: no memory.
+// Returns all fields of an event as the text of a JSON object, which the caller frees. Returns NULL
+// if out of memory.
 char *br_event_json(const struct br_event *event);
 
 // ---- the client ----
@@ -106,25 +110,29 @@ int br_open_storage(
 // returns false only if the record is unchanged since this client's last call with that name.
 void br_watch_storage(struct br *br, bool (*changed)(void *context, const char *name));
 // Ends all operations, waits up to four seconds for the relays, and frees the client. Accepts NULL.
-// Unsent messages with BR_QUEUE go into the outbox.
-// After a covered call, it first waits up to 20 s for the cover traffic to end.
+// Unsent messages with BR_QUEUE go into the outbox. After a call with cover traffic, it first waits
+// up to 20 s for that traffic to end.
 void br_close(struct br *br);
-// Changes a setting for the operations that begin from now on. value NULL: the default.
+// Changes a setting for the operations that begin from now on. If value is NULL, restores the
+// default.
 int br_set(struct br *br, const char *key, const char *value);
 
 // ---- reasons ----
 
 // A reason code is a word for one cause, such as "MAILBOX_FULL". Notices and failures have it in
-// the field "reason". Codes stay, and a later library may add some. Sentences may change.
+// the field "reason". Existing codes never change, but a later library may add codes. The sentence
+// that explains a code may change.
 
-// Returns the sentence of the last failure. br may be NULL, after br_open has failed.
+// Returns an English sentence that explains the last failure. br may be NULL, after br_open has
+// failed.
 const char *br_error(const struct br *br);
 // Returns the reason code of the last failure, as a static string.
 const char *br_reason(const struct br *br);
 // Calls `each` with a BR_ITEM for each reason code, until it returns false.
 int br_reasons(struct br *br, br_event_fn *each, void *context);
-// Replaces the sentence of a reason code, to give the application's own advice or a translation.
-// It may name the code's fields in braces. sentence NULL: the library's.
+// Replaces the sentence that explains a reason code, to give the application's own advice or a
+// translation. The sentence may name the code's fields in braces. If sentence is NULL, restores the
+// library's sentence.
 int br_reword(struct br *br, const char *reason, const char *sentence);
 
 // ---- identity and contacts ----
@@ -133,18 +141,20 @@ int br_reword(struct br *br, const char *reason, const char *sentence);
 // between; NULL removes the second relay. key: base64; NULL keeps the key of the same relay, and
 // "none" forgets it.
 int br_relay(struct br *br, unsigned number, const char *addresses, const char *key);
-// Begins to measure the round trip to the user's relays. With only one relay, also measures the
-// relays that it lists. Stores the nearest as the first relay, and the former first as the second.
+// Starts an operation that selects the nearest relay. It measures the round-trip time to the user's
+// relays. If the user has only one relay, it also measures the other relays that this relay lists.
+// It stores the nearest as the first relay, and the previous first relay as the second.
 int br_relay_nearest(struct br *br, br_id *id);
-// Returns the user's card, valid until the next br_card. NULL: see br_error.
+// Returns the user's contact card as text, which is valid until the next call of br_card. Returns
+// NULL on a failure, which br_error explains.
 const char *br_card(struct br *br);
 // Calls `each` with one BR_ITEM for the stored identity, also if it has no relay yet.
 int br_identity(struct br *br, br_event_fn *each, void *context);
 // Stores a contact. Repeating the call with the same name and card succeeds.
 int br_contact_add(struct br *br, const char *name, const char *card);
-// Changes a contact. action: "accept" with a new card; else card is NULL, and action is "remove",
-// "block", "unblock", "hide", "unhide", "cover", "uncover", or a privacy setting: "direct", "relay"
-// or "hidden".
+// Changes a stored contact. The action "accept" replaces the contact's card by `card`. For all
+// other actions, card is NULL. They are "remove", "block", "unblock", "hide", "unhide", "cover",
+// "uncover", and the privacy settings "direct", "relay" and "hidden".
 int br_contact_change(struct br *br, const char *name, const char *action, const char *card);
 // Calls `each` with a BR_ITEM for each contact, until it returns false.
 int br_contacts(struct br *br, br_event_fn *each, void *context);
@@ -152,49 +162,57 @@ int br_contacts(struct br *br, br_event_fn *each, void *context);
 int br_contact(struct br *br, const char *name, br_event_fn *each, void *context);
 // Calls `each` with a BR_ITEM for each blocked key, until it returns false.
 int br_blocks(struct br *br, br_event_fn *each, void *context);
-// Calls `each` with one item, whose field "export" is an encrypted copy of the account as text. The
-// first export, and any with new_code, also has a "recovery_code". The device forgets that code
-// once `each` has returned true.
+// Exports the account. Calls `each` with one item, whose field "export" is an encrypted copy of the
+// account as text. The first export, and any export with new_code, also has the field
+// "recovery_code", which br_import needs. The device forgets that code once `each` has returned
+// true.
 int br_export(struct br *br, bool new_code, br_event_fn *each, void *context);
-// Restores an export. Call it first, because the storage must have no identity.
+// Restores an account from the text and the recovery code of br_export. Call it right after opening
+// the client, because the storage must not have an identity yet.
 int br_import(struct br *br, const char *exported, const char *recovery_code);
-// Stops fetching letters at the relays that the user has left.
+// Stops fetching letters (stored messages) from relays that the user had earlier and has since
+// replaced.
 int br_forget_relays(struct br *br);
 
 // ---- names ----
 
-// Begins to "claim", "give", "release" or "find" a name: "@alice" at the user's first relay, or
-// "@alice@HOST[:PORT][#KEY]". to: the contact or card for "give", else NULL. A found name becomes a
-// contact. Fetching letters renews the user's names.
+// Starts an operation on a public name. action: "claim", "give", "release" or "find". name:
+// "@alice" for a name at the user's first relay, or "@alice@HOST[:PORT][#KEY]". to: the contact or
+// card that receives the name with "give", else NULL. "find" stores the name's owner as a contact.
+// The client renews the user's names whenever it fetches letters.
 int br_name(struct br *br, const char *action, const char *name, const char *to, br_id *id);
 // Calls `each` with a BR_ITEM for each of the user's names, until it returns false.
 int br_names(struct br *br, br_event_fn *each, void *context);
 
 // ---- devices ----
 
-// Begins an action on the devices of the user's identity, which emits BR_DEVICE:
-//     "list"    argument NULL
+// Starts an operation on the user's devices, which emits BR_DEVICE. Each action has its argument:
+//     "list"    NULL; lists the devices
 //     "join"    the user's card, on a device without an identity; emits a code, and waits for "add"
 //     "add"     that code, on the first device; sends the identity and the contacts
-//     "remove"  a device's id, on the first device; or "first", whose place this device then takes
-//     "recover" the recovery code; removes all other devices, and outranks them
-// A removal replaces the keys, and so the card.
+//     "remove"  a device's id, on the first device; or "first", to replace the first device
+//     "recover" the recovery code; removes all other devices, and overrides their decisions
+// Removing a device replaces the user's keys, so the user's card changes too.
 int br_devices(struct br *br, const char *action, const char *argument, br_id *id);
 
 // ---- messages ----
 
 enum {
-	BR_NOW = 1,        // only to a contact who listens
-	BR_LATER = 2,      // only as a letter
-	BR_BY_ADDRESS = 4, // as one datagram
-	BR_HIDDEN = 8,     // through several relays; also for br_call
-	BR_COVER = 16, // hidden; a call with cover traffic between calls, a text only under cover
-	BR_QUEUE = 32, // br_send_text: into the outbox if no relay takes it now
+	BR_NOW = 1,        // deliver only if the contact is listening now; leave no letter
+	BR_LATER = 2,      // leave a letter at the contact's relay without trying live delivery
+	BR_BY_ADDRESS = 4, // send the text as one unconfirmed datagram if possible
+	BR_HIDDEN = 8,     // hide the IP address by going through several relays; also for br_call
+	// Implies BR_HIDDEN. With br_call, the client also sends cover traffic between calls. With
+	// br_send_text, the text fails unless a listener's cover traffic carries it.
+	BR_COVER = 16,
+	BR_QUEUE = 32, // for br_send_text: keep the text in the outbox if no relay accepts it now
 };
 
-// Begins to send. to: a contact's name, a card, or an @name. text: up to 65,536 bytes.
+// Begins to send a text message. to: a contact's name, a card, or an @name. text: up to 65,536
+// bytes.
 int br_send_text(struct br *br, const char *to, const char *text, unsigned flags, br_id *id);
-// Begins to send up to 14,580 bytes as a letter.
+// Begins to send up to 14,580 bytes of binary data as a letter, which the recipient's relay stores
+// until the recipient fetches it.
 int br_send_bytes(struct br *br, const char *to, const void *data, size_t size, br_id *id);
 // Works as br_send_bytes, but keeps the message in the outbox if no relay takes it now (BR_QUEUE).
 int br_queue_bytes(struct br *br, const char *to, const void *data, size_t size, br_id *id);
@@ -208,11 +226,12 @@ int br_outbox(struct br *br, br_event_fn *each, void *context);
 int br_listen(struct br *br, br_id *id);
 // Fetches letters once, and sends the receipts and letters that are due.
 int br_sync(struct br *br, br_id *id);
-// Fetches letters until br_end. It needs only HTTPS, and takes no live messages.
-// br_accept with its id makes it try the relay at once.
+// Starts an operation that fetches letters (stored messages) until br_end. It needs only HTTPS, and
+// receives no live messages. To make it try the relay at once, call br_accept with the operation's
+// id.
 int br_receive(struct br *br, br_id *id);
-// Calls `each` with the oldest message or receipt that the setting "inbox" has stored, if there is
-// one. It stays in the storage until br_inbox_done.
+// Calls `each` with the oldest message or receipt in the inbox, if there is one. The client fills
+// the inbox if the setting "inbox" is on. The message stays in the storage until br_inbox_done.
 int br_inbox(struct br *br, br_event_fn *each, void *context);
 // Removes the oldest message from the inbox, if its field "number" has this value.
 int br_inbox_done(struct br *br, int64_t number);
@@ -223,9 +242,11 @@ enum { BR_STREAM = 64 };
 
 // Calls `each` with a BR_ITEM for each waiting file, until it returns false.
 int br_files(struct br *br, br_event_fn *each, void *context);
-// Begins to fetch a file into the folder of the setting "dir". file: its field "id". With the flag
-// BR_STREAM, emits BR_PART instead, waits for br_accept after each BR_PROGRESS but the last, and
-// leaves the file at the relay. Only the result BR_OK proves that the parts are the whole file.
+// Begins to download a file that waits at the relay, into the folder of the setting "dir". file:
+// the field "id" from BR_FILE_OFFER or br_files. With the flag BR_STREAM, the operation emits the
+// content as BR_PART events instead, and leaves the file at the relay. It then waits for br_accept
+// after each BR_PROGRESS except the last. Only the result BR_OK proves that the parts are the whole
+// file.
 int br_fetch(struct br *br, const char *file, unsigned flags, br_id *id);
 // Begins to discard a file that waits at the relay. Needs no network: the next fetch of letters
 // deletes the file at the relay, and sends the receipt.
@@ -233,75 +254,85 @@ int br_discard(struct br *br, const char *file, br_id *id);
 
 // ---- waking ----
 
-// Emits BR_WAKING with the public VAPID key, which a Web Push subscription has to be made with.
+// Starts an operation that emits BR_WAKING with the public VAPID key. The application needs that
+// key to create a Web Push subscription.
 int br_wake_key(struct br *br, br_id *id);
-// Gives the user's relays a push subscription in JSON, or removes it if that is NULL. Each relay
-// sends a test push. Each fetch renews the subscription for 30 days.
+// Registers a Web Push subscription (JSON) at the user's relays, or removes it if `subscription` is
+// NULL. Each relay sends a test push. Each fetch of letters renews the subscription for 30 days.
 int br_wake(struct br *br, const char *subscription, br_id *id);
-// Takes the payload of any push, and does what br_sync does. A test push confirms the subscription.
+// Handles a received push notification, and fetches letters as br_sync does. Pass the payload of
+// every push. The payload of a relay's test push confirms the subscription.
 int br_woken(struct br *br, const char *payload, br_id *id);
 
 // ---- the LAN ----
 
-// Turns the LAN "on" or "off" for this identity at once, or begins to "find" the contacts that
-// listen on it. While it is on, calls and messages between contacts on one network need no relay.
-// "lend" lets such contacts reach the user's relays through this device, until br_end. "borrow"
-// makes later operations go that way, until br_end.
+// Controls the use of the local network (LAN). The actions "on" and "off" take effect at once for
+// this identity. While the LAN is on, calls and messages between contacts on one network need no
+// relay. "find" starts a search for the contacts that listen on the LAN. "lend" lets those contacts
+// reach the user's relays through this device, until br_end. "borrow" makes later operations reach
+// their relays through a contact who lends, until br_end.
 int br_lan(struct br *br, const char *action, br_id *id);
 
 // ---- calls ----
 
 enum { BR_FRAME_SAMPLES = 960 }; // 20 ms, mono, 48 kHz
 
-// The sound of calls. Each callback may be NULL. BR_HUNG_UP ends their use for a call.
+// The application's audio callbacks for calls. Each callback may be NULL. After BR_HUNG_UP, none of
+// them runs for that call.
 struct br_sound {
 	void *context;
-	// Prepares for a call that is about to be made or answered. Returns false to give it up.
+	// Prepares for a call that is about to be made or answered. Return false to abandon the
+	// call.
 	bool (*open)(void *context, br_id call);
-	// Fills a frame, which begins as silence. Until the call has a path, `sent` is false and
-	// the frame is discarded. Returns false to hang up half a second later.
+	// Fills `frame` with BR_FRAME_SAMPLES samples of microphone sound. The frame is silence on
+	// entry. Until the call has a network path, `sent` is false and the frame is discarded.
+	// Return false to hang up half a second later.
 	bool (*capture)(void *context, br_id call, int16_t *frame, bool sent);
 	void (*play)(void *context, br_id call, const int16_t *frame);
 };
 
-// Calls a contact, a card or an @name. sound NULL: silence.
+// Begins a voice call. to: a contact's name, a card or an @name. If sound is NULL, sends silence.
 int br_call(struct br *br, const char *to, const struct br_sound *sound, unsigned flags, br_id *id);
 // Receives calls, one at a time, until br_end. Fetches letters, too, if no br_listen runs.
 int br_listen_calls(struct br *br, const struct br_sound *sound, br_id *id);
 
-// Accepts an offer or a call, at the loop's next turn. An id that has gone is ignored.
+// Accepts an offer or a call, in the next iteration of the event loop. Ignores an id that no longer
+// exists.
 int br_accept(struct br *br, br_id id);
-// Declines an offer, hangs up a call, or ends an operation, at the loop's next turn. Ignores an id
-// that no longer exists.
+// Declines an offer, hangs up a call, or ends an operation, in the next iteration of the event
+// loop. Ignores an id that no longer exists.
 int br_end(struct br *br, br_id id);
 
 // ---- rooms ----
 
-// Begins to create a room at the nearer of the user's relays. Replaces a room of that name that the
-// user owns.
+// Begins to create a room (a group call) at the nearer of the user's relays. Replaces a room of
+// that name that the user owns.
 int br_room_new(struct br *br, const char *name, br_id *id);
 // Changes the stored rooms. action: "add" with a room's card, or "remove" with NULL. A new card
 // replaces a room of the same name and owner. The owner's actions "admit", "exclude" and "invite"
 // take a person in place of the card: see endpoint_client(3).
 int br_room_change(struct br *br, const char *name, const char *action, const char *card);
-// Begins to send the user's decisions to absent members, as the next fetch of letters would.
+// Begins to send the user's decisions as a room owner, such as exclusions, to members who are
+// absent. Otherwise the next fetch of letters sends them.
 int br_room_announce(struct br *br, br_id *id);
 // Calls `each` with a BR_ITEM for each stored room, until it returns false.
 int br_rooms(struct br *br, br_event_fn *each, void *context);
-// Talks in a room until br_end. room: a name or a card. flags: BR_HIDDEN or 0. BR_DONE ends the use
-// of the sound.
+// Joins a room (a group call), and stays until br_end. room: a stored room's name, or a room's
+// card. flags: BR_HIDDEN or 0. After BR_DONE, the callbacks of `sound` no longer run.
 int br_room_join(
 	struct br *br, const char *room, const struct br_sound *sound, unsigned flags, br_id *id);
-// Mutes or unmutes the user in a room, and tells its members. id: of br_room_join. To join muted,
-// call it before the loop's next turn.
+// Mutes or unmutes the user in a room, and tells its members. id: the id from br_room_join. To join
+// muted, call it before the event loop runs again.
 int br_room_mute(struct br *br, br_id id, bool muted);
 
 // ---- the loop ----
 
-// Turns the loop until an operation has ended, and returns its result. id 0: until all have ended,
-// with BR_OK. timeout_ms below 0: no limit.
+// Runs the event loop until the operation `id` has ended, and returns its result. If id is 0, waits
+// for all operations, and returns BR_OK. Returns BR_RUNNING after timeout_ms. A negative timeout_ms
+// means no limit.
 int br_wait(struct br *br, br_id id, int timeout_ms);
-// Returns a descriptor for another event loop. It is readable when br_process has work.
+// Returns a file descriptor that the application's own event loop can poll. It is readable when
+// br_process has work.
 int br_fd(const struct br *br);
 // Runs pending work without blocking. Returns the ms until the next call is due, or -1 for no
 // limit. Call it before each wait for br_fd.

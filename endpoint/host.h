@@ -14,31 +14,35 @@
 
 #include "endpoint/driver.h"
 
-// The first member of a host's own struct.
+// The part of a host that all platforms share. Each platform's own host struct begins with it.
 struct client_host {
-	struct uv_loop_s *loop; // for datagrams and HTTPS; only the host looks into it
-	struct timer *timers;   // the active ones, by their time
-	uint64_t turn;          // counts the calls of timers_run
+	// The event loop for datagrams and HTTPS; opaque outside of the host.
+	struct uv_loop_s *loop;
+	struct timer *timers; // list of the active timers, sorted by due time
+	uint64_t turn;        // counts the calls of timers_run
 };
 
-// Returns a host, or NULL.
+// Creates a host with its event loop. Returns NULL on failure.
 struct client_host *host_create(void);
-// Turns the loop until no timer or socket is left, and frees the host.
+// Runs the event loop until no timer or socket is left, and frees the host.
 void host_destroy(struct client_host *host);
-// Schedules timers_run for at_ms, at most once per loop turn. ENDPOINT_NEVER cancels the alarm.
+// Schedules timers_run for at_ms, at most once per loop iteration. ENDPOINT_NEVER cancels the
+// alarm.
 void host_alarm(struct client_host *host, uint64_t at_ms);
-// Turns the loop once. waits: the turn may sleep until the alarm or the next input.
+// Runs one iteration of the event loop. If `waits` is true, it may sleep until the alarm or the
+// next input.
 void host_turn(struct client_host *host, bool waits);
-// Returns the ms until the next turn is due, or -1.
+// Returns the milliseconds until host_turn has to be called again, or -1 if there is no deadline.
 int host_timeout(struct client_host *host);
-// Returns a descriptor that is readable when input waits.
+// Returns a file descriptor to poll. It is readable when host_turn has input to process.
 int host_descriptor(const struct client_host *host);
 // Returns the host that runs the sockets and frame timers of calls, which may be `host` itself.
-// Each loop turn of `host` also runs the returned host.
+// Each loop iteration of `host` also runs the returned host.
 struct client_host *host_for_calls(struct client_host *host);
-// Runs the blocking work(data), possibly on another thread, and returns its result. Meanwhile only
-// the loop of host_for_calls runs. If work is NULL, runs that loop once. A call from inside that
-// loop blocks until the running work has ended.
+// Runs the blocking function work(data) without interrupting voice calls, and returns its result.
+// `work` may run on another thread. Meanwhile only the loop of host_for_calls runs. If work is
+// NULL, runs that loop once. If a callback of that loop calls this function, it blocks until the
+// running work has ended.
 int host_run_beside_calls(struct client_host *host, int (*work)(void *data), void *data);
 
 // Runs the timers that are due, and sets the alarm. The host calls it; engine/timer.c defines it.

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Resolves the relays of a contact card, which may have host names, to transport addresses.
 //
-// Look the names up before endpoint_create, and again with each ENDPOINT_UNREACHABLE: the relay may
-// have moved. endpoint_set_relays takes what is found. phone/phone_contact.h does the same for
-// calls between people.
+// Resolve the names before endpoint_create. Resolve them again after each ENDPOINT_UNREACHABLE,
+// because the relay may have a new address. Pass the results to endpoint_set_relays.
+// phone/phone_contact.h does the same for calls between people.
 #pragma once
 
 #include "endpoint/contact.h"
@@ -14,11 +14,11 @@ extern "C" {
 
 enum { ENDPOINT_RESOLVE_WHY_SIZE = 512 };
 
-// Resolves a relay's names, and fills out in the card's order. On an IPv6-only network, an IPv4
-// address also gives its NAT64 address (RFC 7050). If no name resolves and https_proxy names a
-// proxy, 255.255.255.255 stands in for the name, which the proxy resolves. Returns the number of
-// addresses. If that is 0, writes a message to `why`, which may be NULL. Any thread. Blocks for
-// seconds if the host's resolver does not answer.
+// Resolves a relay's host names, and writes the addresses to `out` in the card's order. On an
+// IPv6-only network, an IPv4 address also gives its NAT64 address (RFC 7050). If no name resolves
+// and https_proxy names a proxy, 255.255.255.255 stands in for the name, which the proxy resolves.
+// Returns the number of addresses. If that is 0, writes a message to `why`, which may be NULL. Any
+// thread. Blocks for seconds if the host's resolver does not answer.
 size_t endpoint_resolve(const struct endpoint_contact_relay *relay,
 	struct endpoint_transport out[ENDPOINT_RELAYS_MAX], char why[ENDPOINT_RESOLVE_WHY_SIZE]);
 

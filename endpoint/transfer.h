@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Sends and receives texts and files, compatibly with `relaycall send` and `relaycall listen`.
 //
-// endpoint_send_text sends a short text by address, without a confirmation. Anything else needs a
-// call, whose offer describes the content, and a transfer inside that call:
+// endpoint_send_text sends a short text as one datagram to the peer's address at the relay, without
+// a confirmation. Anything else needs a call, whose offer describes the content, and a transfer
+// inside that call:
 //
 //     the sender                                 the receiver
 //     endpoint_offer_build, endpoint_open   -->  ENDPOINT_INVITE: endpoint_offer_parse
@@ -16,8 +17,8 @@
 // BLAKE3.
 //
 // The rules of endpoint.h hold. A transfer belongs to the thread of its endpoint, and does no I/O:
-// its callbacks read, write and send. They may call every function, but of this transfer only
-// endpoint_transfer_status.
+// its callbacks read, write and send. The callbacks may call any function. On their own transfer,
+// they may call only endpoint_transfer_status.
 #pragma once
 
 #include "endpoint/endpoint.h"
@@ -30,7 +31,7 @@ enum {
 	ENDPOINT_TEXT_MAX = 1045,    // the longest text for endpoint_send_text, in bytes
 	ENDPOINT_TEXT_FAR_MAX = 973, // the same for endpoint_send_text_at
 	ENDPOINT_OFFER_NAME_MAX = 255,
-	ENDPOINT_OFFER_SIZE = 265,       // of the longest offer
+	ENDPOINT_OFFER_SIZE = 265,       // bytes of the longest encoded offer
 	ENDPOINT_OFFER_TEXT_MAX = 65536, // a longer text must be sent as a file
 	ENDPOINT_TRANSFER_HASH_SIZE = 32,
 	ENDPOINT_TRANSFER_NARROW = 1000,
@@ -39,15 +40,17 @@ enum {
 
 // ---- a text by address ----
 
-// Seals a text for a peer and sends it. UTF-8, terminated. Returns 0, or the errors of
-// endpoint_send_to_peer; -EMSGSIZE: more than ENDPOINT_TEXT_MAX bytes.
+// Encrypts a text for a peer, and sends it as one unconfirmed datagram. `text` is UTF-8 with a
+// terminating zero. Returns 0, an error of endpoint_send_to_peer, or -EMSGSIZE if the text has more
+// than ENDPOINT_TEXT_MAX bytes.
 int endpoint_send_text(struct endpoint *endpoint, const struct endpoint_peer *peer,
 	const char *text, struct endpoint_time now);
 // Works as endpoint_send_text for a peer at another relay, through endpoint_send_to_peer_at.
 int endpoint_send_text_at(struct endpoint *endpoint, const struct endpoint_peer *peer,
 	const uint8_t relay_key[ENDPOINT_KEY_SIZE], const char *text, struct endpoint_time now);
-// Copies the text of an ENDPOINT_MESSAGE, terminates it, and returns its length. It may hold any
-// bytes; see endpoint_printable. -EBADMSG: the message is no text. Any thread.
+// Copies the text from the data of an ENDPOINT_MESSAGE event, adds a terminating zero, and returns
+// the text's length. The text may hold any bytes, so pass it to endpoint_printable before showing
+// it. Returns -EBADMSG if the message is not a text. Any thread.
 int endpoint_read_text(const void *data, size_t size, char text[ENDPOINT_TEXT_MAX + 1]);
 
 // Makes a text safe for a terminal, in place. Control characters, direction overrides and invalid
@@ -61,15 +64,16 @@ enum endpoint_offer_kind { ENDPOINT_OFFER_TEXT = 't', ENDPOINT_OFFER_FILE = 'f' 
 
 struct endpoint_offer {
 	enum endpoint_offer_kind kind;
-	uint64_t size;                          // bytes
-	char name[ENDPOINT_OFFER_NAME_MAX + 1]; // of a file, UTF-8
+	uint64_t size; // bytes
+	// The file's name in UTF-8, if the offer is for a file.
+	char name[ENDPOINT_OFFER_NAME_MAX + 1];
 };
 
 // Encodes an offer for endpoint_open, and returns its size. Any thread.
 size_t endpoint_offer_build(uint8_t out[ENDPOINT_OFFER_SIZE], const struct endpoint_offer *offer);
 // Reads the offer of an ENDPOINT_INVITE. Returns false, with *out undefined, unless it offers a
-// text or a file. The name is made safe: one component of a path, not hidden, without control
-// characters; "file" where nothing is left. Any thread.
+// text or a file. Sanitizes the file name: it becomes a single path component, without a leading
+// dot or control characters. If nothing is left, the name is "file". Any thread.
 bool endpoint_offer_parse(const uint8_t *data, size_t size, struct endpoint_offer *out);
 // Returns true if the offer is for a voice call (phone/phone.h). Ignore such an invitation: it is
 // for another program of the same user. Any thread.
@@ -79,13 +83,12 @@ bool endpoint_offer_is_voice(const uint8_t *data, size_t size);
 
 enum endpoint_transfer_state {
 	ENDPOINT_TRANSFER_RUNNING,
-	ENDPOINT_TRANSFER_DONE,    // arrived whole
-	ENDPOINT_TRANSFER_DAMAGED, // arrived, and is not what was sent: it changed while it was
-				   // read
-	ENDPOINT_TRANSFER_UNKEPT,  // the receiver could not write it
+	ENDPOINT_TRANSFER_DONE,    // the content has arrived complete and verified
+	ENDPOINT_TRANSFER_DAMAGED, // the hash differs: the source changed while it was read
+	ENDPOINT_TRANSFER_UNKEPT,  // the receiver could not store the content
 	ENDPOINT_TRANSFER_SILENT,  // the receiver has not answered for a minute
-	ENDPOINT_TRANSFER_UNREAD,  // the sender could not read it
-	// The receiver does not take it:
+	ENDPOINT_TRANSFER_UNREAD,  // the sender could not read the content
+	// The states below are the receiver's reasons for refusing the transfer.
 	ENDPOINT_TRANSFER_NO_FILES,
 	ENDPOINT_TRANSFER_TOO_LARGE,
 	ENDPOINT_TRANSFER_NO_ROOM,
@@ -93,12 +96,14 @@ enum endpoint_transfer_state {
 
 struct endpoint_transfer_output {
 	void *context;
-	// Passes a frame of at most ENDPOINT_DATA_MAX bytes to endpoint_send. It may fail silently.
+	// Sends a frame of at most ENDPOINT_DATA_MAX bytes to the peer, by calling endpoint_send.
+	// The callback may lose the frame without reporting that.
 	void (*send)(void *context, const uint8_t *data, size_t size);
-	// Sender: fills out with `size` bytes from an offset on, perhaps several times. Returning
-	// false ends the transfer.
+	// Sender: reads `size` bytes of the content at `offset` into `out`. The same bytes may be
+	// requested several times. Returning false ends the transfer.
 	bool (*read)(void *context, uint64_t offset, uint8_t *out, size_t size);
-	// Receiver: takes bytes in order, each once. Returning false ends the transfer.
+	// Receiver: stores the next bytes of the content. Bytes come in order, and each byte comes
+	// once. Returning false ends the transfer.
 	bool (*write)(void *context, const uint8_t *data, size_t size);
 	// Receiver: commits the content, which is complete and verified. The sender is told of
 	// success only if this returns true, or is NULL.
@@ -107,17 +112,17 @@ struct endpoint_transfer_output {
 
 struct endpoint_transfer_status {
 	enum endpoint_transfer_state state;
-	uint64_t size;     // bytes of the whole
-	uint64_t arrived;  // of these, at the receiver
+	uint64_t size;     // bytes of the whole content
+	uint64_t arrived;  // bytes that have reached the receiver
 	uint64_t repeated; // frames that the sender has sent again
-	// The BLAKE3 of the whole, once all of it has arrived; else zeros.
+	// The BLAKE3 hash of the content, once all of it has arrived; else zeros.
 	uint8_t hash[ENDPOINT_TRANSFER_HASH_SIZE];
 };
 
 struct endpoint_transfer;
 
-// Begins to send `size` bytes, at once. output is copied. Returns 0; -EFBIG: more than
-// ENDPOINT_TRANSFER_SIZE_MAX; -ENOMEM.
+// Creates the sending side of a transfer of `size` bytes, and starts to send at once. Copies
+// output. Returns 0; -EFBIG: more than ENDPOINT_TRANSFER_SIZE_MAX; -ENOMEM.
 int endpoint_transfer_send(struct endpoint_transfer **out,
 	const struct endpoint_transfer_output *output, uint64_t size, struct endpoint_time now);
 // Works as endpoint_transfer_send with frames of at most 1,005 bytes, for calls through circuits
@@ -129,15 +134,17 @@ int endpoint_transfer_send_narrow(struct endpoint_transfer **out,
 // Returns 0, -EFBIG or -ENOMEM.
 int endpoint_transfer_receive(struct endpoint_transfer **out,
 	const struct endpoint_transfer_output *output, uint64_t size);
-// Refuses the transfer and tells the sender why, which endpoint_decline cannot:
-// ENDPOINT_TRANSFER_UNKEPT, _NO_FILES, _TOO_LARGE or _NO_ROOM. Accept the call all the same.
-// Returns 0; -EINVAL: another state; -ENOMEM.
+// Creates a transfer that only tells the sender why its offer is refused. endpoint_decline cannot
+// give such a reason. why: ENDPOINT_TRANSFER_UNKEPT, _NO_FILES, _TOO_LARGE or _NO_ROOM. The
+// receiver must still accept the call, so that the refusal can be sent. Returns 0, -ENOMEM, or
+// -EINVAL for another value of `why`.
 int endpoint_transfer_refuse(struct endpoint_transfer **out,
 	const struct endpoint_transfer_output *output, enum endpoint_transfer_state why);
 // Wipes and frees a transfer. Does not notify the peer; endpoint_close does that. Accepts NULL.
 void endpoint_transfer_free(struct endpoint_transfer *transfer);
 
-// Handles the data of an ENDPOINT_DATA, and ignores foreign data. Call endpoint_transfer_tick next.
+// Handles the data of an ENDPOINT_DATA, and ignores data that is not a frame of a transfer. Call
+// endpoint_transfer_tick next.
 void endpoint_transfer_data(struct endpoint_transfer *transfer, const uint8_t *data, size_t size,
 	struct endpoint_time now);
 // Handles ENDPOINT_PATH_CHANGED: retransmits the frames in flight.

@@ -22,50 +22,62 @@
 
 enum {
 	CONTACTS_NAME_MAX = 64,     // bytes of UTF-8
-	CONTACTS_MAX = 100000,      // in one book
-	CONTACTS_ERROR_SIZE = 1024, // of a message, which may have several lines
+	CONTACTS_MAX = 100000,      // contacts in one book
+	CONTACTS_ERROR_SIZE = 1024, // bytes of an error message, which may have several lines
 };
 
 struct contacts_entry {
 	char name[CONTACTS_NAME_MAX + 1];
 	uint8_t identity_key[ENDPOINT_KEY_SIZE];
 	struct endpoint_peer peer;
-	char *card; // as text, because a parsed card is ten times as large
-	bool hidden, covered;
-	bool blocked, hybrid, relayed; // the marks on its identity key
+	char *card; // the contact card as text, because a parsed card is ten times as large
+	bool hidden, covered; // calls go through circuits; calls also have cover traffic
+	// Marks that are stored for the contact's identity key (marks.h). blocked: the user has
+	// blocked the contact. hybrid: the contact has used the hybrid (post-quantum) handshake.
+	// relayed: the contact has the privacy setting "relay".
+	bool blocked, hybrid, relayed;
 };
 
+// The stored records from which a book is loaded: "contacts", "contacts.marks" and "names".
 enum contacts_record { CONTACTS_CARDS, CONTACTS_MARKS, CONTACTS_NAMES, CONTACTS_RECORDS };
 
-// Hash tables of the entries (contacts_index.c).
+// Hash tables that find a contact by its name or by one of its keys (contacts_index.c).
 struct contacts_index {
 	uint32_t *slots;
-	size_t size, used; // slots of each table
+	size_t size, used; // slots in each table, and how many of them are filled
 	uint8_t seed[16];
-	size_t repeats; // keys that were indexed again
+	size_t repeats; // how often a key was inserted that a table already held
 };
 
 struct contacts {
 	const struct br_storage *storage;
-	char path[PATH_MAX];            // the record's location, for messages
-	struct contacts_entry *entries; // in the order in which they were noted
+	char path[PATH_MAX];            // where the book is stored, for error messages
+	struct contacts_entry *entries; // in the order in which the contacts were added
 	size_t count;
 	struct contacts_index index;
-	enum privacy strictest, widest; // of all entries; "direct" if there is none
-	struct marks marks; // from the record "contacts.marks", which the same lock guards
-	bool is_relabelled; // a name differs from the stored one (name_label.h)
-	bool is_shared;     // while the user changes a draft: the identity has other devices
-	bool uses_names;    // a contact's name depends on the record "names"
-	uint8_t digests[CONTACTS_RECORDS][32]; // of the stored texts
-	uint64_t version;    // from 1; each later snapshot of a store has a higher one
-	unsigned references; // to a snapshot
+	// The most and the least restrictive privacy setting among all contacts. Both are
+	// PRIVACY_DIRECT in an empty book.
+	enum privacy strictest, widest;
+	// Further facts about keys, such as blocks, from the record "contacts.marks". The lock of
+	// the book also guards that record.
+	struct marks marks;
+	bool is_relabelled; // name_label_correct has changed a contact's name in memory
+	// Set while the user changes the book, if the identity has other devices. The changed keys
+	// are then marked for sending to those devices.
+	bool is_shared;
+	bool uses_names; // some contact's name has to be checked against the record "names"
+	uint8_t digests[CONTACTS_RECORDS][32]; // hash of each stored record, to detect changes
+	uint64_t version;    // starts at 1; each later snapshot of a store has a higher version
+	unsigned references; // reference count, if this book is a snapshot (contacts_hold)
 };
 
 // Keeps the newest snapshot of the book in memory. A snapshot never changes, so its holder may run
 // callbacks that change the contacts. Set `storage`, and zero the rest. For one thread.
 struct contacts_store {
 	const struct br_storage *storage;
-	record_changed_fn *changed; // NULL: each use reads and hashes the records
+	// Tells whether a record has changed. If it is NULL, each use of the store reads and hashes
+	// the records.
+	record_changed_fn *changed;
 	struct contacts *newest;
 	uint64_t version;
 };
@@ -78,7 +90,7 @@ int contacts_hold(
 void contacts_release(const struct contacts *snapshot);
 // Returns the version of the current snapshot, or 0 if the book cannot be read.
 uint64_t contacts_version(struct contacts_store *store);
-// Releases the store's own reference. The store stays usable.
+// Drops the store's reference to its cached snapshot. The store stays usable.
 void contacts_store_clear(struct contacts_store *store);
 
 // Reads the contacts from the storage. A missing record gives an empty book. Returns 0, or a
@@ -86,7 +98,7 @@ void contacts_store_clear(struct contacts_store *store);
 int contacts_load(struct contacts *contacts, const struct br_storage *storage,
 	char error[CONTACTS_ERROR_SIZE]);
 void contacts_free(struct contacts *contacts);
-// Returns the whole card of an entry.
+// Parses a stored contact's card, and returns it.
 struct endpoint_contact contacts_entry_card(const struct contacts_entry *entry);
 
 // Find a contact by name or by key, or return NULL. The entry is valid until the book is freed.
@@ -101,7 +113,7 @@ const struct contacts_entry *contacts_find_delivery(
 enum contacts_standing {
 	CONTACTS_UNKNOWN, // matches no contact
 	CONTACTS_KNOWN,   // matches *entry
-	CONTACTS_MOVED,   // *entry's identity, reached elsewhere
+	CONTACTS_MOVED,   // *entry's identity key with another delivery key or namespace id
 	CONTACTS_CHANGED, // *entry's delivery key with another identity key: refuse
 };
 // Compares a peer's keys with the contacts. Sets *entry to the matching contact, or to NULL with
@@ -109,7 +121,8 @@ enum contacts_standing {
 enum contacts_standing contacts_check(const struct contacts *contacts,
 	const uint8_t identity_key[ENDPOINT_KEY_SIZE], const struct endpoint_peer *peer,
 	const struct contacts_entry **entry);
-// Gives the reason for CONTACTS_CHANGED.
+// Writes to *why the reason for refusing a peer with CONTACTS_CHANGED. The reason has the contact's
+// name, and the fingerprints of the stored key and of the peer's `identity_key`.
 void contacts_explain(const struct contacts_entry *entry,
 	const uint8_t identity_key[ENDPOINT_KEY_SIZE], struct reason *why);
 
@@ -118,8 +131,10 @@ void contacts_explain(const struct contacts_entry *entry,
 // a card of another version; -EKEYREJECTED: the card contradicts a stored contact.
 int contacts_meant(const struct contacts *contacts, const char *word, struct endpoint_contact *out,
 	const char **name, struct reason *why);
-// Works as contacts_meant, but gives a contact's stored card, because a card's relays are not
-// signed. -EKEYREJECTED also if the card lacks a stored relay: the contact may have left it.
+// Resolves `word` to the card of a recipient, as contacts_meant does. If `word` is a card of a
+// known contact, *out is the stored card instead, because the relays in a card are not signed. Also
+// returns -EKEYREJECTED if the given card lacks one of the stored relays, because the contact may
+// have left that relay.
 int contacts_recipient(const struct contacts *contacts, const char *word,
 	struct endpoint_contact *out, const char **name, struct reason *why);
 
@@ -133,34 +148,38 @@ int contacts_card(const char *word, struct endpoint_contact *out, struct reason 
 // Adds a contact. Repeating the call with the same card is harmless.
 int contacts_add(struct contacts_store *store, const char *name,
 	const struct endpoint_contact *contact, struct reason *why);
-// Replaces the card of the contact `name`. Clears its hybrid-handshake mark, the rank of its
-// account record and its thread keys, even if the card is unchanged.
+// Replaces the card of the contact `name`. Even if the card is unchanged, forgets three things
+// about the contact: its use of the hybrid handshake, its newest account record, and its thread
+// keys (threads.h).
 int contacts_accept(struct contacts_store *store, const char *name,
 	const struct endpoint_contact *contact, struct reason *why);
 int contacts_remove(struct contacts_store *store, const char *name, struct reason *why);
-// Stores the privacy setting of NAME. It outlasts contacts_accept.
+// Stores the privacy setting of the contact `name`. contacts_accept does not reset the setting.
 int contacts_set_privacy(
 	struct contacts_store *store, const char *name, enum privacy privacy, struct reason *why);
 // Sets whether calls to a contact go through circuits (hidden) and have cover traffic (covered).
 // Unhiding restores the earlier privacy setting.
 int contacts_hide(struct contacts_store *store, const char *name, bool hidden, bool covered,
 	struct reason *why);
-// Blocks or unblocks a contact by name, or a stranger by card or by a form of marks_form_parse. A
-// block outlasts contacts_accept and contacts_remove. -EKEYREJECTED as for contacts_meant.
+// Blocks or unblocks a peer. `word` is a contact's name, a card, or a key in a form that
+// marks_form_parse accepts. The block stays after contacts_accept and contacts_remove. Returns
+// -EKEYREJECTED if the card contradicts a stored contact.
 int contacts_block(
 	struct contacts_store *store, const char *word, bool blocked, struct reason *why);
-// Notes that a contact has used the hybrid handshake for messages. Stores nothing for a stranger,
-// and returns 0 then, too.
+// Stores that the contact with this key has used the hybrid (post-quantum) handshake for messages.
+// If the key belongs to no contact, stores nothing and returns 0.
 int contacts_note_hybrid(struct contacts_store *store,
 	const uint8_t identity_key[ENDPOINT_KEY_SIZE], struct reason *why);
 
-// Notes that contacts have sent a receipt. `names` is space-separated. Ignores unknown names.
+// Marks contacts as confirmed, because they have sent a receipt for a message. `names` has the
+// contacts' names, separated by spaces. Unknown names are ignored.
 int contacts_confirm(struct contacts_store *store, const char *names, struct reason *why);
 
 // Stores whether calls and messages may use the local network.
 int contacts_set_lan(struct contacts_store *store, bool on, struct reason *why);
 
-// Notes that tokens with this key id, in decimal, belong to one of the user's relays.
+// Stores that admission tokens with this key id belong to one of the user's relays. `key_id` is a
+// decimal number.
 int contacts_note_token(struct contacts_store *store, const char *key_id, struct reason *why);
 
 // Parses the book's text and adds its entries to *contacts. `text` has `size` arbitrary bytes and a

@@ -12,16 +12,20 @@ enum { CONTACTS_SHARE_MAX = 12000 }; // bytes of a batch of items
 struct contacts_sharing {
 	uint32_t device; // names this device in version vectors
 	uint32_t now;
-	uint32_t round; // if it changes, recent changes, blocks and settings are sent once more
-	size_t most;    // bytes of a batch: 4,096 to CONTACTS_SHARE_MAX
-	// Sends a batch. With is_last, makes all batches durable. Returns false on a failure.
+	// Number of the current period of repetition (news_round). In each new period, recent
+	// changes, blocks and settings are sent again.
+	uint32_t round;
+	size_t most; // size limit of a batch in bytes, 4,096 to CONTACTS_SHARE_MAX
+	// Sends a batch of items to the user's other devices. If is_last is true, it also makes all
+	// batches so far durable. Returns false on a failure.
 	bool (*send)(void *context, const uint8_t *items, size_t size, bool is_last);
 	void *context;
 };
 
+// Returns true if contacts_share has work to do. round: as in struct contacts_sharing.
 bool contacts_share_is_due(const struct contacts *book, uint32_t round);
-// Passes at least one batch of items to sharing->send, and then marks the items as sent.
-// -ECANCELED: `send` has failed.
+// Sends changes of the contacts to the user's other devices. Calls sharing->send with at least one
+// batch of items, and then marks the items as sent. Returns -ECANCELED if `send` has failed.
 int contacts_share(
 	struct contacts_store *store, const struct contacts_sharing *sharing, struct reason *why);
 // Merges a batch of items from another device into the contacts. Stops at the first malformed item.

@@ -20,10 +20,12 @@ struct device_list {
 
 // A device's stored view of the identity's devices. All zeros mean that there is no other device.
 struct devices {
-	uint32_t term;             // rises with each removal, also of the first device
-	struct device_list others; // on the first device
-	bool is_further;
-	uint8_t seed[ENDPOINT_KEY_SIZE]; // of a further device's queue, prekeys and waking
+	uint32_t term; // counter that rises whenever a device is removed, even the first device
+	struct device_list others; // the further devices; filled only on the first device
+	bool is_further; // this device has joined the identity, and is not its first device
+	// A further device's private key. The device uses it for its letter queue, its prekeys and
+	// its push subscription.
+	uint8_t seed[ENDPOINT_KEY_SIZE];
 };
 
 static inline bool devices_are_several(const struct devices *devices)
@@ -31,12 +33,12 @@ static inline bool devices_are_several(const struct devices *devices)
 	return devices->is_further || devices->others.count > 0;
 }
 
-// Returns the key's index, or list->count.
+// Returns the index of `key` in the list, or list->count if the list lacks the key.
 unsigned device_list_find(const struct device_list *list, const uint8_t key[ENDPOINT_KEY_SIZE]);
 // Adds a key unless the list has it. Returns false if the list is full.
 bool device_list_add(struct device_list *list, const uint8_t key[ENDPOINT_KEY_SIZE]);
 void device_list_remove(struct device_list *list, const uint8_t key[ENDPOINT_KEY_SIZE]);
-// Returns a hash of the list, which is 0 only for an empty one.
+// Returns a hash of the device list. The hash is 0 only for an empty list.
 uint32_t device_list_digest(const struct device_list *list);
 
 // Returns a number that changes with the device list and with this device's role (first or
@@ -44,11 +46,13 @@ uint32_t device_list_digest(const struct device_list *list);
 uint32_t devices_digest(const struct devices *devices);
 
 void device_key(const uint8_t seed[ENDPOINT_KEY_SIZE], uint8_t out[ENDPOINT_KEY_SIZE]);
-// Writes the hex digits by which users name a further device, and returns them.
+// Writes the short id of the device with this public key, and returns `text`. The id is the
+// hexadecimal number by which users name a further device.
 const char *device_id(const uint8_t key[ENDPOINT_KEY_SIZE], char text[DEVICE_ID_SIZE]);
 
 struct device_code {
-	uint8_t identity[ENDPOINT_KEY_SIZE]; // signs the device's prekeys until it has joined
+	// The new device's temporary identity key, which signs its prekeys until it has joined.
+	uint8_t identity[ENDPOINT_KEY_SIZE];
 	uint8_t key[ENDPOINT_KEY_SIZE];
 };
 

@@ -11,9 +11,10 @@
 enum { EXPORT_CODE_SIZE = 72 }; // eight groups of eight hexadecimal digits
 
 char *export_code_format(const uint8_t code[static 32], char text[static EXPORT_CODE_SIZE]);
-// Parses a recovery code. Malformed text gives a code that is valid for no export and no signature.
+// Parses a recovery code, the secret that decrypts an export. Never fails: malformed text gives a
+// random code, which matches no export and no signature.
 void export_code_parse(const char *text, uint8_t code[static 32]);
-// Derives the key that encrypts exports. It does not reveal the code.
+// Derives from the recovery code the key that encrypts exports. The key does not reveal the code.
 void export_key(const uint8_t code[static 32], uint8_t key[static 32]);
 // These return 0, or a negative errno and a reason.
 
@@ -24,6 +25,7 @@ int export_make(
 // identity; -EINVAL: the code or the text is wrong.
 int export_restore(
 	const struct br_storage *storage, const char *code, const char *text, struct reason *why);
-// Writes the records of a decrypted export.
+// Stores the identity and the other records that an export contains. `plain` is the decrypted
+// export.
 int export_install(
 	const struct br_storage *storage, const uint8_t *plain, size_t size, struct reason *why);

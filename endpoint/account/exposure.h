@@ -9,29 +9,35 @@
 struct contacts;
 struct contacts_entry;
 
-// Each setting allows no more than the one before it.
+// The privacy settings, from the most permissive to the strictest.
 enum privacy {
 	PRIVACY_DIRECT,
-	PRIVACY_RELAY_ONLY, // direct, in an operation with "relay-only"; never stored
+	PRIVACY_RELAY_ONLY, // a "direct" contact in an operation with "relay-only"; never stored
 	PRIVACY_RELAY,
 	PRIVACY_HIDDEN,
 };
 
+// The kinds of destination that see the user's IP address when the client sends to them.
 enum exposure {
-	EXPOSURE_FIRST_HOP, // an own relay, which is not told the contact's relay
-	EXPOSURE_OWN_RELAY, // an own relay, which is asked to reach the contact's relay
-	EXPOSURE_ITS_RELAY, // the contact's relay: only if no own relay serves, and with a notice
-	EXPOSURE_CONTACT,   // the contact's host; also candidates and port mappings for it
+	EXPOSURE_FIRST_HOP, // the user's relay, which is not told the contact's relay
+	EXPOSURE_OWN_RELAY, // the user's relay, which is asked to reach the contact's relay
+	// The contact's relay. The client sends there only if none of the user's relays can
+	// forward, and it tells the user.
+	EXPOSURE_ITS_RELAY,
+	// The contact's own host. This includes giving ICE candidates to the contact, and mapping
+	// router ports for the contact.
+	EXPOSURE_CONTACT,
 };
 
 bool exposure_allows(enum privacy privacy, enum exposure destination);
 
 // Returns a contact's stored privacy setting, or PRIVACY_DIRECT for a stranger (entry is NULL).
 enum privacy privacy_of(const struct contacts_entry *entry);
-// Returns the stored setting, narrowed by an operation's BR_HIDDEN and "relay-only".
+// Returns the privacy setting that applies to one operation. This is the contact's stored setting,
+// made stricter by the operation's flag BR_HIDDEN (`hidden`) or its setting "relay-only".
 enum privacy privacy_in_force(const struct contacts_entry *entry, bool hidden, bool relay_only);
-// Returns the setting for a caller's proven identity. A stranger gets the strictest one, because
-// each contact can call under a new identity.
+// Returns the privacy setting for an incoming call from this authenticated identity key. A stranger
+// gets the strictest setting of any contact, because a contact could call under a new identity.
 enum privacy privacy_of_caller(const struct contacts *book, const uint8_t *identity_key);
 
 // Returns "direct", "relay" or "hidden".

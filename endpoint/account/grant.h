@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A grant holds the identity, the contacts and their marks. The first device sends it to a new
-// device in letters of kind 'd', or as a file if it is large. docs/protocol/client-formats.md has
-// the format.
+// A grant is the data that a new device needs: the identity, the contacts and their marks
+// (marks.h). The identity's first device sends the grant to the new device in letters of kind 'd'.
+// A large grant travels as a file. docs/protocol/client-formats.md has the format.
 #pragma once
 
 #include "endpoint/account/identity.h"
@@ -10,12 +10,12 @@ enum {
 	GRANT_HASH_SIZE = 16,
 	GRANT_PIECE = 14336,
 	GRANT_PART_MAX = GRANT_HASH_SIZE + 4 + GRANT_PIECE,
-	GRANT_PARTS_MAX = 60, // the large letters that a relay accepts per sender and hour
+	GRANT_PARTS_MAX = 60, // a relay accepts this many large letters per sender and hour
 	GRANT_LETTERS_MAX = GRANT_PARTS_MAX * GRANT_PIECE,
-	GRANT_MAX = 320 << 20, // above the largest contacts and marks
+	GRANT_MAX = 320 << 20, // bytes; more than the largest contacts book and its marks need
 };
 
-// Holds secrets, so its owner calls grant_free.
+// The bytes of a grant. They include secret keys, so release them with grant_free.
 struct grant {
 	uint8_t *data;
 	size_t size;

@@ -17,8 +17,8 @@
 //     joins = ...                the identity key that this device waits for; its seeds are
 //                                temporary
 //
-// Version 1 had no version line and one seed, now the delivery seed: such a file is written anew
-// with an identity seed when it is first read.
+// A file of version 1 has no version line, and only the delivery seed. The first read of such a
+// file adds an identity seed, and rewrites the file.
 #pragma once
 
 #include "endpoint/account/devices.h"
@@ -32,7 +32,7 @@ enum { IDENTITY_ERROR_SIZE = RECORD_ERROR_SIZE, IDENTITY_TEXT_SIZE = 4096 };
 
 struct identity {
 	const struct br_storage *storage;
-	char path[PATH_MAX]; // the record's location, for messages
+	char path[PATH_MAX]; // where the identity is stored, for error messages
 	uint8_t namespace_id[ENDPOINT_KEY_SIZE];
 	uint8_t identity_seed[ENDPOINT_KEY_SIZE]; // RFC 8032 private keys; wiped by identity_wipe
 	uint8_t delivery_seed[ENDPOINT_KEY_SIZE];
@@ -55,9 +55,10 @@ int identity_load_app(struct identity *identity, const struct br_storage *storag
 // Reads the record "identity", even while the device is joining. Never creates an identity.
 int identity_read(struct identity *identity, const struct br_storage *storage,
 	char error[IDENTITY_ERROR_SIZE]);
-// Prepares this device to join the card's identity: stores a temporary identity with the card's
-// relays. Does not do so if the storage has the card's identity, or has had other devices. -EEXIST:
-// the storage has another identity, or contacts.
+// Prepares this device to join the identity in `card`: stores a temporary identity with the card's
+// relays. Returns 0 or a negative errno and a reason; -EEXIST: the storage holds another identity,
+// or contacts. Changes nothing and returns 0 if the stored identity is the card's, or has ever had
+// several devices.
 int identity_begin_joining(
 	const struct br_storage *storage, const struct endpoint_contact *card, struct reason *why);
 // Locks the file of a loaded identity, rereads it, calls `change`, and writes the result. On

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The secret keys of the user's current and former cards. A removal of a device replaces them
-// (docs/users/accounts.md). The structs hold secrets, so their owners wipe them. Pure functions.
+// The secret keys of the user's current and former cards. The keys are replaced when the user
+// removes a device (docs/users/accounts.md). The structs hold secrets, so their owners wipe them.
+// Pure functions.
 #pragma once
 
 #include "endpoint/account/identity.h"
@@ -22,15 +23,18 @@ void card_keys_read(struct card_keys *out, const struct identity *identity);
 void card_keys_write(const struct card_keys *keys, struct identity *identity);
 // Writes the public part of `keys` into a card, and keeps the card's relays.
 void card_keys_to_card(const struct card_keys *keys, struct endpoint_contact *card);
-// Returns true if keyring_replace has made these seeds. That function derives the delivery seed
-// from the identity seed, so the record "identity" needs no flag that older releases would refuse.
+// Returns true if these seeds are replacement keys from keyring_replace, and not the identity's
+// original keys. keyring_replace derives the delivery seed from the identity seed, and this
+// function checks that relation. So the record "identity" needs no flag, which older releases would
+// refuse.
 bool card_keys_are_replacement(const uint8_t *identity_seed, const uint8_t *delivery_seed);
 
 void keyring_fields(struct native_fields *f, struct keyring *ring);
-// Returns NULL if the ring lacks this identity key.
+// Returns the set of keys in the ring that has this identity key, or NULL.
 const struct card_keys *keyring_find(const struct keyring *ring, const uint8_t *identity_key);
-// Adds former keys to a ring that already has current keys. A full ring drops its second oldest
-// keys, because contacts who run an older release know the oldest.
+// Adds a set of former keys to a ring that already has current keys. A full ring drops its second
+// oldest set. The oldest set stays, because contacts who run an older release know only that set.
 void keyring_add_former(struct keyring *ring, const struct card_keys *keys);
-// Replaces the current keys by random ones, and keeps them as former ones.
+// Generates new random keys as the ring's current keys. The old keys stay in the ring as former
+// keys.
 void keyring_replace(struct keyring *ring);

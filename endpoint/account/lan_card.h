@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The card of an identity that has no relay. Released programs refuse a card without a relay, and
-// with it the whole contacts file. So the card names "lan.invalid", which no host has (RFC 6761).
+// The contact card of an identity that has no relay. Older releases refuse a card without a relay,
+// and then refuse the whole contacts file. So the card names the placeholder relay "lan.invalid",
+// which never resolves (RFC 6761).
 #pragma once
 
 #include "endpoint/account/contacts.h"
 
-// Returns true if the user has turned the LAN on.
+// Returns true if the user has allowed calls and messages over the local network (LAN).
 bool lan_is_on(const struct contacts *book);
 // Adds the relay "lan.invalid" to the user's card, if the card has no relay and the LAN is on.
 void lan_card_complete(struct endpoint_contact *card, struct contacts_store *store);

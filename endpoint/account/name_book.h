@@ -2,13 +2,15 @@
 // The record "names": the user's own names, and the identity key of each name that was looked up.
 //
 //     version   1
-//     own       {ADDRESS: {until, due, card: hash, output: of the VOPRF, proof, given, reclaim}}
+//     own       {ADDRESS: {until: expiry, due: next check, card: hash of the card,
+//                          output: the VOPRF's output, proof, given, reclaim}}
 //     found     {ADDRESS: identity key}
-//     changes   {ADDRESS: time of the claim, or minus that of the release}
+//     changes   {ADDRESS: time of the claim, or the negated time of the release}
 //     lost      {ADDRESS: when it was found to be given away or released}
-//     told      a hash
+//     told      hash of the names that were last sent to the user's other devices
 //
-// Bytes are hexadecimal. Functions return 0, or a negative errno and a message in book->error.
+// ADDRESS is a name such as @alice@HOST. Bytes are hexadecimal. Functions return 0, or a negative
+// errno and a message in book->error.
 #pragma once
 
 #include "endpoint/account/record.h"
@@ -19,7 +21,7 @@
 struct name_book {
 	const struct br_storage *storage;
 	json_t *all, *own, *found, *changes, *lost;
-	int lock; // -1: none
+	int lock; // from record_lock; -1: the book is open only for reading
 	char error[RECORD_ERROR_SIZE];
 };
 

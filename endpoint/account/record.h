@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Calls a storage's callbacks, and explains their failures. Each function that fails returns a
-// negative errno, and writes a message that names the record into `error`.
+// Reads, writes and locks the named records of a client's storage (storage.h), through the
+// storage's callbacks. Each function that fails returns a negative errno, and writes a message that
+// names the record into `error`.
 #pragma once
 
 #include "endpoint/storage.h"
@@ -10,8 +11,9 @@
 
 enum { RECORD_ERROR_SIZE = 512 };
 
-// Returns false only if the record is certainly unchanged since the last call with this name.
-// `context` is the storage's context. `name` stays valid as long as the storage.
+// Tells whether a stored record may have changed. Returns false only if the record is certainly
+// unchanged since the last call with this name. `context` is the storage's context. `name` stays
+// valid as long as the storage.
 typedef bool record_changed_fn(void *context, const char *name);
 
 // Reads a record of up to `most` bytes, and appends a terminating 0. -ENOENT: no such record.
@@ -23,9 +25,11 @@ void record_free(void *data, size_t size);
 // Replaces a record, or removes it if data is NULL.
 int record_write(const struct br_storage *storage, const char *name, const void *data, size_t size,
 	char error[RECORD_ERROR_SIZE]);
-// Locks a record. Returns a non-negative number for record_unlock, even without storage locks.
+// Locks a record. Returns a non-negative number to pass to record_unlock, even if the storage has
+// no `lock` callback.
 int record_lock(const struct br_storage *storage, const char *name, char error[RECORD_ERROR_SIZE]);
 void record_unlock(const struct br_storage *storage, int lock);
-// Writes the record's location for messages, such as its path, and returns text.
+// Writes where a record is stored, such as its file's path, for use in error messages. Returns
+// text.
 const char *record_location(
 	const struct br_storage *storage, const char *name, char text[PATH_MAX]);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The stored record "strangers": the account records that strangers have shown, oldest first. The
-// user may store the card of a first message long after its sender has moved or removed a device.
+// The stored record "strangers": the account records that senders who are not contacts have sent,
+// oldest first. The user may add such a sender as a contact much later. By then the sender may have
+// changed relays or removed a device, and the kept records show that.
 //
 // Both functions return 0, or a negative errno and a message. They ignore damaged trailing data.
 #pragma once
@@ -13,7 +14,8 @@
 // Stores a stranger's account record if it is valid and new. Evicts the oldest records if needed.
 int strangers_note(const struct br_storage *storage, struct account_record *record,
 	char error[RECORD_ERROR_SIZE]);
-// Passes each record with this identity key to `each`, unverified, and removes it.
+// Calls `each` for each stored account record with this identity key, and removes the record from
+// the storage. Does not verify the records' signatures.
 int strangers_take(const struct br_storage *storage, const uint8_t *identity_key,
 	void (*each)(void *context, const struct account_record *record), void *context,
 	char error[RECORD_ERROR_SIZE]);

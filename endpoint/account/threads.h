@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The record "threads": keys from hybrid sessions, for text messages in boxes and datagrams
-// (docs/users/messages.md). A thread has one direction. Only its sender needs to know that both
-// ends have the key. The record is a cache: if it cannot be read, there are no threads. `now` is
-// the own clock, in seconds since 1970.
+// The stored record "threads". A thread is a key from an earlier hybrid (post-quantum) handshake
+// with a peer. It encrypts later text messages that travel without a handshake, in a box or a
+// datagram (docs/users/messages.md). A thread has one direction. Only its sender needs to know that
+// both ends have the key. The record is a cache: if it cannot be read, there are no threads. `now`
+// is the local clock, in seconds since 1970.
 #pragma once
 
 #include "endpoint/account/contacts.h"
@@ -12,9 +13,11 @@ enum {
 	THREADS_KEY_SIZE = 32,
 	THREADS_SEND_S = 7 * 86400,
 	THREADS_RECEIVE_S = 8 * 86400,
-	THREADS_REMEMBER_S = 90 * 86400, // without its key, as a sign of the hybrid handshake
+	// An entry stays for this many seconds, even after its key has expired. It shows that the
+	// peer supports the hybrid handshake.
+	THREADS_REMEMBER_S = 90 * 86400,
 	THREADS_PER_SENDER = 4,
-	THREADS_OF_STRANGERS = 256, // incoming ones
+	THREADS_OF_STRANGERS = 256, // limit of incoming threads from strangers
 	THREADS_OF_OTHERS = 4096,
 };
 
@@ -23,7 +26,7 @@ enum threads_kind { THREADS_OUTGOING, THREADS_FROM_CONTACT, THREADS_FROM_STRANGE
 // One thread key. The storage holds the bytes of this struct unchanged.
 struct threads_entry {
 	uint8_t kind;
-	uint8_t hour[3]; // of the session, since 1970, big endian
+	uint8_t hour[3]; // time of the handshake, in hours since 1970, big endian
 	uint8_t own_identity[ENDPOINT_KEY_SIZE];
 	uint8_t identity_key[ENDPOINT_KEY_SIZE], delivery_key[ENDPOINT_KEY_SIZE]; // of the peer
 	uint8_t key[THREADS_KEY_SIZE]; // zeros: expired, or the receiver has not confirmed it
@@ -32,16 +35,17 @@ struct threads_entry {
 struct threads {
 	struct threads_entry *entries; // the newest first
 	size_t count;
-	char *record; // holds the entries
+	char *record; // the stored bytes, into which `entries` points
 	size_t size;
 };
 
-// Reads the threads, and wipes expired keys in the storage too.
+// Loads the thread keys from the storage. Wipes expired keys, both in memory and in the storage.
 void threads_load(struct threads *threads, const struct br_storage *storage, uint64_t now);
 void threads_free(struct threads *threads);
 
-// Returns the key for a message to this card, or NULL. Sets *hybrid to whether there is any entry
-// of that identity.
+// Returns the thread key for a message from `own_identity` to the card `to`, or NULL. Sets *hybrid
+// if any entry has the recipient's identity key, which shows that the recipient supports the hybrid
+// handshake.
 const uint8_t *threads_sending_key(const struct threads *threads, const uint8_t *own_identity,
 	const struct endpoint_contact *to, bool *hybrid);
 // Returns true if the entry has a key for messages from this peer.

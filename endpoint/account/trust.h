@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The one trust check: decides whether a call or a message of a peer is admitted, and under which
-// name. Pure functions of any thread.
+// The client's only trust check. It decides whether a call or a message of a peer is admitted, and
+// under which name. Pure functions of any thread.
 #pragma once
 
 #include "endpoint/account/contacts.h"
@@ -8,20 +8,23 @@
 enum trust {
 	TRUST_CONTACT,         // admitted under the contact's name
 	TRUST_STRANGER,        // admitted without a name
-	TRUST_UNKNOWN_REFUSED, // a stranger, with TRUST_KNOWN_ONLY
-	TRUST_BLOCKED,         // the user has blocked this key, or its owner has replaced it
-	TRUST_CHANGED,         // a contact's delivery key with another identity key
-	TRUST_DOWNGRADED,      // the X25519 handshake where the hybrid one is required
+	TRUST_UNKNOWN_REFUSED, // refused: a stranger, and the flag TRUST_KNOWN_ONLY is set
+	TRUST_BLOCKED,    // refused: the user has blocked this key, or its owner has replaced it
+	TRUST_CHANGED,    // refused: a contact's delivery key with another identity key
+	TRUST_DOWNGRADED, // refused: the peer used X25519 alone, but hybrid is required
 };
 
 enum {
 	TRUST_KNOWN_ONLY = 1,  // refuses strangers
 	TRUST_HYBRID_ONLY = 2, // refuses the X25519 handshake from all peers
-	TRUST_INVITATION = 4,  // the handshake is still to come, so X25519 is no downgrade
+	// The check is for an invitation, which precedes the hybrid handshake. X25519 alone then
+	// does not count as a downgrade.
+	TRUST_INVITATION = 4,
 };
 
-// Judges a peer by the keys that it has proven. identity_key is NULL after the X25519 handshake,
-// which proves only the delivery key. peer is NULL if only the identity key was proven.
+// Decides from a peer's authenticated keys whether its call or message is admitted. flags:
+// TRUST_KNOWN_ONLY, TRUST_HYBRID_ONLY, TRUST_INVITATION. identity_key is NULL after the X25519
+// handshake, which proves only the delivery key. peer is NULL if only the identity key was proven.
 // Sets *entry, unless entry is NULL, to the contact that the result is about, or to NULL for a
 // stranger. If several refusals apply, the order is: blocked, changed, unknown, downgraded.
 enum trust trust_check(const struct contacts *contacts, const uint8_t *identity_key,

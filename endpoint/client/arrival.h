@@ -9,16 +9,19 @@
 
 // The sender of a received message, identified by an authenticated key.
 struct arrival_from {
-	const uint8_t *delivery_key;    // proven if there is no identity key, or if `live`
-	const uint8_t *identity_key;    // NULL: not proven, and the message is not post-quantum
-	const uint8_t *id;              // of the message; NULL: it has none
-	br_id offer;                    // that the user has accepted; 0: none
+	const uint8_t *delivery_key; // authenticated only if identity_key is NULL or `live` is set
+	// NULL if not authenticated; the message is then not post-quantum.
+	const uint8_t *identity_key;
+	const uint8_t *id;              // the message's id, or NULL if it has none
+	br_id offer;                    // id of the BR_OFFER that the user has accepted, or 0
 	const char *card;               // the sender's card, unchecked; may be NULL
-	const struct name_proof *proof; // of the sender's name, unchecked; may be NULL
-	const char *media_type;         // of a file; NULL or empty: none
+	const struct name_proof *proof; // proof of the sender's @name, unchecked; may be NULL
+	const char *media_type;         // a file's media type; NULL or empty if it has none
 	bool live;
-	bool letter;      // no other transport follows it, so its id is not noted
-	uint32_t written; // of a letter: when, s since 1970; 0: now
+	// The message is a letter. Its id is not written to the record "seen", because the state of
+	// letters stores the id.
+	bool letter;
+	uint32_t written; // when a letter was written, in seconds since 1970; 0: now
 };
 
 enum { ARRIVAL_NAME_SIZE = CONTACTS_NAME_MAX + 1 };
@@ -26,14 +29,18 @@ enum { ARRIVAL_NAME_SIZE = CONTACTS_NAME_MAX + 1 };
 // and the first characters of that key.
 const char *arrival_name(
 	struct operation *op, const struct arrival_from *from, char text[ARRIVAL_NAME_SIZE]);
-// Works as arrival_name, but reads this snapshot of the contacts, which may be NULL.
+// Returns the sender's display name as arrival_name does, but looks it up in `book`. That snapshot
+// of the contacts may be NULL.
 const char *arrival_name_in(
 	const struct contacts *book, const struct arrival_from *from, char text[ARRIVAL_NAME_SIZE]);
-// Returns new fields that name an event and its sender.
+// Returns a new JSON object with the common fields of a received message's event. These are
+// "event", which is set to `event`, and the sender's name and keys.
 json_t *arrival_fields(struct operation *op, const char *event, const struct arrival_from *from);
-// Returns true if this message was emitted before. The caller confirms it, and drops it.
+// Returns true if the application has already received this message. The caller then sends a
+// receipt, and drops the message.
 bool arrival_is_repeat(struct operation *op, const struct arrival_from *from);
-// Emits a message or a receipt, or stores it in the inbox (inbox.c). Returns true if it is taken.
+// Emits a message or a receipt, or stores it in the inbox (inbox.c). Returns true if the
+// application or the inbox has accepted it.
 bool arrival_deliver(struct operation *op, struct br_event event);
 // Emits BR_TEXT. `text` has `size` bytes and space for one more. Returns false if the application
 // has not accepted it.
@@ -41,7 +48,9 @@ bool arrival_text(struct operation *op, const struct arrival_from *from, char *t
 // Emits BR_BYTES. Returns false if the application has not accepted the bytes.
 bool arrival_bytes(
 	struct operation *op, const struct arrival_from *from, const uint8_t *data, size_t size);
-// Emits a stranger's card. Drops a contact's card, and a card of another identity or application.
+// Emits BR_CARD for a card that a stranger has sent. Drops the card if the sender is a contact, or
+// if the card belongs to another identity or application. Returns false if the application has not
+// accepted the event.
 bool arrival_card(
 	struct operation *op, const struct arrival_from *from, const uint8_t *data, size_t size);
 // Emits BR_FILE for a received file that is now stored at `path`.
@@ -51,6 +60,6 @@ void arrival_file(struct operation *op, const struct arrival_from *from, const c
 void arrival_declined(struct operation *op, const struct arrival_from *from, const char *name,
 	uint64_t size, struct reason why);
 
-// Emits a BR_OFFER, and returns its id.
+// Emits BR_OFFER, which asks the application to accept or decline `offer`. Returns the event's id.
 br_id arrival_offer(
 	struct operation *op, const struct arrival_from *from, const struct endpoint_offer *offer);

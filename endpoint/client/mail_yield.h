@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Throttles HTTPS requests to a relay while the same user has a voice call. Uploads are paced.
-// Downloads are requested in slices (slices.h), and passed on one block at a time.
+// Downloads are requested in small byte ranges, called slices (slices.h), and passed on one block
+// at a time.
 #pragma once
 
 #include "endpoint/mail/https.h"
@@ -11,17 +12,20 @@
 
 struct mail_yield {
 	struct timer timer;
-	const char *identity; // as for presence_seen
-	struct https *https;  // NULL: no relay is visited
-	bool talks;           // the last check found a voice call
-	uint64_t look_ms;     // when the next check is due
-	bool fetches;         // this visit has asked for a file
-	bool unsliced;        // the request on its way is for a file, and not for a slice
+	// Path of the identity file, whose locks show voice calls (presence.h).
+	const char *identity;
+	struct https *https; // the connection to the current relay, or NULL
+	bool talks;          // the last check found a voice call of this user
+	uint64_t look_ms;    // when to check again for a voice call
+	bool fetches;        // file data has been requested from the current relay
+	bool unsliced;       // the pending request downloads file data without slicing
 
 	struct slices slices;
 	char path[SERVICES_CHUNK_PATH_SIZE];
-	uint32_t begin, have; // of the block in its chunk; bytes of it that are here
-	uint32_t asked;       // bytes of the slice on its way; 0: none is
+	// The current block's offset in its chunk of the file, and how many bytes of the block have
+	// arrived.
+	uint32_t begin, have;
+	uint32_t asked; // size in bytes of the pending slice; 0: no slice is pending
 	uint64_t asked_ns;
 	uint8_t block[SERVICES_BLOCK_SIZE];
 };
@@ -29,8 +33,10 @@ struct mail_yield {
 void mail_yield_begin(struct mail_yield *yield, const struct operation *op);
 // Sets the relay connection for later requests. NULL: none.
 void mail_yield_visit(struct mail_yield *yield, struct https *https);
-// Sends a request, or its first slice.
+// Sends an HTTPS request to the relay. If the request is a download that must be throttled,
+// requests only its first slice.
 void mail_yield_send(struct mail_yield *yield, const struct mail_request *request);
-// Handles an HTTPS answer. Returns false if it was a slice and the next slice has been requested.
-// Returns true if *answer is the answer to the original request, or its first whole blocks.
+// Handles the relay's HTTPS answer. Returns false if the answer was a slice of an incomplete block;
+// the next slice has then been requested. Returns true if the caller should process *answer. It
+// then answers the original request, but a download may be cut to its first whole blocks.
 bool mail_yield_answer(struct mail_yield *yield, struct https_answer *answer);

@@ -11,5 +11,6 @@ json_t *outbox_fields(const struct contacts *book, const struct mail_sent *sent)
 const char *outbox_state(const struct mail_sent *sent);
 
 typedef bool outbox_fn(void *context, const struct contacts *book, const struct mail_sent *sent);
-// Passes the messages that br_outbox lists, until `each` returns false.
+// Calls `each` for each message that was sent as a letter, until `each` returns false. These are
+// the messages that br_outbox lists.
 int outbox_list(struct br *br, outbox_fn *each, void *context);

@@ -6,10 +6,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-// Activities. Each value is the offset of its byte.
+// What a program can announce: it listens for messages, has a voice call, or answers calls. Each
+// value is the offset of the byte to lock in the identity file.
 enum { PRESENCE_LISTENS, PRESENCE_TALKS, PRESENCE_ANSWERS, PRESENCE_KINDS };
 
-// Activities with one contact: it is being called, or was heard within PRESENCE_HEARD_MS.
+// Activities that concern one contact. PRESENCE_CALLS: the program is calling the contact.
+// PRESENCE_HEARS: the program has heard the contact within PRESENCE_HEARD_MS.
 enum presence_with { PRESENCE_CALLS, PRESENCE_HEARS };
 enum {
 	PRESENCE_PATH_SIZE = 32,
@@ -20,17 +22,21 @@ enum {
 // Returns the offset of the byte to lock for an activity with this contact.
 uint64_t presence_with(enum presence_with what, const uint8_t identity_key[static 32]);
 
-// Creates an in-memory file to lock instead of the identity file, within one client. Writes its
-// path, and returns a descriptor for presence_hide, or -1. After a failure, or without /proc, no
-// activity is visible.
+// Creates an in-memory file to lock, for a client that has no identity file. Only that client sees
+// the activities announced there. Writes the file's path, and returns a descriptor for
+// presence_hide, or -1. After a failure, or without /proc, no activity is visible.
 int presence_in_memory(char path[static PRESENCE_PATH_SIZE]);
 
 // Announces an activity until presence_hide or the program's end. identity: the path of the
-// identity file. Returns a descriptor, or -1.
+// identity file. what: a PRESENCE_* activity, or a result of presence_with. Returns a descriptor
+// for presence_hide, or -1.
 int presence_show(const char *identity, uint64_t what);
-// Returns a seed that the next program with this activity gets again, while the machine runs and
-// the identity file stays. Returns 0 if another program has announced the activity, too.
+// Returns a seed for device ids (core/device_seed.h) that stays the same when the program restarts.
+// The seed depends on the activity `what`, the identity file's inode and the machine's boot id.
+// shown: the descriptor from presence_show. Returns 0 if another program has announced the same
+// activity.
 uint64_t presence_seed(int shown, uint64_t what);
 // Ends the announcement that presence_show has returned, and sets *shown to -1.
 void presence_hide(int *shown);
+// Returns true if a program has announced the activity `what` on the identity file at this path.
 bool presence_seen(const char *identity, uint64_t what);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The client itself. Operations see only operation.h.
+// The client's private state, struct br. The code of operations includes only operation.h.
 #pragma once
 
 #include "endpoint/client/call_loop.h"
@@ -22,54 +22,60 @@ struct client_answer {
 	STAILQ_ENTRY(client_answer) link;
 };
 
-// An operation that has ended.
+// The result of an operation that has ended.
 struct client_result {
 	br_id id;
 	int code;
-	struct reason *why; // of a failure, from malloc
+	struct reason *why; // the reason if the operation has failed; from malloc
 };
 
 struct br {
-	struct timer work; // active while an operation or an answer waits
+	struct timer work; // active while an operation, a br_accept or a br_end waits for the loop
 	br_event_fn *event;
 	void *context;
 	struct call_loop calls;
-	json_t *held_events;     // of nested turns, as [type, id, fields, description]
-	struct timer held_timer; // emits them
+	// Events of calls that occurred while another operation was waiting for the disk
+	// (call_loop.h). Each is a JSON array [type, id, fields, description].
+	json_t *held_events;
+	struct timer held_timer; // emits held_events later
 	struct seen seen;
 	struct id_set introduced; // the contacts that have got our card in this hour
 	uint64_t introduced_until_ms;
-	struct id_set told; // the notices of br_receive
+	struct id_set told; // hashes of the notices that br_receive has emitted, to avoid repeats
 	unsigned told_count;
-	br_id receiver, listener; // the last br_receive while it runs; the last br_listen
+	// receiver: the id of the newest br_receive while it runs, else 0. listener: the id of the
+	// newest br_listen.
+	br_id receiver, listener;
 	struct online online;
-	uint64_t letters_until_ms; // files on a slow link pause until then
+	uint64_t letters_until_ms; // on a slow link, file transfers pause until then for letters
 	struct mail_wallet wallets[ENDPOINT_CONTACT_RELAYS_MAX];
 	struct connections connections;
-	struct client_published { // an own relay that has our prekeys
+	struct client_published { // a relay of the user that has the user's prekeys
 		struct endpoint_contact_relay relay;
 		uint64_t until_ms;
 	} published[ENDPOINT_CONTACT_RELAYS_MAX];
-	struct lending *borrower; // lending.h; NULL: none
+	struct lending *borrower; // the running "borrow" operation of br_lan (lending.h), or NULL
 	struct br_storage storage;
 	struct state state;
-	struct file_storage files;  // of br_open
-	int presence;               // of br_open_storage; else -1
-	int claims[PRESENCE_KINDS]; // of registration_seed; else -1
+	struct file_storage files; // the file storage, if br_open has opened the client
+	int presence; // descriptor of presence_in_memory after br_open_storage; else -1
+	int claims[PRESENCE_KINDS]; // locks that registration_seed holds, as descriptors; -1: none
 	char presence_path[PRESENCE_PATH_SIZE];
-	struct operation base; // never runs; has the settings, and reports for other functions
+	// A placeholder operation that never runs. It holds the client's settings. Functions
+	// outside of any operation report their failures through it.
+	struct operation base;
 	TAILQ_HEAD(operation_list, operation) operations;
 	STAILQ_HEAD(answer_list, client_answer) answers;
 	LIST_HEAD(link_list, link) idle_links; // link.h
 	unsigned operation_count;
 	br_id last_id;
-	struct client_result results[CLIENT_OPERATIONS_MAX]; // a ring
+	struct client_result results[CLIENT_OPERATIONS_MAX]; // a ring buffer of the latest results
 	uint64_t result_count;
-	void *strings;  // a tree of tsearch
-	unsigned depth; // of turns of the loop and callbacks that are running
+	void *strings;  // the strings of client_keep_string, in a tsearch(3) tree
+	unsigned depth; // how many loop iterations and callbacks are running inside each other
 	bool in_notice, closing;
-	const char *reworded[REASON_COUNT]; // by br_reword, in `strings`
-	enum reason_code reason;            // of `error`
+	const char *reworded[REASON_COUNT]; // the sentences from br_reword, stored in `strings`
+	enum reason_code reason;            // the code of the last failure, which `error` describes
 	char error[REASON_SIZE], card[ENDPOINT_CONTACT_TEXT_SIZE];
 };
 
@@ -79,12 +85,12 @@ const char *client_keep_string(struct br *br, const char *text);
 void client_stop(struct operation *op);
 // Asks all operations to end. Messages with BR_QUEUE go into the outbox.
 void client_stop_all(struct br *br);
-// Makes the client's fetch loops begin a round now.
+// Makes each operation that fetches letters in a loop ask its relays now.
 void client_fetch_now(struct br *br);
 
-// Sets what br_error and br_reason return. Returns code.
+// Stores `why` as the client's last failure, for br_error and br_reason. Returns code.
 int client_set_error(struct br *br, int code, struct reason why);
 // Calls `each` with a BR_ITEM, and releases the fields. Returns the callback's result.
 bool client_item(br_event_fn *each, void *context, json_t *fields);
-// Reports that an argument is NULL, and returns BR_INVALID.
+// Reports that the argument named `what` is NULL, and returns BR_INVALID.
 int client_refuse_null(struct br *br, const char *what);

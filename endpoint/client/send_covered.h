@@ -5,7 +5,9 @@
 
 #include "endpoint/client/sending.h"
 
-// Sends the message through the listener's cover traffic, as a stage, if its first route allows
-// that. Otherwise fails a message that demands cover. Returns false if the caller has to run the
-// route itself. A notice then says what is not covered.
+// Tries to send a message inside the listener's cover traffic, as a stage of the operation. That
+// works only if the message's first route is a box (a single onion-routed packet). If it does not
+// work and the message demands cover, the message fails. Returns true in both cases. Returns false
+// if the caller has to send the message itself, without cover. If a listener with cover traffic
+// runs, a notice then tells the user why.
 bool send_covered(struct sending *s);

@@ -9,12 +9,13 @@
 #include <sys/stat.h>
 
 struct sent_file {
-	int fd;                // -1: none
-	int writes;            // inotify; -1: none
-	struct stat was;       // when it was opened
-	const uint8_t *memory; // holds the contents in the place of fd; only for letters
+	int fd;          // the open file, or -1
+	int writes;      // inotify descriptor that detects writes to the file, or -1
+	struct stat was; // the file's status when it was opened
+	// If set, the contents are read from here and not from fd; only for letters.
+	const uint8_t *memory;
 	bool changed;
-	bool spooled; // fd is an encrypted copy: use only sent_file_read
+	bool spooled; // fd is an encrypted temporary copy, so read it only with sent_file_read
 	uint8_t key[SPOOL_KEY_SIZE];
 };
 

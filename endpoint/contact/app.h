@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The application that an identity belongs to. Its namespace id carries the application's tag, so
-// every card does, and no stored format changes. docs/protocol/client-formats.md has the bytes.
+// Binds an identity to one application. The identity's namespace id contains a tag for the
+// application's id. So every card has the tag, and no stored format has to change.
+// docs/protocol/client-formats.md has the bytes.
 #pragma once
 
 #include "lib/wire/app_id.h"
@@ -12,7 +13,7 @@
 
 enum { APP_NAMESPACE_SIZE = 32 };
 
-// Returns the tag in a namespace id, or 0 for an identity without an app id.
+// Returns the application tag in a namespace id, or 0 if the identity belongs to no application.
 uint64_t app_tag(const uint8_t namespace_id[static APP_NAMESPACE_SIZE]);
-// Writes a tag into the second half of a random namespace id. Tag 0 changes nothing.
+// Writes an application tag into the second half of a random namespace id. Tag 0 changes nothing.
 void app_mark(uint8_t namespace_id[static APP_NAMESPACE_SIZE], uint64_t tag);

@@ -7,9 +7,9 @@
 // Returns true if the relay has this address or name, with this port.
 bool contact_relay_has_address(
 	const struct endpoint_contact_relay *relay, const struct endpoint_contact_address *address);
-// Returns true if both have the same key, or none, and the same list of addresses.
+// Returns true if two relays have the same list of addresses, and either the same key or no key.
 bool contact_relay_equals(
 	const struct endpoint_contact_relay *a, const struct endpoint_contact_relay *b);
-// Returns true if two cards name the same relay, by an address or by its key.
+// Returns true if `a` and `b` are the same relay: they share an address or have the same key.
 bool contact_same_relay(
 	const struct endpoint_contact_relay *a, const struct endpoint_contact_relay *b);

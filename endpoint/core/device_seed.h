@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Lets a program that starts again take over the leases of its last run.
+// Lets a restarted program take over the leases (registrations at the relay) of its previous run.
 #pragma once
 
 #include "endpoint/endpoint.h"

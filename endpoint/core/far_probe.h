@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Tells a silent contact from a silent relay behind a trunk. Our relay notices a dead trunk only
-// after some time. So the client calls an address that does not exist, which a live relay refuses.
+// Finds out whether a call gets no answer because of the contact, or because the contact's relay is
+// down. Our relay reaches that relay through a trunk, and notices a dead trunk only after some
+// time. So the client calls an address that does not exist there. A working relay answers with a
+// refusal.
 #pragma once
 
 #include "endpoint/endpoint.h"
@@ -11,10 +13,11 @@ struct far_probe {
 	bool answered;
 };
 
-// Probes the remote relay with this key, once. `core` must be an endpoint that registers.
+// Sends the probe to the remote relay with this key, unless it was sent before. `core` must be an
+// endpoint that registers at our own relay.
 void far_probe_ask(struct far_probe *probe, struct endpoint *core,
 	const uint8_t relay_key[ENDPOINT_KEY_SIZE], struct endpoint_time now);
 // Checks whether an event answers the probe. Pass it each event of the probing endpoint.
 void far_probe_event(struct far_probe *probe, const struct endpoint_event *event);
-// Returns true if the relay was asked and has not answered.
+// Returns true if the probe was sent and the remote relay has not answered.
 bool far_probe_is_silent(const struct far_probe *probe);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Seals a message for a transport other than the endpoint's own relay. The peer receives it like
-// one from endpoint_send_to_peer.
+// Encrypts a message that travels by another transport than the endpoint's own relay. The peer
+// receives it like a message from endpoint_send_to_peer.
 #pragma once
 
 #include "endpoint/core/seal.h"

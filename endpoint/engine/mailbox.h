@@ -6,8 +6,9 @@
 //     message-N    the fields of an event, and its "type"
 //     cards        [[IDENTITY-KEY, CARD], ...], the newest cards of strangers
 //
-// "inbox" is written last. So a crash repeats a message at most, and leaves no handled one behind.
-// Each function returns 0, or a negative errno and a message in `error`.
+// The record "inbox" is written last. So a crash can at worst repeat a message, and never leaves a
+// handled message in the storage. Each function returns 0, or a negative errno and a message in
+// `error`.
 #pragma once
 
 #include "endpoint/account/record.h"
@@ -15,14 +16,18 @@
 #include <jansson.h>
 #include <stdint.h>
 
-// Appends a message. Adds its "number" to it, and the "card" if a stranger has sent one.
+// Appends a message to the inbox, and sets the message's field "number". If the sender is a
+// stranger who has sent a card, also sets the field "card".
 int mailbox_add(const struct br_storage *storage, json_t *message, char error[RECORD_ERROR_SIZE]);
-// Stores the "card" of an event for later messages with its "identity_key".
+// Stores the stranger's card in the field "card" of `event`. mailbox_add attaches the card to later
+// messages with the same "identity_key".
 int mailbox_add_card(
 	const struct br_storage *storage, const json_t *event, char error[RECORD_ERROR_SIZE]);
-// Sets *out to the oldest message with its "number", or to NULL. The caller releases it.
+// Sets *out to the oldest message in the inbox, or to NULL if the inbox is empty. The message has
+// the field "number" for mailbox_remove. The caller releases it with json_decref.
 int mailbox_first(const struct br_storage *storage, json_t **out, char error[RECORD_ERROR_SIZE]);
 // Removes the oldest message if it has this number.
 int mailbox_remove(const struct br_storage *storage, int64_t number, char error[RECORD_ERROR_SIZE]);
-// Returns false if a message waits, or if the inbox cannot be read.
+// Returns true if the inbox is empty. Returns false if a message waits, or if the inbox cannot be
+// read.
 bool mailbox_is_empty(const struct br_storage *storage);

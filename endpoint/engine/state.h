@@ -11,24 +11,29 @@
 
 struct state {
 	struct contacts_store contacts;
-	struct endpoint_contact card; // valid after state_load_identity, as are the next three
+	// The user's card; state_load_identity sets it and the next three flags.
+	struct endpoint_contact card;
 	bool is_further, has_devices, has_new_keys;
-	bool is_checked; // by identity_load_app
+	// identity_load_app has checked that the identity belongs to this application.
+	bool is_checked;
 };
 
 enum {
-	STATE_SEEDS = 1,     // the caller needs the whole identity, also if it has not changed
-	STATE_AS_STORED = 2, // reads as identity_read does
+	// The caller needs the secret seeds, so read the identity even if it is cached.
+	STATE_SEEDS = 1,
+	STATE_AS_STORED = 2, // read with identity_read, which never creates an identity
 };
 
+// Where state_load_identity got the identity: from the cache, from the storage, or newly created.
 enum state_source { STATE_KEPT, STATE_READ, STATE_MADE };
 
 // Initializes the state, and reads nothing. changed: NULL if the host cannot detect changes.
 void state_open(struct state *state, const struct br_storage *storage, record_changed_fn *changed);
 void state_close(struct state *state);
-// Brings the card up to date, by identity_load_app. Fills *out, unless the result is STATE_KEPT
-// without STATE_SEEDS; the caller wipes it. Returns an enum state_source, or a negative errno and a
-// reason.
+// Updates state->card from the stored identity, which identity_load_app reads if it has changed.
+// Returns an enum state_source, or a negative errno and a reason. Also fills *out with the
+// identity, which the caller wipes. If the result is STATE_KEPT, fills *out only with the flag
+// STATE_SEEDS.
 int state_load_identity(struct state *state, uint64_t app, unsigned flags, struct identity *out,
 	struct reason *why);
 // Returns true if the storage has an identity with several devices.

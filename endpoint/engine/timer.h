@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The timers of a client, on its host's alarm. Timers of the same time run in the order of their
-// starts. A timer that another one starts runs in a later turn, so it cannot starve the sockets.
+// The timers of a client, which all share the one alarm of its host (host.h). Timers that are due
+// at the same time run in the order in which they were started. A timer that is started from a
+// timer callback runs in a later loop iteration, so timers cannot starve the sockets.
 #pragma once
 
 #include "endpoint/host.h"
@@ -13,7 +14,7 @@ struct timer {
 	struct timer *next;
 	timer_fn *run;
 	uint64_t due_ms, repeat_ms;
-	uint64_t turn; // in which it was started
+	uint64_t turn; // the loop iteration (client_host.turn) in which the timer was started
 	bool is_active, is_closed;
 };
 
@@ -22,7 +23,8 @@ void timer_init(struct timer *timer, struct client_host *host, void *context);
 void timer_start(struct timer *timer, timer_fn *run, uint64_t after_ms);
 void timer_start_at(struct timer *timer, timer_fn *run, uint64_t at_ms);
 void timer_repeat(struct timer *timer, timer_fn *run, uint64_t every_ms);
-// Stops a timer, which may then be freed. Accepts a zeroed one.
+// Stops a timer, which may then be freed. Also accepts a timer that is all zeros.
 void timer_stop(struct timer *timer);
-// Makes a timer ignore later starts and stops. It runs `last` soon, unless that is NULL.
+// Closes a timer, so that it ignores later starts and stops. Unless `last` is NULL, the loop calls
+// `last` once, as soon as possible.
 void timer_close(struct timer *timer, timer_fn *last);

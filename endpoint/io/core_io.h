@@ -15,7 +15,8 @@
 enum {
 	CORE_IO_SOCKETS = 336,
 	CORE_IO_ANY = -1,
-	CORE_IO_DATAGRAM_MAX = 4096, // longer ones are not received; no message is as long
+	// Bytes; longer datagrams are dropped, and no protocol sends any.
+	CORE_IO_DATAGRAM_MAX = 4096,
 };
 
 struct uv_loop_s;
@@ -40,7 +41,8 @@ struct core_io_calls {
 // Returns the current time, for the `now` argument of a core's functions.
 struct endpoint_time core_io_now(void);
 
-// Creates a driver without sockets. `calls` must outlive it. Returns NULL if out of memory.
+// Creates the I/O layer for one core, with no socket open yet. `calls` must outlive it. Returns
+// NULL if out of memory.
 struct core_io *core_io_create(
 	struct uv_loop_s *loop, const struct core_io_calls *calls, void *context);
 
@@ -72,9 +74,10 @@ void core_io_whole(struct core_io *io, bool whole);
 // clock of core_io_now's monotonic_ms, or ENDPOINT_NEVER.
 void core_io_deadline(struct core_io *io, uint64_t at);
 
-// Converts the time `at` (monotonic_ms) to a timeout for uv_timer_start. A timer that restarts
-// itself needs a `least` of 1. Its callback must not call uv_update_time: libuv 1.44 reads no
-// socket while any timer is due, and two slow timers would keep each other due.
+// Converts the time `at` (monotonic_ms) to a timeout for uv_timer_start, which is at least `least`
+// ms. A timer that restarts itself needs a `least` of 1, and its callback must not call
+// uv_update_time. The reason is that libuv 1.44 reads no socket while any timer is due. Two slow
+// timers could then keep each other due forever.
 uint64_t core_io_timeout(const struct uv_loop_s *loop, uint64_t at, uint64_t least);
 
 // Hooks between the sockets and the core, for the TLS fallback (endpoint/stream). `send` returns
@@ -85,14 +88,16 @@ struct core_io_detour {
 		const void *data, size_t size);
 	bool (*receive)(void *context, const struct endpoint_transport *source, const uint8_t *data,
 		size_t size);
-	void (*network_changed)(void *context); // before the core is told
+	void (*network_changed)(void *context); // runs before the core's own network_changed
 };
 // Installs the hooks, which are not copied and must stay valid. NULL removes them.
 void core_io_set_detour(struct core_io *io, const struct core_io_detour *detour, void *context);
-// Works as core_io_send, but bypasses the detour's hooks. The detour itself calls it.
+// Sends a datagram by UDP as core_io_send does, but bypasses the hooks of struct core_io_detour.
+// The TLS fallback calls it.
 int core_io_send_udp(struct core_io *io, unsigned number,
 	const struct endpoint_transport *destination, const void *data, size_t size, unsigned hops);
-// Passes a datagram to the core as if this socket had received it. Bypasses the detour's hooks.
+// Passes a datagram to the core as if this socket had received it. Bypasses the hooks of struct
+// core_io_detour.
 void core_io_deliver(struct core_io *io, unsigned number, const struct endpoint_transport *source,
 	const uint8_t *data, size_t size);
 

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What all drivers of a core share: the sockets, the fallback to TLS, circuits, and closing. A
-// driver is memory from calloc that begins with this struct. It is the context of its core's calls.
-// On the loop's thread.
+// The common part of all drivers. A driver runs a protocol core, which has no I/O, on real sockets.
+// This part handles the sockets, the fallback to TLS, circuits, and closing. Each driver's struct
+// comes from calloc, and begins with struct driver_base. The core's callbacks get the driver as
+// their context. Call the functions on the loop's thread.
 #pragma once
 
 #include "endpoint/driver.h"
@@ -14,21 +15,24 @@ typedef void driver_way_fn(void *context, const struct relay_way_news *news);
 struct driver_base {
 	struct core_io *io;
 	const struct core_io_calls *core;
-	struct core_io_calls calls; // the core's, behind the circuits
+	// Copy of `core` in which `receive` and `tick` also serve the circuits.
+	struct core_io_calls calls;
 	void (*closed)(void *context);
 	void *closed_context;
 
 	// ---- the fallback ----
 	struct relay_detour *detour;
-	struct relay_way_news
-		way; // the latest change; its relay has family 0 if UDP has always worked
+	// The latest switch between UDP and TLS. way.relay has family 0 if UDP has always worked.
+	struct relay_way_news way;
 	driver_way_fn *moved;
-	driver_way_fn *way_told; // the owner may set it; runs before the core learns of a change
+	// Optional callback that the driver's owner may set. It reports each change of a relay's
+	// transport before the core learns of it.
+	driver_way_fn *way_told;
 	void *way_context;
 
 	// ---- circuits ----
-	struct hidden *hidden;  // NULL: none
-	unsigned sockets[2];    // of IPv4 and IPv6
+	struct hidden *hidden;  // the circuits (mesh/hidden.h), or NULL if the driver uses none
+	unsigned sockets[2];    // core_io socket numbers for IPv4 and IPv6
 	uint64_t due, core_due; // deadlines of the circuits and of the core
 	void (*event)(void *context, enum hidden_event event);
 	void *event_context;
@@ -41,11 +45,13 @@ int driver_base_open(struct driver_base *base, struct uv_loop_s *loop,
 // Closes circuits and sockets. The loop then frees the driver, and calls `closed` unless it is
 // NULL.
 void driver_base_close(struct driver_base *base, void (*closed)(void *context), void *context);
-// Sets the core's next deadline.
+// Schedules the core's next `tick` for the time `at`, in monotonic ms. `driver` begins with a
+// struct driver_base.
 void driver_base_deadline(void *driver, uint64_t at);
 
 // Routes all of the core's traffic through circuits. Call it before the core has sent anything.
-// HIDDEN_EVENT_READY reports that the relay is reached. Returns 0; -EINVAL: no address; -ENOMEM.
+// HIDDEN_EVENT_READY reports that the relay is reached. Returns 0, -ENOMEM, or -EINVAL if `config`
+// lacks an address.
 int driver_base_hide(struct driver_base *base, const struct hidden_config *config,
 	void (*event)(void *context, enum hidden_event event), void *context);
 // Sends a datagram of the core through the circuits. Returns false if the driver uses none.

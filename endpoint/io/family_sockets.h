@@ -7,8 +7,8 @@
 
 struct family_sockets {
 	struct core_io *io;
-	struct endpoint_transport towards[2]; // IPv4, IPv6: the last destination
-	struct endpoint_transport own[2];     // the source address towards it, at the last check
+	struct endpoint_transport towards[2]; // the last destination, for IPv4 and for IPv6
+	struct endpoint_transport own[2];     // our source address for `towards`, at the last check
 	bool lost[2];                         // the last check found no route
 };
 
@@ -18,5 +18,6 @@ int family_sockets_open(struct family_sockets *sockets, struct core_io *io, bool
 // Sends a datagram, and first opens the socket if necessary. Returns false if there is no route.
 bool family_sockets_send(struct family_sockets *sockets,
 	const struct endpoint_transport *destination, const uint8_t *data, size_t size);
-// Returns true if the kernel's source address has changed since the last call.
+// Returns true if the source address that the kernel chooses for the last destinations has changed
+// since the previous call.
 bool family_sockets_moved(struct family_sockets *sockets);

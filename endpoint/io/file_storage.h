@@ -15,22 +15,24 @@ enum { FILE_STORAGE_WATCHES = 4 };
 struct file_storage {
 	struct br_storage storage; // points to this struct, which must not move
 	char identity[PATH_MAX];
-	const char *problem; // the result of file_storage_init
+	const char *problem; // the error message of file_storage_init, or NULL
 	bool creating;       // the identity is locked and has no file yet
 	struct file_watch {
-		const char *name; // NULL: unused
+		const char *name; // the watched record's name; NULL: this entry is unused
 		int fd;           // -1: the file could not be opened
 		struct stat status;
 	} watches[FILE_STORAGE_WATCHES];
 };
 
-// Sets the storage up, and touches no file. identity is a path, or NULL for blindrelay/identity
+// Initializes the storage, and touches no file. identity is a path, or NULL for blindrelay/identity
 // below $XDG_CONFIG_HOME or ~/.config. Returns NULL, or a message that says what is wrong. Each
 // read then fails with that message.
 const char *file_storage_init(struct file_storage *files, const char *identity);
-// Writes the path of a record. Returns 0, or -ENAMETOOLONG if it has none.
+// Writes the path of a record. Returns 0, or -ENAMETOOLONG if the path does not fit.
 int file_storage_path(const struct file_storage *files, const char *name, char path[PATH_MAX]);
-// Implements record_changed_fn. Keeps the files open until file_storage_close.
+// Returns true if the file of the record `name` may have changed since the last call
+// (record_changed_fn). `context` is the struct file_storage. The checked files stay open until
+// file_storage_close.
 bool file_storage_changed(void *context, const char *name);
 void file_storage_close(struct file_storage *files);
 // Removes temporary files with keys that a killed process has left. Removes a copy of the identity

@@ -4,7 +4,8 @@
 
 #include "endpoint/endpoint.h"
 
-// Returns the length in bits of the NAT64 prefix in an IPv6 address of ipv4only.arpa, or 0 if none.
+// Finds the NAT64 prefix in an IPv6 address that DNS has returned for ipv4only.arpa. Returns the
+// prefix's length in bits, or 0 if the address has no such prefix.
 uint8_t nat64_find(const struct endpoint_transport *address);
 // Embeds an IPv4 address in a NAT64 prefix of `length` bits. Keeps the port.
 struct endpoint_transport nat64_address(const struct endpoint_transport *prefix, uint8_t length,

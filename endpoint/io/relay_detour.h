@@ -10,25 +10,26 @@ struct relay_detour;
 enum relay_way {
 	RELAY_WAY_UDP, // UDP works again
 	RELAY_WAY_TLS,
-	RELAY_WAY_NONE, // neither: failure says why
+	RELAY_WAY_NONE, // neither UDP nor TLS works; relay_way_news.failure says why
 };
 
+// Reports that the transport to one relay has changed.
 struct relay_way_news {
 	enum relay_way way;
 	struct endpoint_transport relay;
-	uint16_t port; // of TLS
+	uint16_t port; // the TCP port of the TLS connection
 	bool by_proxy;
-	bool in_call; // RELAY_WAY_NONE: a running call has lost this relay; set once
+	bool in_call; // with RELAY_WAY_NONE: a running call has lost this relay; reported only once
 	struct relay_stream_failure failure;
 };
 
-// Copies news to *last, unless "no route" for one address would replace the more informative
-// failure of another address.
+// Stores `news` in *last as the latest change of transport. There is one exception: if *last has a
+// more informative failure of another address, a "no route" failure does not replace it.
 void relay_way_keep(struct relay_way_news *last, const struct relay_way_news *news);
 
-// Enables the fallback. The loop calls `told` for each change. After RELAY_WAY_UDP or
-// RELAY_WAY_TLS, the relay sees this host at another transport address. Returns NULL without
-// memory.
+// Enables the TLS fallback on `io`. The loop calls `told` whenever the transport to a relay
+// changes. After RELAY_WAY_UDP or RELAY_WAY_TLS, the relay sees this host at another transport
+// address. Returns NULL without memory.
 struct relay_detour *relay_detour_begin(struct core_io *io,
 	void (*told)(void *context, const struct relay_way_news *news), void *context);
 // Probes UDP in both directions to the relays in use. Call it when a voice call loses frames.

@@ -6,7 +6,8 @@
 
 #include "endpoint/contact.h"
 
-// Records the result of a lookup. An address keeps its first name.
+// Records that the host name `name` has resolved to `address`. If the address already has a name,
+// it keeps that name.
 void relay_names_note(const struct endpoint_transport *address, const char *name);
 // Copies the name of an address into text, and returns it. Returns NULL if none is known.
 const char *relay_names_find(
@@ -20,5 +21,6 @@ bool relay_names_make_placeholder(
 bool relay_names_find_placeholder(
 	const struct endpoint_transport *address, struct endpoint_contact_address *out);
 
-// Writes an address, or the name that it stands in for. Returns text.
+// Formats an address as text, and returns text. For a placeholder address, writes the host name
+// that it stands for.
 const char *relay_names_format(const struct endpoint_transport *transport, char *text, size_t size);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A connection to a relay where UDP is blocked: TLS on port 443, then on 5349 and 3478. The first
-// port behind which a relay answers is taken. On the loop's thread.
+// A connection to a relay where UDP is blocked: TLS on port 443, then on 5349 and 3478. The stream
+// uses the first port on which a relay answers. On the loop's thread.
 #pragma once
 
 #include "endpoint/io/connection.h"
@@ -14,7 +14,7 @@ struct relay_stream;
 // Why no connection exists: the most informative failure of all ports.
 struct relay_stream_failure {
 	enum connection_end why;
-	unsigned status; // of a proxy that refuses
+	unsigned status; // the HTTP status, if a proxy has refused the connection
 };
 
 struct relay_stream_calls {
@@ -25,15 +25,15 @@ struct relay_stream_calls {
 	void (*ended)(void *context, const struct relay_stream_failure *failure);
 };
 
-// Begins to connect. The port of `relay` matters only in a placeholder address (relay_names.h).
-// `calls` must outlive the stream, and none of them runs inside this function. Returns NULL without
-// memory.
+// Begins to connect to a relay by TLS. The port of `relay` is ignored, except in a placeholder
+// address (relay_names.h). `calls` must outlive the stream, and none of them runs inside this
+// function. Returns NULL without memory.
 struct relay_stream *relay_stream_open(struct core_io *io, const struct endpoint_transport *relay,
 	const struct relay_stream_calls *calls, void *context);
 // Closes the stream and ends its callbacks. The loop frees it. A callback may call this.
 void relay_stream_close(struct relay_stream *stream);
 
-// Sends a datagram. Only after `opened`.
+// Sends a datagram over the TLS connection. Call it only after the callback `opened` has run.
 void relay_stream_send(struct relay_stream *stream, const void *data, size_t size);
 uint16_t relay_stream_port(const struct relay_stream *stream);
 bool relay_stream_by_proxy(const struct relay_stream *stream);
@@ -43,6 +43,7 @@ unsigned relay_stream_round_trip(const struct relay_stream *stream);
 bool relay_stream_is_on_same_network(const struct relay_stream *stream);
 
 enum { RELAY_STREAM_WORDS_SIZE = 200 };
-// Writes the failure and its remedy as the end of a sentence: "port 443 does not answer either".
+// Describes a failure and its remedy for the user, and returns text. The words form the end of a
+// sentence, such as "port 443 does not answer either".
 const char *relay_stream_words(
 	const struct relay_stream_failure *failure, char text[static RELAY_STREAM_WORDS_SIZE]);

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A UDP socket as the cores need it, without a loop. Functions of any thread; errors are negative
-// errnos.
+// Plain UDP sockets for the protocol cores, without an event loop. Any thread may call the
+// functions. Errors are negative errnos.
 #pragma once
 
 #include "endpoint/endpoint.h"
 
 struct udp_socket_options {
-	uint8_t family;                 // 4 or 6
-	struct endpoint_transport from; // family 0: all addresses, and a port that is free
-	bool shared;                    // with other programs that listen at this port
+	uint8_t family; // 4 or 6
+	// The local address to bind; family 0: any address and a free port.
+	struct endpoint_transport from;
+	bool shared; // other programs may listen on the same port
 	// Datagrams above the path MTU are dropped, not fragmented. The socket queues ICMP errors
 	// for udp_socket_error.
 	bool probing;
@@ -17,9 +18,9 @@ struct udp_socket_options {
 // An ICMP error for a datagram that did not arrive.
 struct udp_error {
 	struct endpoint_transport destination;
-	struct endpoint_transport from; // the router or host that says so; port 0
-	bool expired;                   // its TTL ran out
-	bool no_route;                  // unreachable, rather than refused
+	struct endpoint_transport from; // the router or host that sent the error; port 0
+	bool expired;                   // the datagram's TTL ran out
+	bool no_route; // the destination is unreachable, and has not just refused the datagram
 };
 
 // Opens a non-blocking UDP socket, and returns its descriptor. IPv6 sockets prefer temporary source

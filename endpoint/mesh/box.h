@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Sends single messages in boxes (docs/protocol/onion.md) to an address at another relay. A box
-// passes our own relay, two random relays that are chosen anew each time, and the address's relay.
-// None of them knows both ends. No I/O: datagrams from our own relay and the time go in, datagrams
-// to it come out.
+// Sends single messages to an address at another relay, in boxes. A box is one onion-encrypted
+// packet (docs/protocol/onion.md). It passes our own relay, two relays that are drawn at random for
+// each box, and the recipient's relay. None of these relays knows both ends. The module does no
+// I/O: the caller passes in the time and our relay's datagrams, and sends the module's datagrams.
 //
 //     hidden_boxes_create -> asks our own relay which relays there are -> HIDDEN_BOXES_READY
-//     hidden_boxes_post   -> the message leaves, and by two other ways if no receipt comes
-//     hidden_boxes_send   -> one box and no more, such as a receipt
+//     hidden_boxes_post   -> the message leaves, and twice more by other relays without a receipt
+//     hidden_boxes_send   -> one box without retries, such as a receipt
 //
 // Only the recipient's answer shows that a box has arrived. One thread.
 #pragma once
@@ -19,9 +19,9 @@
 enum { HIDDEN_BOX_TRIES = 3 };
 
 enum hidden_boxes_event {
-	HIDDEN_BOXES_READY = 1, // the relays' records are known; reported after each reading
-	HIDDEN_BOXES_LEFT,      // the message has left: hidden_boxes_path tells by which relays
-	HIDDEN_BOXES_FAILED,    // it cannot leave: hidden_boxes_why tells. Nothing more is tried
+	HIDDEN_BOXES_READY = 1, // the relays' records have been fetched; reported after each fetch
+	HIDDEN_BOXES_LEFT,      // the message was sent; hidden_boxes_path names its relays
+	HIDDEN_BOXES_FAILED,    // sending has failed for good; hidden_boxes_why has the reason
 };
 
 struct hidden_boxes_config {
@@ -29,7 +29,8 @@ struct hidden_boxes_config {
 	size_t own_count;
 	bool own_pinned; // the relay must prove own_key; else the key that it announces is used
 	uint8_t own_key[ENDPOINT_KEY_SIZE];
-	// The relay of hidden_boxes_post; NULL: only hidden_boxes_send is used. Not kept.
+	// The key of the recipient's relay, for hidden_boxes_post. NULL if only hidden_boxes_send
+	// is used. The pointer is not kept.
 	const uint8_t *relay_key;
 };
 
@@ -41,7 +42,7 @@ struct hidden_boxes_calls {
 	void (*event)(void *context, enum hidden_boxes_event event);
 	// Writes the destination address and the payload for hidden_boxes_post, and returns the
 	// payload's size. Runs for each attempt, so that no two boxes have a common part. Must not
-	// call back. NULL: nothing is posted.
+	// call this module. May be NULL if hidden_boxes_post is not used.
 	size_t (*write)(void *context, uint8_t address[static NATIVE_ADDRESS_SIZE],
 		uint8_t payload[static BOX_PAYLOAD_MAX]);
 };
@@ -53,9 +54,10 @@ struct hidden_boxes *hidden_boxes_create(const struct hidden_boxes_config *confi
 	const struct hidden_boxes_calls *calls, uint64_t now_ms);
 void hidden_boxes_free(struct hidden_boxes *boxes);
 
-// Sends the message as soon as relays are known, and again until hidden_boxes_received.
+// Sends the message that the callback `write` supplies, as soon as the relays are known. Retries
+// until hidden_boxes_received is called, with HIDDEN_BOX_TRIES attempts at most.
 void hidden_boxes_post(struct hidden_boxes *boxes, uint64_t now_ms);
-// Stops the repetitions, because a receipt has arrived.
+// Stops the retries of hidden_boxes_post. Call it when the recipient's receipt has arrived.
 void hidden_boxes_received(struct hidden_boxes *boxes);
 
 // Writes our own relay's id and current box key. Returns false if they are not known yet, or the
@@ -70,17 +72,21 @@ int hidden_boxes_send(struct hidden_boxes *boxes, const struct box_relay *to,
 	const uint8_t address[static NATIVE_ADDRESS_SIZE], const void *payload, size_t size,
 	uint64_t now_ms);
 
-// For cover traffic. Sends a loop (lib/wire/box.h) to an address at our own relay. Returns as
-// hidden_boxes_send.
+// Sends a box of cover traffic that returns to the sender (a loop, lib/wire/box.h). address: the
+// sender's address at our own relay. hold_s: the seconds for which the relay holds other boxes for
+// that address, while it waits for the next loop. Returns as hidden_boxes_send does.
 int hidden_boxes_loop(struct hidden_boxes *boxes, const uint8_t address[static NATIVE_ADDRESS_SIZE],
 	const uint8_t payload[static BOX_PAYLOAD_MAX], uint8_t hold_s, uint64_t now_ms);
-// Sends a box to a random address at a random relay, which drops it. Returns as hidden_boxes_send.
+// Sends a box of cover traffic to a random address at a random relay, which drops it. Returns as
+// hidden_boxes_send does.
 int hidden_boxes_drop(
 	struct hidden_boxes *boxes, const uint8_t payload[static BOX_PAYLOAD_MAX], uint64_t now_ms);
-// Fetches the records again, including those whose ids are near this relay's.
+// Fetches the relays' records again, so that hidden_boxes_find can find the relay with this key.
+// The request covers the relays whose ids are near that relay's id.
 void hidden_boxes_look_for(
 	struct hidden_boxes *boxes, const uint8_t key[static ENDPOINT_KEY_SIZE], uint64_t now_ms);
-// Finds today's key of a relay in the records that were read last. Returns false if there is none.
+// Looks up the relay with this key in the records that were fetched last. Writes its id and its box
+// key for today to *out. Returns false if the records have no such box key.
 bool hidden_boxes_find(const struct hidden_boxes *boxes,
 	const uint8_t key[static ENDPOINT_KEY_SIZE], uint64_t now_ms, struct box_relay *out);
 
@@ -90,7 +96,9 @@ bool hidden_boxes_receive(struct hidden_boxes *boxes, const struct endpoint_tran
 // Runs the work that is due, and returns the next deadline.
 uint64_t hidden_boxes_tick(struct hidden_boxes *boxes, uint64_t now_ms);
 
-// Writes the names of the last box's relays in order, for the local user. Returns their count.
+// Writes the names of the relays on the last box's path, in order, for display. Returns their
+// count. Sets *near if two of the relays share a network or an operator, or if the first is also
+// the last.
 unsigned hidden_boxes_path(
 	const struct hidden_boxes *boxes, char names[static CELL_HOPS_MAX][64], bool *near);
 // Returns the reason code for HIDDEN_BOXES_FAILED.

@@ -6,12 +6,13 @@
 //     hidden_create -> asks our own relay which relays there are -> builds a circuit -> asks the
 //     relay at its end for others -> HIDDEN_EVENT_READY -> hidden_send
 //
-// A spare circuit takes over when the first one fails, and a new spare is built. A call gets a
-// circuit of small cells for its voice. A path check makes the relay move the call's handle there.
+// If the active circuit fails, a spare circuit takes over, and a new spare is built. A cell is a
+// fixed-size packet of a circuit. A call gets an extra circuit with small cells for its voice. The
+// relay moves the call to that circuit after a path check.
 //
-// With cover, the circuit of small cells always exists, and sends a cell every HIDDEN_SLOT_MS. The
-// active large circuit sends one every HIDDEN_LARGE_SLOT_MS. Datagrams wait for their slot. No I/O;
-// the rules of endpoint.h hold.
+// With cover traffic, the circuit of small cells always exists, and sends a cell every
+// HIDDEN_SLOT_MS. The active large circuit sends one every HIDDEN_LARGE_SLOT_MS. Datagrams wait for
+// the next cell. No I/O; the rules of endpoint.h hold.
 #pragma once
 
 #include "endpoint/mesh/circuit.h"
@@ -21,13 +22,14 @@
 enum {
 	HIDDEN_CIRCUITS = 2,
 	HIDDEN_HELD = 8,
-	// Slightly shorter than a voice frame's 20 ms, which leaves slots for control messages.
+	// The interval between small cells under cover traffic. It is slightly shorter than a voice
+	// frame's 20 ms, which leaves spare cells for control messages.
 	HIDDEN_SLOT_MS = 19,
 	HIDDEN_LARGE_SLOT_MS = 250,
 };
 
 enum hidden_event {
-	HIDDEN_EVENT_READY = 1, // a circuit is up, with cover if wanted; reported once
+	HIDDEN_EVENT_READY = 1, // a circuit is up, with cover traffic if wanted; reported once
 	HIDDEN_EVENT_MOVED,     // another circuit has taken over
 	HIDDEN_EVENT_FAILED,    // no circuit could be built, see hidden_why; attempts continue
 };
@@ -37,17 +39,23 @@ struct hidden_config {
 	size_t own_count;
 	bool own_pinned; // the relay must prove own_key; else the key that it announces is used
 	uint8_t own_key[ENDPOINT_KEY_SIZE];
-	uint8_t relay_key[ENDPOINT_KEY_SIZE]; // of the relay to reach
-	// That relay's addresses. Only datagrams for them enter the circuits.
+	uint8_t relay_key[ENDPOINT_KEY_SIZE]; // the key of the relay at the circuits' end
+	// The addresses of the relay at the circuits' end. Only datagrams for them enter the
+	// circuits.
 	struct endpoint_transport relay[ENDPOINT_RELAYS_MAX];
 	size_t relay_count;
-	// Gives a call's datagrams (those sent by handle) a circuit of small cells, if they fit.
+	// Sends the datagrams of an open call through a separate circuit with small cells, if they
+	// fit.
 	bool voice;
-	// Cells leave at a fixed rate all the time, with or without data. Requires `voice`.
+	// Enables cover traffic: cells leave at a fixed rate all the time, with or without data.
+	// Requires `voice`.
 	bool cover;
-	bool hasty; // the owner has another transport to try, so HIDDEN_EVENT_FAILED comes sooner
-	uint64_t limit_ms; // time for the first circuit, then HIDDEN_EVENT_FAILED; 0: no limit
-	// Supplies tokens for our own relay, as in endpoint_config. NULL: there are none.
+	bool hasty; // report HIDDEN_EVENT_FAILED sooner, because the caller has another transport
+	// Time limit for building the first circuit, after which HIDDEN_EVENT_FAILED is reported. 0
+	// means no limit.
+	uint64_t limit_ms;
+	// Supplies admission tokens for our own relay, as in endpoint_config. NULL if the user has
+	// none.
 	bool (*token)(void *context, struct endpoint_token *out);
 	void *token_context;
 };
@@ -65,13 +73,15 @@ struct hidden_calls {
 
 struct hidden;
 
-// Creates the client of circuits to one relay. Returns NULL if out of memory.
+// Creates the module, which starts to build circuits to the relay in `config`. Returns NULL if out
+// of memory.
 struct hidden *hidden_create(
 	const struct hidden_config *config, const struct hidden_calls *calls, uint64_t now_ms);
 void hidden_free(struct hidden *hidden); // also closes the circuits at their first relays
 
-// Sends a datagram of the client. Returns false if it is for another destination, or is no native
-// message. Until a circuit is up, the last HIDDEN_HELD datagrams are queued.
+// Sends one of the client's datagrams through a circuit. Returns false if its destination is not
+// the relay at the circuits' end, or if it is not a message of the native protocol. Until a circuit
+// is up, the last HIDDEN_HELD datagrams are queued.
 bool hidden_send(struct hidden *hidden, const struct endpoint_transport *destination,
 	const uint8_t *data, size_t size, uint64_t now_ms);
 // Handles a datagram from the network. Returns false if it is not for this module.
@@ -82,8 +92,9 @@ uint64_t hidden_tick(struct hidden *hidden, uint64_t now_ms);
 // is bound to the address at which its first relay sees the client. Call hidden_tick next.
 void hidden_moved(struct hidden *hidden, const struct endpoint_transport *relay, uint64_t now_ms);
 
-// Writes the names of the active circuit's relays in order, for the local user. Returns their
-// count, or 0 without a circuit.
+// Writes the names of the active circuit's relays, in order, for display. Returns their count, or 0
+// if no circuit is up. Sets *near if two of the relays share a network or an operator, or if the
+// first is also the last.
 unsigned hidden_path(const struct hidden *hidden, char names[static CELL_HOPS_MAX][64],
 	unsigned *round_trip_ms, bool *near);
 // Returns the reason code for HIDDEN_EVENT_FAILED, which tells which relay has failed.

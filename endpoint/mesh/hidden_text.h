@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The plaintext formats of a text message in a box, and of its receipt:
+// The plaintext formats of a text message in a box (mesh/box.h), and of its receipt. The numbers
+// are field sizes in bytes.
 //
 //     text      version 1, kind 'h' 1, id 8, relay for the receipt: id 16, day 1, key 32, text
 //     receipt   version 1, kind 'r' 1, id 8
 //
-// The receipt goes by a box, too: to the sender's address at the relay that the text names. If that
-// field is zeros, no receipt is wanted. Zeros behind a text or a receipt are padding. Pure
-// functions, any thread.
+// The receipt also travels in a box. It goes to the sender's address at the relay that the text
+// names. If that field is zeros, no receipt is wanted. Zeros behind a text or a receipt are
+// padding. Pure functions, any thread.
 #pragma once
 
 #include "endpoint/core/sealed_message.h"
@@ -22,14 +23,14 @@ enum {
 static_assert(HIDDEN_TEXT_MAX == 550, "as released");
 
 struct hidden_text {
-	uint8_t id[HIDDEN_TEXT_ID]; // random, the same each time that it is sent
+	uint8_t id[HIDDEN_TEXT_ID]; // random message id, which stays the same in each retry
 	bool wants_receipt;
-	struct box_relay relay; // where the sender is registered
-	const char *text;       // borrowed, not terminated
+	struct box_relay relay; // the sender's relay, to which the receipt goes
+	const char *text;       // not owned by this struct, and without a terminating zero
 	size_t size;
 };
 
-// Writes HIDDEN_TEXT_HEADER + text->size bytes, and returns that number.
+// Serializes a text message into `out`. Returns its size, HIDDEN_TEXT_HEADER + text->size.
 size_t hidden_text_build(uint8_t *out, const struct hidden_text *text);
 // Parses a text. Returns false if the data has another format.
 bool hidden_text_parse(const uint8_t *data, size_t size, struct hidden_text *out);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Encrypts a text under a thread key for sending in a box, and checks its receipt. No I/O; any
-// thread.
+// Encrypts a text for sending in a box (mesh/box.h), and checks its receipt. The key is a thread
+// key, which comes from an earlier hybrid handshake (account/threads.h). No I/O; any thread.
 #pragma once
 
 #include "endpoint/mesh/hidden_text.h"
@@ -10,14 +10,16 @@ enum { BOXED_TEXT_MAX = HIDDEN_TEXT_MAX - THREADED_OVERHEAD };
 
 static_assert(THREADED_BOX_SIZE + SEALED_MESSAGE_OVERHEAD == BOX_PAYLOAD_MAX, "fills a box");
 
-// A text with its thread key and message id. Holds secrets. Any bytes are a valid value.
+// A text with its thread key and message id. It holds secrets. Every bit pattern is a valid value
+// of the struct.
 struct boxed_text {
 	uint8_t key[THREADS_KEY_SIZE], id[MESSAGE_ID_SIZE];
 	char text[BOXED_TEXT_MAX]; // padded with zeros
 };
 
-// Seals the text with a new nonce. own: the relay that the receipt goes to, or NULL for no receipt.
+// Encrypts the text under its thread key, with a new nonce. own: our relay, to which the receipt
+// goes, or NULL if no receipt is wanted.
 void boxed_text_seal(const struct boxed_text *text, const struct box_relay *own,
 	uint8_t out[static THREADED_BOX_SIZE]);
-// Returns true if the message is the text's receipt.
+// Returns true if the received `message` is the receipt for `text`.
 bool boxed_text_is_confirmed(const struct boxed_text *text, const uint8_t *message, size_t size);

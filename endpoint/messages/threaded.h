@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A short message under the key of a thread (docs/protocol/client-formats.md):
+// Encrypts a short message under a thread key, which comes from an earlier hybrid handshake
+// (account/threads.h). The format, with sizes in bytes (docs/protocol/client-formats.md):
 //
 //     1, 'k', nonce 24, XChaCha20-Poly1305 of: message id 16, content; tag 16
 //
-// In a box the kind is 'b', and zeros pad the content to one size.
-// The nonce is random, so a restored snapshot repeats none. No I/O; any thread.
+// In a box (mesh/box.h) the kind is 'b', and zeros pad the content to one size. The nonce is
+// random, so no nonce repeats after a backup is restored. No I/O; any thread.
 #pragma once
 
 #include "endpoint/account/threads.h"
@@ -13,19 +14,20 @@
 enum {
 	THREADED_OVERHEAD = 2 + 24 + MESSAGE_ID_SIZE + 16,
 	THREADED_CONTENT_MAX = ENDPOINT_MESSAGE_MAX - THREADED_OVERHEAD,
-	THREADED_BOX_SIZE = 609, // fills a box when it is sealed for the delivery key
+	THREADED_BOX_SIZE = 609, // bytes; exactly fills a box after endpoint_seal_message
 };
 
 struct threaded {
 	uint8_t id[MESSAGE_ID_SIZE];
 	uint8_t content[THREADED_CONTENT_MAX];
-	size_t size; // of the content
+	size_t size; // bytes used in `content`
 };
 
 // Encrypts a message under a thread key. Returns the size, THREADED_OVERHEAD + message->size.
 size_t threaded_seal(
 	const uint8_t key[static THREADS_KEY_SIZE], const struct threaded *message, uint8_t *out);
-// Pads a content that fits into a box, and seals it.
+// Pads the message's content with zeros to the fixed size of a box, and encrypts it under a thread
+// key. The content must fit into a box.
 void threaded_seal_box(const uint8_t key[static THREADS_KEY_SIZE], struct threaded *message,
 	uint8_t out[static THREADED_BOX_SIZE]);
 // Returns true if the bytes have the format of threaded_seal_box, under any key.

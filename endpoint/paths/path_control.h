@@ -15,9 +15,10 @@
 #include <stdint.h>
 
 enum {
-	CONTROL_ACK = 0,     // type of acknowledgements; all others are the caller's
-	CONTROL_QUEUE = 12,  // unacknowledged messages
-	CONTROL_WINDOW = 64, // ids from the oldest unacknowledged message to the newest
+	CONTROL_ACK = 0,    // the type of acknowledgements; the caller defines all other types
+	CONTROL_QUEUE = 12, // limit of unacknowledged messages
+	// Limit of the id range from the oldest unacknowledged message to the newest.
+	CONTROL_WINDOW = 64,
 	CONTROL_REPEAT_MIN_MS = 100,
 	CONTROL_REPEAT_MAX_MS = 1000,
 };
@@ -25,7 +26,8 @@ enum {
 #define CONTROL_NEVER UINT64_MAX
 
 struct control_output {
-	// Sends a control frame. everywhere: on all paths (paths_choose_control's `repeated`).
+	// Sends a control frame. If `everywhere` is true, send it on all paths: pass the flag to
+	// paths_choose_control as `repeated`.
 	void (*send)(void *context, uint16_t id, uint8_t type, const uint8_t *body, size_t size,
 		bool everywhere);
 	// Delivers a message from the peer, once.
@@ -50,7 +52,8 @@ struct control {
 	struct control_output output;
 	uint16_t next_id;
 	struct control_sending sending[CONTROL_QUEUE];
-	// Ids of the peer that were delivered: bit n is newest - n.
+	// The window that detects duplicates. any: a message of the peer has been delivered. Bit n
+	// of `delivered` is set if the message with the id `newest` - n was delivered.
 	bool any;
 	uint16_t newest;
 	uint64_t delivered;

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The driver's support for a phone that transfers files. Datagrams then arrive in batches, and
-// leave at intervals below a millisecond.
+// Functions that a driver (the phone's I/O layer) uses for fast file transfers. During a transfer,
+// datagrams arrive in batches, and leave at intervals below a millisecond.
 #pragma once
 
 #include "endpoint/phone/phone.h"
 
-// Enclose a batch of received datagrams, which the phone answers together at the end. No event
-// callback may call them.
+// Call phone_burst_begin before a batch of received datagrams, and phone_burst_end after it. The
+// phone answers the whole batch at the end. An event callback must not call either function.
 void phone_burst_begin(struct phone *phone, struct endpoint_time now);
 void phone_burst_end(struct phone *phone);
 
@@ -18,12 +18,15 @@ void phone_yield(struct phone *phone, bool yields);
 // knows.
 void phone_stream_retract(struct phone *phone, uint64_t stream, struct endpoint_time now);
 
-// Returns the 16 bytes of streams_message_id (endpoint/quic/streams.h), or NULL.
+// Returns a pointer to a stream's message id of 16 bytes, or NULL if there is no such stream. See
+// streams_message_id in endpoint/quic/streams.h.
 uint8_t *phone_stream_message_id(struct phone *phone, uint64_t stream);
 
-// Sets the callback that forbids (true) or allows (false) the fragmentation of later datagrams.
-// With it, file packets grow to the MTU of a direct path.
+// Sets the callback with which the phone controls IP fragmentation of later datagrams. whole is
+// true to forbid fragmentation, and false to allow it. If the callback is set, file packets grow to
+// the MTU of a direct path.
 void phone_set_whole(struct phone *phone, void (*whole)(void *context, bool whole));
 
-// Sets a clock in ns, with the origin of monotonic_ms. Without it, the resolution is 1 ms.
+// Gives the phone a clock that returns nanoseconds, with the same origin as
+// endpoint_time.monotonic_ms. Without this clock, the phone's time has a resolution of 1 ms.
 void phone_set_clock(struct phone *phone, uint64_t (*clock)(void));

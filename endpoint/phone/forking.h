@@ -1,16 +1,17 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Calls that ring on all devices of the callee, for programs of this repository.
+// Forked calls, which ring on all devices of the callee. This header is not installed.
 // docs/protocol/client-formats.md has the messages.
 //
-// A relay gives a leg to the first device that accepts it. That device tells the caller that there
-// are others. The caller ends the call, and makes a forked one, which a device accepts only when
-// its user answers.
+// A relay connects an ordinary call to the first device that accepts it. That device tells the
+// caller that the callee has other devices. The caller then ends the call, and makes a forked call.
+// A device accepts a forked call only when its user answers.
 #pragma once
 
 #include "endpoint/phone/phone.h"
 
-// Turns forking on. has_devices gets the trust check's context. An outgoing call that ends with
-// PHONE_END_TAKEN is then to be made again by phone_call_forked.
+// Enables forked calls, which ring on all of the callee's devices. has_devices returns true if our
+// own identity has several devices; it gets the same context as the phone's trust callback. If an
+// outgoing call then ends with PHONE_END_TAKEN, repeat it with phone_call_forked.
 void phone_allow_forking(struct phone *phone, bool (*has_devices)(void *context));
 // Works as phone_call, but rings all of the callee's devices. PHONE_RINGING comes only just before
 // the answer.

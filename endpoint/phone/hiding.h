@@ -1,15 +1,18 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Hides a phone's IP address from the contact's relays, by sending everything through circuits
-// (endpoint/mesh). The phone must only make calls: it has relay_only, no own relays and no witness.
+// (endpoint/mesh). The phone can only make outgoing calls. Its phone_config must set relay_only,
+// and have no relays and no witness.
 #pragma once
 
 #include "endpoint/mesh/hidden.h"
 #include "endpoint/phone/phone_driver.h"
 
-// Limits handshake fragments to a cell's payload.
+// Prepares a phone for sending through circuits. Limits its handshake fragments to the payload of
+// one cell, the fixed-size packet of a circuit.
 void phone_hide(struct phone *phone);
 
 // Routes all of the phone's traffic through circuits. Call it right after phone_driver_create.
-// Returns 0; -EINVAL: no address; -ENOMEM. HIDDEN_EVENT_READY tells when to call.
+// Returns 0, -ENOMEM, or -EINVAL if `config` lacks an address. Make the voice call only after
+// `event` has reported HIDDEN_EVENT_READY.
 int phone_driver_hide(struct phone_driver *driver, const struct hidden_config *config,
 	void (*event)(void *context, enum hidden_event event), void *context);

@@ -36,10 +36,10 @@ int phone_lookup_start(struct phone_lookup **out, struct uv_loop_s *loop,
 // loop's thread, and run the loop once more.
 void phone_lookup_cancel(struct phone_lookup *lookup);
 
-// Makes our own card from the keys, relay addresses and relay keys in config. Behind a NAT64, the
-// addresses include those that phone_relay_resolve has added for this network alone. To give names
-// instead, take endpoint_contact_make and fill in the relays. Returns 0; -EINVAL: config has no
-// relay, at which others could call. Any thread.
+// Builds the user's contact card from the keys, relay addresses and relay keys in config. Behind a
+// NAT64, the card also gets the addresses from phone_relay_resolve that are valid only on this
+// network. For a card with host names, call endpoint_contact_make and fill in the relays. Returns
+// 0, or -EINVAL if config has no relay at which others could call. Any thread.
 int phone_config_contact(const struct phone_config *config, struct endpoint_contact *out);
 
 #ifdef __cplusplus

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Lets the client's privacy gate decide where a phone sends, for programs of this repository.
+// The privacy gate: callbacks and settings with which the client controls which hosts see a phone's
+// IP address. This header is not installed.
 //
-// A phone with a gate sends to a relay that is not its own only if no own relay carries the call.
-// A contact's relay with a key and no address is reached only through an own relay.
+// A phone with a gate sends to another user's relay only if none of its own relays carries the
+// call. If a contact's relay has a key but no address, the phone reaches it only through its own
+// relay.
 #pragma once
 
 #include "endpoint/core/far_probe.h"
@@ -11,26 +13,31 @@
 // The callbacks must not call the phone.
 struct phone_gate {
 	void *context;
-	// Returns true if this proven caller may learn our address.
+	// Returns true if the authenticated caller with this identity key may learn our IP address.
 	bool (*allows_direct)(void *context, const uint8_t identity_key[ENDPOINT_KEY_SIZE]);
 	// Reports why our relay `own` has not forwarded a call. `why` is NULL if the relay works
 	// and the callee is silent.
 	void (*not_passed)(
 		void *context, const struct phone_relay *own, const struct endpoint_event *why);
-	// Reports that the phone begins to send to the peer's relay. for_proof: only to prove its
-	// address.
+	// Reports that the phone begins to send to the peer's relay. That relay then sees our IP
+	// address. for_proof: the phone sends only to verify the peer's address for NAT traversal.
 	void (*exposes)(void *context, const struct endpoint_transport *relay, bool for_proof);
-	struct phone_relay second_witness; // as phone_config.witness
-	struct phone_relay stun;           // servers that the agent asks besides the relays
-	unsigned patience_ms;              // how long to wait for our own relays
-	bool callee_is_recent; // it takes calls that are passed on, so its silence changes nothing
-	bool borrows;          // relays see a neighbour's address, which is no candidate of ours
+	// Replaces phone_config.witness where the phone needs a relay other than that one.
+	struct phone_relay second_witness;
+	struct phone_relay stun; // STUN servers that the ICE agent asks besides the relays
+	unsigned patience_ms;    // how long to wait for our own relays
+	// The callee's release is known to accept calls that our relay forwards. If the callee is
+	// silent, the phone therefore does not try the callee's relay directly.
+	bool callee_is_recent;
+	// The phone reaches its relays through a contact on the LAN. The relays see that contact's
+	// address, so the phone must not offer it as an ICE candidate.
+	bool borrows;
 };
 
 // Installs a copy of the privacy gate. Call it before the phone's first call.
 void phone_set_gate(struct phone *phone, const struct phone_gate *gate);
 // Returns true if a relay has said that the callee of the last call is not registered there.
 bool phone_callee_was_absent(const struct phone *phone);
-// Returns the probe state of the last call: whether it has probed a relay behind a trunk, and
-// whether any relay has answered.
+// Returns the last call's probe of the callee's relay (core/far_probe.h). It tells whether a relay
+// was probed through a trunk, and whether any probed relay has answered.
 const struct far_probe *phone_far_probe(const struct phone *phone);

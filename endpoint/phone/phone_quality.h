@@ -2,9 +2,9 @@
 // Adapts a call's voice to the network. The phone measures the path, and chooses the duration and
 // size of the codec's packets. endpoint_phone(3) is the manual.
 //
-//     phone_set(phone, PHONE_SETTING_LEVELS, 1)   the program does as PHONE_LEVEL says
-//     PHONE_LEVEL                                 voice_sender_set_packet (voice/voice.h)
-//     phone_quality                               why, and what the network does
+//     phone_set(phone, PHONE_SETTING_LEVELS, 1)   the program promises to follow PHONE_LEVEL
+//     PHONE_LEVEL                                 call voice_sender_set_packet (voice/voice.h)
+//     phone_quality                               reads the level, its cause, loss and delay
 //
 // The rules of phone.h hold.
 #pragma once
@@ -16,16 +16,19 @@ extern "C" {
 #endif
 
 enum phone_setting {
-	// 1: the program encodes as PHONE_LEVEL says, and decodes packets of 20 to 120 ms, in calls
-	// that are answered from now on. 0 by default: packets of 20 ms, and no PHONE_LEVEL.
+	// Enables adaptive quality in calls that are answered from now on. With 1, the program must
+	// encode as each PHONE_LEVEL event says, and decode packets of 20 to 120 ms. With the
+	// default 0, packets last 20 ms, and the phone emits no PHONE_LEVEL.
 	PHONE_SETTING_LEVELS = 1,
-	// The highest level in both directions, 0 to PHONE_LEVEL_MAX, which is the default.
+	// Limits the quality level in both directions. The value is 0 to PHONE_LEVEL_MAX, and the
+	// default is PHONE_LEVEL_MAX.
 	PHONE_SETTING_LEVEL_MAX,
-	// 1: the voice of our own calls travels as datagrams of QUIC, if both phones know
-	// phone_take (phone_streams.h). 0 by default.
+	// With 1, the voice of outgoing calls travels in QUIC datagrams, if both phones support
+	// phone_take (phone_streams.h). The default is 0.
 	PHONE_SETTING_QUIC,
-	// 1: a call through a trunk may show our IP address to the peer's relay. The search through
-	// hard NATs needs that at both ends. 0 by default.
+	// With 1, a call that our relay forwards to the peer's relay may still show our IP address
+	// to that relay. Both ends must allow this to find a direct path through NATs that change
+	// the port for each destination. The default is 0.
 	PHONE_SETTING_PROVE_ADDRESS,
 };
 
@@ -37,34 +40,37 @@ int phone_set(struct phone *phone, enum phone_setting setting, uint32_t value);
 // The reason for the last change of quality.
 enum phone_quality_why {
 	PHONE_QUALITY_START,   // nothing has changed yet
-	PHONE_QUALITY_NARROW,  // the network carries less: frames queue up, or too many are dropped
-	PHONE_QUALITY_LOSS,    // frames are lost: each is sent twice
+	PHONE_QUALITY_NARROW,  // bandwidth has fallen: frames queue up, or too many are dropped
+	PHONE_QUALITY_LOSS,    // frames are being lost, so each frame is now sent twice
 	PHONE_QUALITY_NO_LOSS, // frames are no longer lost
-	PHONE_QUALITY_WIDE,    // the network carries more
-	PHONE_QUALITY_ASKED,   // a setting at either end, or a metered network
+	PHONE_QUALITY_WIDE,    // more bandwidth is available
+	PHONE_QUALITY_ASKED,   // a setting at either end, or a metered network, limits the level
 };
 
 // The part of the path on which most frames are lost or queued.
 enum phone_quality_where {
-	PHONE_QUALITY_SOMEWHERE, // not known: the call goes directly, or by an older relay
-	PHONE_QUALITY_PENDING,   // our relay is asked: PHONE_LEVEL comes once more, within a second
-	PHONE_QUALITY_UPLINK,    // between us and our relay
-	PHONE_QUALITY_THEIRS,    // behind it: the other side's downlink
+	PHONE_QUALITY_SOMEWHERE, // unknown, because the call is direct or its relay is too old
+	// Not known yet, because the phone is still asking our relay. Another PHONE_LEVEL event
+	// follows within a second.
+	PHONE_QUALITY_PENDING,
+	PHONE_QUALITY_UPLINK, // between us and our relay
+	PHONE_QUALITY_THEIRS, // between our relay and the peer
 };
 
 struct phone_quality {
 	uint8_t level;
 	bool copies;    // each frame is sent twice
-	uint8_t ms;     // of a packet
-	uint16_t bytes; // of a packet
+	uint8_t ms;     // duration of each voice packet
+	uint16_t bytes; // size of each voice packet
 	uint32_t rate;  // on the wire, in bits a second
 	enum phone_quality_why why;
-	uint32_t loss_percent; // of our frames, in the last second
-	uint32_t queue_ms;     // how long our frames wait on the way
-	bool adapts;           // the other side reports what arrives
-	// Valid only if a relay carries the call. The relay's counts may be false.
-	enum phone_quality_where where;            // why the level has changed
-	uint32_t where_percent;                    // of our frames got lost there
+	uint32_t loss_percent; // share of our frames that were lost in the last second
+	uint32_t queue_ms;     // queueing delay of our frames on the path to the peer
+	bool adapts;           // the peer reports loss and delay, so the level can adapt
+	// The members below are valid only if a relay carries the call. They rest on the relay's
+	// packet counts, which a dishonest relay can falsify.
+	enum phone_quality_where where; // the part of the path that made the level change
+	uint32_t where_percent;         // share of our frames that were lost on that part
 	uint32_t uplink_percent, downlink_percent; // lost between us and our relay
 	uint32_t uplink_queue_ms, downlink_queue_ms;
 };

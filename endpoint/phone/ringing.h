@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Handles an incoming call during another call, for programs of this repository. phone.h has the
-// rules.
+// Handles a call that comes in during another call. The rules of phone.h apply. This header is not
+// installed.
 #pragma once
 
 #include "endpoint/phone/phone.h"
 
-// Rejects a ringing call. Its caller gets PHONE_END_BUSY. Results as phone_hangup.
+// Rejects a ringing call as busy, so the caller gets PHONE_END_BUSY. Returns as phone_hangup does.
 int phone_busy(struct phone *phone, uint64_t call, struct endpoint_time now);
 
-// Lets the phone ring if the contact that it is calling calls at the same time, even if the phone
-// does not listen for calls.
+// Enables crossing calls, in which two users call each other at the same time. The phone then rings
+// for a call from the contact that it is calling, even if it does not listen for calls.
 void phone_take_crossing(struct phone *phone);

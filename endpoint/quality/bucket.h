@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A token bucket that paces a file while a voice call shares the link. Its rate rises until packets
-// queue up, and rises more slowly with a longer round trip. Then it falls until the queue is gone,
-// and continues slightly below the last rate without a queue. No I/O; times are in ns.
+// A token bucket that paces a file while a voice call shares the link. The rate is adjusted in
+// steps of 100 ms. It rises until packets queue up; the longer the round trip, the more slowly it
+// rises. Then the rate falls until the queue is gone. It resumes slightly below the last rate that
+// caused no queue. No I/O; times are in ns.
 #pragma once
 
 #include <stdbool.h>
@@ -11,23 +12,26 @@
 enum { BUCKET_LAST = 2 };
 
 struct bucket {
-	double rate;   // bytes in a ns
-	double tokens; // bytes; less than 0: more has left than was allowed
+	double rate;   // bytes per nanosecond
+	double tokens; // bytes that may be sent now; negative if more was sent than allowed
 	uint64_t filled_at, step_at;
-	uint64_t latest; // shortest round trip of the 20 ms before a step; UINT64_MAX: none
-	uint64_t last[BUCKET_LAST]; // round trips; 0: none
+	// Shortest round trip in the last 20 ms before the rate is adjusted; UINT64_MAX if none was
+	// measured.
+	uint64_t latest;
+	uint64_t last[BUCKET_LAST]; // the most recent round trips; 0: not measured yet
 	unsigned next;
-	bool heard;        // something was acknowledged since the last step
-	uint64_t least[2]; // the shortest round trip of these 5 s, and of the 5 s before
+	bool heard;        // a packet was acknowledged since the rate was last adjusted
+	uint64_t least[2]; // shortest round trip in the current and in the previous 5 s
 	uint64_t least_at;
 	double after; // the rate to resume when the queue has drained; 0: no queue
-	double limit; // the rate at the last queue
+	double limit; // the rate at which a queue last formed
 	bool found;   // a queue was seen, and the rate is not far above `limit`
 };
 
 void bucket_begin(struct bucket *bucket, uint64_t now);
 // Records the round trip of an acknowledged packet.
 void bucket_round_trip(struct bucket *bucket, uint64_t ns, uint64_t now);
-// Returns when the next packet may leave. If that is after `now`, call it again then.
+// Returns the time at which the next packet may be sent. If that time is later than `now`, wait
+// until then and call this function again.
 uint64_t bucket_due(struct bucket *bucket, uint64_t now);
 void bucket_spend(struct bucket *bucket, size_t size);

@@ -3,11 +3,11 @@
 // describe the link between it and us. The receiver's reports describe the whole path. Comparing
 // both shows which part is at fault. No I/O; one thread at a time.
 //
-//     us == up ==> relay ==> peer         reports: what is missing there, and how long the queue is
+//     us == up ==> relay ==> peer         the peer reports its loss and queueing delay
 //     us <= down = relay <== peer
 //
-// Counts may be false. They can move the blame between the parts of the path, but not add to what
-// the reports tell.
+// A relay can lie about its counts. False counts can shift the blame between the parts of the path.
+// They cannot show more loss or delay than the peer reports.
 #pragma once
 
 #include <stdbool.h>
@@ -15,33 +15,37 @@
 
 enum { JUDGE_READINGS = 5 };
 
-// One sample of our packet counters and the relay's. They wrap, so only differences matter.
+// One sample of our packet counters and the relay's. The counters wrap, so only differences matter.
 struct judge_reading {
-	uint64_t asked_ms, answered_ms; // our clock
-	uint32_t relay_ms;              // between them, the relay's clock
-	uint32_t sent, received;        // up: by us until asked, and by the relay
-	uint32_t passed, got;           // down: by the relay, and by us until answered
-	uint8_t reported;               // frames of ours that are missing at the peer, in 1/200
+	uint64_t asked_ms, answered_ms; // when we asked the relay and got its answer, on our clock
+	uint32_t relay_ms;              // the relay's clock when it answered
+	// Uplink packets that we sent until asked_ms, and that the relay got.
+	uint32_t sent, received;
+	uint32_t passed, got; // downlink packets that the relay sent, and we got until answered_ms
+	uint8_t reported; // share of our frames that the peer reports as lost, in units of 0.5 %
 };
 
-// One-way delay above the minimum of the last 30 to 60 s.
+// Tracks the queueing delay of one direction: the one-way delay above its minimum of the last 30 to
+// 60 s.
 struct judge_delay {
 	bool begun;
-	int32_t least[2]; // of this half minute, and the one before
+	int32_t least[2]; // lowest delay in the current and in the previous 30 s, in ms
 	uint64_t since;
 	uint32_t first;
-	uint32_t queue_ms, before_ms; // at the last reading, and at the one before
+	uint32_t queue_ms, before_ms; // queueing delay at the last reading, and at the one before
 };
 
 struct judge {
-	unsigned count; // of readings, at most JUDGE_READINGS; 0: nothing is known
+	unsigned count; // valid entries of `readings`; 0: nothing is known
 	struct judge_reading readings[JUDGE_READINGS]; // the newest first
 	struct judge_delay up, down;
 };
 
-// Adds a relay's answer. Starts afresh if its counts do not continue the earlier ones.
+// Adds a reading of the relay's packet counts. If the counts do not continue the earlier readings,
+// discards those readings.
 void judge_heard(struct judge *judge, const struct judge_reading *reading);
-// Return the loss of the last seconds towards the relay and from it, in 1/200.
+// Return the recent packet loss from us to the relay (up), and from the relay to us (down). The
+// unit is 0.5 %.
 unsigned judge_up_missing(const struct judge *judge);
 unsigned judge_down_missing(const struct judge *judge);
 
@@ -50,8 +54,9 @@ unsigned judge_up_queue(const struct judge *judge, uint64_t now_ms);
 
 enum judge_part { JUDGE_UNKNOWN, JUDGE_UP, JUDGE_BEHIND };
 
-// Returns the part of the path that lost most of the frames that the peer misses. Sets *missing to
-// its loss in 1/200, which never exceeds the reported loss.
+// Returns the part of the path that has lost most of our lost frames: our uplink, or the part
+// behind the relay. Sets *missing to that part's loss in units of 0.5 %, which never exceeds the
+// loss that the peer reports.
 enum judge_part judge_loss(const struct judge *judge, unsigned *missing);
 // Returns the part of the path that causes most of the reported queueing delay.
 enum judge_part judge_queue(const struct judge *judge, unsigned reported_ms);

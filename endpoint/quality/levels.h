@@ -9,25 +9,27 @@
 
 enum {
 	LEVELS = 6,
-	LEVELS_START = 4,       // of each call; the lowest one of programs that know only 20 ms
-	LEVELS_METERED = 2,     // the highest one on a metered network
-	LEVELS_OWN = 7,         // in a frame: a packet of another size
-	LEVELS_FRAME_MS = 20,   // the unit of frame numbers
-	LEVELS_BYTES_MAX = 195, // of a packet
-	// Bytes besides the packet and its copy: IPv4, UDP, envelope, header, number, report.
+	LEVELS_START = 4,   // each call's first level; also the lowest level with packets of 20 ms
+	LEVELS_METERED = 2, // the highest level on a metered network
+	LEVELS_OWN = 7,     // in a frame's level field: the packet matches none of the levels
+	LEVELS_FRAME_MS = 20,   // a frame number advances by one for this much sound
+	LEVELS_BYTES_MAX = 195, // size of the largest Opus packet of any level
+	// Bytes of a voice datagram besides the Opus packet and its redundant copy: IPv4, UDP,
+	// envelope, header, number, report.
 	LEVELS_OVERHEAD = 28 + 26 + 8 + 4 + 4,
 };
 
 struct level {
-	uint8_t ms;
-	uint8_t bytes; // of the Opus packet
+	uint8_t ms;    // duration of each Opus packet
+	uint8_t bytes; // size of each Opus packet
 };
 
 // Returns the packet duration and size of a level below LEVELS.
 struct level levels_get(unsigned level);
-// Returns how many packets older than a frame's own packet the copy in that frame is.
+// Returns which earlier packet a frame repeats when packets are sent twice at this level. 1 means
+// the previous packet, and 2 the packet before that.
 unsigned levels_copy_distance(unsigned level);
-// Returns a level's rate on the wire, in bits a second.
+// Returns a level's rate on the wire, in bits a second. copies: each packet is sent twice.
 unsigned levels_rate(unsigned level, bool copies);
 // Returns an Opus packet's duration in ms (RFC 6716 section 3). Returns 0 if the packet is invalid,
 // or its duration is no multiple of 20 ms up to 120.

@@ -14,16 +14,16 @@ enum {
 	METER_PATHS = 4,
 	METER_PIECES = 10, // intervals into which the last minute is divided
 	METER_RECENT = 8,
-	METER_NUMBERS = 128, // of 20 ms; a power of two
+	METER_NUMBERS = 128, // frame numbers (20 ms each) that are tracked for loss; a power of two
 };
 
-// Delays are relative to the first frame's.
+// The one-way delays of one path, in ms, relative to the delay of the path's first frame.
 struct meter_path {
 	bool begun;
-	uint16_t first;              // clock difference of the first frame
-	uint16_t size;               // of its frames
-	int32_t least[METER_PIECES]; // of each piece; INT32_MAX: none
-	uint64_t piece;              // the newest one
+	uint16_t first;              // our clock minus the sender's timestamp, for the first frame
+	uint16_t size;               // current size of the frames on this path, in bytes
+	int32_t least[METER_PIECES]; // lowest delay in each 6 s interval; INT32_MAX: no frame
+	uint64_t piece;              // number of the newest interval
 	struct {
 		uint64_t at;
 		int32_t delay;
@@ -33,23 +33,26 @@ struct meter_path {
 
 struct meter {
 	bool begun;
-	uint32_t newest, since; // numbers
+	uint32_t newest, since; // the newest frame number, and the first one that was counted
 	uint8_t came[METER_NUMBERS];
-	unsigned path; // of the newest frame
+	unsigned path; // the path on which the newest frame arrived
 	struct meter_path paths[METER_PATHS];
 };
 
 struct meter_frame {
-	unsigned path;   // the peer's, below METER_PATHS
-	uint32_t number; // the first of its numbers
-	uint8_t numbers; // how many it has, 1 to 6
-	uint16_t size;   // without filling. Larger frames take longer, which is no queue
+	unsigned path;   // the peer's number for the path, below METER_PATHS
+	uint32_t number; // frame number of the frame's first 20 ms
+	uint8_t numbers; // the frame's duration in units of 20 ms, 1 to 6
+	// The frame's bytes without padding. Larger frames take longer to transmit, and the meter
+	// must not take that for a queue.
+	uint16_t size;
 	uint16_t clock_ms;
 };
 
 // Records a received frame.
 void meter_heard(struct meter *meter, const struct meter_frame *frame, uint64_t now_ms);
-// Return the loss and the queueing delay in the units of report.h.
+// meter_missing returns the loss of the last second, in units of 0.5 %. meter_queue returns the
+// queueing delay in units of 4 ms, or REPORT_UNKNOWN.
 uint8_t meter_missing(const struct meter *meter);
 uint8_t meter_queue(const struct meter *meter, uint64_t now_ms);
 // Writes our clock minus the sender's, modulo 65536 ms. This includes the one-way delay of the last

@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The format of a voice frame of kind 5, after its number. Pure functions, any thread.
+// The format of a voice frame that carries a quality report (frame kind 5), after its frame number.
+// The first two columns are offset and size in bytes. Pure functions, any thread.
 //
 //     0  1  bits 7 to 5: the highest level wanted; 4 to 2: the level of this frame;
 //           1, 0: the copy behind the packet (0 none, 1 of the last packet, 2 of the one before)
-//     1  1  loss of the reader's frames in the last second, in 1/200
-//     2  1  queueing delay of the reader's frames, in 4 ms; 255: not known
+//     1  1  loss of the frames in the opposite direction in the last second, in units of 0.5 %
+//     2  1  queueing delay in the opposite direction, in units of 4 ms; 255: not known
 //     3  1  loudness of this frame, in -dBov; 255: not told
-//     4     Opus packet, copy, filling (zeros)
+//     4     Opus packet, copy of an earlier packet, padding (zeros)
 //
-// The level tells the size of packet and copy. With level 7 each has its size in front, in 2 bytes.
+// The level determines the size of the packet and of the copy. With level 7 (LEVELS_OWN), a size
+// field of 2 bytes precedes each of them.
 #pragma once
 
 #include "endpoint/quality/levels.h"
@@ -17,14 +19,14 @@ enum {
 	REPORT_SIZE = 4,
 	REPORT_WHOLE = 200,    // the value of `missing` for 100 %
 	REPORT_QUEUE_UNIT = 4, // ms
-	REPORT_UNKNOWN = 255,  // of `queue` and `loudness`
+	REPORT_UNKNOWN = 255,  // the value of `queue` or `loudness` if it is not known
 	REPORT_COPY_MAX = 2,
 };
 
 struct report {
-	uint8_t wanted; // below LEVELS
-	uint8_t level;  // below LEVELS, or LEVELS_OWN
-	uint8_t copy;   // 0 to REPORT_COPY_MAX
+	uint8_t wanted; // the highest quality level that the frame's sender wants; below LEVELS
+	uint8_t level;  // this frame's quality level: below LEVELS, or LEVELS_OWN
+	uint8_t copy;   // how many packets back the copy is, up to REPORT_COPY_MAX; 0: no copy
 	uint8_t missing, queue, loudness;
 };
 
@@ -33,8 +35,8 @@ struct report_part {
 	size_t size;
 };
 
-// Parses the bytes after the frame's number. packet and copy point into data. Returns 0 or
-// -EBADMSG.
+// Parses a voice frame from the byte after its frame number. Sets *packet to the Opus packet, and
+// *copy to the redundant copy of an earlier packet. Both point into data. Returns 0 or -EBADMSG.
 int report_read(const uint8_t *data, size_t size, struct report *report, struct report_part *packet,
 	struct report_part *copy);
 // Writes report, packet, copy and `filling` bytes of padding, and returns the size. packet and copy

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A QUIC connection (RFC 9000) between the two ends of a call, with one stream for each file or
-// text message. Voice stays in the call's own frames; these may travel as datagrams.
+// text message. Voice keeps the call's own frame format, but its frames may travel in QUIC
+// datagrams.
 //
-// No I/O: datagrams go in and out, and the time is given. They travel on the paths of the call,
-// which may change while nothing here notices. After every function that takes a connection, call
-// quic_tick. Callbacks come from inside quic_receive and quic_tick; they may call everything but
-// these two and quic_free.
+// The module does no I/O: the caller passes in datagrams and the time, and sends the module's
+// datagrams. The datagrams travel on the call's paths, which may change without the connection
+// noticing. Call quic_tick after every function that takes a connection. Callbacks run inside
+// quic_receive and quic_tick. They may call any function except these two and quic_free.
 //
 // Strangers get no answer: the server accepts a first packet only for `id`, which only the ends of
 // the call know. identity.h describes how both ends authenticate. One thread.
@@ -22,7 +23,7 @@ enum {
 	QUIC_PACKET_MAX = 1452,
 	QUIC_DATAGRAM_MAX = 1100,
 	QUIC_ID_SIZE = 18,
-	QUIC_STREAMS_MAX = 64, // open at once, of both ends together
+	QUIC_STREAMS_MAX = 64, // limit of open streams, counting those of both ends
 	QUIC_WINDOW = 16 << 20,
 	QUIC_HANDSHAKE_MS = 5000,
 	QUIC_IDLE_MS = 30000,
@@ -33,7 +34,7 @@ enum {
 struct quic_connection;
 
 enum quic_end {
-	QUIC_CLOSED = 1, // by the peer
+	QUIC_CLOSED = 1, // the peer has closed the connection
 	QUIC_STRANGER,   // the peer has another identity, or lacks the call's secret
 	QUIC_SILENT,
 	QUIC_FAILED, // the peer broke the protocol, or there is no memory
@@ -52,7 +53,8 @@ struct quic_output {
 	void (*data)(void *context, int64_t stream, const uint8_t *data, size_t size, bool last);
 	// Reports that a full stream is writable again. A new stream is always writable.
 	void (*room)(void *context, int64_t stream);
-	// Reports that both directions have ended. error: from quic_stop, or 0 if all data arrived.
+	// Reports that both directions of a stream have ended. error: the code given to quic_stop,
+	// or 0 if all data arrived.
 	void (*closed)(void *context, int64_t stream, uint64_t error);
 	// Delivers the data of the peer's quic_datagram. May be NULL.
 	void (*datagram)(void *context, const uint8_t *data, size_t size);
@@ -62,18 +64,18 @@ struct quic_output {
 
 struct quic_config {
 	bool client;                      // true at the end that made the call
-	struct blinding_secret signing;   // of our identity key
-	uint8_t peer[QUIC_KEY_SIZE];      // the identity key that the call has proven
-	uint8_t secret[QUIC_SECRET_SIZE]; // envelope_export "quic"
-	uint8_t id[QUIC_ID_SIZE];         // envelope_export "quic id"
-	uint32_t rtt_ms;                  // of the path; 0: not known
+	struct blinding_secret signing;   // the private part of our identity key
+	uint8_t peer[QUIC_KEY_SIZE];      // the peer's identity key, as the call has proven it
+	uint8_t secret[QUIC_SECRET_SIZE]; // from envelope_export with the label "quic"
+	uint8_t id[QUIC_ID_SIZE];         // from envelope_export with the label "quic id"
+	uint32_t rtt_ms;                  // the path's round-trip time; 0: not known
 	bool direct; // the path may carry more than QUIC_PACKET_SURE, so its MTU is probed
-	void (*random)(void *context, void *out, size_t size); // NULL: libsodium's
+	void (*random)(void *context, void *out, size_t size); // NULL: use libsodium
 	void *random_context;
 };
 
-// Creates a connection. config and output are copied. Time is in ns of any origin. Returns 0,
-// -ENOMEM, -EIO.
+// Creates a connection. config and output are copied. All times are in ns, with any fixed origin.
+// Returns 0, -ENOMEM or -EIO.
 int quic_begin(struct quic_connection **out, const struct quic_config *config,
 	const struct quic_output *output, uint64_t now);
 // Closes the connection and tells the peer. No data passes afterwards.
@@ -89,8 +91,8 @@ static inline bool quic_is(uint8_t first)
 bool quic_is_first_packet(const uint8_t *data, size_t size, const uint8_t id[static QUIC_ID_SIZE]);
 void quic_receive(
 	struct quic_connection *connection, const uint8_t *data, size_t size, uint64_t now);
-// Handles a change of the call's path. The calling end discards its measurements of the old path,
-// unless the peer is an older release.
+// Handles a change of the call's path. direct: as in quic_config, for the new path. The end that
+// made the call discards its measurements of the old path, unless the peer is an older release.
 void quic_moved(struct quic_connection *connection, bool direct);
 // Returns true if a datagram of this size is a path MTU probe, which must not be fragmented.
 bool quic_is_mtu_probe(const struct quic_connection *connection, size_t size);
@@ -98,19 +100,21 @@ bool quic_is_mtu_probe(const struct quic_connection *connection, size_t size);
 bool quic_heard(struct quic_connection *connection);
 // Sets whether streams leave bandwidth for a voice call on the same link (bucket.h).
 void quic_yield(struct quic_connection *connection, bool yields, uint64_t now);
-// Does what is due. Returns the next deadline, or QUIC_NEVER.
+// Runs the timers that are due, and sends pending packets. Returns the next deadline in ns, or
+// QUIC_NEVER.
 uint64_t quic_tick(struct quic_connection *connection, uint64_t now);
 
-// Sends an unreliable datagram at once, ahead of all streams. Returns 0; -ENOTCONN: not open, or
-// the peer takes none; -EMSGSIZE.
+// Sends an unreliable datagram at once, ahead of all streams. Returns 0; -ENOTCONN: the connection
+// is not open, or the peer accepts no datagrams; -EMSGSIZE: the data is too long.
 int quic_datagram(struct quic_connection *connection, const void *data, size_t size);
 
 // Opens a stream. Returns 0; -EAGAIN: not connected yet, or too many streams; -ENOTCONN: closed.
 int quic_stream(struct quic_connection *connection, int64_t *stream);
-// Queues bytes, and returns how many it accepted. If not all, `room` is called later. last: the
-// stream ends after them.
+// Queues bytes on a stream, and returns how many it accepted. If it accepts fewer than `size`, the
+// callback `room` later reports free space. last: the stream ends after these bytes.
 size_t quic_write(struct quic_connection *connection, int64_t stream, const void *data, size_t size,
 	bool last);
+// Extends the flow control window, because the application has consumed `size` bytes of a stream.
 void quic_taken(struct quic_connection *connection, int64_t stream, size_t size);
 // Aborts both directions of a stream at once.
 void quic_stop(struct quic_connection *connection, int64_t stream, uint64_t error);

@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Files and text messages on a QUIC connection. Each is a bidirectional stream, and resumes where
-// an earlier attempt has ended.
+// an earlier attempt has ended. The messages of a stream, with field sizes in bytes:
 //
 //     sender    version 1 (1), kind 1, name n 2, size 8, id 16, name n
-//     receiver  answer 1, flags 1, zero 2, have 8, BLAKE3 of these bytes 32
-//     sender    the bytes from `have` on, or from 0 if that hash is not that of its own bytes;
-//               before them the offset 8; behind them the BLAKE3 of the whole 32
-//     receiver  result 1, once it is kept
+//     receiver  answer 1, flags 1, zero 2, have 8 (bytes that it has), their BLAKE3 32
+//     sender    offset 8, the content from that offset on, BLAKE3 of the whole content 32;
+//               the offset is `have`, or 0 if the receiver's hash does not match
+//     receiver  result 1, once it has stored the content
 //
-// With flag 1, the receiver takes a message id. The sender may then set the offset's highest bit,
-// and put the id, 16 bytes, behind the offset.
+// If the receiver sets flag 1, it accepts a message id. The sender may then set the offset's
+// highest bit, and put the id, 16 bytes, behind the offset.
 //
-// Both ends hash all bytes from offset 0. So the sending application also writes those that the
-// receiver has, and the receiving one passes them to streams_have before it answers. A sender whose
-// file has changed resets the stream with error 2. Numbers are big endian. No I/O; connection.h has
-// the rules.
+// Both ends hash all bytes from offset 0. So the sending application also writes the bytes that the
+// receiver already has. The receiving application passes those bytes to streams_have before it
+// answers. A sender whose file has changed resets the stream with error 2. Numbers are big endian.
+// No I/O; connection.h has the rules.
 #pragma once
 
 #include "endpoint/quic/connection.h"
@@ -23,25 +23,26 @@ enum { STREAMS_NAME_MAX = 255, STREAMS_ID_SIZE = 16, STREAMS_HASH_SIZE = 32 };
 
 enum streams_kind { STREAMS_LINE = 't', STREAMS_FILE = 'f' };
 
+// Describes a file or a text message that is offered.
 struct streams_thing {
 	enum streams_kind kind;
 	uint64_t size;
-	uint8_t id[STREAMS_ID_SIZE];     // the same when it is sent again
-	char name[STREAMS_NAME_MAX + 1]; // as the sender says; may hold anything but a zero
+	uint8_t id[STREAMS_ID_SIZE];     // must be the same when the offer is repeated
+	char name[STREAMS_NAME_MAX + 1]; // chosen by the sender; any bytes except zero
 };
 
 enum streams_answer {
 	STREAMS_GO_ON,
 	STREAMS_DECLINED,
 	STREAMS_TOO_LARGE,
-	STREAMS_NO_ROOM, // on the disk
+	STREAMS_NO_ROOM, // the receiver's disk is too full
 };
 
 enum streams_result {
 	STREAMS_WHOLE = 1,
-	STREAMS_DAMAGED, // what came is not what was sent: it changed while it was read
-	STREAMS_UNKEPT,  // the receiver could not keep it
-	STREAMS_REFUSED, // by streams_answer
+	STREAMS_DAMAGED, // the received bytes differ, because the source changed during sending
+	STREAMS_UNKEPT,  // the receiver could not store the content
+	STREAMS_REFUSED, // the receiver has refused the offer with streams_answer
 	STREAMS_BROKEN,  // the stream or the connection has ended early
 };
 
@@ -61,8 +62,8 @@ struct streams_output {
 	void (*whole)(void *context, int64_t stream, const uint8_t hash[STREAMS_HASH_SIZE]);
 	// Sender: reports that streams_write accepts bytes again.
 	void (*room)(void *context, int64_t stream);
-	// Reports a stream's end, on both sides. answer: valid with STREAMS_REFUSED. hash: BLAKE3
-	// of the whole; zeros if it is not known.
+	// Reports a stream's end, on both sides. answer: valid with STREAMS_REFUSED. hash: the
+	// BLAKE3 of the whole content; zeros if it is not known.
 	void (*ended)(void *context, int64_t stream, enum streams_result result,
 		enum streams_answer answer, const uint8_t hash[STREAMS_HASH_SIZE]);
 	// Delivers the data of the peer's quic_datagram, as quic_output.datagram does.
@@ -71,30 +72,36 @@ struct streams_output {
 
 struct streams;
 
-// Creates the connection, as quic_begin does.
+// Creates a QUIC connection that carries files and texts. Takes and returns the same as quic_begin.
 int streams_begin(struct streams **out, const struct quic_config *config,
 	const struct streams_output *output, uint64_t now);
-void streams_free(struct streams *streams); // without any notification; NULL is fine
+void streams_free(struct streams *streams); // calls no callback; accepts NULL
 struct quic_connection *streams_connection(struct streams *streams);
 
 // Offers a file or a text on a new stream. Returns as quic_stream does.
 int streams_offer(struct streams *streams, const struct streams_thing *thing, int64_t *stream);
 // Returns the offset of the bytes that streams_write expects next, or UINT64_MAX if it expects
-// none. The offset may go back to 0 once.
+// none. The offset may go back to 0 once, if the receiver's partial copy differs from the sender's
+// content.
 uint64_t streams_next(struct streams *streams, int64_t stream);
-// Queues bytes, and returns how many it accepted. After 0, wait for `room`.
+// Queues the next bytes of a stream for sending, and returns how many it accepted. If it returns 0,
+// wait for the callback `room`.
 size_t streams_write(struct streams *streams, int64_t stream, const void *data, size_t size);
-// Tells the receiver to discard the stream's data. Its stream ends as STREAMS_DAMAGED, or as
-// STREAMS_BROKEN in an older release. Our stream ends as STREAMS_BROKEN once the receiver knows.
+// Tells the receiver to discard the stream's data. At the receiver, the stream ends as
+// STREAMS_DAMAGED, or as STREAMS_BROKEN in an older release. Our stream ends as STREAMS_BROKEN once
+// the receiver knows.
 void streams_retract(struct streams *streams, int64_t stream);
 
-// Passes in the bytes that an earlier attempt has received, in order from offset 0.
+// Resumes a transfer at the receiver. Pass the bytes that an earlier attempt has stored, in order
+// from offset 0, before calling streams_answer.
 void streams_have(struct streams *streams, int64_t stream, const void *data, size_t size);
 void streams_answer(struct streams *streams, int64_t stream, enum streams_answer answer);
-// Tells the sender whether the content was stored. false is allowed at any time after the answer.
+// Tells the sender whether the receiver has stored the content. Call it after the callback `whole`.
+// With `kept` false, it may be called at any time after streams_answer.
 void streams_keep(struct streams *streams, int64_t stream, bool kept);
-// Returns the stream's message id, or NULL without such a stream. The sender may fill it right
-// after streams_offer. The receiver has it with the first data. Zeros: none.
+// Returns a pointer to the stream's message id of 16 bytes, or NULL if there is no such stream. The
+// sender may write the id there right after streams_offer. The receiver can read it once the first
+// data has arrived. All zeros mean that there is no id.
 uint8_t *streams_message_id(struct streams *streams, int64_t stream);
 // Aborts the stream, from either end.
 void streams_stop(struct streams *streams, int64_t stream);

@@ -1,17 +1,19 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The two messages of a handshake are longer than a datagram; they travel by address in parts:
+// Splits and reassembles the two messages of a handshake, which are longer than a datagram. Each
+// part travels to the peer's address at the relay. The first two columns are offset and size in
+// bytes:
 //
-//     0   1   2 (endpoint/core/message.c has 1)
+//     0   1   the value 2 (the messages of endpoint/core/message.c begin with 1)
 //     1   1   which message: 1 offer, 2 answer; 3, 4: the same in small parts; 5, 6: for circuits;
 //             7, 8: in tiny parts
 //     2   1   high four bits: this part, from 0; low four bits: how many there are
 //     3   16  call id
-//     19      bytes; all parts but the last carry FRAGMENT_ROOM of them, small ones
-//             FRAGMENT_SMALL_ROOM
+//     19      payload; all parts but the last have FRAGMENT_ROOM bytes, or the
+//             FRAGMENT_*_ROOM of their size class
 //
 // Small parts fit into a datagram that is forwarded to another relay. Parts for circuits fit into a
 // cell of any circuit. Tiny parts fit into 576 bytes, for paths that drop larger packets. A callee
-// of an earlier release does not know them.
+// of an earlier release does not understand tiny parts.
 //
 // Parts are not authenticated, but the reassembled handshake is. Strangers can fill only a table of
 // FRAGMENT_SLOTS messages. A new message evicts the oldest, but an offer never evicts an answer,
@@ -37,16 +39,18 @@ enum {
 	FRAGMENT_TINY_PARTS_MAX = 8,
 	FRAGMENT_MESSAGE_MAX = FRAGMENT_PARTS_MAX * FRAGMENT_ROOM,
 	FRAGMENT_SLOTS = 8,
-	FRAGMENT_KEEP_MS = 5000, // for the parts that are missing
+	FRAGMENT_KEEP_MS = 5000, // how long an incomplete message waits for its missing parts
 };
 
 // The size class of a message's parts.
 enum fragment_cut { FRAGMENT_LARGE, FRAGMENT_SMALL, FRAGMENT_CELL, FRAGMENT_TINY };
 
-// Returns the number of parts for a message. `size` is 1 to FRAGMENT_MESSAGE_MAX bytes. With
-// smaller parts, its limit is the highest number of parts times their payload size.
+// Returns the number of parts that a message of `size` bytes needs in the size class `cut`. `size`
+// is 1 to FRAGMENT_MESSAGE_MAX. With smaller parts, `size` must not exceed the highest number of
+// parts times one part's payload.
 unsigned fragment_count(size_t size, enum fragment_cut cut);
-// Writes part `index` into out (ENDPOINT_RAW_MAX bytes) and returns its size.
+// Writes part `index` of a handshake message into `out`, which has ENDPOINT_RAW_MAX bytes. id: the
+// call id. which: FRAGMENT_OFFER or FRAGMENT_ANSWER. Returns the part's size.
 size_t fragment_make(uint8_t *out, const uint8_t id[static FRAGMENT_ID_SIZE], unsigned which,
 	enum fragment_cut cut, const uint8_t *message, size_t size, unsigned index);
 // Returns the message that a part belongs to: FRAGMENT_OFFER, FRAGMENT_ANSWER, or 0 if unknown. The
@@ -65,11 +69,12 @@ static inline enum fragment_cut fragment_cut_of(const uint8_t *part)
 }
 
 struct fragment_slot {
-	uint64_t until; // monotonic ms; 0: free
+	uint64_t until; // when the entry expires, in monotonic ms; 0: the entry is free
 	uint8_t id[FRAGMENT_ID_SIZE];
-	uint8_t which, count, have; // have: a bit for each part
-	uint8_t cut;                // enum fragment_cut
-	size_t size;                // known when the last part is there
+	// Offer or answer; number of parts; a bit for each received part.
+	uint8_t which, count, have;
+	uint8_t cut; // enum fragment_cut
+	size_t size; // the message's size, known once its last part has arrived
 	uint8_t bytes[FRAGMENT_MESSAGE_MAX];
 };
 

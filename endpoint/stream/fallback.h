@@ -10,8 +10,9 @@
 //      +-----------------------------------------------------------------+
 //                      three probes by UDP in a row were answered
 //
-// A relay does not answer everything, so silence alone proves nothing: only its answers to probes
-// count. The stream is opened after two seconds.
+// The stream is a TLS connection to the relay. A relay does not answer every datagram, so silence
+// alone proves nothing. Only answers to probes count. The stream is opened after two seconds of
+// silence.
 #pragma once
 
 #include <stdbool.h>
@@ -22,26 +23,28 @@ enum fallback_state { FALLBACK_UDP, FALLBACK_SILENT, FALLBACK_STREAM };
 // Actions for the caller, as a bit set.
 enum {
 	FALLBACK_PROBE = 1, // send a request by UDP that the relay always answers
-	FALLBACK_OPEN = 2,  // begin a stream
-	FALLBACK_SHUT = 4,  // end it
+	FALLBACK_OPEN = 2,  // open a TLS connection to the relay
+	FALLBACK_SHUT = 4,  // close the TLS connection
 	FALLBACK_MOVED = 8, // the transport has changed, so the relay sees a new address
 };
 
-// Members are for fallback.c. All times by one monotonic clock, in ms.
+// The state of the fallback for one relay address. Only fallback.c uses the members. All times are
+// in ms on one monotonic clock.
 struct fallback {
 	enum fallback_state state;
-	bool opening, open;   // the stream
-	bool waiting;         // for the answer to a probe
-	unsigned answers;     // in a row, to probes beside the stream
-	unsigned failures;    // of streams, in a row
-	unsigned returns;     // to UDP that did not last
-	uint32_t wait;        // between probes
-	uint64_t sent_at;     // the last datagram of the core
-	uint64_t asked_at;    // the first datagram sent since UDP was heard; never: none
-	uint64_t probe_at;    // the next probe
-	uint64_t open_at;     // the next try of a stream
-	uint64_t shut_at;     // when to close a stream that is no longer needed
-	uint64_t returned_at; // the last time that UDP took over
+	bool opening, open; // the TLS connection is being opened; it is open
+	bool waiting;       // a probe is waiting for its answer
+	unsigned answers;   // consecutive UDP probes that were answered while TLS is in use
+	unsigned failures;  // consecutive failures of the TLS connection
+	unsigned returns;   // consecutive returns to UDP after which UDP soon failed again
+	uint32_t wait;      // the current interval between probes
+	uint64_t sent_at;   // when the client last sent a datagram to the relay
+	// When the first datagram left after UDP was last heard; UINT64_MAX: none.
+	uint64_t asked_at;
+	uint64_t probe_at;    // when to send the next probe
+	uint64_t open_at;     // when to try the next TLS connection
+	uint64_t shut_at;     // when to close a TLS connection that is no longer needed
+	uint64_t returned_at; // when datagrams last switched back to UDP
 	unsigned orders;      // actions that wait for fallback_take_actions
 };
 
@@ -57,10 +60,10 @@ void fallback_heard(struct fallback *fallback);
 bool fallback_suspect(struct fallback *fallback, uint64_t now);
 // Records that a probe was answered by UDP.
 void fallback_answered(struct fallback *fallback, uint64_t now);
-// Record that the stream is up, or that it has ended or failed to open.
+// Record that the TLS connection is up (opened), or that it has ended or failed to open (ended).
 void fallback_opened(struct fallback *fallback, uint64_t now);
 void fallback_ended(struct fallback *fallback, uint64_t now);
-// Handles a possible change of network. lost: the stream cannot have survived it.
+// Handles a possible change of network. lost: the TLS connection cannot have survived the change.
 void fallback_network_changed(struct fallback *fallback, bool lost, uint64_t now);
 void fallback_tick(struct fallback *fallback, uint64_t now);
 
@@ -68,7 +71,8 @@ void fallback_tick(struct fallback *fallback, uint64_t now);
 unsigned fallback_take_actions(struct fallback *fallback);
 // Returns when fallback_tick is due, or UINT64_MAX for never.
 uint64_t fallback_deadline(const struct fallback *fallback);
-// Returns true if the state may be discarded: no stream exists, and nothing was sent for a while.
+// Returns true if the state may be discarded: no TLS connection exists, and nothing was sent for a
+// while.
 bool fallback_idle(const struct fallback *fallback, uint64_t now);
 
 static inline bool fallback_by_stream(const struct fallback *fallback)

@@ -11,7 +11,8 @@ enum {
 	PROXY_HOST_SIZE = 256,
 	PROXY_CREDENTIALS_SIZE = 512, // in base64
 	PROXY_REQUEST_SIZE = 1280,
-	PROXY_ANSWER_MAX = 8192, // of the head of an answer
+	// Limit of the status line and headers of a proxy's answer, in bytes.
+	PROXY_ANSWER_MAX = 8192,
 };
 
 struct proxy {
@@ -20,25 +21,27 @@ struct proxy {
 	char credentials[PROXY_CREDENTIALS_SIZE]; // for Basic authentication (RFC 7617); "": none
 };
 
-// Chooses a proxy. url and except are the values of https_proxy and no_proxy, and may be NULL or
-// "". except lists addresses, prefixes, domain suffixes, or "*". name: the destination's, or NULL.
-// Returns 1 and sets *out; 0: use no proxy; -EINVAL: url is not
-// [http://][USER:PASSWORD@]HOST[:PORT]; -EPROTONOSUPPORT: another scheme, such as https:// or
-// socks5://.
+// Chooses the HTTP proxy for a destination. `url` and `except` are the values of https_proxy and
+// no_proxy, and may be NULL or "". `except` lists addresses, prefixes, domain suffixes, or "*".
+// name: the destination's host name, or NULL. Returns 1 and sets *out, or returns 0 if no proxy is
+// to be used. Returns -EINVAL if url is not [http://][USER:PASSWORD@]HOST[:PORT], or
+// -EPROTONOSUPPORT for another scheme, such as https:// or socks5://.
 int proxy_choose(struct proxy *out, const char *url, const char *except,
 	const struct endpoint_transport *destination, const char *name);
-// Calls proxy_choose with https_proxy and no_proxy, or their upper-case forms.
+// Calls proxy_choose with the environment variables https_proxy and no_proxy, or their upper-case
+// forms.
 int proxy_from_environment(
 	struct proxy *out, const struct endpoint_transport *destination, const char *name);
 
-// Builds the CONNECT request, and returns its size. Uses `name` (253 characters at most) if given.
+// Builds the CONNECT request, and returns its size. If `name` is not NULL, the request has this
+// host name (253 characters at most) in place of the destination's IP address.
 size_t proxy_request(const struct proxy *proxy, const struct endpoint_transport *destination,
 	const char *name, char out[static PROXY_REQUEST_SIZE]);
 
 struct proxy_answer {
-	unsigned status; // 200 to 299: the tunnel begins after the head
-	size_t size;     // of the head
+	unsigned status; // the HTTP status; with 200 to 299, the tunnel begins after the headers
+	size_t size;     // bytes up to the end of the headers
 };
-// Parses the answer, and skips interim ones (1xx). Returns 1 and sets *out; 0: the head is
-// incomplete; -EBADMSG: it is not HTTP.
+// Parses the proxy's answer to CONNECT, and skips interim answers (1xx). Returns 1 and sets *out.
+// Returns 0 if the headers are still incomplete, or -EBADMSG if the answer is not HTTP.
 int proxy_answer(const char *bytes, size_t count, struct proxy_answer *out);

@@ -16,8 +16,8 @@ struct tls_client *tls_client_begin(int fd, const char *name);
 // tls_client_wants_write); -EPROTO: it has failed.
 int tls_client_handshake(struct tls_client *client);
 bool tls_client_wants_write(const struct tls_client *client);
-// Returns the number of bytes read, 0 at the end, -EAGAIN or -EPROTO. If a whole record (16 KiB)
-// fits into `room`, no data stays buffered.
+// Reads up to `room` decrypted bytes. Returns their number, 0 at the end of the connection, -EAGAIN
+// or -EPROTO. If a whole record (16 KiB) fits into `room`, no data stays buffered.
 ssize_t tls_client_read(struct tls_client *client, void *bytes, size_t room);
 // Sends one record. With size 0, it only continues a pending record. Returns 0; -EAGAIN: not
 // accepted, because an earlier record is pending; -EPROTO: the connection is broken.

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Transfers with shorter frames, or beside a voice call (endpoint/quality/bucket.h), for the
-// library's own use. transfer.h has the rules.
+// Variants of the transfers in transfer.h, for the library's own use. They can use shorter frames,
+// or leave bandwidth for a voice call (endpoint/quality/bucket.h). The rules of transfer.h apply.
 #pragma once
 
 #include "endpoint/transfer.h"
 
 struct transfer_shape {
-	bool narrow;     // as endpoint_transfer_send_narrow
-	bool yields;     // a voice call needs the link now
+	bool narrow;     // short frames for circuits, as in endpoint_transfer_send_narrow
+	bool yields;     // leave bandwidth for a voice call that is running now
 	unsigned margin; // bytes that the caller adds to each frame; below 100
 };
 
@@ -17,5 +17,6 @@ int transfer_send(struct endpoint_transfer **out, const struct endpoint_transfer
 // Works as endpoint_transfer_receive. `margin` must equal the sender's shape.margin.
 int transfer_receive(struct endpoint_transfer **out, const struct endpoint_transfer_output *output,
 	uint64_t size, unsigned margin);
-// Tells a sender whether a voice call needs the link. Call endpoint_transfer_tick after.
+// Sets whether a sending transfer leaves bandwidth for a voice call. Call endpoint_transfer_tick
+// afterwards.
 void transfer_yield(struct endpoint_transfer *transfer, bool yields, struct endpoint_time now);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Holds encoded packets until a fixed time after their beat. Speech takes longer to encode than
-// silence, and a packet's time on the wire must not tell which it is.
+// Holds each encoded voice packet until a fixed delay after the tick that captured its sound.
+// Speech takes longer to encode than silence, so the sending time would otherwise reveal when the
+// user speaks.
 #pragma once
 
 #include "endpoint/voice/voice.h"
@@ -10,20 +11,20 @@
 enum { HELD_MAX = 5 };
 
 struct held_packet {
-	uint64_t at_ms;  // to be sent
-	unsigned frames; // in a call: of 20 ms
-	unsigned layer;  // in a room
+	uint64_t at_ms;  // when to send the packet
+	unsigned frames; // in a call: the packet's duration in units of 20 ms
+	unsigned layer;  // in a room: the packet's quality layer
 	size_t size;
 	uint8_t payload[VOICE_PAYLOAD_MAX];
 };
 
-// Zeros are an empty queue.
+// The packets that wait for their sending time. A zeroed struct is an empty queue.
 struct held {
-	struct held_packet packets[HELD_MAX]; // in order
+	struct held_packet packets[HELD_MAX]; // the oldest first
 	unsigned count;
 };
 
-// May empty the queue.
+// Sends a packet whose time has come. The callback may empty the queue.
 typedef void held_send_fn(void *context, const struct held_packet *packet);
 
 static inline void held_send_due(
@@ -45,7 +46,8 @@ static inline void held_add(
 	held->packets[held->count++] = *packet;
 }
 
-// Returns the time of the first packet, or latest_ms if that is earlier.
+// Returns when the next packet is due. Returns latest_ms if that is earlier, or if the queue is
+// empty.
 static inline uint64_t held_next_ms(const struct held *held, uint64_t latest_ms)
 {
 	return held->count > 0 && held->packets[0].at_ms < latest_ms ? held->packets[0].at_ms

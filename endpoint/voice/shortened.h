@@ -15,7 +15,7 @@ static inline const char *shortened(const char *path, char out[static SHORTENED_
 
 	if (length < SHORTENED_SIZE)
 		return path;
-	// Not within a character of UTF-8.
+	// Moves both cuts to the boundary of a UTF-8 character.
 	while (first > 0 && ((unsigned char)path[first] & 0xc0) == 0x80)
 		first--;
 	while (((unsigned char)path[tail] & 0xc0) == 0x80)
