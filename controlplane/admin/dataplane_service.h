@@ -4,6 +4,6 @@
 
 struct dataplane_link;
 
-// Returns the reason as a static string. The same fault gives the same pointer. Pass NULL if the
-// link is not open yet.
+// Returns a static string that says why the dataplane is not available. The same fault always gives
+// the same pointer. Pass NULL if the link to the dataplane is not open yet.
 const char *dataplane_service_trouble(const struct dataplane_link *link);

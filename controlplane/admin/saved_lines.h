@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A journal in [node] state that keeps the settings made with relayctl: one line for each change.
-// The sandbox forbids new files, so the journal is compacted and opened at the start. A full disk
-// must not prevent a block, so a failed write only causes a warning and is repeated. Main thread.
+// A journal file in the folder [node] state. It keeps the settings made with relayctl, with one
+// line for each change. The sandbox forbids new files, so the control plane compacts and opens the
+// journal at its start. A full disk must not keep the operator from blocking a source or a user. So
+// a failed write only causes a warning, and is tried again later. Main thread only.
 #pragma once
 
 #include "lib/config/config.h"
@@ -12,20 +13,21 @@ struct warnings;
 
 struct saved_lines {
 	char path[2 * CONFIG_PATH_SIZE];
-	int fd;            // or a negative errno
+	int fd;            // the open journal, or a negative errno
 	off_t size;        // bytes of the complete lines in the file
-	char *pending;     // lines that are not on the disk yet; NULL: none
-	int error;         // errno, if a line is not loaded or not saved
-	unsigned bad_line; // number of the first refused line; 0: none
+	char *pending;     // lines that are not on the disk yet, or NULL
+	int error;         // errno of a failure to load or save a line
+	unsigned bad_line; // number of the first line that could not be loaded, or 0
 };
 
-// Passes each line to `take`, which returns false for a bad one. Then replaces the file by the
-// output of `print`. Call it before the sandbox begins.
+// Loads the journal file `name`, and passes each line to `take`, which returns false for a bad
+// line. Then replaces the file's contents by the output of `print`. Call it before the process
+// enters its sandbox.
 void saved_lines_open(struct saved_lines *file, const struct config *config, const char *name,
 	bool (*take)(void *context, const char *line),
 	void (*print)(const void *context, FILE *out), void *context);
 void saved_lines_close(struct saved_lines *file);
-// Queues the line "VERB OBJECT".
+// Queues the line "VERB OBJECT" for the next saved_lines_flush.
 void saved_lines_add(struct saved_lines *file, const char *verb, const char *object);
 // Writes the queued lines, if there are any, and waits for the disk.
 void saved_lines_flush(struct saved_lines *file);

@@ -4,6 +4,7 @@
 
 #include "controlplane/service.h"
 
-// Runs the verb, which causes one admin_reply_end, at once or later. -EOPNOTSUPP: unknown verb.
+// Finds the service that has the request's verb (relayctl command), and runs the verb. Exactly one
+// admin_reply_end follows, at once or later. Its result is -EOPNOTSUPP for an unknown verb.
 void service_verbs_run(const struct service_place *places, size_t count,
 	const struct admin_request *request, struct admin_reply *reply);

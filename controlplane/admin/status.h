@@ -13,8 +13,10 @@ struct status_desk {
 	uint64_t started_ms;
 };
 
-// The relayctl verbs for these queries. Their `self` is a struct status_desk that the caller owns.
+// The service whose verbs (relayctl commands) answer these queries. Its callbacks get a struct
+// status_desk as `self`, which the caller owns.
 extern const struct service status_service;
 
-// Collects the warnings of all services, from facts that are not older than age_ms.
+// Collects the warnings of all services. First, each service refreshes its facts if they are older
+// than age_ms.
 void status_gather(const struct status_desk *desk, uint64_t age_ms, struct warnings *warnings);

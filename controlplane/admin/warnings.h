@@ -16,12 +16,13 @@ struct warnings {
 	bool cut; // a warning was dropped for lack of memory
 };
 
-// Adds a warning, which names the fault and then the command that fixes it. Drops the warning if
-// memory runs out.
+// Adds a warning. Its text should name the fault, and then the command that fixes it. Drops the
+// warning if memory runs out.
 void status_warn(struct warnings *warnings, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
-// Adds a warning with a priority. LOG_CRIT: no client is served; LOG_ERR: some are not;
-// LOG_WARNING; LOG_INFO: the fault is transient, so it is not written to the log.
+// Adds a warning with a syslog priority. LOG_CRIT means that no client is served, and LOG_ERR that
+// some clients are not served. LOG_WARNING is for other faults. LOG_INFO marks a transient fault,
+// which is not written to the log.
 void status_warn_priority(struct warnings *warnings, int priority, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
 
@@ -35,10 +36,10 @@ struct warnings_log {
 	bool begun;
 };
 
-// Compares the current warnings with the logged ones, and takes ownership of `now`. Calls tell for
-// a new warning that is present twice in a row, or once at the first comparison. Calls it with
-// `gone` for a logged warning that is absent twice in a row. So brief changes are not logged.
-// Warnings that differ only in a count are equal.
+// Compares the current warnings `now` with the logged warnings, and takes ownership of `now`. Calls
+// `tell` for a new warning that two updates in a row contain, or that the very first update
+// contains. Calls `tell` with `gone` set for a logged warning that two updates in a row lack. So
+// brief changes are not logged. Warnings that differ only in a count are treated as equal.
 void warnings_log_update(struct warnings_log *log, struct warnings *now,
 	void (*tell)(void *context, const struct admin_warning *warning, bool gone), void *context);
 void warnings_log_clear(struct warnings_log *log);

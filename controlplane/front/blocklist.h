@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The guard's rules in relay-front and relay-services. A process has one list. It stays in force
-// while the control plane is down. Any thread may call these functions.
+// The rules that block or allow source addresses (the guard's rules), as relay-front and
+// relay-services hold them. Each process has one list. It stays in force while the control plane is
+// down. Any thread may call these functions.
 #pragma once
 
 #include "controlplane/front/blocklist_messages.h"
@@ -9,7 +10,7 @@
 // Replaces the rules by those in fd, the memfd of a DESK_RULES message. Closes fd. Returns false on
 // failure, which leaves the old rules in force.
 bool blocklist_load(int fd);
-// Returns a number that changes with the rules.
+// Returns a version number, which changes whenever the rules change.
 unsigned blocklist_version(void);
 // Tells if the rules block an address.
 bool blocklist_has(const struct net_address *address);

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The message on desk.sock and front.sock that carries the guard's rules. It contains only its
-// type, and passes a memfd (SCM_RIGHTS) that holds an array of struct api_guard_rule.
+// The message that carries the guard's rules, which block or allow source addresses. The control
+// plane sends it on desk.sock to relay-services, and on front.sock to relay-front. It contains only
+// its type, and passes a memfd (SCM_RIGHTS) that holds an array of struct api_guard_rule.
 #pragma once
 
 enum {
-	DESK_RULES = 96,         // extends enum desk_type
-	DESK_HELLO_RULES = 1024, // a bit of desk_hello.forwards and of front_report.takes
+	DESK_RULES = 96, // the message's type; extends enum desk_type
+	// Feature bit in desk_hello.forwards and front_report.takes: the program accepts
+	// DESK_RULES.
+	DESK_HELLO_RULES = 1024,
 };

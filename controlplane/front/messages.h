@@ -5,9 +5,9 @@
 // struct front_report every second. struct front_replace goes both ways. Everything is little
 // endian.
 //
-// During an upgrade, one side may be of release 0.2, which knows only the first part of settings
-// and of reports. So a sender leaves the second part out if it is all zeros, and a receiver takes
-// both lengths.
+// During an upgrade, one side may be of release 0.2, which knows only the first part of
+// front_settings and front_report. So a sender leaves the second part out if it is all zeros, and a
+// receiver accepts both lengths.
 #pragma once
 
 #include "lib/net/address.h"
@@ -26,7 +26,7 @@ enum {
 	FRONT_PROXIES_MAX = 32,
 	FRONT_CONNECTIONS_MAX = 1000000,
 	FRONT_CERTIFICATES_MAX = 16,
-	FRONT_PEM_MAX = 48 * 1024, // chain and key of one certificate
+	FRONT_PEM_MAX = 48 * 1024, // bytes of one certificate's chain and key together
 };
 
 struct front_settings {
@@ -39,32 +39,33 @@ struct front_settings {
 	uint16_t ports[FRONT_PORTS_MAX];
 	uint16_t linger; // seconds for which a replaced front keeps serving
 	struct net_address listen[FRONT_LISTEN_MAX];
-	// The second part.
+	// The second part begins here. Release 0.2 does not know these members.
 	uint32_t tls13_only;
 	uint16_t extra_count, proxy_count;
-	struct net_endpoint extra[FRONT_EXTRA_MAX]; // [front] listen
+	// Further endpoints to listen on, from [front] listen.
+	struct net_endpoint extra[FRONT_EXTRA_MAX];
 	struct net_prefix proxies[FRONT_PROXIES_MAX];
 };
 enum { FRONT_SETTINGS_FIRST = offsetof(struct front_settings, tls13_only) };
 static_assert(FRONT_SETTINGS_FIRST == 352 && sizeof(struct front_settings) == 1224,
 	"crosses a process boundary");
 
-// PEM: the chain, then the key.
+// The message with one certificate. `pem` holds the chain and then the private key, both in PEM.
 struct front_certificate {
-	uint32_t chain, key; // bytes
+	uint32_t chain, key; // their lengths in bytes
 	char pem[];
 };
 static_assert(sizeof(struct front_certificate) == 8, "crosses a process boundary");
 
-// A new front sends this with a descriptor, to replace the running front. The control plane
-// forwards the message and the descriptor (handover.c).
+// The message by which a new relay-front asks to replace the running one. It carries a descriptor.
+// The control plane forwards both to the running relay-front (handover.c).
 struct front_replace {
 	uint32_t version;
 	uint32_t reserved;
 };
 static_assert(sizeof(struct front_replace) == 8, "crosses a process boundary");
 
-// Counters since the front's start. None identifies a client.
+// The counters of relay-front, which count from its start. No counter identifies a client.
 // clang-format off
 #define FRONT_COUNTERS(X) \
 	X(accepted) X(refused_full) X(refused_prefix) X(handshakes) X(handshakes_failed) X(handshakes_waited) \
@@ -84,20 +85,23 @@ static_assert((int)FRONT_COUNTER_COUNT <= (int)FRONT_COUNTERS_ROOM, "room for mo
 struct front_report {
 	uint32_t version;
 	uint32_t connections;
-	int32_t port_errors[FRONT_PORTS_MAX]; // errno: why a port is not served; 0: it is
-	uint32_t threads;                     // 0: an older front, which has one thread
-	int32_t rings_error;                  // errno: why the dataplane's rings cannot be used
-	int32_t certificate_error;            // errno: the certificates cannot be used
+	int32_t port_errors[FRONT_PORTS_MAX]; // errno of each port that is not served, else 0
+	uint32_t threads;          // number of threads; an older front sends 0, and has one
+	int32_t rings_error;       // errno: why the dataplane's rings cannot be used
+	int32_t certificate_error; // errno: the certificates cannot be used
 	uint64_t counters[FRONT_COUNTERS_ROOM];
-	uint64_t takes; // DESK_HELLO_PACES and _RULES; up to release 0.3 an unused counter
-	// The second part.
-	int32_t extra_errors[FRONT_EXTRA_MAX]; // as port_errors, of [front] listen
+	// Feature bits for the messages that this front accepts: DESK_HELLO_PACES and
+	// DESK_HELLO_RULES. Up to release 0.3, this member was an unused counter.
+	uint64_t takes;
+	// The second part begins here. Release 0.2 does not know this member.
+	int32_t extra_errors[FRONT_EXTRA_MAX];
 };
 enum { FRONT_REPORT_FIRST = offsetof(struct front_report, extra_errors) };
 static_assert(FRONT_REPORT_FIRST == 288 && sizeof(struct front_report) == 304,
 	"crosses a process boundary");
 
-// Returns how many bytes of a message to send, given the size of its first part.
+// Returns how many bytes of a message to send. That is `first`, the size of its first part, if all
+// later bytes are zero. Otherwise it is `whole`, the size of the struct.
 static inline size_t front_message_length(const void *message, size_t first, size_t whole)
 {
 	return sodium_is_zero((const uint8_t *)message + first, whole - first) ? first : whole;

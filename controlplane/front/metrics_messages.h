@@ -13,7 +13,7 @@
 enum {
 	METRICS_VERSION = 1,
 	METRICS_EVERY_MS = 10000,
-	METRICS_RELAYS_MAX = 12, // other relays to probe; each costs eleven series
+	METRICS_RELAYS_MAX = 12, // other relays to probe; each adds eleven Prometheus series
 	METRICS_TEXT_MAX = 128 * 1024,
 	METRICS_TROUBLE_SIZE = 120,
 };
@@ -28,14 +28,14 @@ enum metrics_calls {
 	METRICS_FAILING
 };
 
-// What the relay offers. A control plane of release 0.2 sends zeros.
+// The services that the relay offers to clients. A control plane of release 0.2 sends zeros.
 struct metrics_offer {
 	uint16_t udp_port;
 	uint8_t calls;       // enum metrics_calls
 	uint8_t hairpin;     // 1: [peers] lets two clients of this relay reach each other
-	uint8_t front;       // [front] enabled
-	uint8_t no_services; // 1: [services] is off; 0 before release 0.4
-	uint8_t site;        // 1: the control plane wants the findings of site_probe_messages.h
+	uint8_t front;       // the value of [front] enabled
+	uint8_t no_services; // 1 if [services] is off; releases before 0.4 always send 0
+	uint8_t site;        // 1 asks relay-front for its probe results (site_probe_messages.h)
 	uint8_t reserved;
 };
 
@@ -44,17 +44,19 @@ struct metrics_relay {
 	struct net_endpoint at;
 };
 
-// All strings are NUL-terminated.
+// The control plane's message with the metrics and the probe's settings. All strings are
+// NUL-terminated.
 struct metrics_message {
 	uint32_t version;
-	uint32_t log;                // [node] log
-	struct net_endpoint serve;   // where to serve metrics; NET_UNSPECIFIED: nowhere
-	struct net_endpoint self;    // where to probe this relay; NET_UNSPECIFIED: do not probe
-	char user[40], password[40]; // empty: the probe sends Binding requests
+	uint32_t log;              // the log level of [node] log
+	struct net_endpoint serve; // where to serve metrics; NET_UNSPECIFIED: nowhere
+	struct net_endpoint self;  // where to probe this relay; NET_UNSPECIFIED: do not probe
+	// The probe's TURN credentials. If they are empty, the probe sends STUN Binding requests.
+	char user[40], password[40];
 	struct metrics_relay relays[METRICS_RELAYS_MAX];
 	uint32_t relay_count;
 	uint32_t length;                    // bytes of text
-	char trouble[METRICS_TROUBLE_SIZE]; // why the relay is not ready; empty: it is
+	char trouble[METRICS_TROUBLE_SIZE]; // why the relay is not ready; empty if it is ready
 	struct metrics_offer offer;
 	char text[]; // series for Prometheus
 };

@@ -11,11 +11,11 @@
 
 enum { PAGE_REQUEST_MAX = 8192 };
 
-// Head and body of the HTTP answer, as page/answer writes them.
+// The page as a complete HTTP response, with head and body. The script page/answer generates it.
 extern const char front_page[];
 extern const size_t front_page_length;
 
-// The answer with status 503.
+// A complete HTTP response with status 503 (Service Unavailable).
 extern const char page_unavailable[];
 
 // Returns the size of front_page's HTTP head, including the empty line.
@@ -24,12 +24,14 @@ size_t page_head_size(void);
 bool page_is_request_start(uint8_t first);
 // Returns true if the beginning of a request names a path of relay-services.
 bool page_is_for_services(const uint8_t *request, size_t length);
-// Returns true if the head of a request has the Origin of a page on this machine.
+// Returns true if a request's Origin header names a page on this machine.
 bool page_has_local_origin(const uint8_t *head, size_t length);
-// Sets the contents of GET /health, which the page reads. tcp_port 0: no TCP port is open.
+// Sets the answer to GET /health, which the page's script reads. Pass tcp_port 0 if no TCP port is
+// open.
 void page_publish(const struct metrics_offer *offer, uint16_t tcp_port);
-// Sets the contents of GET /site, which the site's other machines read. Zeros disable that path.
+// Sets the answer to GET /site, from which the site's other machines read this machine's health. A
+// zeroed `standing` disables that path.
 void page_publish_standing(struct site_standing standing);
-// Returns the whole answer, which is valid until this thread's next call. Returns NULL if the
-// request is still incomplete.
+// Returns the complete HTTP response to a request, and sets *size. The response is valid until this
+// thread's next call. Returns NULL if the request is still incomplete.
 const char *page_answer(const uint8_t *request, size_t length, size_t *size);

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Probes the relay with two TURN clients. Each has an allocation, and every 100 ms the first sends
-// a datagram to the relayed address of the second. So it passes the relay twice, as a call between
-// two clients does. No I/O: datagrams and the time go in, datagrams come out. One thread.
+// Probes the relay with two TURN clients, each with an allocation. Every 100 ms, the first client
+// sends a datagram to the relayed address of the second. So the datagram passes the relay twice, as
+// in a call between two clients. The probe does no I/O: the caller passes in datagrams and the
+// time, and sends the probe's datagrams. One thread.
 //
 // Without a user name, or while a limit refuses their allocations, the probe sends Binding requests
 // instead.
@@ -20,7 +21,7 @@ enum {
 	PROBE_TICK_US = 100000,
 	PROBE_PATIENCE = 20, // ticks until a datagram counts as lost
 	PROBE_BUCKETS = 7,
-	PROBE_SLOTS = 3, // windows that count recent loss, ten seconds each
+	PROBE_SLOTS = 3, // number of ten-second windows over which recent loss is counted
 	PROBE_SLOT_TICKS = 100,
 };
 
@@ -30,18 +31,19 @@ extern const double probe_bounds[PROBE_BUCKETS];
 struct probe_histogram {
 	uint64_t buckets[PROBE_BUCKETS + 1];
 	uint64_t lost;
-	double seconds; // the sum over all datagrams that arrived
+	double seconds; // sum of the delays of all datagrams that arrived
 };
 void probe_histogram_add(struct probe_histogram *histogram, uint64_t microseconds);
 
 struct probe_client {
-	struct net_endpoint relayed; // port 0: no allocation
-	uint16_t asked;              // method of the pending request; 0: none
+	struct net_endpoint relayed; // its relayed address; the port is 0 without an allocation
+	uint16_t asked;              // STUN method of the pending request, or 0
 	uint8_t transaction[STUN_TRANSACTION_LENGTH];
 	uint64_t asked_us, wait_us;          // no request is sent before wait_us
-	uint64_t refreshed_us, permitted_us; // permitted_us 0: no permission yet
-	bool limited;                        // a limit has refused it, and it has no permission yet
-	bool challenged;                     // realm, nonce and key are known
+	uint64_t refreshed_us, permitted_us; // permitted_us is 0 until the client has a permission
+	// A limit of the relay has refused this client, which has no TURN permission yet.
+	bool limited;
+	bool challenged; // realm, nonce and key are known
 	char realm[129], nonce[129];
 	struct stun_key key;
 };
@@ -51,15 +53,16 @@ struct probe {
 	void (*send)(void *context, unsigned client, const uint8_t *datagram, size_t length);
 	enum net_family family;
 	char user[40], password[40];
-	bool wanted; // false: the allocations are released
+	bool wanted; // false after probe_end: the clients release their allocations
 	bool stuck;  // Allocate got 437 (Allocation Mismatch): the clients need new sockets
 	struct probe_client clients[PROBE_CLIENTS];
 	uint64_t begun_us;
-	uint8_t mark[8];                  // identifies our datagrams
-	uint64_t sent_us[PROBE_PATIENCE]; // send time by datagram number; 0: it has arrived
-	uint32_t number;                  // of the next datagram
-	unsigned missing;                 // datagrams lost since the last arrival
-	bool has_heard;                   // a datagram has arrived in this round
+	uint8_t mark[8]; // bytes by which the probe recognises its own datagrams
+	// Send time of each recent datagram, by its number. It becomes 0 when the datagram arrives.
+	uint64_t sent_us[PROBE_PATIENCE];
+	uint32_t number;  // sequence number of the next datagram
+	unsigned missing; // datagrams lost since the last arrival
+	bool has_heard;   // a datagram has arrived since the last probe_round
 	struct probe_histogram histogram;
 	struct {
 		unsigned sent, lost;
@@ -72,7 +75,8 @@ void probe_begin(struct probe *probe, enum net_family family, const char *user,
 	const char *password, uint64_t now_us);
 // Releases the allocations. Keep calling probe_tick until probe_idle returns true.
 void probe_end(struct probe *probe);
-// Resumes with the allocations that probe_end has not released yet. Forgets recent loss.
+// Restarts probing after probe_end, and reuses the allocations that are not released yet. Resets
+// the count of recent loss.
 void probe_resume(struct probe *probe, uint64_t now_us);
 bool probe_idle(const struct probe *probe);
 void probe_tick(struct probe *probe, uint64_t now_us);
@@ -80,6 +84,7 @@ void probe_take(struct probe *probe, unsigned client, const uint8_t *datagram, s
 	uint64_t now_us);
 // Returns the loss of the last 20 to 30 s in thousandths, or -1 if nothing was sent yet.
 int probe_loss(const struct probe *probe);
-// Returns true if a datagram has passed and a request was granted since the last call. Makes the
-// first client refresh its allocation, so each round needs the control plane, too.
+// Returns true if, since the last call, a datagram has passed the relay and the relay has granted a
+// request. Also makes the first client refresh its allocation, so that the next result tests the
+// control plane, too.
 bool probe_round(struct probe *probe);

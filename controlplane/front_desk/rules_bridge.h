@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Passes the guard's rules to relay-front or relay-services. Main thread.
+// Passes the rules that block or allow source addresses to relay-front or relay-services. Main
+// thread only.
 #pragma once
 
 #include "controlplane/front/blocklist_messages.h"
 #include "controlplane/service.h"
 
-// Sends the rules unless *sent is their version. Updates *sent only after a success, so that the
-// next call tries again.
+// Sends the rules over the socket `to`, unless *sent already equals their version. Updates *sent
+// only after a success, so that the next call tries again.
 void rules_bridge_send(const struct service_rules *rules, int to, uint64_t *sent);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The tables of `relayctl guard`: what was dropped and why, the limits, and the rules. relayctl
-// includes this file, too, for the structs of an older control plane (relayctl/ask_older.c). So no
-// member of a struct is trusted.
+// Builds the tables of `relayctl guard`: what was dropped and why, the limits, and the rules.
+// relayctl includes this file, too, to format the structs that an older control plane sends
+// (relayctl/ask_older.c). So this code trusts no member of a struct.
 #pragma once
 
 #include "controlplane/admin/table.h"
@@ -13,8 +13,8 @@
 // A reason to drop a packet, and its counters in the XDP programs and in the workers.
 static const struct guard_reason {
 	const char *key, *text;
-	const char *xdp;        // NULL: only workers detect this reason
-	const char *workers[2]; // names of drops or events
+	const char *xdp;        // name of the XDP counter; NULL if only workers detect this reason
+	const char *workers[2]; // names of the workers' drop or event counters
 } guard_reasons[] = {
 	{"blocked", "source is blocked", "steer_drop_blocked", {"blocked"}},
 	{"source", "invalid source address", "steer_drop_source", {"bad_relayed_source"}},
@@ -52,7 +52,8 @@ static inline bool guard_counter_is(const struct api_counter *counter, const cha
 	return name && strncmp(counter->name, name, sizeof(counter->name)) == 0;
 }
 
-// Adds a counter of `relayctl stats` to its reason, if it has one.
+// Adds a counter of `relayctl stats` to the total of its drop reason. Ignores a counter that
+// belongs to no reason.
 static inline void guard_facts_count(struct guard_facts *facts, const struct api_counter *counter)
 {
 	if (counter->kind != API_COUNTER_DROP && counter->kind != API_COUNTER_EVENT)
@@ -149,7 +150,7 @@ static inline void guard_table_rule(struct admin_table *table, const struct api_
 		rule->origin == API_GUARD_CONFIGURED ? "configuration" : "relayctl");
 }
 
-// Sorts the rules, and adds the three tables.
+// Sorts the rules, and adds the tables of drops, limits and rules to the answer.
 static inline void guard_table_all(struct admin_table *table, struct guard_facts *facts)
 {
 	guard_table_drops(table, facts);

@@ -17,10 +17,10 @@ struct node_key {
 	uint8_t public_key[32];
 };
 
-// Reads the key. Creates the key and the folder `state` if they are missing. Returns 0 or a
-// negative errno. On failure, zeroes *key and writes the fault and its remedy to `trouble`. -EPERM:
-// another user owns the file. -EACCES: other users have access. -EINVAL: it is not a regular file
-// of 32 bytes. Other errors come from system calls.
+// Reads the relay's key from the folder `state`. Creates the key and the folder if they are
+// missing. Returns 0 or a negative errno. On failure, zeroes *key and writes the fault and its
+// remedy to `trouble`. -EPERM: another user owns the file. -EACCES: other users have access.
+// -EINVAL: it is not a regular file of 32 bytes. Other errors come from system calls.
 int node_key_open(const char *state, struct node_key *key, char trouble[static NODE_KEY_TEXT_SIZE]);
 // Copies the key into `pair` for handshakes of trunks and circuits, and returns `pair`. Returns
 // NULL if key is NULL, or if this CPU cannot run these handshakes. The caller wipes `pair`.

@@ -1,35 +1,41 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Rows in which a service describes its messages from the dataplane: the events that it takes, and
-// the answers that it asks for. The link knows none of them. It checks each message against its
-// row, so a service never reads a message of the wrong size. One thread (the event loop's).
+// Tables in which a service describes its messages from the dataplane: the events that it handles,
+// and the answers to its requests. The link to the dataplane has no built-in knowledge of these
+// messages. It checks each message against its table row, so a service never reads a message of the
+// wrong size. Only the event loop's thread uses them.
 #pragma once
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-// A message that the dataplane sends without a request. A row of zeros ends a table.
+// A table row that describes an event: a message that the dataplane sends without a request. A row
+// of zeros ends a table.
 struct dataplane_event {
 	uint32_t type; // enum api_type
-	uint32_t size; // of its struct; 0: the event is empty
+	uint32_t size; // size of the event's struct; 0 if the event has no payload
 	bool has_packet;
-	uint32_t length_at; // has_packet: the offset of the uint16_t that counts the packet's bytes
-	// Handles one event. packet points behind the struct. Both are wiped after the call.
+	// If has_packet is set: the offset, in the event's struct, of the packet's uint16_t length.
+	uint32_t length_at;
+	// Handles one event. `message` is the event's struct, and `packet` points to the bytes
+	// after it. Both are wiped after the call.
 	void (*take)(void *self, const void *message, const uint8_t *packet);
 };
 
 // clang-format off
 #define DATAPLANE_EVENT(type, layout, take) {(type), sizeof(layout), false, 0, (take)}
 #define DATAPLANE_EMPTY_EVENT(type, take) {(type), 0, false, 0, (take)}
-// The struct has a member `uint16_t length`, and a packet of so many bytes follows it.
+// Makes the row for an event that carries a packet. The struct `layout` has a member `uint16_t
+// length`, and a packet of that length follows the struct.
 #define DATAPLANE_PACKET_EVENT(type, layout, take) \
 	{(type), sizeof(layout), true, offsetof(layout, length), (take)}
 // clang-format on
 
-// The payload of an answer. An empty answer needs no row. A row of zeros ends a table.
+// A table row that describes the payload of the dataplane's answer to one request type. An empty
+// answer needs no row. A row of zeros ends a table.
 struct dataplane_layout {
 	uint32_t type; // enum api_type
-	uint32_t size; // of the answer, or of each item of a list
+	uint32_t size; // bytes of the answer, or of each item if is_list is set
 	bool is_list;
 };
 
@@ -44,6 +50,6 @@ struct dataplane_layout {
 int dataplane_event_deliver(const struct dataplane_event *table, void *self, uint32_t type,
 	const void *message, uint32_t size);
 
-// Returns the row of a type, or NULL. table may be NULL.
+// Returns the table's row for this message type, or NULL if it has none. table may be NULL.
 const struct dataplane_layout *dataplane_layout_find(
 	const struct dataplane_layout *table, uint32_t type);

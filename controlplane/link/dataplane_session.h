@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The protocol state of one connection to the dataplane, without I/O. It turns received datagrams
 // into callbacks for events and answers, and requests into datagrams to send. Requests in flight
-// and bytes to send are both bounded. Every buffer that held a message is wiped once the message
-// has been handled or sent, since punted packets and installs carry clients' addresses. One thread
-// (the event loop's).
+// and bytes to send are both bounded. Every buffer is wiped once its message has been handled or
+// sent, because packets and table updates carry clients' addresses. Only the event loop's thread
+// uses a session.
 #pragma once
 
 #include "controlplane/link/dataplane_message.h"
@@ -14,10 +14,11 @@
 #include <stdint.h>
 
 enum {
-	DATAPLANE_REQUESTS_MAX = 8192,  // in flight; a power of two
-	DATAPLANE_REQUESTS_BULK = 4096, // the share of bulk senders (the routing mirror)
-	DATAPLANE_BATCHES_MAX = 32,     // datagrams waiting to be sent
-	DATAPLANE_BATCHES_BULK = 8,     // above this, bulk senders wait
+	DATAPLANE_REQUESTS_MAX = 8192, // requests in flight; a power of two
+	// Lower limit of requests in flight for bulk senders, such as the routing mirror.
+	DATAPLANE_REQUESTS_BULK = 4096,
+	DATAPLANE_BATCHES_MAX = 32, // datagrams waiting to be sent
+	DATAPLANE_BATCHES_BULK = 8, // bulk senders wait while more datagrams than this are queued
 	DATAPLANE_ANSWER_TIMEOUT_MS = 10000,
 	DATAPLANE_AHEAD = 8,
 };
@@ -27,11 +28,11 @@ struct dataplane_answer {
 	uint32_t id;
 	uint32_t type;
 	int result;             // 0 or a negative errno; -ENOTCONN when the connection ended first
-	bool last;              // no more answers to this request
+	bool last;              // true if this is the last answer to the request
 	const uint8_t *payload; // borrowed, 8-byte aligned
-	uint32_t size;          // 0 in the last answer of a stream
-	// For prefetching in a stream: the unaligned payload that comes DATAPLANE_AHEAD answers
-	// later. NULL if it is not known.
+	uint32_t size;          // bytes of payload; 0 in the last answer of a stream
+	// In a stream, the payload of the answer that comes DATAPLANE_AHEAD answers later, so that
+	// the callback can prefetch. It is not aligned. NULL if it is not known.
 	const uint8_t *ahead;
 };
 
@@ -57,8 +58,9 @@ struct dataplane_session;
 struct dataplane_session *dataplane_session_create(const struct dataplane_events *events);
 void dataplane_session_free(struct dataplane_session *session);
 
-// Begins a connection by queueing hello. The session must be new or ended. Offers API_VERSION, or
-// the previous version after a refusal. Returns false if memory runs out.
+// Begins a connection by queueing the hello message. The session must be new or ended. The hello
+// offers API_VERSION, or the previous version if the dataplane has refused that. Returns false if
+// memory runs out.
 bool dataplane_session_begin(struct dataplane_session *session, uint64_t now_ms);
 // Ends the connection. Wipes unsent messages, and fails pending requests with -ENOTCONN. Their
 // callbacks cannot make new requests.
@@ -76,7 +78,7 @@ int dataplane_session_receive(
 
 // Queues a request, and returns its id. `callback` gets the answers; NULL discards them. Returns 0
 // if there is no connection, the queue is full, or the API version lacks the type (api_type_since).
-// Bulk requests have a lower queue limit.
+// With `bulk` set, a lower queue limit applies, which leaves space for other requests.
 uint32_t dataplane_session_request(struct dataplane_session *session, enum api_type type,
 	const void *payload, uint32_t size, bool bulk, dataplane_callback callback, void *context);
 // Queues part1 and part2 as one message that gets no answer (API_PACKET_SEND). Returns false if the
@@ -91,9 +93,9 @@ bool dataplane_session_has_room(const struct dataplane_session *session);
 const uint8_t *dataplane_session_output(struct dataplane_session *session, size_t *size);
 void dataplane_session_sent(struct dataplane_session *session);
 
-// Advances the session's clock. Call it about once a second. Returns true if a request has waited
-// DATAPLANE_ANSWER_TIMEOUT_MS, and no part of a snapshot has arrived meanwhile. The caller must
-// then end the connection.
+// Advances the session's clock. Call it about once a second. Returns true on a timeout, and the
+// caller must then end the connection. A timeout means that a request has waited
+// DATAPLANE_ANSWER_TIMEOUT_MS, and no part of an allocation snapshot has arrived meanwhile.
 bool dataplane_session_tick(struct dataplane_session *session, uint64_t now_ms);
 
 // Reports that this process was paused for `ms`. That time does not count towards the timeout.

@@ -4,7 +4,7 @@
 
 #include <linux/inet_diag.h>
 
-// Returns 1 if a TCP connection with port 179 is established, 0 if none is, or a negative errno.
-// Zero `last` before the first call. It caches the connection, because a search walks all TCP
-// sockets.
+// Returns 1 if a TCP connection with port 179 (BGP) is established, 0 if none is, or a negative
+// errno. `last` caches the connection that was found, because a search walks all TCP sockets. Zero
+// it before the first call.
 int bgp_is_connected(struct inet_diag_msg *last);

@@ -16,58 +16,70 @@ enum {
 	CERTIFICATE_OWN = CONFIG_CERTIFICATES_MAX,
 };
 
-// A chain and its key in PEM. The struct owns both buffers.
+// A certificate chain and its private key, both in PEM. The struct owns both buffers.
 struct certificate {
 	char *chain, *key;
 	size_t chain_length, key_length;
-	unsigned line; // index in [front] certificate; CERTIFICATE_OWN: the relay made it
+	// Index among the lines of [front] certificate, or CERTIFICATE_OWN if the relay generated
+	// it.
+	unsigned line;
 	struct config_certificate paths;
-	char lost_name[CERTIFICATE_NAME_SIZE]; // a name that only an earlier certificate had, or ""
-	// certificates_review fills in the rest. The times hold for the chain as a whole.
+	// A host name that an earlier certificate covered and this one does not, or "".
+	char lost_name[CERTIFICATE_NAME_SIZE];
+	// certificates_review fills in the members from here on. The validity times in `facts` hold
+	// for the chain as a whole.
 	struct service_certificate facts;
 	bool issuer_ends_first; // an intermediate expires before the server's certificate
-	unsigned faults;        // bits; 0: clients accept it while it is valid
+	// A bit for each reason for which clients refuse the certificate, apart from its validity
+	// times.
+	unsigned faults;
 };
 
 struct certificates {
 	struct certificate list[CONFIG_CERTIFICATES_MAX];
 	unsigned count;
-	// For each line of [front] certificate: why its files are unusable. Empty: they are in
-	// `list`.
+	// For each line of [front] certificate, a text that says why its files are unusable. The
+	// text is empty if the certificate is usable, and so is in `list`.
 	char troubles[CONFIG_CERTIFICATES_MAX][CERTIFICATES_TEXT_SIZE];
 };
 
-// Returns true if the unit of relay-controlplane hides the file (ProtectHome).
+// Returns true if the systemd unit of relay-controlplane hides the file from it (ProtectHome).
 bool certificate_file_is_hidden(const char *file);
-// Reads one pair of files. Returns 0, or a negative errno with the fault and its remedy in
-// `trouble`, which is NULL or has CERTIFICATES_TEXT_SIZE bytes. *out may be reused after an error.
+// Reads and checks a certificate from the files at the paths `chain` and `key`. Returns 0, or a
+// negative errno with the fault and its remedy in `trouble`. `trouble` is NULL or has
+// CERTIFICATES_TEXT_SIZE bytes. *out may be reused after an error.
 int certificate_read(const char *chain, const char *key, struct certificate *out, char *trouble);
-// Do the two steps of certificate_read: read the bytes, and check that they are a whole pair.
+// Reads the two files without checking their contents. This is the first step of certificate_read.
 int certificate_load(const char *chain, const char *key, struct certificate *out, char *trouble);
+// Checks that the loaded chain is complete and matches the key. This is the second step of
+// certificate_read.
 int certificate_check(
 	const char *chain, const char *key, struct certificate *loaded, char *trouble);
-// Reads and reviews the certificates of [front]. *out always gets the usable ones. Returns 0, or
-// the negative errno and the fault of the first unusable one.
+// Reads the certificates that [front] names, and runs certificates_review on them. *out always gets
+// the usable certificates. Returns 0, or the negative errno of the first unusable certificate, with
+// its fault in `trouble`.
 int certificates_read(const struct config *config, struct certificates *out,
 	char trouble[static CERTIFICATES_TEXT_SIZE]);
-// Return true if both have the same chains and keys in the same order.
+// These two functions return true if a and b have the same chains and keys, in the same order.
 bool certificate_equal(const struct certificate *a, const struct certificate *b);
 bool certificates_equal(const struct certificates *a, const struct certificates *b);
-// Copies the chain, the key and their paths, but not the review. Returns 0 or -ENOMEM.
+// Copies the chain, the key and their paths, but not the results of certificates_review. Returns 0
+// or -ENOMEM.
 int certificate_copy(const struct certificate *from, struct certificate *out);
-// Wipe and free the PEM buffers.
+// These two functions wipe and free the PEM buffers.
 void certificate_clear(struct certificate *certificate);
 void certificates_clear(struct certificates *certificates);
 
 // ---- certificate_review.c ----
 
-// Finds the name, times and faults of each certificate. Reads the machine's trusted authorities, or
-// those of the file $SSL_CERT_FILE.
+// Fills in the name, validity times and faults of each certificate. For that, it reads the
+// machine's trusted CAs, or those in the file $SSL_CERT_FILE.
 void certificates_review(struct certificate *list, unsigned count);
-// Sets next->lost_name if `next` is not valid for a name that `old` has, or has lost.
+// Checks that the certificate `next` covers each host name of its predecessor `old`, including
+// old->lost_name. Stores a name that is not covered in next->lost_name.
 void certificate_compare_names(const struct certificate *old, struct certificate *next);
-// Warns of each reason for which clients refuse a configured certificate, or soon will. now_s: UNIX
-// time.
+// Adds a warning for each reason for which clients refuse a configured certificate, or soon will.
+// now_s is the UNIX time.
 void certificate_warn(
 	const struct certificate *certificate, uint64_t now_s, struct warnings *warnings);
 // Calls certificate_warn for each certificate, and warns of configured files that are unusable.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Compares a configuration with the machine. Each warning names the command that fixes it.
-// `relayctl config check`, `relayctl setup` and `relayctl status` share these checks. No I/O.
+// Compares a configuration with the machine, and adds a warning for each mismatch. Each warning
+// names the command that fixes it. `relayctl config check`, `relayctl setup` and `relayctl status`
+// share these checks. No I/O.
 #pragma once
 
 #include "controlplane/machine/machine.h"
@@ -14,8 +15,8 @@ struct footprint machine_footprint(const struct machine *machine, const struct c
 void machine_check(
 	const struct machine *machine, const struct config *config, struct warnings *warnings);
 
-// Runs the checks that apply only before the start: memory and hugepages, CPUs, interfaces that are
-// missing or down, listen addresses, the firewall, and the listen ports of a socket port. A running
-// relay holds or watches these itself.
+// Runs the checks that apply only before the relay starts. They cover memory, hugepages, CPUs,
+// missing or down interfaces, listen addresses and the firewall. For a port of type socket, they
+// also cover the UDP listen ports. A running relay holds or watches these resources itself.
 void machine_check_start(
 	const struct machine *machine, const struct config *config, struct warnings *warnings);

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The interface that holds a site's entrances. It is one end of a veth pair, so it has a carrier
-// while the other end is up. A routing daemon announces its addresses while it has a carrier. Each
-// function asks the kernel by netlink and waits for it. Changes need CAP_NET_ADMIN.
+// Manages the interface that holds a site's entrances: the addresses that all machines of the site
+// announce. The interface is one end of a veth pair, so it has a carrier while the other end is up.
+// A routing daemon announces its addresses while it has a carrier. Each function asks the kernel by
+// netlink and waits for the answer. Changes need CAP_NET_ADMIN.
 //
-// A second pair, entrance-rankN, has the same addresses. Its name tells BIRD the machine's rank. It
-// never has a carrier, so a routing daemon that knows no ranks ignores it. Its addresses expire
-// unless they are renewed, so a control plane that hangs loses its rank.
+// A second veth pair, entrance-rankN, has the same addresses. Its name tells BIRD the machine's
+// rank N, which sets the preference of its routes. This pair never has a carrier, so a routing
+// daemon that knows no ranks ignores it. Its addresses expire unless they are renewed, so a machine
+// whose control plane hangs loses its rank.
 #pragma once
 
 #include "lib/net/address.h"
@@ -17,23 +19,24 @@
 
 enum { ENTRANCE_RANKS = 4 };
 
-// Creates the veth pair with these addresses and without a carrier, and replaces an earlier pair.
-// Returns 0 or a negative errno.
+// Creates the veth pair of ENTRANCE_LINK with these addresses and without a carrier. Replaces an
+// earlier pair. Returns 0 or a negative errno.
 int entrance_make(const struct net_address *addresses, unsigned count);
-// Switches the carrier. Returns 0 or a negative errno; -ENODEV: there is no such pair.
+// Turns the carrier of ENTRANCE_LINK on or off. Returns 0 or a negative errno, which is -ENODEV if
+// the veth pair does not exist.
 int entrance_switch(bool on);
-// Returns 1 with a carrier, 0 without, or a negative errno.
+// Returns 1 if ENTRANCE_LINK has a carrier, 0 if it has none, or a negative errno.
 int entrance_carrier(void);
-// Restores each address that is missing or has lost its local route. Returns how many it restored,
-// or a negative errno.
+// Restores each of these addresses that ENTRANCE_LINK lacks, or that has lost its local route.
+// Returns how many it restored, or a negative errno.
 int entrance_restore(const struct net_address *addresses, unsigned count);
 
-// Creates the veth pair of a rank, and then deletes the pairs of the other ranks. Returns 0 or a
-// negative errno.
+// Creates the veth pair entrance-rankN, whose name tells BIRD this machine's routing preference N.
+// Then deletes the pairs of the other ranks. Returns 0 or a negative errno.
 int entrance_make_rank(unsigned rank, const struct net_address *addresses, unsigned count);
-// Extends the lifetime of a rank's addresses by a few seconds. Returns 0 or a negative errno;
-// -ENODEV: the pair is gone.
+// Extends the lifetime of the addresses on the veth pair entrance-rankN by a few seconds. Returns 0
+// or a negative errno, which is -ENODEV if the pair is gone.
 int entrance_renew_rank(unsigned rank, const struct net_address *addresses, unsigned count);
-// Deletes the veth pairs of all ranks but `kept`. ENTRANCE_RANKS keeps none. Returns how many it
-// deleted, or a negative errno.
+// Deletes each veth pair entrance-rankN except that of the rank `kept`. Pass ENTRANCE_RANKS to
+// delete all. Returns how many it deleted, or a negative errno.
 int entrance_drop_ranks(unsigned kept);

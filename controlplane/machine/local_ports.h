@@ -9,29 +9,32 @@
 
 enum {
 	LOCAL_PORTS_LEAST = 4096,   // fewest ports that the host keeps for its own connections
-	LOCAL_PORTS_WANTED = 16384, // ports that the host gets if its range has to grow
+	LOCAL_PORTS_WANTED = 16384, // ephemeral ports to aim for if the kernel's range has to grow
 	LOCAL_PORTS_LOWEST = 10240, // programs listen on fixed ports below this number
 };
 
 #define LOCAL_PORTS_RANGE_FILE    "/proc/sys/net/ipv4/ip_local_port_range"
 #define LOCAL_PORTS_RESERVED_FILE "/proc/sys/net/ipv4/ip_local_reserved_ports"
 
-// The kernel gives a new socket a port from first to last that is not reserved.
+// The kernel's settings for ephemeral ports. A new socket gets a port from `first` to `last` that
+// is not in `reserved`.
 struct local_ports {
 	struct port_set reserved;
 	unsigned first, last;
 };
 
-// Reads the settings of this network namespace. Returns 0 or a negative errno.
+// Reads the ephemeral port settings of this network namespace. Returns 0 or a negative errno.
 int local_ports_read(struct local_ports *out);
 
-// Counts the ports from first to last that the kernel may pick. `range` is the text of
-// net.ipv4.ip_local_port_range ("32768\t60999"). `reserved` is the text of
-// net.ipv4.ip_local_reserved_ports ("49152-65535,8080", or empty). Malformed text names no port.
+// Counts the ports from `first` to `last` that the kernel may pick as ephemeral ports. `range` is
+// the text of net.ipv4.ip_local_port_range ("32768\t60999"). `reserved` is the text of
+// net.ipv4.ip_local_reserved_ports ("49152-65535,8080", or empty). Malformed text counts as naming
+// no port.
 unsigned local_ports_overlap(
 	const char *range, const char *reserved, uint16_t first, uint16_t last);
 
-// Returns where the kernel's range first-last has to begin so that it keeps enough ports when
-// `reserved` replaces `before`. 0: it cannot keep enough.
+// Computes a new start for the kernel's ephemeral port range `first` to `last`, when its reserved
+// ports change from `before` to `reserved`. Returns `first` if enough ports remain, a lower port if
+// the range has to grow, or 0 if growing does not help.
 unsigned local_ports_range_start(const struct port_set *before, const struct port_set *reserved,
 	unsigned first, unsigned last);

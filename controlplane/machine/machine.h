@@ -29,23 +29,24 @@ enum machine_rights {
 struct machine_interface {
 	struct interface_facts facts;
 	enum machine_xdp xdp;
-	char bus[MACHINE_DRIVER_SIZE]; // "0000:01:00.0"; "": not a NIC
-	int numa_node;                 // -1: the machine has one node only, or it is not known
-	char cpus[MACHINE_CPUS_SIZE];  // of that node: "0-15,32-47"
-	bool whole;                    // DPDK can drive the NIC once it is bound to vfio-pci
-	const char *not_whole;         // why DPDK cannot; NULL: it can, or it is no NIC
-	int master;                    // index; 0: none
-	int lower;                     // the parent interface of a VLAN
+	char bus[MACHINE_DRIVER_SIZE]; // PCI address, such as "0000:01:00.0"; empty if it is no NIC
+	int numa_node; // the NIC's NUMA node; -1 if it is unknown, or there is only one
+	char cpus[MACHINE_CPUS_SIZE]; // the CPUs of that NUMA node, such as "0-15,32-47"
+	bool whole;                   // DPDK can drive the NIC once it is bound to vfio-pci
+	// Why DPDK cannot drive the NIC. NULL if it can, or if the interface is no NIC.
+	const char *not_whole;
+	int master; // index of its master interface, such as a bond or bridge, or 0
+	int lower;  // for a VLAN, the index of its parent interface
 };
 
 struct machine_address {
 	struct net_address address;
-	int interface; // index
+	int interface; // index of the interface that has the address
 	// True if clients may be given this address: it is not link-local, temporary (RFC 8981),
 	// tentative or deprecated.
 	bool lasting;
-	// Index of the interface by which the kernel sends from this address to the Internet. 0: it
-	// has no such route.
+	// Index of the interface through which the kernel sends from this address to the Internet,
+	// or 0 if there is no such route.
 	int way_out;
 };
 
@@ -54,34 +55,36 @@ struct machine {
 	size_t interface_count;
 	struct machine_address *addresses;
 	size_t address_count;
-	struct net_endpoint *sockets; // UDP, sockets.h
+	struct net_endpoint *sockets; // local endpoints of the host's UDP sockets (sockets.h)
 	size_t socket_count;
 	char local_ports[32];      // sysctl net.ipv4.ip_local_port_range
-	char reserved_ports[4096]; // and ip_local_reserved_ports
+	char reserved_ports[4096]; // sysctl net.ipv4.ip_local_reserved_ports
 	unsigned cpus;             // number of CPUs that this process may use
-	uint64_t memory_mib;       // available; 0: not known
+	uint64_t memory_mib;       // available memory; 0 if it is not known
 	unsigned hugepages;        // free pages of 2 MiB
 	bool masquerades;          // the host forwards packets, and tracks their connections
 	bool lacks_clmul;          // the CPU has no PCLMULQDQ
 	bool numa;                 // the host has several NUMA nodes
 	bool iommu;
-	bool vfio;     // the module vfio-pci is there
+	bool vfio;     // the kernel module vfio-pci is available
 	bool filtered; // a packet filter checks incoming packets
 	enum machine_rights rights;
 	bool dataplane_runs; // a running dataplane already holds its memory and sockets
 };
 
-// Reads the facts that a running relay watches. Returns 0, or a negative errno if the interfaces or
-// addresses cannot be read. Other unknown facts stay 0. Call machine_forget in either case.
+// Reads the facts about the machine that a running relay monitors. Returns 0, or a negative errno
+// if the interfaces or addresses cannot be read. Other unknown facts stay 0. Free *out with
+// machine_forget, also after a failure.
 int machine_read(struct machine *out, bool with_sockets);
-// Works like machine_read, and adds the facts for a start: XDP support, firewall, CPUs, memory and
-// rights.
+// Works like machine_read, and also reads the facts that matter before the relay starts: XDP
+// support, firewall, CPUs, memory and privileges.
 int machine_read_whole(struct machine *out);
-// Sets dataplane_runs. run: [node] run. A folder that this user cannot enter counts as in use.
+// Sets machine->dataplane_runs if dataplane.sock exists in the folder `run` ([node] run). Also sets
+// it if this user may not enter that folder.
 void machine_read_dataplane(struct machine *machine, const char *run);
 void machine_forget(struct machine *machine);
 
-// Finds an interface. Returns NULL if there is none.
+// These functions look up an interface or an address. They return NULL if the machine lacks it.
 const struct machine_interface *machine_find(const struct machine *machine, const char *name);
 const struct machine_interface *machine_find_index(const struct machine *machine, int index);
 const struct machine_address *machine_find_address(

@@ -4,8 +4,8 @@
 
 #include "controlplane/machine/machine.h"
 
-// Append the kernel's interfaces or addresses to *out. Return 0 or a negative errno. -EINTR: the
-// list changed during the dump.
+// These two functions append the kernel's interfaces or addresses to *out. They return 0 or a
+// negative errno, which is -EINTR if the list changed during the netlink dump.
 int network_read_interfaces(struct machine *out);
 int network_read_addresses(struct machine *out);
 

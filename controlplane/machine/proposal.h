@@ -10,20 +10,23 @@
 
 enum { PROPOSAL_ERROR_SIZE = 512 };
 
-// Comments that explain a slower port type. They show a later run that the operator did not choose
-// that type.
+// Comments that proposal_write puts into the file to explain a slower port type. A later run that
+// finds them knows that the operator did not choose that type.
 #define PROPOSAL_SOCKETS "Ordinary UDP sockets, which need no privileges."
 #define PROPOSAL_NO_XDP  " leads to the clients. AF_XDP would be faster, but: "
 
 struct proposal_wish {
-	const struct config *kept; // its tables have to fit into the memory; NULL: the defaults
-	bool keeps_threads;        // keep [front] threads of `kept`
-	const char *const
-		*interfaces; // to serve on; those that lead to the Internet if there are none
+	// The existing configuration, whose tables must fit into the proposed memory. With NULL,
+	// the default table sizes apply.
+	const struct config *kept;
+	bool keeps_threads; // keep [front] threads of `kept`
+	// The names of the interfaces to serve on. If the list is empty, the proposal takes the
+	// interfaces that lead to the Internet.
+	const char *const *interfaces;
 	size_t interface_count;
-	enum machine_rights fastest; // limits the port type
-	unsigned workers;            // 0: as many as fit
-	bool cards;                  // DPDK takes over each NIC that it can drive
+	enum machine_rights fastest; // the fastest port type that may be proposed
+	unsigned workers;            // number of workers; 0 proposes as many as fit
+	bool cards;                  // let DPDK take over each NIC that it can drive
 	// The external address of each family, if the machine is behind a NAT: an address, a
 	// host name, or empty.
 	char external[2][CONFIG_HOST_SIZE];
@@ -31,11 +34,13 @@ struct proposal_wish {
 
 enum proposal_lack {
 	PROPOSAL_LACKS_NOTHING,
-	PROPOSAL_LACKS_FAMILY, // clients reach the relay by the other family only
+	PROPOSAL_LACKS_FAMILY, // clients reach the relay only by the other IP version
 	PROPOSAL_LACKS_ALL,    // clients cannot reach the relay at all
 };
 
-// Tells if a family has only private addresses, and the wish has no external one for it.
+// Checks whether an address family needs an external address. It does if the machine has only
+// private addresses of that family, and `wish` names no external one. Returns the effect on
+// clients.
 enum proposal_lack proposal_lacks_external(
 	const struct machine *machine, const struct proposal_wish *wish, enum net_family family);
 
@@ -43,10 +48,11 @@ enum proposal_lack proposal_lacks_external(
 // proposal.
 const char *proposal_lacks_rights(const struct machine *machine, const struct proposal_wish *wish);
 
-// Tells if a comment has a reason that proposal_write gives for a port, an address or a size.
+// Returns true if a comment in a configuration file is one of the explanations that proposal_write
+// generates for a port, an address or a size.
 bool proposal_is_reason(const char *comment, size_t length);
 
-// Writes the configuration. Returns 0, or -errno and one line in error; -ENODEV: the relay cannot
-// serve here.
+// Writes the proposed configuration to `out`. Returns 0, or a negative errno and a one-line message
+// in `error`. -ENODEV means that the relay cannot serve on this machine.
 int proposal_write(const struct machine *machine, const struct proposal_wish *wish, FILE *out,
 	char error[static PROPOSAL_ERROR_SIZE]);

@@ -8,18 +8,21 @@
 
 struct warnings;
 
-// The APNs keys, then the FCM keys. Holds secrets. Zeros: nothing was read yet.
+// The keys for push providers: first those for APNs, then those for FCM. The struct holds secrets.
+// A zeroed struct means that nothing was read yet.
 struct push_keys {
 	struct push_key {
-		char path[sizeof(
-			((struct config_push *)0)->fcm[0])]; // empty: there is no such line
+		// Empty if no key is configured for this slot.
+		char path[sizeof(((struct config_push *)0)->fcm[0])];
 		char text[8192];
 		int error; // the errno of reading the file
 		enum { PUSH_KEY_UNUSABLE, PUSH_KEY_GOOD, PUSH_KEY_KEPT } state;
 	} list[2 * CONFIG_PUSH_APPS];
 };
 
-// Reads all files. If one is unusable now, the key that was read from it earlier is kept.
+// Reads all key files that [push] names. If a file is unusable now, the key that was read from it
+// earlier is kept.
 void push_keys_read(struct push_keys *keys, const struct config_push *config);
-// Warns of each unusable file, or only of those whose earlier key is kept.
+// Adds a warning for each unusable key file. With only_kept, it warns only of files whose earlier
+// key is still in use.
 void push_keys_warn(const struct push_keys *keys, bool only_kept, struct warnings *warnings);

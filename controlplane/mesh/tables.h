@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The tables of `relayctl peers` and `relayctl mesh`. relayctl includes this file, too, for the
-// structs of an older control plane (relayctl/ask_older.c). So no member of a struct is trusted.
+// Builds the tables of `relayctl peers` and `relayctl mesh`. relayctl includes this file, too, to
+// format the structs that an older control plane sends (relayctl/ask_older.c). So this code trusts
+// no member of a struct.
 #pragma once
 
 #include "controlplane/admin/table.h"
@@ -9,7 +10,7 @@
 
 enum { MESH_TABLE_ID_DIGITS = 8, MESH_TABLE_SIGNATURES_MOST = 500 };
 
-// Returns the word for a number, or `other` if the array has none.
+// Returns words[number], or `other` if the index is out of range or that element is NULL.
 #define MESH_TABLE_WORD(words, number, other)                                                      \
 	((number) < sizeof(words) / sizeof((words)[0]) && (words)[number] ? (words)[number]        \
 									  : (other))
@@ -18,7 +19,7 @@ enum { MESH_TABLE_ID_DIGITS = 8, MESH_TABLE_SIGNATURES_MOST = 500 };
 
 static inline const char *mesh_table_trouble(const struct admin_peer *peer)
 {
-	// BYE's reasons, docs/protocol/native.md.
+	// Texts for the reasons in a BYE message (docs/protocol/native.md).
 	static const char *const byes[] = {
 		"refuses", "does not admit this relay", "is full", "is draining"};
 	static const char *const troubles[] = {"", "does not answer", "has to dial this relay",
@@ -30,7 +31,7 @@ static inline const char *mesh_table_trouble(const struct admin_peer *peer)
 	return MESH_TABLE_WORD(troubles, peer->trouble, "?");
 }
 
-// Adds a name, which people see as "-" if it is empty.
+// Adds a name to the table. The text output shows an empty name as "-".
 static inline void mesh_table_name(
 	struct admin_table *table, const char *key, const char *label, const char *name, int size)
 {
@@ -121,7 +122,7 @@ static inline void mesh_table_lines(
 		mesh->clocks_differ, mesh->clocks);
 }
 
-// Adds the record of what this relay knows of all others.
+// Adds the table of `relayctl mesh`, which sums up what this relay knows of the other relays.
 static inline void mesh_table_figures(struct admin_table *table, const struct admin_mesh *mesh)
 {
 	static const char *const modes[] = {"off", "closed", "open"};

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The table of `relayctl circuits`. It names no circuit and no relay. relayctl includes this file,
-// too, for the struct of an older control plane (relayctl/ask_older.c).
+// Builds the table of `relayctl circuits`. It identifies no circuit and no relay. relayctl includes
+// this file, too, to format the struct that an older control plane sends (relayctl/ask_older.c).
 #pragma once
 
 #include "controlplane/admin/table.h"
@@ -11,7 +11,8 @@ struct onion_table_name {
 	const char *key, *label;
 };
 
-// Adds counters. People see those that are not zero, if `is_shown`.
+// Adds counters to the JSON output. If `is_shown` is set, the text output also gets those that are
+// not zero.
 static inline void onion_table_counters(struct admin_table *table,
 	const struct onion_table_name *names, const uint64_t *values, size_t count, bool is_shown)
 {
@@ -22,11 +23,12 @@ static inline void onion_table_counters(struct admin_table *table,
 	}
 }
 
-// Adds the record of the circuits and boxes that lead through this relay.
+// Adds the table with the statistics of the onion circuits and single onion messages (boxes) that
+// pass this relay.
 static inline void onion_table_circuits(
 	struct admin_table *table, const struct admin_circuits *circuits)
 {
-	// In the order of struct admin_circuits.
+	// The order matches the counters in struct admin_circuits.
 	static const struct onion_table_name refusals[ADMIN_CIRCUIT_REFUSALS] = {
 		{"refused.full", "refused: no room"},
 		{"refused.busy", "refused: too many a second"},

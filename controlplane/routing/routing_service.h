@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The routing service's additions to service.h, for node.c.
+// A function of the routing service that node.c calls directly, outside of struct service.
 #pragma once
 
 #include "controlplane/routing/routes_mirror.h"
 #include "controlplane/service.h"
 
-// Counts the mirrored routing entries, for the log. self: the routing service.
+// Counts the routing entries that are mirrored from the kernel, for the log. `self` is the routing
+// service's state.
 void routing_service_count(const void *self, struct routes_mirror_counts *out);

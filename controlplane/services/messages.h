@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Messages on <run>/desk.sock (SOCK_SEQPACKET), between relay-controlplane and relay-services. Only
-// the user relay-services may connect. It says hello with the hash of its TLS key. The control
-// plane answers with settings, in which the relay's key has signed that hash, and sends them again
-// after each change. The settings carry the listening socket <run>/services.sock (SCM_RIGHTS).
-// relay-front hands over each connection there, as a message with the descriptor
+// the user relay-services may connect. relay-services sends a hello with the hash of its TLS key.
+// The control plane answers with the settings, which include the relay's signature of that hash. It
+// sends them again after each change. The settings carry the listening socket <run>/services.sock
+// (SCM_RIGHTS). relay-front hands over each connection there, as a message with the descriptor
 // (../front/README.md has the format). Everything is little endian.
 #pragma once
 
@@ -19,7 +19,8 @@
 enum {
 	DESK_VERSION = 1,
 	DESK_FOLDER_SIZE = 128,
-	DESK_COVERED_SIZE = 56, // lib/wire/services.h has the fields
+	// Bytes of a credit request that a token's MAC covers (lib/wire/services.h).
+	DESK_COVERED_SIZE = 56,
 	DESK_TROUBLE_SIZE = 384,
 };
 
@@ -30,7 +31,7 @@ enum desk_type {
 	DESK_SPENT,
 	DESK_REPORT,
 	DESK_MAIL,
-	DESK_OFF,  // no payload: stop serving, and hang up
+	DESK_OFF,  // tells relay-services to stop serving and hang up; has no payload
 	DESK_MESH, // this type and the next two are for forwarded requests
 	DESK_PARCEL,
 	DESK_MIDDLES,
@@ -39,42 +40,48 @@ enum desk_type {
 
 struct desk_hello {
 	uint32_t type, version;
-	uint32_t valid_until; // of the signature; seconds since 1970
+	uint32_t valid_until; // when the signature of the TLS key expires, in seconds since 1970
 	uint32_t forwards;    // feature bits; any value but 0 implies support for DESK_MESH
-	uint8_t tls_key[32];  // SHA-256 of its SubjectPublicKeyInfo
+	uint8_t tls_key[32];  // SHA-256 of the TLS key's SubjectPublicKeyInfo
 };
 static_assert(sizeof(struct desk_hello) == 48, "crosses a process boundary");
 
 struct desk_settings {
 	uint32_t type, version;
-	uint8_t relay_key[32]; // X25519
-	uint8_t secret[32];    // for cookies and credit: equal at all relays with this relay's key
+	uint8_t relay_key[32]; // the relay's public X25519 key
+	// The key that authenticates cookies and credits. All machines with the same relay key have
+	// the same secret.
+	uint8_t secret[32];
 	uint8_t signer[32];
 	uint8_t signature[64];
 	uint32_t front_uid; // the user who may connect to services.sock, besides root
 	uint32_t admission; // enum native_admission
 	uint32_t difficulty;
 	uint32_t epoch_seconds;
-	uint32_t days, count, kib, reserve, source_mib; // as in struct config
-	uint32_t blobs;                                 // as in struct config; 0: no files are kept
-	struct net_endpoint listen;                     // port 0: none
+	// Copies of the members of struct config that have the same names.
+	uint32_t days, count, kib, reserve, source_mib;
+	uint32_t blobs; // percent of the disk for files ([store] blobs); 0: no files are kept
+	struct net_endpoint listen; // from [services] listen; the port is 0 if it is not set
 	char folder[DESK_FOLDER_SIZE];
 };
 static_assert(sizeof(struct desk_settings) == 360, "crosses a process boundary");
 
-// Precedes the settings, if the hello has the bit DESK_KNOWS_NAMES in `forwards`.
+// Feature bit and limit for struct desk_names, the settings of the name service. That message
+// precedes DESK_SETTINGS if desk_hello.forwards has the bit DESK_KNOWS_NAMES.
 enum { DESK_KNOWS_NAMES = 2, DESK_GROUPS = 16 };
 struct desk_names {
 	uint32_t type;
-	uint32_t enabled, asks, puzzle; // as in struct config
+	uint32_t enabled, asks, puzzle; // the settings of [names], as in struct config
 	uint32_t group_count;
-	uint8_t groups[DESK_GROUPS][32]; // groups in which the last writer wins
-	uint8_t secret[32];              // for names_keys_derive and the store
+	// The applications, by names_group, in which the last writer may take over a name.
+	uint8_t groups[DESK_GROUPS][32];
+	uint8_t secret[32]; // input of names_keys_derive; also encrypts the store's lasting records
 	struct names_certificate certificate;
 };
 static_assert(sizeof(struct desk_names) == 724, "crosses a process boundary");
 
-// Asks to spend a token. The answer's result is 0 or the negative errno of tokens_redeem.
+// Asks the control plane to spend an admission token. The answer is a desk_spent_message, whose
+// result is 0 or the negative errno of tokens_redeem.
 struct desk_spend {
 	uint32_t type, id;
 	uint8_t covered[DESK_COVERED_SIZE], mac[32];
@@ -92,15 +99,16 @@ static_assert(sizeof(struct desk_spent_message) == 16, "crosses a process bounda
 enum { DESK_MAIL_COUNT = 60 };
 struct desk_mail {
 	uint32_t type, count;
-	uint8_t addresses[DESK_MAIL_COUNT][32]; // zeros behind the last one
+	uint8_t addresses[DESK_MAIL_COUNT][32]; // unused entries are zeros
 };
 static_assert(sizeof(struct desk_mail) == 1928, "crosses a process boundary");
 
-// Counters since the start, reported every second. None identifies a client.
-// letters, letter_bytes and waiting (pulls that wait for a letter) are gauges.
-// clock_jumped: 1 while a clock step suspends expiry. failed: 1 while the disk refuses writes.
-// machines: current users of the Ceph store. silent_parts: parts of its pool that do not answer.
-// postage_wanted: the part of queue_full that postage would have admitted.
+// The counters of relay-services, which count from its start and are reported every second. No
+// counter identifies a client. letters, letter_bytes and waiting (long polls for a letter) are
+// gauges. clock_jumped is 1 while a clock step suspends expiry. failed is 1 while the disk refuses
+// writes. machines counts the machines that use the Ceph store now. silent_parts counts the parts
+// of the Ceph pool that do not answer. postage_wanted counts the letters in queue_full that a proof
+// of work (postage) would have admitted.
 // clang-format off
 #define DESK_COUNTERS(X) \
 	X(letters) X(letter_bytes) X(stored) X(repeated) X(queue_full) X(deleted) X(expired) X(groups) \
@@ -125,24 +133,25 @@ struct desk_report {
 	uint64_t counters[DESK_COUNTERS_ROOM];
 	struct {
 		uint32_t letters, kib;
-	} days[DESK_DAYS];               // waiting letters by their day of arrival; 0: today, UTC
-	char trouble[DESK_TROUBLE_SIZE]; // why clients are not served, and what to do; empty: they
-					 // are
+	} days[DESK_DAYS]; // stored letters by day of arrival; index 0 is today (UTC)
+	// Why clients are not served, and what to do. Empty if they are served.
+	char trouble[DESK_TROUBLE_SIZE];
 };
 static_assert(sizeof(struct desk_report) == 1032, "crosses a process boundary");
 
-// Precedes the settings, and passes a socket for parcels (SCM_RIGHTS). Parcels have their own
-// socket, so that a file cannot crowd out the answer about a token. The message is repeated each
-// day with a new key, and without a socket.
+// Gives relay-services the key for forwarded requests. The message precedes the settings, and
+// passes the socket for parcels, which are pieces of forwarded requests (SCM_RIGHTS). Parcels have
+// their own socket, so that a large file cannot delay the answer about a token. The message is
+// repeated each day with a new key, and without a socket.
 struct desk_mesh {
 	uint32_t type;
-	uint32_t drains; // 0 or 1; the message is also sent when this changes
+	uint32_t drains; // 1 if the relay is draining; a change also triggers this message
 	struct sealed_key key;
 };
 static_assert(sizeof(struct desk_mesh) == 172, "crosses a process boundary");
 
-// Travels on the parcel socket, in both directions. It ends with the message's last byte.
-// relay-services sets only other.relay.
+// Carries a PARCEL message to or from another relay, on the parcel socket. Only the used bytes of
+// `message` are sent. Of `other`, relay-services sets only `relay`, the destination.
 struct desk_parcel {
 	uint32_t type;
 	struct parcel_sender other;
@@ -151,7 +160,8 @@ struct desk_parcel {
 enum { DESK_PARCEL_HEAD = offsetof(struct desk_parcel, message) };
 static_assert(DESK_PARCEL_HEAD == 48, "crosses a process boundary");
 
-// Answers a bare DESK_MIDDLES on the parcel socket with the keys of middle relays.
+// The keys of relays that can serve as middle relays for forwarding. The control plane sends this
+// on the parcel socket, in answer to a DESK_MIDDLES without payload.
 struct desk_middles {
 	uint32_t type, count;
 	uint8_t keys[SERVICES_MIDDLES_MAX][32];

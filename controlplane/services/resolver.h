@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Looks up host names for relay-controlplane, which opens no IP socket. The control plane listens
-// on <run>/resolver.sock (SOCK_SEQPACKET) while [address] external has a name. Each message comes
-// back with its answer filled in.
+// on <run>/resolver.sock (SOCK_SEQPACKET) while [address] external has a host name. It sends a
+// struct resolver_message, and relay-services returns the struct with the answer filled in.
 #pragma once
 
 #include "lib/net/address.h"
@@ -13,16 +13,17 @@
 enum { RESOLVER_NAME_SIZE = 256, RESOLVER_ADDRESSES_MAX = 16 };
 
 struct resolver_message {
-	uint32_t index;  // of the listen address
+	uint32_t index;  // index of the listen address whose external name this is
 	uint32_t family; // enum net_family
 	char name[RESOLVER_NAME_SIZE];
-	// The answer.
-	int32_t error; // of getaddrinfo
+	// relay-services fills in the members from here on.
+	int32_t error; // the result of getaddrinfo
 	uint32_t count;
 	uint8_t addresses[RESOLVER_ADDRESSES_MAX][16];
 };
 static_assert(sizeof(struct resolver_message) == 528, "crosses a process boundary");
 
-// Connects to the socket in the folder `run`, unless it is connected or there is no socket. A
-// thread answers until the control plane hangs up. The event loop calls this every second.
+// Connects to the control plane's resolver.sock in the folder `run`. Does nothing if it is already
+// connected, or if the socket does not exist. A thread then answers look-ups until the control
+// plane hangs up. The event loop calls this every second.
 void resolver_connect(const char *run);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The server of relay-services: HTTPS, the store and the counters. It lives until the settings
 // change. The routes' `check` functions run on the HTTP server's threads and read only constant
-// members. All else belongs to the event loop's thread.
+// members. Only the event loop's thread uses the other members.
 #pragma once
 
 #include "controlplane/services/budget.h"
@@ -18,39 +18,44 @@ struct desk;
 struct notices;
 struct waiting;
 
-// Classes of disk space. Files may use only a part of the disk.
+// The kinds of stored data that have separate space limits. Files may use only a part of the disk.
 enum room { ROOM_LETTERS, ROOM_FILES, ROOMS, ROOM_NONE = ROOMS };
 
 struct room_share {
-	uint64_t whole_kib; // the most space that the store has had since its start
-	uint64_t daily_kib; // how much one network may store in a day
+	// The most space, free plus used, that the store has had since its start.
+	uint64_t whole_kib;
+	uint64_t daily_kib; // how much one source network may store in a day
 };
 
 struct server {
 	struct uv_loop_s *loop;
 	struct desk *desk;
-	// Constant while the server is open.
+	// The next members are constant while the server is open.
 	struct desk_settings settings;
-	struct net_address entrances[2], own[2]; // as in struct desk_site
+	// The site's shared addresses and this machine's (desk_site).
+	struct net_address entrances[2], own[2];
 	struct tls_key *tls;
-	uint16_t epochs;       // how long letters are kept
-	uint8_t share_key[16]; // random and never on disk, so a stored share names no network
+	uint16_t epochs; // for how many epochs letters are kept
+	// Hashes a source network into the id of its share of a queue (store/quota.h). The key is
+	// random and never on disk, so a stored id reveals no network.
+	uint8_t share_key[16];
 
 	struct http *http;
 	struct store *store;
 	struct server_names names;
 	struct waiting *waiting;
 	struct notices *notices;
-	struct wake *wake; // NULL: [push] is off
+	struct wake *wake; // NULL if [push] is off
 	struct forwards *forwards;
 	struct lanes *lanes;
 	struct target *target;
-	struct exchange *middles; // requests that wait for middle relays
-	struct budget targets;    // parts of our daily share at another relay, for each source
-	struct budget credits;    // KiB
-	struct budget sources;    // parts of a daily share
-	struct room_share rooms[ROOMS]; // a second old at most
-	struct budget items;            // one-time items of an address
+	struct exchange *middles; // HTTP requests that wait for the list of middle relays
+	// How much each source has used of this relay's daily storage quota at another relay.
+	struct budget targets;
+	struct budget credits; // KiB used of each credit (upload allowance)
+	struct budget sources; // how much of its daily storage quota each source network has used
+	struct room_share rooms[ROOMS]; // space limits, updated every second
+	struct budget items;            // rate limits on taking the one-time prekeys of an address
 	atomic_uint_least64_t counters[DESK_COUNTER_COUNT];
 };
 
@@ -70,13 +75,14 @@ uint32_t server_epoch(const struct server *server);
 // Starts serving. The caller has set settings, desk, tls and loop. Returns 0, or a negative errno
 // and one line in error.
 int server_open(struct server *server, char error[static STORE_ERROR_SIZE]);
-// Stops serving. Runs the loop until all requests are answered, so no callback of the loop may call
-// it. exits: the process ends next.
+// Stops serving. Runs the event loop until all requests are answered, so no callback of the loop
+// may call it. Set `exits` if the process ends afterwards.
 void server_close(struct server *server, bool exits);
 void server_tick(struct server *server);
 void server_report(const struct server *server, struct desk_report *report);
 
-// Refuses a request with a reason. SERVICES_CREDIT_WANTED also carries a new node body.
+// Answers a request with an HTTP error status and a reason (enum services_reason). With
+// SERVICES_CREDIT_WANTED, the answer also carries a fresh body of GET /v1/node.
 void server_refuse(const struct server *server, struct exchange *exchange, unsigned status,
 	unsigned reason, uint32_t detail);
 // Refuses a request because the store has failed with this negative errno.
@@ -92,34 +98,38 @@ size_t credit_write_node_body(const struct server *server, const struct exchange
 	uint8_t out[static SERVICES_NODE_SIZE]);
 bool credit_cookie_good(
 	const struct server *server, const uint8_t cookie[static SERVICES_COOKIE_SIZE]);
-// Returns true if the credit is valid. A forwarded request passes with any credit.
+// Returns true if this relay has issued the credit (upload allowance), and it is still valid.
+// Always returns true for a request that another relay has forwarded.
 bool credit_good(const struct server *server, const struct exchange *exchange,
 	const uint8_t credit[static SERVICES_CREDIT_SIZE]);
-// Sets the daily share of a network from the free space, and from what the store holds.
+// Recomputes how much one source network may store in a day, for letters or for files. left_kib is
+// the free space, and held_kib is the space that the store already uses.
 void credit_set_daily_share(
 	struct server *server, enum room room, uint64_t left_kib, uint64_t held_kib);
-// Charges `kib` to the source's daily share, and to the credit unless that is NULL. Returns false
-// if it has refused the request.
+// Charges `kib` to the daily storage quota of the request's source network. Also charges it to
+// `credit`, the sender's upload allowance, unless that is NULL. If a limit is exceeded, answers the
+// request with an error and returns false.
 bool credit_take(struct server *server, struct exchange *exchange, const uint8_t *credit,
 	uint32_t kib, enum room room);
 // Refunds credit_take, because nothing new was stored.
 void credit_refund(struct server *server, struct exchange *exchange,
 	const uint8_t credit[static SERVICES_CREDIT_SIZE], uint32_t kib);
-// Makes a pass for a relay that its trunk has authenticated as `source`. That relay presents the
-// pass to identify itself over TCP.
+// Makes a pass: a credential by which another relay identifies itself over TCP. `source` is the id
+// under which that relay was authenticated through its trunk.
 void credit_make_pass(
 	const struct server *server, uint64_t source, uint8_t out[static SERVICES_CREDIT_SIZE]);
-// Returns true if another relay's pass says that it is a site with an entrance.
+// Returns true if a pass says that the relay that issued it is a site with a shared address (an
+// entrance).
 bool credit_is_of_site(const uint8_t pass[static SERVICES_CREDIT_SIZE]);
 bool credit_read_pass(const struct server *server, const uint8_t pass[static SERVICES_CREDIT_SIZE],
 	uint64_t *source);
-// Charges `cost` to a source's part of our daily quota at another relay. Returns false if the
-// source has used up its part.
+// Charges `cost` to a source's part of this relay's daily storage quota at another relay. Returns
+// false if the source has used up its part.
 bool credit_charge_target(struct server *server, uint64_t source,
 	const uint8_t relay[static SERVICES_RELAY_ID_SIZE], uint32_t cost);
-// Returns the cost that equals 1/parts of a daily share.
+// Returns the cost that equals 1/parts of a source's daily storage quota.
 uint32_t credit_part_of_day(uint32_t parts);
-// Removes expired entries from the budgets.
+// Removes expired entries from the tables that track the use of credits and quotas.
 void credit_tick(struct server *server);
 void credit_check_node(const struct server *server, struct exchange *exchange);
 void credit_check_purchase(const struct server *server, struct exchange *exchange);
@@ -131,8 +141,8 @@ void letters_run_put(struct server *server, struct exchange *exchange);
 void letters_check_pull(const struct server *server, struct exchange *exchange);
 void letters_run_pull(struct server *server, struct exchange *exchange);
 
-// Starts the exchange's pull in the store. Returns 0 or a negative errno: then letters_pulled is
-// not called.
+// Starts reading the letters that an HTTP pull request asks for. Returns 0 or a negative errno.
+// After an error, the callback letters_pulled is not called.
 int letters_pull(struct server *server, struct exchange *exchange);
 
 // ---- prekeys.c ----
@@ -154,25 +164,27 @@ void blobs_check_get(const struct server *server, struct exchange *exchange);
 void blobs_check_delete(const struct server *server, struct exchange *exchange);
 void blobs_run_delete(struct server *server, struct exchange *exchange);
 
-// ---- notices.c: devices that are online learn of a letter ----
+// ---- notices.c: tells online devices that a letter has arrived ----
 int notices_open(struct server *server);
 void notices_close(struct server *server);
 void notices_add(struct server *server, const uint8_t address[static EPOCH_ADDRESS_SIZE]);
 void notices_tick(struct server *server);
 
-// ---- waiting.c: pulls that wait for a letter ----
+// ---- waiting.c: long polls, which are pull requests that wait for a letter ----
 int waiting_open(struct server *server);
 void waiting_close(struct server *server); // answers all waiting pulls, and refuses new ones
 void waiting_tick(struct server *server);
 unsigned waiting_count(const struct server *server);
-// Registers a long poll. Call it before the first pull, so that no letter is missed. Returns false
-// if too many wait.
+// Registers a pull request as a long poll. Call it before the first read of the store, so that no
+// letter is missed. Returns false if too many requests wait.
 bool waiting_add(
 	struct server *server, struct exchange *exchange, const struct services_pull *pull);
-// Handles an empty pull. Returns true if the exchange keeps waiting, false if it is to be answered.
+// Handles a long poll for which the store has found no letter. Returns true if the request keeps
+// waiting, or false if the caller must answer it now.
 bool waiting_handle_empty_pull(struct exchange *exchange);
 void waiting_remove(struct exchange *exchange);
-// Repeats the waiting pulls of an address that has a new letter.
+// Reads the store again for each long poll that waits on this address, because a letter has
+// arrived.
 void waiting_wake(struct server *server, const uint8_t address[static EPOCH_ADDRESS_SIZE]);
 
 // ---- forward.c: requests for other relays ----
@@ -193,7 +205,7 @@ void forward_take_parcel(
 
 void middles_check(const struct server *server, struct exchange *exchange);
 void middles_run(struct server *server, struct exchange *exchange);
-// Answers all requests that wait for the list of middle relays. middles NULL: there is no list.
+// Answers all requests that wait for the list of middle relays. Pass NULL if no list is available.
 void middles_answer(struct server *server, const struct desk_middles *middles);
 void middles_tick(struct server *server);
 

@@ -2,7 +2,8 @@
 // Messages on <run>/desk.sock about a store in Ceph; messages.h has the others. They pass only if
 // [store] rados is set and the hello has DESK_HELLO_SITE, so earlier releases never see them.
 //
-// The control plane opens no IP socket, so relay-services keeps its tokens in Ceph for it.
+// The control plane opens no IP socket, so relay-services stores the admission tokens in Ceph on
+// its behalf.
 #pragma once
 
 #include "lib/net/address.h"
@@ -12,32 +13,36 @@
 #include <stdint.h>
 
 enum {
-	DESK_SITE = 48, // extends enum desk_type
+	DESK_SITE = 48, // first message type; extends enum desk_type
 	DESK_TOKEN_CHANGE,
 	DESK_TOKEN_KEYS,
 	DESK_TOKEN_CHANGED,
-	DESK_HELLO_SITE = 8,        // a bit of desk_hello.forwards
-	DESK_HELLO_ENTRANCES = 128, // a bit of desk_hello.forwards
+	// Feature bit in desk_hello.forwards: relay-services supports a store in Ceph.
+	DESK_HELLO_SITE = 8,
+	// Feature bit in desk_hello.forwards: relay-services accepts the addresses in desk_site.
+	DESK_HELLO_ENTRANCES = 128,
 	SITE_TOKEN_KEYS = 8,
 	SITE_NAME_SIZE = 128,
 };
 
-// Precedes each DESK_SETTINGS.
+// The Ceph settings and the site's addresses. This message precedes each DESK_SETTINGS.
 struct desk_site {
 	uint32_t type;
 	char conf[SITE_NAME_SIZE], pool[SITE_NAME_SIZE];
-	struct net_address entrances[2]; // of IPv4 and IPv6, as clients see them; zeros: none
-	struct net_address own[2];       // this machine's own addresses, in that form
+	// The site's shared IPv4 and IPv6 address, as clients see them. Zeros if there is none.
+	struct net_address entrances[2];
+	struct net_address own[2]; // this machine's own IPv4 and IPv6 address, as clients see them
 };
 static_assert(sizeof(struct desk_site) == 340, "crosses a process boundary");
 // The size of struct desk_site if the hello lacks DESK_HELLO_ENTRANCES.
 enum { DESK_SITE_SHORT = offsetof(struct desk_site, entrances) };
 
-// The issuer's keys, the oldest first. Ceph holds the same bytes, sealed.
+// The keys with which the site issues admission tokens, the oldest first. Ceph holds the same
+// bytes, encrypted.
 struct site_token_keys {
 	uint32_t version; // counts the changes of keys and states
 	uint32_t count;
-	uint64_t writes; // also counts the changes of `issued`
+	uint64_t writes; // counts the same changes as `version`, and those of `issued`, too
 	struct site_token_key {
 		uint32_t id;
 		uint32_t state; // enum token_key_state
@@ -48,13 +53,14 @@ struct site_token_keys {
 static_assert(sizeof(struct site_token_keys) == 528, "stored, and crosses a process boundary");
 enum { SITE_TOKEN_RETIRED = 3 };
 
-// relay-services sends the keys each second, and after each change. The control plane sends keys
-// that replace those of the same version, and gets DESK_TOKEN_CHANGED.
+// Carries the token keys in either direction. relay-services sends the current keys each second,
+// and after each change. The control plane sends new keys, which replace the stored keys only if
+// the versions match. It gets DESK_TOKEN_CHANGED as the answer.
 struct desk_token_keys {
 	uint32_t type;
 	union {
-		uint32_t id;         // from the control plane
-		uint32_t is_current; // from relay-services; 0: Ceph does not answer
+		uint32_t id;         // from the control plane: the request's id
+		uint32_t is_current; // from relay-services: 0 while Ceph does not answer
 	};
 	struct site_token_keys keys;
 };
@@ -62,7 +68,8 @@ static_assert(sizeof(struct desk_token_keys) == 536, "crosses a process boundary
 
 enum site_token_kind { SITE_TOKEN_SPEND, SITE_TOKEN_RETURN, SITE_TOKEN_ISSUED };
 
-// The fields are those of struct token_store_change.
+// Asks relay-services to record in Ceph that tokens were spent, returned or issued. The members
+// match those of struct token_store_change.
 struct desk_token_change {
 	uint32_t type, id;
 	uint32_t kind; // enum site_token_kind

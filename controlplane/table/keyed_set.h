@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A hash set of the caller's structs, for tables of the kernel's state of unknown size. Intrusive:
-// each entry begins with struct keyed_node, and right behind it come the bytes of its key (no
-// padding inside). Buckets are chained. The hash is SipHash under a random key, since strangers
-// choose some keys (neighbours). Entries belong to the caller. Not thread-safe.
+// An intrusive hash set with chained buckets, for tables of unknown size, such as copies of the
+// kernel's state. Each entry begins with struct keyed_node, and the bytes of its key follow
+// directly. The key must contain no padding. The hash is SipHash under a random key, because remote
+// hosts choose some keys, such as neighbour addresses. The caller owns the entries. Not
+// thread-safe.
 //
-// It grows by one bucket at a time (linear hashing), so that no insert takes long: with a million
-// entries a table that doubles at once stops its thread for a tenth of a second.
+// The set grows by one bucket at a time (linear hashing), so that no insert takes long. With a
+// million entries, doubling a table at once would stop its thread for a tenth of a second.
 #pragma once
 
 #include <stdbool.h>

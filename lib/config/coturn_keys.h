@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The keys of coturn's turnserver.conf, versions 4.5 to 4.17, and our equivalent of each.
-// docs/operators/coturn.md has the same for people. Any thread.
+// Maps the keys of coturn's turnserver.conf, versions 4.5 to 4.17, to Blindrelay's keys.
+// docs/operators/coturn.md has the same list for operators. Any thread.
 #pragma once
 
 #include <stdbool.h>
@@ -10,10 +10,10 @@ enum { COTURN_NAME_SIZE = 40 };
 
 struct coturn_key {
 	char name[COTURN_NAME_SIZE]; // as coturn spells it
-	const char *ours;            // "[turn] secret"; NULL: the import leaves it out
-	const char *reason;          // why the import leaves it out
+	const char *ours;   // our key, such as "[turn] secret"; NULL if the import omits it
+	const char *reason; // why the import omits the key, if `ours` is NULL
 };
 
-// Finds the key that a line begins with. Letter case, - and _ do not count. Returns the bytes of
-// the name in the line, or 0 if it is no key of coturn.
+// Looks up the coturn key with which a line begins. The comparison ignores letter case, - and _.
+// Returns the length of the key's name in the line, or 0 if it is no key of coturn.
 size_t coturn_key_find(const char *line, size_t length, struct coturn_key *out);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A configuration as lines of text, for programs that write one out of several sources. A line
-// stays as it was typed, with the comments above it. All text is wiped when it is freed.
+// A draft is a configuration as editable lines of text, for programs that merge several sources
+// into one file. Each line stays as it was typed, with the comments above it. All text is wiped
+// when it is freed.
 #pragma once
 
 #include "lib/config/config.h"
@@ -10,12 +11,14 @@
 enum { DRAFT_MISTAKES_MAX = 64 };
 
 struct draft_line {
-	const char *section, *key; // as the manual spells them; NULL: unknown
+	const char *section, *key; // as the manual spells them; NULL if they are unknown
 	char *header;              // "[section]", as it was typed; NULL: the line is in no section
-	char *comment;             // whole lines, or empty
-	char *text;                // NULL: only the comment; with a key, the line is a vacancy
-	unsigned source;           // number of the line that it comes from; 0: none
-	bool fills;                // draft_fill has put it here
+	char *comment;             // the comment lines above this line, or empty
+	// The line itself. If it is NULL, only the comment remains. If `key` is set then, the entry
+	// is a vacancy: a placeholder for draft_fill.
+	char *text;
+	unsigned source; // line number in the source file, or 0
+	bool fills;      // true if draft_fill has moved the line here
 };
 
 struct draft {
@@ -24,10 +27,11 @@ struct draft {
 	bool failed; // memory ran out, and something is missing
 };
 
-// Appends the lines of a text in UTF-8.
+// Splits a configuration text in UTF-8 into lines, and appends them to the draft.
 void draft_read(struct draft *draft, const char *text);
 
-// Appends "key = VALUE". comment: one line without its #, or NULL.
+// Appends the line "key = VALUE", with the value formatted as by printf. `comment` is one line
+// without its #, or NULL.
 void draft_add(struct draft *draft, unsigned source, const char *section, const char *key,
 	const char *comment, const char *format, ...) __attribute__((format(printf, 6, 7)));
 
@@ -35,17 +39,20 @@ void draft_add(struct draft *draft, unsigned source, const char *section, const 
 void draft_take(struct draft *draft, struct draft *from);
 
 bool draft_has(const struct draft *draft, const char *section, const char *key);
-// Removes a line's text. Its comment and position remain as a vacancy, which draft_fill can use.
+// Removes a line's text, but keeps its comment and position as a placeholder (a vacancy).
+// draft_fill can put a line with the same key there.
 void draft_vacate(struct draft_line *line);
-// Moves each line of `from` whose key has a vacancy in `draft` to that place.
+// Moves lines of `from` into `draft`. A line moves if draft_vacate has left a placeholder for its
+// key, and takes that position.
 void draft_fill(struct draft *draft, struct draft *from);
-// Vacates the lines of a key, or with NULL those of a whole section.
+// Calls draft_vacate for each line of a key. If `key` is NULL, it does so for the whole section.
 void draft_remove(struct draft *draft, const char *section, const char *key);
 void draft_remove_at(struct draft *draft, size_t index);
 
-// Vacates each line that the parser refuses, and calls `refused` with it and the parser's message.
-// Keys may be missing. Returns 0, and sets *out from the remaining lines. After DRAFT_MISTAKES_MAX
-// mistakes, returns -E2BIG with the last one in `error`. Returns -ENOMEM without memory.
+// Parses the draft, and calls draft_vacate for each line that the parser refuses. Also calls
+// `refused` with that line and the parser's message. Missing keys are no error. Returns 0, and sets
+// *out from the remaining lines. After DRAFT_MISTAKES_MAX mistakes, returns -E2BIG with the last
+// mistake in `error`. Returns -ENOMEM if memory runs out.
 int draft_vacate_invalid(struct draft *draft,
 	void (*refused)(void *context, const struct draft_line *line, const char *why),
 	void *context, struct config **out, char error[static CONFIG_ERROR_SIZE]);
@@ -53,7 +60,8 @@ int draft_vacate_invalid(struct draft *draft,
 // Writes both drafts as one file, section by section. A key of `over` replaces that of `base`.
 void draft_write(const struct draft *base, const struct draft *over, FILE *out);
 
-// Tells if free text (realm, secret, user) has to stand in quotes to be read as it is.
+// Returns true if a free-text value (realm, secret, user) needs quotes for the parser to read it
+// unchanged.
 bool draft_needs_quotes(const char *text);
 
 void draft_free(struct draft *draft);

@@ -7,12 +7,12 @@
 
 struct config_lines {
 	const char *position, *end;
-	char newline;    // what ends a line; \r where the text has no \n
-	unsigned number; // of the line that was taken last, from 1
+	char newline;    // the character that ends a line: \r if the text has no \n
+	unsigned number; // number of the line that was returned last, from 1
 };
 
 struct config_lines config_lines_begin(const char *text, size_t length);
 
-// Takes the next line, without its end and without the blanks or byte-order mark in front. Returns
-// false at the end of the text.
+// Returns the next line in *line and *length. Leaves out the line ending, and leading blanks or a
+// byte-order mark. Returns false at the end of the text.
 bool config_lines_next(struct config_lines *lines, const char **line, size_t *length);

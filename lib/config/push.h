@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The values of [push]. The control plane passes them to relay-services as they are, so the struct
-// has no padding, and zeros follow each text.
+// The values of [push]. The control plane passes them to relay-services as raw bytes. So the struct
+// has no padding, and each string is filled up with zeros.
 #pragma once
 
 #include "lib/net/address.h"
@@ -10,7 +10,9 @@ enum { CONFIG_PUSH_APPS = 4, CONFIG_PUSH_RANGES = 16, CONFIG_PUSH_TEXT_SIZE = 10
 struct config_apns {
 	char team[12], key_id[12];
 	char file[CONFIG_PUSH_TEXT_SIZE];
-	char topics[320]; // a space precedes each; the line's URL, if any, follows as one more
+	// The APNs topics, each preceded by a space. If the configuration line has a URL, it
+	// follows in the same way.
+	char topics[320];
 };
 
 struct config_push {

@@ -1,8 +1,8 @@
-// SPDX-License-Identifier: BSD-3-Clause AES-256-GCM (NIST SP 800-38D) with nonces of 12 bytes and
-// tags of 16. Uses libsodium, which is fastest, if the CPU has the AES instructions that it needs.
-// Otherwise uses GnuTLS, with the same output. libsodium runs in constant time. GnuTLS does so only
-// with SSSE3 and carry-less multiplication. Without them it uses lookup tables, so cache timing may
-// leak keys.
+// SPDX-License-Identifier: BSD-3-Clause
+// AES-256-GCM (NIST SP 800-38D) with 12-byte nonces and 16-byte tags. Uses libsodium, which is
+// fastest, if the CPU has the AES instructions that it needs. Otherwise uses GnuTLS, with the same
+// output. libsodium runs in constant time. GnuTLS does so only with SSSE3 and carry-less
+// multiplication. Without them it uses lookup tables, so cache timing may leak keys.
 //
 // Call sodium_init first. Only one thread at a time may use a key, because GnuTLS keeps state in
 // it.
@@ -14,10 +14,11 @@
 
 enum { AES256GCM_KEY_SIZE = 32, AES256GCM_NONCE_SIZE = 12, AES256GCM_TAG_SIZE = 16 };
 
-// An expanded key. Opaque. The struct may be moved. Call aes256gcm_end on only one copy.
+// An expanded AES key, opaque to callers. The struct may be moved by copying. Call aes256gcm_end on
+// only one copy.
 struct aes256gcm {
-	alignas(16) uint8_t schedule[512]; // libsodium's
-	void *handle;                      // GnuTLS's; NULL where libsodium's is used
+	alignas(16) uint8_t schedule[512]; // libsodium's key schedule
+	void *handle;                      // GnuTLS's cipher handle; NULL if libsodium is used
 };
 
 // Expands a key, and keeps no pointer to it. Returns 0, or -ENOMEM from GnuTLS. A failure needs no

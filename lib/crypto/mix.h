@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Applies MurmurHash3's finalizer: each bit of x affects each bit of the result. It is fast, but no
-// secret may depend on it. A random selection adds a new salt to x, so that an attacker cannot
-// choose a winning key.
+// Applies MurmurHash3's finalizer: each bit of x affects each bit of the result. It is fast, but
+// not cryptographic, so no secret may depend on it. For a random selection, the caller adds a new
+// salt to x, so that an attacker cannot choose a winning key.
 #pragma once
 
 #include <stdint.h>

@@ -10,16 +10,16 @@
 
 struct packet_cipher; // an expanded key
 
-// Returns true if the library is installed, and the CPU has AES and PCLMULQDQ. Call the other
-// functions only then.
+// Returns true if the IPsec-MB library is installed, and the CPU has AES and PCLMULQDQ. Call the
+// other functions only then.
 bool packet_cipher_is_available(void);
 // Expands a key, and keeps no pointer to it. Returns NULL without memory.
 struct packet_cipher *packet_cipher_new(const uint8_t key[static 32]);
-void packet_cipher_free(struct packet_cipher *cipher); // wipes
-// Encrypts as aes256gcm_seal does, but also in place.
+void packet_cipher_free(struct packet_cipher *cipher); // also wipes the key
+// Encrypts as aes256gcm_seal does, except that `out` may equal `in`.
 void packet_cipher_seal(const struct packet_cipher *cipher, const uint8_t nonce[static 12],
 	const void *aad, size_t aad_size, const void *in, size_t size, uint8_t *out);
-// Decrypts as aes256gcm_open does, but also in place.
+// Decrypts as aes256gcm_open does, except that `out` may equal `in`.
 int packet_cipher_open(const struct packet_cipher *cipher, const uint8_t nonce[static 12],
 	const void *aad, size_t aad_size, const uint8_t *in, size_t size, uint8_t *out);
 // Encrypts one block with plain AES-256.

@@ -10,7 +10,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-// Returns a delay in the unit of `mean`, and at most 16 times `mean`.
+// Returns an exponentially distributed random delay with this mean, in the same unit. The delay is
+// at most 16 times `mean`.
 static inline uint64_t random_wait(
 	uint32_t mean, void (*random)(void *context, void *out, size_t size), void *context)
 {

@@ -8,12 +8,13 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum { REPLAY_WINDOW_SIZE = 2048 }; // sequences that may arrive late
+enum { REPLAY_WINDOW_SIZE = 2048 }; // how far a sequence number may lag behind the highest
 
 // A zeroed struct is an empty window.
 struct replay_window {
-	uint64_t highest;                             // highest marked number + 1
-	uint64_t blocks[REPLAY_WINDOW_SIZE / 64 + 1]; // a block is valid once it is in use
+	uint64_t highest; // highest marked number + 1
+	// A bit for each number; a block is valid only once it is in use.
+	uint64_t blocks[REPLAY_WINDOW_SIZE / 64 + 1];
 };
 
 // Returns true if the number is marked or too old. UINT64_MAX cannot be stored, and counts as seen.

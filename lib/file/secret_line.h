@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Tells a secret from the other text that people put into a
-// file of secrets. Any thread. The caller passes a non-empty line without blanks at its ends. No
-// result quotes the line.
+// Distinguishes secrets from the other text, such as comments, that people put into a file of
+// secrets. The caller passes a non-empty line without leading or trailing blanks. No result quotes
+// the line. Any thread.
 #pragma once
 
 #include <stdbool.h>
@@ -12,12 +12,15 @@ enum secret_line {
 	SECRET_LINE_LIKE_COMMENT, // probably a comment, a heading or an empty setting
 };
 
-// Classifies a line. A generated secret may begin with a comment sign. So a word counts as a secret
-// if it looks random, or if it is long and `alone` in its file.
+// Decides whether a line is a secret or a comment. A generated secret may begin with a character
+// that also starts comments. So such a word counts as a secret if it looks random. A long word also
+// counts if it is `alone` in its file.
 enum secret_line secret_line_classify(const char *line, bool alone);
 
-// Returns why a secret is probably not the intended one, as words that follow "the line", or NULL.
+// Checks whether a secret is probably not what the operator meant to write. Returns the reason, as
+// a phrase that can follow the words "the line", or NULL if the secret looks fine.
 const char *secret_line_doubt(const char *line);
 
-// Works as secret_line_doubt, but looks only for `NAME=` in capitals and for variables.
+// Works as secret_line_doubt, but looks only for shell syntax: a leading `NAME=` in capitals, or a
+// variable that was not expanded.
 const char *secret_line_shell_doubt(const char *line);

@@ -3,12 +3,13 @@
 // with pages of 4, 16 and 64 KiB.
 #pragma once
 
-// PAGE_MAX: the largest page of a kernel. LINE: the cache line by which DPDK aligns its buffers.
-// REORDERS: a load may overtake an earlier one.
-// RESERVE_HUGEPAGES: the format of a command that reserves so many pages of 2 MiB.
+// ARCHITECTURE_PAGE_MAX is the largest page size that a kernel may use, in bytes. ARCHITECTURE_LINE
+// is the cache line size by which DPDK aligns its buffers. ARCHITECTURE_REORDERS is 1 if a load may
+// overtake an earlier load. ARCHITECTURE_RESERVE_HUGEPAGES is the printf format of a command that
+// reserves %u pages of 2 MiB.
 #ifdef __aarch64__
 enum { ARCHITECTURE_PAGE_MAX = 65536, ARCHITECTURE_LINE = 128, ARCHITECTURE_REORDERS = 1 };
-// vm.nr_hugepages would count pages of up to 512 MiB.
+// On arm64, the sysctl vm.nr_hugepages would count pages of up to 512 MiB instead of 2 MiB.
 #define ARCHITECTURE_RESERVE_HUGEPAGES                                                             \
 	"echo %u >/sys/kernel/mm/hugepages/hugepages-2048kB/nr_hugepages"
 #else

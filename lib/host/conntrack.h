@@ -17,7 +17,8 @@ struct conntrack_entry {
 	struct net_endpoint answers_to; // the destination of packets in the other direction
 };
 
-// Tells if the kernel forwards packets of either family, as containers behind its NAT need it.
+// Returns true if the kernel forwards IPv4 or IPv6 packets, as it must for containers behind its
+// NAT.
 bool conntrack_forwards(void);
 // Tells if the kernel tracks any connection. If not, send no request, because a request would load
 // the conntrack modules.
@@ -26,9 +27,10 @@ bool conntrack_in_use(void);
 // Builds a request for the connection that a packet from `from` to `to` would belong to.
 void conntrack_ask_one(struct conntrack_request *out, const struct net_endpoint *from,
 	const struct net_endpoint *to);
-// Builds a request for all connections whose source is translated. A kernel before 5.15 lists the
-// others, too.
+// Builds a request that lists all connections with source NAT. A kernel before 5.15 lists the other
+// connections, too.
 void conntrack_ask_translated(struct conntrack_request *out);
 
-// Parses any nlmsg_len bytes. Returns false unless they describe a UDP connection.
+// Parses a ctnetlink message of nlmsg_len bytes, which may have any contents. Returns false unless
+// it describes a UDP connection.
 bool conntrack_parse(const struct nlmsghdr *message, struct conntrack_entry *out);

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Messages with descriptors over UNIX sockets (SOCK_SEQPACKET). Nothing here waits.
+// Sends and receives messages with file descriptors over UNIX sockets (SOCK_SEQPACKET). No function
+// blocks.
 #pragma once
 
 #include <sys/socket.h>

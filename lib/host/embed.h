@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Puts a file into the program: EMBED("name", "path") defines name[] and the size_t name_length.
-// The path is from the folder in which make runs, and make has to be told of the dependency.
+// Embeds a file in the program: EMBED("name", "path") defines name[] and the size_t name_length.
+// The path is relative to the folder in which make runs, and the Makefile must list the dependency.
+// The data is aligned to 8 bytes, because libelf reads headers in place.
 #pragma once
 
 #include <assert.h>

@@ -4,10 +4,11 @@
 
 #include "lib/net/interface_verdict.h"
 
-// Runs one ioctl. command: one of the structs of <linux/ethtool.h>, with cmd set. Returns 0 or
-// -errno; -EOPNOTSUPP: the driver does not support it.
+// Runs one ethtool ioctl on the interface `name`. `command` is a struct of <linux/ethtool.h> with
+// `cmd` set. Returns 0 or a negative errno, which is -EOPNOTSUPP if the driver does not support the
+// command.
 int ethtool_ask(const char *name, void *command);
 
-// Fills the drivers, queues and features of out, whose name and master are set. What the driver
-// does not tell stays 0.
+// Fills in the driver names, queue counts and features in *out. The caller must have set out->name
+// and out->master. Facts that the driver does not report stay 0.
 void ethtool_read(struct interface_facts *out);

@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Copies of a loaded shared library, each with variables of its own.
 //
-// A copy maps the library's code and constants from its file once more, and duplicates its data as
-// they are. The code finds its variables relative to itself, so it finds those of the copy.
-// Pointers in the data still lead to the original, and so stay valid. A copy of IPsec-MB takes
-// three pages of data, and shares all others with the original.
+// A copy maps the library's code and constants from its file once more, and duplicates its data
+// unchanged. The code addresses its variables relative to itself, so the copied code uses the
+// copied variables. Pointers in the data still lead to the original, and so stay valid. A copy of
+// IPsec-MB takes three pages of data, and shares all other pages with the original.
 //
-// dlmopen does the same, but has room for only about ten copies.
+// dlmopen does the same, but supports only about ten copies.
 #pragma once
 
 #include <stdint.h>
 
-// Copies the library that has this function. Returns what to add to an address in the library to
-// get the same place in the copy. Returns 0 without memory, or if an upgrade has replaced the
-// library's file. Not for a packet path: it reads that file.
+// Copies the loaded library that contains this function. Returns the offset from an address in the
+// library to the same address in the copy. Returns 0 if memory runs out, or if an upgrade has
+// replaced the library's file. It reads that file, so do not call it on a packet path.
 uintptr_t library_copy(const void *function);

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Works on the written pages of a memfd. Touching its holes would fill them with memory.
+// Locks or wipes only the written pages of a sparse memfd. Touching its holes would allocate memory
+// for them.
 #pragma once
 
 #include <stddef.h>
@@ -9,8 +10,9 @@ struct sparse_lock {
 	size_t size;
 };
 
-// Keeps the written pages out of swap, in a mapping that cannot be read. Returns 0 or a negative
-// errno. The caller unlocks in both cases.
+// Locks the memfd's written pages into RAM, so that they are never swapped. It holds them in a
+// mapping that cannot be read. Returns 0 or a negative errno. Call sparse_memory_unlock in both
+// cases.
 int sparse_memory_lock(int fd, struct sparse_lock *lock);
 void sparse_memory_unlock(struct sparse_lock *lock);
 // Overwrites the written pages with zeros.

@@ -5,7 +5,7 @@
 #include <stddef.h>
 #include <unistd.h>
 
-// Returns the path of the PEM file that has all of them, or NULL.
+// Returns the path of the PEM file with the host's CA certificates, or NULL if there is none.
 static inline const char *system_ca_file(void)
 {
 	static const char *const files[] = {

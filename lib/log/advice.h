@@ -1,18 +1,20 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Chooses the advice in a message for the operator. The container has no systemd: blindrelay-node
-// starts each daemon that ends, and the engine has the log.
+// Chooses the advice in a message for the operator, which differs between systemd and the
+// container. The container has no systemd. There, blindrelay-node restarts each daemon that ends,
+// and the container engine keeps the log.
 #pragma once
 
 #include <stdbool.h>
 #include <stdlib.h>
 
-// Reads a variable that the image sets, so `docker exec` has it too.
+// Returns true inside the container. It reads an environment variable that the image sets, so it
+// also works under `docker exec`.
 static inline bool advice_in_container(void)
 {
 	return getenv("BLINDRELAY_CONTAINER") != NULL;
 }
 
-// Picks one of two texts.
+// Picks the first text on a host with systemd, and the second text in the container.
 #define ADVICE(with_systemd, in_container) (advice_in_container() ? (in_container) : (with_systemd))
 
 // Picks the advice for a daemon that does not run, or that has logged a fault.

@@ -11,15 +11,16 @@
 // that no other file gets log lines. Call it before opening anything.
 void log_begin(void);
 
-// Returns the priority prefix, such as "<4>", or "". For a program that writes its own lines.
+// Returns the journal's prefix for a priority, such as "<4>", or "" if the log does not go to the
+// journal. It serves programs that write their own log lines.
 const char *log_prefix(int priority);
 
 // Suppresses lines that are less urgent than `priority`: LOG_ERR, LOG_WARNING, LOG_INFO or
 // LOG_DEBUG ([node] log). By default, all lines are written.
 void log_limit(int priority);
 
-// Writes "program: text" as one line in one piece. priority: one of syslog's. Longer lines
-// than 2 KiB are cut.
+// Writes "program: text" as one line, in one piece. `priority` is a syslog priority. A line
+// longer than 2 KiB is cut.
 void log_line(const char *program, int priority, const char *format, va_list arguments)
 	__attribute__((format(printf, 3, 0)));
 void log_say(const char *program, int priority, const char *format, ...)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Unsigned numbers: in 1 to 8 bytes of network order, and the lesser of two.
+// Helpers for unsigned numbers: read or write 1 to 8 bytes in network order, and take the minimum.
 #pragma once
 
 #include <stdint.h>

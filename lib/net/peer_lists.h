@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The operator's rules about peers, as merged lists
-// (ranges.h). The control plane checks new peers against them. After a change, the dataplane checks
-// the existing peers. An address is judged both as written and in its canonical form. Any thread.
+// The operator's rules about TURN peers, as merged lists of address ranges (ranges.h). The control
+// plane checks new peers against them. After a change, the dataplane checks the existing peers. An
+// address is checked both as written and in its canonical form, which unwraps an IPv4 address
+// inside IPv6. Any thread.
 #pragma once
 
 #include "lib/net/address.h"
@@ -9,7 +10,9 @@
 enum peer_list {
 	PEER_LIST_DENY,
 	PEER_LIST_ALLOW,
-	PEER_LIST_HOST, // if such an address is this machine's, its programs may be reached
+	// Single allowed addresses. If one belongs to this machine, clients may reach local
+	// programs at it.
+	PEER_LIST_HOST,
 	PEER_LISTS,
 };
 enum { PEER_LIST_MAX = 1040 };
@@ -19,10 +22,12 @@ struct peer_lists {
 	struct net_range ranges[PEER_LISTS][PEER_LIST_MAX];
 };
 
-// Tells if a list holds the address as it is written.
+// Returns true if the list contains the address as it is written, without converting it to
+// canonical form.
 bool peer_lists_hold(
 	const struct peer_lists *lists, enum peer_list list, const struct net_address *peer);
-// Tells if either form of the address is denied.
+// Returns true if the deny list contains the address, as written or in canonical form.
 bool peer_lists_deny(const struct peer_lists *lists, const struct net_address *peer);
-// Tells if each form of the address is globally reachable or allowed. Ask peer_lists_deny first.
+// Returns true if the address is globally reachable or on the allow list, both as written and in
+// canonical form. This ignores the deny list, so call peer_lists_deny first.
 bool peer_lists_open(const struct peer_lists *lists, const struct net_address *peer);

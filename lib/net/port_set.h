@@ -17,20 +17,20 @@ static inline bool port_set_has(const struct port_set *set, unsigned port)
 	return set->words[port / 64] >> port % 64 & 1;
 }
 
-// Adds the ports from first to last, which is below PORT_SET_PORTS.
+// Adds the ports from `first` to `last`. `last` must be below PORT_SET_PORTS.
 void port_set_add(struct port_set *set, unsigned first, unsigned last);
 void port_set_remove(struct port_set *set, const struct port_set *other);
 // Returns how many of the ports from first to last are not in the set.
 unsigned port_set_lacking(const struct port_set *set, unsigned first, unsigned last);
 
-// Adds the ports of a text, as far as it can be read.
+// Adds the ports that a text like "8080,20000-29999" lists, up to the first syntax error.
 void port_set_parse(struct port_set *set, const char *text);
 // Writes the set as text. Returns false if it does not fit.
 bool port_set_format(const struct port_set *set, char *text, size_t size);
 
 // The UDP ports that the relay shares with the kernel.
 struct busy_ports {
-	struct port_set used;    // by a socket or by the NAT: no allocation gets them
-	struct port_set avoided; // those and the ephemeral ports: they are allocated last
+	struct port_set used; // ports of a socket or of the kernel's NAT; no allocation gets them
+	struct port_set avoided; // `used` plus the ephemeral ports; allocations get these last
 	uint64_t version;        // rises when `avoided` changes
 };

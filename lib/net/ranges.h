@@ -5,7 +5,7 @@
 
 #include "lib/net/address.h"
 
-// Merges a list in place. Returns its new length.
+// Sorts a list of ranges in place, and joins ranges that overlap or touch. Returns its new length.
 unsigned net_ranges_merge(struct net_range *ranges, unsigned count);
 
 // Tells if a merged list holds all addresses of a range.

@@ -27,19 +27,21 @@ enum {
 };
 
 struct gather {
-	uint64_t budget;      // 0: packets never wait
+	uint64_t budget;      // the longest time that a packet may wait; 0 turns naps off
 	uint64_t window;      // the shortest time over which packets are counted
 	uint64_t begin, seen; // time and packet count at the start of the current window
-	uint64_t gap;         // between two packets of the last window
-	uint64_t late;        // by how much naps last longer than asked: moving average
+	uint64_t gap;         // average time between two packets in the last window
+	uint64_t late;        // moving average of the time by which naps last longer than requested
 };
 
-// Sets how long a packet may wait; 0: not at all. Keeps the measurements.
+// Sets how long a packet may wait for a sleeping worker. A budget_us of 0 turns the sleeps off.
+// Keeps the measurements.
 void gather_allow(struct gather *gather, uint64_t ticks_per_us, uint64_t budget_us);
 
-// Returns how long the worker may nap, or 0. Call it when no packet is left. packets: the total
-// since the worker started.
+// Returns for how many ticks the worker may sleep to coalesce packets, or 0. Call it when no packet
+// is left. `packets` is the total since the worker started.
 uint64_t gather_length(struct gather *gather, uint64_t now, uint64_t packets);
 
-// Records how long a nap has really lasted.
+// Records how long a sleep was requested for and how long it really lasted, to learn the timer's
+// overshoot.
 void gather_record_nap(struct gather *gather, uint64_t asked, uint64_t lasted);

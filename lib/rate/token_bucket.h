@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A token bucket in one word: the generic cell rate algorithm (ITU-T I.371). The word is the time
-// at which the bucket is full again, so zeroed memory is a full bucket and nothing has to refill
-// it.
+// A token bucket in one 64-bit word: the generic cell rate algorithm (ITU-T I.371). The word is the
+// time at which the bucket is full again. So zeroed memory is a full bucket, and no timer has to
+// refill it.
 //
-// The caller chooses the clock, which must not wrap. All arguments are in its unit: `cost` is the
-// time in which the tokens come back, and `depth` the time in which an empty bucket fills.
-// One thread for each bucket.
+// The caller chooses the clock, which must not wrap. All arguments are in the clock's unit. `cost`
+// is the time that the bucket needs to regain the tokens taken. `depth` is the time that an empty
+// bucket needs to fill. Only one thread may use a bucket.
 #pragma once
 
 #include <stdbool.h>
@@ -15,7 +15,7 @@ struct token_bucket {
 	uint64_t full_at;
 };
 
-// Returns what `full_at` becomes with a charge.
+// Returns the time at which the bucket is full again, after tokens worth `cost` are taken.
 static inline uint64_t token_bucket_after(uint64_t full_at, uint64_t now, uint64_t cost)
 {
 	return (full_at > now ? full_at : now) + cost;
@@ -28,13 +28,14 @@ static inline bool token_bucket_holds(
 	return token_bucket_after(bucket->full_at, now, cost) <= now + depth;
 }
 
-// Takes tokens, even more than the bucket holds. It then refuses until the debt is paid.
+// Takes tokens unconditionally, even more than the bucket holds. The bucket then refuses further
+// tokens until it has regained the excess.
 static inline void token_bucket_charge(struct token_bucket *bucket, uint64_t now, uint64_t cost)
 {
 	bucket->full_at = token_bucket_after(bucket->full_at, now, cost);
 }
 
-// Takes tokens if the bucket holds them.
+// Takes tokens worth `cost` and returns true, if the bucket holds them. Otherwise returns false.
 static inline bool token_bucket_take(
 	struct token_bucket *bucket, uint64_t now, uint64_t cost, uint64_t depth)
 {
@@ -44,7 +45,8 @@ static inline bool token_bucket_take(
 	return true;
 }
 
-// Takes one token of a bucket that holds `burst` and regains one in each interval.
+// Takes one token from a bucket that holds up to `burst` tokens and regains one every interval_us.
+// Returns false if the bucket is empty.
 static inline bool token_bucket_take_one(
 	struct token_bucket *bucket, uint64_t now_ms, uint64_t interval_us, unsigned burst)
 {

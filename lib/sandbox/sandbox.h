@@ -24,7 +24,8 @@
 
 enum { SANDBOX_ERROR_SIZE = 192 };
 
-// Each level includes those before it. Open descriptors stay usable at every level.
+// The file access that a daemon keeps. Each level includes the levels before it. Open descriptors
+// stay usable at every level.
 enum sandbox_files {
 	SANDBOX_FILES_NONE,
 	SANDBOX_FILES_READ,     // read files; remove names and set modes, as UNIX listeners need
@@ -34,10 +35,10 @@ enum sandbox_files {
 
 // The rights that a daemon keeps. All zeros is the tightest sandbox.
 struct sandbox {
-	uint64_t capabilities;        // of the calling thread and those that it starts later
-	uint64_t thread_capabilities; // of the other threads that already run
+	uint64_t capabilities; // kept by the calling thread, and by threads that it starts later
+	uint64_t thread_capabilities; // kept by the other threads that already run
 	enum sandbox_files files;
-	bool network; // may open other sockets than UNIX and netlink ones
+	bool network; // allows sockets other than UNIX and netlink sockets
 	bool bpf;
 };
 
@@ -45,16 +46,18 @@ struct sandbox {
 // in memory. Returns 0, or a negative errno and a message for the operator.
 int sandbox_begin(char error[static SANDBOX_ERROR_SIZE]);
 
-// Drops capabilities and filters system calls, in all threads and for good. A capability to keep
-// may be absent. From now on, an attempt to start a process or a program kills the daemon.
-// Interrupts the other threads with SIGURG. Returns as sandbox_begin does.
+// Drops capabilities and filters system calls, in all threads and permanently. It is no error if
+// the process lacks a capability that `sandbox` wants to keep. From now on, an attempt to start a
+// process or a program kills the daemon. Interrupts the other threads with SIGURG. Returns 0, or a
+// negative errno and a message for the operator.
 int sandbox_enter(const struct sandbox *sandbox, char error[static SANDBOX_ERROR_SIZE]);
 
 // Returns true if the capability (CAP_NET_ADMIN, ...) is effective in the calling thread.
 bool sandbox_has_capability(unsigned capability);
 
-// Keeps pages out of swap from their first use, as far as the system allows. Later mappings are
-// locked only if RLIMIT_MEMLOCK can be lifted, because they would fail at the limit.
+// Locks the process's pages into RAM from their first use, as far as the system allows. Later
+// mappings are locked only if RLIMIT_MEMLOCK can be lifted, because they would fail at the limit.
 void sandbox_lock_memory(void);
-// Pauses and resumes the locking of new mappings, for a file that should not stay in memory.
+// Turns the locking of new mappings into RAM off or on again. Turn it off to map a file that should
+// not stay in memory.
 void sandbox_lock_new_memory(bool on);

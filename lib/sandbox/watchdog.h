@@ -1,22 +1,26 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The watchdog ends a daemon that hangs, so that its supervisor starts a new one.
 //
-// Under systemd, the unit's WatchdogSec= does that. Another supervisor sets WATCHDOG_USEC without
-// NOTIFY_SOCKET. A timer of the kernel then sends SIGKILL, which needs no working thread.
+// Under systemd, the unit's WatchdogSec= ends the daemon. Other supervisors set WATCHDOG_USEC
+// without NOTIFY_SOCKET. A kernel timer then sends SIGKILL, which works even if all threads hang.
 #pragma once
 
 // ---- the main thread ----
 
-// Starts or restarts the watchdog's time, unless another thread has failed to check in.
+// Starts or restarts the watchdog's timeout. Does nothing if another thread has missed its
+// watchdog_check_in.
 void watchdog_feed(void);
-// Stops the kernel's timer, because wiping large tables at the end may take longer.
+// Stops the kernel's watchdog timer at shutdown, because wiping large tables may take longer than
+// the timeout.
 void watchdog_stop(void);
-// Stops both kinds of watchdog until the next feeding, for work that has no time limit.
+// Suspends systemd's watchdog and the kernel timer until the next watchdog_feed, for work that has
+// no time limit.
 void watchdog_pause(void);
 
 // ---- other threads ----
 
-// Shows that the calling thread works. From then on it must check in again, or check out.
+// Reports that the calling thread is alive. From then on, the thread must call this regularly, or
+// call watchdog_check_out.
 void watchdog_check_in(void);
-// Frees the calling thread from checking in, before it ends or waits without a timeout.
+// Stops monitoring the calling thread. Call it before the thread ends, or waits without a timeout.
 void watchdog_check_out(void);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// App ids, as clients and the relay's configuration write them. Any thread.
+// Parses application ids, as clients and the relay's configuration write them. Any thread.
 #pragma once
 
 #include <stdbool.h>
@@ -7,6 +7,6 @@
 
 enum { APP_ID_MAX = 128 };
 
-// Computes the tag of an app id, such as org.example.chat. Letter case and spaces around it do not
-// count. Returns false if the text is no app id.
+// Computes the 64-bit tag that stands for an app id, such as org.example.chat. Ignores letter case
+// and surrounding spaces. Returns false if the text is no valid app id.
 bool app_tag_parse(const char *id, uint64_t *tag);

@@ -53,17 +53,18 @@ enum {
 	CELL_LARGE_SIZE = CELL_TEXT + CELL_LARGE_TEXT,
 	CELL_SIZE_MAX = CELL_LARGE_SIZE,
 
-	CELL_LENGTH = 2, // before the datagram
+	CELL_LENGTH = 2, // bytes of the length field before the datagram
 	// The bytes that each relay before the last one cuts off on the way back.
 	CELL_CUT = 4,
 	CELL_CUT_MAX = CELL_CUT * (CELL_HOPS_MAX - 1),
 
-	// The cells a second that a circuit may send. Relays drop the excess.
+	// How many cells a circuit may send each second. Relays drop the excess.
 	CELL_SMALL_RATE = 250,
 	CELL_LARGE_RATE = 2000,
-	// A relay ends a circuit after so long without a cell from the client. The client sends an
-	// empty cell (a datagram of 0 bytes) when it has sent none for CELL_IDLE_S. The last relay
-	// answers it by an empty cell, which shows the client that the whole path is there.
+	// A relay ends a circuit after CELL_SILENT_S seconds without a cell from the client. The
+	// client sends an empty cell (a datagram of 0 bytes) when it has sent no cell for
+	// CELL_IDLE_S. The last relay answers with an empty cell, which shows the client that the
+	// whole path works.
 	CELL_SILENT_S = 60,
 	CELL_IDLE_S = 10,
 	CELL_CIRCUIT_S = 4 * 3600, // longest life of a circuit
@@ -71,11 +72,12 @@ enum {
 #define CELL_NUMBER_BIT UINT32_C(0x80000000)
 static_assert(CELL_SMALL_SIZE == 316 && CELL_LARGE_SIZE == 1148, "docs/protocol/native.md");
 
-// A circuit's handle has this bit in its index, so it is never that of a pair of clients. Bit 0
-// tells the two ends of a relay's part: 0 towards the client, 1 towards the next relay.
+// This bit is set in the index of a circuit's handle, so that it never collides with the handle of
+// a call. Bit 0 of the index tells the circuit's two ends at a relay apart: 0 towards the client, 1
+// towards the next relay.
 #define CELL_INDEX_BIT UINT32_C(0x80000000)
 
-enum cell_class { CELL_SMALL = 1, CELL_LARGE = 2 }; // as on the wire
+enum cell_class { CELL_SMALL = 1, CELL_LARGE = 2 }; // the values on the wire
 
 // Returns the size of a cell's ciphertext, or 0 for an unknown class.
 static inline size_t cell_text(unsigned class)
@@ -83,49 +85,53 @@ static inline size_t cell_text(unsigned class)
 	return class == CELL_SMALL ? CELL_SMALL_TEXT : class == CELL_LARGE ? CELL_LARGE_TEXT : 0;
 }
 
-// Returns the largest datagram size for the relay at position `hops` (1 to CELL_HOPS_MAX).
+// Returns the size of the largest datagram that fits into a cell for the relay at position `hops`
+// (1 to CELL_HOPS_MAX).
 static inline size_t cell_room(unsigned class, unsigned hops)
 {
 	return cell_text(class) - CELL_LENGTH - (size_t)CELL_LAYER * (hops - 1);
 }
 
-// Returns the largest datagram size from any relay to the client.
+// Returns the size of the largest datagram that fits into a cell from any relay to the client.
 static inline size_t cell_room_back(unsigned class)
 {
 	return cell_text(class) - CELL_LENGTH - CELL_CUT_MAX;
 }
 
-// A relay of a path, and the keys that its CREATED has given.
+// One relay of a circuit, with the keys from its handshake: `away` from the client, and `back` to
+// it.
 struct cell_hop {
 	struct aes256gcm away, back;
-	uint32_t number; // of the next cell to it, without CELL_NUMBER_BIT
+	uint32_t number; // sequence number of the next cell to this relay, without CELL_NUMBER_BIT
 };
 
 // A client's circuit. Callers may only read the members.
 struct cell_path {
 	uint8_t class; // enum cell_class
-	uint8_t count; // relays so far
+	uint8_t count; // number of relays that were added so far
 	struct native_handle handle;
 	struct cell_hop hops[CELL_HOPS_MAX];
-	struct replay_window window; // of cells from the last relay
+	struct replay_window window; // detects replayed cells from the last relay
 };
 
 void cell_path_begin(struct cell_path *path, enum cell_class class);
-// Sets the first relay's handle, which each outgoing cell carries.
+// Sets the handle by which the first relay identifies the circuit. Each outgoing cell carries it.
 void cell_path_handle(struct cell_path *path, const struct native_handle *handle);
 // Appends a relay to the path. From now on, cells are exchanged only with this relay: a late cell
-// from the previous one does not decrypt. random: an unguessable start for the cell numbers, so
-// that two relays cannot tell that they serve one circuit. Returns 0, -ENOSPC if the path already
-// has CELL_HOPS_MAX relays, or -ENOMEM.
+// from the previous relay does not decrypt. `random` is an unguessable start for the cell numbers,
+// so that two relays cannot tell that they serve one circuit. Returns 0, -ENOSPC if the path
+// already has CELL_HOPS_MAX relays, or -ENOMEM.
 int cell_path_add(struct cell_path *path, const uint8_t key_away[static CELL_KEY_SIZE],
 	const uint8_t key_back[static CELL_KEY_SIZE], uint32_t random);
 void cell_path_end(struct cell_path *path); // wipes the keys; also accepts a zeroed path
 
-// Encrypts a datagram (first byte 4 to 6) for the last relay of the path; size 0: an empty cell.
-// out: CELL_SIZE_MAX bytes. Returns the cell's size; -EMSGSIZE: longer than cell_room; -ENOTCONN:
-// no relay yet; -EOVERFLOW: all numbers are used, which takes longer than a circuit lives.
+// Encrypts a datagram (first byte 4 to 6) into a cell for the last relay of the path. A size of 0
+// makes an empty cell. `out` needs CELL_SIZE_MAX bytes. Returns the cell's size or a negative
+// errno. -EMSGSIZE: the datagram is longer than cell_room. -ENOTCONN: the path has no relay yet.
+// -EOVERFLOW: all sequence numbers are used, which takes longer than a circuit lives.
 int cell_seal(struct cell_path *path, const void *datagram, size_t size, uint8_t *out);
 
-// Decrypts a cell from the last relay. out: CELL_LARGE_TEXT bytes. Returns the datagram's size, or
-// 0 for an empty cell; -EBADMSG: not a cell of this path, or altered; -EALREADY: a replay.
+// Decrypts a cell from the last relay. `out` needs CELL_LARGE_TEXT bytes. Returns the datagram's
+// size, 0 for an empty cell, or a negative errno. -EBADMSG: the cell is altered, or not of this
+// path. -EALREADY: it is a replay.
 int cell_open(struct cell_path *path, const uint8_t *cell, size_t size, uint8_t *out);

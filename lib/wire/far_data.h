@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Data by address for a device at another relay (docs/protocol/native.md, 05 02): from a client to
-// its own relay, and between two relays inside a frame. One parser and one builder for each. A
-// parsed message borrows the datagram. No state, any thread. Parsers are inline, because a worker
-// needs few of the fields.
+// Parses and builds datagrams that are sent to the address of a device at another relay
+// (docs/protocol/native.md, first bytes 05 02). One form goes from a client to its own relay. The
+// inner form goes between two relays, inside a trunk's frame. A parsed message borrows the
+// datagram. No state, any thread. The parsers are inline, because a worker needs few of the fields.
 //
 //    client -> relay   05 02, hops 1, zero 1, cookie 12, address 32, relay id 16, payload
 //    relay -> relay    05 02, hops 1, zero 1, address 32, payload
@@ -17,7 +17,7 @@
 enum {
 	FAR_DATA_VERSION = 2,
 	FAR_DATA_HEADER = 64,
-	FAR_DATA_COOKIE = 4, // offsets
+	FAR_DATA_COOKIE = 4, // this and the next two are byte offsets in the client's form
 	FAR_DATA_ADDRESS = 16,
 	FAR_DATA_RELAY = 48,
 	FAR_DATA_PAYLOAD_MAX = 1112,
@@ -29,10 +29,10 @@ enum {
 static_assert(FAR_DATA_INNER_MAX == 1148, "what the mesh makes itself fits each path");
 
 struct far_data {
-	uint8_t hops;           // remaining, 1 to NATIVE_HOPS_MAX; each relay subtracts one
-	const uint8_t *cookie;  // 12; not inside a frame
-	const uint8_t *address; // 32
-	const uint8_t *relay;   // 16, the address's home relay; not inside a frame
+	uint8_t hops;           // remaining hops, 1 to NATIVE_HOPS_MAX; each relay subtracts one
+	const uint8_t *cookie;  // 12 bytes; only in the client's form
+	const uint8_t *address; // 32 bytes
+	const uint8_t *relay;   // 16-byte id of the recipient's relay; only in the client's form
 	const uint8_t *payload;
 	size_t payload_size;
 };

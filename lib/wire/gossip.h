@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The messages by which relays tell each other of records (record.h): native control messages that
-// are allowed only inside a trunk. One parser and one builder each, as in trunk.h.
+// The messages by which relays exchange their signed self-descriptions (records, record.h). They
+// are native control messages that are allowed only inside a trunk. Each has one parser and one
+// builder, which follow the rules of trunk.h.
 #pragma once
 
 #include "lib/wire/native.h"
@@ -11,17 +12,17 @@
 enum gossip_type { GOSSIP_NEWS = 131, GOSSIP_HAVE, GOSSIP_WANT, GOSSIP_SUM };
 
 enum {
-	GOSSIP_MESSAGE_MAX = 1148, // fits each trunk, also by way of a third relay
-	GOSSIP_PART_SIZE = 8,      // of an id: its first bytes
+	GOSSIP_MESSAGE_MAX = 1148, // fits every trunk, even one that passes through a third relay
+	GOSSIP_PART_SIZE = 8,      // bytes to which these messages shorten a relay's id
 	GOSSIP_HAVE_ITEM = 12,
 	GOSSIP_HAVE_MAX = 94,
 	GOSSIP_WANT_MAX = 128,
-	GOSSIP_SUM_BYTES = 1024, // 4 for each first byte of ids
+	GOSSIP_SUM_BYTES = 1024, // SUM has a 4-byte hash for each possible first byte of a relay id
 	GOSSIP_SUM_SIZE = 1036,
 };
 
 struct gossip_news {
-	const uint8_t *transaction; // 8
+	const uint8_t *transaction; // 8 bytes
 	const uint8_t *record;
 	size_t size; // 1 to RECORD_MAX; the record is not validated
 };
@@ -29,34 +30,36 @@ int gossip_news_parse(const uint8_t *data, size_t size, struct gossip_news *out)
 size_t gossip_news_build(uint8_t *out, size_t room, const struct gossip_news *in);
 
 enum gossip_have_kind {
+	// announces new records
 	GOSSIP_HAVE_NEWS,
-	GOSSIP_HAVE_LIST, // answers SUM
+	GOSSIP_HAVE_LIST, // lists records in answer to a SUM message
 };
 
 struct gossip_have {
 	const uint8_t *transaction;
-	uint8_t kind;         // enum gossip_have_kind; unknown ones are allowed
-	uint16_t count;       // 1 to GOSSIP_HAVE_MAX
-	const uint8_t *items; // 12 each, see below
+	uint8_t kind;         // enum gossip_have_kind; unknown values are allowed
+	uint16_t count;       // number of items, 1 to GOSSIP_HAVE_MAX
+	const uint8_t *items; // GOSSIP_HAVE_ITEM bytes each, as gossip_item_write makes them
 };
 int gossip_have_parse(const uint8_t *data, size_t size, struct gossip_have *out);
 size_t gossip_have_build(uint8_t *out, size_t room, const struct gossip_have *in);
 
-// Writes an item of HAVE: the first bytes of an id, and its record's time in seconds since 1970.
+// Writes one item of a HAVE message: the first bytes of a relay's id, and the time of its record in
+// seconds since 1970.
 void gossip_item_write(uint8_t out[static GOSSIP_HAVE_ITEM], const uint8_t *id, uint32_t made_s);
 uint32_t gossip_item_made(const uint8_t item[static GOSSIP_HAVE_ITEM]);
 
 struct gossip_want {
 	const uint8_t *transaction;
-	uint16_t count;     // 1 to GOSSIP_WANT_MAX
-	const uint8_t *ids; // first bytes, GOSSIP_PART_SIZE each
+	uint16_t count;     // number of ids, 1 to GOSSIP_WANT_MAX
+	const uint8_t *ids; // the first GOSSIP_PART_SIZE bytes of each wanted relay's id
 };
 int gossip_want_parse(const uint8_t *data, size_t size, struct gossip_want *out);
 size_t gossip_want_build(uint8_t *out, size_t room, const struct gossip_want *in);
 
 struct gossip_sum {
 	const uint8_t *transaction;
-	const uint8_t *sums; // GOSSIP_SUM_BYTES
+	const uint8_t *sums; // GOSSIP_SUM_BYTES bytes
 };
 int gossip_sum_parse(const uint8_t *data, size_t size, struct gossip_sum *out);
 size_t gossip_sum_build(uint8_t *out, size_t room, const struct gossip_sum *in);

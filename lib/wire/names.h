@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The bodies of requests for names, and the rules for replacing a name's record.
-// docs/protocol/services.md specifies both. Each struct has the layout of the wire. No state, any
-// thread.
+// The name service, which maps a user's name to a contact card. This file has the bodies of its
+// HTTP requests, and the rules for replacing a name's record. docs/protocol/services.md specifies
+// both. Each struct has the layout of the wire. No state, any thread.
 #pragma once
 
 #include "lib/crypto/blinding.h"
@@ -14,23 +14,25 @@ enum {
 	NAMES_VERSION = 1,
 	NAMES_CARD_MAX = 456,
 	NAMES_LIFE_S = 180 * 86400,
-	NAMES_HOLD_S = 7 * 86400, // an expired name stays reserved for its last owner
+	NAMES_HOLD_S = 7 * 86400, // for so long, an expired name stays reserved for its last owner
 	NAMES_TIME_STEP_S = 3600, // clients round the time of a record down to this
-	NAMES_GUARD_MARK = 8,     // bytes of the next owner's key with which a guarded nonce begins
-	NAMES_PUZZLE_MAX = 26,    // bits
+	// A record makes its next owner a guard (names_has_guard) if its nonce begins with this
+	// many bytes of that owner's key.
+	NAMES_GUARD_MARK = 8,
+	NAMES_PUZZLE_MAX = 26, // the highest puzzle difficulty, in zero bits
 };
 
 enum names_kind { NAMES_SET = 1, NAMES_OFFER, NAMES_RELEASE };
 enum names_policy { NAMES_SIGNED_TRANSFER, NAMES_LAST_WRITER };
 
-// GET /v1/names/key
+// The answer to GET /v1/names/key: the public keys of the name service, signed by the relay.
 struct names_certificate {
-	uint8_t signer[32]; // the relay's key, of Ed25519
+	uint8_t signer[32]; // the relay's Ed25519 public key
 	uint8_t voprf_key[VOPRF_ELEMENT_SIZE], stamp_key[32];
 	uint8_t signature[64];
 };
 
-// POST /v1/names/ask, and its answer
+// The body of POST /v1/names/ask. struct names_evaluated is the answer.
 struct names_ask {
 	uint8_t credit[SERVICES_CREDIT_SIZE];
 	struct voprf_element blinded;
@@ -53,13 +55,13 @@ struct names_record {
 	uint8_t signature[64];
 };
 
-// POST /v1/names/find
+// The body of POST /v1/names/find, which looks up a name's record.
 struct names_find {
 	uint8_t challenge[16];
 	struct names_slot slot;
 };
 
-// PUT /v1/names
+// The body of PUT /v1/names, which stores a name's record.
 struct names_put {
 	uint8_t credit[SERVICES_CREDIT_SIZE], solution[SERVICES_SOLUTION_SIZE];
 	struct names_record record;
@@ -68,11 +70,11 @@ struct names_put {
 // The answer to names_find and names_put, with the record that the relay now holds.
 struct names_answer {
 	uint8_t policy, puzzle, zero[2], time[4];
-	struct names_record record; // zeros: none
+	struct names_record record; // all zeros if the name has no record
 	uint8_t stamp[64];
 };
 
-// The keys that a relay derives from its secret for names. The owner wipes it.
+// The keys that a relay derives from its secret for the name service. The owner wipes the struct.
 struct names_keys {
 	struct voprf_key voprf;
 	struct blinding_secret stamp;
@@ -81,11 +83,12 @@ struct names_keys {
 
 uint32_t names_number(const uint8_t bytes[static 4]);
 void names_set_number(uint8_t bytes[static 4], uint32_t number);
-// Computes BLAKE3-derive.
+// Derives 32 bytes from `input` and a context string, with BLAKE3's key derivation.
 void names_derive(uint8_t out[static 32], const char *context, const void *input, size_t size);
-// Derives the secret of names and of the store's lasting records from the relay's secret key.
+// Derives the secret of the name service from the relay's secret key. The same secret encrypts the
+// store's lasting records.
 void names_secret(uint8_t out[static 32], const uint8_t relay_secret[static 32]);
-// Computes the group of an application's tag.
+// Computes the id of an application's namespace (its group) from its app tag (app_id.h).
 void names_group(uint8_t out[static 32], uint64_t tag);
 
 void names_keys_derive(struct names_keys *out, const uint8_t secret[static 32]);
@@ -95,33 +98,39 @@ void names_certify(struct names_certificate *out, const struct names_keys *keys,
 bool names_is_certified(
 	const struct names_certificate *certificate, const uint8_t relay_key[static 32]);
 
-// Signs an answer together with the request's body, so that it answers no other request.
+// Signs an answer together with the request's body, so that it cannot be replayed for another
+// request. The signature goes into answer->stamp.
 void names_stamp(struct names_answer *answer, const void *request, size_t size,
 	const struct names_keys *keys);
 bool names_is_stamped(const struct names_answer *answer, const void *request, size_t size,
 	const uint8_t stamp_key[static 32]);
 
-// Sets the record's owner and signature.
+// Sets the record's owner to the public key of `owner`, and signs the record with that key.
 void names_sign(struct names_record *record, const struct blinding_secret *owner);
-// Returns 0, -EBADMSG for a malformed record, or -EKEYREJECTED unless its owner has signed it for
-// this relay.
+// Verifies a name's record. Returns 0, -EBADMSG if it is malformed, or -EKEYREJECTED if its owner
+// has not signed it for this relay.
 int names_check(const struct names_record *record, const uint8_t relay_key[static 32]);
-// Returns the time from which the record leads to no card, in s since 1970.
+// Returns when the record expires, in seconds since 1970. From then on, the name leads to no
+// contact card.
 uint32_t names_expiry(const struct names_record *record);
-// Sets the number and the hash by which `next` follows `current`, which is zeros if there is none.
+// Makes `next` the successor of `current`, by setting its sequence number and its hash of the
+// previous record. `current` is all zeros if the name has no record.
 void names_follow(struct names_record *next, const struct names_record *current);
 
-// Returns true if the record's next owner is a guard. A guard can still take the name for
-// NAMES_HOLD_S after another record has dropped it.
+// Returns true if the record's next owner is a guard: a key that can take back a stolen name. A
+// guard can still take the name for NAMES_HOLD_S after another record has dropped that guard.
 bool names_has_guard(const struct names_record *record);
 
 enum names_verdict {
 	NAMES_REFUSED,
-	NAMES_CLAIMED, // a free name, or a taken name under NAMES_LAST_WRITER; it costs a puzzle
-	NAMES_RENEWED, // by its owner, also with an offer
+	// A new owner takes a free name, or under NAMES_LAST_WRITER a name in use. This costs a
+	// puzzle.
+	NAMES_CLAIMED,
+	NAMES_RENEWED, // the owner has replaced the record, possibly with a transfer offer
 	NAMES_TRANSFERRED,
 	NAMES_RELEASED,
 };
-// Decides whether a checked record may replace `current`.
+// Decides whether the record `next`, which names_check has accepted, may replace `current`. Returns
+// the kind of change, or NAMES_REFUSED.
 enum names_verdict names_judge(const struct names_record *current, const struct names_record *next,
 	enum names_policy policy);

@@ -15,14 +15,16 @@
 #include <stdint.h>
 #include <string.h>
 
-enum onion_type { ONION_EXTEND = 141, ONION_EXTENDED }; // beside enum native_type
+// Message types that extend enum native_type.
+enum onion_type { ONION_EXTEND = 141, ONION_EXTENDED };
 
 enum {
 	ONION_HOPS_MAX = 5,
 	ONION_PARTS_MAX = 15,
-	ONION_TERMS_SIZE = 4,    // payload of the client's handshake message
-	ONION_GRANT_SIZE = 16,   // payload of the relay's answer
-	ONION_ASKED_SIZE = 1636, // the two handshake messages before fragmentation
+	ONION_TERMS_SIZE = 4,  // bytes of payload in the client's handshake message
+	ONION_GRANT_SIZE = 16, // bytes of payload in the relay's handshake answer
+	// This and the next are the sizes of the two handshake messages before fragmentation.
+	ONION_ASKED_SIZE = 1636,
 	ONION_ANSWER_SIZE = 1648,
 
 	// The header size of each message.
@@ -36,13 +38,13 @@ enum {
 
 // One fragment of a handshake message. All fragments have the same transaction.
 struct onion_part {
-	uint8_t number, of; // index from 0; count, 1 to ONION_PARTS_MAX
-	uint16_t size;      // at least 1
+	uint8_t number, of; // its index from 0, and the fragment count (1 to ONION_PARTS_MAX)
+	uint16_t size;      // length of `bytes`, at least 1
 	const uint8_t *bytes;
 };
 
-// Returns the size of fragment `number` of a message of `whole` bytes, and sets *offset. All
-// fragments but the last have the same size.
+// Locates fragment `number` in a message of `whole` bytes that is cut into `of` fragments. Returns
+// the fragment's size, and sets *offset. All fragments but the last have the same size.
 static inline size_t onion_part_place(size_t whole, unsigned of, unsigned number, size_t *offset)
 {
 	size_t each = (whole + of - 1) / of;
@@ -50,7 +52,7 @@ static inline size_t onion_part_place(size_t whole, unsigned of, unsigned number
 	return *offset + each < whole ? each : whole - *offset;
 }
 
-// Reassembles fragments. Zeros: none has arrived.
+// Reassembles the fragments of a handshake message. A zeroed struct holds no fragment.
 struct onion_assembly {
 	uint8_t of;
 	uint16_t have; // a bit for each received fragment
@@ -58,15 +60,16 @@ struct onion_assembly {
 };
 
 // Adds a fragment of a message of `whole` bytes. Returns true if it completes the message. Ignores
-// a fragment that was cut differently.
+// a duplicate, and a fragment whose size or fragment count does not match.
 bool onion_assembly_take(
 	struct onion_assembly *assembly, size_t whole, const struct onion_part *part);
 
 struct onion_create {
-	const uint8_t *transaction; // 8
-	const uint8_t *cookie;      // 12; zeros through a circuit
-	const uint8_t *relay;       // 16, id; zeros: the relay that gets this
-	uint8_t hops;               // to the first relay: how many may follow, below ONION_HOPS_MAX
+	const uint8_t *transaction; // 8 bytes
+	const uint8_t *cookie;      // 12 bytes; zeros if the message goes through a circuit
+	const uint8_t *relay; // 16-byte id of the relay to add; zeros mean the receiver itself
+	// Tells the first relay how many more relays may follow. It is below ONION_HOPS_MAX.
+	uint8_t hops;
 	struct onion_part part;
 };
 int onion_create_parse(const uint8_t *data, size_t size, struct onion_create *out);
@@ -79,17 +82,17 @@ struct onion_created {
 int onion_created_parse(const uint8_t *data, size_t size, struct onion_created *out);
 size_t onion_created_build(uint8_t *out, size_t room, const struct onion_created *in);
 
-// EXTEND has its flags in a byte of its transaction, because older relays refuse any other change.
-// They send zero there.
+// An EXTEND message carries its flags in a byte of its transaction id, because older relays refuse
+// any other change to the format. Older relays send zero in that byte.
 enum {
-	ONION_EXTEND_FLAGS = 3,    // offset in the transaction
-	ONION_EXTEND_ADMITTED = 1, // the first relay has admitted the client
+	ONION_EXTEND_FLAGS = 3,    // offset of the flags in the transaction id
+	ONION_EXTEND_ADMITTED = 1, // flag: the circuit's first relay has admitted the client
 };
 
 struct onion_extend {
 	const uint8_t *transaction;
-	struct native_handle asker; // the sender's handle for its end in the trunk
-	uint8_t hops;               // relays that may follow, below ONION_HOPS_MAX
+	struct native_handle asker; // the sender's handle for its end of the circuit in this trunk
+	uint8_t hops;               // how many more relays may follow, below ONION_HOPS_MAX
 	struct onion_part part;
 };
 int onion_extend_parse(const uint8_t *data, size_t size, struct onion_extend *out);
@@ -98,44 +101,46 @@ size_t onion_extend_build(uint8_t *out, size_t room, const struct onion_extend *
 struct onion_extended {
 	const uint8_t *transaction;
 	struct native_handle asker; // copied from EXTEND
-	struct native_handle end;   // the sender's handle for its end in the trunk
+	struct native_handle end;   // the sender's handle for its end of the circuit in this trunk
 	struct onion_part part;
 };
 int onion_extended_parse(const uint8_t *data, size_t size, struct onion_extended *out);
 size_t onion_extended_build(uint8_t *out, size_t room, const struct onion_extended *in);
 
-// The payloads of the two handshake messages.
+// The payload of the client's handshake message. struct onion_grant is the payload of the answer.
 struct onion_terms {
-	uint8_t class; // of cells: 1 small, 2 large
-	uint8_t paced; // 1: exactly one cell goes back for each one that ends at this relay
+	uint8_t class; // size class of the cells: 1 small, 2 large
+	// If 1, the relay sends exactly one cell back for each cell that ends at this relay.
+	uint8_t paced;
 };
 int onion_terms_parse(const uint8_t *data, size_t size, struct onion_terms *out);
 size_t onion_terms_build(uint8_t *out, size_t room, const struct onion_terms *in);
 
 struct onion_grant {
 	bool has_handle;
-	struct native_handle handle; // for the client, of the first hop only
-	uint32_t lifetime;           // s: how long a circuit lives at the most
-	uint16_t keepalive;          // s: how long it lives without a cell
+	// The circuit's handle for the client; only the first relay sends it.
+	struct native_handle handle;
+	uint32_t lifetime;  // the circuit's longest lifetime in seconds
+	uint16_t keepalive; // seconds for which the circuit survives without a cell
 };
 int onion_grant_parse(const uint8_t *data, size_t size, struct onion_grant *out);
 size_t onion_grant_build(uint8_t *out, size_t room, const struct onion_grant *in);
 
-// Asks for the records of the relays whose ids follow `point`, in order and wrapping around. The
-// answer is never larger than the request, hence the padding.
+// A RECORDS message asks for the signed records of the relays whose ids follow `point`, in order
+// and wrapping around. The answer is never larger than the request, so the client pads the request.
 struct onion_records {
 	const uint8_t *transaction;
 	const uint8_t *cookie;
-	const uint8_t *point; // 16; zeros: the record of the relay that is asked
-	uint16_t padding;     // bytes, to ONION_PADDING_MAX
+	const uint8_t *point; // 16-byte relay id; zeros ask for the receiver's own record
+	uint16_t padding;     // bytes of padding, up to ONION_PADDING_MAX
 };
 enum { ONION_PADDING_MAX = NATIVE_MESSAGE_MAX - ONION_RECORDS_HEADER };
 int onion_records_parse(const uint8_t *data, size_t size, struct onion_records *out);
 size_t onion_records_build(uint8_t *out, size_t room, const struct onion_records *in);
 
-// Returns true if the point begins with 8 zero bytes and a set bit. That asks for a random sample
-// of relays from as many networks as possible (/16; IPv6: /32). Each network is equally likely, so
-// many keys in a few networks gain little.
+// Returns true if the `point` of a RECORDS message begins with 8 zero bytes and a set bit. That
+// asks for a random sample of relays from as many networks as possible (/16; IPv6: /32). Each
+// network is equally likely, so an attacker gains little from many keys in a few networks.
 static inline bool onion_point_asks_sample(const uint8_t point[static RECORD_ID_SIZE])
 {
 	static const uint8_t zeros[8];
@@ -144,11 +149,12 @@ static inline bool onion_point_asks_sample(const uint8_t point[static RECORD_ID_
 
 struct onion_recorded {
 	const uint8_t *transaction;
-	uint64_t time_ms; // since 1970, the relay's
+	uint64_t time_ms; // the answering relay's time, in ms since 1970
 	uint8_t flags;    // enum record_flags of the answering relay
 	uint8_t count;
 	uint16_t records_size;
-	const uint8_t *records; // of a form that record_parse takes; signatures are not checked
+	// Records that record_parse accepts, one after another. Their signatures are not checked.
+	const uint8_t *records;
 };
 int onion_recorded_parse(const uint8_t *data, size_t size, struct onion_recorded *out);
 size_t onion_recorded_build(uint8_t *out, size_t room, const struct onion_recorded *in);

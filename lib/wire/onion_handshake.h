@@ -18,7 +18,7 @@
 #include "lib/wire/onion.h"
 
 struct onion_keys {
-	uint8_t away[32], back[32]; // AES-256 of cells from the client and to it
+	uint8_t away[32], back[32]; // AES-256 keys for cells from the client, and to the client
 	uint8_t path[NATIVE_PATH_KEY_SIZE];
 };
 
@@ -28,13 +28,14 @@ struct onion_question {
 	struct noise_handshake noise;
 };
 
-// Writes the client's handshake message. Returns 0; -ENOMEM, -EIO (mlkem1024.h); -EBADMSG: the
-// relay's key is invalid.
+// Starts the handshake, and writes the client's message to `out`. Returns 0, -EBADMSG if the
+// relay's key is invalid, or -ENOMEM or -EIO from mlkem1024.h.
 int onion_ask(struct onion_question *question, const uint8_t relay_key[static NOISE_KEY_SIZE],
 	const struct onion_terms *terms, const struct noise_fresh *fresh,
 	uint8_t out[static ONION_ASKED_SIZE]);
-// Decrypts the reassembled answer. Returns as onion_ask, or -EBADMSG if it is not this relay's
-// answer to this question. The question stays valid, so a forgery cannot abort the handshake.
+// Decrypts the relay's reassembled answer, and sets *grant and *keys. Returns 0 or an error of
+// onion_ask. -EBADMSG means that it is not this relay's answer to this handshake. `question` stays
+// valid, so a forged answer cannot abort the handshake.
 int onion_read_answer(const struct onion_question *question,
 	const uint8_t in[static ONION_ANSWER_SIZE], struct onion_grant *grant,
 	struct onion_keys *keys);
@@ -49,8 +50,8 @@ struct onion_answer {
 	uint16_t size;
 };
 
-// Decrypts the client's message, and derives the keys. Returns 0; -EBADMSG: not for this relay, or
-// altered; -ENOMEM, -EIO. After a failure answer needs no wipe.
+// Decrypts the client's handshake message, and derives the keys. Returns 0, -ENOMEM, -EIO, or
+// -EBADMSG if the message is altered or for another relay. After a failure, `answer` needs no wipe.
 int onion_answer_begin(struct onion_answer *answer, const struct noise_key_pair *relay,
 	const struct noise_fresh *fresh, const uint8_t in[static ONION_ASKED_SIZE],
 	struct onion_terms *terms, struct onion_keys *keys);

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Fields of native_fields.h whose bytes the struct holds itself.
+// Field codecs like those of native_fields.h, which copy the bytes into the struct instead of
+// pointing into the message.
 #pragma once
 
 #include "lib/wire/native_fields.h"
@@ -13,7 +14,8 @@ static inline void field_array(struct native_fields *f, void *array, size_t size
 		memcpy(array, bytes, size);
 }
 
-// Reads or writes a length of 2 bytes, and a text without a zero byte. size: of the array.
+// Reads or writes a string as a 2-byte length and the text, which contains no zero byte. `size` is
+// the size of the array `text`.
 static inline void field_string(struct native_fields *f, char *text, size_t size)
 {
 	uint16_t length = fields_writing(f) ? (uint16_t)strlen(text) : 0;

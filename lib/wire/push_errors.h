@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The names of push errors that metrics and warnings about Web Push may show. The list is closed,
-// because clients choose Web Push servers, and no label comes from a client.
+// The names of push errors that metrics and warnings about Web Push may show. The list is fixed,
+// because clients choose the Web Push servers, and no metric label may come from a client.
 #pragma once
 
 #include <string.h>
 
-// Returns the name with this number. Number 0 stands for each name that the list lacks.
+// Returns the error name with this number. Number 0 gives "", and stands for every name that the
+// list lacks.
 static inline const char *push_error_name(size_t number)
 {
 	static const char *const names[] = {"",
-		// the relay's own
+		// errors that the relay detects itself
 		"BlockedAddress", "UnknownHost", "NoConnection", "Timeout", "UntrustedCertificate",
 		"BrokenConnection", "GatewayUnavailable",
 		// Apple
@@ -24,7 +25,7 @@ static inline const char *push_error_name(size_t number)
 	return names[number < sizeof(names) / sizeof(*names) ? number : 0];
 }
 
-// Returns the number of a name, or 0. Reads at most `size` bytes.
+// Returns the number of an error name, or 0 if the list lacks it. Reads at most `size` bytes.
 static inline size_t push_error_number(const char *name, size_t size)
 {
 	for (size_t i = 1; push_error_name(i)[0]; i++)

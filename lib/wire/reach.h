@@ -12,35 +12,36 @@
 enum reach_type { REACH_RESERVE = 138, REACH_RESERVED, REACH_MEET };
 
 enum {
-	REACH_LIFETIME_MAX = 3600, // s
-	REACH_WAIT_MAX = 2000,     // ms
+	REACH_LIFETIME_MAX = 3600, // seconds
+	REACH_WAIT_MAX = 2000,     // milliseconds
 	REACH_PLACES_MAX = 4,
 	REACH_MESSAGE_MAX = 100,
 };
 
-// Asks an anchor to forward traffic to the sender.
+// A RESERVE message asks a public relay (an anchor) to forward traffic to the sender, which is
+// behind a NAT.
 struct reach_reserve {
-	const uint8_t *transaction; // 8
-	uint32_t lifetime;          // s, to REACH_LIFETIME_MAX; 0 ends the reservation
+	const uint8_t *transaction; // 8 bytes
+	uint32_t lifetime;          // seconds, up to REACH_LIFETIME_MAX; 0 ends the reservation
 };
 int reach_reserve_parse(const uint8_t *data, size_t size, struct reach_reserve *out);
 size_t reach_reserve_build(uint8_t *out, size_t room, const struct reach_reserve *in);
 
-// The answer, with RESERVE's transaction.
+// The anchor's answer to RESERVE, with the same transaction id.
 struct reach_reserved {
 	const uint8_t *transaction;
-	uint32_t lifetime;            // s; 0: given up, or refused
-	struct net_endpoint observed; // where RESERVE came from
+	uint32_t lifetime;            // seconds granted; 0 if the reservation was ended or refused
+	struct net_endpoint observed; // the source address of RESERVE, as the anchor saw it
 };
 int reach_reserved_parse(const uint8_t *data, size_t size, struct reach_reserved *out);
 size_t reach_reserved_build(uint8_t *out, size_t room, const struct reach_reserved *in);
 
-// Lists addresses that may reach the sender without the anchor. The answer is a MEET with the same
-// transaction.
+// A MEET message lists transport addresses at which the sender may be reached directly, without its
+// anchor. The answer is a MEET with the same transaction id.
 struct reach_meet {
 	const uint8_t *transaction;
-	uint32_t wait_ms; // until the sender begins, to REACH_WAIT_MAX
-	uint8_t count;    // 1 to REACH_PLACES_MAX
+	uint32_t wait_ms; // delay until the sender begins to probe, up to REACH_WAIT_MAX
+	uint8_t count;    // number of `places`, 1 to REACH_PLACES_MAX
 	struct net_endpoint places[REACH_PLACES_MAX];
 };
 int reach_meet_parse(const uint8_t *data, size_t size, struct reach_meet *out);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A record is a relay's signed description of itself (docs/protocol/native.md, "Records"). Records
-// pass through many relays, so the sender proves nothing. Only the signature by the described relay
-// counts.
+// pass through many relays, so it does not matter which relay sent one. Only the signature by the
+// described relay counts.
 //
 // The relay key is an X25519 key, and records are signed with Ed25519. Both use the same secret
 // scalar. Two Ed25519 keys convert to the same X25519 key. A record holds the one whose highest bit
@@ -28,39 +28,44 @@ enum {
 	RECORD_LIFE_MAX = 168, // hours
 };
 
-// What the relay does. Unknown flags are allowed.
+// The services that a relay announces in its record. Unknown flags are allowed.
 enum record_flags {
-	RECORD_PUBLIC = 1, // others reach it at its addresses
+	RECORD_PUBLIC = 1, // other relays can reach it directly at its addresses
 	RECORD_ANCHOR = 2,
 	RECORD_CIRCUITS = 4,
 	RECORD_BOXES = 8,
-	RECORD_REGISTERS = 16, // it registers strangers, too
+	RECORD_REGISTERS = 16, // any client may register at it
 	RECORD_CLOSED = 32,    // admits configured relays only, and only they get its record
-	RECORD_PARCELS = 64,   // understands PARCEL
+	RECORD_PARCELS = 64,   // it understands PARCEL messages, which carry forwarded requests
 };
 
 struct record {
 	uint8_t flags;
-	const uint8_t *key;   // 32, of Ed25519; record_sign_key or record_key convert
-	uint64_t made_ms;     // since 1970; the later of two records counts
-	uint16_t life;        // hours, 1 to RECORD_LIFE_MAX
-	uint16_t box_day;     // of the first box key
-	const uint8_t *boxes; // 64: box keys of that day and the next; NULL: zeros
-	uint32_t operator_id; // record_operator
+	const uint8_t *key; // 32-byte Ed25519 public key; record_key converts it to X25519
+	uint64_t made_ms;   // creation time since 1970; a later record replaces an earlier one
+	uint16_t life;      // lifetime in hours, 1 to RECORD_LIFE_MAX
+	uint16_t box_day;   // the day on which the first key in `boxes` is valid
+	// 64 bytes: the public keys for boxes (box.h) of box_day and the next day. NULL stands for
+	// zeros.
+	const uint8_t *boxes;
+	uint32_t operator_id; // shared by the relays of one operator; see record_operator
 	uint8_t address_count, anchor_count;
 	struct net_endpoint addresses[RECORD_ADDRESSES_MAX];
-	const uint8_t *anchors[RECORD_ANCHORS_MAX]; // ids, 16 each
-	const uint8_t *name, *region;               // as in LIST: a-z, 0-9 and -
-	uint8_t name_size, region_size;             // 1 to 63, 0 to 31
-	const uint8_t *extensions;                  // whole ones: type, size, bytes
+	// The 16-byte ids of the relays that forward traffic to this relay.
+	const uint8_t *anchors[RECORD_ANCHORS_MAX];
+	const uint8_t *name, *region;   // of the characters a-z, 0-9 and -, as in the LIST message
+	uint8_t name_size, region_size; // lengths: 1 to 63 for the name, 0 to 31 for the region
+	// A sequence of complete extensions, each with type, size and bytes.
+	const uint8_t *extensions;
 	uint16_t extensions_size;
-	const uint8_t *signature; // 64
+	const uint8_t *signature; // 64 bytes
 };
 
 // Parses a record. Checks neither its times nor its signature. Returns 0 or -EBADMSG.
 int record_parse(const uint8_t *data, size_t size, struct record *out);
 
-// Writes the relay's X25519 key, as in cards and `relayctl status`. Returns false if it is invalid.
+// Converts the record's key to the relay's X25519 key, as contact cards and `relayctl status` show
+// it. Returns false if the key is invalid.
 bool record_key(const struct record *record, uint8_t out[static RECORD_KEY_SIZE]);
 
 // Returns the /16 (IPv6: /32) of the first address as a number, or 0 without an address. One
@@ -84,10 +89,12 @@ struct record_signer {
 };
 // Derives the signing key from the relay's X25519 secret.
 void record_signer_make(struct record_signer *signer, const uint8_t secret[static RECORD_KEY_SIZE]);
-// Builds and signs a record. If signer is NULL, key and signature come from `in`. Returns the size,
-// or 0: a field is not allowed, or it does not fit into `room` or RECORD_MAX.
+// Builds and signs a record. If signer is NULL, key and signature come from `in`. Returns the
+// record's size. Returns 0 if a field is not allowed, or if the record does not fit into `room` or
+// RECORD_MAX.
 size_t record_build(
 	uint8_t *out, size_t room, const struct record *in, const struct record_signer *signer);
 
-// Hashes an operator's word into the id that its relays share. Returns 0 for an empty word.
+// Hashes the word that an operator has configured into the id that all relays of this operator
+// share. Returns 0 for an empty word.
 uint32_t record_operator(const char *word);

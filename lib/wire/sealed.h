@@ -3,8 +3,9 @@
 // (docs/protocol/services.md). Each request is one HPKE message. Its answer is sealed under the
 // exported secret with a random nonce, because a forwarding relay can repeat a request.
 //
-// A greeting is an encapsulated key alone. Its answer brings the certificate of the relay's sealing
-// key. Input and output never overlap. No state, any thread; call sodium_init first.
+// A greeting is a request that consists of the encapsulated key alone. Its answer brings the
+// certificate of the relay's sealing key, to which clients encrypt requests. Input and output never
+// overlap. No state, any thread; call sodium_init first.
 #pragma once
 
 #include "lib/crypto/hpke.h"
@@ -15,18 +16,19 @@ enum {
 	SEALED_GREETING_SIZE = HPKE_KEY_SIZE,
 	SEALED_REQUEST_OVERHEAD = HPKE_KEY_SIZE + HPKE_OVERHEAD,
 	SEALED_ANSWER_OVERHEAD = AES256GCM_NONCE_SIZE + 2 + AES256GCM_TAG_SIZE,
-	SEALED_BODY_MAX = 4096, // of an answer
+	SEALED_BODY_MAX = 4096, // the most bytes in an answer's body
 };
 
-// The struct has the layout of the wire.
+// A relay's signed statement of the public key to which clients encrypt forwarded requests. The
+// struct has the layout of the wire.
 struct sealed_certificate {
-	uint8_t signer[32]; // the relay's key, of Ed25519
+	uint8_t signer[32]; // the relay's Ed25519 public key
 	uint8_t key[HPKE_KEY_SIZE];
-	uint8_t valid_until[4]; // s since 1970
+	uint8_t valid_until[4]; // seconds since 1970
 	uint8_t signature[64];
 };
 
-// A relay's sealing key. The owner wipes it.
+// The key with which a relay decrypts forwarded requests, and its certificate. The owner wipes it.
 struct sealed_key {
 	uint8_t secret[HPKE_KEY_SIZE];
 	struct sealed_certificate certificate;
@@ -38,7 +40,7 @@ struct sealed_answer {
 	uint8_t body[SEALED_BODY_MAX + 2];
 };
 
-// Generates a random sealing key and certifies it.
+// Generates a random key for forwarded requests, and signs its certificate with `signer`.
 void sealed_key_make(
 	struct sealed_key *out, const struct record_signer *signer, uint32_t valid_until);
 // Returns 0 if the relay with this X25519 key has signed the certificate, -ETIME if it has expired,
@@ -53,8 +55,8 @@ int sealed_context_make(struct hpke_context *out, const uint8_t ephemeral[static
 // or a negative errno.
 int sealed_request_seal(struct hpke_context *context, const uint8_t key[static HPKE_KEY_SIZE],
 	const uint8_t *plain, size_t size, uint8_t *out);
-// Decrypts a request. Writes size - SEALED_REQUEST_OVERHEAD bytes, or none for a greeting, and sets
-// the context. Returns 0 or a negative errno.
+// Decrypts a request, and sets the context for its answer. Writes size - SEALED_REQUEST_OVERHEAD
+// bytes, or none for a greeting (an encapsulated key alone). Returns 0 or a negative errno.
 int sealed_request_open(struct hpke_context *context, const struct sealed_key *key,
 	const uint8_t *sealed, size_t size, uint8_t *out);
 

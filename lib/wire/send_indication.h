@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Reads Send indications (RFC 8656 11.2). Clients send XOR-PEER-ADDRESS and DATA in either order,
-// and perhaps FINGERPRINT. That form is read in line, and stun_parse reads every other. Any thread.
+// Parses TURN Send indications (RFC 8656 11.2). Clients send XOR-PEER-ADDRESS and DATA in either
+// order, and perhaps FINGERPRINT. Inline functions parse that common form, and stun_parse handles
+// all other forms. Any thread.
 #pragma once
 
 #include "lib/wire/checksum.h"
@@ -8,19 +9,19 @@
 
 #include <arpa/inet.h>
 
-enum { SEND_INDICATION_PEER_IPV4 = 12 }; // size of the attribute
+enum { SEND_INDICATION_PEER_IPV4 = 12 }; // bytes of XOR-PEER-ADDRESS with an IPv4 address
 
 struct send_indication {
-	uint64_t peer[2];  // its address in network order; zeros follow IPv4
-	uint64_t wrapping; // checksum_sum of the message without the application's bytes
+	uint64_t peer[2];  // the peer's address in network order; IPv4 is padded with zeros
+	uint64_t wrapping; // checksum_sum over the message, without the payload of DATA
 	unsigned peer_port;
-	unsigned offset, length; // of the application's bytes
+	unsigned offset, length; // position and size of the payload of DATA in the message
 	uint8_t peer_family;
 	bool dont_fragment;
 	bool unchecked; // the message ends in a FINGERPRINT that the caller has to verify
 };
 
-// Reads a message of any form. Returns false if it is to be dropped.
+// Parses a Send indication of any form. Returns false if the message must be dropped.
 bool send_indication_parse(const uint8_t *message, unsigned size, struct send_indication *out);
 
 static inline uint32_t send_indication_word(const uint8_t *p)
@@ -28,7 +29,8 @@ static inline uint32_t send_indication_word(const uint8_t *p)
 	return (uint32_t)checksum_sum4(p);
 }
 
-// Reads XOR-PEER-ADDRESS. At least 12 bytes at p must be readable. Returns its size, or 0.
+// Parses the XOR-PEER-ADDRESS attribute at p. At least 12 bytes at p must be readable. Returns the
+// attribute's size, or 0 if p holds no valid XOR-PEER-ADDRESS.
 static inline __attribute__((always_inline)) unsigned send_indication_peer(
 	const uint8_t *message, const uint8_t *p, unsigned left, struct send_indication *out)
 {
@@ -56,7 +58,8 @@ static inline __attribute__((always_inline)) unsigned send_indication_peer(
 	return 24;
 }
 
-// Reads DATA and what follows it. peer: size of the XOR-PEER-ADDRESS before it, or 0.
+// Parses the DATA attribute and the attributes after it. `peer` is the size of the XOR-PEER-ADDRESS
+// before DATA, or 0 if DATA comes first. Returns false unless the message has the common form.
 static inline __attribute__((always_inline)) bool send_indication_data(
 	const uint8_t *restrict message, unsigned size, unsigned peer,
 	struct send_indication *restrict out)
@@ -113,7 +116,8 @@ static inline __attribute__((always_inline)) bool send_indication_parse_usual(
 	return send_indication_data(message, size, peer, out);
 }
 
-// Returns the CRC-32 that an unchecked message claims for its bytes before FINGERPRINT.
+// Returns the CRC-32 that the message's final FINGERPRINT attribute states for the bytes before it.
+// Use it to verify a message with `unchecked` set.
 static inline uint32_t send_indication_crc(const uint8_t *message, unsigned size)
 {
 	return ntohl(send_indication_word(message + size - 4)) ^ STUN_FINGERPRINT_XOR;

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The bodies of HTTP requests to relay-services and of its answers, as docs/protocol/services.md
-// specifies them byte by byte: one parser and one builder each.
+// The bodies of HTTP requests to relay-services and of its answers. Each body has one parser and
+// one builder. docs/protocol/services.md specifies them byte by byte.
 //
-// A parsed body borrows its buffer; each pointer leads into that buffer, to as many bytes as its
-// comment says. Parsers return 0 or -EBADMSG. A builder writes at most `room` bytes and returns the
-// body's size, or 0 when it does not fit or a field is not allowed. Numbers are in host order here.
-// No state, any thread; call sodium_init first.
+// A parsed body borrows its buffer: each pointer leads into that buffer, and its comment gives the
+// number of bytes. Parsers return 0 or -EBADMSG. A builder writes at most `room` bytes and returns
+// the body's size. It returns 0 if the body does not fit or a field is not allowed. Numbers in the
+// structs are in host order. No state, any thread; call sodium_init first.
 #pragma once
 
 #include "lib/crypto/blinding.h"
@@ -15,7 +15,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-struct record_signer; // lib/wire/record.h
+struct record_signer; // defined in lib/wire/record.h
 
 enum {
 	SERVICES_COOKIE_SIZE = 16,
@@ -26,12 +26,12 @@ enum {
 	SERVICES_SOLUTION_SIZE = 8,
 	SERVICES_TOKEN_COVERED = 56, // bytes of a credit request that a token's mac covers
 	SERVICES_MAC_SIZE = 32,
-	SERVICES_PUT_COUNT = 64,   // letters of a request
-	SERVICES_PULL_COUNT = 256, // queues of a request
+	SERVICES_PUT_COUNT = 64,   // the most letters in one request
+	SERVICES_PULL_COUNT = 256, // the most queues in one pull request
 	SERVICES_SILENT_SIZE = SERVICES_PULL_COUNT / 8,
-	SERVICES_WAIT_MAX = 50,        // seconds
-	SERVICES_WAIT_COUNT = 8,       // queues of a request that waits
-	SERVICES_PULLED_MAX = 1 << 20, // bytes of an answer
+	SERVICES_WAIT_MAX = 50,        // the longest wait of a long poll, in seconds
+	SERVICES_WAIT_COUNT = 8,       // the most queues in a long poll
+	SERVICES_PULLED_MAX = 1 << 20, // the most bytes in the answer to a pull
 	SERVICES_LETTER_SIZES = 3,
 	SERVICES_LETTER_MAX = 16320,
 	SERVICES_PUT_MAX = 36 + SERVICES_PUT_COUNT * (68 + SERVICES_LETTER_MAX),
@@ -52,24 +52,29 @@ enum services_offer {
 	SERVICES_BLOBS = 4,
 	SERVICES_PREKEYS = 8,
 	SERVICES_NAMES = 16,
-	SERVICES_BUNDLES = 32, // receipts should use POST /v1/prekeys/bundle
-	SERVICES_DRAINS = 128, // no service: senders should prefer the recipient's other relay
+	// To send a receipt, clients should fetch keys by POST /v1/prekeys/bundle.
+	SERVICES_BUNDLES = 32,
+	// This flag is no service. It says that the relay is draining, so senders should prefer the
+	// recipient's other relay.
+	SERVICES_DRAINS = 128,
 };
 
 struct services_node {
 	uint8_t admission;  // enum native_admission
-	uint8_t difficulty; // of the puzzle that a credit costs
-	uint8_t offers;     // set of enum services_offer; unknown ones are allowed
-	uint32_t time;      // seconds since 1970
+	uint8_t difficulty; // difficulty of the puzzle that buys a credit (upload allowance)
+	uint8_t offers;     // bit set of enum services_offer; unknown bits are allowed
+	uint32_t time;      // the relay's time, in seconds since 1970
 	uint32_t epoch_seconds;
-	uint16_t epochs;          // how long letters are kept
-	const uint8_t *cookie;    // SERVICES_COOKIE_SIZE
-	const uint8_t *credit;    // SERVICES_CREDIT_SIZE; NULL: the client must request one
-	const uint8_t *signer;    // SERVICES_KEY_SIZE, of Ed25519
+	uint16_t epochs;       // for how many epochs letters are kept
+	const uint8_t *cookie; // SERVICES_COOKIE_SIZE bytes
+	// SERVICES_CREDIT_SIZE bytes, or NULL if the client must buy a credit.
+	const uint8_t *credit;
+	const uint8_t *signer;    // the relay's Ed25519 public key, SERVICES_KEY_SIZE bytes
 	const uint8_t *tls_key;   // SHA-256 of the TLS key's SubjectPublicKeyInfo
-	uint32_t valid_until;     // seconds since 1970
-	const uint8_t *signature; // BLINDING_SIGNATURE_SIZE
-	const uint8_t *names_key; // SERVICES_KEY_SIZE; NULL: there are no names
+	uint32_t valid_until;     // when `signature` expires, in seconds since 1970
+	const uint8_t *signature; // BLINDING_SIGNATURE_SIZE bytes
+	// SERVICES_KEY_SIZE bytes, or NULL if the relay has no name service.
+	const uint8_t *names_key;
 };
 int services_node_parse(const uint8_t *data, size_t size, struct services_node *out);
 size_t services_node_build(uint8_t *out, size_t room, const struct services_node *in);
@@ -78,18 +83,19 @@ size_t services_node_build(uint8_t *out, size_t room, const struct services_node
 void services_key_sign(uint8_t signature[static BLINDING_SIGNATURE_SIZE],
 	const uint8_t tls_key[static SERVICES_KEY_SIZE], uint32_t valid_until,
 	const struct record_signer *signer);
-// Returns true if the relay with that key (X25519, as in contact cards) has signed the TLS key of
-// this connection, and the signature is still valid.
+// Returns true if the relay has signed `tls_key`, the TLS key of this connection, and the signature
+// is still valid. `relay_key` is the relay's X25519 key, as in contact cards.
 bool services_node_genuine(const struct services_node *node,
 	const uint8_t relay_key[static SERVICES_KEY_SIZE],
 	const uint8_t tls_key[static SERVICES_KEY_SIZE], uint32_t now);
 
 // ---- errors ----
 
-enum services_reason {               // those below 32 are enum native_reason
-	SERVICES_CREDIT_WANTED = 32, // or a cookie; a node body follows
+enum services_reason { // values below 32 are those of enum native_reason
+	// The request lacks a valid credit or cookie. A body of GET /v1/node follows the error.
+	SERVICES_CREDIT_WANTED = 32,
 	SERVICES_NOT_FOUND,
-	SERVICES_CONFLICT, // detail: the current version
+	SERVICES_CONFLICT, // a version conflict; services_error.detail has the current version
 	SERVICES_WRONG_SIZE,
 	SERVICES_CANNOT_WRITE,
 	SERVICES_NOT_SERVED,  // the target of a forwarded request runs no relay-services
@@ -99,8 +105,11 @@ enum services_reason {               // those below 32 are enum native_reason
 struct services_error {
 	uint16_t reason;
 	uint32_t detail;
-	const uint8_t *node; // SERVICES_NODE_SIZE, with SERVICES_CREDIT_WANTED; else NULL
-	// SERVICES_SILENT_SIZE, or NULL: a bit for each queue of a pull that cannot be read now.
+	// With SERVICES_CREDIT_WANTED, a body of GET /v1/node (SERVICES_NODE_SIZE bytes). Otherwise
+	// NULL.
+	const uint8_t *node;
+	// A bitmap of SERVICES_SILENT_SIZE bytes, or NULL. It has a bit for each queue of a pull
+	// request that the store cannot read now.
 	const uint8_t *silent;
 };
 int services_error_parse(const uint8_t *data, size_t size, struct services_error *out);
@@ -109,13 +118,13 @@ size_t services_error_build(uint8_t *out, size_t room, const struct services_err
 // ---- POST /v1/credit ----
 
 struct services_purchase {
-	const uint8_t *cookie;   // SERVICES_COOKIE_SIZE
-	uint8_t kind;            // enum native_admission, but not OPEN
-	const uint8_t *solution; // SERVICES_SOLUTION_SIZE, of a puzzle
-	uint32_t key_id;         // of a token
-	const uint8_t *nonce;    // 32, of a token
-	// SERVICES_MAC_SIZE, of a token; covers the SERVICES_TOKEN_COVERED bytes before it. For
-	// NULL, the builder writes zeros.
+	const uint8_t *cookie;   // SERVICES_COOKIE_SIZE bytes
+	uint8_t kind;            // how the client pays: enum native_admission, but not OPEN
+	const uint8_t *solution; // for a puzzle: its solution, SERVICES_SOLUTION_SIZE bytes
+	uint32_t key_id;         // for a token: the id of the key that issued it
+	const uint8_t *nonce;    // for a token: its nonce, 32 bytes
+	// For a token: its MAC (SERVICES_MAC_SIZE bytes), which covers the SERVICES_TOKEN_COVERED
+	// bytes before it. If it is NULL, the builder writes zeros.
 	const uint8_t *mac;
 };
 int services_purchase_parse(const uint8_t *data, size_t size, struct services_purchase *out);
@@ -129,71 +138,83 @@ unsigned services_puzzle_bits(const uint8_t cookie[static SERVICES_COOKIE_SIZE],
 enum {
 	SERVICES_WAKE_FIELD_SIZE = 23,
 	SERVICES_PAYS_POSTAGE = 1,
-	SERVICES_POSTAGE_MIN = 16, // prices, in zero bits of a puzzle
+	SERVICES_POSTAGE_MIN = 16, // lowest and highest price of postage, in zero bits of a puzzle
 	SERVICES_POSTAGE_MAX = 22,
 };
 
 struct services_letter {
-	const uint8_t *address;  // EPOCH_ADDRESS_SIZE
-	const uint8_t *wake;     // SERVICES_WAKE_FIELD_SIZE, or NULL; see SERVICES_NO_WAKE
-	const uint8_t *solution; // SERVICES_SOLUTION_SIZE, or NULL: it has no postage
-	uint8_t postage;         // SERVICES_PAYS_POSTAGE: the answer may be a price
-	uint8_t size;            // number in services_letter_size
+	const uint8_t *address; // EPOCH_ADDRESS_SIZE bytes
+	// Options for the push that announces the letter: SERVICES_WAKE_FIELD_SIZE bytes, or NULL.
+	// See SERVICES_NO_WAKE.
+	const uint8_t *wake;
+	// The letter's proof of work (postage): SERVICES_SOLUTION_SIZE bytes, or NULL.
+	const uint8_t *solution;
+	// SERVICES_PAYS_POSTAGE if the relay may answer with a price for this letter.
+	uint8_t postage;
+	uint8_t size; // size class: an index into services_letter_size
 	const uint8_t *bytes;
 };
 struct services_put {
-	const uint8_t *credit; // SERVICES_CREDIT_SIZE
-	uint16_t count;        // 1 to SERVICES_PUT_COUNT
+	const uint8_t *credit; // SERVICES_CREDIT_SIZE bytes
+	uint16_t count;        // number of letters, 1 to SERVICES_PUT_COUNT
 	struct services_letter letters[SERVICES_PUT_COUNT];
 };
 int services_put_parse(const uint8_t *data, size_t size, struct services_put *out);
 size_t services_put_build(uint8_t *out, size_t room, const struct services_put *in);
 
-// Derives the challenge of a letter's postage puzzle, which uses it instead of a cookie.
+// Derives the challenge for a letter's proof of work (postage). It takes the place of the cookie in
+// services_puzzle_bits.
 void services_postage_challenge(
 	const struct services_letter *letter, uint8_t out[static SERVICES_COOKIE_SIZE]);
-// Returns the zero bits that a letter of this size needs beyond the price.
+// Returns how many zero bits of proof of work a letter of this size class needs in addition to the
+// queue's price.
 unsigned services_postage_surcharge(uint8_t size);
-// Returns the highest price that the letter's solution pays, or 0.
+// Returns the highest price, in zero bits, that the letter's proof of work pays. Returns 0 if the
+// letter has none.
 uint8_t services_postage_paid(const struct services_letter *letter);
 
-// The answer has a byte for each letter: one of these, or the price of its postage.
+// The answer to POST /v1/letters has a byte for each letter. It is one of these values, or the
+// price in proof of work (postage) that the letter has to pay.
 enum services_put_result { SERVICES_STORED, SERVICES_ALREADY_THERE, SERVICES_QUEUE_FULL };
 
 // ---- POST /v1/letters/pull ----
 
 struct services_queue {
 	uint32_t epoch;
-	const uint8_t *address; // EPOCH_ADDRESS_SIZE
-	const uint8_t *key;     // BLINDING_KEY_SIZE
-	uint64_t seen;          // letters up to this number are deleted
+	const uint8_t *address; // EPOCH_ADDRESS_SIZE bytes
+	const uint8_t *key;     // the address's public key, BLINDING_KEY_SIZE bytes
+	uint64_t seen;          // the relay deletes the letters up to this number
 };
 struct services_pull {
-	const uint8_t *cookie; // SERVICES_COOKIE_SIZE
-	uint16_t count;        // 1 to SERVICES_PULL_COUNT
-	uint8_t wait;          // seconds, up to SERVICES_WAIT_MAX; more than 0 with few queues only
-	uint8_t most;          // letters; 0: only delete
+	const uint8_t *cookie; // SERVICES_COOKIE_SIZE bytes
+	uint16_t count;        // number of queues, 1 to SERVICES_PULL_COUNT
+	// Seconds to wait for a letter, up to SERVICES_WAIT_MAX. A request that waits may have at
+	// most SERVICES_WAIT_COUNT queues.
+	uint8_t wait;
+	uint8_t most; // the most letters to return; with 0, the request only deletes
 	struct services_queue queues[SERVICES_PULL_COUNT];
-	const uint8_t *proofs; // BLINDING_SIGNATURE_SIZE for each queue; NULL when building: zeros
+	// A signature of BLINDING_SIGNATURE_SIZE bytes for each queue. If it is NULL, the builder
+	// writes zeros.
+	const uint8_t *proofs;
 };
 int services_pull_parse(const uint8_t *data, size_t size, struct services_pull *out);
 size_t services_pull_build(uint8_t *out, size_t room, const struct services_pull *in);
 
 struct services_pulled_letter {
 	uint16_t queue; // the queue's index in the request
-	uint8_t size;   // number in services_letter_size
+	uint8_t size;   // size class: an index into services_letter_size
 	uint64_t number;
 	const uint8_t *bytes;
 };
 struct services_pulled {
 	uint16_t count;
-	bool more; // letters are left
+	bool more; // true if more letters wait
 	struct services_pulled_letter letters[UINT8_MAX];
 };
 int services_pulled_parse(const uint8_t *data, size_t size, struct services_pulled *out);
 size_t services_pulled_build(uint8_t *out, size_t room, const struct services_pulled *in);
 
-// ---- proofs ----
+// ---- proofs: signatures that show that a client owns an address ----
 
 enum { SERVICES_PROVEN_MAX = 160 };
 
@@ -202,7 +223,8 @@ struct services_proven {
 	size_t size;
 	uint8_t message[SERVICES_PROVEN_MAX];
 };
-// Builds the message that a request's proofs sign. request: method and path, such as "POST
-// /v1/letters/pull". body: the bytes before the proofs.
+// Builds the message that a client signs to prove that it owns the addresses in a request.
+// `request` is the method and path, such as "POST /v1/letters/pull". `body` is the request's body
+// up to the signatures.
 void services_proven_make(struct services_proven *out, const char *request,
 	const uint8_t relay_key[static SERVICES_KEY_SIZE], const uint8_t *body, size_t size);

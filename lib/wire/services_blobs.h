@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Files on relay-services, as docs/protocol/services.md
-// specifies them: the body that announces a chunk, the paths and headers for uploads and downloads,
-// and how a letter names a file. The rules of services.h hold here, too. A range excludes its
-// `end`.
+// The formats for files (blobs) on relay-services, as docs/protocol/services.md specifies them.
+// They are the body that announces a chunk, the paths and headers of transfers, and the reference
+// to a file in a letter. The rules of services.h hold here, too. A range excludes its `end`.
 #pragma once
 
 #include "lib/wire/services.h"
@@ -12,12 +11,13 @@ enum {
 	SERVICES_SECRET_SIZE = 16,
 	SERVICES_CHUNK_SIZES = 4,
 	SERVICES_CHUNK_MAX = 4 << 20,
-	SERVICES_BLOCK_SIZE = 64 << 10, // pieces of a chunk begin and end at its multiples
-	SERVICES_CHUNK_EPOCHS = 24,     // a chunk may belong to one of so many last epochs
+	// Each uploaded piece of a chunk begins and ends at a multiple of this.
+	SERVICES_BLOCK_SIZE = 64 << 10,
+	SERVICES_CHUNK_EPOCHS = 24, // a chunk's epoch must be among this many most recent epochs
 	SERVICES_READERS_MAX = 64,
 	SERVICES_CHUNK_BODY_MAX = 72 + SERVICES_READERS_MAX * SERVICES_SECRET_SIZE,
-	SERVICES_CHUNK_PATH_SIZE = 96, // with its zero byte
-	SERVICES_RANGE_SIZE = 48,      // of a header's text, with its zero byte
+	SERVICES_CHUNK_PATH_SIZE = 96, // bytes of a chunk's URL path, with the terminating zero
+	SERVICES_RANGE_SIZE = 48,      // bytes of a range header's value, with the terminating zero
 	SERVICES_FILE_NAME_MAX = 255,
 };
 
@@ -30,31 +30,32 @@ static inline uint32_t services_chunk_size(uint8_t number)
 }
 
 struct services_chunk {
-	const uint8_t *credit; // SERVICES_CREDIT_SIZE
+	const uint8_t *credit; // SERVICES_CREDIT_SIZE bytes
 	uint32_t epoch;
-	const uint8_t *id;      // SERVICES_CHUNK_ID_SIZE
-	const uint8_t *writer;  // SERVICES_SECRET_SIZE
-	uint8_t size;           // number for services_chunk_size
-	uint8_t readers;        // 1 to SERVICES_READERS_MAX
-	const uint8_t *secrets; // SERVICES_SECRET_SIZE for each reader
+	const uint8_t *id;      // SERVICES_CHUNK_ID_SIZE bytes
+	const uint8_t *writer;  // the uploader's secret, SERVICES_SECRET_SIZE bytes
+	uint8_t size;           // size class, for services_chunk_size
+	uint8_t readers;        // number of recipients, 1 to SERVICES_READERS_MAX
+	const uint8_t *secrets; // a secret of SERVICES_SECRET_SIZE bytes for each reader
 };
 int services_chunk_parse(const uint8_t *data, size_t size, struct services_chunk *out);
 size_t services_chunk_build(uint8_t *out, size_t room, const struct services_chunk *in);
 
 // The answer to POST /v1/blobs, and to a PUT that leaves the chunk unfinished.
 struct services_stored {
-	uint32_t bytes; // so far
+	uint32_t bytes; // bytes of the chunk that the relay has stored so far
 };
 int services_stored_parse(const uint8_t *data, size_t size, struct services_stored *out);
 size_t services_stored_build(uint8_t *out, size_t room, const struct services_stored *in);
 
 // ---- PUT, GET and DELETE ----
 
-// "/v1/blobs/EPOCH/CHUNK/SECRET": a decimal number, and twice 32 digits in lower case.
+// A chunk's URL path, "/v1/blobs/EPOCH/CHUNK/SECRET". EPOCH is decimal. CHUNK and SECRET have 32
+// lower-case hexadecimal digits each.
 struct services_chunk_path {
 	uint32_t epoch;
 	uint8_t id[SERVICES_CHUNK_ID_SIZE];
-	uint8_t secret[SERVICES_SECRET_SIZE]; // the writer's or a reader's
+	uint8_t secret[SERVICES_SECRET_SIZE]; // the writer's secret or a reader's secret
 };
 int services_chunk_path_parse(const char *text, struct services_chunk_path *out);
 void services_chunk_path_build(
@@ -64,28 +65,29 @@ struct services_range {
 	uint32_t begin, end;
 };
 
-// Parses the Content-Range of a PUT or of an answer with status 206: "bytes 0-65535/4194304". size:
-// of the whole chunk.
+// Parses the Content-Range of a PUT or of an answer with status 206, such as "bytes
+// 0-65535/4194304". Sets *size to the size of the whole chunk.
 int services_content_range_parse(const char *text, struct services_range *out, uint32_t *size);
 void services_content_range_build(
 	char out[static SERVICES_RANGE_SIZE], const struct services_range *in, uint32_t size);
 
-// Parses the Range of a GET: "bytes=0-65535", "bytes=65536-" or "bytes=-1000", for a chunk of
-// `size` bytes. Returns 0; -ERANGE: no byte of the chunk is in it; -EBADMSG: it is another form,
-// which HTTP lets a server ignore.
+// Parses the Range of a GET for a chunk of `size` bytes: "bytes=0-65535", "bytes=65536-" or
+// "bytes=-1000". Returns 0, or -ERANGE if the range contains no byte of the chunk. Returns -EBADMSG
+// for any other form, which HTTP lets a server ignore.
 int services_range_parse(const char *text, uint32_t size, struct services_range *out);
 void services_range_build(char out[static SERVICES_RANGE_SIZE], const struct services_range *in);
 
 // ---- in letters ----
 
-// The data of a letter of the kind `f`.
+// The contents of a letter of the kind `f`, which tells its recipient how to fetch and decrypt a
+// file.
 struct services_file {
 	uint64_t size;
-	uint32_t epoch;             // of its chunks
-	const uint8_t *key;         // 32, from which keys and ids of chunks are derived
-	const uint8_t *reader_seed; // 32
-	const uint8_t *hash;        // 32, BLAKE3 of the file
-	const uint8_t *name;        // UTF-8; not terminated, and not to be trusted
+	uint32_t epoch;             // the epoch of the file's chunks
+	const uint8_t *key;         // 32 bytes, from which the chunks' keys and ids are derived
+	const uint8_t *reader_seed; // 32 bytes
+	const uint8_t *hash;        // BLAKE3 of the file, 32 bytes
+	const uint8_t *name; // the file's name in UTF-8; not terminated, and not to be trusted
 	uint8_t name_size;
 };
 int services_file_parse(const uint8_t *data, size_t size, struct services_file *out);

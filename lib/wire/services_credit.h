@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The keyed hashes of cookies, credits and passes, which only the relay can make. Any thread.
+// The keyed hashes that authenticate cookies, credits (upload allowances) and passes (credentials
+// of forwarding relays). Only the relay can compute them. Any thread.
 #pragma once
 
 #include "lib/wire/services.h"
@@ -12,7 +13,8 @@
 enum { SERVICES_CREDIT_ID_SIZE = 8, SERVICES_CREDIT_FIELDS = 16, SERVICES_HASH_SIZE = 16 };
 enum { SERVICES_HASH_COOKIE = 'k', SERVICES_HASH_CREDIT = 'c', SERVICES_HASH_PASS = 'p' };
 
-// Hashes a kind and its fields. A cookie has the first 12 bytes of the result.
+// Computes the keyed hash of `fields`. `kind` is one of SERVICES_HASH_COOKIE, _CREDIT and _PASS. A
+// cookie contains the first 12 bytes of the result.
 static inline void services_keyed_hash(const uint8_t secret[static SERVICES_KEY_SIZE], uint8_t kind,
 	const uint8_t *fields, size_t size, uint8_t out[static SERVICES_HASH_SIZE])
 {
@@ -23,7 +25,8 @@ static inline void services_keyed_hash(const uint8_t secret[static SERVICES_KEY_
 	crypto_generichash_final(&state, out, SERVICES_HASH_SIZE);
 }
 
-// Makes a credit or a pass. expiry: seconds since 1970.
+// Makes a credit (an upload allowance of `kib`) or a pass (a forwarding relay's credential),
+// depending on `kind`. `expiry` is in seconds since 1970.
 static inline void services_credit_make(uint8_t out[static SERVICES_CREDIT_SIZE],
 	const uint8_t secret[static SERVICES_KEY_SIZE], uint8_t kind,
 	const uint8_t id[static SERVICES_CREDIT_ID_SIZE], uint32_t expiry, uint32_t kib)

@@ -7,37 +7,46 @@
 
 enum {
 	SERVICES_RELAY_ID_SIZE = 16,
-	SERVICES_FORWARD_SIZE = 52,                       // before the sealed request
-	SERVICES_FORWARD_MAX = SERVICES_CHUNK_MAX + 1024, // with it; a chunk in two layers fits
-	SERVICES_FORWARDED_SIZE = 72,                     // before the sealed answer
-	SERVICES_FORWARDED_MAX = 8192,                    // with it
-	SERVICES_HOPS_MAX = 2,                            // relays that forward one request
-	SERVICES_MIDDLES_MAX = 16,                        // keys in the answer to GET /v1/relays
+	SERVICES_FORWARD_SIZE = 52, // bytes of the header before the encrypted request
+	// The most bytes of header and request together. A file chunk with two layers of encryption
+	// fits.
+	SERVICES_FORWARD_MAX = SERVICES_CHUNK_MAX + 1024,
+	SERVICES_FORWARDED_SIZE = 72,  // bytes of the header before the encrypted answer
+	SERVICES_FORWARDED_MAX = 8192, // the most bytes of header and answer together
+	SERVICES_HOPS_MAX = 2,         // the most relays that may forward one request
+	SERVICES_MIDDLES_MAX = 16,     // the most relay keys in the answer to GET /v1/relays
 	SERVICES_METHOD_SIZE = 8,
 	SERVICES_HEAD_SIZE = SERVICES_METHOD_SIZE + SERVICES_CHUNK_PATH_SIZE + SERVICES_RANGE_SIZE,
 };
 
-// The beginning of POST /v1/forward and POST /v1/sealed.
+// The header of the bodies of POST /v1/forward and POST /v1/sealed. The encrypted request follows
+// it.
 struct services_forward {
-	const uint8_t *credit; // SERVICES_CREDIT_SIZE: a client's credit, a relay's pass, or NULL
-	const uint8_t *relay;  // SERVICES_RELAY_ID_SIZE: the target
-	uint8_t hops;          // relays that have forwarded it; 1 from a client: it may take a lane
+	// SERVICES_CREDIT_SIZE bytes: a client's upload credit, or a forwarding relay's pass. May
+	// be NULL.
+	const uint8_t *credit;
+	const uint8_t *relay; // the target relay's id, SERVICES_RELAY_ID_SIZE bytes
+	// The number of relays that have forwarded the request. A client sets it to 1 to allow the
+	// HTTPS path beside a site's trunk (a lane).
+	uint8_t hops;
 };
 int services_forward_parse(const uint8_t *data, size_t size, struct services_forward *out);
 size_t services_forward_build(uint8_t *out, size_t room, const struct services_forward *in);
 
-// What the target answers to the forwarding relay.
+// The target relay's answer to the relay that has forwarded a request.
 struct services_forwarded {
-	uint32_t cost;          // charged to the forwarding relay's daily share
-	const uint8_t *pass;    // SERVICES_CREDIT_SIZE, for POST /v1/sealed
-	const uint8_t *tls_key; // SERVICES_KEY_SIZE
-	uint32_t size;          // 0: the request does not decrypt
+	uint32_t cost; // charged to the forwarding relay's daily storage quota at the target
+	// A credential of SERVICES_CREDIT_SIZE bytes, which admits the forwarding relay to POST
+	// /v1/sealed.
+	const uint8_t *pass;
+	const uint8_t *tls_key; // SERVICES_KEY_SIZE bytes
+	uint32_t size;          // bytes of `sealed`; 0 if the target could not decrypt the request
 	const uint8_t *sealed;
 };
 int services_forwarded_parse(const uint8_t *data, size_t size, struct services_forwarded *out);
 size_t services_forwarded_build(uint8_t *out, size_t room, const struct services_forwarded *in);
 
-// The beginning of a request's plaintext. The body follows it.
+// The header at the start of a forwarded request's plaintext. The HTTP body follows it.
 struct services_head {
 	const char *method, *path;
 	const char *range; // the value of Content-Range, or ""

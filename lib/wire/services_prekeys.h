@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Bodies of HTTP requests to relay-services for prekeys, and of their answers: the keys that people
-// leave at their relay, so that strangers can write to them while they are away.
-// docs/protocol/services.md specifies them byte by byte. The rules of services.h apply.
+// Bodies of HTTP requests to relay-services for prekeys, and of their answers. Users leave prekeys
+// at their relay, so that strangers can write to them while they are offline. An item is a one-time
+// prekey. docs/protocol/services.md specifies the bodies byte by byte. The rules of services.h
+// apply.
 #pragma once
 
 #include "lib/wire/services.h"
@@ -10,7 +11,7 @@ enum {
 	SERVICES_MONTH_EPOCHS = 720,
 	SERVICES_BUNDLE_SIZE = 2048,
 	SERVICES_ITEM_SIZE = 1708,
-	SERVICES_ITEMS_MAX = 100, // of a request
+	SERVICES_ITEMS_MAX = 100, // the most one-time prekeys in one request
 	SERVICES_TAKES_MAX = 0xFFFFFF,
 	SERVICES_PREKEYS_MAX = 124 + SERVICES_BUNDLE_SIZE +
 			       SERVICES_ITEMS_MAX * SERVICES_ITEM_SIZE + BLINDING_SIGNATURE_SIZE,
@@ -33,16 +34,18 @@ static inline uint32_t services_month_epoch(uint32_t month)
 // ---- PUT /v1/prekeys: the answer is a services_left ----
 
 struct services_prekeys {
-	const uint8_t *cookie; // SERVICES_COOKIE_SIZE
-	const uint8_t *credit; // SERVICES_CREDIT_SIZE
+	const uint8_t *cookie; // SERVICES_COOKIE_SIZE bytes
+	const uint8_t *credit; // SERVICES_CREDIT_SIZE bytes
 	uint32_t month;
-	const uint8_t *address; // EPOCH_ADDRESS_SIZE, of the month
-	const uint8_t *key;     // BLINDING_KEY_SIZE
-	uint32_t version;       // above 0, and above the stored version
-	uint8_t count;          // of items; 0: the old ones stay
-	const uint8_t *bundle;  // SERVICES_BUNDLE_SIZE, sealed
-	const uint8_t *items;   // SERVICES_ITEM_SIZE each, sealed
-	const uint8_t *proof;   // BLINDING_SIGNATURE_SIZE; NULL when building: zeros
+	const uint8_t *address; // the user's address for that month, EPOCH_ADDRESS_SIZE bytes
+	const uint8_t *key;     // BLINDING_KEY_SIZE bytes
+	uint32_t version;       // must be above 0, and above the stored version
+	uint8_t count;          // number of one-time prekeys in `items`; 0 keeps the stored ones
+	const uint8_t *bundle;  // the encrypted prekey bundle, SERVICES_BUNDLE_SIZE bytes
+	const uint8_t *items;   // the encrypted one-time prekeys, SERVICES_ITEM_SIZE bytes each
+	// A signature of BLINDING_SIGNATURE_SIZE bytes by `key`. If it is NULL, the builder writes
+	// zeros.
+	const uint8_t *proof;
 };
 int services_prekeys_parse(const uint8_t *data, size_t size, struct services_prekeys *out);
 size_t services_prekeys_build(uint8_t *out, size_t room, const struct services_prekeys *in);
@@ -50,16 +53,18 @@ size_t services_prekeys_build(uint8_t *out, size_t room, const struct services_p
 // ---- POST /v1/prekeys/take ----
 
 struct services_take {
-	const uint8_t *credit;  // SERVICES_CREDIT_SIZE
-	const uint8_t *address; // EPOCH_ADDRESS_SIZE, of the month
+	const uint8_t *credit;  // SERVICES_CREDIT_SIZE bytes
+	const uint8_t *address; // the recipient's address for the month, EPOCH_ADDRESS_SIZE bytes
 };
 int services_take_parse(const uint8_t *data, size_t size, struct services_take *out);
 size_t services_take_build(uint8_t *out, size_t room, const struct services_take *in);
 
 struct services_taken {
 	uint32_t version;
-	const uint8_t *bundle; // SERVICES_BUNDLE_SIZE
-	const uint8_t *item;   // SERVICES_ITEM_SIZE; NULL: use the last-resort key
+	const uint8_t *bundle; // SERVICES_BUNDLE_SIZE bytes
+	// A one-time prekey of SERVICES_ITEM_SIZE bytes. If it is NULL, the sender uses the
+	// bundle's last-resort key.
+	const uint8_t *item;
 };
 int services_taken_parse(const uint8_t *data, size_t size, struct services_taken *out);
 size_t services_taken_build(uint8_t *out, size_t room, const struct services_taken *in);
@@ -67,11 +72,13 @@ size_t services_taken_build(uint8_t *out, size_t room, const struct services_tak
 // ---- POST /v1/prekeys/left ----
 
 struct services_ask_left {
-	const uint8_t *cookie; // SERVICES_COOKIE_SIZE
+	const uint8_t *cookie; // SERVICES_COOKIE_SIZE bytes
 	uint32_t month;
-	const uint8_t *address; // EPOCH_ADDRESS_SIZE, of the month
-	const uint8_t *key;     // BLINDING_KEY_SIZE
-	const uint8_t *proof;   // BLINDING_SIGNATURE_SIZE; NULL when building: zeros
+	const uint8_t *address; // the user's address for that month, EPOCH_ADDRESS_SIZE bytes
+	const uint8_t *key;     // BLINDING_KEY_SIZE bytes
+	// A signature of BLINDING_SIGNATURE_SIZE bytes by `key`. If it is NULL, the builder writes
+	// zeros.
+	const uint8_t *proof;
 };
 int services_ask_left_parse(const uint8_t *data, size_t size, struct services_ask_left *out);
 size_t services_ask_left_build(uint8_t *out, size_t room, const struct services_ask_left *in);
@@ -79,7 +86,8 @@ size_t services_ask_left_build(uint8_t *out, size_t room, const struct services_
 struct services_left {
 	uint32_t version;
 	uint8_t items;
-	uint32_t missed; // takes that got no item since the last upload; SERVICES_TAKES_MAX at most
+	// Requests since the last upload that got no one-time prekey, up to SERVICES_TAKES_MAX.
+	uint32_t missed;
 };
 int services_left_parse(const uint8_t *data, size_t size, struct services_left *out);
 size_t services_left_build(uint8_t *out, size_t room, const struct services_left *in);

@@ -1,39 +1,41 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Bodies of HTTP requests to relay-services for waking. docs/protocol/services.md specifies them.
-// The rules of services.h hold here, except that a parsed token is a copy.
+// Bodies of HTTP requests to relay-services for waking devices by push notifications.
+// docs/protocol/services.md specifies them. The rules of services.h hold here, except that a parser
+// copies a push token into its struct.
 #pragma once
 
 #include "lib/wire/services.h"
 
 enum {
-	SERVICES_POINT_SIZE = 65, // of P-256, uncompressed
+	SERVICES_POINT_SIZE = 65, // bytes of an uncompressed P-256 point
 	SERVICES_AUTH_SIZE = 16,
-	SERVICES_CODE_SIZE = 16, // the payload of a push
+	SERVICES_CODE_SIZE = 16, // bytes of a push's payload
 	SERVICES_TOKEN_MAX = 1536,
-	SERVICES_WAKE_COUNT = 256,  // addresses of a request
-	SERVICES_WAKE_EPOCHS = 720, // for which a client registers addresses in advance
+	SERVICES_WAKE_COUNT = 256,  // the most addresses in one request
+	SERVICES_WAKE_EPOCHS = 720, // epochs for which a client registers addresses in advance
 	SERVICES_WAKE_MAX = 72 + SERVICES_TOKEN_MAX + SERVICES_WAKE_COUNT * 128,
-	SERVICES_NO_WAKE = 1, // first byte of services_letter.wake
+	SERVICES_NO_WAKE = 1, // as the first byte of services_letter.wake, it suppresses the push
 	SERVICES_WAKE_ANSWER_SIZE = 1 + SERVICES_CODE_SIZE,
 };
 
 enum services_platform { SERVICES_APNS = 1, SERVICES_FCM, SERVICES_WEB_PUSH };
 
-// The first byte of an answer.
+// The result in the first byte of the answer to a /v1/wake request.
 enum services_wake_result {
 	SERVICES_WAKE_OK,
 	SERVICES_WAKE_UNKNOWN, // the relay does not hold this token
 	SERVICES_WAKE_GONE,    // the provider has withdrawn the token
 	SERVICES_WAKE_WRONG_CODE,
 	SERVICES_WAKE_NO_KEY,   // the relay has no key for this app
-	SERVICES_WAKE_REJECTED, // by the provider
-	SERVICES_WAKE_LATER,    // the provider is not reached, not allowed, or busy
+	SERVICES_WAKE_REJECTED, // the push provider has rejected the push
+	SERVICES_WAKE_LATER, // try again later: the provider is unreachable, not allowed, or busy
 };
 
-// Why a push has failed. It may end the answer to a test or a query. Zeros: there is no reason.
+// The reason why a push has failed. The relay may append it to the answer to a test push or to a
+// query. A zeroed struct means that there is no reason.
 struct services_wake_reason {
-	uint16_t status; // of HTTP; 0: the provider has not answered
-	char name[34];   // of the error, in SERVICES_REASON_ALPHABET; may be empty
+	uint16_t status; // the provider's HTTP status; 0 if it has not answered
+	char name[34];   // the error's name, in SERVICES_REASON_ALPHABET; may be empty
 };
 #define SERVICES_REASON_ALPHABET "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz_"
 enum { SERVICES_REASON_MAX = 37, SERVICES_REASON_TEXT_SIZE = 48 };
@@ -43,58 +45,67 @@ size_t services_wake_reason_build(uint8_t *out, size_t room, const struct servic
 const char *services_wake_reason_format(
 	const struct services_wake_reason *reason, char text[static SERVICES_REASON_TEXT_SIZE]);
 
-// Tells whether there is a reason.
+// Returns true if the struct holds a reason, which means that it is not zeroed.
 static inline bool services_wake_reason_is_set(const struct services_wake_reason *reason)
 {
 	return reason->status != 0 || reason->name[0] != 0;
 }
 
-// Where pushes go. No text has a character that needs escaping in a header.
+// A push token, which tells the relay where to send a device's pushes. No string contains a
+// character that needs escaping in an HTTP header.
 struct services_token {
 	uint8_t platform; // enum services_platform
-	bool is_visible;  // iPhones: an alert, not a background push
+	bool is_visible;  // for iPhones: send an alert instead of a background push
 	bool takes_calls;
 	char device[1400]; // the device token, or the endpoint's URL
 	char app[156];     // APNs: the topic; FCM: the project id
 	char voip[201];    // APNs: the device token for calls
-	uint8_t p256dh[SERVICES_POINT_SIZE], auth[SERVICES_AUTH_SIZE]; // Web Push
-	uint8_t vapid[SERVICES_KEY_SIZE];                              // Web Push; a secret
+	// For Web Push: the subscription's keys.
+	uint8_t p256dh[SERVICES_POINT_SIZE], auth[SERVICES_AUTH_SIZE];
+	uint8_t vapid[SERVICES_KEY_SIZE]; // for Web Push: the secret VAPID key
 };
 int services_token_parse(const uint8_t *data, size_t size, struct services_token *out);
 size_t services_token_build(uint8_t *out, size_t room, const struct services_token *in);
 
-// POST /v1/wake/test
+// The body of POST /v1/wake/test, which asks for a test push to the token.
 struct services_wake_test {
-	const uint8_t *credit; // SERVICES_CREDIT_SIZE
-	const uint8_t *secret; // SERVICES_KEY_SIZE; names the registration
+	const uint8_t *credit; // SERVICES_CREDIT_SIZE bytes
+	const uint8_t *secret; // SERVICES_KEY_SIZE bytes by which the client names its registration
 	struct services_token token;
 };
 int services_wake_test_parse(const uint8_t *data, size_t size, struct services_wake_test *out);
 size_t services_wake_test_build(uint8_t *out, size_t room, const struct services_wake_test *in);
-// Computes the hash by which a client recognises the code among its pushes.
+// Hashes the payload (the code) of a test push. The relay answers with this hash, so that the
+// client can recognise the test among its pushes.
 void services_code_hash(
 	uint8_t out[static SERVICES_CODE_SIZE], const uint8_t code[static SERVICES_CODE_SIZE]);
 
-// PUT /v1/wake
+// The body of PUT /v1/wake, which registers a push token for a client's addresses.
 struct services_wake_put {
-	const uint8_t *cookie; // SERVICES_COOKIE_SIZE
-	const uint8_t *secret; // SERVICES_KEY_SIZE
-	const uint8_t *code;   // SERVICES_CODE_SIZE
+	const uint8_t *cookie; // SERVICES_COOKIE_SIZE bytes
+	const uint8_t *secret; // SERVICES_KEY_SIZE bytes
+	const uint8_t *code;   // the payload of the test push, SERVICES_CODE_SIZE bytes
 	uint32_t month;
-	uint16_t count; // up to SERVICES_WAKE_COUNT; 0: only asks for the state
+	// Number of addresses, up to SERVICES_WAKE_COUNT. With 0, the request only asks whether the
+	// relay holds the token.
+	uint16_t count;
 	struct services_token token;
-	const uint8_t *last;   // with count 0: an address that `month` must hold, or NULL
-	const uint8_t *owned;  // for each: an address and its key
-	const uint8_t *proofs; // BLINDING_SIGNATURE_SIZE for each; NULL when building: zeros
+	// If count is 0: an address that the relay must have stored for `month`, or NULL.
+	const uint8_t *last;
+	const uint8_t *owned; // `count` pairs of an address and its public key
+	// A signature of BLINDING_SIGNATURE_SIZE bytes for each address. If it is NULL, the builder
+	// writes zeros.
+	const uint8_t *proofs;
 };
 enum { SERVICES_OWNED_SIZE = EPOCH_ADDRESS_SIZE + BLINDING_KEY_SIZE };
 int services_wake_put_parse(const uint8_t *data, size_t size, struct services_wake_put *out);
 size_t services_wake_put_build(uint8_t *out, size_t room, const struct services_wake_put *in);
 
-// POST /v1/wake/remind
+// The body of POST /v1/wake/remind, by which a sender asks for another push for an unconfirmed
+// letter.
 struct services_wake_remind {
-	const uint8_t *address; // EPOCH_ADDRESS_SIZE
-	uint32_t epoch;         // of the address
+	const uint8_t *address; // EPOCH_ADDRESS_SIZE bytes
+	uint32_t epoch;         // the epoch to which the address belongs
 };
 int services_wake_remind_parse(const uint8_t *data, size_t size, struct services_wake_remind *out);
 size_t services_wake_remind_build(uint8_t *out, size_t room, const struct services_wake_remind *in);

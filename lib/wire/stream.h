@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Datagrams in a stream by TCP or TLS, in both directions. STUN messages and ChannelData tell their
-// length (RFC 8656 3.1, 12.5); a native datagram has four bytes in front: 09 00, length (2). No
-// I/O, no state.
+// Frames datagrams in a TCP or TLS stream, in both directions. STUN messages and ChannelData
+// contain their own length (RFC 8656 3.1, 12.5). A native datagram gets a 4-byte header: 09 00 and
+// a 2-byte length. No I/O, no state.
 #pragma once
 
 #include <stddef.h>
@@ -10,7 +10,7 @@
 enum stream_kind { STREAM_TURN, STREAM_NATIVE };
 
 enum {
-	STREAM_FIRST_TURN_LAST = 3, // first bytes of a connection with TURN: 0 to this
+	STREAM_FIRST_TURN_LAST = 3, // a TURN connection's first byte is between 0 and this value
 	STREAM_FIRST_NATIVE = 9,
 	STREAM_DATAGRAM_MAX = 9216,
 	STREAM_NATIVE_HEADER = 4,
@@ -20,16 +20,18 @@ enum {
 
 struct stream_piece {
 	const uint8_t *datagram;
-	uint32_t length; // of the datagram
-	uint32_t size;   // bytes of the stream that it takes
+	uint32_t length; // bytes of the datagram
+	uint32_t size;   // bytes that it occupies in the stream, with header or padding
 };
 
-// Finds the first datagram in the bytes. Returns 1 and sets *piece; 0: it is incomplete; -EBADMSG:
-// the stream is not of this kind; -EMSGSIZE: longer than STREAM_DATAGRAM_MAX.
+// Finds the first datagram in `count` bytes of a stream. Returns 1 and sets *piece, or returns 0 if
+// the datagram is incomplete. Returns -EBADMSG if the stream is not of this kind, or -EMSGSIZE if
+// the datagram exceeds STREAM_DATAGRAM_MAX.
 int stream_next(
 	enum stream_kind kind, const uint8_t *bytes, size_t count, struct stream_piece *piece);
 
-// The framing of a datagram: `before` bytes of header, the datagram, `behind` zeros.
+// The framing to send around a datagram: `before` bytes of `header`, then the datagram, then
+// `behind` zero bytes.
 struct stream_frame {
 	uint8_t header[STREAM_NATIVE_HEADER];
 	uint8_t before, behind;

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A push subscription as applications have it, in JSON. docs/users/waking.md lists the forms. Any
-// thread.
+// Parses a push subscription in the JSON forms that applications get from their platform.
+// docs/users/waking.md lists the forms. Any thread.
 #pragma once
 
 #include "lib/wire/services_wake.h"
 
-// Parses a subscription, and leaves out->vapid zero. Returns NULL, or a static text with the fault
-// and its remedy.
+// Parses a subscription into a push token, and leaves out->vapid zero. Returns NULL on success, or
+// a static text with the fault and its remedy.
 const char *subscription_parse(const char *text, size_t size, struct services_token *out);

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Datagrams between relays (first byte 8), what a trunk's handshake carries, and the control
-// messages that only go through trunks, as docs/protocol/native.md specifies them byte by byte: one
-// parser and one builder each.
+// The formats of a trunk, which is the encrypted link between two relays. They are its datagrams
+// (first byte 8), the payloads of its handshake, and the control messages that only trunks carry.
+// Each has one parser and one builder. docs/protocol/native.md specifies them byte by byte.
 //
-// A parsed message borrows the datagram; each pointer leads into it, to as many bytes as its
-// comment says. A builder writes at most `room` bytes and returns the size, or 0 if it does not fit
-// or a field is not allowed. Numbers are in host order here. No state, any thread.
+// A parsed message borrows the datagram: each pointer leads into it, and its comment gives the
+// number of bytes. A builder writes at most `room` bytes and returns the size. It returns 0 if the
+// message does not fit or a field is not allowed. Numbers in the structs are in host order. No
+// state, any thread.
 #pragma once
 
 #include "lib/wire/native.h"
@@ -16,10 +17,12 @@
 
 enum {
 	TRUNK_FIRST = 8,
-	TRUNK_CHAFF = 0, // first byte of a dummy FRAME's content; a following 1 asks for more
-	TRUNK_VERSION_LOWEST = 1, // that this build speaks
+	// The first content byte of a dummy FRAME (chaff). If the next byte is 1, the sender asks
+	// for more dummy frames.
+	TRUNK_CHAFF = 0,
+	TRUNK_VERSION_LOWEST = 1, // the range of protocol versions that this build speaks
 	TRUNK_VERSION_HIGHEST = 1,
-	TRUNK_ID_SIZE = 16, // of a relay: its X25519 key's first bytes
+	TRUNK_ID_SIZE = 16, // a relay's id is the first 16 bytes of its X25519 key
 	TRUNK_COOKIE_SIZE = NATIVE_COOKIE_SIZE,
 	TRUNK_SESSION_SIZE = 8,
 	TRUNK_KEY_SIZE = 32,
@@ -27,12 +30,13 @@ enum {
 	TRUNK_NONCE_SIZE = 12,
 	TRUNK_LANES_MAX = 16,
 
-	TRUNK_FRAME_HEADER = 16, // authenticated, not encrypted
+	// Bytes of a FRAME's header, which is authenticated but not encrypted.
+	TRUNK_FRAME_HEADER = 16,
 	TRUNK_FRAME_OVERHEAD = TRUNK_FRAME_HEADER + TRUNK_TAG_SIZE,
 	TRUNK_HELLO_SIZE = 40,
 	TRUNK_COOKIE_MESSAGE_SIZE = 36,
 	TRUNK_PART_HEADER = 36,
-	// The offsets, in PART and in COOKIE, of the cookie that the receiver has made.
+	// Byte offsets of the receiver's own cookie in the messages PART and COOKIE.
 	TRUNK_PART_COOKIE = 4,
 	TRUNK_COOKIE_COOKIE = 4,
 
@@ -44,17 +48,19 @@ enum {
 	TRUNK_PART_BYTES_MAX = TRUNK_DATAGRAM_LARGE - TRUNK_PART_HEADER,
 	TRUNK_PARTS_MAX = 15,
 
-	TRUNK_TRANSIT_HEADER = 20, // before a FRAME; before others there is the sender's id, too
-	TRUNK_TRANSIT_HOPS = 3,    // at most
+	// Bytes of TRANSIT's header before a FRAME. Before other datagrams, the header also has the
+	// sender's id.
+	TRUNK_TRANSIT_HEADER = 20,
+	TRUNK_TRANSIT_HOPS = 3, // the highest hop count of a TRANSIT message
 	// The payload that a frame loses if it passes through a third relay.
 	TRUNK_TRANSIT_OVERHEAD = TRUNK_TRANSIT_HEADER + TRUNK_FRAME_OVERHEAD,
 
 	TRUNK_TERMS_SIZE = 28,
-	TRUNK_PING_SIZE = 40, // PONG's, too
+	TRUNK_PING_SIZE = 40, // bytes of a PING, and of a PONG
 	TRUNK_BYE_SIZE = 16,
 };
 
-// Second byte.
+// The datagram's type, in its second byte.
 enum trunk_type { TRUNK_FRAME, TRUNK_HELLO, TRUNK_COOKIE, TRUNK_PART, TRUNK_TRANSIT };
 
 // Types of native control messages (first byte 4) that are allowed only inside a FRAME.
@@ -65,10 +71,10 @@ enum trunk_bye_reason {
 	TRUNK_BYE_FULL,
 	TRUNK_BYE_DRAINING,
 	TRUNK_BYE_IDLE,
-	TRUNK_BYE_OTHER_STAYS, // of two trunks between the same relays
+	TRUNK_BYE_OTHER_STAYS, // two trunks join the same relays, and the other trunk stays
 };
 
-// Capabilities in terms.
+// The bits of trunk_terms.capabilities.
 enum {
 	TRUNK_CAN_TRANSIT = 1,
 	TRUNK_CAN_CIRCUITS = 2,
@@ -79,7 +85,8 @@ enum {
 // ---- FRAME ----
 
 struct trunk_frame {
-	uint8_t lane; // below TRUNK_LANES_MAX
+	// Selects one worker's sequence of frame numbers. It is below TRUNK_LANES_MAX.
+	uint8_t lane;
 	uint32_t index;
 	uint64_t number;
 };
@@ -98,71 +105,73 @@ static inline bool trunk_frame_parse(const uint8_t *data, size_t size, struct tr
 	return true;
 }
 
-// ---- the handshake's datagrams. Parsers: 0 or -EBADMSG ----
+// ---- the handshake's datagrams; their parsers return 0 or -EBADMSG ----
 
 struct trunk_versions {
-	uint8_t lowest, highest; // lowest: not 0 and not above highest
+	uint8_t lowest, highest; // supported protocol versions; 1 <= lowest <= highest
 };
 
 struct trunk_hello {
 	struct trunk_versions versions;
-	const uint8_t *cookie;  // 12, made by the sender for the receiver
-	const uint8_t *session; // 8
-	const uint8_t *relay;   // 16, id of the relay meant
+	const uint8_t *cookie;  // 12 bytes, made by the sender for the receiver
+	const uint8_t *session; // 8 bytes
+	const uint8_t *relay;   // 16-byte id of the relay that the sender wants to reach
 };
 int trunk_hello_parse(const uint8_t *data, size_t size, struct trunk_hello *out);
 size_t trunk_hello_build(uint8_t *out, size_t room, const struct trunk_hello *in);
 
 struct trunk_cookie {
 	struct trunk_versions versions;
-	const uint8_t *cookie;  // 12, HELLO's
-	const uint8_t *session; // 8, HELLO's
-	const uint8_t *fresh;   // 12, a new cookie for the sender of HELLO
+	const uint8_t *cookie;  // 12 bytes, copied from HELLO
+	const uint8_t *session; // 8 bytes, copied from HELLO
+	const uint8_t *fresh;   // 12 bytes: a new cookie for the sender of HELLO
 };
 int trunk_cookie_parse(const uint8_t *data, size_t size, struct trunk_cookie *out);
 size_t trunk_cookie_build(uint8_t *out, size_t room, const struct trunk_cookie *in);
 
 struct trunk_part {
-	uint8_t message;        // 1 to 3
-	uint8_t part, parts;    // index from 0, and count
-	const uint8_t *cookie;  // 12, the receiver's
-	const uint8_t *session; // 8
-	const uint8_t *answer;  // 12, the sender's, for the answer
+	uint8_t message;        // which handshake message this is a fragment of, 1 to 3
+	uint8_t part, parts;    // the fragment's index from 0, and the number of fragments
+	const uint8_t *cookie;  // 12 bytes: the cookie that the receiver has made
+	const uint8_t *session; // 8 bytes
+	const uint8_t *answer;  // 12 bytes: the sender's cookie, which the answer must carry
 	const uint8_t *bytes;
-	size_t size; // 1 to TRUNK_PART_BYTES_MAX
+	size_t size; // length of `bytes`, 1 to TRUNK_PART_BYTES_MAX
 };
 int trunk_part_parse(const uint8_t *data, size_t size, struct trunk_part *out);
 size_t trunk_part_build(uint8_t *out, size_t room, const struct trunk_part *in);
 
-// Wraps one of the datagrams above for a relay that can only be reached by way of others. Only
-// inside a FRAME. The cookies in it are zeros, because the trunk that it comes by shows the way
-// back.
+// A TRANSIT message wraps a trunk datagram for a relay that can only be reached through other
+// relays. It is allowed only inside a FRAME. The cookies in the wrapped datagram are zeros, because
+// the answer returns through the trunk by which it came.
 struct trunk_transit {
-	uint8_t hops; // remaining, 1 to TRUNK_TRANSIT_HOPS; each forwarding relay subtracts one
-	const uint8_t *relay;  // 16, id of the relay meant
-	const uint8_t *sender; // 16, for the answer; NULL: a FRAME, whose index names its trunk
+	uint8_t hops;         // remaining hops, 1 to TRUNK_TRANSIT_HOPS; each relay subtracts one
+	const uint8_t *relay; // 16-byte id of the destination relay
+	// The 16-byte id of the sender, for the answer. It is NULL for a wrapped FRAME, whose index
+	// identifies its trunk.
+	const uint8_t *sender;
 	const uint8_t *datagram;
 	size_t size;
 };
 int trunk_transit_parse(const uint8_t *data, size_t size, struct trunk_transit *out);
 size_t trunk_transit_build(uint8_t *out, size_t room, const struct trunk_transit *in);
 
-// What each relay tells the other in the handshake.
+// The parameters that each relay sends to the other in the trunk's handshake.
 struct trunk_terms {
-	uint32_t capabilities; // TRUNK_CAN_*; unknown ones are allowed
-	uint32_t index;        // the receiver puts it into its frames to the sender
-	uint8_t lanes;         // 1 to TRUNK_LANES_MAX
-	uint64_t instance;     // random per start of the sender's dataplane
-	uint64_t time;         // ms since 1970
+	uint32_t capabilities; // TRUNK_CAN_* bits; unknown bits are allowed
+	uint32_t index;        // the sender's number for the trunk; frames to the sender carry it
+	uint8_t lanes;         // number of separate frame number sequences, 1 to TRUNK_LANES_MAX
+	uint64_t instance; // a random number that changes with each start of the sender's dataplane
+	uint64_t time;     // the sender's time, in ms since 1970
 };
 int trunk_terms_parse(const uint8_t *data, size_t size, struct trunk_terms *out);
 size_t trunk_terms_build(uint8_t *out, size_t room, const struct trunk_terms *in);
 
-// ---- control inside a trunk. Parsers: 0 or -EBADMSG ----
+// ---- control messages inside a trunk; their parsers return 0 or -EBADMSG ----
 
 struct trunk_ping {
-	const uint8_t *transaction; // 8
-	uint64_t time;              // the sender's; the answer repeats it
+	const uint8_t *transaction; // 8 bytes
+	uint64_t time;              // the sender's timestamp, which PONG repeats
 };
 int trunk_ping_parse(const uint8_t *data, size_t size, struct trunk_ping *out);
 size_t trunk_ping_build(uint8_t *out, size_t room, const struct trunk_ping *in);
@@ -177,7 +186,7 @@ size_t trunk_pong_build(uint8_t *out, size_t room, const struct trunk_pong *in);
 
 struct trunk_bye {
 	const uint8_t *transaction;
-	uint8_t reason; // enum trunk_bye_reason; unknown ones are allowed, 0 is not
+	uint8_t reason; // enum trunk_bye_reason; unknown values are allowed, but 0 is not
 };
 int trunk_bye_parse(const uint8_t *data, size_t size, struct trunk_bye *out);
 size_t trunk_bye_build(uint8_t *out, size_t room, const struct trunk_bye *in);

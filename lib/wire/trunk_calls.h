@@ -11,20 +11,21 @@
 #include "lib/wire/trunk.h"
 
 enum {
-	TRUNK_CALL = 135, // types, as enum trunk_control
+	TRUNK_CALL = 135, // message types that extend enum trunk_control
 	TRUNK_ANSWER,
 	TRUNK_JOIN,
 
-	// The state of the caller's relay, which it seals for itself. ANSWER returns it.
+	// Bytes of a reference: the state of the caller's relay, which that relay encrypts for
+	// itself. CALL carries it, and ANSWER returns it.
 	TRUNK_REFERENCE_SIZE = 88,
 };
 
 struct trunk_call {
-	const uint8_t *transaction; // 8
-	const uint8_t *open_id;     // 16
-	const uint8_t *callee;      // 32, address
-	const uint8_t *reference;   // TRUNK_REFERENCE_SIZE
-	uint16_t sealed_size;       // at most NATIVE_SEALED_MAX
+	const uint8_t *transaction; // 8 bytes
+	const uint8_t *open_id;     // 16 bytes
+	const uint8_t *callee;      // the callee's address, 32 bytes
+	const uint8_t *reference;   // TRUNK_REFERENCE_SIZE bytes
+	uint16_t sealed_size;       // length of `sealed`, at most NATIVE_SEALED_MAX
 	const uint8_t *sealed;
 };
 int trunk_call_parse(const uint8_t *data, size_t size, struct trunk_call *out);
@@ -33,9 +34,9 @@ size_t trunk_call_build(uint8_t *out, size_t room, const struct trunk_call *in);
 struct trunk_answer {
 	const uint8_t *transaction;
 	const uint8_t *open_id;
-	const uint8_t *reference;    // CALL's
-	uint8_t result;              // 0, or enum native_reason; a refusal has no further fields
-	struct native_handle handle; // of the sender's end that lies in the trunk
+	const uint8_t *reference; // copied from CALL
+	uint8_t result; // 0, or the enum native_reason of a refusal, which has no further fields
+	struct native_handle handle; // the sender's handle for its end of the call in this trunk
 	uint16_t sealed_size;
 	const uint8_t *sealed;
 };
@@ -45,7 +46,7 @@ size_t trunk_answer_build(uint8_t *out, size_t room, const struct trunk_answer *
 struct trunk_join {
 	const uint8_t *transaction;
 	const uint8_t *open_id;
-	struct native_handle receivers; // ANSWER's
+	struct native_handle receivers; // the receiver's handle, copied from ANSWER
 	struct native_handle senders;
 };
 int trunk_join_parse(const uint8_t *data, size_t size, struct trunk_join *out);

@@ -6,27 +6,29 @@
 #include "lib/wire/native.h"
 
 enum {
-	TRUNK_PARCEL = 150,  // beside enum native_type
-	PARCEL_PIECE = 1100, // bytes; the message fits into a frame in transit
+	TRUNK_PARCEL = 150, // a message type that extends enum native_type
+	// Bytes of a full piece. With this size, the message fits into a frame that passes through
+	// a third relay.
+	PARCEL_PIECE = 1100,
 	PARCEL_MAX = NATIVE_HEADER_SIZE + 8 + PARCEL_PIECE,
 };
 
 enum parcel_kind {
-	// From the forwarding relay.
-	PARCEL_REQUEST, // a piece
-	PARCEL_END,     // the target can forget the transaction
-	// From the target.
-	PARCEL_ACK,     // of piece `number`; `total` counts the pieces that have come
-	PARCEL_ANSWER,  // a piece
-	PARCEL_REFUSAL, // `number` is the reason
+	// The forwarding relay sends these kinds.
+	PARCEL_REQUEST, // carries a piece of the request
+	PARCEL_END,     // tells the target that it can forget the transaction
+	// The target relay sends these kinds.
+	PARCEL_ACK,     // acknowledges piece `number`; `total` counts the pieces received
+	PARCEL_ANSWER,  // carries a piece of the answer
+	PARCEL_REFUSAL, // refuses the request; `number` is the reason
 };
 
 struct trunk_parcel {
-	const uint8_t *transaction; // 8
+	const uint8_t *transaction; // 8 bytes
 	uint8_t kind;               // enum parcel_kind
-	uint16_t number;            // of the piece, from 0
-	uint32_t total;             // bytes of all pieces
-	const uint8_t *bytes;       // parcel_piece_size of them
+	uint16_t number;            // index of the piece, from 0
+	uint32_t total;             // bytes of the whole request or answer
+	const uint8_t *bytes;       // the piece's data; parcel_piece_size gives its length
 };
 int trunk_parcel_parse(const uint8_t *data, size_t size, struct trunk_parcel *out);
 size_t trunk_parcel_build(uint8_t *out, size_t room, const struct trunk_parcel *in);
@@ -43,10 +45,12 @@ static inline bool trunk_is_parcel(const uint8_t *message)
 	return message[0] == NATIVE_FIRST_CONTROL && message[2] == TRUNK_PARCEL;
 }
 
-// What the trunk's handshake has proven of the relay that sends a parcel.
+// The authenticated facts about the relay that has sent a PARCEL, from the trunk's handshake.
 struct parcel_sender {
 	uint8_t relay[16];
-	struct net_endpoint place; // its transport address or its carrier's; zeros: not known
-	uint16_t is_direct;        // 1: `place` is the sender's own address
-	uint16_t is_peer;          // 1: the configuration names it
+	// The sender's transport address, or that of the third relay that carries its trunk. Zeros
+	// if it is not known.
+	struct net_endpoint place;
+	uint16_t is_direct; // 1 if `place` is the sender's own address
+	uint16_t is_peer;   // 1 if the configuration names the sender as a peer
 };

@@ -8,7 +8,8 @@
 
 enum { P256_SECRET_SIZE = 32, P256_POINT_SIZE = 65, P256_SIGNATURE_SIZE = 64 };
 
-// Multiplies a point, or the generator if `point` is NULL. Points are uncompressed.
+// Multiplies `point` by the scalar `secret`. If `point` is NULL, it uses the generator, which gives
+// the public key. Points are in uncompressed form.
 bool p256_multiply(uint8_t out[static P256_POINT_SIZE],
 	const uint8_t secret[static P256_SECRET_SIZE], const uint8_t *point);
 // Signs by ECDSA with SHA-256, and writes r and s.

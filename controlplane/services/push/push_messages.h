@@ -7,17 +7,19 @@
 #include "lib/wire/services_wake.h"
 
 enum {
-	DESK_PUSH = 32, // extends enum desk_type
+	DESK_PUSH = 32, // first message type; extends enum desk_type
 	DESK_PUSH_REPORT,
-	DESK_HELLO_PUSHES = 4,            // a bit of desk_hello.forwards
-	DESK_HELLO_BACKLOG = 64,          // a bit of desk_hello.forwards
-	PUSH_APPS = 2 * CONFIG_PUSH_APPS, // the APNs apps, then the FCM apps
+	// Feature bit in desk_hello.forwards: relay-services can send pushes.
+	DESK_HELLO_PUSHES = 4,
+	// Feature bit in desk_hello.forwards: relay-services accepts the file of waiting pushes.
+	DESK_HELLO_BACKLOG = 64,
+	PUSH_APPS = 2 * CONFIG_PUSH_APPS, // slots for the APNs apps, followed by the FCM apps
 	PUSH_PLATFORMS = 3,
 	PUSH_TROUBLE_SIZE = 284,
 };
 
-// Precedes each DESK_SETTINGS. If the hello has DESK_HELLO_BACKLOG, this message passes the file of
-// wake/backlog.h (SCM_RIGHTS).
+// The settings and provider keys for pushes. This message precedes each DESK_SETTINGS. If the hello
+// has DESK_HELLO_BACKLOG, it also passes the file of waiting pushes (wake/backlog.h) by SCM_RIGHTS.
 struct desk_push {
 	uint32_t type;
 	struct config_push config;
@@ -29,12 +31,13 @@ struct desk_push {
 static_assert(sizeof(struct desk_push) == 4 + sizeof(struct config_push) + 65568,
 	"crosses a process boundary");
 
-// The outcome of a push. blocked: the guard refused it. paused: a limit kept it from being sent.
+// The possible outcomes of a push. `blocked` means that the check against internal hosts refused
+// the destination. `paused` means that a limit kept the push from being sent.
 #define PUSH_RESULTS(X)        X(accepted) X(gone) X(throttled) X(failed) X(rejected) X(blocked) X(paused)
 #define PUSH_ENUM_RESULT(name) PUSH_##name,
 enum push_result { PUSH_RESULTS(PUSH_ENUM_RESULT) PUSH_RESULT_COUNT };
 
-// `waiting` is a gauge.
+// The counters of the code that wakes devices (wake/). `waiting` is a gauge.
 #define WAKE_COUNTERS(X)        X(waiting) X(merged) X(followed) X(abandoned) X(limited) X(full)
 #define WAKE_ENUM_COUNTER(name) WAKE_##name,
 enum wake_counter { WAKE_COUNTERS(WAKE_ENUM_COUNTER) WAKE_COUNTER_COUNT };
@@ -45,13 +48,15 @@ enum wake_counter { WAKE_COUNTERS(WAKE_ENUM_COUNTER) WAKE_COUNTER_COUNT };
 // Push statistics, which relay-services sends every second.
 struct desk_push_report {
 	uint32_t type;
-	uint32_t paused_s[PUSH_PLATFORMS]; // the longest pause of an app; by platform - 1
+	// For each platform, the longest pause of an app in seconds. The index is enum
+	// services_platform minus 1.
+	uint32_t paused_s[PUSH_PLATFORMS];
 	uint64_t waiting[PUSH_PLATFORMS], results[PUSH_PLATFORMS][PUSH_RESULT_COUNT];
 	uint64_t wakes[WAKE_COUNTER_COUNT];
 	struct desk_push_trouble {
-		char text[PUSH_TROUBLE_SIZE]; // for the operator; empty: none
-		// The reason of the last failure; for Web Push only while a server keeps failing.
-		// Release 0.3 has the unused end of the text here.
+		char text[PUSH_TROUBLE_SIZE]; // the fault, for the operator; empty if there is none
+		// The reason of the last failure. For Web Push, it is set only while a server keeps
+		// failing. In release 0.3, these bytes were the unused end of `text`.
 		struct services_wake_reason reason;
 	} troubles[PUSH_PLATFORMS];
 };

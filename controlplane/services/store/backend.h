@@ -22,7 +22,7 @@ struct store_backend {
 	STORE_FUNCTIONS(STORE_MEMBER, store)
 };
 
-// These are the first members of each backend's own structs.
+// The common base of a store and of an open file. Each backend begins its own structs with these.
 struct store {
 	const struct store_backend *backend;
 };

@@ -8,17 +8,19 @@
 #include "controlplane/services/store/store.h"
 
 struct store_checked {
-	uint64_t letters, damaged_letters; // `letters` counts the intact ones
+	uint64_t letters, damaged_letters; // `letters` counts only the intact letters
 	uint64_t lost_letters;             // intact, but their owners cannot find them
 	uint64_t chunks, blocks, damaged_chunks;
-	uint64_t bundles, items, damaged_prekeys; // records and items
-	uint64_t bytes;                           // bytes read
+	// Prekey bundles, one-time prekeys, and damaged ones of both.
+	uint64_t bundles, items, damaged_prekeys;
+	uint64_t bytes; // bytes read
 };
 
-// Reports each fault once, with its remedy. text: one line without a newline.
+// The callback that gets each fault once, with its remedy. `text` is one line without a newline.
 typedef void (*store_trouble)(void *context, const char *text);
 
-// Checks the store. Returns 0; -EBADMSG something is damaged; another negative errno and one line
-// in error: the store could not be checked.
+// Checks the store in `folder`, and calls `tell` for each fault. Returns 0, or -EBADMSG if
+// something is damaged. Another negative errno means that the store could not be checked, and
+// `error` then has one line.
 int store_check(const char *folder, store_trouble tell, void *context, struct store_checked *out,
 	char error[static STORE_ERROR_SIZE]);

@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Decides for both stores whether a queue takes a letter. Only letters that wait count. Any thread.
-// The unit is the configured size of a queue, and the first row that fits decides.
+// Decides whether a recipient's queue accepts a letter, for the local and the Ceph store. Only
+// letters that are still stored count. Any thread.
+//
+// A source network's letters in a queue are its share. A paid letter carries a proof of work
+// (postage). In the table, the unit is the configured size of a queue, and the first row that fits
+// admits the letter.
 //
 //     the letter is    if its source holds    and
 //     free             less than 1/2          all shares hold less than 1
@@ -8,7 +12,8 @@
 //     paid             anything               the letters outside of shares are less than 8
 //     paid             nothing                the queue holds less than 16
 //
-// A letter of the third row is in no share, so postage takes no space from clients that cannot pay.
+// A letter that the third row admits counts in no share. So paid letters take no space from clients
+// that cannot pay.
 #pragma once
 
 #include "controlplane/services/store/store.h"
@@ -18,11 +23,12 @@ enum { QUOTA_STRETCH = 16 }; // a queue holds at most so many times its configur
 struct quota {
 	struct quota_use {
 		uint32_t count, kib;
-	} queue, shares, outside, own; // `own` is the share of the new letter
+	} queue, shares, outside, own; // `own` is the usage of the new letter's source
 };
 
-// Adds a stored letter to the usage of the queue that the new `letter` is for. `share` and `kib`
-// describe the stored letter; share 0: it is in no share.
+// Adds one stored letter to `quota`, the usage of the queue that the new `letter` is for. `kib` is
+// the stored letter's size. `share` identifies its source, or is 0 if it counts in no source's
+// share.
 void quota_include(
 	struct quota *quota, const struct store_letter *letter, uint32_t share, uint32_t kib);
 // Decides whether the queue accepts the letter. Returns 0 or -EDQUOT, and sets letter->price and

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// How both stores encrypt prekeys, records and chunks of files. The bytes are the same in both, so
-// a move copies them. Little endian. Any thread.
+// The encryption of prekeys, records and file chunks. The local store and the Ceph store use the
+// same format, so a migration copies the bytes unchanged. Little endian. Any thread.
 #pragma once
 
 #include "controlplane/services/store/chain.h"
@@ -11,15 +11,19 @@
 
 enum {
 	SEAL_MARK_SIZE = 16,
-	SEAL_SIZE = 24 + 16, // nonce and tag
+	SEAL_SIZE = 24 + 16, // bytes that encryption adds: nonce and tag
 	PILE_ITEM_ROOM = SERVICES_ITEM_SIZE + SEAL_SIZE,
-	PILE_BUNDLE = UINT8_MAX, // the item number under which the bundle is sealed
+	// The `number` with which seal_bytes encrypts a prekey bundle. One-time prekeys use their
+	// index.
+	PILE_BUNDLE = UINT8_MAX,
 };
 
-// Encrypts `bytes`, and writes nonce, ciphertext and tag. `mark` and `number` are authenticated.
+// Encrypts `bytes`, and writes nonce, ciphertext and tag to `out`. `mark` (the keyed hash that
+// names the data) and `number` are authenticated as associated data.
 void seal_bytes(const struct chain_keys *keys, const uint8_t mark[static SEAL_MARK_SIZE],
 	unsigned number, const uint8_t *bytes, size_t size, uint8_t *out);
-// Decrypts `size` bytes. Returns false if keys, mark or number differ, or the data is damaged.
+// Decrypts the output of seal_bytes, whose plaintext has `size` bytes. Returns false if keys, mark
+// or number differ from those used to encrypt, or if the data is damaged.
 bool seal_open(const struct chain_keys *keys, const uint8_t mark[static SEAL_MARK_SIZE],
 	unsigned number, const uint8_t *sealed, size_t size, uint8_t *out);
 
@@ -37,7 +41,8 @@ void seal_record_mark(const struct chain_keys *keys, const struct store_key *key
 // or -EBADMSG.
 int seal_record_open(const struct chain_keys *keys, const uint8_t mark[static SEAL_MARK_SIZE],
 	const uint8_t *sealed, size_t size, uint32_t now_s, struct plain_record *out);
-// Seals the record that follows `version`, and returns its size.
+// Encrypts the data of `change` as a record whose version is the successor of `version`. Returns
+// the size of the encrypted record.
 size_t seal_record(const struct chain_keys *keys, const uint8_t mark[static SEAL_MARK_SIZE],
 	const struct store_change *change, uint32_t version, uint8_t out[static SEALED_RECORD_MAX]);
 
@@ -45,7 +50,7 @@ size_t seal_record(const struct chain_keys *keys, const uint8_t mark[static SEAL
 
 enum { CHUNK_MARK_SIZE = 16, CHUNK_SEALED_SIZE = STORE_BLOCK_ROOM };
 
-#define CHUNK_FORM "chunk 1" // and its zero byte
+#define CHUNK_FORM "chunk 1" // the value of chunk_header.form, including the terminating zero
 
 struct chunk_header {
 	char form[8];
@@ -53,25 +58,27 @@ struct chunk_header {
 	uint32_t readers;
 	uint8_t salt[32];
 	uint8_t run[16]; // identifies the process that wrote last; see chunk_resume_writing
-	uint8_t writer[CHUNK_MARK_SIZE];                       // keyed hashes of secrets
-	uint8_t reader[SERVICES_READERS_MAX][CHUNK_MARK_SIZE]; // zeros: this reader has finished
+	uint8_t writer[CHUNK_MARK_SIZE]; // keyed hash of the writer's secret
+	// Keyed hash of each reader's secret. It becomes zeros when that reader has finished.
+	uint8_t reader[SERVICES_READERS_MAX][CHUNK_MARK_SIZE];
 };
 static_assert(sizeof(struct chunk_header) == 1104, "on disk");
 
-// Hashes the id of a chunk, or a secret, with the epoch's key for marks.
+// Computes the keyed hash (mark) that stands on disk for a chunk's id, or for a writer's or
+// reader's secret. `key` is the epoch's chain_keys.mark.
 void seal_chunk_mark(const uint8_t key[static 16],
 	const uint8_t secret[static SERVICES_SECRET_SIZE], uint8_t out[static CHUNK_MARK_SIZE]);
-// Fills the header of a new chunk, and draws its salt.
+// Fills in the header of a new chunk, with a random salt.
 void seal_chunk_header(
 	const uint8_t key[static 16], const struct services_chunk *chunk, struct chunk_header *out);
 bool seal_chunk_is_sound(const struct chunk_header *header);
-// Returns the index of a reader, or -1.
+// Returns the index of the reader whose secret has the keyed hash `mark`, or -1.
 int seal_chunk_reader(
 	const struct chunk_header *header, const uint8_t mark[static CHUNK_MARK_SIZE]);
 // Derives the key of a chunk from the secret of its epoch.
 void seal_chunk_key(
 	const struct chunk_header *header, const uint8_t secret[static 32], uint8_t out[static 32]);
-// Encrypts and decrypts a block in place.
+// seal_block encrypts a block of a chunk in place, and seal_block_open decrypts it in place.
 void seal_block(
 	const uint8_t key[static 32], uint32_t number, uint8_t block[static CHUNK_SEALED_SIZE]);
 bool seal_block_open(

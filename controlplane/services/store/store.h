@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The store of relay-services, which holds data for offline users. README.md has the disk layout.
 //
-// Unless stated otherwise, functions are called, and call back, on the event loop's thread. `done`
+// Unless stated otherwise, the functions and their callbacks run on the event loop's thread. `done`
 // is called later, never from inside the call. Result 0 means that the change is on disk, or on all
 // replicas in Ceph: it survives kill -9 and a power cut. While Ceph does not answer, each call and
-// each `done` may have the result -EAGAIN. After that, the change may have been made or not.
+// each `done` may have the result -EAGAIN. The change may then have been made or not.
 #pragma once
 
 #include "lib/wire/services_blobs.h"
@@ -26,45 +26,55 @@ enum store_news {
 	STORE_NEWS_LETTER, // another machine has stored a letter for the address
 	STORE_NEWS_PULLED, // another machine has given letters of the address to their owner
 	STORE_NEWS_KEYS,   // site_token_keys may have changed; there is no address
-	STORE_NEWS_LANE,   // plus N: part N of a notice of lanes.c; all parts arrive together
+	// The first of STORE_NEWS_LANE_PARTS values. Value STORE_NEWS_LANE + N carries part N of a
+	// notice about an HTTPS path to another relay (lanes.c). All parts arrive together.
+	STORE_NEWS_LANE,
 };
 enum { STORE_NEWS_LANE_PARTS = 3 };
 
 struct store_config {
-	const char *folder;  // made if it is missing
-	uint32_t epochs;     // how long letters are kept, at least 1
-	uint32_t count, kib; // the size of the queue for one address and epoch (quota.h)
+	const char *folder;  // the store's folder, which is created if it is missing
+	uint32_t epochs;     // for how many epochs letters are kept, at least 1
+	uint32_t count, kib; // size limits of the queue of one address and epoch (quota.h)
 	unsigned reserve;    // percent of the disk that stay free
 	unsigned blobs;      // percent of the disk that chunks of files may take
-	unsigned spares;     // files for each epoch whose creation time is hidden
-	// Encrypts the lasting records, which outlive the keys of `chain`.
+	// Number of empty files to create in advance for each epoch. Using them hides when a client
+	// stored data.
+	unsigned spares;
+	// The key for records that belong to no month (STORE_LASTING). They outlive the keys of
+	// chain.h.
 	uint8_t lasting_secret[32];
-	// The rest is for a store in Ceph (site.h).
+	// The remaining members are for a store in Ceph (site.h).
 	const char *rados_conf, *rados_pool; // NULL: the store is local
 	uint32_t epoch_seconds;
-	void (*heard)(void *context, enum store_news news, const uint8_t *address); // or NULL
+	// Gets the notifications of the site's other machines (site_broadcast_news). May be NULL.
+	void (*heard)(void *context, enum store_news news, const uint8_t *address);
 	void *context;
 };
 
 struct store_letter {
-	const uint8_t *address; // 32
-	uint8_t size;           // index in services_letter_size
+	const uint8_t *address; // the recipient's address, 32 bytes
+	uint8_t size;           // size class: an index into services_letter_size
 	const uint8_t *body;
-	uint32_t share;   // of its source (quota.h), up to STORE_SHARE_MAX; 0: the whole queue
-	uint8_t postage;  // the price that it has paid
-	uint8_t price;    // out, with -EDQUOT: the postage that admits it; 0: the queue is full
-	uint32_t charged; // out: the share that holds it; 0: none
-	int result;       // out: 0, -EEXIST it is there already, -EDQUOT it is refused
+	// The id of the source's share of the queue (quota.h), up to STORE_SHARE_MAX. With 0, only
+	// the limits of the whole queue apply.
+	uint32_t share;
+	uint8_t postage; // the price that the letter's proof of work pays
+	// Output with -EDQUOT: the price in proof of work that would admit the letter, or 0 if the
+	// queue is full.
+	uint8_t price;
+	uint32_t charged; // output: the id of the share that the letter counts in, or 0
+	int result;       // output: 0, -EEXIST for a duplicate, or -EDQUOT if the queue refuses it
 };
 
 struct store_queue {
 	uint32_t epoch;
-	const uint8_t *address; // 32
-	uint64_t seen;          // letters up to this number are deleted
-	uint64_t damaged;       // letters up to this number are skipped; 0 at first
+	const uint8_t *address; // 32 bytes
+	uint64_t seen;          // store_pull deletes the letters up to this number
+	uint64_t damaged;       // store_pull skips the letters up to this number; pass 0
 };
 
-// Valid until the callback returns.
+// A letter that store_pull has found. It is valid until the callback returns.
 struct store_found {
 	unsigned queue; // index in the `queues` of store_pull
 	uint8_t size;
@@ -72,19 +82,20 @@ struct store_found {
 	const uint8_t *body;
 };
 
-// No callback may call store_put.
+// The callback that gets the result of an operation. It must not call store_put.
 typedef void (*store_done)(void *context, int result);
-// Receives the result of store_pull. more: further letters wait. With -EAGAIN, `found` has no
-// letters. If only some queues are unreadable, `found` then names those queues.
+// The callback that gets the result of store_pull. `more` is true if further letters wait. If the
+// result is -EAGAIN, `found` has no letters. Instead, if only some queues are unreadable, it names
+// those queues.
 typedef void (*store_pulled)(
 	void *context, int result, const struct store_found *found, unsigned count, bool more);
 
-// Opens the store. epoch: the current one. Returns 0 and sets *out, or returns a negative errno and
-// writes the fault and its remedy to error.
+// Opens the store. `epoch` is the current epoch. Returns 0 and sets *out, or returns a negative
+// errno and writes the fault and its remedy to `error`.
 int store_open(const struct store_config *config, struct uv_loop_s *loop, uint32_t epoch,
 	struct store **out, char error[static STORE_ERROR_SIZE]);
-// Finishes pending requests, and runs their callbacks. Afterwards, only files may be read and
-// closed. It runs the loop, so no callback of the loop may call it.
+// Finishes pending requests, and runs their callbacks. Afterwards, the caller may only read and
+// close chunks (store_file_*). This runs the event loop, so no callback of the loop may call it.
 void store_settle(struct store *store);
 // Calls store_settle, and frees the store. All files must be closed. NULL is fine.
 void store_close(struct store *store);
@@ -92,37 +103,39 @@ void store_close(struct store *store);
 // Deletes expired data. Call it about once a second.
 void store_tick(struct store *store, uint32_t epoch);
 
-// Stores letters, which are borrowed until `done` is called. If `done` gets 0, each letter has its
-// result. Returns 0, or: -EAGAIN the write queue is full; -ENOSPC the disk is full; others: the
-// disk cannot be trusted until a restart. `done` gets the same errors.
+// Stores letters, which are borrowed until `done` is called. If `done` gets 0, each letter's
+// `result` is set. Returns 0 or a negative errno, and `done` can get the same errors. -EAGAIN: the
+// write queue is full. -ENOSPC: the disk is full. After any other error, the disk cannot be trusted
+// until a restart.
 int store_put(struct store *store, struct store_letter *letters, unsigned count, store_done done,
 	void *context);
 
-// Deletes letters up to `seen`, then returns the next ones that arrived around the queue's epoch,
-// the oldest first: at most `most` letters, and `room` bytes of bodies. Returns 0, or a negative
-// errno: then `done` is not called.
+// Deletes each queue's letters up to its `seen`. Then passes the next letters that arrived around
+// the queue's epoch to `done`, the oldest first. It passes at most `most` letters, with at most
+// `room` bytes of bodies. Returns 0 or a negative errno; after an error, `done` is not called.
 int store_pull(struct store *store, const struct store_queue *queues, unsigned count, unsigned most,
 	size_t room, store_pulled done, void *context);
 
 // Statistics, which identify no user.
 struct store_counts {
-	uint64_t letters, bytes; // that wait for their owners
+	uint64_t letters, bytes; // stored letters that wait for their owners, and their size
 	uint64_t stored, repeated, refused, deleted, expired;
 	uint64_t groups;              // group commits
-	uint64_t sync_us, longest_us; // time spent writing and syncing the groups
+	uint64_t sync_us, longest_us; // total and longest time to write and sync a group commit
 	uint64_t mended;              // damaged files that were rebuilt
-	uint64_t chunks, chunk_bytes; // of files, also of unfinished ones
-	uint64_t lasting;             // records with STORE_LASTING
+	uint64_t chunks, chunk_bytes; // chunks of users' files, including unfinished chunks
+	uint64_t lasting;             // number of records that belong to no month (STORE_LASTING)
 	uint64_t disk_free, disk_bytes;
 	uint64_t usable;   // bytes until the store is full
-	int failed;        // errno of the disk; 0: it works
+	int failed;        // errno of a disk failure, or 0 if the disk works
 	bool full;         // free space is below `reserve`, so new data is refused
 	bool clock_jumped; // a clock step suspends expiry for some minutes
 	// The remaining members are for a store in Ceph. Its gauges are those of the whole site.
 	bool space_unknown;    // the pool's space is unknown, so the disk figures are 0
 	unsigned machines;     // machines that use the store now
 	unsigned silent_parts; // parts of the pool that do not answer (rados/silence.h)
-	const char *trouble; // why requests get -EAGAIN, and what to do; NULL or empty: they do not
+	// Why requests get -EAGAIN, and what to do. NULL or empty if requests work.
+	const char *trouble;
 };
 struct store_counts store_counts(struct store *store);
 
@@ -130,44 +143,49 @@ enum { STORE_DAYS = 32 };
 struct store_day {
 	uint32_t letters, kib;
 };
-// Counts waiting letters by their day of arrival: out[0] has those of today (UTC). epoch_seconds:
-// how long an epoch is.
+// Counts the stored letters by their day of arrival: out[0] has those of today (UTC).
+// `epoch_seconds` is the length of an epoch.
 void store_count_days(
 	const struct store *store, uint32_t epoch_seconds, struct store_day out[static STORE_DAYS]);
 
-// ---- prekeys: for each month and address a bundle, and a pile of one-time items ----
+// ---- prekeys: for each month and address, a bundle and one-time prekeys (a pile of items) ----
 
 struct store_pile {
-	uint32_t version, missed; // missed: takes that got no item since the last upload
-	unsigned left;            // items
-	const uint8_t *bundle;    // SERVICES_BUNDLE_SIZE; set only by store_pile_take
-	const uint8_t *item;      // SERVICES_ITEM_SIZE; NULL: no item was taken
+	// `missed` counts requests since the last upload that got no one-time prekey.
+	uint32_t version, missed;
+	unsigned left;         // number of one-time prekeys that remain
+	const uint8_t *bundle; // SERVICES_BUNDLE_SIZE bytes; set only by store_pile_take
+	const uint8_t *item;   // a one-time prekey of SERVICES_ITEM_SIZE bytes, or NULL
 };
-// pile: valid until the callback returns.
+// The callback that gets the result of a prekey operation. `pile` is valid until it returns.
 typedef void (*store_pile_done)(void *context, int result, const struct store_pile *pile);
 
 struct store_pile_put {
 	uint32_t month;
-	const uint8_t *address; // 32
+	const uint8_t *address; // 32 bytes
 	uint32_t version;
 	const uint8_t *bundle, *items;
-	unsigned count; // of items; 0: the old ones stay
+	unsigned count; // number of one-time prekeys in `items`; 0 keeps the stored ones
 };
-// Stores prekeys. Borrows the buffers of `put` until `done` is called. -ESTALE: the stored version
-// is at least as high, and `pile` has its number. A repeated put succeeds and changes nothing.
+// Stores an address's prekeys. Borrows the buffers of `put` until `done` is called. The result is
+// -ESTALE if the stored version is at least as high; `pile` then has that version. Repeating the
+// same put succeeds and changes nothing.
 int store_pile_put(
 	struct store *store, const struct store_pile_put *put, store_pile_done done, void *context);
 
 struct store_pile_take {
-	uint32_t month;         // the next month is searched, too
-	const uint8_t *address; // 32
-	uint64_t who;           // the same taker gets the same item for STORE_SAME_ITEM_S
+	uint32_t month;         // the store searches this month and the next
+	const uint8_t *address; // 32 bytes
+	// Identifies the requester, who gets the same one-time prekey again for STORE_SAME_ITEM_S.
+	uint64_t who;
 	bool wants_item;
-	bool only_reads; // a store in Ceph does not update `missed`, which saves a write
+	// Keeps a store in Ceph from updating store_pile.missed, which saves a write.
+	bool only_reads;
 };
 enum { STORE_SAME_ITEM_S = 60 };
-// Fetches a bundle, and a one-time item if wanted. Each item is handed out once, even across a
-// crash. -ENOENT: the address has no prekeys.
+// Fetches an address's prekey bundle, and a one-time prekey if wants_item is set. Each one-time
+// prekey is handed out once, even across a crash. The result is -ENOENT if the address has no
+// prekeys.
 int store_pile_take(struct store *store, const struct store_pile_take *take, store_pile_done done,
 	void *context);
 
@@ -182,36 +200,45 @@ enum { STORE_RECORD_MAX = 1900, STORE_LASTING = 0, STORE_MONTHS_AHEAD = 2 };
 
 struct store_key {
 	uint8_t kind; // enum store_kind
-	// The record and its keys are deleted when this month (services_month) is over.
-	// STORE_LASTING: it belongs to no month. Backups hold only these.
+	// The record and its encryption keys are deleted when this month (services_month) is over.
+	// STORE_LASTING marks a record that belongs to no month. Backups hold only such lasting
+	// records.
 	uint32_t month;
 	uint8_t id[32];
 };
 
-// Valid until the callback returns. All zeros unless the result is 0.
+// A record that store_get has read. It is valid until the callback returns, and all zeros unless
+// the result is 0.
 struct store_record {
-	uint32_t version; // counts the changes, from 1; equal data for waking may not count
+	// Counts the record's changes, from 1. For the records of waking, a write of unchanged data
+	// may not count.
+	uint32_t version;
 	const uint8_t *data;
 	size_t size;
 };
-// result: 0, -ENOENT, -EBADMSG the record is damaged, or an error of the disk.
+// The callback of store_get. `result` is 0, -ENOENT, -EBADMSG for a damaged record, or a disk
+// error.
 typedef void (*store_got)(void *context, int result, const struct store_record *record);
 
-// Reads a record, after all earlier swaps whose first change has this key. Returns 0, or -EAGAIN:
-// then `got` is not called. The callbacks of store_get and store_swap may call both functions.
+// Reads a record, and passes it to `got`. The read runs after each earlier store_swap whose first
+// change has this key. Returns 0 or -EAGAIN; after -EAGAIN, `got` is not called. The callbacks of
+// store_get and store_swap may call both functions.
 int store_get(struct store *store, const struct store_key *key, store_got got, void *context);
 
 struct store_change {
 	struct store_key key;
-	uint32_t expected; // the present version; 0: there is no record; or STORE_ANY_VERSION
-	uint32_t expiry;   // s since 1970, after which the record is gone; 0: none
+	// The version that the stored record must have, 0 if no record may exist, or
+	// STORE_ANY_VERSION.
+	uint32_t expected;
+	uint32_t expiry; // when the record expires, in seconds since 1970; 0 for never
 	const void *data;
-	size_t size; // 0 deletes the record
+	size_t size; // bytes of data; 0 deletes the record
 };
-// Copies the changes, makes them in order, and syncs them in one group. If one fails, the earlier
-// ones stay and the later ones may be missing. Returns 0, or -EAGAIN, -EMSGSIZE or an error of the
-// disk. `done` may also get: -ESTALE another version is there; -ERANGE the month is over, or more
-// than STORE_MONTHS_AHEAD ahead; -ENOSPC the store is too full for a new record.
+// Changes records by compare-and-swap on their versions. Copies the changes, makes them in order,
+// and syncs them together. If a change fails, the earlier changes stay, and the later ones may be
+// missing. Returns 0, -EAGAIN, -EMSGSIZE or a disk error. `done` may get three more errors.
+// -ESTALE: the record has another version. -ERANGE: the month is over, or more than
+// STORE_MONTHS_AHEAD ahead. -ENOSPC: the store is too full for a new record.
 int store_swap(struct store *store, const struct store_change *changes, unsigned count,
 	store_done done, void *context);
 
@@ -224,18 +251,20 @@ enum { STORE_BLOCK_ROOM = SERVICES_BLOCK_SIZE + 16 }; // a block, and its authen
 
 struct store_filed {
 	int result;
-	uint32_t stored, size; // bytes of the chunk
+	uint32_t stored, size; // bytes stored so far, and bytes of the whole chunk
 	bool is_new;
 };
 typedef void (*store_file_done)(void *context, const struct store_filed *filed);
 
-// Creates a chunk, or reports how much of it is stored. The result, here or in `done`, is 0 or a
-// negative errno: -EEXIST another chunk has this id; -EAGAIN it is being written; -ENOSPC no free
-// space; -ESTALE its epoch has expired.
+// Creates a chunk of a file, or reports how much of an existing chunk is stored. The return value
+// and the result in `done` are 0 or a negative errno. -EEXIST: a different chunk has this id.
+// -EAGAIN: the chunk is being written. -ENOSPC: there is no free space. -ESTALE: its epoch has
+// expired.
 int store_file_announce(struct store *store, const struct services_chunk *chunk,
 	store_file_done done, void *context);
-// Marks the reader with this secret as finished. Deletes the chunk after the last reader, or at
-// once for the writer's secret. -ENOENT: unknown chunk or secret.
+// Records that the reader with the secret in `path` no longer needs the chunk. Deletes the chunk
+// after the last reader, or at once if the secret is the writer's. The result is -ENOENT for an
+// unknown chunk or secret.
 int store_file_release(struct store *store, const struct services_chunk_path *path,
 	store_file_done done, void *context);
 
@@ -247,8 +276,8 @@ int store_file_open(struct store *store, const struct services_chunk_path *path,
 	struct store_file **out);
 uint32_t store_file_size(const struct store_file *file);
 uint32_t store_file_stored(const struct store_file *file);
-// Appends a block, and overwrites the caller's buffer. -ESTALE: another request writes the chunk
-// now.
+// Appends a block to the chunk, and overwrites the caller's buffer. Returns -ESTALE if another
+// request writes the chunk now.
 int store_file_write(struct store_file *file, uint8_t block[static STORE_BLOCK_ROOM]);
 // Reads a block. Returns -EBADMSG if it is damaged.
 int store_file_read(

@@ -11,7 +11,8 @@ int wake_open(struct server *server);
 // Takes over the pushes that waited before a restart or a reload, or reports their loss. Call it
 // after store_open.
 void wake_restore(struct server *server);
-// Tries all waiting pushes at once, because a reboot may follow. Runs the loop for up to 3 s.
+// Tries to send all waiting pushes at once, because a reboot may follow. Runs the event loop for up
+// to 3 s.
 void wake_flush(struct server *server);
 // Ends all pushes. Call it before store_settle.
 void wake_drain(struct server *server);
@@ -19,7 +20,8 @@ void wake_drain(struct server *server);
 void wake_close(struct server *server);
 void wake_tick(struct server *server);
 
-// Notes a stored letter, whose owner gets a push unless it pulls in time.
+// Reports a newly stored letter. Its recipient gets a push, unless the recipient fetches the letter
+// in time.
 void wake_letter(struct server *server, const struct services_letter *letter);
 void wake_pulled(struct server *server, const struct services_pull *pull);
 void wake_pulled_address(struct server *server, const uint8_t address[static EPOCH_ADDRESS_SIZE]);
@@ -29,7 +31,8 @@ void wake_check_test(const struct server *server, struct exchange *exchange);
 void wake_run_test(struct server *server, struct exchange *exchange);
 void wake_check_put(const struct server *server, struct exchange *exchange);
 void wake_run_put(struct server *server, struct exchange *exchange);
-// Checks a body of 32 bytes, for wake_run_remove and wake_run_call.
+// Checks that a request's body has 32 bytes. It is the route's `check` function for wake_run_remove
+// and wake_run_call.
 void wake_check_id(const struct server *server, struct exchange *exchange);
 void wake_run_remove(struct server *server, struct exchange *exchange);
 void wake_run_call(struct server *server, struct exchange *exchange);

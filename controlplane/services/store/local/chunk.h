@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// One chunk of a user's file in one file on disk: a header of 4 KiB, then blocks of 64 KiB, each
-// with a tag of 16 bytes behind it. Blocks are encrypted with a key of this chunk, and written
-// once, in their order. Little endian; CHUNK_FORM tells the version.
+// Stores one chunk of a user's file as one file on disk. A header of 4 KiB is followed by blocks of
+// 64 KiB, each with a trailing 16-byte authentication tag. Blocks are encrypted with a key of this
+// chunk, and written once, in order. Little endian; CHUNK_FORM tells the format version.
 //
 // A struct chunk belongs to one thread at a time.
 #pragma once
@@ -16,7 +16,7 @@ enum { CHUNK_HEADER_SIZE = 4096 };
 
 struct chunk {
 	int fd;
-	uint32_t blocks; // stored so far
+	uint32_t blocks; // number of blocks stored so far
 	struct chunk_header header;
 	uint8_t key[32];
 };
@@ -31,12 +31,13 @@ int chunk_open_file(
 // Works like chunk_open_file, but opens the chunk read-only.
 int chunk_open_readonly(
 	struct chunk *chunk, int folder, const char *name, const uint8_t secret[static 32]);
-// Prepares an open chunk for more writes. run: differs in each run of the program. If another run
-// wrote the chunk, a power cut may have lost blocks. The file is then cut at the first bad block.
+// Prepares an open chunk for more writes. `run` is an id that changes with each start of the
+// program. If an earlier process wrote the chunk, a power cut may have lost blocks. The file is
+// then truncated at the first bad block.
 int chunk_resume_writing(struct chunk *chunk, const uint8_t run[static 16]);
 void chunk_close(struct chunk *chunk);
-// Overwrites the header before it deletes the file, so that what the raw disk keeps of the data
-// cannot be decrypted any more.
+// Deletes a chunk's file. Overwrites its header first, so that data that remains on the raw disk
+// cannot be decrypted.
 int chunk_remove(int folder, const char *name);
 
 static inline uint32_t chunk_stored(const struct chunk *chunk)
@@ -50,6 +51,7 @@ int chunk_write(struct chunk *chunk, uint8_t block[static CHUNK_SEALED_SIZE]);
 int chunk_sync(struct chunk *chunk);
 // Reads a block. Returns -EBADMSG if it does not decrypt.
 int chunk_read(const struct chunk *chunk, uint32_t number, uint8_t block[static CHUNK_SEALED_SIZE]);
-// Records on disk that a reader has finished, and sets *left to the number of remaining readers.
-// -ENOENT: no reader has this mark.
+// Records on disk that a recipient has finished reading the chunk. `mark` is the keyed hash of that
+// reader's secret. Sets *left to the number of remaining readers. Returns -ENOENT if no reader has
+// this mark.
 int chunk_release(struct chunk *chunk, const uint8_t mark[static CHUNK_MARK_SIZE], unsigned *left);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The on-disk format of one address's prekeys: a record of LMDB with the bundle, and a place for
-// the pile of items in another file. Little endian. Any thread.
+// The on-disk format of one address's prekeys. An LMDB record holds the prekey bundle. It points to
+// a slot in the file `items`, which holds the address's one-time prekeys (its pile of items).
+// Little endian. Any thread.
 #pragma once
 
 #include "controlplane/services/store/seal.h"
@@ -13,7 +14,7 @@ static_assert(PILE_ITEM_ROOM * SERVICES_ITEMS_MAX <= PILE_PLACE_SIZE, "a pile ha
 
 struct pile_record {
 	uint32_t version, missed;
-	uint32_t place; // the pile's slot in the file `items`, from 1
+	uint32_t place; // slot of the one-time prekeys in the file `items`, counted from 1
 	uint8_t count, taken, zero[2];
 	uint8_t bundle[SERVICES_BUNDLE_SIZE + SEAL_SIZE];
 };
@@ -23,7 +24,8 @@ static_assert(sizeof(struct pile_record) == 2104, "on disk");
 bool pile_record_read(struct pile_record *out, const void *value, size_t size);
 
 off_t pile_position(uint32_t place, unsigned number);
-// Reads and decrypts an item from the descriptor `items`. Returns false if that fails.
+// Reads and decrypts the one-time prekey `number` from the file with the descriptor `items`.
+// Returns false if that fails.
 bool pile_read_item(int items, const struct chain_keys *keys,
 	const uint8_t mark[static SEAL_MARK_SIZE], const struct pile_record *record,
 	unsigned number, uint8_t out[static SERVICES_ITEM_SIZE]);

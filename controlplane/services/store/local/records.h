@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Reads an LMDB file without LMDB, which trusts the file and can crash on a damaged one. So the
-// store checks the file before LMDB opens it. A second process can also read without a lock: it
-// detects data that the writer has overwritten, and reads again.
+// Reads an LMDB file without using LMDB, which trusts the file and can crash on a damaged one. The
+// store uses this code to check a file before LMDB opens it. A second process can also use it to
+// read without a lock. It detects data that the writer has overwritten, and reads again.
 //
 // Any thread.
 #pragma once
@@ -16,15 +16,15 @@ struct record_found {
 };
 typedef void (*record_each)(void *context, const struct record_found *found);
 
-// Calls `each` for all records of the main database, in the order of their keys. Returns 0;
-// -EBADMSG the file is damaged, and some records were left out; -EAGAIN the writer is too fast;
-// -ENOMEM.
+// Calls `each` for all records of the main database, in the order of their keys. Returns 0 or a
+// negative errno. -EBADMSG: the file is damaged, and some records were left out. -EAGAIN: another
+// process changes the file too fast. -ENOMEM: memory ran out.
 int records_read(int fd, record_each each, void *context);
 
 // Checks that LMDB can use the file: each page is used once, and has the right type. No process may
-// write meanwhile. Skips long values, which are most of the file: check each with record_is_whole.
-// Returns 0, -EBADMSG or -ENOMEM.
+// write meanwhile. Skips the overflow pages of long values, which are most of the file. The caller
+// checks each such value with record_is_whole. Returns 0, -EBADMSG or -ENOMEM.
 int records_check(int fd);
-// Checks the page header of a value that LMDB has returned, if it has pages of its own.
-// LMDB would free as many pages as that header says.
+// Checks a value that LMDB has returned. Returns false if the value lies in overflow pages whose
+// header is damaged. LMDB would trust that header for the number of pages to free.
 bool record_is_whole(const void *value, size_t size, size_t key_size, size_t page_size);
