@@ -435,9 +435,8 @@ static const struct config_key keys[] = {
 			   "10.0.0.5 external=203.0.113.9",
 		.help = "An address of this machine that clients use and peers see.\n\n"
 			"With two addresses of one family, the relay supports NAT behaviour "
-			"discovery (RFC 5780). Behind 1:1 NAT, as on AWS, GCP, Azure and "
-			"OpenStack, add the public address to the private one: `listen = 10.0.0.5 "
-			"external=203.0.113.9`.",
+			"discovery (RFC 5780). Behind 1:1 NAT, as in most clouds, add the public "
+			"address to the private one: `listen = 10.0.0.5 external=203.0.113.9`.",
 		.details = "In [a site of several machines](sites.md), the word `entrance` or "
 			   "`home` after an address marks it as shared. A marked address needs a "
 			   "second `listen` address of its family without such a word. Marked "
@@ -456,18 +455,16 @@ static const struct config_key keys[] = {
 		.values = "`PUBLIC` or `PUBLIC/LISTEN`",
 		.example = "203.0.113.9",
 		.help = "The public address behind 1:1 NAT, on a line of its own.\n\n"
-			"The relay announces the external address to clients and peers instead of "
-			"the `listen` address of the same family. If that family has several "
-			"`listen` addresses, add a slash and the matching `listen` address. "
-			"`PUBLIC` may be a host name, such as a dynamic DNS name.",
+			"The relay announces `PUBLIC` instead of the `listen` address of the same "
+			"family. If that family has several `listen` addresses, add a slash and "
+			"the matching `listen` address. `PUBLIC` may be a host name, such as a "
+			"dynamic DNS name.",
 		.details = "`relay-services` (package blindrelay-services) resolves the host name "
-			   "every 10 seconds and at each reload, even while `[services]` is off. A "
-			   "host name without `LISTEN` stands for IPv4, if the relay listens on "
-			   "IPv4. While a look-up fails, the relay keeps the last address and "
-			   "warns. If the host name has several addresses, the relay keeps the one "
-			   "in use. With a host name, the rules of `[peers]` recognise the relay "
-			   "only by its `listen` address. When the external address changes, calls "
-			   "through the old address need an ICE restart.",
+			   "every 10 seconds, even while `[services]` is off. A host name without "
+			   "`LISTEN` stands for IPv4, if the relay listens on IPv4. With a host "
+			   "name, the rules of `[peers]` recognise the relay only by its `listen` "
+			   "address. When the external address changes, calls through the old "
+			   "address need an ICE restart.",
 	},
 	{
 		.name = "entrance-delay",

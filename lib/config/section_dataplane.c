@@ -114,8 +114,8 @@ static const struct config_key keys[] = {
 			"The value begins with a type and its target:\n\n"
 			"- `af_xdp:INTERFACE`: an AF_XDP socket. The kernel keeps the interface, "
 			"and the relay takes only its own UDP traffic.\n"
-			"- `af_packet:INTERFACE`: like `af_xdp`, but through a packet socket. This "
-			"type is slower.\n"
+			"- `af_packet:INTERFACE`: like `af_xdp`, but through a slower packet "
+			"socket.\n"
 			"- `socket`: ordinary UDP sockets on all interfaces, loopback included. "
 			"This type is the slowest, and needs no capability. It has no options, and "
 			"must be the only port.\n"
@@ -123,7 +123,7 @@ static const struct config_key keys[] = {
 			"the kernel still drives the NIC, the port falls back to `af_xdp`.\n"
 			"- `tap:NAME`: a TAP interface that the relay creates.\n"
 			"- `memif:PATH`: shared memory with another DPDK program.\n"
-			"- `ring` or `ring:NAME`: a ring inside the process, for tests.\n\n"
+			"- `ring` or `ring:NAME`: for tests.\n\n"
 			"Options follow, separated by commas, as in "
 			"`memif:/run/other.sock,id=1,role=server,queues=2`:\n\n"
 			"- `queues=`: 1 to 64 queues. By default, a port uses one queue for each "
@@ -181,8 +181,8 @@ static const struct config_key keys[] = {
 			"about 50 bytes each.\n\n"
 			"A full Internet routing table has more than a million prefixes: set "
 			"2000000 for it.",
-		.details = "IPv4 and IPv6 prefixes count together. If the kernel has more prefixes "
-			   "than `routes`, the rest is not routed, and `relayctl status` warns.",
+		.details = "If the kernel has more IPv4 and IPv6 prefixes than `routes`, the rest "
+			   "is not routed.",
 	},
 	{
 		.name = "mappings",
@@ -206,13 +206,12 @@ static const struct config_key keys[] = {
 		.usual = "poll",
 		.help = "What a worker does while no packets arrive.\n\n"
 			"With `poll` a worker uses its whole CPU, and has the lowest latency. With "
-			"`sleep` a worker sleeps until a packet comes, which suits machines with "
-			"other work.",
-		.details = "A worker goes to sleep after some microseconds without a packet. With "
-			   "ring ports, and with PCI devices without an interrupt for each queue, "
-			   "the worker pauses for up to 40 us at a time instead. If a reload "
-			   "changes `poll` to `sleep`, workers with a `pci` or `memif` port only "
-			   "pause briefly, and do not sleep, until the dataplane restarts.",
+			"`sleep` it sleeps until a packet comes, which suits machines with other "
+			"work.",
+		.details = "With a `ring` port, or a NIC without an interrupt for each queue, a "
+			   "worker sleeps only up to 40 us at a time. With a `pci` or `memif` "
+			   "port, a change to `sleep` takes full effect only after a restart of "
+			   "the dataplane.",
 	},
 	{
 		.name = "latency",
@@ -222,12 +221,10 @@ static const struct config_key keys[] = {
 		.restart = CONFIG_RESTART_DATAPLANE,
 		.help = "With `idle = sleep`: how long packets may wait under load, to be relayed "
 			"in a batch.\n\n"
-			"A higher `latency` saves CPU time. With 0, packets never wait, and each "
-			"packet wakes the worker.",
-		.details = "If the worker expects several packets within `latency`, it waits and "
-			   "relays them in one batch. The time to relay the batch adds to the "
-			   "delay. A lone packet leaves at once. `relay-front` also batches "
-			   "packets, so a packet to a client by TCP or TLS can wait twice.",
+			"A higher `latency` saves CPU time.",
+		.details = "The time to relay the batch adds to the delay. A lone packet leaves at "
+			   "once. `relay-front` also batches packets, so a packet to a client by "
+			   "TCP or TLS can wait twice.",
 	},
 	{
 		.name = "real-time",
@@ -236,10 +233,9 @@ static const struct config_key keys[] = {
 		.restart = CONFIG_RESTART_DATAPLANE,
 		.help = "With `idle = sleep`: whether a worker that wakes gets its CPU at once.\n\n"
 			"Set `yes` only where nothing else needs the workers' CPUs.",
-		.details = "With `no`, a worker may get its CPU up to 4 ms later. With `yes`, a "
-			   "worker has the lowest real-time priority as long as it sleeps for at "
-			   "least a quarter of the time. Busy programs that share the CPU, such as "
-			   "other relays, may then get little more than a quarter of its time.",
+		.details =
+			"With `no`, a worker may get its CPU up to 4 ms later. With `yes`, busy "
+			"programs on the same CPU may get little more than a quarter of its time.",
 	},
 	{
 		.name = "keep-calls",

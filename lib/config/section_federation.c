@@ -163,9 +163,8 @@ static const struct config_key keys[] = {
 		CONFIG_CHOICE(federation.mode, modes),
 		.usual = "off",
 		.help = "Which relays get a trunk.\n\n"
-			"With `closed` each relay that is listed as `peer` gets a trunk, if it "
-			"also admits this relay. With `open` any other relay that connects gets a "
-			"trunk as well.",
+			"With `closed`, only a `peer` gets a trunk. With `open`, any relay that "
+			"connects gets one.",
 	},
 	{
 		.name = "peer",

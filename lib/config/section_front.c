@@ -205,8 +205,7 @@ static const struct config_key keys[] = {
 		.print = print_listen,
 		.values = "address with a port",
 		.example = "127.0.0.1:5349",
-		.help = "A further TCP listener, such as one on loopback for a proxy. It accepts "
-			"TCP and TLS.",
+		.help = "A further listener, such as one on loopback for a proxy.",
 	},
 	{
 		.name = "proxy",
@@ -249,9 +248,8 @@ static const struct config_key keys[] = {
 		.example = "/etc/ssl/relay.pem /etc/ssl/relay.key",
 		.help = "A [chain of certificates](tls.md#certificates) and its key.\n\n"
 			"Browsers refuse the relay's default, self-signed certificate.",
-		.details = "The files may belong to any user, but must be outside `/home`, `/root` "
-			   "and `/tmp`. The server name that a client asks for may contain only "
-			   "letters, digits, `-` and `.`, or the TLS handshake fails.",
+		.details = "The server name that a client asks for may contain only letters, "
+			   "digits, `-` and `.`, or the TLS handshake fails.",
 	},
 	{
 		.name = "metrics",

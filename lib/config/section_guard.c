@@ -105,8 +105,7 @@ static const struct config_key keys[] = {
 		.print = print_allow,
 		.values = "address or prefix",
 		.example = "198.51.100.7",
-		.help = "Exceptions from `block`. The longest prefix that matches the source "
-			"decides.",
+		.help = "Exceptions from `block`. The longest matching prefix decides.",
 	},
 	{
 		.name = "reply-bytes",
@@ -114,7 +113,6 @@ static const struct config_key keys[] = {
 		.unit = &config_bytes,
 		.usual = "262144",
 		.help = "Bytes per second of unauthenticated replies to one source network.",
-		.details = "A single burst may use a whole second's allowance of bytes.",
 	},
 	{
 		.name = "punts",
@@ -127,8 +125,7 @@ static const struct config_key keys[] = {
 		.name = "punts-with-allocation",
 		CONFIG_NUMBER(guard.punts_with_allocation, 1, RATE_MAX),
 		.usual = "20000",
-		.help = "Requests per second that one source network may send to the control plane "
-			"from addresses with an allocation.",
+		.help = "Like `punts`, but from addresses with an allocation.",
 		.details = "Registered clients of the native protocol get an eighth of this rate, "
 			   "because the signatures of their requests are costly to check.",
 	},
@@ -136,15 +133,12 @@ static const struct config_key keys[] = {
 		.name = "punts-total",
 		CONFIG_NUMBER(guard.punts_total, 1, RATE_MAX),
 		.usual = "50000",
-		.help = "Requests per second from addresses without an allocation, summed over all "
-			"networks.\n\n"
+		.help = "Like `punts`, but for all networks together.\n\n"
 			"A quarter of this rate is reserved for networks that have an allocation "
 			"and for registered clients.",
-		.details =
-			"A signed request of the native protocol counts as three requests, whether "
-			"or not its sender has a lease. In a single burst, a worker admits as many "
-			"requests as the limit allows in one second. While packets pile up in its "
-			"receive queue, a worker admits only about 300 TURN requests in a burst.",
+		.details = "A signed request of the native protocol counts as three requests. "
+			   "While packets pile up in its receive queue, a worker admits only about "
+			   "300 TURN requests in a burst.",
 	},
 	{
 		.name = "new-allocations",
@@ -158,12 +152,11 @@ static const struct config_key keys[] = {
 		.usual = "auto",
 		.restart = CONFIG_RESTART_DATAPLANE,
 		.help = "[Where datagrams go](interfaces.md#containers-and-other-programs) if no "
-			"allocation uses their relayed port.\n"
-			"\n"
+			"allocation uses their relayed port.\n\n"
 			"With `auto`, such a datagram goes to another program that has a socket on "
 			"the port. It also goes to the kernel's NAT if this machine forwards "
 			"packets, as it does for containers. With `kernel`, the kernel gets all "
-			"such datagrams. With `drop`, the relay drops them.",
+			"such datagrams.",
 	},
 };
 

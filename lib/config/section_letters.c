@@ -24,8 +24,7 @@ static const struct config_key keys[] = {
 		.name = "kib",
 		CONFIG_NUMBER(letters.kib, 16, KIB_MAX),
 		.usual = "2048",
-		.help = "KiB of waiting letters of one epoch that fill the queue of an address. "
-			"The rules of `count` apply.",
+		.help = "Like `count`, but for the letters' size in KiB.",
 	},
 };
 

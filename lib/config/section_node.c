@@ -32,7 +32,7 @@ static const struct config_key keys[] = {
 		.name = "name",
 		CONFIG_WORD(node.name),
 		.usual = "relay",
-		.help = "Name of this relay, shown by `relayctl` and sent to clients on request.",
+		.help = "Name of this relay. Clients get it on request.",
 	},
 	{
 		.name = "region",
@@ -59,7 +59,7 @@ static const struct config_key keys[] = {
 		.name = "log",
 		CONFIG_CHOICE(node.log, levels),
 		.usual = "notice",
-		.help = "The log level. Each level includes the levels before it.\n\n"
+		.help = "The log level.\n\n"
 			"At the level `debug`, the relay logs its decisions and their reasons "
 			"every ten seconds.",
 	},

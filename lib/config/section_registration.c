@@ -30,7 +30,7 @@ static const struct config_key keys[] = {
 		.name = "enabled",
 		CONFIG_CHOICE(registration.enabled, config_yes_no),
 		.usual = "yes",
-		.help = "Whether the native protocol is served. With `no` its packets are dropped.",
+		.help = "Whether the native protocol is served.",
 		.details = "With `[turn] enabled = no`, the default is `no`, because the native "
 			   "protocol also relays traffic.",
 	},
@@ -39,9 +39,8 @@ static const struct config_key keys[] = {
 		CONFIG_CHOICE(registration.admission, admissions),
 		.usual = "open",
 		.help = "The proof that a device needs to register.\n\n"
-			"With `pow`, a device solves a puzzle while there are more than "
-			"`puzzle-above` registrations per second. The puzzle gets harder as the "
-			"rate rises. With `token`, each registration spends a [token](#tokens).",
+			"With `pow`, a device solves a puzzle while the relay is busy. With "
+			"`token`, each registration spends a [token](#tokens).",
 	},
 	{
 		.name = "lease",
@@ -87,8 +86,8 @@ static const struct config_key keys[] = {
 		.restart = CONFIG_RESTART_DATAPLANE,
 		.parse = parse_handles,
 		.values = "even",
-		.help = "Maximum number of handles. A call has one handle for each of its two "
-			"ends. Handles use `[dataplane] memory`.",
+		.help = "Maximum number of handles. A call has two, which use `[dataplane] "
+			"memory`.",
 		.details = "A handle takes 64 bytes more if its client "
 			   "[measures](../protocol/native.md#measure) the path to the relay.",
 	},
@@ -125,7 +124,7 @@ static const struct config_key keys[] = {
 		CONFIG_NUMBER(registration.rooms, 0, ROOMS_MAX),
 		.usual = "4096",
 		.help = "Maximum number of rooms for group calls. Each member takes two `handles`. "
-			"With 0, no new room can be opened.",
+			"0: none.",
 	},
 	{
 		.name = "seats",

@@ -53,11 +53,10 @@ static const struct config_key keys[] = {
 		.help = "Volume of letters and files that one source network may upload in an "
 			"hour.\n\n"
 			"A source network's unused upload allowance accumulates for up to a day.",
-		.details = "The store's free space [limits a day's "
-			   "allowance](../protocol/services.md#credit), too. With the defaults and "
-			   "an empty disk of 50 GB, a user can upload a file of 5 GB without "
-			   "waiting. One network that floods an empty store for 30 days leaves "
-			   "about a tenth of the space to others.",
+		.details =
+			"The store's free space [limits a day's "
+			"allowance](../protocol/services.md#credit), too. One network that floods "
+			"an empty store for 30 days leaves about a tenth of the space to others.",
 	},
 };
 

@@ -90,10 +90,8 @@ static const struct config_key keys[] = {
 		.values = "absolute path of Ceph's configuration file, then a pool",
 		.example = "/etc/ceph/blindrelay.conf blindrelay",
 		.help = "Keeps letters, files, prekeys, names, push tokens and spent tokens in a "
-			"[Ceph pool](ceph.md) that the machines of a site share. `folder` then "
-			"holds only the store's keys.",
-		.details = "With this key, `reserve` and `blobs` apply to the Ceph pool instead of "
-			   "the disk.",
+			"[Ceph pool](ceph.md) that the machines of a site share. `reserve` and "
+			"`blobs` then apply to the pool.",
 	},
 };
 

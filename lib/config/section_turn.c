@@ -333,8 +333,7 @@ static const struct config_key keys[] = {
 		.usual = "yes",
 		.help = "Whether TURN is served. With `no` the relay is a STUN server, and needs "
 			"no `auth`.",
-		.details = "With `no`, each TURN request gets error 403. `[federation]` and "
-			   "`[services]` have switches of their own.",
+		.details = "With `no`, each TURN request gets error 403.",
 	},
 	{
 		.name = "realm",
@@ -347,9 +346,8 @@ static const struct config_key keys[] = {
 		.values = "at most 44 bytes, or 127 with `auth = open`",
 		.example = "example.org",
 		.help = "The realm that the relay sends to clients.",
-		.details = "The realm must not contain a quote or a backslash. Its length is "
-			   "limited, because a longer challenge would exceed the size that the "
-			   "relay may send to an unauthenticated client.",
+		.details = "The length is limited, because a longer challenge would exceed the "
+			   "size that the relay may send to an unauthenticated client.",
 	},
 	{
 		.name = "auth",
@@ -361,7 +359,7 @@ static const struct config_key keys[] = {
 		.values = "`static`, `rest`, `token`, several of them, or `open`",
 		.example = "rest",
 		.help = "The proof that a client needs to allocate.\n\n"
-			"Several methods may be listed, as in `static rest`:\n\n"
+			"Separate several methods by blanks:\n\n"
 			"- `static`: the name and password of a `user` line.\n"
 			"- `rest`: time-limited credentials that your application server derives "
 			"from a `secret`.\n"
@@ -372,9 +370,8 @@ static const struct config_key keys[] = {
 			   "`EXPIRY`. The expiry is in seconds of UNIX time. The password is the "
 			   "base64 text of HMAC-SHA1 over the user name, keyed with a `secret`. If "
 			   "`NAME` can consist of ten digits, use `EXPIRY:NAME`, because the relay "
-			   "reads ten leading digits as the expiry. An expiry that is given in "
-			   "milliseconds is read as a date thousands of years ahead. The relay "
-			   "serves such credentials, and `relayctl status` warns of them.\n\n"
+			   "reads ten leading digits as the expiry. A credential whose expiry is "
+			   "in milliseconds stays valid for thousands of years.\n\n"
 			   "With `token`, the user name is `t.` and the base64url text of key id "
 			   "and nonce. The password is the base64url text of the token's key. A "
 			   "second Allocate with the same token gets error 486.",
@@ -483,16 +480,14 @@ static const struct config_key keys[] = {
 			"A call of 12 people without a media server takes 264 allocations, often "
 			"all from one office's address.",
 		.details = "On each of its network interfaces, a browser makes one allocation for "
-			   "every other participant. The default quota is an eighth of the default "
-			   "`relay-ports`.",
+			   "every other participant.",
 	},
 	{
 		.name = "total-quota",
 		CONFIG_NUMBER(turn.total_quota, 0, 100000000),
 		.usual = "0",
-		.help = "Maximum number of allocations of all clients together. 0: no limit.",
-		.details = "The relay's own health probe uses two allocations of this quota while "
-			   "`relay-front` serves metrics.",
+		.help = "Maximum number of all allocations, including the health probe's two. 0: "
+			"no limit.",
 	},
 	{
 		.name = "allocation-bandwidth",
@@ -544,10 +539,9 @@ static const struct config_key keys[] = {
 			"instead of serving them.\n\n"
 			"Without a transport, the line applies to UDP and TCP. With several lines, "
 			"the relay names the servers in turn. The default port is 3478.",
-		.details = "The relay does not redirect a client if no line has the client's "
-			   "transport and address family. The same holds if the client already "
-			   "uses the address and port of a matching line. The relay does not check "
-			   "whether the other server works.",
+		.details = "A client is not redirected if no line has its transport and address "
+			   "family, or if it already uses such a line's address and port. The "
+			   "relay does not check whether the other server works.",
 	},
 };
 
