@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Loads the channel cache (cache.h) for the dataplane. The table lies in the dataplane's memory, so
-// workers write it without system calls. Nothing is pinned: the kernel frees table and programs
-// when the dataplane ends.
+// Loads the channel cache (cache.h): a table of bound TURN channels, and the XDP programs that
+// relay packets from it without a worker. A port's "steering" program is its ordinary XDP program,
+// which passes packets to the workers. The table lies in the dataplane's memory, so workers write
+// it without system calls. Nothing is pinned: the kernel frees table and programs when the
+// dataplane ends.
 //
 // Only the main lcore calls these functions, except steer_cache_now. Errors are negative errno
 // values, as in load.h.
@@ -31,16 +33,16 @@ void steer_cache_close(struct steer_cache *cache);
 // call it, and it makes no system call.
 uint64_t steer_cache_now(const struct steer_cache *cache);
 
-// Loads the cache program with the maps of steering_fd, the port's XDP program. The cache program
-// starts switched off.
+// Loads the cache program for one port. It shares the BPF maps of the port's steering program,
+// whose descriptor is `steering_fd`. The cache program starts switched off.
 int steer_cache_load(
 	const struct steer_cache *cache, int steering_fd, struct steer_cache_program *out);
 void steer_cache_unload(struct steer_cache_program *program);
 // Switches the cache program on or off. While on, it runs instead of the port's steering program.
 // Needs no privilege.
 int steer_cache_switch(const struct steer_cache_program *program, bool on);
-// Adds the program's packet and byte counter number `key`, summed over all CPUs, to *sum. Needs no
-// privilege.
+// Reads the packet and byte counts at index `key` of the program's counters, and adds them to *sum.
+// The counts cover all CPUs. Needs no privilege.
 int steer_cache_tally(
 	const struct steer_cache_program *program, uint32_t key, struct cache_tally *sum);
 

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The table of client flows that the slow path through the kernel (door.h) delivers straight to a
-// worker. The main thread reads a flow's first datagram, asks whether the kernel's NAT has
-// redirected it, and adds the flow.
+// A BPF table that assigns client flows to workers. It serves the slow path, on which datagrams
+// come through kernel sockets (door.h). A flow's first datagram goes to the main thread. That
+// thread checks whether the kernel's NAT has redirected the flow, and adds the flow to the table.
+// Later datagrams go straight to the worker.
 //
 // An entry holds a keyed hash and no address. No flow replaces another, so a flood cannot take a
 // running call off its worker. A flow whose bucket is full stays with the main thread.
@@ -24,7 +25,7 @@ bool door_flows_age(struct steer_door_workers *map);
 // Sends the datagrams of all flows to the main thread again, which then adds each flow anew. Main
 // lcore.
 void door_flows_recall(struct steer_door_workers *map);
-// Returns true if the table knows that the kernel's NAT has redirected this flow. Any thread may
-// call it.
+// Returns true if the table has the flow from `client` to `server`, and says that the kernel's NAT
+// has redirected this flow. Any thread may call it.
 bool door_flows_redirected(struct steer_door_workers *map, const struct net_endpoint *client,
 	const struct net_endpoint *server);

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Keeps a port's steering program loaded while the port is closed and opened again. Loading a
-// program and finding its maps by id need privileges that the dataplane drops after its start. So
-// the dataplane keeps descriptors of the loaded program. When the program is attached again, it
-// still has all its maps, rules and counters.
+// Keeps a DPDK port's steering program loaded while the port is closed and opened again. That BPF
+// program (XDP or tc) separates the relay's packets from the kernel's. Loading a program and
+// finding its maps by id need privileges that the dataplane drops after its start. So the dataplane
+// keeps descriptors of the loaded program. When the program is attached again, it still has all its
+// maps, rules and counters.
 //
 // Only the main lcore calls these functions. Errors are negative errno values, as in load.h.
 #pragma once
@@ -15,14 +16,16 @@ struct steer_kept {
 };
 #define STEER_KEPT_NONE ((struct steer_kept){-1, -1})
 
-// Keeps descriptors of the XDP program that is attached to ifname. Call it after steer_configure.
+// Stores in *kept the descriptors of the XDP program that is attached to the interface `ifname`.
+// Call it after steer_configure (load.h) has set the program up.
 int steer_keep(const char *ifname, struct steer_kept *kept);
 // Keeps a descriptor of the tc program that this process has attached to ifname.
 int steer_tc_keep(const char *ifname, struct steer_kept *kept);
 void steer_kept_close(struct steer_kept *kept);
 
-// Creates a memory file with a placeholder XDP program for DPDK's driver to load, and writes its
-// path. Call it instead of steer_program_file if steer_keep has kept the real program.
+// Creates a memory file with a placeholder XDP program, and writes its path. DPDK's driver loads
+// that file when it opens the port. Call it when the port is reopened and steer_keep has kept the
+// real program. It then replaces steer_program_file (load.h).
 int steer_pass_file(char path[static STEER_PATH_SIZE]);
 // Replaces the placeholder program that the driver has attached with the XDP program that
 // steer_keep has kept. Gives that program the AF_XDP sockets of queues 0 to count - 1. Needs

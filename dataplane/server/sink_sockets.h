@@ -1,16 +1,17 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Opens a UDP socket that discards everything on each UDP port of the relay. A dataplane needs
-// these sockets if it may not load BPF programs. The kernel then gets a copy of each datagram, and
-// without a socket it would answer "port unreachable". The sockets survive a restart
-// (port/lasting.h). Main lcore.
+// Opens "sink" sockets, which discard everything, on each UDP port of the relay. A dataplane needs
+// them if it may not load BPF programs. The kernel then gets a copy of each datagram, and without a
+// socket it would answer "port unreachable". The sockets survive a restart (port/lasting.h). Only
+// the main lcore calls these functions.
 #pragma once
 
 #include "ebpf/load.h"
 
 #include <stdbool.h>
 
-// Opens the sockets. Skips a port that another program has. Needs CAP_CHOWN, so call it before the
-// sandbox. Returns 0 or a negative errno; -EMFILE if there are more ports than open files allowed.
+// Opens the sockets. Skips a UDP port that another program has bound. Needs CAP_CHOWN, so call it
+// before the process drops its privileges. Returns 0 or a negative errno; -EMFILE if there are more
+// ports than open files allowed.
 int sink_sockets_open(const struct steer_config *config);
 // Returns true if each relayed port from `first` to `last` lies in the range for which the sink
 // sockets were opened. Also returns true if the dataplane uses no sink sockets.

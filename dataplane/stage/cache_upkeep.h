@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Keeps the channel cache of the XDP programs (table/cached_channels.h) in step with a worker's
-// bound channels ("sessions") and next hops. Only the worker that owns the channels calls it.
+// Maintains the channel cache (table/cached_channels.h): copies of bound TURN channels, from which
+// the XDP programs relay packets without a worker. The copies must follow each change of a channel
+// or of its next hop. Only the worker that owns the channels calls this code.
 #pragma once
 
 #include <stdint.h>
@@ -20,9 +21,10 @@ enum {
 	CACHE_MARGIN_MS = 20,
 };
 
-// Updates the cache entries of the channels that were noted in this turn of the loop, and continues
-// the periodic renewal. The worker must have a cache. Call it after the turn's packets have left,
-// so that packets relayed by XDP do not overtake them. `kernel_ns` is the result of
-// steer_cache_now. Read it before `now`, so that a pause between the two cannot lengthen a
-// lifetime.
+// Updates the cache entries of the channels that were used or changed in this turn of the worker's
+// loop. Also continues the periodic renewal of all entries. The worker must have a cache. Call it
+// after the turn's packets have left, so that packets relayed by XDP do not overtake them.
+//
+// `now` is the TSC, and `kernel_ns` is the kernel's time from steer_cache_now. Read `kernel_ns`
+// first, so that a pause between the two readings cannot make an entry expire too late.
 void cache_upkeep(struct worker *worker, uint64_t now, uint64_t kernel_ns);

@@ -1,16 +1,19 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Cookies and path tokens of the native protocol (docs/protocol/native.md). Both prove that a
-// client receives packets at a transport address, without state in the relay. Each has 12 bytes:
-// `issued` (4, big endian) and a keyed hash of the holder (8). All workers share the keys, which
-// are new at each start (native_settings.h). A cookie uses cookie_mac.h. A path token uses the
-// reference SipHash-2-4, and also covers the handle. The two keys differ, so neither passes for the
-// other.
+// client receives packets at a transport address, without state in the relay. A path token is also
+// bound to one handle (the id of one end of a call). Each has 12 bytes: the time `issued` (4, big
+// endian) and a keyed hash of the client's transport address (8).
+//
+// All workers share the keys, which are new at each start (native_settings.h). A cookie's hash is
+// in cookie_mac.h. A path token's hash is the reference SipHash-2-4. The two keys differ, so a
+// cookie is never valid as a path token, nor the reverse.
 //
 // `issued` is a tick (table/ticks.h, 1 to 2 ms) plus a random offset per start, which hides the
-// machine's uptime. Its signed difference orders two cookies. The replay checks of leases and moved
-// handles need a strictly newer cookie. So a second cookie of the same tick counts as a repeat, and
-// its sender asks for a new one. The hash covers the full tick count, so no cookie becomes valid
-// again when `issued` wraps after 50 days or more. Any worker.
+// machine's uptime. The signed difference of two such values tells which cookie is newer. Against
+// replays, a client needs a strictly newer cookie to register again or to move a handle. So a
+// second cookie of the same tick counts as a replay, and the client asks for a new one. The hash
+// covers the full tick count, so no cookie becomes valid again when `issued` wraps after 50 days or
+// more. Any worker may call these functions.
 #pragma once
 
 #include "dataplane/table/cookie_mac.h"
@@ -75,8 +78,9 @@ static inline void cookie_make(const struct native_settings *native,
 	cookie_write(out, native->tick_offset, tick, cookie_mac_of(&mac, holder, tick));
 }
 
-// Returns true if the cookie was issued to this client, and is at most `oldest` ticks old. The
-// caller has prepared `mac` by cookie_mac_open with native->cookie_key, once for a whole burst.
+// Returns true if the cookie was issued to the transport address `holder`, and is at most `oldest`
+// ticks old. `mac` is native->cookie_key as cookie_mac_open has expanded it, which the caller does
+// once for a whole burst.
 static inline __attribute__((always_inline)) bool cookie_check_by(const struct cookie_mac *mac,
 	const struct native_settings *native, const struct cookie_holder *holder, uint64_t now,
 	uint32_t oldest, const uint8_t *cookie)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Removes expired mappings. The worker that owns them calls it.
+// Removes expired TURN allocations, permissions and channels. The worker that owns them calls it.
 #pragma once
 
 #include <stdint.h>

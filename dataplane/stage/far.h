@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The stages' part in calls to clients of other relays (table/handles_far.h). "Far" means at the
-// other relay, which a trunk (an encrypted link) leads to.
+// The steps of the packet path for calls between our client and a client of another relay
+// (table/handles_far.h). "Far" means at that other relay. A trunk is the encrypted link to it, and
+// a handle is the id of one end of a call. Packets pass these functions:
 //
 //    from our client   by_handle -> far_send -> trunk_seal -> transmit
 //    from a trunk      trunk_open -> from_far -> transmit
 //
-// The relays manage a pair by KEEPALIVE, CLOSE and CLOSED inside the trunk. These messages carry
-// the receiver's handle. Cookie and proof are zeros, because the trunk is the proof.
+// The two relays manage a call by the messages KEEPALIVE, CLOSE and CLOSED inside the trunk. These
+// messages carry the receiving relay's handle for the call. Their fields `cookie` and `proof` are
+// zeros, because the trunk already authenticates the sender.
 #pragma once
 
 #include "dataplane/stage/pass.h"
@@ -35,9 +37,9 @@ static inline size_t far_closed_build(uint8_t out[static FAR_MESSAGE_MAX],
 	return to->far_handle[0] ? native_closed_build(out, FAR_MESSAGE_MAX, &message) : 0;
 }
 
-// Sends a control message about a call through the trunk `to`. If this worker has no lane (sequence
-// of frame numbers) in that trunk, it passes the message to the main lcore. A lost message is
-// repeated when the other relay next sends a packet for the call.
+// Sends a control message about a call through the trunk `to`. If this worker cannot send in that
+// trunk, it passes the message to the main lcore. If the message is lost, the other relay's next
+// packet for the call causes it to be sent again.
 void far_say(struct worker *worker, const struct api_trunk_place *to, const uint8_t *message,
 	size_t size, uint64_t now);
 
@@ -46,8 +48,9 @@ void far_say(struct worker *worker, const struct api_trunk_place *to, const uint
 bool far_repeat_closed(struct pass *pass, struct native_handle handle, uint64_t trunk,
 	const uint8_t transaction[static NATIVE_TRANSACTION_SIZE]);
 
-// Forwards a run of ordinary packets to other relays, as the fast path of far_send. Starts at entry
-// `first` of pass->native[PASS_BY_HANDLE]. Stops at the first packet that is unusual, or whose peer
+// Forwards consecutive packets of our clients to other relays, as the fast path of far_send.
+// pass->native[PASS_BY_HANDLE] lists the burst's packets that name a handle, and the function
+// starts at its element `first`. Stops at the first packet that needs the slow path, or whose peer
 // is not at another relay. Returns how many packets it has forwarded.
 unsigned far_send_usual(struct pass *pass, unsigned first);
 
@@ -56,6 +59,7 @@ unsigned far_send_usual(struct pass *pass, unsigned first);
 // handle.
 void far_send(struct pass *pass, unsigned at, uint32_t index, const struct handle_fields *line);
 
-// Handles packet `at`, a control message from the trunk with this slot and generation. Returns
-// false if the message is not about a call. The packet then stays with the caller.
+// Handles packet `at` of the burst, a control message from another relay. `slot` and `generation`
+// identify the trunk that carried it. Returns false if the message is not about a call. The packet
+// then stays with the caller.
 bool far_control(struct pass *pass, unsigned at, uint32_t slot, uint16_t generation);

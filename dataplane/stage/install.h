@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Applies the control plane's decisions to a worker's mappings. The worker's commands call it, on
-// that worker's lcore.
+// Applies the control plane's decisions to one worker's TURN allocations, permissions and channels.
+// The worker calls these functions on its own lcore, mostly to execute commands of the main lcore.
 #pragma once
 
 #include "dataplane/table/ledger.h"
@@ -17,20 +17,22 @@ struct worker;
 // that messages.h lists.
 int install_execute(
 	struct worker *worker, uint32_t type, const void *payload, uint32_t size, uint64_t now);
-// Restores one allocation, permission or channel from the previous dataplane's ledger
-// (table/ledger.h). Applies the checks of install_execute, and may change *record. Returns 0, or
-// -ENOENT if the record's allocation has ended. Another negative errno means that the record no
-// longer fits this dataplane.
+// Restores one allocation, permission or channel after a restart, from the copy that the previous
+// dataplane process has left (table/ledger.h). Applies the checks of install_execute, and may
+// change *record. Returns 0, or -ENOENT if the record's allocation has ended. Another negative
+// errno means that this dataplane cannot accept the record, for example because its addresses have
+// changed.
 int install_record(
 	struct worker *worker, enum ledger_pool pool, struct ledger_record *record, uint64_t now);
-// Confirms the allocation of a TCP client whose connection to relay-front has survived a restart.
-// The restored allocation gets its full remaining lifetime back. Returns false if the client has no
-// allocation.
+// Keeps the restored allocation of a TCP client whose connection to relay-front has survived the
+// dataplane's restart. Such an allocation is restored with a short timeout, and this call gives it
+// its full remaining lifetime. Returns false if the client has no allocation.
 bool install_keep_client(struct worker *worker, const struct client_key *client, uint64_t now);
 // Switches the worker to new listen addresses (worker_settings.h), between two bursts.
 void install_addresses(struct worker *worker, const struct node_addresses *addresses);
-// Ends, wipes and reports all allocations when the drain deadline has come. Each call handles a
-// limited number and advances *position, which starts at 0. Returns true when all are done.
+// Ends and wipes all of the worker's allocations, and reports them to the control plane. It runs,
+// for example, when a drain (a graceful shutdown) reaches its deadline. Each call handles a limited
+// number and advances *position, which starts at 0. Returns true when all are done.
 bool install_end_some(struct worker *worker, uint32_t *position);
 // Ends the allocations of all TCP clients of one relay-front process. Works in steps as
 // install_end_some does, and returns true when all are done.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The entry points of the packet pipeline. The worker's loop and its commands call them, on that
-// worker's lcore.
+// The entry points of the packet pipeline. Its steps ("stages") each handle a whole burst of
+// packets. The worker's loop and its commands call them, on that worker's lcore.
 #pragma once
 
 #include <stdint.h>
@@ -15,28 +15,30 @@ struct worker;
 void pipeline_run(struct worker *worker, uint16_t port, struct rte_mbuf **mbufs, uint16_t count,
 	uint64_t now);
 // Runs the stages on up to BURST_MAX messages from TCP clients of relay-front (api/front.h). Each
-// mbuf looks like a received frame. All have the transport number `way` (api/ways.h).
+// mbuf looks like a received frame. `way` is the number of the front's TCP port by which all of
+// them came (api/ways.h).
 void pipeline_front(
 	struct worker *worker, unsigned way, struct rte_mbuf **mbufs, unsigned count, uint64_t now);
 // Runs the stages on datagrams from the worker's own sockets (worker/sockets.h).
 void pipeline_sockets(struct worker *worker, struct rte_mbuf **mbufs, unsigned count, uint64_t now);
-// Runs the stages on packets that other workers have handed over, because this one owns their
-// mappings.
+// Runs the stages on packets that other workers have handed over, because this worker owns their
+// TURN channels or permissions.
 void pipeline_handed(struct worker *worker, struct rte_mbuf **mbufs, uint16_t count, uint64_t now);
 // Sends one datagram that the relay originates (API_PACKET_SEND). Returns 0 or a negative errno.
 // Never blocks.
 int pipeline_send(struct worker *worker, const struct api_packet_send *send, const uint8_t *payload,
 	uint64_t now);
-// Sends one datagram that the relay originates to all devices of an address (API_NATIVE_DELIVER).
-// Returns the number of devices, or a negative errno. Never blocks.
+// Sends a datagram of the control plane to each device that is registered under one address of the
+// native protocol (API_NATIVE_DELIVER). Returns the number of devices, or a negative errno. Never
+// blocks.
 int pipeline_deliver(struct worker *worker, const struct api_native_deliver *deliver,
 	const uint8_t *payload, uint64_t now);
-// Sends one message that the relay originates through a trunk to another relay (API_TRUNK_SEND).
-// The frame gets this worker's next frame number. Returns 0, or a negative errno that the API
-// message lists. Never blocks.
+// Sends a message of this relay to another relay, as one frame of the encrypted link (trunk)
+// between them. The frame gets this worker's next sequence number. Returns 0, or a negative errno
+// that is listed at API_TRUNK_SEND. Never blocks.
 int pipeline_trunk_send(struct worker *worker, const struct api_trunk_send *send,
 	const uint8_t *message, uint64_t now);
-// Retries the packets that wait for a neighbour's MAC address or for a permission, and drops those
-// that have waited too long. Each call does a bounded amount of work. The loop calls it once a turn
-// while any packet waits.
+// Retries the packets that wait for a neighbour's MAC address or for a TURN permission, and drops
+// those that have waited too long. Each call does a bounded amount of work. The loop calls it once
+// a turn while any packet waits.
 void pipeline_held(struct worker *worker, uint64_t now);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Ends the permissions and channels whose peers the rules no longer permit. Their allocations stay.
-// Only the worker that owns the mappings calls it.
+// Ends the TURN permissions and channels ("mappings") whose peer addresses the relay's rules no
+// longer allow. Their allocations stay. Only the worker that owns the mappings calls it. Their
+// allocations stay. Only the worker that owns the mappings calls it.
 #pragma once
 
 #include <stdbool.h>
@@ -9,6 +10,6 @@
 struct peer_lists;
 struct worker;
 
-// Checks a bounded number of mappings, and ends those that `lists` forbid. Continues from
-// *position, which starts at 0. Returns true when all are checked.
+// Checks a bounded number of mappings, and ends those whose peer address is forbidden by `lists`.
+// Continues from *position, which starts at 0. Returns true when all are checked.
 bool revoke_some(struct worker *worker, const struct peer_lists *lists, uint32_t *position);

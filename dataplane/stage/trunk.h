@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Declarations that the trunk stages share. A trunk is an encrypted link to another relay
-// (docs/protocol/native.md, first byte 8).
+// Declarations that the steps of the packet path share for trunks. A trunk is an encrypted link to
+// another relay (docs/protocol/native.md, first byte 8). Its encrypted datagrams are called frames.
+// A `slot` and a `generation` identify a trunk, and `at` is a packet's index in the burst.
 //
 //    from a relay   trunk_open -> from_relay (data by address) -> transmit
 //                              -> from_far (data by handle) -> transmit
 //                              -> transit (for another relay: -> trunk_seal; for us: decrypt)
-//                              -> trunk_control (PING, PONG, messages about a pair, punts)
+//                              -> trunk_control (PING, PONG, messages about calls, or for the
+//                              control plane)
 //    from a client  by_address -> to_relay -> trunk_seal -> transmit
 //                   by_handle -> trunk_seal -> transmit
 //
@@ -22,9 +24,9 @@ enum trunk_event_kind {
 	TRUNK_EVENT_PLACE,     // a frame has come from an address other than the trunk's
 	TRUNK_EVENT_PING,
 	TRUNK_EVENT_PONG,
-	// Asks main to send a message, because this worker cannot send in the trunk.
+	// Asks the main lcore to send a message, because this worker cannot send in the trunk.
 	TRUNK_EVENT_SAY,
-	TRUNK_EVENT_CHAFF, // a dummy frame (cover traffic) has arrived that asks for an answer
+	TRUNK_EVENT_CHAFF, // a dummy frame (cover traffic) has arrived and asks for an answer
 };
 struct trunk_event {
 	uint32_t slot;
@@ -35,7 +37,8 @@ struct trunk_event {
 		struct {
 			struct net_endpoint remote; // the frame's source address
 			uint64_t time;              // the `time` field of a PING or PONG
-			bool carried;               // the frame came inside another trunk's frame
+			// a third relay forwarded the frame inside another trunk's frame
+			bool carried;
 			uint8_t transaction[NATIVE_TRANSACTION_SIZE];
 		};
 		uint8_t message[48];
@@ -44,8 +47,9 @@ struct trunk_event {
 
 // Reports an event to the main lcore. worker/trunk_doors.c implements this function and the next.
 void worker_trunk_event(struct worker *worker, const struct trunk_event *event);
-// Passes a message from a trunk to the control plane, and takes ownership of the mbuf. The caller
-// need not set remote, server, length and worker of *punt: this function supplies them.
+// Passes a message from a trunk to the control plane, and takes ownership of the mbuf. This
+// function fills in the members `remote`, `server`, `length` and `worker` of the description
+// `punt`.
 void worker_punt_trunk(struct worker *worker, struct rte_mbuf *mbuf, const struct headers *headers,
 	const struct api_trunk_punt *punt);
 
@@ -70,12 +74,13 @@ static inline bool same_source(const uint8_t *address, const struct headers *h)
 				     : memcmp(address, h->source, 16) == 0;
 }
 
-// Decrypts the listed frames, which have arrived inside the frames of another trunk. The burst's
-// headers[] must describe these inner frames.
+// Decrypts the frames in `list`, which a third relay has forwarded inside the frames of its own
+// trunk. pass->burst.headers[] must describe the inner frames.
 void trunk_open_carried(struct pass *pass, const struct pass_list *list);
-// Handles a handshake packet: HELLO, COOKIE or PART.
+// Handles packet `at`, a message of the handshake that sets up a trunk: HELLO, COOKIE or PART.
 void trunk_handshake(struct pass *pass, unsigned at);
-// Handles a control message from a decrypted frame, which headers[at] describes.
+// Handles the control message in packet `at`, which is a decrypted frame. `carried` is true if a
+// third relay has forwarded the frame inside another trunk's frame.
 void trunk_control(
 	struct pass *pass, unsigned at, uint32_t slot, uint16_t generation, bool carried);
 // Passes packet `at` to the control plane, if its source's rate limit and the total limit allow
@@ -99,9 +104,10 @@ static inline void trunk_header(
 	*(trunk_pair *)out = (trunk_pair){first, __builtin_bswap64(frame->number)};
 }
 
-// Charges `bytes` to this worker's rate limit for one trunk, a token bucket that holds one second
-// of native->trunk_bytes. Returns false, and charges nothing, if the limit is exceeded. A trunk
-// with API_TRUNK_PEER has no limit.
+// Charges `bytes` to this worker's rate limit for the trunk whose state is `line`. The limit is a
+// token bucket that holds one second at the rate native->trunk_bytes. Returns false, and charges
+// nothing, if the limit is exceeded. A trunk that the operator has configured (API_TRUNK_PEER) has
+// no limit.
 static inline bool trunk_affords(
 	const struct worker *worker, struct trunk_line *line, unsigned bytes, uint32_t tick)
 {
@@ -146,12 +152,12 @@ static inline void trunk_seal_later(struct pass *pass, unsigned at, uint32_t slo
 	pass_list_add(&pass->seal, at);
 }
 
-// Encrypts a burst that other workers have handed over for this worker to send into trunks
-// (PACKET_INTO_TRUNK).
+// Encrypts packets that other workers have handed to this worker, because they cannot send in the
+// packets' trunks. Such packets are marked PACKET_INTO_TRUNK.
 void trunk_seal_handed(struct pass *pass);
 
 // Encrypts `size` bytes at `inside` in place as one trunk frame. Writes the frame's header before
-// them, and the tag after them. Returns the frame's size, or 0 if this worker has no key for the
-// trunk.
+// them, and the authentication tag after them. Returns the frame's size, or 0 if this worker has no
+// key for the trunk.
 size_t trunk_seal_bytes(struct worker *worker, struct trunk_line *line, uint8_t *inside,
 	size_t size, uint32_t tick);

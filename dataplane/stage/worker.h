@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A worker as the stages see it: its tables, and the functions by which packets leave the stages.
-// Only the worker's own lcore writes struct worker, unless a member says otherwise.
+// The state of a worker (a thread that forwards packets) as the stages see it. A stage is a step of
+// the packet path that handles a whole burst. This file has the worker's tables, and the functions
+// by which packets leave the stages. "Main" is the main lcore, and a `port` is a DPDK device unless
+// a comment says otherwise. Only the worker's own lcore writes struct worker, unless a member says
+// otherwise.
 #pragma once
 
 #include "dataplane/api/messages.h"
@@ -17,7 +20,7 @@ struct mappings;     // table/mappings.h: this worker's allocations, permissions
 struct relay_ports;  // table/relay_ports.h: the worker that owns each relayed port; shared
 struct next_hops;    // table/next_hops.h: routes and neighbours; shared, main writes them
 struct client_index; // table/client_index.h: the worker that owns each client; shared
-struct guard;        // table/guard_budgets.h: this worker's rate limits for strangers
+struct guard;        // table/guard_budgets.h: this worker's rate limits on unauthenticated senders
 struct guard_table;  // table/guard_rules.h: the blocked source prefixes
 struct leases;       // table/leases.h: where native clients are reached; shared, main writes
 struct handles;      // table/handles.h: the ends of native calls; shared
@@ -29,8 +32,9 @@ struct worker_machine; // worker/worker_machine.h: queues, rings, buffers
 struct worker {
 	uint16_t id;
 	uint16_t core;
-	bool backlog; // packets pile up in the receive queue of the present burst
-	// The frames being sent are control messages, with priority under [node] bandwidth.
+	bool backlog; // more packets wait in the receive queue of the current burst
+	// True while the worker sends control messages. They have priority under the limit on all
+	// outgoing traffic (the setting [node] bandwidth).
 	bool sends_control;
 	const struct node_addresses *addresses; // main sets it only before the worker runs
 	struct mappings *mappings;
@@ -47,10 +51,11 @@ struct worker {
 	struct meter_limits *limits;          // bandwidth limits, shared by all workers; NULL: none
 	struct rte_mempool *pool;
 	struct stats stats; // the worker writes these counters, and main reads them
-	// True: packets from this port never have a partial UDP checksum (offload).
+	// For each port: true if its received packets never have a UDP checksum that is incomplete
+	// because of checksum offload.
 	bool port_checksums_whole[PORTS_MAX];
-	// True: the kernel gets this port's other packets directly (AF_XDP, AF_PACKET), so the
-	// worker drops packets that are not for the relay.
+	// For each port: true if the kernel receives its own packets from it directly (AF_XDP,
+	// AF_PACKET). The worker then drops packets that are not for the relay.
 	bool port_has_kernel[PORTS_MAX];
 	struct worker_machine *machine; // queues, rings and buffers; the stages do not use them
 };
@@ -65,25 +70,27 @@ void worker_transmit(struct worker *worker, struct rte_mbuf **mbufs, unsigned co
 // describes.
 void worker_punt(struct worker *worker, struct rte_mbuf *mbuf, const struct headers *headers,
 	uint16_t port, const struct api_allocation_context *context);
-// Passes a message of the native protocol to the control plane. The caller need not set source,
-// destination, worker, port and length of *punt: this function supplies them.
+// Passes a message of the native protocol to the control plane. This function fills in the members
+// `source`, `destination`, `worker`, `port` and `length` of the description `punt`.
 void worker_punt_native(struct worker *worker, struct rte_mbuf *mbuf, const struct headers *headers,
 	uint16_t port, const struct api_native_punt *punt);
 // Passes a frame to the kernel through the port's TAP interface. Drops and counts the frame if the
 // port has no TAP. If `port` is API_NO_PORT, the mbuf holds an IP packet, which is sent through a
 // socket (worker/sockets.h).
 void worker_to_kernel(struct worker *worker, struct rte_mbuf *mbuf, uint16_t port);
-// Hands a frame, as it was received, to the worker `owner` that has its mapping. A packet from one
-// relayed port to another (hairpin) must already look as if the peer had sent it.
+// Hands a received frame, unchanged, to the worker `owner` that has its TURN channel or permission.
+// A packet between two of this relay's allocations (hairpin) must already have the headers of a
+// packet from the peer.
 void worker_hand_off(struct worker *worker, uint16_t owner, struct rte_mbuf *mbuf, uint16_t port);
 // Asks the control plane to have the kernel resolve a neighbour's MAC address. The caller limits
 // the rate of these requests.
 void worker_want_neighbour(struct worker *worker, const struct api_neighbour_wanted *wanted);
 // Tells the control plane that the dataplane has ended an allocation, for example by expiry.
 void worker_expired(struct worker *worker, uint64_t allocation_id);
-// Prepares the kernel for a relayed port that this worker has claimed (worker/sockets.c). `own` is
-// the index of the relay's address. Returns 0 or a negative errno: -EADDRINUSE if another program
-// has the port, -EMFILE if no descriptor is left.
+// Prepares the kernel for the relayed UDP port `port`, which this worker has claimed for an
+// allocation (worker/sockets.c). `own` is the index of the port's IP address among the relay's
+// addresses. Returns 0 or a negative errno: -EADDRINUSE if another program has the port, -EMFILE if
+// no descriptor is left.
 int worker_open_port(struct worker *worker, unsigned own, uint16_t port);
 // Undoes worker_open_port. Call it before the port is released.
 void worker_close_port(struct worker *worker, unsigned own, uint16_t port);

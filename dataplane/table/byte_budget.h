@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Rate limits, in bytes a second, for native data that is sent to an address instead of a handle.
-// One table limits each sender, and another each destination address. A keyed hash picks a slot in
-// a table of fixed size. Keys that collide share the slot, as in guard_budgets.h. The table stores
-// no address. A full slot allows one second of traffic. Each worker has its own tables.
+// Rate limits, in bytes a second, for data of the native protocol outside a call. Such data is sent
+// to a client's 32-byte address. One table limits each sender, and another each destination
+// address. A keyed hash picks a slot in a table of fixed size. Keys that collide share the slot, as
+// in guard_budgets.h. The table stores no address. A slot allows a burst of one second. Each worker
+// has its own tables.
 //
 // A slot is a token bucket in one word: the time at which the bucket is full again
-// (lib/rate/token_bucket.h). The clock counts in bytes, so a packet needs no multiplication.
+// (lib/rate/token_bucket.h). Time is measured in bytes: the clock advances by the allowed rate each
+// second. So charging a packet is an addition, and needs no multiplication.
 #pragma once
 
 #include "dataplane/table/keyed_hash.h"
@@ -20,7 +22,7 @@
 enum { BYTE_BUDGET_SLOTS = 1 << 15 };
 
 struct byte_clock {
-	// The current time, in bytes that a bucket could have regained since the start.
+	// The current time, measured as the bytes that the rate has allowed since the start.
 	uint64_t now;
 	uint64_t limit; // `now` plus one second of bytes; no slot's value exceeds it
 };
@@ -29,7 +31,8 @@ struct byte_budget {
 	struct keyed_hash_key key;
 	uint64_t *slots; // token buckets; 0 means full, so zeroed memory is ready for use
 	struct byte_clock clock;
-	uint32_t rate, tick; // bytes a second, and the tick, at the last update of `clock`
+	// The rate (bytes a second) and the time (ticks.h) at the last update of `clock`.
+	uint32_t rate, tick;
 	uint64_t hz;
 	uint64_t per_tick; // bytes that a bucket regains in one tick, times 256
 	uint8_t fraction;  // the remainder of clock.now, in 1/256 of a byte

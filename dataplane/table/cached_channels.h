@@ -4,8 +4,8 @@
 // channel. The entry is wiped when its session ends, at the latest. stage/cache_upkeep.c decides
 // what is in the cache.
 //
-// Only the owning worker uses this struct. Main creates and frees it, and sets `exits`, while no
-// worker runs.
+// Only the owning worker uses this struct. The main lcore creates and frees it, and sets its egress
+// ports (`exits`), while no worker runs.
 #pragma once
 
 #include "dataplane/table/limits.h"
@@ -24,8 +24,8 @@ struct cached_channel {
 	enum cache_direction direction;
 };
 
-// One direction of a channel that cache_upkeep has to look at. Either the worker has relayed a
-// packet that had no cache entry, or the entry is stale.
+// One direction of a channel whose cache entry must be added or updated (by cache_upkeep). Either
+// the worker has relayed a packet that had no cache entry, or the entry is stale.
 struct cached_note {
 	uint32_t session;
 	enum cache_direction direction;
@@ -40,17 +40,20 @@ struct cached_exit {
 
 // The state of the periodic pass over all cache entries that renews them.
 struct cached_sweep {
-	uint32_t cursor;  // index in `list` of the entry that was checked last; it counts down
-	uint32_t length;  // number of entries when this pass began
-	uint32_t tick;    // time of the pass's last step
-	uint32_t hurried; // entries still to check at the faster pace after next hops have changed
-	uint32_t epochs;  // the next hops' change counter (epoch) at the last step
-	uint64_t credit; // carry between steps, in entries * ticks; each full period buys one entry
+	uint32_t cursor; // index in `list` of the entry that was checked last; it counts down
+	uint32_t length; // number of entries when this pass began
+	uint32_t tick;   // time of the pass's last step
+	// Entries that are still to be checked at a faster pace, because a next hop has changed.
+	uint32_t hurried;
+	uint32_t epochs; // the routing table's change counter at the last step
+	// The fraction of an entry that the last step left unchecked, multiplied by the pass's
+	// period in ticks. The next step adds it to its own share of the entries.
+	uint64_t credit;
 };
 
 struct cached_channels {
 	const struct steer_cache *shared;
-	uint16_t owner; // worker number + 1, the value of cache_entry.owner
+	uint16_t owner; // worker number + 1, which marks its entries in the shared cache
 	struct cached_exit exits[PORTS_MAX];
 	struct cached_sweep sweep;
 	uint32_t sessions;
@@ -92,11 +95,11 @@ bool cached_channel_was_used(const struct cached_channel *channel);
 void cached_channels_remove(struct cached_channels *cached, struct cached_channel *channel);
 
 // Notes the sessions whose packets the worker has relayed itself, as candidates for the cache.
-// Skips elements that are MAPPINGS_NONE.
+// Skips elements of `sessions` that are MAPPINGS_NONE (no session).
 void cached_channels_offer(struct cached_channels *cached, enum cache_direction direction,
 	const uint32_t *sessions, unsigned count);
 // Notes that a session has changed, so that cache_upkeep updates its entries at the end of this
-// turn. `cached` may be NULL.
+// turn of the worker's loop. `cached` may be NULL.
 void cached_channels_changed(struct cached_channels *cached, uint32_t session);
 // Wipes the session's entries. cached may be NULL.
 void cached_channels_end(struct cached_channels *cached, uint32_t session);

@@ -3,9 +3,9 @@
 // cipher and the CRC-32 come from IPsec-MB. On arm64, they come from Nettle and the processor's CRC
 // instructions.
 //
-// Up to version 1.3 of IPsec-MB, each call clears its variable imb_errno. Workers that seal and
-// open at the same time would wait for that variable's cache line at each packet. So each worker
-// calls a copy of the library, in which the variable is its own (lib/host/library_copy.h).
+// Up to version 1.3 of IPsec-MB, each call clears the library's global variable imb_errno. Workers
+// that encrypt at the same time would contend for that variable's cache line at each packet. So
+// each worker calls its own copy of the library (lib/host/library_copy.h).
 #pragma once
 
 #include "dataplane/table/limits.h"
@@ -34,8 +34,8 @@ struct cipher {
 };
 #endif
 
-// One cipher for each worker. Main writes an element before its worker needs it, and the worker
-// only reads it.
+// One cipher for each worker. The main lcore writes an element before its worker needs it, and the
+// worker only reads it.
 extern struct cipher ciphers[WORKERS_MAX];
 
 static inline const struct cipher *cipher_of(unsigned worker)
@@ -90,6 +90,6 @@ static inline uint32_t cipher_crc(const struct cipher *cipher, const uint8_t *da
 bool ciphers_open(unsigned workers);
 // Computes the AES-GCM key schedule, which any worker may then use. Call ciphers_open first.
 void ciphers_expand(const uint8_t key[static AES256GCM_KEY_SIZE], struct gcm_key_data *out);
-// Returns true if the library uses VAES instructions, with which it reads other parts of an
-// expanded key. Call ciphers_open first.
+// Returns true if the cipher library uses VAES instructions. It then reads different cache lines of
+// an expanded key, which matters for prefetching. Call ciphers_open first.
 bool ciphers_use_vaes(void);

@@ -1,28 +1,30 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // This relay's part of each onion circuit: its keys, replay window and rate limits
 // (docs/protocol/onion.md, lib/wire/cell.h). A circuit is a path through several relays, and
-// carries datagrams of fixed size (cells). Calls between clients are in a separate table, that of
-// handles.
+// carries datagrams of fixed size (cells). Calls between clients are in a separate table
+// (handles.h). A trunk is an encrypted link to another relay. A cell names its circuit by an index,
+// and the circuit at position k of the table has one index for each side:
 //
 //    client's side --- index 2k | index 2k + 1 --- next relay, or nothing: the circuit ends here
 //
-// Both indexes have CELL_INDEX_BIT set, so they never collide with a pair's indexes.
+// Both indexes have CELL_INDEX_BIT set, so they never collide with the indexes of calls.
 //
 // Place. If a circuit ends here, its client gets a placeholder address ("place") that no host can
-// have: 0.a.b.c or 0:ab::c, and a port. The client's packets pass the stages with that source
-// address, and packets to that address go back as cells. So leases, handles, cookies and budgets
-// treat it like any other client. The port is the circuit's position + 1, and c is the low byte of
-// its generation. ab is the same for all circuits of one trunk or of one client network.
+// have: 0.a.b.c or 0:ab::c, and a port. The relay handles the client's packets with that source
+// address, and sends packets to that address back as cells. So registrations, calls, cookies and
+// rate limits treat it like any other client. The port is the circuit's position + 1. c is the low
+// byte of its generation, which changes with each reuse of the position. ab is the same for all
+// circuits of one trunk or of one client network.
 //
 // Paced circuits. The relay sends exactly one cell back for each client cell that ends here.
 // Packets for the client wait in `held` for its next cell, so timing does not reveal whether cells
 // carry data. If `held` is full, the oldest packet is dropped.
 //
-// Concurrency. Main makes and ends circuits. It writes everything before it sets `generation`, and
-// a worker reads that first. A worker announces bursts with cells (circuits_enter, circuits_leave).
-// An ended circuit is wiped and used again only after each worker has been outside such a burst
-// once (circuits_settle). Workers write numbers, windows, budgets and times, each by an atomic of
-// its own.
+// Concurrency. The main lcore ("main") makes and ends circuits. It writes everything before it sets
+// `generation`, and a worker reads that first. A worker calls circuits_enter before a burst that
+// has cells, and circuits_leave after it. An ended circuit is wiped and used again only after each
+// worker has been outside such a burst once (circuits_settle). Workers write sequence numbers,
+// replay windows, rate limits and times, each as a separate atomic.
 #pragma once
 
 #include "dataplane/api/messages.h"
@@ -40,7 +42,8 @@
 #include <stdint.h>
 
 enum {
-	// A pseudo port number: packets sent to it go to the stage cell_seal.
+	// Stands in for the number of a DPDK port. Packets that are sent to it are encrypted as
+	// cells (cell_seal).
 	CIRCUITS_PORT = 0xFFFE,
 	// The MTU towards a client behind a circuit: the longest datagram that a large cell carries
 	// to it, plus the IPv6 and UDP headers.
@@ -60,25 +63,31 @@ struct circuit {
 	// Main writes the members from `class` to `deadline` before it sets `generation`. Workers
 	// only read them.
 	uint8_t class;  // enum cell_class
-	uint8_t server; // index of the listen address that the client uses, as in struct allocation
-	uint8_t family; // address family of `client`: enum net_family, or NET_TRUNK
+	uint8_t server; // index of the listen address that the client uses
+	// Address family of `client`: enum net_family, or NET_TRUNK if the cells come from another
+	// relay.
+	uint8_t family;
 	uint8_t place_family; // enum net_family of the client's placeholder address
 	uint16_t client_port;
-	uint8_t client[16]; // the client's IP address; with NET_TRUNK, a struct api_trunk_place
-	uint32_t deadline;  // tick at which the circuit expires
+	// The client's IP address. If `family` is NET_TRUNK, it names the trunk from the previous
+	// relay instead (struct api_trunk_place).
+	uint8_t client[16];
+	uint32_t deadline; // tick at which the circuit expires
 	// The tick of the last cell from the client, or slightly earlier. Workers write it.
 	_Atomic uint32_t heard;
 	// Main writes `next` and `next_handle` once. 0 means that the circuit ends here.
-	_Atomic uint64_t next; // the trunk to the next relay, packed by handles_far_word
-	// The circuit's handle at the next relay: generation << 32 | index.
+	_Atomic uint64_t next; // the trunk to the next relay: generation << 32 | slot
+	// The circuit's id (handle) at the next relay: generation << 32 | index.
 	_Atomic uint64_t next_handle;
-	// The cached next hop towards the client's address: next hop | its epoch << 32. Workers
-	// write it.
+	// The cached next hop towards the client's address. The upper 32 bits hold the routing
+	// table's change counter at the time of the lookup. Workers write it.
 	_Atomic uint64_t hop;
 
 	// Number of the next cell to the client; workers write it.
 	_Alignas(64) _Atomic uint32_t number;
-	_Atomic uint8_t over; // why the circuit must end, and which side asked; workers write it
+	// Asks main to end the circuit: the reason, and the side that has closed it. 0: no such
+	// request. Workers write it.
+	_Atomic uint8_t over;
 	bool paced; // one cell goes back for each that comes; main sets it before `generation`
 	uint16_t network; // the network part of the client's placeholder address
 	// A token bucket for each direction, stored as the TSC at which it is full again. Workers
@@ -110,8 +119,8 @@ struct circuits {
 	uint32_t count;
 	unsigned worker_count;
 	struct circuits_worker *workers;
-	// For each cell class, the cache lines of a key that circuit_key_prefetch fetches: first <<
-	// 4 | last.
+	// For each size of cell (enum cell_class), which cache lines of an expanded key to
+	// prefetch. The upper 4 bits number the first line, and the lower 4 bits the last.
 	uint8_t key_lines[CELL_LARGE + 1];
 	uint64_t hz;                   // TSC frequency
 	uint64_t each[CELL_LARGE + 1]; // a cell's cost in a token bucket, in TSC cycles, by class
@@ -233,12 +242,13 @@ struct rte_mbuf *circuits_hold(struct circuits *c, struct circuit *circuit, stru
 // Takes the oldest queued packet, or returns NULL.
 struct rte_mbuf *circuits_take_held(struct circuits *c, struct circuit *circuit);
 
-// Marks a circuit that a neighbouring relay or the client has closed. The main lcore ends it within
-// CIRCUITS_SWEEP_MS. Returns false if no circuit has that handle.
+// Marks a circuit that the previous or the next relay has closed. `trunk` names the trunk that
+// carried the message, packed as in circuit.next. The main lcore ends the circuit within
+// CIRCUITS_SWEEP_MS. Returns false if no circuit has that handle on that trunk.
 bool circuits_mark_closed(
 	struct circuits *c, struct native_handle handle, uint64_t trunk, uint8_t reason);
 // Handles a client's CLOSE at the first relay of its circuit. Returns true if the message names a
-// circuit and has a valid proof.
+// circuit and its `proof`, a MAC under the circuit's path_key, is valid.
 bool circuits_close(struct circuits *c, const struct native_close *close);
 
 // ---- for the main lcore. `now` is the TSC ----
@@ -249,9 +259,9 @@ void circuits_free(struct circuits *c); // also wipes the keys
 // Sets the highest number of live circuits.
 void circuits_limit(struct circuits *c, uint32_t most);
 
-// Executes API_CIRCUIT_SET, whose addresses the caller has checked. `server` and `family` are the
-// index and the family of the listen address that the client or trunk uses. Returns 0, -EINVAL or
-// -ENOSPC.
+// Creates a circuit, as the control plane requests (API_CIRCUIT_SET). The caller has checked the
+// request's addresses. `server` and `family` are the index and the family of the listen address
+// that the client or trunk uses. Returns 0, -EINVAL or -ENOSPC.
 int circuits_set(struct circuits *c, const struct api_circuit_set *set, unsigned server,
 	unsigned family, uint64_t now, struct api_circuit_made *out);
 // Links a circuit to its next relay (API_HANDLES_JOIN). The comment of struct api_handles_join
@@ -262,19 +272,24 @@ int circuits_join(struct circuits *c, const struct api_handles_join *join);
 struct circuit_ended {
 	struct native_handle handle;
 	uint8_t family, server;
-	uint8_t client[16]; // the client's IP address; with NET_TRUNK, a struct api_trunk_place
+	// The client's IP address. If `family` is NET_TRUNK, it names the trunk from the previous
+	// relay instead (struct api_trunk_place).
+	uint8_t client[16];
 	uint16_t client_port;
 	uint8_t path_key[NATIVE_PATH_KEY_SIZE];
 	struct api_trunk_place next; // the next relay; its slot is API_TRUNK_NEW if there is none
 	uint8_t reason;              // enum native_close_reason
-	bool told[CIRCUIT_WAYS];     // for each side of the circuit: it already knows of the end
+	// For each side of the circuit: true if that side already knows of the end.
+	bool told[CIRCUIT_WAYS];
 };
-// Executes API_CIRCUIT_END. Returns false if no circuit has that handle.
+// Ends a circuit, as the control plane requests (API_CIRCUIT_END), and describes it in *out.
+// Returns false if no circuit has that handle.
 bool circuits_end(struct circuits *c, struct native_handle handle, struct circuit_ended *out);
 // Scans the table from *position on, ends the next circuit that is due to end, and describes it in
 // *out. With `all`, every circuit is due. The callback `trunk_live` tells if a trunk still exists.
-// Returns false at the end of each part of CIRCUITS_SWEEP_PART slots. After the last part,
-// *position is 0.
+// Returns true if it has ended a circuit. Returns false each time the scan has covered
+// CIRCUITS_SWEEP_PART slots, so that the caller can pause. At the end of the table, *position is 0
+// again.
 bool circuits_expire(struct circuits *c, uint64_t now,
 	bool (*trunk_live)(void *context, uint32_t slot, uint16_t generation), void *context,
 	bool all, uint32_t *position, struct circuit_ended *out);

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The hash in a cookie (stage/cookies.h): a 64-bit MAC of the client's transport address and the
-// time of issue, under a 128-bit key. Only the relay that made a cookie checks it.
+// A cookie proves that a client receives packets at its transport address (stage/cookies.h). This
+// file computes the cookie's hash: a 64-bit MAC of the client's transport address and the time of
+// issue, under a 128-bit key. Only the relay that made a cookie checks it.
 //
 // With AES instructions, the MAC is CBC-MAC with AES-128: one block for IPv4, two for IPv6. CBC-MAC
-// is a pseudorandom function on prefix-free inputs (Bellare, Kilian and Rogaway, 2000). The family
-// in the first block makes the inputs prefix-free. So an attacker who has seen other cookies
+// is a pseudorandom function on prefix-free inputs (Bellare, Kilian and Rogaway, 2000). The address
+// family in the first block makes the inputs prefix-free. So an attacker who has seen other cookies
 // guesses a new one with a chance of 2^-64 a try. Machines without AES instructions use
 // SipHash-2-4, with the same chance.
 //
-// The round keys are made once for a burst. Any worker.
+// A worker expands the key once for each burst of packets. Any worker may call these functions.
 #pragma once
 
 #include "dataplane/table/keyed_hash_portable.h"
@@ -64,7 +65,8 @@ static inline __attribute__((always_inline)) __m128i cookie_mac_block(
 	return _mm_aesenclast_si128(block, mac->keys[COOKIE_MAC_ROUNDS]);
 }
 
-// Computes a cookie's MAC. tick: the full tick count, below 2^48.
+// Computes a cookie's MAC. `tick` is the time of issue in ticks (ticks.h), not cut to 32 bits, and
+// below 2^48.
 static inline __attribute__((always_inline)) uint64_t cookie_mac_of(
 	const struct cookie_mac *mac, const struct cookie_holder *holder, uint64_t tick)
 {

@@ -26,8 +26,8 @@ static inline __attribute__((always_inline)) void fetch_start_all(
 }
 
 // Waits until the prefetched cache lines have arrived, by reading a byte of each. The processor may
-// have dropped some or all of the prefetches. The misses then overlap in this short loop, instead
-// of coming one by one in a stage's long loop.
+// have dropped some or all of the prefetches. Their cache misses then overlap in this short loop.
+// Otherwise they would come one by one in the long loop that handles the packets.
 static inline void fetch_wait(const void *const *lines, unsigned count)
 {
 #pragma GCC unroll 8

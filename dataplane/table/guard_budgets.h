@@ -1,32 +1,34 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Rate limits on the work that unauthenticated senders can cause.
 //
-// Each source prefix (/24, /56) has three budgets. One limits the bytes of unauthenticated replies.
-// One limits punts (packets passed to the control plane) from clients without an allocation. A
-// larger one limits punts from clients with an allocation.
+// Each source prefix (IPv4 /24, IPv6 /56) has three token buckets ("budgets"). One limits the bytes
+// of unauthenticated replies. One limits punts (packets passed to the control plane) from clients
+// without an allocation. A larger one limits punts from clients with an allocation.
 //
 // Each worker has a table of fixed size. A hash with a random key picks a prefix's slot, and
 // prefixes that collide share it. Slots hold no address, so spoofed sources cause no growth and no
-// eviction. A flood from many prefixes may cost a new client a retransmission, but never harms a
-// live mapping.
+// eviction. A flood from many prefixes may cost a new client a retransmission, but never harms the
+// traffic of a live allocation.
 //
-// Punts without an allocation also have a total rate, because a million prefixes within their
-// budgets would still overload main and the control plane. Three quarters of this rate are open to
-// all. A quarter is reserved for known prefixes, which have a live allocation on this worker. Their
-// clients can thus allocate again during a flood. GUARD_KNOWN counters under the same keyed hash
-// track those prefixes. A false positive has a probability of at most live prefixes / GUARD_KNOWN.
+// Punts from clients without an allocation also have a total rate. Without it, a million prefixes
+// within their budgets would overload the main lcore and the control plane. Three quarters of this
+// rate are open to all prefixes. A quarter is reserved for known prefixes, which have a live
+// allocation on this worker. Their clients can thus allocate again during a flood. GUARD_KNOWN
+// counters under the same keyed hash track those prefixes. A false positive has a probability of at
+// most live prefixes / GUARD_KNOWN.
 //
 // Requests of the native protocol are signed, and a signature costs the control plane ten times
-// what TURN's HMAC does. So each signed request is charged more against the total. A lease gives
-// only an eighth of the larger budget, because leases are free and their holders must not starve
-// other clients. Signed requests get half of the open share, with a burst of an eighth of a second.
-// So when all clients register anew, new TURN clients do not wait behind them.
+// what TURN's HMAC does. So each signed request is charged more against the total. A registered
+// native client (one with a lease) uses its prefix's larger budget, but at an eighth of the rate.
+// Registering costs nothing, so such clients must not starve the others. Signed requests get half
+// of the unreserved total rate, with a burst of an eighth of a second. So when all native clients
+// register again at once, new TURN clients do not wait behind them.
 //
 // A further limit applies to the new allocations of each worker in a second.
 //
-// Only the owning worker calls these functions, but main calls guard_limits_set while workers run.
-// Each limit is one atomic word, so a worker sees the old or the new value. A mix of old and new
-// limits does no harm.
+// Only the owning worker calls these functions, but the main lcore calls guard_limits_set while
+// workers run. Each limit is one atomic word, so a worker sees the old or the new value. A mix of
+// old and new limits does no harm.
 #pragma once
 
 #include "dataplane/api/messages.h"
@@ -46,17 +48,19 @@ enum {
 	GUARD_PUNTS_WITH_ALLOCATION = 20000,
 	GUARD_PUNTS_TOTAL = 50000,
 	GUARD_NEW_ALLOCATIONS = 20000,
-	// A signed request counts as this many ordinary requests against its prefix's limit
-	// (punts_with_allocation), and against the total limit (punts_total). By default, a prefix
-	// can thus send 2,500 signed requests a second, and all unknown prefixes together 6,250.
-	// One core verifies about 16,700 signatures a second.
+	// A signed request of the native protocol counts as several ordinary requests. It counts as
+	// GUARD_SIGNED_OF_PREFIX against its prefix's limit (punts_with_allocation), and as
+	// GUARD_SIGNED_OF_TOTAL against the total limit (punts_total). By default, a prefix can
+	// thus send 2,500 signed requests a second, and all prefixes without an allocation together
+	// 6,250. One core verifies about 16,700 signatures a second.
 	GUARD_SIGNED_OF_PREFIX = 8,
 	GUARD_SIGNED_OF_TOTAL = 3,
 	GUARD_SIGNED_SHARE = 2, // signed requests get 1/n of the unreserved part of the total rate
 	GUARD_SIGNED_BURST = 8, // signed requests may come in a burst of 1/n of a second
-	// A Binding reply normally has at most 1.4 times the bytes of its request. With RFC 5780's
-	// attributes, the reply to a bare request is 1.75 times as large. These two values limit
-	// the excess for each prefix and worker: 128 bytes a second, with a burst of 512 bytes.
+	// These two values limit amplification. A STUN Binding reply normally has at most 1.4 times
+	// the bytes of its request. With RFC 5780's attributes, the reply to a request without
+	// attributes is 1.75 times as large. For each prefix and worker, the bytes beyond the
+	// normal size are limited to 128 a second, with a burst of 512.
 	GUARD_EXCESS_BYTES = 128,
 	GUARD_EXCESS_BURST = 512,
 };
@@ -76,8 +80,8 @@ void guard_limits_set(struct guard *guard, const struct api_guard_limits *limits
 void guard_prefetch(const struct guard *guard, const uint8_t *source, unsigned family);
 
 // Charges a reply of `bytes` IP bytes to the budget of the source's prefix. Returns false, and
-// charges nothing, if the budget is spent. guard_excess does the same for the budget of
-// GUARD_EXCESS_BYTES. `tick` is the time (ticks.h).
+// charges nothing, if the budget is spent. guard_excess does the same for the bytes by which a STUN
+// Binding reply exceeds its normal size (GUARD_EXCESS_BYTES). `tick` is the time (ticks.h).
 bool guard_reply(
 	struct guard *guard, const uint8_t *source, unsigned family, unsigned bytes, uint32_t tick);
 bool guard_excess(
@@ -98,14 +102,14 @@ bool guard_total_exceeded(struct guard *guard, uint32_t tick);
 bool guard_knows(const struct guard *guard, const uint8_t *source, unsigned family);
 
 // Charges a signed request of the native protocol before it goes to the control plane, and returns
-// whether the budgets admit it. `has_lease` is true if the source is a registered client. The
-// request then still counts against the total rate, but may use the share that is reserved for
-// known prefixes.
+// whether the budgets admit it. `has_lease` is true if the source is a registered client. Such a
+// request also counts against the total rate, but may use the share that is reserved for prefixes
+// with an allocation.
 enum guard_verdict guard_punt_signed(
 	struct guard *guard, const uint8_t *source, unsigned family, bool has_lease, uint32_t tick);
 
-// These two functions return the worker's byte rate limits for native data that is sent to an
-// address. The first table limits each sender, and the second each recipient.
+// These two functions return the worker's byte rate limits for data of the native protocol outside
+// a call (byte_budget.h). The first table limits each sender, and the second each recipient.
 struct byte_budget *guard_senders(struct guard *guard);
 struct byte_budget *guard_addresses(struct guard *guard);
 

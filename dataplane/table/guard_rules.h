@@ -3,11 +3,11 @@
 // The longest prefix that matches an address decides. Each prefix has one rule, and a new rule
 // replaces the old one.
 //
-// Main keeps the rules, and builds an immutable table from them: sorted address ranges, each
-// blocked or not, for a binary search. Workers get the table with their settings
-// (stage/worker_settings.h). Without a rule there is no table, and a burst costs one comparison.
-// The old table stays until each worker has switched to the new one. Rules never change during that
-// switch (server/publish.h), so at most two tables exist.
+// The main lcore keeps the rules, and builds an immutable table from them: sorted address ranges,
+// each blocked or not, for a binary search. Workers get the table with their settings
+// (stage/worker_settings.h). Without a rule there is no table, and the check costs one comparison
+// for a whole burst of packets. The old table stays until each worker has switched to the new one.
+// Rules never change during that switch (server/publish.h), so at most two tables exist.
 #pragma once
 
 #include "dataplane/api/messages.h"
@@ -26,7 +26,7 @@ struct guard_rules {
 	struct guard_table *table;   // the lookup table built from all rules; NULL: no rules
 	struct guard_table *retired; // the previous table, which workers still use
 	bool in_use;                 // workers use `table`
-	// Set by the caller before a series of changes: do not rebuild `table` for each.
+	// The caller sets it during a series of changes, so that `table` is not rebuilt after each.
 	bool defers;
 	bool is_stale; // `table` lacks changes that were made while `defers` was set
 };
@@ -45,7 +45,8 @@ int guard_rules_check(const struct guard_rules *rules, const struct api_guard_ru
 // Adds or replaces the rule of a prefix. Returns 0, an error of guard_rules_check, or -ENOMEM. An
 // error changes nothing. Main lcore.
 int guard_rules_set(struct guard_rules *rules, const struct api_guard_rule *rule);
-// Removes a rule. Returns 0, -ENOENT, -EINVAL, or -ENOMEM, after which the rule stays. Main lcore.
+// Removes a rule. Returns 0, -ENOENT, -EINVAL or -ENOMEM. After -ENOMEM, the rule stays. Main
+// lcore.
 int guard_rules_remove(struct guard_rules *rules, const struct net_prefix *prefix);
 // Builds `table` from all rules. Returns 0, or -ENOMEM, which changes nothing. Main lcore.
 int guard_rules_build(struct guard_rules *rules);

@@ -1,16 +1,19 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The ledger: a copy of TURN's mappings in memory that outlives the process (api/keeper.h). The
-// next dataplane replays it. It holds no cipher state, pointer or table index, so the tables may
-// change between releases. Data packets never touch it.
+// The ledger: a copy of TURN's allocations, permissions and channels in memory that outlives the
+// process (api/keeper.h). After a restart, the next dataplane restores them from it. It holds no
+// cipher state, pointer or table index, so the tables may change between releases. Data packets
+// never touch it. A summary holds the state that belongs to no allocation. The layout is:
 //
 //     head | two summaries | for each worker: counts | allocations | permissions | channels
 //
-// Each slot of a worker's pools has one record. The process may be killed after any store:
+// A worker has a pool of slots for each of the three kinds, and each slot has one record. These
+// rules keep the ledger valid even if the process is killed between any two writes:
 // - A record's checksum is written last and wiped first. Its body never changes.
-// - What does change, the deadline and the flags, is one aligned word with a check of its own.
+// - A record's deadline and flags do change. They share one aligned word with its own checksum.
 // - A new summary replaces the older of the two.
 //
-// A worker writes its own part, and the main lcore writes the rest. The reader trusts nothing.
+// A worker writes its own part, and the main lcore writes the rest. The process that reads a ledger
+// validates all of it.
 #pragma once
 
 #include "dataplane/api/messages.h"
@@ -24,13 +27,15 @@ enum { LEDGER_VERSION = 1 };
 
 enum ledger_pool { LEDGER_ALLOCATIONS, LEDGER_PERMISSIONS, LEDGER_CHANNELS, LEDGER_POOLS };
 
-// The flags in an allocation's record: the families in which it still has a relayed address. The
-// record of a permission or a channel has the flags PEER_OURS and PEER_HOST instead.
+// The flags in an allocation's record: the address families in which it still has a relayed
+// address. The record of a permission or a channel has flags about the peer's address instead
+// (PEER_OURS and PEER_HOST in mappings.h).
 enum { LEDGER_IPV4 = 1, LEDGER_IPV6 = 2 };
 
 struct ledger_head {
 	uint32_t version, workers;
-	// Per worker: slots for allocations; for permissions and channels each.
+	// The sizes of each worker's pools. It has `allocations` slots for allocations, `entries`
+	// slots for permissions, and another `entries` for channels.
 	uint32_t allocations, entries;
 	uint8_t tag_key[16];
 	uint8_t secret[32];
@@ -43,7 +48,7 @@ struct ledger_summary {
 	uint32_t tenant_count;
 	uint32_t fronts[FRONTS_MAX]; // the process of each connected relay-front; 0: none
 	struct api_bandwidth bandwidth;
-	// The configured range of relayed ports, and the previous one.
+	// Two ranges of relayed ports: the one that is configured now, and the one before it.
 	struct relay_range relay_ports[2];
 	uint32_t channel_last;
 	uint32_t rule_count;
@@ -52,8 +57,8 @@ struct ledger_summary {
 };
 static_assert(sizeof(struct ledger_summary) == 64 + 4096 * 28 + 2048 * 104, "format");
 
-// The body of a permission's or a channel's record. An allocation's record holds its struct
-// api_allocation_install instead.
+// The body of a permission's or a channel's record. An allocation's record holds the request that
+// created it instead (struct api_allocation_install).
 struct ledger_peer {
 	uint64_t allocation_id;
 	struct net_address address;

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The token buckets of the bandwidth limits, and the traffic counters of tenants. stage/meter.h
-// charges packets to them.
+// charges packets to them. A tenant is a group of users with a common limit. "Main" is the main
+// lcore.
 //
 // An allocation belongs to one worker, and so do its token buckets. The buckets of a tenant and of
 // the relay are shared. A worker takes about a millisecond's worth from them at once and keeps it
-// as credit, so most packets touch no shared cache line. All buckets run on the TSC and hold a
-// second. The lower half of a shared bucket is reserved for light flows (flow_loads.h).
+// as credit, so most packets touch no shared cache line. All buckets use the TSC as their clock,
+// and allow a burst of one second. The lower half of a shared bucket is reserved for flows with
+// little traffic (flow_loads.h).
 #pragma once
 
 #include "dataplane/api/bandwidth_messages.h"
@@ -23,8 +25,9 @@ enum {
 	METER_GRANT_MAX = 1 << 16, // the most bytes of credit that a worker takes at once
 };
 
-// Indexes of the two buckets of the limit on all outgoing traffic (meter_limits.node), which has no
-// directions. METER_CONTROL is the reserve for control messages.
+// The limit on all outgoing traffic (meter_limits.node) has no bucket for each direction. It uses
+// its two buckets by these indexes instead: METER_ALL for all traffic, and METER_CONTROL as a
+// reserve for control messages.
 enum { METER_ALL, METER_CONTROL };
 
 struct meter_limit {
@@ -56,14 +59,15 @@ struct tenant_meter {
 	uint64_t bytes; // bytes relayed for the tenant; the worker writes it, and main reads it
 };
 
-// One worker's state of all bandwidth limits. Pages that no packet has used take no memory.
+// One worker's state of all bandwidth limits. The kernel allocates its memory pages only when they
+// are first used.
 struct meters {
 	struct tenant_meter tenants[API_TENANTS_MAX][API_DIRECTIONS];
 	uint64_t dropped[API_TENANTS_MAX]; // dropped packets of each tenant; main only reads them
 	int64_t relay_credit[API_DIRECTIONS];
 	int64_t node_credit;
-	// `pending` is the bytes that the limit on all outgoing traffic has admitted but not yet
-	// charged. `pending_at` is the TSC of their burst.
+	// `pending` counts the bytes of the current burst that have passed the limit on all
+	// outgoing traffic, but are not charged to it yet. `pending_at` is the TSC of that burst.
 	uint64_t pending, pending_at;
 	struct flow_loads loads;
 	// A bit for each allocation that is far below all its limits.
@@ -88,15 +92,15 @@ static inline bool meter_limits_on(const struct meter_limits *limits)
 	return limits && atomic_load_explicit(&limits->on, memory_order_relaxed);
 }
 
-// Returns true if all outgoing traffic has a limit ([node] bandwidth). `limits` may be NULL. Any
-// thread may call it.
+// Returns true if all outgoing traffic has a limit (the setting [node] bandwidth). `limits` may be
+// NULL. Any thread may call it.
 static inline bool meter_limits_node(const struct meter_limits *limits)
 {
 	return limits && atomic_load_explicit(&limits->node.pace, memory_order_relaxed) != 0;
 }
 
-// Returns the TSC cycles in which a token bucket regains `bytes`. `pace` is as in struct
-// meter_limit.
+// Returns the TSC cycles in which a token bucket regains `bytes`. `pace` is the cycles for one
+// byte, shifted left by METER_PACE_SHIFT.
 static inline uint64_t meter_cost(uint64_t bytes, uint64_t pace)
 {
 	return (uint64_t)((double)bytes * (double)pace / (1 << METER_PACE_SHIFT));
@@ -117,9 +121,9 @@ static inline bool meter_bucket_take(
 	return true;
 }
 
-// Charges bytes that another program has sent to the limit on all outgoing traffic. Returns how
-// many bytes that program may send now. It may use only the top quarter of the token bucket,
-// because the rest is kept for calls. Main lcore.
+// Lets another program of the relay share `node`, the limit on all outgoing traffic. Charges the
+// `bytes` that the program has sent, and returns how many it may send now. The program may drain
+// the token bucket by a quarter at most, because the rest is kept for calls. Main lcore.
 static inline uint64_t meter_limit_share(
 	struct meter_limit *node, uint64_t bytes, uint64_t now, uint64_t hz)
 {

@@ -3,21 +3,22 @@
 // mtu`), or is a path MTU learnt from ICMP errors (RFC 1191, RFC 8201).
 //
 // A worker reads a packet's MTU from the table entry (line) of its next hop. A smaller MTU is
-// stored in a copy of the neighbour's line, and the mappings that need it point to the copy. This
-// adds no work for a packet, and stores no client's address. A path's MTU counts to the byte up to
-// 1,500, and in steps of 100 above. Copies are made when the first packet needs them. If a
-// neighbour has NARROW_EXACT of them, further sizes are rounded down to one of 16, so that forged
-// errors cannot fill the table.
+// stored in a copy of that entry. The TURN channels and permissions ("mappings") that need this MTU
+// point to the copy. This adds no work for a packet, and stores no client's address. A path MTU is
+// exact up to 1,500 bytes, and rounded down to a multiple of 100 above that. A copy is made when
+// the first packet needs it. Once a next hop has NARROW_EXACT copies, further MTUs are rounded down
+// to one of 16 common sizes. So forged ICMP errors cannot fill the table.
 //
-// A mapping keeps its learnt MTU even while it has no next hop. It then stores NEXT_HOP_NONE minus
-// the MTU's code as its next hop. No live entry has such a number, so the fast path needs no extra
-// check.
+// A mapping keeps its learnt MTU even while it has no next hop. Its next hop number is then
+// NEXT_HOP_NONE minus the MTU's code (a small number that stands for the MTU). No live entry has
+// such a number, so the fast path needs no extra check.
 //
-// Time. Sizes are learnt in rounds of NARROW_ROUND_MS, two of which are remembered. When a round
-// begins, the one before the last is forgotten, and its paths are tried in full size again: 5 to 10
-// minutes after the error, as RFC 1191 section 6.3 has it.
+// Ageing. Time is divided into rounds of NARROW_ROUND_MS, and only the MTUs learnt in the current
+// and the previous round are kept. So a path gets full-size packets again 5 to 10 minutes after its
+// ICMP error (RFC 1191 section 6.3).
 //
-// Copies are written under next_hops' write lock, by main or by the worker that needs one.
+// The main lcore, or the worker that needs a copy, writes it under the write lock of the routing
+// table (struct next_hops).
 #pragma once
 
 #include "dataplane/table/next_hops.h"
@@ -28,15 +29,16 @@ enum {
 	NARROW_ROUND_MS = 5 * 60 * 1000,
 };
 
-// A path MTU is stored as a code: 1 + 2 * (index of the size) + (round, 0 or 1). Code 0 means that
+// A learnt path MTU is stored as a code: 1 + 2 * s + r. s is the MTU's index among the NARROW_SIZES
+// sizes. r is 0 or 1, and alternates with the round in which the MTU was learnt. Code 0 means that
 // no path MTU was learnt.
 static_assert(NEXT_HOP_LEARNT_MAX == NARROW_SIZES * 2, "two rounds");
 
 // ---- any worker ----
 
-// Returns the code of the path MTU in a cached next hop. `epoch` is the next hops' change counter
-// at the time when `hop` was cached. Returns 0 if the next hop has no learnt MTU, or if the MTU has
-// expired.
+// Returns the code of the learnt path MTU for the cached next hop number `hop`. `epoch` is the
+// routing table's change counter at the time when `hop` was cached. Returns 0 if the next hop has
+// no learnt MTU, or if the MTU has expired.
 unsigned narrow_learnt(const struct next_hops *next_hops, uint16_t hop, uint32_t epoch);
 
 // Returns the new path MTU code after an ICMP error has reported `mtu`. The code stands for the
@@ -54,9 +56,10 @@ static inline uint16_t narrow_unknown(unsigned learnt)
 
 // ---- the caller holds the lock of next_hops ----
 
-// Sets *line to the table entry for the neighbour `hop` with the MTU that `route` and the path MTU
-// code `learnt` allow. Returns false if that entry does not exist yet. narrow_make then creates it,
-// under the write lock. If the table is full, *line is the neighbour's own entry.
+// Looks up the copy of the next hop `hop` whose MTU fits both `route` and the path MTU code
+// `learnt`. Sets *line to the copy's index, or to `hop` if no copy is needed. Returns false if the
+// copy does not exist yet. narrow_make then creates it, under the write lock. If the table is full,
+// narrow_make sets *line to `hop`.
 bool narrow_find(const struct next_hops *next_hops, const struct fib_group *route, uint32_t hop,
 	unsigned learnt, uint32_t *line);
 void narrow_make(struct next_hops *next_hops, const struct fib_group *route, uint32_t hop,

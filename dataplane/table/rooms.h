@@ -1,27 +1,30 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Rooms: group calls of up to 32 members, whose frames the workers copy to each other. A member's
-// number in its room is its "seat".
+// number in its room is its "seat". A member subscribes to the senders that it wants, and to one of
+// three layers (levels of voice quality). "Main" is the main lcore.
 //
-// A member is a pair of entries ("lines") in the table of handles, so it moves, expires and is
-// wiped as a call is. The line with the even index is bound to the client, and has a struct
-// room_place as `peer`. The odd line has generation 0, so no packet can name it. Its `peer` and
-// next hop lead to the client, which is all that a copy needs. A member at another relay is bound
-// to its trunk instead (handles_far.h).
+// The table of handles (handles.h) has two entries ("lines") for each call, one for each end. A
+// member uses such a pair too, so it changes its address, expires and is wiped as a call does. The
+// entry with the even index is bound to the client, and its `peer` holds the room and the seat. The
+// odd entry has generation 0, so no packet can name it. Its `peer` and next hop lead to the client,
+// so that workers can send frames there. A member at another relay is bound to the link (trunk) to
+// that relay instead (handles_far.h).
 //
 // A room holds no key, and holds a member's address only while the member is there. The room's
 // names are keyed hashes. Main wipes a room within a second after its last member has left. The
-// table is mapped when the first member enters, and takes memory as it is used.
+// table of rooms is mapped when the first member enters, and takes memory as it is used.
 //
-// A frame writes only its sender's struct room_row, so workers share no written cache line and take
-// no lock. The counters may miss a few frames, as in tallies.h.
+// To copy a frame, a worker writes only the sender's struct room_row. So workers share no written
+// cache line, and take no lock. If two workers count for one sender at once, the counters may miss
+// a few frames.
 #pragma once
 
 #include "dataplane/table/handles.h"
 #include "dataplane/table/prefix_shares.h"
 #include "lib/wire/room.h"
 
-// A room has several names at once, because a name changes with the epoch, and members' clocks may
-// be an epoch apart.
+// The most names under which the relay finds one room. A room's name changes with each epoch (an
+// hour by default), and the members' clocks may be an epoch apart.
 enum { ROOM_NAMES = 4 };
 
 enum { ROOM_HOLDER_CHAINS = 1 << 15 };
@@ -36,19 +39,22 @@ struct room_row {
 	// Token buckets: [0] for frames to all members, [1] to one member.
 	_Atomic uint64_t full_at[2];
 	_Atomic uint32_t came; // frames received from the sender
-	// Copies sent to each seat; not reset for a new member.
+	// For each seat, the frames of this sender that were copied to it. The counts are not reset
+	// when a seat gets a new member.
 	_Atomic uint32_t copies[ROOM_MEMBERS];
 } __attribute__((aligned(64)));
 
 // What a worker needs to send a frame to one IPv4 member, copied from the member's odd entry in the
 // table of handles. A room keeps these structs together, so a frame costs no cache miss and no page
-// walk for each receiver. The writer holds the lock of that entry.
+// walk for each receiver. A thread that writes this struct must hold the lock of the odd entry.
 struct room_exit {
 	_Atomic uint32_t sequence; // a seqlock
 	uint32_t address;          // the member's IPv4 address, in network order
 	uint64_t handle; // the member's handle in wire format; stays after the member has left
-	uint32_t route;  // packed by room_route(); ROOM_NO_ROUTE: read the handle's entry instead
-	uint32_t epoch;  // the next hops' change counter when `route` was cached
+	// The next hop and the source address's index, packed by room_route(). With ROOM_NO_ROUTE,
+	// the worker reads the member's odd entry instead.
+	uint32_t route;
+	uint32_t epoch; // the routing table's change counter when `route` was cached
 	uint16_t port;
 } __attribute__((aligned(32)));
 
@@ -77,21 +83,28 @@ struct room {
 
 // The bookkeeping of one room. Only the main lcore uses it.
 struct room_entry {
-	uint64_t names[ROOM_NAMES]; // hashes of the room's names; 0: unused; a live room has [0]
-	uint32_t held; // seats that count as taken; rooms_sweep frees those whose member has left
-	uint16_t network; // slot of the first member's source network, for the limit per network
+	// Hashes of the room's names. 0 means unused, and names[0] is never 0 in a live room.
+	uint64_t names[ROOM_NAMES];
+	// A bit for each seat that counts as taken. rooms_sweep clears it after the member has
+	// left.
+	uint32_t held;
+	// Identifies the source network of the room's first member. The room counts against that
+	// network's limit on rooms.
+	uint16_t network;
 	uint8_t next_seat, next_name;
 };
 
-// Records who holds one seat, as an element of a chained hash table. A link in a chain is the
-// seat's index + 1. Only the main lcore uses it.
+// Identifies the client (holder) that has one seat, so that the seats of one client can be limited.
+// The struct is an element of a chained hash table, whose links are an index in rooms.holders + 1.
+// Only the main lcore uses it.
 struct room_holder {
 	uint64_t name; // a keyed hash that identifies the holder; 0: the seat is in no chain
 	uint32_t next;
 };
 
 struct rooms {
-	// Rooms in use; rooms from index `touched` on were never used; main writes.
+	// `used` counts the rooms in use. The rooms from index `touched` on have never been used.
+	// Main writes both.
 	uint32_t used, touched;
 	uint64_t swept; // TSC of the last rooms_sweep; only main uses it
 	uint32_t seats; // seats in use in all rooms; main writes it
@@ -100,8 +113,11 @@ struct rooms {
 	// A chained hash table that finds a room by its name. A link is room * ROOM_NAMES + (index
 	// of the name) + 1. Only the main lcore uses it.
 	uint16_t name_chains[ROOMS_MAX * ROOM_NAMES], name_links[ROOMS_MAX * ROOM_NAMES];
-	uint16_t unused[ROOMS_MAX]; // a stack of the (touched - used) free rooms; only main uses it
-	uint16_t of_network[PREFIX_SHARES_PLACES]; // rooms in use per source network; only main
+	// A stack of the rooms that were used and are free again. It has touched - used elements.
+	// Only main uses it.
+	uint16_t unused[ROOMS_MAX];
+	// The number of rooms in use for each source network. Only main uses it.
+	uint16_t of_network[PREFIX_SHARES_PLACES];
 	struct room_entry entries[ROOMS_MAX];
 	struct room all[ROOMS_MAX];
 };
@@ -115,12 +131,14 @@ static inline struct room_place room_place_of(const struct handle_fields *line)
 	return place;
 }
 
-// Handles a member's MEASURE: stores the seats and the layer that it subscribes to, and fills in
-// the answer's counters.
+// Handles a member's MEASURE request, which asks for packet counts and also names its
+// subscriptions. Stores the senders and the layer that it subscribes to, and writes the counts to
+// *out.
 void rooms_measure(struct handles *handles, const struct handle_fields *line,
 	const struct room_measure *asked, uint64_t now, struct room_measured *out);
-// Refreshes a member's struct room_exit from its odd entry in the table of handles. `index` may
-// name either of the member's two entries. The caller has locked the odd entry.
+// Copies a member's address and next hop into its struct room_exit, from its odd entry in the table
+// of handles. `index` may name either of the member's two entries. The caller has locked the odd
+// entry.
 void rooms_exit_update(struct handles *handles, uint32_t index);
 // Frees a leaving member's seat. The caller has locked both of the member's entries in the table of
 // handles.

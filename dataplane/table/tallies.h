@@ -1,16 +1,17 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Counts the datagrams of a call (a pair of handles), for clients that measure their path (MEASURE
-// in docs/protocol/native.md). Counting starts at the call's first MEASURE, which sets
-// HANDLE_COUNTED in both table entries. Packets of other calls never touch the counters.
+// Counts the datagrams of a call, so that clients can measure the loss on their path. A client asks
+// for the counts by the message MEASURE (docs/protocol/native.md). A call has two ends, each with
+// an id (handle) and an entry in the table of handles. Counting starts at the call's first MEASURE,
+// which sets HANDLE_COUNTED in both entries. Packets of other calls never touch the counters.
 //
-// Each handle has its counters ("tally") in its own cache line, because the two ends may come to
-// different workers. The table is mapped, and takes no memory until a call is counted. A tally is
+// Each handle has its counters ("tally") in its own cache line, because different workers may
+// handle the two ends. The table is mapped, and takes no memory until a call is counted. A tally is
 // wiped with its call, and identifies no client.
 //
 // Workers count without a lock. The datagrams of one client come to one worker, as long as its
 // address stays. When it changes, two workers may count at the same moment, and a few datagrams are
-// not counted. A worker may also count a datagram of a pair that has just ended. So main wipes both
-// tallies again when the pair is free.
+// not counted. A worker may also count a datagram of a call that has just ended. So the main lcore
+// wipes both tallies again when it frees the call's entries.
 #pragma once
 
 #include "dataplane/table/handles.h"
@@ -19,11 +20,13 @@ enum { TALLIES_A_SECOND = 5 }; // the most MEASURE answers a second for one hand
 
 // The datagram counters of one handle, that is, of one end of a call.
 struct tally {
-	_Atomic uint64_t since; // TSC at which counting began for the pair
+	_Atomic uint64_t since; // TSC at which counting began for the call
 	_Atomic uint32_t came;  // datagrams from the client
 	_Atomic uint32_t went;  // datagrams from the client that were forwarded to the peer
 	_Atomic uint32_t asked; // tick of the client's last answered MEASURE; 0: none
-	_Atomic uint32_t owed;  // answers to the client's MEASURE that another relay may still send
+	// The client's MEASURE requests that were passed to the peer's relay, and are not answered
+	// yet.
+	_Atomic uint32_t owed;
 } __attribute__((aligned(64)));
 static_assert(sizeof(struct tally) == 64, "one cache line");
 
@@ -63,12 +66,12 @@ static inline bool tally_take_answer(const struct handles *handles, uint32_t ind
 // Wipes the counters of a call, if it has any. `index` may name either handle. The caller has
 // locked the entries of both handles.
 void tallies_wipe(struct handles *handles, uint32_t index);
-// Wipes and frees the table of counters. Call it before the entries of the handles are freed.
+// Wipes and frees the table of counters. Call it before the table of handles is freed.
 void tallies_free(struct handles *handles);
 
 // Reads a handle's counters into *out, to answer a MEASURE. The call's first MEASURE starts the
-// counters. `line` is the handle's entry, as the caller read it when it refreshed the handle. `now`
-// is the TSC. Any worker may call it.
+// counters. `line` is the caller's copy of the handle's entry, read when it renewed the handle's
+// deadline. `now` is the TSC. Any worker may call it.
 //
 // Returns HANDLE_HERE on success, or HANDLE_ELSEWHERE if the MEASURE comes too soon after the last.
 // Returns HANDLE_NONE if the call has ended, or HANDLE_BUSY if a writer holds the entry.

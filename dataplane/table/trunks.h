@@ -1,34 +1,37 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Trunks, the encrypted links to other relays (docs/protocol/native.md, first byte 8): keys, replay
-// windows, and where each one leads.
+// The table of trunks, the encrypted links to other relays (docs/protocol/native.md, first byte 8).
+// It holds their keys, replay windows and remote addresses. A frame is one encrypted datagram of a
+// trunk. A trunk's slot is its position in the table, and its generation changes with each reuse of
+// the slot. There are two lookups, to receive and to send:
 //
-//    frame's index -> bucket of indexes -> receive key: schedule, 16 windows
-//    relay's id    -> relay_ids.h       -> slot -> the worker's own line: send key, number, place
+//    index in a frame -> hash table `indexes` -> receive key and its 16 replay windows
+//    relay's id       -> relay_ids.h -> slot -> the worker's struct trunk_line (send key, address)
 //
-// A trunk has room for two sets of keys, a set being one to receive and one to send. A handshake
-// while traffic runs fills the other set:
+// A trunk has two sets of keys, each with a receive key and a send key. A new handshake fills the
+// unused set while traffic runs. A set passes through these states:
 //
 //    FREE -> WAITING   installed by the handshake's initiator: it receives, and sends nothing yet
-//         -> USED      one at most: a frame has come under it, or the far relay began
+//         -> USED      the one current set: a frame has used it, or the other relay initiated it
 //         -> OLD       another set is used: it receives for 30 s more
 //         -> RETIRING  no index leads to it any more, but workers may still be in their bursts
 //         -> FREE      wiped
 //
-// Concurrency. Main alone makes and changes trunks. Workers never read `struct trunk` while packets
-// flow. After a change main sends each worker a command (COMMAND_TRUNK), and the worker copies the
-// change into its own line between two bursts (trunks_adopt). When all have done so, no worker uses
-// the old state, and main wipes it (trunks_settled). Until then it changes nothing else of this
-// trunk. Keys and windows to receive are shared: a worker finds them by one atomic word that main
-// sets after the key is whole, and unsets before it retires.
+// Concurrency. Only the main lcore ("main") makes and changes trunks. Workers never read `struct
+// trunk` while packets flow. After a change main sends each worker a command (COMMAND_TRUNK), and
+// the worker copies the change into its own struct trunk_line between two bursts (trunks_adopt).
+// When all have done so, no worker uses the old state, and main wipes it (trunks_settled). Until
+// then it changes nothing else of this trunk. The workers share the receive keys and replay
+// windows. They find a key by one atomic word. Main sets that word after the key is complete, and
+// clears it before it retires the key.
 //
-// Transit. If a far relay is reachable only through a third relay, its trunk's `remote` names the
-// trunk to the third relay (NET_TRUNK, struct api_trunk_place). Its frames travel inside that
-// trunk's frames, and the third relay forwards them unchanged. The inner trunk has its own payload
-// size and frame numbers.
+// Transit. If the other relay is reachable only through a third relay, the trunk's frames travel
+// inside the frames of the trunk to the third relay. The third relay forwards them unchanged. The
+// inner trunk's `remote` then names the outer trunk (family NET_TRUNK, struct api_trunk_place). The
+// inner trunk has its own payload size and frame numbers.
 //
-// Budget. A token bucket of one second limits the bytes of data and transit from a trunk. A new
-// trunk begins with a 64th of the bucket. So a relay gains nothing by reconnecting, and a closed
-// trunk needs no state.
+// Rate limit. A token bucket of one second limits the bytes that a trunk brings, both for our
+// clients and for other relays. A new trunk's bucket is only 1/64 full. So a relay gains nothing by
+// reconnecting, and a closed trunk needs no state.
 //
 // Numbers. Each worker numbers its frames in its own sequence (lane), and continues under new keys.
 // So no number repeats under one key. Main remembers keyed hashes of the last keys that were
@@ -55,7 +58,7 @@ enum {
 	TRUNKS_RETIRED = 4096,   // how many retired keys are remembered, to refuse their reuse
 	TRUNK_OLD_MS = 30000,    // how long a replaced receive key keeps working
 	TRUNK_KEYS_MS = 3600000, // the longest lifetime of a set of keys
-	TRUNK_FIRST_PART = 64,   // a new trunk's token bucket starts with 1/n of trunk_bytes
+	TRUNK_FIRST_PART = 64,   // a new trunk's token bucket starts 1/n full
 };
 
 // One receive key of a trunk and its replay windows, shared by all workers. Main fills the struct
@@ -75,7 +78,8 @@ struct trunk_line {
 	const struct gcm_key_data *key; // the send key; NULL: nothing can be sent
 	uint32_t index;    // sent in each frame, so that the other relay finds its receive key
 	uint32_t deadline; // tick at which the send key expires
-	// The other relay's IP address; with NET_TRUNK, a struct api_trunk_place.
+	// The other relay's IP address. If `family` is NET_TRUNK, it names the trunk to a third
+	// relay that forwards the frames (struct api_trunk_place).
 	uint8_t remote[16];
 	uint16_t remote_port, source_port;
 	uint8_t server, family;
@@ -84,19 +88,21 @@ struct trunk_line {
 	uint16_t generation; // the trunk's generation; 0: the slot holds no trunk
 	uint16_t room;
 	uint8_t flags; // API_TRUNK_*
-	// Only workers with an id below this number send frames. The others hand their packets
-	// over.
+	// Only workers with an id below this number send frames. The other workers hand their
+	// packets to one of them.
 	uint8_t lanes;
 	uint8_t reserved[6];
 	// The second cache line serves both sending and receiving.
 	uint8_t id[TRUNK_ID_SIZE];
-	// Frames and their payload.
+	// Counters of the frames that were sent and received, and of their payload bytes.
 	uint64_t sent_packets, sent_bytes, received_packets, received_bytes;
 	uint32_t heard_tick; // tick of the last received frame; 0: none yet
-	// Bytes charged to the rate limit trunk_bytes, and the tick of the last refill. `spent` is
-	// UINT32_MAX for a new trunk.
+	// The token bucket for the traffic from this trunk. `spent` is the bytes that are missing
+	// from a full bucket, or UINT32_MAX for a new trunk. `spent_tick` is the last refill.
 	uint32_t spent, spent_tick;
-	uint32_t used_tick; // tick of the last data of clients or other relays, in or out; 0: none
+	// The tick at which the trunk last carried data of clients or of other relays, in either
+	// direction. 0: never.
+	uint32_t used_tick;
 };
 static_assert(sizeof(struct trunk_line) == 128, "two cache lines");
 
@@ -131,8 +137,8 @@ struct trunk {
 	struct trunk_set sets[TRUNK_SETS];
 };
 
-// One worker's token bucket for the traffic that it forwards between other relays (transit): the
-// bytes spent, and the tick of the last refill.
+// One worker's token bucket for the traffic that it forwards between other relays (transit).
+// `bytes` are missing from a full bucket, and `tick` is the time of the last refill.
 struct trunk_transit_spent {
 	uint32_t bytes, tick;
 };
@@ -144,13 +150,14 @@ struct trunks {
 	struct trunk_receive *receive; // receive keys, at [slot * TRUNK_SETS + set]
 	struct gcm_key_data *send;     // send keys, at [slot * TRUNK_SETS + set]
 	struct trunk_line *lines; // each worker's state of each trunk, at [worker * count + slot]
-	// A hash table that finds a frame's receive key. Each word is: the frame's index << 32 |
-	// (position in `receive` + 1).
+	// A hash table that finds a frame's receive key. The upper 32 bits of a word are the index
+	// that frames carry. The lower 32 bits are the key's position in `receive` + 1.
 	_Atomic uint64_t *indexes;
 	uint32_t index_mask; // number of buckets in `indexes`, minus 1
 	struct relay_ids ids;
 	struct relay_ways ways;
-	// Rate limits of forwarded traffic; each worker writes its own (trunks_transit).
+	// Token buckets for the traffic that is forwarded between other relays. Each worker writes
+	// only its own buckets, which trunks_transit finds.
 	struct trunk_transit_spent *transit;
 	// Only the main lcore uses the remaining members.
 	uint32_t live;
@@ -167,9 +174,9 @@ static inline struct trunk_line *trunks_line(
 	return &trunks->lines[(size_t)worker * trunks->count + slot];
 }
 
-// Returns how many elements of trunks->transit belong to one worker, padded to whole cache lines. A
-// worker has one token bucket for each outgoing trunk. A last bucket serves all relays that are not
-// in trunks->ways.
+// Returns how many token buckets for forwarded traffic (trunks->transit) each worker has, rounded
+// up to whole cache lines. A worker has one bucket for each outgoing trunk. One more bucket is
+// shared by all destinations for which the control plane has set no route.
 static inline size_t trunks_transit_stride(const struct trunks *trunks)
 {
 	return (trunks->count + 8u) & ~7u;
@@ -193,8 +200,8 @@ static inline struct trunk_receive *trunks_receive(const struct trunks *trunks, 
 	return NULL;
 }
 
-// Returns the slot of the trunk to the relay `id`, or API_TRUNK_NEW if there is none. The worker's
-// struct trunk_line for that slot may have no key yet.
+// Returns the slot of the trunk to the relay `id`, or API_TRUNK_NEW if there is none. The worker
+// may not have a send key for that trunk yet.
 static inline uint32_t trunks_find(
 	const struct trunks *trunks, unsigned worker, const uint8_t id[static TRUNK_ID_SIZE])
 {
@@ -226,15 +233,15 @@ static inline uint32_t trunks_slot(const struct trunks *trunks, const struct tru
 	return (uint32_t)(trunk - trunks->trunks);
 }
 
-// Creates or changes a trunk (API_TRUNK_SET). The caller has checked the addresses. Returns a
-// result that struct api_trunk_set lists, or -EAGAIN while the trunk's last change is not settled.
-// Sets *changed to a trunk for which all workers must call trunks_adopt, or to NULL. Check *changed
-// even after -EAGAIN.
+// Creates or changes a trunk (API_TRUNK_SET). The caller has checked the addresses. `server` is the
+// index of the listen address. The comment of struct api_trunk_set lists the results. Also returns
+// -EAGAIN until all workers have adopted the trunk's previous change. Sets *changed to a trunk for
+// which all workers must now call trunks_adopt, or to NULL. Check *changed even after -EAGAIN.
 int trunks_set(struct trunks *trunks, const struct api_trunk_set *set, unsigned server,
 	uint64_t now, struct api_trunk_name *out, struct trunk **changed);
 // The following functions change a trunk: trunks_move gives it another remote address, and
-// trunks_end ends it. Call them and trunks_age only while the trunk has no pending change.
-// Afterwards, all workers must call trunks_adopt.
+// trunks_end ends it. Call them and trunks_age only after all workers have adopted the trunk's
+// previous change. Afterwards, all workers must call trunks_adopt.
 void trunks_move(struct trunk *trunk, unsigned server, const struct net_endpoint *remote);
 void trunks_end(struct trunks *trunks, struct trunk *trunk);
 // Rotates a trunk's keys: switches to a new set once a frame has arrived under it, and retires an

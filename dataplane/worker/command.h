@@ -4,6 +4,9 @@
 // fills it and submits it. The worker executes the commands in order, and returns the slots in the
 // same order. Main reads the result and releases the slot, which wipes it. Each ring can hold all
 // slots, so it is never full.
+//
+// The API_* names are requests of the control plane (api/messages.h). A trunk is an encrypted link
+// to another relay. relay-front is the daemon that serves TCP clients.
 #pragma once
 
 #include <stdbool.h>
@@ -26,20 +29,28 @@ enum {
 };
 
 enum command_kind {
-	COMMAND_INSTALL = 1, // executes a request from API_ALLOCATION_INSTALL to API_CHANNEL_BIND
-	COMMAND_SEND,        // sends a datagram (API_PACKET_SEND)
-	// Lists the live allocations from `position` on in command_lane.snapshot. The result is the
-	// number of items.
+	// Changes a TURN allocation, permission or channel (API_ALLOCATION_INSTALL to
+	// API_CHANNEL_BIND).
+	COMMAND_INSTALL = 1,
+	COMMAND_SEND, // sends a datagram (API_PACKET_SEND)
+	// Writes a list of the live allocations to the buffer command_lane.snapshot, starting at
+	// command.position. The result is the number of items.
 	COMMAND_SNAPSHOT,
-	COMMAND_END_ALL,    // ends allocations from `position` on; result -EAGAIN: more remain
-	COMMAND_SETTINGS,   // switches to new settings; payload: struct command_settings
-	COMMAND_DELIVER,    // executes API_NATIVE_DELIVER; result: the number of devices
-	COMMAND_TRUNK,      // adopts a trunk's change; payload: struct command_trunk; id: its slot
+	COMMAND_END_ALL,  // ends allocations from `position` on; result -EAGAIN: more remain
+	COMMAND_SETTINGS, // switches to new settings; payload: struct command_settings
+	// Sends a datagram to each device of one client of the native protocol
+	// (API_NATIVE_DELIVER). The result is the number of devices.
+	COMMAND_DELIVER,
+	// Copies a trunk's change into the worker's state. The payload is a struct command_trunk,
+	// and `id` is the trunk's index (slot) in the table of trunks.
+	COMMAND_TRUNK,
 	COMMAND_TRUNK_SEND, // sends a message to another relay (API_TRUNK_SEND)
 	// Attaches or detaches a relay-front. The payload is a struct command_front, and `id` is
 	// the front's index. The result -EAGAIN means that work remains.
 	COMMAND_FRONT,
-	COMMAND_REVOKE, // payload: struct command_revoke; result -EAGAIN: work remains
+	// Ends permissions and channels to forbidden peers. The payload is a struct command_revoke.
+	// The result -EAGAIN means that work remains.
+	COMMAND_REVOKE,
 };
 
 // Tells a worker to end the permissions and channels whose peers `lists` forbids. If `lists` is
@@ -52,9 +63,9 @@ struct command_settings {
 	const struct worker_settings *settings;
 };
 
-// Tells a worker to attach a relay-front process. `fronts` is an array that is indexed by the
-// worker's number. If it is NULL, the worker detaches the front, and ends the allocations of the
-// front's clients.
+// Tells a worker to attach a relay-front process. `fronts` has each worker's rings to that process,
+// indexed by the worker's number. If `fronts` is NULL, the worker detaches the front, and ends the
+// allocations of the front's clients.
 struct command_front {
 	struct worker_front *fronts;
 };
@@ -72,7 +83,8 @@ struct command {
 	uint32_t size;       // bytes of payload
 	uint64_t connection; // serial number of the API connection that gets the answer; 0: none
 	int32_t result;
-	uint32_t position; // where a command that works in steps, such as a snapshot, continues
+	// The position at which a command in several steps, such as a snapshot, continues.
+	uint32_t position;
 	uint16_t worker;
 	_Alignas(8) uint8_t payload[COMMAND_PAYLOAD_MAX];
 };
@@ -83,8 +95,8 @@ struct command_lane {
 	struct command *slots;
 	struct command *free[COMMAND_SLOTS]; // stack of unused slots; only main uses it
 	unsigned free_count;                 // number of slots in `free`; only main uses it
-	// The output buffer of COMMAND_SNAPSHOT. One command owns it from command_take_snapshot to
-	// command_release. The worker fills it, and then main uses it.
+	// The buffer in which COMMAND_SNAPSHOT lists allocations. One command owns it from
+	// command_take_snapshot to command_release. The worker fills it, and then main uses it.
 	struct api_snapshot_item *snapshot;
 	bool snapshot_taken; // a command owns `snapshot`; only main uses this flag
 };
@@ -95,8 +107,8 @@ void command_lane_free(struct command_lane *lane);
 
 // Returns an empty slot, or NULL while all are in use. Main lcore.
 struct command *command_take(struct command_lane *lane);
-// Returns an empty slot for COMMAND_SNAPSHOT. Also returns NULL while this worker runs another
-// snapshot.
+// Returns an empty slot for COMMAND_SNAPSHOT. Returns NULL while all slots are in use, or while the
+// worker runs another snapshot.
 struct command *command_take_snapshot(struct command_lane *lane);
 void command_submit(struct command_lane *lane, struct command *command);
 // Returns the next command that the worker has executed, or NULL. The main lcore then releases the

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A worker's end of the rings to relay-front, which serves clients by TCP (api/front.h). The worker
-// puts a datagram's headers before each message from such a client, and runs the stages. It strips
-// the headers from packets to such a client. Main makes struct worker_front, and attaches and
-// detaches it by a command. The functions run on the worker's lcore.
+// A worker's end of the shared-memory rings to relay-front (the "front"), the daemon that serves
+// TCP clients (api/front.h). The worker puts packet headers before each message from such a client.
+// The message then passes the stages (the steps of the packet path) as a UDP datagram does. The
+// worker strips the headers from packets to such a client. The main lcore makes struct
+// worker_front, and attaches and detaches it by a command. The functions run on the worker's lcore.
 #pragma once
 
 #include "dataplane/api/front.h"
@@ -19,12 +20,12 @@ enum {
 	// A datagram of this size fits every link. Larger ones get buffers of their own, and may be
 	// fragmented (stage/fragment.h).
 	FRONT_USUAL = 1280 - 48,
-	// Bytes of the ring that are reserved for answers to requests, because a TCP client does
-	// not retransmit a request.
+	// Bytes of the ring to the front that are reserved for answers to requests. An answer must
+	// not be dropped, because a TCP client does not retransmit its request.
 	FRONT_RESERVE = FRONT_RING / 8,
-	// Once the ring holds FRONT_CONTENDED bytes, one client gets at most a sixteenth of the new
-	// bytes. So a flooded client does not harm the others. A hash assigns each client to one of
-	// FRONT_BUCKETS counters.
+	// Once the ring to the front holds FRONT_CONTENDED bytes, one client gets at most a
+	// sixteenth of the bytes that are added. So a flood towards one client does not harm the
+	// others. A hash assigns each client to one of FRONT_BUCKETS byte counters.
 	FRONT_CONTENDED = FRONT_RING / 2,
 	FRONT_SHARE = FRONT_RING / 16,
 	FRONT_BUCKETS = 1024,
@@ -40,13 +41,19 @@ struct front_lane { // the rings to one thread of relay-front
 };
 
 struct worker_front {
-	// Base of the transport numbers of this front's clients (struct front_welcome).
+	// The first of this front's transport numbers (api/ways.h). The following numbers identify
+	// the front's TCP ports.
 	uint8_t ways;
 	int wake, wake_end; // read and write end of the pipe by which the front wakes the worker
 	struct rte_mempool *large; // buffers for large datagrams; NULL: none
-	_Atomic bool large_used;   // `large` needs wiping; the worker sets it, and main clears it
-	uint64_t key; // hash key for front_thread(); main writes it before it adds a second thread
-	// Elements of `lanes` in use; main writes it, and the worker reads it.
+	// The buffers of `large` may hold old packet data, and must be wiped. The worker sets this
+	// flag, and the main lcore clears it.
+	_Atomic bool large_used;
+	// The key of the hash that assigns clients to the front's threads (front_thread). The main
+	// lcore writes it before it adds a second thread.
+	uint64_t key;
+	// The number of the front's threads, each with one element of `lanes`. The main lcore
+	// writes it, and the worker reads it.
 	_Atomic uint32_t threads;
 	struct front_lane lanes[FRONT_THREADS_MAX];
 };
@@ -57,12 +64,12 @@ unsigned front_receive(struct worker *worker, struct worker_front *front, uint64
 // Returns true if a message of the front waits.
 bool front_has_messages(const struct worker_front *front);
 // These two functions tell relay-front that the worker sleeps, or is awake again. `rung` is true if
-// the pipe front->wake was readable.
+// the front has woken the worker through the pipe front->wake.
 void front_mark_worker_asleep(struct worker_front *front);
 void front_mark_worker_awake(struct worker_front *front, bool rung);
 
-// Passes frames for TCP clients to relay-front. `port` is the front's pseudo port (PORT_FRONT).
-// `front` is NULL if no front is connected.
+// Passes frames for TCP clients to relay-front. `port` is not a DPDK port: it is PORT_FRONT plus
+// the number of the clients' transport (api/ways.h). `front` is NULL if no front is connected.
 void front_transmit(struct worker *worker, struct worker_front *front, struct rte_mbuf **mbufs,
 	unsigned count, uint16_t port);
 // Wakes relay-front if the worker has queued new messages for it. Call it at the end of each turn

@@ -4,8 +4,8 @@
 //
 // The producer collects the packets for the other worker, and enqueues them a burst at a time.
 // While the ring is less than half full, any flow may use it. Above that, a flow may hold at most
-// 1/16 of the ring. So eight flows at full speed fill one half, and the other half remains for the
-// rest.
+// 1/16 of the ring. So eight flows at full speed fill one half, and the other half remains for all
+// other flows.
 //
 // A hash with a random multiplier assigns each flow to one of HANDOFF_BUCKETS buckets. Flows in one
 // bucket share their limit. The count of a bucket's packets in the ring is exact. The producer
@@ -29,7 +29,7 @@ enum {
 	HANDOFF_RING = 1024,
 	// Size of `bucket_of`: enough for a full ring and one more burst.
 	HANDOFF_NOTED = 2 * HANDOFF_RING,
-	// With more packets in the ring, HANDOFF_SHARE limits each flow.
+	// Once the ring holds more packets than this, a flow may hold only HANDOFF_SHARE of them.
 	HANDOFF_CONTENDED = HANDOFF_RING / 2,
 	HANDOFF_SHARE = HANDOFF_RING / 16,
 	HANDOFF_BUCKET_BITS = 10,
@@ -55,7 +55,8 @@ struct handoff_result {
 	unsigned sent, full, unfair;
 };
 
-// Creates a hand-off, or returns NULL without memory. The caller sets `bell`.
+// Creates the ring to one other worker, or returns NULL without memory. The caller then sets
+// `bell`, which wakes that worker.
 struct handoff *handoff_create(void);
 // Frees the hand-off and every mbuf still in the ring.
 void handoff_free(struct handoff *handoff);
@@ -68,6 +69,7 @@ static inline bool handoff_add(struct handoff *handoff, struct rte_mbuf *mbuf, u
 	return ++handoff->count == BURST_MAX;
 }
 
-// Enqueues the batch, and empties it. Until the next handoff_add, waiting[] holds the packets in
-// the order that struct handoff_result describes.
+// Enqueues the collected packets, and empties the batch. Until the next handoff_add,
+// handoff->waiting still lists them: first those that were enqueued, then those that the caller
+// must drop. *result has the counts.
 void handoff_flush(struct handoff *handoff, struct handoff_result *result);

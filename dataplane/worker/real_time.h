@@ -5,9 +5,9 @@
 // relays on two cores run five times slower with it.
 //
 // A real-time thread can also starve other threads. So a worker keeps the policy only while it
-// sleeps for at least a quarter of the time. Other threads wait for one window at most, and the
-// kernel's real-time limit is never reached. A worker that polls, or is too busy to sleep, has the
-// normal policy.
+// sleeps for at least a quarter of the time. That share is measured over windows of 4 ms. So other
+// threads wait for one window at most, and the kernel's real-time limit is never reached. A worker
+// that polls, or is too busy to sleep, has the normal policy.
 //
 // Times are in TSC cycles. Only the worker itself calls these functions.
 #pragma once
@@ -28,14 +28,14 @@ struct real_time {
 	uint64_t begin, rested; // start of the current window, and the time slept in it
 };
 
-// Notes the thread's scheduling policy when the worker starts. If something else has already set a
-// policy, the worker never changes it.
+// Notes the thread's scheduling policy when the worker starts. If the thread already has a policy
+// other than the normal one, the worker never changes it.
 void real_time_begin(struct real_time *real_time);
 // Ends a measuring window. Switches the real-time policy on if the worker has slept long enough in
 // the window, and off otherwise.
 void real_time_judge(struct real_time *real_time, uint64_t now);
 
-// Calls real_time_judge if the window is over. Call it once a turn.
+// Calls real_time_judge if the window is over. Call it in each turn of the worker's loop.
 static inline void real_time_poll(struct real_time *real_time, uint64_t now)
 {
 	if (now - real_time->begin >= real_time->window)

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The I/O state of one worker: the queues that it polls, its transmit buffers, and its rings. The
-// rings connect it to the other workers and to the main lcore. Each ring has one producer and one
-// consumer, which the ring's comment names.
+// The I/O state ("machine") of one worker: the queues that it polls, its transmit buffers, and its
+// rings. The rings connect it to the other workers and to the main lcore ("main"). Each ring has
+// one producer and one consumer, which the ring's comment names.
 //
-//    worker A --handed_out[B]--> worker B            frames of B's mappings, frames for B's queues
+//    worker A --handed_out[B]--> worker B            frames that B must relay or transmit
 //    worker   --punts----------> main                STUN messages for the control plane
-//    worker   --kernel---------> itself              frames for an exception TAP (taps.h)
-//    worker   --events---------> main                expiries, wanted neighbours
-//    main     --from_main------> worker              datagrams of the kernel's door
-//    worker   <--front--> relay-front            datagrams of clients by TCP (front.h)
+//    worker   --kernel---------> itself              frames for the kernel, by a TAP (taps.h)
+//    worker   --events---------> main                expiries, requests to resolve MAC addresses
+//    main     --from_main------> worker              datagrams from the kernel's slow path
+//    worker   <--fronts--------> relay-front         messages of TCP clients (front.h)
 //    main     <-lane.to_main, lane.to_worker-> worker commands (command.h)
 #pragma once
 
@@ -45,7 +45,7 @@ struct machine_queue {
 	bool vlan_reported;  // the driver strips VLAN tags: put them back into the frame
 	bool memif;          // a memif queue whose packets are prefetched (port/memif_ring.h)
 	uint8_t full_bursts; // consecutive polls that returned a full burst, up to BACKLOG_BURSTS
-	uint16_t sends_to;   // the port by which this queue's last packets have left
+	uint16_t sends_to;   // the egress port of the last packets from this queue
 	struct wake wake;
 	struct packet_ring packet_ring; // the rings of an AF_PACKET socket; unused otherwise
 };
@@ -53,7 +53,7 @@ struct machine_queue {
 struct machine_transmit {
 	bool own; // this worker transmits on `queue`; if false, the worker `owner` transmits for it
 	bool memif, xdp;
-	bool keeps; // the driver keeps buffers after it has sent them, as on a pci port
+	bool keeps; // the driver frees sent mbufs only later, as on a PCI device
 	uint16_t queue;
 	uint16_t owner;
 	uint16_t count;
@@ -97,7 +97,8 @@ struct worker_machine {
 // Allocates a worker's I/O state and its rings. server/queues.c adds the rings between workers
 // later. Returns NULL if out of memory.
 struct worker_machine *machine_create(struct doorbell *main, const _Atomic bool *stop);
-// Frees every mbuf in the rings that this worker or main consumes. No worker may be running.
+// Frees every mbuf that still waits in this worker's rings for the worker or for the main lcore. No
+// worker may be running.
 void machine_drain(struct worker_machine *machine);
 // Frees the machine and every mbuf still in its rings.
 void machine_free(struct worker_machine *machine);

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Contact cards as JSON objects. Each function returns a new reference.
+// Converts contact cards (a user's public keys and relays) to JSON objects. Each function returns a
+// new Jansson reference, which the caller releases.
 #pragma once
 
 #include "endpoint/account/contacts.h"

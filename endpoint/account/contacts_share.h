@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Keeps contacts, blocks and privacy settings equal on the user's devices (docs/users/accounts.md).
 //
-// An item holds all stored facts about one key. Its version vector lets a device tell a later
-// change from a concurrent change. Functions return 0, or a negative errno and a reason.
+// The devices exchange items. An item holds all stored facts about one person's key, such as the
+// name and a block. Its version vector lets a device tell a later change from a concurrent change.
+// Functions return 0, or a negative errno and a reason.
 #pragma once
 
 #include "endpoint/account/contacts.h"
@@ -12,17 +13,19 @@ enum { CONTACTS_SHARE_MAX = 12000 }; // bytes of a batch of items
 struct contacts_sharing {
 	uint32_t device; // names this device in version vectors
 	uint32_t now;
-	// Number of the current period of repetition (news_round). In each new period, recent
-	// changes, blocks and settings are sent again.
+	// Number of the current resend period (from news_round in client/news.h). Once in each
+	// period, recent changes, blocks and settings are sent again.
 	uint32_t round;
 	size_t most; // size limit of a batch in bytes, 4,096 to CONTACTS_SHARE_MAX
-	// Sends a batch of items to the user's other devices. If is_last is true, it also makes all
-	// batches so far durable. Returns false on a failure.
+	// Sends a batch of items to the user's other devices. `is_last` is true for the last batch.
+	// The callback must then store all batches so that they survive a crash. Returns false on a
+	// failure.
 	bool (*send)(void *context, const uint8_t *items, size_t size, bool is_last);
 	void *context;
 };
 
-// Returns true if contacts_share has work to do. round: as in struct contacts_sharing.
+// Returns true if contacts_share has something to send. `round` is the number of the current resend
+// period, as in struct contacts_sharing.
 bool contacts_share_is_due(const struct contacts *book, uint32_t round);
 // Sends changes of the contacts to the user's other devices. Calls sharing->send with at least one
 // batch of items, and then marks the items as sent. Returns -ECANCELED if `send` has failed.

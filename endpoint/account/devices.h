@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The devices of an identity, and the code with which a new device asks to join. Each device except
-// the first is a "further" device. docs/protocol/client-formats.md has the formats. Any thread.
+// The devices that share one user's identity, and the join code: the text with which a new device
+// asks to be added. One device is the "first" device, which keeps the list of the others. The
+// others are "further" devices. docs/protocol/client-formats.md has the formats. Any thread.
 #pragma once
 
 #include "endpoint/contact.h"
@@ -20,11 +21,11 @@ struct device_list {
 
 // A device's stored view of the identity's devices. All zeros mean that there is no other device.
 struct devices {
-	uint32_t term; // counter that rises whenever a device is removed, even the first device
+	uint32_t term; // rises with each removal of a device, including the first device
 	struct device_list others; // the further devices; filled only on the first device
 	bool is_further; // this device has joined the identity, and is not its first device
-	// A further device's private key. The device uses it for its letter queue, its prekeys and
-	// its push subscription.
+	// A further device's private key. The device uses it at relays for its queue of offline
+	// messages, its prekeys (one-time public keys for senders) and its push subscription.
 	uint8_t seed[ENDPOINT_KEY_SIZE];
 };
 
@@ -51,12 +52,14 @@ void device_key(const uint8_t seed[ENDPOINT_KEY_SIZE], uint8_t out[ENDPOINT_KEY_
 const char *device_id(const uint8_t key[ENDPOINT_KEY_SIZE], char text[DEVICE_ID_SIZE]);
 
 struct device_code {
-	// The new device's temporary identity key, which signs its prekeys until it has joined.
+	// The new device's temporary identity key. Until the device has joined, this key signs the
+	// one-time keys (prekeys) with which others encrypt messages to it.
 	uint8_t identity[ENDPOINT_KEY_SIZE];
 	uint8_t key[ENDPOINT_KEY_SIZE];
 };
 
-// Writes a join code as text. owner: the identity key that the device asks to join.
+// Writes a join code as text. `owner` is the public key of the identity that the device asks to
+// join.
 void device_code_format(const struct device_code *code, const uint8_t owner[ENDPOINT_KEY_SIZE],
 	char text[DEVICE_CODE_SIZE]);
 // Parses a join code. Returns NULL, or an error message. Skips spaces, line breaks and a BOM.

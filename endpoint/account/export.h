@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// An encrypted copy of the identity, the signing key, the contacts, the names and the rooms. It has
-// no prekeys and no messages. docs/protocol/client-formats.md has the format.
+// An export is an encrypted backup of the user's account. It has the identity, the account's
+// signing key, the contacts, the @names and the rooms (group calls). It has no messages, and none
+// of the one-time keys (prekeys) that decrypt them. docs/protocol/client-formats.md has the format.
 #pragma once
 
 #include "endpoint/account/record.h"
@@ -12,7 +13,7 @@ enum { EXPORT_CODE_SIZE = 72 }; // eight groups of eight hexadecimal digits
 
 char *export_code_format(const uint8_t code[static 32], char text[static EXPORT_CODE_SIZE]);
 // Parses a recovery code, the secret that decrypts an export. Never fails: malformed text gives a
-// random code, which matches no export and no signature.
+// random code, so each later use of the code fails.
 void export_code_parse(const char *text, uint8_t code[static 32]);
 // Derives from the recovery code the key that encrypts exports. The key does not reveal the code.
 void export_key(const uint8_t code[static 32], uint8_t key[static 32]);
@@ -21,11 +22,11 @@ void export_key(const uint8_t code[static 32], uint8_t key[static 32]);
 // Encrypts a copy of the account under `key`. The caller frees *text.
 int export_make(
 	const struct br_storage *storage, const uint8_t *key, char **text, struct reason *why);
-// Decrypts an export with the recovery code, and stores its records. -EEXIST: the storage has an
-// identity; -EINVAL: the code or the text is wrong.
+// Decrypts an export with the recovery code, and writes its contents to the storage. -EEXIST: the
+// storage has an identity; -EINVAL: the code or the text is wrong.
 int export_restore(
 	const struct br_storage *storage, const char *code, const char *text, struct reason *why);
-// Stores the identity and the other records that an export contains. `plain` is the decrypted
-// export.
+// Writes the contents of an export, such as the identity and the contacts, to the storage. `plain`
+// is the decrypted export.
 int export_install(
 	const struct br_storage *storage, const uint8_t *plain, size_t size, struct reason *why);

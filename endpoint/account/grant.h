@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A grant is the data that a new device needs: the identity, the contacts and their marks
-// (marks.h). The identity's first device sends the grant to the new device in letters of kind 'd'.
-// A large grant travels as a file. docs/protocol/client-formats.md has the format.
+// A grant is the data that a user's new device needs: the identity, the contacts, and flags such as
+// blocks (marks.h). The user's first device sends the grant in parts, as letters of kind 'd'. A
+// letter is an encrypted message that a relay stores for an offline device. A grant that is too
+// large for letters travels as a file. docs/protocol/client-formats.md has the format.
 #pragma once
 
 #include "endpoint/account/identity.h"
@@ -10,7 +11,9 @@ enum {
 	GRANT_HASH_SIZE = 16,
 	GRANT_PIECE = 14336,
 	GRANT_PART_MAX = GRANT_HASH_SIZE + 4 + GRANT_PIECE,
-	GRANT_PARTS_MAX = 60, // a relay accepts this many large letters per sender and hour
+	// The most parts of a grant. A relay accepts this many large letters from one sender in an
+	// hour.
+	GRANT_PARTS_MAX = 60,
 	GRANT_LETTERS_MAX = GRANT_PARTS_MAX * GRANT_PIECE,
 	GRANT_MAX = 320 << 20, // bytes; more than the largest contacts book and its marks need
 };
@@ -27,11 +30,12 @@ int grant_make(struct grant *out, const struct identity *identity, char error[RE
 size_t grant_part(const struct grant *grant, unsigned number, uint8_t out[static GRANT_PART_MAX]);
 void grant_free(struct grant *grant);
 
-// Stores one part of a grant on a joining device. The last part replaces the device's identity and
-// contacts. Ignores a part with a wrong size or offset. Returns 0, or an error of the storage.
+// Stores one part of a grant on the new device. After the last part, the grant replaces the
+// device's identity and contacts. Ignores a part with a wrong size or offset. Returns 0, or an
+// error of the storage.
 int grant_store_part(
 	struct identity *identity, const uint8_t *part, size_t size, char error[RECORD_ERROR_SIZE]);
-// Replaces a joining device's identity and contacts from a whole grant. Returns as grant_store_part
-// does.
+// Replaces the new device's identity and contacts by those in a whole grant. Returns 0, or an error
+// of the storage.
 int grant_install(
 	struct identity *identity, const struct grant *grant, char error[RECORD_ERROR_SIZE]);

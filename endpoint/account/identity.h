@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The identity file: the namespace id, the seeds of the identity key and the delivery key, and the
-// user's relays. The file is text, and is created at first use. Only its owner can read it, and
-// writes are atomic.
+// The identity file holds the user's private keys ("seeds") and relays. The identity key identifies
+// the user. The user's addresses at relays are derived from the delivery key and the namespace id.
+// The contact card is the public part of all this.
+//
+// The file is the record "identity" of the client's storage. It is text, and is created at first
+// use. Only its owner can read it, and writes are atomic.
 //
 //     version = 2
 //     namespace = ...            32 bytes, base64url
@@ -11,11 +14,11 @@
 //     relay-key = ...
 //     second-relay = HOST:PORT   up to four addresses of the second relay
 //     second-relay-key = ...
-//     device = ...               on the first device: the key of a further one; up to seven
-//     device-seed = ...          on a further device: its own private key
+//     device = ...               on the user's first device: another device's key; up to seven
+//     device-seed = ...          on any other device: its own private key
 //     device-term = N            rises with each removal of a device
-//     joins = ...                the identity key that this device waits for; its seeds are
-//                                temporary
+//     joins = ...                the identity key of the user that this device asks to join; until
+//                                then, the seeds above are temporary
 //
 // A file of version 1 has no version line, and only the delivery seed. The first read of such a
 // file adds an identity seed, and rewrites the file.
@@ -41,24 +44,28 @@ struct identity {
 	struct devices devices;
 	bool is_joining;
 	uint8_t joins[ENDPOINT_KEY_SIZE];
-	bool upgraded; // this read has converted a version 1 file, so the card has changed
+	// Loading has converted a file of version 1. That adds an identity key, so the user's
+	// contact card has changed.
+	bool upgraded;
 };
 
 // Reads the record "identity". If there is none, creates it and sets *made. Concurrent clients get
 // the same identity. Returns 0, or a negative errno and a message in `error`.
 int identity_load(struct identity *identity, const struct br_storage *storage, bool *made,
 	char error[IDENTITY_ERROR_SIZE]);
-// Works as identity_load, but refuses an identity whose application tag is not `app`. An `app` of 0
-// accepts any identity.
+// Works as identity_load, but refuses an identity that was made for another application. `app` is
+// the expected application tag, a number in the namespace id (contact/app.h). An `app` of 0 accepts
+// any identity.
 int identity_load_app(struct identity *identity, const struct br_storage *storage, uint64_t app,
 	bool *made, struct reason *why);
-// Reads the record "identity", even while the device is joining. Never creates an identity.
+// Reads the record "identity", even the temporary one of a device that waits to join another
+// identity. Never creates an identity.
 int identity_read(struct identity *identity, const struct br_storage *storage,
 	char error[IDENTITY_ERROR_SIZE]);
-// Prepares this device to join the identity in `card`: stores a temporary identity with the card's
-// relays. Returns 0 or a negative errno and a reason; -EEXIST: the storage holds another identity,
-// or contacts. Changes nothing and returns 0 if the stored identity is the card's, or has ever had
-// several devices.
+// Prepares this device to become another device of the user whose contact card is `card`. Stores a
+// temporary identity with the card's relays. Returns 0, or a negative errno and a reason. Returns
+// -EEXIST if the storage already holds another identity, or contacts. Changes nothing and returns 0
+// if the stored identity is that user's, or has ever had several devices.
 int identity_begin_joining(
 	const struct br_storage *storage, const struct endpoint_contact *card, struct reason *why);
 // Locks the file of a loaded identity, rereads it, calls `change`, and writes the result. On
@@ -66,8 +73,8 @@ int identity_begin_joining(
 int identity_change(struct identity *identity,
 	void (*change)(struct identity *identity, const void *context), const void *context,
 	char error[IDENTITY_ERROR_SIZE]);
-// Returns true if the stored identity and the card belong to different applications. Never creates
-// an identity.
+// Returns true if the stored identity and the contact card were made for different applications
+// (contact/app.h). Never creates an identity.
 bool identity_has_other_app(const struct br_storage *storage, const struct endpoint_contact *card);
 void identity_wipe(struct identity *identity);
 

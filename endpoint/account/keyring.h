@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The secret keys of the user's current and former cards. The keys are replaced when the user
-// removes a device (docs/users/accounts.md). The structs hold secrets, so their owners wipe them.
-// Pure functions.
+// The user's current and former sets of secret keys. Each set belongs to one version of the user's
+// contact card (public keys and relays). A "seed" is a private key. The keys are replaced when the
+// user removes a device (docs/users/accounts.md). The structs hold secrets, so their owners wipe
+// them. Pure functions.
 #pragma once
 
 #include "endpoint/account/identity.h"
@@ -25,8 +26,8 @@ void card_keys_write(const struct card_keys *keys, struct identity *identity);
 void card_keys_to_card(const struct card_keys *keys, struct endpoint_contact *card);
 // Returns true if these seeds are replacement keys from keyring_replace, and not the identity's
 // original keys. keyring_replace derives the delivery seed from the identity seed, and this
-// function checks that relation. So the record "identity" needs no flag, which older releases would
-// refuse.
+// function checks that relation. A flag in the identity file could tell the same, but older
+// releases would refuse such a file.
 bool card_keys_are_replacement(const uint8_t *identity_seed, const uint8_t *delivery_seed);
 
 void keyring_fields(struct native_fields *f, struct keyring *ring);

@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The record "names": the user's own names, and the identity key of each name that was looked up.
+// The file (storage record) "names", about user names that are registered at relays. It holds the
+// user's own names, and the identity key that each lookup of another name has found. The file is a
+// JSON object:
 //
 //     version   1
-//     own       {ADDRESS: {until: expiry, due: next check, card: hash of the card,
-//                          output: the VOPRF's output, proof, given, reclaim}}
+//     own       {ADDRESS: {until: expiry, due: next check, card: hash of the contact card,
+//                          output: the VOPRF's output, proof, given: offered to another user,
+//                          reclaim: claim the name back if it was stolen}}
 //     found     {ADDRESS: identity key}
-//     changes   {ADDRESS: time of the claim, or the negated time of the release}
-//     lost      {ADDRESS: when it was found to be given away or released}
+//     changes   {ADDRESS: when the user claimed the name, or minus the time of its release}
+//     lost      {ADDRESS: when the client noticed that the name was given away or released}
 //     told      hash of the names that were last sent to the user's other devices
 //
 // ADDRESS is a name such as @alice@HOST. Bytes are hexadecimal. Functions return 0, or a negative
@@ -21,12 +24,12 @@
 struct name_book {
 	const struct br_storage *storage;
 	json_t *all, *own, *found, *changes, *lost;
-	int lock; // from record_lock; -1: the book is open only for reading
+	int lock; // the file's lock, from record_lock; -1: the book is open only for reading
 	char error[RECORD_ERROR_SIZE];
 };
 
-// Reads the record "names". If `changes` is true, takes its lock first. A failure leaves nothing to
-// close.
+// Reads the record "names". If `changes` is true, first locks the record, so that the caller can
+// change it. After a failure, the caller need not close the book.
 int name_book_open(struct name_book *book, const struct br_storage *storage, bool changes);
 // Writes the record if it was opened for changes, and frees the book.
 int name_book_close(struct name_book *book);

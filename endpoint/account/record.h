@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Reads, writes and locks the named records of a client's storage (storage.h), through the
-// storage's callbacks. Each function that fails returns a negative errno, and writes a message that
-// names the record into `error`.
+// storage's callbacks. A record is a sequence of bytes under a name, such as a file. Each function
+// that fails returns a negative errno, and writes a message that names the record into `error`.
 #pragma once
 
 #include "endpoint/storage.h"
@@ -12,8 +12,8 @@
 enum { RECORD_ERROR_SIZE = 512 };
 
 // Tells whether a stored record may have changed. Returns false only if the record is certainly
-// unchanged since the last call with this name. `context` is the storage's context. `name` stays
-// valid as long as the storage.
+// unchanged since the last call with this name. `context` is the storage's context. The string
+// `name` lives as long as the storage, so the callback may keep the pointer.
 typedef bool record_changed_fn(void *context, const char *name);
 
 // Reads a record of up to `most` bytes, and appends a terminating 0. -ENOENT: no such record.

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The user's rooms (group calls): room cards, invitations, and the record "rooms".
+// The user's rooms (group calls): room cards, invitations, and the book of rooms in the file
+// (storage record) "rooms". A room card is the line of text that lets a person join a room. Each
+// room also has a room record: a list of entries that its owner has signed (room_record.h).
 // docs/protocol/client-formats.md has the formats.
 //
-// A room card has the format of a contact card, with another URI scheme. Its identity key is that
-// of the room's owner. Its namespace id is the room's secret seed, and its delivery key is that
-// seed's public key.
+// A room card has the format of a contact card (endpoint/contact.h), with another URI scheme. Its
+// field "identity key" holds the public key of the room's owner. Its "namespace id" holds the
+// room's secret key (seed), and its "delivery key" the matching public key.
 #pragma once
 
 #include "endpoint/account/contacts.h"
@@ -19,12 +21,13 @@ enum {
 	ROOM_INVITATION_SIZE = ROOM_INVITATION_ENTRIES / 3 * 4 + 64 + ROOM_CARD_SIZE,
 };
 
-// A stored room. If the user has stored one room under several names, only the first struct room
-// holds the entries of its record.
+// A stored room. If the user has stored one room under several names, each name has a struct room.
+// Only the first of them holds the owner's signed entries.
 struct room {
 	char name[CONTACTS_NAME_MAX + 1];
 	struct room_record record;
-	// Identifies the room's state that was last sent to the user's other devices.
+	// The room's version plus the number of the resend period, when the room was last sent to
+	// the user's other devices. If the sum changes, the room is sent again.
 	uint64_t shared;
 };
 
@@ -45,36 +48,38 @@ void room_card_make(struct endpoint_contact *out, const uint8_t owner[static END
 bool room_card_parse(const char *text, struct endpoint_contact *out);
 bool room_card_format(const struct endpoint_contact *room, char text[ROOM_CARD_SIZE]);
 
-// Writes the card of the room in `record` as text. The card names only the room's first relay, as
-// the record's entries give it.
+// Writes the card of the room in `record` as text. The card names only one relay: the room's first
+// relay according to the owner's signed entries.
 void room_card_of(const struct room_record *record, char text[ROOM_CARD_SIZE]);
 // Encodes serialized room entries (room_record_write) as one word of text: a prefix and base64.
 // Returns a pointer to the end of the word. `text` needs space for 4/3 of `size`, plus 16 bytes.
 char *room_text_write(char *text, const uint8_t *entries, size_t size);
 // Finds the word that room_text_write has written in `text`, and merges its entries into `record`.
-// verifies: as for room_record_read. Returns false if the word or an entry is invalid, and true if
-// the text has no such word.
+// If `verifies` is true, checks the entries' signatures. Returns false if the word or an entry is
+// invalid, and true if the text has no such word.
 bool room_text_read(struct room_record *record, const char *text, bool verifies);
-// Writes the text of an invitation to a room. It has the room's card, name and relays, and as many
-// other entries as fit. *position is the number of entries to skip, and is advanced for the next
-// invitation.
+// Writes the text of an invitation to a room. It has the room's card, the signed entries for its
+// name and relays, and as many other entries as fit. Skips the first *position entries, and
+// advances *position, so that the next invitation carries the following ones.
 void room_invitation_write(
 	const struct room_record *record, unsigned *position, char text[ROOM_INVITATION_SIZE]);
-// Returns the last line of an invitation, which has the command that adds the room. Returns NULL if
-// the text is not an invitation.
+// Returns the last line of an invitation, which is the command line with which the recipient adds
+// the room. Returns NULL if the text is not an invitation.
 const char *room_invitation_command(const char *text);
 
-// ---- room_book.c; an int is 0, or a negative errno with the reason in *why ----
+// ---- room_book.c. Functions return 0, or a negative errno and the reason in *why ----
 
-// Reads all stored rooms. locks: takes the record's lock, which changes need. The caller closes the
-// book after a failure, too.
+// Reads all stored rooms. If `locks` is true, first locks the file, so that the caller can change
+// it. The caller must close the book even after a failure.
 int room_book_open(
 	struct room_book *book, const struct br_storage *storage, bool locks, struct reason *why);
-// Frees the book. Writes it first if it is locked, has changed, and `stores` is true.
+// Frees the book. If `stores` is true and the book is locked, first writes its changes to the
+// storage.
 int room_book_close(struct room_book *book, bool stores, struct reason *why);
 // Returns a hash of the stored record "rooms", with which the caller can detect changes.
 uint64_t room_book_digest(const struct br_storage *storage);
-// Find a room by its name, or by its seed and owner. Return NULL if there is none.
+// These two functions find a room by its name, or by the secret key and the owner in its card. They
+// return NULL if there is none.
 struct room *room_book_find_name(const struct room_book *book, const char *name);
 struct room *room_book_find_card(const struct room_book *book, const struct endpoint_contact *card);
 // Returns 0 if `name` is a valid name for a room, or else a negative errno and a reason.

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The signed record of a room (a group call). It holds the owner's decisions: the room's name, its
 // relays, and which people are admitted. Each entry has its own version number and signature, so
-// two copies merge without losing a removal. docs/protocol/client-formats.md has the format. No
-// I/O; one thread at a time.
+// merging two copies never loses a person's exclusion. A room's card is the line of text that lets
+// a person join it (room_book.h). An identity key is the public key that identifies a person.
+// docs/protocol/client-formats.md has the format. No I/O; one thread at a time.
 #pragma once
 
 #include "endpoint/account/account_record.h"
@@ -31,8 +32,8 @@ enum room_standing {
 
 struct room_entry {
 	uint8_t subject;
-	// For a person: an enum room_standing. For a relay: 1 if the room moves along when its
-	// owner changes relays.
+	// In an entry about a person: an enum room_standing. In an entry about a relay: 1 if the
+	// room moves to the owner's new relay when the owner changes relays.
 	uint8_t standing;
 	uint32_t number;                // version; a higher number replaces a lower one
 	uint8_t key[ENDPOINT_KEY_SIZE]; // the person's identity key or the relay's key; else zeros
@@ -44,18 +45,20 @@ struct room_entry {
 // A room's card and its owner's signed entries. To make an empty record, zero the struct and set
 // `card`.
 struct room_record {
-	struct endpoint_contact card; // see room_book.h; its identity key verifies the entries
+	struct endpoint_contact card; // the room's card; its identity key verifies the entries
 	struct room_entry *entries;   // in the order of their arrival
 	unsigned count;
-	bool is_urgent; // a change must be sent by letter to absent members or to the owner
+	// True if a change must be sent as an offline message (letter) to absent members or to the
+	// owner.
+	bool is_urgent;
 };
 
 // Frees the entries, and wipes the card.
 void room_record_free(struct room_record *record);
 // Replaces a record by a copy of `from`. Returns false without memory.
 bool room_record_copy(struct room_record *record, const struct room_record *from);
-// Returns the record's entry about `subject`, or NULL. key: the person's identity key for
-// ROOM_PERSON, else NULL.
+// Returns the record's entry about `subject`, or NULL. `key` is the person's identity key for
+// ROOM_PERSON, and NULL for other subjects.
 const struct room_entry *room_record_find(
 	const struct room_record *record, enum room_subject subject, const uint8_t *key);
 // Returns true if the owner's current key has signed the entry, and false if a former key has.
@@ -70,18 +73,19 @@ uint64_t room_record_weight(const struct room_record *record);
 // the owner's current key has signed those entries. Without a relay entry, writes record->card and
 // returns false.
 bool room_record_relays(const struct room_record *record, struct endpoint_contact *out);
-// Replaces the room's card by the card of `given`, but only if `given` has no entries. If that card
-// names another first relay, drops the signed relay entries, so the room's relay is then unsigned.
+// Replaces the record's card by the card of `given`. Does nothing if `given` has entries. If the
+// new card's first relay differs from the signed one, drops the record's relay entries. The card's
+// relay then applies, although the owner has not signed it.
 void room_record_take_card(struct room_record *record, const struct room_record *given);
 
-// Signs an entry with the owner's private key `seed`, and stores it in the record. Raises
-// entry.number above the number of the entry that it replaces. For a decision of the user, pass the
-// current time as the number. For an automatic change, pass 0, so that an outdated device cannot
-// undo a newer decision. Returns false if the record is full.
+// Signs an entry with the owner's private key `seed`, and stores it in the record. Raises the
+// version entry.number, if needed, above that of the entry that it replaces. For a decision of the
+// user, pass the current time as entry.number. For an automatic change, pass 0, so that an outdated
+// device of the owner cannot undo a newer decision. Returns false if the record is full.
 bool room_record_sign(struct room_record *record, struct room_entry entry, const uint8_t *seed);
-// Sets the status of the person with identity key `key`, as a signed entry. name: the person's
-// name, or NULL to keep the stored name. `number` and `seed` are as for room_record_sign. Returns
-// false if the record is full.
+// Sets the status of the person with identity key `key`, as a signed entry. `name` is the person's
+// name, or NULL to keep the stored name. `number` is the entry's version, as for room_record_sign.
+// `seed` is the owner's private key. Returns false if the record is full.
 bool room_record_decide(struct room_record *record, const uint8_t *key, enum room_standing standing,
 	const char *name, uint32_t number, const uint8_t *seed);
 // Returns an unsigned entry that names `relay` as the room's first or second relay (`subject`). If
@@ -96,8 +100,9 @@ size_t room_entry_write(const struct room_entry *entry, uint8_t *out, size_t cap
 size_t room_record_write(
 	const struct room_record *record, unsigned *position, uint8_t *out, size_t capacity);
 // Parses serialized entries, and merges them into the record. `data` may be untrusted. Stops and
-// returns false at the first invalid entry. verifies: checks the signatures; pass false only for
-// entries from our own storage.
+// returns false at the first invalid entry. If `verifies` is true, checks the signatures. Pass
+// false only for entries from our own storage.
 bool room_record_read(struct room_record *record, const uint8_t *data, size_t size, bool verifies);
-// Merges the entries of `from` that the owner of `record` has signed.
+// Merges the entries of `from` into `record`. Takes only those that the owner of `record`'s room
+// has signed.
 void room_record_merge(struct room_record *record, const struct room_record *from);

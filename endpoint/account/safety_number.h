@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The number that people compare to verify a card (docs/protocol/security.md). It covers the
-// namespace id, the identity key, the delivery key and the keys of the relays, but no address of a
-// relay.
+// The number that two people compare to verify a contact card (docs/protocol/security.md). It is a
+// hash of the card's keys: namespace id, identity key, delivery key and the relays' keys. It does
+// not cover the relays' addresses.
 #pragma once
 
 #include "endpoint/contact.h"

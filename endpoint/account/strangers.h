@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The stored record "strangers": the account records that senders who are not contacts have sent,
-// oldest first. The user may add such a sender as a contact much later. By then the sender may have
+// The file (storage record) "strangers" keeps account records from senders who are not contacts,
+// oldest first. An account record is a user's signed statement of their current keys, relays and
+// devices. The user may add such a sender as a contact much later. By then the sender may have
 // changed relays or removed a device, and the kept records show that.
 //
 // Both functions return 0, or a negative errno and a message. They ignore damaged trailing data.
