@@ -2,6 +2,11 @@
 // The Blindrelay client: identity, contacts, text messages, files and calls. endpoint_client(3) is
 // the manual, and lists the settings and the fields of each event.
 //
+// A card is one line of text with a user's public keys and relays. A letter is an encrypted message
+// that a relay stores until the recipient fetches it. A receipt is the recipient's confirmation of
+// a message. A room is a group call. Cover traffic is dummy traffic that hides when the user
+// communicates.
+//
 // Sending, listening, fetching and calling are operations. Each operation has an id, runs
 // concurrently with the others in the client's event loop, and ends with the event BR_DONE. A
 // parameter `br_id *id` may be NULL.
@@ -29,7 +34,7 @@ typedef uint64_t br_id; // identifies an operation, an offer or a call; never 0
 // The result of functions that return int, and of operations. br_reason tells the cause.
 enum br_result {
 	BR_OK,
-	BR_ERROR,       // this end or the other end cannot read or write its data
+	BR_ERROR,       // this client or the contact's client cannot read or write its data
 	BR_INVALID,     // a wrong argument or setting
 	BR_UNREACHABLE, // the relay does not answer, or refuses
 	BR_PEER,        // the contact is absent, declines, or has another identity
@@ -59,18 +64,23 @@ enum br_event_type {
 	// Each sent message has exactly one of these outcomes.
 	BR_DELIVERED, // the contact has received the message
 	BR_STORED,    // the contact's relay has stored the message
-	BR_SENT,      // the message has left as one datagram, without a confirmation
+	BR_SENT,      // the message was sent as one datagram, and is not confirmed
 	BR_FAILED,
 	BR_QUEUED, // the outbox keeps the message until a relay answers
 	// The types below are not outcomes of a sent message.
 	BR_BYTES,
-	BR_CARD,       // a sender who is not a contact has sent its card
-	BR_NAME,       // a name was found, claimed, offered, released or lost
-	BR_WAKING,     // the state of push notifications at one relay, or the key of br_wake_key
-	BR_DEVICE,     // a result of br_devices
-	BR_LAN,        // a listener has or lacks a local network, or br_lan has found a contact
-	BR_ROOM,       // the user has entered a room or was interrupted, or a status report is due
-	BR_MEMBER,     // news about another member of a room; br_accept admits, br_end removes
+	BR_CARD,   // a sender who is not a contact has sent its card
+	BR_NAME,   // a public @name was found, claimed, offered, released or lost
+	BR_WAKING, // the state of push notifications at one relay, or the key of br_wake_key
+	BR_DEVICE, // a result of br_devices
+	// A listener reports whether it is on a local network, or br_lan has found a contact.
+	BR_LAN,
+	// The user has entered a room, or the connection to it was interrupted. Also carries the
+	// room's periodic status report.
+	BR_ROOM,
+	// News about another member of a room. With this event's id, br_accept admits the member,
+	// and br_end removes the member.
+	BR_MEMBER,
 	BR_INBOX,      // a message waits in the inbox
 	BR_FILE_OFFER, // a file waits at the relay for br_fetch or br_discard
 	BR_PART,       // the next bytes of a streamed file
@@ -106,12 +116,13 @@ int br_open(struct br **out, const char *identity, br_event_fn *event, void *con
 // stay valid until br_close has returned.
 int br_open_storage(
 	struct br **out, const struct br_storage *storage, br_event_fn *event, void *context);
-// Lets a client from br_open_storage cache records. `changed` gets the storage's context. It
-// returns false only if the record is unchanged since this client's last call with that name.
+// Lets a client from br_open_storage cache the records that it reads. Before it uses a cached
+// record, the client calls `changed` with the storage's context and the record's name. `changed`
+// may return false only if the record is the same as at this client's previous call for it.
 void br_watch_storage(struct br *br, bool (*changed)(void *context, const char *name));
 // Ends all operations, waits up to four seconds for the relays, and frees the client. Accepts NULL.
-// Unsent messages with BR_QUEUE go into the outbox. After a call with cover traffic, it first waits
-// up to 20 s for that traffic to end.
+// Unsent messages with BR_QUEUE go into the outbox. After a call with cover traffic, br_close first
+// waits up to 20 s for that traffic to end.
 void br_close(struct br *br);
 // Changes a setting for the operations that begin from now on. If value is NULL, restores the
 // default.
@@ -131,15 +142,16 @@ const char *br_reason(const struct br *br);
 // Calls `each` with a BR_ITEM for each reason code, until it returns false.
 int br_reasons(struct br *br, br_event_fn *each, void *context);
 // Replaces the sentence that explains a reason code, to give the application's own advice or a
-// translation. The sentence may name the code's fields in braces. If sentence is NULL, restores the
-// library's sentence.
+// translation. A field name in braces is replaced by the value of that field of the reason. If
+// sentence is NULL, restores the library's sentence.
 int br_reword(struct br *br, const char *reason, const char *sentence);
 
 // ---- identity and contacts ----
 
-// Stores the user's first (0) or second (1) relay. addresses: up to four HOST[:PORT] with spaces
-// between; NULL removes the second relay. key: base64; NULL keeps the key of the same relay, and
-// "none" forgets it.
+// Stores the user's first relay (`number` 0) or second relay (`number` 1). `addresses` has up to
+// four HOST[:PORT], separated by spaces; NULL removes the second relay. `key` is the relay's public
+// key in base64. If `key` is NULL and the relay stays the same, the stored key is kept. The key
+// "none" deletes the stored key.
 int br_relay(struct br *br, unsigned number, const char *addresses, const char *key);
 // Starts an operation that selects the nearest relay. It measures the round-trip time to the user's
 // relays. If the user has only one relay, it also measures the other relays that this relay lists.
@@ -152,9 +164,15 @@ const char *br_card(struct br *br);
 int br_identity(struct br *br, br_event_fn *each, void *context);
 // Stores a contact. Repeating the call with the same name and card succeeds.
 int br_contact_add(struct br *br, const char *name, const char *card);
-// Changes a stored contact. The action "accept" replaces the contact's card by `card`. For all
-// other actions, card is NULL. They are "remove", "block", "unblock", "hide", "unhide", "cover",
-// "uncover", and the privacy settings "direct", "relay" and "hidden".
+// Changes the stored contact `name`. `card` is NULL, except with "accept". `action` is one of:
+//     "accept"            replaces the contact's card by `card`
+//     "remove"            deletes the contact
+//     "block", "unblock"  refuses the contact's calls and messages, or admits them again
+//     "hide", "unhide"    turns BR_HIDDEN on or off for all calls and messages to the contact
+//     "cover", "uncover"  turns cover traffic with the contact on or off; both also do "hide"
+//     "direct"            privacy setting: the contact and its relays may see the user's IP address
+//     "relay"             privacy setting: only the user's own relays see that address
+//     "hidden"            privacy setting: onion routing through several relays, as with "hide"
 int br_contact_change(struct br *br, const char *name, const char *action, const char *card);
 // Calls `each` with a BR_ITEM for each contact, until it returns false.
 int br_contacts(struct br *br, br_event_fn *each, void *context);
@@ -164,8 +182,8 @@ int br_contact(struct br *br, const char *name, br_event_fn *each, void *context
 int br_blocks(struct br *br, br_event_fn *each, void *context);
 // Exports the account. Calls `each` with one item, whose field "export" is an encrypted copy of the
 // account as text. The first export, and any export with new_code, also has the field
-// "recovery_code", which br_import needs. The device forgets that code once `each` has returned
-// true.
+// "recovery_code". br_import needs that code to decrypt the export. The client deletes its own copy
+// of the code once `each` has returned true.
 int br_export(struct br *br, bool new_code, br_event_fn *each, void *context);
 // Restores an account from the text and the recovery code of br_export. Call it right after opening
 // the client, because the storage must not have an identity yet.
@@ -177,16 +195,17 @@ int br_forget_relays(struct br *br);
 // ---- names ----
 
 // Starts an operation on a public name. action: "claim", "give", "release" or "find". name:
-// "@alice" for a name at the user's first relay, or "@alice@HOST[:PORT][#KEY]". to: the contact or
-// card that receives the name with "give", else NULL. "find" stores the name's owner as a contact.
-// The client renews the user's names whenever it fetches letters.
+// "@alice" for a name at the user's first relay, or "@alice@HOST[:PORT][#KEY]". With "give", `to`
+// is the new owner, as a contact's name or a card; otherwise it is NULL. "find" stores the name's
+// owner as a contact. The client renews the user's names whenever it fetches letters.
 int br_name(struct br *br, const char *action, const char *name, const char *to, br_id *id);
 // Calls `each` with a BR_ITEM for each of the user's names, until it returns false.
 int br_names(struct br *br, br_event_fn *each, void *context);
 
 // ---- devices ----
 
-// Starts an operation on the user's devices, which emits BR_DEVICE. Each action has its argument:
+// Starts an operation on the devices that share the user's identity, which emits BR_DEVICE. One of
+// them, the first device, adds and removes the others. Each action has its own argument:
 //     "list"    NULL; lists the devices
 //     "join"    the user's card, on a device without an identity; emits a code, and waits for "add"
 //     "add"     that code, on the first device; sends the identity and the contacts
@@ -202,8 +221,9 @@ enum {
 	BR_LATER = 2,      // leave a letter at the contact's relay without trying live delivery
 	BR_BY_ADDRESS = 4, // send the text as one unconfirmed datagram if possible
 	BR_HIDDEN = 8,     // hide the IP address by going through several relays; also for br_call
-	// Implies BR_HIDDEN. With br_call, the client also sends cover traffic between calls. With
-	// br_send_text, the text fails unless a listener's cover traffic carries it.
+	// Uses cover traffic, and implies BR_HIDDEN. With br_call, the client also sends cover
+	// traffic between calls. With br_send_text, the text must travel inside the cover traffic
+	// of a running listener, or else it fails.
 	BR_COVER = 16,
 	BR_QUEUE = 32, // for br_send_text: keep the text in the outbox if no relay accepts it now
 };
@@ -224,7 +244,7 @@ int br_send_file(struct br *br, const char *to, const char *path, unsigned flags
 int br_outbox(struct br *br, br_event_fn *each, void *context);
 // Receives text messages, files and letters until br_end.
 int br_listen(struct br *br, br_id *id);
-// Fetches letters once, and sends the receipts and letters that are due.
+// Starts an operation that fetches letters once. It also sends the pending receipts and letters.
 int br_sync(struct br *br, br_id *id);
 // Starts an operation that fetches letters (stored messages) until br_end. It needs only HTTPS, and
 // receives no live messages. To make it try the relay at once, call br_accept with the operation's
@@ -244,9 +264,9 @@ enum { BR_STREAM = 64 };
 int br_files(struct br *br, br_event_fn *each, void *context);
 // Begins to download a file that waits at the relay, into the folder of the setting "dir". file:
 // the field "id" from BR_FILE_OFFER or br_files. With the flag BR_STREAM, the operation emits the
-// content as BR_PART events instead, and leaves the file at the relay. It then waits for br_accept
-// after each BR_PROGRESS except the last. Only the result BR_OK proves that the parts are the whole
-// file.
+// content as BR_PART events instead, and leaves the file at the relay. After each BR_PROGRESS
+// except the last, it then pauses until the application calls br_accept. Only the result BR_OK
+// proves that the parts are the whole file.
 int br_fetch(struct br *br, const char *file, unsigned flags, br_id *id);
 // Begins to discard a file that waits at the relay. Needs no network: the next fetch of letters
 // deletes the file at the relay, and sends the receipt.
@@ -293,7 +313,8 @@ struct br_sound {
 
 // Begins a voice call. to: a contact's name, a card or an @name. If sound is NULL, sends silence.
 int br_call(struct br *br, const char *to, const struct br_sound *sound, unsigned flags, br_id *id);
-// Receives calls, one at a time, until br_end. Fetches letters, too, if no br_listen runs.
+// Receives calls, one at a time, until br_end. Also fetches letters, unless a br_listen operation
+// is running.
 int br_listen_calls(struct br *br, const struct br_sound *sound, br_id *id);
 
 // Accepts an offer or a call, in the next iteration of the event loop. Ignores an id that no longer
@@ -308,12 +329,13 @@ int br_end(struct br *br, br_id id);
 // Begins to create a room (a group call) at the nearer of the user's relays. Replaces a room of
 // that name that the user owns.
 int br_room_new(struct br *br, const char *name, br_id *id);
-// Changes the stored rooms. action: "add" with a room's card, or "remove" with NULL. A new card
-// replaces a room of the same name and owner. The owner's actions "admit", "exclude" and "invite"
-// take a person in place of the card: see endpoint_client(3).
+// Changes the stored room `name`. The action "add" stores the room's `card`, and replaces a room of
+// the same name and owner. The action "remove" deletes the room, and takes NULL as `card`. The
+// room's owner also has the actions "admit", "exclude" and "invite". With these, `card` names the
+// person concerned; see endpoint_client(3).
 int br_room_change(struct br *br, const char *name, const char *action, const char *card);
-// Begins to send the user's decisions as a room owner, such as exclusions, to members who are
-// absent. Otherwise the next fetch of letters sends them.
+// Begins to tell absent members what the user has decided as a room's owner, such as an exclusion.
+// Without this call, the client sends these decisions when it next fetches letters.
 int br_room_announce(struct br *br, br_id *id);
 // Calls `each` with a BR_ITEM for each stored room, until it returns false.
 int br_rooms(struct br *br, br_event_fn *each, void *context);
@@ -334,8 +356,8 @@ int br_wait(struct br *br, br_id id, int timeout_ms);
 // Returns a file descriptor that the application's own event loop can poll. It is readable when
 // br_process has work.
 int br_fd(const struct br *br);
-// Runs pending work without blocking. Returns the ms until the next call is due, or -1 for no
-// limit. Call it before each wait for br_fd.
+// Runs pending work without blocking. Returns the milliseconds after which br_process must be
+// called again, or -1 for no limit. Call it before each wait for br_fd.
 int br_process(struct br *br);
 // Returns the client's libuv loop. Close your own handles on it before br_close.
 struct uv_loop_s *br_loop(struct br *br);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What the client needs from its platform. The linker chooses one of three hosts: Linux (io/),
+// The client's platform layer, called the host. The linker chooses one of three hosts: Linux (io/),
 // WebAssembly (web/wasm/), or the simulation (tests/sim/messages_host.c).
 //
 //     time        endpoint_driver_now and time(3)
@@ -26,8 +26,8 @@ struct client_host {
 struct client_host *host_create(void);
 // Runs the event loop until no timer or socket is left, and frees the host.
 void host_destroy(struct client_host *host);
-// Schedules timers_run for at_ms, at most once per loop iteration. ENDPOINT_NEVER cancels the
-// alarm.
+// Makes the event loop call timers_run at the time at_ms, but at most once per loop iteration.
+// ENDPOINT_NEVER cancels the alarm.
 void host_alarm(struct client_host *host, uint64_t at_ms);
 // Runs one iteration of the event loop. If `waits` is true, it may sleep until the alarm or the
 // next input.
@@ -36,13 +36,13 @@ void host_turn(struct client_host *host, bool waits);
 int host_timeout(struct client_host *host);
 // Returns a file descriptor to poll. It is readable when host_turn has input to process.
 int host_descriptor(const struct client_host *host);
-// Returns the host that runs the sockets and frame timers of calls, which may be `host` itself.
-// Each loop iteration of `host` also runs the returned host.
+// Returns the host that runs the sockets and audio timers of voice calls, which may be `host`
+// itself. Each loop iteration of `host` also runs the returned host.
 struct client_host *host_for_calls(struct client_host *host);
 // Runs the blocking function work(data) without interrupting voice calls, and returns its result.
 // `work` may run on another thread. Meanwhile only the loop of host_for_calls runs. If work is
-// NULL, runs that loop once. If a callback of that loop calls this function, it blocks until the
-// running work has ended.
+// NULL, runs that loop once. If a callback of that loop calls this function again, the inner call
+// blocks until the outer `work` has ended.
 int host_run_beside_calls(struct client_host *host, int (*work)(void *data), void *data);
 
 // Runs the timers that are due, and sets the alarm. The host calls it; engine/timer.c defines it.

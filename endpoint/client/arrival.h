@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Passes received messages, files and offers to the application as events.
+// Passes received messages, files and offers to the application as events. A card is a user's
+// public keys and relays, as text. A letter is a message that a relay has stored for the user. A
+// stranger is a sender who is not a stored contact.
 #pragma once
 
 #include "endpoint/account/contacts.h"
@@ -9,17 +11,24 @@
 
 // The sender of a received message, identified by an authenticated key.
 struct arrival_from {
-	const uint8_t *delivery_key; // authenticated only if identity_key is NULL or `live` is set
-	// NULL if not authenticated; the message is then not post-quantum.
+	// The public key from which the sender's addresses are derived. It is authenticated only if
+	// identity_key is NULL or `live` is set.
+	const uint8_t *delivery_key;
+	// The key that identifies the sender. NULL if the sender has not proven it; the message
+	// then had no post-quantum protection.
 	const uint8_t *identity_key;
-	const uint8_t *id;              // the message's id, or NULL if it has none
-	br_id offer;                    // id of the BR_OFFER that the user has accepted, or 0
-	const char *card;               // the sender's card, unchecked; may be NULL
-	const struct name_proof *proof; // proof of the sender's @name, unchecked; may be NULL
-	const char *media_type;         // a file's media type; NULL or empty if it has none
+	const uint8_t *id; // the message's id, or NULL if it has none
+	br_id offer;       // id of the BR_OFFER that the user has accepted, or 0
+	// The card that came with the message, or NULL. It is not yet verified to be the sender's
+	// own.
+	const char *card;
+	// The sender's proof that it owns a public @name, or NULL. It is not verified yet.
+	const struct name_proof *proof;
+	const char *media_type; // a file's media type; NULL or empty if it has none
+	// The message came while both ends were online, and not as a letter.
 	bool live;
-	// The message is a letter. Its id is not written to the record "seen", because the state of
-	// letters stores the id.
+	// The message is a letter. The stored state of letters already detects its duplicates. So
+	// its id is not added to the list of recently shown messages (messages/seen.h).
 	bool letter;
 	uint32_t written; // when a letter was written, in seconds since 1970; 0: now
 };
@@ -29,8 +38,8 @@ enum { ARRIVAL_NAME_SIZE = CONTACTS_NAME_MAX + 1 };
 // and the first characters of that key.
 const char *arrival_name(
 	struct operation *op, const struct arrival_from *from, char text[ARRIVAL_NAME_SIZE]);
-// Returns the sender's display name as arrival_name does, but looks it up in `book`. That snapshot
-// of the contacts may be NULL.
+// Returns the sender's display name as arrival_name does, but searches `book`, a snapshot of the
+// contacts. `book` may be NULL.
 const char *arrival_name_in(
 	const struct contacts *book, const struct arrival_from *from, char text[ARRIVAL_NAME_SIZE]);
 // Returns a new JSON object with the common fields of a received message's event. These are
@@ -39,11 +48,12 @@ json_t *arrival_fields(struct operation *op, const char *event, const struct arr
 // Returns true if the application has already received this message. The caller then sends a
 // receipt, and drops the message.
 bool arrival_is_repeat(struct operation *op, const struct arrival_from *from);
-// Emits a message or a receipt, or stores it in the inbox (inbox.c). Returns true if the
-// application or the inbox has accepted it.
+// Passes the event of a message or a receipt to the application. If the setting "inbox" is on,
+// stores the event in the inbox instead (inbox.c). Returns true if the application or the inbox has
+// accepted it.
 bool arrival_deliver(struct operation *op, struct br_event event);
-// Emits BR_TEXT. `text` has `size` bytes and space for one more. Returns false if the application
-// has not accepted it.
+// Emits BR_TEXT. `text` has `size` bytes, and space for a terminating zero. Returns false if the
+// application has not accepted the text.
 bool arrival_text(struct operation *op, const struct arrival_from *from, char *text, size_t size);
 // Emits BR_BYTES. Returns false if the application has not accepted the bytes.
 bool arrival_bytes(

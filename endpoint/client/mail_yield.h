@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Throttles HTTPS requests to a relay while the same user has a voice call. Uploads are paced.
-// Downloads are requested in small byte ranges, called slices (slices.h), and passed on one block
-// at a time.
+// Downloads are requested in small byte ranges, called slices (slices.h). The caller gets the data
+// once the slices add up to a block of SERVICES_BLOCK_SIZE bytes.
 #pragma once
 
 #include "endpoint/mail/https.h"
@@ -12,7 +12,8 @@
 
 struct mail_yield {
 	struct timer timer;
-	// Path of the identity file, whose locks show voice calls (presence.h).
+	// Path of the user's identity file. A program locks a byte of it during a voice call
+	// (presence.h).
 	const char *identity;
 	struct https *https; // the connection to the current relay, or NULL
 	bool talks;          // the last check found a voice call of this user
@@ -22,8 +23,8 @@ struct mail_yield {
 
 	struct slices slices;
 	char path[SERVICES_CHUNK_PATH_SIZE];
-	// The current block's offset in its chunk of the file, and how many bytes of the block have
-	// arrived.
+	// begin: the current block's byte offset in its chunk, the part of the file that `path`
+	// names. have: how many bytes of the block have arrived.
 	uint32_t begin, have;
 	uint32_t asked; // size in bytes of the pending slice; 0: no slice is pending
 	uint64_t asked_ns;
@@ -37,6 +38,7 @@ void mail_yield_visit(struct mail_yield *yield, struct https *https);
 // requests only its first slice.
 void mail_yield_send(struct mail_yield *yield, const struct mail_request *request);
 // Handles the relay's HTTPS answer. Returns false if the answer was a slice of an incomplete block;
-// the next slice has then been requested. Returns true if the caller should process *answer. It
-// then answers the original request, but a download may be cut to its first whole blocks.
+// the next slice has then been requested. Returns true if the caller should process *answer.
+// *answer is then the answer to the request of mail_yield_send. For a download, it may hold only
+// the first whole blocks of the requested range.
 bool mail_yield_answer(struct mail_yield *yield, struct https_answer *answer);

@@ -4,10 +4,13 @@
 //     operation_create -> operation_submit -> start -> a stage -> operation_resume -> resume
 //     -> the next stage, or operation_finish -> BR_DONE -> destroy
 //
-// A stage is one asynchronous step of an operation: a lookup, a session, a phone, or a round of
-// requests for letters. One stage runs at a time, and sets op->stop. The loop calls start, resume,
-// stop and answer outside of all other callbacks. Functions that return int return an enum
+// A stage is one asynchronous step of an operation, such as a DNS lookup, a call, or a series of
+// HTTPS requests. One stage runs at a time, and sets op->stop. The event loop calls start, resume,
+// stop and answer, but never from inside another callback. Functions that return int return an enum
 // br_result, and have already reported the reason of a failure.
+//
+// A card is a user's public keys and relays. A letter is a message that a relay stores for an
+// offline user. A hidden operation hides the user's IP address by going through several relays.
 #pragma once
 
 #include "endpoint/account/contacts.h"
@@ -37,17 +40,18 @@ struct br_event {
 	const char *description; // a sentence for the user, or NULL
 	// The content of BR_TEXT and BR_BYTES. It is kept out of `fields`, so that it can be wiped.
 	const char *text;
-	// A reason, or NULL. It adds its code and fields to the event, and supplies the
-	// description.
+	// The cause of a notice or a failure, or NULL. The event gets the reason's code and fields,
+	// and the reason's sentence as its description.
 	const struct reason *why;
 };
 
 struct operation_relay {
-	// The relay as a card names it. It has no address if there is no such relay, or if the
-	// privacy setting forbids sending to it.
+	// The relay's addresses and key, as the card lists them. There is no address if the card
+	// has no such relay, or if the privacy setting forbids sending to it.
 	struct endpoint_contact_relay card;
 	char text[ENDPOINT_CONTACT_NAME_MAX + 8];
-	// The result of the last name lookup. If it has no address, `why` has the error message.
+	// The relay's IP addresses from the last DNS lookup. If there are none, `why` has the error
+	// message.
 	struct phone_relay found;
 	char why[ENDPOINT_RESOLVE_WHY_SIZE];
 	bool silent; // for a relay of the user: it has not answered in time
@@ -65,7 +69,8 @@ struct operation_kind {
 
 	// Runs when a stage has ended with the result op->code. If it is NULL, the operation ends.
 	void (*resume)(struct operation *op);
-	// Handles br_accept (yes) or br_end. The id may belong to another operation.
+	// Handles br_accept (`yes` is true) or br_end (`yes` is false). The id may belong to
+	// another operation.
 	void (*answer)(struct operation *op, br_id id, bool yes);
 	void (*destroy)(struct operation *op);
 };
@@ -73,20 +78,22 @@ struct operation_kind {
 struct operation {
 	struct br *br;
 	struct client_host *host;
-	// Runs the operation's UDP sockets; host_for_calls if it has sound.
+	// The event loop (host.h) that runs the operation's UDP sockets. If the operation has
+	// audio, this is the result of host_for_calls.
 	struct client_host *media_host;
 	const struct br_storage *storage;
 	struct contacts_store *contacts;
 	br_id id;
-	// If this operation listens under another card of the user (twins.h): the listener that has
-	// started it. Otherwise NULL.
+	// A user with several cards needs one listener for each, and the main listener starts the
+	// others (twins.h). In such an extra listener, this points to the main one. Otherwise it is
+	// NULL.
 	struct operation *leader;
 	const struct operation_kind *kind;
 	struct settings settings;
 	unsigned flags;       // BR_* flags of client.h, plus those that the contact's settings add
 	enum privacy privacy; // the privacy setting that applies to `contact`
-	// Only the flag BR_HIDDEN hides this operation, and the contact is not stored as hidden.
-	// Later letters to the contact would therefore not be hidden.
+	// This operation is hidden by the flag BR_HIDDEN, but the contact's stored privacy setting
+	// is not "hidden". Later letters to the contact would therefore not be hidden.
 	bool hidden_once;
 	bool lan;     // the operation may use the LAN
 	bool borrows; // the operation may reach its relays through a contact on the LAN
@@ -94,42 +101,51 @@ struct operation {
 	struct nearby *nearby;
 	struct br_sound sound;
 	struct endpoint_contact self, contact;
-	// Deadline for building the first circuit, in monotonic ms. It is 0 before the first
-	// attempt.
+	// Deadline for building the first circuit (an onion-routed path through relays), in
+	// monotonic ms. It is 0 before the first attempt.
 	uint64_t circuits_until;
 	struct operation_relay relays[OPERATION_RELAYS]; // the user's, then the contact's
-	// The STUN server of a call that may take a direct path. Each operation_lookup also
-	// resolves it.
+	// The STUN server of a call that may take a direct path. operation_lookup also resolves
+	// this server's host name.
 	struct operation_relay stun;
-	// Names a queue: operations with the same value and the same contact run in order. 0 means
-	// that the operation waits for no other.
+	// Orders operations: those with the same `lane` and the same contact run one after another.
+	// With 0, the operation waits for no other.
 	char lane;
-	// code: the result of the last stage. twin_code: the result of a listener for another card
-	// (twins.h), if that listener has ended this operation.
+	// code: the result of the last stage. twin_code: if an extra listener for another card
+	// (twins.h) has ended this operation, that listener's result.
 	int code, twin_code;
 	bool partial; // fetching letters has failed at one relay and worked at the other
 	bool has_twins;
-	bool quiet;        // operation_fail emits no notice
-	bool spent_token;  // the operation has spent an admission token (purse.h)
+	bool quiet; // if set, operation_fail emits no BR_NOTICE
+	// The operation has spent a single-use token for admission to a relay (purse.h).
+	bool spent_token;
 	bool defers_files; // fetching letters downloads no files; mailing_download does that later
 	bool has_arrivals; // a message or a receipt has come
-	bool tells_once; // suppresses repeated notices, which each fetch would otherwise emit again
-	bool joins;      // the operation may use the temporary identity of a joining device
-	// The operation changes this device's role in the account. Notices that advise such a
-	// change are therefore left out.
+	// Emit each notice only once. Otherwise each fetch of letters would repeat it.
+	bool tells_once;
+	// The operation may use the temporary identity that a new device has until it is added to
+	// an account.
+	bool joins;
+	// The operation changes this device's role in the account, such as by making it the first
+	// device. So the client omits the notices that advise the user to make such a change.
 	bool changes_place;
-	bool is_further; // this device is not the identity's first
-	bool stopped;    // br_end has stopped the operation
-	// br_close has stopped the operation, so its BR_QUEUE text goes to the outbox.
+	// This is an additional device of the user, not the first device, which manages the others.
+	bool is_further;
+	bool stopped; // br_end has stopped the operation
+	// br_close has stopped the operation, so an unsent text with the flag BR_QUEUE is saved in
+	// the outbox.
 	bool queues_at_stop;
 	struct timer timer; // a timer that the current stage may use
 	// Ends the current stage. A second call ends the stage without waiting for the relays.
 	void (*stop)(void *stage);
 	void *stage;
 	struct reason notice; // the last notice that the operation has reported
-	// Why none of the user's relays forwards to the contact (gate_words.h).
+	// The reason why the user's relays have not forwarded a call or message to the contact's
+	// relay (gate_words.h).
 	struct reason not_passed;
-	bool unanswered; // `not_passed` only says that our relay works and the contact is silent
+	// The reason in `not_passed` is no refusal: our relay works, but the contact has not
+	// answered.
+	bool unanswered;
 	struct {
 		char relay[ENDPOINT_CONTACT_NAME_MAX + 8];
 		enum endpoint_refusal reason;
@@ -150,9 +166,10 @@ struct operation {
 void *operation_create(struct br *br, const struct operation_kind *kind, br_id *id);
 // Sets the operation's audio callbacks. If sound is NULL, the operation sends silence.
 void operation_set_sound(struct operation *op, const struct br_sound *sound);
-// Hands the operation to the loop if code is BR_OK, and else destroys it. Returns code.
+// If `code` is BR_OK, queues the operation to start in the event loop. Otherwise destroys the
+// operation. Returns `code`.
 int operation_submit(struct operation *op, int code, br_id *id);
-// Ends the current stage with the result `code`. The stage must have closed its handles.
+// Ends the current stage with the result `code`. The stage must have closed its libuv handles.
 void operation_resume(struct operation *op, int code);
 // Queues the operation to start again, after the earlier operations with the same op->lane and
 // contact. Call it only from the `resume` callback.
@@ -166,8 +183,8 @@ br_id operation_new_id(struct operation *op);
 
 // Passes an event to the application, and releases its fields. Returns the callback's result.
 bool operation_emit(struct operation *op, struct br_event event);
-// Reports `why` to the application as a BR_NOTICE, and keeps it as the cause of a failure. Returns
-// code.
+// Reports `why` to the application as a BR_NOTICE, and remembers it as the cause in case the
+// operation fails. Returns `code`.
 int operation_fail(struct operation *op, int code, struct reason why);
 #define operation_warn(op, why) ((void)operation_fail(op, BR_OK, why))
 // Converts the `result` of a storage function to an enum br_result. Returns BR_OK for 0. Otherwise
@@ -176,7 +193,8 @@ int operation_check_storage(struct operation *op, int result, const char *error)
 // Emits an event with the reason `why`, but does not record it as the cause of a failure.
 void operation_emit_reason(
 	struct operation *op, enum br_event_type type, json_t *fields, struct reason why);
-// Formats a reason as a sentence, with the replacements of br_reword. Returns text.
+// Formats a reason as a sentence, or uses the application's own sentence from br_reword. Returns
+// `text`.
 char *operation_describe(
 	const struct operation *op, const struct reason *why, char text[static REASON_SIZE]);
 // Returns a new JSON object with all fields of an event, as br_event_json gives them. Returns NULL
@@ -199,7 +217,8 @@ int operation_keys(struct operation *op, struct identity *out);
 int operation_account(struct operation *op, struct own_account *out);
 int operation_change_account(
 	struct operation *op, struct own_account *out, own_change_fn *change, const void *context);
-// Stores that the contact `identity_key` knows the user under the identity key `own_key`.
+// Records which of the user's identity keys, `own_key`, the contact `identity_key` has for the
+// user. Does nothing unless the user has replaced keys.
 void operation_note_known(
 	struct operation *op, const uint8_t *identity_key, const uint8_t *own_key);
 // Updates op->contact if the contact has replaced its keys since the operation began.
@@ -215,11 +234,13 @@ int operation_contacts(struct operation *op, const struct contacts **out);
 void operation_copy_relays(struct operation_relay *to, const struct endpoint_contact *card);
 // Loads the user's card into op->self, and the user's relays into op->relays.
 int operation_find_self(struct operation *op);
-// Resolves `word`, a name or a card. Sets op->contact, its relays, op->flags and op->privacy. Then
-// sets op->self and our relays, as operation_find_self does.
+// Finds the recipient from `word`, which is a contact's name or a card. Sets op->contact, its
+// relays, op->flags and op->privacy. Then sets op->self and our relays, as operation_find_self
+// does.
 int operation_find_contact(struct operation *op, const char *word, unsigned flags);
-// Warns the user if the client reaches its relays through a contact on the LAN, but this operation
-// cannot do so. The caller sets op->lan first.
+// Warns the user if this operation cannot use br_lan's "borrow" mode although that mode is on. In
+// that mode, the client reaches its relays through a contact on the LAN. The caller sets op->lan
+// first.
 void operation_check_loan(struct operation *op);
 // Returns the privacy setting in force for this operation and a contact. For a stranger, entry is
 // NULL.
@@ -236,8 +257,9 @@ bool operation_may_use_lan(const struct operation *op, const struct contacts *bo
 
 // ---- lookup.c ----
 
-// Finds which relay of a card has `at` as its first resolved address. first: 0 searches the user's
-// relays, and OPERATION_ITS the contact's. Returns the relay's index in the card (0 or 1), or -1.
+// Finds the relay whose first resolved address is `at`. Pass 0 as `first` to search the user's
+// relays, or OPERATION_ITS to search the contact's. Returns the relay's index in its card (0 or 1),
+// or -1 if none matches.
 int operation_relay_at(
 	const struct operation *op, unsigned first, const struct endpoint_transport *at);
 // Starts a stage that resolves the host names of relays, and then calls `done`. `set` is a bit mask

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The messages that were sent as letters, for br_outbox and BR_RECEIPT.
+// Describes the messages that were sent as letters, for br_outbox and BR_RECEIPT. A letter is an
+// encrypted message that a relay stores until the recipient fetches it.
 #pragma once
 
 #include "endpoint/client/operation.h"

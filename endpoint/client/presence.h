@@ -11,7 +11,8 @@
 enum { PRESENCE_LISTENS, PRESENCE_TALKS, PRESENCE_ANSWERS, PRESENCE_KINDS };
 
 // Activities that concern one contact. PRESENCE_CALLS: the program is calling the contact.
-// PRESENCE_HEARS: the program has heard the contact within PRESENCE_HEARD_MS.
+// PRESENCE_HEARS: the program is in a call with the contact, and has heard the contact within the
+// last PRESENCE_HEARD_MS.
 enum presence_with { PRESENCE_CALLS, PRESENCE_HEARS };
 enum {
 	PRESENCE_PATH_SIZE = 32,
@@ -31,10 +32,10 @@ int presence_in_memory(char path[static PRESENCE_PATH_SIZE]);
 // identity file. what: a PRESENCE_* activity, or a result of presence_with. Returns a descriptor
 // for presence_hide, or -1.
 int presence_show(const char *identity, uint64_t what);
-// Returns a seed for device ids (core/device_seed.h) that stays the same when the program restarts.
-// The seed depends on the activity `what`, the identity file's inode and the machine's boot id.
-// shown: the descriptor from presence_show. Returns 0 if another program has announced the same
-// activity.
+// Returns a seed for the device ids by which a relay tells a user's programs apart
+// (core/device_seed.h). The seed stays the same when the program restarts. The seed depends on the
+// activity `what`, the identity file's inode and the machine's boot id. shown: the descriptor from
+// presence_show. Returns 0 if another program has announced the same activity.
 uint64_t presence_seed(int shown, uint64_t what);
 // Ends the announcement that presence_show has returned, and sets *shown to -1.
 void presence_hide(int *shown);

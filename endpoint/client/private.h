@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The client's private state, struct br. The code of operations includes only operation.h.
+// The client's private state, struct br. Code that implements an operation includes operation.h,
+// and not this header.
 #pragma once
 
 #include "endpoint/client/call_loop.h"
@@ -34,12 +35,14 @@ struct br {
 	br_event_fn *event;
 	void *context;
 	struct call_loop calls;
-	// Events of calls that occurred while another operation was waiting for the disk
-	// (call_loop.h). Each is a JSON array [type, id, fields, description].
+	// Events of voice calls that are not yet passed to the application, because another
+	// operation was waiting for the disk (call_loop.h). Each is a JSON array [type, id, fields,
+	// description].
 	json_t *held_events;
 	struct timer held_timer; // emits held_events later
 	struct seen seen;
-	struct id_set introduced; // the contacts that have got our card in this hour
+	// The contacts to whom we have sent our contact card (public keys and relays) in this hour.
+	struct id_set introduced;
 	uint64_t introduced_until_ms;
 	struct id_set told; // hashes of the notices that br_receive has emitted, to avoid repeats
 	unsigned told_count;
@@ -47,10 +50,14 @@ struct br {
 	// newest br_listen.
 	br_id receiver, listener;
 	struct online online;
-	uint64_t letters_until_ms; // on a slow link, file transfers pause until then for letters
+	// On a slow link, file transfers pause until this time, to leave the bandwidth to letters
+	// (messages that a relay stores).
+	uint64_t letters_until_ms;
 	struct mail_wallet wallets[ENDPOINT_CONTACT_RELAYS_MAX];
 	struct connections connections;
-	struct client_published { // a relay of the user that has the user's prekeys
+	// A relay to which the user's prekeys were uploaded. Senders need these public keys to
+	// encrypt a message for an offline user.
+	struct client_published {
 		struct endpoint_contact_relay relay;
 		uint64_t until_ms;
 	} published[ENDPOINT_CONTACT_RELAYS_MAX];
@@ -59,14 +66,16 @@ struct br {
 	struct state state;
 	struct file_storage files; // the file storage, if br_open has opened the client
 	int presence; // descriptor of presence_in_memory after br_open_storage; else -1
-	int claims[PRESENCE_KINDS]; // locks that registration_seed holds, as descriptors; -1: none
+	// Descriptors of the file locks that show each activity (presence.h) to other programs, or
+	// -1. registration_seed takes these locks for a client without an identity file.
+	int claims[PRESENCE_KINDS];
 	char presence_path[PRESENCE_PATH_SIZE];
 	// A placeholder operation that never runs. It holds the client's settings. Functions
 	// outside of any operation report their failures through it.
 	struct operation base;
 	TAILQ_HEAD(operation_list, operation) operations;
 	STAILQ_HEAD(answer_list, client_answer) answers;
-	LIST_HEAD(link_list, link) idle_links; // link.h
+	LIST_HEAD(link_list, link) idle_links; // the unused connections to relays (link.h)
 	unsigned operation_count;
 	br_id last_id;
 	struct client_result results[CLIENT_OPERATIONS_MAX]; // a ring buffer of the latest results
@@ -85,7 +94,7 @@ const char *client_keep_string(struct br *br, const char *text);
 void client_stop(struct operation *op);
 // Asks all operations to end. Messages with BR_QUEUE go into the outbox.
 void client_stop_all(struct br *br);
-// Makes each operation that fetches letters in a loop ask its relays now.
+// Makes each operation that polls the relays for letters (stored messages) poll at once.
 void client_fetch_now(struct br *br);
 
 // Stores `why` as the client's last failure, for br_error and br_reason. Returns code.

@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Hands a short hidden text to the listener that has cover traffic (cover.h), in this process or in
-// another one. The sender itself then uses no network.
+// Sends a short text inside cover traffic: the dummy packets that a listener of the user sends
+// constantly (cover.h). The sending operation hands the text to that listener, which may be in
+// another process. The operation itself then uses no network.
 #pragma once
 
 #include "endpoint/client/sending.h"
 
-// Tries to send a message inside the listener's cover traffic, as a stage of the operation. That
-// works only if the message's first route is a box (a single onion-routed packet). If it does not
-// work and the message demands cover, the message fails. Returns true in both cases. Returns false
-// if the caller has to send the message itself, without cover. If a listener with cover traffic
-// runs, a notice then tells the user why.
+// Tries to send a message inside the listener's cover traffic, as the operation's next asynchronous
+// step. That is possible only if the message's first route is a box (a single onion-routed packet).
+// Returns true if the listener has taken the message. Also returns true if the message demands
+// cover and cannot get it; the message then fails. Returns false if the caller has to send the
+// message itself, without cover. If a listener with cover traffic is running, a notice then tells
+// the user why.
 bool send_covered(struct sending *s);

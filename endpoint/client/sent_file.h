@@ -12,7 +12,8 @@ struct sent_file {
 	int fd;          // the open file, or -1
 	int writes;      // inotify descriptor that detects writes to the file, or -1
 	struct stat was; // the file's status when it was opened
-	// If set, the contents are read from here and not from fd; only for letters.
+	// If not NULL, the contents are read from this buffer and not from fd. Only a file that is
+	// left at a relay for an offline contact can use it.
 	const uint8_t *memory;
 	bool changed;
 	bool spooled; // fd is an encrypted temporary copy, so read it only with sent_file_read

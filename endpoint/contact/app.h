@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Binds an identity to one application. The identity's namespace id contains a tag for the
-// application's id. So every card has the tag, and no stored format has to change.
+// Binds an identity to one application. Each identity has a namespace id: 32 bytes from which, with
+// a key, its addresses are derived. A tag for the application's id is embedded in these bytes. Each
+// contact card already includes the namespace id, so no stored format needs a field for the tag.
 // docs/protocol/client-formats.md has the bytes.
 #pragma once
 

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Cards from the client's own storage.
+// Parses contact cards (a user's public keys and relays, as text) that the client has stored.
 #pragma once
 
 #include "endpoint/contact.h"
 
 // Parses a card from the client's own storage. Works as endpoint_contact_parse, but does not check
-// that the keys are curve points. That check takes nearly all of the time, and the card has passed
-// it before it was stored.
+// that the keys are curve points. That check would take nearly all of the parsing time, and was
+// already made when the card was stored.
 int contact_parse_stored(const char *text, struct endpoint_contact *out);

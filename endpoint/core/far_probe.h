@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Finds out whether a call gets no answer because of the contact, or because the contact's relay is
-// down. Our relay reaches that relay through a trunk, and notices a dead trunk only after some
-// time. So the client calls an address that does not exist there. A working relay answers with a
-// refusal.
+// down. Our relay reaches that relay through a trunk (a link between two relays), and notices a
+// dead trunk only after some time. So the client sends a probe: it calls an address that does not
+// exist at the contact's relay. A working relay answers with a refusal.
 #pragma once
 
 #include "endpoint/endpoint.h"

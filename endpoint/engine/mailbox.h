@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The durable inbox: keeps arrived messages until the application has handled them. The records are
-// JSON, compatible with the npm package of release 0.3:
+// The durable inbox: keeps arrived messages until the application has handled them. A stranger is a
+// sender who is not a contact, and a card holds a user's public keys and relays. The inbox uses
+// these storage records, in JSON that is compatible with release 0.3 of the npm package:
 //
 //     inbox        {"first": N, "end": M}, the numbers of the waiting messages; its lock guards all
 //     message-N    the fields of an event, and its "type"
 //     cards        [[IDENTITY-KEY, CARD], ...], the newest cards of strangers
 //
-// The record "inbox" is written last. So a crash can at worst repeat a message, and never leaves a
-// handled message in the storage. Each function returns 0, or a negative errno and a message in
-// `error`.
+// The record "inbox" is written last. So after a crash, the application may at worst get a message
+// twice. A crash never leaves a handled message in the storage. Each function returns 0, or a
+// negative errno and a message in `error`.
 #pragma once
 
 #include "endpoint/account/record.h"
@@ -19,8 +20,8 @@
 // Appends a message to the inbox, and sets the message's field "number". If the sender is a
 // stranger who has sent a card, also sets the field "card".
 int mailbox_add(const struct br_storage *storage, json_t *message, char error[RECORD_ERROR_SIZE]);
-// Stores the stranger's card in the field "card" of `event`. mailbox_add attaches the card to later
-// messages with the same "identity_key".
+// Reads a stranger's card from the field "card" of `event`, and stores it. mailbox_add attaches the
+// card to later messages with the same "identity_key".
 int mailbox_add_card(
 	const struct br_storage *storage, const json_t *event, char error[RECORD_ERROR_SIZE]);
 // Sets *out to the oldest message in the inbox, or to NULL if the inbox is empty. The message has

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // An open client's cache of its storage: the indexed contacts, and the public part of the identity.
-// The secret seeds are read for each use, so that an idle client does not hold them.
+// The seeds of the secret keys are read again for each use, so that an idle client does not hold
+// them.
 //
-// Several processes can share one storage. So each use first asks the host whether a record has
-// changed, and reads it again if so. For the client's thread.
+// Several processes can share one storage. So before each use of the cache, the client asks the
+// callback `changed` whether a record has changed, and reads the record again if so. Call the
+// functions on the client's thread.
 #pragma once
 
 #include "endpoint/account/contacts.h"
@@ -11,7 +13,8 @@
 
 struct state {
 	struct contacts_store contacts;
-	// The user's card; state_load_identity sets it and the next three flags.
+	// The user's contact card (public keys and relays). state_load_identity sets it and the
+	// three flags on the next line.
 	struct endpoint_contact card;
 	bool is_further, has_devices, has_new_keys;
 	// identity_load_app has checked that the identity belongs to this application.
@@ -27,13 +30,14 @@ enum {
 // Where state_load_identity got the identity: from the cache, from the storage, or newly created.
 enum state_source { STATE_KEPT, STATE_READ, STATE_MADE };
 
-// Initializes the state, and reads nothing. changed: NULL if the host cannot detect changes.
+// Initializes the state, and reads nothing. `changed` tells whether a stored record has changed. It
+// is NULL if the storage cannot detect changes.
 void state_open(struct state *state, const struct br_storage *storage, record_changed_fn *changed);
 void state_close(struct state *state);
-// Updates state->card from the stored identity, which identity_load_app reads if it has changed.
-// Returns an enum state_source, or a negative errno and a reason. Also fills *out with the
-// identity, which the caller wipes. If the result is STATE_KEPT, fills *out only with the flag
-// STATE_SEEDS.
+// Updates state->card from the stored identity. Reads the identity with identity_load_app unless
+// the cache is still valid. Returns an enum state_source, or a negative errno with the reason in
+// *why. Also copies the identity to *out, which the caller wipes. With the result STATE_KEPT, *out
+// is filled only if `flags` has STATE_SEEDS.
 int state_load_identity(struct state *state, uint64_t app, unsigned flags, struct identity *out,
 	struct reason *why);
 // Returns true if the storage has an identity with several devices.

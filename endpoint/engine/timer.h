@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The timers of a client, which all share the one alarm of its host (host.h). Timers that are due
-// at the same time run in the order in which they were started. A timer that is started from a
-// timer callback runs in a later loop iteration, so timers cannot starve the sockets.
+// The timers of a client, which all share the single alarm that the platform layer (host.h)
+// provides. Timers that are due at the same time run in the order in which they were started. A
+// timer that is started from a timer callback runs in a later loop iteration, so timers cannot
+// starve the sockets.
 #pragma once
 
 #include "endpoint/host.h"
@@ -19,7 +20,8 @@ struct timer {
 };
 
 void timer_init(struct timer *timer, struct client_host *host, void *context);
-// Start a timer, or reschedule an active timer. at_ms is on the clock of host_now_ms.
+// These three functions start a timer, or reschedule it if it is active. at_ms is on the clock of
+// host_now_ms.
 void timer_start(struct timer *timer, timer_fn *run, uint64_t after_ms);
 void timer_start_at(struct timer *timer, timer_fn *run, uint64_t at_ms);
 void timer_repeat(struct timer *timer, timer_fn *run, uint64_t every_ms);

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The sound of a room: an encoder for each layer that is sent, a jitter buffer for each member that
-// is heard, and their sum. Each exists only while it is needed. Zeros are an empty mixer.
+// Encodes and mixes the audio of a room (a group call). The user's voice is sent in one or more
+// qualities, called layers, each with its own encoder. Each member who is heard has a decoder with
+// a jitter buffer, and the mixer adds up their output. Encoders and decoders exist only while they
+// are needed. A zeroed struct mixer is an empty mixer.
 #pragma once
 
 #include "endpoint/group/group.h"
@@ -14,8 +16,8 @@ struct mixer_counts {
 struct mixer_input {
 	struct voice_receiver *receiver;
 	uint64_t heard_at;
-	unsigned layer;              // of the last packet
-	struct mixer_counts earlier; // of receivers that have ended
+	unsigned layer;              // the layer of this member's last packet
+	struct mixer_counts earlier; // the counts of this member's earlier, freed receivers
 };
 
 struct mixer {
@@ -24,9 +26,11 @@ struct mixer {
 	struct mixer_input inputs[ROOM_MEMBERS];
 };
 
-// Returns the loudness of 20 ms of audio for group_speak, which is above GROUP_MUTED.
+// Returns the loudness of 20 ms of audio in dB, as group_speak takes it. The result is always above
+// GROUP_MUTED, the value that stands for a muted microphone.
 unsigned mixer_loudness(const int16_t *pcm);
-// Encodes 20 ms of audio in a set of layers. A layer without a full packet gets the size 0.
+// Encodes 20 ms of audio in each layer whose bit is set in `layers`. A packet may span several
+// calls. out[n] has the size 0 if layer n has no complete packet yet.
 void mixer_encode(struct mixer *mixer, unsigned layers, const int16_t *pcm,
 	struct held_packet out[static ROOM_LAYERS]);
 void mixer_receive(

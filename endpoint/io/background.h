@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Runs blocking work on its own thread while the loop continues. libuv's thread pool is not used,
-// because it makes the loop and the process wait for abandoned work.
+// because the loop and the process could then not end before abandoned work has finished.
 #pragma once
 
 #include <uv.h>

@@ -18,5 +18,6 @@ int box_way_open(struct box_way **out, struct uv_loop_s *loop,
 struct hidden_boxes *box_way_boxes(const struct box_way *way);
 // Runs the sender's pending work. Call it after a hidden_boxes_* function has changed the sender.
 void box_way_wake(struct box_way *way);
-// Closes the sockets; the loop frees the memory later. NULL is fine. No event callback may call it.
+// Closes the sockets; the loop frees the memory later. NULL is fine. Do not call it from the
+// `event` callback.
 void box_way_close(struct box_way *way);

@@ -15,7 +15,7 @@
 enum {
 	CORE_IO_SOCKETS = 336,
 	CORE_IO_ANY = -1,
-	// Bytes; longer datagrams are dropped, and no protocol sends any.
+	// The largest datagram, in bytes. Longer ones are dropped; none of our protocols sends any.
 	CORE_IO_DATAGRAM_MAX = 4096,
 };
 
@@ -26,8 +26,8 @@ struct core_io;
 struct core_io_calls {
 	void (*receive)(void *context, unsigned socket, const struct endpoint_transport *source,
 		const uint8_t *data, size_t size);
-	// Marks the start (begins) or the end of a batch of received datagrams. Called only once
-	// core_io_send_bulk has been used.
+	// Runs before a batch of received datagrams (`begins` is true) and after it (false). It
+	// never runs before the first use of core_io_send_bulk.
 	void (*burst)(void *context, bool begins);
 	// Reports an ICMP error on a socket with the option `probing`.
 	void (*unreachable)(void *context, unsigned socket, const struct udp_error *error);
@@ -46,8 +46,9 @@ struct endpoint_time core_io_now(void);
 struct core_io *core_io_create(
 	struct uv_loop_s *loop, const struct core_io_calls *calls, void *context);
 
-// Opens a UDP socket under a free `number` below CORE_IO_SOCKETS. CORE_IO_ANY picks the lowest free
-// number. Returns the number, or a negative errno; -EMFILE: no number is free.
+// Opens a UDP socket. The other functions name the socket by `number`, an index below
+// CORE_IO_SOCKETS that must be unused. CORE_IO_ANY picks the lowest unused index. Returns the
+// index, or a negative errno: -EMFILE if all are in use.
 int core_io_open(struct core_io *io, int number, const struct udp_socket_options *options);
 bool core_io_is_open(const struct core_io *io, unsigned number);
 // Returns the socket's descriptor, for setting socket options, or -1 if the socket is not open.
@@ -63,7 +64,7 @@ int core_io_send(struct core_io *io, unsigned number, const struct endpoint_tran
 	const void *data, size_t size, unsigned hops);
 
 // Sends a datagram, which may be batched with the next datagrams. The batch leaves before the loop
-// waits again. After the first call, the kernel may also coalesce received datagrams.
+// waits again. Once this function has been used, the kernel may also coalesce received datagrams.
 void core_io_send_bulk(struct core_io *io, unsigned number,
 	const struct endpoint_transport *destination, const void *data, size_t size);
 
@@ -75,14 +76,14 @@ void core_io_whole(struct core_io *io, bool whole);
 void core_io_deadline(struct core_io *io, uint64_t at);
 
 // Converts the time `at` (monotonic_ms) to a timeout for uv_timer_start, which is at least `least`
-// ms. A timer that restarts itself needs a `least` of 1, and its callback must not call
-// uv_update_time. The reason is that libuv 1.44 reads no socket while any timer is due. Two slow
-// timers could then keep each other due forever.
+// ms. libuv 1.44 reads no socket while any timer is due. Two timers with slow callbacks could thus
+// take turns forever, and starve the sockets. To prevent that, a timer that restarts itself passes
+// 1 as `least`, and its callback does not call uv_update_time.
 uint64_t core_io_timeout(const struct uv_loop_s *loop, uint64_t at, uint64_t least);
 
-// Hooks between the sockets and the core, for the TLS fallback (endpoint/stream). `send` returns
-// true if it has taken an outgoing datagram for another transport. `receive` returns true if an
-// incoming datagram is not for the core.
+// Hooks between the sockets and the core, with which datagrams fall back to TLS where UDP is
+// blocked (relay_detour.h). `send` returns true if it has taken an outgoing datagram for another
+// transport. `receive` returns true if an incoming datagram is not for the core.
 struct core_io_detour {
 	bool (*send)(void *context, unsigned socket, const struct endpoint_transport *destination,
 		const void *data, size_t size);
@@ -107,7 +108,7 @@ struct uv_loop_s *core_io_loop(const struct core_io *io);
 // frees io.
 void core_io_close(struct core_io *io, void (*closed)(void *context));
 bool core_io_closing(const struct core_io *io);
-// Delay the callback `closed` until the owner's own libuv handles are closed. Call core_io_hold
-// when such a handle opens, and core_io_release when it has closed.
+// These two functions delay the callback `closed` until the caller's own libuv handles are closed.
+// Call core_io_hold when such a handle opens, and core_io_release when it has closed.
 void core_io_hold(struct core_io *io);
 void core_io_release(struct core_io *io);

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The common part of all drivers. A driver runs a protocol core, which has no I/O, on real sockets.
-// This part handles the sockets, the fallback to TLS, circuits, and closing. Each driver's struct
-// comes from calloc, and begins with struct driver_base. The core's callbacks get the driver as
-// their context. Call the functions on the loop's thread.
+// This part handles the sockets, the fallback to TLS, circuits, and closing. A circuit is an
+// onion-routed path through several relays, which hides the client's IP address. Each driver's
+// struct comes from calloc, and begins with struct driver_base. The core's callbacks get the driver
+// as their context. Call the functions on the loop's thread.
 #pragma once
 
 #include "endpoint/driver.h"
@@ -15,31 +16,37 @@ typedef void driver_way_fn(void *context, const struct relay_way_news *news);
 struct driver_base {
 	struct core_io *io;
 	const struct core_io_calls *core;
-	// Copy of `core` in which `receive` and `tick` also serve the circuits.
+	// The callbacks that `io` runs. They are those of `core`, except that `receive` and `tick`
+	// also run the circuits.
 	struct core_io_calls calls;
 	void (*closed)(void *context);
 	void *closed_context;
 
 	// ---- the fallback ----
 	struct relay_detour *detour;
-	// The latest switch between UDP and TLS. way.relay has family 0 if UDP has always worked.
+	// The latest switch between UDP and TLS for reaching a relay. way.relay has family 0 if UDP
+	// has always worked.
 	struct relay_way_news way;
 	driver_way_fn *moved;
-	// Optional callback that the driver's owner may set. It reports each change of a relay's
-	// transport before the core learns of it.
+	// Optional callback that the driver's owner may set. It reports each switch between UDP and
+	// TLS for a relay, before the core learns of the switch.
 	driver_way_fn *way_told;
 	void *way_context;
 
 	// ---- circuits ----
-	struct hidden *hidden;  // the circuits (mesh/hidden.h), or NULL if the driver uses none
-	unsigned sockets[2];    // core_io socket numbers for IPv4 and IPv6
-	uint64_t due, core_due; // deadlines of the circuits and of the core
+	struct hidden *hidden; // the circuits (mesh/hidden.h), or NULL if the driver uses none
+	// The circuits' UDP sockets for IPv4 and IPv6, as indexes into the socket table of `io`.
+	// They are not file descriptors.
+	unsigned sockets[2];
+	// Deadlines in monotonic ms: `due` for the circuits, and `core_due` for the core.
+	uint64_t due, core_due;
 	void (*event)(void *context, enum hidden_event event);
 	void *event_context;
 };
 
-// Creates base->io. `moved` is called when a relay's transport changes; NULL disables the TLS
-// fallback. Returns 0, or -ENOMEM, after which the caller frees the driver.
+// Creates base->io. `moved` is called when the traffic to a relay switches between UDP and TLS. If
+// `moved` is NULL, there is no fallback to TLS. Returns 0, or -ENOMEM, after which the caller frees
+// the driver.
 int driver_base_open(struct driver_base *base, struct uv_loop_s *loop,
 	const struct core_io_calls *core, driver_way_fn *moved);
 // Closes circuits and sockets. The loop then frees the driver, and calls `closed` unless it is

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// One socket for each IP family, for cores that only name a destination. Also detects when this
-// host's source address changes. On the loop's thread.
+// Keeps one UDP socket for IPv4 and one for IPv6, and picks the socket by a datagram's destination.
+// Also detects when this host's source address changes. Call the functions on the event loop's
+// thread.
 #pragma once
 
 #include "endpoint/io/core_io.h"
@@ -12,8 +13,8 @@ struct family_sockets {
 	bool lost[2];                         // the last check found no route
 };
 
-// Opens the requested sockets. Returns 0 if at least one opens, because a host may lack a family.
-// Otherwise returns a negative errno.
+// Opens the IPv4 socket if `v4` is set, and the IPv6 socket if `v6` is set. Returns 0 if at least
+// one opens, because a host may lack IPv4 or IPv6. Otherwise returns a negative errno.
 int family_sockets_open(struct family_sockets *sockets, struct core_io *io, bool v4, bool v6);
 // Sends a datagram, and first opens the socket if necessary. Returns false if there is no route.
 bool family_sockets_send(struct family_sockets *sockets,

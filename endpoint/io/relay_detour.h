@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Falls back to TLS for relays that UDP does not reach. The driver's core does not notice: it still
-// sends to the relay's address, and receives from it. On the loop's thread.
+// Falls back to TLS for relays that UDP does not reach. The protocol code above the sockets does
+// not notice: it still sends datagrams to the relay's address, and receives them from there. Call
+// the functions on the event loop's thread.
 #pragma once
 
 #include "endpoint/io/relay_stream.h"
@@ -19,21 +20,23 @@ struct relay_way_news {
 	struct endpoint_transport relay;
 	uint16_t port; // the TCP port of the TLS connection
 	bool by_proxy;
-	bool in_call; // with RELAY_WAY_NONE: a running call has lost this relay; reported only once
+	// With RELAY_WAY_NONE: the relay became unreachable during a call. Set only in the first
+	// such report.
+	bool in_call;
 	struct relay_stream_failure failure;
 };
 
-// Stores `news` in *last as the latest change of transport. There is one exception: if *last has a
-// more informative failure of another address, a "no route" failure does not replace it.
+// Stores `news` in *last as the latest change of transport. There is one exception, for `news` that
+// only says "no route". *last then stays if it holds a more informative failure of another address.
 void relay_way_keep(struct relay_way_news *last, const struct relay_way_news *news);
 
 // Enables the TLS fallback on `io`. The loop calls `told` whenever the transport to a relay
-// changes. After RELAY_WAY_UDP or RELAY_WAY_TLS, the relay sees this host at another transport
-// address. Returns NULL without memory.
+// changes. After RELAY_WAY_UDP or RELAY_WAY_TLS, the relay sees this host at a new IP address or
+// port. Returns NULL without memory.
 struct relay_detour *relay_detour_begin(struct core_io *io,
 	void (*told)(void *context, const struct relay_way_news *news), void *context);
-// Probes UDP in both directions to the relays in use. Call it when a voice call loses frames.
-// Accepts NULL.
+// Tests whether UDP still works in both directions with each relay in use. Call it when a voice
+// call loses frames. Accepts NULL.
 void relay_detour_suspect(struct relay_detour *detour);
 // Ends the fallback and its callbacks. Call it before core_io_close. NULL is fine.
 void relay_detour_end(struct relay_detour *detour);

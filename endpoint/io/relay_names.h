@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Remembers the host names of relays, because many proxies accept only names. A host behind a proxy
-// often has no DNS. A placeholder address then stands for the name, and UDP to it never leaves the
-// host. Any thread.
+// often has no DNS. The client then uses a made-up IP address, a placeholder, in place of the name.
+// UDP datagrams to a placeholder never leave the host. Any thread may call the functions.
 #pragma once
 
 #include "endpoint/contact.h"
@@ -13,8 +13,8 @@ void relay_names_note(const struct endpoint_transport *address, const char *name
 const char *relay_names_find(
 	const struct endpoint_transport *address, char text[static ENDPOINT_CONTACT_NAME_MAX + 1]);
 
-// Makes a placeholder address for a name that cannot be resolved. Returns false if no proxy serves
-// the name, or the table is full.
+// Makes a placeholder address for a name that cannot be resolved. Returns false if no proxy is
+// configured for that name, or if the table of names is full.
 bool relay_names_make_placeholder(
 	const struct endpoint_contact_address *named, struct endpoint_transport *out);
 // Finds the name and port of a placeholder address. Returns false for any other address.

@@ -43,7 +43,7 @@ unsigned relay_stream_round_trip(const struct relay_stream *stream);
 bool relay_stream_is_on_same_network(const struct relay_stream *stream);
 
 enum { RELAY_STREAM_WORDS_SIZE = 200 };
-// Describes a failure and its remedy for the user, and returns text. The words form the end of a
-// sentence, such as "port 443 does not answer either".
+// Describes a failure and its remedy for the user, and returns text. The text is a clause for the
+// end of a sentence, such as "port 443 does not answer either".
 const char *relay_stream_words(
 	const struct relay_stream_failure *failure, char text[static RELAY_STREAM_WORDS_SIZE]);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Plain UDP sockets for the protocol cores, without an event loop. Any thread may call the
+// Plain UDP sockets for the client's protocol code, without an event loop. Any thread may call the
 // functions. Errors are negative errnos.
 #pragma once
 
@@ -28,9 +28,10 @@ struct udp_error {
 int udp_socket_open(const struct udp_socket_options *options);
 // Returns the local port, or 0 on failure.
 uint16_t udp_socket_port(int fd);
-// Sends a datagram. hops: the TTL, or 0 for the default. An error always concerns this datagram,
-// even on a probing socket, where the kernel reports earlier errors first.
+// Sends a datagram. hops: the TTL, or 0 for the default. A returned error is always about this
+// datagram. That also holds with the option `probing`, where the kernel would first report ICMP
+// errors of earlier datagrams.
 int udp_socket_send(int fd, const struct endpoint_transport *destination, const void *data,
 	size_t size, unsigned hops);
-// Reads the next ICMP error of a probing socket. Returns false if there is none.
+// Reads the next ICMP error of a socket with the option `probing`. Returns false if there is none.
 bool udp_socket_error(int fd, struct udp_error *out);

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The sockets of the LAN on a core_io. A link is one address of one interface. It has a socket for
-// all that it sends, and a second one in the multicast group. No datagram passes a router. The
-// loop's thread.
+// The UDP sockets with which a client finds its contacts on the local network (lan.h). They run on
+// the client's socket layer, struct core_io. A link is one address of one network interface. Each
+// link has one socket for all sending, and a second socket that has joined the multicast group. No
+// datagram passes a router. Call the functions on the event loop's thread.
 //
 // A stateful firewall needs to admit only LAN_PORT, because each other datagram looks like a reply:
 //
@@ -17,22 +18,25 @@
 enum { LAN_LINKS_MAX = 16 };
 
 struct lan_link {
-	struct endpoint_transport address; // family 0: free
+	struct endpoint_transport address; // our address on the link; family 0: unused entry
 	uint32_t interface;
 };
 
 struct lan_sockets {
 	struct core_io *io;
-	struct lan_link links[LAN_LINKS_MAX]; // link n has the sockets 2n and 2n + 1
-	size_t count;                         // of those in use
-	struct token_bucket copies;           // of HEREs
+	// Link n uses the indexes 2n (sending) and 2n + 1 (multicast) in the socket table of `io`.
+	struct lan_link links[LAN_LINKS_MAX];
+	size_t count;               // number of links in use
+	struct token_bucket copies; // rate limit for the multicast copies of HERE messages
 };
 
-// Opens new links and closes those that are gone. Returns 0, or the last negative errno.
+// Makes the open links match `wanted`: opens the sockets of new links, and closes those of all
+// other links. Returns 0, or the last negative errno.
 int lan_sockets_set(
 	struct lan_sockets *sockets, const struct lan_link *wanted, size_t count, bool listens);
-// Keeps a bound socket's datagrams on its link. A routing rule for its address could otherwise send
-// them to a router, even if they are for a neighbour. Returns 0 or a negative errno.
+// Sets SO_DONTROUTE, so that a bound socket's datagrams stay on the local network. A routing rule
+// for the socket's address could otherwise send them to a router, even if the destination is on the
+// same link. Returns 0 or a negative errno.
 int lan_sockets_stay_on_link(int fd);
 // Sends a datagram from the socket of path->local. Implements lan_output.send.
 void lan_sockets_send(

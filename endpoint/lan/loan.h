@@ -1,18 +1,22 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Passes the datagrams of neighbours to a relay and back, as a NAT does. A loan is a port on the
-// LAN that leads one host to one relay. Each source port of that host is a flow with its own
-// socket. No datagram names a destination. The loop's thread.
+// Lets contacts on the LAN reach a relay through this device, which forwards their datagrams as a
+// NAT does. A loan is a UDP port on the LAN that forwards from one host (the borrower) to one
+// relay. So a datagram does not have to name its destination. Each source port of the borrower gets
+// its own socket towards the relay. Call the functions on the event loop's thread.
 //
-// The first loans of all hosts share LAN_PORT, because a firewall may admit no other port.
+// Each borrower's first loan uses the shared port LAN_PORT, because a firewall may admit no other
+// port.
 #pragma once
 
 #include "endpoint/lan/lan.h"
 
 enum {
 	LOAN_NEIGHBOURS = 4,
-	LOAN_BYTES_A_SECOND = 32000, // for each neighbour and direction, with headers
+	// Rate limit for each borrower and direction, including packet headers.
+	LOAN_BYTES_A_SECOND = 32000,
 	LOAN_LIFETIME_MS = 30000,
-	LOAN_NO_PORT = 1, // a borrower has no earlier port
+	// The port that a borrower asks for if it has no earlier loan to renew.
+	LOAN_NO_PORT = 1,
 };
 
 struct uv_loop_s;

@@ -17,11 +17,11 @@ struct uv_loop_s;
 
 enum https_trouble {
 	HTTPS_SILENT,      // no address answers
-	HTTPS_UNAVAILABLE, // a relay answers, and its service for letters is down
+	HTTPS_UNAVAILABLE, // a relay answers, but its service for stored messages is down
 	HTTPS_NO_SERVICES, // a relay answers, but offers no storage services
 	HTTPS_STRANGER,    // the server that answers does not have the relay's key
-	HTTPS_CLOCK,       // the relay's key is right, and its clock differs by days from ours
-	HTTPS_PROXY,       // https_proxy names no usable proxy
+	HTTPS_CLOCK,       // the relay's key is right, but its clock differs by days from ours
+	HTTPS_PROXY,       // the environment variable https_proxy names no usable proxy
 	HTTPS_BACKEND,     // libcurl's TLS backend cannot pin a key
 	HTTPS_BROKEN,      // a request got no answer; the relay may still have executed it
 };
@@ -42,18 +42,18 @@ struct https_answer {
 
 struct https_calls {
 	// Reports a verified connection. `node` is the relay's answer to GET /v1/node. `relay_key`
-	// is the relay's X25519 key from the contact card, or from that answer if the card has
-	// none.
+	// is the relay's X25519 key from the contact card, or from `node` if the card has no key.
 	void (*ready)(void *context, const uint8_t *node, const uint8_t *relay_key);
 	void (*answer)(void *context, const struct https_answer *answer);
 	// Reports a failure, with a sentence for the user. https_reconnect can retry.
 	void (*trouble)(void *context, enum https_trouble trouble, const char *text);
-	// Asks for the relay's entrance: an address that spreads clients over all machines of its
-	// site. If the next requests may use it, the callback writes it to *out and returns true.
-	// That address is then tried first. This callback and `named` may be NULL.
+	// Asks the caller for the relay's entrance: a load-balanced address of a relay that
+	// consists of several machines. If the next requests may use the entrance, the callback
+	// writes it to *out and returns true. The entrance is then tried before the other
+	// addresses. This callback and `named` may be NULL.
 	bool (*entrance)(void *context, struct endpoint_contact_address *out);
-	// Reports the entrance address that the relay advertises, as "ADDRESS:PORT", or "" if it
-	// has none. It is called before `ready`.
+	// Reports the load-balanced address (entrance) that the relay advertises, as
+	// "ADDRESS:PORT", or "" if there is none. Runs before `ready`.
 	void (*named)(void *context, const char *entrance);
 };
 
@@ -64,8 +64,8 @@ struct https *https_open(struct uv_loop_s *loop, const struct endpoint_contact_r
 // Connects again after a failure.
 void https_reconnect(struct https *https);
 void https_send(struct https *https, const struct https_request *request);
-// Limits the upload rate while a call shares the link, which `yields` tells. Call it every
-// TCP_PACE_MS (tcp_pace.h) during the call.
+// Limits the upload rate if `yields` is true, which means that a voice call shares the network
+// link. During the voice call, call this function every TCP_PACE_MS (tcp_pace.h).
 void https_yield(struct https *https, bool yields);
 // Aborts the running request, if any. The bytes received so far are reported as an incomplete
 // answer.

@@ -7,20 +7,25 @@
 //     mail_next    -> MAIL_ASK: write the state to disk, then send the request
 //     mail_answer  its answer; then mail_next again, until MAIL_DONE or MAIL_FAILED
 //
+// Prekeys are public keys that a user uploads, so that others can encrypt letters while the user is
+// offline. A receipt is the recipient's confirmation of a message. A card holds a user's public
+// keys and relays. Of a user's devices, the first device manages the others. The account record is
+// a signed description of a user's account.
+//
 // At our own relay, a visit uploads prekeys, fetches letters, and then fetches files. At a
 // contact's relay, it sends a file first, then queued texts, letters, receipts and repeated
 // messages. The stored state alone decides the next request, so an interrupted visit resumes, even
 // in another process.
 //
 // mail_next and mail_answer change the state, so call them between mail_store_open and
-// mail_store_close. One thread; times are seconds since 1970.
+// mail_store_close. One thread uses a struct mail. Times are seconds since 1970.
 #pragma once
 
 #include "endpoint/account/keyring.h"
 #include "endpoint/mail/mail_archive.h"
 
 // The reserved name of a file that carries a grant: the identity and contacts for a new device
-// (account/grant.h). It cannot collide with a user's file, whose name never has a slash.
+// (account/grant.h). No file of a user has this name, because such names never contain a slash.
 #define MAIL_GRANT_NAME "/grant"
 
 struct mail;
@@ -47,7 +52,7 @@ enum mail_trouble {
 	MAIL_BAD_KEYS,    // the prekeys at the relay do not belong to the contact
 	MAIL_QUEUE_FULL,
 	MAIL_DISK_FULL,    // the relay's disk is full
-	MAIL_BUSY,         // the relay asks us to wait
+	MAIL_BUSY,         // the relay asks us to retry later; see mail_busy
 	MAIL_TOKEN_WANTED, // the relay demands an admission token, and we have none
 	MAIL_PUZZLE,       // the relay's proof of work is too hard
 	MAIL_UNKNOWN,      // the relay refuses for a reason that we do not know
@@ -57,19 +62,22 @@ enum mail_trouble {
 	MAIL_TOO_SLOW, // the file has not reached the relay within a day
 	MAIL_OLD_KEYS, // the contact's prekeys are outdated, or a clock is wrong
 	MAIL_TOKEN_REFUSED,
-	MAIL_OLD_PEER,   // the contact's client is too old for messages with bytes or cards
-	MAIL_DISPLACED,  // another device has replaced this one as the identity's first device
-	MAIL_SHARE_FULL, // the remaining space in the contact's queue is reserved for other senders
-	// Because of a flood, the letter went to a separate queue for our letters to this contact
-	// (pair queue). The contact might not read that queue.
+	MAIL_OLD_PEER,  // the contact's client is too old for messages with bytes or cards
+	MAIL_DISPLACED, // another device has replaced this one as the identity's first device
+	// The contact's queue at the relay has space left, but that space is reserved for other
+	// senders.
+	MAIL_SHARE_FULL,
+	// The contact's main queue at the relay is flooded with letters. Our letter therefore went
+	// to a pair queue, which is only for our letters to this contact. The contact might not
+	// read that queue.
 	MAIL_FLOODED,
 	MAIL_PARTLY, // only some letters were fetched, because a part of the relay's store is down
 };
 
 enum { MAIL_FIRST_AWAY_DAYS = 21 };
 
-// The status of an additional device of a user. The device learns it from the prekeys that the
-// user's first device has published.
+// Whether this additional device still belongs to the user's account. The device learns that from
+// the device list that the user's first device publishes with its prekeys.
 enum mail_standing {
 	MAIL_LISTED,
 	MAIL_UNLISTED,
@@ -81,14 +89,14 @@ enum mail_standing {
 enum mail_trust {
 	MAIL_TRUST_CONTACT,
 	MAIL_TRUST_STRANGER,
-	MAIL_TRUST_REFUSED,   // texts and files are dropped without a receipt
+	MAIL_TRUST_REFUSED,   // the sender's texts and files are dropped without a receipt
 	MAIL_TRUST_UNDECIDED, // the contacts cannot be read: the letter stays at the relay
 };
 
 // Describes a sender that has replaced its keys: its new card and devices, and its former keys.
 struct mail_successor {
-	// If false, the sender is no saved contact. Its former keys are then unproven, and only
-	// serve to drop repeated messages.
+	// True if the sender is a saved contact. Otherwise nothing proves that the former keys were
+	// the sender's, and they are used only to detect duplicate messages.
 	bool is_contact;
 	struct mail_person card;
 	struct device_list devices;
@@ -101,7 +109,7 @@ struct mail_successor {
 struct mail_survey {
 	bool is_done;
 	char outdated[DEVICE_ID_SIZE]; // id of a device that cannot take new keys, or ""
-	unsigned count;                // private to the core
+	unsigned count;                // internal; the caller does not use it
 };
 
 // The application's callbacks. They run inside mail_next and mail_answer, and must not call these
@@ -115,12 +123,12 @@ struct mail_calls {
 	bool (*token)(void *context, struct endpoint_token *out);
 	void *token_context;
 
-	// Returns how far the user trusts a letter's sender. The letter proves only the identity
-	// key in *from.
+	// Returns how far the user trusts a letter's sender. Of the keys in *from, only the
+	// identity key is authenticated.
 	enum mail_trust (*trust)(void *context, const struct mail_person *from);
 	// Returns the number of saved contacts, or -1 if they cannot be read. Sets *identity to the
-	// key of contact `number`, or to NULL if that contact is blocked or does not exist. A NULL
-	// callback means no contacts.
+	// identity key of the contact with the index `number`, or to NULL if that contact is
+	// blocked or does not exist. A NULL callback means no contacts.
 	int (*contact)(void *context, uint32_t number, const uint8_t **identity);
 	// Reports a text or a file that was dropped because `trust` refuses its sender.
 	void (*refused)(void *context, const struct mail_person *from);
@@ -128,23 +136,25 @@ struct mail_calls {
 	// if the callback returns false, or if the state is not saved afterwards.
 	bool (*text)(void *context, const struct mail_person *from, const uint8_t *text,
 		size_t size, uint32_t written, const uint8_t id[static MAIL_ID_SIZE]);
-	// Delivers a message with bytes or a contact card, under the same rules as `text`. If the
-	// callback is NULL, such messages are dropped without a receipt.
+	// Delivers a message with binary data or a contact card. As with `text`, the message is
+	// delivered again if the callback returns false. If the callback is NULL, such messages are
+	// dropped without a receipt.
 	bool (*data)(void *context, const struct mail_person *from,
 		const struct letter_content *content, const uint8_t id[static MAIL_ID_SIZE]);
 	// Reports an incoming file that waits at the relay. The core downloads the file if the
 	// callback `open` accepts it.
 	void (*announced)(void *context, const struct mail_incoming *file);
 	void (*received)(void *context, const struct mail_sent *sent);
-	// Reports that the relay has now stored a message that was MAIL_QUEUED or MAIL_UNSURE. May
-	// be NULL.
+	// Reports that the relay has now stored a message that had waited in the outbox, in the
+	// state MAIL_QUEUED or MAIL_UNSURE. May be NULL.
 	void (*dequeued)(void *context, const struct mail_sent *sent);
 	// Reports a sent message that has expired without a receipt.
 	void (*expired)(void *context, const struct mail_sent *sent);
 	// Reports that stored records of older sent messages are missing, for example after an
 	// incomplete backup was restored.
 	void (*forgotten)(void *context);
-	// Reports a contact's letter that cannot be opened. The contact is asked to send it again.
+	// Reports a contact's letter that cannot be decrypted. The core asks the contact to send it
+	// again.
 	void (*asked)(void *context, const struct mail_person *from);
 	// Reports the number of letters that could not be decrypted.
 	void (*unreadable)(void *context, unsigned count);
@@ -152,10 +162,10 @@ struct mail_calls {
 	// then reaches only one of the two programs.
 	void (*elsewhere)(void *context);
 	void (*standing)(void *context, enum mail_standing standing);
-	// Delivers the account record and the account news that a letter carries, before the
-	// letter's message. The callback fills *sender if the sender has replaced its keys. If the
-	// callback is NULL or returns false, the news gets no receipt, and the sender repeats it
-	// with a newer record.
+	// Delivers the sender's account record and account news, such as a move to another relay.
+	// Runs before the message in the same letter is delivered. If the sender has replaced its
+	// keys, the callback fills *sender. If the callback is NULL or returns false, no receipt is
+	// sent for the news. The sender then repeats the news with a newer record.
 	bool (*news)(void *context, const struct mail_person *from,
 		const struct letter_content *content, struct mail_successor *sender);
 	// Returns true if a contact has replaced this identity key. May be NULL.
@@ -165,8 +175,8 @@ struct mail_calls {
 	const struct card_keys *(*own_keys)(void *context, const struct keyring *ring,
 		const uint8_t *identity, bool reads_records, bool has_record);
 	// Delivers one part of a grant, which brings the identity to a new device
-	// (account/grant.h). The rules of `text` apply. If the callback is NULL, the part is
-	// dropped.
+	// (account/grant.h). As with `text`, the part is delivered again if the callback returns
+	// false. If the callback is NULL, the part is dropped.
 	bool (*grant)(void *context, const struct mail_person *from,
 		const struct letter_content *content);
 
@@ -180,8 +190,8 @@ struct mail_calls {
 	// Reads back bytes of the download that `write` has stored. May be NULL if `open` never
 	// resumes a download.
 	bool (*read)(void *context, uint64_t offset, uint8_t *out, size_t size);
-	// Finishes a download, which is either verified or damaged. Returns false if the file could
-	// not be kept.
+	// Finishes a download. `damaged` is true if the file has failed verification. Returns false
+	// if the file could not be kept.
 	bool (*keep)(void *context, const struct mail_incoming *file, bool damaged);
 
 	// Reports a file that the relay no longer has.
@@ -204,7 +214,8 @@ void mail_free(struct mail *mail);
 // Tells the core which of the user's devices it runs on. Call it before the first visit.
 void mail_set_devices(struct mail *mail, const struct devices *devices);
 // Returns the stored list of a person's additional devices, or NULL if none is stored. For a
-// contact, call mail_archive_recall first, because the list may have been archived.
+// contact, call mail_archive_recall first. It loads the list if that was moved from `state` to the
+// archive of rarely used rows.
 struct mail_roster *mail_find_roster(
 	const struct mail_state *state, const struct mail_person *card);
 // Returns the device list that mail_find_roster finds, or an empty list.
@@ -212,46 +223,51 @@ const struct device_list *mail_devices_of(
 	const struct mail_state *state, const struct mail_person *card);
 
 enum mail_place {
-	MAIL_OWN,         // our own relay: upload prekeys, and fetch letters and files
-	MAIL_OWN_KEYS,    // our own relay: only upload prekeys
-	MAIL_CONTACT,     // a relay of the contact `to`: send letters and files
-	MAIL_OWN_CHECKED, // as MAIL_OWN_KEYS, and also check that the relay still has our prekeys
-	MAIL_FORMER,      // a relay that we have moved away from; `to` is our own card
-	MAIL_LEFT,        // as MAIL_FORMER, but only fetch letters and files
-	MAIL_FORMER_KEYS, // our relay, visited with keys that we have replaced; `to` is their card
-	MAIL_FILES,       // our present or former relay: only fetch files
+	MAIL_OWN,      // our own relay: upload prekeys, and fetch letters and files
+	MAIL_OWN_KEYS, // our own relay: only upload prekeys
+	MAIL_CONTACT,  // a relay of the contact `to`: send letters and files
+	// Our own relay: upload prekeys, and check that the relay still has the earlier ones.
+	MAIL_OWN_CHECKED,
+	MAIL_FORMER, // a relay that we have moved away from; `to` is our own card
+	MAIL_LEFT,   // a relay that we have moved away from: only fetch letters and files
+	// Our own relay, but with former keys that we have since replaced. `to` is our former card
+	// with these keys.
+	MAIL_FORMER_KEYS,
+	MAIL_FILES, // our present or former relay: only fetch files
 };
 // Begins a visit: a series of requests to one relay. `node` is the relay's answer to GET /v1/node,
-// and `place` selects the work to do. After a broken connection, a second call continues the visit.
+// and `place` selects the work to do. After a broken connection, call this function again to
+// continue the visit.
 void mail_visit(struct mail *mail, const uint8_t node[static SERVICES_NODE_SIZE],
 	const uint8_t relay_key[static MAIL_KEY_SIZE], enum mail_place place,
 	const struct endpoint_contact *to, uint32_t now);
-// Sets through how many other relays the requests to this relay are forwarded: 0 to 2.
+// Sets how many relays forward our requests to the visited relay: 0 (a direct connection), 1 or 2.
 void mail_set_hops(struct mail *mail, unsigned hops);
 // Makes `text` the "posted" message: the new message that this visit sends to the contact. The text
 // is not copied, and must stay valid.
 void mail_post_text(struct mail *mail, const char *text);
 // Sets the message to send, as mail_post_text does. `kind` is 't' for text, 'b' for bytes, 'c' for
-// a contact card, or 'd' for a part of a grant (letter.h).
+// a contact card, or 'd' for a part of the identity for a new device (letter.h).
 void mail_post_data(struct mail *mail, uint8_t kind, const char *data, size_t size);
 // Sets a file as the message to send. `identity` is 32 bytes that distinguish this file and its
 // contents from all others.
 void mail_post_file(struct mail *mail, const char *name, uint64_t size,
 	const uint8_t identity[static MAIL_KEY_SIZE]);
-// Adds a media type to the file of the last mail_post_file. The type is omitted if it does not fit
-// into the name's field.
+// Adds a media type to the file of the last mail_post_file. The type shares one field with the
+// file's name, and is omitted if both do not fit.
 void mail_post_type(struct mail *mail, const char *type);
 // Writes the media type that the sender of a file claims. Writes "" if the type does not have the
 // form TYPE/SUBTYPE.
 void mail_incoming_type(const struct mail_incoming *file, char out[static SERVICES_FILE_NAME_MAX]);
-// Replaces the random id of the message that was just posted. A recipient drops a second message
-// with the same sender and id.
+// Sets the id of the message that a mail_post_* function has just set, in place of a random id. A
+// recipient drops a second message with the same sender and id.
 void mail_post_id(struct mail *mail, const uint8_t id[static MAIL_ID_SIZE]);
-// Returns true if the stored state contains the message that a mail_post_* function has set. If
-// not, no request has carried the message. It then counts as refused, even if the state cannot be
-// written.
+// Returns true if the stored state contains the message that a mail_post_* function has set. If it
+// returns false, the message was never sent to a relay. The caller can then report it as not sent,
+// without having to write the state.
 bool mail_post_is_recorded(struct mail *mail, struct mail_state *state);
-// Ends the attempt to send the posted message, and changes the state as mail_next does. Returns
+// Ends the attempt to send the message that a mail_post_* function has set. Changes the state, so
+// call it between mail_store_open and mail_store_close. Returns:
 //     MAIL_STORED   a relay has it; see mail_posted
 //     MAIL_UNSURE   a relay may have it; later visits go on with it
 //     MAIL_REFUSED  no relay has it, and no later visit sends it once the state is written
@@ -275,8 +291,8 @@ void mail_limit_piece(struct mail *mail, uint32_t bytes);
 enum mail_trouble mail_trouble(const struct mail *mail);
 // Returns the seconds to wait after MAIL_BUSY.
 uint32_t mail_busy(const struct mail *mail);
-// Returns true if the message that a mail_post_* function has set is not encrypted yet. No relay
-// can have it then.
+// Returns true if the message that a mail_post_* function has set is not encrypted yet. In that
+// case, no relay has received the message.
 bool mail_is_posting(const struct mail *mail);
 // Returns until when the relay keeps the message that a mail_post_* function has set. Returns 0 if
 // the relay has not stored it.
@@ -294,23 +310,25 @@ bool mail_has_queued(struct mail_state *state, const struct mail_person *to);
 // Returns true if a text for this person is queued, and has not expired at `now`.
 bool mail_has_unexpired_queued(
 	struct mail_state *state, const struct mail_person *to, uint32_t now);
-// Reports and wipes the sent messages that have expired. Contact with a relay does this anyway, so
-// call it only if no relay has answered.
+// Reports and wipes the sent messages that have expired. Each visit does the same, so call this
+// function only if no relay has answered.
 void mail_expire(struct mail *mail, struct mail_state *state, uint32_t now);
 
 // Sets the signed account record that our letters carry. `record` is not copied, and must stay
-// valid. Letters with a message also carry the `extra` bytes that follow the record, if they fit.
+// valid. The buffer has `size` bytes of record, followed by `extra` further bytes. A letter with a
+// message also carries these further bytes if they fit.
 void mail_set_record(struct mail *mail, const uint8_t *record, size_t size, size_t extra);
 // Adds the account record of mail_set_record even to letters that go through two forwarding relays.
-// These normally omit the record, because it names our relay.
+// Such letters normally omit the record, because it would tell the recipient which relay is ours.
 void mail_show_record(struct mail *mail);
-// Copies the account's current and former keys, because contacts and names may use former keys.
+// Gives the core a copy of the account's current and former keys. It needs the former keys because
+// contacts and public @names may still refer to them.
 void mail_set_keyring(struct mail *mail, const struct keyring *ring);
 // Makes each visit to our own relay (MAIL_OWN) first check whether the user's other devices support
 // a replacement of keys. The result goes to *survey, which the caller has zeroed and keeps valid.
 void mail_survey_devices(struct mail *mail, struct mail_survey *survey);
 // Stops fetching: from now on, our letters and files stay at the relay. If `peeks` is true, letters
-// about rooms are still read and passed to the callback `news`.
+// about rooms (group calls) are still read and passed to the callback `news`.
 void mail_skip_fetching(struct mail *mail, bool peeks);
 // Schedules each message that was sent at or after `since`, and has no receipt, to be sent again in
 // a new letter.

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Buys and holds a credit: an upload allowance that pays for requests to one relay. Also holds that
-// relay's cookie. No I/O.
+// Buys and holds a credit: an upload allowance that pays for requests to one relay. A credit costs
+// a proof of work or a single-use admission token, unless the relay gives it for free. The module
+// also holds the relay's cookie, a short-lived value that later requests must repeat. It does no
+// I/O.
 #pragma once
 
 #include "endpoint/mail/mail.h"
@@ -8,11 +10,13 @@
 struct mail_credit {
 	bool is_held;
 	uint8_t cookie[SERVICES_COOKIE_SIZE], bytes[SERVICES_CREDIT_SIZE];
-	uint32_t left_kib; // the credit's size when it was obtained; the caller may count it down
+	// The credit's allowance in KiB, set when the credit is obtained. The caller may subtract
+	// what it spends.
+	uint32_t left_kib;
 	uint8_t admission, difficulty;
 	bool solving;
-	// State of an admission token that a busy relay has not accepted yet. The next purchase
-	// offers the same token again.
+	// keeps_token: a busy relay has not accepted `token`, so the next purchase offers it again.
+	// repeats_token: the current purchase offers such a kept token.
 	bool keeps_token, repeats_token;
 	struct endpoint_token token;
 	uint8_t purchase[SERVICES_TOKEN_COVERED + SERVICES_MAC_SIZE];
@@ -26,8 +30,9 @@ enum { MAIL_WALLET_ITEMS = 1024 };
 struct mail_wallet {
 	uint8_t relay_key[MAIL_KEY_SIZE];
 	struct mail_credit own, forwarding;
-	// A ring buffer of the one-time prekeys that our letters have used. It detects repeats: for
-	// a minute, the relay serves the same prekey again for the same credit.
+	// A ring buffer of the recipients' one-time prekeys (single-use public keys) with which we
+	// have encrypted messages. It keeps us from using one twice. For a minute, the relay
+	// returns the same prekey to each request with the same credit.
 	uint32_t used_items[MAIL_WALLET_ITEMS], used_count;
 };
 
@@ -35,10 +40,11 @@ struct mail_wallet {
 // Returns `wallet`.
 struct mail_wallet *mail_wallet_at(
 	struct mail_wallet *wallet, const uint8_t relay_key[static MAIL_KEY_SIZE]);
-// Marks a one-time prekey as used. Returns false if it was already marked.
+// Records in wallet->used_items that we have used a recipient's one-time prekey (a single-use
+// public key). Returns false if it was already marked.
 bool mail_wallet_use_item(struct mail_wallet *wallet, uint32_t item);
-// Lets the requests after mail_visit spend the wallet's credits, and store new credits in it. The
-// wallet is not copied, and must stay valid.
+// Lets the series of requests that mail_visit has begun spend the wallet's credits, and store new
+// credits in it. The wallet is not copied, and must stay valid.
 void mail_use_wallet(struct mail *mail, struct mail_wallet *wallet);
 
 // Copies the cookie, the price and any free credit from the relay's answer to GET /v1/node. Keeps

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Reaches a contact's relay through our own one (docs/users/forwarding.md). No I/O: the caller
-// sends each request to our own relay.
+// Sends HTTPS requests to a contact's relay (the target) through our own relay
+// (docs/users/forwarding.md). To hide the target from our relay, the requests can also pass a third
+// relay, the middle relay. The module does no I/O: the caller sends each request to our own relay.
+// A relay's node body is its answer to GET /v1/node.
 //
 //   mail_forward_begin                      our own relay has shown its node body
 //   mail_forward_next, mail_forward_answer  until FORWARD_READY brings the target's node body
@@ -22,7 +24,7 @@ enum forward_result {
 	FORWARD_OWN_REFUSES,
 	FORWARD_NO_MIDDLE, // our own relay knows no third relay that can serve as the middle one
 	FORWARD_MIDDLE_FAILS,
-	FORWARD_UNKNOWN, // the target relay is not known in the mesh of relays
+	FORWARD_UNKNOWN, // the forwarding relays do not know the target relay
 	FORWARD_SILENT,
 	FORWARD_BUSY,
 	FORWARD_NOT_SERVED,
@@ -32,8 +34,9 @@ enum forward_result {
 };
 
 // Creates a forwarder to the relay with the key `target`. If `hidden` is true, requests also pass a
-// middle relay. `credit` pays our own relay; it must stay valid, and can be reused afterwards. Of
-// `calls`, only `token` and `random` are used. Returns NULL if out of memory.
+// middle relay. `credit` is the upload allowance at our own relay that pays for the forwarding. It
+// must stay valid, and can be reused afterwards. Of `calls`, only `token` and `random` are used.
+// Returns NULL if out of memory.
 struct mail_forward *mail_forward_create(const uint8_t target[static MAIL_KEY_SIZE], bool hidden,
 	struct mail_credit *credit, const struct mail_calls *calls);
 void mail_forward_free(struct mail_forward *forward);
@@ -58,9 +61,9 @@ enum forward_result mail_forward_answer(struct mail_forward *forward, uint32_t n
 // Returns true if a request of mail_forward_post is still pending.
 bool mail_forward_is_posted(const struct mail_forward *forward);
 // Returns how many bytes of a file one request should carry. The number shrinks on a slow path and
-// after a failure, because a sealed request is lost as a whole.
+// after a failure, because an interrupted forwarded request must be repeated in full.
 uint32_t mail_forward_piece_size(const struct mail_forward *forward);
 
-// Returns the failure to report if the current request times out. It blames our own relay, the
-// middle relay or the target.
+// Returns the failure to report if the current request times out. The value tells which relay is at
+// fault: our own relay, the middle relay or the target.
 enum forward_result mail_forward_timeout_result(const struct mail_forward *forward);

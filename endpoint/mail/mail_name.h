@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Looks up or changes one user name at a relay (docs/users/names.md). No I/O. The requests fetch or
-// write these things, in this order:
+// Looks up or changes a public user name, such as @alice, at a relay (docs/users/names.md). The
+// relay stores a signed record for each name, with the owner's contact card (public keys and
+// relays). The module does no I/O. Its requests fetch or write these things, in this order:
 //
 //     the relay's keys -> the name's id -> its record -> a new record, until the relay holds it
 #pragma once
@@ -15,8 +16,8 @@ enum name_action {
 	NAME_CLAIM,
 	NAME_GIVE,
 	NAME_RELEASE,
-	// Claims the name if it is missing. Replaces our own record only if it is old or has
-	// another card.
+	// Claims the name if the relay has no record for it. If we own the name, rewrites its
+	// record only if that is old or has an outdated card.
 	NAME_RENEW,
 };
 
@@ -40,19 +41,23 @@ struct name_job {
 	// Our card for the name's record; NAME_FIND and NAME_RELEASE ignore it.
 	struct name_card own;
 	uint8_t heir[MAIL_KEY_SIZE]; // the identity key that NAME_GIVE offers the name to
-	// Read the record again after writing it, to get a proof that others may see. The answer to
-	// the PUT cannot serve, because it covers our credit.
+	// Fetch the record again after writing it, to get a signed answer that proves our ownership
+	// to other users. The answer to the PUT is not suitable, because its signature also covers
+	// our upload credit, which others must not see.
 	bool wants_proof;
 	// If `has_guard` is set, the name's record permanently offers the name to the recovery key
 	// `guard`. The holder of that key can then take the name back after the identity's keys
 	// were replaced.
 	bool has_guard;
 	uint8_t guard[MAIL_KEY_SIZE];
-	bool reclaims; // take the name back with the recovery key, if the keyring has its seed
-	// This device has offered the name to another user, so a renewal keeps the offer.
+	// Take the name back with the recovery key `guard`, if the user's keyring has its secret
+	// seed.
+	bool reclaims;
+	// This device has offered the name to another user with NAME_GIVE. NAME_RENEW then leaves
+	// that offer in the record.
 	bool was_given;
-	// The job fills these members. The caller may copy them from an earlier job, which saves a
-	// lookup.
+	// The job fills the next four members. The caller may instead copy them from an earlier job
+	// for the same name, which saves a lookup.
 	bool has_output;
 	struct voprf_output output;
 	struct name_proof proof; // the proof of ownership, from the last lookup
@@ -70,12 +75,14 @@ struct name_job {
 	struct names_find find;
 	struct names_put put;
 	unsigned puzzle, puts, cut_answers;
-	// The last record sent only moves the name to our current keys, without `guard`.
+	// The record that we sent last is one step in moving the name from our former keys to our
+	// current keys. It does not yet offer the name to the recovery key `guard`.
 	bool is_moving;
 };
 
 // Makes the series of requests that mail_visit has just begun do only this job. The job is not
-// copied, and must stay valid. After a broken connection, the next visit can continue it.
+// copied, and must stay valid. After a broken connection, the job can continue after the next
+// mail_visit.
 void mail_visit_name(struct mail *mail, struct name_job *job);
 // Returns true if the name's record at the relay offers the name to the recovery key job->guard.
 bool name_job_shows_guard(const struct name_job *job);

@@ -1,14 +1,20 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The stored state of a user's letters: prekey secrets, threads, sent messages, unsent receipts and
+// The stored state of a user's letters. A letter is an encrypted message that a relay stores for an
+// offline user. The state holds secret keys, sent messages (the outbox), unsent receipts and
 // incomplete downloads. docs/compatibility.md lists its format.
 //
-// A record begins with "blindrelay-mail\n" and the version (4 bytes). Each table follows as a count
-// (4 bytes) and its items. A BLAKE3 hash (32 bytes) ends the record.
+// Prekeys are public keys with which others encrypt letters to a user, who uploads them as a signed
+// bundle. A relay queues letters under the recipient's address, which changes with each epoch (an
+// hour by default). Of a user's devices, the first device manages the others. Older sent messages
+// are stored in numbered pages (mail_store.h).
+//
+// The stored form begins with "blindrelay-mail\n" and the version (4 bytes). Each table follows as
+// a count (4 bytes) and its items. A BLAKE3 hash (32 bytes) comes last.
 //
 // A program locks, loads, changes and saves this struct for each step (mail_store.h). So several
 // programs can work at once, and a crash loses no more than a step.
 //
-// Plain functions of one thread; numbers are in host order here. The struct holds secrets:
+// One thread uses a state. Numbers in the structs are in host byte order. The struct holds secrets:
 // mail_state_free wipes them.
 #pragma once
 
@@ -23,8 +29,8 @@ enum {
 	MAIL_TITLE_SIZE = 96,
 	MAIL_STATE_VERSION = 4,
 	MAIL_TABLE_MAX = 65536, // the most rows in a table
-	// The most rows in the tables of writers, cursors and rosters. That is enough for all
-	// devices of all contacts.
+	// The most rows in each table that has rows per person: struct mail_writer, mail_cursor and
+	// mail_roster. That is enough for all devices of all contacts.
 	MAIL_PEOPLE_MAX = 1 << 21,
 };
 
@@ -40,8 +46,10 @@ enum mail_secret_kind { MAIL_PREKEY = 1, MAIL_ONE_TIME, MAIL_LAST_RESORT };
 struct mail_secret {
 	uint8_t kind;
 	uint32_t id;
-	uint32_t bundle; // identifies its bundle: the id of the MAIL_PREKEY published with it
-	uint32_t until;  // when the secret is wiped, in s since 1970
+	// The bundle that this prekey was uploaded with, named by the id of that bundle's
+	// MAIL_PREKEY.
+	uint32_t bundle;
+	uint32_t until; // when the secret is wiped, in s since 1970
 	uint8_t x25519[MAIL_KEY_SIZE];
 	uint8_t kem_seed[MLKEM1024_SEED_SIZE];
 };
@@ -52,31 +60,39 @@ struct mail_pile {
 	uint32_t month, version;
 	uint32_t prekey;  // id of the bundle's prekey
 	uint32_t time;    // time of the upload; 0: the relay has not confirmed it
-	uint32_t checked; // the time of the last upload or daily check
+	uint32_t checked; // when we last uploaded the bundle, or made the daily check of it
 	uint32_t dated;   // the timestamp in the bundle
-	uint32_t devices; // digest of the bundle's device list, and of which device we were
+	// A digest of the bundle's list of devices, and of which of these devices we were at the
+	// upload.
+	uint32_t devices;
 };
 
 // The state of reminders: our requests that a relay repeats its push notification for a letter
-// without a receipt (mail_remind.c). Release 0.2 kept a chain key in these 32 bytes, and release
-// 0.3 ignores or wipes them.
+// without a receipt (mail_remind.c). In a state from release 0.2, the same 32 bytes hold an
+// encryption key instead. Release 0.3 ignores or wipes them.
 struct mail_reminder {
 	uint8_t message[8]; // the first bytes of the message's id
 	uint32_t epoch;     // the epoch of the address that the letter was sent to
 	uint32_t next;      // when the next reminder is due; 0: never
-	uint32_t missed;  // when we first found the reminder due while at another relay; 0: not yet
-	uint32_t count;   // number of reminders sent so far
-	uint64_t old_key; // not 0: these 32 bytes hold a chain key of release 0.2, not a reminder
+	// When we first could not send the due reminder, because we were connected to another relay
+	// than the letter's. 0: that has not happened.
+	uint32_t missed;
+	uint32_t count; // number of reminders sent so far
+	// If not 0, this whole struct holds an encryption key of release 0.2, and no reminder.
+	uint64_t old_key;
 };
 
-// The sending state for one recipient at one relay: its newest prekey bundle, and our letters.
+// The state of our letters to one recipient at one relay, including the date of the recipient's
+// newest prekeys.
 struct mail_writer {
 	struct mail_person to;
 	uint8_t relay_key[MAIL_KEY_SIZE];
 	uint32_t begun;
-	// Epoch << 8 | count of letters paid for by proof of work; release 0.3 writes 0.
+	// The low 8 bits count the letters that we have paid for with a proof of work, because the
+	// recipient's queue was crowded. The higher bits hold the epoch of that count. Release 0.3
+	// writes 0.
 	uint32_t paid;
-	uint32_t keys; // when the contact signed the newest keys that we have seen
+	uint32_t keys; // when the contact signed the newest prekeys that we have seen
 	struct mail_reminder reminder;
 };
 
@@ -96,13 +112,17 @@ struct mail_read {
 struct mail_outgoing {
 	struct mail_person to;
 	uint8_t relay_key[MAIL_KEY_SIZE], id[MAIL_ID_SIZE];
-	uint8_t size; // size class, for services_letter_size
+	uint8_t size; // size class; services_letter_size converts it to bytes
 	uint8_t bytes[SERVICES_LETTER_MAX];
-	uint32_t time;       // when the letter was encrypted; 0: unknown
-	uint32_t unanswered; // unanswered requests that may have stored this letter
-	// First outbox page that may hold the letter's message; MAIL_NO_PAGE: it has none.
+	uint32_t time; // when the letter was encrypted; 0: unknown
+	// How many requests to store this letter got no answer. Each of them may have succeeded.
+	uint32_t unanswered;
+	// The outbox page at which the search for this letter's message (struct mail_sent) begins.
+	// MAIL_NO_PAGE: the letter has no message in the outbox, as with a receipt.
 	uint32_t page;
-	uint32_t prekey; // id of the prekey that the letter is sealed for; 0: format 1
+	// Id of the recipient's prekey with which the letter is encrypted. 0 if the letter has the
+	// older format 1 (letter.h).
+	uint32_t prekey;
 	// Once the letter is stored, send its message to the recipient's other devices.
 	bool fans_out;
 };
@@ -116,27 +136,36 @@ enum mail_sent_state {
 	MAIL_QUEUED,
 };
 
-// A sent message in the outbox. Its receipt wipes `copy`, and also `title` if the message is a
-// text. One exception is a message that no letter has carried yet. For it, a receipt from another
-// device of the recipient only sets `received` and wipes `title`.
+// A sent message in the outbox. When its receipt arrives, `copy` is wiped, and for a text also
+// `title`. There is an exception if we have not yet sent the message to this device of the
+// recipient. A receipt from another of the recipient's devices then only sets `received` and wipes
+// `title`.
 struct mail_sent {
 	struct mail_person to;
 	uint8_t id[MAIL_ID_SIZE];
-	uint8_t kind, state;             // letter_content.kind; enum mail_sent_state
-	uint32_t time, expiry, received; // s since 1970
+	// kind: the content's type, as in struct letter_content. state: an enum mail_sent_state.
+	uint8_t kind, state;
+	// When the message was sent, when it expires, and when its receipt came, in seconds since
+	// 1970.
+	uint32_t time, expiry, received;
 	uint64_t size;
 	char title[MAIL_TITLE_SIZE]; // the file's name, or how the text begins
 
 	// ---- the newest letter that has carried this message ----
 	uint8_t letter[MAIL_ID_SIZE], relay_key[MAIL_KEY_SIZE];
-	// Id of the prekey that the letter was sealed for; 0: send the message again.
+	// Id of the recipient's prekey with which that letter was encrypted. 0 means that the
+	// message has to be sent again.
 	uint32_t prekey;
-	uint32_t next;   // when to check next whether the contact's prekeys have changed
-	uint8_t letters; // letters sent for this message so far
+	uint32_t next; // when to check next whether the contact's prekeys have changed
+	// How often the relay has stored this message. Each resend is a new letter with the whole
+	// message.
+	uint8_t letters;
 
 	uint8_t *copy; // the content's data, for sending again; NULL: none
 	uint16_t copy_size;
-	bool is_unlisted; // hidden from the user: a message for an additional or a joining device
+	// The user's list of sent messages omits this one. It is a copy for an additional device,
+	// or brings the identity to a new device.
+	bool is_unlisted;
 };
 
 // A file that is being uploaded. The file's location and timestamps identify it, so that an
@@ -148,7 +177,8 @@ struct mail_upload {
 	uint32_t epoch, time;
 	uint8_t key[MAIL_KEY_SIZE], writer_seed[MAIL_KEY_SIZE], reader_seed[MAIL_KEY_SIZE];
 	uint32_t chunks; // number of completely uploaded chunks
-	// device_list_digest of the recipient's additional devices that may read the file.
+	// Digest (device_list_digest) of the list of the recipient's additional devices that may
+	// download the file.
 	uint32_t readers;
 };
 
@@ -163,7 +193,8 @@ struct mail_incoming {
 	uint64_t size;
 	uint32_t epoch, expiry;
 	uint8_t key[MAIL_KEY_SIZE], reader_seed[MAIL_KEY_SIZE], hash[MAIL_KEY_SIZE];
-	// Enum mail_file_fate; if not MAIL_FILE_WAITS, the relay's chunks can be deleted.
+	// An enum mail_file_fate. Unless it is MAIL_FILE_WAITS, the file's chunks can be deleted at
+	// the relay.
 	uint8_t kept;
 	uint8_t name_size;
 	// The file name, optionally followed by a zero byte and the media type.
@@ -174,15 +205,18 @@ struct mail_incoming {
 struct mail_owed {
 	struct mail_person to;
 	uint8_t id[MAIL_ID_SIZE];
-	uint32_t time, next; // when the reply became due, and the earliest time of the next attempt
-	bool asks;           // true: a request to send again; false: a receipt
+	// time: when the reply became due. next: the earliest time of the next attempt to send it.
+	uint32_t time, next;
+	bool asks; // true: a request to send again; false: a receipt
 };
 
-// The read position in a queue at one of our relays. Special rows:
-// - Epoch 0 holds the epoch up to which all queues were read.
-// - An epoch with its top bit set holds that queue's backlog (mail_pull.c).
-// - A label in relay_key marks the message that has claimed a hidden pair queue (mail_pairs.c), or
-//   the time when a part of the archive has work (mail_archive.c).
+// How far we have read the queue of one epoch at one of our relays. Some rows hold other data:
+// - If `epoch` is 0, `number` is the epoch up to which all queues were read.
+// - If `epoch` has its top bit set, `number` counts that queue's letters, to detect a flood
+//   (mail_pull.c).
+// - If relay_key is a recipient's hash, `number` tells which extra queue our last onion-routed
+//   message to that recipient has used during a flood (mail_pairs.c).
+// - If relay_key is "archive", `number` tells when an archive record has work due (mail_archive.c).
 struct mail_seen {
 	uint8_t relay_key[MAIL_KEY_SIZE];
 	uint32_t epoch;
@@ -191,11 +225,14 @@ struct mail_seen {
 
 enum mail_search { MAIL_SEARCH_QUEUED, MAIL_SEARCH_DUE, MAIL_SEARCH_OPEN, MAIL_SEARCHES };
 
-// The range of outbox pages (mail_store.h) that hold messages to one person without a receipt.
+// The range of outbox pages (mail_store.h) that hold our messages to one person for which no
+// receipt has come.
 struct mail_cursor {
 	struct mail_person to;
 	uint32_t first, last;
-	uint32_t page[MAIL_SEARCHES]; // first page for each enum mail_search, or MAIL_NO_PAGE
+	// For each kind of search (enum mail_search), the first page that may have a match, or
+	// MAIL_NO_PAGE.
+	uint32_t page[MAIL_SEARCHES];
 };
 
 // The additional devices of a contact or of our own identity. The list comes from the bundle of
@@ -230,7 +267,9 @@ struct mail_state {
 	uint32_t name##_count;
 	MAIL_TABLES(X)
 #undef X
-	uint32_t pages; // outbox pages ever written; `sents` holds only the messages after them
+	// How many outbox pages were ever written. The table `sents` holds only the newer messages,
+	// which are in no page yet.
+	uint32_t pages;
 	uint32_t swept; // when the outbox pages were last checked for expiry, by our clock
 	bool swept_after_pull;
 
@@ -248,13 +287,15 @@ struct mail_state {
 MAIL_TABLES(X)
 #undef X
 
-// Removes `count` messages from `at` on, and wipes them and their copies.
+// Removes `count` rows of the table `sents`, from the index `at` on. Wipes the rows and their
+// copies of the content.
 void mail_remove_sents(struct mail_state *state, uint32_t at, uint32_t count);
 // Returns true if the message has no outcome yet.
 bool mail_sent_is_open(const struct mail_sent *sent);
-// Returns true if the message's newest letter went to a pair queue: a separate queue for one
-// contact, used during a flood. The message is then MAIL_UNSURE, but is treated as queued. So it
-// enters the main queue before any later message.
+// Returns true if the message's newest letter went to a pair queue. That is a separate queue for
+// one sender, used while the recipient's main queue is flooded. The message then has the state
+// MAIL_UNSURE, but is handled like a MAIL_QUEUED message. So it is sent again to the main queue
+// before any later message.
 bool mail_sent_is_diverted(const struct mail_sent *sent);
 // Stores a copy of the message's content in sent->copy for resending, in place of any earlier copy.
 // The state owns the copy. Returns false if out of memory.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Stores struct mail_state in several records of a storage, so that one step costs the same with
-// any number of sent messages. A step is the work between mail_store_open and mail_store_close. All
+// Stores struct mail_state, the state of a user's letters (messages that relays store for offline
+// users). The state is split into several storage records, so that one step costs the same with any
+// number of sent messages. A step is the work between mail_store_open and mail_store_close. All
 // records have the format of mail_state.h.
 //
 //     letters      the state, with the newest sent messages
@@ -8,8 +9,9 @@
 //     sent-first   the number of pages that have expired and were removed
 //     archive-N    see mail_archive.h
 //
-// A step writes pages first and `letters` last. So each change of a sent message has to be safe
-// without the rest of its step. README.md has the reasons. One thread.
+// A step writes pages first and the record `letters` last. A crash in between can thus save a
+// change to a sent message, but lose the rest of the step. Each such change has to be safe on its
+// own. README.md has the reasons. One thread uses a store.
 #pragma once
 
 #include "endpoint/account/record.h"
@@ -19,11 +21,13 @@ enum { MAIL_PAGE_SIZE = 32, MAIL_RECENT_ROWS = 64 };
 
 #define MAIL_ARCHIVE_PREFIX "archive-"
 
-// The handle of a user's stored letter state. The caller zeroes it and sets `storage`.
+// Gives access to a user's stored state. The caller zeroes it and sets `storage`.
 struct mail_store {
 	const struct br_storage *storage;
-	uint32_t page_size;   // sent messages in one page; 0: MAIL_PAGE_SIZE
-	uint32_t recent_rows; // rows about people that stay out of the archive; 0: MAIL_RECENT_ROWS
+	uint32_t page_size; // sent messages in one page; 0: MAIL_PAGE_SIZE
+	// How many per-person rows stay in the record `letters`. Older rows move to the archive
+	// records. 0 means MAIL_RECENT_ROWS.
+	uint32_t recent_rows;
 	void (*yield)(void *context); // called by mail_store_yield; may be NULL
 	void *context;
 
@@ -39,7 +43,9 @@ struct mail_store {
 	} copy; // the record `letters`, as it was last read or written
 	bool writable;
 	int lock;
-	uint32_t first, loaded; // numbers of the oldest remaining page, and of the one in `page`
+	// Page numbers. first: the oldest page that still exists. loaded: the page that is in
+	// `page`.
+	uint32_t first, loaded;
 	uint8_t recalled[MAIL_KEY_SIZE]; // the identity key that was last looked up in the archive
 	struct mail_state page;
 	uint8_t checksum[MAIL_KEY_SIZE]; // checksum of `page`; zeros if its record is missing
@@ -52,8 +58,9 @@ int mail_store_open(struct mail_store *store, struct mail_state *state);
 int mail_store_read(struct mail_store *store, struct mail_state *state);
 // Writes what has changed, wipes the state and unlocks. Returns 0 or the first failure.
 int mail_store_close(struct mail_state *state);
-// Sets whether a copy of `letters` stays in memory between steps. Comparing with the copy is
-// cheaper than verifying the checksum. The copy holds secrets, so turn this off again soon.
+// Sets whether a copy of the record `letters` stays in memory between steps. If the next step reads
+// the same bytes, it can skip the slower verification of the checksum. The copy holds secrets, so
+// turn this off again soon.
 void mail_store_keep_copy(struct mail_store *store, bool keeps);
 // Calls the store's `yield` callback, so that the program can do urgent work during a long
 // operation. The callback must not touch the state.
@@ -71,8 +78,9 @@ void mail_store_put(struct mail_store *store, const char *name, const struct mai
 // mail_state_read, or -ENOMEM.
 void mail_store_fail(struct mail_store *store, int error, const char *name);
 
-// Returns the sent messages of a page as a state, which is empty after a failure. Only one page is
-// in memory, so this call invalidates all pointers into another page.
+// Loads page `number`, and returns it as a struct mail_state that holds only sent messages. That
+// struct is empty after a failure. Only one page is in memory, so this call invalidates all
+// pointers into another page.
 struct mail_state *mail_store_page(struct mail_state *state, uint32_t number);
 // Calls `age` for each page of sent messages, so that it can expire them. Rebuilds the per-person
 // page ranges (struct mail_cursor), and removes empty pages. Returns the number of pages that were

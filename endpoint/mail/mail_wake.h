@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Builds the requests for push notifications. At our own relay, the client tests, renews or removes
-// its push token. At a contact's relay, it asks for a push before a call. If one of these requests
-// fails, the other requests to the relay go on. No I/O.
+// its push token, which tells the relay where to send notifications. Before a call, the client asks
+// the contact's relay to wake the contact by a push. If one of these requests fails, the other
+// requests to the relay go on. No I/O.
 #pragma once
 
 #include "endpoint/mail/mail.h"
@@ -12,7 +13,8 @@ enum mail_waking_outcome {
 	WAKING_UNUSED,    // the client has not subscribed to push notifications
 	WAKING_KEYED,
 	WAKING_PENDING, // the test push has not come yet
-	WAKING_ACTIVE,  // the subscription is active; for a call: the contact's device gets a push
+	// The subscription is active. With the goal WAKING_RING: the contact's device gets a push.
+	WAKING_ACTIVE,
 	WAKING_OFF,
 	WAKING_GONE,
 	WAKING_NOT_OFFERED,
@@ -20,7 +22,7 @@ enum mail_waking_outcome {
 	WAKING_REJECTED,
 	WAKING_UNREACHED, // the push provider was not reached
 	WAKING_REFUSED,   // the relay has refused the request
-	WAKING_UNREAD,    // the stored record is unreadable; `error` has the reason
+	WAKING_UNREAD,    // the stored push settings are unreadable; see `error`
 };
 
 // The goal and the outcome of the push requests to one relay. The caller zeroes the struct, and
@@ -34,14 +36,18 @@ struct mail_waking {
 	uint32_t until; // with WAKING_ACTIVE: when the subscription ends, in seconds since 1970
 	char error[RECORD_ERROR_SIZE];
 	bool has_missed; // the subscription is active, but its last push has failed
-	struct services_wake_reason reason; // why that push, or else the request, has failed
+	// With `has_missed`, why the last push has failed. Otherwise why the request has failed.
+	struct services_wake_reason reason;
 
 	// ---- private ----
 	enum { WAKING_ASKED_KEY, WAKING_ASKED_REMOVE, WAKING_ASKED_TEST, WAKING_ASKED_PUT } asked;
 	uint8_t token_hash[32]; // hash of the push token at the time of the request
-	// The first epoch that the relay will lack after this request; 0: only a query.
+	// The relay needs the push token for each epoch (an hour by default). The pending request
+	// registers it up to this epoch, exclusive. 0: the request only checks the registration.
 	uint32_t filed;
-	uint32_t tried; // as `filed`, but after the relay has stored only a part of a request
+	// Not 0 after the relay has stored only a part of a request. Later requests then continue
+	// from this epoch, but their progress is not saved, so the next fetch repeats them.
+	uint32_t tried;
 	bool is_checked, is_tested;
 	unsigned rung; // devices of the contact for which a push was requested so far
 };

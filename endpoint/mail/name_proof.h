@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Proves to the reader of a first message that its sender owns a name. The proof holds the relay's
-// signed answers, so the reader sends no request, and the sender cannot make it visit a relay.
+// Proves to the recipient of a first message that the sender owns a public name, such as @alice.
+// The proof holds signed answers of the relay that stores the name. So the recipient checks it
+// offline, and a sender cannot make the recipient connect to a relay.
 #pragma once
 
 #include "endpoint/account/name_address.h"
@@ -17,7 +18,7 @@ struct name_proof {
 };
 
 // Returns true if the proof shows that this identity has owned the name within the last week. Then
-// writes the name and its relay's key to *out. `app` is the tag of the reader's application, and
-// `now` is in seconds since 1970. The function has no side effects.
+// writes the name and its relay's key to *out. `app` identifies the recipient's application, as
+// app_tag returns it, and `now` is in seconds since 1970. The function has no side effects.
 bool name_proof_check(const struct name_proof *proof, const uint8_t identity_key[static 32],
 	uint64_t app, uint32_t now, struct name_address *out);

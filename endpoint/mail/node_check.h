@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Checks that the answer to GET /v1/node comes from the relay that a user's contact card names.
+// That answer describes the relay, and has the relay's signature over its TLS key.
 #pragma once
 
 #include "endpoint/mail/https.h"
@@ -18,8 +19,9 @@ struct node_check {
 	const char *text;
 };
 
-// Verifies the body of GET /v1/node. Returns true if the relay's key has signed tls_key. If tls_key
-// is NULL, checks the TLS key that the body names.
+// Verifies the body of GET /v1/node. Returns true if the body has the relay's signature over
+// `tls_key`, the TLS key of the connection. If `tls_key` is NULL, checks the signature over the TLS
+// key that the body names.
 bool node_check(struct node_check *out, const struct endpoint_contact_relay *relay,
 	const uint8_t *body, size_t size, const uint8_t *tls_key);
 

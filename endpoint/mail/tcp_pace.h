@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Paces a TCP connection so that a call on the same link keeps its bandwidth. The kernel paces the
-// packets, and endpoint/quality/bucket.h finds the rate. This file measures round trips itself,
-// because the kernel's average lags and includes delayed ACKs.
+// Paces a TCP connection so that a voice call on the same link keeps its bandwidth. The kernel
+// paces the packets, and endpoint/quality/bucket.h finds the rate. This file measures round trips
+// itself, because the kernel's average lags and includes delayed ACKs.
 #pragma once
 
 #include "endpoint/quality/bucket.h"
@@ -15,13 +15,15 @@ enum {
 struct tcp_pace {
 	bool yields;
 	struct bucket bucket;
-	uint64_t sent, acknowledged; // the connection's byte counts at the last call of tcp_pace
+	// How many bytes the connection had sent, and how many were acknowledged, at the last call
+	// of tcp_pace.
+	uint64_t sent, acknowledged;
 	struct tcp_mark {
 		uint64_t sent, at_ns;
-	} marks[TCP_PACE_MARKS]; // send times of the unacknowledged bytes, as a ring in order
+	} marks[TCP_PACE_MARKS]; // ring buffer of the send times of unacknowledged bytes
 	unsigned first, count;
 };
 
-// Adjusts the socket's pacing rate. `yields` is true while a call shares the link. If the socket
-// refuses the option, its rate does not change.
+// Adjusts the socket's pacing rate. `yields` is true while a voice call shares the link. If the
+// socket refuses the option, its rate does not change.
 void tcp_pace(struct tcp_pace *pace, int socket, bool yields, uint64_t now_ns);

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Sends single messages to an address at another relay, in boxes. A box is one onion-encrypted
 // packet (docs/protocol/onion.md). It passes our own relay, two relays that are drawn at random for
-// each box, and the recipient's relay. None of these relays knows both ends. The module does no
-// I/O: the caller passes in the time and our relay's datagrams, and sends the module's datagrams.
+// each box, and the recipient's relay. None of these relays knows both ends. Each relay has a box
+// key, the public key for its layer of encryption, which changes daily. A relay's record is its
+// signed description. The module does no I/O: the caller passes in the time and our relay's
+// datagrams, and sends the module's datagrams.
 //
 //     hidden_boxes_create -> asks our own relay which relays there are -> HIDDEN_BOXES_READY
 //     hidden_boxes_post   -> the message leaves, and twice more by other relays without a receipt
@@ -27,7 +29,9 @@ enum hidden_boxes_event {
 struct hidden_boxes_config {
 	struct endpoint_transport own[ENDPOINT_RELAYS_MAX];
 	size_t own_count;
-	bool own_pinned; // the relay must prove own_key; else the key that it announces is used
+	// If true, our own relay must prove that it has own_key. Otherwise the key that it
+	// announces is trusted.
+	bool own_pinned;
 	uint8_t own_key[ENDPOINT_KEY_SIZE];
 	// The key of the recipient's relay, for hidden_boxes_post. NULL if only hidden_boxes_send
 	// is used. The pointer is not kept.
@@ -41,8 +45,9 @@ struct hidden_boxes_calls {
 	void (*random)(void *context, void *out, size_t size);
 	void (*event)(void *context, enum hidden_boxes_event event);
 	// Writes the destination address and the payload for hidden_boxes_post, and returns the
-	// payload's size. Runs for each attempt, so that no two boxes have a common part. Must not
-	// call this module. May be NULL if hidden_boxes_post is not used.
+	// payload's size. Runs for each attempt, so that each box is encrypted anew and relays
+	// cannot match the attempts. Must not call this module. May be NULL if hidden_boxes_post is
+	// not used.
 	size_t (*write)(void *context, uint8_t address[static NATIVE_ADDRESS_SIZE],
 		uint8_t payload[static BOX_PAYLOAD_MAX]);
 };
@@ -60,29 +65,31 @@ void hidden_boxes_post(struct hidden_boxes *boxes, uint64_t now_ms);
 // Stops the retries of hidden_boxes_post. Call it when the recipient's receipt has arrived.
 void hidden_boxes_received(struct hidden_boxes *boxes);
 
-// Writes our own relay's id and current box key. Returns false if they are not known yet, or the
-// relay serves no boxes.
+// Writes our own relay's id and current box key. Returns false if they are not known yet, or if the
+// relay does not forward boxes.
 bool hidden_boxes_own(const struct hidden_boxes *boxes, uint64_t now_ms, struct box_relay *out);
 // Fetches the relays' records again if they are older than older_ms. A restarted relay has new box
-// keys, and silently drops boxes under the old ones. Nothing can be sent until HIDDEN_BOXES_READY.
+// keys, and silently drops boxes that were encrypted with the old ones. During the fetch, nothing
+// can be sent; HIDDEN_BOXES_READY reports its end.
 void hidden_boxes_renew(struct hidden_boxes *boxes, uint64_t older_ms, uint64_t now_ms);
 // Sends one box to an address at the relay `to`. Returns 0; -EAGAIN: the relays are not known yet;
-// -ENOENT: too few relays serve boxes; or an error of box_seal.
+// -ENOENT: too few relays forward boxes; or an error of box_seal.
 int hidden_boxes_send(struct hidden_boxes *boxes, const struct box_relay *to,
 	const uint8_t address[static NATIVE_ADDRESS_SIZE], const void *payload, size_t size,
 	uint64_t now_ms);
 
-// Sends a box of cover traffic that returns to the sender (a loop, lib/wire/box.h). address: the
-// sender's address at our own relay. hold_s: the seconds for which the relay holds other boxes for
-// that address, while it waits for the next loop. Returns as hidden_boxes_send does.
+// Sends a loop: a dummy box that returns to its sender, as cover traffic (lib/wire/box.h). address:
+// the sender's address at our own relay. hold_s: for how many seconds the relay then holds back
+// real boxes for that address, to deliver one in place of the next loop. Returns as
+// hidden_boxes_send does.
 int hidden_boxes_loop(struct hidden_boxes *boxes, const uint8_t address[static NATIVE_ADDRESS_SIZE],
 	const uint8_t payload[static BOX_PAYLOAD_MAX], uint8_t hold_s, uint64_t now_ms);
-// Sends a box of cover traffic to a random address at a random relay, which drops it. Returns as
-// hidden_boxes_send does.
+// Sends a dummy box, as cover traffic, to a random address at a random relay, which drops it.
+// Returns as hidden_boxes_send does.
 int hidden_boxes_drop(
 	struct hidden_boxes *boxes, const uint8_t payload[static BOX_PAYLOAD_MAX], uint64_t now_ms);
 // Fetches the relays' records again, so that hidden_boxes_find can find the relay with this key.
-// The request covers the relays whose ids are near that relay's id.
+// The request asks for the range of relay ids around that relay's id.
 void hidden_boxes_look_for(
 	struct hidden_boxes *boxes, const uint8_t key[static ENDPOINT_KEY_SIZE], uint64_t now_ms);
 // Looks up the relay with this key in the records that were fetched last. Writes its id and its box

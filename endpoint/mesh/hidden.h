@@ -1,18 +1,20 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Carries datagrams to one relay through circuits, so that the relay does not learn the client's IP
-// address (docs/protocol/onion.md). This module sits between the client and its socket. Datagrams
-// that come out look as if the relay had sent them. None is ever sent directly.
+// address (docs/protocol/onion.md). A circuit is an onion-routed path through several relays. This
+// module sits between the client and its socket. It delivers received datagrams as if they came
+// straight from that relay. It never sends a datagram of the client outside of a circuit.
 //
 //     hidden_create -> asks our own relay which relays there are -> builds a circuit -> asks the
 //     relay at its end for others -> HIDDEN_EVENT_READY -> hidden_send
 //
 // If the active circuit fails, a spare circuit takes over, and a new spare is built. A cell is a
 // fixed-size packet of a circuit. A call gets an extra circuit with small cells for its voice. The
-// relay moves the call to that circuit after a path check.
+// relay moves the call to that circuit once it has checked that the same client is behind it.
 //
-// With cover traffic, the circuit of small cells always exists, and sends a cell every
-// HIDDEN_SLOT_MS. The active large circuit sends one every HIDDEN_LARGE_SLOT_MS. Datagrams wait for
-// the next cell. No I/O; the rules of endpoint.h hold.
+// With cover traffic, cells leave at a fixed rate, even without data. The circuit of small cells
+// then always exists, and sends a cell every HIDDEN_SLOT_MS. The active circuit of large cells
+// sends one every HIDDEN_LARGE_SLOT_MS. Datagrams wait for the next cell. The module does no I/O.
+// The rules of endpoint.h for threads and callbacks apply.
 #pragma once
 
 #include "endpoint/mesh/circuit.h"
@@ -35,22 +37,26 @@ enum hidden_event {
 };
 
 struct hidden_config {
-	struct endpoint_transport own[ENDPOINT_RELAYS_MAX]; // the first relay of all circuits
+	// The addresses of our own relay, which is the first hop of all circuits.
+	struct endpoint_transport own[ENDPOINT_RELAYS_MAX];
 	size_t own_count;
-	bool own_pinned; // the relay must prove own_key; else the key that it announces is used
+	// If true, our own relay must prove that it has own_key. Otherwise the key that it
+	// announces is trusted.
+	bool own_pinned;
 	uint8_t own_key[ENDPOINT_KEY_SIZE];
 	uint8_t relay_key[ENDPOINT_KEY_SIZE]; // the key of the relay at the circuits' end
 	// The addresses of the relay at the circuits' end. Only datagrams for them enter the
 	// circuits.
 	struct endpoint_transport relay[ENDPOINT_RELAYS_MAX];
 	size_t relay_count;
-	// Sends the datagrams of an open call through a separate circuit with small cells, if they
-	// fit.
+	// If true, an open call gets a separate circuit with small cells. That circuit carries each
+	// of the call's datagrams that fits into such a cell.
 	bool voice;
 	// Enables cover traffic: cells leave at a fixed rate all the time, with or without data.
 	// Requires `voice`.
 	bool cover;
-	bool hasty; // report HIDDEN_EVENT_FAILED sooner, because the caller has another transport
+	// Report HIDDEN_EVENT_FAILED sooner, because the application has another route to try.
+	bool hasty;
 	// Time limit for building the first circuit, after which HIDDEN_EVENT_FAILED is reported. 0
 	// means no limit.
 	uint64_t limit_ms;
@@ -80,8 +86,8 @@ struct hidden *hidden_create(
 void hidden_free(struct hidden *hidden); // also closes the circuits at their first relays
 
 // Sends one of the client's datagrams through a circuit. Returns false if its destination is not
-// the relay at the circuits' end, or if it is not a message of the native protocol. Until a circuit
-// is up, the last HIDDEN_HELD datagrams are queued.
+// the relay at the circuits' end, or if it is not a message of Blindrelay's own client protocol
+// (lib/wire/native.h). Until a circuit is up, the last HIDDEN_HELD datagrams are queued.
 bool hidden_send(struct hidden *hidden, const struct endpoint_transport *destination,
 	const uint8_t *data, size_t size, uint64_t now_ms);
 // Handles a datagram from the network. Returns false if it is not for this module.

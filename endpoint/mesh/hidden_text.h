@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The plaintext formats of a text message in a box (mesh/box.h), and of its receipt. The numbers
-// are field sizes in bytes.
+// The plaintext formats of a text message in a box, and of the receipt that confirms it. A box is
+// one onion-routed packet (mesh/box.h). The numbers are field sizes in bytes.
 //
 //     text      version 1, kind 'h' 1, id 8, relay for the receipt: id 16, day 1, key 32, text
 //     receipt   version 1, kind 'r' 1, id 8
 //
 // The receipt also travels in a box. It goes to the sender's address at the relay that the text
-// names. If that field is zeros, no receipt is wanted. Zeros behind a text or a receipt are
-// padding. Pure functions, any thread.
+// names. If the text's relay field is all zeros, the sender wants no receipt. Zeros after a text or
+// a receipt are padding. Pure functions, any thread.
 #pragma once
 
 #include "endpoint/core/sealed_message.h"

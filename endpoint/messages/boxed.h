@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Encrypts a text for sending in a box (mesh/box.h), and checks its receipt. The key is a thread
-// key, which comes from an earlier hybrid handshake (account/threads.h). No I/O; any thread.
+// Encrypts a text for sending in a box (one onion-routed packet, mesh/box.h), and checks the
+// recipient's receipt for it. The key is a thread key, which comes from an earlier hybrid handshake
+// (account/threads.h). No I/O; any thread.
 #pragma once
 
 #include "endpoint/mesh/hidden_text.h"
@@ -10,8 +11,8 @@ enum { BOXED_TEXT_MAX = HIDDEN_TEXT_MAX - THREADED_OVERHEAD };
 
 static_assert(THREADED_BOX_SIZE + SEALED_MESSAGE_OVERHEAD == BOX_PAYLOAD_MAX, "fills a box");
 
-// A text with its thread key and message id. It holds secrets. Every bit pattern is a valid value
-// of the struct.
+// A text with its thread key and message id. It holds secrets. Any bytes form a valid struct, so it
+// can be read from another process without checks.
 struct boxed_text {
 	uint8_t key[THREADS_KEY_SIZE], id[MESSAGE_ID_SIZE];
 	char text[BOXED_TEXT_MAX]; // padded with zeros

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Delivers one text message or file to a peer that is online, in a data call through the relay
-// (endpoint.h). A session from the hybrid (post-quantum) handshake protects the content.
-// docs/protocol/client-formats.md has the frames.
+// Delivers one text message or file to a peer that is online, through the relay. It uses a call of
+// endpoint.h that carries data and no voice. A session from the hybrid (post-quantum) handshake
+// protects the content. docs/protocol/client-formats.md has the frames.
 //
 //     sender                                    receiver
 //     live_invite, endpoint_open           -->  live_invited
@@ -10,9 +10,10 @@
 //                                          -->  `offered`: live_take or live_decline
 //                           the frames of transfer.h, in envelopes
 //
-// If the peer does not support the hybrid session, it gets the frames of transfer.h without
-// envelopes. The caller decides whether that is allowed. No I/O. One thread. Callbacks do not free
-// the struct.
+// An envelope is the session's encrypted wrapper around a frame. If the peer does not support the
+// hybrid session, it gets the frames of transfer.h without envelopes. The caller decides whether
+// that is allowed. The module does no I/O, and one thread uses it. Callbacks must not call
+// live_free.
 #pragma once
 
 #include "endpoint/account/threads.h"
@@ -20,10 +21,14 @@
 #include "endpoint/session/handshake.h"
 #include "endpoint/transfer.h"
 
-#define LIVE_ANSWER         "hybrid 1"        // accepts the call; sent with its zero byte
-#define LIVE_ANSWER_DEVICES LIVE_ANSWER "\0D" // the same, if the receiver has several devices
+// The receiver's answer that accepts the call. It is sent with its terminating zero.
+#define LIVE_ANSWER "hybrid 1"
+// Replaces LIVE_ANSWER if the receiving user has several devices.
+#define LIVE_ANSWER_DEVICES LIVE_ANSWER "\0D"
 
-enum { LIVE_CARD_SIZE = 1760 }; // bytes left for a card in the handshake's eight fragments
+// The most bytes for the sender's contact card (public keys and relays). This is the space that the
+// handshake leaves in its eight fragments.
+enum { LIVE_CARD_SIZE = 1760 };
 
 enum live_state {
 	LIVE_INVITED,
@@ -46,15 +51,20 @@ struct live_config {
 	// Only for the sender.
 	uint8_t receiver_identity[ENDPOINT_KEY_SIZE];
 	uint8_t id[MESSAGE_ID_SIZE];
-	char card[LIVE_CARD_SIZE]; // the sender's card, for replies; may be empty
-	size_t proof_size; // size of the proof of the sender's @name, after the zero in `card`
+	// The sender's contact card (public keys and relays) as text, so that the receiver can
+	// reply. May be empty.
+	char card[LIVE_CARD_SIZE];
+	// Size of the proof that the sender owns a public @name, or 0. The proof's bytes are in
+	// `card`, after the text's terminating zero.
+	size_t proof_size;
 	// Refuses a receiver without the hybrid session. Also keeps a file's name out of the
-	// invitation.
+	// invitation, the call's first message, which precedes the hybrid handshake.
 	bool hybrid_only;
-	bool narrow; // use short frames, because the call goes through circuits
+	// Use short frames, which fit into the fixed-size packets of an onion-routed circuit.
+	bool narrow;
 
-	// Only for the receiver. Reports once that the offer and the sender's authentication are
-	// complete.
+	// Only for the receiver. Runs once, when the whole offer has arrived and the sender is
+	// authenticated. The receiver then calls live_take or live_decline.
 	void (*offered)(void *context);
 };
 
@@ -67,15 +77,18 @@ struct live_status {
 	// The peer's key if the hybrid session has proven it; else NULL.
 	const uint8_t *identity_key;
 	const uint8_t *id; // the message's id; NULL without the hybrid session
-	const char *card;  // the card that the sender has included, unchecked
+	// The contact card (public keys and relays) that the sender has included. It is not yet
+	// parsed, or verified to be the sender's own.
+	const char *card;
 	size_t proof_size;
-	bool thread_kept; // the receiver has stored the key from live_thread_key
+	bool thread_kept; // the receiver has stored live_thread_key's key for later texts
 	struct endpoint_transfer_status transfer;
 };
 
 struct live;
 
-// Creates a sender, and writes the invitation for endpoint_open. Returns its size, or -ENOMEM.
+// Creates a sender, and writes the invitation: the data for endpoint_open. Returns the invitation's
+// size, or -ENOMEM.
 int live_invite(struct live **out, const struct live_config *config,
 	const struct endpoint_offer *offer, uint8_t invitation[static ENDPOINT_OFFER_SIZE]);
 // Continues at the sender once the receiver has accepted the call. `answer` is the data of the

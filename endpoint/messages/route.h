@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Chooses the transport for a message, and the next one after a failure. Pure functions. Only the
-// failures below lead to another transport, so a refused identity ends the attempt.
+// Chooses the transport for a message, and the next one after a failure. The functions have no side
+// effects. Only an enum route_failure leads to another transport. Any other failure, such as a
+// wrong identity key, ends the attempt.
+//
+// A letter is a message that the contact's relay stores. A circuit is an onion-routed path through
+// several relays. A hidden message uses onion routing to hide the user's IP address.
 #pragma once
 
 #include "endpoint/account/exposure.h"
@@ -10,19 +14,19 @@ enum {
 	// Files of at least this many bytes try a direct path. Smaller files go through the relay,
 	// which is ready sooner.
 	ROUTE_DIRECT_LEAST = 1 << 20,
-	// Bytes of text that fit into one cell of a circuit of four relays.
+	// Bytes of text that fit into one cell (fixed-size packet) of a circuit of four relays.
 	ROUTE_CELL_TEXT_MAX = 860,
 	ROUTE_NO_RELAY = ENDPOINT_CONTACT_RELAYS_MAX,
 };
 
 enum route_transport {
 	ROUTE_NONE,    // nothing is left to try
-	ROUTE_DIRECT,  // QUIC on the best path between two phones
-	ROUTE_RELAY,   // a data call or a single datagram through the relay
+	ROUTE_DIRECT,  // QUIC on the best network path between the two clients
+	ROUTE_RELAY,   // a session or a single datagram through the relay
 	ROUTE_BOX,     // one onion-routed packet (mesh/box.h)
-	ROUTE_CIRCUIT, // as ROUTE_RELAY, through circuits
+	ROUTE_CIRCUIT, // like ROUTE_RELAY, but through circuits
 	ROUTE_LETTER,  // a message that the contact's relay stores
-	ROUTE_LAN,     // as ROUTE_DIRECT, without any relay
+	ROUTE_LAN,     // like ROUTE_DIRECT, but on the local network, without any relay
 };
 
 // Why a transport has failed. The values are negative, so that one int can hold either such a
@@ -32,7 +36,7 @@ enum route_failure {
 	ROUTE_UNREACHABLE = -2, // the relay does not answer, or refuses
 	ROUTE_ABSENT = -3,      // the contact is not registered at that relay
 	ROUTE_SILENT = -4,      // the contact does not answer
-	ROUTE_GONE = -5,        // the contact has left in the middle of a file
+	ROUTE_GONE = -5,        // the contact has disconnected during a file transfer
 	ROUTE_DEVICES = -6,     // the contact has several devices, and only letters reach all
 };
 
@@ -43,30 +47,42 @@ struct route_message {
 	uint64_t size;
 	bool is_text;
 	bool may_use_lan;
-	bool has_thread;  // a thread key (account/threads.h) for the contact exists
-	bool hybrid_only; // the contact has used the hybrid handshake, or the user demands it
-	bool has_timeout; // the user has set a time-out, which is spent at one relay only
+	// We have a key from an earlier handshake with the contact (account/threads.h).
+	bool has_thread;
+	// The hybrid (post-quantum) handshake is required, because the contact has used it before
+	// or the user demands it.
+	bool hybrid_only;
+	// The user has set a time-out. If the contact stays silent at one relay for that long, no
+	// other relay is tried.
+	bool has_timeout;
 	bool has_devices; // the contact is known to have several devices
 	bool is_late;     // the user's time-out has passed
 };
 
 struct route {
 	enum route_transport transport;
-	// Index of the user's relay to use. With ROUTE_RELAY, that relay forwards the message;
-	// ROUTE_NO_RELAY then means that the client sends to the contact's relay itself.
+	// Index of the user's relay to use. With ROUTE_RELAY, that relay forwards the message to
+	// the contact's relay. If the index is ROUTE_NO_RELAY, the client itself sends to the
+	// contact's relay.
 	unsigned own;
-	unsigned its;     // index of the contact's relay to use
-	bool has_other;   // another relay is still to be tried, or has answered
-	bool may_store;   // a letter follows if the contact is away
+	unsigned its; // index of the contact's relay to use
+	// This relay is not the last chance: another relay is still to be tried, or has already
+	// answered.
+	bool has_other;
+	bool may_store;   // if the contact is offline, the message is sent as a letter
 	bool datagram;    // ROUTE_RELAY and ROUTE_CIRCUIT send one datagram, and open no session
-	bool boxed;       // the message was sent in a box, and no receipt has come
+	bool boxed;       // the message was already sent by ROUTE_BOX, and no receipt has come
 	bool lan_is_last; // no relay answers, so ROUTE_LAN may use its whole time-out
-	unsigned absent;  // bit mask of the contact's relays at which circuits have not found it
-	// Bit masks of the contact's relays. asked: the relay was already considered. unpassed:
-	// none of the user's relays forwards to it.
+	// A bit for each of the contact's relays at which ROUTE_CIRCUIT has found the contact
+	// absent.
+	unsigned absent;
+	// Masks with a bit for each of the contact's relays. asked: the relay was already tried or
+	// ruled out. unpassed: none of the user's relays can forward to that relay.
 	unsigned asked, unpassed;
 	enum route_failure failure; // the most informative failure so far
-	unsigned pair; // how many pairs (our relay, the contact's) a hidden message has tried
+	// For a hidden message: how many combinations of our relay and the contact's relay were
+	// tried.
+	unsigned pair;
 };
 
 // Returns the index of the relay in `self` that shares its key or an address with the contact's

@@ -4,8 +4,9 @@
 //
 //     1, 'k', nonce 24, XChaCha20-Poly1305 of: message id 16, content; tag 16
 //
-// In a box (mesh/box.h) the kind is 'b', and zeros pad the content to one size. The nonce is
-// random, so no nonce repeats after a backup is restored. No I/O; any thread.
+// In a box (one onion-routed packet, mesh/box.h), 'b' replaces 'k', and zeros pad the content to
+// one size. The nonce is random, so no nonce repeats after a backup is restored. No I/O; any
+// thread.
 #pragma once
 
 #include "endpoint/account/threads.h"
@@ -14,7 +15,9 @@
 enum {
 	THREADED_OVERHEAD = 2 + 24 + MESSAGE_ID_SIZE + 16,
 	THREADED_CONTENT_MAX = ENDPOINT_MESSAGE_MAX - THREADED_OVERHEAD,
-	THREADED_BOX_SIZE = 609, // bytes; exactly fills a box after endpoint_seal_message
+	// Size in bytes of a message for a box. With the overhead that endpoint_seal_message adds,
+	// it fills the box exactly.
+	THREADED_BOX_SIZE = 609,
 };
 
 struct threaded {
@@ -30,7 +33,7 @@ size_t threaded_seal(
 // key. The content must fit into a box.
 void threaded_seal_box(const uint8_t key[static THREADS_KEY_SIZE], struct threaded *message,
 	uint8_t out[static THREADED_BOX_SIZE]);
-// Returns true if the bytes have the format of threaded_seal_box, under any key.
+// Returns true if the bytes have the format that threaded_seal_box writes. Checks no key.
 bool threaded_is_box(const uint8_t *data, size_t size);
 // Returns true if the bytes have the format of a message under a thread key. Checks no key.
 bool threaded_is(const uint8_t *data, size_t size);

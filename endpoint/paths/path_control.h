@@ -3,9 +3,10 @@
 // acknowledged, and are delivered once each, in any order. No I/O, no allocation; one thread at a
 // time.
 //
-// A message is a control frame (path_frame.h) with an id, a type and a body. The caller chooses its
-// paths (paths_choose_control). An acknowledgement has type 0, the id of the acknowledged message,
-// and no body. It is never retransmitted, but each received copy is acknowledged.
+// A message is a control frame (path_frame.h) with an id, a type and a body. The caller chooses the
+// network paths on which each frame is sent (paths_choose_control). An acknowledgement has type 0,
+// the id of the acknowledged message, and no body. Acknowledgements are never retransmitted.
+// Instead, the receiver acknowledges each copy of a message that it gets.
 #pragma once
 
 #include "endpoint/paths/path_frame.h"
@@ -17,7 +18,7 @@
 enum {
 	CONTROL_ACK = 0,    // the type of acknowledgements; the caller defines all other types
 	CONTROL_QUEUE = 12, // limit of unacknowledged messages
-	// Limit of the id range from the oldest unacknowledged message to the newest.
+	// The ids of all unacknowledged messages must lie within a range of this size.
 	CONTROL_WINDOW = 64,
 	CONTROL_REPEAT_MIN_MS = 100,
 	CONTROL_REPEAT_MAX_MS = 1000,
@@ -26,13 +27,15 @@ enum {
 #define CONTROL_NEVER UINT64_MAX
 
 struct control_output {
-	// Sends a control frame. If `everywhere` is true, send it on all paths: pass the flag to
-	// paths_choose_control as `repeated`.
+	// Sends a control frame. If `everywhere` is true, the frame should go on all of the call's
+	// network paths. To get these paths, pass `everywhere` to paths_choose_control as its
+	// parameter `repeated`.
 	void (*send)(void *context, uint16_t id, uint8_t type, const uint8_t *body, size_t size,
 		bool everywhere);
 	// Delivers a message from the peer, once.
 	void (*message)(void *context, uint8_t type, const uint8_t *body, size_t size);
-	// Reports that our message has arrived or timed out. Its queue entry is already free.
+	// Reports that our message has arrived or timed out. The message no longer counts against
+	// CONTROL_QUEUE.
 	void (*done)(void *context, uint16_t id, uint8_t type, bool arrived);
 	void *context;
 };

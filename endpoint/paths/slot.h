@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A call with cover traffic sends only slots. A slot is a frame of a fixed size that carries other
-// frames as its items (docs/protocol/cover.md). The format, with sizes in bytes:
+// A call with cover traffic hides when the user speaks, by sending only slots, at a fixed rate. A
+// slot is a frame of a fixed size that carries other frames as its items (docs/protocol/cover.md).
+// The format, with sizes in bytes:
 //
 //     header 8 (kind 6)    items: size 1, kind 1, the rest of that frame behind its header    zeros
 //
-// An item's size counts its kind and the rest of its frame. Each item shares the slot's header. No
-// I/O, no allocation.
+// An item's size counts its kind and the rest of its frame. An item has no header of its own,
+// because the slot's header applies to all items. No I/O, no allocation.
 #pragma once
 
 #include "endpoint/paths/path_frame.h"

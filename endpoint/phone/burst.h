@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Functions that a driver (the phone's I/O layer) uses for fast file transfers. During a transfer,
-// datagrams arrive in batches, and leave at intervals below a millisecond.
+// Functions for fast file transfers in a phone, the state machine for all calls of one user
+// (phone.h). The phone's I/O layer calls them. A stream carries one file or text. During a
+// transfer, datagrams arrive in batches, and leave at intervals below a millisecond.
 #pragma once
 
 #include "endpoint/phone/phone.h"
@@ -10,16 +11,17 @@
 void phone_burst_begin(struct phone *phone, struct endpoint_time now);
 void phone_burst_end(struct phone *phone);
 
-// Sets whether another program has a voice call. Files then leave bandwidth for it, as for the
-// phone's own calls.
+// Sets whether another program has a voice call. File transfers then leave bandwidth for that call,
+// as they do for the phone's own voice calls.
 void phone_yield(struct phone *phone, bool yields);
 
 // Tells the receiver to discard a stream's data. PHONE_STREAM_ENDED follows once the receiver
 // knows.
 void phone_stream_retract(struct phone *phone, uint64_t stream, struct endpoint_time now);
 
-// Returns a pointer to a stream's message id of 16 bytes, or NULL if there is no such stream. See
-// streams_message_id in endpoint/quic/streams.h.
+// Returns a pointer to the 16-byte id of the message that a stream carries, or NULL if there is no
+// such stream. The sender writes the id there, and the receiver reads it. See streams_message_id in
+// endpoint/quic/streams.h.
 uint8_t *phone_stream_message_id(struct phone *phone, uint64_t stream);
 
 // Sets the callback with which the phone controls IP fragmentation of later datagrams. whole is

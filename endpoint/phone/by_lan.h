@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Lets a phone exchange its handshakes over the LAN, so that it needs no relay. Relays can be added
-// later, when their host names have been resolved. This header is not installed.
+// Lets a phone exchange the handshakes of its calls over the LAN, so that it needs no relay. A
+// phone is the state machine for all calls of one user (phone.h). Relays can be added later, when
+// their host names have been resolved. This header is not installed.
 #pragma once
 
 #include "endpoint/lan/lan.h"
@@ -23,7 +24,8 @@ void phone_use_lan(
 void phone_lan_receive(struct phone *phone, const struct lan_contact *contact,
 	const struct lan_path *path, const struct lan_message *message, struct endpoint_time now);
 
-// Gives relays to a phone that was created without any. Copies config->relays and config->witness.
+// Gives relays to a phone that was created without any. Copies config->relays, and config->witness,
+// which is our own relay for a phone that only makes calls.
 void phone_add_relays(struct phone *phone, const struct phone_config *config);
 // Lets an outgoing call also try the contact's relays, by adding a leg (a route through one relay)
 // for each. The call must have no leg yet.

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Forked calls, which ring on all devices of the callee. This header is not installed.
+// Adds forked calls to a phone, the state machine for all calls of one user (phone.h). A forked
+// call rings on all devices of the callee. This header is not installed.
 // docs/protocol/client-formats.md has the messages.
 //
 // A relay connects an ordinary call to the first device that accepts it. That device tells the
@@ -10,10 +11,11 @@
 #include "endpoint/phone/phone.h"
 
 // Enables forked calls, which ring on all of the callee's devices. has_devices returns true if our
-// own identity has several devices; it gets the same context as the phone's trust callback. If an
-// outgoing call then ends with PHONE_END_TAKEN, repeat it with phone_call_forked.
+// own identity has several devices; it gets the same context as the phone's trust callback. From
+// now on, an outgoing call to a user with several devices may end with PHONE_END_TAKEN. Repeat such
+// a call with phone_call_forked.
 void phone_allow_forking(struct phone *phone, bool (*has_devices)(void *context));
-// Works as phone_call, but rings all of the callee's devices. PHONE_RINGING comes only just before
-// the answer.
+// Works as phone_call, but rings all of the callee's devices. The event PHONE_RINGING does not come
+// while the devices ring, but only just before the answer.
 int phone_call_forked(struct phone *phone, const struct phone_contact *contact, uint64_t *call,
 	struct endpoint_time now);

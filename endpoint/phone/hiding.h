@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Hides a phone's IP address from the contact's relays, by sending everything through circuits
-// (endpoint/mesh). The phone can only make outgoing calls. Its phone_config must set relay_only,
-// and have no relays and no witness.
+// Hides the caller's IP address from the contact's relays. The phone (the state machine for a
+// user's calls) then sends everything through circuits, which are onion-routed paths
+// (endpoint/mesh). Such a phone can only make outgoing calls. Its phone_config must set
+// `relay_only`, and leave `relays` and `witness` empty.
 #pragma once
 
 #include "endpoint/mesh/hidden.h"

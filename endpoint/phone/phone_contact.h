@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Converts between contact cards and the phone's structs: the contact to call, our own relays, and
-// our own card.
+// Converts between contact cards and the structs of phone.h, the API for calls. A card holds a
+// user's public keys and relays. The functions resolve the contact to call and our own relays, and
+// build our own card.
 //
 //     endpoint_contact_parse -> phone_contact_resolve -> phone_call
 #pragma once
@@ -12,12 +13,13 @@
 extern "C" {
 #endif
 
-// Resolves one relay of a card for phone_config.relays, as endpoint_resolve does. Returns 0, or
-// -EHOSTUNREACH if it has no address now. Any thread; blocks.
+// Resolves the host names of one relay of a card, as endpoint_resolve does. The result is meant for
+// phone_config.relays. Returns 0, or
+// -EHOSTUNREACH if the relay has no address now. Blocks; any thread may call it.
 int phone_relay_resolve(const struct endpoint_contact_relay *relay, struct phone_relay *out,
 	char why[ENDPOINT_RESOLVE_WHY_SIZE]);
 // Resolves a card's relays for phone_call. Returns 0, or -EHOSTUNREACH if none of them has an
-// address now. Any thread; blocks.
+// address now. Blocks; any thread may call it.
 int phone_contact_resolve(const struct endpoint_contact *card, struct phone_contact *out,
 	char why[ENDPOINT_RESOLVE_WHY_SIZE]);
 
@@ -33,13 +35,13 @@ int phone_lookup_start(struct phone_lookup **out, struct uv_loop_s *loop,
 		void *context, int result, const struct phone_contact *contact, const char *why),
 	void *context);
 // Cancels and frees a lookup whose `found` has not been called yet. NULL is fine. Call it on the
-// loop's thread, and run the loop once more.
+// loop's thread. Run the loop once more afterwards, so that it can free the lookup.
 void phone_lookup_cancel(struct phone_lookup *lookup);
 
 // Builds the user's contact card from the keys, relay addresses and relay keys in config. Behind a
-// NAT64, the card also gets the addresses from phone_relay_resolve that are valid only on this
-// network. For a card with host names, call endpoint_contact_make and fill in the relays. Returns
-// 0, or -EINVAL if config has no relay at which others could call. Any thread.
+// NAT64, phone_relay_resolve gives addresses that are valid only on this network, and these end up
+// in the card too. For a card with host names, call endpoint_contact_make and fill in the relays.
+// Returns 0, or -EINVAL if config has no relay at which others could call. Any thread.
 int phone_config_contact(const struct phone_config *config, struct endpoint_contact *out);
 
 #ifdef __cplusplus

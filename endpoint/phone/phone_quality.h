@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Adapts a call's voice to the network. The phone measures the path, and chooses the duration and
-// size of the codec's packets. endpoint_phone(3) is the manual.
+// Adapts a call's voice to the network. The phone (the state machine for a user's calls) measures
+// the network path, and chooses a quality level. The level sets the duration and size of the
+// codec's packets. endpoint_phone(3) is the manual.
 //
 //     phone_set(phone, PHONE_SETTING_LEVELS, 1)   the program promises to follow PHONE_LEVEL
 //     PHONE_LEVEL                                 call voice_sender_set_packet (voice/voice.h)
 //     phone_quality                               reads the level, its cause, loss and delay
 //
-// The rules of phone.h hold.
+// The rules of phone.h for threads and callbacks apply.
 #pragma once
 
 #include "endpoint/phone/phone.h"
@@ -16,19 +17,20 @@ extern "C" {
 #endif
 
 enum phone_setting {
-	// Enables adaptive quality in calls that are answered from now on. With 1, the program must
-	// encode as each PHONE_LEVEL event says, and decode packets of 20 to 120 ms. With the
+	// Enables adaptive quality in calls that are answered from now on. With 1, the application
+	// must encode as each PHONE_LEVEL event says, and decode packets of 20 to 120 ms. With the
 	// default 0, packets last 20 ms, and the phone emits no PHONE_LEVEL.
 	PHONE_SETTING_LEVELS = 1,
 	// Limits the quality level in both directions. The value is 0 to PHONE_LEVEL_MAX, and the
 	// default is PHONE_LEVEL_MAX.
 	PHONE_SETTING_LEVEL_MAX,
-	// With 1, the voice of outgoing calls travels in QUIC datagrams, if both phones support
-	// phone_take (phone_streams.h). The default is 0.
+	// With 1, the voice of outgoing calls travels in QUIC datagrams, if both applications have
+	// enabled QUIC by calling phone_take (phone_streams.h). The default is 0.
 	PHONE_SETTING_QUIC,
-	// With 1, a call that our relay forwards to the peer's relay may still show our IP address
-	// to that relay. Both ends must allow this to find a direct path through NATs that change
-	// the port for each destination. The default is 0.
+	// Applies to a call that our relay forwards, so that the peer's relay does not see our IP
+	// address. With 1, the phone may still send to the peer's relay for NAT traversal, which
+	// reveals that address. A direct path through NATs that change the port for each
+	// destination needs this setting at both ends. The default is 0.
 	PHONE_SETTING_PROVE_ADDRESS,
 };
 
@@ -62,7 +64,7 @@ struct phone_quality {
 	bool copies;    // each frame is sent twice
 	uint8_t ms;     // duration of each voice packet
 	uint16_t bytes; // size of each voice packet
-	uint32_t rate;  // on the wire, in bits a second
+	uint32_t rate;  // the voice's bit rate on the wire, in bits a second
 	enum phone_quality_why why;
 	uint32_t loss_percent; // share of our frames that were lost in the last second
 	uint32_t queue_ms;     // queueing delay of our frames on the path to the peer
@@ -71,12 +73,15 @@ struct phone_quality {
 	// packet counts, which a dishonest relay can falsify.
 	enum phone_quality_where where; // the part of the path that made the level change
 	uint32_t where_percent;         // share of our frames that were lost on that part
-	uint32_t uplink_percent, downlink_percent; // lost between us and our relay
+	// Share of the frames that were lost on the way to our relay (uplink), and on the way from
+	// it (downlink).
+	uint32_t uplink_percent, downlink_percent;
 	uint32_t uplink_queue_ms, downlink_queue_ms;
 };
 
-// Reads a call's quality. Fills only the first `size` bytes of out, so an older release's smaller
-// struct works. Returns 0; -ENOENT: no such call; -EINVAL: size is 0 or too large.
+// Reads a call's quality. Fills only the first `size` bytes of out, so that an application can pass
+// the smaller struct of an older release. Returns 0; -ENOENT: no such call; -EINVAL: size is 0 or
+// too large.
 int phone_quality(const struct phone *phone, uint64_t call, struct phone_quality *out, size_t size);
 
 #ifdef __cplusplus

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Sends files and text messages inside a call, at the link's full speed. They take a direct path if
 // the call has one, and the relay otherwise. Each travels as a QUIC stream (endpoint/quic). The
-// rules of phone.h apply.
+// rules of phone.h for threads and callbacks apply.
 //
 //     the sender, after phone_take            the receiver, after phone_take
 //     phone_connect, or a call                PHONE_CONNECT: phone_answer or phone_hangup
@@ -42,15 +42,16 @@ enum phone_stream_result {
 	PHONE_STREAM_DAMAGED, // the received bytes differ from those that were sent
 	PHONE_STREAM_UNKEPT,  // the receiver could not store the content
 	PHONE_STREAM_REFUSED, // the receiver has refused the offer with phone_stream_answer
-	PHONE_STREAM_BROKEN,  // one end has aborted, or the connection in the call has ended
+	PHONE_STREAM_BROKEN,  // one end has aborted, or the call's QUIC connection has ended
 };
 
 enum { PHONE_TAKE_VOICE = 1, PHONE_TAKE_STREAMS = 2 };
 
 // Sets the kinds of calls that this program accepts. what: a mask of PHONE_TAKE_* bits. The default
-// is PHONE_TAKE_VOICE alone. Other kinds are reported as PHONE_OTHER, and left to another program
-// of the same user. identity_seed: as in phone_config. The phone keeps the seed for its lifetime,
-// because streams need it, even in outgoing calls.
+// is PHONE_TAKE_VOICE alone. A call of another kind only causes the event PHONE_OTHER, so that
+// another program of the same user can accept it. identity_seed: the secret seed of the user's
+// identity key, as in phone_config. The phone keeps the seed until it is freed, because streams
+// need it, even in outgoing calls.
 void phone_take(struct phone *phone, unsigned what, const uint8_t identity_seed[ENDPOINT_KEY_SIZE]);
 
 // Makes a call as phone_call does, but only for streams: it does not ring.
@@ -59,8 +60,8 @@ int phone_connect(struct phone *phone, const struct phone_contact *contact, uint
 
 // Offers a file or a text to the peer of a call, and sets *stream. Returns 0 or a negative errno.
 // -ENOENT: no such call. -ENOTCONN: the call is not answered yet. -EAGAIN: too many streams are
-// open, or the QUIC connection is not open yet; retry after a PHONE_STREAM_ROOM event without a
-// stream. -EOPNOTSUPP: the call goes through circuits, or phone_take was not called.
+// open, or the QUIC connection is not open yet; retry after a PHONE_STREAM_ROOM event that names no
+// stream. -EOPNOTSUPP: the call is onion-routed through circuits, or phone_take was not called.
 int phone_stream_offer(struct phone *phone, uint64_t call, const struct phone_thing *thing,
 	uint64_t *stream, struct endpoint_time now);
 // Returns the offset of the bytes that phone_stream_write expects next, or UINT64_MAX if it expects
