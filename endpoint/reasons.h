@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The reason of a failure or a notice: a code of reasons.def, and the values of its fields. A
-// reason is a plain struct that can be copied. It becomes a sentence only when the application gets
-// it.
+// Describes why something has failed, or why the user gets a notice. reasons.def lists the reason
+// codes, each with a sentence that has named placeholders (fields). A reason holds a code and the
+// values of its fields. A reason is a plain struct that can be copied. It is formatted as a
+// sentence only when it is passed to the application.
 //
 //     REASON_FROM(REASON(OWN_RELAY_SILENT, "a.example"), ADDRESS_EXPOSED, "b.example")
 #pragma once
@@ -21,10 +22,12 @@ enum reason_code {
 
 enum { REASON_EFFECTS_MAX = 4, REASON_FIELDS_MAX = 4, REASON_SIZE = 2048, REASON_WORD_SIZE = 24 };
 
-// All zeros mean REASON_UNSPECIFIED.
+// A zeroed struct has the code REASON_UNSPECIFIED.
 struct reason {
-	enum reason_code code;                        // the root cause
-	enum reason_code effects[REASON_EFFECTS_MAX]; // consequences; each wraps the one before it
+	enum reason_code code; // the root cause
+	// The chain of consequences: the first follows from `code`, and each later one from the
+	// entry before it.
+	enum reason_code effects[REASON_EFFECTS_MAX];
 	unsigned effect_count;
 	// The values of all fields as consecutive strings, beginning with those of the cause. Long
 	// values may be truncated.
@@ -49,17 +52,18 @@ const char *reason_number(uint64_t number, char text[static REASON_WORD_SIZE]);
 // Copies `why` to *out, and returns `result`. A failing function can thus set its reason and return
 // in one statement.
 int reason_fail(struct reason *out, int result, struct reason why);
-// Prepares *out as a REASON_STORAGE, and returns the buffer for its error message. Pass that buffer
-// as `error` to a function of account/record.h.
+// Sets *out to the code REASON_STORAGE (a storage failure), and returns the buffer inside *out for
+// the error message. Pass that buffer as `error` to a storage function of account/record.h.
 char *reason_storage(struct reason *out);
-// Returns the reason for a function of account/record.h that has failed with this negative errno.
+// Returns the reason for a failed storage function of account/record.h. result: the function's
+// negative errno. detail: its error message.
 struct reason reason_of_storage(int result, const char *detail);
-// Replaces REASON_STORAGE by the specific code for the negative errno `result`, such as
-// REASON_STORAGE_FULL. Returns result.
+// If *why has the general code REASON_STORAGE, replaces it by the specific code for the negative
+// errno `result`, such as REASON_STORAGE_FULL. Returns result.
 int reason_refine_storage(struct reason *why, int result);
 // Returns true if the reason is only a side remark, which must not replace an earlier reason as the
-// cause of a failure. reasons.def marks such codes as ASIDE. The last effect decides, or the cause
-// if there is no effect.
+// cause of a failure. reasons.def marks such codes as ASIDE. The function looks at the code of the
+// last effect, or at the root cause if there is no effect.
 bool reason_is_aside(const struct reason *why);
 
 const char *reason_name(enum reason_code code);
@@ -69,7 +73,7 @@ const char *reason_sentence(enum reason_code code);
 // first, then those of the effects.
 void reason_each_field(const struct reason *why,
 	void (*each)(void *context, const char *field, const char *value), void *context);
-// Formats a reason as a sentence, and returns text. reworded: NULL, or the sentences from
-// br_reword, indexed by reason code. A NULL entry selects the default sentence.
+// Formats a reason as a sentence, and returns text. reworded: NULL, or the application's own
+// sentences (set by br_reword), indexed by reason code. A NULL entry selects the default sentence.
 char *reason_format(
 	const struct reason *why, const char *const *reworded, char text[static REASON_SIZE]);

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Resolves the relays of a contact card, which may have host names, to transport addresses.
+// Resolves the host names of relays to IP addresses and ports. The relays come from a contact card,
+// which lists a user's public keys and relays.
 //
-// Resolve the names before endpoint_create. Resolve them again after each ENDPOINT_UNREACHABLE,
-// because the relay may have a new address. Pass the results to endpoint_set_relays.
-// phone/phone_contact.h does the same for calls between people.
+// Resolve the names before endpoint_create. Resolve them again after each event
+// ENDPOINT_UNREACHABLE, because the relay may have a new address. Pass the results to
+// endpoint_set_relays. phone/phone_contact.h does the same for calls between people.
 #pragma once
 
 #include "endpoint/contact.h"
@@ -14,11 +15,11 @@ extern "C" {
 
 enum { ENDPOINT_RESOLVE_WHY_SIZE = 512 };
 
-// Resolves a relay's host names, and writes the addresses to `out` in the card's order. On an
-// IPv6-only network, an IPv4 address also gives its NAT64 address (RFC 7050). If no name resolves
-// and https_proxy names a proxy, 255.255.255.255 stands in for the name, which the proxy resolves.
-// Returns the number of addresses. If that is 0, writes a message to `why`, which may be NULL. Any
-// thread. Blocks for seconds if the host's resolver does not answer.
+// Resolves a relay's host names, and writes the addresses to `out` in the order of the contact
+// card. On an IPv6-only network, an IPv4 address also gives its NAT64 address (RFC 7050). If no
+// name resolves but https_proxy is set, the result is the placeholder 255.255.255.255. The proxy
+// then resolves the name. Returns the number of addresses. If that is 0, writes a message to `why`,
+// which may be NULL. Any thread. Blocks for seconds if the host's resolver does not answer.
 size_t endpoint_resolve(const struct endpoint_contact_relay *relay,
 	struct endpoint_transport out[ENDPOINT_RELAYS_MAX], char why[ENDPOINT_RESOLVE_WHY_SIZE]);
 
@@ -34,7 +35,7 @@ int endpoint_lookup_start(struct endpoint_lookup **out, struct uv_loop_s *loop,
 		const char *why),
 	void *context);
 // Cancels and frees a lookup whose `found` has not been called yet. NULL is fine. Call it on the
-// loop's thread, and run the loop once more.
+// loop's thread, and then run the loop once more to finish the cleanup.
 void endpoint_lookup_cancel(struct endpoint_lookup *lookup);
 
 #ifdef __cplusplus

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Sends and receives texts and files, compatibly with `relaycall send` and `relaycall listen`.
 //
-// endpoint_send_text sends a short text as one datagram to the peer's address at the relay, without
-// a confirmation. Anything else needs a call, whose offer describes the content, and a transfer
-// inside that call:
+// endpoint_send_text sends a short text as one datagram through the relay, without a confirmation.
+// A longer text or a file needs a call, which here is a connection between two clients. The call's
+// invitation carries an offer that describes the content. A transfer then runs inside the call:
 //
 //     the sender                                 the receiver
 //     endpoint_offer_build, endpoint_open   -->  ENDPOINT_INVITE: endpoint_offer_parse
@@ -12,9 +12,9 @@
 //                                                endpoint_transfer_tick when it is due
 //     ENDPOINT_TRANSFER_DONE, endpoint_close     ENDPOINT_TRANSFER_DONE; ENDPOINT_ENDED follows
 //
-// The receiver keeps the call open until it ends, because the sender asks again if the final result
-// was lost. Frames may be lost or reordered. The receiver checks the content against the sender's
-// BLAKE3.
+// The receiver waits for the sender to close the call, because the sender asks again if the final
+// result was lost. Frames may be lost or reordered. The receiver checks the content against the
+// sender's BLAKE3.
 //
 // The rules of endpoint.h hold. A transfer belongs to the thread of its endpoint, and does no I/O:
 // its callbacks read, write and send. The callbacks may call any function. On their own transfer,
@@ -29,7 +29,7 @@ extern "C" {
 
 enum {
 	ENDPOINT_TEXT_MAX = 1045,    // the longest text for endpoint_send_text, in bytes
-	ENDPOINT_TEXT_FAR_MAX = 973, // the same for endpoint_send_text_at
+	ENDPOINT_TEXT_FAR_MAX = 973, // the longest text for endpoint_send_text_at, in bytes
 	ENDPOINT_OFFER_NAME_MAX = 255,
 	ENDPOINT_OFFER_SIZE = 265,       // bytes of the longest encoded offer
 	ENDPOINT_OFFER_TEXT_MAX = 65536, // a longer text must be sent as a file
@@ -45,7 +45,8 @@ enum {
 // than ENDPOINT_TEXT_MAX bytes.
 int endpoint_send_text(struct endpoint *endpoint, const struct endpoint_peer *peer,
 	const char *text, struct endpoint_time now);
-// Works as endpoint_send_text for a peer at another relay, through endpoint_send_to_peer_at.
+// Sends a text as endpoint_send_text does, to a peer that is registered at another relay.
+// relay_key: that relay's public key. It sends by endpoint_send_to_peer_at.
 int endpoint_send_text_at(struct endpoint *endpoint, const struct endpoint_peer *peer,
 	const uint8_t relay_key[ENDPOINT_KEY_SIZE], const char *text, struct endpoint_time now);
 // Copies the text from the data of an ENDPOINT_MESSAGE event, adds a terminating zero, and returns
@@ -54,8 +55,9 @@ int endpoint_send_text_at(struct endpoint *endpoint, const struct endpoint_peer 
 int endpoint_read_text(const void *data, size_t size, char text[ENDPOINT_TEXT_MAX + 1]);
 
 // Makes a text safe for a terminal, in place. Control characters, direction overrides and invalid
-// UTF-8 become '?'. With `lines`, it keeps newlines, tabs and direction marks, and removes a
-// carriage return at the end of a line. Without `lines`, it removes direction marks. Any thread.
+// UTF-8 become '?'. If `lines` is true, it keeps newlines, tabs and direction marks, and removes a
+// carriage return at the end of a line. If `lines` is false, it removes direction marks. Any
+// thread.
 void endpoint_printable(char *text, bool lines);
 
 // ---- what a call offers ----
@@ -71,9 +73,10 @@ struct endpoint_offer {
 
 // Encodes an offer for endpoint_open, and returns its size. Any thread.
 size_t endpoint_offer_build(uint8_t out[ENDPOINT_OFFER_SIZE], const struct endpoint_offer *offer);
-// Reads the offer of an ENDPOINT_INVITE. Returns false, with *out undefined, unless it offers a
-// text or a file. Sanitizes the file name: it becomes a single path component, without a leading
-// dot or control characters. If nothing is left, the name is "file". Any thread.
+// Parses the offer in the data of an ENDPOINT_INVITE event. If the offer is for neither a text nor
+// a file, returns false and leaves *out undefined. Sanitizes the file name: it becomes a single
+// path component, without a leading dot or control characters. If nothing is left, the name is
+// "file". Any thread.
 bool endpoint_offer_parse(const uint8_t *data, size_t size, struct endpoint_offer *out);
 // Returns true if the offer is for a voice call (phone/phone.h). Ignore such an invitation: it is
 // for another program of the same user. Any thread.
@@ -106,7 +109,7 @@ struct endpoint_transfer_output {
 	// once. Returning false ends the transfer.
 	bool (*write)(void *context, const uint8_t *data, size_t size);
 	// Receiver: commits the content, which is complete and verified. The sender is told of
-	// success only if this returns true, or is NULL.
+	// success only if the callback returns true, or if `keep` is NULL.
 	bool (*keep)(void *context);
 };
 
@@ -125,9 +128,10 @@ struct endpoint_transfer;
 // output. Returns 0; -EFBIG: more than ENDPOINT_TRANSFER_SIZE_MAX; -ENOMEM.
 int endpoint_transfer_send(struct endpoint_transfer **out,
 	const struct endpoint_transfer_output *output, uint64_t size, struct endpoint_time now);
-// Works as endpoint_transfer_send with frames of at most 1,005 bytes, for calls through circuits
-// (docs/protocol/onion.md). The receiver needs no setting. A receiver that predates this function
-// accepts up to ENDPOINT_TRANSFER_NARROW bytes, and acknowledges nothing of a larger transfer.
+// Works as endpoint_transfer_send, but with frames of at most 1,005 bytes. These fit into a
+// circuit, an onion path through several relays (docs/protocol/onion.md). The receiver needs no
+// setting. A receiver of an older release accepts such a transfer only up to a total of
+// ENDPOINT_TRANSFER_NARROW bytes. It acknowledges nothing of a larger one.
 int endpoint_transfer_send_narrow(struct endpoint_transfer **out,
 	const struct endpoint_transfer_output *output, uint64_t size, struct endpoint_time now);
 // Begins to receive the `size` bytes that were offered, and allocates 600 KiB. Copies output.
@@ -143,18 +147,19 @@ int endpoint_transfer_refuse(struct endpoint_transfer **out,
 // Wipes and frees a transfer. Does not notify the peer; endpoint_close does that. Accepts NULL.
 void endpoint_transfer_free(struct endpoint_transfer *transfer);
 
-// Handles the data of an ENDPOINT_DATA, and ignores data that is not a frame of a transfer. Call
-// endpoint_transfer_tick next.
+// Handles the data of an ENDPOINT_DATA event, and ignores data that is not a frame of a transfer.
+// Call endpoint_transfer_tick next.
 void endpoint_transfer_data(struct endpoint_transfer *transfer, const uint8_t *data, size_t size,
 	struct endpoint_time now);
-// Handles ENDPOINT_PATH_CHANGED: retransmits the frames in flight.
+// Retransmits the frames in flight. Call it on the event ENDPOINT_PATH_CHANGED.
 void endpoint_transfer_path_changed(struct endpoint_transfer *transfer, struct endpoint_time now);
 // Runs the work that is due. Returns the next deadline (monotonic ms), or ENDPOINT_NEVER if the
 // transfer only waits for data.
 uint64_t endpoint_transfer_tick(struct endpoint_transfer *transfer, struct endpoint_time now);
 void endpoint_transfer_status(
 	const struct endpoint_transfer *transfer, struct endpoint_transfer_status *out);
-// Returns a static sentence about the state for the sending user, without a full stop. Any thread.
+// Returns a static text that explains `state` to the user who sends. The text has no final full
+// stop. Any thread.
 const char *endpoint_transfer_text(enum endpoint_transfer_state state);
 
 #ifdef __cplusplus

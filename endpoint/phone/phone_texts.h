@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Maps the cause of a call's end to a reason code.
+// Converts the cause of a call's end to the reason code (endpoint/reasons.h) that the application
+// gets.
 #pragma once
 
 #include "endpoint/phone/phone.h"

@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Handles a call that comes in during another call. The rules of phone.h apply. This header is not
-// installed.
+// Lets a phone (the object that runs all calls of one user) handle a call that comes in during
+// another call. The rules of phone.h apply. This header is not installed.
 #pragma once
 
 #include "endpoint/phone/phone.h"
 
-// Rejects a ringing call as busy, so the caller gets PHONE_END_BUSY. Returns as phone_hangup does.
+// Rejects an incoming call that is ringing. The calling user's phone gets PHONE_END_BUSY. The
+// return value is that of phone_hangup.
 int phone_busy(struct phone *phone, uint64_t call, struct endpoint_time now);
 
-// Enables crossing calls, in which two users call each other at the same time. The phone then rings
-// for a call from the contact that it is calling, even if it does not listen for calls.
+// Enables crossing calls, in which two users call each other at the same time. While our user calls
+// a contact, the phone then rings for a call from that contact. It does so even without
+// phone_listen.
 void phone_take_crossing(struct phone *phone);

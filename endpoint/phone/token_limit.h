@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Lets the program decide at which relays a phone spends admission tokens. This header is not
-// installed.
+// Lets the caller decide at which relays a phone spends admission tokens. A phone is the object
+// that runs all calls of one user. A token is a single-use proof that a client may use a relay.
+// This header is not installed.
 #pragma once
 
 #include "endpoint/phone/phone.h"
 
+// Writes a token for `relay` to *out and returns true. Returns false to spend no token there.
 typedef bool phone_token_at(
 	void *context, const struct phone_relay *relay, struct endpoint_token *out);
 
-// Makes the phone get its tokens for other users' relays from `take`. phone_config.token then
-// supplies tokens only for the relays in phone_config.relays.
+// Makes the phone call `take` when it needs a token for another user's relay. For the user's own
+// relays (phone_config.relays), the phone still calls phone_config.token.
 void phone_limit_tokens(struct phone *phone, phone_token_at *take);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The levels of quality: how long the Opus packets of a call are, and how large. Pure functions,
-// any thread.
+// The quality levels of a voice call. Each level fixes the duration and the size of the Opus
+// packets. A higher level has a higher bit rate. Pure functions, any thread.
 #pragma once
 
 #include <stdbool.h>
@@ -11,11 +11,13 @@ enum {
 	LEVELS = 6,
 	LEVELS_START = 4,   // each call's first level; also the lowest level with packets of 20 ms
 	LEVELS_METERED = 2, // the highest level on a metered network
-	LEVELS_OWN = 7,     // in a frame's level field: the packet matches none of the levels
-	LEVELS_FRAME_MS = 20,   // a frame number advances by one for this much sound
+	// Marks a voice frame whose Opus packet has a duration or size that matches no level.
+	LEVELS_OWN = 7,
+	LEVELS_FRAME_MS = 20,   // frame numbers count sound in units of this duration
 	LEVELS_BYTES_MAX = 195, // size of the largest Opus packet of any level
-	// Bytes of a voice datagram besides the Opus packet and its redundant copy: IPv4, UDP,
-	// envelope, header, number, report.
+	// Bytes of a voice datagram besides the Opus packet and its redundant copy. The terms are:
+	// IPv4 and UDP headers, encryption (the envelope), frame header, frame number, quality
+	// report.
 	LEVELS_OVERHEAD = 28 + 26 + 8 + 4 + 4,
 };
 
@@ -24,10 +26,10 @@ struct level {
 	uint8_t bytes; // size of each Opus packet
 };
 
-// Returns the packet duration and size of a level below LEVELS.
+// Returns the packet duration and size of a level. `level` must be below LEVELS.
 struct level levels_get(unsigned level);
-// Returns which earlier packet a frame repeats when packets are sent twice at this level. 1 means
-// the previous packet, and 2 the packet before that.
+// Returns which earlier packet a frame repeats at this level, if redundancy is on. 1 means the
+// previous packet, and 2 the packet before that.
 unsigned levels_copy_distance(unsigned level);
 // Returns a level's rate on the wire, in bits a second. copies: each packet is sent twice.
 unsigned levels_rate(unsigned level, bool copies);

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Measures the loss and the queueing delay of incoming frames, for the receiver's reports. No I/O;
-// one thread at a time.
+// Measures the loss and the queueing delay of incoming frames, for the quality reports that go back
+// to the sender. No I/O; one thread at a time.
 //
 // The queueing delay is the one-way delay above the last minute's minimum, so the two clocks need
-// not agree. The fastest recent frame counts, because a queue delays all frames and jitter only
-// some.
+// not agree. The meter uses the recent frame with the lowest delay, because a queue delays all
+// frames and jitter only some.
 #pragma once
 
 #include <stdbool.h>
@@ -14,7 +14,9 @@ enum {
 	METER_PATHS = 4,
 	METER_PIECES = 10, // intervals into which the last minute is divided
 	METER_RECENT = 8,
-	METER_NUMBERS = 128, // frame numbers (20 ms each) that are tracked for loss; a power of two
+	// How many recent frame numbers (20 ms each) are tracked for loss. It must be a power of
+	// two.
+	METER_NUMBERS = 128,
 };
 
 // The one-way delays of one path, in ms, relative to the delay of the path's first frame.
@@ -23,7 +25,7 @@ struct meter_path {
 	uint16_t first;              // our clock minus the sender's timestamp, for the first frame
 	uint16_t size;               // current size of the frames on this path, in bytes
 	int32_t least[METER_PIECES]; // lowest delay in each 6 s interval; INT32_MAX: no frame
-	uint64_t piece;              // number of the newest interval
+	uint64_t piece;              // number of the newest 6 s interval
 	struct {
 		uint64_t at;
 		int32_t delay;
@@ -33,7 +35,9 @@ struct meter_path {
 
 struct meter {
 	bool begun;
-	uint32_t newest, since; // the newest frame number, and the first one that was counted
+	// newest: the highest frame number received. since: the frame number at which counting
+	// began.
+	uint32_t newest, since;
 	uint8_t came[METER_NUMBERS];
 	unsigned path; // the path on which the newest frame arrived
 	struct meter_path paths[METER_PATHS];
@@ -41,7 +45,7 @@ struct meter {
 
 struct meter_frame {
 	unsigned path;   // the peer's number for the path, below METER_PATHS
-	uint32_t number; // frame number of the frame's first 20 ms
+	uint32_t number; // position of the frame's start in the sound, in units of 20 ms
 	uint8_t numbers; // the frame's duration in units of 20 ms, 1 to 6
 	// The frame's bytes without padding. Larger frames take longer to transmit, and the meter
 	// must not take that for a queue.
@@ -55,6 +59,6 @@ void meter_heard(struct meter *meter, const struct meter_frame *frame, uint64_t 
 // queueing delay in units of 4 ms, or REPORT_UNKNOWN.
 uint8_t meter_missing(const struct meter *meter);
 uint8_t meter_queue(const struct meter *meter, uint64_t now_ms);
-// Writes our clock minus the sender's, modulo 65536 ms. This includes the one-way delay of the last
-// minute's fastest frame. Returns false if it is not known.
+// Sets *out to our clock minus the sender's clock, in ms modulo 65536. The value includes the
+// lowest one-way delay of the last minute. Returns false if the difference is not known yet.
 bool meter_clock(const struct meter *meter, uint16_t *out);

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The format of a voice frame that carries a quality report (frame kind 5), after its frame number.
-// The first two columns are offset and size in bytes. Pure functions, any thread.
+// The format of a voice frame that carries a quality report (frame kind 5), from the byte after its
+// frame number. A level is a step of the voice bit rate (levels.h). A copy is an earlier Opus
+// packet that the frame repeats against loss. The first two columns are offset and size in bytes.
+// Pure functions, any thread.
 //
 //     0  1  bits 7 to 5: the highest level wanted; 4 to 2: the level of this frame;
 //           1, 0: the copy behind the packet (0 none, 1 of the last packet, 2 of the one before)
@@ -17,7 +19,7 @@
 
 enum {
 	REPORT_SIZE = 4,
-	REPORT_WHOLE = 200,    // the value of `missing` for 100 %
+	REPORT_WHOLE = 200,    // the value of report.missing for a loss of 100 %
 	REPORT_QUEUE_UNIT = 4, // ms
 	REPORT_UNKNOWN = 255,  // the value of `queue` or `loudness` if it is not known
 	REPORT_COPY_MAX = 2,
@@ -26,7 +28,9 @@ enum {
 struct report {
 	uint8_t wanted; // the highest quality level that the frame's sender wants; below LEVELS
 	uint8_t level;  // this frame's quality level: below LEVELS, or LEVELS_OWN
-	uint8_t copy;   // how many packets back the copy is, up to REPORT_COPY_MAX; 0: no copy
+	// Which packet the frame repeats: 1 the previous one, 2 (REPORT_COPY_MAX) the one before
+	// it, 0 none.
+	uint8_t copy;
 	uint8_t missing, queue, loudness;
 };
 
@@ -39,7 +43,8 @@ struct report_part {
 // *copy to the redundant copy of an earlier packet. Both point into data. Returns 0 or -EBADMSG.
 int report_read(const uint8_t *data, size_t size, struct report *report, struct report_part *packet,
 	struct report_part *copy);
-// Writes report, packet, copy and `filling` bytes of padding, and returns the size. packet and copy
-// must have their level's size. copy is used only if report->copy is not 0.
+// Writes `report`, `packet`, `copy` and `filling` bytes of padding to `out`, and returns the total
+// size. `packet` and `copy` must have the size that report->level prescribes. copy is used only if
+// report->copy is not 0.
 size_t report_write(const struct report *report, struct report_part packet, struct report_part copy,
 	size_t filling, uint8_t *out);

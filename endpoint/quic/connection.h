@@ -8,8 +8,9 @@
 // noticing. Call quic_tick after every function that takes a connection. Callbacks run inside
 // quic_receive and quic_tick. They may call any function except these two and quic_free.
 //
-// Strangers get no answer: the server accepts a first packet only for `id`, which only the ends of
-// the call know. identity.h describes how both ends authenticate. One thread.
+// Strangers get no answer: the QUIC server accepts a first packet only with the connection id
+// quic_config.id. Only the two ends of the call know that id. identity.h describes how both ends
+// authenticate. One thread.
 #pragma once
 
 #include "endpoint/quic/identity.h"
@@ -19,7 +20,7 @@
 #include <stdint.h>
 
 enum {
-	QUIC_PACKET_SURE = 1200, // the packet size that every path of a call carries
+	QUIC_PACKET_SURE = 1200, // the largest packet that is sure to fit every path of a call
 	QUIC_PACKET_MAX = 1452,
 	QUIC_DATAGRAM_MAX = 1100,
 	QUIC_ID_SIZE = 18,
@@ -44,32 +45,41 @@ struct quic_output {
 	void *context;
 	// Sends a datagram of at most QUIC_PACKET_MAX bytes.
 	void (*send)(void *context, const uint8_t *data, size_t size);
-	// Reports that the peer is authenticated. No written data leaves before that.
+	// Reports that the peer is authenticated. Data from quic_write is not sent before this
+	// callback.
 	void (*open)(void *context);
-	// Reports the connection's end; only quic_free may follow. Not called after quic_close.
+	// Reports that the connection has ended. Afterwards, call only quic_free. It is not called
+	// after quic_close.
 	void (*ended)(void *context, enum quic_end why);
-	// Delivers a stream's bytes in order. Call quic_taken to extend the flow control window.
-	// last: the stream ends here.
+	// Delivers a stream's bytes in order. Call quic_taken once they are consumed, so that the
+	// peer may send more. last: the stream ends here.
 	void (*data)(void *context, int64_t stream, const uint8_t *data, size_t size, bool last);
 	// Reports that a full stream is writable again. A new stream is always writable.
 	void (*room)(void *context, int64_t stream);
 	// Reports that both directions of a stream have ended. error: the code given to quic_stop,
 	// or 0 if all data arrived.
 	void (*closed)(void *context, int64_t stream, uint64_t error);
-	// Delivers the data of the peer's quic_datagram. May be NULL.
+	// Delivers a datagram that the peer has sent with quic_datagram. May be NULL.
 	void (*datagram)(void *context, const uint8_t *data, size_t size);
-	// Reports that the peer has called quic_stop; `closed` follows. May be NULL.
+	// Reports that the peer has aborted a stream with quic_stop. The callback `closed` follows.
+	// May be NULL.
 	void (*stopped)(void *context, int64_t stream, uint64_t error);
 };
 
 struct quic_config {
-	bool client;                      // true at the end that made the call
-	struct blinding_secret signing;   // the private part of our identity key
-	uint8_t peer[QUIC_KEY_SIZE];      // the peer's identity key, as the call has proven it
-	uint8_t secret[QUIC_SECRET_SIZE]; // from envelope_export with the label "quic"
-	uint8_t id[QUIC_ID_SIZE];         // from envelope_export with the label "quic id"
-	uint32_t rtt_ms;                  // the path's round-trip time; 0: not known
-	bool direct; // the path may carry more than QUIC_PACKET_SURE, so its MTU is probed
+	bool client;                    // true at the end that made the call
+	struct blinding_secret signing; // the private part of our identity key
+	// The peer's public identity key, as verified in the call's handshake.
+	uint8_t peer[QUIC_KEY_SIZE];
+	// A secret that both ends derive from the call's keys (envelope_export, label "quic").
+	uint8_t secret[QUIC_SECRET_SIZE];
+	// The connection id, which both ends derive from the call's keys (envelope_export, label
+	// "quic id").
+	uint8_t id[QUIC_ID_SIZE];
+	uint32_t rtt_ms; // the path's round-trip time; 0: not known
+	// Turns on MTU probing, for a path without a relay. Such a path may carry packets larger
+	// than QUIC_PACKET_SURE.
+	bool direct;
 	void (*random)(void *context, void *out, size_t size); // NULL: use libsodium
 	void *random_context;
 };
@@ -87,18 +97,20 @@ static inline bool quic_is(uint8_t first)
 {
 	return (first & 0x40) != 0;
 }
-// Returns true if the datagram is the first packet of the client with this id.
+// Returns true if the datagram is a QUIC client's first packet, and has the connection id `id`.
 bool quic_is_first_packet(const uint8_t *data, size_t size, const uint8_t id[static QUIC_ID_SIZE]);
 void quic_receive(
 	struct quic_connection *connection, const uint8_t *data, size_t size, uint64_t now);
-// Handles a change of the call's path. direct: as in quic_config, for the new path. The end that
-// made the call discards its measurements of the old path, unless the peer is an older release.
+// Tells the connection that the call now uses another network path. direct: turns on MTU probing
+// for the new path, as quic_config.direct does. The end that made the call discards its
+// measurements of the old path, unless the peer runs an older release.
 void quic_moved(struct quic_connection *connection, bool direct);
 // Returns true if a datagram of this size is a path MTU probe, which must not be fragmented.
 bool quic_is_mtu_probe(const struct quic_connection *connection, size_t size);
 // Returns true if an authentic packet has arrived since the last quic_heard.
 bool quic_heard(struct quic_connection *connection);
-// Sets whether streams leave bandwidth for a voice call on the same link (bucket.h).
+// If `yields` is true, paces the streams so that a voice call on the same link keeps its bandwidth
+// (bucket.h).
 void quic_yield(struct quic_connection *connection, bool yields, uint64_t now);
 // Runs the timers that are due, and sends pending packets. Returns the next deadline in ns, or
 // QUIC_NEVER.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Files and text messages on a QUIC connection. Each is a bidirectional stream, and resumes where
-// an earlier attempt has ended. The messages of a stream, with field sizes in bytes:
+// Files and text messages on a QUIC connection. Each file or text has its own bidirectional stream.
+// An interrupted transfer resumes where it has stopped. The messages of a stream, with field sizes
+// in bytes:
 //
 //     sender    version 1 (1), kind 1, name n 2, size 8, id 16, name n
 //     receiver  answer 1, flags 1, zero 2, have 8 (bytes that it has), their BLAKE3 32
@@ -8,13 +9,13 @@
 //               the offset is `have`, or 0 if the receiver's hash does not match
 //     receiver  result 1, once it has stored the content
 //
-// If the receiver sets flag 1, it accepts a message id. The sender may then set the offset's
-// highest bit, and put the id, 16 bytes, behind the offset.
+// The receiver sets flag 1 if it accepts a message id (see streams_message_id). The sender may then
+// set the offset's highest bit, and put the id, 16 bytes, behind the offset.
 //
-// Both ends hash all bytes from offset 0. So the sending application also writes the bytes that the
-// receiver already has. The receiving application passes those bytes to streams_have before it
-// answers. A sender whose file has changed resets the stream with error 2. Numbers are big endian.
-// No I/O; connection.h has the rules.
+// Both ends hash all bytes from offset 0. So the sending application also passes to streams_write
+// the bytes that the receiver already has. The receiving application passes those bytes to
+// streams_have before it answers. A sender whose file has changed resets the stream with error 2.
+// Numbers are big endian. No I/O; connection.h has the rules.
 #pragma once
 
 #include "endpoint/quic/connection.h"
@@ -27,7 +28,8 @@ enum streams_kind { STREAMS_LINE = 't', STREAMS_FILE = 'f' };
 struct streams_thing {
 	enum streams_kind kind;
 	uint64_t size;
-	uint8_t id[STREAMS_ID_SIZE];     // must be the same when the offer is repeated
+	// Identifies the content; a repeated offer must have the same id.
+	uint8_t id[STREAMS_ID_SIZE];
 	char name[STREAMS_NAME_MAX + 1]; // chosen by the sender; any bytes except zero
 };
 
@@ -52,33 +54,36 @@ struct streams_output {
 	void (*open)(void *context);
 	// Reports the connection's end, after all streams have ended.
 	void (*over)(void *context, enum quic_end why);
-	// Receiver: reports an offer. Call streams_have, and then streams_answer.
+	// Receiver: reports an offer. Pass any bytes of an earlier attempt to streams_have, and
+	// then call streams_answer.
 	void (*offered)(void *context, int64_t stream, const struct streams_thing *thing);
-	// Receiver: delivers the next bytes. If offset returns to 0, the bytes of the earlier
-	// attempt differ from the sender's.
+	// Receiver: delivers the next bytes. If `offset` goes back to 0, the bytes stored by an
+	// earlier attempt differ from the sender's, and the transfer starts over.
 	void (*data)(
 		void *context, int64_t stream, uint64_t offset, const uint8_t *data, size_t size);
 	// Receiver: reports that the content is complete and verified. Call streams_keep.
 	void (*whole)(void *context, int64_t stream, const uint8_t hash[STREAMS_HASH_SIZE]);
 	// Sender: reports that streams_write accepts bytes again.
 	void (*room)(void *context, int64_t stream);
-	// Reports a stream's end, on both sides. answer: valid with STREAMS_REFUSED. hash: the
-	// BLAKE3 of the whole content; zeros if it is not known.
+	// Sender and receiver: reports that a stream has ended. answer: why the receiver has
+	// refused; valid only if `result` is STREAMS_REFUSED. hash: the BLAKE3 of the whole
+	// content; zeros if it is not known.
 	void (*ended)(void *context, int64_t stream, enum streams_result result,
 		enum streams_answer answer, const uint8_t hash[STREAMS_HASH_SIZE]);
-	// Delivers the data of the peer's quic_datagram, as quic_output.datagram does.
+	// Delivers a datagram that the peer has sent with quic_datagram.
 	void (*datagram)(void *context, const uint8_t *data, size_t size);
 };
 
 struct streams;
 
-// Creates a QUIC connection that carries files and texts. Takes and returns the same as quic_begin.
+// Creates a QUIC connection that carries files and texts. `config`, `now` and the return value are
+// those of quic_begin.
 int streams_begin(struct streams **out, const struct quic_config *config,
 	const struct streams_output *output, uint64_t now);
 void streams_free(struct streams *streams); // calls no callback; accepts NULL
 struct quic_connection *streams_connection(struct streams *streams);
 
-// Offers a file or a text on a new stream. Returns as quic_stream does.
+// Offers a file or a text on a new stream. Sets *stream, and returns 0 or an error of quic_stream.
 int streams_offer(struct streams *streams, const struct streams_thing *thing, int64_t *stream);
 // Returns the offset of the bytes that streams_write expects next, or UINT64_MAX if it expects
 // none. The offset may go back to 0 once, if the receiver's partial copy differs from the sender's
@@ -87,9 +92,9 @@ uint64_t streams_next(struct streams *streams, int64_t stream);
 // Queues the next bytes of a stream for sending, and returns how many it accepted. If it returns 0,
 // wait for the callback `room`.
 size_t streams_write(struct streams *streams, int64_t stream, const void *data, size_t size);
-// Tells the receiver to discard the stream's data. At the receiver, the stream ends as
-// STREAMS_DAMAGED, or as STREAMS_BROKEN in an older release. Our stream ends as STREAMS_BROKEN once
-// the receiver knows.
+// Withdraws a transfer that we are sending, and tells the receiver to discard the data. At the
+// receiver, the stream ends as STREAMS_DAMAGED, or as STREAMS_BROKEN in an older release. Our
+// stream ends as STREAMS_BROKEN once the receiver knows.
 void streams_retract(struct streams *streams, int64_t stream);
 
 // Resumes a transfer at the receiver. Pass the bytes that an earlier attempt has stored, in order
@@ -97,7 +102,7 @@ void streams_retract(struct streams *streams, int64_t stream);
 void streams_have(struct streams *streams, int64_t stream, const void *data, size_t size);
 void streams_answer(struct streams *streams, int64_t stream, enum streams_answer answer);
 // Tells the sender whether the receiver has stored the content. Call it after the callback `whole`.
-// With `kept` false, it may be called at any time after streams_answer.
+// To report a failure (`kept` is false), it may be called at any time after streams_answer.
 void streams_keep(struct streams *streams, int64_t stream, bool kept);
 // Returns a pointer to the stream's message id of 16 bytes, or NULL if there is no such stream. The
 // sender may write the id there right after streams_offer. The receiver can read it once the first

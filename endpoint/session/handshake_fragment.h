@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Splits and reassembles the two messages of a handshake, which are longer than a datagram. Each
-// part travels to the peer's address at the relay. The first two columns are offset and size in
-// bytes:
+// Splits and reassembles the two messages of a call's handshake (offer and answer), which are
+// longer than a datagram. The relay delivers each part to the peer. The first two columns are
+// offset and size in bytes:
 //
 //     0   1   the value 2 (the messages of endpoint/core/message.c begin with 1)
 //     1   1   which message: 1 offer, 2 answer; 3, 4: the same in small parts; 5, 6: for circuits;
@@ -11,13 +11,14 @@
 //     19      payload; all parts but the last have FRAGMENT_ROOM bytes, or the
 //             FRAGMENT_*_ROOM of their size class
 //
-// Small parts fit into a datagram that is forwarded to another relay. Parts for circuits fit into a
-// cell of any circuit. Tiny parts fit into 576 bytes, for paths that drop larger packets. A callee
-// of an earlier release does not understand tiny parts.
+// Small parts fit into a datagram that is forwarded to another relay. Parts for circuits (onion
+// paths through several relays) fit into one cell, the fixed-size datagram of a circuit. Tiny parts
+// fit into 576 bytes, for paths that drop larger packets. A callee of an earlier release does not
+// understand tiny parts.
 //
-// Parts are not authenticated, but the reassembled handshake is. Strangers can fill only a table of
-// FRAGMENT_SLOTS messages. A new message evicts the oldest, but an offer never evicts an answer,
-// for which a caller waits. No I/O, no allocation.
+// Parts are not authenticated, but the reassembled handshake is. So the reassembly table is limited
+// to FRAGMENT_SLOTS messages. A new message evicts the oldest. An offer never evicts an answer,
+// because one of our own calls may be waiting for that answer. No I/O, no allocation.
 #pragma once
 
 #include "endpoint/endpoint.h"
@@ -46,8 +47,8 @@ enum {
 enum fragment_cut { FRAGMENT_LARGE, FRAGMENT_SMALL, FRAGMENT_CELL, FRAGMENT_TINY };
 
 // Returns the number of parts that a message of `size` bytes needs in the size class `cut`. `size`
-// is 1 to FRAGMENT_MESSAGE_MAX. With smaller parts, `size` must not exceed the highest number of
-// parts times one part's payload.
+// is 1 to FRAGMENT_MESSAGE_MAX. In the smaller size classes, the message must also fit into
+// FRAGMENT_PARTS_MAX parts, or FRAGMENT_TINY_PARTS_MAX tiny parts.
 unsigned fragment_count(size_t size, enum fragment_cut cut);
 // Writes part `index` of a handshake message into `out`, which has ENDPOINT_RAW_MAX bytes. id: the
 // call id. which: FRAGMENT_OFFER or FRAGMENT_ANSWER. Returns the part's size.
@@ -71,7 +72,8 @@ static inline enum fragment_cut fragment_cut_of(const uint8_t *part)
 struct fragment_slot {
 	uint64_t until; // when the entry expires, in monotonic ms; 0: the entry is free
 	uint8_t id[FRAGMENT_ID_SIZE];
-	// Offer or answer; number of parts; a bit for each received part.
+	// which: FRAGMENT_OFFER or FRAGMENT_ANSWER. count: the number of parts. have: a bit for
+	// each received part.
 	uint8_t which, count, have;
 	uint8_t cut; // enum fragment_cut
 	size_t size; // the message's size, known once its last part has arrived
@@ -83,7 +85,7 @@ struct fragments {
 };
 
 // Adds a datagram that begins with FRAGMENT_FIRST_BYTE to the reassembly table. Once all parts have
-// arrived, frees the slot and returns the message, which is valid until the next call. Otherwise
-// returns NULL. Sets *bad if the datagram is malformed.
+// arrived, returns the table entry with the whole message. The entry is valid only until this
+// function is called again. Otherwise returns NULL. Sets *bad if the datagram is malformed.
 const struct fragment_slot *fragments_add(
 	struct fragments *fragments, const uint8_t *data, size_t size, uint64_t now_ms, bool *bad);

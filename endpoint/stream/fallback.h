@@ -25,21 +25,24 @@ enum {
 	FALLBACK_PROBE = 1, // send a request by UDP that the relay always answers
 	FALLBACK_OPEN = 2,  // open a TLS connection to the relay
 	FALLBACK_SHUT = 4,  // close the TLS connection
-	FALLBACK_MOVED = 8, // the transport has changed, so the relay sees a new address
+	// UDP and TLS have switched, so the relay sees the client at a new address.
+	FALLBACK_MOVED = 8,
 };
 
 // The state of the fallback for one relay address. Only fallback.c uses the members. All times are
 // in ms on one monotonic clock.
 struct fallback {
 	enum fallback_state state;
-	bool opening, open; // the TLS connection is being opened; it is open
-	bool waiting;       // a probe is waiting for its answer
-	unsigned answers;   // consecutive UDP probes that were answered while TLS is in use
-	unsigned failures;  // consecutive failures of the TLS connection
-	unsigned returns;   // consecutive returns to UDP after which UDP soon failed again
-	uint32_t wait;      // the current interval between probes
-	uint64_t sent_at;   // when the client last sent a datagram to the relay
-	// When the first datagram left after UDP was last heard; UINT64_MAX: none.
+	// opening: the TLS connection is being set up. open: it is established.
+	bool opening, open;
+	bool waiting;      // a probe is waiting for its answer
+	unsigned answers;  // consecutive UDP probes that were answered while TLS is in use
+	unsigned failures; // consecutive failures of the TLS connection
+	unsigned returns;  // how often in a row UDP failed again soon after a switch back to it
+	uint32_t wait;     // the current interval between probes
+	uint64_t sent_at;  // when the client last sent a datagram to the relay
+	// When the client sent its first datagram after the relay's last UDP datagram arrived;
+	// UINT64_MAX if it has sent none since.
 	uint64_t asked_at;
 	uint64_t probe_at;    // when to send the next probe
 	uint64_t open_at;     // when to try the next TLS connection
@@ -54,20 +57,22 @@ void fallback_begin(struct fallback *fallback, uint64_t now);
 void fallback_sent(struct fallback *fallback, uint64_t now);
 // Records that a datagram has arrived from the relay by UDP.
 void fallback_heard(struct fallback *fallback);
-// Probes UDP after a call's peer has missed our datagrams. It does so even if datagrams still
-// arrive, because a firewall can block one direction. Returns false, and does nothing, if this
-// address is not in use.
+// Starts to probe UDP. Call it when the peer of a call has not received our datagrams. It probes
+// even if datagrams from the relay still arrive, because a firewall can block one direction.
+// Returns false, and does nothing, if the client has not sent to this relay address recently.
 bool fallback_suspect(struct fallback *fallback, uint64_t now);
 // Records that a probe was answered by UDP.
 void fallback_answered(struct fallback *fallback, uint64_t now);
-// Record that the TLS connection is up (opened), or that it has ended or failed to open (ended).
+// fallback_opened records that the TLS connection is up. fallback_ended records that it has ended,
+// or has failed to open.
 void fallback_opened(struct fallback *fallback, uint64_t now);
 void fallback_ended(struct fallback *fallback, uint64_t now);
-// Handles a possible change of network. lost: the TLS connection cannot have survived the change.
+// Handles a possible change of network. Set `lost` if the change has certainly broken the TLS
+// connection.
 void fallback_network_changed(struct fallback *fallback, bool lost, uint64_t now);
 void fallback_tick(struct fallback *fallback, uint64_t now);
 
-// Returns the pending actions, and clears them.
+// Returns the pending actions (FALLBACK_PROBE and the other bits), and clears them.
 unsigned fallback_take_actions(struct fallback *fallback);
 // Returns when fallback_tick is due, or UINT64_MAX for never.
 uint64_t fallback_deadline(const struct fallback *fallback);

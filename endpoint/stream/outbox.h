@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Queues datagrams for a TCP stream. TCP delays data that UDP would lose, so the queue drops old
-// data. Late voice is useless, and transfers need losses to slow down. No I/O.
+// Queues datagrams for a TCP stream. On a congested path, TCP delays data that UDP would lose. So
+// this queue drops old datagrams: late voice is useless, and a file transfer slows down only if it
+// sees loss. No I/O.
 #pragma once
 
 #include "lib/wire/native.h"
@@ -17,12 +18,14 @@ struct outbox {
 	struct outbox_piece {
 		uint64_t since;
 		uint16_t size;
-		uint8_t bytes[OUTBOX_PIECE]; // with the stream's framing
+		uint8_t bytes[OUTBOX_PIECE]; // the datagram, preceded by its header for the stream
 	} places[OUTBOX_PLACES];
 };
 
 // Queues a datagram, and drops the oldest if the queue is full. Ignores empty and oversized ones.
 void outbox_put(struct outbox *outbox, const void *data, size_t size, uint64_t now);
-// Drops stale data, and returns the next datagram or NULL. It stays queued until outbox_drop.
+// Returns the next datagram to send, or NULL. Before that, drops datagrams older than OUTBOX_OLD_MS
+// from the head of the queue, but no control message. The returned datagram stays queued until
+// outbox_drop.
 const struct outbox_piece *outbox_next(struct outbox *outbox, uint64_t now);
 void outbox_drop(struct outbox *outbox);

@@ -10,17 +10,19 @@
 
 struct tls_client;
 
-// Creates a session. name: the server name to send (SNI), or NULL. Returns NULL without memory.
+// Creates a session. name: the server name to send (SNI), or NULL. Returns NULL if memory runs out.
 struct tls_client *tls_client_begin(int fd, const char *name);
 // Continues the handshake. Returns 0 when it is done; -EAGAIN: wait for the socket (see
 // tls_client_wants_write); -EPROTO: it has failed.
 int tls_client_handshake(struct tls_client *client);
 bool tls_client_wants_write(const struct tls_client *client);
 // Reads up to `room` decrypted bytes. Returns their number, 0 at the end of the connection, -EAGAIN
-// or -EPROTO. If a whole record (16 KiB) fits into `room`, no data stays buffered.
+// or -EPROTO. If `room` is at least 16 KiB (a whole TLS record), no decrypted data stays buffered
+// inside the session.
 ssize_t tls_client_read(struct tls_client *client, void *bytes, size_t room);
-// Sends one record. With size 0, it only continues a pending record. Returns 0; -EAGAIN: not
-// accepted, because an earlier record is pending; -EPROTO: the connection is broken.
+// Sends `bytes` as one TLS record. With size 0, it only continues to send a record that is partly
+// sent (pending). Returns 0; -EAGAIN: not accepted, because an earlier record is pending; -EPROTO:
+// the connection is broken.
 int tls_client_write(struct tls_client *client, const void *bytes, size_t size);
 // Returns true if a record is not yet completely sent.
 bool tls_client_pending(const struct tls_client *client);

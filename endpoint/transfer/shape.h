@@ -6,7 +6,9 @@
 #include "endpoint/transfer.h"
 
 struct transfer_shape {
-	bool narrow;     // short frames for circuits, as in endpoint_transfer_send_narrow
+	// Use short frames that fit into a circuit (an onion path through several relays), as
+	// endpoint_transfer_send_narrow does.
+	bool narrow;
 	bool yields;     // leave bandwidth for a voice call that is running now
 	unsigned margin; // bytes that the caller adds to each frame; below 100
 };

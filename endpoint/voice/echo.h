@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Acoustic echo cancellation for calls and rooms. One thread for each canceller.
+// Acoustic echo cancellation for two-party calls and group calls. One thread for each canceller.
 #pragma once
 
 #include "endpoint/voice/voice.h"
 
-enum { ECHO_LATENCY = VOICE_RATE / 200 }; // samples by which captured sound is delayed
+// The delay that the canceller adds to the captured sound, in samples.
+enum { ECHO_LATENCY = VOICE_RATE / 200 };
 
 struct echo;
 
@@ -13,5 +14,5 @@ struct echo *echo_create(void);
 // Wipes and frees the echo canceller. Accepts NULL.
 void echo_free(struct echo *echo);
 // Removes the echo from a captured frame, in place. played: the last frame sent to the loudspeaker.
-// A frame of zeros counts as muted, and stays as it is.
+// A captured frame of zeros counts as muted, and stays as it is.
 void echo_cancel(struct echo *echo, int16_t *captured, const int16_t *played);

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Holds each encoded voice packet until a fixed delay after the tick that captured its sound.
-// Speech takes longer to encode than silence, so the sending time would otherwise reveal when the
-// user speaks.
+// Holds each encoded voice packet until a fixed delay after its sound was captured. Speech takes
+// longer to encode than silence, so the sending time would otherwise reveal when the user speaks.
 #pragma once
 
 #include "endpoint/voice/voice.h"
@@ -12,8 +11,8 @@ enum { HELD_MAX = 5 };
 
 struct held_packet {
 	uint64_t at_ms;  // when to send the packet
-	unsigned frames; // in a call: the packet's duration in units of 20 ms
-	unsigned layer;  // in a room: the packet's quality layer
+	unsigned frames; // in a two-party call: the packet's duration in units of 20 ms
+	unsigned layer;  // in a group call: which quality variant (layer) the packet is
 	size_t size;
 	uint8_t payload[VOICE_PAYLOAD_MAX];
 };
@@ -37,7 +36,8 @@ static inline void held_send_due(
 	}
 }
 
-// Appends a packet. If a late timer has filled the queue, the oldest packets leave at once.
+// Appends a packet. If the queue is full because the timer is late, first passes the oldest packets
+// to `send`.
 static inline void held_add(
 	struct held *held, const struct held_packet *packet, held_send_fn *send, void *context)
 {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Shortens a long path for a message. It cuts out the middle, because the first folder and the
-// file's name identify the file best.
+// Shortens a long file path for an error message. It cuts out the middle, because the first folder
+// and the file's name identify the file best.
 #pragma once
 
 #include <stdio.h>

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Computes how much [dataplane] memory a configuration needs. The dataplane sizes its pool of
-// packet buffers by it. `relayctl setup` and `relayctl config check` use it, too. No I/O.
+// Computes how much memory the dataplane (the daemon that forwards packets) needs for a
+// configuration. That is the value for the key `memory` in [dataplane]. The dataplane sizes its
+// pool of packet buffers by the result. `relayctl setup` and `relayctl config check` use it, too. A
+// port is a DPDK network device. No I/O.
 #pragma once
 
 #include "lib/config/config.h"
@@ -9,8 +11,8 @@
 
 #include <stdbool.h>
 
-// Numbers of packet buffers, and sizes in bytes. The dataplane asserts that the numbers match its
-// rings and caches.
+// The first five constants are numbers of packet buffers, and the last two are bytes. The dataplane
+// asserts that the numbers match its rings and caches.
 enum {
 	FOOTPRINT_XDP_QUEUE = 6400,   // for receiving and sending on one AF_XDP queue
 	FOOTPRINT_OTHER_QUEUE = 2304, // for one queue of any other port
@@ -30,16 +32,17 @@ struct footprint_port {
 
 struct footprint {
 	unsigned buffers;
-	unsigned room; // bytes of each buffer's data area, including its headroom
-	bool cards;    // at least one port has `card` set
-	unsigned least_mib;
-	// MiB that are enough for three leases for each client. If `cards` is set, it also allows a
-	// whole page for each buffer. With smaller buffers, the NICs' drivers have to copy.
+	unsigned room;      // bytes of each buffer's data area, including its headroom
+	bool cards;         // at least one port is af_xdp on a NIC (footprint_port.card)
+	unsigned least_mib; // the least memory that works, in MiB
+	// The recommended memory in MiB. It has room for three address registrations (leases) of
+	// each client. If `cards` is set, it also gives each buffer a whole page, without which the
+	// NIC's driver must copy each packet.
 	unsigned ample_mib;
 };
 
-// Describes the configured port with this index. `facts` describes the port's network interface, or
-// is NULL if it has none.
+// Returns the input for footprint_of about the configured port with this index. `facts` describes
+// the port's network interface, or is NULL if it has none.
 struct footprint_port footprint_port_of(
 	const struct config *config, unsigned index, const struct interface_facts *facts);
 

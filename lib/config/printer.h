@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Prints the value of a key in the syntax of the configuration file. The caller supplies the
-// functions that format addresses. The reason is that the dataplane links the table of keys, but
-// must not link those functions. Any thread.
+// Prints the value of a configuration key in the syntax of the configuration file. The caller
+// supplies the functions that format addresses. This keeps those functions out of the dataplane,
+// which links the table of configuration keys but must not link them. Any thread.
 #pragma once
 
 #include "lib/config/schema.h"
@@ -14,8 +14,8 @@ struct config_printer {
 	// empty text means that the key has no value.
 	void (*text)(struct config_printer *out, const char *text);
 	void (*number)(struct config_printer *out, unsigned number);
-	// Gets the length of a secret in `bytes`, or 0 if only its hash is known. `user` is the
-	// secret's user name, or NULL.
+	// Called in place of `text` for a secret. `bytes` is the secret's length, or 0 if only its
+	// hash is known. `user` is the secret's user name, or NULL.
 	void (*secret)(struct config_printer *out, const char *user, size_t bytes);
 
 	// The caller sets these two members to net_address_format and net_endpoint_format.
@@ -25,8 +25,8 @@ struct config_printer {
 		const struct net_endpoint *endpoint, char text[static NET_ENDPOINT_TEXT_SIZE]);
 };
 
-// Prints the value of a key, or each item of a repeatable key. It never passes a secret's text to
-// `out`.
+// Prints the value that `config` has for the key `row`, an entry of the table of keys. For a
+// repeatable key, it prints each item. It never passes a secret's text to `out`.
 void config_print_key(
 	const struct config_key *row, const struct config *config, struct config_printer *out);
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The values of [push]. The control plane passes them to relay-services as raw bytes. So the struct
+// The settings of the configuration section [push], for push notifications. The control plane
+// passes the struct as raw bytes to relay-services, the daemon that sends the pushes. So the struct
 // has no padding, and each string is filled up with zeros.
 #pragma once
 
@@ -10,8 +11,8 @@ enum { CONFIG_PUSH_APPS = 4, CONFIG_PUSH_RANGES = 16, CONFIG_PUSH_TEXT_SIZE = 10
 struct config_apns {
 	char team[12], key_id[12];
 	char file[CONFIG_PUSH_TEXT_SIZE];
-	// The APNs topics, each preceded by a space. If the configuration line has a URL, it
-	// follows in the same way.
+	// The topics (app ids) for Apple's push service APNs, each preceded by a space. If the
+	// configuration line ends with a URL, a space and that URL follow the topics.
 	char topics[320];
 };
 

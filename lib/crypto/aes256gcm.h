@@ -14,15 +14,15 @@
 
 enum { AES256GCM_KEY_SIZE = 32, AES256GCM_NONCE_SIZE = 12, AES256GCM_TAG_SIZE = 16 };
 
-// An expanded AES key, opaque to callers. The struct may be moved by copying. Call aes256gcm_end on
-// only one copy.
+// An expanded AES key, opaque to callers. The struct may be moved by copying. After copying it,
+// call aes256gcm_end on only one of the copies.
 struct aes256gcm {
 	alignas(16) uint8_t schedule[512]; // libsodium's key schedule
 	void *handle;                      // GnuTLS's cipher handle; NULL if libsodium is used
 };
 
-// Expands a key, and keeps no pointer to it. Returns 0, or -ENOMEM from GnuTLS. A failure needs no
-// aes256gcm_end.
+// Expands a key, and keeps no pointer to it. Returns 0, or -ENOMEM from GnuTLS. After a failure,
+// the caller need not call aes256gcm_end.
 int aes256gcm_begin(struct aes256gcm *cipher, const uint8_t key[static AES256GCM_KEY_SIZE]);
 // Works as aes256gcm_begin, but uses GnuTLS, which is faster than libsodium 1.0.18 for long
 // messages.

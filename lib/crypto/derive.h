@@ -11,8 +11,8 @@ struct derive_part {
 	size_t size;
 };
 
-// Derives `size` bytes with BLAKE3 from a context string and input parts, each written like {key,
-// 32}. `out` may be the buffer of an input part.
+// Derives `size` bytes with BLAKE3 from a context string and one or more input parts. Write each
+// part as {pointer, size}, such as {key, 32}. `out` may be the buffer of an input part.
 #define DERIVE(out, size, context, ...)                                                            \
 	derive_from(out, size, context, (const struct derive_part[]){__VA_ARGS__, {NULL, SIZE_MAX}})
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // HPKE (RFC 9180) for one message: base mode, DHKEM(X25519, HKDF-SHA256), HKDF-SHA256, AES-256-GCM.
-// The sender needs only the public key, and stays unknown. Each message has a key of its own.
+// The sender needs only the receiver's public key, and stays anonymous. Each message has a key of
+// its own.
 //
 // Any thread may call these functions, after sodium_init. aes256gcm.h says when they run in
 // constant time.
@@ -23,16 +24,16 @@ struct hpke_text {
 };
 
 // Decrypts a message with the receiver's key pair, and writes sealed.size - HPKE_OVERHEAD bytes to
-// `out`. Returns -EBADMSG if the message was altered, or made for another key, info or aad. Other
-// results are those of hpke_sender_begin.
+// `out`. Returns -EBADMSG if the message was altered, or made for another key, info or aad.
+// Otherwise returns 0, or an error of hpke_sender_begin.
 int hpke_open(const uint8_t secret_key[static HPKE_KEY_SIZE],
 	const uint8_t public_key[static HPKE_KEY_SIZE],
 	const uint8_t encapsulated[static HPKE_KEY_SIZE], struct hpke_text info,
 	struct hpke_text aad, struct hpke_text sealed, uint8_t *out);
 
-// The sender's state. Key setup and encryption are separate steps, for a format whose plaintext
-// depends on the keystream. Only one ciphertext may be sent under a key. Any other ciphertext must
-// stay on this host.
+// The sender's state. Key setup and encryption are separate steps, because box_seal
+// (lib/wire/box.h) encrypts zeros first to learn the keystream, and builds its plaintext from that.
+// All encryptions use the same nonce, so only one of the ciphertexts may ever leave this host.
 struct hpke_sender {
 	struct aes256gcm cipher;
 	uint8_t nonce[AES256GCM_NONCE_SIZE];
@@ -50,7 +51,7 @@ void hpke_sender_seal(const struct hpke_sender *sender, struct hpke_text aad,
 	struct hpke_text plain, uint8_t *out);
 void hpke_sender_end(struct hpke_sender *sender);
 
-// The keys of one message and of its answer. The owner wipes them.
+// The keys of one message and of its answer. The caller must wipe the struct after use.
 struct hpke_context {
 	uint8_t key[AES256GCM_KEY_SIZE], nonce[AES256GCM_NONCE_SIZE];
 	// The exported secret: Export("", 32) of RFC 9180 section 5.3.
@@ -58,7 +59,8 @@ struct hpke_context {
 };
 
 // Derives the keys of a message and its answer. The sender sets `sends`, and passes its ephemeral
-// secret and the receiver's public key. The receiver passes its secret key and the encapsulated
-// key. Returns 0, or -EINVAL if `theirs` gives no shared secret or `info` is too long.
+// key as `secret` and the receiver's public key as `theirs`. The receiver passes its own secret key
+// as `secret`, and the encapsulated key as `theirs`. Returns 0, or -EINVAL if `theirs` gives no
+// shared secret or `info` is too long.
 int hpke_context_make(struct hpke_context *out, const uint8_t secret[static HPKE_KEY_SIZE],
 	const uint8_t theirs[static HPKE_KEY_SIZE], bool sends, struct hpke_text info);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Applies MurmurHash3's finalizer: each bit of x affects each bit of the result. It is fast, but
-// not cryptographic, so no secret may depend on it. For a random selection, the caller adds a new
-// salt to x, so that an attacker cannot choose a winning key.
+// not cryptographic, so no secret may depend on it. To pick an entry by its hash, first add a new
+// random salt to x. An attacker then cannot choose an x that is picked.
 #pragma once
 
 #include <stdint.h>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The AES-256-GCM of aes256gcm.h, for many packets under one key. It uses IPsec-MB, which takes a
-// quarter of GnuTLS's time. That library is loaded at first use, so programs run without it. No
-// branch or memory address depends on a secret. Any thread.
+// The AES-256-GCM of aes256gcm.h, for many packets under one key. It uses Intel's library IPsec-MB,
+// which takes a quarter of GnuTLS's time. That library is loaded at first use, so programs also
+// start where it is not installed. No branch or memory address depends on a secret. Any thread.
 #pragma once
 
 #include <stdbool.h>
@@ -13,7 +13,7 @@ struct packet_cipher; // an expanded key
 // Returns true if the IPsec-MB library is installed, and the CPU has AES and PCLMULQDQ. Call the
 // other functions only then.
 bool packet_cipher_is_available(void);
-// Expands a key, and keeps no pointer to it. Returns NULL without memory.
+// Expands a key, and keeps no pointer to it. Returns NULL if memory runs out.
 struct packet_cipher *packet_cipher_new(const uint8_t key[static 32]);
 void packet_cipher_free(struct packet_cipher *cipher); // also wipes the key
 // Encrypts as aes256gcm_seal does, except that `out` may equal `in`.

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Draws exponentially distributed delays, so that one event tells nothing about the next. If
-// several senders use them, timing does not reveal which one sent a message.
+// Draws exponentially distributed delays, so that the time of one event tells nothing about the
+// time of the next. If several senders use such delays, timing does not reveal which one sent a
+// message.
 //
-// Von Neumann's method compares random numbers and needs no logarithm. It draws descending runs
-// until one has odd length. That run's first number is the fraction, and the count of earlier runs
-// is the integer part.
+// Von Neumann's method compares random numbers and needs no logarithm. It draws random numbers for
+// as long as they descend (a run), and repeats this until a run has odd length. In units of the
+// mean, that run's first number is the delay's fraction. The count of earlier runs is its integer
+// part.
 #pragma once
 
 #include <stddef.h>

@@ -24,30 +24,33 @@ int file_create(const char *path, const void *data, size_t size, mode_t mode);
 // Removes the temporary file PATH.~new~, which a killed writer of `path` may have left.
 // file_replace and file_lock do that, too. Call it before you unlink a file with secrets.
 void file_remove_unfinished(const char *path);
-// Removes the temporary file PATH.~new~, and those of releases up to 0.2. These have names like
-// PATH.XXXXXX, and contents that start with `beginning`. Keeps a file whose suffix a person may
-// have chosen. Reads the whole folder.
+// Removes the temporary files that a killed writer of `path` may have left. These are PATH.~new~,
+// and the files PATH.XXXXXX of releases up to 0.2. The latter are removed only if their contents
+// start with `beginning`, and their suffix does not look chosen by a person. It scans the whole
+// folder.
 void file_remove_leftovers(const char *path, const char *beginning);
 // Removes a file and its temporary file PATH.~new~, durably. Returns 0 also if the file did not
 // exist.
 int file_remove(const char *path);
 
-// Reads a file that only its owner may access. *text gets the bytes and a final 0, which
-// file_private_free wipes and frees. Returns 0 or a negative errno. -ENOENT or -EISDIR: the path
-// names no file. -EPERM: other users may read or write it. -EFBIG: it has more than `most` bytes.
+// Reads a file that only its owner may access. Sets *text to a buffer with the contents and a
+// terminating 0. Release the buffer with file_private_free, which also wipes it. Returns 0 or a
+// negative errno. -ENOENT or -EISDIR: the path names no file. -EPERM: other users may read or write
+// it. -EFBIG: it has more than `most` bytes.
 int file_private_read(const char *path, size_t most, char **text, size_t *size);
 void file_private_free(char *text, size_t size);
 // Writes the message for an error that file_private_read has returned.
 void file_private_explain(const char *path, int result, char *error, size_t size);
 
 // Locks a file against other processes until file_unlock. A process that changes the file must lock
-// it before reading it. If file_replace replaces the file during the wait, the new file is locked.
-// With `make`, a missing file is created empty. Returns a descriptor or a negative errno.
+// it before reading it. If another process replaces the file while this function waits for the
+// lock, it locks the new file. If `make` is true, a missing file is created empty. Returns a
+// descriptor or a negative errno.
 int file_lock(const char *path, bool make);
 void file_unlock(int fd);
 
-// Creates a path's parent folders, which only their owner may access. Reports no error, because the
-// caller's attempt to create the file then fails.
+// Creates the missing parent folders of `path`, with access for their owner only. It reports no
+// error: the caller notices a failure when it tries to create the file.
 void file_make_folders(const char *path);
 
 // Creates an unnamed, empty file in a folder. The file disappears when it is closed. Returns the

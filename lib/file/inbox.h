@@ -25,8 +25,8 @@ struct inbox {
 // system. A failure leaves no file.
 int inbox_open(struct inbox *inbox, const char *directory, const char *name, uint64_t size);
 // Works as inbox_open, for a transfer that can be resumed. `id` names the transfer by 32
-// hexadecimal digits that no other file has. Sets *have to the bytes already received. Returns
-// -EBUSY if another program is receiving the file.
+// hexadecimal digits that no other file has. Sets *have to the number of bytes that earlier
+// attempts have stored. Returns -EBUSY if another program is receiving the file.
 int inbox_resume(struct inbox *inbox, const char *directory, const char *name, uint64_t size,
 	const char *id, uint64_t *have);
 // Gives the file its final name, and sets inbox->path. Adds a number to the name if it is taken.
@@ -38,6 +38,6 @@ void inbox_close(struct inbox *inbox);
 // Removes the partial files that killed processes have left, and those that were not resumed for a
 // month. Keeps files that any process is still receiving.
 void inbox_sweep(const char *directory);
-// Checks that files can be stored in a folder, and calls inbox_sweep. Returns 0, -ENOTDIR or
-// another negative errno.
+// Checks that files can be stored in a folder, and removes abandoned partial files there
+// (inbox_sweep). Returns 0, -ENOTDIR or another negative errno.
 int inbox_prepare(const char *directory);

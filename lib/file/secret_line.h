@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Distinguishes secrets from the other text, such as comments, that people put into a file of
-// secrets. The caller passes a non-empty line without leading or trailing blanks. No result quotes
-// the line. Any thread.
+// secrets. The caller passes a non-empty line without leading or trailing blanks. The returned
+// texts never contain the line, so they are safe to log. Any thread.
 #pragma once
 
 #include <stdbool.h>
@@ -13,8 +13,9 @@ enum secret_line {
 };
 
 // Decides whether a line is a secret or a comment. A generated secret may begin with a character
-// that also starts comments. So such a word counts as a secret if it looks random. A long word also
-// counts if it is `alone` in its file.
+// that also starts comments. So a single word that looks like a comment still counts as a secret if
+// it looks random. It also counts as a secret if it is long and `alone` is true, which means that
+// it is the file's only line.
 enum secret_line secret_line_classify(const char *line, bool alone);
 
 // Checks whether a secret is probably not what the operator meant to write. Returns the reason, as

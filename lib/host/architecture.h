@@ -4,9 +4,9 @@
 #pragma once
 
 // ARCHITECTURE_PAGE_MAX is the largest page size that a kernel may use, in bytes. ARCHITECTURE_LINE
-// is the cache line size by which DPDK aligns its buffers. ARCHITECTURE_REORDERS is 1 if a load may
-// overtake an earlier load. ARCHITECTURE_RESERVE_HUGEPAGES is the printf format of a command that
-// reserves %u pages of 2 MiB.
+// is the cache line size by which DPDK aligns its buffers. ARCHITECTURE_REORDERS is 1 if the CPU
+// may reorder two loads from memory. ARCHITECTURE_RESERVE_HUGEPAGES is the printf format of a
+// command that reserves %u pages of 2 MiB.
 #ifdef __aarch64__
 enum { ARCHITECTURE_PAGE_MAX = 65536, ARCHITECTURE_LINE = 128, ARCHITECTURE_REORDERS = 1 };
 // On arm64, the sysctl vm.nr_hugepages would count pages of up to 512 MiB instead of 2 MiB.

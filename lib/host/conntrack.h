@@ -14,14 +14,14 @@ struct conntrack_request {
 
 struct conntrack_entry {
 	bool source_translated, destination_translated;
-	struct net_endpoint answers_to; // the destination of packets in the other direction
+	struct net_endpoint answers_to; // where reply packets go: the flow's source after NAT
 };
 
-// Returns true if the kernel forwards IPv4 or IPv6 packets, as it must for containers behind its
-// NAT.
+// Returns true if IPv4 or IPv6 forwarding is on in the kernel. A host that does NAT for containers
+// has it on.
 bool conntrack_forwards(void);
-// Tells if the kernel tracks any connection. If not, send no request, because a request would load
-// the conntrack modules.
+// Returns true if the kernel tracks any connection. If it tracks none, send no ctnetlink request,
+// because the request would make the kernel load the conntrack modules.
 bool conntrack_in_use(void);
 
 // Builds a request for the connection that a packet from `from` to `to` would belong to.
@@ -31,6 +31,6 @@ void conntrack_ask_one(struct conntrack_request *out, const struct net_endpoint 
 // connections, too.
 void conntrack_ask_translated(struct conntrack_request *out);
 
-// Parses a ctnetlink message of nlmsg_len bytes, which may have any contents. Returns false unless
+// Parses a ctnetlink message of nlmsg_len bytes. Malformed contents are safe. Returns false unless
 // it describes a UDP connection.
 bool conntrack_parse(const struct nlmsghdr *message, struct conntrack_entry *out);

@@ -15,7 +15,7 @@ struct curl_loop_calls {
 	void (*closed)(void *context); // the last callback, after curl_loop_end
 };
 
-// Attaches libcurl to the loop, and copies `calls`. Returns NULL without memory.
+// Attaches libcurl to the loop, and copies `calls`. Returns NULL if memory runs out.
 struct curl_loop *curl_loop_begin(
 	uv_loop_t *loop, const struct curl_loop_calls *calls, void *context);
 // Begins to close the curl_loop, which ends with the callback `closed`. The caller must have
@@ -31,8 +31,8 @@ curl_socket_t curl_loop_socket(const struct curl_loop *loop);
 // Schedules one call of the callback `due` in after_ms milliseconds. A value of 0 cancels the call.
 void curl_loop_wake(struct curl_loop *loop, unsigned after_ms);
 
-// Sets a transfer's options for a request to relay-services: TLS 1.3, HTTP/1.1, and no check of the
-// certificate. `owner` becomes the transfer's CURLINFO_PRIVATE.
+// Sets a transfer's options for a request to relay-services, the relay's HTTPS daemon: TLS 1.3,
+// HTTP/1.1, and no check of the certificate. `owner` becomes the transfer's CURLINFO_PRIVATE.
 void curl_loop_prepare(CURL *curl, const char *url, void *owner);
 // Pins the server's TLS key: libcurl refuses a key whose SHA-256 differs from `key`. libcurl reuses
 // a connection only for the same pin. Returns false if its TLS backend cannot pin keys.

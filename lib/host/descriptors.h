@@ -43,8 +43,8 @@ static inline int descriptors_send(
 	return sendmsg(to, &message, MSG_DONTWAIT | MSG_NOSIGNAL) < 0 ? -errno : 0;
 }
 
-// Receives a message and its descriptors, which the caller then owns. Returns its length, 0 if the
-// peer has closed, or -errno.
+// Receives a message and its descriptors, which the caller then owns. Returns the message's length,
+// 0 if the peer has closed, or -errno.
 static inline ssize_t descriptors_receive(
 	int from, void *bytes, size_t room, int fds[static DESCRIPTORS_MAX], unsigned *count)
 {

@@ -7,7 +7,6 @@
 #include <assert.h>
 #include <stddef.h>
 
-// libelf reads headers in place, hence the alignment.
 #define EMBED(symbol, file)                                                                        \
 	__asm__(".pushsection .rodata\n"                                                           \
 		".balign 8\n"                                                                      \

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Opens the listening UNIX sockets (SOCK_SEQPACKET, non-blocking) by which the daemons connect to
-// each other. These functions change the umask for a moment, so only one thread of a program may
+// each other. These functions change the umask for a moment, so no other thread of the process may
 // create files.
 #pragma once
 
 #include <stdbool.h>
 #include <sys/types.h>
 
-enum { LISTENER_LOOK_MS = 500 }; // interval between two calls of listener_renew
+enum { LISTENER_LOOK_MS = 500 }; // how often a daemon should call listener_renew
 
 // Listens at a path that does not exist yet. The file's permissions never exceed `mode`. Returns
 // the descriptor or a negative errno.
@@ -17,7 +17,7 @@ int listener_open(const char *path, mode_t mode);
 // still listens there does not notice the check.
 bool listener_is_stale(const char *path);
 
-// Recreates a listening socket under the same descriptor number, if its file was deleted. Returns 1
-// if it did, and the caller must then poll the descriptor anew. Otherwise returns 0 or a negative
-// errno.
+// Checks whether the socket file of the listener `fd` was deleted. If so, creates a new listening
+// socket at that path, under the same descriptor number, and returns 1. The caller must then
+// register `fd` with its event loop again. Otherwise returns 0 or a negative errno.
 int listener_renew(int fd, mode_t mode);

@@ -10,9 +10,9 @@ struct sparse_lock {
 	size_t size;
 };
 
-// Locks the memfd's written pages into RAM, so that they are never swapped. It holds them in a
-// mapping that cannot be read. Returns 0 or a negative errno. Call sparse_memory_unlock in both
-// cases.
+// Locks the memfd's written pages into RAM, so that they are never swapped. The lock is held by a
+// mapping without read access, which is stored in *lock. Returns 0 or a negative errno. Call
+// sparse_memory_unlock later, even after a failure.
 int sparse_memory_lock(int fd, struct sparse_lock *lock);
 void sparse_memory_unlock(struct sparse_lock *lock);
 // Overwrites the written pages with zeros.

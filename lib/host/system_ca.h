@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Finds the host's CA certificates. A bundled TLS library knows only Debian's path.
+// Finds the host's CA certificates. The TLS library that is shipped with our programs looks only at
+// Debian's path, which other distributions lack.
 #pragma once
 
 #include <stddef.h>

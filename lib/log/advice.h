@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Chooses the advice in a message for the operator, which differs between systemd and the
-// container. The container has no systemd. There, blindrelay-node restarts each daemon that ends,
-// and the container engine keeps the log.
+// Chooses the advice in a message for the operator, which depends on whether the relay runs under
+// systemd or in its container image. The container has no systemd. There, the supervisor
+// blindrelay-node restarts each daemon that ends, and the container engine keeps the log.
 #pragma once
 
 #include <stdbool.h>
@@ -17,7 +17,8 @@ static inline bool advice_in_container(void)
 // Picks the first text on a host with systemd, and the second text in the container.
 #define ADVICE(with_systemd, in_container) (advice_in_container() ? (in_container) : (with_systemd))
 
-// Picks the advice for a daemon that does not run, or that has logged a fault.
+// Picks the advice about a daemon that does not run, or that has logged a fault. Under systemd it
+// is `with_systemd`, and in the container a pointer to the container's log.
 #define ADVICE_OR_LOG(with_systemd) ADVICE(with_systemd, "see the container's log")
 
 // Picks the command that restarts a daemon.

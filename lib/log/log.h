@@ -7,8 +7,9 @@
 #include <stdarg.h>
 #include <syslog.h>
 
-// Ignores SIGPIPE, so that a daemon outlives the reader of its log. Reserves descriptors 0 to 2, so
-// that no other file gets log lines. Call it before opening anything.
+// Prepares the process for logging. Ignores SIGPIPE, so that the daemon survives if the reader of
+// its log ends. Keeps descriptors 0 to 2 occupied, so that no file opened later becomes standard
+// error. Call it before opening anything.
 void log_begin(void);
 
 // Returns the journal's prefix for a priority, such as "<4>", or "" if the log does not go to the
@@ -16,11 +17,12 @@ void log_begin(void);
 const char *log_prefix(int priority);
 
 // Suppresses lines that are less urgent than `priority`: LOG_ERR, LOG_WARNING, LOG_INFO or
-// LOG_DEBUG ([node] log). By default, all lines are written.
+// LOG_DEBUG. The value comes from the configuration key `log` in [node]. By default, all lines are
+// written.
 void log_limit(int priority);
 
-// Writes "program: text" as one line, in one piece. `priority` is a syslog priority. A line
-// longer than 2 KiB is cut.
+// Writes "program: text" as one line, with a single fprintf, so that lines of different threads do
+// not mix. `priority` is a syslog priority. A line longer than 2 KiB is cut.
 void log_line(const char *program, int priority, const char *format, va_list arguments)
 	__attribute__((format(printf, 3, 0)));
 void log_say(const char *program, int priority, const char *format, ...)

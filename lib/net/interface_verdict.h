@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Decides whether the relay can serve on a network interface. The caller supplies facts from the
-// kernel, so all programs reach the same verdict. No I/O.
+// Decides whether a port (a DPDK device of the relay) can work on a network interface of the
+// kernel. The caller supplies facts from the kernel, so all programs reach the same verdict. No
+// I/O.
 #pragma once
 
 #include "lib/host/architecture.h"
@@ -13,8 +14,8 @@ enum {
 	INTERFACE_DRIVER_SIZE = 32,
 	INTERFACE_TEXT_SIZE = 384,
 	INTERFACE_COMMAND_SIZE = 128,
-	// The largest MTU for AF_XDP. A frame must fit into one page, after the headers of its
-	// buffer.
+	// The largest MTU for AF_XDP. An Ethernet frame and the headers of its packet buffer must
+	// fit into one page together.
 	INTERFACE_XDP_MTU_MAX = 3528 - 2 * ARCHITECTURE_LINE,
 	INTERFACE_XDP_QUEUES_MAX = 64,
 	// The largest MTU for AF_PACKET: a buffer's length has 16 bits.
@@ -44,11 +45,11 @@ struct interface_facts {
 	// The queue counts that ETHTOOL_GCHANNELS reports now. If all are 0, the driver does not
 	// report them, and there is one queue.
 	unsigned rx_queues, tx_queues, combined_queues, combined_queues_max, tx_queues_max;
-	// Features by which the kernel merges datagrams before an AF_PACKET socket sees them. They
-	// do so only while generic-receive-offload is on, too.
+	// Offload features by which the kernel merges datagrams before an AF_PACKET socket sees
+	// them. Both take effect only while generic-receive-offload is on, too.
 	bool rx_udp_gro_forwarding, rx_gro_list;
 	char driver[INTERFACE_DRIVER_SIZE];
-	bool rx_lro, rx_gro_hw; // the NIC merges packets
+	bool rx_lro, rx_gro_hw; // offload features by which the NIC merges packets
 	// Set for virtio if the hypervisor merges packets or leaves checksums unfinished, and this
 	// cannot be turned off.
 	bool fixed_offloads;
@@ -56,18 +57,19 @@ struct interface_facts {
 
 enum interface_judgement {
 	INTERFACE_FINE,
-	INTERFACE_WARNING, // the port serves, but not as well as it could
-	INTERFACE_DOWN,    // the port will serve once the interface is up and has a queue
+	INTERFACE_WARNING, // the port works, but not as well as it could
+	INTERFACE_DOWN,    // the port will work once the interface is up and has a queue
 	INTERFACE_REFUSED,
 };
 
 struct interface_verdict {
 	enum interface_judgement judgement;
 	char text[INTERFACE_TEXT_SIZE]; // the fault and its remedy, to print after "port NAME: "
-	char command[INTERFACE_COMMAND_SIZE]; // the command in `text` that fixes it, or ""
+	// The shell command from `text` that fixes the fault, or "".
+	char command[INTERFACE_COMMAND_SIZE];
 };
 
-// Checks whether a port of the type `use` can serve on the interface, and returns the most severe
+// Checks whether a port of the type `use` can work on the interface, and returns the most severe
 // finding. `queues` is the port's configured number of queues, or 0 for all queues.
 struct interface_verdict interface_verdict(
 	const struct interface_facts *facts, enum interface_use use, unsigned queues);

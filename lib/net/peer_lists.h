@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The operator's rules about TURN peers, as merged lists of address ranges (ranges.h). The control
-// plane checks new peers against them. After a change, the dataplane checks the existing peers. An
-// address is checked both as written and in its canonical form, which unwraps an IPv4 address
-// inside IPv6. Any thread.
+// plane checks each new peer against the lists. After the lists have changed, the dataplane checks
+// the existing peers again. An address is checked both as written and in canonical form. The
+// canonical form of an IPv6 address that embeds an IPv4 address is that IPv4 address. Any thread.
 #pragma once
 
 #include "lib/net/address.h"
@@ -10,8 +10,8 @@
 enum peer_list {
 	PEER_LIST_DENY,
 	PEER_LIST_ALLOW,
-	// Single allowed addresses. If one belongs to this machine, clients may reach local
-	// programs at it.
+	// The entries of the allow list that are single addresses. If such an address belongs to
+	// the relay's own machine, TURN clients may reach that machine's other programs at it.
 	PEER_LIST_HOST,
 	PEER_LISTS,
 };

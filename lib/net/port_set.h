@@ -28,9 +28,14 @@ void port_set_parse(struct port_set *set, const char *text);
 // Writes the set as text. Returns false if it does not fit.
 bool port_set_format(const struct port_set *set, char *text, size_t size);
 
-// The UDP ports that the relay shares with the kernel.
+// The UDP ports that the kernel uses or may use, and that the relay must therefore avoid for TURN
+// allocations.
 struct busy_ports {
-	struct port_set used; // ports of a socket or of the kernel's NAT; no allocation gets them
-	struct port_set avoided; // `used` plus the ephemeral ports; allocations get these last
-	uint64_t version;        // rises when `avoided` changes
+	// Ports that a kernel socket or the kernel's NAT uses now. No TURN allocation gets one of
+	// them.
+	struct port_set used;
+	// `used` plus the kernel's ephemeral port range. An allocation gets an ephemeral port only
+	// if no other port is free.
+	struct port_set avoided;
+	uint64_t version; // rises when `avoided` changes
 };

@@ -1,19 +1,20 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Decides how long a worker sleeps to coalesce packets. A wake-up for each packet costs more than
-// relaying it: at 100,000 packets/s it takes a whole core. A short sleep (a nap) costs one timer,
-// however many packets arrive meanwhile.
+// Decides how long a worker (a thread that forwards packets) sleeps, so that it handles several
+// packets at each wake-up. A wake-up for each packet costs more than relaying it: at 100,000
+// packets/s it takes a whole core. A short sleep (a nap) costs one timer, however many packets
+// arrive meanwhile.
 //
 // The policy measures the packet rate over GATHER_WINDOW_US or more. If it expects GATHER_LEAST
 // packets within the latency budget, the worker naps for the budget minus the timer's overshoot
 // (`late`). Otherwise the next packet wakes the worker, so a lone packet leaves at once. A nap
-// lasts for GATHER_MOST expected packets at most, because larger batches save little CPU and add
-// delay.
+// never lasts longer than GATHER_MOST packets are expected to take to arrive, because larger
+// batches save little CPU and add delay.
 //
-// In a virtual machine, a nap takes 15 us of the core and lasts 22 us longer than asked. Being
-// woken takes 20 us. So from two packets on, naps are cheaper.
+// In a virtual machine, a nap costs 15 us of CPU time, and lasts 22 us longer than requested. A
+// wake-up by a packet costs 20 us. So a nap is cheaper if it collects two packets or more.
 //
-// The threads of relay-front use the same policy. Time is in ticks of the caller's clock. One
-// thread.
+// The threads of relay-front (the daemon for TCP and TLS) use the same policy. Time is in ticks of
+// the caller's clock. One thread.
 #pragma once
 
 #include <stdint.h>
@@ -22,26 +23,29 @@ enum {
 	GATHER_WINDOW_US = 1000,
 	GATHER_LEAST = 2,
 	GATHER_MOST = 40,
-	GATHER_SHORTEST = 4, // overshoot never cuts a nap below budget / GATHER_SHORTEST
+	// Subtracting the timer's overshoot never makes a nap shorter than budget /
+	// GATHER_SHORTEST.
+	GATHER_SHORTEST = 4,
 	GATHER_LATE_WEIGHT = 8,
 };
 
 struct gather {
-	uint64_t budget;      // the longest time that a packet may wait; 0 turns naps off
-	uint64_t window;      // the shortest time over which packets are counted
-	uint64_t begin, seen; // time and packet count at the start of the current window
-	uint64_t gap;         // average time between two packets in the last window
-	uint64_t late;        // moving average of the time by which naps last longer than requested
+	uint64_t budget; // the longest time that a packet may wait; 0 turns naps off
+	uint64_t window; // the shortest time over which packets are counted
+	// begin: when the current window began. seen: the worker's total packet count at that time.
+	uint64_t begin, seen;
+	uint64_t gap;  // average time between two packets in the last window
+	uint64_t late; // moving average of the time by which naps last longer than requested
 };
 
-// Sets how long a packet may wait for a sleeping worker. A budget_us of 0 turns the sleeps off.
-// Keeps the measurements.
+// Sets how long a packet may wait for a sleeping worker. A budget_us of 0 turns the sleeps off. The
+// measured packet rate and timer overshoot are kept.
 void gather_allow(struct gather *gather, uint64_t ticks_per_us, uint64_t budget_us);
 
 // Returns for how many ticks the worker may sleep to coalesce packets, or 0. Call it when no packet
-// is left. `packets` is the total since the worker started.
+// is left. `packets` is the number of packets that the worker has handled since it started.
 uint64_t gather_length(struct gather *gather, uint64_t now, uint64_t packets);
 
-// Records how long a sleep was requested for and how long it really lasted, to learn the timer's
-// overshoot.
+// Records a sleep's requested duration (`asked`) and its real duration (`lasted`), to learn the
+// timer's overshoot.
 void gather_record_nap(struct gather *gather, uint64_t asked, uint64_t lasted);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The sandbox of all four daemons. It does not depend on a service manager or on the environment.
-// If sandbox_begin or sandbox_enter fails, the daemon must end without serving. The main thread
-// calls these functions, and they change the whole process.
+// The sandbox that each of the relay's four daemons puts itself into. It does not depend on a
+// service manager or on the environment. If sandbox_begin or sandbox_enter fails, the daemon must
+// end without serving. The main thread calls these functions, and they change the whole process.
 #pragma once
 
 #include <linux/capability.h>
@@ -33,10 +33,12 @@ enum sandbox_files {
 	SANDBOX_FILES_CREATE,   // create, rename and truncate files
 };
 
-// The rights that a daemon keeps. All zeros is the tightest sandbox.
+// The rights that a daemon keeps. A zeroed struct is the tightest sandbox.
 struct sandbox {
-	uint64_t capabilities; // kept by the calling thread, and by threads that it starts later
-	uint64_t thread_capabilities; // kept by the other threads that already run
+	// The Linux capabilities (SANDBOX_BIT of each) that the calling thread keeps. Threads that
+	// it starts later inherit them.
+	uint64_t capabilities;
+	uint64_t thread_capabilities; // the capabilities that the other running threads keep
 	enum sandbox_files files;
 	bool network; // allows sockets other than UNIX and netlink sockets
 	bool bpf;
@@ -55,8 +57,9 @@ int sandbox_enter(const struct sandbox *sandbox, char error[static SANDBOX_ERROR
 // Returns true if the capability (CAP_NET_ADMIN, ...) is effective in the calling thread.
 bool sandbox_has_capability(unsigned capability);
 
-// Locks the process's pages into RAM from their first use, as far as the system allows. Later
-// mappings are locked only if RLIMIT_MEMLOCK can be lifted, because they would fail at the limit.
+// Locks the process's pages into RAM from their first use, as far as the system allows. Future
+// mappings are locked only if RLIMIT_MEMLOCK can be lifted. Otherwise mmap would fail once the
+// locked memory reached that limit.
 void sandbox_lock_memory(void);
 // Turns the locking of new mappings into RAM off or on again. Turn it off to map a file that should
 // not stay in memory.

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The watchdog ends a daemon that hangs, so that its supervisor starts a new one.
 //
-// Under systemd, the unit's WatchdogSec= ends the daemon. Other supervisors set WATCHDOG_USEC
-// without NOTIFY_SOCKET. A kernel timer then sends SIGKILL, which works even if all threads hang.
+// Under systemd, the unit's WatchdogSec= ends the daemon. Another supervisor sets the environment
+// variable WATCHDOG_USEC, and leaves NOTIFY_SOCKET unset. The daemon then arms a kernel timer that
+// sends it SIGKILL, which works even if all threads hang.
 #pragma once
 
 // ---- the main thread ----
 
-// Starts or restarts the watchdog's timeout. Does nothing if another thread has missed its
-// watchdog_check_in.
+// Starts or restarts the watchdog's timeout. If a monitored thread has not called watchdog_check_in
+// in time, it does nothing, so that the timeout expires.
 void watchdog_feed(void);
 // Stops the kernel's watchdog timer at shutdown, because wiping large tables may take longer than
 // the timeout.

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Parses application ids, as clients and the relay's configuration write them. Any thread.
+// Parses application ids, such as org.example.chat, which name the application that a client
+// belongs to. Clients and the relay's configuration use the same syntax. Any thread.
 #pragma once
 
 #include <stdbool.h>

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Onion cells (first byte 7): datagrams of one size that pass several relays, each of which knows
-// only its neighbours. This is the client's side, which has the keys of all relays of its path; one
-// relay's work is in tests/unit/fixtures/cell_relay.h. docs/protocol/native.md specifies the bytes.
+// Cells (first byte 7) are the fixed-size, onion-encrypted datagrams of a circuit. A circuit is a
+// path through several relays, each of which knows only its neighbours. A handle is the 8-byte id
+// by which one relay knows a circuit. This file is the client's side, which has the keys of all
+// relays of its path. tests/unit/fixtures/cell_relay.h shows what one relay does.
+// docs/protocol/native.md specifies the bytes.
 //
 //    offset  size
 //         0     2   7, class
@@ -10,12 +12,12 @@
 //        12    16   tag
 //        28   288   ciphertext (large cells: 1,120)
 //
-// Away from the client, each relay decrypts its layer with AES-256-GCM. If the plaintext begins
-// with a set bit, it is the next cell from byte 8 on, and 20 zeros follow. Otherwise it is a size
-// (2 bytes) and a datagram, which the relay treats as sent by the client. Towards the client, the
-// last relay seals size, datagram and zeros. Each relay before it cuts off 4 bytes, encrypts the
-// rest, and puts its own number in front. If a relay changes a cell, the last relay or the client
-// drops it.
+// On the way from the client, each relay decrypts its layer with AES-256-GCM. If the plaintext
+// begins with a set bit, it is the next cell from byte 8 on, and 20 zeros follow. Otherwise it is a
+// size (2 bytes) and a datagram, which the relay treats as sent by the client. On the way back, the
+// last relay encrypts a size, a datagram and zeros as padding. Each relay before it cuts off 4
+// bytes, encrypts the rest, and puts its own sequence number in front. If a relay changes a cell,
+// the last relay or the client drops it.
 //
 // How a caller uses it:
 //
@@ -72,9 +74,10 @@ enum {
 #define CELL_NUMBER_BIT UINT32_C(0x80000000)
 static_assert(CELL_SMALL_SIZE == 316 && CELL_LARGE_SIZE == 1148, "docs/protocol/native.md");
 
-// This bit is set in the index of a circuit's handle, so that it never collides with the handle of
-// a call. Bit 0 of the index tells the circuit's two ends at a relay apart: 0 towards the client, 1
-// towards the next relay.
+// A handle consists of a generation and an index. This bit is set in the index of a circuit's
+// handle, so that it never equals the handle of a call. A relay has two handles for each circuit.
+// Bit 0 of the index is 0 for the side towards the client, and 1 for the side towards the next
+// relay.
 #define CELL_INDEX_BIT UINT32_C(0x80000000)
 
 enum cell_class { CELL_SMALL = 1, CELL_LARGE = 2 }; // the values on the wire
@@ -85,8 +88,8 @@ static inline size_t cell_text(unsigned class)
 	return class == CELL_SMALL ? CELL_SMALL_TEXT : class == CELL_LARGE ? CELL_LARGE_TEXT : 0;
 }
 
-// Returns the size of the largest datagram that fits into a cell for the relay at position `hops`
-// (1 to CELL_HOPS_MAX).
+// Returns the size of the largest datagram that fits into a cell from the client to the relay at
+// position `hops` of the path (1 to CELL_HOPS_MAX).
 static inline size_t cell_room(unsigned class, unsigned hops)
 {
 	return cell_text(class) - CELL_LENGTH - (size_t)CELL_LAYER * (hops - 1);
@@ -98,8 +101,8 @@ static inline size_t cell_room_back(unsigned class)
 	return cell_text(class) - CELL_LENGTH - CELL_CUT_MAX;
 }
 
-// One relay of a circuit, with the keys from its handshake: `away` from the client, and `back` to
-// it.
+// One relay of a circuit. `away` is its key for cells from the client, and `back` its key for cells
+// to the client.
 struct cell_hop {
 	struct aes256gcm away, back;
 	uint32_t number; // sequence number of the next cell to this relay, without CELL_NUMBER_BIT
@@ -117,18 +120,20 @@ struct cell_path {
 void cell_path_begin(struct cell_path *path, enum cell_class class);
 // Sets the handle by which the first relay identifies the circuit. Each outgoing cell carries it.
 void cell_path_handle(struct cell_path *path, const struct native_handle *handle);
-// Appends a relay to the path. From now on, cells are exchanged only with this relay: a late cell
-// from the previous relay does not decrypt. `random` is an unguessable start for the cell numbers,
-// so that two relays cannot tell that they serve one circuit. Returns 0, -ENOSPC if the path
-// already has CELL_HOPS_MAX relays, or -ENOMEM.
+// Appends a relay to the path. That relay becomes the client's partner for all cells, so a late
+// cell from the previous last relay no longer decrypts. `random` is the first sequence number for
+// the new relay. It must be unguessable, so that two relays cannot tell from the numbers that they
+// serve the same circuit. Returns 0, -ENOSPC if the path already has CELL_HOPS_MAX relays, or
+// -ENOMEM.
 int cell_path_add(struct cell_path *path, const uint8_t key_away[static CELL_KEY_SIZE],
 	const uint8_t key_back[static CELL_KEY_SIZE], uint32_t random);
 void cell_path_end(struct cell_path *path); // wipes the keys; also accepts a zeroed path
 
-// Encrypts a datagram (first byte 4 to 6) into a cell for the last relay of the path. A size of 0
-// makes an empty cell. `out` needs CELL_SIZE_MAX bytes. Returns the cell's size or a negative
-// errno. -EMSGSIZE: the datagram is longer than cell_room. -ENOTCONN: the path has no relay yet.
-// -EOVERFLOW: all sequence numbers are used, which takes longer than a circuit lives.
+// Encrypts a datagram of the native protocol (first byte 4 to 6) into a cell for the last relay of
+// the path. A size of 0 makes an empty cell. `out` needs CELL_SIZE_MAX bytes. Returns the cell's
+// size or a negative errno. -EMSGSIZE: the datagram is longer than cell_room. -ENOTCONN: the path
+// has no relay yet. -EOVERFLOW: all sequence numbers are used, which takes longer than a circuit
+// lives.
 int cell_seal(struct cell_path *path, const void *datagram, size_t size, uint8_t *out);
 
 // Decrypts a cell from the last relay. `out` needs CELL_LARGE_TEXT bytes. Returns the datagram's

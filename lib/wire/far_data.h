@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Parses and builds datagrams that are sent to the address of a device at another relay
-// (docs/protocol/native.md, first bytes 05 02). One form goes from a client to its own relay. The
-// inner form goes between two relays, inside a trunk's frame. A parsed message borrows the
-// datagram. No state, any thread. The parsers are inline, because a worker needs few of the fields.
+// Parses and builds datagrams for a client that is registered at another relay
+// (docs/protocol/native.md, first bytes 05 02). The recipient is named by its 32-byte address,
+// which is not an IP address. The client's form goes from the sender to its own relay. The inner
+// form goes on through a trunk, the encrypted link between two relays.
+//
+// A parsed message points into the datagram. No state, any thread. The parsers are inline, so that
+// the compiler can skip the fields that the packet path does not use.
 //
 //    client -> relay   05 02, hops 1, zero 1, cookie 12, address 32, relay id 16, payload
 //    relay -> relay    05 02, hops 1, zero 1, address 32, payload
@@ -17,7 +20,7 @@
 enum {
 	FAR_DATA_VERSION = 2,
 	FAR_DATA_HEADER = 64,
-	FAR_DATA_COOKIE = 4, // this and the next two are byte offsets in the client's form
+	FAR_DATA_COOKIE = 4, // _COOKIE, _ADDRESS and _RELAY are byte offsets in the client's form
 	FAR_DATA_ADDRESS = 16,
 	FAR_DATA_RELAY = 48,
 	FAR_DATA_PAYLOAD_MAX = 1112,
@@ -29,9 +32,10 @@ enum {
 static_assert(FAR_DATA_INNER_MAX == 1148, "what the mesh makes itself fits each path");
 
 struct far_data {
-	uint8_t hops;           // remaining hops, 1 to NATIVE_HOPS_MAX; each relay subtracts one
-	const uint8_t *cookie;  // 12 bytes; only in the client's form
-	const uint8_t *address; // 32 bytes
+	uint8_t hops; // remaining hops, 1 to NATIVE_HOPS_MAX; each relay subtracts one
+	// 12 bytes that prove the sender's IP address; only in the client's form.
+	const uint8_t *cookie;
+	const uint8_t *address; // the recipient's address, 32 bytes
 	const uint8_t *relay;   // 16-byte id of the recipient's relay; only in the client's form
 	const uint8_t *payload;
 	size_t payload_size;
@@ -64,8 +68,8 @@ static inline int far_data_parse(const uint8_t *data, size_t size, struct far_da
 	return 0;
 }
 
-// Builds the form that a client sends. Returns the size, or 0 if it does not fit, or a field is not
-// allowed.
+// Builds the form that a client sends. Returns the size, or 0 if it does not fit into `room` or a
+// field is invalid.
 size_t far_data_build(uint8_t *out, size_t room, const struct far_data *in);
 
 // Parses the form that travels inside a trunk's frame. Returns 0 or -EBADMSG.

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The messages by which relays exchange their signed self-descriptions (records, record.h). They
-// are native control messages that are allowed only inside a trunk. Each has one parser and one
-// builder, which follow the rules of trunk.h.
+// The messages by which relays exchange their signed self-descriptions (records, record.h). The
+// messages are allowed only inside a trunk, the encrypted link between two relays. Parsers and
+// builders follow the rules of trunk.h.
+//
+// NEWS carries a record. HAVE lists records that the sender has, and WANT requests records. SUM has
+// hashes of all the sender's records, so that the receiver can find differences.
 #pragma once
 
 #include "lib/wire/native.h"
@@ -12,19 +15,23 @@
 enum gossip_type { GOSSIP_NEWS = 131, GOSSIP_HAVE, GOSSIP_WANT, GOSSIP_SUM };
 
 enum {
-	GOSSIP_MESSAGE_MAX = 1148, // fits every trunk, even one that passes through a third relay
-	GOSSIP_PART_SIZE = 8,      // bytes to which these messages shorten a relay's id
+	// Bytes of the largest message. It fits every trunk, even one that passes through a third
+	// relay.
+	GOSSIP_MESSAGE_MAX = 1148,
+	GOSSIP_PART_SIZE = 8, // these messages name a relay by this many first bytes of its id
 	GOSSIP_HAVE_ITEM = 12,
 	GOSSIP_HAVE_MAX = 94,
 	GOSSIP_WANT_MAX = 128,
-	GOSSIP_SUM_BYTES = 1024, // SUM has a 4-byte hash for each possible first byte of a relay id
+	// SUM groups the records by the first byte of the relay's id, and has a 4-byte hash for
+	// each of the 256 groups.
+	GOSSIP_SUM_BYTES = 1024,
 	GOSSIP_SUM_SIZE = 1036,
 };
 
 struct gossip_news {
-	const uint8_t *transaction; // 8 bytes
+	const uint8_t *transaction; // the message's transaction id, 8 bytes
 	const uint8_t *record;
-	size_t size; // 1 to RECORD_MAX; the record is not validated
+	size_t size; // bytes of `record`, 1 to RECORD_MAX; the parser does not look into it
 };
 int gossip_news_parse(const uint8_t *data, size_t size, struct gossip_news *out);
 size_t gossip_news_build(uint8_t *out, size_t room, const struct gossip_news *in);

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The name service, which maps a user's name to a contact card. This file has the bodies of its
-// HTTP requests, and the rules for replacing a name's record. docs/protocol/services.md specifies
-// both. Each struct has the layout of the wire. No state, any thread.
+// The name service, which maps a user's name to a contact card (the user's public keys and relays).
+// This file has the bodies of its HTTP requests, and the rules for replacing a name's record. A
+// record is the signed entry that the relay stores for a name. A puzzle is a proof of work.
+// docs/protocol/services.md is the specification. Each struct has the byte layout of the wire
+// format. No state, any thread.
 #pragma once
 
 #include "lib/crypto/blinding.h"
@@ -14,10 +16,11 @@ enum {
 	NAMES_VERSION = 1,
 	NAMES_CARD_MAX = 456,
 	NAMES_LIFE_S = 180 * 86400,
-	NAMES_HOLD_S = 7 * 86400, // for so long, an expired name stays reserved for its last owner
-	NAMES_TIME_STEP_S = 3600, // clients round the time of a record down to this
-	// A record makes its next owner a guard (names_has_guard) if its nonce begins with this
-	// many bytes of that owner's key.
+	// How long an expired name stays reserved for its last owner.
+	NAMES_HOLD_S = 7 * 86400,
+	NAMES_TIME_STEP_S = 3600, // clients round a record's time down to a multiple of this
+	// If a record's `nonce` begins with this many bytes of its `next_owner`, that key is a
+	// guard: it can take back a stolen name (names_has_guard).
 	NAMES_GUARD_MARK = 8,
 	NAMES_PUZZLE_MAX = 26, // the highest puzzle difficulty, in zero bits
 };
@@ -32,7 +35,8 @@ struct names_certificate {
 	uint8_t signature[64];
 };
 
-// The body of POST /v1/names/ask. struct names_evaluated is the answer.
+// The body of POST /v1/names/ask. The client sends a blinded name (VOPRF, RFC 9497), to derive the
+// id of the name's record without revealing the name. struct names_evaluated is the answer.
 struct names_ask {
 	uint8_t credit[SERVICES_CREDIT_SIZE];
 	struct voprf_element blinded;
@@ -49,7 +53,7 @@ struct names_slot {
 struct names_record {
 	uint8_t version, kind, zero[2], number[4], time[4];
 	struct names_slot slot;
-	uint8_t previous[32]; // BLAKE3 of the record that it replaces
+	uint8_t previous[32]; // BLAKE3 of the record that this record replaces
 	uint8_t owner[32], next_owner[32], relay_key[32];
 	uint8_t nonce[24], card[4 + NAMES_CARD_MAX + 16];
 	uint8_t signature[64];
@@ -74,7 +78,8 @@ struct names_answer {
 	uint8_t stamp[64];
 };
 
-// The keys that a relay derives from its secret for the name service. The owner wipes the struct.
+// The keys that a relay derives from its secret for the name service. The caller must wipe the
+// struct after use.
 struct names_keys {
 	struct voprf_key voprf;
 	struct blinding_secret stamp;
@@ -85,10 +90,11 @@ uint32_t names_number(const uint8_t bytes[static 4]);
 void names_set_number(uint8_t bytes[static 4], uint32_t number);
 // Derives 32 bytes from `input` and a context string, with BLAKE3's key derivation.
 void names_derive(uint8_t out[static 32], const char *context, const void *input, size_t size);
-// Derives the secret of the name service from the relay's secret key. The same secret encrypts the
-// store's lasting records.
+// Derives the secret of the name service from the relay's secret key. The result also encrypts the
+// long-lived records in the relay's store.
 void names_secret(uint8_t out[static 32], const uint8_t relay_secret[static 32]);
-// Computes the id of an application's namespace (its group) from its app tag (app_id.h).
+// Computes the group id, which keeps the names of different applications apart. `tag` is the hash
+// of the application's id (app_id.h).
 void names_group(uint8_t out[static 32], uint64_t tag);
 
 void names_keys_derive(struct names_keys *out, const uint8_t secret[static 32]);
@@ -98,8 +104,8 @@ void names_certify(struct names_certificate *out, const struct names_keys *keys,
 bool names_is_certified(
 	const struct names_certificate *certificate, const uint8_t relay_key[static 32]);
 
-// Signs an answer together with the request's body, so that it cannot be replayed for another
-// request. The signature goes into answer->stamp.
+// Signs an answer together with the request's body, so that the answer cannot be replayed for
+// another request. The signature goes into answer->stamp.
 void names_stamp(struct names_answer *answer, const void *request, size_t size,
 	const struct names_keys *keys);
 bool names_is_stamped(const struct names_answer *answer, const void *request, size_t size,
@@ -117,14 +123,14 @@ uint32_t names_expiry(const struct names_record *record);
 // previous record. `current` is all zeros if the name has no record.
 void names_follow(struct names_record *next, const struct names_record *current);
 
-// Returns true if the record's next owner is a guard: a key that can take back a stolen name. A
-// guard can still take the name for NAMES_HOLD_S after another record has dropped that guard.
+// Returns true if the record's next owner is a guard: a key that can take back a stolen name. If a
+// later record removes the guard, the guard keeps that right for NAMES_HOLD_S.
 bool names_has_guard(const struct names_record *record);
 
 enum names_verdict {
 	NAMES_REFUSED,
-	// A new owner takes a free name, or under NAMES_LAST_WRITER a name in use. This costs a
-	// puzzle.
+	// A new owner takes a free name. Under the policy NAMES_LAST_WRITER, the name may also be
+	// in use. The new owner must solve a puzzle.
 	NAMES_CLAIMED,
 	NAMES_RENEWED, // the owner has replaced the record, possibly with a transfer offer
 	NAMES_TRANSFERRED,

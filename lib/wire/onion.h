@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The native control messages by which a client finds relays and builds circuits
-// (docs/protocol/onion.md). The rules of native.h apply. EXTEND and EXTENDED are allowed only
-// inside trunks. lib/wire/cell.h has the cells.
+// The control messages by which a client finds relays and builds circuits (docs/protocol/onion.md).
+// A circuit is a path through several relays, each of which knows only its neighbours. It carries
+// fixed-size datagrams (cells, lib/wire/cell.h). A handle is the 8-byte id by which one relay knows
+// a circuit. EXTEND and EXTENDED are allowed only inside a trunk, the encrypted link between two
+// relays. The rules of native.h apply.
 //
 //    client -> first relay   CREATE    or through the circuit, to the relay where it ends so far
 //    that relay -> the next  EXTEND    the same bytes, if CREATE names another relay
@@ -23,7 +25,8 @@ enum {
 	ONION_PARTS_MAX = 15,
 	ONION_TERMS_SIZE = 4,  // bytes of payload in the client's handshake message
 	ONION_GRANT_SIZE = 16, // bytes of payload in the relay's handshake answer
-	// This and the next are the sizes of the two handshake messages before fragmentation.
+	// Bytes of the client's handshake message (ASKED) and of the relay's answer (ANSWER),
+	// before fragmentation.
 	ONION_ASKED_SIZE = 1636,
 	ONION_ANSWER_SIZE = 1648,
 
@@ -36,10 +39,11 @@ enum {
 	ONION_RECORDED_HEADER = 28,
 };
 
-// One fragment of a handshake message. All fragments have the same transaction.
+// One fragment of a handshake message. All fragments of a message have the same transaction id.
 struct onion_part {
-	uint8_t number, of; // its index from 0, and the fragment count (1 to ONION_PARTS_MAX)
-	uint16_t size;      // length of `bytes`, at least 1
+	// number: the fragment's index, from 0. of: the number of fragments, 1 to ONION_PARTS_MAX.
+	uint8_t number, of;
+	uint16_t size; // length of `bytes`, at least 1
 	const uint8_t *bytes;
 };
 
@@ -65,9 +69,13 @@ bool onion_assembly_take(
 	struct onion_assembly *assembly, size_t whole, const struct onion_part *part);
 
 struct onion_create {
-	const uint8_t *transaction; // 8 bytes
-	const uint8_t *cookie;      // 12 bytes; zeros if the message goes through a circuit
-	const uint8_t *relay; // 16-byte id of the relay to add; zeros mean the receiver itself
+	const uint8_t *transaction; // the transaction id, 8 bytes
+	// 12 bytes from the relay that prove the client's source address; zeros if the message goes
+	// through a circuit.
+	const uint8_t *cookie;
+	// The 16-byte id of the relay to add to the circuit. Zeros mean the relay that receives
+	// this message.
+	const uint8_t *relay;
 	// Tells the first relay how many more relays may follow. It is below ONION_HOPS_MAX.
 	uint8_t hops;
 	struct onion_part part;
@@ -82,16 +90,17 @@ struct onion_created {
 int onion_created_parse(const uint8_t *data, size_t size, struct onion_created *out);
 size_t onion_created_build(uint8_t *out, size_t room, const struct onion_created *in);
 
-// An EXTEND message carries its flags in a byte of its transaction id, because older relays refuse
-// any other change to the format. Older relays send zero in that byte.
+// An EXTEND message carries its flags in a byte of its transaction id, because older relays would
+// refuse a message with a new field. Older relays send zero in that byte.
 enum {
-	ONION_EXTEND_FLAGS = 3,    // offset of the flags in the transaction id
-	ONION_EXTEND_ADMITTED = 1, // flag: the circuit's first relay has admitted the client
+	ONION_EXTEND_FLAGS = 3, // offset of the flags in the transaction id
+	// Flag: the client has passed the admission check of the circuit's first relay.
+	ONION_EXTEND_ADMITTED = 1,
 };
 
 struct onion_extend {
 	const uint8_t *transaction;
-	struct native_handle asker; // the sender's handle for its end of the circuit in this trunk
+	struct native_handle asker; // the handle by which the sending relay knows the circuit
 	uint8_t hops;               // how many more relays may follow, below ONION_HOPS_MAX
 	struct onion_part part;
 };
@@ -101,7 +110,7 @@ size_t onion_extend_build(uint8_t *out, size_t room, const struct onion_extend *
 struct onion_extended {
 	const uint8_t *transaction;
 	struct native_handle asker; // copied from EXTEND
-	struct native_handle end;   // the sender's handle for its end of the circuit in this trunk
+	struct native_handle end;   // the handle by which the sending relay knows the circuit
 	struct onion_part part;
 };
 int onion_extended_parse(const uint8_t *data, size_t size, struct onion_extended *out);
@@ -110,7 +119,8 @@ size_t onion_extended_build(uint8_t *out, size_t room, const struct onion_extend
 // The payload of the client's handshake message. struct onion_grant is the payload of the answer.
 struct onion_terms {
 	uint8_t class; // size class of the cells: 1 small, 2 large
-	// If 1, the relay sends exactly one cell back for each cell that ends at this relay.
+	// If 1, the relay sends exactly one cell to the client for each cell that the client
+	// addresses to this relay.
 	uint8_t paced;
 };
 int onion_terms_parse(const uint8_t *data, size_t size, struct onion_terms *out);
@@ -118,7 +128,7 @@ size_t onion_terms_build(uint8_t *out, size_t room, const struct onion_terms *in
 
 struct onion_grant {
 	bool has_handle;
-	// The circuit's handle for the client; only the first relay sends it.
+	// The handle that the client puts into its cells. Only the circuit's first relay sends one.
 	struct native_handle handle;
 	uint32_t lifetime;  // the circuit's longest lifetime in seconds
 	uint16_t keepalive; // seconds for which the circuit survives without a cell
@@ -126,8 +136,9 @@ struct onion_grant {
 int onion_grant_parse(const uint8_t *data, size_t size, struct onion_grant *out);
 size_t onion_grant_build(uint8_t *out, size_t room, const struct onion_grant *in);
 
-// A RECORDS message asks for the signed records of the relays whose ids follow `point`, in order
-// and wrapping around. The answer is never larger than the request, so the client pads the request.
+// A RECORDS message asks for the signed self-descriptions (records) of relays. The answer lists
+// relays in the order of their ids, starting after the id `point` and wrapping around. The answer
+// is never larger than the request, so the client pads the request to make room.
 struct onion_records {
 	const uint8_t *transaction;
 	const uint8_t *cookie;
@@ -138,9 +149,10 @@ enum { ONION_PADDING_MAX = NATIVE_MESSAGE_MAX - ONION_RECORDS_HEADER };
 int onion_records_parse(const uint8_t *data, size_t size, struct onion_records *out);
 size_t onion_records_build(uint8_t *out, size_t room, const struct onion_records *in);
 
-// Returns true if the `point` of a RECORDS message begins with 8 zero bytes and a set bit. That
-// asks for a random sample of relays from as many networks as possible (/16; IPv6: /32). Each
-// network is equally likely, so an attacker gains little from many keys in a few networks.
+// Returns true if the `point` of a RECORDS message begins with 8 zero bytes and a set bit. Such a
+// message asks for a random sample of relays, from as many networks as possible. A network is an
+// IPv4 /16 or an IPv6 /32. Each network is equally likely, so an attacker gains little from running
+// many relays in a few networks.
 static inline bool onion_point_asks_sample(const uint8_t point[static RECORD_ID_SIZE])
 {
 	static const uint8_t zeros[8];

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Field codecs like those of native_fields.h, which copy the bytes into the struct instead of
-// pointing into the message.
+// Functions that read or write one field of a message, like those of native_fields.h. When reading,
+// these copy the bytes into the caller's struct, instead of storing a pointer into the message.
 #pragma once
 
 #include "lib/wire/native_fields.h"

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The names of push errors that metrics and warnings about Web Push may show. The list is fixed,
-// because clients choose the Web Push servers, and no metric label may come from a client.
+// The names of push errors that metrics and warnings about Web Push may show. Clients choose the
+// Web Push servers, so a client could control the error names that a server returns. This fixed
+// list keeps such names out of metric labels.
 #pragma once
 
 #include <string.h>

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The messages by which relays behind NATs are reached (docs/protocol/native.md, "Relays behind
-// NATs"): native control messages that are allowed only inside a trunk. One parser and one builder
-// each, as in trunk.h.
+// The control messages by which relays behind NATs are reached (docs/protocol/native.md, "Relays
+// behind NATs"). Such a relay is first reached through an anchor: a public relay that forwards its
+// traffic. The messages are allowed only inside a trunk, the encrypted link between two relays.
+// Parsers and builders follow the rules of trunk.h.
 #pragma once
 
 #include "lib/wire/native.h"
@@ -21,7 +22,7 @@ enum {
 // A RESERVE message asks a public relay (an anchor) to forward traffic to the sender, which is
 // behind a NAT.
 struct reach_reserve {
-	const uint8_t *transaction; // 8 bytes
+	const uint8_t *transaction; // the transaction id, 8 bytes
 	uint32_t lifetime;          // seconds, up to REACH_LIFETIME_MAX; 0 ends the reservation
 };
 int reach_reserve_parse(const uint8_t *data, size_t size, struct reach_reserve *out);
@@ -40,8 +41,10 @@ size_t reach_reserved_build(uint8_t *out, size_t room, const struct reach_reserv
 // anchor. The answer is a MEET with the same transaction id.
 struct reach_meet {
 	const uint8_t *transaction;
-	uint32_t wait_ms; // delay until the sender begins to probe, up to REACH_WAIT_MAX
-	uint8_t count;    // number of `places`, 1 to REACH_PLACES_MAX
+	// Delay until the sender begins to probe the receiver's addresses (NAT hole punching), up
+	// to REACH_WAIT_MAX.
+	uint32_t wait_ms;
+	uint8_t count; // number of `places`, 1 to REACH_PLACES_MAX
 	struct net_endpoint places[REACH_PLACES_MAX];
 };
 int reach_meet_parse(const uint8_t *data, size_t size, struct reach_meet *out);

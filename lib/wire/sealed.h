@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The encryption between a client and a relay that it reaches through other relays
-// (docs/protocol/services.md). Each request is one HPKE message. Its answer is sealed under the
-// exported secret with a random nonce, because a forwarding relay can repeat a request.
+// (docs/protocol/services.md). Each request is one HPKE message. The answer is encrypted under
+// HPKE's exported secret. It has a random nonce, because a forwarding relay can replay a request,
+// and both answers would then share a key.
 //
-// A greeting is a request that consists of the encapsulated key alone. Its answer brings the
-// certificate of the relay's sealing key, to which clients encrypt requests. Input and output never
-// overlap. No state, any thread; call sodium_init first.
+// A client first sends a greeting: a request that consists of HPKE's encapsulated key alone. The
+// answer brings the relay's sealing key with its certificate. The sealing key is the public key to
+// which clients encrypt requests. Input and output never overlap. No state, any thread; call
+// sodium_init first.
 #pragma once
 
 #include "lib/crypto/hpke.h"
@@ -20,7 +22,7 @@ enum {
 };
 
 // A relay's signed statement of the public key to which clients encrypt forwarded requests. The
-// struct has the layout of the wire.
+// struct has the byte layout of the wire format.
 struct sealed_certificate {
 	uint8_t signer[32]; // the relay's Ed25519 public key
 	uint8_t key[HPKE_KEY_SIZE];
@@ -28,7 +30,8 @@ struct sealed_certificate {
 	uint8_t signature[64];
 };
 
-// The key with which a relay decrypts forwarded requests, and its certificate. The owner wipes it.
+// The key with which a relay decrypts forwarded requests, and its certificate. The caller must wipe
+// the struct after use.
 struct sealed_key {
 	uint8_t secret[HPKE_KEY_SIZE];
 	struct sealed_certificate certificate;
@@ -48,15 +51,17 @@ void sealed_key_make(
 int sealed_certificate_check(const struct sealed_certificate *certificate,
 	const uint8_t relay_key[static 32], uint32_t now);
 
-// Derives the client's keys from its ephemeral secret and the sealing key. Returns 0 or -EINVAL.
+// Derives the client's keys for one request and its answer. `ephemeral` is the client's random
+// secret key, and `key` is the relay's sealing key. Returns 0 or -EINVAL.
 int sealed_context_make(struct hpke_context *out, const uint8_t ephemeral[static HPKE_KEY_SIZE],
 	const uint8_t key[static HPKE_KEY_SIZE]);
-// Encrypts a request. Writes size + SEALED_REQUEST_OVERHEAD bytes, and sets the context. Returns 0
-// or a negative errno.
+// Encrypts a request to the relay's sealing key `key`, and writes size + SEALED_REQUEST_OVERHEAD
+// bytes. Sets *context to the keys that decrypt the answer. Returns 0 or a negative errno.
 int sealed_request_seal(struct hpke_context *context, const uint8_t key[static HPKE_KEY_SIZE],
 	const uint8_t *plain, size_t size, uint8_t *out);
-// Decrypts a request, and sets the context for its answer. Writes size - SEALED_REQUEST_OVERHEAD
-// bytes, or none for a greeting (an encapsulated key alone). Returns 0 or a negative errno.
+// Decrypts a request, and sets *context to the keys that encrypt its answer. Writes size -
+// SEALED_REQUEST_OVERHEAD bytes, or none for a greeting (an encapsulated key alone). Returns 0 or a
+// negative errno.
 int sealed_request_open(struct hpke_context *context, const struct sealed_key *key,
 	const uint8_t *sealed, size_t size, uint8_t *out);
 

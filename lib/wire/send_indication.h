@@ -12,8 +12,10 @@
 enum { SEND_INDICATION_PEER_IPV4 = 12 }; // bytes of XOR-PEER-ADDRESS with an IPv4 address
 
 struct send_indication {
-	uint64_t peer[2];  // the peer's address in network order; IPv4 is padded with zeros
-	uint64_t wrapping; // checksum_sum over the message, without the payload of DATA
+	uint64_t peer[2]; // the peer's address in network order; IPv4 is padded with zeros
+	// Partial Internet checksum (checksum_sum) of all bytes of the message except the payload
+	// of DATA.
+	uint64_t wrapping;
 	unsigned peer_port;
 	unsigned offset, length; // position and size of the payload of DATA in the message
 	uint8_t peer_family;
@@ -116,8 +118,9 @@ static inline __attribute__((always_inline)) bool send_indication_parse_usual(
 	return send_indication_data(message, size, peer, out);
 }
 
-// Returns the CRC-32 that the message's final FINGERPRINT attribute states for the bytes before it.
-// Use it to verify a message with `unchecked` set.
+// Returns the CRC-32 that is stored in the FINGERPRINT attribute at the message's end. If
+// send_indication.unchecked is set, the caller must compare it with the CRC-32 of the bytes before
+// that attribute.
 static inline uint32_t send_indication_crc(const uint8_t *message, unsigned size)
 {
 	return ntohl(send_indication_word(message + size - 4)) ^ STUN_FINGERPRINT_XOR;

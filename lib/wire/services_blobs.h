@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The formats for files (blobs) on relay-services, as docs/protocol/services.md specifies them.
-// They are the body that announces a chunk, the paths and headers of transfers, and the reference
-// to a file in a letter. The rules of services.h hold here, too. A range excludes its `end`.
+// The formats for files (blobs) that relay-services stores for offline users, as
+// docs/protocol/services.md specifies them. A file is uploaded as encrypted chunks. This header has
+// the body that announces a chunk, and the URL paths and HTTP headers of its transfer. It also has
+// the offline message (letter) that tells the recipient about a file. An epoch is the relay's unit
+// of time, an hour by default. The rules of services.h apply. A range excludes its `end`.
 #pragma once
 
 #include "lib/wire/services.h"
@@ -23,20 +25,23 @@ enum {
 
 // ---- POST /v1/blobs ----
 
-// Returns the bytes of a chunk in a size class: 64 KiB, 256 KiB, 1 MiB, 4 MiB.
+// Returns the size in bytes of a chunk of the size class `number`. Classes 0 to 3 have 64 KiB, 256
+// KiB, 1 MiB, 4 MiB.
 static inline uint32_t services_chunk_size(uint8_t number)
 {
 	return (uint32_t)SERVICES_BLOCK_SIZE << 2 * number;
 }
 
 struct services_chunk {
-	const uint8_t *credit; // SERVICES_CREDIT_SIZE bytes
+	const uint8_t *credit; // the sender's upload allowance, SERVICES_CREDIT_SIZE bytes
 	uint32_t epoch;
-	const uint8_t *id;      // SERVICES_CHUNK_ID_SIZE bytes
-	const uint8_t *writer;  // the uploader's secret, SERVICES_SECRET_SIZE bytes
-	uint8_t size;           // size class, for services_chunk_size
-	uint8_t readers;        // number of recipients, 1 to SERVICES_READERS_MAX
-	const uint8_t *secrets; // a secret of SERVICES_SECRET_SIZE bytes for each reader
+	const uint8_t *id;     // SERVICES_CHUNK_ID_SIZE bytes
+	const uint8_t *writer; // the uploader's secret, SERVICES_SECRET_SIZE bytes
+	uint8_t size;          // size class, for services_chunk_size
+	uint8_t readers;       // number of recipients, 1 to SERVICES_READERS_MAX
+	// For each recipient, the secret that allows it to download the chunk (SERVICES_SECRET_SIZE
+	// bytes).
+	const uint8_t *secrets;
 };
 int services_chunk_parse(const uint8_t *data, size_t size, struct services_chunk *out);
 size_t services_chunk_build(uint8_t *out, size_t room, const struct services_chunk *in);
@@ -55,7 +60,7 @@ size_t services_stored_build(uint8_t *out, size_t room, const struct services_st
 struct services_chunk_path {
 	uint32_t epoch;
 	uint8_t id[SERVICES_CHUNK_ID_SIZE];
-	uint8_t secret[SERVICES_SECRET_SIZE]; // the writer's secret or a reader's secret
+	uint8_t secret[SERVICES_SECRET_SIZE]; // the uploader's secret or a recipient's secret
 };
 int services_chunk_path_parse(const char *text, struct services_chunk_path *out);
 void services_chunk_path_build(
@@ -79,14 +84,15 @@ void services_range_build(char out[static SERVICES_RANGE_SIZE], const struct ser
 
 // ---- in letters ----
 
-// The contents of a letter of the kind `f`, which tells its recipient how to fetch and decrypt a
-// file.
+// The contents of an offline message (a letter) of the kind 'f'. It tells its recipient how to
+// fetch and decrypt a file.
 struct services_file {
 	uint64_t size;
-	uint32_t epoch;             // the epoch of the file's chunks
-	const uint8_t *key;         // 32 bytes, from which the chunks' keys and ids are derived
-	const uint8_t *reader_seed; // 32 bytes
-	const uint8_t *hash;        // BLAKE3 of the file, 32 bytes
+	uint32_t epoch;     // the epoch of the file's chunks
+	const uint8_t *key; // 32 bytes, from which the chunks' keys and ids are derived
+	// 32 bytes, from which the recipient derives its download secret for each chunk.
+	const uint8_t *reader_seed;
+	const uint8_t *hash; // BLAKE3 of the file, 32 bytes
 	const uint8_t *name; // the file's name in UTF-8; not terminated, and not to be trusted
 	uint8_t name_size;
 };

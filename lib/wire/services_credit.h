@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The keyed hashes that authenticate cookies, credits (upload allowances) and passes (credentials
-// of forwarding relays). Only the relay can compute them. Any thread.
+// The keyed hashes by which relay-services recognises the values that it has issued. A cookie is a
+// short-lived value that a client repeats in its requests. A credit is a sender's upload allowance.
+// A pass admits another relay that forwards requests. Only the issuing relay can compute the
+// hashes. Any thread.
 #pragma once
 
 #include "lib/wire/services.h"
@@ -25,7 +27,7 @@ static inline void services_keyed_hash(const uint8_t secret[static SERVICES_KEY_
 	crypto_generichash_final(&state, out, SERVICES_HASH_SIZE);
 }
 
-// Makes a credit (an upload allowance of `kib`) or a pass (a forwarding relay's credential),
+// Makes a credit (an allowance to upload `kib` KiB) or a pass (a forwarding relay's credential),
 // depending on `kind`. `expiry` is in seconds since 1970.
 static inline void services_credit_make(uint8_t out[static SERVICES_CREDIT_SIZE],
 	const uint8_t secret[static SERVICES_KEY_SIZE], uint8_t kind,

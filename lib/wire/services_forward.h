@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The bodies of requests that one relay forwards to another, as docs/protocol/services.md specifies
-// them. Parsers and builders behave as those of services.h.
+// The bodies of a client's HTTP requests that its relay forwards to another relay (the target).
+// docs/protocol/services.md specifies them. Parsers and builders behave as those of services.h.
 #pragma once
 
 #include "lib/wire/services_blobs.h"
@@ -8,8 +8,8 @@
 enum {
 	SERVICES_RELAY_ID_SIZE = 16,
 	SERVICES_FORWARD_SIZE = 52, // bytes of the header before the encrypted request
-	// The most bytes of header and request together. A file chunk with two layers of encryption
-	// fits.
+	// The most bytes of header and request together. It is enough for the largest chunk of a
+	// file, encrypted for two relays in turn.
 	SERVICES_FORWARD_MAX = SERVICES_CHUNK_MAX + 1024,
 	SERVICES_FORWARDED_SIZE = 72,  // bytes of the header before the encrypted answer
 	SERVICES_FORWARDED_MAX = 8192, // the most bytes of header and answer together
@@ -22,12 +22,14 @@ enum {
 // The header of the bodies of POST /v1/forward and POST /v1/sealed. The encrypted request follows
 // it.
 struct services_forward {
-	// SERVICES_CREDIT_SIZE bytes: a client's upload credit, or a forwarding relay's pass. May
-	// be NULL.
+	// SERVICES_CREDIT_SIZE bytes, or NULL. A client sends its upload allowance (credit). A
+	// forwarding relay sends the credential that it got from the target
+	// (services_forwarded.pass).
 	const uint8_t *credit;
 	const uint8_t *relay; // the target relay's id, SERVICES_RELAY_ID_SIZE bytes
-	// The number of relays that have forwarded the request. A client sets it to 1 to allow the
-	// HTTPS path beside a site's trunk (a lane).
+	// Between relays: the number of relays that have forwarded the request. From a client: 1
+	// allows its relay to forward the request by HTTPS (a lane), instead of over the UDP link
+	// between the two relays.
 	uint8_t hops;
 };
 int services_forward_parse(const uint8_t *data, size_t size, struct services_forward *out);
@@ -35,11 +37,13 @@ size_t services_forward_build(uint8_t *out, size_t room, const struct services_f
 
 // The target relay's answer to the relay that has forwarded a request.
 struct services_forwarded {
-	uint32_t cost; // charged to the forwarding relay's daily storage quota at the target
+	// How much of the forwarding relay's daily storage quota at the target this request has
+	// used.
+	uint32_t cost;
 	// A credential of SERVICES_CREDIT_SIZE bytes, which admits the forwarding relay to POST
 	// /v1/sealed.
 	const uint8_t *pass;
-	const uint8_t *tls_key; // SERVICES_KEY_SIZE bytes
+	const uint8_t *tls_key; // SHA-256 of the target's TLS key, SERVICES_KEY_SIZE bytes
 	uint32_t size;          // bytes of `sealed`; 0 if the target could not decrypt the request
 	const uint8_t *sealed;
 };

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Bodies of HTTP requests to relay-services for prekeys, and of their answers. Users leave prekeys
-// at their relay, so that strangers can write to them while they are offline. An item is a one-time
-// prekey. docs/protocol/services.md specifies the bodies byte by byte. The rules of services.h
-// apply.
+// Bodies of HTTP requests to relay-services for prekeys, and of their answers. Prekeys are public
+// keys that users leave at their relay, so that strangers can encrypt messages to them while they
+// are offline. A bundle holds a user's reusable prekeys, and an item is a one-time prekey. A month
+// is 720 epochs, and an epoch is an hour by default. docs/protocol/services.md specifies the bodies
+// byte by byte. The rules of services.h apply.
 #pragma once
 
 #include "lib/wire/services.h"
@@ -24,8 +25,8 @@ static inline uint32_t services_month(uint32_t epoch)
 	return epoch / SERVICES_MONTH_EPOCHS;
 }
 
-// Returns the pseudo-epoch from which lib/crypto/epoch.h derives a month's address and keys. No
-// real epoch has such a number.
+// Returns the number to pass as the epoch to lib/crypto/epoch.h, to derive a user's address and
+// keys for a whole month. No real epoch has such a number.
 static inline uint32_t services_month_epoch(uint32_t month)
 {
 	return 0x80000000u + month;
@@ -39,10 +40,10 @@ struct services_prekeys {
 	uint32_t month;
 	const uint8_t *address; // the user's address for that month, EPOCH_ADDRESS_SIZE bytes
 	const uint8_t *key;     // BLINDING_KEY_SIZE bytes
-	uint32_t version;       // must be above 0, and above the stored version
-	uint8_t count;          // number of one-time prekeys in `items`; 0 keeps the stored ones
-	const uint8_t *bundle;  // the encrypted prekey bundle, SERVICES_BUNDLE_SIZE bytes
-	const uint8_t *items;   // the encrypted one-time prekeys, SERVICES_ITEM_SIZE bytes each
+	uint32_t version; // the upload's version: above 0, and above the version that the relay has
+	uint8_t count;    // number of one-time prekeys in `items`; 0 keeps the stored ones
+	const uint8_t *bundle; // the encrypted prekey bundle, SERVICES_BUNDLE_SIZE bytes
+	const uint8_t *items;  // the encrypted one-time prekeys, SERVICES_ITEM_SIZE bytes each
 	// A signature of BLINDING_SIGNATURE_SIZE bytes by `key`. If it is NULL, the builder writes
 	// zeros.
 	const uint8_t *proof;
@@ -62,8 +63,8 @@ size_t services_take_build(uint8_t *out, size_t room, const struct services_take
 struct services_taken {
 	uint32_t version;
 	const uint8_t *bundle; // SERVICES_BUNDLE_SIZE bytes
-	// A one-time prekey of SERVICES_ITEM_SIZE bytes. If it is NULL, the sender uses the
-	// bundle's last-resort key.
+	// A one-time prekey of SERVICES_ITEM_SIZE bytes. It is NULL if the relay gives out none.
+	// The sender then uses the reusable key in the bundle (the last-resort key).
 	const uint8_t *item;
 };
 int services_taken_parse(const uint8_t *data, size_t size, struct services_taken *out);
@@ -86,7 +87,8 @@ size_t services_ask_left_build(uint8_t *out, size_t room, const struct services_
 struct services_left {
 	uint32_t version;
 	uint8_t items;
-	// Requests since the last upload that got no one-time prekey, up to SERVICES_TAKES_MAX.
+	// How many senders' requests got no one-time prekey since the last upload of such keys. It
+	// stops at SERVICES_TAKES_MAX.
 	uint32_t missed;
 };
 int services_left_parse(const uint8_t *data, size_t size, struct services_left *out);

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Bodies of HTTP requests to relay-services for waking devices by push notifications.
-// docs/protocol/services.md specifies them. The rules of services.h hold here, except that a parser
-// copies a push token into its struct.
+// docs/protocol/services.md specifies them. A provider is a push service: Apple's APNs, Google's
+// FCM or a Web Push server. An address is the 32 bytes under which a client is reached for one
+// epoch, an hour by default. The rules of services.h hold here, except that a parser copies a push
+// token into its struct.
 #pragma once
 
 #include "lib/wire/services.h"
@@ -14,7 +16,9 @@ enum {
 	SERVICES_WAKE_COUNT = 256,  // the most addresses in one request
 	SERVICES_WAKE_EPOCHS = 720, // epochs for which a client registers addresses in advance
 	SERVICES_WAKE_MAX = 72 + SERVICES_TOKEN_MAX + SERVICES_WAKE_COUNT * 128,
-	SERVICES_NO_WAKE = 1, // as the first byte of services_letter.wake, it suppresses the push
+	// If the field `wake` of an offline message (struct services_letter) begins with this byte,
+	// the relay sends no push for that message.
+	SERVICES_NO_WAKE = 1,
 	SERVICES_WAKE_ANSWER_SIZE = 1 + SERVICES_CODE_SIZE,
 };
 
@@ -23,16 +27,19 @@ enum services_platform { SERVICES_APNS = 1, SERVICES_FCM, SERVICES_WEB_PUSH };
 // The result in the first byte of the answer to a /v1/wake request.
 enum services_wake_result {
 	SERVICES_WAKE_OK,
-	SERVICES_WAKE_UNKNOWN, // the relay does not hold this token
-	SERVICES_WAKE_GONE,    // the provider has withdrawn the token
+	SERVICES_WAKE_UNKNOWN, // the relay has no such push token
+	SERVICES_WAKE_GONE,    // the provider says that the push token is no longer valid
 	SERVICES_WAKE_WRONG_CODE,
-	SERVICES_WAKE_NO_KEY,   // the relay has no key for this app
+	SERVICES_WAKE_NO_KEY,   // the relay has no provider credentials for this app
 	SERVICES_WAKE_REJECTED, // the push provider has rejected the push
-	SERVICES_WAKE_LATER, // try again later: the provider is unreachable, not allowed, or busy
+	// The push was not sent, and the client should try again later. The provider is unreachable
+	// or busy, or the relay's own rules or limits have stopped the push.
+	SERVICES_WAKE_LATER,
 };
 
-// The reason why a push has failed. The relay may append it to the answer to a test push or to a
-// query. A zeroed struct means that there is no reason.
+// The reason why a push has failed. The relay may append it to the answer to a test push, or to a
+// PUT /v1/wake that only asks whether the token is registered. A zeroed struct means that there is
+// no reason.
 struct services_wake_reason {
 	uint16_t status; // the provider's HTTP status; 0 if it has not answered
 	char name[34];   // the error's name, in SERVICES_REASON_ALPHABET; may be empty
@@ -57,7 +64,7 @@ struct services_token {
 	uint8_t platform; // enum services_platform
 	bool is_visible;  // for iPhones: send an alert instead of a background push
 	bool takes_calls;
-	char device[1400]; // the device token, or the endpoint's URL
+	char device[1400]; // APNs and FCM: the device token; Web Push: the endpoint's URL
 	char app[156];     // APNs: the topic; FCM: the project id
 	char voip[201];    // APNs: the device token for calls
 	// For Web Push: the subscription's keys.
@@ -70,7 +77,9 @@ size_t services_token_build(uint8_t *out, size_t room, const struct services_tok
 // The body of POST /v1/wake/test, which asks for a test push to the token.
 struct services_wake_test {
 	const uint8_t *credit; // SERVICES_CREDIT_SIZE bytes
-	const uint8_t *secret; // SERVICES_KEY_SIZE bytes by which the client names its registration
+	// SERVICES_KEY_SIZE secret bytes that the client chooses. They identify its registration in
+	// later requests.
+	const uint8_t *secret;
 	struct services_token token;
 };
 int services_wake_test_parse(const uint8_t *data, size_t size, struct services_wake_test *out);
@@ -83,14 +92,15 @@ void services_code_hash(
 // The body of PUT /v1/wake, which registers a push token for a client's addresses.
 struct services_wake_put {
 	const uint8_t *cookie; // SERVICES_COOKIE_SIZE bytes
-	const uint8_t *secret; // SERVICES_KEY_SIZE bytes
+	const uint8_t *secret; // identifies the registration, SERVICES_KEY_SIZE bytes
 	const uint8_t *code;   // the payload of the test push, SERVICES_CODE_SIZE bytes
 	uint32_t month;
 	// Number of addresses, up to SERVICES_WAKE_COUNT. With 0, the request only asks whether the
 	// relay holds the token.
 	uint16_t count;
 	struct services_token token;
-	// If count is 0: an address that the relay must have stored for `month`, or NULL.
+	// Used only if `count` is 0: the last address that the client has registered, or NULL. If
+	// the relay lacks that address for `month`, it answers SERVICES_WAKE_UNKNOWN.
 	const uint8_t *last;
 	const uint8_t *owned; // `count` pairs of an address and its public key
 	// A signature of BLINDING_SIGNATURE_SIZE bytes for each address. If it is NULL, the builder
@@ -101,11 +111,12 @@ enum { SERVICES_OWNED_SIZE = EPOCH_ADDRESS_SIZE + BLINDING_KEY_SIZE };
 int services_wake_put_parse(const uint8_t *data, size_t size, struct services_wake_put *out);
 size_t services_wake_put_build(uint8_t *out, size_t room, const struct services_wake_put *in);
 
-// The body of POST /v1/wake/remind, by which a sender asks for another push for an unconfirmed
-// letter.
+// The body of POST /v1/wake/remind, by which a sender asks the relay to push again. The sender does
+// so if it has got no receipt for an offline message (a letter).
 struct services_wake_remind {
-	const uint8_t *address; // EPOCH_ADDRESS_SIZE bytes
-	uint32_t epoch;         // the epoch to which the address belongs
+	// The address to which the letter was sent, EPOCH_ADDRESS_SIZE bytes.
+	const uint8_t *address;
+	uint32_t epoch; // the epoch to which the address belongs
 };
 int services_wake_remind_parse(const uint8_t *data, size_t size, struct services_wake_remind *out);
 size_t services_wake_remind_build(uint8_t *out, size_t room, const struct services_wake_remind *in);

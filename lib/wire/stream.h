@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Frames datagrams in a TCP or TLS stream, in both directions. STUN messages and ChannelData
-// contain their own length (RFC 8656 3.1, 12.5). A native datagram gets a 4-byte header: 09 00 and
-// a 2-byte length. No I/O, no state.
+// contain their own length (RFC 8656 3.1, 12.5). A datagram of Blindrelay's own (native) protocol
+// gets a 4-byte header: 09 00 and a 2-byte length. No I/O, no state.
 #pragma once
 
 #include <stddef.h>
@@ -14,7 +14,7 @@ enum {
 	STREAM_FIRST_NATIVE = 9,
 	STREAM_DATAGRAM_MAX = 9216,
 	STREAM_NATIVE_HEADER = 4,
-	// The largest datagram with its header or padding.
+	// Bytes that the largest datagram occupies in the stream, with its header or padding.
 	STREAM_PIECE_MAX = STREAM_DATAGRAM_MAX + STREAM_NATIVE_HEADER,
 };
 

@@ -5,6 +5,7 @@
 
 #include "lib/wire/services_wake.h"
 
-// Parses a subscription into a push token, and leaves out->vapid zero. Returns NULL on success, or
-// a static text with the fault and its remedy.
+// Parses the JSON text of a subscription into *out, which tells the relay where to send a device's
+// pushes. Leaves out->vapid (the secret key for Web Push) zero. Returns NULL on success, or a
+// static text with the fault and its remedy.
 const char *subscription_parse(const char *text, size_t size, struct services_token *out);

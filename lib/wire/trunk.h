@@ -1,12 +1,17 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The formats of a trunk, which is the encrypted link between two relays. They are its datagrams
-// (first byte 8), the payloads of its handshake, and the control messages that only trunks carry.
-// Each has one parser and one builder. docs/protocol/native.md specifies them byte by byte.
+// The formats of a trunk, which is the encrypted link between two relays. This file has the trunk's
+// datagrams (first byte 8), the payloads of its handshake, and the control messages that only
+// trunks carry. Each has one parser and one builder. docs/protocol/native.md specifies them byte by
+// byte.
 //
-// A parsed message borrows the datagram: each pointer leads into it, and its comment gives the
-// number of bytes. A builder writes at most `room` bytes and returns the size. It returns 0 if the
-// message does not fit or a field is not allowed. Numbers in the structs are in host order. No
-// state, any thread.
+// A FRAME is a datagram with encrypted content. HELLO, COOKIE and PART make up the handshake. A
+// cookie is a value that a relay sends to the other's IP address. Its return proves that the
+// address is not spoofed.
+//
+// The pointers of a parsed message point into the datagram. Each pointer's comment gives the number
+// of bytes. A builder writes at most `room` bytes and returns the size. It returns 0 if the message
+// does not fit or a field is not allowed. Numbers in the structs are in host order. No state, any
+// thread.
 #pragma once
 
 #include "lib/wire/native.h"
@@ -17,8 +22,8 @@
 
 enum {
 	TRUNK_FIRST = 8,
-	// The first content byte of a dummy FRAME (chaff). If the next byte is 1, the sender asks
-	// for more dummy frames.
+	// The first plaintext byte of a dummy FRAME (chaff), which is sent as cover traffic. If the
+	// second byte is 1, the sender asks the receiver to answer with a dummy frame.
 	TRUNK_CHAFF = 0,
 	TRUNK_VERSION_LOWEST = 1, // the range of protocol versions that this build speaks
 	TRUNK_VERSION_HIGHEST = 1,
@@ -40,7 +45,8 @@ enum {
 	TRUNK_PART_COOKIE = 4,
 	TRUNK_COOKIE_COOKIE = 4,
 
-	// The two datagram sizes that a handshake tries, and a frame's payload at each size.
+	// TRUNK_DATAGRAM_*: the two datagram sizes that a handshake tries on the path.
+	// TRUNK_ROOM_*: the largest payload of a FRAME at each size.
 	TRUNK_DATAGRAM_LARGE = 1264,
 	TRUNK_DATAGRAM_SMALL = 1232,
 	TRUNK_ROOM_LARGE = TRUNK_DATAGRAM_LARGE - TRUNK_FRAME_OVERHEAD,
@@ -48,11 +54,12 @@ enum {
 	TRUNK_PART_BYTES_MAX = TRUNK_DATAGRAM_LARGE - TRUNK_PART_HEADER,
 	TRUNK_PARTS_MAX = 15,
 
-	// Bytes of TRANSIT's header before a FRAME. Before other datagrams, the header also has the
-	// sender's id.
+	// Bytes of a TRANSIT message's header if the message wraps a FRAME. If it wraps another
+	// datagram, the sender's id makes the header longer.
 	TRUNK_TRANSIT_HEADER = 20,
 	TRUNK_TRANSIT_HOPS = 3, // the highest hop count of a TRANSIT message
-	// The payload that a frame loses if it passes through a third relay.
+	// By how many bytes a FRAME's largest payload shrinks if the trunk passes through a third
+	// relay.
 	TRUNK_TRANSIT_OVERHEAD = TRUNK_TRANSIT_HEADER + TRUNK_FRAME_OVERHEAD,
 
 	TRUNK_TERMS_SIZE = 28,
@@ -71,7 +78,8 @@ enum trunk_bye_reason {
 	TRUNK_BYE_FULL,
 	TRUNK_BYE_DRAINING,
 	TRUNK_BYE_IDLE,
-	TRUNK_BYE_OTHER_STAYS, // two trunks join the same relays, and the other trunk stays
+	// The same two relays have a second trunk. This trunk closes, and the other one stays.
+	TRUNK_BYE_OTHER_STAYS,
 };
 
 // The bits of trunk_terms.capabilities.
@@ -85,7 +93,8 @@ enum {
 // ---- FRAME ----
 
 struct trunk_frame {
-	// Selects one worker's sequence of frame numbers. It is below TRUNK_LANES_MAX.
+	// Each sending thread (worker) numbers its frames separately, and the lane says which
+	// sequence `number` belongs to. It is below TRUNK_LANES_MAX.
 	uint8_t lane;
 	uint32_t index;
 	uint64_t number;
@@ -113,7 +122,7 @@ struct trunk_versions {
 
 struct trunk_hello {
 	struct trunk_versions versions;
-	const uint8_t *cookie;  // 12 bytes, made by the sender for the receiver
+	const uint8_t *cookie;  // 12 bytes that the sender makes, and that the receiver must return
 	const uint8_t *session; // 8 bytes
 	const uint8_t *relay;   // 16-byte id of the relay that the sender wants to reach
 };
@@ -124,15 +133,17 @@ struct trunk_cookie {
 	struct trunk_versions versions;
 	const uint8_t *cookie;  // 12 bytes, copied from HELLO
 	const uint8_t *session; // 8 bytes, copied from HELLO
-	const uint8_t *fresh;   // 12 bytes: a new cookie for the sender of HELLO
+	// 12 bytes: a new cookie, which the sender of HELLO must return in PART.
+	const uint8_t *fresh;
 };
 int trunk_cookie_parse(const uint8_t *data, size_t size, struct trunk_cookie *out);
 size_t trunk_cookie_build(uint8_t *out, size_t room, const struct trunk_cookie *in);
 
 struct trunk_part {
-	uint8_t message;        // which handshake message this is a fragment of, 1 to 3
-	uint8_t part, parts;    // the fragment's index from 0, and the number of fragments
-	const uint8_t *cookie;  // 12 bytes: the cookie that the receiver has made
+	uint8_t message; // which handshake message this is a fragment of, 1 to 3
+	// part: the fragment's index, from 0. parts: the number of fragments.
+	uint8_t part, parts;
+	const uint8_t *cookie;  // 12 bytes: the cookie that the receiver has issued earlier
 	const uint8_t *session; // 8 bytes
 	const uint8_t *answer;  // 12 bytes: the sender's cookie, which the answer must carry
 	const uint8_t *bytes;
@@ -142,13 +153,14 @@ int trunk_part_parse(const uint8_t *data, size_t size, struct trunk_part *out);
 size_t trunk_part_build(uint8_t *out, size_t room, const struct trunk_part *in);
 
 // A TRANSIT message wraps a trunk datagram for a relay that can only be reached through other
-// relays. It is allowed only inside a FRAME. The cookies in the wrapped datagram are zeros, because
-// the answer returns through the trunk by which it came.
+// relays. It is allowed only inside a FRAME. The cookie fields of the wrapped datagram are zeros.
+// They would only prove the sender's IP address, and an answer is not sent to that address: it goes
+// back through the same trunk.
 struct trunk_transit {
 	uint8_t hops;         // remaining hops, 1 to TRUNK_TRANSIT_HOPS; each relay subtracts one
 	const uint8_t *relay; // 16-byte id of the destination relay
-	// The 16-byte id of the sender, for the answer. It is NULL for a wrapped FRAME, whose index
-	// identifies its trunk.
+	// The 16-byte id of the original sender, to which the answer goes. It is NULL if `datagram`
+	// is a FRAME, because the frame's `index` already identifies the sender's trunk.
 	const uint8_t *sender;
 	const uint8_t *datagram;
 	size_t size;
@@ -160,9 +172,13 @@ size_t trunk_transit_build(uint8_t *out, size_t room, const struct trunk_transit
 struct trunk_terms {
 	uint32_t capabilities; // TRUNK_CAN_* bits; unknown bits are allowed
 	uint32_t index;        // the sender's number for the trunk; frames to the sender carry it
-	uint8_t lanes;         // number of separate frame number sequences, 1 to TRUNK_LANES_MAX
-	uint64_t instance; // a random number that changes with each start of the sender's dataplane
-	uint64_t time;     // the sender's time, in ms since 1970
+	// How many lanes (separate sequences of frame numbers, one for each sending thread) there
+	// are: 1 to TRUNK_LANES_MAX.
+	uint8_t lanes;
+	// A random number that changes whenever the sender's packet-forwarding daemon (the
+	// dataplane) restarts.
+	uint64_t instance;
+	uint64_t time; // the sender's time, in ms since 1970
 };
 int trunk_terms_parse(const uint8_t *data, size_t size, struct trunk_terms *out);
 size_t trunk_terms_build(uint8_t *out, size_t room, const struct trunk_terms *in);
@@ -171,7 +187,7 @@ size_t trunk_terms_build(uint8_t *out, size_t room, const struct trunk_terms *in
 
 struct trunk_ping {
 	const uint8_t *transaction; // 8 bytes
-	uint64_t time;              // the sender's timestamp, which PONG repeats
+	uint64_t time;              // any value of the sender's choice; PONG repeats it
 };
 int trunk_ping_parse(const uint8_t *data, size_t size, struct trunk_ping *out);
 size_t trunk_ping_build(uint8_t *out, size_t room, const struct trunk_ping *in);

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The messages by which two relays set up a call between
-// their clients, inside a trunk (docs/protocol/native.md): one parser and one builder each, under
-// the rules of trunk.h.
+// The messages by which two relays set up a call between their clients (docs/protocol/native.md).
+// They travel inside a trunk, the encrypted link between two relays. A handle is the 8-byte id of
+// one end of a call at a relay. Each relay makes a pair of handles: one for its client, and one for
+// the trunk. Parsers and builders follow the rules of trunk.h.
 //
 //    caller's relay -> callee's   CALL
 //    callee's relay -> caller's   ANSWER   both have a pair of handles now, or the call is refused
@@ -15,14 +16,15 @@ enum {
 	TRUNK_ANSWER,
 	TRUNK_JOIN,
 
-	// Bytes of a reference: the state of the caller's relay, which that relay encrypts for
-	// itself. CALL carries it, and ANSWER returns it.
+	// Bytes of a reference. The caller's relay encrypts its state about the call into the
+	// reference, so that it stores nothing while the call rings. CALL carries the reference,
+	// and ANSWER returns it.
 	TRUNK_REFERENCE_SIZE = 88,
 };
 
 struct trunk_call {
-	const uint8_t *transaction; // 8 bytes
-	const uint8_t *open_id;     // 16 bytes
+	const uint8_t *transaction; // the transaction id, 8 bytes
+	const uint8_t *open_id;     // 16 bytes that identify this call attempt
 	const uint8_t *callee;      // the callee's address, 32 bytes
 	const uint8_t *reference;   // TRUNK_REFERENCE_SIZE bytes
 	uint16_t sealed_size;       // length of `sealed`, at most NATIVE_SEALED_MAX
@@ -35,8 +37,10 @@ struct trunk_answer {
 	const uint8_t *transaction;
 	const uint8_t *open_id;
 	const uint8_t *reference; // copied from CALL
-	uint8_t result; // 0, or the enum native_reason of a refusal, which has no further fields
-	struct native_handle handle; // the sender's handle for its end of the call in this trunk
+	// 0 if the call is accepted. Otherwise the reason for the refusal (enum native_reason), and
+	// the fields below are empty.
+	uint8_t result;
+	struct native_handle handle; // the handle that the callee's relay has made for the trunk
 	uint16_t sealed_size;
 	const uint8_t *sealed;
 };
@@ -46,7 +50,7 @@ size_t trunk_answer_build(uint8_t *out, size_t room, const struct trunk_answer *
 struct trunk_join {
 	const uint8_t *transaction;
 	const uint8_t *open_id;
-	struct native_handle receivers; // the receiver's handle, copied from ANSWER
+	struct native_handle receivers; // the handle of the callee's relay, copied from ANSWER
 	struct native_handle senders;
 };
 int trunk_join_parse(const uint8_t *data, size_t size, struct trunk_join *out);

@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// PARCEL, the control message that carries a forwarded request or its answer through a trunk, in
-// pieces (docs/protocol/services.md). Parser and builder behave as those of trunk.h.
+// PARCEL is the control message by which a relay forwards a client's HTTP request to another relay
+// (the target), and gets the answer. Both travel in pieces through a trunk, the encrypted link
+// between the two relays (docs/protocol/services.md). Parser and builder behave as those of
+// trunk.h.
 #pragma once
 
 #include "lib/wire/native.h"
 
 enum {
 	TRUNK_PARCEL = 150, // a message type that extends enum native_type
-	// Bytes of a full piece. With this size, the message fits into a frame that passes through
-	// a third relay.
+	// Bytes of a full piece. With this size, a PARCEL fits even a trunk that passes through a
+	// third relay.
 	PARCEL_PIECE = 1100,
 	PARCEL_MAX = NATIVE_HEADER_SIZE + 8 + PARCEL_PIECE,
 };
@@ -16,7 +18,7 @@ enum {
 enum parcel_kind {
 	// The forwarding relay sends these kinds.
 	PARCEL_REQUEST, // carries a piece of the request
-	PARCEL_END,     // tells the target that it can forget the transaction
+	PARCEL_END,     // tells the target that it can discard its state for this request
 	// The target relay sends these kinds.
 	PARCEL_ACK,     // acknowledges piece `number`; `total` counts the pieces received
 	PARCEL_ANSWER,  // carries a piece of the answer
@@ -24,7 +26,7 @@ enum parcel_kind {
 };
 
 struct trunk_parcel {
-	const uint8_t *transaction; // 8 bytes
+	const uint8_t *transaction; // 8 bytes; the same in all messages of one request
 	uint8_t kind;               // enum parcel_kind
 	uint16_t number;            // index of the piece, from 0
 	uint32_t total;             // bytes of the whole request or answer
@@ -48,9 +50,9 @@ static inline bool trunk_is_parcel(const uint8_t *message)
 // The authenticated facts about the relay that has sent a PARCEL, from the trunk's handshake.
 struct parcel_sender {
 	uint8_t relay[16];
-	// The sender's transport address, or that of the third relay that carries its trunk. Zeros
-	// if it is not known.
+	// The sender's IP address and port. If the trunk passes through a third relay, they are
+	// those of that relay. Zeros if they are not known.
 	struct net_endpoint place;
 	uint16_t is_direct; // 1 if `place` is the sender's own address
-	uint16_t is_peer;   // 1 if the configuration names the sender as a peer
+	uint16_t is_peer;   // 1 if a `peer` entry of our configuration names the sender
 };
