@@ -238,8 +238,8 @@ static const struct config_key keys[] = {
 		.name = "anchor",
 		CONFIG_CHOICE(federation.anchor, config_yes_no),
 		.usual = "yes",
-		.help = "Whether this relay, if it is public, forwards traffic from other relays "
-			"to relays behind NATs.",
+		.help = "Whether this relay forwards traffic from other relays to relays behind "
+			"NATs.",
 	},
 	{
 		.name = "reservations",

@@ -359,7 +359,7 @@ static const struct config_key keys[] = {
 		.values = "`static`, `rest`, `token`, several of them, or `open`",
 		.example = "rest",
 		.help = "The proof that a client needs to allocate.\n\n"
-			"Separate several methods by blanks:\n\n"
+			"Name one or more methods, separated by blanks:\n\n"
 			"- `static`: the name and password of a `user` line.\n"
 			"- `rest`: time-limited credentials that your application server derives "
 			"from a `secret`.\n"
@@ -476,7 +476,8 @@ static const struct config_key keys[] = {
 		.name = "prefix-quota",
 		CONFIG_NUMBER(turn.prefix_quota, 0, 1000000),
 		.usual = "2048",
-		.help = "Maximum number of allocations of one source network. 0: no limit.\n\n"
+		.help = "Maximum number of allocations of one source network (/24, or /56 for "
+			"IPv6). 0: no limit.\n\n"
 			"A call of 12 people without a media server takes 264 allocations, often "
 			"all from one office's address.",
 		.details = "On each of its network interfaces, a browser makes one allocation for "

@@ -76,7 +76,9 @@ def _():
     wait_for_ready()
     wait_for_calls("serving", udp=3478, tcp=3478, hairpin=True)
     section = (lab.ROOT / "docs/operators/metrics.md").read_text().split("## Limits")[1].split("\n## ")[0]
-    expect("limits", refusals(), dict.fromkeys(re.findall(r"(?m)^\| `(\w+)`", section), 0))
+    listed = section.split("(configuration.md):")[1].split("\n\n")[0]
+    first_column = "".join(re.findall(r"(?m)^\| (`.*?) \|", section))
+    expect("limits", refusals(), dict.fromkeys(re.findall(r"`(\w+)`", listed + first_column), 0))
 
 
 @check("a user or a network at its limit is shown, and leaves the relay ready")
