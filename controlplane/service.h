@@ -1,7 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A service of the control plane is a table of callbacks that node.c calls. Each service has a
-// folder, a table named after it, and one line in SERVICES. README.md tells how to add one. All
-// callbacks run on the event loop's thread. Each may be NULL, except open.
+// A service is a module of the control plane. node.c, the main program, calls it through a table of
+// callbacks (struct service). Each service has a folder, a table NAME_service, and one line in
+// SERVICES. README.md tells how to add one. All callbacks run on the event loop's thread. Each
+// callback may be NULL, except `open`.
+//
+// The service `mesh` keeps the trunks, which are encrypted links to other relays. The service
+// `services` talks to relay-services, the daemon that stores offline messages. relay-front is the
+// daemon for TCP and TLS. A site is several machines that act as one relay.
 #pragma once
 
 #include "controlplane/front/site_probe_messages.h"
@@ -27,8 +32,8 @@ struct tokens;
 struct uv_loop_s;
 struct warnings;
 
-// The services, in the order in which they are opened, connected and stopped. The token store
-// precedes its users.
+// The services, in the order in which they are opened, connected and stopped. `tokens` precedes the
+// services that use its store of admission tokens.
 #define SERVICES(X)                                                                                \
 	X(dataplane)                                                                               \
 	X(keeper)                                                                                  \
@@ -53,8 +58,9 @@ enum { SERVICE_ERROR_SIZE = 512 };
 // sets up the calls, and `mesh` carries their messages between the relays. Each service fills in
 // its own members when it is opened, and clears them when it is freed.
 struct service_calls {
-	// Set by the mesh service. `reach` returns 0 and sets *trunk if messages can reach a relay.
-	// Otherwise it returns the reason, NATIVE_REFUSED_RELAY_*. See registration_output.reach.
+	// Set by the mesh service. `reach` finds the trunk (encrypted link) to the relay with the
+	// id `relay`. It returns 0 and sets *trunk, or returns a NATIVE_REFUSED_RELAY_* code if
+	// that relay cannot be reached. See registration_output.reach.
 	void *mesh;
 	unsigned (*reach)(void *mesh, const uint8_t relay[16], struct api_trunk_name *trunk);
 	// Set by the registration service. `take` handles a call message that `relay` has sent
@@ -68,29 +74,32 @@ struct service_calls {
 // knows the other relays. Each service fills in its own members. Messages reach relays through
 // service_calls.reach.
 struct service_circuits {
-	// Set by the mesh service. `records` writes the signed records of relays that serve
-	// circuits, as many as fit into `room` bytes. It starts at the relay id `point`; an id of
-	// zeros asks for this relay's own record. It returns the bytes written, and sets *own to
-	// this relay's record flags.
+	// Set by the mesh service. `records` writes signed descriptions (records) of relays that
+	// serve circuits to `out`, up to `room` bytes. The list starts at the relay id `point`. A
+	// `point` of zeros asks for this relay's own record. `records` returns the bytes written,
+	// and sets *own to the flags in this relay's record.
 	void *mesh;
 	size_t (*records)(void *mesh, const uint8_t point[16], uint8_t *out, size_t room,
 		unsigned *count, uint8_t *own);
-	// Returns the milliseconds to add to this relay's clock to get the mesh's time
-	// (mesh_core_clock).
+	// Returns the milliseconds to add to this relay's clock to get the time that most other
+	// relays have (mesh_core_clock).
 	int64_t (*clock)(void *mesh);
 	// Set by the onion service. `take` handles a circuit message that `relay` has sent through
 	// this trunk. `peer` is true if the configuration names that relay.
 	void *onion;
 	void (*take)(void *onion, const uint8_t relay[16], bool peer,
 		const struct api_trunk_name *trunk, const uint8_t *message, size_t size);
-	// Writes the public keys for boxes (single onion messages) of *day and the next day, for
-	// this relay's record. Returns false if the relay serves no boxes. See onion_core_box_keys.
+	// Writes this relay's two public keys to which clients encrypt boxes (single onion
+	// messages). One key is for the day *day, and one for the next day. The relay publishes
+	// them in its signed description. Returns false if the relay serves no boxes. See
+	// onion_core_box_keys.
 	bool (*box_keys)(void *onion, uint16_t *day, uint8_t keys[64]);
 };
 
-// The functions by which `registration` admits clients of onion circuits when tokens are required.
-// `onion` fills them in, and onion/onion.h describes them. `place` is the address under which this
-// relay sees the client.
+// The functions by which the service `registration` admits guests. A guest calls through an onion
+// circuit without an admission token, because the circuit's first relay has admitted it. The
+// service `onion` fills in the functions, and onion/onion.h describes them. `place` is the address
+// under which this relay sees the client.
 struct service_guests {
 	void *onion; // NULL while the onion service is not open
 	void (*admit)(void *onion, const struct net_endpoint *place);
@@ -102,13 +111,15 @@ struct service_guests {
 // forwards to another. `services` passes them between relay-services and the trunks of `mesh`. Each
 // service fills in its own members.
 struct service_parcels {
-	// Set by the mesh service. `reach` finds the trunk to a relay (mesh_core_reach_parcels).
-	// `middles` draws the keys of possible middle relays (mesh_core_middles).
+	// Set by the mesh service. `reach` finds the trunk (encrypted link) to a relay
+	// (mesh_core_reach_parcels). `middles` picks up to `room` random relays through which a
+	// client may forward a request. It writes their public keys, and returns their number
+	// (mesh_core_middles).
 	void *mesh;
 	unsigned (*reach)(void *mesh, const uint8_t relay[16], struct api_trunk_name *trunk);
 	unsigned (*middles)(void *mesh, uint8_t (*keys)[32], unsigned room);
-	// Set by the service `services`. `take` handles a parcel from another relay
-	// (mesh_output.parcel).
+	// Set by the service `services`. `take` handles a parcel (a forwarded request or its
+	// answer) from another relay. See mesh_output.parcel.
 	void *services;
 	void (*take)(void *services, const struct parcel_sender *from, const uint8_t *message,
 		size_t size);
@@ -121,20 +132,21 @@ struct service_certificate {
 	uint64_t begins_s;  // UNIX time
 };
 
-// The reasons why the relay would not serve a new client. Each reason is a static text for /ready,
-// or NULL if it does not apply.
+// The reasons why the relay would not serve a new client. Each reason is a static text for the
+// answer to GET /ready, or NULL if it does not apply.
 struct service_health {
 	const char *calls;  // set if TURN is broken
 	const char *full;   // set if TURN works, but has no capacity left
-	const char *others; // set if another configured service serves no client
-	// The broken functions, as a bit set of enum site_part. Another machine of the site may
-	// still offer them.
+	const char *others; // set if a configured function other than TURN serves no client
+	// The functions that are broken on this machine, as a bit set of enum site_part. Another
+	// machine of the site may still offer them.
 	unsigned broken;
 	uint16_t front_port; // relay-front's TCP port to probe, or 0
-	bool is_crowded;     // [front] connections are nearly used up
+	bool is_crowded;     // relay-front is near its limit of connections
 	bool doubts_pool;    // requests to a part of the Ceph pool time out
-	bool lacks_front;    // [front] is enabled, and no relay-front serves
-	// True for each listen address that this machine cannot reach, and so cannot probe.
+	bool lacks_front;    // relay-front is enabled in the configuration, but does not serve
+	// True for each listen address that the health probe must skip, because no interface has
+	// the address or a rule blocks it.
 	bool unprobed[CONFIG_LISTEN_MAX];
 };
 
@@ -148,8 +160,8 @@ struct service_rules {
 // Returns true if the rule with the longest prefix that matches the address blocks it.
 bool service_rules_block(const struct service_rules *rules, const struct net_address *address);
 
-// Tells which machine holds the site's home address: the floating address for the native protocol
-// and the mesh.
+// Tells whether this machine holds the site's home address. That floating address moves between the
+// site's machines, and serves the native (non-TURN) protocol and the links to other relays.
 enum service_home {
 	SERVICE_HOME_NONE,    // no home address is configured
 	SERVICE_HOME_UNKNOWN, // the host's addresses have not been read yet
@@ -157,14 +169,16 @@ enum service_home {
 	SERVICE_HOME_ELSEWHERE, // this machine is a standby
 };
 
-// The state that services share. Its address is fixed from open to free, but its members change.
+// The state that all services share. A service may keep the pointer from its `open` to its `free`
+// callback, but the members change meanwhile.
 struct service_context {
 	struct uv_loop_s *loop;      // uv_now(loop) is the clock
 	struct dataplane_link *link; // the link to the dataplane; NULL while services are opened
-	struct tokens *tokens;       // the store of spent tokens; NULL: there is none
+	struct tokens *tokens; // the store of spent admission tokens, or NULL if there is none
 	// The configuration in force. The pointer never changes (config_view.h).
 	const struct config *config;
-	// The dataplane's answer to hello on the latest connection, without its secret.
+	// The dataplane's answer to the hello message that opened the latest connection. The secret
+	// in that answer is left out.
 	struct api_hello_answer hello;
 	// The relay's key. If it is NULL, key_trouble says why, and a reload may still supply the
 	// key. Once set, the key never changes.
@@ -183,17 +197,18 @@ struct service_context {
 	// The certificates in use. Set by the front service.
 	struct service_certificate certificates[CONFIG_CERTIFICATES_MAX];
 	unsigned certificate_count;
-	// The ports that the kernel uses at the relay's addresses. Set by the busy_ports service.
+	// The UDP ports that the host's own sockets or its NAT use at the relay's addresses. TURN
+	// allocations avoid them. Set by the busy_ports service.
 	struct busy_ports busy_ports;
 	enum service_home home; // updated before the `addresses` callbacks run
-	// Why this machine must not hold a site's shared addresses, or NULL if it may hold them.
-	// Set by the metrics service.
+	// A text that says why this machine is unfit to hold the site's shared addresses, or NULL
+	// if it is fit. Set by the metrics service.
 	const char *unfit;
 	// The machines to which new TURN clients are redirected while this machine is full. The
 	// list is empty at other times. Set by the site service.
 	struct config_machines overflow;
-	// Set by the site service. Handles relay-front's probe results, and writes the next probe
-	// plan.
+	// Set by the site service. Takes the results of relay-front's health probes in `in`, and
+	// writes the next targets to probe to `out`.
 	void (*take_findings)(void *site, const struct site_findings *in, struct site_plan *out);
 	// Set by the site service. Writes that service's Prometheus series to `out`.
 	void (*write_site_series)(const void *site, FILE *out);
@@ -201,24 +216,27 @@ struct service_context {
 	// The key that authenticates credits (upload allowances), or NULL. Set by the service
 	// `services`.
 	const uint8_t *services_secret;
-	// The credentials with which relay-front probes the relay; empty until a dataplane has
-	// connected. They derive from its secret, so they survive a control plane restart.
+	// The TURN credentials with which relay-front probes the relay. They are empty until a
+	// dataplane has connected. They derive from the dataplane's secret, so they stay the same
+	// if the control plane restarts.
 	char probe_user[33], probe_password[33];
 
 	// ---- functions and results for node.c, which runs the services ----
 	void *node;
-	// A `prepare` callback sets this if a key's files have the same paths but new contents. It
-	// is the number of that configuration key (lib/config/keys.h), or -1 if there is none.
+	// The number of a setting (lib/config/keys.h) whose files have new contents under the same
+	// paths, such as a renewed certificate. -1 if there is none. A service sets this during a
+	// reload, in its `prepare` callback.
 	int renewed_key;
-	// A `prepare` callback adds non-fatal faults of the new configuration here, with
-	// status_warn.
+	// Warnings about the new configuration that do not stop a reload. A service adds them in
+	// its `prepare` callback, with status_warn.
 	struct warnings *remarks;
 	// A service calls this when the result of its `ready` callback has become true.
 	void (*is_ready)(void *node);
 	// Reports that the host's addresses have changed.
 	void (*has_addresses)(void *node, const struct net_address *addresses, size_t count);
-	// Changes config->address.external[index]. Returns false if the caller has to try again
-	// later.
+	// Sets the public (NAT) address of the listen address `index` in the running configuration.
+	// Returns false if a reload is running, or if the dataplane cannot be told now. The caller
+	// then tries again later.
 	bool (*set_external)(void *node, unsigned index, const struct net_address *address);
 	// Runs an admin request inside the process, as if relayctl had sent it. `take` gets the
 	// answer (admin_server_ask).
@@ -227,18 +245,18 @@ struct service_context {
 		void *context);
 	// Calls the `health` callback of each service.
 	void (*ask_health)(const void *node, struct service_health *health);
-	// Returns true if the dataplane was started with the same values in this section of the
-	// configuration as the control plane has.
+	// Returns true if the running dataplane and the control plane have the same values in this
+	// section of the configuration. The dataplane's values are those that it read at its start.
 	bool (*started_alike)(const void *node, const char *section);
 };
 
 // A relayctl command (a verb). `run` must cause exactly one admin_reply_end (admin/admin.h), at
 // once or later.
 struct service_verb {
-	// The enum admin_type of a request that has its own layout in admin/messages.h. It is 0 for
-	// a command of the form `relayctl service NAME VERB [ARGUMENT]`, which is answered with
-	// lines or a table. Such a reply must not end with -ENOENT, which tells relayctl that there
-	// is no such verb.
+	// The request's type (enum admin_type), if admin/messages.h defines a message for it. The
+	// type is 0 for a generic command, `relayctl service NAME VERB [ARGUMENT]`, which is
+	// answered with lines or a table. The reply to a generic command must not end with -ENOENT,
+	// because relayctl takes that for an unknown verb.
 	uint32_t type;
 	const char *name; // if type is 0: the word VERB on the command line
 	// If type is 0: the help text. With NULL, `relayctl service` does not list the verb.
@@ -253,7 +271,8 @@ struct service_verb {
 struct service {
 	const char *name; // one word; names the service in relayctl, and prefixes its counters
 	const char *what; // describes the service in the message "cannot open WHAT"
-	// True if `open` maps a file that exceeds the limit on locked memory.
+	// True if `open` maps a file that is too large to lock into RAM. node.c then does not lock
+	// the memory that `open` maps.
 	bool maps_file;
 
 	// ---- start, stop and periodic work ----
@@ -269,9 +288,9 @@ struct service {
 	uint64_t (*tick)(void *self);
 
 	// ---- the dataplane ----
-	// Reports that a dataplane has answered hello. `restarted` is true if it is a different
-	// dataplane process than before. If the link refuses a request here, call
-	// dataplane_link_restart.
+	// Reports that the connection to a dataplane is established. `restarted` is true if it is a
+	// different dataplane process than before. If the service cannot queue a request in this
+	// callback, it must call dataplane_link_restart.
 	void (*connected)(void *self, const struct api_hello_answer *hello, bool restarted);
 	void (*disconnected)(void *self);
 	// Returns true once the service and the dataplane have exchanged all state needed to serve.
@@ -282,7 +301,8 @@ struct service {
 	// that several services use are listed in admin/dataplane_service.c.
 	const struct dataplane_event *events;
 	const struct dataplane_layout *answers;
-	// Reports that the link accepts bulk requests again (dataplane_link_request_bulk).
+	// Reports that the queue to the dataplane has space again, so the service may continue its
+	// bulk requests (dataplane_link_request_bulk).
 	void (*room)(void *self);
 	void (*drain)(void *self, bool on);
 
@@ -303,13 +323,15 @@ struct service {
 	void (*counters)(const void *self, struct admin_reply *reply);
 	// Fills the service's part of `relayctl status`. gauges is NULL without a dataplane.
 	void (*status)(const void *self, const struct api_gauges *gauges, struct admin_status *out);
-	// Adds status lines with admin_reply_line, if the service has no part in admin_status.
+	// Adds lines to `relayctl status` with admin_reply_line. It is for a service that has no
+	// members in struct admin_status.
 	void (*lines)(const void *self, struct admin_reply *reply);
-	// Refreshes the facts on which `warn` relies, if they are older than age_ms. If a fact
-	// needs a request, its answer is available only to a later call of `warn`.
+	// Repeats the checks whose results the callback `warn` reports, if those results are more
+	// than age_ms old. If a check has to wait for an answer, only a later call of `warn` sees
+	// its result.
 	void (*look)(void *self, uint64_t age_ms);
-	// Runs before each status report. The dataplane answers requests made here before warn is
-	// called.
+	// Runs before each `relayctl status` report. If the service sends requests to the dataplane
+	// here, their answers arrive before the callback `warn` runs.
 	void (*before_status)(void *self);
 	// Calls status_warn (admin/warnings.h) for each current warning.
 	void (*warn)(const void *self, struct warnings *warnings);

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Dispatches a relayctl request to the service that answers it. The event loop's thread.
+// Dispatches a request of relayctl, the operator's command, to the service (control plane module)
+// that answers it. Only the event loop's thread calls this function.
 #pragma once
 
 #include "controlplane/service.h"
 
-// Finds the service that has the request's verb (relayctl command), and runs the verb. Exactly one
-// admin_reply_end follows, at once or later. Its result is -EOPNOTSUPP for an unknown verb.
+// Searches the `count` services in `places` for the request's verb (relayctl command), and runs the
+// verb. The reply is ended by exactly one admin_reply_end, at once or later. For an unknown verb,
+// the reply ends with -EOPNOTSUPP.
 void service_verbs_run(const struct service_place *places, size_t count,
 	const struct admin_request *request, struct admin_reply *reply);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Answers relayctl's queries about the whole relay: status, warnings, versions, counters, ports,
-// workers. The answers combine the reports of all services and of the dataplane. No answer contains
-// client data. The event loop's thread.
+// workers. The answers combine the reports of all services (control plane modules) and of the
+// dataplane. No answer contains client data. Only the event loop's thread runs this code.
 #pragma once
 
 #include "controlplane/service.h"
@@ -13,10 +13,10 @@ struct status_desk {
 	uint64_t started_ms;
 };
 
-// The service whose verbs (relayctl commands) answer these queries. Its callbacks get a struct
-// status_desk as `self`, which the caller owns.
+// The table of callbacks that answers these queries. The caller owns a struct status_desk, and
+// passes it to each callback as `self`.
 extern const struct service status_service;
 
-// Collects the warnings of all services. First, each service refreshes its facts if they are older
-// than age_ms.
+// Collects the warnings of all services into *warnings. A service first repeats its checks if their
+// results are more than age_ms old.
 void status_gather(const struct status_desk *desk, uint64_t age_ms, struct warnings *warnings);

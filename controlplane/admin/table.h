@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// How a service describes its answer, so that relayctl can print it without knowing the service.
+// Functions by which a service (control plane module) describes its answer to a relayctl command.
+// relayctl can then print the answer without knowing the service.
 //
 // An answer is one or more tables, and a table is a sequence of fields. Each value has a key for
 // the JSON output and a label for the text output. If the key is NULL, the value appears only in
@@ -16,7 +17,8 @@
 //	NAME    SENT
 //	ada   1.2 kB
 //
-// Keys are an interface: scripts read them. No field may name a client. One thread.
+// Keep the keys stable, because scripts read them. No field may identify a client. These functions
+// are not thread-safe.
 #pragma once
 
 #include "controlplane/admin/messages.h"
@@ -34,7 +36,8 @@ struct admin_field {
 	uint64_t number;
 };
 
-// Receives the fields of one answer through `put`. A service gets it from admin_reply_table.
+// The destination of one answer: the functions below pass each field to `put`. A service gets this
+// struct from admin_reply_table.
 struct admin_table {
 	void (*put)(struct admin_table *table, const struct admin_field *field);
 };
@@ -48,8 +51,8 @@ static inline void admin_table_put(struct admin_table *table, enum admin_field_k
 
 // ---- tables ----
 // The next three functions begin a table. `key` names it in JSON; with NULL, the table is the whole
-// JSON answer. `title` is the line above the table in the text output. If no value has a label, the
-// text output is the line `empty` instead of title and table. Each string may be NULL.
+// JSON answer. `title` is the line above the table in the text output. If the table gets no value
+// with a label, the text output shows only the string `empty`. Each string may be NULL.
 
 // Begins a table with a line for each value. In JSON it is an object.
 static inline void admin_table_record(

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Warnings name faults that keep the relay from serving clients, or soon may. node_warnings.c
-// collects them anew each time, and `relayctl status` shows them. The log gets one line when a
-// warning appears, and one when it is gone. No warning names a client or a peer. The event loop's
-// thread.
+// A warning names a fault that keeps the relay from serving clients, now or soon. node_warnings.c
+// rebuilds the list of warnings for each check, and `relayctl status` shows the list. The log gets
+// one line when a warning appears, and one when it is gone. No warning names a client or a peer.
+// Only the event loop's thread calls these functions.
 #pragma once
 
 #include "controlplane/admin/messages.h"
@@ -31,15 +31,16 @@ void warnings_clear(struct warnings *warnings);
 
 // Tracks which warnings have been logged.
 struct warnings_log {
-	struct warnings told; // logged, and not yet reported as gone
+	struct warnings told; // warnings that were logged, and not yet reported as gone
 	struct warnings last; // the warnings at the last update
 	bool begun;
 };
 
-// Compares the current warnings `now` with the logged warnings, and takes ownership of `now`. Calls
-// `tell` for a new warning that two updates in a row contain, or that the very first update
-// contains. Calls `tell` with `gone` set for a logged warning that two updates in a row lack. So
-// brief changes are not logged. Warnings that differ only in a count are treated as equal.
+// Decides which warnings to log, and calls `tell` for each. `now` holds the current warnings, and
+// this function takes ownership of it. A new warning is logged once two updates in a row contain
+// it, so brief faults are not logged. The very first update logs its warnings at once. If two
+// updates in a row lack a logged warning, `tell` gets that warning with `gone` set. Warnings that
+// differ only in a count are treated as equal.
 void warnings_log_update(struct warnings_log *log, struct warnings *now,
 	void (*tell)(void *context, const struct admin_warning *warning, bool gone), void *context);
 void warnings_log_clear(struct warnings_log *log);

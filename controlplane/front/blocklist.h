@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The rules that block or allow source addresses (the guard's rules), as relay-front and
-// relay-services hold them. Each process has one list. It stays in force while the control plane is
-// down. Any thread may call these functions.
+// A process's copy of the rules that block or allow source addresses. relay-front and
+// relay-services each get such a copy from the control plane. The copy stays in force while the
+// control plane is down. Any thread may call these functions.
 #pragma once
 
 #include "controlplane/front/blocklist_messages.h"
 #include "lib/net/address.h"
 
-// Replaces the rules by those in fd, the memfd of a DESK_RULES message. Closes fd. Returns false on
-// failure, which leaves the old rules in force.
+// Replaces the rules by those in `fd`, the memfd that the control plane has sent with a DESK_RULES
+// message. Closes fd. Returns false on failure, which leaves the old rules in force.
 bool blocklist_load(int fd);
 // Returns a version number, which changes whenever the rules change.
 unsigned blocklist_version(void);

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Messages on <run>/front.sock (SOCK_SEQPACKET), between relay-controlplane and relay-front. Only
+// Messages on <run>/front.sock (SOCK_SEQPACKET), between relay-controlplane and relay-front.
+// relay-front ("the front") is the daemon that accepts clients' TCP and TLS connections. Only
 // relay-front's user may connect. The control plane sends one struct front_settings when the front
 // connects and after each change. One message for each certificate follows. The front sends a
 // struct front_report every second. struct front_replace goes both ways. Everything is little
@@ -37,12 +38,13 @@ struct front_settings {
 	uint16_t port_count;
 	uint16_t more_threads; // threads in addition to the main thread
 	uint16_t ports[FRONT_PORTS_MAX];
-	uint16_t linger; // seconds for which a replaced front keeps serving
+	uint16_t linger; // after an upgrade, the old front serves for up to so many seconds
 	struct net_address listen[FRONT_LISTEN_MAX];
-	// The second part begins here. Release 0.2 does not know these members.
+	// Release 0.2 does not know the members from here on (the message's second part).
 	uint32_t tls13_only;
 	uint16_t extra_count, proxy_count;
-	// Further endpoints to listen on, from [front] listen.
+	// Addresses with ports to listen on, besides `listen` and `ports`. They come from the
+	// setting [front] listen.
 	struct net_endpoint extra[FRONT_EXTRA_MAX];
 	struct net_prefix proxies[FRONT_PROXIES_MAX];
 };
@@ -58,7 +60,8 @@ struct front_certificate {
 static_assert(sizeof(struct front_certificate) == 8, "crosses a process boundary");
 
 // The message by which a new relay-front asks to replace the running one. It carries a descriptor.
-// The control plane forwards both to the running relay-front (handover.c).
+// The control plane forwards the message and the descriptor to the running relay-front
+// (handover.c).
 struct front_replace {
 	uint32_t version;
 	uint32_t reserved;
@@ -86,22 +89,26 @@ struct front_report {
 	uint32_t version;
 	uint32_t connections;
 	int32_t port_errors[FRONT_PORTS_MAX]; // errno of each port that is not served, else 0
-	uint32_t threads;          // number of threads; an older front sends 0, and has one
-	int32_t rings_error;       // errno: why the dataplane's rings cannot be used
-	int32_t certificate_error; // errno: the certificates cannot be used
+	uint32_t threads; // number of threads; an older, single-threaded front sends 0
+	// The errno if the front cannot use its shared-memory rings to the dataplane, else 0.
+	int32_t rings_error;
+	int32_t certificate_error; // errno if the certificates cannot be used, else 0
 	uint64_t counters[FRONT_COUNTERS_ROOM];
-	// Feature bits for the messages that this front accepts: DESK_HELLO_PACES and
-	// DESK_HELLO_RULES. Up to release 0.3, this member was an unused counter.
+	// Feature bits for the optional messages that this front accepts: DESK_HELLO_PACES
+	// (bandwidth limits) and DESK_HELLO_RULES (blocked sources). Up to release 0.3, this member
+	// was an unused counter.
 	uint64_t takes;
-	// The second part begins here. Release 0.2 does not know this member.
+	// For each endpoint in front_settings.extra: an errno if it is not served, else 0. Release
+	// 0.2 does not know this member (the message's second part).
 	int32_t extra_errors[FRONT_EXTRA_MAX];
 };
 enum { FRONT_REPORT_FIRST = offsetof(struct front_report, extra_errors) };
 static_assert(FRONT_REPORT_FIRST == 288 && sizeof(struct front_report) == 304,
 	"crosses a process boundary");
 
-// Returns how many bytes of a message to send. That is `first`, the size of its first part, if all
-// later bytes are zero. Otherwise it is `whole`, the size of the struct.
+// Returns how many bytes of a message to send, so that an older release can read it. `whole` is the
+// struct's size, and `first` is the size that release 0.2 knows. The result is `first` if all later
+// bytes are zero, else `whole`.
 static inline size_t front_message_length(const void *message, size_t first, size_t whole)
 {
 	return sodium_is_zero((const uint8_t *)message + first, whole - first) ? first : whole;

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Messages on <run>/metrics.sock (SOCK_SEQPACKET), from relay-controlplane to relay-front.
-// Only relay-front's user may connect. Each message replaces the previous message. The control
-// plane sends a message on connect, every ten seconds, and after an urgent change. Little endian. A
-// message may carry a memfd with further series (SCM_RIGHTS).
+// relay-front serves the metrics to Prometheus, and probes relays with test traffic. Only
+// relay-front's user may connect. Each message replaces the previous message. The control plane
+// sends a message on connect, every ten seconds, and after an urgent change. Little endian. A
+// message may carry a memfd with further Prometheus series (SCM_RIGHTS).
 #pragma once
 
 #include "lib/net/address.h"
@@ -31,11 +32,12 @@ enum metrics_calls {
 // The services that the relay offers to clients. A control plane of release 0.2 sends zeros.
 struct metrics_offer {
 	uint16_t udp_port;
-	uint8_t calls;       // enum metrics_calls
-	uint8_t hairpin;     // 1: [peers] lets two clients of this relay reach each other
-	uint8_t front;       // the value of [front] enabled
+	uint8_t calls;   // enum metrics_calls
+	uint8_t hairpin; // 1 if two clients of this relay may reach each other (section [peers])
+	uint8_t front;   // the value of [front] enabled
 	uint8_t no_services; // 1 if [services] is off; releases before 0.4 always send 0
-	uint8_t site;        // 1 asks relay-front for its probe results (site_probe_messages.h)
+	// 1 if relay-front must report the results of its health probes (site_probe_messages.h).
+	uint8_t site;
 	uint8_t reserved;
 };
 
@@ -48,14 +50,14 @@ struct metrics_relay {
 // NUL-terminated.
 struct metrics_message {
 	uint32_t version;
-	uint32_t log;              // the log level of [node] log
+	uint32_t log;              // the log level, from the setting [node] log
 	struct net_endpoint serve; // where to serve metrics; NET_UNSPECIFIED: nowhere
 	struct net_endpoint self;  // where to probe this relay; NET_UNSPECIFIED: do not probe
 	// The probe's TURN credentials. If they are empty, the probe sends STUN Binding requests.
 	char user[40], password[40];
 	struct metrics_relay relays[METRICS_RELAYS_MAX];
 	uint32_t relay_count;
-	uint32_t length;                    // bytes of text
+	uint32_t length;                    // length of `text` in bytes
 	char trouble[METRICS_TROUBLE_SIZE]; // why the relay is not ready; empty if it is ready
 	struct metrics_offer offer;
 	char text[]; // series for Prometheus

@@ -22,15 +22,16 @@ extern const char page_unavailable[];
 size_t page_head_size(void);
 // Returns true if the byte can begin a GET or HEAD request.
 bool page_is_request_start(uint8_t first);
-// Returns true if the beginning of a request names a path of relay-services.
+// Returns true if the path of an HTTP request begins with /v1/, so that relay-services must answer
+// it. The request may be incomplete.
 bool page_is_for_services(const uint8_t *request, size_t length);
-// Returns true if a request's Origin header names a page on this machine.
+// Returns true if a request's Origin header names localhost, 127.0.0.1 or [::1].
 bool page_has_local_origin(const uint8_t *head, size_t length);
 // Sets the answer to GET /health, which the page's script reads. Pass tcp_port 0 if no TCP port is
 // open.
 void page_publish(const struct metrics_offer *offer, uint16_t tcp_port);
-// Sets the answer to GET /site, from which the site's other machines read this machine's health. A
-// zeroed `standing` disables that path.
+// Sets the answer to GET /site, which reports this machine's health to the other machines of its
+// site. A site is several machines that act as one relay. A zeroed `standing` turns GET /site off.
 void page_publish_standing(struct site_standing standing);
 // Returns the complete HTTP response to a request, and sets *size. The response is valid until this
 // thread's next call. Returns NULL if the request is still incomplete.

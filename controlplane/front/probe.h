@@ -4,8 +4,8 @@
 // in a call between two clients. The probe does no I/O: the caller passes in datagrams and the
 // time, and sends the probe's datagrams. One thread.
 //
-// Without a user name, or while a limit refuses their allocations, the probe sends Binding requests
-// instead.
+// The probe sends STUN Binding requests instead if it has no TURN user name, or while the relay
+// refuses allocations because of a limit.
 #pragma once
 
 #include "lib/net/address.h"
@@ -19,7 +19,7 @@
 enum {
 	PROBE_CLIENTS = 2,
 	PROBE_TICK_US = 100000,
-	PROBE_PATIENCE = 20, // ticks until a datagram counts as lost
+	PROBE_PATIENCE = 20, // ticks (of 100 ms) after which a datagram counts as lost
 	PROBE_BUCKETS = 7,
 	PROBE_SLOTS = 3, // number of ten-second windows over which recent loss is counted
 	PROBE_SLOT_TICKS = 100,
@@ -39,11 +39,15 @@ struct probe_client {
 	struct net_endpoint relayed; // its relayed address; the port is 0 without an allocation
 	uint16_t asked;              // STUN method of the pending request, or 0
 	uint8_t transaction[STUN_TRANSACTION_LENGTH];
-	uint64_t asked_us, wait_us;          // no request is sent before wait_us
-	uint64_t refreshed_us, permitted_us; // permitted_us is 0 until the client has a permission
-	// A limit of the relay has refused this client, which has no TURN permission yet.
+	// When the last request was sent, and the earliest time for the next request.
+	uint64_t asked_us, wait_us;
+	// When the allocation and the TURN permission were last renewed; permitted_us is 0 until
+	// the client has a permission.
+	uint64_t refreshed_us, permitted_us;
+	// True if the relay has refused an allocation with 486 or 508 (quota or capacity). It
+	// becomes false when the client gets a TURN permission.
 	bool limited;
-	bool challenged; // realm, nonce and key are known
+	bool challenged; // the relay has sent its challenge, so `realm`, `nonce` and `key` are set
 	char realm[129], nonce[129];
 	struct stun_key key;
 };
@@ -84,7 +88,8 @@ void probe_take(struct probe *probe, unsigned client, const uint8_t *datagram, s
 	uint64_t now_us);
 // Returns the loss of the last 20 to 30 s in thousandths, or -1 if nothing was sent yet.
 int probe_loss(const struct probe *probe);
-// Returns true if, since the last call, a datagram has passed the relay and the relay has granted a
-// request. Also makes the first client refresh its allocation, so that the next result tests the
-// control plane, too.
+// Returns true if the relay has worked since the last call. For that, a probe datagram must have
+// arrived, and the first client must have refreshed its allocation. With Binding requests, an
+// answer is enough. Also triggers a new refresh, so that the next result tests the control plane
+// again.
 bool probe_round(struct probe *probe);

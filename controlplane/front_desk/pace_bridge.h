@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Charges the output of relay-services or relay-front to the dataplane's bandwidth limit, and tells
-// that program its remaining allowance (front/pacer_messages.h). The event loop's thread.
+// Counts the bytes that relay-services or relay-front has sent against the dataplane's bandwidth
+// limit. Then tells that program how many more bytes it may send (front/pacer_messages.h). Only the
+// event loop's thread calls these functions.
 #pragma once
 
 #include "controlplane/service.h"
@@ -11,13 +12,15 @@
 struct pace_bridge {
 	const struct service_context *context; // NULL if no connected program supports pacing
 	int fd;
-	// The last report that was passed to the dataplane. Its type is 0 before the first report.
+	// The program's last report of sent bytes that was passed to the dataplane. charged.type is
+	// 0 before the first report.
 	struct desk_sent charged;
 	bool is_asking;
 };
 
-// Sends the configured rate, if the program supports pacing. Returns false if the socket fails.
+// Sends the configured bandwidth limit to the connected program, if that program supports pacing.
+// Returns false if the socket fails.
 bool pace_bridge_announce(const struct pace_bridge *bridge);
 // Charges the bytes of a program's report to the dataplane's bandwidth limit. When the dataplane
-// has answered, sends the program its new allowance.
+// has answered, sends the program the number of bytes that it may send.
 void pace_bridge_forward_report(struct pace_bridge *bridge, const struct desk_sent *sent);

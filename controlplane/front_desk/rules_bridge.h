@@ -6,6 +6,6 @@
 #include "controlplane/front/blocklist_messages.h"
 #include "controlplane/service.h"
 
-// Sends the rules over the socket `to`, unless *sent already equals their version. Updates *sent
-// only after a success, so that the next call tries again.
+// Sends the rules over the socket `to` if they have changed. *sent holds the version of the rules
+// that were sent last. A failure leaves *sent unchanged, so that the next call tries again.
 void rules_bridge_send(const struct service_rules *rules, int to, uint64_t *sent);

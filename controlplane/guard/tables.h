@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Builds the tables of `relayctl guard`: what was dropped and why, the limits, and the rules.
 // relayctl includes this file, too, to format the structs that an older control plane sends
-// (relayctl/ask_older.c). So this code trusts no member of a struct.
+// (relayctl/ask_older.c). These structs come from another process, so the code must accept any
+// value in them.
 #pragma once
 
 #include "controlplane/admin/table.h"
@@ -52,8 +53,8 @@ static inline bool guard_counter_is(const struct api_counter *counter, const cha
 	return name && strncmp(counter->name, name, sizeof(counter->name)) == 0;
 }
 
-// Adds a counter of `relayctl stats` to the total of its drop reason. Ignores a counter that
-// belongs to no reason.
+// Adds the value of one dataplane counter to the total of its drop reason in *facts. Ignores a
+// counter that guard_reasons does not list.
 static inline void guard_facts_count(struct guard_facts *facts, const struct api_counter *counter)
 {
 	if (counter->kind != API_COUNTER_DROP && counter->kind != API_COUNTER_EVENT)

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The relay's X25519 key, <state>/node.key: 32 random bytes, mode 0600, made at the first start.
-// Clients and other relays may pin its public key, so the file outlives all other state of the
-// node. If the key is lost, the operator only has to give them the new public key. The control
-// plane reads the key before it enters the sandbox, and wipes it at exit.
+// Clients and other relays may pin its public key, so the file is kept longer than all other state
+// of the relay. If the key is lost, the operator only has to give those clients and relays the new
+// public key. The control plane reads the key before it enters the sandbox, and wipes it at exit.
 #pragma once
 
 #include <stdbool.h>
@@ -22,8 +22,9 @@ struct node_key {
 // remedy to `trouble`. -EPERM: another user owns the file. -EACCES: other users have access.
 // -EINVAL: it is not a regular file of 32 bytes. Other errors come from system calls.
 int node_key_open(const char *state, struct node_key *key, char trouble[static NODE_KEY_TEXT_SIZE]);
-// Copies the key into `pair` for handshakes of trunks and circuits, and returns `pair`. Returns
-// NULL if key is NULL, or if this CPU cannot run these handshakes. The caller wipes `pair`.
+// Copies the key into `pair`, and returns `pair`. It serves the Noise handshakes of trunks (links
+// between relays) and of onion circuits. Returns NULL if `key` is NULL, or if this CPU cannot run
+// these handshakes. The caller wipes `pair`.
 const struct noise_key_pair *node_key_for_trunks(
 	const struct node_key *key, struct noise_key_pair *pair);
 // Tells if <state>/node.key exists, usable or not.

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Tables in which a service describes its messages from the dataplane: the events that it handles,
-// and the answers to its requests. The link to the dataplane has no built-in knowledge of these
-// messages. It checks each message against its table row, so a service never reads a message of the
-// wrong size. Only the event loop's thread uses them.
+// Tables in which a service (control plane module) describes its messages from the dataplane: the
+// events that it handles, and the answers to its requests. The link to the dataplane has no
+// built-in knowledge of these messages. It checks each message against its table row, so a service
+// never reads a message of the wrong size. Only the event loop's thread uses the tables.
 #pragma once
 
 #include <stdbool.h>

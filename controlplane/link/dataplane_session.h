@@ -15,15 +15,18 @@
 
 enum {
 	DATAPLANE_REQUESTS_MAX = 8192, // requests in flight; a power of two
-	// Lower limit of requests in flight for bulk senders, such as the routing mirror.
+	// The most requests in flight at which the session still accepts bulk requests, such as
+	// those that copy the kernel's routes. The rest is reserved for other requests.
 	DATAPLANE_REQUESTS_BULK = 4096,
 	DATAPLANE_BATCHES_MAX = 32, // datagrams waiting to be sent
-	DATAPLANE_BATCHES_BULK = 8, // bulk senders wait while more datagrams than this are queued
+	// Bulk requests are refused while this many datagrams wait to be sent.
+	DATAPLANE_BATCHES_BULK = 8,
 	DATAPLANE_ANSWER_TIMEOUT_MS = 10000,
 	DATAPLANE_AHEAD = 8,
 };
 
-// An answer, or one item of a stream of answers.
+// The dataplane's answer to a request. Some requests get a stream of answers, with one item in
+// each.
 struct dataplane_answer {
 	uint32_t id;
 	uint32_t type;
@@ -31,8 +34,8 @@ struct dataplane_answer {
 	bool last;              // true if this is the last answer to the request
 	const uint8_t *payload; // borrowed, 8-byte aligned
 	uint32_t size;          // bytes of payload; 0 in the last answer of a stream
-	// In a stream, the payload of the answer that comes DATAPLANE_AHEAD answers later, so that
-	// the callback can prefetch. It is not aligned. NULL if it is not known.
+	// A hint for prefetching: the payload of the item that comes DATAPLANE_AHEAD items later in
+	// the stream. The pointer is not aligned, and is NULL if that item is not known yet.
 	const uint8_t *ahead;
 };
 
@@ -41,7 +44,7 @@ typedef void (*dataplane_callback)(void *context, const struct dataplane_answer 
 // Callbacks of dataplane_session_receive. Payloads are borrowed for the call.
 struct dataplane_events {
 	void *context;
-	// Reports that the dataplane has accepted our hello.
+	// Reports that the dataplane has accepted the hello, the first message of a connection.
 	void (*connected)(void *context, const struct api_hello_answer *hello);
 	// Reports a failed hello. -EBUSY: an earlier control plane is still connected.
 	// -EPROTONOSUPPORT: the dataplane rejects our version. -EPROTO: we reject its version.
@@ -70,22 +73,24 @@ bool dataplane_session_ready(const struct dataplane_session *session);
 // Returns the negotiated API version, or 0 if the session is not ready.
 uint32_t dataplane_session_version(const struct dataplane_session *session);
 
-// Handles a received datagram, and wipes it. Returns 0, -ECONNREFUSED after events.refused, or
-// -EBADMSG for bad framing, an unexpected answer, a wrong payload size or an unknown event. After
-// -EBADMSG, the caller must end the connection.
+// Handles a received datagram, and wipes it. Returns 0 or a negative errno. -ECONNREFUSED: the
+// hello has failed, and the callback `refused` has run. -EBADMSG: bad framing, an unexpected
+// answer, a wrong payload size or an unknown event. After -EBADMSG, the caller must end the
+// connection.
 int dataplane_session_receive(
 	struct dataplane_session *session, uint8_t *datagram, size_t size, uint64_t now_ms);
 
 // Queues a request, and returns its id. `callback` gets the answers; NULL discards them. Returns 0
-// if there is no connection, the queue is full, or the API version lacks the type (api_type_since).
-// With `bulk` set, a lower queue limit applies, which leaves space for other requests.
+// if there is no connection, the queue is full, or the dataplane's API version does not know the
+// request type. With `bulk` set, a lower queue limit applies, which leaves space for other
+// requests.
 uint32_t dataplane_session_request(struct dataplane_session *session, enum api_type type,
 	const void *payload, uint32_t size, bool bulk, dataplane_callback callback, void *context);
-// Queues part1 and part2 as one message that gets no answer (API_PACKET_SEND). Returns false if the
-// message was dropped.
+// Queues one message that gets no answer, such as API_PACKET_SEND. Its payload is part1 followed by
+// part2. Returns false if the message was dropped.
 bool dataplane_session_send(struct dataplane_session *session, enum api_type type,
 	const void *part1, uint32_t size1, const void *part2, uint32_t size2);
-// Returns true if a bulk request would be accepted now.
+// Returns true if dataplane_session_request would now accept a request with `bulk` set.
 bool dataplane_session_has_room(const struct dataplane_session *session);
 
 // Returns the next datagram to send, with *size 0 if there is none. Returns the same datagram until
@@ -95,7 +100,8 @@ void dataplane_session_sent(struct dataplane_session *session);
 
 // Advances the session's clock. Call it about once a second. Returns true on a timeout, and the
 // caller must then end the connection. A timeout means that a request has waited
-// DATAPLANE_ANSWER_TIMEOUT_MS, and no part of an allocation snapshot has arrived meanwhile.
+// DATAPLANE_ANSWER_TIMEOUT_MS. There is no timeout while the dataplane is sending its list of live
+// allocations (the snapshot), which delays other answers.
 bool dataplane_session_tick(struct dataplane_session *session, uint64_t now_ms);
 
 // Reports that this process was paused for `ms`. That time does not count towards the timeout.

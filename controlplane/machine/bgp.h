@@ -6,5 +6,5 @@
 
 // Returns 1 if a TCP connection with port 179 (BGP) is established, 0 if none is, or a negative
 // errno. `last` caches the connection that was found, because a search walks all TCP sockets. Zero
-// it before the first call.
+// *last before the first call.
 int bgp_is_connected(struct inet_diag_msg *last);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Reads and checks the files that [front] certificate names. The control plane reads them for
-// relay-front, which opens no file. `relayctl config check` uses the same code, so both report the
-// same faults.
+// Reads and checks the files that the setting [front] certificate names. The control plane reads
+// them for relay-front, the daemon that serves TLS, because that daemon opens no file. `relayctl
+// config check` uses the same code, so both report the same faults.
 #pragma once
 
 #include "controlplane/service.h"
@@ -20,18 +20,19 @@ enum {
 struct certificate {
 	char *chain, *key;
 	size_t chain_length, key_length;
-	// Index among the lines of [front] certificate, or CERTIFICATE_OWN if the relay generated
-	// it.
+	// The index of the configuration line ([front] certificate) that names this certificate. It
+	// is CERTIFICATE_OWN if the relay has generated the certificate.
 	unsigned line;
 	struct config_certificate paths;
-	// A host name that an earlier certificate covered and this one does not, or "".
+	// A host name that this certificate lacks, although the certificate that it replaced had
+	// it. Empty if there is no such name.
 	char lost_name[CERTIFICATE_NAME_SIZE];
-	// certificates_review fills in the members from here on. The validity times in `facts` hold
-	// for the chain as a whole.
+	// certificates_review fills in the members from here on. `facts` has the period in which
+	// all certificates of the chain are valid.
 	struct service_certificate facts;
 	bool issuer_ends_first; // an intermediate expires before the server's certificate
-	// A bit for each reason for which clients refuse the certificate, apart from its validity
-	// times.
+	// The reasons why clients would refuse the certificate, one bit for each. Being expired or
+	// not yet valid sets no bit.
 	unsigned faults;
 };
 
@@ -39,11 +40,12 @@ struct certificates {
 	struct certificate list[CONFIG_CERTIFICATES_MAX];
 	unsigned count;
 	// For each line of [front] certificate, a text that says why its files are unusable. The
-	// text is empty if the certificate is usable, and so is in `list`.
+	// text is empty for a usable certificate, which is then in `list`.
 	char troubles[CONFIG_CERTIFICATES_MAX][CERTIFICATES_TEXT_SIZE];
 };
 
-// Returns true if the systemd unit of relay-controlplane hides the file from it (ProtectHome).
+// Returns true if relay-controlplane cannot see this path, because its systemd unit sets
+// ProtectHome.
 bool certificate_file_is_hidden(const char *file);
 // Reads and checks a certificate from the files at the paths `chain` and `key`. Returns 0, or a
 // negative errno with the fault and its remedy in `trouble`. `trouble` is NULL or has
@@ -55,9 +57,9 @@ int certificate_load(const char *chain, const char *key, struct certificate *out
 // certificate_read.
 int certificate_check(
 	const char *chain, const char *key, struct certificate *loaded, char *trouble);
-// Reads the certificates that [front] names, and runs certificates_review on them. *out always gets
-// the usable certificates. Returns 0, or the negative errno of the first unusable certificate, with
-// its fault in `trouble`.
+// Reads all configured certificates, and runs certificates_review on them. *out gets the usable
+// certificates, even after an error. Returns 0, or the negative errno of the first unusable
+// certificate, with its fault in `trouble`.
 int certificates_read(const struct config *config, struct certificates *out,
 	char trouble[static CERTIFICATES_TEXT_SIZE]);
 // These two functions return true if a and b have the same chains and keys, in the same order.
@@ -75,8 +77,9 @@ void certificates_clear(struct certificates *certificates);
 // Fills in the name, validity times and faults of each certificate. For that, it reads the
 // machine's trusted CAs, or those in the file $SSL_CERT_FILE.
 void certificates_review(struct certificate *list, unsigned count);
-// Checks that the certificate `next` covers each host name of its predecessor `old`, including
-// old->lost_name. Stores a name that is not covered in next->lost_name.
+// Detects a renewed certificate that has lost a host name. If `next` lacks a name of its
+// predecessor `old`, stores that name in next->lost_name. A name that `old` had already lost
+// (old->lost_name) is checked, too.
 void certificate_compare_names(const struct certificate *old, struct certificate *next);
 // Adds a warning for each reason for which clients refuse a configured certificate, or soon will.
 // now_s is the UNIX time.

@@ -8,7 +8,8 @@
 #include "controlplane/admin/warnings.h"
 #include "lib/config/footprint.h"
 
-// Computes how much [dataplane] memory a configuration needs with this machine's interfaces.
+// Computes how much memory the dataplane needs (the setting [dataplane] memory) for a configuration
+// with this machine's interfaces.
 struct footprint machine_footprint(const struct machine *machine, const struct config *config);
 
 // Runs the checks that apply both before the start and to a running relay.
@@ -16,7 +17,8 @@ void machine_check(
 	const struct machine *machine, const struct config *config, struct warnings *warnings);
 
 // Runs the checks that apply only before the relay starts. They cover memory, hugepages, CPUs,
-// missing or down interfaces, listen addresses and the firewall. For a port of type socket, they
-// also cover the UDP listen ports. A running relay holds or watches these resources itself.
+// missing or down interfaces, listen addresses and the firewall. If the dataplane uses ordinary UDP
+// sockets, they also check that the listen ports are free. A running relay skips these checks,
+// because it holds or monitors those resources itself.
 void machine_check_start(
 	const struct machine *machine, const struct config *config, struct warnings *warnings);

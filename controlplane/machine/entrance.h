@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Manages the interface that holds a site's entrances: the addresses that all machines of the site
-// announce. The interface is one end of a veth pair, so it has a carrier while the other end is up.
-// A routing daemon announces its addresses while it has a carrier. Each function asks the kernel by
-// netlink and waits for the answer. Changes need CAP_NET_ADMIN.
+// Manages the interface that holds the anycast addresses (entrances) of a site. A site is several
+// machines that act as one relay. The interface is one end of a veth pair, so it has a carrier
+// while the other end is up. A routing daemon announces the addresses only while the interface has
+// a carrier. Each function asks the kernel by netlink and waits for the answer. Changes need
+// CAP_NET_ADMIN.
 //
-// A second veth pair, entrance-rankN, has the same addresses. Its name tells BIRD the machine's
-// rank N, which sets the preference of its routes. This pair never has a carrier, so a routing
-// daemon that knows no ranks ignores it. Its addresses expire unless they are renewed, so a machine
-// whose control plane hangs loses its rank.
+// A second veth pair, entrance-rankN, has the same addresses. Its name tells the routing daemon
+// BIRD this machine's rank N. The rank sets the preference of the machine's routes, and 0 is the
+// best. This pair never has a carrier, so a routing daemon that knows no ranks ignores it. The
+// pair's addresses expire unless they are renewed, so a machine whose control plane hangs loses its
+// rank.
 #pragma once
 
 #include "lib/net/address.h"
@@ -27,8 +29,8 @@ int entrance_make(const struct net_address *addresses, unsigned count);
 int entrance_switch(bool on);
 // Returns 1 if ENTRANCE_LINK has a carrier, 0 if it has none, or a negative errno.
 int entrance_carrier(void);
-// Restores each of these addresses that ENTRANCE_LINK lacks, or that has lost its local route.
-// Returns how many it restored, or a negative errno.
+// Adds each of `addresses` to ENTRANCE_LINK again if the address or its local route is missing.
+// Returns how many addresses were restored, or a negative errno.
 int entrance_restore(const struct net_address *addresses, unsigned count);
 
 // Creates the veth pair entrance-rankN, whose name tells BIRD this machine's routing preference N.

@@ -33,8 +33,9 @@ int local_ports_read(struct local_ports *out);
 unsigned local_ports_overlap(
 	const char *range, const char *reserved, uint16_t first, uint16_t last);
 
-// Computes a new start for the kernel's ephemeral port range `first` to `last`, when its reserved
-// ports change from `before` to `reserved`. Returns `first` if enough ports remain, a lower port if
-// the range has to grow, or 0 if growing does not help.
+// Returns the port at which the kernel's ephemeral range should start, so that the host keeps
+// enough unreserved ports. The range is now `first` to `last`, and its reserved ports change from
+// `before` to `reserved`. The result is `first` if enough ports remain, a lower port if the range
+// must grow, or 0 if growing does not help.
 unsigned local_ports_range_start(const struct port_set *before, const struct port_set *reserved,
 	unsigned first, unsigned last);

@@ -14,12 +14,13 @@ enum { MACHINE_DRIVER_SIZE = 32, MACHINE_CPUS_SIZE = 128 };
 
 enum machine_xdp {
 	MACHINE_XDP_UNKNOWN,
-	MACHINE_XDP_GENERIC, // the kernel runs XDP after the driver
+	MACHINE_XDP_GENERIC, // the driver lacks XDP, so the kernel emulates it
 	MACHINE_XDP_DRIVER,
-	MACHINE_XDP_ZERO_COPY, // AF_XDP without copying, too
+	MACHINE_XDP_ZERO_COPY, // the driver supports XDP and zero-copy AF_XDP
 };
 
-// The fastest port type that this process would be permitted to open.
+// The fastest kind of packet I/O that this process's privileges allow: AF_XDP, AF_PACKET or
+// ordinary UDP sockets.
 enum machine_rights {
 	MACHINE_MAY_XDP,
 	MACHINE_MAY_PACKET,
@@ -33,7 +34,8 @@ struct machine_interface {
 	int numa_node; // the NIC's NUMA node; -1 if it is unknown, or there is only one
 	char cpus[MACHINE_CPUS_SIZE]; // the CPUs of that NUMA node, such as "0-15,32-47"
 	bool whole;                   // DPDK can drive the NIC once it is bound to vfio-pci
-	// Why DPDK cannot drive the NIC. NULL if it can, or if the interface is no NIC.
+	// A text that says why DPDK cannot drive the NIC. NULL if DPDK can drive it, or if the
+	// interface is not a NIC.
 	const char *not_whole;
 	int master; // index of its master interface, such as a bond or bridge, or 0
 	int lower;  // for a VLAN, the index of its parent interface
@@ -72,15 +74,16 @@ struct machine {
 	bool dataplane_runs; // a running dataplane already holds its memory and sockets
 };
 
-// Reads the facts about the machine that a running relay monitors. Returns 0, or a negative errno
-// if the interfaces or addresses cannot be read. Other unknown facts stay 0. Free *out with
+// Fills *out with the facts that a running relay monitors, such as interfaces and addresses.
+// `with_sockets` adds the host's UDP sockets. Returns 0, or a negative errno if the interfaces or
+// addresses cannot be read. Any other fact that cannot be read stays 0. Free *out with
 // machine_forget, also after a failure.
 int machine_read(struct machine *out, bool with_sockets);
 // Works like machine_read, and also reads the facts that matter before the relay starts: XDP
 // support, firewall, CPUs, memory and privileges.
 int machine_read_whole(struct machine *out);
-// Sets machine->dataplane_runs if dataplane.sock exists in the folder `run` ([node] run). Also sets
-// it if this user may not enter that folder.
+// Detects a running dataplane by its socket dataplane.sock in the folder `run`, and sets
+// machine->dataplane_runs. If this user may not enter the folder, assumes that a dataplane runs.
 void machine_read_dataplane(struct machine *machine, const char *run);
 void machine_forget(struct machine *machine);
 

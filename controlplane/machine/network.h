@@ -12,7 +12,8 @@ int network_read_addresses(struct machine *out);
 // Sets the XDP support of each interface in *out. Kernels before 6.3 do not report it.
 void network_read_xdp(struct machine *out);
 
-// Returns true if a packet filter checks incoming packets. Returns false without CAP_NET_ADMIN.
+// Returns true if a packet filter checks incoming packets. Without CAP_NET_ADMIN, it cannot tell,
+// and returns false.
 bool network_is_filtered(void);
 
 // Looks up the kernel's rules and routes from this source address to the Internet. Returns the

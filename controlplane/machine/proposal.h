@@ -10,25 +10,26 @@
 
 enum { PROPOSAL_ERROR_SIZE = 512 };
 
-// Comments that proposal_write puts into the file to explain a slower port type. A later run that
-// finds them knows that the operator did not choose that type.
+// Texts of the comments that proposal_write puts into the configuration file if it cannot propose
+// AF_XDP. When `relayctl setup` runs again and finds such a comment, it knows that the operator did
+// not choose the slower packet I/O.
 #define PROPOSAL_SOCKETS "Ordinary UDP sockets, which need no privileges."
 #define PROPOSAL_NO_XDP  " leads to the clients. AF_XDP would be faster, but: "
 
 struct proposal_wish {
-	// The existing configuration, whose tables must fit into the proposed memory. With NULL,
-	// the default table sizes apply.
+	// The existing configuration. The proposed memory must be enough for the table sizes that
+	// it sets. With NULL, the default table sizes apply.
 	const struct config *kept;
-	bool keeps_threads; // keep [front] threads of `kept`
+	bool keeps_threads; // keep the number of relay-front's threads that `kept` sets
 	// The names of the interfaces to serve on. If the list is empty, the proposal takes the
 	// interfaces that lead to the Internet.
 	const char *const *interfaces;
 	size_t interface_count;
-	enum machine_rights fastest; // the fastest port type that may be proposed
-	unsigned workers;            // number of workers; 0 proposes as many as fit
-	bool cards;                  // let DPDK take over each NIC that it can drive
-	// The external address of each family, if the machine is behind a NAT: an address, a
-	// host name, or empty.
+	enum machine_rights fastest; // the fastest kind of packet I/O that may be proposed
+	unsigned workers; // number of packet threads; with 0, as many as fit are proposed
+	bool cards;       // let DPDK take over each NIC that it can drive
+	// For a machine behind a NAT: its public address or host name, for each address family.
+	// Empty if there is none.
 	char external[2][CONFIG_HOST_SIZE];
 };
 
@@ -38,14 +39,14 @@ enum proposal_lack {
 	PROPOSAL_LACKS_ALL,    // clients cannot reach the relay at all
 };
 
-// Checks whether an address family needs an external address. It does if the machine has only
-// private addresses of that family, and `wish` names no external one. Returns the effect on
-// clients.
+// Tells whether clients cannot reach the relay by `family`, because its public address is unknown.
+// That is so if the machine has only private addresses of that family, and wish->external has none
+// either.
 enum proposal_lack proposal_lacks_external(
 	const struct machine *machine, const struct proposal_wish *wish, enum net_family family);
 
-// Returns a text that names the benefit of more privileges, or NULL if they would not change the
-// proposal.
+// Returns a text for the operator that says what more privileges would improve. Returns NULL if
+// they would not change the proposal.
 const char *proposal_lacks_rights(const struct machine *machine, const struct proposal_wish *wish);
 
 // Returns true if a comment in a configuration file is one of the explanations that proposal_write

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Reads and validates the key files of [push], for the control plane and for `config check`.
+// Reads and validates the key files for push notifications (section [push]). The control plane and
+// `relayctl config check` use this code.
 #pragma once
 
 #include "lib/config/push.h"
@@ -23,6 +24,6 @@ struct push_keys {
 // Reads all key files that [push] names. If a file is unusable now, the key that was read from it
 // earlier is kept.
 void push_keys_read(struct push_keys *keys, const struct config_push *config);
-// Adds a warning for each unusable key file. With only_kept, it warns only of files whose earlier
-// key is still in use.
+// Adds a warning for each unusable key file. If only_kept is set, a file gets a warning only if a
+// key that was read from it earlier is still in use.
 void push_keys_warn(const struct push_keys *keys, bool only_kept, struct warnings *warnings);

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Builds the tables of `relayctl peers` and `relayctl mesh`. relayctl includes this file, too, to
-// format the structs that an older control plane sends (relayctl/ask_older.c). So this code trusts
-// no member of a struct.
+// Builds the tables of `relayctl peers` and `relayctl mesh`, which describe the other relays that
+// this relay knows. relayctl includes this file, too, to format the structs that an older control
+// plane sends (relayctl/ask_older.c). These structs come from another process, so the code must
+// accept any value in them.
 #pragma once
 
 #include "controlplane/admin/table.h"
@@ -19,7 +20,8 @@ enum { MESH_TABLE_ID_DIGITS = 8, MESH_TABLE_SIGNATURES_MOST = 500 };
 
 static inline const char *mesh_table_trouble(const struct admin_peer *peer)
 {
-	// Texts for the reasons in a BYE message (docs/protocol/native.md).
+	// Texts for the reason codes with which another relay refuses a link (the BYE message in
+	// docs/protocol/native.md).
 	static const char *const byes[] = {
 		"refuses", "does not admit this relay", "is full", "is draining"};
 	static const char *const troubles[] = {"", "does not answer", "has to dial this relay",

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Builds the table of `relayctl circuits`. It identifies no circuit and no relay. relayctl includes
-// this file, too, to format the struct that an older control plane sends (relayctl/ask_older.c).
+// Builds the table of `relayctl circuits`. An onion circuit is a path through several relays, each
+// of which knows only its neighbours. The table identifies no circuit and no relay. relayctl
+// includes this file, too, to format the struct that an older control plane sends
+// (relayctl/ask_older.c).
 #pragma once
 
 #include "controlplane/admin/table.h"

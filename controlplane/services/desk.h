@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The connection of relay-services to relay-controlplane, over the control socket desk.sock. It
-// carries settings, the relay's signature, tokens, and the socket on which relay-front hands over
-// connections. Only the event loop's thread uses it.
+// The connection of relay-services to relay-controlplane, over the control socket desk.sock.
+// relay-services is the daemon that stores letters (offline messages). The connection carries
+// settings, the relay's signature of the TLS key, and requests to spend admission tokens. It also
+// passes the socket on which relay-front hands over clients' connections. Only the event loop's
+// thread calls these functions.
 #pragma once
 
 #include "controlplane/services/handover.h"
@@ -30,10 +32,12 @@ struct desk_output {
 	// relay.
 	void (*parcel)(void *context, const struct parcel_sender *from, const uint8_t *message,
 		size_t size);
-	// Handles the list of middle relays that desk_ask_middles has requested.
+	// Handles the answer to desk_ask_middles: a list of relays through which clients may
+	// forward requests.
 	void (*middles)(void *context, const struct desk_middles *middles);
-	// These two callbacks handle the control plane's requests to change a site's spent tokens
-	// or token keys in Ceph.
+	// These two callbacks handle the control plane's requests to write to Ceph, where several
+	// machines share their admission tokens. token_change records the use of tokens, and
+	// token_keys replaces the keys that issue them.
 	void (*token_change)(void *context, const struct desk_token_change *change);
 	void (*token_keys)(void *context, const struct desk_token_keys *keys);
 };
@@ -50,39 +54,42 @@ void desk_reconnect(struct desk *desk);
 // Returns true if the control plane closed the last connection without sending settings.
 bool desk_is_refused(const struct desk *desk);
 
-// Asks the control plane to spend an admission token. `covered` is the part of the credit request
-// that the token's `mac` authenticates. `spent` is called once, normally later. If the control
-// plane cannot be asked, `spent` gets -EAGAIN before this function returns.
+// Asks the control plane to spend an admission token. A client pays with the token for a credit
+// (upload allowance). `covered` is the part of the client's request that the token's `mac`
+// authenticates. `spent` is called once, normally later. If the control plane cannot be asked,
+// `spent` gets -EAGAIN before this function returns.
 void desk_spend(struct desk *desk, const uint8_t covered[static DESK_COVERED_SIZE],
 	const uint8_t mac[static 32], desk_spent spent, void *context);
 // Ends each pending desk_spend with -ECANCELED.
 void desk_cancel(struct desk *desk);
-// Asks the control plane to tell an address's online devices that a letter has arrived. Does
-// nothing while the control plane is not connected.
+// Asks the control plane to notify a recipient's online devices of a new letter (offline message).
+// `address` identifies the recipient. Does nothing while the control plane is not connected.
 void desk_mail(struct desk *desk, const uint8_t address[static 32]);
 void desk_send_report(struct desk *desk, const struct desk_report *report);
 // Sends a message to the control plane, without a guarantee of delivery.
 void desk_send(const struct desk *desk, const void *message, size_t size);
-// Returns the latest Ceph settings, which are zeros if the store is local.
+// Returns the latest Ceph settings, which are zeros if data is stored on the local disk.
 const struct desk_site *desk_site_settings(const struct desk *desk);
-// Returns the latest push settings, which are zeros if [push] is off.
+// Returns the latest settings for push notifications, which are zeros if they are turned off.
 const struct desk_push *desk_push_settings(const struct desk *desk);
-// Returns the descriptor of the file that lists the waiting pushes (wake/backlog.h), or -1. The
-// next iteration of the event loop may replace the descriptor.
+// Returns the descriptor of the file that lists the push notifications still to be sent
+// (wake/backlog.h), or -1. The next iteration of the event loop may replace the descriptor.
 int desk_backlog(const struct desk *desk);
 
-// Returns the key to which clients encrypt forwarded requests. Returns NULL while no control plane
-// passes such requests on.
+// Returns the key to which clients encrypt the requests that they send to this relay through other
+// relays. Returns NULL while no control plane passes such requests on.
 const struct sealed_key *desk_sealing_key(const struct desk *desk);
-// Sends a PARCEL message (a piece of a forwarded request or its answer) to another relay. The
-// message can be lost, and so can the request of desk_ask_middles.
+// desk_send_parcel sends a piece of a forwarded request, or of its answer, to another relay.
+// desk_ask_middles asks for the relays through which clients may forward requests. Both messages
+// can be lost.
 void desk_send_parcel(
 	const struct desk *desk, const uint8_t *relay, const struct trunk_parcel *parcel);
 void desk_ask_middles(const struct desk *desk);
 
-// Returns true if the relay is draining. Any thread may call it.
+// Returns true if the relay is draining: it takes no new clients. Any thread may call it.
 bool desk_drains(const struct desk *desk);
-// Returns the settings of the name service, which are zeros until the control plane has sent them.
+// Returns the settings of the name service (the directory of user names), which are zeros until the
+// control plane has sent them.
 const struct desk_names *desk_names(const struct desk *desk);
 // Returns the pacer, which limits this program's bandwidth. It is valid until desk_close.
 struct pacer *desk_pacer(struct desk *desk);

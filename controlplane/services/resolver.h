@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Looks up host names for relay-controlplane, which opens no IP socket. The control plane listens
-// on <run>/resolver.sock (SOCK_SEQPACKET) while [address] external has a host name. It sends a
-// struct resolver_message, and relay-services returns the struct with the answer filled in.
+// Lets relay-services look up host names for the control plane, which opens no IP socket. The
+// control plane listens on <run>/resolver.sock (SOCK_SEQPACKET) while the setting [address]
+// external has a host name. It sends a struct resolver_message, and relay-services returns the
+// struct with the answer filled in.
 #pragma once
 
 #include "lib/net/address.h"
@@ -13,7 +14,7 @@
 enum { RESOLVER_NAME_SIZE = 256, RESOLVER_ADDRESSES_MAX = 16 };
 
 struct resolver_message {
-	uint32_t index;  // index of the listen address whose external name this is
+	uint32_t index;  // index of the listen address whose public address `name` stands for
 	uint32_t family; // enum net_family
 	char name[RESOLVER_NAME_SIZE];
 	// relay-services fills in the members from here on.

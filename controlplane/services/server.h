@@ -1,7 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The server of relay-services: HTTPS, the store and the counters. It lives until the settings
-// change. The routes' `check` functions run on the HTTP server's threads and read only constant
-// members. Only the event loop's thread uses the other members.
+// The server of relay-services: HTTPS, the store and the counters. It is closed and opened again
+// when the settings change. Each HTTP route has a `check` function, which runs on the HTTP server's
+// threads and reads only constant members. Only the event loop's thread uses the other members.
+//
+// A letter is an offline message, and an exchange is one HTTP request. A source is the network from
+// which a request comes. A client may send a request to another relay through its own relay, which
+// forwards it. Middle relays are further relays on that path.
 #pragma once
 
 #include "controlplane/services/budget.h"
@@ -32,12 +36,14 @@ struct server {
 	struct desk *desk;
 	// The next members are constant while the server is open.
 	struct desk_settings settings;
-	// The site's shared addresses and this machine's (desk_site).
+	// The IP addresses that all machines of this relay share (`entrances`), and those of this
+	// machine (`own`). Both come from struct desk_site.
 	struct net_address entrances[2], own[2];
 	struct tls_key *tls;
-	uint16_t epochs; // for how many epochs letters are kept
-	// Hashes a source network into the id of its share of a queue (store/quota.h). The key is
-	// random and never on disk, so a stored id reveals no network.
+	uint16_t epochs; // for how many epochs (hours, by default) letters are kept
+	// The key that hashes a source network into an id, by which the store limits each network's
+	// letters in a queue (store/quota.h). The key is random and never on disk, so a stored id
+	// reveals no network.
 	uint8_t share_key[16];
 
 	struct http *http;
@@ -50,7 +56,8 @@ struct server {
 	struct lanes *lanes;
 	struct target *target;
 	struct exchange *middles; // HTTP requests that wait for the list of middle relays
-	// How much each source has used of this relay's daily storage quota at another relay.
+	// Another relay gives this relay one daily storage quota for all requests that it forwards.
+	// This table tracks how much of that quota each source has used.
 	struct budget targets;
 	struct budget credits; // KiB used of each credit (upload allowance)
 	struct budget sources; // how much of its daily storage quota each source network has used
@@ -72,17 +79,19 @@ static inline void server_count(const struct server *server, enum desk_counter c
 uint32_t server_time(void);
 uint32_t server_epoch(const struct server *server);
 
-// Starts serving. The caller has set settings, desk, tls and loop. Returns 0, or a negative errno
-// and one line in error.
+// Starts serving. The caller has set the members `settings`, `desk`, `tls` and `loop`. Returns 0,
+// or a negative errno and a one-line message in `error`.
 int server_open(struct server *server, char error[static STORE_ERROR_SIZE]);
 // Stops serving. Runs the event loop until all requests are answered, so no callback of the loop
-// may call it. Set `exits` if the process ends afterwards.
+// may call it. Set `exits` if the process ends afterwards: waiting push notifications are then sent
+// first.
 void server_close(struct server *server, bool exits);
 void server_tick(struct server *server);
 void server_report(const struct server *server, struct desk_report *report);
 
-// Answers a request with an HTTP error status and a reason (enum services_reason). With
-// SERVICES_CREDIT_WANTED, the answer also carries a fresh body of GET /v1/node.
+// Answers a request with an HTTP error status and a reason (enum services_reason). If the reason is
+// SERVICES_CREDIT_WANTED, the client needs a new upload allowance. The answer then includes the
+// data of GET /v1/node, with which the client can ask for one.
 void server_refuse(const struct server *server, struct exchange *exchange, unsigned status,
 	unsigned reason, uint32_t detail);
 // Refuses a request because the store has failed with this negative errno.
@@ -111,23 +120,27 @@ void credit_set_daily_share(
 // request with an error and returns false.
 bool credit_take(struct server *server, struct exchange *exchange, const uint8_t *credit,
 	uint32_t kib, enum room room);
-// Refunds credit_take, because nothing new was stored.
+// Gives back the amounts that credit_take has charged for a request. Call it if the request has
+// stored nothing new.
 void credit_refund(struct server *server, struct exchange *exchange,
 	const uint8_t credit[static SERVICES_CREDIT_SIZE], uint32_t kib);
-// Makes a pass: a credential by which another relay identifies itself over TCP. `source` is the id
-// under which that relay was authenticated through its trunk.
+// Issues a pass: a credential with which another relay authenticates its later HTTPS requests to
+// this relay. `source` is the id of that relay, as the encrypted link between both relays (trunk)
+// has proven it.
 void credit_make_pass(
 	const struct server *server, uint64_t source, uint8_t out[static SERVICES_CREDIT_SIZE]);
-// Returns true if a pass says that the relay that issued it is a site with a shared address (an
-// entrance).
+// Returns true if the issuer of a pass (see credit_make_pass) is a site: several machines that act
+// as one relay behind a shared address.
 bool credit_is_of_site(const uint8_t pass[static SERVICES_CREDIT_SIZE]);
 bool credit_read_pass(const struct server *server, const uint8_t pass[static SERVICES_CREDIT_SIZE],
 	uint64_t *source);
-// Charges `cost` to a source's part of this relay's daily storage quota at another relay. Returns
-// false if the source has used up its part.
+// Charges `cost` for a request that this relay forwards from `source` to `relay`. All forwarded
+// requests share one daily storage quota at `relay`, so each source may use only a part of it.
+// Returns false if the source has used up its part.
 bool credit_charge_target(struct server *server, uint64_t source,
 	const uint8_t relay[static SERVICES_RELAY_ID_SIZE], uint32_t cost);
-// Returns the cost that equals 1/parts of a source's daily storage quota.
+// Returns a source's daily storage quota divided by `parts`, in the unit of credit_charge_target's
+// `cost`.
 uint32_t credit_part_of_day(uint32_t parts);
 // Removes expired entries from the tables that track the use of credits and quotas.
 void credit_tick(struct server *server);
@@ -141,8 +154,9 @@ void letters_run_put(struct server *server, struct exchange *exchange);
 void letters_check_pull(const struct server *server, struct exchange *exchange);
 void letters_run_pull(struct server *server, struct exchange *exchange);
 
-// Starts reading the letters that an HTTP pull request asks for. Returns 0 or a negative errno.
-// After an error, the callback letters_pulled is not called.
+// Starts reading from the store the letters that a client's pull (download) request asks for.
+// Returns 0 or a negative errno. After an error, the completion callback letters_pulled is not
+// called.
 int letters_pull(struct server *server, struct exchange *exchange);
 
 // ---- prekeys.c ----
@@ -172,26 +186,27 @@ void notices_tick(struct server *server);
 
 // ---- waiting.c: long polls, which are pull requests that wait for a letter ----
 int waiting_open(struct server *server);
-void waiting_close(struct server *server); // answers all waiting pulls, and refuses new ones
+void waiting_close(struct server *server); // answers all long polls, and refuses new ones
 void waiting_tick(struct server *server);
 unsigned waiting_count(const struct server *server);
-// Registers a pull request as a long poll. Call it before the first read of the store, so that no
-// letter is missed. Returns false if too many requests wait.
+// Registers a request for letters as a long poll, which waits until a letter arrives. Call it
+// before the first read of the store, so that no letter is missed. Returns false if too many
+// requests wait.
 bool waiting_add(
 	struct server *server, struct exchange *exchange, const struct services_pull *pull);
 // Handles a long poll for which the store has found no letter. Returns true if the request keeps
 // waiting, or false if the caller must answer it now.
 bool waiting_handle_empty_pull(struct exchange *exchange);
 void waiting_remove(struct exchange *exchange);
-// Reads the store again for each long poll that waits on this address, because a letter has
-// arrived.
+// Reports a new letter for the recipient `address`. Each long poll that waits for this recipient
+// reads the store again.
 void waiting_wake(struct server *server, const uint8_t address[static EPOCH_ADDRESS_SIZE]);
 
 // ---- forward.c: requests for other relays ----
 
 extern const struct route_stream forward_stream;
 int forward_open(struct server *server);
-// Answers all pending requests, and refuses new ones.
+// Answers all requests that are still being forwarded, and refuses new ones.
 void forward_drain(struct server *server);
 // Frees the forwarding state. Call it after all requests have ended.
 void forward_close(struct server *server);
@@ -212,7 +227,7 @@ void middles_tick(struct server *server);
 // ---- target.c: requests that other relays have forwarded ----
 
 int target_open(struct server *server);
-// Runs the loop until all requests are answered.
+// Runs the event loop until all requests that other relays have forwarded are answered.
 void target_close(struct server *server);
 void target_tick(struct server *server);
 void target_check(const struct server *server, struct exchange *exchange);

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Messages on <run>/desk.sock about a store in Ceph; messages.h has the others. They pass only if
-// [store] rados is set and the hello has DESK_HELLO_SITE, so earlier releases never see them.
+// Messages between the control plane and relay-services for a site: several machines that act as
+// one relay, and store their data in Ceph. messages.h has the other messages of <run>/desk.sock.
+// These pass only if [store] rados is set and the hello of relay-services has the bit
+// DESK_HELLO_SITE. So earlier releases never see them.
 //
-// The control plane opens no IP socket, so relay-services stores the admission tokens in Ceph on
-// its behalf.
+// A client spends an admission token to be served. The control plane opens no IP socket, so
+// relay-services records these tokens in Ceph on its behalf.
 #pragma once
 
 #include "lib/net/address.h"
@@ -13,13 +15,14 @@
 #include <stdint.h>
 
 enum {
-	DESK_SITE = 48, // first message type; extends enum desk_type
+	DESK_SITE = 48, // the first of this file's message types, which extend enum desk_type
 	DESK_TOKEN_CHANGE,
 	DESK_TOKEN_KEYS,
 	DESK_TOKEN_CHANGED,
-	// Feature bit in desk_hello.forwards: relay-services supports a store in Ceph.
+	// Feature bit in the hello (desk_hello.forwards): relay-services supports a store in Ceph.
 	DESK_HELLO_SITE = 8,
-	// Feature bit in desk_hello.forwards: relay-services accepts the addresses in desk_site.
+	// Feature bit in the hello (desk_hello.forwards): relay-services accepts the members
+	// `entrances` and `own` of struct desk_site.
 	DESK_HELLO_ENTRANCES = 128,
 	SITE_TOKEN_KEYS = 8,
 	SITE_NAME_SIZE = 128,
@@ -34,15 +37,16 @@ struct desk_site {
 	struct net_address own[2]; // this machine's own IPv4 and IPv6 address, as clients see them
 };
 static_assert(sizeof(struct desk_site) == 340, "crosses a process boundary");
-// The size of struct desk_site if the hello lacks DESK_HELLO_ENTRANCES.
+// The bytes of struct desk_site that are sent to an older relay-services, whose hello lacks the bit
+// DESK_HELLO_ENTRANCES.
 enum { DESK_SITE_SHORT = offsetof(struct desk_site, entrances) };
 
 // The keys with which the site issues admission tokens, the oldest first. Ceph holds the same
 // bytes, encrypted.
 struct site_token_keys {
-	uint32_t version; // counts the changes of keys and states
+	uint32_t version; // grows when a key is added or removed, or changes its state
 	uint32_t count;
-	uint64_t writes; // counts the same changes as `version`, and those of `issued`, too
+	uint64_t writes; // grows with every write, even if only a key's count `issued` changes
 	struct site_token_key {
 		uint32_t id;
 		uint32_t state; // enum token_key_state
@@ -55,7 +59,7 @@ enum { SITE_TOKEN_RETIRED = 3 };
 
 // Carries the token keys in either direction. relay-services sends the current keys each second,
 // and after each change. The control plane sends new keys, which replace the stored keys only if
-// the versions match. It gets DESK_TOKEN_CHANGED as the answer.
+// keys.version equals the stored version. relay-services answers with DESK_TOKEN_CHANGED.
 struct desk_token_keys {
 	uint32_t type;
 	union {
@@ -68,8 +72,8 @@ static_assert(sizeof(struct desk_token_keys) == 536, "crosses a process boundary
 
 enum site_token_kind { SITE_TOKEN_SPEND, SITE_TOKEN_RETURN, SITE_TOKEN_ISSUED };
 
-// Asks relay-services to record in Ceph that tokens were spent, returned or issued. The members
-// match those of struct token_store_change.
+// Asks relay-services to record in Ceph that tokens were issued, spent, or returned (made spendable
+// again). The members mean the same as in struct token_store_change (tokens/store.h).
 struct desk_token_change {
 	uint32_t type, id;
 	uint32_t kind; // enum site_token_kind
@@ -78,9 +82,9 @@ struct desk_token_change {
 };
 static_assert(sizeof(struct desk_token_change) == 48, "crosses a process boundary");
 
-// Answers a change of tokens or keys. result is 0 or a negative errno. -EALREADY: the token was
-// spent for something else. -ESTALE: the key accepts no more tokens, or the keys have another
-// version. -EAGAIN: Ceph does not answer.
+// Answers a change of tokens or keys. result is 0 or a negative errno. -EALREADY: another request
+// has already spent the token. -ESTALE: the token's key is no longer accepted, or the stored keys
+// have another version. -EAGAIN: Ceph does not answer.
 struct desk_token_changed {
 	uint32_t type, id;
 	int32_t result;

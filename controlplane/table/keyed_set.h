@@ -21,7 +21,7 @@ struct keyed_node {
 struct keyed_set {
 	struct keyed_node **buckets;
 	size_t size;     // buckets in use
-	size_t low;      // the greatest power of two that is not above size
+	size_t low;      // the greatest power of two that is not above the member `size`
 	size_t capacity; // buckets allocated
 	size_t count;
 	size_t key_size;
@@ -41,8 +41,9 @@ void keyed_set_remove(struct keyed_set *set, struct keyed_node *node);
 // Calls visit once for each entry. visit may remove and free that entry, but must not insert.
 void keyed_set_visit(struct keyed_set *set, void (*visit)(void *context, struct keyed_node *node),
 	void *context);
-// Works like keyed_set_visit, but visits only `buckets` buckets (one entry each on average) and
-// advances *cursor, which starts at 0. Returns true at the end. The set may change between calls.
-// An entry that stays in the set is visited at least once.
+// Visits a part of the set, so that a long walk can be spread over several calls. Calls `visit` for
+// the entries in the next `buckets` buckets, which hold one entry each on average. *cursor starts
+// at 0, and keeps the position. Returns true at the end of the set. The set may change between
+// calls. An entry that stays in the set is visited at least once.
 bool keyed_set_visit_part(struct keyed_set *set, size_t *cursor, size_t buckets,
 	void (*visit)(void *context, struct keyed_node *node), void *context);

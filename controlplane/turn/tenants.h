@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The tenants (customers with their own secrets and limits) of the TURN core. They are indexed by
 // their numbers in the dataplane (dataplane/api/bandwidth_messages.h). A removed tenant keeps its
-// number and its traffic totals until another tenant needs the number. No I/O; the event loop's
-// thread.
+// number and its traffic totals until another tenant needs the number. This code does no I/O, and
+// runs on the event loop's thread.
 #pragma once
 
 #include "dataplane/api/bandwidth_messages.h"
@@ -12,7 +12,7 @@ struct tenant {
 	char name[API_TENANT_NAME_SIZE]; // empty if this tenant number was never used
 	bool is_configured;
 	uint32_t quota;   // most allocations at a time; 0 for no limit
-	uint32_t secrets; // number of secrets in force
+	uint32_t secrets; // number of the tenant's TURN shared secrets that are in use
 	uint32_t allocations;
 	uint64_t refused;            // allocations that the quota has refused
 	struct api_tenant_sums sums; // traffic totals, as the dataplane last reported them
@@ -21,19 +21,20 @@ struct tenant {
 // A zeroed struct has no tenants.
 struct tenants {
 	struct tenant list[API_TENANTS_MAX]; // indexed by tenant number
-	// The number of each tenant, by its index in the configuration. It is 0 if no number was
-	// free.
+	// Maps a tenant's index in the configuration to its tenant number. The element is 0 if no
+	// number was free.
 	uint16_t numbers[CONFIG_TENANTS_MAX];
-	// The index in the configuration for each tenant number. Valid if that tenant
-	// is_configured.
+	// Maps a tenant number to the tenant's index in the configuration. An element is valid only
+	// if list[number].is_configured is true.
 	uint16_t places[API_TENANTS_MAX];
 };
 
-// Stores a tenant's traffic totals as the dataplane reports them. Set is_first if tenants_assign
-// has not assigned numbers yet. The tenant's name is then copied from the report, too.
+// Stores the traffic totals from `item`, the dataplane's report on one tenant. Set is_first before
+// the first tenants_assign. The tenant's name is then copied, too, so that the tenant keeps its
+// number after a control plane restart.
 void tenants_learn(struct tenants *tenants, const struct api_tenant *item, bool is_first);
-// Gives each tenant of the configuration a number. The tenants' counts must already include all
-// live allocations.
+// Gives each tenant of the configuration a number. The member `allocations` of each tenant must be
+// up to date, so that no number in use is given away.
 void tenants_assign(struct tenants *tenants, const struct config *config);
 // Returns the number of the tenant with this name, even if it was removed, or API_TENANT_NONE.
 unsigned tenants_number(const struct tenants *tenants, const char *name);

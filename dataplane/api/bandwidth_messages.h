@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Messages about bandwidth limits and tenants; messages.h has the framing and the types.
+// Messages from the control plane to the dataplane about bandwidth limits and tenants (customers
+// with their own limits). messages.h has the framing and the types.
 //
-// The control plane gives each tenant a number, and puts it into the flags of its allocations. The
-// dataplane keeps the names, so a restarted control plane finds the same numbers. Rates are bit/s
-// in each direction, and 0 is no limit.
+// The control plane gives each tenant a number, and puts that number into the flags of the tenant's
+// TURN allocations. The dataplane keeps the names, so a restarted control plane finds the same
+// numbers. Rates are bit/s in each direction, and 0 is no limit.
 #pragma once
 
 #include <assert.h>
@@ -13,7 +14,8 @@ enum {
 	API_TENANT_NONE = 0,
 	API_TENANT_PROBE = 1, // the relay's own test client, exempt from limits
 	API_TENANT_FIRST = 2,
-	// The number of tenant numbers. A removed tenant keeps its number while it has allocations.
+	// All tenant numbers are below this limit. A removed tenant keeps its number while it has
+	// allocations.
 	API_TENANTS_MAX = 2048,
 	API_TENANT_SHIFT = 5, // bit position of the tenant number in an allocation's flags
 	API_TENANT_NAME_SIZE = 64,
@@ -25,13 +27,15 @@ enum api_direction { API_TO_CLIENT, API_TO_PEER, API_DIRECTIONS };
 struct api_bandwidth {
 	uint64_t allocation, relay;
 	uint32_t has_tenants; // not 0: the dataplane counts traffic, even if no limit is set
-	uint32_t node_kbit;   // limit on all outgoing traffic, in kbit/s; ignored before version 11
+	// Limit on all outgoing traffic, in kbit/s; ignored before API version 11.
+	uint32_t node_kbit;
 };
 static_assert(sizeof(struct api_bandwidth) == 24, "wire");
 
-// The payload of API_BANDWIDTH_CHARGE and of its answer. The request charges bytes that another
-// program has sent to the limit api_bandwidth.node_kbit. The answer gives the bytes that this
-// program may send now without harm to calls.
+// The payload of API_BANDWIDTH_CHARGE and of its answer. In the request, `bytes` is the amount that
+// relay-front or relay-services has sent. It counts against the limit on all outgoing traffic
+// (api_bandwidth.node_kbit). In the answer, `bytes` is the amount that the same program may send
+// now without taking bandwidth from calls.
 struct api_bandwidth_bytes {
 	uint64_t bytes;
 };
@@ -43,8 +47,8 @@ struct api_tenant_sums {
 };
 
 // One tenant: its name, bandwidth limit and traffic counters (`sums`). API_TENANT_SET ignores
-// `sums`. The counters restart at 0 when a number gets another name. The request fails with -EINVAL
-// if the number is out of range, or if the name is empty or not terminated.
+// `sums`. The counters restart at 0 when the tenant number is assigned to another name. The request
+// fails with -EINVAL if the number is out of range, or if the name is empty or not terminated.
 struct api_tenant {
 	char name[API_TENANT_NAME_SIZE];
 	uint64_t bandwidth;

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Rings in shared memory that carry messages between relay-front and the workers. Each worker has
-// one ring for each direction. relay-front connects to <run>/rings.sock, which only its user may
-// do. The dataplane answers with one struct front_welcome and the descriptors listed there. The
-// rings live as long as the connection.
+// Rings in shared memory that carry messages between relay-front and the workers. relay-front ("the
+// front") is the daemon that accepts clients' TCP and TLS connections. The workers are the
+// dataplane's packet threads, and each has one ring for each direction. relay-front connects to
+// <run>/rings.sock, which only its user may do. The dataplane answers with one struct front_welcome
+// and the descriptors listed there. The rings live as long as the connection.
 //
 // A ring has one producer and one consumer. Messages lie in it one after the other, each padded to
-// FRONT_ALIGN bytes. None wraps, because each side maps the ring twice in a row.
+// FRONT_ALIGN bytes. No message is split at the ring's end, because each side maps the ring twice
+// in a row.
 //
 // Neither side trusts the other. Each keeps its position in private memory, copies a message's
 // header before checking it, and abandons a ring with invalid positions. So a compromised front can
@@ -47,12 +49,12 @@ enum {
 };
 
 // The dataplane's answer to a relay-front process that has just connected. The first attached
-// descriptor is the pipe that wakes the front. For each worker, its shared memory and the pipe that
-// wakes it follow.
+// descriptor is the pipe that wakes the front. Two descriptors for each worker follow: its shared
+// memory, and the pipe that wakes the worker.
 //
 // Two fronts may be connected while one replaces the other. So the dataplane identifies a client by
 // its address, its port and a transport number, the "way" (ways.h). A front numbers its TCP ports
-// from 1, and adds `ways` to get the way. Way 0 is UDP.
+// from 1, and adds the member `ways` to get a port's way. Way 0 is UDP.
 struct front_welcome {
 	uint32_t version;
 	uint16_t workers; // number of workers; the front pins each connection to one of them
@@ -61,9 +63,10 @@ struct front_welcome {
 };
 static_assert(sizeof(struct front_welcome) == 8, "crosses a process boundary");
 
-// A front's request for the rings of one more of its threads. These threads are numbered from 1.
-// The dataplane answers with another struct front_welcome, and the descriptors of that thread's
-// rings. front_thread() chooses the thread whose rings carry the messages to a client.
+// The request by which a multi-threaded front asks for separate rings for one of its additional
+// threads. These threads are numbered from 1. The dataplane answers with another struct
+// front_welcome, and the descriptors of that thread's rings. front_thread() chooses the thread
+// whose rings carry the messages to a client.
 struct front_more {
 	uint64_t key; // hash key for front_thread; the same in all requests
 	uint32_t thread;
@@ -74,9 +77,10 @@ static_assert(sizeof(struct front_more) == 16, "crosses a process boundary");
 enum front_kind {
 	FRONT_DATAGRAM = 0,
 	FRONT_CLOSED = 1, // to the worker: the client's connection has ended
-	// To the worker: the client's TCP connection has survived a restart of the dataplane.
-	// Without this message, the client's restored allocation ends soon. If the client has no
-	// allocation, the worker answers with FRONT_LOST.
+	// Sent to the worker after a restart of the dataplane, for each client that is still
+	// connected. Without this message, the dataplane soon ends the allocation that it has
+	// restored for the client. If the client has no allocation, the worker answers with
+	// FRONT_LOST.
 	FRONT_KEPT,
 	FRONT_LOST,
 };
@@ -92,8 +96,10 @@ struct front_message {
 	// The member in use depends on the direction. Release 0.2 sends 0 here, and ignores both
 	// members.
 	union {
-		uint32_t latency_us; // to the front: how long it may delay datagrams to batch them
-		uint32_t is_plain;   // to the worker: 1 if the client uses TCP without TLS
+		// In a message to the front: how long the front may delay datagrams to batch them.
+		uint32_t latency_us;
+		// In a message to the worker: 1 if the client uses TCP without TLS.
+		uint32_t is_plain;
 	};
 };
 static_assert(sizeof(struct front_message) == 32, "crosses a process boundary");
@@ -105,9 +111,11 @@ enum front_direction { FRONT_TO_WORKER, FRONT_TO_CLIENT };
 struct front_ends {
 	_Alignas(64) _Atomic uint32_t head; // write position; only the producer changes it
 	_Alignas(64) _Atomic uint32_t tail; // read position; only the consumer changes it
-	_Atomic uint32_t sleeping; // 1 while the consumer sleeps; the producer clears it to wake it
-	// 1 if the dataplane's allocations would survive a restart now (keeper.h). The dataplane
-	// writes this in the first ring only. Release 0.3 leaves it 0.
+	// 1 while the consumer sleeps; the producer clears the flag when it wakes the consumer.
+	_Atomic uint32_t sleeping;
+	// 1 if TURN allocations would survive a restart of the dataplane now (keeper.h). The
+	// dataplane writes this flag only in the first ring. A dataplane of release 0.3 leaves it
+	// 0.
 	_Atomic uint32_t keeps;
 };
 static_assert(2 * sizeof(struct front_ends) <= FRONT_ENDS, "before the rings");
@@ -132,15 +140,16 @@ static inline uint32_t front_padded(uint32_t length)
 	       ~(uint32_t)(FRONT_ALIGN - 1);
 }
 
-// Returns the worker that takes over a client's allocation after a restart. `earlier` is the worker
-// that owned the allocation, and keeps it if it still exists. Otherwise the client's port picks one
-// of the `workers`. The port's lowest bit is ignored, because Linux connects from even ports.
+// Returns the worker that takes over a client's allocation after the dataplane has restarted with
+// `workers` workers. If the previous owner `earlier` still exists, it keeps the allocation.
+// Otherwise the client's port picks the worker. The port's lowest bit is ignored, because Linux
+// prefers even source ports, which would leave half of the workers unused.
 static inline unsigned front_next_worker(unsigned earlier, unsigned workers, uint16_t client_port)
 {
 	return earlier < workers ? earlier : workers > 1 ? client_port / 2u % workers : 0;
 }
 
-// Returns the number of the front's thread that serves this client. A keyed hash spreads clients
+// Returns the index of the front's thread that serves this client. A keyed hash spreads clients
 // evenly, whichever ports they choose.
 static inline unsigned front_thread(
 	uint64_t key, unsigned threads, const struct net_address *client, uint16_t port)
@@ -199,8 +208,8 @@ static inline uint32_t front_room(const struct front_ring *ring)
 	return used <= FRONT_RING ? FRONT_RING - used : 0;
 }
 
-// Returns where to write the next message's payload. front_room must have returned at least
-// front_padded(length).
+// Returns where to write the next message's payload. The caller must first check that front_room
+// returns at least front_padded(payload length).
 static inline uint8_t *front_next(const struct front_ring *ring)
 {
 	return ring->bytes + ring->own % FRONT_RING + sizeof(struct front_message);
@@ -262,15 +271,16 @@ static inline void front_take(struct front_ring *ring, const struct front_messag
 	atomic_store_explicit(&ring->ends->tail, ring->own, memory_order_release);
 }
 
-// Marks the consumer as asleep. The consumer must then check the ring once more.
+// Marks the consumer as asleep. The consumer must then check the ring once more before it sleeps,
+// or it may miss a message.
 static inline void front_announce_sleep(struct front_ring *ring)
 {
 	atomic_store(&ring->ends->sleeping, 1);
 	atomic_thread_fence(memory_order_seq_cst);
 }
 
-// Marks the consumer as awake. If `rung` is true, the wake-up pipe was readable, and this function
-// drains it.
+// Marks the consumer as awake. Pass `rung` as true if the wake-up pipe is readable. This function
+// then drains the pipe.
 static inline void front_awake(struct front_ring *ring, int pipe, bool rung)
 {
 	char wakes[FRONT_WAKE_BATCH];

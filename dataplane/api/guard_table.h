@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The read-only lookup table of the block rules. The workers, relay-front and relay-services all
-// judge an address by it.
+// A read-only lookup table of the rules that block or allow source addresses. The dataplane's
+// workers, relay-front and relay-services all use it.
 #pragma once
 
 #include "dataplane/api/messages.h"
@@ -21,13 +21,14 @@ struct guard_table {
 	struct guard_range storage[];
 };
 
-// Builds a lookup table from `count` rules. The rules may be in any order, but each prefix may have
-// only one. Returns NULL if out of memory.
+// Builds a lookup table from `count` rules. The rules may be in any order, but no two rules may
+// have the same prefix. Returns NULL if out of memory.
 struct guard_table *guard_table_create(const struct api_guard_rule *rules, unsigned count);
 // Wipes and frees the table.
 void guard_table_free(struct guard_table *table);
 
-// Returns true if the source is blocked. Unlike guard_table_blocks, it skips the Bloom filter.
+// Returns true if the source address is blocked. This is the slow path of guard_table_blocks: it
+// searches the table without asking the Bloom filter first.
 __attribute__((pure)) bool guard_table_search(
 	const struct guard_table *table, const uint8_t *source, unsigned family);
 

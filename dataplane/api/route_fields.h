@@ -1,19 +1,20 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The meaning of the reserved members of struct api_route (messages.h) since version 3. Zeros
-// describe a route for all packets, with the link's MTU.
+// The meaning of the reserved members of struct api_route (messages.h), the message that installs a
+// route, since API version 3. If these members are zero, the route applies to all packets, and has
+// the link's MTU.
 #pragma once
 
 #include "dataplane/api/messages.h"
 
 enum {
-	// The index in route.prefix.reserved of the route's table number. For a packet from listen
-	// address n, the dataplane searches table 1 + n first, and then table 0, which applies to
-	// all packets. Then it searches the tables 1 + n + 16 * k, for k from 1 to
-	// API_TABLES_BEHIND.
+	// route.prefix.reserved[API_PREFIX_TABLE] holds the number of the route's table, for policy
+	// routing. For a packet from listen address n, the dataplane searches table 1 + n first,
+	// and then table 0, which applies to all packets. Then it searches the tables 1 + n + 16 *
+	// k, for k from 1 to API_TABLES_BEHIND.
 	//
-	// Table 1 + n + API_TABLES_SOURCE holds the source routes of address n, and is searched
-	// together with table 0. The longer prefix wins, and the source route wins a tie. An older
-	// dataplane refuses these tables.
+	// Table 1 + n + API_TABLES_SOURCE holds the routes that apply only to packets from address
+	// n (source-specific routes). It is searched together with table 0. The longer prefix wins,
+	// and the source-specific route wins a tie. An older dataplane refuses these tables.
 	API_PREFIX_TABLE = 0,
 	// Index of a flag in route.prefix.reserved. 1: a match continues the lookup in the next
 	// table, as a "throw" route of Linux does.
@@ -25,9 +26,9 @@ enum {
 	API_TABLES_BEHIND = 4,
 	API_TABLES_SOURCE = API_TABLES_EACH * (1 + API_TABLES_BEHIND),
 	API_TABLES = 1 + API_TABLES_SOURCE + API_TABLES_EACH,
-	// Indexes in route.reserved.
-	API_ROUTE_MTU = 0,        // the route's MTU; 0: use the link's MTU
-	API_ROUTE_MTU_LOCKED = 1, // 1: ignore a smaller path MTU
+	// The next two constants are indexes into the array api_route.reserved.
+	API_ROUTE_MTU = 0,        // this element holds the route's MTU, or 0 for the link's MTU
+	API_ROUTE_MTU_LOCKED = 1, // if this element is 1, a smaller path MTU is ignored
 };
 
 // Returns the next hop's multipath weight minus 1, which is stored in gateway.reserved. An older

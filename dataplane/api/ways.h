@@ -9,7 +9,9 @@
 enum {
 	WAY_UDP = 0,
 	WAY_KERNEL = 4, // UDP that the kernel's NAT has redirected to the listen port
-	WAYS_MAX = 8,   // all other ways below this are TCP ports of relay-front (front.h)
+	// All ways are below this limit; those not named above are TCP ports of relay-front
+	// (front.h).
+	WAYS_MAX = 8,
 };
 
 static inline bool way_is_front(unsigned way)

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Finds the file descriptors that a DPDK driver has opened for a queue. A worker needs them to
-// sleep, and to wipe their rings. The drivers do not expose them, so this file compares the
-// process's open descriptors before and after the queue's setup. The main lcore calls these
-// functions while it sets up ports.
+// Finds the file descriptors that a DPDK driver has opened for a queue. A worker (packet thread)
+// needs the descriptors to wait for packets, and to wipe the sockets' rings. The drivers do not
+// expose the descriptors, so this file compares the process's open descriptors before and after the
+// queue's setup. The main lcore calls these functions while it sets up ports.
 #pragma once
 
 #include <stdbool.h>
@@ -24,11 +24,12 @@ struct descriptors {
 };
 
 void descriptors_note(struct descriptors *descriptors);
-// Returns the lowest open descriptor of that kind that is at least `from` and is not in the
-// snapshot `before`. Returns -1 if there is none.
+// Finds a descriptor of the given `kind` that was opened after descriptors_note took the snapshot
+// `before`. Returns the lowest such descriptor that is at least `from`, or -1.
 int descriptors_new(const struct descriptors *before, enum descriptor_kind kind, int from);
 
-// Closes the descriptors of that kind that were opened between the two snapshots.
+// Closes the descriptors of the given `kind` that were opened between the snapshots `before` and
+// `after`.
 void descriptors_close_new(const struct descriptors *before, const struct descriptors *after,
 	enum descriptor_kind kind);
 
@@ -39,8 +40,8 @@ bool descriptors_is_event(int fd);
 // *length to the mapping's size in bytes, a multiple of the page size.
 void *descriptors_mapping(int socket, uint64_t offset, size_t *length);
 
-// Identifies a driver's socket for later cleanup. The driver may leave the socket open or mapped,
-// and either would keep it alive.
+// Identifies a driver's socket for later cleanup. The driver may fail to close or unmap the socket,
+// and the kernel would then keep the socket.
 struct descriptors_socket {
 	int fd;
 	uint64_t inode; // the socket's inode; 0: there is no socket

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Starts DPDK's environment (EAL) with the configured lcores and memory, without telemetry and
-// without files. DPDK's log is buffered, and shown only after a failure. Only the main lcore calls
-// these functions.
+// without creating files. DPDK's log is buffered, and shown only after a failure. Only the main
+// lcore calls these functions.
 #pragma once
 
 #include "lib/config/config.h"
@@ -26,8 +26,8 @@ int eal_start(const struct config *config, struct eal *eal, char error[static EA
 // Stops DPDK. Call it at exit, after the devices are closed.
 void eal_stop(void);
 
-// Copies the end of DPDK's log since the last call, joined into one line. Error messages about
-// devices quote it.
+// Copies the last text that DPDK has logged since the previous call to `out`, as one line. The
+// caller quotes that text in an error message about a device.
 void eal_read_log_tail(char *out, size_t size);
 // Discards the buffered text of DPDK's log.
 void eal_clear_log(void);

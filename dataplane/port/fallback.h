@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Replaces each configured pci port whose NIC is still bound to a kernel driver. The replacement is
-// an af_xdp or af_packet port on that NIC's interface. The main thread does this before DPDK
-// starts.
+// Chooses a fallback for each port (DPDK device) of the type pci whose NIC is still bound to a
+// kernel driver. The fallback is an af_xdp or af_packet port on that NIC's interface. The main
+// thread does this before DPDK starts.
 #pragma once
 
 #include "lib/config/config.h"
@@ -14,5 +14,6 @@ struct fallback {
 	char no_xdp[CONFIG_PORTS_MAX][INTERFACE_TEXT_SIZE];
 };
 
-// Chooses the ports to open. *out is valid as long as *configured is.
+// Copies the configuration to *out, and replaces each unusable pci port by its fallback. *out
+// points into *configured, so it is valid only as long as *configured is.
 void fallback_choose(const struct config *configured, struct fallback *out);

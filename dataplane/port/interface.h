@@ -1,16 +1,17 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Reads facts about a network interface, and configures the relay's own interfaces. Main lcore.
-// Functions fail with a negative errno: -ENODEV if the interface does not exist.
+// Reads facts about a network interface, and configures the relay's own interfaces. Only DPDK's
+// main lcore calls these functions. They fail with a negative errno: -ENODEV if the interface does
+// not exist.
 #pragma once
 
 #include "lib/net/interface_verdict.h"
 
 #include <stdint.h>
 
-// Reads the properties of the interface that interface_verdict needs to judge whether a port can
-// use it. A property that the driver does not report stays 0.
+// Fills *out with the interface's properties, from which interface_verdict decides whether the
+// dataplane can use the interface. A property that the driver does not report stays 0.
 int interface_facts(const char *name, struct interface_facts *out);
-// Returns the interface's index. It changes if the interface is deleted and created again.
+// Returns the interface's index. The index changes if the interface is deleted and created again.
 int interface_index(const char *name);
 // Returns true if the link has a carrier.
 bool interface_has_carrier(const char *name);

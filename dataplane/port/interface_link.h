@@ -11,7 +11,7 @@
 // bridge, or to 0. Returns 0, the kernel's negative errno, or -EBADMSG for any other message.
 int interface_link_read(
 	const void *message, size_t length, struct interface_facts *out, uint32_t *master);
-// Queries the kernel for an interface by name, or by index if name is "". Fills its outputs and
-// returns as interface_link_read does. Main lcore.
+// Queries the kernel for an interface by name, or by index if name is "". The outputs and the
+// result are the same as for interface_link_read. Only DPDK's main lcore calls it.
 int interface_link_ask(
 	const char *name, uint32_t index, struct interface_facts *out, uint32_t *master);

@@ -1,17 +1,18 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The set of descriptors that survive a restart of the dataplane. The control plane, called the
-// keeper here, holds a copy of each (api/keeper.h). While no dataplane runs, the sockets and the
-// sk_lookup program keep the kernel from sending "port unreachable". A TAP keeps its addresses. Any
-// thread may change the set, and the main lcore tells the keeper.
+// The set of file descriptors that survive a restart of the dataplane. The control plane, called
+// the keeper here, holds a copy of each (api/keeper.h). While no dataplane runs, the copies of the
+// sockets and of the BPF sk_lookup program keep the kernel from sending ICMP "port unreachable".
+// The copy of a TAP descriptor preserves the TAP and its addresses. Any thread may change the set,
+// and the main lcore tells the keeper.
 #pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
 
-enum { LASTING_GROUPS = 32768 }; // the most groups of 64 descriptors
+enum { LASTING_GROUPS = 32768 }; // the set holds descriptors below 64 times this number
 
-// A callback that sends the changes in one group of 64 descriptors over the socket `keeper`.
-// `changed` and `added` have a bit for each descriptor. Returns false if sending fails.
+// A callback that sends changes of the set to the control plane, over the socket `keeper`. Bit n of
+// `changed` and `added` stands for the descriptor 64 * group + n. Returns false if sending fails.
 typedef bool lasting_sender(int keeper, unsigned group, uint64_t changed, uint64_t added);
 
 // Adds a descriptor to the set that survives a restart. Ignores a negative one.

@@ -8,11 +8,11 @@
 //
 // Prefetching: the peer's core has just used the packets' memory, so the driver has a cache miss
 // for each packet that it copies. This file prefetches the start of each packet while other packets
-// are relayed. The CPU prefetches the following lines.
+// are relayed. The CPU's own prefetcher loads the rest of the packet.
 //
 // No public header tells where a queue keeps its eventfd and its ring. memif_ring.c has the layouts
-// of DPDK 22.11 and 24.11.8. memif_ring_known refuses any other layout. The worker then polls
-// between short sleeps, and prefetches nothing.
+// of DPDK 22.11 and 24.11.8. For any other layout, memif_ring_known returns false. The worker
+// (packet thread) then polls between short sleeps, and prefetches nothing.
 #pragma once
 
 #include <stdbool.h>
@@ -32,7 +32,8 @@ bool memif_ring_known(uint16_t port, uint16_t queue, const struct rte_mempool *p
 // visible when the peer's store buffer drains, well within a few polls.
 int memif_ring_interrupts(uint16_t port, uint16_t queue, bool wanted);
 
-// Prefetch packet memory in the ring: fetch_next for up to `most` packets to be received, and
-// fetch_free for `count` packets to be sent. The queue's worker calls them.
+// These two functions prefetch packet memory in the ring. memif_ring_fetch_next covers up to `most`
+// packets that will be received next. memif_ring_fetch_free covers the buffers for `count` packets
+// that will be sent next. The queue's worker calls both.
 void memif_ring_fetch_next(uint16_t port, uint16_t queue, unsigned most);
 void memif_ring_fetch_free(uint16_t port, uint16_t queue, unsigned count);

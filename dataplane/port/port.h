@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Creates, starts and closes the configured ports as DPDK ethdevs with one pool. A closed port
-// leaves nothing behind on its interface. Main lcore. Workers read only the ids and the queue
-// owners, which do not change while they run.
+// Creates, starts and closes the configured ports, which are DPDK ethdevs that share one buffer
+// pool. Closing a port undoes its changes to the kernel's interface. Only DPDK's main lcore calls
+// these functions. The workers (packet threads) read only `id` and `queue_owner`, which do not
+// change while they run.
 #pragma once
 
 #include "dataplane/port/descriptors.h"
@@ -38,20 +39,22 @@ struct port {
 	uint16_t queue_owner[PORT_QUEUES_MAX]; // the worker of each queue; see server/queues.c
 	struct wake wake[PORT_QUEUES_MAX];
 	struct stall stall[PORT_QUEUES_MAX];
-	uint16_t stalls; // how often a stall has made the dataplane reopen the port
+	uint16_t stalls; // how often the port was reopened because a transmit queue hung
 	struct packet_ring packet_ring[PORT_QUEUES_MAX];
-	// Packets that found an AF_PACKET ring full, up to the last port_ring_drops.
+	// Packets that were lost because an AF_PACKET receive ring was full. port_ring_drops
+	// updates this total.
 	uint64_t ring_drops;
-	char kernel_interface[16]; // the port uses this interface's addresses and routes
+	char kernel_interface[16]; // the kernel interface whose addresses and routes the port uses
 	int interface_index;       // ifindex of kernel_interface when the port was made; 0: none
 	bool sleeps;               // the port's workers may sleep, so its queues need interrupts
 	bool may_lock;             // the process has CAP_IPC_LOCK
-	bool without_program;      // the process may not attach the tc program
-	// The kernel gets packets that are not for the relay directly, without a TAP.
+	bool without_program; // the process lacks the capabilities to attach the BPF program to tc
+	// True if packets that are not for the relay reach the kernel directly. Otherwise the
+	// dataplane passes them to the kernel through a TAP.
 	bool has_kernel;
 	bool checksums_whole; // received packets never have a partial checksum
 	bool vlan_reported;   // the driver takes VLAN tags out of the frame
-	bool card;            // af_xdp on a NIC, whose driver may support zero copy
+	bool card;            // an af_xdp port on a NIC, whose driver may support zero copy
 	bool memif;           // a memif port whose ring layout memif_ring.c knows
 	uint8_t mac[6];
 	uint16_t mtu;
@@ -60,12 +63,16 @@ struct port {
 	char warning[INTERFACE_TEXT_SIZE]; // a warning about the interface or NIC; "": none
 	struct multicast multicast;        // the multicast state of a pci port
 	struct steer_handles steering;
-	struct port_steering ways; // how peers' packets reach the owning worker
-	struct steer_guard guard;  // the XDP program's maps for filtering; unused without XDP
-	struct steer_kept kept;    // descriptors of the steering program, for reopening the port
-	bool inherits; // the port is being reopened, so `steering`, `guard` and `kept` are set
-	// The descriptor of the XDP program's file. It stays open until the queues are set up. -1:
-	// none.
+	// How a packet from a TURN peer reaches the worker that owns its allocation.
+	struct port_steering ways;
+	struct steer_guard guard; // the XDP program's maps for filtering; unused without XDP
+	// Descriptors of the BPF program that picks the relay's packets, kept for reopening the
+	// port.
+	struct steer_kept kept;
+	// The port is being reopened, and port_inherit has set `steering`, `guard` and `kept`.
+	bool inherits;
+	// The descriptor of the file from which DPDK's driver loads the XDP program, or -1. It
+	// stays open until the queues are set up.
 	int program_file;
 	// The process's open descriptors before and after queue setup. The difference reveals the
 	// BPF program that the driver leaks, so that it can be closed.
@@ -81,7 +88,7 @@ int port_check(const struct config_port *config, char error[static PORT_ERROR_SI
 // errno and a message.
 int port_make(struct port *port, const struct config_port *config, unsigned index, unsigned workers,
 	char error[static PORT_ERROR_SIZE]);
-// Sets up the queues, starts the port, and steers the relay's packets to it.
+// Sets up the queues, starts the port, and arranges that the relay's packets arrive at the port.
 int port_start(struct port *port, struct rte_mempool *pool, const struct steer_config *steer,
 	char error[static PORT_ERROR_SIZE]);
 // Returns how many packets an af_packet port has lost so far because a receive ring was full.
@@ -90,5 +97,6 @@ uint64_t port_ring_drops(struct port *port);
 
 // Closes the port. Also accepts a port that is already closed or was never created.
 void port_close(struct port *port);
-// Moves the steering program from a port that is about to close to its replacement.
+// Moves the BPF program that picks the relay's packets, and its maps, from `before` to `port`.
+// `before` is about to close, and `port` replaces it.
 void port_inherit(struct port *port, struct port *before);

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Messages about a port that cannot be brought up. Main lcore.
+// Formats error messages about a port (DPDK device) that cannot be started. Only DPDK's main lcore
+// calls these functions.
 #pragma once
 
 #include "dataplane/port/port.h"

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Ports that sit on an interface of the kernel: AF_XDP and AF_PACKET. Main lcore.
+// Sets up the ports (DPDK devices) that use an interface of the kernel: AF_XDP and AF_PACKET. Only
+// DPDK's main lcore calls these functions.
 #pragma once
 
 #include "dataplane/port/port.h"
@@ -7,13 +8,15 @@
 enum { PORT_ARGUMENTS_SIZE = 256 };
 
 bool port_sits_on_interface(const struct config_port *config);
-// Checks that the port's interface exists and is usable. Returns as port_check does.
+// Checks that the port's interface exists and is usable. Returns 0, or a negative errno and a
+// message. -ENODEV and -ENETDOWN may be temporary.
 int port_kernel_check(struct port *port, char error[static PORT_ERROR_SIZE]);
 // Writes the device arguments for DPDK's driver. Also sets the members of *port that depend on the
 // interface, such as `queues` and `mtu`. Returns 0, or a negative errno and a message.
 int port_kernel_arguments(struct port *port, char arguments[static PORT_ARGUMENTS_SIZE],
 	char error[static PORT_ERROR_SIZE]);
-// Configures the BPF steering program, so that the relay's packets reach the started port.
+// Configures the BPF program that picks the relay's packets from the interface's traffic, and
+// directs them to the started port.
 int port_kernel_steer(
 	struct port *port, const struct steer_config *config, char error[static PORT_ERROR_SIZE]);
 // Writes a message into `error` that explains a failed queue setup, with the cause if it is known.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Reads and writes one queue of an exception TAP, the interface that carries a port's non-relay
-// traffic to and from the kernel. The functions pass whole frames, and never block. Only the worker
-// that owns the queue calls them.
+// Reads and writes one queue of an exception TAP, the interface that carries other programs'
+// traffic between a DPDK device and the kernel. The functions pass whole frames, and never block.
+// Only the worker (packet thread) that owns the queue calls them.
 #pragma once
 
 #include <stdbool.h>
@@ -9,7 +9,8 @@
 struct rte_mbuf;
 struct rte_mempool;
 
-// Gives the kernel a frame, then wipes and frees it. Returns false if the kernel did not take it.
+// Writes a frame to the TAP descriptor `queue`, and then wipes and frees the mbuf. Returns false if
+// the kernel did not accept the frame.
 bool tap_queue_send(int queue, struct rte_mbuf *mbuf);
 // Returns the kernel's next frame, or NULL if there is none or the pool is empty.
 struct rte_mbuf *tap_queue_receive(int queue, struct rte_mempool *pool);

@@ -6,8 +6,9 @@
 #include "lib/config/config.h"
 #include "lib/sandbox/sandbox.h"
 
-// Returns the capability that is missing for bringing up the ports ("CAP_NET_ADMIN", ...), or NULL.
-// If all ports are af_packet, CAP_NET_RAW and CAP_CHOWN are enough.
+// Returns the name of a capability that the process needs to open its network devices, but lacks,
+// such as "CAP_NET_ADMIN". Returns NULL if none is missing. If all devices have the type af_packet,
+// CAP_NET_RAW and CAP_CHOWN are enough.
 const char *privileges_missing(const struct config *config);
 // Returns true if privileges_missing has found that the process lacks the capabilities to attach
 // BPF programs.
@@ -16,8 +17,8 @@ bool privileges_without_programs(void);
 // (real_time.h). Returns 0, or a negative errno if that is not permitted, as in containers. The
 // caller then logs the error and goes on.
 int privileges_real_time(void);
-// Locks all current and future memory, and excludes DPDK's memory from dumps. Call it once memory
-// and devices are set up. Returns 0, or a negative errno if that is not permitted, as in
+// Locks all current and future memory, and excludes DPDK's memory from core dumps. Call it once
+// memory and devices are set up. Returns 0, or a negative errno if that is not permitted, as in
 // containers. The caller then warns and goes on.
 int privileges_lock_memory(void);
 // Enters the sandbox. Call it before the workers read their first packet. Returns the result of

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Sends pushes by Web Push, APNs and FCM, on a thread of its own. The caller uses these functions
-// on the event loop's thread, and the callbacks run there, too.
+// Sends push notifications by Web Push, APNs and FCM, on a thread of its own. The caller uses these
+// functions on the event loop's thread, and the callbacks run there, too.
 #pragma once
 
 #include "controlplane/services/push/push_messages.h"
@@ -10,25 +10,27 @@ struct pacer;
 struct push;
 struct uv_loop_s;
 
-// The purpose of a push. A provider may replace a waiting PUSH_LETTER by a later one, and may
-// throttle such pushes. PUSH_BURST also announces a letter, but the provider does not collapse it
-// in this way.
+// The purpose of a push. PUSH_LETTER and PUSH_BURST both announce a letter (offline message). The
+// push provider may merge several PUSH_LETTER into one, and may throttle them. It does not merge
+// pushes of the kind PUSH_BURST.
 enum push_kind { PUSH_LETTER, PUSH_CALL, PUSH_TEST, PUSH_BURST };
 
-// The URL path of a push gateway's endpoints, without the last segment.
+// The common prefix of the URL paths at which a push gateway accepts pushes. A gateway turns Web
+// Push into APNs or FCM.
 #define GATEWAY_PATH "/v1/push/"
 
 struct push_outcome {
 	enum push_result result;
-	// Seconds to wait at least before the next try. With the result PUSH_accepted, it is 0
-	// unless the device may drop the push for a letter, so that a repeat is useful.
+	// The fewest seconds to wait before the next try. After PUSH_accepted it is normally 0.
+	// Another value then means that the device may drop the push, so the caller should repeat
+	// it after this time.
 	uint32_t after_s;
 	struct services_wake_reason reason;
 };
 typedef void (*push_done)(void *context, struct push_outcome outcome);
 
-// Starts the push thread with a copy of the settings. All requests count against the pacer's
-// bandwidth limit. Returns NULL if memory or threads run out.
+// Starts the push thread with a copy of the settings. Its HTTP requests count against the bandwidth
+// limit that `pacer` enforces. Returns NULL if memory or threads run out.
 struct push *push_open(
 	struct uv_loop_s *loop, struct pacer *pacer, const struct desk_push *settings);
 // Ends all pushes, runs their callbacks, and refuses new pushes.
@@ -36,15 +38,16 @@ void push_stop(struct push *push);
 // Makes the event loop free `push`. Call it after push_stop.
 void push_close(struct push *push);
 
-// Tells whether the relay has a key for this token's app. Any thread may call it.
+// Returns true if the relay can send pushes to this push token. Web Push always works. APNs and FCM
+// need a key for the token's app. Any thread may call it.
 bool push_serves(const struct push *push, const struct services_token *token);
 // Returns true if the push token is the URL of a push gateway, which turns Web Push into APNs or
 // FCM. Any thread may call it.
 bool push_is_gateway(const struct services_token *token);
 // Queues one attempt to send a push. If `payload` is NULL, the push gets a random payload. Returns
-// false if too many pushes wait. Otherwise `done` is called later, within about 20 s. As an
-// exception, a PUSH_CALL without a payload is first retried for 25 s, because it began at this
-// relay. A gateway passes a payload, and leaves the retries to its sender.
+// false if too many pushes wait. Otherwise `done` is called later, within about 20 s. A PUSH_CALL
+// without a payload is an exception: it is retried for 25 s before `done` is called. A push with a
+// payload comes from another relay, which does the retries itself.
 bool push_send(struct push *push, const struct services_token *token, enum push_kind kind,
 	const uint8_t *payload, push_done done, void *context);
 // Fills in the push statistics of `report`, except for its member `wakes`.

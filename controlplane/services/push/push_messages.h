@@ -1,17 +1,19 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Messages about pushes on <run>/desk.sock; ../messages.h has the others. They pass only if
-// [push] is enabled and the hello has DESK_HELLO_PUSHES, so earlier releases never see them.
+// Messages about push notifications, between the control plane and relay-services on
+// <run>/desk.sock. ../messages.h has the other messages. These pass only if [push] is enabled and
+// the hello of relay-services has the bit DESK_HELLO_PUSHES. So earlier releases never see them.
 #pragma once
 
 #include "lib/config/push.h"
 #include "lib/wire/services_wake.h"
 
 enum {
-	DESK_PUSH = 32, // first message type; extends enum desk_type
+	DESK_PUSH = 32, // the first of this file's message types, which extend enum desk_type
 	DESK_PUSH_REPORT,
-	// Feature bit in desk_hello.forwards: relay-services can send pushes.
+	// Feature bit in the hello (desk_hello.forwards): relay-services can send pushes.
 	DESK_HELLO_PUSHES = 4,
-	// Feature bit in desk_hello.forwards: relay-services accepts the file of waiting pushes.
+	// Feature bit in the hello (desk_hello.forwards): relay-services accepts the in-memory file
+	// in which unsent pushes survive its restart.
 	DESK_HELLO_BACKLOG = 64,
 	PUSH_APPS = 2 * CONFIG_PUSH_APPS, // slots for the APNs apps, followed by the FCM apps
 	PUSH_PLATFORMS = 3,
@@ -19,7 +21,8 @@ enum {
 };
 
 // The settings and provider keys for pushes. This message precedes each DESK_SETTINGS. If the hello
-// has DESK_HELLO_BACKLOG, it also passes the file of waiting pushes (wake/backlog.h) by SCM_RIGHTS.
+// has DESK_HELLO_BACKLOG, this message also passes the file that lists unsent pushes
+// (wake/backlog.h) by SCM_RIGHTS.
 struct desk_push {
 	uint32_t type;
 	struct config_push config;
@@ -31,25 +34,28 @@ struct desk_push {
 static_assert(sizeof(struct desk_push) == 4 + sizeof(struct config_push) + 65568,
 	"crosses a process boundary");
 
-// The possible outcomes of a push. `blocked` means that the check against internal hosts refused
-// the destination. `paused` means that a limit kept the push from being sent.
+// The possible outcomes of a push. `blocked` means that the relay refused to contact the
+// destination, because it is an internal host. `paused` means that a limit kept the push from being
+// sent.
 #define PUSH_RESULTS(X)        X(accepted) X(gone) X(throttled) X(failed) X(rejected) X(blocked) X(paused)
 #define PUSH_ENUM_RESULT(name) PUSH_##name,
 enum push_result { PUSH_RESULTS(PUSH_ENUM_RESULT) PUSH_RESULT_COUNT };
 
-// The counters of the code that wakes devices (wake/). `waiting` is a gauge.
+// The counters of the module that decides when to wake a device by a push (wake/). `waiting` is a
+// gauge.
 #define WAKE_COUNTERS(X)        X(waiting) X(merged) X(followed) X(abandoned) X(limited) X(full)
 #define WAKE_ENUM_COUNTER(name) WAKE_##name,
 enum wake_counter { WAKE_COUNTERS(WAKE_ENUM_COUNTER) WAKE_COUNTER_COUNT };
 
-// Apple's answer to a Web Push whose VAPID claims it refuses.
+// The error reason that Apple's Web Push server returns if it refuses the relay's VAPID claims (RFC
+// 8292).
 #define PUSH_BAD_CONTACT "BadJwtToken"
 
 // Push statistics, which relay-services sends every second.
 struct desk_push_report {
 	uint32_t type;
-	// For each platform, the longest pause of an app in seconds. The index is enum
-	// services_platform minus 1.
+	// For each platform (APNs, FCM, Web Push): the seconds until the relay resumes pushes to
+	// all apps that it has paused. The index is enum services_platform minus 1.
 	uint32_t paused_s[PUSH_PLATFORMS];
 	uint64_t waiting[PUSH_PLATFORMS], results[PUSH_PLATFORMS][PUSH_RESULT_COUNT];
 	uint64_t wakes[WAKE_COUNTER_COUNT];

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The function table through which backend.c calls local/ and rados/. Each backend has the
-// functions of store.h under a prefix of its own.
+// The function table through which backend.c calls the store's two backends: local/ (the local
+// disk) and rados/ (Ceph). Each backend implements the functions of store.h, with its own prefix in
+// place of "store".
 #pragma once
 
 #include "controlplane/services/store/store.h"

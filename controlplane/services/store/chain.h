@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The hash chain from which all keys of the store derive. The secret of each epoch (an hour by
-// default) is the hash of the previous epoch's secret. Months have a second such chain. The file
-// `chain` holds the oldest secrets that are still needed. Once the chain has advanced, earlier
-// secrets cannot be computed. So every copy of the data of those epochs becomes unreadable.
+// default) is the hash of the previous epoch's secret. A second such chain has a secret for each
+// month (720 epochs). The file `chain` holds the oldest secrets that are still needed. Once the
+// chain has advanced, earlier secrets cannot be computed. So every copy of the data of those epochs
+// becomes unreadable.
 //
 // The file has two equal copies of 4 KiB, because a write may be torn. They are overwritten in
 // place. Little endian; chain.c has the layout.
@@ -22,16 +23,18 @@ struct chain {
 	uint8_t month_secret[CHAIN_SECRET_SIZE];
 };
 
-// The keys for an epoch's letters or a month's prekeys. The owner wipes them.
+// The keys that protect the letters (offline messages) of one epoch, or the prekeys of one month.
+// The caller wipes them after use.
 struct chain_keys {
 	uint8_t seal[32];
-	uint8_t mark[16];   // SipHash key that turns addresses into marks, their names on disk
+	// SipHash key that hides recipients' addresses; the disk has only the hashes (marks).
+	uint8_t mark[16];
 	uint8_t digest[16]; // SipHash key for the digests that detect repeated letters
 };
 
-// Opens the chain's file in the folder with the descriptor `folder`. Set is_new if the store has no
-// letters: a missing chain is then created, starting at `epoch`. Returns 0 or a negative errno.
-// -ENOENT: there is no chain. -EBADMSG: both copies in the file are damaged.
+// Opens the chain's file in the folder with the descriptor `folder`. Set is_new if the store is
+// still empty. A missing chain is then created, and starts at `epoch`. Returns 0 or a negative
+// errno. -ENOENT: there is no chain. -EBADMSG: both copies in the file are damaged.
 int chain_open(struct chain *chain, int folder, uint32_t epoch, bool is_new);
 // Opens the chain read-only, while another process may own the store.
 int chain_open_readonly(struct chain *chain, int folder);
@@ -47,10 +50,11 @@ void chain_close(struct chain *chain);
 // already erased.
 bool chain_keys_of(const struct chain *chain, uint32_t epoch, struct chain_keys *out);
 bool chain_month_keys(const struct chain *chain, uint32_t month, struct chain_keys *out);
-// Derives the keys for the small records (store_get) of a month. The chain must not have advanced
-// beyond that month.
+// Derives the keys for the store's key-value records (store_get) that expire with `month`. The
+// secret of that month must not have been erased yet.
 void chain_record_keys(const struct chain *chain, uint32_t month, struct chain_keys *out);
-// Derives the keys for the records that belong to no month (STORE_LASTING), such as names.
+// Derives from `secret` the keys for the key-value records that outlive all months (STORE_LASTING),
+// such as user names.
 void chain_lasting_keys(const uint8_t secret[static CHAIN_SECRET_SIZE], struct chain_keys *out);
 // These two functions advance the chain in memory, which erases the secrets of earlier epochs or
 // months.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The encryption of prekeys, records and file chunks. The local store and the Ceph store use the
-// same format, so a migration copies the bytes unchanged. Little endian. Any thread.
+// Encrypts the prekeys, key-value records and file chunks that the relay stores for users. The
+// local store and the Ceph store use the same format, so a migration copies the bytes unchanged.
+// Little endian. Any thread.
 #pragma once
 
 #include "controlplane/services/store/chain.h"
@@ -13,8 +14,8 @@ enum {
 	SEAL_MARK_SIZE = 16,
 	SEAL_SIZE = 24 + 16, // bytes that encryption adds: nonce and tag
 	PILE_ITEM_ROOM = SERVICES_ITEM_SIZE + SEAL_SIZE,
-	// The `number` with which seal_bytes encrypts a prekey bundle. One-time prekeys use their
-	// index.
+	// The argument `number` of seal_bytes for a user's reusable prekeys (the bundle). For a
+	// one-time prekey, that argument is the prekey's index.
 	PILE_BUNDLE = UINT8_MAX,
 };
 
@@ -54,18 +55,21 @@ enum { CHUNK_MARK_SIZE = 16, CHUNK_SEALED_SIZE = STORE_BLOCK_ROOM };
 
 struct chunk_header {
 	char form[8];
-	uint32_t size; // of the whole chunk, in bytes of data
+	uint32_t size; // size of the whole chunk's data, in bytes
 	uint32_t readers;
 	uint8_t salt[32];
-	uint8_t run[16]; // identifies the process that wrote last; see chunk_resume_writing
-	uint8_t writer[CHUNK_MARK_SIZE]; // keyed hash of the writer's secret
-	// Keyed hash of each reader's secret. It becomes zeros when that reader has finished.
+	// The run of the program that wrote last, by which chunk_resume_writing detects a restart.
+	uint8_t run[16];
+	uint8_t writer[CHUNK_MARK_SIZE]; // keyed hash of the secret that authorises the uploader
+	// For each recipient, the keyed hash of the secret that authorises its download. The hash
+	// is zeroed when that recipient has finished.
 	uint8_t reader[SERVICES_READERS_MAX][CHUNK_MARK_SIZE];
 };
 static_assert(sizeof(struct chunk_header) == 1104, "on disk");
 
-// Computes the keyed hash (mark) that stands on disk for a chunk's id, or for a writer's or
-// reader's secret. `key` is the epoch's chain_keys.mark.
+// Computes the keyed hash (mark) that the disk holds in place of `secret`. `secret` is a chunk's
+// id, or the secret of its uploader or of a recipient. `key` is the hash key of the chunk's epoch
+// (chain_keys.mark).
 void seal_chunk_mark(const uint8_t key[static 16],
 	const uint8_t secret[static SERVICES_SECRET_SIZE], uint8_t out[static CHUNK_MARK_SIZE]);
 // Fills in the header of a new chunk, with a random salt.
@@ -75,7 +79,8 @@ bool seal_chunk_is_sound(const struct chunk_header *header);
 // Returns the index of the reader whose secret has the keyed hash `mark`, or -1.
 int seal_chunk_reader(
 	const struct chunk_header *header, const uint8_t mark[static CHUNK_MARK_SIZE]);
-// Derives the key of a chunk from the secret of its epoch.
+// Derives a chunk's encryption key from its header and `secret`, the store's secret for the chunk's
+// epoch (chain.h).
 void seal_chunk_key(
 	const struct chunk_header *header, const uint8_t secret[static 32], uint8_t out[static 32]);
 // seal_block encrypts a block of a chunk in place, and seal_block_open decrypts it in place.

@@ -5,6 +5,10 @@
 // is called later, never from inside the call. Result 0 means that the change is on disk, or on all
 // replicas in Ceph: it survives kill -9 and a power cut. While Ceph does not answer, each call and
 // each `done` may have the result -EAGAIN. The change may then have been made or not.
+//
+// A letter is an offline message. Its recipient is known by an address of 32 bytes, which changes
+// with each epoch (an hour by default). A queue holds the letters for one address. A month is 720
+// epochs. A site is several machines that share one store in Ceph.
 #pragma once
 
 #include "lib/wire/services_blobs.h"
@@ -24,25 +28,27 @@ enum { STORE_ERROR_SIZE = 512, STORE_PULL_MOST = 255, STORE_SHARE_MAX = 1 << 30 
 
 enum store_news {
 	STORE_NEWS_LETTER, // another machine has stored a letter for the address
-	STORE_NEWS_PULLED, // another machine has given letters of the address to their owner
-	STORE_NEWS_KEYS,   // site_token_keys may have changed; there is no address
-	// The first of STORE_NEWS_LANE_PARTS values. Value STORE_NEWS_LANE + N carries part N of a
-	// notice about an HTTPS path to another relay (lanes.c). All parts arrive together.
+	STORE_NEWS_PULLED, // the recipient has fetched the address's letters from another machine
+	STORE_NEWS_KEYS, // the keys for admission tokens may have changed; comes without an address
+	// Another machine has learned how to reach another relay by HTTPS (lanes.c). That notice is
+	// split into STORE_NEWS_LANE_PARTS parts, which arrive together. Part N has the value
+	// STORE_NEWS_LANE + N.
 	STORE_NEWS_LANE,
 };
 enum { STORE_NEWS_LANE_PARTS = 3 };
 
 struct store_config {
-	const char *folder;  // the store's folder, which is created if it is missing
-	uint32_t epochs;     // for how many epochs letters are kept, at least 1
-	uint32_t count, kib; // size limits of the queue of one address and epoch (quota.h)
-	unsigned reserve;    // percent of the disk that stay free
-	unsigned blobs;      // percent of the disk that chunks of files may take
-	// Number of empty files to create in advance for each epoch. Using them hides when a client
-	// stored data.
+	const char *folder; // the store's folder, which is created if it is missing
+	uint32_t epochs;    // for how many epochs letters are kept, at least 1
+	// The nominal size of one queue, as a number of letters and in KiB (quota.h).
+	uint32_t count, kib;
+	unsigned reserve; // percent of the disk that stay free
+	unsigned blobs;   // percent of the disk that chunks of files may take
+	// The number of empty files to create in advance for each epoch. The store later renames
+	// them for new data, so a file's creation time does not reveal when a client came.
 	unsigned spares;
-	// The key for records that belong to no month (STORE_LASTING). They outlive the keys of
-	// chain.h.
+	// The key for the records that outlive all months (STORE_LASTING). These records cannot use
+	// the keys of chain.h, which are erased over time.
 	uint8_t lasting_secret[32];
 	// The remaining members are for a store in Ceph (site.h).
 	const char *rados_conf, *rados_pool; // NULL: the store is local
@@ -56,37 +62,42 @@ struct store_letter {
 	const uint8_t *address; // the recipient's address, 32 bytes
 	uint8_t size;           // size class: an index into services_letter_size
 	const uint8_t *body;
-	// The id of the source's share of the queue (quota.h), up to STORE_SHARE_MAX. With 0, only
-	// the limits of the whole queue apply.
+	// An id of the sender's network, up to STORE_SHARE_MAX. The store limits the share of a
+	// queue that each network may fill (quota.h). With 0, only the limits of the whole queue
+	// apply.
 	uint32_t share;
-	uint8_t postage; // the price that the letter's proof of work pays
-	// Output with -EDQUOT: the price in proof of work that would admit the letter, or 0 if the
-	// queue is full.
+	uint8_t postage; // the difficulty of the letter's proof of work, in the unit of `price`
+	// Output, if `result` is -EDQUOT: the difficulty of a proof of work that would admit the
+	// letter. It is 0 if the queue is full, so that no proof helps.
 	uint8_t price;
-	uint32_t charged; // output: the id of the share that the letter counts in, or 0
-	int result;       // output: 0, -EEXIST for a duplicate, or -EDQUOT if the queue refuses it
+	// output: `share` if the letter counts against its network's limit, else 0.
+	uint32_t charged;
+	int result; // output: 0, -EEXIST for a duplicate, or -EDQUOT if the queue refuses it
 };
 
 struct store_queue {
 	uint32_t epoch;
 	const uint8_t *address; // 32 bytes
-	uint64_t seen;          // store_pull deletes the letters up to this number
-	uint64_t damaged;       // store_pull skips the letters up to this number; pass 0
+	// store_pull deletes the letters up to this sequence number (store_found.number).
+	uint64_t seen;
+	// internal: the sequence number up to which damaged letters are skipped; pass 0.
+	uint64_t damaged;
 };
 
 // A letter that store_pull has found. It is valid until the callback returns.
 struct store_found {
 	unsigned queue; // index in the `queues` of store_pull
 	uint8_t size;
-	uint64_t number; // rises with each letter of a queue, also across clock steps and restarts
+	// The letter's sequence number in its queue; rises even across clock steps and restarts.
+	uint64_t number;
 	const uint8_t *body;
 };
 
 // The callback that gets the result of an operation. It must not call store_put.
 typedef void (*store_done)(void *context, int result);
 // The callback that gets the result of store_pull. `more` is true if further letters wait. If the
-// result is -EAGAIN, `found` has no letters. Instead, if only some queues are unreadable, it names
-// those queues.
+// result is -EAGAIN, `found` has no letters. If only some queues were unreadable, `found` then has
+// one element for each of those queues.
 typedef void (*store_pulled)(
 	void *context, int result, const struct store_found *found, unsigned count, bool more);
 
@@ -95,7 +106,8 @@ typedef void (*store_pulled)(
 int store_open(const struct store_config *config, struct uv_loop_s *loop, uint32_t epoch,
 	struct store **out, char error[static STORE_ERROR_SIZE]);
 // Finishes pending requests, and runs their callbacks. Afterwards, the caller may only read and
-// close chunks (store_file_*). This runs the event loop, so no callback of the loop may call it.
+// close the chunks of users' files (store_file_*). This runs the event loop, so no callback of the
+// loop may call it.
 void store_settle(struct store *store);
 // Calls store_settle, and frees the store. All files must be closed. NULL is fine.
 void store_close(struct store *store);
@@ -110,9 +122,11 @@ void store_tick(struct store *store, uint32_t epoch);
 int store_put(struct store *store, struct store_letter *letters, unsigned count, store_done done,
 	void *context);
 
-// Deletes each queue's letters up to its `seen`. Then passes the next letters that arrived around
-// the queue's epoch to `done`, the oldest first. It passes at most `most` letters, with at most
-// `room` bytes of bodies. Returns 0 or a negative errno; after an error, `done` is not called.
+// Fetches letters from the `count` queues. First deletes the letters that the recipient has
+// acknowledged (store_queue.seen). Then passes the next letters to `done`, the oldest first. Only
+// letters that arrived in or near the queue's epoch are found. `done` gets at most `most` letters,
+// with at most `room` bytes of bodies. Returns 0 or a negative errno; after an error, `done` is not
+// called.
 int store_pull(struct store *store, const struct store_queue *queues, unsigned count, unsigned most,
 	size_t room, store_pulled done, void *context);
 
@@ -120,21 +134,23 @@ int store_pull(struct store *store, const struct store_queue *queues, unsigned c
 struct store_counts {
 	uint64_t letters, bytes; // stored letters that wait for their owners, and their size
 	uint64_t stored, repeated, refused, deleted, expired;
-	uint64_t groups;              // group commits
+	uint64_t groups; // number of group commits (batches of letters with one disk sync)
 	uint64_t sync_us, longest_us; // total and longest time to write and sync a group commit
 	uint64_t mended;              // damaged files that were rebuilt
 	uint64_t chunks, chunk_bytes; // chunks of users' files, including unfinished chunks
-	uint64_t lasting;             // number of records that belong to no month (STORE_LASTING)
+	uint64_t lasting;             // number of records that outlive all months (STORE_LASTING)
 	uint64_t disk_free, disk_bytes;
 	uint64_t usable;   // bytes until the store is full
 	int failed;        // errno of a disk failure, or 0 if the disk works
-	bool full;         // free space is below `reserve`, so new data is refused
-	bool clock_jumped; // a clock step suspends expiry for some minutes
-	// The remaining members are for a store in Ceph. Its gauges are those of the whole site.
+	bool full;         // free space is below store_config.reserve, so new data is refused
+	bool clock_jumped; // the system clock has jumped, so no data expires for some minutes
+	// The remaining members are for a store in Ceph. With such a store, the gauges cover all
+	// machines of the site.
 	bool space_unknown;    // the pool's space is unknown, so the disk figures are 0
 	unsigned machines;     // machines that use the store now
 	unsigned silent_parts; // parts of the pool that do not answer (rados/silence.h)
-	// Why requests get -EAGAIN, and what to do. NULL or empty if requests work.
+	// A text for the operator that says why requests get -EAGAIN, and what to do. NULL or empty
+	// while requests work.
 	const char *trouble;
 };
 struct store_counts store_counts(struct store *store);
@@ -151,7 +167,8 @@ void store_count_days(
 // ---- prekeys: for each month and address, a bundle and one-time prekeys (a pile of items) ----
 
 struct store_pile {
-	// `missed` counts requests since the last upload that got no one-time prekey.
+	// `version` is the version that the owner gave its last upload. `missed` counts the
+	// requests since that upload that got no one-time prekey.
 	uint32_t version, missed;
 	unsigned left;         // number of one-time prekeys that remain
 	const uint8_t *bundle; // SERVICES_BUNDLE_SIZE bytes; set only by store_pile_take
@@ -176,10 +193,12 @@ int store_pile_put(
 struct store_pile_take {
 	uint32_t month;         // the store searches this month and the next
 	const uint8_t *address; // 32 bytes
-	// Identifies the requester, who gets the same one-time prekey again for STORE_SAME_ITEM_S.
+	// Identifies the requester. If it asks again within STORE_SAME_ITEM_S seconds, it gets the
+	// same one-time prekey.
 	uint64_t who;
 	bool wants_item;
-	// Keeps a store in Ceph from updating store_pile.missed, which saves a write.
+	// If true, a store in Ceph does not count this request in store_pile.missed, which saves a
+	// write.
 	bool only_reads;
 };
 enum { STORE_SAME_ITEM_S = 60 };
@@ -201,8 +220,8 @@ enum { STORE_RECORD_MAX = 1900, STORE_LASTING = 0, STORE_MONTHS_AHEAD = 2 };
 struct store_key {
 	uint8_t kind; // enum store_kind
 	// The record and its encryption keys are deleted when this month (services_month) is over.
-	// STORE_LASTING marks a record that belongs to no month. Backups hold only such lasting
-	// records.
+	// With the value STORE_LASTING, the record outlives all months. Only STORE_LASTING records
+	// are included in backups.
 	uint32_t month;
 	uint8_t id[32];
 };
@@ -210,8 +229,8 @@ struct store_key {
 // A record that store_get has read. It is valid until the callback returns, and all zeros unless
 // the result is 0.
 struct store_record {
-	// Counts the record's changes, from 1. For the records of waking, a write of unchanged data
-	// may not count.
+	// Counts the record's changes, from 1. For the records of push notifications
+	// (STORE_WAKE_*), writing the same data again may leave the version unchanged.
 	uint32_t version;
 	const uint8_t *data;
 	size_t size;
@@ -220,8 +239,8 @@ struct store_record {
 // error.
 typedef void (*store_got)(void *context, int result, const struct store_record *record);
 
-// Reads a record, and passes it to `got`. The read runs after each earlier store_swap whose first
-// change has this key. Returns 0 or -EAGAIN; after -EAGAIN, `got` is not called. The callbacks of
+// Reads a record, and passes it to `got`. The read waits for earlier store_swap calls whose first
+// change is to this key. Returns 0 or -EAGAIN; after -EAGAIN, `got` is not called. The callbacks of
 // store_get and store_swap may call both functions.
 int store_get(struct store *store, const struct store_key *key, store_got got, void *context);
 
@@ -262,16 +281,16 @@ typedef void (*store_file_done)(void *context, const struct store_filed *filed);
 // expired.
 int store_file_announce(struct store *store, const struct services_chunk *chunk,
 	store_file_done done, void *context);
-// Records that the reader with the secret in `path` no longer needs the chunk. Deletes the chunk
-// after the last reader, or at once if the secret is the writer's. The result is -ENOENT for an
-// unknown chunk or secret.
+// Records that a recipient no longer needs a chunk. `path` names the chunk, and holds the
+// recipient's secret. The chunk is deleted when all recipients have released it, or at once if the
+// secret is the uploader's. The result is -ENOENT for an unknown chunk or secret.
 int store_file_release(struct store *store, const struct services_chunk_path *path,
 	store_file_done done, void *context);
 
-// Opens a chunk. If `writes` is set, the secret must be the writer's. Otherwise it must be a
-// reader's, and the chunk must be complete. -ENOENT: unknown chunk or secret. While the store is
-// open, any thread may call the functions from here to store_file_close. With Ceph they block on
-// the network (site_defer).
+// Opens a chunk of a file. If `writes` is set, the secret in `path` must be the uploader's.
+// Otherwise it must be a recipient's, and the chunk must be complete. Returns -ENOENT for an
+// unknown chunk or secret. While the store is open, any thread may call the functions from here to
+// store_file_close. With Ceph they block on the network, so run them through site_defer (site.h).
 int store_file_open(struct store *store, const struct services_chunk_path *path, bool writes,
 	struct store_file **out);
 uint32_t store_file_size(const struct store_file *file);

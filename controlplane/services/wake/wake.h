@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The interface by which relay-services wakes sleeping devices. server.h has the rules for
-// threads. While [push] is off, the routes answer 404 and the other functions do nothing.
+// The functions by which relay-services wakes sleeping devices with push notifications, for a call
+// or a letter (offline message). server.h has the rules for threads. While [push] is off, the HTTP
+// routes answer 404, and the other functions do nothing.
 #pragma once
 
 #include "controlplane/services/push/push.h"
@@ -8,13 +9,14 @@
 #include "lib/wire/services_wake.h"
 
 int wake_open(struct server *server);
-// Takes over the pushes that waited before a restart or a reload, or reports their loss. Call it
-// after store_open.
+// Queues again the pushes that were still unsent before a restart or a reload. If their list is
+// lost, logs a warning. Call it after store_open.
 void wake_restore(struct server *server);
-// Tries to send all waiting pushes at once, because a reboot may follow. Runs the event loop for up
-// to 3 s.
+// Tries to send all waiting pushes at once. Call it before the process exits, because a reboot
+// would lose them. Runs the event loop for up to 3 s.
 void wake_flush(struct server *server);
-// Ends all pushes. Call it before store_settle.
+// Ends all pushes that are waiting or being sent. Call it before store_settle, which finishes the
+// store's requests.
 void wake_drain(struct server *server);
 // Frees the remaining state. Call it after the store and HTTPS are closed.
 void wake_close(struct server *server);
@@ -31,8 +33,8 @@ void wake_check_test(const struct server *server, struct exchange *exchange);
 void wake_run_test(struct server *server, struct exchange *exchange);
 void wake_check_put(const struct server *server, struct exchange *exchange);
 void wake_run_put(struct server *server, struct exchange *exchange);
-// Checks that a request's body has 32 bytes. It is the route's `check` function for wake_run_remove
-// and wake_run_call.
+// Checks that an HTTP request's body has 32 bytes. The server calls it before wake_run_remove and
+// wake_run_call.
 void wake_check_id(const struct server *server, struct exchange *exchange);
 void wake_run_remove(struct server *server, struct exchange *exchange);
 void wake_run_call(struct server *server, struct exchange *exchange);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Stores one chunk of a user's file as one file on disk. A header of 4 KiB is followed by blocks of
 // 64 KiB, each with a trailing 16-byte authentication tag. Blocks are encrypted with a key of this
-// chunk, and written once, in order. Little endian; CHUNK_FORM tells the format version.
+// chunk, and written once, in order. The format is little endian, and CHUNK_FORM names its version.
 //
 // A struct chunk belongs to one thread at a time.
 #pragma once
@@ -21,8 +21,9 @@ struct chunk {
 	uint8_t key[32];
 };
 
-// Creates the chunk's file. `secret` is the secret of the chunk's epoch, and `folder` is a
-// descriptor. Returns 0 or a negative errno, such as -EEXIST.
+// Creates the chunk's file. Its key derives from `secret`, the store's secret for the chunk's epoch
+// (an hour by default). `folder` is a directory's file descriptor. Returns 0 or a negative errno,
+// such as -EEXIST.
 int chunk_make(struct chunk *chunk, struct spares *spares, int folder, const char *name,
 	const struct chunk_header *header, const uint8_t secret[static 32]);
 // Opens an existing chunk. Returns 0 or a negative errno; -EBADMSG: the header is damaged.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Repairs a month's prekey records before LMDB opens them, because a damaged file could crash LMDB.
-// Intact records move to a new file. Owners of lost records upload new prekeys when they next ask
-// how many are left.
+// Repairs the LMDB file that holds users' prekeys for one month. This runs before LMDB opens the
+// file, because a damaged file could crash LMDB. Intact records move to a new file. A client whose
+// record is lost uploads new prekeys when it next asks how many are left.
 #pragma once
 
 #include <lmdb.h>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The on-disk format of one address's prekeys. An LMDB record holds the prekey bundle. It points to
-// a slot in the file `items`, which holds the address's one-time prekeys (its pile of items).
-// Little endian. Any thread.
+// The on-disk format of one recipient's prekeys, which are public keys with which senders begin a
+// session. An LMDB record holds the reusable keys (the bundle). The record points to a slot in the
+// file `items`, which holds the recipient's one-time prekeys. Little endian. Any thread.
 #pragma once
 
 #include "controlplane/services/store/seal.h"

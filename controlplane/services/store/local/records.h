@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Reads an LMDB file without using LMDB, which trusts the file and can crash on a damaged one. The
 // store uses this code to check a file before LMDB opens it. A second process can also use it to
-// read without a lock. It detects data that the writer has overwritten, and reads again.
+// read without a lock. The code then detects data that the writing process has overwritten, and
+// reads again.
 //
 // Any thread.
 #pragma once
@@ -26,5 +27,5 @@ int records_read(int fd, record_each each, void *context);
 // checks each such value with record_is_whole. Returns 0, -EBADMSG or -ENOMEM.
 int records_check(int fd);
 // Checks a value that LMDB has returned. Returns false if the value lies in overflow pages whose
-// header is damaged. LMDB would trust that header for the number of pages to free.
+// header is damaged. Deleting such a value would make LMDB free a wrong number of pages.
 bool record_is_whole(const void *value, size_t size, size_t key_size, size_t page_size);
