@@ -83,7 +83,12 @@ void calling_finish(struct calling *calling, int code)
 static void stop(void *stage)
 {
 	struct calling *c = stage;
+	const bool first = !c->asked_to_stop;
 
+	c->asked_to_stop = true;
+	// The last slot of a covered call would show when the call has ended.
+	if (first && c->ending && slot_clock_runs(c->slots))
+		return;
 	if (c->ending && c->phone != NULL && phone_slots_cut(c->phone, phone_driver_now()))
 		return;
 	if (c->ending) // asked twice: at once

@@ -23,7 +23,7 @@ struct calling {
 	char relay_text[PHONE_RELAYS_MAX][ENDPOINT_CONTACT_NAME_MAX + 8]; // of these, for messages
 	struct resolve_again again[PHONE_RELAYS_MAX]; // while one of them is silent
 	int code;
-	bool ending;
+	bool ending, asked_to_stop;
 	uint64_t leave_ms; // when a phone on the LAN stops waiting for its peer and relays
 
 	void *context;

@@ -98,11 +98,16 @@ def _():
         callee.say("y")
         for run in caller, callee:
             lab.wait_for(lambda r=run: r.last("status").get("received", 0) > 10, 30, "voice")
-        caller.interrupt()
-        expect("the end", callee.event("ended")["why"], "by_peer")
+        leaving, left = (caller, callee) if options else (callee, caller)
+        hung_up = time.monotonic()
+        leaving.interrupt()
+        expect("the end", left.event("ended")["why"], "by_peer")
         sizes = {len(packet) for _, packet in capture.packets() if packet[28] == BY_HANDLE and packet[36:37] == ENVELOPE}
         expect("sizes of frames", sorted(sizes), [200])
-        stop(caller)
+        if left is caller:
+            caller.interrupt()
+        expect("exit of the caller", caller.wait(30), 0)
+        assert time.monotonic() - hung_up >= 1, "the first Ctrl-C has cut the slots, and so shows the call's end"
         callee.interrupt()
         callee.close()
 
