@@ -68,7 +68,7 @@ bool conversation_open(struct conversation *conversation)
 {
 	struct conversation *c = conversation;
 
-	c->echo = c->op->settings.cancel_echo ? echo_create() : NULL;
+	c->echo = c->op->settings.cancel_echo ? echo_create(false) : NULL;
 	if ((c->op->settings.cancel_echo && c->echo == NULL) ||
 		voice_sender_create(&c->sender, &(struct voice_sender_config){0}) != 0 ||
 		voice_receiver_create(&c->receiver, &(struct voice_receiver_config){0}) != 0)

@@ -118,7 +118,8 @@ static int prepare(struct meeting *m, const char *room)
 	int code = meeting_record_load(m, room);
 	if (code != BR_OK)
 		return code;
-	m->echo = op->settings.cancel_echo ? echo_create() : NULL;
+	// Listeners hear the sum of all members' background noise.
+	m->echo = op->settings.cancel_echo ? echo_create(true) : NULL;
 	if (op->settings.cancel_echo && m->echo == NULL)
 		return operation_fail(op, BR_ERROR, REASON(NO_MEMORY));
 	code = operation_find_self(op);

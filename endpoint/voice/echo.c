@@ -5,7 +5,7 @@
 //                  ^      |
 //          restart +-- search
 //
-// Until the search finds an echo, neither of them changes the sound. All steps run even then,
+// Until the search finds an echo, only noise reduction changes the sound. All steps run even then,
 // so that a frame takes about the same time whoever speaks.
 #include "endpoint/voice/echo.h"
 
@@ -29,6 +29,8 @@ enum {
 #define GENTLE     0.5f   // factor on the expected residue while the near end speaks
 #define FIRM       30.0f  // and otherwise
 #define NOISE_RISE 1.005f // 1 dB a second
+#define NOISE_MEAN 5.0f   // times the minimum of its smoothed power
+#define NOISE_LEFT 0.2f   // share of its amplitude that noise reduction keeps
 #define USELESS    25     // frames in which the filter adds sound, until it is dropped
 
 struct echo {
@@ -41,14 +43,18 @@ struct echo {
 	float level[BINS], noise[BINS]; // smoothed power after the filter, and its minimum
 	float voice[BINS];              // power of the last frame that was sent
 	int hangover, useless;
+	bool reduces_noise;
 };
 
-struct echo *echo_create(void)
+struct echo *echo_create(bool reduces_noise)
 {
 	struct echo *echo = calloc(1, sizeof(*echo));
 
 	if (echo == NULL)
 		return NULL;
+	echo->reduces_noise = reduces_noise;
+	for (int k = 0; reduces_noise && k < BINS; k++)
+		echo->level[k] = echo->noise[k] = 1e11f; // the minimum falls fast, but rises slowly
 	for (int i = 0; i < FRAME; i++)
 		echo->long_slope[i] = (float)pow(sin(M_PI_2 * (i + 0.5) / FRAME), 2);
 	for (int i = 0; i < OVERLAP; i++)
@@ -125,7 +131,7 @@ static void search(struct echo *e)
 	e->useless = e->hangover = 0;
 }
 
-// Applies a Wiener gain to each bin, but keeps the level of the background noise.
+// Applies a Wiener gain to each bin, but keeps the background noise at a steady level.
 static void suppress(struct echo *e, float complex *bins)
 {
 	float residue[BINS], all = 0, unexplained = 0;
@@ -147,10 +153,12 @@ static void suppress(struct echo *e, float complex *bins)
 		e->hangover--;
 	for (int k = 0; k < BINS; k++) {
 		const float power = spectrum_power(bins[k]) + 1;
-		const float echo = residue[k] * (e->hangover > 0 ? GENTLE : FIRM);
-		const float voice = (e->voice[k] + spectrum_max(power - echo, 0)) / 2 + 1;
-		bins[k] *= spectrum_min(
-			spectrum_max(voice / (voice + echo), sqrtf(e->noise[k] / power)), 1);
+		const float unwanted = residue[k] * (e->hangover > 0 ? GENTLE : FIRM) +
+				       (e->reduces_noise ? NOISE_MEAN * e->noise[k] : 0);
+		const float voice = (e->voice[k] + spectrum_max(power - unwanted, 0)) / 2 + 1;
+		const float least =
+			sqrtf(e->noise[k] / power) * (e->reduces_noise ? NOISE_LEFT : 1);
+		bins[k] *= spectrum_min(spectrum_max(voice / (voice + unwanted), least), 1);
 		e->voice[k] = spectrum_power(bins[k]);
 	}
 }

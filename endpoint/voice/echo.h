@@ -4,13 +4,16 @@
 
 #include "endpoint/voice/voice.h"
 
+#include <stdbool.h>
+
 // The delay that the canceller adds to the captured sound, in samples.
 enum { ECHO_LATENCY = VOICE_RATE / 200 };
 
 struct echo;
 
-// Creates an echo canceller. Returns NULL if out of memory.
-struct echo *echo_create(void);
+// Creates an echo canceller. With reduces_noise, it also damps steady background noise. Returns
+// NULL if out of memory.
+struct echo *echo_create(bool reduces_noise);
 // Wipes and frees the echo canceller. Accepts NULL.
 void echo_free(struct echo *echo);
 // Removes the echo from a captured frame, in place. played: the last frame sent to the loudspeaker.

@@ -18,10 +18,12 @@ static struct room {
 	int position;
 	double delay_ms, ppm, volume;
 	bool talks; // the near end
+	double fan; // amplitude of steady noise
+	uint32_t dice;
 } room;
 
 struct result {
-	double damping; // dB by which the output is weaker than the echo
+	double damping; // dB by which the output is weaker than the echo and the fan
 	double loss;    // the same, than the near voice
 	double clarity; // dB by which the near voice is stronger than all else in the output
 	int changed;    // samples that differ from the microphone's
@@ -55,7 +57,8 @@ static struct result run(int seconds)
 	for (int frame = 0; frame < 50 * seconds; frame++, room.position += FRAME) {
 		int16_t sound[FRAME];
 		for (int i = 0, at = room.position; i < FRAME; i++, at++) {
-			const double back = echo_at(at);
+			room.dice = room.dice * 1664525 + 1013904223;
+			const double back = echo_at(at) + room.fan * (room.dice / 0x1p31 - 1);
 			echo += back * back;
 			sound[i] = (int16_t)(room.talks * near[at] + back + noise(at));
 		}
@@ -141,10 +144,27 @@ static void test_mute_is_silent_and_keeps_the_room(void **state)
 	assert_true(run(1).damping > 25);
 }
 
-static int enter(void **state)
+static void test_noise_is_reduced(void **state)
 {
 	(void)state;
-	room = (struct room){echo_create(), VOICE_RATE, .delay_ms = 120, .ppm = 100, .volume = 1};
+	room.volume = 0;
+	room.fan = 200;
+	run(2);
+	const double damping = run(2).damping;
+	room.talks = true;
+	const struct result speaking = run(10);
+	print_message("noise: %.1f dB; voice: loss %.1f dB, clarity %.1f dB\n", damping,
+		speaking.loss, speaking.clarity);
+	assert_true(damping > 10);
+	assert_true(fabs(speaking.loss) < 1);
+	assert_true(speaking.clarity > 15);
+}
+
+// A test with a state gets the canceller of rooms.
+static int enter(void **state)
+{
+	room = (struct room){
+		echo_create(*state != NULL), VOICE_RATE, .delay_ms = 120, .ppm = 100, .volume = 1};
 	return room.echo == NULL;
 }
 
@@ -164,6 +184,11 @@ int main(void)
 		cmocka_unit_test_setup_teardown(test_volume_changes, enter, leave),
 		cmocka_unit_test_setup_teardown(
 			test_mute_is_silent_and_keeps_the_room, enter, leave),
+		cmocka_unit_test_prestate_setup_teardown(
+			test_noise_is_reduced, enter, leave, &room),
+		cmocka_unit_test_prestate_setup_teardown(
+			test_drift_and_double_talk, enter, leave, &room),
+		cmocka_unit_test_prestate_setup_teardown(test_delay_jumps, enter, leave, &room),
 	};
 	struct speech speech;
 
