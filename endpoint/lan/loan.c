@@ -16,6 +16,7 @@ enum {
 	FLOWS = 15,
 	HEADERS = 48,
 	SWEEP_MS = 1000,
+	FIXED_PORTS = 4,       // from LAN_PORT on
 	DYNAMIC_PORTS = 32768, // a borrower cannot ask for the port of a service
 };
 
@@ -194,6 +195,19 @@ static bool open_port(struct loans *loans, struct loan *loan, uint16_t port)
 	return false;
 }
 
+// Tries the wanted port, then the fixed ports that a firewall can name, and then any port.
+static bool choose_port(struct loans *loans, struct loan *loan, uint16_t wanted)
+{
+	const bool fixed = wanted >= LAN_PORT && wanted < LAN_PORT + FIXED_PORTS;
+
+	if ((fixed || wanted >= DYNAMIC_PORTS) && open_port(loans, loan, wanted))
+		return true;
+	for (unsigned i = 0; i < FIXED_PORTS; i++)
+		if (open_port(loans, loan, (uint16_t)(LAN_PORT + i)))
+			return true;
+	return open_port(loans, loan, 0);
+}
+
 uint16_t loans_grant(struct loans *loans, const uint8_t *identity_key, const struct lan_path *path,
 	const struct endpoint_transport *relay, uint16_t wanted_port)
 {
@@ -206,9 +220,7 @@ uint16_t loans_grant(struct loans *loans, const uint8_t *identity_key, const str
 		return 0;
 	struct loan *loan = &loans->all[n];
 	loan->path = *path;
-	if (loan->until_ms == 0 &&
-		!open_port(loans, loan, wanted_port >= DYNAMIC_PORTS ? wanted_port : LAN_PORT) &&
-		!open_port(loans, loan, 0))
+	if (loan->until_ms == 0 && !choose_port(loans, loan, wanted_port))
 		return 0;
 	memcpy(loans->borrowers[borrower].identity_key, identity_key, ENDPOINT_KEY_SIZE);
 	loans->borrowers[borrower].until_ms = loan->until_ms = now_ms + LOAN_LIFETIME_MS;

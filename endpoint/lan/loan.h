@@ -5,7 +5,7 @@
 // its own socket towards the relay. Call the functions on the event loop's thread.
 //
 // Each borrower's first loan uses the shared port LAN_PORT, because a firewall may admit no other
-// port.
+// port. Further loans to the same host take the next three ports.
 #pragma once
 
 #include "endpoint/lan/lan.h"

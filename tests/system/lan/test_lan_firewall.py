@@ -69,7 +69,7 @@ check("several programs and users of a host call and write at once over IPv4")(l
 check("they do so over link-local IPv6")(lambda: converse("c", "d"))
 
 
-@check("two neighbours borrow one uplink")
+@check("two neighbours borrow one uplink, and so does a second user of one host")
 def _():
     relay = "--relay", pairs.relay().address4, "--relay-key", mesh_lab.key(pairs.relay())
     (lender, bob), carol = lan_lab.contacts("e", "c", *relay), lan_lab.person("d", *relay)
@@ -79,6 +79,14 @@ def _():
     listening = bob.waits("listen", "--borrow", until="registered")
     carol.run("send", bob.card, "--now", "--borrow", "--text", "there")
     expect("text", listening.event("text")["text"], "there")
+
+    # A second loan to the same host takes the next port.
+    pairs.host("e").run("nft", "add rule inet host in udp dport 17478-17480 accept").check_returncode()
+    dave = lan_lab.person("c", *relay)
+    lender.add(dave)
+    dave.add(lender)
+    dave.run("send", bob.card, "--now", "--borrow", "--text", "again")
+    expect("text", listening.event("text", 2)["text"], "again")
 
 
 lab.run_checks()
