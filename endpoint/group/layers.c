@@ -7,6 +7,7 @@ enum {
 	FRAME = 41,                            // bytes of a frame beside its Opus packet
 	QUIET_BITS = 1500,                     // a second, of a member that does not speak
 	QUEUE_MS = 150,
+	SHORT_QUEUE_MS = 40, // a retry that fails with such a queue has met a bottleneck
 	PAUSE_MS = 100,
 	LATE_MS = 1000,
 	CUT_MS = 1000, // without any datagram
@@ -15,6 +16,7 @@ enum {
 	PROOF_MS = 4000,    // a step that lasts so long is proven
 	STEADY_MS = 25000,  // a queue after less calm shows a bottleneck, and gets no retry
 	RETRY_MISSING = 30, // in 1/200; a retry waits for less loss
+	RETRIES = 3,        // in a row, because bursts of loss seldom come alone
 	WAIT_FIRST_MS = 5000,
 	WAIT_LEAST_MS = 20000, // after a fall
 	WAIT_MOST_MS = 320000,
@@ -45,6 +47,7 @@ void layers_begin(struct layers *layers, bool hidden, uint64_t now)
 	const unsigned above = hidden ? 0 : 1;
 
 	*layers = (struct layers){
+		.begun_at = now,
 		.ran_at = now,
 		.arrived_at = now,
 		.up = {.step = FIRST_UP, .proven = FIRST_UP, .top = FIRST_UP + above},
@@ -92,6 +95,8 @@ static void fall(
 		return;
 	if (link->step >= link->proven && delay->queue_ms >= QUEUE_MS && calm_ms < STEADY_MS)
 		link->proven = step;
+	if (link->retries > 0 && delay->queue_ms >= SHORT_QUEUE_MS && link->proven > step)
+		link->proven = step;
 	// Only a rise that fails soon doubles the wait.
 	if (link->wait_ms < WAIT_LEAST_MS || calm_ms > link->wait_ms + 6ull * RISE_MS)
 		link->wait_ms = WAIT_LEAST_MS;
@@ -101,12 +106,25 @@ static void fall(
 	link->rest_until = now + REST_MS;
 }
 
+// Lowers a link that gives no readings. It gets no retry if it seems overloaded: it has a queue, or
+// it fails just after joining or a rise, and for longer than a burst of 2 s explains.
+static void fall_unanswered(const struct layers *layers, struct layers_link *link,
+	const struct judge_delay *delay, uint64_t now)
+{
+	const bool lasts = layers->unanswered > UNANSWERED_MAX + 1;
+	const bool untried = now < layers->begun_at + RISE_MS || now < link->rose_at + PROOF_MS;
+
+	fall(link, delay, 0, now);
+	if (delay->queue_ms >= SHORT_QUEUE_MS || (lasts && untried))
+		link->proven = 0;
+}
+
 void layers_asked(struct layers *layers, uint64_t now)
 {
 	if (++layers->unanswered <= UNANSWERED_MAX || is_cut(layers, now))
 		return;
-	fall(&layers->up, &layers->judge.up, 0, now);
-	fall(&layers->down, &layers->judge.down, 0, now);
+	fall_unanswered(layers, &layers->up, &layers->judge.up, now);
+	fall_unanswered(layers, &layers->down, &layers->judge.down, now);
 }
 
 // Light loss without a queue is no congestion, and a lower layer would not cure it.
@@ -146,7 +164,7 @@ static void rise(struct layers_link *link, uint64_t now)
 	}
 }
 
-// Returns a calm link to its proven step, which then has to prove itself again.
+// Returns a calm link to its proven step, which after the last retry has to prove itself again.
 static void retry(
 	struct layers_link *link, const struct judge_delay *delay, unsigned missing, uint64_t now)
 {
@@ -157,10 +175,12 @@ static void retry(
 		return;
 	if (step < link->proven) {
 		link->step = link->proven;
-		link->proven = step;
 		link->rose_at = now;
+		if (++link->retries >= RETRIES)
+			link->proven = step;
 	} else if (now >= link->rose_at + PROOF_MS) {
 		link->proven = step;
+		link->retries = 0;
 	}
 }
 

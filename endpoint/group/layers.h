@@ -3,14 +3,16 @@
 // A calm link rises by one step at a full 10 s of the room's clock, which all members share.
 //
 // A burst of loss looks like a link that has become narrow. So once the loss has ended, the link
-// retries the step that it had proven. If that one retry fails, the link rises slowly.
+// retries the step that it had proven. If a retry fails with a queue, or three fail in a row, the
+// link rises slowly.
 #pragma once
 
 #include "endpoint/group/group.h"
 
 struct layers_link {
 	unsigned step, top;
-	unsigned proven; // a step that has worked; if it is above `step`, a retry is pending
+	unsigned proven;  // a step that has worked; if it is above `step`, a retry is pending
+	unsigned retries; // since a step was last proven
 	uint32_t offered, arrived; // the counts where the window for loss began
 	uint64_t rest_until;       // the queue of the last step is still draining
 	uint64_t calm_since, rose_at;
@@ -22,6 +24,7 @@ struct layers {
 	struct layers_link up;   // its step is the highest layer
 	struct layers_link down; // its step is a layer and a number of senders
 	unsigned unanswered;
+	uint64_t begun_at;
 	uint64_t ran_at, late_until; // see layers_running
 	uint64_t arrived_at;         // the last datagram
 	bool was_cut;                // since the last reading

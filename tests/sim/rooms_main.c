@@ -121,7 +121,8 @@ static void cut_link(void)
 }
 
 // Disturbs one or both directions for 2 s while four speak. With a rate, a full queue drops.
-static void lose_heavily(struct person *p, uint32_t loss, uint32_t rate_kbit)
+// Further bursts come while the link recovers.
+static void lose_heavily(struct person *p, uint32_t loss, uint32_t rate_kbit, unsigned bursts)
 {
 	const unsigned speakers = members < GROUP_SPEAKERS ? members : GROUP_SPEAKERS;
 	const uint64_t spared = dice_below(&world.dice, 4);
@@ -133,11 +134,13 @@ static void lose_heavily(struct person *p, uint32_t loss, uint32_t rate_kbit)
 	world_run((unsigned)dice_between(&world.dice, 3000, 3500));
 	bad.loss = loss;
 	bad.rate_kbit = rate_kbit;
-	p->up.quality = spared == 0 ? calm : bad;
-	p->down.quality = spared == 1 ? calm : bad;
-	world_run(2000);
-	p->up.quality = p->down.quality = calm;
-	world_run(5000);
+	while (bursts-- > 0) {
+		p->up.quality = spared == 0 ? calm : bad;
+		p->down.quality = spared == 1 ? calm : bad;
+		world_run(2000);
+		p->up.quality = p->down.quality = calm;
+		world_run(bursts > 0 ? (unsigned)dice_between(&world.dice, 1000, 6000) : 5000);
+	}
 	const struct group_status status = group_status(p->group);
 	world_require(p->want == status.audible && p->layer == 2 && status.sent_layer == 2,
 		"all voices are back within 5 s after heavy loss");
@@ -156,9 +159,9 @@ static void heavy_loss(void)
 	struct person *p = any_guest();
 
 	world_run(10000);
-	lose_heavily(p, 0, 28);
-	for (unsigned i = 0; i < 2; i++)
-		lose_heavily(p, (uint32_t)dice_between(&world.dice, 300000, 950000), 0);
+	lose_heavily(p, 0, 28, 1);
+	for (unsigned bursts = 1; bursts <= 3; bursts += 2)
+		lose_heavily(p, (uint32_t)dice_between(&world.dice, 300000, 950000), 0, bursts);
 }
 
 // A short queue makes a narrow link look like a burst of loss.
