@@ -61,6 +61,8 @@ static const char *describe(
 	if (event == GROUP_REFUSED &&
 		room_record_standing(&m->room.record, identity) <= ROOM_ADMITTED)
 		return "cannot hear you, but may hear the others";
+	if (event == GROUP_ADMITTED && m->members[seat].refuses)
+		return "has your permission to listen, but still refuses you";
 	if (event == GROUP_ADMITTED && !is_ours && same(identity, &m->op.contact) &&
 		room_record_standing(&m->room.record, self) != ROOM_ADMITTED)
 		return "sees that you wait to be admitted";
@@ -78,8 +80,8 @@ void meeting_member_event(
 		[GROUP_REFUSED] = {"removed", "is excluded from the room, and cannot hear you"},
 		[GROUP_AUDIBLE] = {"joined", "is here"},
 		[GROUP_LEFT] = {"left", "has left"},
-		[GROUP_REFUSES_US] = {"refuses",
-			"does not let you listen: this member or the owner has removed you"},
+		[GROUP_REFUSES_US] = {"refuses", "does not let you listen: this member has said "
+						 "no, or the owner has removed you"},
 		[GROUP_DIFFERS] = {"differs",
 			"is not heard by the same members as you: another member is joining, has "
 			"lost its connection, or was let in by only one of you two"},
@@ -132,9 +134,10 @@ void meeting_tell_status(struct meeting *m)
 		const bool speaks = status.speaking >> seat & 1;
 		speaker = speaks ? m->members[seat].name : speaker;
 		json_array_append_new(members,
-			json_pack("{s:i,s:s,s:b,s:b,s:i,s:I,s:I}", "seat", (int)seat, "name",
+			json_pack("{s:i,s:s,s:b,s:b,s:b,s:i,s:I,s:I}", "seat", (int)seat, "name",
 				m->members[seat].name, "speaks", speaks, "muted",
-				(int)(status.muted >> seat & 1), "layer",
+				(int)(status.muted >> seat & 1), "disconnected",
+				(int)(status.lost >> seat & 1), "layer",
 				(int)m->mixer.inputs[seat].layer, "received",
 				(json_int_t)counts.received, "lost", (json_int_t)counts.lost));
 	}

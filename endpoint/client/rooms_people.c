@@ -36,7 +36,8 @@ bool rooms_name_person(const struct contacts *book, const struct room_record *re
 	const bool is_named = e != NULL && e->text[0] != 0;
 
 	endpoint_contact_fingerprint(key, fingerprint);
-	if (contact != NULL || (is_named && !is_anothers(book, record, e->text, e->key)))
+	if (contact != NULL || (is_named && strcasecmp(e->text, "you") != 0 &&
+				       !is_anothers(book, record, e->text, e->key)))
 		snprintf(out, CONTACTS_NAME_MAX + 1, "%.64s",
 			contact != NULL ? contact->name : e->text);
 	else if (is_named && strlen(e->text) <= 54) // so nobody passes for a contact

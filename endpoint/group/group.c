@@ -244,6 +244,7 @@ struct group_status group_status(const struct group *g)
 		status.audible |= (uint32_t)m->audible << m->seat;
 		status.speaking |= (uint32_t)speakers_speaks(g, m) << m->seat;
 		status.muted |= (uint32_t)speakers_is_muted(g, m) << m->seat;
+		status.lost |= (uint32_t)speakers_is_lost(g, m) << m->seat;
 	}
 	return status;
 }

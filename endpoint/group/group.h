@@ -52,6 +52,7 @@ struct group_status {
 	unsigned layer, sent_layer;                // taken; the highest that the uplink may carry
 	uint32_t present, audible, want, speaking; // a bit for each seat
 	uint32_t muted;                            // the same, of the members whose frames arrive
+	uint32_t lost;                             // the same, of those whose frames have stopped
 };
 
 struct group;

@@ -189,5 +189,7 @@ unsigned speakers_alive(const struct group *g);
 void speakers_tick(struct group *g);
 // Returns the set of members to take.
 uint32_t speakers_choose(const struct group *g);
+// Returns true if the member's frames have stopped, by its fault or by that of our link.
+bool speakers_is_lost(const struct group *g, const struct member *m);
 bool speakers_is_muted(const struct group *g, const struct member *m);
 bool speakers_speaks(const struct group *g, const struct member *m);

@@ -11,6 +11,7 @@ enum {
 	DIFFERS_MS = 5000,
 	JOINING_MS = 30000,
 	MISSED_MAX = 5,
+	LOST_MS = 3000, // without any datagram
 };
 
 // Counts answers and not time, so that an outage of our own link makes no member look dead.
@@ -36,7 +37,12 @@ bool speakers_speaks(const struct group *g, const struct member *m)
 
 bool speakers_is_muted(const struct group *g, const struct member *m)
 {
-	return m->audible && m->muted && g->now < m->heard_at + FRESH_MS;
+	return m->audible && m->muted && g->now < m->heard_at + LOST_MS;
+}
+
+bool speakers_is_lost(const struct group *g, const struct member *m)
+{
+	return m->audible && (m->missed >= MISSED_MAX || g->now >= g->layers.arrived_at + LOST_MS);
 }
 
 // Writes the seats of the loudest speakers, with our own.

@@ -87,19 +87,19 @@ static void obey(void *context, const char *line)
 
 // ---- events ----
 
-// Returns true if a question has shown the event. Without an answer, the owner decides.
+// Returns true if the event needs no further line. Without an answer, the owner decides.
 static bool note_member(struct room_run *r, const struct br_event *event, const char *what)
 {
 	const br_id id = br_event_id(event);
 
 	roster_note_member(&r->roster, event);
-	if (strcmp(what, "asks") != 0)
+	if (strcmp(what, "asks") != 0) {
 		questions_forget(&r->run.questions, id);
-	else if (r->run.options->automatic)
-		(void)br_accept(r->run.br, id);
-	else
-		return questions_ask(&r->run.questions, id, br_event_text(event, "description"));
-	return false;
+		return false;
+	}
+	return r->run.options->automatic
+		       ? br_accept(r->run.br, id) == BR_OK
+		       : questions_ask(&r->run.questions, id, br_event_text(event, "description"));
 }
 
 static void on_event(struct run *run, const struct br_event *event)

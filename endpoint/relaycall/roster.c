@@ -21,6 +21,7 @@ static const struct {
 	[ROSTER_HERE] = {"here", "is here"},
 	[ROSTER_SPEAKS] = {"SPEAKS", "is here, and speaks"},
 	[ROSTER_MUTED] = {"muted", "is here, and muted"},
+	[ROSTER_LOST] = {"lost", "has lost the connection, or you have"},
 };
 
 static void set_name(struct roster_member *member, const char *name)
@@ -59,12 +60,14 @@ void roster_note_status(struct roster *roster, const struct br_event *event)
 			roster->members[seat].state = ROSTER_JOINS;
 	for (size_t i = 0; i < json_array_size(audible); i++) {
 		const char *name;
-		int seat, speaks, muted;
-		if (json_unpack(json_array_get(audible, i), "{s:i,s:s,s:b,s:b}", "seat", &seat,
-			    "name", &name, "speaks", &speaks, "muted", &muted) != 0)
+		int seat, speaks, muted, lost;
+		if (json_unpack(json_array_get(audible, i), "{s:i,s:s,s:b,s:b,s:b}", "seat", &seat,
+			    "name", &name, "speaks", &speaks, "muted", &muted, "disconnected",
+			    &lost) != 0)
 			continue;
 		set_name(&roster->members[seat], name);
-		roster->members[seat].state = muted    ? ROSTER_MUTED
+		roster->members[seat].state = lost     ? ROSTER_LOST
+					      : muted  ? ROSTER_MUTED
 					      : speaks ? ROSTER_SPEAKS
 						       : ROSTER_HERE;
 	}

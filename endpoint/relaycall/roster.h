@@ -12,7 +12,8 @@ enum roster_state {
 	ROSTER_OUT,
 	ROSTER_HERE,
 	ROSTER_SPEAKS,
-	ROSTER_MUTED
+	ROSTER_MUTED,
+	ROSTER_LOST
 };
 
 struct roster {

@@ -11,7 +11,7 @@ import lab
 import pyte
 from clients.run import Run
 
-CELL = re.compile(r"(here|SPEAKS|muted|waits|joins|out) +(.+?)(?= +(?:here|SPEAKS|muted|waits|joins|out) |$)")
+CELL = re.compile(r"(here|SPEAKS|muted|lost|waits|joins|out) +(.+?)(?= +(?:here|SPEAKS|muted|lost|waits|joins|out) |$)")
 
 
 class Terminal(Run):

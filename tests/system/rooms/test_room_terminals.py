@@ -59,7 +59,7 @@ def _():
     lab.wait_for(lambda: "work" in Run("carol", "room").ends(0), 20, "the stored room")
     carol.process.kill()
     bob.types("unmute\n")
-    alice.shows_members(you="muted", bob="SPEAKS", unknown="here")
+    alice.shows_members(you="muted", bob="SPEAKS", unknown="lost")
     alice.leaves()
     bob.leaves()
 
