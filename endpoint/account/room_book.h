@@ -12,8 +12,9 @@
 #include "endpoint/account/contacts.h"
 #include "endpoint/account/room_record.h"
 
-#define ROOM_CARD_SCHEME "blindrelay-room:"
-#define ROOM_BOOK_RECORD "rooms"
+#define ROOM_CARD_SCHEME    "blindrelay-room:"
+#define ROOM_ENTRIES_SCHEME "room-record:" // an invitation begins with it
+#define ROOM_BOOK_RECORD    "rooms"
 
 enum {
 	ROOM_CARD_SIZE = ENDPOINT_CONTACT_TEXT_SIZE + 8,

@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define ENTRIES "room-record:"
+#define ENTRIES ROOM_ENTRIES_SCHEME
 #define COMMAND "relaycall room join "
 #define BASE64  "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
 

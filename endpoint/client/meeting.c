@@ -42,6 +42,40 @@ void meeting_begin(struct meeting *m, uint64_t now)
 
 // ---- the operation ----
 
+// Loads a room by its name or card, and makes the group.
+static int open_room(struct meeting *m, const char *room)
+{
+	struct operation *op = &m->op;
+	struct identity identity;
+
+	int code = meeting_record_load(m, room);
+	if (code == BR_OK)
+		code = operation_find_self(op);
+	if (code == BR_OK)
+		code = meeting_seat_prepare(op);
+	if (code == BR_OK)
+		code = operation_keys(op, &identity);
+	if (code != BR_OK)
+		return code;
+	m->group = group_create(&(struct group_config){identity.identity_seed, &m->room.record},
+		&(struct group_output){m, meeting_seat_send, meeting_seat_measure, meeting_trust,
+			meeting_member_event, meeting_sound_receive, meeting_record_sign});
+	identity_wipe(&identity);
+	return m->group != NULL ? BR_OK : operation_fail(op, BR_ERROR, REASON(NO_MEMORY));
+}
+
+// Changes to the room that a waiting invitation has brought. No seat is taken yet.
+static int open_successor(struct meeting *m)
+{
+	group_free(m->group);
+	m->group = NULL;
+	room_record_free(&m->room.record);
+	m->room.record = (struct room_record){0};
+	const int code = open_room(m, m->room.successor);
+	m->room.successor[0] = 0;
+	return code;
+}
+
 static void start(struct operation *op)
 {
 	if (op->sound.open != NULL && !op->sound.open(op->sound.context, op->id))
@@ -65,7 +99,9 @@ static void resume(struct operation *op)
 	int code = op->code;
 	if (m->room.stage == MEETING_READS && code == BR_OK) {
 		meeting_record_update(m);
-		code = op->stopped ? BR_STOPPED : BR_OK;
+		code = op->stopped                 ? BR_STOPPED
+		       : m->room.successor[0] != 0 ? open_successor(m)
+						   : BR_OK;
 		m->room.stage = MEETING_SITS;
 	}
 	if (m->room.stage == MEETING_SITS && code == BR_OK) {
@@ -109,31 +145,16 @@ static void destroy(struct operation *op)
 static int prepare(struct meeting *m, const char *room)
 {
 	struct operation *op = &m->op;
-	struct identity identity;
 
 	if (room == NULL)
 		return operation_fail(op, BR_INVALID, REASON(NULL_ARGUMENT, "the room"));
 	if ((op->flags & ~(unsigned)BR_HIDDEN) != 0 || op->settings.cover_call)
 		return operation_fail(op, BR_INVALID, REASON(ROOM_NO_COVER));
-	int code = meeting_record_load(m, room);
-	if (code != BR_OK)
-		return code;
 	// Listeners hear the sum of all members' background noise.
 	m->echo = op->settings.cancel_echo ? echo_create(true) : NULL;
 	if (op->settings.cancel_echo && m->echo == NULL)
 		return operation_fail(op, BR_ERROR, REASON(NO_MEMORY));
-	code = operation_find_self(op);
-	if (code == BR_OK)
-		code = meeting_seat_prepare(op);
-	if (code == BR_OK)
-		code = operation_keys(op, &identity);
-	if (code != BR_OK)
-		return code;
-	m->group = group_create(&(struct group_config){identity.identity_seed, &m->room.record},
-		&(struct group_output){m, meeting_seat_send, meeting_seat_measure, meeting_trust,
-			meeting_member_event, meeting_sound_receive, meeting_record_sign});
-	identity_wipe(&identity);
-	return m->group != NULL ? BR_OK : operation_fail(op, BR_ERROR, REASON(NO_MEMORY));
+	return open_room(m, room);
 }
 
 const struct operation_kind meeting_kind = {.size = sizeof(struct meeting),

@@ -26,6 +26,7 @@ struct meeting_room {
 	uint64_t seen;              // changes with the record, the stored rooms and the contacts
 	uint64_t retry_at;          // after a failed write; else ENDPOINT_NEVER
 	uint64_t begun_at, peek_at; // the last round of letters; the next look at them
+	char successor[CONTACTS_NAME_MAX + 1]; // the stored room that has replaced this one, or ""
 	bool is_stored;
 	bool tells, is_telling; // absent members need a further round; they need this one
 	int code;               // the meeting's result, while letters leave

@@ -10,6 +10,7 @@
 
 #include <sodium.h>
 
+#include <stdio.h>
 #include <sys/param.h>
 #include <time.h>
 
@@ -154,6 +155,10 @@ static void store(struct meeting *m)
 			room_record_merge(&r->record, &room->record);
 			r->tells = room->record.is_urgent |= r->record.is_urgent;
 			r->record.is_urgent = false;
+		} else if (code == BR_OK) {
+			const struct room *newer = rooms_find_version(&rooms, &r->record, true);
+			snprintf(r->successor, sizeof(r->successor), "%s",
+				newer != NULL ? newer->name : "");
 		}
 		if (rooms_close(&rooms, code) == BR_OK) {
 			r->is_stored |= room != NULL;
@@ -165,6 +170,10 @@ static void store(struct meeting *m)
 	adopt_relays(m);
 	meeting_name_members(m);
 	group_trust_changed(m->group, host_now_ms());
+	// The owner may have replaced the room to be rid of a member.
+	if (r->successor[0] != 0 && r->stage == MEETING_SITS && !m->ending)
+		meeting_seat_leave(
+			m, operation_fail(&m->op, BR_PEER, REASON(ROOM_OUTDATED, r->successor)));
 }
 
 // ---- letters ----

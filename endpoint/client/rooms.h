@@ -32,8 +32,13 @@ int rooms_parse(
 	struct operation *op, const char *text, struct room_record *out, struct reason *why);
 // Finds the stored room that a name or a card means.
 int rooms_find(struct rooms *rooms, const char *word, struct room **out);
-// Merges a record into its stored room, and returns that room. Adds an unknown room under the name
-// that its owner has signed, or else under `name`. name NULL: adds none, and returns NULL.
+// Finds a stored room that the same owner has made under the same name, later (`newer`) or earlier.
+// Returns NULL if there is none.
+const struct room *rooms_find_version(
+	const struct rooms *rooms, const struct room_record *record, bool newer);
+// Merges a record into its stored room, and returns that room. An unknown room takes the place of
+// its older version. Any other is added under the name that its owner has signed, or else under
+// `name`. With name NULL, no such room is added, and the result is NULL.
 struct room *rooms_keep(struct rooms *rooms, const struct room_record *record, const char *name);
 // Stores the room of a contact's invitation, and sets the field "room". Returns the part of the
 // text that the application gets.

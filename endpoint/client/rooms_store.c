@@ -88,13 +88,32 @@ static bool replaces(const struct room_record *record, const struct room_record 
 	       memcmp(record->card.identity_key, stored->card.identity_key, ENDPOINT_KEY_SIZE) == 0;
 }
 
+const struct room *rooms_find_version(
+	const struct rooms *rooms, const struct room_record *record, bool newer)
+{
+	for (size_t i = 0; i < rooms->book.count; i++) {
+		const struct room *room = &rooms->book.rooms[i];
+		if (newer ? replaces(&room->record, record) : replaces(record, &room->record))
+			return room;
+	}
+	return NULL;
+}
+
 struct room *rooms_keep(struct rooms *rooms, const struct room_record *record, const char *name)
 {
 	const struct room_entry *entry = room_record_find(record, ROOM_NAME, NULL);
 	struct room *room = room_book_find_card(&rooms->book, &record->card);
 	char free_name[CONTACTS_NAME_MAX + 1];
+	const struct room *older = rooms_find_version(rooms, record, false);
 	struct reason why;
 
+	if (room == NULL && older != NULL &&
+		room_record_find(record, ROOM_FIRST_RELAY, NULL) != NULL) {
+		memcpy(free_name, older->name, sizeof(free_name));
+		if (room_book_set(&rooms->book, free_name, &record->card, &why) != 0)
+			return NULL;
+		room = room_book_find_card(&rooms->book, &record->card);
+	}
 	for (unsigned i = 1; room == NULL && name != NULL && rooms->book.count < UNASKED_MAX; i++) {
 		const char *stem = entry != NULL && entry->text[0] != 0 ? entry->text : name;
 		if (i == 1)
@@ -106,8 +125,7 @@ struct room *rooms_keep(struct rooms *rooms, const struct room_record *record, c
 			if (isascii(*c) && !isalnum((unsigned char)*c) &&
 				strchr("-._@", *c) == NULL)
 				*c = '_';
-		const struct room *taken = room_book_find_name(&rooms->book, free_name);
-		if ((taken == NULL || replaces(record, &taken->record)) &&
+		if (room_book_find_name(&rooms->book, free_name) == NULL &&
 			room_book_set(&rooms->book, free_name, &record->card, &why) != 0)
 			return NULL;
 		room = room_book_find_card(&rooms->book, &record->card);

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Opens a letter that has come, and keeps the threads that senders of release 0.2 go on with.
+#include "endpoint/account/room_book.h"
 #include "endpoint/mail/private.h"
 
 #include <sodium.h>
@@ -207,6 +208,14 @@ bool mail_letter_is_first(const struct mail *m, const struct mail_state *state,
 	       (!m->may_be_displaced || mail_find_secret(state, MAIL_PREKEY, ids.prekey) != NULL);
 }
 
+static bool is_invitation(const struct letter_content *content)
+{
+	const size_t size = strlen(ROOM_ENTRIES_SCHEME);
+
+	return content->kind == 't' && content->size > size &&
+	       memcmp(content->data, ROOM_ENTRIES_SCHEME, size) == 0;
+}
+
 void mail_peek_letter(
 	struct mail *m, const struct mail_state *state, const struct services_pulled_letter *letter)
 {
@@ -217,8 +226,10 @@ void mail_peek_letter(
 	m->sender.count = 0;
 	if (read_first(m, state, letter->bytes, services_letter_size[letter->size], &ids, &content,
 		    &reader) == 0 &&
-		content.kind == 'g')
+		(content.kind == 'g' || is_invitation(&content))) {
+		content.kind = 'g';
 		(void)m->calls.news(m->calls.context, &reader.from, &content, &m->sender);
+	}
 	sodium_memzero(&reader, sizeof(reader));
 	sodium_stackzero(STACK_WIPED);
 }

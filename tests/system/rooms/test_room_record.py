@@ -160,6 +160,26 @@ def _():
     done("eve", "room", "add", "work", stored("alice")["card"])
 
 
+@check("a guest who fetches no letters follows a replaced room, under his own name for it")
+def _():
+    def replace():
+        done("alice", "room", "new", "weekly")
+        done("alice", "room", "invite", "weekly", "bob")
+
+    replace()
+    done("bob", "mail")
+    done("bob", "room", "add", "team", stored("bob", "weekly")["invitation"])
+    done("bob", "room", "remove", "weekly")
+    bob = join("bob", "team")
+    replace()
+    expect("the end of his meeting in the old room", (bob.wait(90), "join team again" in bob.errors()), (4, True))
+    replace()
+    alice = join("alice", "weekly")
+    bob = join("bob", "team")
+    together([alice, bob])
+    leave(alice, bob)
+
+
 @check("two devices of the owner share the room and lose no decision, and a removed one decides nothing")
 def _():
     laptop = add_device("laptop", "alice")
