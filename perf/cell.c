@@ -114,7 +114,7 @@ static void open_circuits(struct bench *b, enum cell_class class)
 			lost("without a next relay");
 		const struct native_handle handle = handles_far_decode(client->made.handle);
 		cell_path_begin(&client->path, class);
-		cell_path_handle(&client->path, &handle);
+		cell_path_set_handle(&client->path, &handle);
 		if (cell_path_add(&client->path, set.key_away, set.key_back, i) != 0 ||
 			cell_path_add(&client->path, far[0], far[1], i) != 0)
 			lost("without memory");

@@ -350,7 +350,7 @@ unsigned links_receive(struct front *front)
 				clients_end(front, client, FRONT_COUNT_none);
 			if (!client && message.length > 0 && bytes[0] == FIRST_STUN_RESPONSE)
 				answer_nobody(front, w, &message);
-			front_take(ring, &message);
+			front_release(ring, &message);
 		}
 		if (found < 0) { // the main thread connects again
 			links_drop(front);

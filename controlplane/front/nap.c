@@ -22,5 +22,5 @@ uint64_t nap_length(struct front *front, uint64_t now_ns)
 	if (in_turn == 0 || backlog)
 		return 0;
 	gather_allow(&front->nap.gather, 1000, budget < BUDGET_MAX_US ? budget : BUDGET_MAX_US);
-	return gather_length(&front->nap.gather, now_ns, datagrams);
+	return gather_sleep_time(&front->nap.gather, now_ns, datagrams);
 }

@@ -140,7 +140,7 @@ static void look_at_nat(struct busy *busy, uint64_t now_ms)
 {
 	struct conntrack_request request;
 
-	if (busy->fd < 0 && conntrack_forwards() && conntrack_in_use())
+	if (busy->fd < 0 && conntrack_is_forwarding() && conntrack_in_use())
 		listen_to_nat(busy);
 	if (busy->fd < 0 || now_ms < busy->list_ms)
 		return;

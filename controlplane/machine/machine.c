@@ -224,7 +224,7 @@ int machine_read(struct machine *out, bool with_sockets)
 		sizeof(out->local_ports));
 	read_text("/proc/sys/net/ipv4/ip_local_reserved_ports", out->reserved_ports,
 		sizeof(out->reserved_ports));
-	out->masquerades = conntrack_forwards() && conntrack_in_use();
+	out->masquerades = conntrack_is_forwarding() && conntrack_in_use();
 	return 0;
 }
 

@@ -95,7 +95,7 @@ void credit_make_pass(
 		server_has_entrance(server));
 }
 
-bool credit_is_of_site(const uint8_t pass[static SERVICES_CREDIT_SIZE])
+bool credit_pass_is_of_site(const uint8_t pass[static SERVICES_CREDIT_SIZE])
 {
 	return (get_u32(pass + 12) & 1) != 0;
 }

@@ -192,7 +192,8 @@ void lanes_learn(struct lanes *lanes, const struct parcel_sender *from,
 {
 	struct server *server = lanes->server;
 	struct notice notice = {.home = from->place};
-	if (!from->is_direct || !(server_has_entrance(server) || credit_is_of_site(answer->pass)))
+	if (!from->is_direct ||
+		!(server_has_entrance(server) || credit_pass_is_of_site(answer->pass)))
 		return;
 	memcpy(notice.relay, from->relay, sizeof(notice.relay));
 	memcpy(notice.pass, answer->pass, sizeof(notice.pass));

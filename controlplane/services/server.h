@@ -131,7 +131,7 @@ void credit_make_pass(
 	const struct server *server, uint64_t source, uint8_t out[static SERVICES_CREDIT_SIZE]);
 // Returns true if the issuer of a pass (see credit_make_pass) is a site: several machines that act
 // as one relay behind a shared address.
-bool credit_is_of_site(const uint8_t pass[static SERVICES_CREDIT_SIZE]);
+bool credit_pass_is_of_site(const uint8_t pass[static SERVICES_CREDIT_SIZE]);
 bool credit_read_pass(const struct server *server, const uint8_t pass[static SERVICES_CREDIT_SIZE],
 	uint64_t *source);
 // Charges `cost` for a request that this relay forwards from `source` to `relay`. All forwarded

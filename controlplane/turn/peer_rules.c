@@ -133,7 +133,7 @@ static bool permitted(const struct peer_rules *rules, const struct net_address *
 	if (is_ours(config, &canonical) || in_list(rules->local, rules->local_count, peer) ||
 		in_list(rules->local, rules->local_count, &canonical))
 		return false;
-	return peer_lists_open(&rules->lists, peer);
+	return peer_lists_allow(&rules->lists, peer);
 }
 
 bool peer_rules_permit_address(const struct peer_rules *rules, const struct net_address *peer)

@@ -263,7 +263,7 @@ static inline int front_peek(
 }
 
 // Wipes the message that front_peek has returned, and frees its space.
-static inline void front_take(struct front_ring *ring, const struct front_message *message)
+static inline void front_release(struct front_ring *ring, const struct front_message *message)
 {
 	uint32_t size = front_padded(message->length);
 	memset(ring->bytes + ring->own % FRONT_RING, 0, size);

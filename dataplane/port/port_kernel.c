@@ -49,7 +49,7 @@ static int sit_on(
 	memcpy(port->kernel_interface, facts->name, sizeof(port->kernel_interface));
 	port->interface_index = facts->index;
 	port->has_kernel = true;
-	port->card = xdp && interface_is_card(facts);
+	port->card = xdp && interface_is_nic(facts);
 	port->mtu = (uint16_t)facts->mtu;
 	return 0;
 }

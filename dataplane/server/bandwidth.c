@@ -30,7 +30,7 @@ struct api_bandwidth_bytes bandwidth_charge(struct dataplane *dataplane, const v
 	struct api_bandwidth_bytes in;
 
 	memcpy(&in, payload, sizeof(in));
-	return (struct api_bandwidth_bytes){meter_limit_share(
+	return (struct api_bandwidth_bytes){meter_limit_charge_share(
 		&dataplane->bandwidth.limits.node, in.bytes, dataplane_now_tsc(), tsc_hz())};
 }
 

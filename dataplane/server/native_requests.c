@@ -146,7 +146,7 @@ static bool is_paced(const struct dataplane *dataplane, const struct net_endpoin
 {
 	const struct circuits *circuits = dataplane->circuit.table;
 	const struct net_address *address = &client->address;
-	if (circuits == NULL || !circuit_place(address->family, address->bytes))
+	if (circuits == NULL || !circuit_is_placeholder(address->family, address->bytes))
 		return false;
 	const struct circuit *circuit =
 		circuits_find_by_place(circuits, address->family, address->bytes, client->port);

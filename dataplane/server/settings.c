@@ -112,7 +112,7 @@ static int change_range(struct dataplane *dataplane, const struct relay_range *w
 	relay_ports_ranges(dataplane->relay_ports, &before.now, &before.earlier);
 	if (same(&before.now, wanted))
 		return 0;
-	if (!sink_sockets_cover(wanted->first, wanted->last))
+	if (!sink_sockets_have_port(wanted->first, wanted->last))
 		return -ERANGE;
 	int result = keep_earlier(dataplane, wanted, &before, &after.earlier);
 	if (result == 0)

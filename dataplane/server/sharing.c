@@ -19,8 +19,8 @@ static void apply(struct dataplane *dataplane)
 	const enum steer_unallocated wanted =
 		dataplane->config->guard.unallocated == CONFIG_UNALLOCATED_KERNEL
 			? STEER_UNALLOCATED_KERNEL
-		: conntrack_forwards() ? STEER_UNALLOCATED_NAT
-				       : STEER_UNALLOCATED_SOCKETS;
+		: conntrack_is_forwarding() ? STEER_UNALLOCATED_NAT
+					    : STEER_UNALLOCATED_SOCKETS;
 	for (unsigned i = 0; i <= dataplane->port_count; i++)
 		if (settings_steering(dataplane, i)->settings >= 0)
 			steer_unallocated(settings_steering(dataplane, i), wanted);

@@ -57,7 +57,7 @@ int sink_sockets_open(const struct steer_config *config)
 	return result;
 }
 
-bool sink_sockets_cover(uint16_t first, uint16_t last)
+bool sink_sockets_have_port(uint16_t first, uint16_t last)
 {
 	return first >= covered_first && last <= covered_last;
 }

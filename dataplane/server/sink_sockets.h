@@ -15,4 +15,4 @@
 int sink_sockets_open(const struct steer_config *config);
 // Returns true if each relayed port from `first` to `last` lies in the range for which the sink
 // sockets were opened. Also returns true if the dataplane uses no sink sockets.
-bool sink_sockets_cover(uint16_t first, uint16_t last);
+bool sink_sockets_have_port(uint16_t first, uint16_t last);

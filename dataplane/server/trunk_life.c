@@ -68,7 +68,7 @@ static void ping(struct dataplane *dataplane, struct trunk *trunk, struct trunk_
 	size_t size = ping_build(message, &care->token);
 	care->long_asked = ++care->pings % TRUNK_LONG_PINGS == 0;
 	if (care->long_asked)
-		size = trunk_room(trunk);
+		size = trunk_max_payload(trunk);
 	care->pinged_ms = dataplane_now_ms();
 	care->pinged_us = now_us(trunks);
 	trunk_say(dataplane, trunks_slot(trunks, trunk), trunk->generation, NULL, message, size);

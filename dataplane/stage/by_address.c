@@ -278,7 +278,7 @@ static inline __attribute__((always_inline)) void admit(struct pass *pass, struc
 static void admit_all(struct pass *pass, struct by_address *all)
 {
 	struct cookie_mac mac;
-	cookie_mac_open(&mac, pass->burst.worker->native->cookie_key);
+	cookie_mac_expand_key(&mac, pass->burst.worker->native->cookie_key);
 	all->leases.count = 0;
 	admit(pass, all, &mac, 0, pass->plain_addresses, true);
 	all->plain = all->leases.count;

@@ -178,7 +178,8 @@ static void create(struct pass *pass, unsigned at, const struct native_header *h
 		pass_drop(pass, at, DROP_native_type);
 	else if (onion_create_parse(message, size, &create) < 0)
 		pass_drop(pass, at, DROP_native_malformed);
-	else if (!circuit_place(h->family, h->source) && !control_cookie(pass, at, create.cookie))
+	else if (!circuit_is_placeholder(h->family, h->source) &&
+		 !control_cookie(pass, at, create.cookie))
 		native_answer_challenge(pass, at, header->transaction);
 	else
 		punt_native(pass, at, 0, cookie_issued(create.cookie), 0);

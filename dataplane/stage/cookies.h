@@ -8,7 +8,7 @@
 // in cookie_mac.h. A path token's hash is the reference SipHash-2-4. The two keys differ, so a
 // cookie is never valid as a path token, nor the reverse.
 //
-// `issued` is a tick (table/ticks.h, 1 to 2 ms) plus a random offset per start, which hides the
+// `issued` is a tick (table/ticks.h, 1 to 4 ms) plus a random offset per start, which hides the
 // machine's uptime. The signed difference of two such values tells which cookie is newer. Against
 // replays, a client needs a strictly newer cookie to register again or to move a handle. So a
 // second cookie of the same tick counts as a replay, and the client asks for a new one. The hash
@@ -74,13 +74,13 @@ static inline void cookie_make(const struct native_settings *native,
 {
 	struct cookie_mac mac;
 	uint64_t tick = now >> TICKS_SHIFT;
-	cookie_mac_open(&mac, native->cookie_key);
+	cookie_mac_expand_key(&mac, native->cookie_key);
 	cookie_write(out, native->tick_offset, tick, cookie_mac_of(&mac, holder, tick));
 }
 
 // Returns true if the cookie was issued to the transport address `holder`, and is at most `oldest`
-// ticks old. `mac` is native->cookie_key as cookie_mac_open has expanded it, which the caller does
-// once for a whole burst.
+// ticks old. `mac` is native->cookie_key as cookie_mac_expand_key has expanded it, which the caller
+// does once for a whole burst.
 static inline __attribute__((always_inline)) bool cookie_check_by(const struct cookie_mac *mac,
 	const struct native_settings *native, const struct cookie_holder *holder, uint64_t now,
 	uint32_t oldest, const uint8_t *cookie)
@@ -94,7 +94,7 @@ static inline bool cookie_check(const struct native_settings *native,
 	const struct cookie_holder *holder, uint64_t now, uint32_t oldest, const uint8_t *cookie)
 {
 	struct cookie_mac mac;
-	cookie_mac_open(&mac, native->cookie_key);
+	cookie_mac_expand_key(&mac, native->cookie_key);
 	return cookie_check_by(&mac, native, holder, now, oldest, cookie);
 }
 

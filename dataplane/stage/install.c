@@ -346,8 +346,8 @@ static void inherit_paths(const struct worker *worker, uint32_t slot, uint32_t s
 	struct net_address peer = {.family = s->relay & SESSION_PEER_IPV6 ? NET_IPV6 : NET_IPV4};
 	memcpy(peer.bytes, s->peer, sizeof(peer.bytes));
 	const struct permission *p = &m->permissions[permission_of(m, slot, &peer)];
-	s->to_client = narrow_unknown(narrow_learnt(n, a->to_client, a->hop_epoch));
-	s->to_peer = narrow_unknown(narrow_learnt(n, p->to_peer, p->hop_epoch));
+	s->to_client = narrow_make_placeholder(narrow_learnt(n, a->to_client, a->hop_epoch));
+	s->to_peer = narrow_make_placeholder(narrow_learnt(n, p->to_peer, p->hop_epoch));
 	s->hop_epoch = atomic_load_explicit(&n->epoch, memory_order_acquire);
 }
 

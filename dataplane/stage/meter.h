@@ -37,13 +37,13 @@ static inline bool meter_prepare(
 
 	charge->slot = slot;
 	__builtin_prefetch(&meters->allocations[slot]);
-	return meters_have_room(meters, slot);
+	return meters_are_far_below_limits(meters, slot);
 }
 
 // Tells if a packet of the allocation needs no meter_judge.
 static inline bool meter_is_roomy(const struct pass *pass, uint32_t slot)
 {
-	return !pass->meters || meters_have_room(pass->meters, slot);
+	return !pass->meters || meters_are_far_below_limits(pass->meters, slot);
 }
 
 // Does what meter_judge does, if anything is metered.

@@ -17,7 +17,7 @@ static bool stays(const struct peer_lists *lists, const uint8_t *bytes, bool ipv
 	if (is_local && !peer_lists_hold(lists, PEER_LIST_HOST, &peer))
 		*ours &= PEER_OURS;
 	const bool permitted = !peer_lists_deny(lists, &peer) &&
-			       (is_local ? *ours != 0 : peer_lists_open(lists, &peer));
+			       (is_local ? *ours != 0 : peer_lists_allow(lists, &peer));
 	explicit_bzero(&peer, sizeof(peer));
 	return permitted;
 }

@@ -114,7 +114,7 @@ static void send_far(
 		pass_drop(copies, at, DROP_trunk_down);
 	} else if (to.far_handle[0] == 0) {
 		pass_drop(copies, at, DROP_handle_not_joined);
-	} else if (!trunk_affords(worker, trunk, length, copies->tick)) {
+	} else if (!trunk_try_charge(worker, trunk, length, copies->tick)) {
 		pass_drop(copies, at, DROP_trunk_budget);
 	} else {
 		memcpy(pass_frame(copies, at), to.far_handle, sizeof(to.far_handle));

@@ -139,7 +139,7 @@ void stage_to_relay(struct pass *pass)
 	struct to_relay all;
 	struct cookie_mac mac;
 	all.count = 0;
-	cookie_mac_open(&mac, worker->native->cookie_key);
+	cookie_mac_expand_key(&mac, worker->native->cookie_key);
 	for (unsigned i = 0; i < pass->to_relay.count; i++)
 		admit(pass, pass->to_relay.at[i], &mac, oldest, senders, &all);
 	for (unsigned i = 0; i < all.count; i++)

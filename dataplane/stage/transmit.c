@@ -51,7 +51,7 @@ static void review_other(const struct next_hops *n, struct session *s, bool to_p
 	if (!next_hops_fresh(
 		    n, ipv6 ? NET_IPV6 : NET_IPV4, to_peer ? s->peer : s->client, s->hop_epoch) ||
 		!next_hop_read(n, *hop, s->hop_epoch, &view))
-		*hop = narrow_unknown(narrow_learnt(n, *hop, s->hop_epoch));
+		*hop = narrow_make_placeholder(narrow_learnt(n, *hop, s->hop_epoch));
 }
 
 static void hop_keep(
@@ -75,7 +75,7 @@ static enum next_hop_verdict hop_refresh(struct worker *worker, const struct hop
 	if (own_address_find(worker->addresses, packet->family, packet->destination) !=
 		OWN_ADDRESS_NONE)
 		return NEXT_HOP_LOCAL;
-	if (__builtin_expect(circuit_place(packet->family, packet->destination), 0) &&
+	if (__builtin_expect(circuit_is_placeholder(packet->family, packet->destination), 0) &&
 		circuits_of(worker) != NULL) {
 		hop_keep(n, cache, NEXT_HOP_CIRCUITS,
 			atomic_load_explicit(&n->epoch, memory_order_acquire));
@@ -96,7 +96,7 @@ static enum next_hop_verdict hop_refresh(struct worker *worker, const struct hop
 	if (verdict == NEXT_HOP_FOUND)
 		hop_keep(n, cache, hop, epoch);
 	else if (verdict != NEXT_HOP_BUSY)
-		*cache->hop = narrow_unknown(learnt);
+		*cache->hop = narrow_make_placeholder(learnt);
 	return verdict;
 }
 
@@ -107,7 +107,7 @@ void transmit_learn(
 	unsigned before = narrow_learnt(n, *cache->hop, *cache->epoch);
 	unsigned learnt = narrow_learn(n, family, mtu, before);
 	if (learnt != before)
-		hop_keep(n, cache, narrow_unknown(learnt),
+		hop_keep(n, cache, narrow_make_placeholder(learnt),
 			atomic_load_explicit(&n->epoch, memory_order_acquire));
 }
 

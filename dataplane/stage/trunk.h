@@ -108,7 +108,7 @@ static inline void trunk_header(
 // token bucket that holds one second at the rate native->trunk_bytes. Returns false, and charges
 // nothing, if the limit is exceeded. A trunk that the operator has configured (API_TRUNK_PEER) has
 // no limit.
-static inline bool trunk_affords(
+static inline bool trunk_try_charge(
 	const struct worker *worker, struct trunk_line *line, unsigned bytes, uint32_t tick)
 {
 	const struct native_settings *native = worker->native;

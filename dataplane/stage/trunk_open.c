@@ -75,13 +75,13 @@ static inline __attribute__((always_inline)) void inside(
 		pass->trunk_slot[o->at] = o->receive->slot;
 		pass_list_add(&pass->from_far, o->at);
 	} else if (far_data_inner_parse(data, h->payload_length, &far) == 0) {
-		if (trunk_affords(pass->burst.worker, line, h->payload_length, pass->tick))
+		if (trunk_try_charge(pass->burst.worker, line, h->payload_length, pass->tick))
 			pass_list_add(&pass->from_relay, o->at);
 		else
 			pass_drop(pass, o->at, DROP_trunk_budget);
 	} else if (h->payload_length >= NATIVE_HEADER_SIZE && data[0] == NATIVE_FIRST_CONTROL) {
 		if (!trunk_is_parcel(data) ||
-			trunk_affords(pass->burst.worker, line, h->payload_length, pass->tick))
+			trunk_try_charge(pass->burst.worker, line, h->payload_length, pass->tick))
 			trunk_control(pass, o->at, o->receive->slot, line->generation, carried);
 		else
 			pass_drop(pass, o->at, DROP_trunk_budget);
@@ -91,7 +91,7 @@ static inline __attribute__((always_inline)) void inside(
 	} else if (!carried && h->payload_length >= TRUNK_TRANSIT_HEADER &&
 		   data[0] == TRUNK_FIRST && data[1] == TRUNK_TRANSIT) {
 		pass->trunk_slot[o->at] = o->receive->slot;
-		if (trunk_affords(pass->burst.worker, line, h->payload_length, pass->tick))
+		if (trunk_try_charge(pass->burst.worker, line, h->payload_length, pass->tick))
 			pass_list_add(&pass->transit, o->at);
 		else
 			pass_drop(pass, o->at, DROP_trunk_budget);

@@ -177,7 +177,7 @@ static inline uint32_t circuits_index(const struct circuits *c, const struct cir
 
 // Returns true if `address` is a placeholder address ("place") of a client behind a circuit. The
 // network part of a placeholder is never 0, so ::1 does not match.
-static inline bool circuit_place(unsigned family, const uint8_t *address)
+static inline bool circuit_is_placeholder(unsigned family, const uint8_t *address)
 {
 	return address[0] == 0 &&
 	       (family == NET_IPV4 || (address[1] == 0 && (address[2] | address[3])));

@@ -39,7 +39,7 @@ struct cookie_mac {
 // Expands an AES-128 key into its round keys (FIPS 197 section 5.2). Each step copies the previous
 // round key's last word, rotated by a byte, into all four columns. AESENCLAST then computes SubWord
 // of that word, and adds the round constant.
-static inline void cookie_mac_open(struct cookie_mac *mac, const uint8_t key[static 16])
+static inline void cookie_mac_expand_key(struct cookie_mac *mac, const uint8_t key[static 16])
 {
 	const __m128i turned = _mm_set1_epi32(0x0C0F0E0D);
 	__m128i round = _mm_loadu_si128((const __m128i *)(const void *)key);
@@ -99,7 +99,7 @@ struct cookie_mac {
 	struct siphash_key key;
 };
 
-static inline void cookie_mac_open(struct cookie_mac *mac, const uint8_t key[static 16])
+static inline void cookie_mac_expand_key(struct cookie_mac *mac, const uint8_t key[static 16])
 {
 	memcpy(&mac->key, key, sizeof(mac->key));
 }

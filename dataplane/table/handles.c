@@ -225,7 +225,7 @@ int handle_pair_make(struct handles *handles, const struct node_addresses *addre
 	struct handles_main *m = handles->main;
 	uint16_t place[2];
 	int server[2] = {NO_SERVER, NO_SERVER};
-	const int far = handles_far_end(handles, in);
+	const int far = handles_far_which_end(handles, in);
 	if (far < 0 && far != -ENOENT)
 		return far;
 	for (int side = 0; side < (seat ? 1 : 2); side++) {

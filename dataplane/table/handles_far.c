@@ -107,7 +107,7 @@ static bool far_handle_good(const uint8_t bytes[static 8])
 	return bytes[0] == NATIVE_FIRST_HANDLE && bytes[1] == 0 && (bytes[2] | bytes[3]) != 0;
 }
 
-int handles_far_end(const struct handles *handles, const struct api_handles_install *in)
+int handles_far_which_end(const struct handles *handles, const struct api_handles_install *in)
 {
 	static const struct api_handle_end zeros;
 	int far = -ENOENT;

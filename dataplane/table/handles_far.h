@@ -88,7 +88,7 @@ bool handles_far_end_lost(
 
 // Returns which end of the new call `in` is at another relay, 0 or 1. Returns -ENOENT if both ends
 // are local, or -EINVAL for an invalid far end. Returns -EOPNOTSUPP before handles_far_open.
-int handles_far_end(const struct handles *handles, const struct api_handles_install *in);
+int handles_far_which_end(const struct handles *handles, const struct api_handles_install *in);
 // Binds the handle at `index` to the trunk that `client` names. The caller has locked the entries
 // of both handles of the call.
 void handles_far_bind(struct handles *handles, uint32_t index, const struct net_endpoint *client);

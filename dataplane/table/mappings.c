@@ -49,7 +49,7 @@ struct mappings *mappings_create(unsigned allocations, unsigned entries, int soc
 	randombytes_buf(&m->key, sizeof(m->key));
 	uint8_t key[16];
 	randombytes_buf(key, sizeof(key));
-	cookie_mac_open(&m->transaction_key, key);
+	cookie_mac_expand_key(&m->transaction_key, key);
 	table_memory_wipe(key, sizeof(key));
 	randombytes_buf(&m->label_key, sizeof(m->label_key));
 	m->ipv4_identification = randombytes_random();

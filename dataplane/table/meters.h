@@ -75,14 +75,14 @@ struct meters {
 	struct allocation_meter allocations[]; // indexed by the allocation's slot
 };
 
-static inline bool meters_have_room(const struct meters *meters, uint32_t slot)
+static inline bool meters_are_far_below_limits(const struct meters *meters, uint32_t slot)
 {
 	return meters->has_room[slot / 64] >> slot % 64 & 1;
 }
 
 static inline void meters_note_room(struct meters *meters, uint32_t slot, bool has_room)
 {
-	if (meters_have_room(meters, slot) != has_room)
+	if (meters_are_far_below_limits(meters, slot) != has_room)
 		meters->has_room[slot / 64] ^= UINT64_C(1) << slot % 64;
 }
 
@@ -124,7 +124,7 @@ static inline bool meter_bucket_take(
 // Lets another program of the relay share `node`, the limit on all outgoing traffic. Charges the
 // `bytes` that the program has sent, and returns how many it may send now. The program may drain
 // the token bucket by a quarter at most, because the rest is kept for calls. Main lcore.
-static inline uint64_t meter_limit_share(
+static inline uint64_t meter_limit_charge_share(
 	struct meter_limit *node, uint64_t bytes, uint64_t now, uint64_t hz)
 {
 	const uint64_t pace = node->pace;

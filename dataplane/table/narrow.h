@@ -49,7 +49,7 @@ unsigned narrow_learn(
 
 // Returns a next hop number that means "no next hop yet", but still carries the path MTU code
 // `learnt`.
-static inline uint16_t narrow_unknown(unsigned learnt)
+static inline uint16_t narrow_make_placeholder(unsigned learnt)
 {
 	return (uint16_t)(NEXT_HOP_NONE - learnt);
 }

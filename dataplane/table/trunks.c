@@ -370,7 +370,7 @@ static uint16_t lane_port(
 	return (uint16_t)(stun_ports_first(addresses->port) + worker - 1);
 }
 
-uint16_t trunk_room(const struct trunk *trunk)
+uint16_t trunk_max_payload(const struct trunk *trunk)
 {
 	const unsigned less =
 		trunk->remote.address.family == NET_TRUNK ? TRUNK_TRANSIT_OVERHEAD : 0;
@@ -399,7 +399,7 @@ void trunks_adopt(struct trunks *trunks, unsigned worker, uint32_t slot,
 	line->server = trunk->server;
 	line->family = trunk->remote.address.family;
 	line->hop = NEXT_HOP_NONE;
-	line->room = trunk_room(trunk);
+	line->room = trunk_max_payload(trunk);
 	line->flags = (uint8_t)trunk->flags;
 	line->lanes = (uint8_t)trunk->lanes;
 	line->key = used ? &trunks->send[set_place(trunks, trunk, used)] : NULL;

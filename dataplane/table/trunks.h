@@ -253,6 +253,6 @@ bool trunks_keys_expired(const struct trunk *trunk, uint64_t now);
 // the change.
 void trunks_settled(struct trunks *trunks, struct trunk *trunk);
 // Returns the largest payload, in bytes, that one frame of this trunk can carry.
-uint16_t trunk_room(const struct trunk *trunk);
+uint16_t trunk_max_payload(const struct trunk *trunk);
 // Returns the current key set, or NULL.
 const struct trunk_set *trunk_current_keys(const struct trunk *trunk);

@@ -133,7 +133,7 @@ static unsigned receive(
 			else
 				worker->stats.drop[DROP_no_mbuf]++;
 		}
-		front_take(ring, &message);
+		front_release(ring, &message);
 	}
 	if (found < 0) {
 		lane->broken = true;

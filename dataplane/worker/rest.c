@@ -186,7 +186,7 @@ bool rest_gather(struct worker *worker, uint64_t now, uint64_t waited)
 	if (!rest->may_rest)
 		return false;
 	uint64_t length =
-		gather_length(&rest->gather, now, machine->received + machine->handed_in_count);
+		gather_sleep_time(&rest->gather, now, machine->received + machine->handed_in_count);
 	if (length <= 2 * waited)
 		return false;
 	// More packets a nap would overwrite buffers faster than they are wiped.

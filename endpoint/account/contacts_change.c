@@ -334,7 +334,7 @@ static int make_accept(
 		return unknown_name(change->name, why);
 	if (contacts_find_identity(book, change->contact->identity_key) != entry)
 		contacts_forget_keys(book, entry->identity_key, false);
-	else if (contacts_follows(book, entry->identity_key)) // its mark is outdated
+	else if (contacts_is_follower(book, entry->identity_key)) // its mark is outdated
 		marks_clear(&book->marks, MARK_KNOWS,
 			contacts_stem(entry->identity_key, (char[MARK_VALUE_SIZE]){0}));
 	int result = forget_history(book, entry, why);

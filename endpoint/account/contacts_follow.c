@@ -124,7 +124,7 @@ static const struct contacts_entry *outranked(
 	const struct contacts *book, const struct contacts_change *change)
 {
 	return contacts_compare(book, change->identity_key, change->context) == ACCOUNT_NEWER &&
-			       (contacts_follows(book, change->identity_key) ||
+			       (contacts_is_follower(book, change->identity_key) ||
 				       account_record_has_key(
 					       change->context, change->identity_key))
 		       ? contacts_find_identity(book, change->identity_key)

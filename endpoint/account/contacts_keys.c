@@ -103,7 +103,7 @@ void contacts_forget_keys(struct contacts *book, const uint8_t *identity_key, bo
 
 // ---- own keys: a contact without a mark knows those that the account began with ----
 
-bool contacts_follows(const struct contacts *book, const uint8_t *identity_key)
+bool contacts_is_follower(const struct contacts *book, const uint8_t *identity_key)
 {
 	char value[MARK_VALUE_SIZE];
 	size_t at;
@@ -153,7 +153,7 @@ static bool is_news(
 	char value[MARK_VALUE_SIZE];
 	size_t at;
 
-	if (contacts_follows(book, key) ||
+	if (contacts_is_follower(book, key) ||
 		marks_has(&book->marks, MARK_KNOWS, pair_of(key, change->context, value)))
 		return false;
 	if (marks_range(&book->marks, MARK_KNOWS, contacts_stem(key, value), &at) > 0)

@@ -19,7 +19,7 @@ bool contacts_former_key(const struct contacts *book, const uint8_t *identity_ke
 
 // Returns true if the contact has sent an account record (a signed statement of its keys, relays
 // and devices). Its program is then new enough to switch to the user's new keys.
-bool contacts_follows(const struct contacts *book, const uint8_t *identity_key);
+bool contacts_is_follower(const struct contacts *book, const uint8_t *identity_key);
 // Returns the set of the user's keys that the contact with this identity key knows. `ring` holds
 // the user's current and former sets. Use it for a contact whose program cannot switch to new keys.
 // If nothing is stored about the contact, returns the oldest set.

@@ -135,7 +135,7 @@ static void choose_keys(struct operation *op)
 	if (keyring_find(&own.ring, key) != NULL)
 		card_keys_to_card(own.ring.keys, &op->contact);
 	else if (own.ring.count > 1 && operation_contacts(op, &book) == BR_OK &&
-		 contacts_find_identity(book, key) != NULL && !contacts_follows(book, key))
+		 contacts_find_identity(book, key) != NULL && !contacts_is_follower(book, key))
 		card_keys_to_card(contacts_known_keys(book, key, &own.ring), &op->self);
 	contacts_release(book);
 	own_account_wipe(&own);

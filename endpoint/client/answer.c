@@ -165,8 +165,8 @@ static enum crossing_verdict judge(const struct answering *a, struct caller *cal
 	const char *identity = a->op.settings.identity;
 	const uint8_t *key = caller->identity_key;
 	// In this order: a call shows the second before it hides the first.
-	const bool calls = presence_seen(identity, presence_with(PRESENCE_CALLS, key));
-	const bool hears = presence_seen(identity, presence_with(PRESENCE_HEARS, key)) ||
+	const bool calls = presence_seen(identity, presence_offset_of(PRESENCE_CALLS, key));
+	const bool hears = presence_seen(identity, presence_offset_of(PRESENCE_HEARS, key)) ||
 			   (is_same_caller(a, caller) && conversation_hears(&a->conversation));
 
 	return crossing_judge(
@@ -380,7 +380,7 @@ static void on_ended(struct calling *calling)
 
 	timer_close(&a->look, NULL);
 	timer_close(&a->note, NULL);
-	presence_hide(&a->shown);
+	presence_withdraw(&a->shown);
 	mail_watch_end(&a->letters);
 	conversation_close(&a->conversation);
 }
@@ -428,7 +428,7 @@ static void begin(struct operation *op)
 	if (!calling_begin(&a->calling, op, true))
 		return;
 	conversation_begin(&a->conversation, &a->calling, over, a);
-	a->shown = presence_show(op->settings.identity, PRESENCE_ANSWERS);
+	a->shown = presence_announce(op->settings.identity, PRESENCE_ANSWERS);
 	timer_init(&a->look, op->host, a);
 	timer_init(&a->note, op->host, a);
 	if (!op->lan)

@@ -64,7 +64,7 @@ static void stop_waiting(struct outgoing *o)
 {
 	timer_stop(&o->look);
 	call_wake_stop(&o->wake);
-	presence_hide(&o->shown);
+	presence_withdraw(&o->shown);
 	if (o->theirs != 0)
 		phone_busy(o->calling.phone, o->theirs, phone_driver_now());
 	o->theirs = 0;
@@ -112,8 +112,9 @@ static struct call_end crossed(void)
 
 static bool talks_elsewhere(const struct outgoing *o)
 {
-	return o->shown >= 0 && presence_seen(o->op.settings.identity,
-					presence_with(PRESENCE_HEARS, o->op.contact.identity_key));
+	return o->shown >= 0 &&
+	       presence_seen(o->op.settings.identity,
+		       presence_offset_of(PRESENCE_HEARS, o->op.contact.identity_key));
 }
 
 // Goes on with the contact's call in the place of ours.
@@ -153,8 +154,8 @@ static void begin_waiting(struct outgoing *o)
 	// Of two programs that take one call, the caller may hear the one that has lost it.
 	if (!presence_seen(o->op.settings.identity, PRESENCE_ANSWERS))
 		phone_take_crossing(o->calling.phone);
-	o->shown = presence_show(
-		o->op.settings.identity, presence_with(PRESENCE_CALLS, o->op.contact.identity_key));
+	o->shown = presence_announce(o->op.settings.identity,
+		presence_offset_of(PRESENCE_CALLS, o->op.contact.identity_key));
 	timer_repeat(&o->look, on_look, CROSSING_LOOK_MS);
 }
 
@@ -358,7 +359,7 @@ static void on_interrupted(struct calling *calling)
 static void on_ended(struct calling *calling)
 {
 	struct outgoing *o = calling->context;
-	presence_hide(&o->shown);
+	presence_withdraw(&o->shown);
 	if (o->offer != 0 && !o->op.stopped)
 		operation_emit(&o->op, (struct br_event){.type = BR_OFFER_GONE, .id = o->offer});
 	o->offer = o->silent = o->connected = 0;

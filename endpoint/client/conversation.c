@@ -162,10 +162,10 @@ bool conversation_hears(const struct conversation *conversation)
 static void show_hearing(struct conversation *c)
 {
 	if (!conversation_hears(c))
-		presence_hide(&c->shown_hears);
+		presence_withdraw(&c->shown_hears);
 	else if (c->shown_hears < 0)
-		c->shown_hears = presence_show(c->op->settings.identity,
-			presence_with(PRESENCE_HEARS, c->record.identity_key));
+		c->shown_hears = presence_announce(c->op->settings.identity,
+			presence_offset_of(PRESENCE_HEARS, c->record.identity_key));
 }
 
 // An event in between may end the conversation: each step looks whether it still goes on.
@@ -230,7 +230,7 @@ void conversation_start(struct conversation *conversation, uint64_t call)
 
 	c->op->br->calls.talks += c->call == 0;
 	c->call = call;
-	c->shown = presence_show(c->op->settings.identity, PRESENCE_TALKS);
+	c->shown = presence_announce(c->op->settings.identity, PRESENCE_TALKS);
 	c->heard_ms = now;
 	show_hearing(c);
 	c->quality = (struct phone_quality){0};
@@ -343,8 +343,8 @@ void conversation_end(struct conversation *conversation, const char *word, struc
 		c->op->br->calls.talks--;
 	}
 	c->call = 0;
-	presence_hide(&c->shown);
-	presence_hide(&c->shown_hears);
+	presence_withdraw(&c->shown);
+	presence_withdraw(&c->shown_hears);
 	c->held.count = c->frames = 0;
 	close_sound(c);
 	for (unsigned i = 0; i < PHONE_COUNTER_COUNT; i++)

@@ -126,7 +126,7 @@ static bool send_chaff(const struct flow *f, bool loop, uint8_t hold_s)
 		return false;
 	return (loop ? hidden_boxes_loop(
 			       boxes, sealed.address, sealed.payload, hold_s, host_now_ms())
-		     : hidden_boxes_drop(boxes, sealed.payload, host_now_ms())) == 0;
+		     : hidden_boxes_send_dummy(boxes, sealed.payload, host_now_ms())) == 0;
 }
 
 static bool send_receipt(const struct flow *f)

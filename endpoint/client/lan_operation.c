@@ -30,7 +30,7 @@ static void on_found(struct operation *op, const struct lan_contact *contact, en
 		contact != NULL ? contacts_find_identity(s->book, contact->identity_key) : NULL;
 	char text[CONTACTS_NAME_MAX + 32];
 
-	s->heard = s->heard || !lan_path_is_loop(path);
+	s->heard = s->heard || !lan_path_is_local(path);
 	if (entry == NULL || id_set_has(&s->shown[role], contact->identity_key))
 		return;
 	id_set_add(&s->shown[role], contact->identity_key);

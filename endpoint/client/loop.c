@@ -107,9 +107,9 @@ void br_close(struct br *br)
 	host_destroy(br->base.host);
 	for (size_t i = 0; i < CLIENT_OPERATIONS_MAX; i++)
 		free(br->results[i].why);
-	presence_hide(&br->presence);
+	presence_withdraw(&br->presence);
 	for (size_t i = 0; i < PRESENCE_KINDS; i++)
-		presence_hide(&br->claims[i]);
+		presence_withdraw(&br->claims[i]);
 	id_set_clear(&br->introduced);
 	id_set_clear(&br->told);
 	json_decref(br->held_events);

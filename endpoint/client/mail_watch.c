@@ -195,7 +195,7 @@ bool mail_watch_begin(struct mail_watch *w, struct operation *op, const struct i
 	if (w->mailing == NULL)
 		return false;
 	if (listens)
-		w->lock = presence_show(op->settings.identity, PRESENCE_LISTENS);
+		w->lock = presence_announce(op->settings.identity, PRESENCE_LISTENS);
 	timer_init(&w->timer, op->host, w);
 	timer_init(&w->look, op->host, w);
 	fetch(w);
@@ -207,7 +207,7 @@ void mail_watch_end(struct mail_watch *w)
 	if (w->mailing == NULL)
 		return;
 	close_mailings(w);
-	presence_hide(&w->lock);
+	presence_withdraw(&w->lock);
 	timer_close(&w->timer, NULL);
 	timer_close(&w->look, NULL);
 }

@@ -159,7 +159,7 @@ static void end_post(struct mailing *g)
 	if (!g->leaving || g->sealed || g->name_job != NULL || g->mail == NULL ||
 		mail_is_posting(g->mail))
 		return;
-	if (mail_posted(g->mail) != 0) {
+	if (mail_posted_expiry(g->mail) != 0) {
 		outcome = MAIL_STORED;
 	} else if (mail_file_read(&g->file) == 0) {
 		const bool recorded = mail_post_is_recorded(g->mail, &g->file.state);
@@ -174,7 +174,7 @@ static void end_post(struct mailing *g)
 	const bool tries_other = outcome == MAIL_UNSURE && mail_trouble(g->mail) == MAIL_FLOODED &&
 				 g->text != NULL && mail_plan_has_other(&g->plan);
 	g->sealed = outcome != MAIL_REFUSED && !tries_other;
-	g->result.kept_until = mail_posted(g->mail);
+	g->result.kept_until = mail_posted_expiry(g->mail);
 	g->result.unsure = outcome == MAIL_UNSURE;
 }
 

@@ -181,7 +181,7 @@ static void end_visit(struct mailing *g)
 	if (trouble == MAIL_NO_TROUBLE) {
 		g->result.served |= mailing_visit(g)->place == MAIL_OWN ||
 				    mailing_visit(g)->place == MAIL_OWN_CHECKED;
-		if (g->leaving && mail_posted(g->mail) != 0)
+		if (g->leaving && mail_posted_expiry(g->mail) != 0)
 			g->result.code = BR_OK;
 		keep_for_later(g);
 		settle(g);
@@ -200,7 +200,8 @@ static void end_visit(struct mailing *g)
 	int64_t after_ms = MAIL_PATIENCE_OVER;
 	if (trouble == MAIL_BUSY)
 		after_ms = mail_patience_busy(&g->patience, endpoint_driver_now().monotonic_ms,
-			mail_progress(g->mail), mail_busy(g->mail), g->leaving && g->text == NULL);
+			mail_progress(g->mail), mail_busy_seconds(g->mail),
+			g->leaving && g->text == NULL);
 	if (after_ms == MAIL_PATIENCE_OVER)
 		settle(g);
 	retry(g, after_ms, code, trouble, why);

@@ -32,7 +32,7 @@ static void on_due(void *context)
 void meeting_begin(struct meeting *m, uint64_t now)
 {
 	m->was_seated = true;
-	m->shown = presence_show(m->op.settings.identity, PRESENCE_TALKS);
+	m->shown = presence_announce(m->op.settings.identity, PRESENCE_TALKS);
 	m->beat = (struct beat){now, VOICE_FRAME_MS};
 	if (m->op.settings.duration_s > 0)
 		m->leave_at = now + 1000ull * m->op.settings.duration_s;
@@ -135,7 +135,7 @@ static void destroy(struct operation *op)
 
 	timer_stop(&m->clock);
 	op->br->calls.talks -= m->was_seated;
-	presence_hide(&m->shown);
+	presence_withdraw(&m->shown);
 	group_free(m->group);
 	room_record_free(&m->room.record);
 	mixer_end(&m->mixer);

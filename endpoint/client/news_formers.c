@@ -61,7 +61,7 @@ static bool is_needed(struct mailing *g, const struct keyring *ring, const struc
 
 	for (size_t i = 0; !needs && i < book->count; i++) {
 		const struct contacts_entry *entry = &book->entries[i];
-		needs = !entry->blocked && !contacts_follows(book, entry->identity_key) &&
+		needs = !entry->blocked && !contacts_is_follower(book, entry->identity_key) &&
 			contacts_known_keys(book, entry->identity_key, ring) == keys;
 	}
 	contacts_release(book);

@@ -195,7 +195,7 @@ const struct card_keys *news_own_keys(void *context, const struct keyring *ring,
 		keys = keyring_find(ring, op->self.identity_key);
 	else if (has_record)
 		operation_note_known(op, identity_key, ring->keys[0].identity_key);
-	else if (!reads_records || !contacts_follows(book, identity_key))
+	else if (!reads_records || !contacts_is_follower(book, identity_key))
 		keys = contacts_known_keys(book, identity_key, ring);
 	contacts_release(book);
 	return keys;

@@ -27,7 +27,7 @@ static bool add_for_person(struct mailing *g, const struct contacts *book, const
 	// The record would tell such a hidden contact of a move, which the account keeps from it.
 	if (contact == NULL ||
 		(g->news.may_wait && operation_privacy(g->op, contact) == PRIVACY_HIDDEN &&
-			!contacts_follows(book, key)))
+			!contacts_is_follower(book, key)))
 		return true;
 	memcpy(to.identity, key, MAIL_KEY_SIZE);
 	memcpy(to.delivery, contact->peer.delivery_key, MAIL_KEY_SIZE);

@@ -55,7 +55,7 @@ void news_set_record(struct mailing *g)
 		operation_contacts(g->op, &book) != BR_OK)
 		return;
 	const struct contacts_entry *entry = contacts_find_identity(book, g->plan.to.identity_key);
-	if (entry == NULL || !contacts_follows(book, entry->identity_key)) {
+	if (entry == NULL || !contacts_is_follower(book, entry->identity_key)) {
 		if (names_own_proof(g->op, &g->plan.to, (void *)(g->news.record + size)))
 			mail_set_record(g->mail, g->news.record, size, sizeof(struct name_proof));
 	} else if (g->leaving && g->news.untold == OWN_TELLS_CODE) {
@@ -103,7 +103,7 @@ bool news_add_for_devices(
 static bool is_told(
 	const struct mailing *g, const struct contacts *book, const struct contacts_entry *entry)
 {
-	const bool follows = contacts_follows(book, entry->identity_key);
+	const bool follows = contacts_is_follower(book, entry->identity_key);
 
 	return !entry->blocked &&
 	       (follows ? !g->op->br->state.is_further || (g->news.untold & OWN_TELLS_IMPORT) != 0

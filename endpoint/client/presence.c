@@ -19,7 +19,7 @@ int presence_in_memory(char path[static PRESENCE_PATH_SIZE])
 	return file;
 }
 
-uint64_t presence_with(enum presence_with what, const uint8_t identity_key[static 32])
+uint64_t presence_offset_of(enum presence_with what, const uint8_t identity_key[static 32])
 {
 	uint64_t bits;
 
@@ -27,7 +27,7 @@ uint64_t presence_with(enum presence_with what, const uint8_t identity_key[stati
 	return PRESENCE_KINDS + (bits >> 3 << 1) + what;
 }
 
-int presence_show(const char *identity, uint64_t what)
+int presence_announce(const char *identity, uint64_t what)
 {
 	struct flock lock = {
 		.l_type = F_RDLCK, .l_whence = SEEK_SET, .l_start = (off_t)what, .l_len = 1};
@@ -63,7 +63,7 @@ uint64_t presence_seed(int shown, uint64_t what)
 	return size > 0 ? seed : 0;
 }
 
-void presence_hide(int *shown)
+void presence_withdraw(int *shown)
 {
 	if (*shown >= 0)
 		close(*shown);

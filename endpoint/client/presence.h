@@ -21,23 +21,23 @@ enum {
 };
 
 // Returns the offset of the byte to lock for an activity with this contact.
-uint64_t presence_with(enum presence_with what, const uint8_t identity_key[static 32]);
+uint64_t presence_offset_of(enum presence_with what, const uint8_t identity_key[static 32]);
 
 // Creates an in-memory file to lock, for a client that has no identity file. Only that client sees
 // the activities announced there. Writes the file's path, and returns a descriptor for
-// presence_hide, or -1. After a failure, or without /proc, no activity is visible.
+// presence_withdraw, or -1. After a failure, or without /proc, no activity is visible.
 int presence_in_memory(char path[static PRESENCE_PATH_SIZE]);
 
-// Announces an activity until presence_hide or the program's end. identity: the path of the
-// identity file. what: a PRESENCE_* activity, or a result of presence_with. Returns a descriptor
-// for presence_hide, or -1.
-int presence_show(const char *identity, uint64_t what);
+// Announces an activity until presence_withdraw or the program's end. identity: the path of the
+// identity file. what: a PRESENCE_* activity, or a result of presence_offset_of. Returns a
+// descriptor for presence_withdraw, or -1.
+int presence_announce(const char *identity, uint64_t what);
 // Returns a seed for the device ids by which a relay tells a user's programs apart
 // (core/device_seed.h). The seed stays the same when the program restarts. The seed depends on the
 // activity `what`, the identity file's inode and the machine's boot id. shown: the descriptor from
-// presence_show. Returns 0 if another program has announced the same activity.
+// presence_announce. Returns 0 if another program has announced the same activity.
 uint64_t presence_seed(int shown, uint64_t what);
-// Ends the announcement that presence_show has returned, and sets *shown to -1.
-void presence_hide(int *shown);
+// Ends the announcement that presence_announce has returned, and sets *shown to -1.
+void presence_withdraw(int *shown);
 // Returns true if a program has announced the activity `what` on the identity file at this path.
 bool presence_seen(const char *identity, uint64_t what);

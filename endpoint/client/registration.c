@@ -73,7 +73,7 @@ uint64_t registration_seed(struct operation *op, int shown, unsigned what)
 	identity_wipe(&identity);
 	place = (place >> 2) + what;
 	if (op->br->claims[what] < 0)
-		op->br->claims[what] = presence_show("/proc/self/exe", place);
+		op->br->claims[what] = presence_announce("/proc/self/exe", place);
 	return presence_seed(op->br->claims[what], place);
 }
 

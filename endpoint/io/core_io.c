@@ -317,7 +317,7 @@ void core_io_send_bulk(struct core_io *io, unsigned number,
 	datagram_train_add(&io->train, socket->fd, destination, data, size);
 }
 
-void core_io_whole(struct core_io *io, bool whole)
+void core_io_forbid_fragments(struct core_io *io, bool whole)
 {
 	datagram_train_go(&io->train);
 	for (unsigned i = 0; i < CORE_IO_SOCKETS; i++)
@@ -353,7 +353,7 @@ static void on_socket_closed(uv_handle_t *handle)
 	core_io_release(io);
 }
 
-void core_io_shut(struct core_io *io, unsigned number)
+void core_io_close_socket(struct core_io *io, unsigned number)
 {
 	struct core_socket *socket = find(io, number);
 
@@ -462,7 +462,7 @@ void core_io_close(struct core_io *io, void (*closed)(void *context))
 	io->closing = true;
 	io->closed = closed;
 	for (unsigned i = 0; i < CORE_IO_SOCKETS; i++)
-		core_io_shut(io, i);
+		core_io_close_socket(io, i);
 	if (network_watch_stop(&io->watch, on_watch_closed))
 		io->handles++;
 	uv_close((uv_handle_t *)&io->timer, on_closed);

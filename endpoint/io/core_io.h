@@ -56,7 +56,7 @@ int core_io_descriptor(const struct core_io *io, unsigned number);
 // Returns the socket's local port, or 0 if the socket is not open.
 uint16_t core_io_port(const struct core_io *io, unsigned number);
 // Closes a socket and stops its callbacks. Its number is free at once.
-void core_io_shut(struct core_io *io, unsigned number);
+void core_io_close_socket(struct core_io *io, unsigned number);
 
 // Sends a datagram. hops: the TTL, or 0 for the default. Returns 0 or a negative errno; -EBADF: the
 // socket is not open.
@@ -69,7 +69,7 @@ void core_io_send_bulk(struct core_io *io, unsigned number,
 	const struct endpoint_transport *destination, const void *data, size_t size);
 
 // Sets whether datagrams above the path MTU are dropped (true) or fragmented (false).
-void core_io_whole(struct core_io *io, bool whole);
+void core_io_forbid_fragments(struct core_io *io, bool whole);
 
 // Schedules `tick` for the time `at` or later, and replaces the previous deadline. `at` is on the
 // clock of core_io_now's monotonic_ms, or ENDPOINT_NEVER.

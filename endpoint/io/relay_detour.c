@@ -274,7 +274,7 @@ void relay_detour_suspect(struct relay_detour *detour)
 		return;
 	for (unsigned i = 0; i < RELAYS_MAX; i++) {
 		struct reached *r = &detour->reached[i];
-		if (r->heard && fallback_suspect(&r->fallback, now_ms()))
+		if (r->heard && fallback_start_probing(&r->fallback, now_ms()))
 			r->suspected = true;
 	}
 	settle(detour);

@@ -16,7 +16,7 @@ enum {
 	WORK_DEPTH_US = 3000000,
 };
 
-bool lan_path_is_loop(const struct lan_path *path)
+bool lan_path_is_local(const struct lan_path *path)
 {
 	return transport_same_host(&path->local, &path->remote);
 }

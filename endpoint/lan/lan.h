@@ -76,7 +76,7 @@ struct lan {
 };
 
 // Returns true if both ends of the path are on this host.
-bool lan_path_is_loop(const struct lan_path *path);
+bool lan_path_is_local(const struct lan_path *path);
 
 void lan_begin(struct lan *lan);
 // Sends SEEK messages for all contacts on the link of the socket `local`.

@@ -73,8 +73,8 @@ static int open_group(struct core_io *io, unsigned number, const struct lan_link
 
 static void close_link(struct lan_sockets *sockets, unsigned n)
 {
-	core_io_shut(sockets->io, 2 * n);
-	core_io_shut(sockets->io, 2 * n + 1);
+	core_io_close_socket(sockets->io, 2 * n);
+	core_io_close_socket(sockets->io, 2 * n + 1);
 	sockets->links[n] = (struct lan_link){0};
 	sockets->count--;
 }

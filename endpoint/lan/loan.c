@@ -87,7 +87,7 @@ static unsigned flow_of(struct loans *loans, unsigned n, uint16_t port)
 		if (loan->flows[i].used_ms < loan->flows[oldest].used_ms)
 			oldest = i;
 	}
-	core_io_shut(loans->io, socket_of(n, oldest));
+	core_io_close_socket(loans->io, socket_of(n, oldest));
 	const int result = core_io_open(loans->io, (int)socket_of(n, oldest), &options);
 	loan->flows[oldest].port = result >= 0 ? port : 0;
 	return oldest;
@@ -130,12 +130,12 @@ static uint64_t sweep(void *context)
 			continue;
 		}
 		for (unsigned i = 0; i < FLOWS; i++)
-			core_io_shut(loans->io, socket_of(n, i));
+			core_io_close_socket(loans->io, socket_of(n, i));
 		loans->all[n] = (struct loan){0};
 	}
 	for (unsigned socket = 0; socket < LOANS; socket++)
 		if (loan_at(loans, socket, NULL) == LOANS)
-			core_io_shut(loans->io, socket);
+			core_io_close_socket(loans->io, socket);
 	return next;
 }
 
@@ -191,7 +191,7 @@ static bool open_port(struct loans *loans, struct loan *loan, uint16_t port)
 	loan->socket = (unsigned)socket;
 	if (lan_sockets_stay_on_link(core_io_descriptor(loans->io, loan->socket)) == 0)
 		return true;
-	core_io_shut(loans->io, loan->socket);
+	core_io_close_socket(loans->io, loan->socket);
 	return false;
 }
 

@@ -410,7 +410,7 @@ enum mail_trouble mail_trouble(const struct mail *m)
 	return m->trouble;
 }
 
-uint32_t mail_busy(const struct mail *m)
+uint32_t mail_busy_seconds(const struct mail *m)
 {
 	return m->busy;
 }
@@ -420,7 +420,7 @@ bool mail_is_posting(const struct mail *m)
 	return m->kind != 0;
 }
 
-uint32_t mail_posted(const struct mail *m)
+uint32_t mail_posted_expiry(const struct mail *m)
 {
 	return m->posted;
 }

@@ -52,7 +52,7 @@ enum mail_trouble {
 	MAIL_BAD_KEYS,    // the prekeys at the relay do not belong to the contact
 	MAIL_QUEUE_FULL,
 	MAIL_DISK_FULL,    // the relay's disk is full
-	MAIL_BUSY,         // the relay asks us to retry later; see mail_busy
+	MAIL_BUSY,         // the relay asks us to retry later; see mail_busy_seconds
 	MAIL_TOKEN_WANTED, // the relay demands an admission token, and we have none
 	MAIL_PUZZLE,       // the relay's proof of work is too hard
 	MAIL_UNKNOWN,      // the relay refuses for a reason that we do not know
@@ -268,7 +268,7 @@ void mail_post_id(struct mail *mail, const uint8_t id[static MAIL_ID_SIZE]);
 bool mail_post_is_recorded(struct mail *mail, struct mail_state *state);
 // Ends the attempt to send the message that a mail_post_* function has set. Changes the state, so
 // call it between mail_store_open and mail_store_close. Returns:
-//     MAIL_STORED   a relay has it; see mail_posted
+//     MAIL_STORED   a relay has it; see mail_posted_expiry
 //     MAIL_UNSURE   a relay may have it; later visits go on with it
 //     MAIL_REFUSED  no relay has it, and no later visit sends it once the state is written
 enum mail_sent_state mail_post_end(struct mail *mail, struct mail_state *state);
@@ -290,13 +290,13 @@ void mail_limit_piece(struct mail *mail, uint32_t bytes);
 
 enum mail_trouble mail_trouble(const struct mail *mail);
 // Returns the seconds to wait after MAIL_BUSY.
-uint32_t mail_busy(const struct mail *mail);
+uint32_t mail_busy_seconds(const struct mail *mail);
 // Returns true if the message that a mail_post_* function has set is not encrypted yet. In that
 // case, no relay has received the message.
 bool mail_is_posting(const struct mail *mail);
 // Returns until when the relay keeps the message that a mail_post_* function has set. Returns 0 if
 // the relay has not stored it.
-uint32_t mail_posted(const struct mail *mail);
+uint32_t mail_posted_expiry(const struct mail *mail);
 // Returns the bytes transferred of the current upload or download.
 uint64_t mail_progress(const struct mail *mail);
 

@@ -438,10 +438,10 @@ int mail_state_read(struct mail_state *state, const uint8_t *data, size_t size)
 	checksum(data, size - sizeof(hash), hash);
 	if (memcmp(hash, data + size - sizeof(hash), sizeof(hash)) != 0)
 		return -EBADMSG;
-	return mail_state_read_checked(state, data, size);
+	return mail_state_read_trusted(state, data, size);
 }
 
-int mail_state_read_checked(struct mail_state *state, const uint8_t *data, size_t size)
+int mail_state_read_trusted(struct mail_state *state, const uint8_t *data, size_t size)
 {
 	*state = (struct mail_state){0};
 	size -= BLAKE3_HASH_LENGTH;

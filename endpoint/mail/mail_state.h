@@ -308,7 +308,7 @@ void mail_sent_wipe_copy(struct mail_sent *sent);
 int mail_state_read(struct mail_state *state, const uint8_t *data, size_t size);
 // Parses a stored state as mail_state_read does, but skips the checksum. Use it only for bytes that
 // were verified before.
-int mail_state_read_checked(struct mail_state *state, const uint8_t *data, size_t size);
+int mail_state_read_trusted(struct mail_state *state, const uint8_t *data, size_t size);
 // Serialises the state. The caller wipes and frees *out. Returns 0 or -ENOMEM.
 int mail_state_write(const struct mail_state *state, uint8_t **out, size_t *size);
 void mail_state_free(struct mail_state *state);

@@ -88,7 +88,7 @@ void mail_store_get(
 		return;
 	}
 	result = is_copy(&store->copy, data, size)
-			 ? mail_state_read_checked(out, (const uint8_t *)data, size)
+			 ? mail_state_read_trusted(out, (const uint8_t *)data, size)
 			 : mail_state_read(out, (const uint8_t *)data, size);
 	if (result != 0)
 		mail_store_fail(store, result, name);

@@ -225,7 +225,7 @@ int hidden_boxes_loop(struct hidden_boxes *boxes, const uint8_t address[static N
 						     : -EAGAIN;
 }
 
-int hidden_boxes_drop(
+int hidden_boxes_send_dummy(
 	struct hidden_boxes *boxes, const uint8_t payload[static BOX_PAYLOAD_MAX], uint64_t now_ms)
 {
 	const struct hidden_records *records = &boxes->directory.records;

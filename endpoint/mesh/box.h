@@ -86,7 +86,7 @@ int hidden_boxes_loop(struct hidden_boxes *boxes, const uint8_t address[static N
 	const uint8_t payload[static BOX_PAYLOAD_MAX], uint8_t hold_s, uint64_t now_ms);
 // Sends a dummy box, as cover traffic, to a random address at a random relay, which drops it.
 // Returns as hidden_boxes_send does.
-int hidden_boxes_drop(
+int hidden_boxes_send_dummy(
 	struct hidden_boxes *boxes, const uint8_t payload[static BOX_PAYLOAD_MAX], uint64_t now_ms);
 // Fetches the relays' records again, so that hidden_boxes_find can find the relay with this key.
 // The request asks for the range of relay ids around that relay's id.

@@ -166,7 +166,7 @@ static void answered(struct hidden_circuit *c, uint64_t now_ms)
 	}
 	c->output->random(c->output->context, &random, sizeof(random));
 	if (c->built == 0) {
-		cell_path_handle(&c->path, &grant.handle);
+		cell_path_set_handle(&c->path, &grant.handle);
 		memcpy(c->path_key, keys.path, sizeof(c->path_key));
 	}
 	result = cell_path_add(&c->path, keys.away, keys.back, random);

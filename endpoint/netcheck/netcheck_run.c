@@ -315,7 +315,7 @@ static int begin_core(struct netcheck_run *run)
 
 	for (unsigned i = 0; run->core != NULL && i < NETCHECK_SOCKETS; i++)
 		if (run->config.own[i / NETCHECK_FAMILY_SOCKETS].family != 0)
-			core_io_shut(run->io, i);
+			core_io_close_socket(run->io, i);
 	int result = open_family(run, 0);
 	if (result == 0)
 		result = open_family(run, 1);

@@ -245,7 +245,7 @@ void media_from_leg(struct talk *talk, unsigned number, const uint8_t *data, siz
 		setup_fragment(talk->legs[number].relay, talk, number, data, size);
 		return;
 	}
-	if (size > 0 && quic_is(data[0])) {
+	if (size > 0 && quic_is_datagram(data[0])) {
 		bulk_receive(talk, (int)number, data, size);
 		return;
 	}

@@ -201,7 +201,7 @@ void phone_receive(struct phone *phone, unsigned base, const struct endpoint_tra
 			inside_count(phone, PHONE_COUNTER_ignored_source);
 	} else if (data[0] == ENVELOPE_FIRST_BYTE) {
 		media_from_base(phone, base, source, data, size);
-	} else if (quic_is(data[0])) {
+	} else if (quic_is_datagram(data[0])) {
 		bulk_from_base(phone, base, source, data, size);
 	} else if ((int)base != bases_first(phone, source->family) ||
 		   !relays_receive(phone, source, data, size)) {

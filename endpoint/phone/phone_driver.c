@@ -53,7 +53,7 @@ static void send_datagram(void *context, unsigned number,
 
 	if (driver_base_send_hidden(&driver->base, destination, data, size))
 		return;
-	if (quic_is(data[0])) {
+	if (quic_is_datagram(data[0])) {
 		core_io_send_bulk(driver->base.io, number, destination, data, size);
 	} else if (core_io_is_open(driver->base.io, number)) {
 		core_io_send(
@@ -64,7 +64,7 @@ static void send_datagram(void *context, unsigned number,
 
 static void send_whole(void *context, bool whole)
 {
-	core_io_whole(((struct phone_driver *)context)->base.io, whole);
+	core_io_forbid_fragments(((struct phone_driver *)context)->base.io, whole);
 }
 
 static void suspect_relays(void *context)
@@ -102,7 +102,7 @@ static int open_base(void *context, unsigned family)
 
 static void close_base(void *context, unsigned number)
 {
-	core_io_shut(((struct phone_driver *)context)->base.io, number);
+	core_io_close_socket(((struct phone_driver *)context)->base.io, number);
 }
 
 static void set_hops(void *context, unsigned number, unsigned hops)

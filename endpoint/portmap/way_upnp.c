@@ -76,7 +76,7 @@ static void found(struct asking *asking)
 {
 	asking->upnp.step = UPNP_WAITING;
 	asking->upnp.due = ENDPOINT_NEVER;
-	core_io_shut(asking->io, ASKING_SSDP);
+	core_io_close_socket(asking->io, ASKING_SSDP);
 	if (asking_wants(asking, PORTMAP_UPNP))
 		work(asking, UPNP_MAP);
 	else
@@ -131,7 +131,7 @@ void upnp_way_tick(struct asking *asking)
 		search(asking);
 	} else if (way->step == UPNP_SEARCHING) {
 		way->step = UPNP_OFF;
-		core_io_shut(asking->io, ASKING_SSDP);
+		core_io_close_socket(asking->io, ASKING_SSDP);
 		asking_found(asking, PORTMAP_UPNP, PORTMAP_SILENT, "no answer", NULL);
 	} else if (asking_wants(asking, PORTMAP_UPNP)) {
 		work(asking, UPNP_MAP);

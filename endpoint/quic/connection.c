@@ -58,8 +58,8 @@ static void draw(void *out, size_t size, const struct quic_config *config)
 		randombytes_buf(out, size);
 }
 
-// By an odd byte, ngtcp2 decides to clear the bit that quic_is looks for (RFC 9287). BBR draws
-// bytes as well, and does not mind.
+// By an odd byte, ngtcp2 decides to clear the bit that quic_is_datagram looks for (RFC 9287). BBR
+// draws bytes as well, and does not mind.
 static void on_random(uint8_t *out, size_t size, const ngtcp2_rand_ctx *context)
 {
 	draw(out, size, context->native_handle);

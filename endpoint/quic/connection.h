@@ -93,7 +93,7 @@ void quic_close(struct quic_connection *connection, uint64_t now);
 void quic_free(struct quic_connection *connection); // NULL is fine
 
 // Returns true if this first byte of a call's datagram marks a QUIC packet.
-static inline bool quic_is(uint8_t first)
+static inline bool quic_is_datagram(uint8_t first)
 {
 	return (first & 0x40) != 0;
 }

@@ -81,7 +81,7 @@ void fallback_heard(struct fallback *f)
 		f->asked_at = NEVER;
 }
 
-bool fallback_suspect(struct fallback *f, uint64_t now)
+bool fallback_start_probing(struct fallback *f, uint64_t now)
 {
 	if (now >= f->sent_at + DOUBT_MS)
 		return false;

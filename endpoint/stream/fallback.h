@@ -60,7 +60,7 @@ void fallback_heard(struct fallback *fallback);
 // Starts to probe UDP. Call it when the peer of a call has not received our datagrams. It probes
 // even if datagrams from the relay still arrive, because a firewall can block one direction.
 // Returns false, and does nothing, if the client has not sent to this relay address recently.
-bool fallback_suspect(struct fallback *fallback, uint64_t now);
+bool fallback_start_probing(struct fallback *fallback, uint64_t now);
 // Records that a probe was answered by UDP.
 void fallback_answered(struct fallback *fallback, uint64_t now);
 // fallback_opened records that the TLS connection is up. fallback_ended records that it has ended,

@@ -48,7 +48,7 @@ struct footprint_port footprint_port_of(
 		.mtu = facts ? facts->mtu : 1500};
 	if (port->type == CONFIG_PORT_AF_XDP) {
 		out.queues = facts ? interface_receive_queues(facts) : 1;
-		out.card = facts && interface_is_card(facts);
+		out.card = facts && interface_is_nic(facts);
 	}
 	return out;
 }

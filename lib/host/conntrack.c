@@ -28,7 +28,7 @@ static bool is_above_zero(const char *file)
 	return any;
 }
 
-bool conntrack_forwards(void)
+bool conntrack_is_forwarding(void)
 {
 	return is_above_zero("/proc/sys/net/ipv4/ip_forward") ||
 	       is_above_zero("/proc/sys/net/ipv6/conf/all/forwarding");

@@ -19,7 +19,7 @@ struct conntrack_entry {
 
 // Returns true if IPv4 or IPv6 forwarding is on in the kernel. A host that does NAT for containers
 // has it on.
-bool conntrack_forwards(void);
+bool conntrack_is_forwarding(void);
 // Returns true if the kernel tracks any connection. If it tracks none, send no ctnetlink request,
 // because the request would make the kernel load the conntrack modules.
 bool conntrack_in_use(void);

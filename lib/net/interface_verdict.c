@@ -219,7 +219,7 @@ struct interface_verdict interface_verdict(
 	return verdict;
 }
 
-bool interface_is_card(const struct interface_facts *facts)
+bool interface_is_nic(const struct interface_facts *facts)
 {
 	return facts->kind[0] == 0;
 }

@@ -81,7 +81,7 @@ struct interface_verdict interface_verdict(
 struct interface_verdict interface_predict_xdp(const struct interface_facts *facts);
 
 // Tells if the interface is a NIC, real or emulated.
-bool interface_is_card(const struct interface_facts *facts);
+bool interface_is_nic(const struct interface_facts *facts);
 
 // Returns the number of receive queues, which is at least 1.
 unsigned interface_receive_queues(const struct interface_facts *facts);

@@ -25,7 +25,7 @@ static bool is_open(const struct peer_lists *lists, const struct net_address *ad
 	       !special_range_denied(address, NULL);
 }
 
-bool peer_lists_open(const struct peer_lists *lists, const struct net_address *peer)
+bool peer_lists_allow(const struct peer_lists *lists, const struct net_address *peer)
 {
 	const struct net_address canonical = net_address_canonical(peer);
 	return is_open(lists, peer) &&

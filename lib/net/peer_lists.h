@@ -30,4 +30,4 @@ bool peer_lists_hold(
 bool peer_lists_deny(const struct peer_lists *lists, const struct net_address *peer);
 // Returns true if the address is globally reachable or on the allow list, both as written and in
 // canonical form. This ignores the deny list, so call peer_lists_deny first.
-bool peer_lists_open(const struct peer_lists *lists, const struct net_address *peer);
+bool peer_lists_allow(const struct peer_lists *lists, const struct net_address *peer);

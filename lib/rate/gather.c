@@ -9,7 +9,7 @@ void gather_allow(struct gather *gather, uint64_t ticks_per_us, uint64_t budget_
 	gather->window = ticks_per_us * GATHER_WINDOW_US;
 }
 
-uint64_t gather_length(struct gather *gather, uint64_t now, uint64_t packets)
+uint64_t gather_sleep_time(struct gather *gather, uint64_t now, uint64_t packets)
 {
 	if (now - gather->begin >= gather->window) {
 		uint64_t count = packets - gather->seen;

@@ -44,7 +44,7 @@ void gather_allow(struct gather *gather, uint64_t ticks_per_us, uint64_t budget_
 
 // Returns for how many ticks the worker may sleep to coalesce packets, or 0. Call it when no packet
 // is left. `packets` is the number of packets that the worker has handled since it started.
-uint64_t gather_length(struct gather *gather, uint64_t now, uint64_t packets);
+uint64_t gather_sleep_time(struct gather *gather, uint64_t now, uint64_t packets);
 
 // Records a sleep's requested duration (`asked`) and its real duration (`lasted`), to learn the
 // timer's overshoot.

@@ -19,7 +19,7 @@ void cell_path_begin(struct cell_path *path, enum cell_class class)
 	path->class = (uint8_t) class;
 }
 
-void cell_path_handle(struct cell_path *path, const struct native_handle *handle)
+void cell_path_set_handle(struct cell_path *path, const struct native_handle *handle)
 {
 	path->handle = *handle;
 }

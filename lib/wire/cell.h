@@ -22,7 +22,7 @@
 // How a caller uses it:
 //
 //    cell_path_begin(&path, CELL_SMALL);
-//    cell_path_handle(&path, &handle);                   // of CREATED, from the first relay
+//    cell_path_set_handle(&path, &handle);                   // of CREATED, from the first relay
 //    cell_path_add(&path, key_away, key_back, random);   // for each relay that has answered
 //    size = cell_seal(&path, datagram, length, cell);    // send `cell` to the first relay
 //    length = cell_open(&path, cell, size, datagram);    // what came from there
@@ -119,7 +119,7 @@ struct cell_path {
 
 void cell_path_begin(struct cell_path *path, enum cell_class class);
 // Sets the handle by which the first relay identifies the circuit. Each outgoing cell carries it.
-void cell_path_handle(struct cell_path *path, const struct native_handle *handle);
+void cell_path_set_handle(struct cell_path *path, const struct native_handle *handle);
 // Appends a relay to the path. That relay becomes the client's partner for all cells, so a late
 // cell from the previous last relay no longer decrypts. `random` is the first sequence number for
 // the new relay. It must be unguessable, so that two relays cannot tell from the numbers that they

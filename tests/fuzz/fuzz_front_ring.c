@@ -50,7 +50,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 			sum = (uint8_t)(sum + bytes[i]);
 		require(front_padded(message.length) <= left);
 		left -= front_padded(message.length);
-		front_take(&ring, &message);
+		front_release(&ring, &message);
 	}
 	require(found == 0 ? left == 0 : found == -EBADMSG);
 	// A tail that is none leaves no room.

@@ -41,10 +41,10 @@ static void send_as(
 static void check_presence(void)
 {
 	const char *path = br->base.settings.identity;
-	int shown = presence_show(path, PRESENCE_TALKS);
+	int shown = presence_announce(path, PRESENCE_TALKS);
 
 	demand(presence_seen(path, PRESENCE_TALKS), "presence is not seen");
-	presence_hide(&shown);
+	presence_withdraw(&shown);
 	demand(!presence_seen(path, PRESENCE_TALKS), "presence stays");
 }
 

@@ -4,7 +4,7 @@
 // wrap: mailing_fetch
 // wrap: mailing_busy
 // wrap: mailing_close
-// wrap: presence_show
+// wrap: presence_announce
 // wrap: timer_start
 // wrap: twins_update
 // wrap: operation_has_devices
@@ -32,7 +32,7 @@ struct mailing *__wrap_mailing_open(struct operation *op, const struct identity 
 void __wrap_mailing_fetch(struct mailing *mailing, unsigned patience_ms);
 bool __wrap_mailing_busy(const struct mailing *mailing);
 void __wrap_mailing_close(struct mailing *mailing);
-int __wrap_presence_show(const char *identity, uint64_t what);
+int __wrap_presence_announce(const char *identity, uint64_t what);
 void __wrap_timer_start(struct timer *timer, timer_fn *run, uint64_t after);
 void __wrap_twins_update(struct operation *leader);
 bool __wrap_operation_has_devices(const struct operation *op);
@@ -64,7 +64,7 @@ void __wrap_mailing_close(struct mailing *mailing)
 	(void)mailing;
 }
 
-int __wrap_presence_show(const char *identity, uint64_t what)
+int __wrap_presence_announce(const char *identity, uint64_t what)
 {
 	(void)identity, (void)what;
 	return 1000; // no descriptor of ours

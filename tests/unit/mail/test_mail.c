@@ -8,7 +8,7 @@ static void test_text(void **state)
 	assert_int_equal(fetch(&w.bob), MAIL_NO_TROUBLE); // leaves keys
 	assert_int_equal(w.relay->bundle_count, 2);
 	assert_int_equal(say(&w.alice, &w.bob, "hello"), MAIL_NO_TROUBLE);
-	assert_int_equal(mail_posted(w.alice.mail), w.relay->now + RELAY_EPOCHS * 3600);
+	assert_int_equal(mail_posted_expiry(w.alice.mail), w.relay->now + RELAY_EPOCHS * 3600);
 	assert_int_equal(say(&w.alice, &w.bob, "again"), MAIL_NO_TROUBLE);
 	assert_int_equal(w.relay->letter_count, 2);
 	assert_int_equal(w.relay->letters[0].size, 1); // with keys

@@ -31,7 +31,7 @@ static void build(struct world *w, enum cell_class class, unsigned hops)
 	const struct native_handle handle = {0x1234, CELL_INDEX_BIT | 6};
 	memset(w, 0, sizeof(*w));
 	cell_path_begin(&w->path, class);
-	cell_path_handle(&w->path, &handle);
+	cell_path_set_handle(&w->path, &handle);
 	for (unsigned i = 0; i < hops; i++) {
 		uint8_t away[CELL_KEY_SIZE], back[CELL_KEY_SIZE];
 		randombytes_buf(away, sizeof(away));

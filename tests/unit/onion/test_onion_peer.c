@@ -58,7 +58,7 @@ static void make_path(struct cell_path *path)
 {
 	const struct native_handle first = handle_of(0);
 	cell_path_begin(path, CELL_SMALL);
-	cell_path_handle(path, &first);
+	cell_path_set_handle(path, &first);
 	for (unsigned i = 0; i < HOPS; i++) {
 		uint8_t away[CELL_KEY_SIZE], back[CELL_KEY_SIZE];
 		memset(away, 0x10 + (int)i, sizeof(away));

@@ -343,7 +343,7 @@ static void searches_on_a_full_line(void **state)
 static bool lose_frames(struct town *town, struct town_packet *packet)
 {
 	return count_data(town, packet) &&
-	       (quic_is(packet->data[0]) || town_relay_at(town, &packet->source) != NULL ||
+	       (quic_is_datagram(packet->data[0]) || town_relay_at(town, &packet->source) != NULL ||
 		       town_relay_at(town, &packet->destination) != NULL);
 }
 

@@ -268,12 +268,13 @@ static void downloads_get_what_calls_leave(void **state)
 	meter_limit_set(&limits.node, RATE, seconds(1));
 	for (unsigned ms = 0; ms < 3750; ms += 10, world.now += seconds(1) / 100) {
 		send_one(&call);
-		spare = meter_limit_share(&limits.node, spare, world.now, seconds(1));
+		spare = meter_limit_charge_share(&limits.node, spare, world.now, seconds(1));
 		downloaded += spare;
 	}
 	assert_int_equal(call.relayed, 375);
 	assert_limited(call.relayed + (unsigned)(downloaded / 1000));
-	assert_int_equal(meter_limit_share(&limits.node, UINT64_MAX, world.now, seconds(1)), 0);
+	assert_int_equal(
+		meter_limit_charge_share(&limits.node, UINT64_MAX, world.now, seconds(1)), 0);
 	send_one(&call);
 	assert_int_equal(call.relayed, 376);
 	world_close();

@@ -117,12 +117,12 @@ static void test_blocked_outwards(void **state)
 	(void)state;
 	struct world w = begin(true, true);
 
-	assert_true(fallback_suspect(&w.fallback, w.now)); // the loss is behind the relay
+	assert_true(fallback_start_probing(&w.fallback, w.now)); // the loss is behind the relay
 	pass(&w, 5000);
 	assert_int_equal(w.probes, 1);
 	assert_int_equal(w.opened, 0);
 	w.udp = false;
-	assert_true(fallback_suspect(&w.fallback, w.now));
+	assert_true(fallback_start_probing(&w.fallback, w.now));
 	for (unsigned i = 0; i < 2002 + OPENS_MS; i++) {
 		fallback_heard(&w.fallback);
 		pass(&w, 1);
@@ -132,7 +132,7 @@ static void test_blocked_outwards(void **state)
 	w = begin(false, true);
 	w.talks = false;
 	pass(&w, 1000);
-	assert_false(fallback_suspect(&w.fallback, w.now));
+	assert_false(fallback_start_probing(&w.fallback, w.now));
 }
 
 // One of three probes is lost: it stays where it is.

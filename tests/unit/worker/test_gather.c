@@ -28,7 +28,7 @@ static void run(struct load *load, uint64_t gap, uint64_t us)
 {
 	uint64_t next = load->now + gap, end = load->now + us * US;
 	while (load->now < end) {
-		uint64_t length = gather_length(&load->gather, load->now, load->packets);
+		uint64_t length = gather_sleep_time(&load->gather, load->now, load->packets);
 		uint64_t taken = 0, from = load->now;
 		if (length == 0) {
 			load->wakes++;
@@ -142,13 +142,13 @@ static void test_a_pause_of_the_machine(void **state)
 	struct load load;
 	begin(&load, BUDGET_US);
 	run(&load, 10 * US, 10000);
-	uint64_t before = gather_length(&load.gather, load.now, load.packets);
+	uint64_t before = gather_sleep_time(&load.gather, load.now, load.packets);
 	gather_record_nap(&load.gather, before, 50000 * US);
-	assert_in_range(gather_length(&load.gather, load.now, load.packets),
+	assert_in_range(gather_sleep_time(&load.gather, load.now, load.packets),
 		BUDGET_US * US / GATHER_SHORTEST, before);
 	run(&load, 10 * US, 20000);
 	assert_in_range(
-		gather_length(&load.gather, load.now, load.packets), before - US, before + US);
+		gather_sleep_time(&load.gather, load.now, load.packets), before - US, before + US);
 }
 
 int main(void)
