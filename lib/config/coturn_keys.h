@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Maps the configuration keys of the TURN server coturn (turnserver.conf, versions 4.5 to 4.17) to
-// Blindrelay's configuration keys. docs/operators/coturn.md has the same list for operators. Any
+// Blindrelay's configuration keys. docs/operators/coturn.md lists the imported ones. Any
 // thread.
 #pragma once
 

@@ -223,7 +223,7 @@ def _():
         "listening-ip=11.0.0.1\nexternal-ip=11.9.0.9\ndenied-peer-ip=11.0.0.1\n")), True)
 
 
-@check("each key of turnserver is taken, or left out with a reason; the manual names each")
+@check("each key of turnserver is taken, or left out with a reason; the manual names each that is taken")
 def _():
     usage = subprocess.run(["turnserver", "-h"], capture_output=True, text=True, check=False).stdout
     names = sorted(set(re.findall(r"(?m)^ (?:-\w, )?--([\w-]+)", usage)))
@@ -233,7 +233,8 @@ def _():
     left_out = imported("\n".join(names))["left_out"]
     expect("unknown", [names[item["line"] - 1] for item in left_out if not item["key"]], [])
     table = (lab.ROOT / "lib/config/coturn_keys.c").read_text()
-    ours = set(" ".join(re.findall(r'\{((?:"[^"]*"\s*)+),', table)).replace('"', "").split())
+    ours = set(" ".join(re.findall(r'\{((?:"[^"]*"\s*)+),\s*"\[', table)).replace('"', "").split())
+    expect("keys that are taken", len(ours) > 40, True)
     page = set(re.findall("`([\\w-]+)`", (lab.ROOT / "docs/operators/coturn.md").read_text()))
     expect("not on the page", sorted(ours - page), [])
 
