@@ -4,9 +4,10 @@
 // SERVICES. README.md tells how to add one. All callbacks run on the event loop's thread. Each
 // callback may be NULL, except `open`.
 //
-// The service `mesh` keeps the trunks, which are encrypted links to other relays. The service
-// `services` talks to relay-services, the daemon that stores offline messages. relay-front is the
-// daemon for TCP and TLS. A site is several machines that act as one relay.
+// The comments below use these words:
+// - trunk: an encrypted link to another relay, which the service `mesh` keeps;
+// - relay-services, relay-front: the daemons for offline messages, and for TCP and TLS;
+// - site: several machines that act as one relay.
 #pragma once
 
 #include "controlplane/front/site_probe_messages.h"

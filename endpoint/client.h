@@ -55,7 +55,7 @@ enum br_event_type {
 	BR_FILE,  // a received file is complete in the download folder
 	BR_OFFER, // an offer, such as a file, waits for br_accept or br_end
 	BR_OFFER_GONE,
-	BR_RECEIPT,  // a stored message has been received, or has expired
+	BR_RECEIPT,  // our offline message has reached its recipient, or has expired
 	BR_INCOMING, // a call waits for br_accept or br_end
 	BR_ANSWERED,
 	BR_CALL, // the state of a call has changed in another way, such as ringing

@@ -33,7 +33,7 @@ struct dataplane_answer {
 	int result;             // 0 or a negative errno; -ENOTCONN when the connection ended first
 	bool last;              // true if this is the last answer to the request
 	const uint8_t *payload; // borrowed, 8-byte aligned
-	uint32_t size;          // bytes of payload; 0 in the last answer of a stream
+	uint32_t size;          // bytes of payload; 0 ends a series of answers to one request
 	// A hint for prefetching: the payload of the item that comes DATAPLANE_AHEAD items later in
 	// the stream. The pointer is not aligned, and is NULL if that item is not known yet.
 	const uint8_t *ahead;

@@ -15,8 +15,8 @@ struct worker;
 void pipeline_run(struct worker *worker, uint16_t port, struct rte_mbuf **mbufs, uint16_t count,
 	uint64_t now);
 // Runs the stages on up to BURST_MAX messages from TCP clients of relay-front (api/front.h). Each
-// mbuf looks like a received frame. `way` is the number of the front's TCP port by which all of
-// them came (api/ways.h).
+// mbuf looks like a received frame. `way` is the index (api/ways.h) of the listening TCP port at
+// which all of them arrived.
 void pipeline_front(
 	struct worker *worker, unsigned way, struct rte_mbuf **mbufs, unsigned count, uint64_t now);
 // Runs the stages on datagrams from the worker's own sockets (worker/sockets.h).

@@ -78,7 +78,8 @@ static inline void byte_budget_prefetch(const struct byte_budget *budget, uint64
 	__builtin_prefetch(byte_budget_slot(budget, hash), 1);
 }
 
-// Returns the budget's clock after advancing it to `tick`. `rate` is in bytes a second.
+// Advances the budget's clock by the bytes that `rate` (bytes a second) allows until the time
+// `tick` (ticks.h), and returns that clock.
 static inline struct byte_clock byte_budget_clock(
 	struct byte_budget *budget, uint32_t rate, uint32_t tick)
 {

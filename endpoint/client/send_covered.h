@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Sends a short text inside cover traffic: the dummy packets that a listener of the user sends
+// Sends a short text inside cover traffic: the dummy packets that the user's running `listen` sends
 // constantly (cover.h). The sending operation hands the text to that listener, which may be in
 // another process. The operation itself then uses no network.
 #pragma once

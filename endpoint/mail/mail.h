@@ -291,8 +291,8 @@ void mail_limit_piece(struct mail *mail, uint32_t bytes);
 enum mail_trouble mail_trouble(const struct mail *mail);
 // Returns the seconds to wait after MAIL_BUSY.
 uint32_t mail_busy_seconds(const struct mail *mail);
-// Returns true if the message that a mail_post_* function has set is not encrypted yet. In that
-// case, no relay has received the message.
+// Returns true while the message from mail_post_* still waits to be encrypted and sent. No relay
+// has it yet.
 bool mail_is_posting(const struct mail *mail);
 // Returns until when the relay keeps the message that a mail_post_* function has set. Returns 0 if
 // the relay has not stored it.

@@ -45,9 +45,8 @@ struct name_job {
 	// to other users. The answer to the PUT is not suitable, because its signature also covers
 	// our upload credit, which others must not see.
 	bool wants_proof;
-	// If `has_guard` is set, the name's record permanently offers the name to the recovery key
-	// `guard`. The holder of that key can then take the name back after the identity's keys
-	// were replaced.
+	// True if the name's record lists `guard` as a recovery key. With that key, the user can
+	// take the name back from a stolen device.
 	bool has_guard;
 	uint8_t guard[MAIL_KEY_SIZE];
 	// Take the name back with the recovery key `guard`, if the user's keyring has its secret

@@ -88,7 +88,7 @@ void services_range_build(char out[static SERVICES_RANGE_SIZE], const struct ser
 // fetch and decrypt a file.
 struct services_file {
 	uint64_t size;
-	uint32_t epoch;     // the epoch of the file's chunks
+	uint32_t epoch;     // the epoch in which the upload began; chunks are stored under it
 	const uint8_t *key; // 32 bytes, from which the chunks' keys and ids are derived
 	// 32 bytes, from which the recipient derives its download secret for each chunk.
 	const uint8_t *reader_seed;

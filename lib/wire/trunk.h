@@ -145,7 +145,7 @@ struct trunk_part {
 	uint8_t part, parts;
 	const uint8_t *cookie;  // 12 bytes: the cookie that the receiver has issued earlier
 	const uint8_t *session; // 8 bytes
-	const uint8_t *answer;  // 12 bytes: the sender's cookie, which the answer must carry
+	const uint8_t *answer;  // 12 bytes: a cookie that the sender has made, and wants echoed
 	const uint8_t *bytes;
 	size_t size; // length of `bytes`, 1 to TRUNK_PART_BYTES_MAX
 };

@@ -54,5 +54,5 @@ struct parcel_sender {
 	// those of that relay. Zeros if they are not known.
 	struct net_endpoint place;
 	uint16_t is_direct; // 1 if `place` is the sender's own address
-	uint16_t is_peer;   // 1 if a `peer` entry of our configuration names the sender
+	uint16_t is_peer;   // 1 if our `[federation] peer` names the sending relay
 };

@@ -7,8 +7,9 @@
 #include "controlplane/services/site_messages.h"
 #include "controlplane/services/store/store.h"
 
-// The callback that receives one spent admission token. `tag` identifies the token. `value` has 16
-// bytes: 12 bytes of the token's MAC, and then 4 bytes that count how often the token was spent.
+// The callback that receives one spent token (a proof that admits a client once), so that it stays
+// spent in the new store. `tag` identifies the token. `value` has 16 bytes: 12 bytes of the token's
+// MAC, and then 4 bytes that count how often the token was spent.
 typedef int (*store_take_token)(
 	void *taker, uint32_t key_id, const uint8_t tag[static 16], const void *value);
 

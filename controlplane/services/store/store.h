@@ -146,7 +146,7 @@ struct store_counts {
 	bool clock_jumped; // the system clock has jumped, so no data expires for some minutes
 	// The remaining members are for a store in Ceph. With such a store, the gauges cover all
 	// machines of the site.
-	bool space_unknown;    // the pool's space is unknown, so the disk figures are 0
+	bool space_unknown;    // Ceph has not reported its space, so all disk sizes here are 0
 	unsigned machines;     // machines that use the store now
 	unsigned silent_parts; // parts of the pool that do not answer (rados/silence.h)
 	// A text for the operator that says why requests get -EAGAIN, and what to do. NULL or empty
