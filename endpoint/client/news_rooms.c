@@ -122,12 +122,15 @@ bool news_hear_room(
 		return false;
 	const bool is_own = state_is_own(&op->br->state, sender);
 	const int code = rooms_open(&rooms, op, true);
-	if (code == BR_OK)
-		(void)rooms_keep(&rooms, &record, is_own ? "room" : NULL);
-	room_record_free(&record);
 	const struct contacts_entry *contact =
 		code == BR_OK ? contacts_find_identity(rooms.contacts, sender) : NULL;
 	const bool confirms = is_own || (contact != NULL && !contact->blocked);
+	const bool replaces = confirms &&
+			      memcmp(sender, record.card.identity_key, ENDPOINT_KEY_SIZE) == 0 &&
+			      rooms_find_version(&rooms, &record, false) != NULL;
+	if (code == BR_OK)
+		(void)rooms_keep(&rooms, &record, is_own || replaces ? "room" : NULL);
+	room_record_free(&record);
 	return rooms_close(&rooms, code) == BR_OK && confirms;
 }
 

@@ -38,7 +38,7 @@ const struct room *rooms_find_version(
 	const struct rooms *rooms, const struct room_record *record, bool newer);
 // Merges a record into its stored room, and returns that room. An unknown room takes the place of
 // its older version. Any other is added under the name that its owner has signed, or else under
-// `name`. With name NULL, no such room is added, and the result is NULL.
+// `name`. Returns NULL for an unknown room if name is NULL, or a newer version is stored.
 struct room *rooms_keep(struct rooms *rooms, const struct room_record *record, const char *name);
 // Stores the room of a contact's invitation, and sets the field "room". Returns the part of the
 // text that the application gets.
@@ -76,7 +76,8 @@ struct letter_content;
 bool rooms_are_urgent(const struct rooms *rooms);
 // Puts such changes into the outbox for the members, and all changes for the user's other devices.
 void news_tell_rooms(struct mailing *g, const struct own_account *own);
-// Merges a letter of kind 'g'. Only a device of the user can add a room in this way.
+// Merges a letter of kind 'g'. Only a device of the user can add a room in this way. A room's
+// owner, if it is a contact, can replace that room.
 bool news_hear_room(
 	struct operation *op, const uint8_t *sender, const struct letter_content *content);
 // Makes the records of a contact's rooms due for that contact, who may have restored a backup.

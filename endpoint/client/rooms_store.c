@@ -5,6 +5,7 @@
 #include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
+#include <time.h>
 
 enum { UNASKED_MAX = 256 }; // with so many rooms, only the user adds more
 
@@ -83,9 +84,14 @@ static bool replaces(const struct room_record *record, const struct room_record 
 	const struct room_entry *name = room_record_find(record, ROOM_NAME, NULL);
 	const struct room_entry *before = room_record_find(stored, ROOM_NAME, NULL);
 
-	return name != NULL && before != NULL && name->number > before->number &&
-	       strcasecmp(name->text, before->text) == 0 &&
-	       memcmp(record->card.identity_key, stored->card.identity_key, ENDPOINT_KEY_SIZE) == 0;
+	if (name == NULL || before == NULL || strcasecmp(name->text, before->text) != 0 ||
+		memcmp(record->card.identity_key, stored->card.identity_key, ENDPOINT_KEY_SIZE) !=
+			0 ||
+		!room_record_is_current(record, name))
+		return false;
+	// A thief of the owner's former key may have chosen a number in the future.
+	return name->number > before->number ||
+	       (!room_record_is_current(stored, before) && before->number > time(NULL));
 }
 
 const struct room *rooms_find_version(
@@ -104,17 +110,23 @@ struct room *rooms_keep(struct rooms *rooms, const struct room_record *record, c
 	const struct room_entry *entry = room_record_find(record, ROOM_NAME, NULL);
 	struct room *room = room_book_find_card(&rooms->book, &record->card);
 	char free_name[CONTACTS_NAME_MAX + 1];
-	const struct room *older = rooms_find_version(rooms, record, false);
+	const struct room *older;
 	struct reason why;
 
-	if (room == NULL && older != NULL &&
-		room_record_find(record, ROOM_FIRST_RELAY, NULL) != NULL) {
+	if (room != NULL) {
+		room_record_merge(&room->record, record);
+		return room;
+	}
+	if (name == NULL || rooms_find_version(rooms, record, true) != NULL)
+		return NULL;
+	// A room may have several names. A name that was just set has no entries yet.
+	while ((older = rooms_find_version(rooms, record, false)) != NULL) {
 		memcpy(free_name, older->name, sizeof(free_name));
 		if (room_book_set(&rooms->book, free_name, &record->card, &why) != 0)
 			return NULL;
-		room = room_book_find_card(&rooms->book, &record->card);
 	}
-	for (unsigned i = 1; room == NULL && name != NULL && rooms->book.count < UNASKED_MAX; i++) {
+	room = room_book_find_card(&rooms->book, &record->card);
+	for (unsigned i = 1; room == NULL && rooms->book.count < UNASKED_MAX; i++) {
 		const char *stem = entry != NULL && entry->text[0] != 0 ? entry->text : name;
 		if (i == 1)
 			snprintf(free_name, sizeof(free_name), "%.64s", stem);

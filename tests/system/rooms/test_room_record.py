@@ -160,7 +160,7 @@ def _():
     done("eve", "room", "add", "work", stored("alice")["card"])
 
 
-@check("a guest who fetches no letters follows a replaced room, under his own name for it")
+@check("a guest who fetches no letters follows a replaced room, under each of his names for it")
 def _():
     def replace():
         done("alice", "room", "new", "weekly")
@@ -168,16 +168,19 @@ def _():
 
     replace()
     done("bob", "mail")
-    done("bob", "room", "add", "team", stored("bob", "weekly")["invitation"])
-    done("bob", "room", "remove", "weekly")
+    first = stored("bob", "weekly")["invitation"]
+    done("bob", "room", "add", "team", first)
     bob = join("bob", "team")
     replace()
-    expect("the end of his meeting in the old room", (bob.wait(90), "join team again" in bob.errors()), (4, True))
+    expect("the end of his meeting in the old room", (bob.wait(90), "has replaced this room" in bob.errors()), (4, True))
     replace()
     alice = join("alice", "weekly")
     bob = join("bob", "team")
     together([alice, bob])
     leave(alice, bob)
+    done("alice", "send", "bob", "--later", "--text", first)
+    expect("rooms of the invitations, also of a replayed one", [text.get("room") for text in done("bob", "mail").all("text")],
+           [None, "weekly", None])
 
 
 @check("two devices of the owner share the room and lose no decision, and a removed one decides nothing")
