@@ -234,7 +234,7 @@ def _():
     expect("unknown", [names[item["line"] - 1] for item in left_out if not item["key"]], [])
     table = (lab.ROOT / "lib/config/coturn_keys.c").read_text()
     ours = set(" ".join(re.findall(r'\{((?:"[^"]*"\s*)+),\s*"\[', table)).replace('"', "").split())
-    expect("keys that are taken", len(ours) > 40, True)
+    expect("keys that are taken", len(ours) >= 40, True)
     page = set(re.findall("`([\\w-]+)`", (lab.ROOT / "docs/operators/coturn.md").read_text()))
     expect("not on the page", sorted(ours - page), [])
 

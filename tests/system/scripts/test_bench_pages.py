@@ -55,7 +55,7 @@ class Repository:
         self.git("init", "-q")
 
     def write(self, name, text):
-        (self.root / name).parent.mkdir(exist_ok=True)
+        (self.root / name).parent.mkdir(parents=True, exist_ok=True)
         (self.root / name).write_text(text)
         return self.root / name
 

@@ -121,7 +121,11 @@ static struct seen meet(bool muted)
 	run_until(END_MS + 1000);
 
 	group_tick(listener, now + 1000); // the speaker has crashed
-	assert_int_equal(group_status(listener).speaking | group_status(listener).muted, 0);
+	assert_int_equal(group_status(listener).speaking | group_status(listener).lost, 0);
+	assert_int_equal(group_status(listener).muted, muted); // it must not seem to have unmuted
+	group_tick(listener, now + 3000);
+	assert_int_equal(group_status(listener).muted, 0);
+	assert_int_equal(group_status(listener).lost, 1);
 	group_free(listener);
 	group_free(speaker.group);
 	mixer_end(&speaker.mixer);
