@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A journal file in the state folder (the setting [node] state). The journal keeps the settings
-// made with relayctl, with one line for each change. The sandbox forbids new files, so the control
-// plane compacts and opens the journal at its start. A full disk must not keep the operator from
-// blocking a source or a user. So a failed write only causes a warning, and is tried again later.
-// Main thread only.
+// Saves the operator's blocks of sources and users in a journal file, so that they survive a
+// restart. Each change appends one line. The file is in the state folder (the setting [node]
+// state).
+//
+// A failed write only causes a warning, and is retried later, so that blocking works on a full
+// disk. Only the main thread calls these functions.
 #pragma once
 
 #include "lib/config/config.h"
@@ -21,9 +22,10 @@ struct saved_lines {
 	unsigned bad_line; // number of the first line that could not be loaded, or 0
 };
 
-// Loads the journal file `name`, and passes each line to `take`, which returns false for a bad
-// line. Then compacts the file: `print` writes the current settings, which replace the old lines.
-// Call this function before the process enters its sandbox.
+// Opens the journal file `name`, loads its lines, and compacts it. Call this function before the
+// process enters its sandbox, which forbids new files.
+// - `take` is called for each line of the file, and returns false if the line is invalid.
+// - `print` writes the current settings as lines, which become the compacted file.
 void saved_lines_open(struct saved_lines *file, const struct config *config, const char *name,
 	bool (*take)(void *context, const char *line),
 	void (*print)(const void *context, FILE *out), void *context);

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Dispatches a request of relayctl, the operator's command, to the service (control plane module)
-// that answers it. Only the event loop's thread calls this function.
+// Dispatches each command of relayctl, the operator's tool, to the control plane module that
+// handles it. Such a module is called a service. Only the event loop's thread runs this code.
 #pragma once
 
 #include "controlplane/service.h"
 
-// Searches the `count` services in `places` for the request's verb (relayctl command), and runs the
-// verb. The reply is ended by exactly one admin_reply_end, at once or later. For an unknown verb,
-// the reply ends with -EOPNOTSUPP.
+// Runs the handler of the command in `request`. `places` is the array of the `count` services to
+// search for that handler. Each request leads to exactly one call of admin_reply_end, now or later.
+// An unknown command name fails with -ENOENT, and an unknown message type with -EOPNOTSUPP.
 void service_verbs_run(const struct service_place *places, size_t count,
 	const struct admin_request *request, struct admin_reply *reply);

@@ -13,8 +13,8 @@ struct status_desk {
 	uint64_t started_ms;
 };
 
-// The table of callbacks that answers these queries. The caller owns a struct status_desk, and
-// passes it to each callback as `self`.
+// The callbacks that answer relayctl's status queries. Their argument `self` must point to a struct
+// status_desk, which the caller owns.
 extern const struct service status_service;
 
 // Collects the warnings of all services into *warnings. A service first repeats its checks if their

@@ -27,9 +27,9 @@
 #include <stdbool.h>
 #include <stdio.h>
 
-// One element of an answer: the start of a table or row, or a value. The strings are borrowed for
-// one call, and NULL is the same as "". enum admin_field_kind tells what the members mean for each
-// kind.
+// One element of an answer: the start of a table, the start of a row, or a value. The strings are
+// valid only during the call that receives the struct. A NULL string is the same as "". See enum
+// admin_field_kind for the members that each kind uses.
 struct admin_field {
 	enum admin_field_kind kind;
 	const char *key, *label, *text;
@@ -54,7 +54,8 @@ static inline void admin_table_put(struct admin_table *table, enum admin_field_k
 // JSON answer. `title` is the line above the table in the text output. If the table gets no value
 // with a label, the text output shows only the string `empty`. Each string may be NULL.
 
-// Begins a table with a line for each value. In JSON it is an object.
+// Begins a table that shows one value on each line. In JSON it is an object named `key`. The text
+// output has the heading `title`, or shows only the string `empty` if there are no values.
 static inline void admin_table_record(
 	struct admin_table *table, const char *key, const char *title, const char *empty)
 {
@@ -76,9 +77,9 @@ static inline void admin_table_map(
 	admin_table_put(table, ADMIN_FIELD_MAP, key, title, empty, 0);
 }
 
-// Begins a row. `key` names the row in a table of admin_table_map, and is NULL in other tables.
-// Every row must have the same keys and labels in the same order, with ADMIN_COLUMNS_MAX labels at
-// most.
+// Begins a row. If admin_table_map began the table, `key` is the row's name in JSON. Otherwise pass
+// NULL. All rows of a table must have the same columns in the same order. The text output has at
+// most ADMIN_COLUMNS_MAX columns.
 static inline void admin_table_row(struct admin_table *table, const char *key)
 {
 	admin_table_put(table, ADMIN_FIELD_ROW, key, NULL, NULL, 0);

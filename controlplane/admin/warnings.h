@@ -36,11 +36,12 @@ struct warnings_log {
 	bool begun;
 };
 
-// Decides which warnings to log, and calls `tell` for each. `now` holds the current warnings, and
-// this function takes ownership of it. A new warning is logged once two updates in a row contain
-// it, so brief faults are not logged. The very first update logs its warnings at once. If two
-// updates in a row lack a logged warning, `tell` gets that warning with `gone` set. Warnings that
-// differ only in a count are treated as equal.
+// Calls `tell` to log each warning that has appeared or disappeared (`gone`). `now` is the current
+// list of warnings, and this function takes ownership of it.
+//
+// To keep brief faults out of the log, a change is reported only when two calls in a row see it.
+// The first call is an exception, and reports its warnings at once. A changed number in a warning's
+// text, such as "3 errors" to "4 errors", does not make it a new warning.
 void warnings_log_update(struct warnings_log *log, struct warnings *now,
 	void (*tell)(void *context, const struct admin_warning *warning, bool gone), void *context);
 void warnings_log_clear(struct warnings_log *log);

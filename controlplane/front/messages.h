@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Messages on <run>/front.sock (SOCK_SEQPACKET), between relay-controlplane and relay-front.
-// relay-front ("the front") is the daemon that accepts clients' TCP and TLS connections. Only
-// relay-front's user may connect. The control plane sends one struct front_settings when the front
-// connects and after each change. One message for each certificate follows. The front sends a
-// struct front_report every second. struct front_replace goes both ways. Everything is little
-// endian.
+// Messages between relay-controlplane and relay-front ("the front"), the daemon that accepts
+// clients' TCP and TLS connections. They pass on <run>/front.sock (SOCK_SEQPACKET), and are little
+// endian. Only relay-front's user may connect.
+// - front_settings goes to the front when it connects, and after each change of the settings.
+// - front_certificate follows front_settings, once for each certificate.
+// - front_report goes to the control plane every second.
+// - front_replace goes in both directions during an upgrade.
 //
-// During an upgrade, one side may be of release 0.2, which knows only the first part of
-// front_settings and front_report. So a sender leaves the second part out if it is all zeros, and a
-// receiver accepts both lengths.
+// Release 0.2 knows only shorter versions of front_settings and front_report. To stay compatible, a
+// sender omits the newer members if they are all zero, and a receiver accepts both lengths.
 #pragma once
 
 #include "lib/net/address.h"
@@ -38,9 +38,9 @@ struct front_settings {
 	uint16_t port_count;
 	uint16_t more_threads; // threads in addition to the main thread
 	uint16_t ports[FRONT_PORTS_MAX];
-	uint16_t linger; // after an upgrade, the old front serves for up to so many seconds
+	uint16_t linger; // the most seconds for which a replaced front keeps serving its clients
 	struct net_address listen[FRONT_LISTEN_MAX];
-	// Release 0.2 does not know the members from here on (the message's second part).
+	// 1 if clients must use TLS 1.3. Release 0.2 lacks this member and all that follow.
 	uint32_t tls13_only;
 	uint16_t extra_count, proxy_count;
 	// Addresses with ports to listen on, besides `listen` and `ports`. They come from the
@@ -59,9 +59,9 @@ struct front_certificate {
 };
 static_assert(sizeof(struct front_certificate) == 8, "crosses a process boundary");
 
-// The message by which a new relay-front asks to replace the running one. It carries a descriptor.
-// The control plane forwards the message and the descriptor to the running relay-front
-// (handover.c).
+// The message by which a new relay-front asks to replace the running one. The control plane
+// forwards it to the running relay-front. It carries one end of a socket pair (SCM_RIGHTS), over
+// which the old process then hands its listening sockets to the new one.
 struct front_replace {
 	uint32_t version;
 	uint32_t reserved;
@@ -94,21 +94,20 @@ struct front_report {
 	int32_t rings_error;
 	int32_t certificate_error; // errno if the certificates cannot be used, else 0
 	uint64_t counters[FRONT_COUNTERS_ROOM];
-	// Feature bits for the optional messages that this front accepts: DESK_HELLO_PACES
-	// (bandwidth limits) and DESK_HELLO_RULES (blocked sources). Up to release 0.3, this member
-	// was an unused counter.
+	// Feature bits for the optional messages that this front accepts: DESK_HELLO_PACES for
+	// bandwidth limits, and DESK_HELLO_RULES for the blocklist.
 	uint64_t takes;
 	// For each endpoint in front_settings.extra: an errno if it is not served, else 0. Release
-	// 0.2 does not know this member (the message's second part).
+	// 0.2 lacks this member.
 	int32_t extra_errors[FRONT_EXTRA_MAX];
 };
 enum { FRONT_REPORT_FIRST = offsetof(struct front_report, extra_errors) };
 static_assert(FRONT_REPORT_FIRST == 288 && sizeof(struct front_report) == 304,
 	"crosses a process boundary");
 
-// Returns how many bytes of a message to send, so that an older release can read it. `whole` is the
-// struct's size, and `first` is the size that release 0.2 knows. The result is `first` if all later
-// bytes are zero, else `whole`.
+// Returns how many bytes of a message to send. `whole` is the size of its struct, and `first` is
+// the smaller size that the struct had in release 0.2. If the newer members are all zero, returns
+// `first`, so that release 0.2 can read the message. Otherwise returns `whole`.
 static inline size_t front_message_length(const void *message, size_t first, size_t whole)
 {
 	return sodium_is_zero((const uint8_t *)message + first, whole - first) ? first : whole;

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Messages on <run>/metrics.sock (SOCK_SEQPACKET), from relay-controlplane to relay-front.
-// relay-front serves the metrics to Prometheus, and probes relays with test traffic. Only
-// relay-front's user may connect. Each message replaces the previous message. The control plane
-// sends a message on connect, every ten seconds, and after an urgent change. Little endian. A
-// message may carry a memfd with further Prometheus series (SCM_RIGHTS).
+// The message by which relay-controlplane gives relay-front the metrics to serve to Prometheus. It
+// also lists the relays that relay-front must probe with test traffic. Metrics about tenants come
+// in an attached memfd (SCM_RIGHTS).
+//
+// The control plane sends the message on connect, every ten seconds, and after an urgent change.
+// Each message replaces the previous one, and is little endian. The socket is <run>/metrics.sock
+// (SOCK_SEQPACKET), and only relay-front's user may connect.
 #pragma once
 
 #include "lib/net/address.h"
@@ -29,14 +31,16 @@ enum metrics_calls {
 	METRICS_FAILING
 };
 
-// The services that the relay offers to clients. A control plane of release 0.2 sends zeros.
+// Tells relay-front what the relay currently offers to its clients. The whole struct is zero if
+// the control plane is of release 0.2.
 struct metrics_offer {
 	uint16_t udp_port;
 	uint8_t calls;   // enum metrics_calls
 	uint8_t hairpin; // 1 if two clients of this relay may reach each other (section [peers])
 	uint8_t front;   // the value of [front] enabled
-	uint8_t no_services; // 1 if [services] is off; releases before 0.4 always send 0
-	// 1 if relay-front must report the results of its health probes (site_probe_messages.h).
+	// 1 if the configuration disables the daemon relay-services. Releases before 0.4 send 0.
+	uint8_t no_services;
+	// 1 if relay-front must report the results of its health checks to the control plane.
 	uint8_t site;
 	uint8_t reserved;
 };

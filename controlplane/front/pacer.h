@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Limits the output of relay-front or relay-services to its share of the relay's bandwidth limit,
-// the setting [node] bandwidth (pacer_messages.h).
+// Limits the send rate of relay-front or relay-services, so that the whole relay stays within the
+// setting [node] bandwidth.
 //
-// Calls have priority, and transfers such as downloads get the remaining bandwidth. A tenth of the
-// rate is reserved for transfers, so they continue during a flood, or while the control plane is
-// down. Waiting transfers are served round robin. Nothing is dropped.
+// Voice and video calls, which the dataplane forwards, have priority. This program's transfers,
+// such as downloads, share the remaining bandwidth round robin. A transfer may have to wait, but no
+// data is dropped. A tenth of the limit is reserved for transfers, so they continue during a flood,
+// or while the control plane is down.
 //
-// Bytes that cannot wait are sent at once, and are recorded as a debt. The pacer pays off the debt
-// with bandwidth that transfers would otherwise get. Only paid bytes count against the dataplane's
-// limit, so such a burst takes no bandwidth from calls.
+// Urgent output is sent at once, and its size is added to a counter, the debt. The pacer then works
+// off the debt by slowing the transfers, so a burst takes no bandwidth from calls.
 #pragma once
 
 #include "controlplane/front/pacer_messages.h"
@@ -21,7 +21,7 @@
 
 // The fewest bytes that the pacer grants to a transfer at a time, unless it asks for fewer.
 enum { PACER_LEAST = 1400 };
-// The approximate bytes that TCP and TLS send to set up a connection, without a CA's chain.
+// The approximate number of bytes sent in a TCP and TLS handshake, not counting CA certificates.
 enum { PACER_HANDSHAKE = 1000 };
 
 // One transfer whose output the pacer limits. The caller sets `pause`, `resume` and `context`, and
@@ -41,7 +41,8 @@ struct pacer {
 	_Atomic uint64_t rate; // bytes a second; the loop's thread writes it, any thread reads it
 	pthread_mutex_t lock;  // protects the members below
 	uint64_t sent, until, waits, debt;
-	// Bytes of the transfers' reserved bandwidth that are left until the next pacer_tick.
+	// Bytes that transfers may still send before the next pacer_tick, even if calls leave no
+	// bandwidth free.
 	int64_t reserve;
 	bool is_bypassed;
 	size_t waiting;
@@ -61,9 +62,9 @@ void pacer_use(struct pacer_flow *flow, size_t bytes);
 // Records bytes that were sent without asking pacer_allow. They become a debt, which delays later
 // transfers.
 void pacer_charge(struct pacer *pacer, size_t bytes);
-// Asks to send optional output at once, and adds its bytes to the debt as pacer_charge does. If the
-// debt already exceeds half its limit, adds nothing and returns false. The caller then skips the
-// output.
+// Decides whether the caller may send `bytes` of optional output now. If so, adds them to the debt
+// (the bytes sent ahead of the rate limit), and returns true. Returns false if the debt is already
+// above half of its allowed maximum. The caller must then skip the output.
 bool pacer_try_charge(struct pacer *pacer, size_t bytes);
 // Returns true if the debt (bytes sent ahead of the rate, by pacer_charge) exceeds its limit. The
 // caller then delays new work, such as TLS handshakes.
@@ -76,8 +77,9 @@ void pacer_close(struct pacer *pacer);
 // Applies a message from the control plane, which gives the rate limit and the bytes that this
 // program may send.
 void pacer_set(struct pacer *pacer, const struct desk_pace *pace);
-// Refills the bandwidth that is reserved for transfers, and returns the report of sent bytes for
-// the control plane. Call it DESK_PACE_TICKS times a second.
+// Gives the transfers their guaranteed bytes for the next interval. Returns a message with the
+// total of sent bytes, which the caller sends to the control plane. Call it DESK_PACE_TICKS times a
+// second.
 struct desk_sent pacer_tick(struct pacer *pacer);
 // Removes a flow from the queue without resuming it.
 void pacer_cancel(struct pacer *pacer, struct pacer_flow *flow);

@@ -20,18 +20,18 @@ extern const char page_unavailable[];
 
 // Returns the size of front_page's HTTP head, including the empty line.
 size_t page_head_size(void);
-// Returns true if the byte can begin a GET or HEAD request.
+// Returns true if the byte can be the first letter of an HTTP method: G, H, P, O or D.
 bool page_is_request_start(uint8_t first);
 // Returns true if the path of an HTTP request begins with /v1/, so that relay-services must answer
 // it. The request may be incomplete.
 bool page_is_for_services(const uint8_t *request, size_t length);
 // Returns true if a request's Origin header names localhost, 127.0.0.1 or [::1].
 bool page_has_local_origin(const uint8_t *head, size_t length);
-// Sets the answer to GET /health, which the page's script reads. Pass tcp_port 0 if no TCP port is
-// open.
+// Sets the values that GET /health reports to the page's script. `offer` has the relay's state
+// and the UDP port. `tcp_port` is 0 if no TCP port is open.
 void page_publish(const struct metrics_offer *offer, uint16_t tcp_port);
-// Sets the answer to GET /site, which reports this machine's health to the other machines of its
-// site. A site is several machines that act as one relay. A zeroed `standing` turns GET /site off.
+// Sets this machine's health, as GET /site reports it. If several machines act as one relay, they
+// check each other with that request. Pass a zeroed struct to turn GET /site off.
 void page_publish_standing(struct site_standing standing);
 // Returns the complete HTTP response to a request, and sets *size. The response is valid until this
 // thread's next call. Returns NULL if the request is still incomplete.

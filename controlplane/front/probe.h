@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Probes the relay with two TURN clients, each with an allocation. Every 100 ms, the first client
+// Tests the relay with two TURN clients, each with an allocation. Every 100 ms, the first client
 // sends a datagram to the relayed address of the second. So the datagram passes the relay twice, as
-// in a call between two clients. The probe does no I/O: the caller passes in datagrams and the
-// time, and sends the probe's datagrams. One thread.
+// in a call between two clients.
 //
-// The probe sends STUN Binding requests instead if it has no TURN user name, or while the relay
-// refuses allocations because of a limit.
+// The probe falls back to STUN Binding requests if it has no TURN user name, or while the relay
+// refuses allocations for lack of quota or capacity.
+//
+// The probe does no I/O: the caller passes in received datagrams and the time, and sends the
+// probe's datagrams. The functions are not thread-safe.
 #pragma once
 
 #include "lib/net/address.h"
@@ -66,7 +68,7 @@ struct probe {
 	uint64_t sent_us[PROBE_PATIENCE];
 	uint32_t number;  // sequence number of the next datagram
 	unsigned missing; // datagrams lost since the last arrival
-	bool has_heard;   // a datagram has arrived since the last probe_round
+	bool has_heard;   // a datagram has arrived; each call of probe_round() resets this flag
 	struct probe_histogram histogram;
 	struct {
 		unsigned sent, lost;
@@ -88,8 +90,7 @@ void probe_take(struct probe *probe, unsigned client, const uint8_t *datagram, s
 	uint64_t now_us);
 // Returns the loss of the last 20 to 30 s in thousandths, or -1 if nothing was sent yet.
 int probe_loss(const struct probe *probe);
-// Returns true if the relay has worked since the last call. For that, a probe datagram must have
-// arrived, and the first client must have refreshed its allocation. With Binding requests, an
-// answer is enough. Also triggers a new refresh, so that the next result tests the control plane
-// again.
+// Returns true if the relay has worked since the last call: a test datagram has arrived, and a TURN
+// allocation was renewed. If the probe sends only Binding requests, one answer is enough. Each call
+// also schedules another TURN Refresh, whose success the next call checks.
 bool probe_round(struct probe *probe);

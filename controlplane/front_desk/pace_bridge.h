@@ -12,8 +12,8 @@
 struct pace_bridge {
 	const struct service_context *context; // NULL if no connected program supports pacing
 	int fd;
-	// The program's last report of sent bytes that was passed to the dataplane. charged.type is
-	// 0 before the first report.
+	// The program's previous report, from which the newly sent bytes are computed. Its `type`
+	// is 0 until the first report arrives.
 	struct desk_sent charged;
 	bool is_asking;
 };

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Builds the tables of `relayctl guard`: what was dropped and why, the limits, and the rules.
-// relayctl includes this file, too, to format the structs that an older control plane sends
-// (relayctl/ask_older.c). These structs come from another process, so the code must accept any
-// value in them.
+// Builds the output of `relayctl guard`, the command that shows the relay's flood protection. The
+// tables list the dropped packets by reason, the rate limits, and the block and allow rules.
+//
+// Both the control plane and relayctl use this code. In relayctl, the input comes from another
+// process (an older control plane), so the code must accept any value.
 #pragma once
 
 #include "controlplane/admin/table.h"
@@ -11,7 +12,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-// A reason to drop a packet, and its counters in the XDP programs and in the workers.
+// The reasons to drop a packet. Each row names the counters for that reason in the XDP programs and
+// in the dataplane's worker threads.
 static const struct guard_reason {
 	const char *key, *text;
 	const char *xdp;        // name of the XDP counter; NULL if only workers detect this reason
@@ -53,8 +55,8 @@ static inline bool guard_counter_is(const struct api_counter *counter, const cha
 	return name && strncmp(counter->name, name, sizeof(counter->name)) == 0;
 }
 
-// Adds the value of one dataplane counter to the total of its drop reason in *facts. Ignores a
-// counter that guard_reasons does not list.
+// Adds a dataplane counter to the per-reason totals of dropped packets in *facts. Ignores a counter
+// that the table guard_reasons does not list.
 static inline void guard_facts_count(struct guard_facts *facts, const struct api_counter *counter)
 {
 	if (counter->kind != API_COUNTER_DROP && counter->kind != API_COUNTER_EVENT)

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The relay's X25519 key, <state>/node.key: 32 random bytes, mode 0600, made at the first start.
-// Clients and other relays may pin its public key, so the file is kept longer than all other state
-// of the relay. If the key is lost, the operator only has to give those clients and relays the new
-// public key. The control plane reads the key before it enters the sandbox, and wipes it at exit.
+// Loads the relay's long-term X25519 key from the file node.key in the state folder. The file has
+// 32 random bytes and mode 0600, and is created at the first start.
+//
+// Clients and other relays may pin the public key, so the key should not change. If the file is
+// lost, the operator must give them the new public key. The control plane reads the key before it
+// enters its sandbox, and wipes it at exit.
 #pragma once
 
 #include <stdbool.h>
@@ -22,9 +24,9 @@ struct node_key {
 // remedy to `trouble`. -EPERM: another user owns the file. -EACCES: other users have access.
 // -EINVAL: it is not a regular file of 32 bytes. Other errors come from system calls.
 int node_key_open(const char *state, struct node_key *key, char trouble[static NODE_KEY_TEXT_SIZE]);
-// Copies the key into `pair`, and returns `pair`. It serves the Noise handshakes of trunks (links
-// between relays) and of onion circuits. Returns NULL if `key` is NULL, or if this CPU cannot run
-// these handshakes. The caller wipes `pair`.
+// Copies the key into `pair` for use in Noise handshakes, and returns `pair`. Encrypted links
+// between relays and onion routing need these handshakes. Returns NULL if `key` is NULL, or if the
+// CPU lacks PCLMULQDQ. The caller must wipe `pair`.
 const struct noise_key_pair *node_key_for_trunks(
 	const struct node_key *key, struct noise_key_pair *pair);
 // Tells if <state>/node.key exists, usable or not.

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Tables in which a service (control plane module) describes its messages from the dataplane: the
-// events that it handles, and the answers to its requests. The link to the dataplane has no
-// built-in knowledge of these messages. It checks each message against its table row, so a service
-// never reads a message of the wrong size. Only the event loop's thread uses the tables.
+// Dispatch tables for the messages that the control plane receives from the dataplane. Each control
+// plane module has one table for the events that it handles, and one for the answers to its
+// requests. A row gives a message's type and size. Each received message is checked against its
+// row, so a module never reads a message of the wrong size. Only the event loop's thread uses the
+// tables.
 #pragma once
 
 #include <stdbool.h>
@@ -15,7 +16,8 @@ struct dataplane_event {
 	uint32_t type; // enum api_type
 	uint32_t size; // size of the event's struct; 0 if the event has no payload
 	bool has_packet;
-	// If has_packet is set: the offset, in the event's struct, of the packet's uint16_t length.
+	// If a packet follows the event's struct (has_packet), a uint16_t member of that struct
+	// holds the packet's length. This is the offset of that member.
 	uint32_t length_at;
 	// Handles one event. `message` is the event's struct, and `packet` points to the bytes
 	// after it. Both are wiped after the call.

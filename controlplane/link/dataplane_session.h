@@ -15,8 +15,8 @@
 
 enum {
 	DATAPLANE_REQUESTS_MAX = 8192, // requests in flight; a power of two
-	// The most requests in flight at which the session still accepts bulk requests, such as
-	// those that copy the kernel's routes. The rest is reserved for other requests.
+	// Bulk requests, such as those that copy the kernel's routes, are refused while this many
+	// requests are in flight. This leaves room for other requests.
 	DATAPLANE_REQUESTS_BULK = 4096,
 	DATAPLANE_BATCHES_MAX = 32, // datagrams waiting to be sent
 	// Bulk requests are refused while this many datagrams wait to be sent.
@@ -33,7 +33,7 @@ struct dataplane_answer {
 	int result;             // 0 or a negative errno; -ENOTCONN when the connection ended first
 	bool last;              // true if this is the last answer to the request
 	const uint8_t *payload; // borrowed, 8-byte aligned
-	uint32_t size;          // bytes of payload; 0 ends a series of answers to one request
+	uint32_t size;          // bytes of payload; 0 in the answer that ends a stream
 	// A hint for prefetching: the payload of the item that comes DATAPLANE_AHEAD items later in
 	// the stream. The pointer is not aligned, and is NULL if that item is not known yet.
 	const uint8_t *ahead;
@@ -61,9 +61,9 @@ struct dataplane_session;
 struct dataplane_session *dataplane_session_create(const struct dataplane_events *events);
 void dataplane_session_free(struct dataplane_session *session);
 
-// Begins a connection by queueing the hello message. The session must be new or ended. The hello
-// offers API_VERSION, or the previous version if the dataplane has refused that. Returns false if
-// memory runs out.
+// Begins a connection by queueing its first message, the hello. The session must be new or ended.
+// The hello offers API_VERSION. If the dataplane rejected the version in the last attempt, the
+// hello offers the next lower one. Returns false if memory runs out.
 bool dataplane_session_begin(struct dataplane_session *session, uint64_t now_ms);
 // Ends the connection. Wipes unsent messages, and fails pending requests with -ENOTCONN. Their
 // callbacks cannot make new requests.
@@ -98,10 +98,9 @@ bool dataplane_session_has_room(const struct dataplane_session *session);
 const uint8_t *dataplane_session_output(struct dataplane_session *session, size_t *size);
 void dataplane_session_sent(struct dataplane_session *session);
 
-// Advances the session's clock. Call it about once a second. Returns true on a timeout, and the
-// caller must then end the connection. A timeout means that a request has waited
-// DATAPLANE_ANSWER_TIMEOUT_MS. There is no timeout while the dataplane is sending its list of live
-// allocations (the snapshot), which delays other answers.
+// Checks whether a request has waited DATAPLANE_ANSWER_TIMEOUT_MS for its answer. If so, returns
+// true, and the caller must end the connection. Call it about once a second. Requests do not time
+// out while the dataplane is busy sending its list of all allocations.
 bool dataplane_session_tick(struct dataplane_session *session, uint64_t now_ms);
 
 // Reports that this process was paused for `ms`. That time does not count towards the timeout.

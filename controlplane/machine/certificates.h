@@ -27,8 +27,8 @@ struct certificate {
 	// A host name that this certificate lacks, although the certificate that it replaced had
 	// it. Empty if there is no such name.
 	char lost_name[CERTIFICATE_NAME_SIZE];
-	// certificates_review fills in the members from here on. `facts` has the period in which
-	// all certificates of the chain are valid.
+	// The certified name, and the period in which the whole chain is valid. certificates_review
+	// sets this member and all that follow.
 	struct service_certificate facts;
 	bool issuer_ends_first; // an intermediate expires before the server's certificate
 	// The reasons why clients would refuse the certificate, one bit for each. Being expired or
@@ -62,7 +62,8 @@ int certificate_check(
 // certificate, with its fault in `trouble`.
 int certificates_read(const struct config *config, struct certificates *out,
 	char trouble[static CERTIFICATES_TEXT_SIZE]);
-// These two functions return true if a and b have the same chains and keys, in the same order.
+// These two functions return true if a and b have identical chains and keys. Two lists of
+// certificates must also have the same order.
 bool certificate_equal(const struct certificate *a, const struct certificate *b);
 bool certificates_equal(const struct certificates *a, const struct certificates *b);
 // Copies the chain, the key and their paths, but not the results of certificates_review. Returns 0
@@ -77,9 +78,9 @@ void certificates_clear(struct certificates *certificates);
 // Fills in the name, validity times and faults of each certificate. For that, it reads the
 // machine's trusted CAs, or those in the file $SSL_CERT_FILE.
 void certificates_review(struct certificate *list, unsigned count);
-// Detects a renewed certificate that has lost a host name. If `next` lacks a name of its
-// predecessor `old`, stores that name in next->lost_name. A name that `old` had already lost
-// (old->lost_name) is checked, too.
+// Checks that the renewed certificate `next` covers all host names of its predecessor `old`. Stores
+// the first missing name in next->lost_name. It also checks old->lost_name, so a name stays
+// reported across further renewals.
 void certificate_compare_names(const struct certificate *old, struct certificate *next);
 // Adds a warning for each reason for which clients refuse a configured certificate, or soon will.
 // now_s is the UNIX time.

@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Manages the interface that holds the anycast addresses (entrances) of a site. A site is several
-// machines that act as one relay. The interface is one end of a veth pair, so it has a carrier
-// while the other end is up. A routing daemon announces the addresses only while the interface has
-// a carrier. Each function asks the kernel by netlink and waits for the answer. Changes need
-// CAP_NET_ADMIN.
+// Controls whether this machine announces the relay's anycast addresses ("entrances"), which
+// several machines share.
 //
-// A second veth pair, entrance-rankN, has the same addresses. Its name tells the routing daemon
-// BIRD this machine's rank N. The rank sets the preference of the machine's routes, and 0 is the
-// best. This pair never has a carrier, so a routing daemon that knows no ranks ignores it. The
-// pair's addresses expire unless they are renewed, so a machine whose control plane hangs loses its
-// rank.
+// The addresses are on one end of a veth pair, and a routing daemon announces them only while that
+// end has a carrier. This module switches the carrier by setting the other end up or down.
+//
+// The machine's rank is the preference of its routes, and 0 is the best. The routing daemon BIRD
+// reads the rank N from the name of a second veth pair, entrance-rankN, with the same addresses.
+// - That pair never has a carrier, so other routing daemons ignore it.
+// - Its addresses expire unless they are renewed, so the rank ends if the control plane hangs.
+//
+// Each function blocks on a netlink request. Changes need CAP_NET_ADMIN.
 #pragma once
 
 #include "lib/net/address.h"
@@ -33,8 +34,8 @@ int entrance_carrier(void);
 // Returns how many addresses were restored, or a negative errno.
 int entrance_restore(const struct net_address *addresses, unsigned count);
 
-// Creates the veth pair entrance-rankN, whose name tells BIRD this machine's routing preference N.
-// Then deletes the pairs of the other ranks. Returns 0 or a negative errno.
+// Sets this machine's rank (its route preference) by creating the veth pair entrance-rankN, where N
+// is `rank`. Then deletes the pairs of the other ranks. Returns 0 or a negative errno.
 int entrance_make_rank(unsigned rank, const struct net_address *addresses, unsigned count);
 // Extends the lifetime of the addresses on the veth pair entrance-rankN by a few seconds. Returns 0
 // or a negative errno, which is -ENODEV if the pair is gone.

@@ -8,9 +8,11 @@
 #include <stdint.h>
 
 enum {
-	LOCAL_PORTS_LEAST = 4096,   // fewest ports that the host keeps for its own connections
-	LOCAL_PORTS_WANTED = 16384, // ephemeral ports to aim for if the kernel's range has to grow
-	LOCAL_PORTS_LOWEST = 10240, // programs listen on fixed ports below this number
+	LOCAL_PORTS_LEAST = 4096, // fewest ports that the host keeps for its own connections
+	// The relay widens the ephemeral range to at most this many unreserved ports.
+	LOCAL_PORTS_WANTED = 16384,
+	// The relay never widens the ephemeral range below this port, because servers listen there.
+	LOCAL_PORTS_LOWEST = 10240,
 };
 
 #define LOCAL_PORTS_RANGE_FILE    "/proc/sys/net/ipv4/ip_local_port_range"
@@ -33,9 +35,9 @@ int local_ports_read(struct local_ports *out);
 unsigned local_ports_overlap(
 	const char *range, const char *reserved, uint16_t first, uint16_t last);
 
-// Returns the port at which the kernel's ephemeral range should start, so that the host keeps
-// enough unreserved ports. The range is now `first` to `last`, and its reserved ports change from
-// `before` to `reserved`. The result is `first` if enough ports remain, a lower port if the range
-// must grow, or 0 if growing does not help.
+// Computes how far to extend the ephemeral range (`first` to `last`) downwards, to make up for
+// newly reserved ports. `before` is the old set of reserved ports, and `reserved` is the new set.
+// Returns the range's new first port, which is `first` if enough ports remain. Returns 0 if even an
+// extended range has too few ports.
 unsigned local_ports_range_start(const struct port_set *before, const struct port_set *reserved,
 	unsigned first, unsigned last);

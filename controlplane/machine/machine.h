@@ -64,9 +64,10 @@ struct machine {
 	unsigned cpus;             // number of CPUs that this process may use
 	uint64_t memory_mib;       // available memory; 0 if it is not known
 	unsigned hugepages;        // free pages of 2 MiB
-	bool masquerades;          // the host forwards packets, and tracks their connections
-	bool lacks_clmul;          // the CPU has no PCLMULQDQ
-	bool numa;                 // the host has several NUMA nodes
+	// The host may be doing NAT: IP forwarding is on, and conntrack is in use.
+	bool masquerades;
+	bool lacks_clmul; // the CPU has no PCLMULQDQ
+	bool numa;        // the host has several NUMA nodes
 	bool iommu;
 	bool vfio;     // the kernel module vfio-pci is available
 	bool filtered; // a packet filter checks incoming packets
@@ -74,10 +75,10 @@ struct machine {
 	bool dataplane_runs; // a running dataplane already holds its memory and sockets
 };
 
-// Fills *out with the facts that a running relay monitors, such as interfaces and addresses.
-// `with_sockets` adds the host's UDP sockets. Returns 0, or a negative errno if the interfaces or
-// addresses cannot be read. Any other fact that cannot be read stays 0. Free *out with
-// machine_forget, also after a failure.
+// Reads this machine's interfaces, addresses and ephemeral port settings into *out. `with_sockets`
+// adds the host's UDP sockets. Returns 0, or a negative errno if the interfaces or addresses cannot
+// be read. Any other value that cannot be read stays 0. Free *out with machine_forget, also after a
+// failure.
 int machine_read(struct machine *out, bool with_sockets);
 // Works like machine_read, and also reads the facts that matter before the relay starts: XDP
 // support, firewall, CPUs, memory and privileges.
