@@ -29,7 +29,9 @@ struct br;
 struct br_event;
 struct uv_loop_s;
 
-typedef uint64_t br_id; // identifies an operation, an offer or a call; never 0
+// Identifies an operation, a call, or an offer (such as an incoming file that waits to be
+// accepted). It is never 0.
+typedef uint64_t br_id;
 
 // The result of functions that return int, and of operations. br_reason tells the cause.
 enum br_result {
@@ -37,7 +39,7 @@ enum br_result {
 	BR_ERROR,       // this client or the contact's client cannot read or write its data
 	BR_INVALID,     // a wrong argument or setting
 	BR_UNREACHABLE, // the relay does not answer, or refuses
-	BR_PEER,        // the contact is absent, declines, or has another identity
+	BR_PEER,        // the contact is offline, declines, or shows an unexpected key
 	BR_STOPPED,     // br_end or br_close has stopped the operation before it was done
 	BR_RUNNING,     // br_wait has timed out, and the operation continues
 };
@@ -69,17 +71,21 @@ enum br_event_type {
 	BR_QUEUED, // the outbox keeps the message until a relay answers
 	// The types below are not outcomes of a sent message.
 	BR_BYTES,
-	BR_CARD,   // a sender who is not a contact has sent its card
-	BR_NAME,   // a public @name was found, claimed, offered, released or lost
-	BR_WAKING, // the state of push notifications at one relay, or the key of br_wake_key
+	BR_CARD, // a sender who is not a contact has sent its card
+	BR_NAME, // a public @name was found, claimed, offered, released or lost
+	// Reports the state of the push subscription at one relay, or the VAPID key that
+	// br_wake_key has requested.
+	BR_WAKING,
 	BR_DEVICE, // a result of br_devices
-	// A listener reports whether it is on a local network, or br_lan has found a contact.
+	// Reports whether this client is reachable on a local network, or that br_lan has found a
+	// contact there.
 	BR_LAN,
 	// The user has entered a room, or the connection to it was interrupted. Also carries the
 	// room's periodic status report.
 	BR_ROOM,
-	// News about another member of a room. With this event's id, br_accept admits the member,
-	// and br_end removes the member.
+	// Another member of a room asks to enter, has joined, has left, or the like. br_event_id
+	// returns the member's id. Pass it to br_accept to admit the member, or to br_end to remove
+	// the member.
 	BR_MEMBER,
 	BR_INBOX,      // a message waits in the inbox
 	BR_FILE_OFFER, // a file waits at the relay for br_fetch or br_discard
@@ -116,13 +122,13 @@ int br_open(struct br **out, const char *identity, br_event_fn *event, void *con
 // stay valid until br_close has returned.
 int br_open_storage(
 	struct br **out, const struct br_storage *storage, br_event_fn *event, void *context);
-// Lets a client from br_open_storage cache the records that it reads. Before it uses a cached
-// record, the client calls `changed` with the storage's context and the record's name. `changed`
-// may return false only if the record is the same as at this client's previous call for it.
+// Turns on caching of stored records for a client from br_open_storage. Before the client uses a
+// cached record, it calls `changed` with the storage's context and the record's name. The callback
+// must return true if the record may have changed since this client last asked about that name.
 void br_watch_storage(struct br *br, bool (*changed)(void *context, const char *name));
-// Ends all operations, waits up to four seconds for the relays, and frees the client. Accepts NULL.
-// Unsent messages with BR_QUEUE go into the outbox. After a call with cover traffic, br_close first
-// waits up to 20 s for that traffic to end.
+// Ends all operations and frees the client. Accepts NULL. Blocks for up to 4 s while the last
+// requests to relays finish. After a call with cover traffic, it first waits up to 20 s for that
+// traffic to end. Unsent messages with the flag BR_QUEUE are saved in the outbox.
 void br_close(struct br *br);
 // Changes a setting for the operations that begin from now on. If value is NULL, restores the
 // default.
@@ -141,9 +147,9 @@ const char *br_error(const struct br *br);
 const char *br_reason(const struct br *br);
 // Calls `each` with a BR_ITEM for each reason code, until it returns false.
 int br_reasons(struct br *br, br_event_fn *each, void *context);
-// Replaces the sentence that explains a reason code, to give the application's own advice or a
-// translation. A field name in braces is replaced by the value of that field of the reason. If
-// sentence is NULL, restores the library's sentence.
+// Replaces the sentence that explains a reason code, for example by a translation. The sentence may
+// contain placeholders of the form {field}, which the client fills with the details of the failure.
+// If `sentence` is NULL, restores the library's sentence.
 int br_reword(struct br *br, const char *reason, const char *sentence);
 
 // ---- identity and contacts ----
@@ -160,7 +166,8 @@ int br_relay_nearest(struct br *br, br_id *id);
 // Returns the user's contact card as text, which is valid until the next call of br_card. Returns
 // NULL on a failure, which br_error explains.
 const char *br_card(struct br *br);
-// Calls `each` with one BR_ITEM for the stored identity, also if it has no relay yet.
+// Calls `each` with one BR_ITEM that describes the user's own identity. Works even before a relay
+// is configured.
 int br_identity(struct br *br, br_event_fn *each, void *context);
 // Stores a contact. Repeating the call with the same name and card succeeds.
 int br_contact_add(struct br *br, const char *name, const char *card);
@@ -168,11 +175,11 @@ int br_contact_add(struct br *br, const char *name, const char *card);
 //     "accept"            replaces the contact's card by `card`
 //     "remove"            deletes the contact
 //     "block", "unblock"  refuses the contact's calls and messages, or admits them again
-//     "hide", "unhide"    turns BR_HIDDEN on or off for all calls and messages to the contact
-//     "cover", "uncover"  turns cover traffic with the contact on or off; both also do "hide"
-//     "direct"            privacy setting: the contact and its relays may see the user's IP address
-//     "relay"             privacy setting: only the user's own relays see that address
-//     "hidden"            privacy setting: onion routing through several relays, as with "hide"
+//     "direct"            lets the contact and its relays see the user's IP address
+//     "relay"             lets only the user's own relays see that address
+//     "hidden", "hide"    sends all calls and messages to the contact by onion routing
+//     "unhide"            turns onion routing off again
+//     "cover", "uncover"  turns cover traffic on or off; both also turn onion routing on
 int br_contact_change(struct br *br, const char *name, const char *action, const char *card);
 // Calls `each` with a BR_ITEM for each contact, until it returns false.
 int br_contacts(struct br *br, br_event_fn *each, void *context);
@@ -194,23 +201,30 @@ int br_forget_relays(struct br *br);
 
 // ---- names ----
 
-// Starts an operation on a public name. action: "claim", "give", "release" or "find". name:
-// "@alice" for a name at the user's first relay, or "@alice@HOST[:PORT][#KEY]". With "give", `to`
-// is the new owner, as a contact's name or a card; otherwise it is NULL. "find" stores the name's
-// owner as a contact. The client renews the user's names whenever it fetches letters.
+// Starts an operation on a user name that is registered at a relay. `name` is "@alice" for a name
+// at the user's first relay, or "@alice@HOST[:PORT][#KEY]". `action` is one of:
+//     "claim"    registers the name for the user
+//     "give"     offers the name to `to`, which is a contact's name or a card
+//     "release"  gives up the name
+//     "find"     looks up the name's owner, and stores that person as a contact
+// `to` is NULL except with "give". The client renews the user's names whenever it fetches letters.
 int br_name(struct br *br, const char *action, const char *name, const char *to, br_id *id);
 // Calls `each` with a BR_ITEM for each of the user's names, until it returns false.
 int br_names(struct br *br, br_event_fn *each, void *context);
 
 // ---- devices ----
 
-// Starts an operation on the devices that share the user's identity, which emits BR_DEVICE. One of
-// them, the first device, adds and removes the others. Each action has its own argument:
-//     "list"    NULL; lists the devices
-//     "join"    the user's card, on a device without an identity; emits a code, and waits for "add"
-//     "add"     that code, on the first device; sends the identity and the contacts
-//     "remove"  a device's id, on the first device; or "first", to replace the first device
-//     "recover" the recovery code; removes all other devices, and overrides their decisions
+// Starts an operation that manages the user's devices. Results arrive as BR_DEVICE events. One
+// device, called the first device, adds and removes the others. `action` is one of:
+//     "list"     Lists the devices. `argument` is NULL.
+//     "join"     Run it on a new device without an identity, and pass the user's card. It emits a
+//                pairing code, and waits until the first device has run "add".
+//     "add"      Run it on the first device, and pass the pairing code. It sends the user's keys
+//                and contacts to the new device.
+//     "remove"   Run it on the first device, and pass the id of the device to remove. On another
+//                device, pass "first" to remove the first device and take over its role.
+//     "recover"  Pass the recovery code from br_export. It removes all other devices, and
+//                overrides their changes to the account.
 // Removing a device replaces the user's keys, so the user's card changes too.
 int br_devices(struct br *br, const char *action, const char *argument, br_id *id);
 
@@ -222,8 +236,8 @@ enum {
 	BR_BY_ADDRESS = 4, // send the text as one unconfirmed datagram if possible
 	BR_HIDDEN = 8,     // hide the IP address by going through several relays; also for br_call
 	// Uses cover traffic, and implies BR_HIDDEN. With br_call, the client also sends cover
-	// traffic between calls. With br_send_text, the text must travel inside the cover traffic
-	// of a running listener, or else it fails.
+	// traffic between calls. With br_send_text, the text takes the place of dummy traffic. This
+	// fails unless br_listen is running with the setting "cover-always".
 	BR_COVER = 16,
 	BR_QUEUE = 32, // for br_send_text: keep the text in the outbox if no relay accepts it now
 };
@@ -253,20 +267,23 @@ int br_receive(struct br *br, br_id *id);
 // Calls `each` with the oldest message or receipt in the inbox, if there is one. The client fills
 // the inbox if the setting "inbox" is on. The message stays in the storage until br_inbox_done.
 int br_inbox(struct br *br, br_event_fn *each, void *context);
-// Removes the oldest message from the inbox, if its field "number" has this value.
+// Removes the message that br_inbox has shown from the inbox. Pass that event's field "number".
+// Removes nothing if the oldest message has another number.
 int br_inbox_done(struct br *br, int64_t number);
 
 // ---- files that wait at the relay ----
 
 enum { BR_STREAM = 64 };
 
-// Calls `each` with a BR_ITEM for each waiting file, until it returns false.
+// Calls `each` with a BR_ITEM for each incoming file that waits at the relay to be downloaded,
+// until `each` returns false.
 int br_files(struct br *br, br_event_fn *each, void *context);
-// Begins to download a file that waits at the relay, into the folder of the setting "dir". file:
-// the field "id" from BR_FILE_OFFER or br_files. With the flag BR_STREAM, the operation emits the
-// content as BR_PART events instead, and leaves the file at the relay. After each BR_PROGRESS
-// except the last, it then pauses until the application calls br_accept. Only the result BR_OK
-// proves that the parts are the whole file.
+// Begins to download a file that waits at the relay. `file` is the field "id" from BR_FILE_OFFER or
+// br_files. The setting "dir" names the download folder.
+//
+// With the flag BR_STREAM, the content arrives in BR_PART events instead, and the file stays at the
+// relay. For flow control, the stream pauses after each BR_PROGRESS event except the last. Call
+// br_accept to resume it. The file is complete only if the operation ends with BR_OK.
 int br_fetch(struct br *br, const char *file, unsigned flags, br_id *id);
 // Begins to discard a file that waits at the relay. Needs no network: the next fetch of letters
 // deletes the file at the relay, and sends the receipt.
@@ -286,11 +303,13 @@ int br_woken(struct br *br, const char *payload, br_id *id);
 
 // ---- the LAN ----
 
-// Controls the use of the local network (LAN). The actions "on" and "off" take effect at once for
-// this identity. While the LAN is on, calls and messages between contacts on one network need no
-// relay. "find" starts a search for the contacts that listen on the LAN. "lend" lets those contacts
-// reach the user's relays through this device, until br_end. "borrow" makes later operations reach
-// their relays through a contact who lends, until br_end.
+// Controls the use of the local network (LAN). `action` is one of:
+//     "on", "off"  allows or forbids calls and messages over the LAN, which need no relay; this
+//                  takes effect at once
+//     "find"       starts a search for contacts that are reachable on the LAN
+//     "lend"       makes this device a gateway to the user's relays for contacts on the LAN
+//     "borrow"     makes later operations reach their relays through a contact's gateway
+// "lend" and "borrow" last until br_end.
 int br_lan(struct br *br, const char *action, br_id *id);
 
 // ---- calls ----
@@ -329,10 +348,11 @@ int br_end(struct br *br, br_id id);
 // Begins to create a room (a group call) at the nearer of the user's relays. Replaces a room of
 // that name that the user owns.
 int br_room_new(struct br *br, const char *name, br_id *id);
-// Changes the stored room `name`. The action "add" stores the room's `card`, and replaces a room of
-// the same name and owner. The action "remove" deletes the room, and takes NULL as `card`. The
-// room's owner also has the actions "admit", "exclude" and "invite". With these, `card` names the
-// person concerned; see endpoint_client(3).
+// Changes the stored room `name`. The meaning of `card` depends on `action`:
+//     "add"     stores the room whose card is `card`; replaces a room of the same name and owner
+//     "remove"  deletes the room; `card` is NULL
+// The room's owner can also "admit", "exclude" or "invite" a person. `card` is then that person's
+// contact name or card; endpoint_client(3) has the details.
 int br_room_change(struct br *br, const char *name, const char *action, const char *card);
 // Begins to tell absent members what the user has decided as a room's owner, such as an exclusion.
 // Without this call, the client sends these decisions when it next fetches letters.

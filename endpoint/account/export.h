@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// An export is an encrypted backup of the user's account. It has the identity, the account's
-// signing key, the contacts, the @names and the rooms (group calls). It has no messages, and none
-// of the one-time keys (prekeys) that decrypt them. docs/protocol/client-formats.md has the format.
+// An export is an encrypted backup of the user's account. It has the user's private keys and
+// relays, the contacts, the user's registered names (such as @alice), and the rooms (group calls).
+// It has no messages, and none of the one-time keys that decrypt them.
+// docs/protocol/client-formats.md has the format.
 #pragma once
 
 #include "endpoint/account/record.h"
@@ -9,7 +10,9 @@
 
 #include <stdint.h>
 
-enum { EXPORT_CODE_SIZE = 72 }; // eight groups of eight hexadecimal digits
+// Buffer size for a recovery code, the secret that decrypts an export. As text, the code has eight
+// groups of eight hexadecimal digits.
+enum { EXPORT_CODE_SIZE = 72 };
 
 char *export_code_format(const uint8_t code[static 32], char text[static EXPORT_CODE_SIZE]);
 // Parses a recovery code, the secret that decrypts an export. Never fails: malformed text gives a

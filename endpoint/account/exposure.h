@@ -13,8 +13,8 @@ struct contacts_entry;
 // The privacy settings, from the most permissive to the strictest.
 enum privacy {
 	PRIVACY_DIRECT,
-	// The contact's setting is "direct", but the option "relay-only" applies to this call or
-	// message. This value is never stored.
+	// Works as PRIVACY_DIRECT, but forbids packets straight to the contact's host. The option
+	// "relay-only" selects this value for one call or message. It is never stored.
 	PRIVACY_RELAY_ONLY,
 	PRIVACY_RELAY,
 	PRIVACY_HIDDEN,
@@ -22,7 +22,9 @@ enum privacy {
 
 // The kinds of destination that see the user's IP address when the client sends to them.
 enum exposure {
-	EXPOSURE_FIRST_HOP, // the user's relay; it does not learn the contact's relay
+	// The user's relay as the first hop of an onion route. It does not learn which relay the
+	// contact uses.
+	EXPOSURE_FIRST_HOP,
 	EXPOSURE_OWN_RELAY, // the user's relay, when it forwards to the contact's relay
 	// The contact's relay. The client sends there directly only if none of the user's relays
 	// can forward to it. The client then warns the user.
@@ -36,12 +38,13 @@ bool exposure_allows(enum privacy privacy, enum exposure destination);
 
 // Returns a contact's stored privacy setting, or PRIVACY_DIRECT for a stranger (entry is NULL).
 enum privacy privacy_of(const struct contacts_entry *entry);
-// Returns the privacy setting for one operation, such as a call or a message. This is the contact's
-// stored setting, unless the operation asks for more. `hidden` asks for onion circuits (the flag
-// BR_HIDDEN), and `relay_only` forbids direct packets to the contact.
+// Returns the privacy setting for one call or message: the stricter of the contact's stored setting
+// and what the caller requests. `hidden` requests PRIVACY_HIDDEN (onion routing), and `relay_only`
+// requests PRIVACY_RELAY_ONLY.
 enum privacy privacy_in_force(const struct contacts_entry *entry, bool hidden, bool relay_only);
-// Returns the privacy setting for an incoming call from this authenticated identity key. A stranger
-// gets the strictest setting of any contact, because a contact could call under a new identity.
+// Returns the privacy setting for an incoming call, given the caller's authenticated public key.
+// For a contact, this is its stored setting. For an unknown caller, it is the strictest setting
+// among all contacts, so that no contact can learn the user's IP address by calling with a new key.
 enum privacy privacy_of_caller(const struct contacts *book, const uint8_t *identity_key);
 
 // Returns "direct", "relay" or "hidden".

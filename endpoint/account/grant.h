@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A grant is the data that a user's new device needs: the identity, the contacts, and flags such as
-// blocks (marks.h). The user's first device sends the grant in parts, as letters of kind 'd'. A
-// letter is an encrypted message that a relay stores for an offline device. A grant that is too
-// large for letters travels as a file. docs/protocol/client-formats.md has the format.
+// Copies a user's data to a device that the user adds to the account. The copy is called a grant.
+// It has the user's keys and relays, the contacts, and flags such as which keys are blocked.
+//
+// The user's first device sends the grant in parts. Each part is one letter: an encrypted message
+// that a relay stores for an offline device. A grant that is too large for letters travels as a
+// file. docs/protocol/client-formats.md has the format.
 #pragma once
 
 #include "endpoint/account/identity.h"
@@ -15,7 +17,9 @@ enum {
 	// hour.
 	GRANT_PARTS_MAX = 60,
 	GRANT_LETTERS_MAX = GRANT_PARTS_MAX * GRANT_PIECE,
-	GRANT_MAX = 320 << 20, // bytes; more than the largest contacts book and its marks need
+	// Size limit of a grant in bytes. The largest possible list of contacts fits, with its
+	// flags.
+	GRANT_MAX = 320 << 20,
 };
 
 // The bytes of a grant. They include secret keys, so release them with grant_free.

@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The identity file holds the user's private keys ("seeds") and relays. The identity key identifies
-// the user. The user's addresses at relays are derived from the delivery key and the namespace id.
-// The contact card is the public part of all this.
+// Reads and writes the identity file, which holds the user's private keys ("seeds") and relays. The
+// user gives the public keys and the relays to other people as a "contact card". One user may have
+// several devices, which share these keys.
 //
-// The file is the record "identity" of the client's storage. It is text, and is created at first
-// use. Only its owner can read it, and writes are atomic.
+// The file is text, and is stored under the name "identity" in the client's storage. It is created
+// at first use. Only its owner can read it, and writes are atomic.
 //
 //     version = 2
-//     namespace = ...            32 bytes, base64url
-//     identity-seed = ...        32 bytes; the private identity key (RFC 8032)
-//     delivery-seed = ...        32 bytes; the private delivery key, generated independently
+//     namespace = ...            32 bytes, base64url; a salt for the IDs under which relays
+//                                reach the user
+//     identity-seed = ...        32 bytes; private key (RFC 8032) that authenticates the user
+//     delivery-seed = ...        32 bytes; private key from which those IDs are derived
 //     relay = HOST:PORT          up to four addresses of the first relay
 //     relay-key = ...
 //     second-relay = HOST:PORT   up to four addresses of the second relay
@@ -17,11 +18,11 @@
 //     device = ...               on the user's first device: another device's key; up to seven
 //     device-seed = ...          on any other device: its own private key
 //     device-term = N            rises with each removal of a device
-//     joins = ...                the identity key of the user that this device asks to join; until
-//                                then, the seeds above are temporary
+//     joins = ...                on a new device that waits to be added to a user's account: that
+//                                user's public key. The seeds above are then temporary.
 //
-// A file of version 1 has no version line, and only the delivery seed. The first read of such a
-// file adds an identity seed, and rewrites the file.
+// A file of version 1 has no version line and no identity seed. identity_load adds that seed, and
+// rewrites the file.
 #pragma once
 
 #include "endpoint/account/devices.h"
@@ -53,19 +54,21 @@ struct identity {
 // the same identity. Returns 0, or a negative errno and a message in `error`.
 int identity_load(struct identity *identity, const struct br_storage *storage, bool *made,
 	char error[IDENTITY_ERROR_SIZE]);
-// Works as identity_load, but refuses an identity that was made for another application. `app` is
-// the expected application tag, a number in the namespace id (contact/app.h). An `app` of 0 accepts
-// any identity.
+// Works as identity_load, but refuses an identity that was created for another application. `app`
+// is the number that identifies the calling application (contact/app.h). An `app` of 0 accepts any
+// identity.
 int identity_load_app(struct identity *identity, const struct br_storage *storage, uint64_t app,
 	bool *made, struct reason *why);
-// Reads the record "identity", even the temporary one of a device that waits to join another
-// identity. Never creates an identity.
+// Reads the identity file, but never creates it. Unlike identity_load, it also succeeds on a new
+// device that still waits to be added to a user's account.
 int identity_read(struct identity *identity, const struct br_storage *storage,
 	char error[IDENTITY_ERROR_SIZE]);
-// Prepares this device to become another device of the user whose contact card is `card`. Stores a
-// temporary identity with the card's relays. Returns 0, or a negative errno and a reason. Returns
-// -EEXIST if the storage already holds another identity, or contacts. Changes nothing and returns 0
-// if the stored identity is that user's, or has ever had several devices.
+// Prepares this device to be added to the account of the user whose contact card is `card`. Writes
+// an identity file with temporary keys and the card's relays. Returns 0, or a negative errno and a
+// reason.
+//
+// Changes nothing in two cases. If the stored identity is that user's, or has ever been shared
+// between devices, returns 0. If the storage has any other identity, or contacts, returns -EEXIST.
 int identity_begin_joining(
 	const struct br_storage *storage, const struct endpoint_contact *card, struct reason *why);
 // Locks the file of a loaded identity, rereads it, calls `change`, and writes the result. On

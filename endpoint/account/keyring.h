@@ -24,10 +24,9 @@ void card_keys_read(struct card_keys *out, const struct identity *identity);
 void card_keys_write(const struct card_keys *keys, struct identity *identity);
 // Writes the public part of `keys` into a card, and keeps the card's relays.
 void card_keys_to_card(const struct card_keys *keys, struct endpoint_contact *card);
-// Returns true if these seeds are replacement keys from keyring_replace, and not the identity's
-// original keys. keyring_replace derives the delivery seed from the identity seed, and this
-// function checks that relation. A flag in the identity file could tell the same, but older
-// releases would refuse such a file.
+// Returns true if keyring_replace has generated these two private keys, and false if they are the
+// user's original keys. Only keyring_replace derives `delivery_seed` from `identity_seed`, so the
+// function tests for that. No stored flag is used, because older releases would refuse the file.
 bool card_keys_are_replacement(const uint8_t *identity_seed, const uint8_t *delivery_seed);
 
 void keyring_fields(struct native_fields *f, struct keyring *ring);

@@ -9,8 +9,8 @@ enum { NAME_LEAST = 3, NAME_MOST = 30, NAME_ADDRESS_SIZE = 352 };
 
 struct name_address {
 	char name[NAME_MOST + 1]; // in lower case
-	// The relay at which the name is registered. If the text names no HOST, this struct has no
-	// address, and stands for the user's own first relay.
+	// The relay at which the name is registered. For a plain @alice, `relay` has no addresses,
+	// which means the user's own first relay.
 	struct endpoint_contact_relay relay;
 };
 

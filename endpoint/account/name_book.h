@@ -1,19 +1,23 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The file (storage record) "names", about user names that are registered at relays. It holds the
-// user's own names, and the identity key that each lookup of another name has found. The file is a
-// JSON object:
+// Stores what the client knows about user names that are registered at relays, such as @alice@HOST.
+// The file "names" is a JSON object with the members below. The members "own" to "lost" are objects
+// that map a name to a value.
 //
 //     version   1
-//     own       {ADDRESS: {until: expiry, due: next check, card: hash of the contact card,
-//                          output: the VOPRF's output, proof, given: offered to another user,
-//                          reclaim: claim the name back if it was stolen}}
-//     found     {ADDRESS: identity key}
-//     changes   {ADDRESS: when the user claimed the name, or minus the time of its release}
-//     lost      {ADDRESS: when the client noticed that the name was given away or released}
+//     own       for each of the user's names, an object:
+//                 until     when the registration expires
+//                 due       when the client next checks the registration
+//                 card      hash of the user's contact card (public keys and relays)
+//                 output    result of the relay's VOPRF (RFC 9497) for the name
+//                 proof     shows other users that the user owns the name
+//                 given     true if the user has offered the name to another user
+//                 reclaim   true if the client must take the name back from a thief
+//     found     for each name that was looked up: its owner's public identity key
+//     changes   when the user claimed the name; if negative, when the user released it
+//     lost      when the client noticed that the user no longer owns the name
 //     told      hash of the names that were last sent to the user's other devices
 //
-// ADDRESS is a name such as @alice@HOST. Bytes are hexadecimal. Functions return 0, or a negative
-// errno and a message in book->error.
+// Bytes are hexadecimal. Functions return 0, or a negative errno and a message in book->error.
 #pragma once
 
 #include "endpoint/account/record.h"

@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A label is the name under which the contacts book stores a person who was found by an @name. An
-// @name is a user name that is registered at a relay. The label has only those parts of the @name
-// that the lookup has verified.
+// Chooses the contact name ("label") for a person whom the user has looked up by an @name. An @name
+// is a user name that is registered at a relay. HOST is that relay, and KEY is its public key. A
+// label shows only what the lookup has verified:
 //
-// If an @name includes a relay's key, the lookup goes to the relay with that key, and never
-// contacts HOST. So HOST is not verified, and @alice@HOST#KEY gets the label @alice#KEY. HOST stays
-// only if host and key belong to one of the user's own relays. The label has 132 bits of the key.
-// If @alice@HOST is too long for a label, the label is @alice#HASH, with a hash of the @name.
+//     @name             label
+//     @alice@HOST       @alice@HOST
+//     @alice@HOST#KEY   @alice#KEY, with the first 132 bits of KEY
+//
+// The second label omits HOST, because that lookup finds the relay by KEY and never contacts HOST.
+// If HOST and KEY belong to one of the user's own relays, the label is @alice@HOST. If @alice@HOST
+// is too long for a label, the label is @alice#HASH, with a hash of the @name.
 #pragma once
 
 #include "endpoint/account/contacts.h"
@@ -18,9 +21,10 @@ void name_label(const struct name_address *address, const struct endpoint_contac
 	char label[CONTACTS_NAME_MAX + 1]);
 // Returns true if a contact name has the form @NAME@HOST.
 bool name_label_has_host(const char *name);
-// Corrects the contact names of the form @NAME@HOST that release 0.3 has stored with an unverified
-// or truncated HOST. Renames such contacts in memory, and marks the other names of that form as
-// verified. A device that was added to the user's identity may have got names from another device.
-// It therefore keeps a HOST only if the name has that mark, or if its own lookup confirms it.
-// Changes nothing if the stored lookups (name_book.h) cannot be read.
+// Repairs contact names from release 0.3, which could store @NAME@HOST with an unverified or
+// truncated HOST. Compares each such name with the stored lookup results (name_book.h). Renames the
+// contact in memory if HOST was not verified, and otherwise flags the name as checked.
+//
+// A name without a lookup result normally stays. It loses its HOST if it may have been copied from
+// another of the user's devices. Changes nothing if the lookup results cannot be read.
 void name_label_correct(struct contacts *contacts);

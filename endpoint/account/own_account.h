@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The user's own account, in the file (storage record) "account". The file holds this device's
-// signing key, the user's current and former keys, and the newest account record. That record is
-// the signed statement of the user's keys, relays and devices. The file is separate from the file
-// "identity", which is copied to each device.
+// Stores the state of the user's own account in the file "account". The file holds this device's
+// signing key, the user's current and former keys, and the newest account record. Each device has
+// its own file "account", whereas the file "identity" is copied to all of the user's devices.
 //
-// The user's "first" device signs account records, and the others are "further" devices. A card
-// holds the user's public keys and relays. A letter is an encrypted message that a relay stores for
-// an offline user. Senders encrypt it with prekeys, one-time keys that the user has published
-// there. A former mailbox is an old card and a relay at which letters may still arrive.
+//     account record   the signed list of the user's public keys, relays and devices
+//     first device     the one device that signs account records; the others are "further"
+//     card             the user's public keys and relays, as given to contacts
+//     letter           an encrypted message that a relay stores for an offline user
+//     prekeys          one-time public keys at the user's relay, with which senders encrypt letters
+//     former mailbox   an old card of the user and one relay, at which letters may still arrive
 #pragma once
 
 #include "endpoint/account/account_record.h"
@@ -17,11 +18,11 @@
 
 enum {
 	OWN_FORMERS_MAX = 10,
-	// The client publishes prekeys for a former card until the card has been unused for this
-	// many seconds.
+	// Contacts may still send letters to an old card of the user. The client keeps uploading
+	// prekeys for that card until this many seconds after its last use.
 	OWN_SERVED_S = 365 * 86400,
-	// Seconds that a device waits after it has made itself the first device, before it replaces
-	// the user's keys. In that time it can notice that another device has done the same.
+	// Seconds between taking over the role of first device and replacing the user's keys. The
+	// delay lets this device notice if another device takes over at the same time.
 	OWN_SETTLE_S = 2,
 };
 enum { OWN_TELLS_DEVICES = 1, OWN_TELLS_CONTACTS = 2, OWN_TELLS_CODE = 4, OWN_TELLS_IMPORT = 8 };
@@ -33,7 +34,9 @@ struct own_former {
 	// `failed` is the time since which requests to this relay fail. `retry` is the time of the
 	// next attempt. Both are 0 while the relay works.
 	uint32_t failed, retry;
-	bool is_taken; // at this relay, another device has taken the role of the first device
+	// True if this relay's answers show that another device acts as the first device for
+	// `card`.
+	bool is_taken;
 };
 
 struct own_account {
@@ -48,27 +51,27 @@ struct own_account {
 	// "identity".
 	struct keyring ring;
 
-	// The next three members describe the file "identity" at the last update of the account, so
-	// that a change of that file is noticed.
+	// The user's card as of the last update. `card`, `devices` and `term` are compared with the
+	// file "identity" to detect changes to it.
 	char card[ENDPOINT_CONTACT_TEXT_SIZE];
-	// `devices` is a hash of the device list (devices_digest). `term` is the counter of device
-	// removals (struct devices).
+	// `devices` is a hash of the list of the user's devices. `term` is a counter that rises
+	// each time the user removes a device.
 	uint32_t devices, term;
 
 	uint32_t keys_due; // when to replace the keys after a device's removal; 0: not due
-	// The keys in `ring` are sent to the user's other devices once in each resend period. This
-	// is the number of the period in which they were last sent (from news_round).
+	// The client resends `ring` to the user's other devices every 25 days. This number
+	// identifies the 25-day period of the last sending; see news_round().
 	uint32_t keys_round;
 	uint32_t replaced; // when the keys were replaced; reset to 0 once the contacts are told
 	// When this device last had evidence that it holds the newest keys; 0: unknown. Not used on
 	// the first device.
 	uint32_t current;
-	// True if this device may have missed a replacement of the user's keys, and has had no
-	// trustworthy update since. The user's prekeys at the relay may suggest that nothing was
-	// missed, but a removed device could have signed them.
+	// True if this device was offline so long that it may have missed new keys of the user.
+	// Only an update with keys from the first device clears the flag. Matching prekeys at the
+	// relay do not clear it, because a removed device could have uploaded them.
 	bool was_behind;
-	// This device has accepted another device as the new first device, while it may have lacked
-	// the newest keys. So the new first device may be a device that the user has removed.
+	// True if the current first device may be one that the user has removed. It is set if
+	// another device takes over that role while this device's keys may be out of date.
 	bool doubts_first;
 	// On a device that waits to join a user: that user's identity key. The device accepts its
 	// first account record only if the record contains this key.
@@ -84,7 +87,9 @@ struct own_update {
 	const struct account_record *record; // its signatures are already verified
 	struct endpoint_contact card;        // the user's card according to `record`
 	struct keyring ring;                 // the user's keys; empty if the update has none
-	uint8_t served; // Bit n is set if the device must publish prekeys for ring.keys[n].
+	// Bit n is set if contacts may still send letters to the key set ring.keys[n]. The device
+	// must then keep uploading prekeys for that set.
+	uint8_t served;
 	uint32_t written, now;
 };
 
@@ -102,9 +107,9 @@ int own_account_change(struct own_account *out, const struct br_storage *storage
 	own_change_fn *change, const void *context, char error[RECORD_ERROR_SIZE]);
 // Parses the stored record "account". Returns false if the data is malformed.
 bool own_account_parse(struct own_account *out, const void *data, size_t size);
-// Makes this device the account's first device, by adding two signatures to own->record. The
-// recovery code `code` signs this device's signing key (own->seed). That key then signs `devices`,
-// the list of the other devices.
+// Makes this device the first device, on the authority of the user's recovery code `code`. Uses the
+// code as a private key to certify this device's signing key in own->record. Then signs `devices`,
+// the list of the other devices, with this device's key.
 void own_account_delegate(struct own_account *own, const uint8_t code[static ENDPOINT_KEY_SIZE],
 	const struct device_list *devices, uint32_t now);
 void own_account_wipe(struct own_account *own);
@@ -124,9 +129,9 @@ own_change_fn own_account_adopt;
 
 // ---- own_formers.c ----
 
-// Records that the user's card has changed from `old` to `card`. Adds or renews one former mailbox
-// in own->formers for each relay of `old`. Drops the former mailboxes that `card` makes current
-// again.
+// Remembers the user's previous card `old`, so that the client still fetches letters that are sent
+// to it. Adds or refreshes one entry of own->formers for each relay of `old`. `card` is the new
+// card. Entries with the key and a relay of `card` are removed, because they are no longer old.
 void own_formers_add(struct own_account *own, const struct endpoint_contact *old,
 	const struct endpoint_contact *card, uint32_t now);
 // Records that letters for the user's former keys `keys` may still arrive. Adds or renews one entry

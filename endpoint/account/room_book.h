@@ -1,12 +1,17 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The user's rooms (group calls): room cards, invitations, and the book of rooms in the file
-// (storage record) "rooms". A room card is the line of text that lets a person join a room. Each
-// room also has a room record: a list of entries that its owner has signed (room_record.h).
-// docs/protocol/client-formats.md has the formats.
+// Stores the user's rooms (group calls) in the file "rooms", and converts room cards and
+// invitations to and from text. docs/protocol/client-formats.md has the formats.
 //
-// A room card has the format of a contact card (endpoint/contact.h), with another URI scheme. Its
-// field "identity key" holds the public key of the room's owner. Its "namespace id" holds the
-// room's secret key (seed), and its "delivery key" the matching public key.
+//     room card   the line of text that lets a person join a room
+//     entry       one decision that the room's owner has signed, such as admitting a person
+//     record      a room's card and all its entries (room_record.h)
+//     book        all stored rooms
+//
+// A room card reuses struct endpoint_contact, whose fields then hold:
+//
+//     identity_key        the public key of the room's owner
+//     peer.namespace_id   the room's private key
+//     peer.delivery_key   the room's public key
 #pragma once
 
 #include "endpoint/account/contacts.h"
@@ -18,7 +23,8 @@
 
 enum {
 	ROOM_CARD_SIZE = ENDPOINT_CONTACT_TEXT_SIZE + 8,
-	ROOM_INVITATION_ENTRIES = 6000, // bytes
+	// Most bytes of serialized entries in one invitation, before base64 encoding.
+	ROOM_INVITATION_ENTRIES = 6000,
 	ROOM_INVITATION_SIZE = ROOM_INVITATION_ENTRIES / 3 * 4 + 64 + ROOM_CARD_SIZE,
 };
 
@@ -27,8 +33,9 @@ enum {
 struct room {
 	char name[CONTACTS_NAME_MAX + 1];
 	struct room_record record;
-	// The room's version plus the number of the resend period, when the room was last sent to
-	// the user's other devices. If the sum changes, the room is sent again.
+	// Tells when to send the room to the user's other devices again. Holds the value that
+	// room_record_weight() + news_round() had at the last sending. That sum changes whenever
+	// the room changes, and also every 25 days.
 	uint64_t shared;
 };
 
@@ -49,15 +56,16 @@ void room_card_make(struct endpoint_contact *out, const uint8_t owner[static END
 bool room_card_parse(const char *text, struct endpoint_contact *out);
 bool room_card_format(const struct endpoint_contact *room, char text[ROOM_CARD_SIZE]);
 
-// Writes the card of the room in `record` as text. The card names only one relay: the room's first
-// relay according to the owner's signed entries.
+// Writes a room's card as text. The card names only the room's first relay. If the owner has signed
+// an entry for that relay, the entry overrides the relay in record->card.
 void room_card_of(const struct room_record *record, char text[ROOM_CARD_SIZE]);
-// Encodes serialized room entries (room_record_write) as one word of text: a prefix and base64.
-// Returns a pointer to the end of the word. `text` needs space for 4/3 of `size`, plus 16 bytes.
+// Writes "room-record:" and then `entries` in base64url. `entries` is the output of
+// room_record_write. Returns a pointer to the terminating 0. `text` needs space for 4/3 of `size`,
+// plus 16 bytes.
 char *room_text_write(char *text, const uint8_t *entries, size_t size);
-// Finds the word that room_text_write has written in `text`, and merges its entries into `record`.
-// If `verifies` is true, checks the entries' signatures. Returns false if the word or an entry is
-// invalid, and true if the text has no such word.
+// Searches `text` for "room-record:", decodes the entries that follow, and merges them into
+// `record`. If `verifies` is true, checks their signatures. Returns false if the encoding or an
+// entry is invalid. Returns true otherwise, also if `text` has no "room-record:".
 bool room_text_read(struct room_record *record, const char *text, bool verifies);
 // Writes the text of an invitation to a room. It has the room's card, the signed entries for its
 // name and relays, and as many other entries as fit. Skips the first *position entries, and

@@ -10,8 +10,8 @@
 
 enum {
 	ROOM_ENTRIES_MAX = 512,
-	// Once a record has this many entries, the owner can admit no new person. The remaining
-	// space is kept for exclusions.
+	// Once a record has this many entries, the owner cannot admit more people. The remaining
+	// entries are reserved, so that the owner can still ban people from the room.
 	ROOM_ADMISSIONS_MAX = 403,
 	ROOM_TEXT_SIZE = 300,
 	ROOM_ENTRY_MAX = 107 + ROOM_TEXT_SIZE, // bytes on the wire
@@ -32,8 +32,9 @@ enum room_standing {
 
 struct room_entry {
 	uint8_t subject;
-	// In an entry about a person: an enum room_standing. In an entry about a relay: 1 if the
-	// room moves to the owner's new relay when the owner changes relays.
+	// The meaning depends on `subject`. For ROOM_PERSON, it is an enum room_standing. For a
+	// relay, 1 means that this is the owner's own relay, so the room follows if the owner
+	// changes relays.
 	uint8_t standing;
 	uint32_t number;                // version; a higher number replaces a lower one
 	uint8_t key[ENDPOINT_KEY_SIZE]; // the person's identity key or the relay's key; else zeros
@@ -73,15 +74,17 @@ uint64_t room_record_weight(const struct room_record *record);
 // the owner's current key has signed those entries. Without a relay entry, writes record->card and
 // returns false.
 bool room_record_relays(const struct room_record *record, struct endpoint_contact *out);
-// Replaces the record's card by the card of `given`. Does nothing if `given` has entries. If the
-// new card's first relay differs from the signed one, drops the record's relay entries. The card's
-// relay then applies, although the owner has not signed it.
+// Updates a stored room from a card that the user has entered, which is given->card. Does nothing
+// if `given` also has signed entries. If the card names another first relay than the record's
+// entries do, deletes the record's relay entries, so that the card's relay is used.
 void room_record_take_card(struct room_record *record, const struct room_record *given);
 
-// Signs an entry with the owner's private key `seed`, and stores it in the record. Raises the
-// version entry.number, if needed, above that of the entry that it replaces. For a decision of the
-// user, pass the current time as entry.number. For an automatic change, pass 0, so that an outdated
-// device of the owner cannot undo a newer decision. Returns false if the record is full.
+// Signs an entry with the owner's private key `seed`, and stores it in the record. Returns false if
+// the record is full.
+//
+// entry.number is the lowest version to use. The function raises it above the version of the
+// replaced entry. For a decision of the user, pass the current time. For an automatic change, pass
+// 0, so that the change cannot override a newer decision from another of the owner's devices.
 bool room_record_sign(struct room_record *record, struct room_entry entry, const uint8_t *seed);
 // Sets the status of the person with identity key `key`, as a signed entry. `name` is the person's
 // name, or NULL to keep the stored name. `number` is the entry's version, as for room_record_sign.

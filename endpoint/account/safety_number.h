@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The number that two people compare to verify a contact card (docs/protocol/security.md). It is a
-// hash of the card's keys: namespace id, identity key, delivery key and the relays' keys. It does
-// not cover the relays' addresses.
+// Computes the fingerprint that two people compare to verify a contact card, which holds a user's
+// public keys and relays. The fingerprint is a hash of all keys in the card, including the relays'
+// keys. It does not cover the relays' addresses. See docs/protocol/security.md.
 #pragma once
 
 #include "endpoint/contact.h"

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Stores the client's thread keys, in the storage record "threads". A thread is a key from an
-// earlier hybrid (post-quantum) handshake with a peer. It encrypts later text messages that travel
-// without a handshake, in a datagram or a box (one onion-routed packet). A thread has one
-// direction, and only its sender needs to know that both ends have the key. docs/users/messages.md
-// has the rules.
+// Caches session keys, so that later text messages to or from a peer need no new handshake. Each
+// key comes from an earlier hybrid (post-quantum) handshake, and is called a "thread". A thread
+// encrypts messages in one direction only: it is outgoing or incoming. docs/users/messages.md has
+// the rules.
 //
-// The record is a cache: if it cannot be read, there are no threads. `now` is the local clock, in
-// seconds since 1970.
+// The keys are stored in the file "threads". If that file cannot be read, the cache is empty. `now`
+// is the local clock, in seconds since 1970.
 #pragma once
 
 #include "endpoint/account/contacts.h"
@@ -16,8 +15,8 @@ enum {
 	THREADS_KEY_SIZE = 32,
 	THREADS_SEND_S = 7 * 86400,
 	THREADS_RECEIVE_S = 8 * 86400,
-	// An entry stays for this many seconds, even after its key has expired. The entry then
-	// still shows that the peer supports the hybrid handshake.
+	// Seconds for which a struct threads_entry is kept. It outlives its key, as a reminder that
+	// the peer supports the hybrid handshake.
 	THREADS_REMEMBER_S = 90 * 86400,
 	THREADS_PER_SENDER = 4,
 	THREADS_OF_STRANGERS = 256, // limit of incoming threads from strangers
@@ -31,7 +30,8 @@ struct threads_entry {
 	uint8_t kind;
 	uint8_t hour[3]; // time of the handshake, in hours since 1970, big endian
 	uint8_t own_identity[ENDPOINT_KEY_SIZE];
-	// The peer's public keys: one identifies the peer, and the other gives its addresses.
+	// The peer's two public keys. `identity_key` authenticates the peer, and `delivery_key` is
+	// used to route messages to it.
 	uint8_t identity_key[ENDPOINT_KEY_SIZE], delivery_key[ENDPOINT_KEY_SIZE];
 	// The thread key. All zeros if it has expired, or if the receiver has not confirmed it.
 	uint8_t key[THREADS_KEY_SIZE];
@@ -48,21 +48,22 @@ struct threads {
 void threads_load(struct threads *threads, const struct br_storage *storage, uint64_t now);
 void threads_free(struct threads *threads);
 
-// Returns the thread key for a message from `own_identity` to the contact `to`, or NULL if there is
-// none. Sets *hybrid if any entry has the recipient's identity key, which shows that the recipient
-// supports the hybrid handshake.
+// Returns the cached key for sending to the contact `to`, or NULL if there is none. `own_identity`
+// is the user's public identity key. Sets *hybrid to whether the cache remembers a hybrid handshake
+// with this contact, even one whose key has expired.
 const uint8_t *threads_sending_key(const struct threads *threads, const uint8_t *own_identity,
 	const struct endpoint_contact *to, bool *hybrid);
 // Returns true if the entry has a key for messages from this peer.
 bool threads_receives(const struct threads_entry *entry, const uint8_t *own_identity,
 	const struct endpoint_peer *from);
 
-// Stores a thread key, and drops the oldest keys beyond the limits. The caller sets each field
-// except `hour`. Give each incoming thread the kind THREADS_FROM_STRANGER. The function stores
-// THREADS_FROM_CONTACT instead if the peer is in `contacts`. Returns 0 or a negative errno, as
-// threads_forget does.
+// Adds a key to the cache, and evicts the oldest keys if the cache is full. The caller fills in all
+// of `entry` except `hour`. Its `kind` must be THREADS_OUTGOING, or THREADS_FROM_STRANGER for any
+// incoming key. The function itself looks the sender up in `contacts`, and corrects the kind.
+// Returns 0 or a negative errno.
 int threads_add(const struct br_storage *storage, const struct contacts *contacts,
 	const struct threads_entry *entry, uint64_t now, char error[RECORD_ERROR_SIZE]);
-// Removes the threads of both directions with this identity.
+// Removes all cached keys, incoming and outgoing, of the peer with this identity key. Returns 0 or
+// a negative errno.
 int threads_forget(const struct br_storage *storage, const uint8_t *identity_key,
 	char error[RECORD_ERROR_SIZE]);
