@@ -1,13 +1,17 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A service is a module of the control plane. node.c, the main program, calls it through a table of
-// callbacks (struct service). Each service has a folder, a table NAME_service, and one line in
-// SERVICES. README.md tells how to add one. All callbacks run on the event loop's thread. Each
-// callback may be NULL, except `open`.
+// The interface between the control plane's main program (node.c) and its modules, which are called
+// services. Each service defines its callbacks in a struct service, and is listed in SERVICES.
+// README.md tells how to add one. All callbacks run on the event loop's thread. Each callback may
+// be NULL, except `open`.
 //
-// The comments below use these words:
-// - trunk: an encrypted link to another relay, which the service `mesh` keeps;
-// - relay-services, relay-front: the daemons for offline messages, and for TCP and TLS;
-// - site: several machines that act as one relay.
+// Terms:
+// - trunk: an encrypted link to another relay;
+// - circuit: an onion-routed path through several relays;
+// - admission token: an anonymous single-use ticket that lets a client use the relay;
+// - site: several machines that act as one relay;
+// - relay-front: the daemon that accepts TCP and TLS connections;
+// - relay-services: the daemon that stores offline messages. The service named `services` manages
+//   the connection to it.
 #pragma once
 
 #include "controlplane/front/site_probe_messages.h"
@@ -33,8 +37,8 @@ struct tokens;
 struct uv_loop_s;
 struct warnings;
 
-// The services, in the order in which they are opened, connected and stopped. `tokens` precedes the
-// services that use its store of admission tokens.
+// Lists all services. node.c opens them, tells them of a new dataplane connection, and stops them
+// in this order. `tokens` must come before every service that checks admission tokens.
 #define SERVICES(X)                                                                                \
 	X(dataplane)                                                                               \
 	X(keeper)                                                                                  \
@@ -59,9 +63,9 @@ enum { SERVICE_ERROR_SIZE = 512 };
 // sets up the calls, and `mesh` carries their messages between the relays. Each service fills in
 // its own members when it is opened, and clears them when it is freed.
 struct service_calls {
-	// Set by the mesh service. `reach` finds the trunk (encrypted link) to the relay with the
-	// id `relay`. It returns 0 and sets *trunk, or returns a NATIVE_REFUSED_RELAY_* code if
-	// that relay cannot be reached. See registration_output.reach.
+	// Set by the mesh service. `reach` looks up the trunk to the relay whose id is `relay`. It
+	// returns 0 and sets *trunk. If that relay is unreachable, it returns a
+	// NATIVE_REFUSED_RELAY_* code.
 	void *mesh;
 	unsigned (*reach)(void *mesh, const uint8_t relay[16], struct api_trunk_name *trunk);
 	// Set by the registration service. `take` handles a call message that `relay` has sent
@@ -71,14 +75,17 @@ struct service_calls {
 		const struct api_trunk_name *trunk, const uint8_t *message, size_t size);
 };
 
-// The interface between two services for onion circuits. `onion` builds the circuits, and `mesh`
-// knows the other relays. Each service fills in its own members. Messages reach relays through
-// service_calls.reach.
+// The functions that the onion service and the mesh service offer each other. The onion service
+// runs the circuits, and the mesh service knows the other relays. Each service fills in its own
+// members. To find the trunk to a relay, the onion service uses struct service_calls.
 struct service_circuits {
-	// Set by the mesh service. `records` writes signed descriptions (records) of relays that
-	// serve circuits to `out`, up to `room` bytes. The list starts at the relay id `point`. A
-	// `point` of zeros asks for this relay's own record. `records` returns the bytes written,
-	// and sets *own to the flags in this relay's record.
+	// Set by the mesh service. `records` lists the relays that can be part of a circuit. It
+	// writes their signed descriptors to `out`, sorted by relay id and starting at the id
+	// `point`. It returns the bytes written, at most `room`. *count gets the number of
+	// descriptors, and *own gets the flags of this relay's descriptor.
+	//
+	// A `point` of all zeros asks for this relay's descriptor only. Other special values ask
+	// for a sample of the relays (onion_point_asks_sample).
 	void *mesh;
 	size_t (*records)(void *mesh, const uint8_t point[16], uint8_t *out, size_t room,
 		unsigned *count, uint8_t *own);
@@ -90,17 +97,16 @@ struct service_circuits {
 	void *onion;
 	void (*take)(void *onion, const uint8_t relay[16], bool peer,
 		const struct api_trunk_name *trunk, const uint8_t *message, size_t size);
-	// Writes this relay's two public keys to which clients encrypt boxes (single onion
-	// messages). One key is for the day *day, and one for the next day. The relay publishes
-	// them in its signed description. Returns false if the relay serves no boxes. See
-	// onion_core_box_keys.
+	// Writes two public keys of this relay, one for the day *day and one for the day after.
+	// Clients use them to encrypt boxes: onion-routed messages that need no circuit. The mesh
+	// service publishes the keys. Returns false if this relay accepts no boxes.
 	bool (*box_keys)(void *onion, uint16_t *day, uint8_t keys[64]);
 };
 
-// The functions by which the service `registration` admits guests. A guest calls through an onion
-// circuit without an admission token, because the circuit's first relay has admitted it. The
-// service `onion` fills in the functions, and onion/onion.h describes them. `place` is the address
-// under which this relay sees the client.
+// The functions that the onion service offers the registration service for handling guests. A guest
+// is a client that reaches this relay through a circuit. It needs no admission token here, because
+// the circuit's first relay has already admitted it. `place` is the client's source address as this
+// relay sees it. onion/onion.h describes each function.
 struct service_guests {
 	void *onion; // NULL while the onion service is not open
 	void (*admit)(void *onion, const struct net_endpoint *place);
@@ -108,19 +114,19 @@ struct service_guests {
 	bool (*charge)(void *onion, const struct net_endpoint *place);
 };
 
-// The interface between two services for parcels, which are requests and answers that one relay
-// forwards to another. `services` passes them between relay-services and the trunks of `mesh`. Each
-// service fills in its own members.
+// The functions by which relay-services exchanges requests and answers with other relays. These
+// travel over trunks, in messages called parcels. The mesh service and the service named `services`
+// each fill in their own members.
 struct service_parcels {
-	// Set by the mesh service. `reach` finds the trunk (encrypted link) to a relay
-	// (mesh_core_reach_parcels). `middles` picks up to `room` random relays through which a
-	// client may forward a request. It writes their public keys, and returns their number
-	// (mesh_core_middles).
+	// Set by the mesh service.
+	// - `reach` looks up the trunk to a relay, and returns 0 or a refusal code.
+	// - `middles` picks up to `room` random relays that can be an intermediate hop for a
+	//   client's request. It writes their public keys, and returns their number.
 	void *mesh;
 	unsigned (*reach)(void *mesh, const uint8_t relay[16], struct api_trunk_name *trunk);
 	unsigned (*middles)(void *mesh, uint8_t (*keys)[32], unsigned room);
-	// Set by the service `services`. `take` handles a parcel (a forwarded request or its
-	// answer) from another relay. See mesh_output.parcel.
+	// Set by the service named `services`. `take` passes a message from another relay on to
+	// relay-services. The message is part of a forwarded request or of its answer.
 	void *services;
 	void (*take)(void *services, const struct parcel_sender *from, const uint8_t *message,
 		size_t size);
@@ -136,11 +142,13 @@ struct service_certificate {
 // The reasons why the relay would not serve a new client. Each reason is a static text for the
 // answer to GET /ready, or NULL if it does not apply.
 struct service_health {
-	const char *calls;  // set if TURN is broken
-	const char *full;   // set if TURN works, but has no capacity left
-	const char *others; // set if a configured function other than TURN serves no client
-	// The functions that are broken on this machine, as a bit set of enum site_part. Another
-	// machine of the site may still offer them.
+	const char *calls; // set if TURN is broken
+	const char *full;  // set if TURN works, but has no capacity left
+	// Set if a feature other than TURN, such as TLS or offline messages, cannot serve new
+	// clients.
+	const char *others;
+	// The features that are broken on this machine, as a bit mask indexed by enum site_part.
+	// Another machine of the site may still offer them.
 	unsigned broken;
 	uint16_t front_port; // relay-front's TCP port to probe, or 0
 	bool is_crowded;     // relay-front is near its limit of connections
@@ -161,8 +169,9 @@ struct service_rules {
 // Returns true if the rule with the longest prefix that matches the address blocks it.
 bool service_rules_block(const struct service_rules *rules, const struct net_address *address);
 
-// Tells whether this machine holds the site's home address. That floating address moves between the
-// site's machines, and serves the native (non-TURN) protocol and the links to other relays.
+// Tells whether this machine holds the home address, which is the site's floating IP address. One
+// machine holds it at a time, and serves the trunks and the clients of the relay's own (non-TURN)
+// protocol.
 enum service_home {
 	SERVICE_HOME_NONE,    // no home address is configured
 	SERVICE_HOME_UNKNOWN, // the host's addresses have not been read yet
@@ -175,11 +184,11 @@ enum service_home {
 struct service_context {
 	struct uv_loop_s *loop;      // uv_now(loop) is the clock
 	struct dataplane_link *link; // the link to the dataplane; NULL while services are opened
-	struct tokens *tokens; // the store of spent admission tokens, or NULL if there is none
+	struct tokens *tokens; // checks admission tokens and remembers the used ones; may be NULL
 	// The configuration in force. The pointer never changes (config_view.h).
 	const struct config *config;
-	// The dataplane's answer to the hello message that opened the latest connection. The secret
-	// in that answer is left out.
+	// What the dataplane reported about itself when the control plane last connected to it.
+	// This copy omits the dataplane's secret.
 	struct api_hello_answer hello;
 	// The relay's key. If it is NULL, key_trouble says why, and a reload may still supply the
 	// key. Once set, the key never changes.
@@ -208,14 +217,14 @@ struct service_context {
 	// The machines to which new TURN clients are redirected while this machine is full. The
 	// list is empty at other times. Set by the site service.
 	struct config_machines overflow;
-	// Set by the site service. Takes the results of relay-front's health probes in `in`, and
-	// writes the next targets to probe to `out`.
+	// Set by the site service. Gives that service the results of relay-front's health probes
+	// (`in`). The service writes to `out` what relay-front must probe next.
 	void (*take_findings)(void *site, const struct site_findings *in, struct site_plan *out);
 	// Set by the site service. Writes that service's Prometheus series to `out`.
 	void (*write_site_series)(const void *site, FILE *out);
 	void *site;
-	// The key that authenticates credits (upload allowances), or NULL. Set by the service
-	// `services`.
+	// The MAC key with which relay-services authenticates the upload allowances that it gives
+	// to clients, or NULL. Set by the service named `services`.
 	const uint8_t *services_secret;
 	// The TURN credentials with which relay-front probes the relay. They are empty until a
 	// dataplane has connected. They derive from the dataplane's secret, so they stay the same
@@ -224,9 +233,9 @@ struct service_context {
 
 	// ---- functions and results for node.c, which runs the services ----
 	void *node;
-	// The number of a setting (lib/config/keys.h) whose files have new contents under the same
-	// paths, such as a renewed certificate. -1 if there is none. A service sets this during a
-	// reload, in its `prepare` callback.
+	// Lets a reload report that a file has changed although its path has not, as after the
+	// renewal of a certificate. In `prepare`, a service stores here the index of the setting
+	// that names the file (config_key_find). -1 if no file has changed.
 	int renewed_key;
 	// Warnings about the new configuration that do not stop a reload. A service adds them in
 	// its `prepare` callback, with status_warn.
@@ -239,25 +248,28 @@ struct service_context {
 	// Returns false if a reload is running, or if the dataplane cannot be told now. The caller
 	// then tries again later.
 	bool (*set_external)(void *node, unsigned index, const struct net_address *address);
-	// Runs an admin request inside the process, as if relayctl had sent it. `take` gets the
-	// answer (admin_server_ask).
+	// Runs a relayctl request of this `type` from inside the control plane. `take` is called
+	// for each item of the answer, and finally with NULL and the result. Returns 0, or a
+	// negative errno without calling `take`.
 	int (*ask)(void *node, uint32_t type,
 		void (*take)(void *context, const void *item, uint32_t size, int result),
 		void *context);
 	// Calls the `health` callback of each service.
 	void (*ask_health)(const void *node, struct service_health *health);
-	// Returns true if the running dataplane and the control plane have the same values in this
-	// section of the configuration. The dataplane's values are those that it read at its start.
+	// Returns false if the dataplane still runs with old values for this section of the
+	// configuration, because it has not restarted since they changed.
 	bool (*started_alike)(const void *node, const char *section);
 };
 
 // A relayctl command (a verb). `run` must cause exactly one admin_reply_end (admin/admin.h), at
 // once or later.
 struct service_verb {
-	// The request's type (enum admin_type), if admin/messages.h defines a message for it. The
-	// type is 0 for a generic command, `relayctl service NAME VERB [ARGUMENT]`, which is
-	// answered with lines or a table. The reply to a generic command must not end with -ENOENT,
-	// because relayctl takes that for an unknown verb.
+	// The type of the request (enum admin_type), for a command that has its own message in
+	// admin/messages.h.
+	//
+	// The type is 0 for a command of the form `relayctl service NAME VERB [ARGUMENT]`. Such a
+	// command replies with lines of text or a table. It must not fail with -ENOENT, which
+	// relayctl reports as an unknown verb.
 	uint32_t type;
 	const char *name; // if type is 0: the word VERB on the command line
 	// If type is 0: the help text. With NULL, `relayctl service` does not list the verb.
@@ -280,9 +292,9 @@ struct service {
 	// Creates *self, which all other callbacks get. Returns 0, or a negative errno and
 	// optionally a complete one-line message in error. The service may keep `context`.
 	int (*open)(struct service_context *context, void **self, char error[SERVICE_ERROR_SIZE]);
-	// `stop` closes the service's libuv handles at shutdown. The dataplane link closes after
-	// all services, and then answers pending requests with -ENOTCONN. `free` runs after the
-	// loop has ended.
+	// At shutdown, `stop` closes the service's libuv handles. Requests to the dataplane that
+	// are still pending fail with -ENOTCONN after all services have stopped. `free` runs last,
+	// after the event loop has ended.
 	void (*stop)(void *self);
 	void (*free)(void *self);
 	// Does periodic work. Returns the milliseconds until the next call.
@@ -297,9 +309,11 @@ struct service {
 	// Returns true once the service and the dataplane have exchanged all state needed to serve.
 	// Called only while connected.
 	bool (*ready)(const void *self);
-	// Tables of the dataplane events that the service handles, and of the answers to its
-	// requests (link/dataplane_message.h). Several services may handle the same event. Answers
-	// that several services use are listed in admin/dataplane_service.c.
+	// `events` lists the dataplane's events that the service handles, with their handlers.
+	// Several services may handle the same event.
+	//
+	// `answers` gives the size of the dataplane's answer to each request type that the service
+	// sends. Types that several services send are listed in admin/dataplane_service.c instead.
 	const struct dataplane_event *events;
 	const struct dataplane_layout *answers;
 	// Reports that the queue to the dataplane has space again, so the service may continue its
@@ -309,11 +323,14 @@ struct service {
 
 	// ---- the host and the configuration ----
 	void (*addresses)(void *self, const struct net_address *addresses, size_t count);
-	// These three callbacks reload the configuration in two steps. `prepare` allocates all
-	// memory and changes nothing. It returns 0, or a negative errno and one line in `error`.
-	// Each successful `prepare` is followed by `commit`, which cannot fail, or by `abandon`.
-	// context->config has the new values during `prepare` and from `commit` on, and the old
-	// values in between. To see what has changed, a service keeps its own copy of a value.
+	// A reload of the configuration is a two-phase commit.
+	// - `prepare` allocates all that the new configuration needs, but applies nothing. It
+	//   returns 0, or a negative errno and a one-line message in `error`.
+	// - After a successful `prepare`, either `commit` applies the change or `abandon` drops it.
+	//   `commit` cannot fail.
+	//
+	// context->config shows the new values during `prepare`, then the old ones again until
+	// `commit`. To detect a change, a service must keep its own copy of the old value.
 	int (*prepare)(void *self, char error[SERVICE_ERROR_SIZE]);
 	void (*commit)(void *self);
 	void (*abandon)(void *self);
@@ -327,9 +344,8 @@ struct service {
 	// Adds lines to `relayctl status` with admin_reply_line. It is for a service that has no
 	// members in struct admin_status.
 	void (*lines)(const void *self, struct admin_reply *reply);
-	// Repeats the checks whose results the callback `warn` reports, if those results are more
-	// than age_ms old. If a check has to wait for an answer, only a later call of `warn` sees
-	// its result.
+	// Refreshes the data behind the service's warnings, if that data is more than age_ms old.
+	// It does not wait for slow checks: `warn` reports their results once they have arrived.
 	void (*look)(void *self, uint64_t age_ms);
 	// Runs before each `relayctl status` report. If the service sends requests to the dataplane
 	// here, their answers arrive before the callback `warn` runs.

@@ -10,9 +10,9 @@
 
 enum { PROPOSAL_ERROR_SIZE = 512 };
 
-// Texts of the comments that proposal_write puts into the configuration file if it cannot propose
-// AF_XDP. When `relayctl setup` runs again and finds such a comment, it knows that the operator did
-// not choose the slower packet I/O.
+// proposal_write puts one of these texts into the configuration file, as a comment, if it has to
+// fall back from AF_XDP to slower packet I/O. A later `relayctl setup` looks for them, to tell such
+// a fallback from the operator's own choice.
 #define PROPOSAL_SOCKETS "Ordinary UDP sockets, which need no privileges."
 #define PROPOSAL_NO_XDP  " leads to the clients. AF_XDP would be faster, but: "
 
@@ -35,13 +35,13 @@ struct proposal_wish {
 
 enum proposal_lack {
 	PROPOSAL_LACKS_NOTHING,
-	PROPOSAL_LACKS_FAMILY, // clients reach the relay only by the other IP version
+	PROPOSAL_LACKS_FAMILY, // one IP version lacks a public address, but the other one works
 	PROPOSAL_LACKS_ALL,    // clients cannot reach the relay at all
 };
 
-// Tells whether clients cannot reach the relay by `family`, because its public address is unknown.
-// That is so if the machine has only private addresses of that family, and wish->external has none
-// either.
+// Checks whether the public address for `family` is missing, and returns the effect on clients. It
+// is missing if the machine's addresses of that family are all private, and wish->external gives no
+// public one.
 enum proposal_lack proposal_lacks_external(
 	const struct machine *machine, const struct proposal_wish *wish, enum net_family family);
 
@@ -49,8 +49,8 @@ enum proposal_lack proposal_lacks_external(
 // they would not change the proposal.
 const char *proposal_lacks_rights(const struct machine *machine, const struct proposal_wish *wish);
 
-// Returns true if a comment in a configuration file is one of the explanations that proposal_write
-// generates for a port, an address or a size.
+// Returns true if proposal_write has generated this comment of a configuration file. It recognises
+// only the comments above the settings for packet I/O, addresses, threads and memory.
 bool proposal_is_reason(const char *comment, size_t length);
 
 // Writes the proposed configuration to `out`. Returns 0, or a negative errno and a one-line message

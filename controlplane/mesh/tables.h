@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Builds the tables of `relayctl peers` and `relayctl mesh`, which describe the other relays that
-// this relay knows. relayctl includes this file, too, to format the structs that an older control
-// plane sends (relayctl/ask_older.c). These structs come from another process, so the code must
-// accept any value in them.
+// Builds the output tables of `relayctl peers` and `relayctl mesh`, which describe the other relays
+// that this relay knows.
+//
+// Normally the control plane runs this code. An older control plane sends raw structs instead of
+// tables, and relayctl then runs this code on them. So the code must accept any value in its input.
 #pragma once
 
 #include "controlplane/admin/table.h"

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Builds the table of `relayctl circuits`. An onion circuit is a path through several relays, each
-// of which knows only its neighbours. The table identifies no circuit and no relay. relayctl
-// includes this file, too, to format the struct that an older control plane sends
-// (relayctl/ask_older.c).
+// Builds the output table of `relayctl circuits`: statistics of onion routing. The table has only
+// totals, and does not name any circuit or relay.
+//
+// Normally the control plane runs this code. An older control plane sends a raw struct instead of a
+// table, and relayctl then runs this code on it.
 #pragma once
 
 #include "controlplane/admin/table.h"

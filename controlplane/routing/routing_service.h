@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The one function of the routing service (control plane module) that node.c calls directly, and
-// not through the callbacks of struct service.
+// Lets the control plane's main program (node.c) read statistics of its routing module.
 #pragma once
 
 #include "controlplane/routing/routes_mirror.h"

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The connection of relay-services to relay-controlplane, over the control socket desk.sock.
-// relay-services is the daemon that stores letters (offline messages). The connection carries
-// settings, the relay's signature of the TLS key, and requests to spend admission tokens. It also
-// passes the socket on which relay-front hands over clients' connections. Only the event loop's
-// thread calls these functions.
+// The client side of the control socket desk.sock, by which relay-services talks to the control
+// plane. relay-services is the daemon that stores letters (offline messages). It gets its settings
+// here, and the listening socket on which the daemon relay-front passes it client connections. Only
+// the event loop's thread calls these functions.
+//
+// Terms:
+// - admission token: an anonymous single-use ticket that lets a client use the relay;
+// - forwarded request: a request that a client sends to another relay through its own relay.
 #pragma once
 
 #include "controlplane/services/handover.h"
@@ -35,29 +38,30 @@ struct desk_output {
 	// Handles the answer to desk_ask_middles: a list of relays through which clients may
 	// forward requests.
 	void (*middles)(void *context, const struct desk_middles *middles);
-	// These two callbacks handle the control plane's requests to write to Ceph, where several
-	// machines share their admission tokens. token_change records the use of tokens, and
-	// token_keys replaces the keys that issue them.
+	// These two callbacks write to Ceph for the control plane. The machines of one relay share
+	// their state there. token_change records that admission tokens were issued, spent or
+	// returned. token_keys replaces the keys with which tokens are issued.
 	void (*token_change)(void *context, const struct desk_token_change *change);
 	void (*token_keys)(void *context, const struct desk_token_keys *keys);
 };
 
 // Opens the connection to the control plane, which reconnects by itself. `run` is the folder of the
-// sockets. Returns 0 or -ENOMEM.
+// sockets. Returns 0, -ENOMEM or -ENAMETOOLONG.
 int desk_open(struct uv_loop_s *loop, const char *run, const struct tls_key *tls,
 	const struct desk_output *output, struct desk **out);
 // Closes the connection. This runs the event loop, so no callback of the loop may call it.
 void desk_close(struct desk *desk);
 bool desk_is_up(const struct desk *desk);
-// Reconnects after the TLS key has changed. Settings with the new key's signature follow.
+// Reconnects, so that the control plane signs the new TLS key. Call it after that key has changed.
+// The signature arrives with the next settings.
 void desk_reconnect(struct desk *desk);
 // Returns true if the control plane closed the last connection without sending settings.
 bool desk_is_refused(const struct desk *desk);
 
-// Asks the control plane to spend an admission token. A client pays with the token for a credit
-// (upload allowance). `covered` is the part of the client's request that the token's `mac`
-// authenticates. `spent` is called once, normally later. If the control plane cannot be asked,
-// `spent` gets -EAGAIN before this function returns.
+// Asks the control plane to verify a client's admission token and mark it as used. `mac` is the
+// client's proof that it has the token: a MAC over `covered`, the start of its request. The
+// callback `spent` gets the result exactly once, normally later. If the control plane cannot be
+// asked, `spent` gets -EAGAIN before this function returns.
 void desk_spend(struct desk *desk, const uint8_t covered[static DESK_COVERED_SIZE],
 	const uint8_t mac[static 32], desk_spent spent, void *context);
 // Ends each pending desk_spend with -ECANCELED.
@@ -76,8 +80,8 @@ const struct desk_push *desk_push_settings(const struct desk *desk);
 // (wake/backlog.h), or -1. The next iteration of the event loop may replace the descriptor.
 int desk_backlog(const struct desk *desk);
 
-// Returns the key to which clients encrypt the requests that they send to this relay through other
-// relays. Returns NULL while no control plane passes such requests on.
+// Returns this relay's key for decrypting the requests that other relays forward to it. Returns
+// NULL while forwarding is unavailable, as when the control plane is disconnected.
 const struct sealed_key *desk_sealing_key(const struct desk *desk);
 // desk_send_parcel sends a piece of a forwarded request, or of its answer, to another relay.
 // desk_ask_middles asks for the relays through which clients may forward requests. Both messages

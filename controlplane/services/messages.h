@@ -1,14 +1,20 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Messages on <run>/desk.sock (SOCK_SEQPACKET), between relay-controlplane and relay-services. Only
-// the user relay-services may connect. relay-services sends a hello with the hash of its TLS key.
-// The control plane answers with the settings, which include the relay's signature of that hash. It
-// sends them again after each change. The settings carry the listening socket <run>/services.sock
-// (SCM_RIGHTS). relay-front hands over each connection there, as a message with the descriptor
-// (../front/README.md has the format). Everything is little endian.
+// Messages between the control plane and relay-services, the daemon that stores letters (offline
+// messages), prekeys and files. They travel on <run>/desk.sock (SOCK_SEQPACKET), and are little
+// endian. Only the user relay-services may connect.
 //
-// relay-services stores letters (offline messages), prekeys and files. A credit is a client's
-// upload allowance. A forwarded request is one that a client sends to another relay through its own
-// relay.
+// A connection starts like this:
+// 1. relay-services sends DESK_HELLO, with the hash of its TLS key.
+// 2. The control plane signs that hash, and sends the signature in DESK_SETTINGS. It repeats this
+//    message whenever a setting changes.
+//
+// DESK_SETTINGS also passes the listening socket <run>/services.sock by SCM_RIGHTS. There the
+// daemon relay-front hands over the descriptors of client connections (see ../front/README.md).
+//
+// Terms:
+// - admission token: an anonymous single-use ticket that lets a client use the relay;
+// - credit: an upload allowance that the relay gives to a client;
+// - forwarded request: a request that a client sends to another relay through its own relay.
 #pragma once
 
 #include "lib/net/address.h"
@@ -23,8 +29,8 @@
 enum {
 	DESK_VERSION = 1,
 	DESK_FOLDER_SIZE = 128,
-	// Bytes of a client's request for a credit that its admission token authenticates
-	// (lib/wire/services.h).
+	// A client that pays for a credit with an admission token computes a MAC over this many
+	// bytes at the start of its request.
 	DESK_COVERED_SIZE = 56,
 	DESK_TROUBLE_SIZE = 384,
 };
@@ -37,7 +43,7 @@ enum desk_type {
 	DESK_REPORT,
 	DESK_MAIL,
 	DESK_OFF,  // tells relay-services to stop serving and hang up; has no payload
-	DESK_MESH, // DESK_MESH, DESK_PARCEL and DESK_MIDDLES serve forwarded requests
+	DESK_MESH, // this type and the next two are for forwarding requests between relays
 	DESK_PARCEL,
 	DESK_MIDDLES,
 	DESK_NAMES = 16,
@@ -46,8 +52,8 @@ enum desk_type {
 struct desk_hello {
 	uint32_t type, version;
 	uint32_t valid_until; // when the signature of the TLS key expires, in seconds since 1970
-	// Feature bits for optional messages; if any bit is set, relay-services also accepts
-	// DESK_MESH.
+	// A bit for each optional feature that relay-services supports, such as DESK_KNOWS_NAMES.
+	// Any value other than 0 also means that it can forward requests (DESK_MESH).
 	uint32_t forwards;
 	uint8_t tls_key[32]; // SHA-256 of the TLS key's SubjectPublicKeyInfo
 };
@@ -56,16 +62,24 @@ static_assert(sizeof(struct desk_hello) == 48, "crosses a process boundary");
 struct desk_settings {
 	uint32_t type, version;
 	uint8_t relay_key[32]; // the relay's public X25519 key
-	// The MAC key for the credits that the relay issues, and for the cookies with which clients
-	// ask for them. All machines with the same relay key have the same secret.
+	// The MAC key for the credits and the short-lived cookies that the relay issues. A client
+	// needs a fresh cookie to ask for a credit. Machines with the same relay key have the same
+	// secret.
 	uint8_t secret[32];
 	uint8_t signer[32];
 	uint8_t signature[64];
 	uint32_t front_uid; // the user who may connect to services.sock, besides root
-	uint32_t admission; // enum native_admission
+	// What a client must show to get a credit: nothing, a proof of work or a token (enum
+	// native_admission).
+	uint32_t admission;
 	uint32_t difficulty;
 	uint32_t epoch_seconds;
-	// Settings of the store, copied from the members of struct config with the same names.
+	// Storage limits from the configuration:
+	// - days: how long letters are kept;
+	// - count, kib: the size of a recipient's queue for one epoch (an hour by default), in
+	//   letters and in KiB;
+	// - reserve: the percentage of the disk that stays free;
+	// - source_mib: the MiB that one client network may upload in an hour.
 	uint32_t days, count, kib, reserve, source_mib;
 	uint32_t blobs; // percent of the disk for files ([store] blobs); 0: no files are kept
 	struct net_endpoint listen; // from [services] listen; the port is 0 if it is not set
@@ -73,26 +87,28 @@ struct desk_settings {
 };
 static_assert(sizeof(struct desk_settings) == 360, "crosses a process boundary");
 
-// Constants for struct desk_names, which has the settings of the name service (the directory of
-// user names). If relay-services sets the bit DESK_KNOWS_NAMES in its hello (desk_hello.forwards),
-// it gets that message before DESK_SETTINGS.
+// struct desk_names carries the settings of the name service, which is the directory of user names.
+// The control plane sends it before DESK_SETTINGS, but only if desk_hello.forwards has the feature
+// bit DESK_KNOWS_NAMES.
 enum { DESK_KNOWS_NAMES = 2, DESK_GROUPS = 16 };
 struct desk_names {
 	uint32_t type;
-	uint32_t enabled, asks, puzzle; // the settings of [names], as in struct config
+	// `enabled` is 0 or 1. `asks` is the number of look-ups that one client network may make in
+	// an hour. `puzzle` is the difficulty, in bits, of the proof of work for claiming a name.
+	uint32_t enabled, asks, puzzle;
 	uint32_t group_count;
 	// The ids (names_group) of the applications whose user names follow the policy "last writer
 	// wins". In these applications, any user may take over a name.
 	uint8_t groups[DESK_GROUPS][32];
-	// The secret from which the name service's keys derive (names_keys_derive). It also
-	// encrypts the stored records that belong to no month, such as names.
+	// The secret from which the name service derives its keys. The store also uses it to
+	// encrypt long-lived data, such as user names.
 	uint8_t secret[32];
 	struct names_certificate certificate;
 };
 static_assert(sizeof(struct desk_names) == 724, "crosses a process boundary");
 
-// Asks the control plane to spend an admission token. The answer is a desk_spent_message, whose
-// result is 0 or the negative errno of tokens_redeem.
+// Asks the control plane to verify a client's admission token and mark it as used. The answer is a
+// struct desk_spent_message, whose result is 0 or a negative errno (see tokens_redeem).
 struct desk_spend {
 	uint32_t type, id;
 	uint8_t covered[DESK_COVERED_SIZE], mac[32];
@@ -115,12 +131,16 @@ struct desk_mail {
 };
 static_assert(sizeof(struct desk_mail) == 1928, "crosses a process boundary");
 
-// The counters of relay-services, which count from its start and are reported every second. No
-// counter identifies a client. letters, letter_bytes and waiting (long polls for a letter) are
-// gauges. clock_jumped is 1 while a clock step suspends expiry. failed is 1 while the disk refuses
-// writes. machines counts the machines that use the Ceph store now. silent_parts counts the parts
-// of the Ceph pool that do not answer. queue_full counts the letters that a recipient's queue has
-// refused. postage_wanted counts those of them that a proof of work (postage) would have admitted.
+// The counters that relay-services reports every second. They count from its start, and none
+// identifies a client. These need an explanation:
+// - letters, letter_bytes: the letters in the store now, and their size;
+// - waiting: the long polls that wait for a letter now;
+// - clock_jumped: 1 while nothing expires because the system clock has jumped;
+// - failed: 1 while the disk refuses writes;
+// - machines: the machines that use the Ceph store now;
+// - silent_parts: the parts of the Ceph pool that do not answer now;
+// - queue_full: letters refused because the recipient's queue was full;
+// - postage_wanted: those among queue_full that would have been accepted with a proof of work.
 // clang-format off
 #define DESK_COUNTERS(X) \
 	X(letters) X(letter_bytes) X(stored) X(repeated) X(queue_full) X(deleted) X(expired) X(groups) \
@@ -152,10 +172,11 @@ struct desk_report {
 };
 static_assert(sizeof(struct desk_report) == 1032, "crosses a process boundary");
 
-// Gives relay-services the key that decrypts forwarded requests. The message precedes the settings.
-// It passes a second socket (SCM_RIGHTS) for parcels, which are pieces of forwarded requests. So
-// the parcels of a large file cannot delay the messages on desk.sock. The message is repeated each
-// day with a new key, and without a socket.
+// Enables the forwarding of requests, and gives relay-services the key to decrypt those that it
+// receives. The control plane sends this message before the settings, and each day with a new key.
+//
+// The first such message also passes a socket for the forwarded traffic (SCM_RIGHTS). With that
+// separate socket, a large file cannot delay the messages on desk.sock.
 struct desk_mesh {
 	uint32_t type;
 	// 1 if the relay takes no new clients; the message is also sent when this changes.
@@ -164,9 +185,9 @@ struct desk_mesh {
 };
 static_assert(sizeof(struct desk_mesh) == 172, "crosses a process boundary");
 
-// Carries a parcel (a piece of a forwarded request or its answer) to or from another relay. It
-// travels on the socket that struct desk_mesh has passed. Only the used bytes of `message` are
-// sent. When relay-services sends a parcel, it sets only other.relay, the destination.
+// Carries one piece of a forwarded request or of its answer, to or from another relay. It uses the
+// separate socket for forwarded traffic (see struct desk_mesh). Only the used bytes of `message`
+// are sent. In `other`, relay-services sets only the member `relay`, which is the destination.
 struct desk_parcel {
 	uint32_t type;
 	struct parcel_sender other;
@@ -175,9 +196,9 @@ struct desk_parcel {
 enum { DESK_PARCEL_HEAD = offsetof(struct desk_parcel, message) };
 static_assert(DESK_PARCEL_HEAD == 48, "crosses a process boundary");
 
-// The public keys of relays through which clients may forward requests (middle relays).
-// relay-services asks for them with an empty DESK_MIDDLES. The control plane answers on the socket
-// that struct desk_mesh has passed.
+// Lists the public keys of relays that can be an intermediate hop for a forwarded request.
+// relay-services asks for the list with a DESK_MIDDLES that has no payload. Both messages use the
+// separate socket for forwarded traffic (see struct desk_mesh).
 struct desk_middles {
 	uint32_t type, count;
 	uint8_t keys[SERVICES_MIDDLES_MAX][32];

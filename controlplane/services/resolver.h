@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Lets relay-services look up host names for the control plane, which opens no IP socket. The
-// control plane listens on <run>/resolver.sock (SOCK_SEQPACKET) while the setting [address]
-// external has a host name. It sends a struct resolver_message, and relay-services returns the
-// struct with the answer filled in.
+// Lets the daemon relay-services do DNS look-ups for the control plane, which opens no IP socket.
+// They are needed if the configuration gives the relay's public address as a host name (`external`
+// in the section [address]). The control plane then listens on <run>/resolver.sock
+// (SOCK_SEQPACKET). It sends a struct resolver_message, and relay-services returns it with the
+// answer filled in.
 #pragma once
 
 #include "lib/net/address.h"
@@ -14,7 +15,7 @@
 enum { RESOLVER_NAME_SIZE = 256, RESOLVER_ADDRESSES_MAX = 16 };
 
 struct resolver_message {
-	uint32_t index;  // index of the listen address whose public address `name` stands for
+	uint32_t index;  // `name` is the public host name of the listen address with this index
 	uint32_t family; // enum net_family
 	char name[RESOLVER_NAME_SIZE];
 	// relay-services fills in the members from here on.

@@ -1,11 +1,17 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The server of relay-services: HTTPS, the store and the counters. It is closed and opened again
-// when the settings change. Each HTTP route has a `check` function, which runs on the HTTP server's
-// threads and reads only constant members. Only the event loop's thread uses the other members.
+// The HTTPS server of relay-services, the daemon that stores offline messages, prekeys and files.
+// The server is closed and reopened when the settings change.
 //
-// A letter is an offline message, and an exchange is one HTTP request. A source is the network from
-// which a request comes. A client may send a request to another relay through its own relay, which
-// forwards it. Middle relays are further relays on that path.
+// Each HTTP route has a `check` function, which runs on the HTTP threads. It may read only the
+// constant members of struct server. The other members belong to the event loop's thread.
+//
+// Terms:
+// - letter: an offline message;
+// - exchange: one HTTP request and its answer;
+// - source: the IP network, or the other relay, from which a request comes;
+// - credit: an upload allowance that the relay gives to a client;
+// - forwarded request: a request that a client sends to another relay through its own relay;
+// - middle relay: an intermediate hop of a forwarded request.
 #pragma once
 
 #include "controlplane/services/budget.h"
@@ -26,7 +32,7 @@ struct waiting;
 enum room { ROOM_LETTERS, ROOM_FILES, ROOMS, ROOM_NONE = ROOMS };
 
 struct room_share {
-	// The most space, free plus used, that the store has had since its start.
+	// The store's capacity: the highest sum of free and used space since the server opened.
 	uint64_t whole_kib;
 	uint64_t daily_kib; // how much one source network may store in a day
 };
@@ -41,9 +47,9 @@ struct server {
 	struct net_address entrances[2], own[2];
 	struct tls_key *tls;
 	uint16_t epochs; // for how many epochs (hours, by default) letters are kept
-	// The key that hashes a source network into an id, by which the store limits each network's
-	// letters in a queue (store/quota.h). The key is random and never on disk, so a stored id
-	// reveals no network.
+	// The store limits how many letters one source network may put into a recipient's queue. It
+	// knows the network only by a hash under this key. The key is random and never written to
+	// disk, so the stored hashes reveal no network.
 	uint8_t share_key[16];
 
 	struct http *http;
@@ -56,13 +62,13 @@ struct server {
 	struct lanes *lanes;
 	struct target *target;
 	struct exchange *middles; // HTTP requests that wait for the list of middle relays
-	// Another relay gives this relay one daily storage quota for all requests that it forwards.
-	// This table tracks how much of that quota each source has used.
+	// How much each source has uploaded to each other relay through this one. This keeps one
+	// source from using up the daily quota that the other relay grants to this relay.
 	struct budget targets;
 	struct budget credits; // KiB used of each credit (upload allowance)
 	struct budget sources; // how much of its daily storage quota each source network has used
 	struct room_share rooms[ROOMS]; // space limits, updated every second
-	struct budget items;            // rate limits on taking the one-time prekeys of an address
+	struct budget items;            // rate limits on fetching each recipient's one-time prekeys
 	atomic_uint_least64_t counters[DESK_COUNTER_COUNT];
 };
 
@@ -89,9 +95,9 @@ void server_close(struct server *server, bool exits);
 void server_tick(struct server *server);
 void server_report(const struct server *server, struct desk_report *report);
 
-// Answers a request with an HTTP error status and a reason (enum services_reason). If the reason is
-// SERVICES_CREDIT_WANTED, the client needs a new upload allowance. The answer then includes the
-// data of GET /v1/node, with which the client can ask for one.
+// Answers a request with an HTTP error status and a reason (enum services_reason).
+// SERVICES_CREDIT_WANTED tells the client to get a new credit. For that reason code, the answer
+// also includes what the client needs to do so: the body of GET /v1/node.
 void server_refuse(const struct server *server, struct exchange *exchange, unsigned status,
 	unsigned reason, uint32_t detail);
 // Refuses a request because the store has failed with this negative errno.
@@ -124,9 +130,9 @@ bool credit_take(struct server *server, struct exchange *exchange, const uint8_t
 // stored nothing new.
 void credit_refund(struct server *server, struct exchange *exchange,
 	const uint8_t credit[static SERVICES_CREDIT_SIZE], uint32_t kib);
-// Issues a pass: a credential with which another relay authenticates its later HTTPS requests to
-// this relay. `source` is the id of that relay, as the encrypted link between both relays (trunk)
-// has proven it.
+// Issues a pass to another relay, whose id is `source`. The pass is a bearer token with which that
+// relay authenticates its later HTTPS requests to this one. The caller must have authenticated
+// `source`.
 void credit_make_pass(
 	const struct server *server, uint64_t source, uint8_t out[static SERVICES_CREDIT_SIZE]);
 // Returns true if the issuer of a pass (see credit_make_pass) is a site: several machines that act
@@ -134,13 +140,14 @@ void credit_make_pass(
 bool credit_pass_is_of_site(const uint8_t pass[static SERVICES_CREDIT_SIZE]);
 bool credit_read_pass(const struct server *server, const uint8_t pass[static SERVICES_CREDIT_SIZE],
 	uint64_t *source);
-// Charges `cost` for a request that this relay forwards from `source` to `relay`. All forwarded
-// requests share one daily storage quota at `relay`, so each source may use only a part of it.
-// Returns false if the source has used up its part.
+// Limits how much one source may upload to `relay` through this relay, because all sources share
+// one daily quota there. Adds `cost` to the source's usage. `cost` is a fraction of a daily quota,
+// as from credit_part_of_day. If the source is already over its limit, adds nothing and returns
+// false.
 bool credit_charge_target(struct server *server, uint64_t source,
 	const uint8_t relay[static SERVICES_RELAY_ID_SIZE], uint32_t cost);
-// Returns a source's daily storage quota divided by `parts`, in the unit of credit_charge_target's
-// `cost`.
+// Returns the fraction 1 / `parts` of a daily quota, as a fixed-point number for
+// credit_charge_target.
 uint32_t credit_part_of_day(uint32_t parts);
 // Removes expired entries from the tables that track the use of credits and quotas.
 void credit_tick(struct server *server);
@@ -154,9 +161,9 @@ void letters_run_put(struct server *server, struct exchange *exchange);
 void letters_check_pull(const struct server *server, struct exchange *exchange);
 void letters_run_pull(struct server *server, struct exchange *exchange);
 
-// Starts reading from the store the letters that a client's pull (download) request asks for.
-// Returns 0 or a negative errno. After an error, the completion callback letters_pulled is not
-// called.
+// Starts reading the letters that a client's download request asks for. Returns 0 if the read has
+// started: its completion callback then takes over the request. After a negative errno, the caller
+// must answer the request.
 int letters_pull(struct server *server, struct exchange *exchange);
 
 // ---- prekeys.c ----

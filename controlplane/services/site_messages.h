@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Messages between the control plane and relay-services for a site: several machines that act as
-// one relay, and store their data in Ceph. messages.h has the other messages of <run>/desk.sock.
-// These pass only if [store] rados is set and the hello of relay-services has the bit
-// DESK_HELLO_SITE. So earlier releases never see them.
+// Messages between the control plane and the daemon relay-services in a site. A site is several
+// machines that act as one relay, and keep their data in Ceph.
 //
-// A client spends an admission token to be served. The control plane opens no IP socket, so
-// relay-services records these tokens in Ceph on its behalf.
+// The messages extend the protocol of messages.h, on the socket <run>/desk.sock. They are sent only
+// if Ceph is configured ([store] rados) and relay-services has announced DESK_HELLO_SITE in its
+// first message (the hello). So an older release never receives them.
+//
+// Most of them concern admission tokens: anonymous single-use tickets that let a client use the
+// relay. The machines track these tokens in Ceph. The control plane opens no IP socket, so
+// relay-services accesses Ceph for it.
 #pragma once
 
 #include "lib/net/address.h"
@@ -41,8 +44,8 @@ static_assert(sizeof(struct desk_site) == 340, "crosses a process boundary");
 // DESK_HELLO_ENTRANCES.
 enum { DESK_SITE_SHORT = offsetof(struct desk_site, entrances) };
 
-// The keys with which the site issues admission tokens, the oldest first. Ceph holds the same
-// bytes, encrypted.
+// The site's keys for issuing admission tokens, oldest first. This struct is also the format in
+// which Ceph stores them, encrypted.
 struct site_token_keys {
 	uint32_t version; // grows when a key is added or removed, or changes its state
 	uint32_t count;
@@ -57,9 +60,10 @@ struct site_token_keys {
 static_assert(sizeof(struct site_token_keys) == 528, "stored, and crosses a process boundary");
 enum { SITE_TOKEN_RETIRED = 3 };
 
-// Carries the token keys in either direction. relay-services sends the current keys each second,
-// and after each change. The control plane sends new keys, which replace the stored keys only if
-// keys.version equals the stored version. relay-services answers with DESK_TOKEN_CHANGED.
+// Carries the keys for issuing admission tokens, in either direction.
+// - relay-services reports the keys that are in Ceph, every second and after each change.
+// - The control plane asks to replace them. This is a compare-and-swap: it succeeds only if
+//   keys.version equals the version in Ceph. The answer is DESK_TOKEN_CHANGED.
 struct desk_token_keys {
 	uint32_t type;
 	union {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Encrypts and decrypts the body of a Web Push message: one record of aes128gcm (RFC 8188), keyed
-// as in RFC 8291. Any thread.
+// Encrypts and decrypts the body of a Web Push message (RFC 8291). The body is a single aes128gcm
+// record (RFC 8188). The functions are thread-safe.
 #pragma once
 
 #include "controlplane/services/push/p256.h"

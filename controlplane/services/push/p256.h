@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// P-256 on raw keys, by OpenSSL. Each function returns false for an invalid key. Any thread.
+// Wraps OpenSSL's P-256 operations for keys that are plain byte arrays. Each function returns false
+// for an invalid key. The functions are thread-safe.
 #pragma once
 
 #include <stdbool.h>

@@ -10,9 +10,9 @@ struct pacer;
 struct push;
 struct uv_loop_s;
 
-// The purpose of a push. PUSH_LETTER and PUSH_BURST both announce a letter (offline message). The
-// push provider may merge several PUSH_LETTER into one, and may throttle them. It does not merge
-// pushes of the kind PUSH_BURST.
+// The purpose of a push. PUSH_LETTER announces an offline message, and is collapsible: the provider
+// may merge several such pushes into one. FCM throttles frequent collapsible pushes, so the relay
+// then sends PUSH_BURST instead, which is not collapsible.
 enum push_kind { PUSH_LETTER, PUSH_CALL, PUSH_TEST, PUSH_BURST };
 
 // The common prefix of the URL paths at which a push gateway accepts pushes. A gateway turns Web
@@ -21,9 +21,8 @@ enum push_kind { PUSH_LETTER, PUSH_CALL, PUSH_TEST, PUSH_BURST };
 
 struct push_outcome {
 	enum push_result result;
-	// The fewest seconds to wait before the next try. After PUSH_accepted it is normally 0.
-	// Another value then means that the device may drop the push, so the caller should repeat
-	// it after this time.
+	// After a failure: the minimum delay before a retry, in seconds. After PUSH_accepted: 0, or
+	// the seconds after which to repeat the push, because the device may have dropped it.
 	uint32_t after_s;
 	struct services_wake_reason reason;
 };
@@ -44,10 +43,12 @@ bool push_serves(const struct push *push, const struct services_token *token);
 // Returns true if the push token is the URL of a push gateway, which turns Web Push into APNs or
 // FCM. Any thread may call it.
 bool push_is_gateway(const struct services_token *token);
-// Queues one attempt to send a push. If `payload` is NULL, the push gets a random payload. Returns
-// false if too many pushes wait. Otherwise `done` is called later, within about 20 s. A PUSH_CALL
-// without a payload is an exception: it is retried for 25 s before `done` is called. A push with a
-// payload comes from another relay, which does the retries itself.
+// Queues a push. Returns false if the queue is full. Otherwise `done` gets the outcome later.
+//
+// `payload` is set if another relay has asked for the push. With NULL, the payload is random.
+//
+// Normally there is one attempt, which takes up to about 20 s. Only a PUSH_CALL with a NULL payload
+// is retried, for up to 25 s.
 bool push_send(struct push *push, const struct services_token *token, enum push_kind kind,
 	const uint8_t *payload, push_done done, void *context);
 // Fills in the push statistics of `report`, except for its member `wakes`.

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Messages about push notifications, between the control plane and relay-services on
-// <run>/desk.sock. ../messages.h has the other messages. These pass only if [push] is enabled and
-// the hello of relay-services has the bit DESK_HELLO_PUSHES. So earlier releases never see them.
+// Messages about push notifications, between the control plane and the daemon relay-services. They
+// extend the protocol of ../messages.h, on the socket <run>/desk.sock. They are sent only if [push]
+// is enabled and relay-services has announced DESK_HELLO_PUSHES in its first message (the hello).
+// So an older release never receives them.
 #pragma once
 
 #include "lib/config/push.h"
@@ -12,17 +13,19 @@ enum {
 	DESK_PUSH_REPORT,
 	// Feature bit in the hello (desk_hello.forwards): relay-services can send pushes.
 	DESK_HELLO_PUSHES = 4,
-	// Feature bit in the hello (desk_hello.forwards): relay-services accepts the in-memory file
-	// in which unsent pushes survive its restart.
+	// Feature bit in desk_hello.forwards: relay-services can keep its unsent pushes in an
+	// in-memory file from the control plane. They then survive a restart of relay-services.
 	DESK_HELLO_BACKLOG = 64,
-	PUSH_APPS = 2 * CONFIG_PUSH_APPS, // slots for the APNs apps, followed by the FCM apps
+	// The most apps that can have a push key. Arrays of this size hold the APNs apps in the
+	// first half, and the FCM apps in the second.
+	PUSH_APPS = 2 * CONFIG_PUSH_APPS,
 	PUSH_PLATFORMS = 3,
 	PUSH_TROUBLE_SIZE = 284,
 };
 
-// The settings and provider keys for pushes. This message precedes each DESK_SETTINGS. If the hello
-// has DESK_HELLO_BACKLOG, this message also passes the file that lists unsent pushes
-// (wake/backlog.h) by SCM_RIGHTS.
+// Gives relay-services the push settings and the keys for APNs and FCM. The control plane sends it
+// before each DESK_SETTINGS. If relay-services has announced DESK_HELLO_BACKLOG, the message also
+// passes the file for unsent pushes (SCM_RIGHTS).
 struct desk_push {
 	uint32_t type;
 	struct config_push config;
@@ -54,15 +57,16 @@ enum wake_counter { WAKE_COUNTERS(WAKE_ENUM_COUNTER) WAKE_COUNTER_COUNT };
 // Push statistics, which relay-services sends every second.
 struct desk_push_report {
 	uint32_t type;
-	// For each platform (APNs, FCM, Web Push): the seconds until the relay resumes pushes to
-	// all apps that it has paused. The index is enum services_platform minus 1.
+	// The relay pauses an app's pushes after failures. This is the longest remaining pause on
+	// each platform (APNs, FCM, Web Push), in seconds. The index is enum services_platform
+	// minus 1.
 	uint32_t paused_s[PUSH_PLATFORMS];
 	uint64_t waiting[PUSH_PLATFORMS], results[PUSH_PLATFORMS][PUSH_RESULT_COUNT];
 	uint64_t wakes[WAKE_COUNTER_COUNT];
 	struct desk_push_trouble {
 		char text[PUSH_TROUBLE_SIZE]; // the fault, for the operator; empty if there is none
-		// The reason of the last failure. For Web Push, it is set only while a server keeps
-		// failing. In release 0.3, these bytes were the unused end of `text`.
+		// The reason for the latest failure. For Web Push, it is set only while a server
+		// keeps failing. Release 0.3 treats these bytes as the unused end of `text`.
 		struct services_wake_reason reason;
 	} troubles[PUSH_PLATFORMS];
 };

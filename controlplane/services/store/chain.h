@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The hash chain from which all keys of the store derive. The secret of each epoch (an hour by
-// default) is the hash of the previous epoch's secret. A second such chain has a secret for each
-// month (720 epochs). The file `chain` holds the oldest secrets that are still needed. Once the
-// chain has advanced, earlier secrets cannot be computed. So every copy of the data of those epochs
-// becomes unreadable.
+// Derives the store's encryption keys from a hash chain, so that data can expire. Once an old
+// secret is erased, the data that it protected is unreadable, wherever a copy remains.
 //
-// The file has two equal copies of 4 KiB, because a write may be torn. They are overwritten in
-// place. Little endian; chain.c has the layout.
+// Time is divided into epochs (an hour by default). Each epoch's secret is the hash of the previous
+// one. A second chain does the same for months (720 epochs). The file `chain` holds only the oldest
+// secret of each chain that is still needed. Later secrets can be computed from it, but earlier
+// ones cannot.
+//
+// The file is overwritten in place. It holds its 4 KiB of contents twice, to survive a torn write.
+// chain.c has the layout, which is little endian.
 #pragma once
 
 #include <stdbool.h>
@@ -27,7 +29,7 @@ struct chain {
 // The caller wipes them after use.
 struct chain_keys {
 	uint8_t seal[32];
-	// SipHash key that hides recipients' addresses; the disk has only the hashes (marks).
+	// SipHash key for recipients' addresses, which the store writes to disk only as hashes.
 	uint8_t mark[16];
 	uint8_t digest[16]; // SipHash key for the digests that detect repeated letters
 };
@@ -50,11 +52,11 @@ void chain_close(struct chain *chain);
 // already erased.
 bool chain_keys_of(const struct chain *chain, uint32_t epoch, struct chain_keys *out);
 bool chain_month_keys(const struct chain *chain, uint32_t month, struct chain_keys *out);
-// Derives the keys for the store's key-value records (store_get) that expire with `month`. The
-// secret of that month must not have been erased yet.
+// Derives the keys that protect the key-value records that expire at the end of `month`. The chain
+// must not have advanced past that month.
 void chain_record_keys(const struct chain *chain, uint32_t month, struct chain_keys *out);
-// Derives from `secret` the keys for the key-value records that outlive all months (STORE_LASTING),
-// such as user names.
+// Derives from `secret` the keys that protect long-lived key-value records, such as user names.
+// These keys are independent of the chain, so they never expire.
 void chain_lasting_keys(const uint8_t secret[static CHAIN_SECRET_SIZE], struct chain_keys *out);
 // These two functions advance the chain in memory, which erases the secrets of earlier epochs or
 // months.
