@@ -41,8 +41,8 @@ void steer_cache_unload(struct steer_cache_program *program);
 // Switches the cache program on or off. While on, it runs instead of the port's steering program.
 // Needs no privilege.
 int steer_cache_switch(const struct steer_cache_program *program, bool on);
-// Reads the packet and byte counts at index `key` of the program's counters, and adds them to *sum.
-// The counts cover all CPUs. Needs no privilege.
+// Adds one of the program's packet and byte counters, summed over all CPUs, to *sum. `key` selects
+// the counter (CACHE_TALLY_* in cache.h). Needs no privilege.
 int steer_cache_tally(
 	const struct steer_cache_program *program, uint32_t key, struct cache_tally *sum);
 

@@ -9,11 +9,12 @@
 
 struct steer_door {
 	int link; // the BPF link that keeps the sk_lookup program attached
-	// A socket that drops every datagram. Another process can keep this socket and `link` open
-	// while the dataplane restarts. The kernel then answers clients with no "port unreachable".
+	// A socket that drops every datagram. While the dataplane restarts, another process can
+	// keep this socket and `link` open. That stops the kernel from sending ICMP "port
+	// unreachable" to clients.
 	int sink;
-	// A BPF socket filter for AF_PACKET ports (SO_ATTACH_BPF). It keeps these ports from
-	// receiving a second copy of the slow path's datagrams.
+	// A BPF filter to attach to AF_PACKET sockets (SO_ATTACH_BPF). It drops GSO packets
+	// (several datagrams merged into one), because the slow path already delivers those.
 	int one;
 	struct steer_handles steering;      // the BPF maps that say which UDP ports are the relay's
 	struct steer_door_workers *workers; // a mapped BPF map: which worker gets a datagram
@@ -21,11 +22,14 @@ struct steer_door {
 
 #define STEER_DOOR_NONE ((struct steer_door){-1, -1, -1, STEER_HANDLES_NONE, NULL})
 
-// Makes the kernel deliver its UDP datagrams for the relay's addresses and ports to `sockets`.
-// These are bound UDP sockets: the main thread's, then one for each worker. IPv6 sockets take both
-// families. Before the call, set *door to STEER_DOOR_NONE, and door->sink to a further bound UDP
-// socket, which drops all datagrams. Call steer_door_close even after an error. Returns 0 or a
-// negative errno. A kernel before 5.9 has no sk_lookup programs, and causes -EINVAL.
+// Makes the kernel deliver UDP datagrams for the relay's addresses and ports to `sockets`.
+//
+// sockets[0] belongs to the main thread, and one socket for each worker follows. All are bound UDP
+// sockets. An IPv6 socket also receives IPv4. Before the call, set *door to STEER_DOOR_NONE, and
+// then door->sink to one more bound UDP socket.
+//
+// Returns 0 or a negative errno: -EINVAL on kernels before 5.9, which lack sk_lookup. Call
+// steer_door_close even after an error.
 int steer_door_open(struct steer_door *door, const int *sockets, unsigned workers,
 	const struct steer_config *config);
 void steer_door_close(struct steer_door *door);

@@ -1,19 +1,22 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A BPF table that assigns client flows to workers. It serves the slow path, on which datagrams
-// come through kernel sockets (door.h). A flow's first datagram goes to the main thread. That
-// thread checks whether the kernel's NAT has redirected the flow, and adds the flow to the table.
-// Later datagrams go straight to the worker.
+// A BPF hash table that tells which worker's socket receives a client's UDP flow. It applies only
+// to datagrams that arrive through the kernel instead of DPDK (door.h).
 //
-// An entry holds a keyed hash and no address. No flow replaces another, so a flood cannot take a
-// running call off its worker. A flow whose bucket is full stays with the main thread.
+// A flow's first datagram goes to the main thread, which adds the flow to the table. Later
+// datagrams go straight to the worker. The entry also records whether a NAT rule of this host has
+// redirected the flow to the listen port.
+//
+// An entry holds a keyed hash of the addresses, not the addresses themselves. A new flow never
+// evicts another, so a flood cannot disturb running calls. If a flow's bucket is full, the main
+// thread keeps receiving that flow.
 #pragma once
 
 #include "ebpf/door_map.h"
 #include "lib/net/address.h"
 
-// A flow is removed after this many idle seconds. That is longer than ICE's keepalive interval of
-// 15 s. It is shorter than the 30 s after which the connection tracking forgets a flow, and may
-// translate it differently.
+// A flow is removed after this many idle seconds. The time must exceed ICE's keepalive interval of
+// 15 s. It must stay below conntrack's timeout of 30 s, after which the flow's NAT mapping may
+// change.
 enum { DOOR_FLOW_IDLE_S = 20 };
 
 // Assigns the flow from `client` to `server` to a worker, unless the flow's hash bucket is full.
@@ -25,7 +28,7 @@ bool door_flows_age(struct steer_door_workers *map);
 // Sends the datagrams of all flows to the main thread again, which then adds each flow anew. Main
 // lcore.
 void door_flows_recall(struct steer_door_workers *map);
-// Returns true if the table has the flow from `client` to `server`, and says that the kernel's NAT
-// has redirected this flow. Any thread may call it.
+// Returns true if the flow from `client` to `server` is in the table and is marked as redirected by
+// the kernel's NAT. Any thread may call it.
 bool door_flows_redirected(struct steer_door_workers *map, const struct net_endpoint *client,
 	const struct net_endpoint *server);

@@ -23,9 +23,9 @@ int steer_keep(const char *ifname, struct steer_kept *kept);
 int steer_tc_keep(const char *ifname, struct steer_kept *kept);
 void steer_kept_close(struct steer_kept *kept);
 
-// Creates a memory file with a placeholder XDP program, and writes its path. DPDK's driver loads
-// that file when it opens the port. Call it when the port is reopened and steer_keep has kept the
-// real program. It then replaces steer_program_file (load.h).
+// Creates an in-memory file with a placeholder XDP program, and writes the file's path to `path`.
+// DPDK's driver loads that file when it opens the port. Call this instead of steer_program_file
+// (load.h) when you reopen a port whose real program steer_keep has kept.
 int steer_pass_file(char path[static STEER_PATH_SIZE]);
 // Replaces the placeholder program that the driver has attached with the XDP program that
 // steer_keep has kept. Gives that program the AF_XDP sockets of queues 0 to count - 1. Needs

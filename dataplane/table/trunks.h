@@ -1,41 +1,48 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The table of trunks, the encrypted links to other relays (docs/protocol/native.md, first byte 8).
-// It holds their keys, replay windows and remote addresses. A frame is one encrypted datagram of a
-// trunk. A trunk's slot is its position in the table, and its generation changes with each reuse of
-// the slot. There are two lookups, to receive and to send:
+// The table of trunks. A trunk is an encrypted link to another relay (docs/protocol/native.md,
+// first byte 8). The table holds each trunk's keys, replay windows and remote address. Terms:
 //
-//    index in a frame -> hash table `indexes` -> receive key and its 16 replay windows
-//    relay's id       -> relay_ids.h -> slot -> the worker's struct trunk_line (send key, address)
+//    frame        one encrypted datagram of a trunk
+//    slot         a trunk's position in the table
+//    generation   a number that changes each time a slot is reused
+//    key index    a number in each frame, by which the receiver finds the key
+//    main         the main lcore
+//    tick         the unit of time: 2^22 TSC cycles, or 1 to 4 ms (ticks.h)
 //
-// A trunk has two sets of keys, each with a receive key and a send key. A new handshake fills the
-// unused set while traffic runs. A set passes through these states:
+// Lookups:
 //
-//    FREE -> WAITING   installed by the handshake's initiator: it receives, and sends nothing yet
-//         -> USED      the one current set: a frame has used it, or the other relay initiated it
-//         -> OLD       another set is used: it receives for 30 s more
-//         -> RETIRING  no index leads to it any more, but workers may still be in their bursts
-//         -> FREE      wiped
+//    to receive:  key index -> hash table `indexes` -> receive key and its 16 replay windows
+//    to send:     relay's id -> hash table `ids` -> slot -> struct trunk_line (key, address)
 //
-// Concurrency. Only the main lcore ("main") makes and changes trunks. Workers never read `struct
-// trunk` while packets flow. After a change main sends each worker a command (COMMAND_TRUNK), and
-// the worker copies the change into its own struct trunk_line between two bursts (trunks_adopt).
-// When all have done so, no worker uses the old state, and main wipes it (trunks_settled). Until
-// then it changes nothing else of this trunk. The workers share the receive keys and replay
-// windows. They find a key by one atomic word. Main sets that word after the key is complete, and
-// clears it before it retires the key.
+// Key rotation. A trunk has two key sets, so that a handshake can install new keys while traffic
+// runs. Each set has a receive key and a send key, and passes through these states:
 //
-// Transit. If the other relay is reachable only through a third relay, the trunk's frames travel
-// inside the frames of the trunk to the third relay. The third relay forwards them unchanged. The
-// inner trunk's `remote` then names the outer trunk (family NET_TRUNK, struct api_trunk_place). The
-// inner trunk has its own payload size and frame numbers.
+//    FREE       empty
+//    WAITING    receives only, until a first frame shows that the other relay has the keys too
+//    USED       sends and receives; the responder of a handshake starts in this state
+//    OLD        replaced by the other set, but still receives for 30 s
+//    RETIRING   removed from `indexes`, and wiped once no worker can be using it
 //
-// Rate limit. A token bucket of one second limits the bytes that a trunk brings, both for our
-// clients and for other relays. A new trunk's bucket is only 1/64 full. So a relay gains nothing by
-// reconnecting, and a closed trunk needs no state.
+// Concurrency. Only main creates and changes trunks. Each worker sends from its own copy of a trunk
+// (struct trunk_line). A change takes three steps, and the trunk's next change must wait for them:
 //
-// Numbers. Each worker numbers its frames in its own sequence (lane), and continues under new keys.
-// So no number repeats under one key. Main remembers keyed hashes of the last keys that were
-// retired, and refuses them, because their numbers would begin anew.
+//    1. Main changes struct trunk, and sends COMMAND_TRUNK to each worker.
+//    2. Each worker updates its copy between two bursts (trunks_adopt).
+//    3. Main wipes the keys that are no longer in use (trunks_settled).
+//
+// All workers share the receive keys and replay windows. Main publishes a complete key by an atomic
+// write to `indexes`, and clears that entry before it wipes the key.
+//
+// Transit. A trunk to a relay that is not directly reachable is tunnelled through the trunk to a
+// third relay. The third relay forwards the frames unchanged. The tunnelled trunk has its own
+// payload size and sequence numbers.
+//
+// Rate limit. A token bucket limits all bytes received from a trunk. It holds one second of
+// traffic. A new trunk's bucket starts only 1/64 full, so a relay gains nothing by reconnecting.
+//
+// Sequence numbers. Each worker counts its frames separately, and keeps counting when the keys
+// change. A number must never repeat under one key. Main therefore refuses to install recently
+// retired keys again.
 #pragma once
 
 #include "dataplane/api/messages.h"
@@ -58,15 +65,15 @@ enum {
 	TRUNKS_RETIRED = 4096,   // how many retired keys are remembered, to refuse their reuse
 	TRUNK_OLD_MS = 30000,    // how long a replaced receive key keeps working
 	TRUNK_KEYS_MS = 3600000, // the longest lifetime of a set of keys
-	TRUNK_FIRST_PART = 64,   // a new trunk's token bucket starts 1/n full
+	TRUNK_FIRST_PART = 64,   // a new trunk's token bucket starts 1/64 full
 };
 
 // One receive key of a trunk and its replay windows, shared by all workers. Main fills the struct
-// before it publishes the key's index. Workers write only `windows` and `heard`.
+// before workers can find it. Workers write only `windows` and `heard`.
 struct trunk_receive {
 	_Alignas(64) struct gcm_key_data key;
 	uint32_t slot;
-	uint32_t deadline;  // tick at which the key expires
+	uint32_t deadline;  // when the key expires, in ticks
 	_Atomic bool heard; // a frame has arrived under this key
 	_Alignas(64) struct trunk_window windows[TRUNK_LANES_MAX];
 };
@@ -77,31 +84,31 @@ struct trunk_line {
 	_Alignas(64) uint64_t number;   // sequence number of the next frame
 	const struct gcm_key_data *key; // the send key; NULL: nothing can be sent
 	uint32_t index;    // sent in each frame, so that the other relay finds its receive key
-	uint32_t deadline; // tick at which the send key expires
-	// The other relay's IP address. If `family` is NET_TRUNK, it names the trunk to a third
-	// relay that forwards the frames (struct api_trunk_place).
+	uint32_t deadline; // when the send key expires, in ticks
+	// The other relay's IP address. For a tunnelled trunk (`family` is NET_TRUNK), the bytes
+	// instead hold a struct api_trunk_place, which identifies the outer trunk.
 	uint8_t remote[16];
 	uint16_t remote_port, source_port;
 	uint8_t server, family;
 	uint16_t hop; // cached next hop towards `remote`; NEXT_HOP_NONE: not looked up yet
 	uint32_t hop_epoch;
-	uint16_t generation; // the trunk's generation; 0: the slot holds no trunk
+	uint16_t generation; // changes each time the slot is reused; 0: the slot holds no trunk
 	uint16_t room;
 	uint8_t flags; // API_TRUNK_*
-	// Only workers with an id below this number send frames. The other workers hand their
-	// packets to one of them.
+	// How many workers may send on this trunk: those with ids 0 to lanes - 1. The other workers
+	// pass their packets to one of these.
 	uint8_t lanes;
 	uint8_t reserved[6];
 	// The second cache line serves both sending and receiving.
 	uint8_t id[TRUNK_ID_SIZE];
 	// Counters of the frames that were sent and received, and of their payload bytes.
 	uint64_t sent_packets, sent_bytes, received_packets, received_bytes;
-	uint32_t heard_tick; // tick of the last received frame; 0: none yet
-	// The token bucket for the traffic from this trunk. `spent` is the bytes that are missing
-	// from a full bucket, or UINT32_MAX for a new trunk. `spent_tick` is the last refill.
+	uint32_t heard_tick; // when the last frame arrived, in ticks; 0: none yet
+	// The token bucket that limits received traffic. `spent` counts the bytes used up: 0 means
+	// a full bucket, and UINT32_MAX marks a new trunk. `spent_tick` is the time of the last
+	// refill.
 	uint32_t spent, spent_tick;
-	// The tick at which the trunk last carried data of clients or of other relays, in either
-	// direction. 0: never.
+	// When the trunk last sent or received relayed traffic, in ticks; 0: never.
 	uint32_t used_tick;
 };
 static_assert(sizeof(struct trunk_line) == 128, "two cache lines");
@@ -120,16 +127,16 @@ struct trunk_set {
 	uint32_t receive_index, send_index;
 	uint32_t deadline; // tick at which the keys expire, or at which an old set stops receiving
 	uint64_t since;    // TSC at which the set was installed
-	uint64_t mark;     // keyed hash of both keys, to refuse their reuse
+	uint64_t mark;     // keyed hash of both keys; detects keys that are installed twice
 };
 
 // The main lcore's state of one trunk. Workers read it only in trunks_adopt.
 struct trunk {
 	bool live;
-	uint8_t server; // index of the listen address
+	uint8_t server; // the trunk's local IP address, as an index into the listen addresses
 	uint16_t generation;
 	uint16_t lanes, room, flags;
-	unsigned pending; // workers that have not yet called trunks_adopt for the last change
+	unsigned pending; // how many workers have yet to copy the trunk's last change
 	uint8_t id[TRUNK_ID_SIZE];
 	uint64_t instance;
 	uint64_t made; // TSC at which the trunk was made
@@ -137,8 +144,8 @@ struct trunk {
 	struct trunk_set sets[TRUNK_SETS];
 };
 
-// One worker's token bucket for the traffic that it forwards between other relays (transit).
-// `bytes` are missing from a full bucket, and `tick` is the time of the last refill.
+// One worker's token bucket that limits the traffic it forwards from one relay to another. `bytes`
+// counts the bytes used up, so 0 means a full bucket. `tick` is the time of the last refill.
 struct trunk_transit_spent {
 	uint32_t bytes, tick;
 };
@@ -150,8 +157,8 @@ struct trunks {
 	struct trunk_receive *receive; // receive keys, at [slot * TRUNK_SETS + set]
 	struct gcm_key_data *send;     // send keys, at [slot * TRUNK_SETS + set]
 	struct trunk_line *lines; // each worker's state of each trunk, at [worker * count + slot]
-	// A hash table that finds a frame's receive key. The upper 32 bits of a word are the index
-	// that frames carry. The lower 32 bits are the key's position in `receive` + 1.
+	// A hash table from a frame's key index to its receive key. An entry has the key index in
+	// its upper 32 bits. If the key is receive[i], the lower 32 bits hold i + 1.
 	_Atomic uint64_t *indexes;
 	uint32_t index_mask; // number of buckets in `indexes`, minus 1
 	struct relay_ids ids;
@@ -174,9 +181,9 @@ static inline struct trunk_line *trunks_line(
 	return &trunks->lines[(size_t)worker * trunks->count + slot];
 }
 
-// Returns how many token buckets for forwarded traffic (trunks->transit) each worker has, rounded
-// up to whole cache lines. A worker has one bucket for each outgoing trunk. One more bucket is
-// shared by all destinations for which the control plane has set no route.
+// Returns the number of elements of trunks->transit for each worker. A worker needs one token
+// bucket for each trunk, and one for all destinations that have no route. The result is rounded up
+// to fill whole cache lines.
 static inline size_t trunks_transit_stride(const struct trunks *trunks)
 {
 	return (trunks->count + 8u) & ~7u;
@@ -233,24 +240,29 @@ static inline uint32_t trunks_slot(const struct trunks *trunks, const struct tru
 	return (uint32_t)(trunk - trunks->trunks);
 }
 
-// Creates or changes a trunk (API_TRUNK_SET). The caller has checked the addresses. `server` is the
-// index of the listen address. The comment of struct api_trunk_set lists the results. Also returns
-// -EAGAIN until all workers have adopted the trunk's previous change. Sets *changed to a trunk for
-// which all workers must now call trunks_adopt, or to NULL. Check *changed even after -EAGAIN.
+// Creates a trunk, or gives it new keys. `server` selects the local IP address among the listen
+// addresses. The caller must have checked the addresses.
+//
+// Returns 0 or a negative errno (see struct api_trunk_set). -EAGAIN means: try again after all
+// workers have called trunks_adopt.
+//
+// Sets *changed to the changed trunk, or to NULL. If it is not NULL, all workers must call
+// trunks_adopt for that trunk, even after -EAGAIN.
 int trunks_set(struct trunks *trunks, const struct api_trunk_set *set, unsigned server,
 	uint64_t now, struct api_trunk_name *out, struct trunk **changed);
-// The following functions change a trunk: trunks_move gives it another remote address, and
-// trunks_end ends it. Call them and trunks_age only after all workers have adopted the trunk's
-// previous change. Afterwards, all workers must call trunks_adopt.
+// trunks_move gives a trunk new addresses, and trunks_end closes it.
+//
+// These two and trunks_age require that all workers have copied the trunk's previous change
+// (trunk->pending is 0). After a change, all workers must call trunks_adopt.
 void trunks_move(struct trunk *trunk, unsigned server, const struct net_endpoint *remote);
 void trunks_end(struct trunks *trunks, struct trunk *trunk);
-// Rotates a trunk's keys: switches to a new set once a frame has arrived under it, and retires an
-// old set. Returns true if it has changed the trunk.
+// Advances a trunk's key rotation. Starts sending with the new keys once the other relay has used
+// them, and retires old keys whose time is up. Returns true if it has changed the trunk.
 bool trunks_age(struct trunks *trunks, struct trunk *trunk, uint64_t now);
-// Returns true if the trunk's current keys, or its new keys that are not in use yet, are too old.
+// Returns true if the trunk has no valid keys left: neither current ones nor waiting new ones.
 bool trunks_keys_expired(const struct trunk *trunk, uint64_t now);
-// Wipes the keys that the trunk's last change has retired. Call it once all workers have adopted
-// the change.
+// Wipes the keys that the trunk no longer uses. Call it after each change, once all workers have
+// called trunks_adopt.
 void trunks_settled(struct trunks *trunks, struct trunk *trunk);
 // Returns the largest payload, in bytes, that one frame of this trunk can carry.
 uint16_t trunk_max_payload(const struct trunk *trunk);

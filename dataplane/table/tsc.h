@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The dataplane's clock, which the code calls the TSC on every processor. Ticks (units of 2^22
-// cycles, ticks.h) and rate limits count whole cycles, so they need a clock of at least 1 GHz. The
-// TSC of x86-64 is that fast. The counter of arm64 often runs at 25 MHz, where a tick would last
-// 168 ms. So this file multiplies a slow counter by a power of two. Any thread may call these
-// functions.
+// The dataplane's clock: the CPU's cycle counter. The code calls it the TSC, on arm64 too.
+//
+// Timeouts (ticks.h) and rate limits need a clock of at least 1 GHz for their precision. The TSC of
+// x86-64 is that fast, but the counter of arm64 often runs at 25 MHz. So these functions multiply a
+// slow counter by a power of two. Any thread may call them.
 #pragma once
 
 #include <rte_cycles.h>

@@ -23,8 +23,8 @@ struct worker_settings; // stage/worker_settings.h
 enum {
 	COMMAND_SLOTS = 256, // slots of each worker; a power of two
 	COMMAND_PAYLOAD_MAX = 2048,
-	// The most items that one COMMAND_SNAPSHOT returns. Half a million allocations then take
-	// 2,500 round trips.
+	// The most allocations that one COMMAND_SNAPSHOT lists. Listing half a million takes 2,500
+	// commands.
 	COMMAND_SNAPSHOT_ITEMS = 200,
 };
 
@@ -36,20 +36,21 @@ enum command_kind {
 	// Writes a list of the live allocations to the buffer command_lane.snapshot, starting at
 	// command.position. The result is the number of items.
 	COMMAND_SNAPSHOT,
-	COMMAND_END_ALL,  // ends allocations from `position` on; result -EAGAIN: more remain
+	// Ends the worker's allocations, one batch at a time. The result is -EAGAIN if more remain.
+	COMMAND_END_ALL,
 	COMMAND_SETTINGS, // switches to new settings; payload: struct command_settings
-	// Sends a datagram to each device of one client of the native protocol
-	// (API_NATIVE_DELIVER). The result is the number of devices.
+	// Sends a datagram to all connected devices of one user (API_NATIVE_DELIVER). The result is
+	// the number of devices.
 	COMMAND_DELIVER,
-	// Copies a trunk's change into the worker's state. The payload is a struct command_trunk,
-	// and `id` is the trunk's index (slot) in the table of trunks.
+	// Updates the worker's copy of a trunk that main has changed. The payload is a struct
+	// command_trunk, and `id` is the trunk's index in the table of trunks.
 	COMMAND_TRUNK,
 	COMMAND_TRUNK_SEND, // sends a message to another relay (API_TRUNK_SEND)
-	// Attaches or detaches a relay-front. The payload is a struct command_front, and `id` is
-	// the front's index. The result -EAGAIN means that work remains.
+	// Tells the worker that relay-front number `id` has connected or disconnected. The payload
+	// is a struct command_front. If the result is -EAGAIN, main submits the command again.
 	COMMAND_FRONT,
-	// Ends permissions and channels to forbidden peers. The payload is a struct command_revoke.
-	// The result -EAGAIN means that work remains.
+	// Ends the TURN permissions and channels to peer addresses that are no longer allowed. The
+	// payload is a struct command_revoke. The result is -EAGAIN if more remain to be checked.
 	COMMAND_REVOKE,
 };
 
@@ -63,9 +64,9 @@ struct command_settings {
 	const struct worker_settings *settings;
 };
 
-// Tells a worker to attach a relay-front process. `fronts` has each worker's rings to that process,
-// indexed by the worker's number. If `fronts` is NULL, the worker detaches the front, and ends the
-// allocations of the front's clients.
+// The payload of COMMAND_FRONT. If a relay-front has connected, fronts[i] holds the rings between
+// it and worker i. If it has disconnected, `fronts` is NULL, and the worker ends the allocations of
+// its TCP clients.
 struct command_front {
 	struct worker_front *fronts;
 };
@@ -83,7 +84,7 @@ struct command {
 	uint32_t size;       // bytes of payload
 	uint64_t connection; // serial number of the API connection that gets the answer; 0: none
 	int32_t result;
-	// The position at which a command in several steps, such as a snapshot, continues.
+	// Where a scan of the allocations continues when the command is submitted again.
 	uint32_t position;
 	uint16_t worker;
 	_Alignas(8) uint8_t payload[COMMAND_PAYLOAD_MAX];
@@ -95,8 +96,8 @@ struct command_lane {
 	struct command *slots;
 	struct command *free[COMMAND_SLOTS]; // stack of unused slots; only main uses it
 	unsigned free_count;                 // number of slots in `free`; only main uses it
-	// The buffer in which COMMAND_SNAPSHOT lists allocations. One command owns it from
-	// command_take_snapshot to command_release. The worker fills it, and then main uses it.
+	// The output buffer of COMMAND_SNAPSHOT: the worker fills it, and then main reads it. It is
+	// reserved for one command from command_take_snapshot until command_release.
 	struct api_snapshot_item *snapshot;
 	bool snapshot_taken; // a command owns `snapshot`; only main uses this flag
 };
@@ -112,7 +113,7 @@ struct command *command_take(struct command_lane *lane);
 struct command *command_take_snapshot(struct command_lane *lane);
 void command_submit(struct command_lane *lane, struct command *command);
 // Returns the next command that the worker has executed, or NULL. The main lcore then releases the
-// command, or submits it again to continue a snapshot.
+// command, or submits it again if its work is unfinished.
 struct command *command_completed(struct command_lane *lane);
 void command_release(struct command_lane *lane, struct command *command);
 bool command_lane_idle(const struct command_lane *lane);

@@ -44,8 +44,9 @@ struct handoff {
 	uint16_t count; // packets in `waiting`, for the next handoff_flush
 	struct rte_mbuf *waiting[BURST_MAX];
 	uint32_t flows[BURST_MAX];
-	uint16_t held[HANDOFF_BUCKETS];    // for each bucket of flows, its packets in the ring
-	uint16_t bucket_of[HANDOFF_NOTED]; // the bucket of each enqueued packet, as a circular log
+	uint16_t held[HANDOFF_BUCKETS]; // for each bucket of flows, its packets in the ring
+	// The bucket of each packet in the ring, in the order of enqueueing. The index wraps.
+	uint16_t bucket_of[HANDOFF_NOTED];
 };
 
 // The result of handoff_flush, which sorts handoff->waiting into three groups. The first `sent`

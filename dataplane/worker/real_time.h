@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Switches a worker's real-time scheduling policy on and off. A normal thread that wakes may wait
-// for its core until the kernel's next tick, up to 4 ms. A real-time thread gets the core at once.
-// The operator must enable this, because other programs may need the core. For example, several
-// relays on two cores run five times slower with it.
+// Switches a worker between normal and real-time scheduling (SCHED_FIFO). A real-time thread gets
+// its core as soon as it wakes, while a normal thread may wait up to 4 ms.
 //
-// A real-time thread can also starve other threads. So a worker keeps the policy only while it
-// sleeps for at least a quarter of the time. That share is measured over windows of 4 ms. So other
-// threads wait for one window at most, and the kernel's real-time limit is never reached. A worker
-// that polls, or is too busy to sleep, has the normal policy.
+// A busy real-time thread would starve other threads. The worker therefore measures its sleep in
+// windows of 4 ms. It uses SCHED_FIFO only if it slept for at least a quarter of the last window.
+// Other threads thus wait less than two windows, and the kernel's real-time throttling never
+// starts. A worker that busy-polls keeps normal scheduling.
+//
+// The operator must enable this feature, because it can slow other programs down. For example,
+// several relays that share two cores run five times slower with it.
 //
 // Times are in TSC cycles. Only the worker itself calls these functions.
 #pragma once
@@ -17,8 +18,8 @@
 
 enum {
 	REAL_TIME_PRIORITY = 1,     // the lowest real-time priority
-	REAL_TIME_WINDOW_US = 4000, // a window: the shortest time over which sleep is measured
-	REAL_TIME_REST = 4,         // the worker must sleep for at least 1/n of a window
+	REAL_TIME_WINDOW_US = 4000, // minimum length of a measuring window
+	REAL_TIME_REST = 4,         // the worker must sleep for at least 1/4 of a window
 };
 
 struct real_time {

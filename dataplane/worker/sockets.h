@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The kernel's sockets that a worker reads and writes itself, in one of two layouts:
+// A worker's I/O through kernel sockets. There are two modes:
 //
-// - With the port type `socket`, all traffic uses kernel sockets. The worker has a UDP socket for
-//   each listen port, and for each relayed port that it owns. An epoll set names those with
-//   datagrams, so idle ones cost nothing.
-// - With other port types, sockets are only a slow path for datagrams that no DPDK port delivers
-//   (ebpf/door.h). The worker receives on one UDP socket, and sends through raw sockets.
+// - Socket mode (a port is configured with the type `socket`): all traffic uses kernel sockets. The
+//   worker has a UDP socket for each listen port, and for each of its relayed ports. It polls them
+//   with epoll.
+// - Slow-path mode: DPDK carries the traffic, and sockets only handle what it cannot deliver, such
+//   as fragments (ebpf/door.h). The worker receives on one UDP socket, and sends on raw sockets.
 //
-// Polling is a system call, so the loop calls sockets_turn only when the next poll is due
-// (machine->sockets_due). A sleeping worker is woken at once. The main lcore does the set-up, and
-// the worker calls the rest.
+// Each poll costs a system call, so the worker's loop polls only at intervals
+// (machine->sockets_due). A datagram wakes a sleeping worker at once. The main lcore does the
+// set-up, and the worker calls the other functions.
 #pragma once
 
 #include "dataplane/worker/udp_reader.h"
@@ -20,7 +20,8 @@
 #include <stdatomic.h>
 
 struct worker_sockets {
-	// What the worker waits on: the epoll set, or the slow path's one socket.
+	// The descriptor that wakes the worker: the epoll set in socket mode, or the UDP socket in
+	// slow-path mode.
 	struct udp_source wake;
 	// Buffers for datagrams that are too large for the ordinary mbufs.
 	struct rte_mempool *large;
@@ -28,11 +29,11 @@ struct worker_sockets {
 	// flag, and the main lcore clears it.
 	_Atomic bool large_used;
 
-	// Members for the port type `socket`. `bound` has the worker's UDP sockets, indexed by
-	// (listen address index << 16 | UDP port). An element with fd 0 has no socket.
+	// The worker's UDP sockets in socket mode. The array index is (index of the listen address
+	// << 16 | UDP port). An unused element has fd 0.
 	struct udp_source *bound;
 	unsigned addresses;
-	int fd_limit; // higher descriptor numbers are reserved for the main thread
+	int fd_limit; // descriptors from this number up are reserved for the main thread
 	struct epoll_event ready[BURST_MAX];
 	int ready_count, ready_next;
 
@@ -50,9 +51,9 @@ struct worker_sockets {
 	uint64_t packets, bytes; // received so far; the worker writes, and main reads
 };
 
-// Creates the worker's state for kernel sockets, and takes ownership of `wake`: the epoll set or
-// the socket that the worker waits on. For the port type `socket`, `addresses` is the number of
-// listen addresses. For the slow path through the kernel it is 0. Returns NULL if out of memory.
+// Creates the worker's socket state, or returns NULL if out of memory. Takes ownership of the
+// descriptor `wake`. In socket mode, `wake` is an epoll set, and `addresses` is the number of
+// listen addresses. In slow-path mode, `wake` is the UDP socket, and `addresses` is 0.
 struct worker_sockets *sockets_create(
 	struct worker *worker, int wake, unsigned addresses, struct rte_mempool *large);
 // Closes the worker's sockets, if it has any. The worker must not be running.
@@ -63,9 +64,8 @@ void sockets_free(struct worker_machine *machine);
 int sockets_bind(struct worker *worker, unsigned own, uint16_t port, unsigned flags);
 
 // Queues an IP packet for sending through a kernel socket, and takes ownership of the mbuf. The
-// packet normally leaves in the same turn of the loop. With the port type `socket`, the worker
-// holds packets back while clients send whole bursts. A packet then waits UDP_WRITER_BURSTS turns
-// on average.
+// packet normally leaves in the same iteration of the worker's loop. Under heavy load in socket
+// mode, it waits about UDP_WRITER_BURSTS iterations, so that packets can be sent in larger batches.
 void sockets_send(struct worker *worker, struct rte_mbuf *mbuf);
 // Reads waiting datagrams from the sockets, runs the packet path on them, and sends the queued
 // packets. Returns the number of datagrams read, plus the packets that are still queued.

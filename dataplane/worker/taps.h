@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A worker's queues of the TAP interfaces that connect the kernel to DPDK ports that it cannot see
-// (server/exception.h). They carry the kernel's own frames: ARP, ND, ssh, and the TCP of
-// relay-front.
+// Moves frames between DPDK ports and the kernel. If the kernel has no access to a port, a TAP
+// interface stands in for that port (server/exception.h). The TAP carries the kernel's traffic:
+// ARP, ND, ssh and other TCP. Each worker has its own queue of each TAP.
 //
-// Each frame costs a system call, in which the kernel also runs its network stack. So frames wait
-// in a ring of the worker (machine->kernel). While received packets pile up at a DPDK port (a
-// backlog), these frames get at most a quarter of the worker's time. A flood of TCP therefore
-// cannot stop calls by UDP.
+// Each frame costs a system call, so frames for the kernel first wait in a ring (machine->kernel).
+// While a DPDK port has a receive backlog, the worker spends at most a quarter of its time on TAPs.
+// A TCP flood therefore cannot stop the relaying of UDP.
 //
-// The main lcore does the set-up, and the worker calls the rest.
+// The main lcore does the set-up, and the worker calls the other functions.
 #pragma once
 
 #include "dataplane/table/limits.h"
@@ -21,9 +20,10 @@ struct worker_machine;
 struct worker_taps {
 	int epoll; // an epoll set that is readable while any queue has a frame from the kernel
 	int queues[PORTS_MAX]; // descriptor of this worker's queue in each port's TAP; -1: none
-	// Three TSC values. `read_due`: when the TAPs are polled next. `last_frame`: when a frame
-	// was last moved. `share_due`: the earliest time for the next batch while a port has a
-	// backlog.
+	// Times in TSC cycles:
+	//    read_due     the next poll of the TAPs
+	//    last_frame   the last transfer of a frame
+	//    share_due    until then, the TAPs are skipped if a DPDK port has a receive backlog
 	uint64_t read_due, last_frame, share_due;
 };
 

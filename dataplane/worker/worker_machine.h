@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The I/O state ("machine") of one worker: the queues that it polls, its transmit buffers, and its
-// rings. The rings connect it to the other workers and to the main lcore ("main"). Each ring has
-// one producer and one consumer, which the ring's comment names.
+// rings. "Main" is the main lcore, and a "turn" is one iteration of the worker's loop.
 //
-//    worker A --handed_out[B]--> worker B            frames that B must relay or transmit
-//    worker   --punts----------> main                STUN messages for the control plane
-//    worker   --kernel---------> itself              frames for the kernel, by a TAP (taps.h)
-//    worker   --events---------> main                expiries, requests to resolve MAC addresses
-//    main     --from_main------> worker              datagrams from the kernel's slow path
-//    worker   <--fronts--------> relay-front         messages of TCP clients (front.h)
-//    main     <-lane.to_main, lane.to_worker-> worker commands (command.h)
+// Each ring has one producer and one consumer:
+//
+//    ring            from -> to               carries
+//    handed_out[B]   worker -> worker B       frames that B must relay or transmit
+//    punts           worker -> main           STUN messages for the control plane
+//    kernel          worker -> itself         frames that wait to be written to a TAP (taps.h)
+//    events          worker -> main           expiries, requests to resolve MAC addresses
+//    from_main       main -> worker           datagrams that main has read from a kernel socket
+//    fronts          worker <-> relay-front   messages of TCP clients (front.h)
+//    lane            main <-> worker          commands and their results (command.h)
 #pragma once
 
 #include "dataplane/port/packet_ring.h"
@@ -42,8 +44,10 @@ enum {
 struct machine_queue {
 	uint16_t port;
 	uint16_t queue;
-	bool vlan_reported;  // the driver strips VLAN tags: put them back into the frame
-	bool memif;          // a memif queue whose packets are prefetched (port/memif_ring.h)
+	bool vlan_reported; // the driver strips VLAN tags: put them back into the frame
+	// This is a queue of DPDK's memif driver, and the worker prefetches its packets into the
+	// CPU cache (port/memif_ring.h).
+	bool memif;
 	uint8_t full_bursts; // consecutive polls that returned a full burst, up to BACKLOG_BURSTS
 	uint16_t sends_to;   // the egress port of the last packets from this queue
 	struct wake wake;
@@ -51,7 +55,9 @@ struct machine_queue {
 };
 
 struct machine_transmit {
-	bool own; // this worker transmits on `queue`; if false, the worker `owner` transmits for it
+	// True if this worker has its own transmit queue on the port (`queue`). If false, it passes
+	// its packets to the worker with the id `owner`, which transmits them.
+	bool own;
 	bool memif, xdp;
 	bool keeps; // the driver frees sent mbufs only later, as on a PCI device
 	uint16_t queue;
@@ -63,7 +69,8 @@ struct machine_transmit {
 struct worker_machine {
 	struct doorbell *main;    // wakes the main lcore after the worker has queued something
 	const _Atomic bool *stop; // main sets it to end worker_run
-	bool scrubs; // the pool zeroes freed buffers (port/scrub.h); set before the worker runs
+	// The mbuf pool zeroes each freed buffer (port/scrub.h). Set before the worker runs.
+	bool scrubs;
 	unsigned worker_count; // number of all workers; set before the worker runs
 	unsigned queue_count;
 	struct machine_queue queues[MACHINE_QUEUES_MAX];
@@ -76,7 +83,7 @@ struct worker_machine {
 	struct rte_ring *handed_in[WORKERS_MAX]; // a ring from each other worker
 	struct rte_ring *punts;     // packets for the control plane, from the worker to main
 	struct rte_ring *kernel;    // frames that wait for a TAP; the worker produces and consumes
-	struct rte_ring *from_main; // datagrams of the kernel's slow path, from main to the worker
+	struct rte_ring *from_main; // datagrams that main has read from a kernel socket
 	struct event_ring events;   // events such as expiries, from the worker to main
 	struct command_lane lane;
 	// The rings to each relay-front; NULL: not connected.
@@ -112,7 +119,7 @@ void machine_ring_free(struct rte_ring *ring);
 void machine_flush(struct worker *worker);
 void machine_flush_port(struct worker *worker, uint16_t port);
 
-// Keeps the worker from sleeping, because this turn had work.
+// Keeps the worker from going to sleep. Call it when the worker has found work.
 static inline void machine_keep_awake(struct worker_machine *machine)
 {
 	machine->rest.empty_turns = 0;

@@ -1,19 +1,24 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The contacts book: maps each name to the contact card (public keys and relays) that was first
-// stored for it. The book is a text file beside the user's identity file. Only its owner can read
-// it, and writes are atomic. A writer takes the lock and rereads the file first, so concurrent
-// processes lose no change.
+// The contacts book: the user's address book, which maps names to contact cards. Terms:
 //
-//     NAME = blindrelay:...      one line for each contact
+//    card             a person's public keys and relays
+//    identity key     the card's key that identifies the person
+//    delivery key     the card's key from which the person's addresses at relays are derived
+//    account record   a person's signed statement of their current keys and relays
+//    snapshot         a read-only, reference-counted copy of the book in memory
 //
-// # begins a comment, which is lost when the book changes. With " hidden" after the card, calls to
-// this contact go through onion circuits, which hide the user's IP address. " hidden covered" also
-// adds cover traffic (dummy packets).
+// No two contacts share a name or a key. A stored card changes only if the user replaces it
+// (contacts_accept), or if a newer account record arrives (contacts_follow.h).
 //
-// A card has an identity key, which identifies the person, and a delivery key, from which the
-// person's addresses at relays are derived. A name is bound one-to-one to both keys. A stored card
-// changes only by the user's decision (contacts_accept), or by the contact's account record: a
-// signed statement of its current keys and relays (contacts_follow.h).
+// The book is a text file beside the user's identity file, with one line for each contact:
+//
+//    NAME = blindrelay:...                  the name and the card
+//    NAME = blindrelay:... hidden           calls use onion routing to hide the user's IP address
+//    NAME = blindrelay:... hidden covered   calls also have cover traffic (dummy packets)
+//    # comment                              lost when the book is rewritten
+//
+// Only the file's owner can read it. Writes are atomic. A writer first takes a lock and rereads the
+// file, so concurrent processes lose no change.
 #pragma once
 
 #include "endpoint/account/exposure.h"
@@ -38,14 +43,14 @@ struct contacts_entry {
 	// `hidden`: calls to this contact go through onion circuits. `covered`: these calls also
 	// have cover traffic.
 	bool hidden, covered;
-	// Flags from the book's `marks`. `blocked`: the user has blocked the contact. `hybrid`: the
-	// contact has used the hybrid (post-quantum) handshake. `relayed`: the privacy setting is
-	// "relay", so no packets go directly to the contact.
+	// Flags that are stored in the file "contacts.marks":
+	//    blocked   the user has blocked the contact
+	//    hybrid    the contact has used the hybrid post-quantum handshake
+	//    relayed   all packets to the contact must go through a relay, never directly
 	bool blocked, hybrid, relayed;
 };
 
-// The three files (records of the storage) from which a book is loaded: "contacts",
-// "contacts.marks" and "names".
+// The three files from which a book is loaded: "contacts", "contacts.marks" and "names".
 enum contacts_record { CONTACTS_CARDS, CONTACTS_MARKS, CONTACTS_NAMES, CONTACTS_RECORDS };
 
 // Hash tables that find a contact by its name or by one of its keys (contacts_index.c).
@@ -68,22 +73,22 @@ struct contacts {
 	// Further facts about keys, such as which are blocked, from the file "contacts.marks". The
 	// book's lock also protects that file.
 	struct marks marks;
-	// Loading has corrected a contact's name from an older release, so far only in memory
-	// (name_label.h).
+	// True if loading has renamed a contact that release 0.3 stored under a wrong name
+	// (name_label.h). The new name is not on disk yet.
 	bool is_relabelled;
-	// True while the user changes the book, if the user has other devices. The keys of the
-	// changed contacts are then marked, so that the changes are sent to those devices.
+	// True if the change in progress must also be sent to the user's other devices.
 	bool is_shared;
-	// Loading had to check a contact's name against the file "names", which holds the results
-	// of name lookups (name_label.h).
+	// True if this book depends on the file "names", the cache of user names looked up at
+	// relays. Loading reads that file only to verify a contact's name (name_label.h).
 	bool uses_names;
 	uint8_t digests[CONTACTS_RECORDS][32]; // hash of each stored file, to detect changes
-	uint64_t version;    // starts at 1; each later snapshot of a store has a higher version
-	unsigned references; // reference count, if this book is a snapshot (contacts_hold)
+	uint64_t version;                      // starts at 1, and rises with each new snapshot
+	unsigned references;                   // reference count of a snapshot; see contacts_hold
 };
 
-// Keeps the newest snapshot of the book in memory. A snapshot never changes, so its holder may run
-// callbacks that change the contacts. Set `storage`, and zero the rest. For one thread.
+// Caches the newest snapshot of the book. A change of the contacts creates a new snapshot, so a
+// snapshot that is in use stays valid. To initialize, set `storage` and zero the rest. Not
+// thread-safe.
 struct contacts_store {
 	const struct br_storage *storage;
 	// Tells whether one of the book's files has changed. If this callback is NULL, each use of
@@ -124,8 +129,8 @@ const struct contacts_entry *contacts_find_delivery(
 enum contacts_standing {
 	CONTACTS_UNKNOWN, // matches no contact
 	CONTACTS_KNOWN,   // matches *entry
-	// Has *entry's identity key, but another delivery key or namespace id. So the contact is
-	// reached at other addresses.
+	// Has *entry's identity key, but the values that determine its addresses at relays (struct
+	// endpoint_peer) differ.
 	CONTACTS_MOVED,
 	// Has *entry's delivery key, but another identity key. The caller refuses this peer.
 	CONTACTS_CHANGED,
@@ -146,10 +151,12 @@ void contacts_explain(const struct contacts_entry *entry,
 // a card of another version; -EKEYREJECTED: the card contradicts a stored contact.
 int contacts_meant(const struct contacts *contacts, const char *word, struct endpoint_contact *out,
 	const char **name, struct reason *why);
-// Resolves `word` (a contact's name or the text of a card) to a recipient's card, as contacts_meant
-// does. If `word` is a card of a stored contact, *out is the stored card, because anybody can
-// change the relays in a card's text. Also returns -EKEYREJECTED if `word` lacks one of the stored
-// card's relays, because the stored card may then be out of date.
+// Finds the card to use for a recipient. `word` is a contact's name or the text of a card. Results
+// and errors are those of contacts_meant, with two differences for the card of a stored contact:
+//
+// - *out is the stored card, because the relays in `word` could be forged.
+// - If a stored relay is missing from `word`, the contact may have moved, and the result is
+//   -EKEYREJECTED. A card that is known to be an old one of the contact is accepted.
 int contacts_recipient(const struct contacts *contacts, const char *word,
 	struct endpoint_contact *out, const char **name, struct reason *why);
 
@@ -163,9 +170,11 @@ int contacts_card(const char *word, struct endpoint_contact *out, struct reason 
 // Adds a contact. Repeating the call with the same card is harmless.
 int contacts_add(struct contacts_store *store, const char *name,
 	const struct endpoint_contact *contact, struct reason *why);
-// Replaces the card of the contact `name`. Even if the card is unchanged, forgets three things
-// about the contact. These are its use of the post-quantum handshake, its newest account record,
-// and the message keys from earlier handshakes (threads.h).
+// Replaces the card of the contact `name`. Also erases the following, even if the card is the same:
+//
+// - the note that the contact has used the post-quantum handshake
+// - what is known of the contact's newest account record
+// - the message keys from earlier handshakes (threads.h)
 int contacts_accept(struct contacts_store *store, const char *name,
 	const struct endpoint_contact *contact, struct reason *why);
 int contacts_remove(struct contacts_store *store, const char *name, struct reason *why);
@@ -178,9 +187,9 @@ int contacts_set_privacy(
 // applies again.
 int contacts_hide(struct contacts_store *store, const char *name, bool hidden, bool covered,
 	struct reason *why);
-// Blocks or unblocks a peer. `word` is a contact's name, a card, or a stranger's key or fingerprint
-// as the client shows it (marks_form_parse). The block stays after contacts_accept and
-// contacts_remove. Returns -EKEYREJECTED if the card contradicts a stored contact.
+// Blocks or unblocks a peer. `word` is a contact's name or a card. For a peer who is not a contact,
+// it may be a key or a fingerprint (syntax: marks_form_parse). Replacing or removing a contact does
+// not lift the block. Returns -EKEYREJECTED if the card conflicts with a stored contact.
 int contacts_block(
 	struct contacts_store *store, const char *word, bool blocked, struct reason *why);
 // Stores that the contact with this key has used the hybrid (post-quantum) handshake for messages.
@@ -195,8 +204,8 @@ int contacts_confirm(struct contacts_store *store, const char *names, struct rea
 // Stores whether calls and messages may use the local network.
 int contacts_set_lan(struct contacts_store *store, bool on, struct reason *why);
 
-// Stores that the user's own relays take the admission tokens (single-use proofs that a client may
-// use a relay) with this key id. `key_id` is a decimal number.
+// Records that the user's own relays accept tokens issued with the key `key_id`, a decimal number.
+// A token is a single-use proof that a client may use a relay.
 int contacts_note_token(struct contacts_store *store, const char *key_id, struct reason *why);
 
 // Parses the book's text and adds its entries to *contacts. `text` has `size` arbitrary bytes and a

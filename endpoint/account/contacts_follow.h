@@ -8,17 +8,18 @@
 #include "endpoint/account/account_heirs.h"
 #include "endpoint/account/contacts_keys.h"
 
-// Compares `record` with the highest-ranking account record that is known for the contact with this
-// identity key. Returns whether `record` is older, the same, newer, or foreign to that account.
+// Compares `record` with the newest known account record of the contact `identity_key`. Returns
+// whether `record` is older, the same or newer. Returns ACCOUNT_FOREIGN if it belongs to another
+// account, or conflicts with the known record.
 enum account_order contacts_compare(const struct contacts *book, const uint8_t *identity_key,
 	const struct account_record *record);
 // If `record` announces new keys, returns the contact whose stored keys it claims to replace.
 // Returns NULL if there is no such contact.
 const struct contacts_entry *contacts_find_replaced(
 	const struct contacts *book, const struct account_record *record);
-// Stores the rank of a contact's verified account record, if it exceeds the stored rank. If the
-// record announces a change of the contact's card, also stores the new card `card`. Returns 0, or a
-// negative errno and a reason.
+// Applies a verified account record to the contact `identity_key`, if the record is newer than the
+// known one. Stores the record's version (rank). If the record announces new keys or relays, also
+// replaces the contact's card by `card`. Returns 0, or a negative errno and a reason in *why.
 int contacts_follow(struct contacts_store *store, const uint8_t *identity_key,
 	const struct account_record *record, const struct endpoint_contact *card,
 	struct reason *why);

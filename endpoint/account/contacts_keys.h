@@ -20,15 +20,17 @@ bool contacts_former_key(const struct contacts *book, const uint8_t *identity_ke
 // Returns true if the contact has sent an account record (a signed statement of its keys, relays
 // and devices). Its program is then new enough to switch to the user's new keys.
 bool contacts_is_follower(const struct contacts *book, const uint8_t *identity_key);
-// Returns the set of the user's keys that the contact with this identity key knows. `ring` holds
-// the user's current and former sets. Use it for a contact whose program cannot switch to new keys.
-// If nothing is stored about the contact, returns the oldest set.
+// Returns the user's own keys to use with the contact `identity_key`, whose release cannot switch
+// to new keys. These are the keys that the contact knows. They are chosen from `ring`, the list of
+// the user's current and former keys. If nothing is stored about the contact, returns the oldest.
 const struct card_keys *contacts_known_keys(
 	const struct contacts *book, const uint8_t *identity_key, const struct keyring *ring);
-// Stores that the peer `identity_key` knows the user under the identity key `own_key`. `is_current`
-// is true if `own_key` is the user's current key. Stores nothing if the peer's program can switch
-// to new keys. Messages arrive in any order, so a former key never overwrites a key that the peer
-// has used. It overwrites only the key that was assumed when the contact was added. Returns 0, or a
-// negative errno and a reason.
+// Records that the peer `identity_key` knows the user by the user's key `own_key`. `is_current` is
+// true for the user's current key, and false for a former one. Returns 0, or a negative errno and a
+// reason in *why. Stores nothing in these cases:
+//
+// - The peer's release can switch to new keys.
+// - `own_key` is a former key, and the peer has already used another one. Its messages may have
+//   arrived out of order.
 int contacts_note_known(struct contacts_store *store, const uint8_t *identity_key,
 	const uint8_t *own_key, bool is_current, struct reason *why);

@@ -13,8 +13,8 @@ enum { CONTACTS_SHARE_MAX = 12000 }; // bytes of a batch of items
 struct contacts_sharing {
 	uint32_t device; // names this device in version vectors
 	uint32_t now;
-	// Number of the current resend period (from news_round in client/news.h). Once in each
-	// period, recent changes, blocks and settings are sent again.
+	// A number that changes periodically (news_round in client/news.h). Whenever it changes,
+	// contacts_share resends recent changes, blocks and settings.
 	uint32_t round;
 	size_t most; // size limit of a batch in bytes, 4,096 to CONTACTS_SHARE_MAX
 	// Sends a batch of items to the user's other devices. `is_last` is true for the last batch.
@@ -24,8 +24,8 @@ struct contacts_sharing {
 	void *context;
 };
 
-// Returns true if contacts_share has something to send. `round` is the number of the current resend
-// period, as in struct contacts_sharing.
+// Returns true if contacts_share has something to send: a change, or the periodic resend. `round`
+// is the current value for contacts_sharing.round.
 bool contacts_share_is_due(const struct contacts *book, uint32_t round);
 // Sends changes of the contacts to the user's other devices. Calls sharing->send with at least one
 // batch of items, and then marks the items as sent. Returns -ECANCELED if `send` has failed.

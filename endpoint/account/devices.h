@@ -21,11 +21,13 @@ struct device_list {
 
 // A device's stored view of the identity's devices. All zeros mean that there is no other device.
 struct devices {
-	uint32_t term; // rises with each removal of a device, including the first device
+	// Version of the device list, so that an older list cannot bring a removed device back. It
+	// rises when a device is removed, or when another device becomes the first device.
+	uint32_t term;
 	struct device_list others; // the further devices; filled only on the first device
 	bool is_further; // this device has joined the identity, and is not its first device
-	// A further device's private key. The device uses it at relays for its queue of offline
-	// messages, its prekeys (one-time public keys for senders) and its push subscription.
+	// This device's own private key, if it is a further device. The key identifies the device
+	// to relays, which keep its offline messages, one-time public keys and push subscription.
 	uint8_t seed[ENDPOINT_KEY_SIZE];
 };
 
@@ -52,8 +54,8 @@ void device_key(const uint8_t seed[ENDPOINT_KEY_SIZE], uint8_t out[ENDPOINT_KEY_
 const char *device_id(const uint8_t key[ENDPOINT_KEY_SIZE], char text[DEVICE_ID_SIZE]);
 
 struct device_code {
-	// The new device's temporary identity key. Until the device has joined, this key signs the
-	// one-time keys (prekeys) with which others encrypt messages to it.
+	// The new device's temporary identity key, which is used until it has joined. It signs the
+	// device's one-time public keys, with which others encrypt messages to the device.
 	uint8_t identity[ENDPOINT_KEY_SIZE];
 	uint8_t key[ENDPOINT_KEY_SIZE];
 };
