@@ -1,17 +1,20 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Keeps the admission tokens of a site, which is several machines that act as one relay. A client
-// spends such a token to be served. The keys that issue tokens, and the list of spent tokens, are
-// in Ceph. The daemon relay-services changes them on behalf of the control plane, which opens no IP
-// socket. The control plane holds the keys in memory only. Only the event loop's thread calls these
-// functions.
+// Manages admission tokens, which clients spend to be served, for a site: several machines that act
+// as one relay. The machines share the token keys and the list of spent tokens in Ceph.
+//
+// This code runs in the control plane, which opens no IP socket. So it asks the daemon
+// relay-services to access Ceph, and holds the keys in memory only. Only the event loop's thread
+// calls these functions.
 #pragma once
 
 #include "controlplane/services/site_messages.h"
 #include "controlplane/tokens/tokens.h"
 
-// Creates a struct tokens that keeps its data in Ceph instead of a local database. Until
-// relay-services has sent the keys, each attempt to spend a token gets -EAGAIN. `state` is the
-// folder that may still hold a local database that was not moved to Ceph. Returns 0 or -ENOMEM.
+// Creates a struct tokens that keeps its data in Ceph instead of a local database. Spending a token
+// fails with -EAGAIN until relay-services has sent the keys. Returns 0 or -ENOMEM.
+//
+// `state` is the path of the state folder. If a local token database is still there and Ceph has no
+// keys, no token is accepted until the operator migrates that database.
 int tokens_open_site(
 	struct uv_loop_s *loop, const char *state, uint64_t spent_max, struct tokens **out);
 

@@ -21,20 +21,20 @@ struct tenant {
 // A zeroed struct has no tenants.
 struct tenants {
 	struct tenant list[API_TENANTS_MAX]; // indexed by tenant number
-	// Maps a tenant's index in the configuration to its tenant number. The element is 0 if no
-	// number was free.
+	// numbers[i] is the index into `list` of the i-th tenant in the configuration, or 0 if
+	// `list` had no room for that tenant.
 	uint16_t numbers[CONFIG_TENANTS_MAX];
 	// Maps a tenant number to the tenant's index in the configuration. An element is valid only
 	// if list[number].is_configured is true.
 	uint16_t places[API_TENANTS_MAX];
 };
 
-// Stores the traffic totals from `item`, the dataplane's report on one tenant. Set is_first before
-// the first tenants_assign. The tenant's name is then copied, too, so that the tenant keeps its
-// number after a control plane restart.
+// Stores the traffic totals from `item`, the dataplane's report on one tenant. Pass is_first as
+// true for the reports at start-up, before the first tenants_assign. The function then also stores
+// the name, so that the tenant keeps its number across a control plane restart.
 void tenants_learn(struct tenants *tenants, const struct api_tenant *item, bool is_first);
-// Gives each tenant of the configuration a number. The member `allocations` of each tenant must be
-// up to date, so that no number in use is given away.
+// Gives each configured tenant a number. Update each tenant's `allocations` first: a removed
+// tenant's number is reused only if that count is 0.
 void tenants_assign(struct tenants *tenants, const struct config *config);
 // Returns the number of the tenant with this name, even if it was removed, or API_TENANT_NONE.
 unsigned tenants_number(const struct tenants *tenants, const char *name);

@@ -26,16 +26,18 @@ enum api_direction { API_TO_CLIENT, API_TO_PEER, API_DIRECTIONS };
 
 struct api_bandwidth {
 	uint64_t allocation, relay;
-	uint32_t has_tenants; // not 0: the dataplane counts traffic, even if no limit is set
+	// Not 0 if tenants exist. The dataplane then counts traffic, even if no limit is set.
+	uint32_t has_tenants;
 	// Limit on all outgoing traffic, in kbit/s; ignored before API version 11.
 	uint32_t node_kbit;
 };
 static_assert(sizeof(struct api_bandwidth) == 24, "wire");
 
-// The payload of API_BANDWIDTH_CHARGE and of its answer. In the request, `bytes` is the amount that
-// relay-front or relay-services has sent. It counts against the limit on all outgoing traffic
-// (api_bandwidth.node_kbit). In the answer, `bytes` is the amount that the same program may send
-// now without taking bandwidth from calls.
+// The payload of API_BANDWIDTH_CHARGE and of its answer. This message counts the traffic of the
+// daemons relay-front and relay-services against the machine's limit (api_bandwidth.node_kbit).
+//
+// In the request, `bytes` is how much the daemon has sent. In the answer, `bytes` is how much the
+// daemon may send now without taking bandwidth from calls.
 struct api_bandwidth_bytes {
 	uint64_t bytes;
 };

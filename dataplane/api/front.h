@@ -1,21 +1,22 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Rings in shared memory that carry messages between relay-front and the workers. relay-front ("the
-// front") is the daemon that accepts clients' TCP and TLS connections. The workers are the
-// dataplane's packet threads, and each has one ring for each direction. relay-front connects to
-// <run>/rings.sock, which only its user may do. The dataplane answers with one struct front_welcome
-// and the descriptors listed there. The rings live as long as the connection.
+// Rings in shared memory that carry messages between relay-front and the dataplane. relay-front
+// ("the front") is the daemon that accepts clients' TCP and TLS connections. Each worker (a packet
+// thread of the dataplane) has one ring to the front and one from it.
 //
-// A ring has one producer and one consumer. Messages lie in it one after the other, each padded to
-// FRONT_ALIGN bytes. No message is split at the ring's end, because each side maps the ring twice
-// in a row.
+// Setup: the front connects to <run>/rings.sock. The dataplane accepts only the front's Unix user.
+// It answers with a struct front_welcome and file descriptors. The rings live as long as this
+// connection.
 //
-// Neither side trusts the other. Each keeps its position in private memory, copies a message's
-// header before checking it, and abandons a ring with invalid positions. So a compromised front can
-// lose and invent messages, and nothing else. The memory cannot be made smaller (F_SEAL_SHRINK).
+// Layout: a ring has one producer and one consumer. Each message is padded to a multiple of
+// FRONT_ALIGN bytes. Each side maps the ring twice in a row, so a message that wraps around is
+// still contiguous.
 //
-// A consumer sets `sleeping` before it sleeps. The producer wakes it by writing a byte into a pipe.
-// Unlike an eventfd, each end of a pipe has its own flags, so neither side can make the other
-// block.
+// Security: neither side trusts the other. Each keeps its own position in private memory, copies a
+// header before checking it, and stops using a ring with invalid positions. F_SEAL_SHRINK prevents
+// truncating the memory. So a compromised front can only drop or forge messages.
+//
+// Wake-up: the consumer sets `sleeping` before it sleeps, and the producer then writes a byte into
+// a pipe. An eventfd would let one side clear O_NONBLOCK for both, and so block the other.
 #pragma once
 
 #include "lib/host/architecture.h"
@@ -51,22 +52,21 @@ enum {
 // The dataplane's answer to a relay-front process that has just connected. The first attached
 // descriptor is the pipe that wakes the front. Two descriptors for each worker follow: its shared
 // memory, and the pipe that wakes the worker.
-//
-// Two fronts may be connected while one replaces the other. So the dataplane identifies a client by
-// its address, its port and a transport number, the "way" (ways.h). A front numbers its TCP ports
-// from 1, and adds the member `ways` to get a port's way. Way 0 is UDP.
 struct front_welcome {
 	uint32_t version;
 	uint16_t workers; // number of workers; the front pins each connection to one of them
+	// The offset of this front's transport ids (front_message.way): its n-th TCP port, counted
+	// from 1, has the id `ways` + n. Id 0 is UDP. The dataplane identifies a client by address,
+	// port and this id. The offset keeps two fronts apart while one replaces the other.
 	uint8_t ways;
 	uint8_t threads; // how many front threads may have their own rings; 0 means 1
 };
 static_assert(sizeof(struct front_welcome) == 8, "crosses a process boundary");
 
-// The request by which a multi-threaded front asks for separate rings for one of its additional
-// threads. These threads are numbered from 1. The dataplane answers with another struct
-// front_welcome, and the descriptors of that thread's rings. front_thread() chooses the thread
-// whose rings carry the messages to a client.
+// The request for an additional set of rings, which a multi-threaded front sends for each thread
+// except its first. `thread` is the thread's index, from 1. The dataplane answers with another
+// struct front_welcome and the new rings' descriptors. It sends each client's messages to the
+// thread that front_thread() returns.
 struct front_more {
 	uint64_t key; // hash key for front_thread; the same in all requests
 	uint32_t thread;
@@ -77,10 +77,9 @@ static_assert(sizeof(struct front_more) == 16, "crosses a process boundary");
 enum front_kind {
 	FRONT_DATAGRAM = 0,
 	FRONT_CLOSED = 1, // to the worker: the client's connection has ended
-	// Sent to the worker after a restart of the dataplane, for each client that is still
-	// connected. Without this message, the dataplane soon ends the allocation that it has
-	// restored for the client. If the client has no allocation, the worker answers with
-	// FRONT_LOST.
+	// Tells the worker that a client is still connected. The front sends it for each client
+	// after a dataplane restart. Without it, the client's TURN allocation is deleted soon after
+	// the restart. If the client has no allocation, the worker answers with FRONT_LOST.
 	FRONT_KEPT,
 	FRONT_LOST,
 };
@@ -93,8 +92,8 @@ struct front_message {
 	uint8_t way;
 	uint16_t length;
 	uint16_t kind; // enum front_kind
-	// The member in use depends on the direction. Release 0.2 sends 0 here, and ignores both
-	// members.
+	// The message's direction decides which member is valid. Blindrelay 0.2 does not know these
+	// members: it sends 0, and ignores what it receives.
 	union {
 		// In a message to the front: how long the front may delay datagrams to batch them.
 		uint32_t latency_us;
@@ -113,9 +112,8 @@ struct front_ends {
 	_Alignas(64) _Atomic uint32_t tail; // read position; only the consumer changes it
 	// 1 while the consumer sleeps; the producer clears the flag when it wakes the consumer.
 	_Atomic uint32_t sleeping;
-	// 1 if TURN allocations would survive a restart of the dataplane now (keeper.h). The
-	// dataplane writes this flag only in the first ring. A dataplane of release 0.3 leaves it
-	// 0.
+	// 1 if TURN allocations would currently survive a restart of the dataplane (keeper.h).
+	// Valid only in the ring FRONT_TO_WORKER of worker 0. Blindrelay 0.3 leaves it 0.
 	_Atomic uint32_t keeps;
 };
 static_assert(2 * sizeof(struct front_ends) <= FRONT_ENDS, "before the rings");

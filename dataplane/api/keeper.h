@@ -1,20 +1,23 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The messages of <run>/ledger.sock (SOCK_SEQPACKET), by which calls survive a restart of the
-// dataplane. The ledger is a copy of the live TURN allocations, permissions and channels in shared
-// memory (table/ledger.h). The control plane listens on the socket as the "keeper": it holds the
-// ledger's descriptor from one dataplane to the next.
+// The protocol that lets calls survive a restart of the dataplane. The dataplane keeps a copy of
+// its TURN allocations, permissions and channels in shared memory, called the ledger
+// (table/ledger.h). The control plane acts as the "keeper": it holds the ledger's file descriptor,
+// and passes it to the next dataplane.
 //
-//     dataplane                                       control plane
-//         |<-- KEEPER_OFFER, the old ledger or none --------|
-//         |    replays it, if it is starting                |
-//         |--- KEEPER_DEPOSIT, its own ledger ------------->| closes the old descriptors
-//         |--- KEEPER_COPIES, sockets and TAPs ------------>| at each change (port/lasting.h)
-//         |--- KEEPER_RESTARTS or KEEPER_STOPS ------------>|
+// The keeper listens on <run>/ledger.sock (SOCK_SEQPACKET). After the dataplane connects:
 //
-// The dataplane keeps its connection until its workers have stopped. So the keeper never wipes the
-// ledger of a dataplane that merely hangs. If the connection closes without KEEPER_RESTARTS or
-// KEEPER_STOPS, the keeper assumes a crash. Before a dataplane opens its ports, it connects briefly
-// to read KEEPER_OFFER, and sends no KEEPER_DEPOSIT.
+//   1. The keeper sends KEEPER_OFFER, with the previous ledger if it has one. A starting
+//      dataplane restores its tables from that ledger.
+//   2. The dataplane sends its own ledger in KEEPER_DEPOSIT. The keeper closes the old
+//      descriptors.
+//   3. The dataplane sends KEEPER_COPIES whenever its sockets or TAP devices change. The keeper
+//      holds copies of their descriptors, so that they stay open, too (port/lasting.h).
+//   4. The dataplane sends KEEPER_RESTARTS or KEEPER_STOPS before it exits. If the connection
+//      closes without either message, the keeper assumes a crash.
+//
+// The dataplane stays connected until its workers have stopped, so the keeper never wipes the
+// ledger of a dataplane that merely hangs. A starting dataplane also connects once before it opens
+// its ports, only to read KEEPER_OFFER.
 #pragma once
 
 #include <assert.h>
@@ -24,8 +27,8 @@
 
 enum {
 	KEEPER_GAP_MS = 30000, // Calls end if no dataplane runs for this long (RFC 7675 5.1).
-	// The limit on keeper_copies.group. Each group has 64 file descriptors. That is enough for
-	// a socket on each UDP port of 16 addresses.
+	// The keeper can hold copies of KEEPER_GROUPS * 64 file descriptors. That is enough for a
+	// socket on each UDP port of 16 addresses. keeper_copies.group is below this limit.
 	KEEPER_GROUPS = 32768,
 };
 
@@ -35,18 +38,18 @@ enum keeper_kind {
 	KEEPER_RESTARTS,
 	KEEPER_STOPS,
 	KEEPER_COPIES,
-	// The dataplane exits with an error. The keeper must close its copies of the TAP
-	// descriptors, which deletes the TAPs. A NIC that returns to its kernel driver may need the
-	// interface name that a TAP has.
+	// The dataplane exits with an error. The keeper must delete the TAP devices, by closing its
+	// copies of their descriptors. This frees their interface names, which a NIC may need when
+	// it returns to its kernel driver.
 	KEEPER_FAILS,
 };
 
-// Tells the keeper (the control plane) which file descriptors have changed, out of 64 consecutive
-// descriptors. Bit n of each mask stands for the dataplane's descriptor 64 * group + n.
+// Updates the keeper's copies of the dataplane's file descriptors. One message covers 64
+// descriptors: bit n of `changed` and `attached` stands for descriptor 64 * group + n.
 struct keeper_copies {
 	uint64_t group;
 	uint64_t changed; // descriptors whose old copies the keeper must close
-	// The changed descriptors that are attached (SCM_RIGHTS), in the order of these bits.
+	// Descriptors whose new copies come with this message (SCM_RIGHTS), lowest bit first.
 	uint64_t attached;
 };
 
@@ -62,8 +65,8 @@ struct keeper_message {
 	uint32_t replayed; // 1: the dataplane got a readable ledger at its start
 	uint64_t instance; // identifies this run of the dataplane, as in struct api_hello_answer
 	union {
-		// The payload of KEEPER_DEPOSIT. Only that message sets `replayed` and `instance`,
-		// too.
+		// The payload of KEEPER_DEPOSIT. `replayed` and `instance` are also valid only in
+		// KEEPER_DEPOSIT.
 		struct keeper_counts restored;
 		struct keeper_copies copies; // the payload of KEEPER_COPIES
 	};

@@ -5,8 +5,8 @@
 #pragma once
 
 enum {
-	// The peer's address belongs to this machine, and the client may send to other programs
-	// that listen there. Without this flag, the client can reach only TURN relayed ports at the
-	// relay's own addresses.
+	// Lets the client send to other programs on this machine, at the peer's address. Without
+	// this flag, a packet to one of the relay's own addresses is delivered only if its port
+	// belongs to a TURN allocation.
 	API_PEER_HOST = 1,
 };

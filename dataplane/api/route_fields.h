@@ -1,20 +1,24 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The meaning of the reserved members of struct api_route (messages.h), the message that installs a
-// route, since API version 3. If these members are zero, the route applies to all packets, and has
-// the link's MTU.
+// Optional settings of a route: policy routing, MTU and multipath weights. Since API version 3,
+// they are stored in the `reserved` members of struct api_route (messages.h), the message that
+// installs a route. If these members are zero, the route applies to all packets, and has the link's
+// MTU.
 #pragma once
 
 #include "dataplane/api/messages.h"
 
 enum {
 	// route.prefix.reserved[API_PREFIX_TABLE] holds the number of the route's table, for policy
-	// routing. For a packet from listen address n, the dataplane searches table 1 + n first,
-	// and then table 0, which applies to all packets. Then it searches the tables 1 + n + 16 *
-	// k, for k from 1 to API_TABLES_BEHIND.
+	// routing. Table 0 applies to all packets. The other tables each apply to one source
+	// address. For a packet from the relay's listen address with index n, let t = 1 + n. The
+	// dataplane searches in this order:
 	//
-	// Table 1 + n + API_TABLES_SOURCE holds the routes that apply only to packets from address
-	// n (source-specific routes). It is searched together with table 0. The longer prefix wins,
-	// and the source-specific route wins a tie. An older dataplane refuses these tables.
+	//   1. Table t.
+	//   2. Table 0, together with table t + API_TABLES_SOURCE, which holds source-specific
+	//      routes. The longer prefix wins, and the source-specific route wins a tie.
+	//   3. Tables t + k * API_TABLES_EACH, for k from 1 to API_TABLES_BEHIND.
+	//
+	// An older dataplane refuses the source-specific tables.
 	API_PREFIX_TABLE = 0,
 	// Index of a flag in route.prefix.reserved. 1: a match continues the lookup in the next
 	// table, as a "throw" route of Linux does.

@@ -7,16 +7,17 @@
 #include "controlplane/services/site_messages.h"
 #include "controlplane/services/store/store.h"
 
-// The callback that receives one spent token (a proof that admits a client once), so that it stays
-// spent in the new store. `tag` identifies the token. `value` has 16 bytes: 12 bytes of the token's
-// MAC, and then 4 bytes that count how often the token was spent.
+// The callback that copies one used admission token to Ceph, so that no client can use it again. A
+// client presents such a token to be served. `tag` identifies the token. `value` has 16 bytes: 12
+// bytes of the token's MAC, and a 4-byte count of its uses.
 typedef int (*store_take_token)(
 	void *taker, uint32_t key_id, const uint8_t tag[static 16], const void *value);
 
 // Gives access to the control plane's database of admission tokens, which must not change during
 // the migration.
 struct store_tokens {
-	struct site_token_keys keys; // keys.count is 0 if the control plane has no such store
+	// The keys that issue tokens. keys.count is 0 if the control plane has no token database.
+	struct site_token_keys keys;
 	// Calls `take` for each spent token. Returns 0, or the first error that `take` returns.
 	int (*each)(void *context, store_take_token take, void *taker);
 	void *context;
@@ -27,7 +28,7 @@ struct store_moved {
 	// The number of damaged objects that were not copied, or only in part. An object is a file
 	// chunk, a user's set of prekeys, or a file of key-value records.
 	uint64_t damaged;
-	bool has_tokens; // true if the site now issues admission tokens with this machine's keys
+	bool has_tokens; // true if this machine's admission token keys are now in Ceph
 };
 
 // Copies the local store to Ceph, switches over, and then deletes the local data. If it is
@@ -36,7 +37,7 @@ struct store_moved {
 int store_move(const struct store_config *config, uint32_t epoch, const struct store_tokens *tokens,
 	struct store_moved *out, char error[static STORE_ERROR_SIZE]);
 
-// Joins this machine to a site by installing the secrets from which the site's storage keys derive
-// (chain.h). `bytes` is the contents of the file `chain` from another machine.
+// Joins this machine to a site, by installing the secrets that decrypt the site's data in Ceph.
+// `bytes` is a copy of the store's secrets file (`chain`) from a machine of that site.
 int store_join(const struct store_config *config, const uint8_t *bytes, size_t size,
 	char error[static STORE_ERROR_SIZE]);

@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Decides whether a recipient's queue accepts a letter (offline message), for the local and the
-// Ceph store. Only letters that are still stored count. Any thread.
+// Decides whether a recipient's queue has room for a new letter (offline message). The limits keep
+// one sender from filling the queue. The local store and the Ceph store both use them. Any thread.
 //
-// A share consists of the letters that one source network has in a queue. A paid letter carries a
-// proof of work (postage), and a free letter does not. The first matching row of the table admits
-// the letter. The table's numbers are multiples of the configured size of a queue.
+// Each source network has a quota in the queue, called its share. A letter counts against the share
+// while the letter is stored. With N as the configured size of a queue, a new letter is accepted
+// if:
 //
-//     the letter is    if its source holds    and
-//     free             less than 1/2          all shares hold less than 1
-//     free             less than 1/32         all shares hold less than 2
-//     paid             anything               the letters outside of shares are less than 8
-//     paid             nothing                the queue holds less than 16
+//   - its source's share holds less than N/2, and all shares together hold less than N; or
+//   - its source's share holds less than N/32, and all shares together hold less than 2N.
 //
-// A letter that the third row admits counts in no share. So paid letters take no space from clients
-// that cannot pay.
+// Otherwise the letter must carry a proof of work. It is then accepted if:
+//
+//   - the queue's extra space of 8N has room. The letter goes there and counts against no share,
+//     so it takes no room from clients that cannot compute a proof; or
+//   - its source's share is empty, and the whole queue holds less than 16N.
 #pragma once
 
 #include "controlplane/services/store/store.h"
@@ -21,19 +21,21 @@
 enum { QUOTA_STRETCH = 16 }; // a queue holds at most so many times its configured size
 
 struct quota {
-	// The space that letters use: in the whole queue, in all shares, outside of all shares,
-	// and in the share of the new letter's source (`own`).
+	// The space that a queue's letters use. `queue`: all letters. `shares`: those that count
+	// against any share. `outside`: those in the extra space. `own`: those in the share of the
+	// new letter's source.
 	struct quota_use {
 		uint32_t count, kib;
 	} queue, shares, outside, own;
 };
 
-// Adds one stored letter to the totals in `quota`. Call it for each letter in the queue before
-// quota_judge decides on the new `letter`. `kib` is the stored letter's size. `share` identifies
-// the stored letter's source, or is 0 if that letter belongs to no share.
+// Adds one stored letter of `kib` KiB to the totals in `quota`. Call it for each letter in the
+// queue, before quota_judge. `share` is the id of the share that the stored letter counts against,
+// or 0 for none. `letter` is the new letter that quota_judge will get.
 void quota_include(
 	struct quota *quota, const struct store_letter *letter, uint32_t share, uint32_t kib);
-// Returns 0 if the queue accepts the letter, or -EDQUOT. Sets letter->price to the proof of work
-// that is required, and letter->charged to the share in which the letter counts.
+// Returns 0 if the queue accepts the letter, or -EDQUOT. Sets letter->price to the difficulty of
+// the required proof of work, or to 0 if a proof is not needed or would not help. Sets
+// letter->charged to the id of the share that the letter counts against, or to 0 for none.
 int quota_judge(
 	const struct quota *quota, const struct store_config *config, struct store_letter *letter);

@@ -14,13 +14,14 @@ enum {
 	SEAL_MARK_SIZE = 16,
 	SEAL_SIZE = 24 + 16, // bytes that encryption adds: nonce and tag
 	PILE_ITEM_ROOM = SERVICES_ITEM_SIZE + SEAL_SIZE,
-	// The argument `number` of seal_bytes for a user's reusable prekeys (the bundle). For a
-	// one-time prekey, that argument is the prekey's index.
+	// Pass this as `number` to seal_bytes when encrypting a user's reusable prekeys. A one-time
+	// prekey uses its own index as `number`.
 	PILE_BUNDLE = UINT8_MAX,
 };
 
-// Encrypts `bytes`, and writes nonce, ciphertext and tag to `out`. `mark` (the keyed hash that
-// names the data) and `number` are authenticated as associated data.
+// Encrypts `bytes`, and writes nonce, ciphertext and tag to `out`. The associated data is `mark`
+// and the lowest byte of `number`. `mark` is the hashed id under which the data is stored. `number`
+// distinguishes items with the same id.
 void seal_bytes(const struct chain_keys *keys, const uint8_t mark[static SEAL_MARK_SIZE],
 	unsigned number, const uint8_t *bytes, size_t size, uint8_t *out);
 // Decrypts the output of seal_bytes, whose plaintext has `size` bytes. Returns false if keys, mark
@@ -42,8 +43,8 @@ void seal_record_mark(const struct chain_keys *keys, const struct store_key *key
 // or -EBADMSG.
 int seal_record_open(const struct chain_keys *keys, const uint8_t mark[static SEAL_MARK_SIZE],
 	const uint8_t *sealed, size_t size, uint32_t now_s, struct plain_record *out);
-// Encrypts the data of `change` as a record whose version is the successor of `version`. Returns
-// the size of the encrypted record.
+// Encrypts the data of `change` as a record. `version` is the record's previous version, and the
+// new record gets the next one. Returns the size of the encrypted record.
 size_t seal_record(const struct chain_keys *keys, const uint8_t mark[static SEAL_MARK_SIZE],
 	const struct store_change *change, uint32_t version, uint8_t out[static SEALED_RECORD_MAX]);
 
@@ -58,7 +59,8 @@ struct chunk_header {
 	uint32_t size; // size of the whole chunk's data, in bytes
 	uint32_t readers;
 	uint8_t salt[32];
-	// The run of the program that wrote last, by which chunk_resume_writing detects a restart.
+	// The id of the process that last wrote the chunk. The id is new at each start, so
+	// chunk_resume_writing can detect a restart.
 	uint8_t run[16];
 	uint8_t writer[CHUNK_MARK_SIZE]; // keyed hash of the secret that authorises the uploader
 	// For each recipient, the keyed hash of the secret that authorises its download. The hash
@@ -67,9 +69,9 @@ struct chunk_header {
 };
 static_assert(sizeof(struct chunk_header) == 1104, "on disk");
 
-// Computes the keyed hash (mark) that the disk holds in place of `secret`. `secret` is a chunk's
-// id, or the secret of its uploader or of a recipient. `key` is the hash key of the chunk's epoch
-// (chain_keys.mark).
+// Computes a keyed hash of `secret`, so that the disk need not hold the secret itself. The store
+// hashes a chunk's id in this way, and also the secrets that authorise upload and download. `key`
+// is the SipHash key (chain_keys.mark).
 void seal_chunk_mark(const uint8_t key[static 16],
 	const uint8_t secret[static SERVICES_SECRET_SIZE], uint8_t out[static CHUNK_MARK_SIZE]);
 // Fills in the header of a new chunk, with a random salt.
@@ -79,8 +81,8 @@ bool seal_chunk_is_sound(const struct chunk_header *header);
 // Returns the index of the reader whose secret has the keyed hash `mark`, or -1.
 int seal_chunk_reader(
 	const struct chunk_header *header, const uint8_t mark[static CHUNK_MARK_SIZE]);
-// Derives a chunk's encryption key from its header and `secret`, the store's secret for the chunk's
-// epoch (chain.h).
+// Derives a chunk's encryption key from the salt in its header and the master key `secret`. The
+// store has one master key for each epoch, which is an hour by default (chain.h).
 void seal_chunk_key(
 	const struct chunk_header *header, const uint8_t secret[static 32], uint8_t out[static 32]);
 // seal_block encrypts a block of a chunk in place, and seal_block_open decrypts it in place.

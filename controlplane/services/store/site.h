@@ -21,19 +21,20 @@ bool site_doubts_clock(const struct store *store);
 // `work` has not run.
 int site_defer(struct store *store, void (*work)(void *context), store_done done, void *context);
 
-// Sends a notification about a recipient's `address` to the site's other machines. Their callback
-// store_config.heard gets it. A notification of a new offline message (STORE_NEWS_LETTER) is
-// repeated for a machine that has missed it. Other notifications can be lost.
+// Notifies the site's other machines of the event `news`, which concerns the recipient with this
+// `address`. Each machine passes both to its callback store_config.heard. Notifications can be
+// lost, but a missed STORE_NEWS_LETTER (a new offline message) is repeated.
 void site_broadcast_news(
 	struct store *store, enum store_news news, const uint8_t address[static 32]);
 
-// Copies the keys that issue admission tokens to *out, as they were last read from Ceph. Returns
-// false if Ceph does not answer now.
+// Copies the site's keys for admission tokens, which clients present to be served, to *out. The
+// keys are those last read from Ceph. Returns false if Ceph does not answer now.
 bool site_token_keys(struct store *store, struct site_token_keys *out);
-// site_token_change records in Ceph that admission tokens were issued, spent or returned.
-// site_token_swap replaces the keys that issue tokens. Both functions copy their argument, and
-// return 0 or -EAGAIN. `done` gets 0 or an error that struct desk_token_changed lists
-// (../site_messages.h).
+// site_token_change records in Ceph that clients' admission tokens were issued, used, or made
+// usable again. site_token_swap replaces the keys that issue tokens.
+//
+// Both copy their argument, and return 0 or -EAGAIN. `done` gets 0 or a negative errno. The comment
+// on struct desk_token_changed (../site_messages.h) lists the errors.
 int site_token_change(struct store *store, const struct desk_token_change *change, store_done done,
 	void *context);
 int site_token_swap(

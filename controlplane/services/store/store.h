@@ -29,10 +29,11 @@ enum { STORE_ERROR_SIZE = 512, STORE_PULL_MOST = 255, STORE_SHARE_MAX = 1 << 30 
 enum store_news {
 	STORE_NEWS_LETTER, // another machine has stored a letter for the address
 	STORE_NEWS_PULLED, // the recipient has fetched the address's letters from another machine
-	STORE_NEWS_KEYS, // the keys for admission tokens may have changed; comes without an address
-	// Another machine has learned how to reach another relay by HTTPS (lanes.c). That notice is
-	// split into STORE_NEWS_LANE_PARTS parts, which arrive together. Part N has the value
-	// STORE_NEWS_LANE + N.
+	// The keys that issue clients' admission tokens may have changed. The address is unused.
+	STORE_NEWS_KEYS,
+	// Another machine has learned how to reach a remote relay by HTTPS (lanes.c). The details
+	// take the place of the address, and need STORE_NEWS_LANE_PARTS notifications, which arrive
+	// together. Notification N, counted from 0, has the type STORE_NEWS_LANE + N.
 	STORE_NEWS_LANE,
 };
 enum { STORE_NEWS_LANE_PARTS = 3 };
@@ -47,8 +48,8 @@ struct store_config {
 	// The number of empty files to create in advance for each epoch. The store later renames
 	// them for new data, so a file's creation time does not reveal when a client came.
 	unsigned spares;
-	// The key for the records that outlive all months (STORE_LASTING). These records cannot use
-	// the keys of chain.h, which are erased over time.
+	// The encryption key for long-lived records (STORE_LASTING), such as user names. Unlike the
+	// store's other keys, it is never erased.
 	uint8_t lasting_secret[32];
 	// The remaining members are for a store in Ceph (site.h).
 	const char *rados_conf, *rados_pool; // NULL: the store is local
@@ -62,15 +63,15 @@ struct store_letter {
 	const uint8_t *address; // the recipient's address, 32 bytes
 	uint8_t size;           // size class: an index into services_letter_size
 	const uint8_t *body;
-	// An id of the sender's network, up to STORE_SHARE_MAX. The store limits the share of a
-	// queue that each network may fill (quota.h). With 0, only the limits of the whole queue
-	// apply.
+	// An id of the sender's network, up to STORE_SHARE_MAX. Each network may fill only a part
+	// of the recipient's queue (quota.h). 0 turns off this limit, but not the limit on the
+	// whole queue.
 	uint32_t share;
-	uint8_t postage; // the difficulty of the letter's proof of work, in the unit of `price`
+	uint8_t postage; // difficulty of the letter's proof of work, in leading zero bits
 	// Output, if `result` is -EDQUOT: the difficulty of a proof of work that would admit the
 	// letter. It is 0 if the queue is full, so that no proof helps.
 	uint8_t price;
-	// output: `share` if the letter counts against its network's limit, else 0.
+	// Output: the id of the network whose quota the letter counts against, or 0 for none.
 	uint32_t charged;
 	int result; // output: 0, -EEXIST for a duplicate, or -EDQUOT if the queue refuses it
 };
@@ -78,9 +79,10 @@ struct store_letter {
 struct store_queue {
 	uint32_t epoch;
 	const uint8_t *address; // 32 bytes
-	// store_pull deletes the letters up to this sequence number (store_found.number).
+	// The highest sequence number (store_found.number) that the recipient has acknowledged.
+	// store_pull deletes all letters up to it.
 	uint64_t seen;
-	// internal: the sequence number up to which damaged letters are skipped; pass 0.
+	// Set this to 0. The store uses it internally to skip damaged letters.
 	uint64_t damaged;
 };
 
@@ -95,9 +97,11 @@ struct store_found {
 
 // The callback that gets the result of an operation. It must not call store_put.
 typedef void (*store_done)(void *context, int result);
-// The callback that gets the result of store_pull. `more` is true if further letters wait. If the
-// result is -EAGAIN, `found` has no letters. If only some queues were unreadable, `found` then has
-// one element for each of those queues.
+// The callback that gets the result of store_pull. `found` has `count` letters, and `more` is true
+// if further letters wait.
+//
+// With the result -EAGAIN, `found` instead lists the queues that could not be read
+// (store_found.queue). That list is empty if the whole request failed.
 typedef void (*store_pulled)(
 	void *context, int result, const struct store_found *found, unsigned count, bool more);
 
@@ -105,9 +109,9 @@ typedef void (*store_pulled)(
 // errno and writes the fault and its remedy to `error`.
 int store_open(const struct store_config *config, struct uv_loop_s *loop, uint32_t epoch,
 	struct store **out, char error[static STORE_ERROR_SIZE]);
-// Finishes pending requests, and runs their callbacks. Afterwards, the caller may only read and
-// close the chunks of users' files (store_file_*). This runs the event loop, so no callback of the
-// loop may call it.
+// Finishes all pending requests before shutdown, and runs their callbacks. Do not call it from an
+// event loop callback, because it runs the loop itself. Until store_close, the only operations
+// still allowed are reading and closing file chunks (store_file_*).
 void store_settle(struct store *store);
 // Calls store_settle, and frees the store. All files must be closed. NULL is fine.
 void store_close(struct store *store);
@@ -122,11 +126,12 @@ void store_tick(struct store *store, uint32_t epoch);
 int store_put(struct store *store, struct store_letter *letters, unsigned count, store_done done,
 	void *context);
 
-// Fetches letters from the `count` queues. First deletes the letters that the recipient has
-// acknowledged (store_queue.seen). Then passes the next letters to `done`, the oldest first. Only
-// letters that arrived in or near the queue's epoch are found. `done` gets at most `most` letters,
-// with at most `room` bytes of bodies. Returns 0 or a negative errno; after an error, `done` is not
-// called.
+// Fetches letters from the `count` queues, and passes them to `done`, the oldest first. `done` gets
+// at most `most` letters, whose bodies total at most `room` bytes. Before that, deletes the letters
+// that the recipient has acknowledged (store_queue.seen).
+//
+// The search covers the letters that arrived in store_queue.epoch, or about one epoch before or
+// after it. Returns 0 or a negative errno; after an error, `done` is not called.
 int store_pull(struct store *store, const struct store_queue *queues, unsigned count, unsigned most,
 	size_t room, store_pulled done, void *context);
 
@@ -138,17 +143,18 @@ struct store_counts {
 	uint64_t sync_us, longest_us; // total and longest time to write and sync a group commit
 	uint64_t mended;              // damaged files that were rebuilt
 	uint64_t chunks, chunk_bytes; // chunks of users' files, including unfinished chunks
-	uint64_t lasting;             // number of records that outlive all months (STORE_LASTING)
+	uint64_t lasting;             // number of long-lived records (STORE_LASTING)
 	uint64_t disk_free, disk_bytes;
 	uint64_t usable;   // bytes until the store is full
 	int failed;        // errno of a disk failure, or 0 if the disk works
 	bool full;         // free space is below store_config.reserve, so new data is refused
 	bool clock_jumped; // the system clock has jumped, so no data expires for some minutes
-	// The remaining members are for a store in Ceph. With such a store, the gauges cover all
-	// machines of the site.
-	bool space_unknown;    // Ceph has not reported its space, so all disk sizes here are 0
-	unsigned machines;     // machines that use the store now
-	unsigned silent_parts; // parts of the pool that do not answer (rados/silence.h)
+	// The remaining members are for a store in Ceph. With Ceph, the amounts of stored data
+	// above are also totals for all machines of the site.
+	bool space_unknown; // Ceph has not reported its space, so all disk sizes here are 0
+	unsigned machines;  // machines that use the store now
+	// The number of hash ranges of the Ceph pool in which reads time out (rados/silence.h).
+	unsigned silent_parts;
 	// A text for the operator that says why requests get -EAGAIN, and what to do. NULL or empty
 	// while requests work.
 	const char *trouble;
@@ -167,8 +173,8 @@ void store_count_days(
 // ---- prekeys: for each month and address, a bundle and one-time prekeys (a pile of items) ----
 
 struct store_pile {
-	// `version` is the version that the owner gave its last upload. `missed` counts the
-	// requests since that upload that got no one-time prekey.
+	// `version` is the version number that the client sent with its last upload of prekeys.
+	// `missed` counts the requests since then that got no one-time prekey.
 	uint32_t version, missed;
 	unsigned left;         // number of one-time prekeys that remain
 	const uint8_t *bundle; // SERVICES_BUNDLE_SIZE bytes; set only by store_pile_take
@@ -191,7 +197,8 @@ int store_pile_put(
 	struct store *store, const struct store_pile_put *put, store_pile_done done, void *context);
 
 struct store_pile_take {
-	uint32_t month;         // the store searches this month and the next
+	// The month to search. If it has no prekeys for the address, the next month is searched.
+	uint32_t month;
 	const uint8_t *address; // 32 bytes
 	// Identifies the requester. If it asks again within STORE_SAME_ITEM_S seconds, it gets the
 	// same one-time prekey.
@@ -219,9 +226,9 @@ enum { STORE_RECORD_MAX = 1900, STORE_LASTING = 0, STORE_MONTHS_AHEAD = 2 };
 
 struct store_key {
 	uint8_t kind; // enum store_kind
-	// The record and its encryption keys are deleted when this month (services_month) is over.
-	// With the value STORE_LASTING, the record outlives all months. Only STORE_LASTING records
-	// are included in backups.
+	// The month (services_month) at whose end the record and its encryption keys are deleted.
+	// STORE_LASTING means that there is no such limit. Backups contain only the STORE_LASTING
+	// records.
 	uint32_t month;
 	uint8_t id[32];
 };
@@ -239,9 +246,9 @@ struct store_record {
 // error.
 typedef void (*store_got)(void *context, int result, const struct store_record *record);
 
-// Reads a record, and passes it to `got`. The read waits for earlier store_swap calls whose first
-// change is to this key. Returns 0 or -EAGAIN; after -EAGAIN, `got` is not called. The callbacks of
-// store_get and store_swap may call both functions.
+// Reads a record, and passes it to `got`. If an earlier store_swap has this key in changes[0], the
+// read waits until that call has finished. Returns 0 or -EAGAIN; after -EAGAIN, `got` is not
+// called. Callbacks of store_get and store_swap may call either function again.
 int store_get(struct store *store, const struct store_key *key, store_got got, void *context);
 
 struct store_change {
@@ -253,17 +260,21 @@ struct store_change {
 	const void *data;
 	size_t size; // bytes of data; 0 deletes the record
 };
-// Changes records by compare-and-swap on their versions. Copies the changes, makes them in order,
-// and syncs them together. If a change fails, the earlier changes stay, and the later ones may be
-// missing. Returns 0, -EAGAIN, -EMSGSIZE or a disk error. `done` may get three more errors.
-// -ESTALE: the record has another version. -ERANGE: the month is over, or more than
-// STORE_MONTHS_AHEAD ahead. -ENOSPC: the store is too full for a new record.
+// Writes or deletes records, each by compare-and-swap on its version. Copies `changes`, applies
+// them in order, and syncs them together. The batch is not atomic: if a change fails, the earlier
+// changes stay, and the later ones may be missing.
+//
+// Returns 0, -EAGAIN, -EMSGSIZE or a disk error. `done` may also get:
+//   -ESTALE  the record does not have the expected version
+//   -ERANGE  the key's month is over, or more than STORE_MONTHS_AHEAD months ahead
+//   -ENOSPC  the store is too full for a new record
 int store_swap(struct store *store, const struct store_change *changes, unsigned count,
 	store_done done, void *context);
 
 // ---- chunks of files ----
 
-// A chunk that one request has opened.
+// An open chunk. Users' files are stored in pieces called chunks. Each upload or download request
+// opens its own handle.
 struct store_file;
 
 enum { STORE_BLOCK_ROOM = SERVICES_BLOCK_SIZE + 16 }; // a block, and its authentication tag
@@ -275,10 +286,12 @@ struct store_filed {
 };
 typedef void (*store_file_done)(void *context, const struct store_filed *filed);
 
-// Creates a chunk of a file, or reports how much of an existing chunk is stored. The return value
-// and the result in `done` are 0 or a negative errno. -EEXIST: a different chunk has this id.
-// -EAGAIN: the chunk is being written. -ENOSPC: there is no free space. -ESTALE: its epoch has
-// expired.
+// Creates an empty chunk for a user's file upload. If the chunk already exists, reports how many of
+// its bytes are stored. Returns 0 or a negative errno, and `done` can get the same errors:
+//   -EEXIST  a different chunk has this id
+//   -EAGAIN  the chunk is being written
+//   -ENOSPC  there is no free space
+//   -ESTALE  the chunk's epoch has expired
 int store_file_announce(struct store *store, const struct services_chunk *chunk,
 	store_file_done done, void *context);
 // Records that a recipient no longer needs a chunk. `path` names the chunk, and holds the
@@ -287,10 +300,12 @@ int store_file_announce(struct store *store, const struct services_chunk *chunk,
 int store_file_release(struct store *store, const struct services_chunk_path *path,
 	store_file_done done, void *context);
 
-// Opens a chunk of a file. If `writes` is set, the secret in `path` must be the uploader's.
-// Otherwise it must be a recipient's, and the chunk must be complete. Returns -ENOENT for an
-// unknown chunk or secret. While the store is open, any thread may call the functions from here to
-// store_file_close. With Ceph they block on the network, so run them through site_defer (site.h).
+// Opens a chunk of a user's file. `path` holds the chunk's id and a secret that authorises access.
+// Writing (`writes`) needs the uploader's secret. Reading needs a recipient's secret and a complete
+// chunk. Returns -ENOENT for an unknown chunk or secret.
+//
+// While the store is open, any thread may call store_file_open, _size, _stored, _write, _read and
+// _close. With Ceph they block on the network, so run them through site_defer (site.h).
 int store_file_open(struct store *store, const struct services_chunk_path *path, bool writes,
 	struct store_file **out);
 uint32_t store_file_size(const struct store_file *file);

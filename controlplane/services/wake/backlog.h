@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Lists the recipients whose push notifications have not been sent yet. The list is an in-memory
-// file that the control plane creates, so it survives a restart of this process. The file must
-// never be on a disk, because a recipient's address is the key that decrypts its stored push token.
+// Remembers which recipients still need a push notification, so that a restart of this process
+// loses none. The list is an in-memory file that the control plane creates. The file is an array of
+// recipients' 32-byte addresses, with zeros in free slots.
 //
-// The file is an array of addresses, in which a free slot has zeros. If there is no file (fd -1) or
-// a write fails, a push still goes out, but does not survive a restart. Only the event loop's
-// thread calls these functions.
+// The file must never be on a disk, because an address also serves as the decryption key for that
+// recipient's stored push token.
+//
+// If there is no file (fd -1) or a write fails, the push is still sent, unless the process restarts
+// first. Only the event loop's thread calls these functions.
 #pragma once
 
 #include "lib/crypto/epoch.h"

@@ -9,14 +9,13 @@
 #include "lib/wire/services_wake.h"
 
 int wake_open(struct server *server);
-// Queues again the pushes that were still unsent before a restart or a reload. If their list is
-// lost, logs a warning. Call it after store_open.
+// Requeues the pushes that were still unsent before a restart or a reload. Logs a warning if they
+// were lost, as happens in a reboot. Call it after store_open.
 void wake_restore(struct server *server);
 // Tries to send all waiting pushes at once. Call it before the process exits, because a reboot
 // would lose them. Runs the event loop for up to 3 s.
 void wake_flush(struct server *server);
-// Ends all pushes that are waiting or being sent. Call it before store_settle, which finishes the
-// store's requests.
+// Stops sending pushes, and aborts those in progress. Call it during shutdown, before store_settle.
 void wake_drain(struct server *server);
 // Frees the remaining state. Call it after the store and HTTPS are closed.
 void wake_close(struct server *server);

@@ -21,9 +21,9 @@ struct chunk {
 	uint8_t key[32];
 };
 
-// Creates the chunk's file. Its key derives from `secret`, the store's secret for the chunk's epoch
-// (an hour by default). `folder` is a directory's file descriptor. Returns 0 or a negative errno,
-// such as -EEXIST.
+// Creates the file `name` for a new chunk, in the directory with the descriptor `folder`. Reuses an
+// empty file from `spares`, if one is left. The chunk's key is derived from `secret` and the
+// header's salt. Returns 0 or a negative errno, such as -EEXIST.
 int chunk_make(struct chunk *chunk, struct spares *spares, int folder, const char *name,
 	const struct chunk_header *header, const uint8_t secret[static 32]);
 // Opens an existing chunk. Returns 0 or a negative errno; -EBADMSG: the header is damaged.
@@ -32,9 +32,9 @@ int chunk_open_file(
 // Works like chunk_open_file, but opens the chunk read-only.
 int chunk_open_readonly(
 	struct chunk *chunk, int folder, const char *name, const uint8_t secret[static 32]);
-// Prepares an open chunk for more writes. `run` is an id that changes with each start of the
-// program. If an earlier process wrote the chunk, a power cut may have lost blocks. The file is
-// then truncated at the first bad block.
+// Prepares an open chunk for more writes. `run` is an id of the current process, which is new at
+// each start. If another process wrote the chunk last, the function verifies all blocks, because a
+// power cut may have damaged them. It truncates the file at the first bad block.
 int chunk_resume_writing(struct chunk *chunk, const uint8_t run[static 16]);
 void chunk_close(struct chunk *chunk);
 // Deletes a chunk's file. Overwrites its header first, so that data that remains on the raw disk
@@ -52,7 +52,7 @@ int chunk_write(struct chunk *chunk, uint8_t block[static CHUNK_SEALED_SIZE]);
 int chunk_sync(struct chunk *chunk);
 // Reads a block. Returns -EBADMSG if it does not decrypt.
 int chunk_read(const struct chunk *chunk, uint32_t number, uint8_t block[static CHUNK_SEALED_SIZE]);
-// Records on disk that a recipient has finished reading the chunk. `mark` is the keyed hash of that
-// reader's secret. Sets *left to the number of remaining readers. Returns -ENOENT if no reader has
-// this mark.
+// Records on disk that one recipient has finished downloading the chunk. `mark` identifies the
+// recipient, and must match an element of chunk->header.reader. Sets *left to the number of
+// recipients that have not finished. Returns -ENOENT if no element matches.
 int chunk_release(struct chunk *chunk, const uint8_t mark[static CHUNK_MARK_SIZE], unsigned *left);

@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A part is a folder with the letters (offline messages) that arrived in one epoch, during one run
-// of the program. An epoch is an hour by default. While the part is open, new letters are appended
-// to it. Each letter has an entry, which locates it. When the part is closed, the entries are
-// sorted into an index. After a restart, only deletion changes a part, so nothing is appended after
-// a torn write.
+// Stores letters (offline messages) on the local disk, in folders called parts. A part holds
+// letters that arrived in one epoch, which is an hour by default.
+//
+// New letters are appended to an open part. Each letter gets an entry, which says where the letter
+// is. When the part is closed, its entries are sorted into an index. A restarted program never
+// appends to an old part, whose last write may be torn.
 //
 //     letters/EPOCH.NUMBER/letters    header and body of each letter, aligned to 1 KiB
 //     letters/EPOCH.NUMBER/entries    struct store_entry for each letter, while the part is open
 //     letters/EPOCH.NUMBER/index      the sorted entries, once the part is closed
 //
-// A recipient's address changes with each epoch. If the clock was set back, new letters have the
-// addresses of earlier epochs than their part's EPOCH. The upper bits of NUMBER hold the greatest
-// such difference, in epochs.
+// NUMBER distinguishes the parts of one epoch. EPOCH never decreases, even if the system clock is
+// set back.
 #pragma once
 
 #include "controlplane/services/store/chain.h"
@@ -25,8 +25,8 @@ enum {
 	PART_KIB_MAX = (1 << ENTRY_PLACE_BITS) - (64 << 10),
 	PART_LETTERS_MAX = 16 << 20,
 	LETTER_HEADER_SIZE = 64,
-	// The bits of part.number from this bit upwards hold the number of epochs by which the
-	// clock was behind part.epoch.
+	// If the system clock was set back, a part also holds letters for epochs before part.epoch.
+	// `part.number >> PART_BEHIND_SHIFT` says how many epochs back they may go.
 	PART_BEHIND_SHIFT = 12,
 	PART_BEHIND_MAX = (1 << 20) - 1,
 };
@@ -43,25 +43,27 @@ enum part_state { PART_OPEN, PART_SORTING, PART_SORTED };
 
 struct part {
 	uint32_t epoch, number;
-	// The epoch that the system clock showed when the part was created. It is before `epoch` if
-	// the clock was set back.
+	// The epoch by the system clock when the part was created. It is less than `epoch` if the
+	// clock was set back, because `epoch` never decreases.
 	uint32_t made;
 	enum part_state state;
 	struct chain_keys keys;
 	int folder, letters, entries; // descriptors; -1 if the file is not created yet, or closed
 	uint32_t end;                 // KiB of the file `letters` that are in use
 	uint32_t durable;             // KiB of the file `letters` that are synced to disk
-	// Each letter has a counter, which orders the letters of one recipient. All counters in
-	// this part are above `floor`. `highest` is the highest counter used so far.
+	// The range of the letters' sequence numbers (letter_header.counter) in this part. All are
+	// above `floor`, and `highest` is the highest so far.
 	uint32_t floor, highest;
 	struct letters_left left;
 	uint32_t gone_kib; // KiB of deleted letters whose disk space has not been freed yet
-	uint32_t listed;   // how many entries of `table` (in memory) are also in the file `entries`
-	bool mended;       // the index was damaged and rebuilt
-	unsigned users;    // number of threads that read or write the part now
+	// The number of entries in the file `entries`, or UINT32_MAX if every letter has one there.
+	// After a crash, the last entries may be missing from that file.
+	uint32_t listed;
+	bool mended;    // the index was damaged and rebuilt
+	unsigned users; // number of threads that read or write the part now
 	struct letter_table table;
 	struct letter_index index; // valid in the state PART_SORTED
-	// Entries of `table` whose letters were deleted while the index was being built.
+	// The letters that were deleted while the part was being sorted, as indexes into `table`.
 	uint32_t *deleted;
 	uint32_t deleted_count, deleted_room;
 };
@@ -76,9 +78,9 @@ int part_make(struct part *part, struct spares *spares, int letters);
 // Loads a part that an earlier run of the program has left. `letters` is the descriptor of its
 // parent folder. Blocks while it reads the disk. Returns 0 or a negative errno.
 int part_load(struct part *part, int letters);
-// Loads a part read-only, while another process may own the store. Reads the part's index or, if
-// there is none, the intact entries in its file `entries`. The loaded entries cover the file
-// `letters` only up to the offset part->end.
+// Loads a part read-only, so another process may use the store meanwhile. Reads the part's index.
+// If there is no index, reads the intact entries from the file `entries`, and sets part->end to the
+// end of their letters. Letters after that offset are not loaded.
 int part_load_readonly(struct part *part, int letters);
 void part_close(struct part *part);
 // Closes the part's folder and its file `entries`, once the index exists. No thread may be using
@@ -87,8 +89,8 @@ void part_close_entries(struct part *part);
 // Overwrites and deletes the part's file `entries`, so that the raw disk keeps none of the hashed
 // recipient addresses in it. The part's index must already be on disk. Any thread.
 void part_remove_entries(const struct part *part);
-// Returns the space of deleted letters to the file system, in blocks of 64 KiB. The part must be
-// sorted. Any thread.
+// Returns the space of deleted letters to the file system, in blocks of 64 KiB. The part must be in
+// the state PART_SORTED. Any thread.
 void part_punch_holes(const struct part *part);
 // Deletes a part's files, which must all be closed. Any thread.
 void part_remove(uint32_t epoch, uint32_t number, int letters);
@@ -104,7 +106,8 @@ void part_seal(const struct part *part, const struct store_entry *entry,
 	const uint8_t nonce[static 24], const uint8_t *body, uint8_t *out);
 // Decrypts header and body in place. Returns false for an invalid or deleted letter.
 bool part_unseal(const struct part *part, uint8_t *letter, size_t size);
-// Overwrites a letter's nonce, tag and address hash (mark) on disk, so that it cannot be decrypted.
-// `position` is the letter's offset in KiB. `entry` is its index in the file `entries`, or
-// UINT32_MAX if it is not listed there.
+// Makes a letter on disk undecryptable, by zeroing its nonce, its tag and the hash of its
+// recipient's address. `position` is the letter's offset in KiB. Also erases the letter's entry,
+// which has the index `entry` in the file `entries`. Pass UINT32_MAX if that file has no entry for
+// the letter.
 void part_overwrite(const struct part *part, uint32_t position, uint32_t entry);

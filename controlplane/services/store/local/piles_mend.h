@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Repairs the LMDB file that holds users' prekeys for one month. This runs before LMDB opens the
-// file, because a damaged file could crash LMDB. Intact records move to a new file. A client whose
-// record is lost uploads new prekeys when it next asks how many are left.
+// Repairs a damaged LMDB file of users' prekeys (public keys with which senders begin a session),
+// by copying the intact records to a new file. The store has one such file for each month. The
+// repair runs before LMDB opens the file, because a damaged file could crash LMDB.
+//
+// If a client's record is lost, the client uploads new prekeys after it next asks how many are
+// left.
 #pragma once
 
 #include <lmdb.h>

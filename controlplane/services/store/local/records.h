@@ -22,9 +22,11 @@ typedef void (*record_each)(void *context, const struct record_found *found);
 // process changes the file too fast. -ENOMEM: memory ran out.
 int records_read(int fd, record_each each, void *context);
 
-// Checks that LMDB can use the file: each page is used once, and has the right type. No process may
-// write meanwhile. Skips the overflow pages of long values, which are most of the file. The caller
-// checks each such value with record_is_whole. Returns 0, -EBADMSG or -ENOMEM.
+// Checks that LMDB can safely open the file: each page has the right type, and no page is
+// referenced twice. No process may write to the file meanwhile. Returns 0, -EBADMSG or -ENOMEM.
+//
+// The check skips overflow pages, which hold long values and make up most of the file. The caller
+// must check each long value with record_is_whole.
 int records_check(int fd);
 // Checks a value that LMDB has returned. Returns false if the value lies in overflow pages whose
 // header is damaged. Deleting such a value would make LMDB free a wrong number of pages.
