@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A "way" is a number for the transport by which a client is connected: UDP, or a TCP port of
-// relay-front. The dataplane identifies a client by its address, port and way. Messages carry the
-// way in the reserved member of the server's struct net_endpoint.
+// A "way" is a number that tells how a client is connected: by UDP, or to one of the relay's TCP
+// ports. The dataplane identifies a client by its IP address, port and way. In API messages, the
+// way is stored in `reserved` of the struct net_endpoint to which the client has connected.
 #pragma once
 
 #include <stdbool.h>
@@ -9,8 +9,8 @@
 enum {
 	WAY_UDP = 0,
 	WAY_KERNEL = 4, // UDP that the kernel's NAT has redirected to the listen port
-	// All ways are below this limit; those not named above are TCP ports of relay-front
-	// (front.h).
+	// All ways are below this limit. Each way without a name above stands for one TCP listen
+	// port (front.h).
 	WAYS_MAX = 8,
 };
 

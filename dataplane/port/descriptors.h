@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Finds the file descriptors that a DPDK driver has opened for a queue. A worker (packet thread)
-// needs the descriptors to wait for packets, and to wipe the sockets' rings. The drivers do not
-// expose the descriptors, so this file compares the process's open descriptors before and after the
-// queue's setup. The main lcore calls these functions while it sets up ports.
+// needs them to wait for packets, and to erase old packets from a socket's mmap()ed rings. The
+// drivers do not expose their descriptors. So this file compares the process's open descriptors
+// before and after the queue's setup. The main lcore calls these functions while it sets up ports.
 #pragma once
 
 #include <stdbool.h>
@@ -40,8 +40,8 @@ bool descriptors_is_event(int fd);
 // *length to the mapping's size in bytes, a multiple of the page size.
 void *descriptors_mapping(int socket, uint64_t offset, size_t *length);
 
-// Identifies a driver's socket for later cleanup. The driver may fail to close or unmap the socket,
-// and the kernel would then keep the socket.
+// Identifies a socket that a DPDK driver has opened, so that descriptors_socket_end can release it
+// if the driver leaks it.
 struct descriptors_socket {
 	int fd;
 	uint64_t inode; // the socket's inode; 0: there is no socket

@@ -26,8 +26,8 @@ int eal_start(const struct config *config, struct eal *eal, char error[static EA
 // Stops DPDK. Call it at exit, after the devices are closed.
 void eal_stop(void);
 
-// Copies the last text that DPDK has logged since the previous call to `out`, as one line. The
-// caller quotes that text in an error message about a device.
+// Fills `out` with the end of DPDK's log, as one line for an error message. Includes only text that
+// was logged since the previous call.
 void eal_read_log_tail(char *out, size_t size);
 // Discards the buffered text of DPDK's log.
 void eal_clear_log(void);

@@ -8,12 +8,12 @@
 #include "lib/net/interface_verdict.h"
 
 struct fallback {
-	struct config config; // a shallow copy of the configuration, with the ports to open
+	struct config config; // a shallow copy of the configuration, with the fallbacks applied
 	// For each port that has fallen back to af_packet, the reason why af_xdp was not used.
 	// Empty for all other ports.
 	char no_xdp[CONFIG_PORTS_MAX][INTERFACE_TEXT_SIZE];
 };
 
-// Copies the configuration to *out, and replaces each unusable pci port by its fallback. *out
-// points into *configured, so it is valid only as long as *configured is.
+// Copies *configured to out->config, and replaces each pci port that DPDK cannot drive by an af_xdp
+// or af_packet port. The copy is shallow, so *configured must outlive *out.
 void fallback_choose(const struct config *configured, struct fallback *out);

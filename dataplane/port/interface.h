@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Reads facts about a network interface, and configures the relay's own interfaces. Only DPDK's
-// main lcore calls these functions. They fail with a negative errno: -ENODEV if the interface does
-// not exist.
+// Reads the properties of a Linux network interface, and sets its MAC address, MTU and up state.
+// Only DPDK's main lcore calls these functions. They fail with a negative errno: -ENODEV if the
+// interface does not exist.
 #pragma once
 
 #include "lib/net/interface_verdict.h"

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Opens ordinary UDP sockets. The dataplane uses them if its packet I/O has the type `socket`, and
-// for the slow path through the kernel (server/host.h). Any thread may call these functions.
+// Opens ordinary UDP sockets. The dataplane uses them for datagrams that DPDK does not deliver,
+// such as fragmented ones (server/host.h). If the configured port type is `socket`, it uses them
+// for all traffic. Any thread may call these functions.
 #pragma once
 
 #include "lib/net/address.h"
@@ -28,14 +29,16 @@ socklen_t udp_name_set(
 // address.
 struct net_endpoint udp_name_endpoint(const union udp_name *name);
 
-// Binds a socket, even if a socket that has survived the dataplane's restart (lasting.h) still has
-// the address. Returns false and sets errno if it fails.
+// Binds a UDP socket to `at`. After a restart, this works even while a socket of the previous
+// dataplane process is still bound there (lasting.h). Returns false and sets errno if it fails.
 bool kernel_socket_bind(int fd, const struct net_endpoint *at);
 
-// Opens a non-blocking UDP socket that is bound to `at`. The socket sends without DF, and delivers
-// the control messages that worker/udp_reader.h needs. `own` lists up to 16 addresses of the relay.
-// Against spoofing, an IPv6 socket accepts datagrams from these addresses only on the loopback
-// interface. For IPv4 the kernel checks that itself. Returns the descriptor or a negative errno.
+// Opens a non-blocking UDP socket that is bound to `at`. Returns the descriptor or a negative
+// errno. The socket sends without the DF bit. It reports each datagram's destination address, TTL
+// and TOS as ancillary data.
+//
+// `own` lists up to 16 of the relay's own IP addresses. An IPv6 socket drops datagrams with such a
+// source address as spoofed, unless they arrive on loopback. For IPv4 the kernel does that itself.
 int kernel_socket_open(const struct net_endpoint *at, unsigned flags, const struct net_address *own,
 	unsigned own_count);
 

@@ -1,18 +1,23 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The set of file descriptors that survive a restart of the dataplane. The control plane, called
-// the keeper here, holds a copy of each (api/keeper.h). While no dataplane runs, the copies of the
-// sockets and of the BPF sk_lookup program keep the kernel from sending ICMP "port unreachable".
-// The copy of a TAP descriptor preserves the TAP and its addresses. Any thread may change the set,
-// and the main lcore tells the keeper.
+// The set of file descriptors that stay open while the dataplane process restarts. The control
+// plane process holds a duplicate of each (api/keeper.h). This has two purposes:
+// - The UDP sockets and the BPF sk_lookup program stay, so the kernel sends no ICMP "port
+//   unreachable" during the restart.
+// - TAP interfaces stay, with their addresses.
+//
+// Any thread may change the set. The main lcore sends the changes to the control plane.
 #pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
 
-enum { LASTING_GROUPS = 32768 }; // the set holds descriptors below 64 times this number
+// The size of the set's bitmap, in words of 64 bits. Each bit stands for one descriptor.
+enum { LASTING_GROUPS = 32768 };
 
-// A callback that sends changes of the set to the control plane, over the socket `keeper`. Bit n of
-// `changed` and `added` stands for the descriptor 64 * group + n. Returns false if sending fails.
+// A callback that tells the control plane, over the socket `keeper`, about changes to 64
+// descriptors. Bit n of each mask stands for descriptor 64 * group + n. `changed` marks the
+// descriptors that were added or removed, and `added` marks only the added ones. Returns false if
+// sending fails.
 typedef bool lasting_sender(int keeper, unsigned group, uint64_t changed, uint64_t added);
 
 // Adds a descriptor to the set that survives a restart. Ignores a negative one.
@@ -27,9 +32,9 @@ void lasting_renew(void);
 // next call sends the rest. Main lcore.
 void lasting_send(int keeper, lasting_sender *send);
 
-// Records whether the control plane still holds the previous dataplane's descriptors. Call it while
-// no worker runs.
+// Sets the value that lasting_inherited returns. Call it only while no packet thread runs.
 void lasting_set_inherited(bool inherited);
-// Returns true while the control plane holds the previous dataplane's descriptors. This dataplane
-// may then take over a UDP port or an interface that is in use.
+// Returns true just after a restart, while the control plane still keeps the old dataplane's
+// descriptors open. The new dataplane may then use a UDP port or an interface even though it
+// appears to be busy.
 bool lasting_inherited(void);

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Creates, starts and closes the configured ports, which are DPDK ethdevs that share one buffer
-// pool. Closing a port undoes its changes to the kernel's interface. Only DPDK's main lcore calls
-// these functions. The workers (packet threads) read only `id` and `queue_owner`, which do not
-// change while they run.
+// Creates, starts and closes the configured ports. A port is a DPDK ethdev, and all ports share one
+// buffer pool. Closing a port undoes its changes to the kernel's interface. On a kernel interface,
+// a BPF "steering program" (XDP or tc) separates the relay's packets from all other traffic.
+//
+// Only DPDK's main lcore calls these functions. The workers (packet threads) read only `id` and
+// `queue_owner` of struct port. These two do not change while workers run.
 #pragma once
 
 #include "dataplane/port/descriptors.h"
@@ -48,34 +50,37 @@ struct port {
 	int interface_index;       // ifindex of kernel_interface when the port was made; 0: none
 	bool sleeps;               // the port's workers may sleep, so its queues need interrupts
 	bool may_lock;             // the process has CAP_IPC_LOCK
-	bool without_program; // the process lacks the capabilities to attach the BPF program to tc
-	// True if packets that are not for the relay reach the kernel directly. Otherwise the
-	// dataplane passes them to the kernel through a TAP.
+	// True if the process lacks the capabilities to attach the BPF steering program to tc.
+	bool without_program;
+	// True if the kernel also receives from this interface, as with af_xdp. Otherwise the
+	// dataplane must pass non-relay traffic to the kernel through a TAP.
 	bool has_kernel;
-	bool checksums_whole; // received packets never have a partial checksum
-	bool vlan_reported;   // the driver takes VLAN tags out of the frame
-	bool card;            // an af_xdp port on a NIC, whose driver may support zero copy
-	bool memif;           // a memif port whose ring layout memif_ring.c knows
+	// True if checksum offload never leaves a received packet's UDP checksum unfinished.
+	bool checksums_whole;
+	bool vlan_reported; // the driver takes VLAN tags out of the frame
+	// True for af_xdp on a NIC, as opposed to a software interface such as veth.
+	bool card;
+	bool memif; // a memif port whose ring layout memif_ring.c knows
 	uint8_t mac[6];
 	uint16_t mtu;
 	uint32_t frame_size; // bytes of one frame in the AF_PACKET rings
 	bool made, started;
 	char warning[INTERFACE_TEXT_SIZE]; // a warning about the interface or NIC; "": none
-	struct multicast multicast;        // the multicast state of a pci port
+	struct multicast multicast;        // the multicast groups that a pci port's NIC receives
 	struct steer_handles steering;
 	// How a packet from a TURN peer reaches the worker that owns its allocation.
 	struct port_steering ways;
-	struct steer_guard guard; // the XDP program's maps for filtering; unused without XDP
-	// Descriptors of the BPF program that picks the relay's packets, kept for reopening the
-	// port.
+	// The BPF maps by which the XDP program drops unwanted packets. Unused without XDP.
+	struct steer_guard guard;
+	// Descriptors that keep the BPF steering program loaded while the port is reopened.
 	struct steer_kept kept;
-	// The port is being reopened, and port_inherit has set `steering`, `guard` and `kept`.
+	// True if this port replaces a closed one, and reuses its BPF program (port_inherit).
 	bool inherits;
 	// The descriptor of the file from which DPDK's driver loads the XDP program, or -1. It
 	// stays open until the queues are set up.
 	int program_file;
-	// The process's open descriptors before and after queue setup. The difference reveals the
-	// BPF program that the driver leaks, so that it can be closed.
+	// Snapshots of the process's open descriptors before and after queue setup. DPDK's AF_XDP
+	// driver leaks BPF descriptors, and port_close finds them by comparing the two.
 	struct descriptors before, after;
 	char program[STEER_PATH_SIZE];
 };
@@ -97,6 +102,6 @@ uint64_t port_ring_drops(struct port *port);
 
 // Closes the port. Also accepts a port that is already closed or was never created.
 void port_close(struct port *port);
-// Moves the BPF program that picks the relay's packets, and its maps, from `before` to `port`.
-// `before` is about to close, and `port` replaces it.
+// Moves the BPF steering program and its maps from the old port `before` to its replacement `port`.
+// Call it before closing the old port.
 void port_inherit(struct port *port, struct port *before);

@@ -15,8 +15,8 @@ int port_kernel_check(struct port *port, char error[static PORT_ERROR_SIZE]);
 // interface, such as `queues` and `mtu`. Returns 0, or a negative errno and a message.
 int port_kernel_arguments(struct port *port, char arguments[static PORT_ARGUMENTS_SIZE],
 	char error[static PORT_ERROR_SIZE]);
-// Configures the BPF program that picks the relay's packets from the interface's traffic, and
-// directs them to the started port.
+// Configures the interface's BPF program (XDP or tc), so that the relay's packets go to this port
+// and all others go to the kernel. The port must be started.
 int port_kernel_steer(
 	struct port *port, const struct steer_config *config, char error[static PORT_ERROR_SIZE]);
 // Writes a message into `error` that explains a failed queue setup, with the cause if it is known.

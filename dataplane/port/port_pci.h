@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Sets up a port on a NIC that DPDK drives. This code probes the NIC, finds settings that the NIC
-// accepts, and records its resets. README.md lists what each driver does. Only the main thread
-// calls these functions. Functions that take `error` return 0, or a negative errno and a message.
+// Sets up a port on a PCI NIC that DPDK drives. This code probes the NIC, finds settings that it
+// accepts, and tracks whether its driver reports a reset. README.md in this folder compares the NIC
+// drivers. Only the main thread calls these functions. Functions that take `error` return 0, or a
+// negative errno and a message.
 #pragma once
 
 #include "dataplane/port/port.h"
@@ -19,9 +20,9 @@ int port_pci_probe(struct port *port, char error[static PORT_ERROR_SIZE]);
 // Lowers port->queues to the most queues that the device supports. A number that the configuration
 // sets explicitly stays unchanged.
 void port_pci_limit_queues(struct port *port, const struct rte_eth_dev_info *info);
-// Configures the device and calls `start`. After a failure it retries with fewer features: without
-// interrupts, without the relay's own RSS key, or with fewer queues. port->warning then names the
-// missing features.
+// Configures the device, and then starts it through the callback `start`. If that fails, retries
+// with fewer features: no interrupts, no custom RSS key, or fewer queues. port->warning then names
+// the missing features.
 int port_pci_start(struct port *port, struct rte_mempool *pool,
 	int (*start)(struct port *, struct rte_mempool *, char[static PORT_ERROR_SIZE]),
 	char error[static PORT_ERROR_SIZE]);

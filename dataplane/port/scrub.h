@@ -1,18 +1,17 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A buffer pool that zeroes ("scrubs") each buffer when it is freed. It serves ports that receive
-// straight into its buffers (af_xdp, pci). Their drivers keep thousands of free buffers, which the
-// kernel or the NIC may fill at any moment. The dataplane must not write to those buffers, so they
-// have to be clean before a driver gets them.
+// A DPDK mempool that zeroes ("scrubs") each buffer when it is freed, so that old packets do not
+// stay in memory. The af_xdp and pci drivers need it. They hold thousands of empty buffers that the
+// kernel or the NIC may fill at any moment, so zeroing those later would be unsafe.
 //
-// DPDK's per-core cache of a pool would hand a freed buffer out again before this code could zero
-// it. So this pool has no cache. It keeps its free buffers in a second pool, the store, which has
-// the caches and the ring.
+// The pool has no per-core cache, because a cache would reuse freed buffers without scrubbing them.
+// After scrubbing, a buffer goes into a second, ordinary mempool that does have caches: the
+// "store".
 //
 // Scrubbing a whole buffer takes ten times as long as scrubbing a voice packet. So a worker (packet
-// thread) records where each received packet lies, and only those cache lines are scrubbed. A
-// buffer without such a record is scrubbed completely.
+// thread) records which bytes each received packet occupies, and only those cache lines are
+// scrubbed. A buffer without such a record is scrubbed completely.
 //
-// DPDK's main lcore sets up the pool. Any thread may free and take buffers.
+// DPDK's main lcore sets up the pool. Any thread may allocate and free buffers.
 #pragma once
 
 #include <stdbool.h>
@@ -20,10 +19,11 @@
 struct rte_mbuf;
 struct rte_mempool;
 
-// Makes `pool` scrub each freed buffer. `pool` must be empty and have no cache. `pool` takes
-// ownership of `store`, which will hold its free buffers. `store` must be an empty pool of the same
-// size, with its mempool ops set. Set `paged` if each buffer lies within one page of 4 KiB.
-// Otherwise the buffers are contiguous. Returns 0 or a negative errno.
+// Makes `pool` scrub each freed buffer. Returns 0 or a negative errno.
+// - `pool` must be empty and have no cache.
+// - `store` will hold the free buffers, and `pool` takes ownership of it. It must be empty, have
+//   the same size as `pool`, and have its mempool ops set.
+// - If `paged` is true, each buffer gets its own 4 KiB page. Otherwise buffers lie back to back.
 int scrub_attach(struct rte_mempool *pool, struct rte_mempool *store, bool paged);
 
 bool scrub_is_attached(const struct rte_mempool *pool);
@@ -37,12 +37,13 @@ struct rte_mempool *scrub_store(struct rte_mempool *pool);
 // or copied into buffers of a scrubbing pool.
 void scrub_note(struct rte_mbuf **mbufs, unsigned count);
 
-// Marks buffers that a worker transmits on a PCI port, so that scrub_sent can zero them later. The
-// driver keeps a sent buffer until it reuses the ring's slot, and not every driver can free it
-// sooner.
+// Tags mbufs with the worker that is transmitting them on a PCI NIC, so that scrub_sent can zero
+// them later. Scrubbing on free is not enough here: an idle driver may not free sent mbufs for a
+// long time.
 void scrub_note_sent(struct rte_mbuf **mbufs, unsigned count, unsigned worker);
-// Scans the next few buffers of the pool, and zeroes those that scrub_note_sent has marked for this
-// worker. The worker calls it only long after those buffers were sent, when the NIC no longer reads
-// them. Returns the position to pass as `from` in the next call, or NULL at the end of the pool.
-// The first call passes NULL.
+// Zeroes mbufs that `worker` has transmitted, but that the driver has not freed yet (see
+// scrub_note_sent). Call it only when the NIC has certainly finished sending them.
+//
+// Each call scans a part of the pool. Pass NULL as `from` at first, and then the previous call's
+// result. Returns NULL when the whole pool is scanned.
 const void *scrub_sent(struct rte_mempool *pool, const void *from, unsigned worker);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Reads and writes one queue of an exception TAP, the interface that carries other programs'
-// traffic between a DPDK device and the kernel. The functions pass whole frames, and never block.
-// Only the worker (packet thread) that owns the queue calls them.
+// Reads and writes one queue of a TAP interface. When DPDK owns a NIC, the TAP carries all
+// non-relay traffic, such as ARP or SSH, between that NIC and the kernel. The functions pass whole
+// frames, and never block. Only the worker (packet thread) that owns the queue calls them.
 #pragma once
 
 #include <stdbool.h>

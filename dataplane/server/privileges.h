@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The privileges that the dataplane needs for its start, and those that it keeps in the sandbox
-// (lib/sandbox/sandbox.h). Main thread.
+// Checks the Linux capabilities that the dataplane needs to start, and later drops most of them by
+// entering the sandbox (lib/sandbox/sandbox.h). Only the main thread calls these functions.
 #pragma once
 
 #include "lib/config/config.h"
@@ -10,8 +10,8 @@
 // such as "CAP_NET_ADMIN". Returns NULL if none is missing. If all devices have the type af_packet,
 // CAP_NET_RAW and CAP_CHOWN are enough.
 const char *privileges_missing(const struct config *config);
-// Returns true if privileges_missing has found that the process lacks the capabilities to attach
-// BPF programs.
+// Returns true if the process lacks the capabilities to attach BPF programs. The result is valid
+// only after privileges_missing was called.
 bool privileges_without_programs(void);
 // Allows workers to switch to real-time scheduling after the process has dropped its capabilities
 // (real_time.h). Returns 0, or a negative errno if that is not permitted, as in containers. The

@@ -18,28 +18,30 @@ struct serve {
 	int signals; // signalfd
 	struct watch watch;
 	struct sharing sharing;
-	uint64_t sockets_ms; // time of the next check for deleted socket files
-	uint64_t links_ms;   // time of the next check of the ports' link states
+	// When to check next that the dataplane's Unix sockets still exist in the file system.
+	uint64_t sockets_ms;
+	uint64_t links_ms; // time of the next check of the ports' link states
 	struct unanswered unanswered;
-	// True after SIGINT, which ends all calls. False after SIGTERM, which leaves the calls for
-	// the next dataplane process to continue.
+	// True after SIGINT: all relayed sessions end. False after SIGTERM: the next dataplane
+	// process continues them.
 	bool stops_for_good;
 };
 
 // Creates the epoll set, the doorbell by which workers wake the main lcore, and a signalfd. Blocks
 // SIGTERM, SIGINT and SIGHUP, so that they arrive on the signalfd. Returns 0 or a negative errno.
 int serve_open(struct serve *serve, struct dataplane *dataplane);
-// Opens a TAP interface for each DPDK port that the kernel cannot see. The TAP passes the kernel's
-// own packets between that port and the kernel. Returns 0, or a negative errno and a message.
+// Opens a TAP interface for each DPDK port that has no kernel interface, such as a PCI NIC. The TAP
+// carries non-relay traffic between that port and the kernel. Returns 0, or a negative errno and a
+// message.
 int serve_exceptions(struct serve *serve, char error[static SOCKET_ERROR_SIZE]);
-// Opens the slow path (server/host.h): kernel sockets for datagrams that no DPDK port delivers,
-// such as fragments. With the port type `socket`, which uses only kernel sockets, opens the
-// listening sockets instead. Returns 0, or a negative errno and a message. The relay can run
-// without the slow path.
+// Opens kernel UDP sockets for datagrams that DPDK does not deliver, such as fragmented ones
+// (server/host.h). The relay can run without them. If the configured port type is `socket`, also
+// opens the listening sockets, which then carry all traffic. Returns 0, or a negative errno and a
+// message.
 int serve_host(struct serve *serve, char error[static SOCKET_ERROR_SIZE]);
-// Applies the setting [guard] unallocated. It decides whether datagrams to relayed ports without an
-// allocation are dropped or passed to the kernel. Call it after serve_host. Returns 0, or a
-// negative errno and a message.
+// Decides what happens to a datagram for a relayed UDP port that no TURN allocation uses: it is
+// dropped, or passed to the kernel. The key `unallocated` in the configuration's [guard] section
+// controls this. Call it after serve_host. Returns 0, or a negative errno and a message.
 int serve_sharing(struct serve *serve, char error[static SOCKET_ERROR_SIZE]);
 // Checks for signals during the start, before serve_run reads them. Returns true after SIGTERM or
 // SIGINT.

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Maintains the channel cache (table/cached_channels.h): copies of bound TURN channels, from which
-// the XDP programs relay packets without a worker. The copies must follow each change of a channel
-// or of its next hop. Only the worker that owns the channels calls this code.
+// Keeps the channel cache (table/cached_channels.h) up to date. The cache is a table of bound TURN
+// channels, which lets the XDP programs relay packets inside the kernel. An entry must be updated
+// whenever its channel or its next hop changes. Only the worker (packet thread) that owns the
+// channels calls this code.
 #pragma once
 
 #include <stdint.h>
@@ -21,10 +22,13 @@ enum {
 	CACHE_MARGIN_MS = 20,
 };
 
-// Updates the cache entries of the channels that were used or changed in this turn of the worker's
-// loop. Also continues the periodic renewal of all entries. The worker must have a cache. Call it
-// after the turn's packets have left, so that packets relayed by XDP do not overtake them.
+// Updates the cache entries of all channels that were used or changed since the last call. Also
+// renews some of the other entries, so that none expires while in use. The worker must have a
+// cache.
 //
-// `now` is the TSC, and `kernel_ns` is the kernel's time from steer_cache_now. Read `kernel_ns`
-// first, so that a pause between the two readings cannot make an entry expire too late.
+// Call it after transmitting the worker's pending packets. Otherwise packets that XDP relays could
+// overtake them.
+//
+// `now` is the TSC, and `kernel_ns` is the result of steer_cache_now. Read `kernel_ns` first: a
+// delay between the two readings then makes entries expire early, never late.
 void cache_upkeep(struct worker *worker, uint64_t now, uint64_t kernel_ns);

@@ -1,19 +1,20 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Cookies and path tokens of the native protocol (docs/protocol/native.md). Both prove that a
-// client receives packets at a transport address, without state in the relay. A path token is also
-// bound to one handle (the id of one end of a call). Each has 12 bytes: the time `issued` (4, big
-// endian) and a keyed hash of the client's transport address (8).
+// Makes and checks the cookies and path tokens of the relay's own ("native") protocol
+// (docs/protocol/native.md). Any worker may call these functions.
+// - A cookie proves that a client can receive at its IP address and port. The relay stores nothing.
+// - A path token proves the same, but only for one handle. A handle identifies one end of a call.
 //
-// All workers share the keys, which are new at each start (native_settings.h). A cookie's hash is
-// in cookie_mac.h. A path token's hash is the reference SipHash-2-4. The two keys differ, so a
-// cookie is never valid as a path token, nor the reverse.
+// Both have 12 bytes: a 4-byte timestamp (`issued`, big endian), and an 8-byte keyed hash. Cookies
+// use the hash in cookie_mac.h, and path tokens use SipHash-2-4. Their keys differ, so neither is
+// valid as the other. All workers share the keys, which are new at each start (native_settings.h).
 //
-// `issued` is a tick (table/ticks.h, 1 to 4 ms) plus a random offset per start, which hides the
-// machine's uptime. The signed difference of two such values tells which cookie is newer. Against
-// replays, a client needs a strictly newer cookie to register again or to move a handle. So a
-// second cookie of the same tick counts as a replay, and the client asks for a new one. The hash
-// covers the full tick count, so no cookie becomes valid again when `issued` wraps after 50 days or
-// more. Any worker may call these functions.
+// The timestamp counts ticks of 1 to 4 ms (table/ticks.h). A random offset, chosen at the start,
+// hides the machine's uptime. The timestamp wraps after 50 days or more, so compare two by their
+// signed difference. The hash covers the unwrapped time, so an old cookie never becomes valid
+// again.
+//
+// To prevent replays, a client needs a newer cookie each time it registers again or moves a handle
+// to another address. A cookie from the same tick is refused, and the client asks for a new one.
 #pragma once
 
 #include "dataplane/table/cookie_mac.h"
@@ -50,7 +51,8 @@ static inline void cookie_write(
 	memcpy(out + 4, &hash, 8);
 }
 
-// Returns the full tick count at which a cookie claims to be issued, and sets its age in ticks.
+// Expands a cookie's 32-bit timestamp to a 64-bit tick count, and returns that. Sets *age to the
+// cookie's age in ticks. Does not verify the cookie.
 static inline uint64_t cookie_tick(
 	const uint8_t *cookie, uint32_t offset, uint64_t now, int32_t *age)
 {
@@ -79,8 +81,8 @@ static inline void cookie_make(const struct native_settings *native,
 }
 
 // Returns true if the cookie was issued to the transport address `holder`, and is at most `oldest`
-// ticks old. `mac` is native->cookie_key as cookie_mac_expand_key has expanded it, which the caller
-// does once for a whole burst.
+// ticks old. `mac` is the expanded key, from cookie_mac_expand_key(mac, native->cookie_key). The
+// caller can reuse it for many packets.
 static inline __attribute__((always_inline)) bool cookie_check_by(const struct cookie_mac *mac,
 	const struct native_settings *native, const struct cookie_holder *holder, uint64_t now,
 	uint32_t oldest, const uint8_t *cookie)

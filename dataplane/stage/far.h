@@ -1,14 +1,18 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The steps of the packet path for calls between our client and a client of another relay
-// (table/handles_far.h). "Far" means at that other relay. A trunk is the encrypted link to it, and
-// a handle is the id of one end of a call. Packets pass these functions:
+// Forwards calls between a local client and a client of another ("far") relay
+// (table/handles_far.h).
+// - A trunk is the encrypted link between two relays.
+// - A handle is the id by which a relay knows one end of a call.
+// - `pass` holds the burst of packets that the worker is processing, and `at` is an index into it.
 //
-//    from our client   by_handle -> far_send -> trunk_seal -> transmit
-//    from a trunk      trunk_open -> from_far -> transmit
+// A packet goes through these functions:
 //
-// The two relays manage a call by the messages KEEPALIVE, CLOSE and CLOSED inside the trunk. These
-// messages carry the receiving relay's handle for the call. Their fields `cookie` and `proof` are
-// zeros, because the trunk already authenticates the sender.
+//     from a local client   by_handle -> far_send -> trunk_seal -> transmit
+//     from a trunk          trunk_open -> from_far -> transmit
+//
+// The two relays manage a call with KEEPALIVE, CLOSE and CLOSED messages in the trunk. Each message
+// carries the receiving relay's handle for the call. Its fields `cookie` and `proof` are zero,
+// because the trunk already authenticates the sender.
 #pragma once
 
 #include "dataplane/stage/pass.h"
@@ -16,8 +20,9 @@
 
 enum { FAR_MESSAGE_MAX = 48 };
 
-// The next two functions build a KEEPALIVE or a CLOSED about one call, for the other relay. They
-// return the message's size, or 0 if that relay's handle for the call is not known yet.
+// far_keepalive_build writes a KEEPALIVE message for one call to `out`, and far_closed_build writes
+// a CLOSED message. Both return the message's size, or 0 if the far relay's handle for the call is
+// not known yet.
 static inline size_t far_keepalive_build(uint8_t out[static FAR_MESSAGE_MAX],
 	const struct api_trunk_place *to, const uint8_t transaction[static NATIVE_TRANSACTION_SIZE])
 {
@@ -37,9 +42,9 @@ static inline size_t far_closed_build(uint8_t out[static FAR_MESSAGE_MAX],
 	return to->far_handle[0] ? native_closed_build(out, FAR_MESSAGE_MAX, &message) : 0;
 }
 
-// Sends a control message about a call through the trunk `to`. If this worker cannot send in that
-// trunk, it passes the message to the main lcore. If the message is lost, the other relay's next
-// packet for the call causes it to be sent again.
+// Sends a control message about a call to the far relay, through the trunk `to`. If this worker
+// cannot use the trunk at present, it asks the main lcore to send the message. Delivery is not
+// guaranteed. If the message is lost, the far relay's next packet for the call causes a resend.
 void far_say(struct worker *worker, const struct api_trunk_place *to, const uint8_t *message,
 	size_t size, uint64_t now);
 
@@ -48,18 +53,16 @@ void far_say(struct worker *worker, const struct api_trunk_place *to, const uint
 bool far_repeat_closed(struct pass *pass, struct native_handle handle, uint64_t trunk,
 	const uint8_t transaction[static NATIVE_TRANSACTION_SIZE]);
 
-// Forwards consecutive packets of our clients to other relays, as the fast path of far_send.
-// pass->native[PASS_BY_HANDLE] lists the burst's packets that name a handle, and the function
-// starts at its element `first`. Stops at the first packet that needs the slow path, or whose peer
-// is not at another relay. Returns how many packets it has forwarded.
+// The fast path of far_send: forwards several packets from local clients to far relays at once.
+// Walks the list pass->native[PASS_BY_HANDLE] from index `first`, and stops at the first packet
+// that the fast path cannot handle. Returns how many packets it has forwarded.
 unsigned far_send_usual(struct pass *pass, unsigned first);
 
-// Forwards packet `at` of the burst from our client into the trunk that leads to its peer. Takes
-// ownership of the packet. `index` and `line` are the index and the table entry of the client's
-// handle.
+// Forwards packet `at` from a local client into the trunk to the far relay. Takes ownership of the
+// packet. `line` is the client's entry in the table of handles, and `index` is that entry's index.
 void far_send(struct pass *pass, unsigned at, uint32_t index, const struct handle_fields *line);
 
-// Handles packet `at` of the burst, a control message from another relay. `slot` and `generation`
-// identify the trunk that carried it. Returns false if the message is not about a call. The packet
-// then stays with the caller.
+// Handles packet `at`, a control message from a far relay. It arrived on the trunk with the table
+// index `slot` and the reuse counter `generation`. Returns false if the message is not about a
+// call; the caller then still owns the packet.
 bool far_control(struct pass *pass, unsigned at, uint32_t slot, uint16_t generation);

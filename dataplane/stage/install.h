@@ -12,21 +12,22 @@ struct client_key;
 struct node_addresses;
 struct worker;
 
-// Executes one request of the control plane (API_ALLOCATION_INSTALL to API_CHANNEL_BIND) on this
-// worker's tables. The caller has checked that `size` fits `type`. Returns 0, or a negative errno
-// that messages.h lists.
+// Executes one request of the control plane on this worker's tables. `type` lies between
+// API_ALLOCATION_INSTALL and API_CHANNEL_BIND. The caller has checked that `size` is valid for that
+// type. Returns 0, or a negative errno that messages.h lists.
 int install_execute(
 	struct worker *worker, uint32_t type, const void *payload, uint32_t size, uint64_t now);
-// Restores one allocation, permission or channel after a restart, from the copy that the previous
-// dataplane process has left (table/ledger.h). Applies the checks of install_execute, and may
-// change *record. Returns 0, or -ENOENT if the record's allocation has ended. Another negative
-// errno means that this dataplane cannot accept the record, for example because its addresses have
-// changed.
+// Restores one allocation, permission or channel after a restart. `record` was saved by the
+// previous dataplane process (table/ledger.h). It is validated like a new request, and may be
+// modified. Returns:
+// - 0 on success;
+// - -ENOENT if the record's allocation has ended;
+// - another negative errno if the record is refused, for example after a change of IP addresses.
 int install_record(
 	struct worker *worker, enum ledger_pool pool, struct ledger_record *record, uint64_t now);
-// Keeps the restored allocation of a TCP client whose connection to relay-front has survived the
-// dataplane's restart. Such an allocation is restored with a short timeout, and this call gives it
-// its full remaining lifetime. Returns false if the client has no allocation.
+// Confirms that a client's TCP connection has survived the dataplane's restart. Until then, the
+// client's restored allocation has only a short timeout; this call gives it back its remaining
+// lifetime. Returns false if the client has no allocation.
 bool install_keep_client(struct worker *worker, const struct client_key *client, uint64_t now);
 // Switches the worker to new listen addresses (worker_settings.h), between two bursts.
 void install_addresses(struct worker *worker, const struct node_addresses *addresses);
@@ -34,8 +35,9 @@ void install_addresses(struct worker *worker, const struct node_addresses *addre
 // for example, when a drain (a graceful shutdown) reaches its deadline. Each call handles a limited
 // number and advances *position, which starts at 0. Returns true when all are done.
 bool install_end_some(struct worker *worker, uint32_t *position);
-// Ends the allocations of all TCP clients of one relay-front process. Works in steps as
-// install_end_some does, and returns true when all are done.
+// Ends the allocations of all clients that are connected through `front`, one process of the TCP
+// and TLS daemon relay-front. Each call ends a limited number and advances *position, which starts
+// at 0. Returns true when all are done.
 bool install_end_front(struct worker *worker, unsigned front, uint32_t *position);
 // Ends the allocation of a client that is gone, if it has one.
 void install_end_client(struct worker *worker, const struct client_key *client);

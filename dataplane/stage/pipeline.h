@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The entry points of the packet pipeline. Its steps ("stages") each handle a whole burst of
-// packets. The worker's loop and its commands call them, on that worker's lcore.
+// The entry points of the packet pipeline. The pipeline is a series of steps ("stages"), and each
+// stage handles a whole burst of packets. Only the worker (packet thread) that is passed as
+// `worker` calls these functions.
 #pragma once
 
 #include <stdint.h>
@@ -14,9 +15,9 @@ struct worker;
 // Runs all stages on a burst that was received on `port`. Takes ownership of the mbufs.
 void pipeline_run(struct worker *worker, uint16_t port, struct rte_mbuf **mbufs, uint16_t count,
 	uint64_t now);
-// Runs the stages on up to BURST_MAX messages from TCP clients of relay-front (api/front.h). Each
-// mbuf looks like a received frame. `way` is the index (api/ways.h) of the listening TCP port at
-// which all of them arrived.
+// Runs the stages on up to BURST_MAX messages from TCP clients, which the daemon relay-front has
+// passed on (api/front.h). Each mbuf is formatted like a received frame. All messages must come
+// from the same TCP listen port, which `way` identifies (api/ways.h).
 void pipeline_front(
 	struct worker *worker, unsigned way, struct rte_mbuf **mbufs, unsigned count, uint64_t now);
 // Runs the stages on datagrams from the worker's own sockets (worker/sockets.h).
@@ -28,9 +29,9 @@ void pipeline_handed(struct worker *worker, struct rte_mbuf **mbufs, uint16_t co
 // Never blocks.
 int pipeline_send(struct worker *worker, const struct api_packet_send *send, const uint8_t *payload,
 	uint64_t now);
-// Sends a datagram of the control plane to each device that is registered under one address of the
-// native protocol (API_NATIVE_DELIVER). Returns the number of devices, or a negative errno. Never
-// blocks.
+// Sends a datagram from the control plane to a user (API_NATIVE_DELIVER). deliver->address is the
+// user's current 32-byte id. Each client device that has registered this id gets a copy. Returns
+// the number of devices, or a negative errno. Never blocks.
 int pipeline_deliver(struct worker *worker, const struct api_native_deliver *deliver,
 	const uint8_t *payload, uint64_t now);
 // Sends a message of this relay to another relay, as one frame of the encrypted link (trunk)
@@ -39,6 +40,6 @@ int pipeline_deliver(struct worker *worker, const struct api_native_deliver *del
 int pipeline_trunk_send(struct worker *worker, const struct api_trunk_send *send,
 	const uint8_t *message, uint64_t now);
 // Retries the packets that wait for a neighbour's MAC address or for a TURN permission, and drops
-// those that have waited too long. Each call does a bounded amount of work. The loop calls it once
-// a turn while any packet waits.
+// those that have waited too long. Each call does a bounded amount of work. The worker calls it in
+// each iteration of its loop while any packet waits.
 void pipeline_held(struct worker *worker, uint64_t now);

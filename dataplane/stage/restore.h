@@ -9,7 +9,8 @@
 struct worker;
 
 // Restores this worker's share of the allocations, permissions and channels, and returns their
-// counts. front_next_worker (api/front.h) divides them among the `workers`. `earlier` is the
-// previous dataplane's ledger, and `clock` returns the TSC. Runs on the worker's lcore.
+// counts. `earlier` is the previous process's saved state. `workers` is the new number of workers,
+// which may differ from the old one (see front_next_worker in api/front.h). `clock` returns the
+// TSC. Runs on the worker's lcore.
 struct keeper_counts restore_mappings(struct worker *worker, unsigned workers,
 	const struct ledger_view *earlier, uint64_t (*clock)(void));

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Ends the TURN permissions and channels ("mappings") whose peer addresses the relay's rules no
-// longer allow. Their allocations stay. Only the worker that owns the mappings calls it. Their
-// allocations stay. Only the worker that owns the mappings calls it.
+// longer allow. Their allocations stay. Only the worker that owns the mappings calls this code.
 #pragma once
 
 #include <stdbool.h>

@@ -1,17 +1,19 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Declarations that the steps of the packet path share for trunks. A trunk is an encrypted link to
-// another relay (docs/protocol/native.md, first byte 8). Its encrypted datagrams are called frames.
-// A `slot` and a `generation` identify a trunk, and `at` is a packet's index in the burst.
+// Shared declarations for the code that sends and receives on trunks. A trunk is an encrypted link
+// over UDP to another relay (docs/protocol/native.md).
+// - A frame is one encrypted datagram of a trunk.
+// - `slot` is a trunk's index in the table of trunks, and `generation` counts the slot's reuses.
+// - `line` is one worker's state for a trunk. A worker (packet thread) uses only its own state.
+// - `pass` holds the burst of packets that the worker is processing, and `at` is an index into it.
+// - Two relays without a direct path tunnel their frames through the trunks of a third relay.
 //
-//    from a relay   trunk_open -> from_relay (data by address) -> transmit
-//                              -> from_far (data by handle) -> transmit
-//                              -> transit (for another relay: -> trunk_seal; for us: decrypt)
-//                              -> trunk_control (PING, PONG, messages about calls, or for the
-//                              control plane)
-//    from a client  by_address -> to_relay -> trunk_seal -> transmit
-//                   by_handle -> trunk_seal -> transmit
+// trunk_open decrypts each received frame, and passes its content to one of these functions:
+//     from_relay      data for a local client, outside a call
+//     from_far        data of a call
+//     transit         a tunnelled frame, to be forwarded or decrypted here
+//     trunk_control   PING, PONG, and messages about calls or for the control plane
 //
-// Each worker calls these functions on its own state only.
+// In the other direction, trunk_seal encrypts the data that local clients send to other relays.
 #pragma once
 
 #include "dataplane/stage/pass.h"
@@ -21,10 +23,11 @@
 // Events of a trunk that a worker reports to the main lcore.
 enum trunk_event_kind {
 	TRUNK_EVENT_HEARD = 1, // the first frame under a new key has arrived
-	TRUNK_EVENT_PLACE,     // a frame has come from an address other than the trunk's
+	// A frame has arrived from an IP address or port that differs from the stored one.
+	TRUNK_EVENT_PLACE,
 	TRUNK_EVENT_PING,
 	TRUNK_EVENT_PONG,
-	// Asks the main lcore to send a message, because this worker cannot send in the trunk.
+	// Asks the main lcore to send `message`, because this worker cannot use the trunk now.
 	TRUNK_EVENT_SAY,
 	TRUNK_EVENT_CHAFF, // a dummy frame (cover traffic) has arrived and asks for an answer
 };
@@ -36,8 +39,9 @@ struct trunk_event {
 	union {
 		struct {
 			struct net_endpoint remote; // the frame's source address
-			uint64_t time;              // the `time` field of a PING or PONG
-			// a third relay forwarded the frame inside another trunk's frame
+			// A value that a PING's sender chooses, and that the PONG echoes.
+			uint64_t time;
+			// True if the frame was tunnelled through a third relay.
 			bool carried;
 			uint8_t transaction[NATIVE_TRANSACTION_SIZE];
 		};
@@ -47,9 +51,9 @@ struct trunk_event {
 
 // Reports an event to the main lcore. worker/trunk_doors.c implements this function and the next.
 void worker_trunk_event(struct worker *worker, const struct trunk_event *event);
-// Passes a message from a trunk to the control plane, and takes ownership of the mbuf. This
-// function fills in the members `remote`, `server`, `length` and `worker` of the description
-// `punt`.
+// Passes a message that arrived on a trunk to the control plane, and takes ownership of the mbuf.
+// `punt` is the metadata that goes with the message. The caller need not set its members `remote`,
+// `server`, `length` and `worker`.
 void worker_punt_trunk(struct worker *worker, struct rte_mbuf *mbuf, const struct headers *headers,
 	const struct api_trunk_punt *punt);
 
@@ -74,17 +78,17 @@ static inline bool same_source(const uint8_t *address, const struct headers *h)
 				     : memcmp(address, h->source, 16) == 0;
 }
 
-// Decrypts the frames in `list`, which a third relay has forwarded inside the frames of its own
-// trunk. pass->burst.headers[] must describe the inner frames.
+// Decrypts the frames in `list`, which have arrived tunnelled through a third relay. The outer
+// frames are already decrypted, and pass->burst.headers[] must describe the inner ones.
 void trunk_open_carried(struct pass *pass, const struct pass_list *list);
 // Handles packet `at`, a message of the handshake that sets up a trunk: HELLO, COOKIE or PART.
 void trunk_handshake(struct pass *pass, unsigned at);
-// Handles the control message in packet `at`, which is a decrypted frame. `carried` is true if a
-// third relay has forwarded the frame inside another trunk's frame.
+// Handles the control message in packet `at`, which is a decrypted frame. `carried` is true if the
+// frame was tunnelled through a third relay.
 void trunk_control(
 	struct pass *pass, unsigned at, uint32_t slot, uint16_t generation, bool carried);
-// Passes packet `at` to the control plane, if its source's rate limit and the total limit allow
-// that. Takes ownership of the packet.
+// Passes packet `at` to the control plane. Drops it instead if it exceeds the rate limit for its
+// source prefix, or the limit for all sources together. Takes ownership of the packet.
 void trunk_punt(struct pass *pass, unsigned at, struct api_trunk_punt *punt);
 
 // 16 bytes that are written by a single store: a frame's header, or its nonce. The cipher loads
@@ -104,10 +108,9 @@ static inline void trunk_header(
 	*(trunk_pair *)out = (trunk_pair){first, __builtin_bswap64(frame->number)};
 }
 
-// Charges `bytes` to this worker's rate limit for the trunk whose state is `line`. The limit is a
-// token bucket that holds one second at the rate native->trunk_bytes. Returns false, and charges
-// nothing, if the limit is exceeded. A trunk that the operator has configured (API_TRUNK_PEER) has
-// no limit.
+// Takes `bytes` from this worker's token bucket for the trunk. Returns false, and takes nothing, if
+// the bucket has too few. native->trunk_bytes is both the bucket's size and its refill per second.
+// A trunk that the operator has configured (API_TRUNK_PEER) has no limit.
 static inline bool trunk_try_charge(
 	const struct worker *worker, struct trunk_line *line, unsigned bytes, uint32_t tick)
 {
@@ -130,9 +133,9 @@ static inline bool trunk_try_charge(
 	return true;
 }
 
-// Passes a client's packet, unchanged, to another worker if this worker cannot send in the trunk.
-// Only workers with an id below line->lanes can. Returns true if it has passed the packet on.
-// Returns false if this worker can send, or if the packet was handed over before.
+// Hands packet `at`, unchanged, to a worker that may send on the trunk. Only workers 0 to
+// line->lanes - 1 may do so. Returns true if it has handed the packet over. Returns false if this
+// worker may send itself, or if the packet already came from another worker.
 static inline bool trunk_hand_off(struct pass *pass, unsigned at, const struct trunk_line *line)
 {
 	struct worker *worker = pass->burst.worker;
@@ -152,8 +155,8 @@ static inline void trunk_seal_later(struct pass *pass, unsigned at, uint32_t slo
 	pass_list_add(&pass->seal, at);
 }
 
-// Encrypts packets that other workers have handed to this worker, because they cannot send in the
-// packets' trunks. Such packets are marked PACKET_INTO_TRUNK.
+// Encrypts the packets that other workers have handed to this one (marked PACKET_INTO_TRUNK). They
+// do that because only some of the workers may send on each trunk.
 void trunk_seal_handed(struct pass *pass);
 
 // Encrypts `size` bytes at `inside` in place as one trunk frame. Writes the frame's header before

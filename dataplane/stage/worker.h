@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The state of a worker (a thread that forwards packets) as the stages see it. A stage is a step of
-// the packet path that handles a whole burst. This file has the worker's tables, and the functions
-// by which packets leave the stages. "Main" is the main lcore, and a `port` is a DPDK device unless
-// a comment says otherwise. Only the worker's own lcore writes struct worker, unless a member says
-// otherwise.
+// The state of a worker (a thread that forwards packets), and the functions by which it transmits,
+// drops or passes on packets. Only the worker itself writes struct worker, unless a member's
+// comment says otherwise.
+// - A stage is a step of the packet pipeline that handles a whole burst.
+// - "Main" is DPDK's main lcore.
+// - A `port` is a DPDK device, unless a comment says "UDP port".
+// - The native protocol is the relay's own alternative to TURN (docs/protocol/native.md).
 #pragma once
 
 #include "dataplane/api/messages.h"
@@ -22,8 +24,8 @@ struct next_hops;    // table/next_hops.h: routes and neighbours; shared, main w
 struct client_index; // table/client_index.h: the worker that owns each client; shared
 struct guard;        // table/guard_budgets.h: this worker's rate limits on unauthenticated senders
 struct guard_table;  // table/guard_rules.h: the blocked source prefixes
-struct leases;       // table/leases.h: where native clients are reached; shared, main writes
-struct handles;      // table/handles.h: the ends of native calls; shared
+struct leases;       // table/leases.h: each native client's IP and port; shared, main writes
+struct handles;      // table/handles.h: one entry for each party of a native call; shared
 struct meter_limits; // table/meters.h: bandwidth limits
 struct native_settings;
 struct node_addresses; // table/own_addresses.h: the relay's own addresses and ports
@@ -32,11 +34,12 @@ struct worker_machine; // worker/worker_machine.h: queues, rings, buffers
 struct worker {
 	uint16_t id;
 	uint16_t core;
-	bool backlog; // more packets wait in the receive queue of the current burst
-	// True while the worker sends control messages. They have priority under the limit on all
-	// outgoing traffic (the setting [node] bandwidth).
+	bool backlog; // true if the receive queue is backing up: its last bursts were all full
+	// True while the worker sends signalling rather than relayed data. Signalling has priority
+	// under the relay's total bandwidth limit (`bandwidth` in the [node] section).
 	bool sends_control;
-	const struct node_addresses *addresses; // main sets it only before the worker runs
+	// The relay's own IP addresses and UDP ports. Main sets it only before the worker runs.
+	const struct node_addresses *addresses;
 	struct mappings *mappings;
 	struct relay_ports *relay_ports;
 	struct next_hops *next_hops;
@@ -45,17 +48,18 @@ struct worker {
 	// The blocked source prefixes, or NULL if there are none. Main sets it only before the
 	// worker runs.
 	const struct guard_table *blocked;
-	struct leases *leases;                // shared by all workers
-	struct handles *handles;              // shared by all workers
-	const struct native_settings *native; // main sets it only before the worker runs
-	struct meter_limits *limits;          // bandwidth limits, shared by all workers; NULL: none
+	struct leases *leases;   // each native client's IP and port; shared by all workers
+	struct handles *handles; // the parties of native calls; shared by all workers
+	// The native protocol's settings and keys. Main sets it only before the worker runs.
+	const struct native_settings *native;
+	struct meter_limits *limits; // bandwidth limits, shared by all workers; NULL: none
 	struct rte_mempool *pool;
 	struct stats stats; // the worker writes these counters, and main reads them
 	// For each port: true if its received packets never have a UDP checksum that is incomplete
 	// because of checksum offload.
 	bool port_checksums_whole[PORTS_MAX];
-	// For each port: true if the kernel receives its own packets from it directly (AF_XDP,
-	// AF_PACKET). The worker then drops packets that are not for the relay.
+	// For each port: true if the kernel also receives from its interface (AF_XDP, AF_PACKET).
+	// The worker then drops non-relay packets instead of passing them to the kernel.
 	bool port_has_kernel[PORTS_MAX];
 	struct worker_machine *machine; // queues, rings and buffers; the stages do not use them
 };
@@ -63,34 +67,38 @@ struct worker {
 // ---- The functions ("doors") by which packets leave the stages. worker/doors.c implements them,
 // and unit tests fake them. Each takes ownership of its mbufs, and none blocks. ----
 
-// Buffers finished frames for one port, in order. The loop sends them at the end of its turn.
+// Queues complete Ethernet frames for transmission on `port`, in order. The worker sends them at
+// the end of the current iteration of its loop.
 void worker_transmit(struct worker *worker, struct rte_mbuf **mbufs, unsigned count, uint16_t port);
 // Passes a UDP payload to the control plane. `context` describes the client's allocation; its
 // allocation_id is 0 if the client has none. The mbuf holds the whole frame, which `headers`
 // describes.
 void worker_punt(struct worker *worker, struct rte_mbuf *mbuf, const struct headers *headers,
 	uint16_t port, const struct api_allocation_context *context);
-// Passes a message of the native protocol to the control plane. This function fills in the members
-// `source`, `destination`, `worker`, `port` and `length` of the description `punt`.
+// Passes a message of the native protocol to the control plane. `punt` is the metadata that goes
+// with the message. The caller need not set its members `source`, `destination`, `worker`, `port`
+// and `length`.
 void worker_punt_native(struct worker *worker, struct rte_mbuf *mbuf, const struct headers *headers,
 	uint16_t port, const struct api_native_punt *punt);
 // Passes a frame to the kernel through the port's TAP interface. Drops and counts the frame if the
 // port has no TAP. If `port` is API_NO_PORT, the mbuf holds an IP packet, which is sent through a
 // socket (worker/sockets.h).
 void worker_to_kernel(struct worker *worker, struct rte_mbuf *mbuf, uint16_t port);
-// Hands a received frame, unchanged, to the worker `owner` that has its TURN channel or permission.
-// A packet between two of this relay's allocations (hairpin) must already have the headers of a
-// packet from the peer.
+// Hands a received frame, unchanged, to the worker `owner`, for example because that worker has the
+// frame's TURN channel or permission.
+//
+// Special case: a packet from one of this relay's allocations to another (hairpin). The caller must
+// first rewrite its headers, as if it had arrived from an external peer.
 void worker_hand_off(struct worker *worker, uint16_t owner, struct rte_mbuf *mbuf, uint16_t port);
 // Asks the control plane to have the kernel resolve a neighbour's MAC address. The caller limits
 // the rate of these requests.
 void worker_want_neighbour(struct worker *worker, const struct api_neighbour_wanted *wanted);
 // Tells the control plane that the dataplane has ended an allocation, for example by expiry.
 void worker_expired(struct worker *worker, uint64_t allocation_id);
-// Prepares the kernel for the relayed UDP port `port`, which this worker has claimed for an
-// allocation (worker/sockets.c). `own` is the index of the port's IP address among the relay's
-// addresses. Returns 0 or a negative errno: -EADDRINUSE if another program has the port, -EMFILE if
-// no descriptor is left.
+// Makes the kernel's sockets deliver datagrams for an allocation's relayed UDP port to this worker
+// (worker/sockets.c). The worker must have claimed `port`. `own` is the index of the relayed IP
+// address in worker->addresses. Returns 0 or a negative errno: -EADDRINUSE if another program has
+// the port, -EMFILE if no descriptor is left.
 int worker_open_port(struct worker *worker, unsigned own, uint16_t port);
 // Undoes worker_open_port. Call it before the port is released.
 void worker_close_port(struct worker *worker, unsigned own, uint16_t port);

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Rate limits, in bytes a second, for data of the native protocol outside a call. Such data is sent
-// to a client's 32-byte address. One table limits each sender, and another each destination
-// address. A keyed hash picks a slot in a table of fixed size. Keys that collide share the slot, as
-// in guard_budgets.h. The table stores no address. A slot allows a burst of one second. Each worker
-// has its own tables.
+// A table of token buckets that limit traffic in bytes a second. The relay uses it for data that
+// clients send to each other outside a call (docs/protocol/native.md). Each worker (packet thread)
+// has two tables: one keyed by the sender, and one by the recipient.
 //
-// A slot is a token bucket in one word: the time at which the bucket is full again
-// (lib/rate/token_bucket.h). Time is measured in bytes: the clock advances by the allowed rate each
-// second. So charging a packet is an addition, and needs no multiplication.
+// A keyed hash picks a bucket ("slot"). The table stores no keys, so keys that collide share a
+// bucket. A full bucket holds one second's worth of bytes.
+//
+// A bucket is a single number: the time at which it will be full again (lib/rate/token_bucket.h).
+// The unit of that time is one byte: at a rate of 1,000 bytes a second, the clock advances by 1,000
+// each second. So charging a packet just adds its size to the bucket.
 #pragma once
 
 #include "dataplane/table/keyed_hash.h"
@@ -24,7 +25,7 @@ enum { BYTE_BUDGET_SLOTS = 1 << 15 };
 struct byte_clock {
 	// The current time, measured as the bytes that the rate has allowed since the start.
 	uint64_t now;
-	uint64_t limit; // `now` plus one second of bytes; no slot's value exceeds it
+	uint64_t limit; // `now` + the rate in bytes a second; a bucket with this value is empty
 };
 
 struct byte_budget {
@@ -35,7 +36,7 @@ struct byte_budget {
 	uint32_t rate, tick;
 	uint64_t hz;
 	uint64_t per_tick; // bytes that a bucket regains in one tick, times 256
-	uint8_t fraction;  // the remainder of clock.now, in 1/256 of a byte
+	uint8_t fraction;  // the fractional part of clock.now, in units of 1/256 byte
 };
 
 // Allocates the table. Returns false without memory.
@@ -78,8 +79,8 @@ static inline void byte_budget_prefetch(const struct byte_budget *budget, uint64
 	__builtin_prefetch(byte_budget_slot(budget, hash), 1);
 }
 
-// Advances the budget's clock by the bytes that `rate` (bytes a second) allows until the time
-// `tick` (ticks.h), and returns that clock.
+// Returns the budget's clock, after advancing it to the current time `tick` (ticks.h). `rate` is
+// the limit in bytes a second from now on.
 static inline struct byte_clock byte_budget_clock(
 	struct byte_budget *budget, uint32_t rate, uint32_t tick)
 {

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// One worker's entries in the channel cache, from which the XDP programs relay packets without a
-// worker (ebpf/cache.h). An entry is a copy of one direction of a session, which is a bound TURN
-// channel. The entry is wiped when its session ends, at the latest. stage/cache_upkeep.c decides
-// what is in the cache.
+// Tracks one worker's entries in the channel cache (ebpf/cache.h). The cache is a table that lets
+// the XDP programs relay packets inside the kernel, bypassing the worker (packet thread).
 //
-// Only the owning worker uses this struct. The main lcore creates and frees it, and sets its egress
-// ports (`exits`), while no worker runs.
+// A "session" is a bound TURN channel. It has up to two entries, one for each direction. They are
+// wiped when the session ends, or earlier. stage/cache_upkeep.c decides which sessions are cached.
+//
+// Only the owning worker uses struct cached_channels. The main lcore creates it, sets its member
+// `exits` and frees it, but only while no worker runs.
 #pragma once
 
 #include "dataplane/table/limits.h"
@@ -20,12 +21,13 @@ enum { CACHED_NOTES_MAX = 256 };
 struct cached_channel {
 	struct cache_entry *entry;
 	uint32_t session;
-	uint32_t used_at; // tick at which the entry was last found used
+	// When the worker last saw that XDP had used the entry, in ticks (ticks.h).
+	uint32_t used_at;
 	enum cache_direction direction;
 };
 
-// One direction of a channel whose cache entry must be added or updated (by cache_upkeep). Either
-// the worker has relayed a packet that had no cache entry, or the entry is stale.
+// A queued request for cache_upkeep to add or update the cache entry for one direction of a
+// session.
 struct cached_note {
 	uint32_t session;
 	enum cache_direction direction;
@@ -43,11 +45,11 @@ struct cached_sweep {
 	uint32_t cursor; // index in `list` of the entry that was checked last; it counts down
 	uint32_t length; // number of entries when this pass began
 	uint32_t tick;   // time of the pass's last step
-	// Entries that are still to be checked at a faster pace, because a next hop has changed.
+	// After a routing change, entries are rechecked faster. This counts how many remain.
 	uint32_t hurried;
 	uint32_t epochs; // the routing table's change counter at the last step
-	// The fraction of an entry that the last step left unchecked, multiplied by the pass's
-	// period in ticks. The next step adds it to its own share of the entries.
+	// Carries the rounding remainder of "entries to check" from one step to the next. Its unit
+	// is 1/period of an entry, where period is the duration of a pass in ticks.
 	uint64_t credit;
 };
 
@@ -81,8 +83,8 @@ static inline struct cached_channel *cached_channels_find(
 	return place ? &cached->list[place - 1] : NULL;
 }
 
-// Claims a free cache entry in the hash bucket (set) of the flow `from`. The entry relays nothing
-// until cached_channel_write fills it. Returns NULL if the bucket is full.
+// Allocates a cache entry for one direction of a session, in the hash bucket of the flow `from`.
+// The entry relays nothing until cached_channel_write fills it. Returns NULL if the bucket is full.
 struct cached_channel *cached_channels_add(struct cached_channels *cached, uint32_t session,
 	enum cache_direction direction, const union cache_flow *from);
 // Fills a cache entry: the XDP program applies `rewrite` to packets of the flow `from` until
@@ -94,8 +96,8 @@ bool cached_channel_was_used(const struct cached_channel *channel);
 // Wipes the entry. The list's last entry takes its position.
 void cached_channels_remove(struct cached_channels *cached, struct cached_channel *channel);
 
-// Notes the sessions whose packets the worker has relayed itself, as candidates for the cache.
-// Skips elements of `sessions` that are MAPPINGS_NONE (no session).
+// Queues sessions as candidates for the cache. The worker calls it after it has relayed their
+// packets itself. Skips elements of `sessions` that are MAPPINGS_NONE (no session).
 void cached_channels_offer(struct cached_channels *cached, enum cache_direction direction,
 	const uint32_t *sessions, unsigned count);
 // Notes that a session has changed, so that cache_upkeep updates its entries at the end of this
