@@ -79,13 +79,21 @@ static inline const struct plan_visit *mailing_visit(const struct mailing *g)
 	return &g->plan.visits[g->plan.at];
 }
 
-// ---- mailing.c ----
+// ---- mailing_core.c ----
 
 // Makes g->mail, unless it exists.
 bool mailing_begin_core(struct mailing *g);
 // Ends g->mail and returns true if another program has changed our devices or keys since it was
 // made.
 bool mailing_drop_outdated_core(struct mailing *g);
+// Records what the visited relay has done with the outgoing message. A refused message may go to
+// the next relay.
+void mailing_end_post(struct mailing *g);
+// Frees g->mail, if it exists.
+void mailing_end_core(struct mailing *g);
+
+// ---- mailing.c ----
+
 // Ends the visit, and begins the next one.
 void mailing_next(struct mailing *g);
 // Does the same after a failure.
