@@ -1,30 +1,29 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// This relay's part of each onion circuit: its keys, replay window and rate limits
-// (docs/protocol/onion.md, lib/wire/cell.h). A circuit is a path through several relays, and
-// carries datagrams of fixed size (cells). Calls between clients are in a separate table
-// (handles.h). A trunk is an encrypted link to another relay. A cell names its circuit by an index,
-// and the circuit at position k of the table has one index for each side:
+// The table of the onion circuits that pass through this relay or end here
+// (docs/protocol/onion.md). It holds each circuit's keys, replay window and rate limits.
 //
-//    client's side --- index 2k | index 2k + 1 --- next relay, or nothing: the circuit ends here
+// Terms:
+// - circuit: a client's path through several relays.
+// - cell: a datagram of a circuit. Cells have one of two fixed sizes, small or large.
+// - trunk: an encrypted link to another relay.
+// - generation: a number that changes whenever a table slot is reused.
+// - handle: a circuit's id in messages, made of an index and the generation. The circuit in slot k
+//   has index 2k on the client's side, and 2k + 1 on the next relay's side. Both indexes also have
+//   CELL_INDEX_BIT set, which tells them from the ids of calls.
+// - tick: a unit of time, 2^22 TSC cycles (1 to 4 ms).
+// - main: the main lcore.
 //
-// Both indexes have CELL_INDEX_BIT set, so they never collide with the indexes of calls.
+// If a circuit ends here, its client gets a made-up IP address and port: its placeholder address
+// ("place"). So the rest of the relay can treat it like any other client. Packets to a placeholder
+// address are sent back through the circuit as cells.
 //
-// Place. If a circuit ends here, its client gets a placeholder address ("place") that no host can
-// have: 0.a.b.c or 0:ab::c, and a port. The relay handles the client's packets with that source
-// address, and sends packets to that address back as cells. So registrations, calls, cookies and
-// rate limits treat it like any other client. The port is the circuit's position + 1. c is the low
-// byte of its generation, which changes with each reuse of the position. ab is the same for all
-// circuits of one trunk or of one client network.
+// A circuit can be "paced", so that timing does not reveal which cells carry data. Its last relay
+// then sends exactly one cell back for each cell from the client. Until then, packets for the
+// client wait in a queue.
 //
-// Paced circuits. The relay sends exactly one cell back for each client cell that ends here.
-// Packets for the client wait in `held` for its next cell, so timing does not reveal whether cells
-// carry data. If `held` is full, the oldest packet is dropped.
-//
-// Concurrency. The main lcore ("main") makes and ends circuits. It writes everything before it sets
-// `generation`, and a worker reads that first. A worker calls circuits_enter before a burst that
-// has cells, and circuits_leave after it. An ended circuit is wiped and used again only after each
-// worker has been outside such a burst once (circuits_settle). Workers write sequence numbers,
-// replay windows, rate limits and times, each as a separate atomic.
+// Main creates and ends circuits, and workers use them without a lock. Main sets a new circuit's
+// `generation` last, and a worker reads it first. A worker uses circuits only between
+// circuits_enter and circuits_leave. Main reuses a slot only when no worker can still be using it.
 #pragma once
 
 #include "dataplane/api/messages.h"
@@ -42,15 +41,15 @@
 #include <stdint.h>
 
 enum {
-	// Stands in for the number of a DPDK port. Packets that are sent to it are encrypted as
-	// cells (cell_seal).
+	// A pseudo port number, used in place of a DPDK port's. A packet that is sent to this port
+	// is encrypted as a cell, and goes back through its circuit to the client.
 	CIRCUITS_PORT = 0xFFFE,
-	// The MTU towards a client behind a circuit: the longest datagram that a large cell carries
-	// to it, plus the IPv6 and UDP headers.
+	// The MTU for packets that go to a client through its circuit. It is the largest UDP
+	// payload that fits into a cell of the large size, plus the IPv6 and UDP headers.
 	CIRCUITS_MTU = HEADERS_IPV6_LENGTH + HEADERS_UDP_LENGTH + CELL_LARGE_TEXT - CELL_LENGTH -
 		       CELL_CUT_MAX,
 	CIRCUITS_SWEEP_MS = 100,
-	CIRCUITS_SWEEP_PART = 1024, // table slots that circuits_expire scans as one part
+	CIRCUITS_SWEEP_PART = 1024, // the most table slots that one call of circuits_expire scans
 	CIRCUITS_HELD = 8,          // the most packets queued for one paced circuit
 	CIRCUITS_HELD_ALL = 4096,   // the most packets queued for all paced circuits together
 };
@@ -60,10 +59,11 @@ enum circuit_way { CIRCUIT_AWAY, CIRCUIT_BACK, CIRCUIT_WAYS };
 
 struct circuit {
 	_Alignas(64) _Atomic uint16_t generation; // 0: the slot holds no live circuit
-	// Main writes the members from `class` to `deadline` before it sets `generation`. Workers
-	// only read them.
-	uint8_t class;  // enum cell_class
-	uint8_t server; // index of the listen address that the client uses
+	// The cell size of this circuit (enum cell_class). Main sets this member and all up to
+	// `deadline` when it creates the circuit. Workers only read them.
+	uint8_t class;
+	// Which of the relay's listen addresses the client sends to, as an index.
+	uint8_t server;
 	// Address family of `client`: enum net_family, or NET_TRUNK if the cells come from another
 	// relay.
 	uint8_t family;
@@ -72,33 +72,39 @@ struct circuit {
 	// The client's IP address. If `family` is NET_TRUNK, it names the trunk from the previous
 	// relay instead (struct api_trunk_place).
 	uint8_t client[16];
-	uint32_t deadline; // tick at which the circuit expires
-	// The tick of the last cell from the client, or slightly earlier. Workers write it.
+	uint32_t deadline; // the time at which the circuit expires, in ticks
+	// When the client's last cell arrived, in ticks, for the idle timeout. To save writes,
+	// workers let it lag by up to 1/64 of that timeout.
 	_Atomic uint32_t heard;
-	// Main writes `next` and `next_handle` once. 0 means that the circuit ends here.
-	_Atomic uint64_t next; // the trunk to the next relay: generation << 32 | slot
+	// The trunk to the next relay: its generation << 32 | its slot in the table of trunks. It
+	// is 0 if the circuit ends here. Main writes this member and `next_handle` only once.
+	_Atomic uint64_t next;
 	// The circuit's id (handle) at the next relay: generation << 32 | index.
 	_Atomic uint64_t next_handle;
-	// The cached next hop towards the client's address. The upper 32 bits hold the routing
-	// table's change counter at the time of the lookup. Workers write it.
+	// Caches the route lookup for the client's address; workers write it. The low bits hold the
+	// next hop. The upper 32 bits hold the routing table's version, to detect a stale result.
 	_Atomic uint64_t hop;
 
-	// Number of the next cell to the client; workers write it.
+	// The sequence number of the next cell that is sent to the client. Workers write it.
 	_Alignas(64) _Atomic uint32_t number;
-	// Asks main to end the circuit: the reason, and the side that has closed it. 0: no such
-	// request. Workers write it.
+	// A worker sets this to ask main to end the circuit; until then it is 0. The low bits hold
+	// the reason (enum native_close_reason), and the high bits tell which side closed it.
 	_Atomic uint8_t over;
-	bool paced; // one cell goes back for each that comes; main sets it before `generation`
-	uint16_t network; // the network part of the client's placeholder address
-	// A token bucket for each direction, stored as the TSC at which it is full again. Workers
-	// write them.
+	// True if the relay sends exactly one cell back for each cell from the client. Main sets it
+	// when it creates the circuit.
+	bool paced;
+	// Two bytes of the client's placeholder address. They are equal for all circuits from one
+	// trunk or source network, so that limits per IP prefix apply to those circuits together.
+	uint16_t network;
+	// The rate limit on cells: one token bucket for each direction. Each value is the TSC time
+	// at which the bucket will be full again. Workers write them.
 	_Atomic uint64_t paid[CIRCUIT_WAYS];
 	uint8_t path_key[NATIVE_PATH_KEY_SIZE];
 	struct trunk_window window; // replay window for cells from the client
 	_Alignas(64) struct gcm_key_data away, back;
 
-	// The packets that wait for the client of a paced circuit: a ring with its write and read
-	// counters. Workers write all three members.
+	// `held` is a ring of the packets that wait to be sent to the client of a paced circuit.
+	// `held_put` counts the packets added, and `held_taken` those removed. Workers write them.
 	_Alignas(64) _Atomic uint32_t held_put;
 	_Atomic uint32_t held_taken;
 	struct rte_mbuf *_Atomic held[CIRCUITS_HELD];
@@ -114,18 +120,19 @@ struct circuits_main; // state of the main lcore, private to circuits.c
 struct rte_mbuf;
 
 struct circuits {
-	// Set when the table is created. Workers only read these members, except `held`.
+	// The array of `count` slots. Workers only read the members of this struct, except `held`.
 	struct circuit *circuits;
 	uint32_t count;
 	unsigned worker_count;
 	struct circuits_worker *workers;
-	// For each size of cell (enum cell_class), which cache lines of an expanded key to
-	// prefetch. The upper 4 bits number the first line, and the lower 4 bits the last.
+	// For each cell size, the range of cache lines in struct gcm_key_data that hold the GHASH
+	// keys to prefetch. It is stored as first line << 4 | last line.
 	uint8_t key_lines[CELL_LARGE + 1];
-	uint64_t hz;                   // TSC frequency
-	uint64_t each[CELL_LARGE + 1]; // a cell's cost in a token bucket, in TSC cycles, by class
-	_Atomic uint32_t held;         // packets queued for all paced circuits; workers write it
-	uint32_t silent;               // idle timeout: ticks without a cell from the client
+	uint64_t hz; // TSC frequency
+	// The rate limit for each cell size, as the average interval between cells in TSC cycles.
+	uint64_t each[CELL_LARGE + 1];
+	_Atomic uint32_t held; // packets queued for all paced circuits; workers write it
+	uint32_t silent; // a circuit ends after this many ticks without a cell from the client
 	struct circuits_main *main;
 };
 
@@ -136,7 +143,7 @@ static inline void circuits_enter(const struct circuits *c, unsigned worker)
 	_Atomic uint32_t *bursts = &c->workers[worker].bursts;
 	atomic_store_explicit(bursts, atomic_load_explicit(bursts, memory_order_relaxed) + 1,
 		memory_order_relaxed);
-	// The counter must be visible before the worker reads any generation.
+	// Main must see that this worker has entered before the worker reads any circuit.
 	atomic_thread_fence(memory_order_seq_cst);
 }
 
@@ -147,10 +154,9 @@ static inline void circuits_leave(const struct circuits *c, unsigned worker)
 		memory_order_release);
 }
 
-// Prefetches the parts of an expanded key that the cipher reads. These are the AES schedule in the
-// first four cache lines, and some powers of the GHASH key. With VAES, a short text needs the last
-// of the 48 powers. The function avoids __builtin_prefetch, because gcc removes calls of a function
-// that only prefetches.
+// Prefetches the parts of an expanded AES-GCM key that are needed for a cell of size `class`. These
+// are the AES round keys (the first four cache lines) and some powers of the GHASH key. It uses
+// rte_prefetch0, because gcc removes calls of a function that only has __builtin_prefetch in it.
 static inline void circuit_key_prefetch(
 	const struct circuits *c, const struct gcm_key_data *key, unsigned class)
 {
@@ -202,6 +208,8 @@ static inline struct circuit *circuits_find_by_place(
 }
 
 // Writes the placeholder address of the circuit's client (16 bytes), and returns its port.
+// The address is 0.a.b.c for IPv4 or 0:ab::c for IPv6, which no real host can have. The bytes a and
+// b are circuit.network, and c is the low byte of the generation. The port is the slot plus 1.
 static inline uint16_t circuit_place_write(
 	const struct circuits *c, const struct circuit *circuit, uint8_t address[static 16])
 {
@@ -228,7 +236,7 @@ static inline bool circuit_charge_cell(
 	return true;
 }
 
-// Notes that an authentic cell has come from the client.
+// Restarts the circuit's idle timeout. Call it after a cell from the client has been authenticated.
 static inline void circuit_heard(const struct circuits *c, struct circuit *circuit, uint32_t tick)
 {
 	const uint32_t before = atomic_load_explicit(&circuit->heard, memory_order_relaxed);
@@ -237,18 +245,20 @@ static inline void circuit_heard(const struct circuits *c, struct circuit *circu
 }
 
 // Queues a packet until the client of a paced circuit sends its next cell. Returns NULL, or a
-// packet that the caller must drop for lack of space. That may be `mbuf` itself.
+// packet that the caller must drop. That is the oldest packet if this circuit's queue is full, or
+// `mbuf` itself if CIRCUITS_HELD_ALL is reached.
 struct rte_mbuf *circuits_hold(struct circuits *c, struct circuit *circuit, struct rte_mbuf *mbuf);
 // Takes the oldest queued packet, or returns NULL.
 struct rte_mbuf *circuits_take_held(struct circuits *c, struct circuit *circuit);
 
-// Marks a circuit that the previous or the next relay has closed. `trunk` names the trunk that
-// carried the message, packed as in circuit.next. The main lcore ends the circuit within
-// CIRCUITS_SWEEP_MS. Returns false if no circuit has that handle on that trunk.
+// Handles a message in which the previous or the next relay closes a circuit. Marks the circuit, so
+// that main ends it within CIRCUITS_SWEEP_MS. `trunk` is the trunk on which the message arrived, as
+// generation << 32 | slot. Returns false if no circuit on that trunk has this handle.
 bool circuits_mark_closed(
 	struct circuits *c, struct native_handle handle, uint64_t trunk, uint8_t reason);
-// Handles a client's CLOSE at the first relay of its circuit. Returns true if the message names a
-// circuit and its `proof`, a MAC under the circuit's path_key, is valid.
+// Handles the CLOSE message with which a directly connected client ends its circuit. Marks the
+// circuit, so that main ends it. Returns false if there is no such circuit, or if the message's MAC
+// is wrong.
 bool circuits_close(struct circuits *c, const struct native_close *close);
 
 // ---- for the main lcore. `now` is the TSC ----
@@ -259,16 +269,18 @@ void circuits_free(struct circuits *c); // also wipes the keys
 // Sets the highest number of live circuits.
 void circuits_limit(struct circuits *c, uint32_t most);
 
-// Creates a circuit, as the control plane requests (API_CIRCUIT_SET). The caller has checked the
-// request's addresses. `server` and `family` are the index and the family of the listen address
-// that the client or trunk uses. Returns 0, -EINVAL or -ENOSPC.
+// Creates a circuit at the control plane's request, and writes its handles and placeholder address
+// to *out. `server` is the index of the relay's listen address at which the cells arrive, and
+// `family` is that address's family. The caller must have validated the addresses in `set`. Returns
+// 0, -EINVAL or -ENOSPC.
 int circuits_set(struct circuits *c, const struct api_circuit_set *set, unsigned server,
 	unsigned family, uint64_t now, struct api_circuit_made *out);
-// Links a circuit to its next relay (API_HANDLES_JOIN). The comment of struct api_handles_join
-// lists the results.
+// Extends a circuit to the next relay: stores the trunk to that relay and the circuit's handle
+// there. Returns 0, -EINVAL for a malformed request, or -ENOENT if there is no such circuit.
+// Returns -EALREADY if the circuit already leads somewhere else.
 int circuits_join(struct circuits *c, const struct api_handles_join *join);
 
-// Describes a circuit that has ended. The caller wipes it.
+// Describes a circuit that has ended. The struct holds a key, so the caller must zero it after use.
 struct circuit_ended {
 	struct native_handle handle;
 	uint8_t family, server;
@@ -279,17 +291,19 @@ struct circuit_ended {
 	uint8_t path_key[NATIVE_PATH_KEY_SIZE];
 	struct api_trunk_place next; // the next relay; its slot is API_TRUNK_NEW if there is none
 	uint8_t reason;              // enum native_close_reason
-	// For each side of the circuit: true if that side already knows of the end.
+	// True for a side that need not be told that the circuit has ended. Index CIRCUIT_AWAY is
+	// the client's side, and CIRCUIT_BACK is the next relay's side.
 	bool told[CIRCUIT_WAYS];
 };
 // Ends a circuit, as the control plane requests (API_CIRCUIT_END), and describes it in *out.
 // Returns false if no circuit has that handle.
 bool circuits_end(struct circuits *c, struct native_handle handle, struct circuit_ended *out);
-// Scans the table from *position on, ends the next circuit that is due to end, and describes it in
-// *out. With `all`, every circuit is due. The callback `trunk_live` tells if a trunk still exists.
-// Returns true if it has ended a circuit. Returns false each time the scan has covered
-// CIRCUITS_SWEEP_PART slots, so that the caller can pause. At the end of the table, *position is 0
-// again.
+// Ends one circuit that has expired, was closed or has lost a trunk. With `all`, any circuit
+// qualifies. The callback `trunk_live` must tell if a trunk still exists.
+//
+// Returns true if it has ended a circuit, which *out then describes. Returns false if it has found
+// none within at most CIRCUITS_SWEEP_PART slots. *position is the scan's cursor: the caller keeps
+// it between calls, and it returns to 0 at the end of the table.
 bool circuits_expire(struct circuits *c, uint64_t now,
 	bool (*trunk_live)(void *context, uint32_t slot, uint16_t generation), void *context,
 	bool all, uint32_t *position, struct circuit_ended *out);

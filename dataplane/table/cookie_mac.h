@@ -36,9 +36,8 @@ struct cookie_mac {
 	__m128i keys[COOKIE_MAC_ROUNDS + 1];
 };
 
-// Expands an AES-128 key into its round keys (FIPS 197 section 5.2). Each step copies the previous
-// round key's last word, rotated by a byte, into all four columns. AESENCLAST then computes SubWord
-// of that word, and adds the round constant.
+// Expands an AES-128 key into its round keys (FIPS 197 section 5.2). A byte shuffle does RotWord.
+// AESENCLAST does SubWord and adds the round constant.
 static inline void cookie_mac_expand_key(struct cookie_mac *mac, const uint8_t key[static 16])
 {
 	const __m128i turned = _mm_set1_epi32(0x0C0F0E0D);
@@ -65,8 +64,8 @@ static inline __attribute__((always_inline)) __m128i cookie_mac_block(
 	return _mm_aesenclast_si128(block, mac->keys[COOKIE_MAC_ROUNDS]);
 }
 
-// Computes a cookie's MAC. `tick` is the time of issue in ticks (ticks.h), not cut to 32 bits, and
-// below 2^48.
+// Returns the MAC of a cookie for the client `holder`. `tick` is the time of issue, as the TSC
+// divided by 2^22. It must be below 2^48.
 static inline __attribute__((always_inline)) uint64_t cookie_mac_of(
 	const struct cookie_mac *mac, const struct cookie_holder *holder, uint64_t tick)
 {

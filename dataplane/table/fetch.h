@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Prefetches the cache lines that a whole burst needs from the tables, so that the cache misses
-// overlap. The caller starts all prefetches in one short loop, may do other work, and calls
-// fetch_wait before it uses any line. The loop must be short, because a prefetch that misses the
-// TLB holds up the instructions behind it. Page walks overlap only if their prefetches stand close
-// together. Any thread may call these functions.
+// Prefetches the table entries for a whole burst of packets, so that the cache misses overlap. The
+// caller starts all prefetches in one loop, may do other work, and calls fetch_wait before it reads
+// the entries. Keep that loop short: the processor overlaps the TLB misses of prefetches only if
+// few instructions lie between them. Any thread may call these functions.
 #pragma once
 
 #include <stdint.h>
 
-// Prefetches a cache line into L2. It avoids L1, which tracks fewer outstanding misses than a burst
-// has packets. AMD's Zen drops the prefetches that exceed that number.
+// Prefetches a cache line into L2. Prefetching into L1 would not work for a whole burst, because L1
+// allows too few outstanding misses. AMD's Zen processors drop the excess prefetches.
 static inline __attribute__((always_inline)) void fetch_start(const void *line)
 {
 	__builtin_prefetch(line, 0, 2);
@@ -25,9 +24,9 @@ static inline __attribute__((always_inline)) void fetch_start_all(
 		fetch_start(lines[i]);
 }
 
-// Waits until the prefetched cache lines have arrived, by reading a byte of each. The processor may
-// have dropped some or all of the prefetches. Their cache misses then overlap in this short loop.
-// Otherwise they would come one by one in the long loop that handles the packets.
+// Waits until the prefetched cache lines have arrived, by reading one byte of each. This also loads
+// any line whose prefetch the processor has dropped. In this short loop those cache misses overlap,
+// which they would not do during packet processing.
 static inline void fetch_wait(const void *const *lines, unsigned count)
 {
 #pragma GCC unroll 8

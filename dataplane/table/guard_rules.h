@@ -25,8 +25,9 @@ struct guard_rules {
 	unsigned count;
 	struct guard_table *table;   // the lookup table built from all rules; NULL: no rules
 	struct guard_table *retired; // the previous table, which workers still use
-	bool in_use;                 // workers use `table`
-	// The caller sets it during a series of changes, so that `table` is not rebuilt after each.
+	bool in_use;                 // true if `table` has been handed to the workers
+	// While this is true, a change of the rules does not rebuild `table`. The caller sets it
+	// for a batch of changes.
 	bool defers;
 	bool is_stale; // `table` lacks changes that were made while `defers` was set
 };
@@ -39,8 +40,8 @@ void guard_rules_free(struct guard_rules *rules);
 // Returns the rule of exactly this prefix, or NULL. Main lcore.
 const struct api_guard_rule *guard_rules_find(
 	const struct guard_rules *rules, const struct net_prefix *prefix);
-// Checks a rule. Returns 0, -EINVAL for a bad prefix, action or origin, or -ENOSPC at
-// GUARD_RULES_MAX rules. Main lcore.
+// Checks if a rule could be added. Returns 0, -EINVAL if one of its fields is invalid, or -ENOSPC
+// if there are already GUARD_RULES_MAX rules. Only the main lcore calls it.
 int guard_rules_check(const struct guard_rules *rules, const struct api_guard_rule *rule);
 // Adds or replaces the rule of a prefix. Returns 0, an error of guard_rules_check, or -ENOMEM. An
 // error changes nothing. Main lcore.

@@ -1,8 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Looks up the leases of a whole burst at once, so that the cache misses overlap (fetch.h). A lease
-// is a registration: it maps a client's 32-byte address in the native protocol to the transport
-// address of a device. The caller calls the three functions below in order. It can do other work
-// between them, while cache lines are being fetched. Any worker may call them.
+// Looks up the recipients of a whole burst of packets at once, so that the cache misses overlap.
+//
+// In the relay's own protocol, a client is reached under a 32-byte id, called its "address". Each
+// device of the client registers its IP address and port under that id. Such a registration is a
+// "lease".
+//
+// Call the three functions below in order. Other work can be done between them, while the
+// prefetches complete. Any worker may call them.
 #pragma once
 
 #include "dataplane/table/leases.h"
@@ -15,15 +19,16 @@ struct leases_burst {
 	// For each address, the cache line that is being prefetched: first its hash bucket, and
 	// later its lease.
 	const void *line[BURST_MAX];
-	// A bit for each address that the caller must look up with the slower leases_devices. Every
-	// other address has exactly one device, whose lease is in `device`.
+	// Bit i is set if this fast lookup has failed for address[i]. The caller must then use the
+	// slower leases_devices. If the bit is clear, the address has exactly one lease, which is
+	// in device[i].
 	uint64_t unusual;
 	struct lease_line device[BURST_MAX];
 };
 
 // Hashes the addresses, and starts to fetch their buckets.
 void leases_burst_hash(const struct leases *leases, struct leases_burst *burst);
-// Finds each lease's position (burst->place) in its bucket, and starts to fetch the leases.
+// Searches the prefetched hash buckets for the addresses, and starts to prefetch the leases found.
 void leases_burst_find(const struct leases *leases, struct leases_burst *burst);
 // Waits for the prefetched leases, and copies them to burst->device. Sets a bit in burst->unusual
 // for each address that needs the slow lookup instead.

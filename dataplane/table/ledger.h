@@ -1,19 +1,22 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The ledger: a copy of TURN's allocations, permissions and channels in memory that outlives the
-// process (api/keeper.h). After a restart, the next dataplane restores them from it. It holds no
-// cipher state, pointer or table index, so the tables may change between releases. Data packets
-// never touch it. A summary holds the state that belongs to no allocation. The layout is:
+// The ledger lets TURN sessions survive a restart of the dataplane. It is a copy of all
+// allocations, permissions and channels, in memory that outlives the process (api/keeper.h). The
+// next process rebuilds its tables from the ledger.
 //
-//     head | two summaries | for each worker: counts | allocations | permissions | channels
+// The ledger holds no pointer, table index or cipher state, so the tables may change between
+// releases. Relaying a data packet never touches it. It consists of:
+// - a header;
+// - two copies of the "summary", which is the relay-wide state, such as limits and block rules;
+// - for each worker, three arrays ("pools") of records: allocations, permissions and channels.
 //
-// A worker has a pool of slots for each of the three kinds, and each slot has one record. These
-// rules keep the ledger valid even if the process is killed between any two writes:
-// - A record's checksum is written last and wiped first. Its body never changes.
-// - A record's deadline and flags do change. They share one aligned word with its own checksum.
-// - A new summary replaces the older of the two.
+// These rules keep the ledger valid even if the process is killed between any two writes:
+// - A record's checksum is written last and erased first.
+// - Only the deadline and the flags of a record ever change. They share one aligned word, which has
+//   its own checksum.
+// - A new summary overwrites the older of the two copies.
 //
-// A worker writes its own part, and the main lcore writes the rest. The process that reads a ledger
-// validates all of it.
+// Each worker writes its own pools, and the main lcore writes the rest. The process that reads a
+// ledger validates all of it.
 #pragma once
 
 #include "dataplane/api/messages.h"
@@ -27,9 +30,9 @@ enum { LEDGER_VERSION = 1 };
 
 enum ledger_pool { LEDGER_ALLOCATIONS, LEDGER_PERMISSIONS, LEDGER_CHANNELS, LEDGER_POOLS };
 
-// The flags in an allocation's record: the address families in which it still has a relayed
-// address. The record of a permission or a channel has flags about the peer's address instead
-// (PEER_OURS and PEER_HOST in mappings.h).
+// The flags of an allocation's record. Each is set while the allocation has a relayed address of
+// that family. Records of permissions and channels use other flags: PEER_OURS and PEER_HOST
+// (mappings.h).
 enum { LEDGER_IPV4 = 1, LEDGER_IPV6 = 2 };
 
 struct ledger_head {
@@ -46,9 +49,11 @@ struct ledger_summary {
 	uint64_t drain_deadline_ms; // on the clock of ledger_clock_ms; UINT64_MAX: no deadline
 	uint32_t draining;
 	uint32_t tenant_count;
-	uint32_t fronts[FRONTS_MAX]; // the process of each connected relay-front; 0: none
+	// The ids of the connected relay-front processes, which serve the TCP clients. 0: unused.
+	uint32_t fronts[FRONTS_MAX];
 	struct api_bandwidth bandwidth;
-	// Two ranges of relayed ports: the one that is configured now, and the one before it.
+	// [0] is the configured range of relayed ports. [1] is the range before the last change,
+	// which older allocations may still use.
 	struct relay_range relay_ports[2];
 	uint32_t channel_last;
 	uint32_t rule_count;
@@ -57,8 +62,8 @@ struct ledger_summary {
 };
 static_assert(sizeof(struct ledger_summary) == 64 + 4096 * 28 + 2048 * 104, "format");
 
-// The body of a permission's or a channel's record. An allocation's record holds the request that
-// created it instead (struct api_allocation_install).
+// What the ledger stores about one permission or channel. For an allocation, it stores struct
+// api_allocation_install instead.
 struct ledger_peer {
 	uint64_t allocation_id;
 	struct net_address address;
@@ -104,7 +109,8 @@ void ledger_write_summary(const struct ledger_view *ledger, const struct ledger_
 // neither is complete.
 bool ledger_read_summary(const struct ledger_view *ledger, struct ledger_summary *out);
 
-// Writes a record. If the slot has one already, only its lifetime and flags change.
+// Writes a record into a slot of `pool`. If the slot is already in use, `body` is ignored, and only
+// the lifetime and the flags are updated.
 void ledger_write(const struct ledger_part *part, enum ledger_pool pool, uint32_t slot,
 	const void *body, uint32_t lifetime_ms, uint8_t flags);
 void ledger_refresh(

@@ -7,9 +7,9 @@
 enum {
 	WORKERS_MAX = 64,
 	PORTS_MAX = 16,
-	BURST_MAX = 64, // the most packets that go through the stages together
-	// The most relay-front processes (the daemon for TCP clients) that are connected at once.
-	// Each has its own range of the numbers that identify a client's transport (api/ways.h).
-	// The first number of a range stands for UDP, and the others for the front's TCP ports.
+	BURST_MAX = 64, // the most packets that a worker processes as one batch
+	// The most relay-front processes that can be connected to the dataplane at once.
+	// relay-front is the daemon that serves TCP clients. Each process needs its own range of
+	// the transport numbers in api/ways.h.
 	FRONTS_MAX = 2,
 };

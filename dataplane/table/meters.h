@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The token buckets of the bandwidth limits, and the traffic counters of tenants. stage/meter.h
-// charges packets to them. A tenant is a group of users with a common limit. "Main" is the main
-// lcore.
+// The token buckets that enforce the bandwidth limits, and the traffic counters of tenants. A
+// tenant is a group of users with a common limit. "Main" is the main lcore. The code that charges
+// packets to the buckets is in stage/meter.h.
 //
-// An allocation belongs to one worker, and so do its token buckets. The buckets of a tenant and of
-// the relay are shared. A worker takes about a millisecond's worth from them at once and keeps it
-// as credit, so most packets touch no shared cache line. All buckets use the TSC as their clock,
-// and allow a burst of one second. The lower half of a shared bucket is reserved for flows with
-// little traffic (flow_loads.h).
+// An allocation's buckets belong to one worker. The buckets of a tenant and of the whole relay are
+// shared by all workers. A worker takes about a millisecond's worth of bytes from a shared bucket
+// at once, and keeps them as "credit". So most packets touch no shared cache line.
+//
+// All buckets use the TSC as their clock, and allow a burst of one second. Once a shared bucket is
+// half empty, flows with little traffic get priority (flow_loads.h).
 #pragma once
 
 #include "dataplane/api/bandwidth_messages.h"
@@ -25,20 +26,21 @@ enum {
 	METER_GRANT_MAX = 1 << 16, // the most bytes of credit that a worker takes at once
 };
 
-// The limit on all outgoing traffic (meter_limits.node) has no bucket for each direction. It uses
-// its two buckets by these indexes instead: METER_ALL for all traffic, and METER_CONTROL as a
-// reserve for control messages.
+// Indexes of the two token buckets of meter_limits.node, the limit on all outgoing traffic.
+// METER_ALL is the bucket for all packets. METER_CONTROL is a reserve for control messages. All
+// other limits index their buckets by direction.
 enum { METER_ALL, METER_CONTROL };
 
 struct meter_limit {
-	// Main writes the next two members, and workers read them.
-	_Atomic uint64_t pace;  // TSC cycles for each byte, << METER_PACE_SHIFT; 0: no limit
+	// The rate, as TSC cycles per byte, shifted left by METER_PACE_SHIFT. 0 means no limit.
+	// Main writes `pace` and `grant`, and workers read them.
+	_Atomic uint64_t pace;
 	_Atomic uint32_t grant; // bytes of credit that a worker takes at once
 	// All workers write the token buckets.
 	_Atomic uint64_t full_at[API_DIRECTIONS]; // TSC at which each bucket is full again
 };
 
-// The limits that all workers share. Zeros mean no limit.
+// The bandwidth limits that all workers share. A zeroed struct limits nothing.
 struct meter_limits {
 	_Atomic bool on; // packets have to be metered; main writes it, and workers read it
 	struct meter_limit allocation; // the limit of each allocation; only `pace` is used
@@ -66,11 +68,13 @@ struct meters {
 	uint64_t dropped[API_TENANTS_MAX]; // dropped packets of each tenant; main only reads them
 	int64_t relay_credit[API_DIRECTIONS];
 	int64_t node_credit;
-	// `pending` counts the bytes of the current burst that have passed the limit on all
-	// outgoing traffic, but are not charged to it yet. `pending_at` is the TSC of that burst.
+	// A worker checks some packets against the limit on all outgoing traffic early, but charges
+	// them only when it sends them. `pending` is the bytes of such packets in the current
+	// burst. `pending_at` is the TSC of that burst.
 	uint64_t pending, pending_at;
 	struct flow_loads loads;
-	// A bit for each allocation that is far below all its limits.
+	// One bit for each allocation. If it is set, the allocation is so far below all its limits
+	// that its packets need no check.
 	uint64_t has_room[METER_SLOTS / 64];
 	struct allocation_meter allocations[]; // indexed by the allocation's slot
 };
@@ -106,9 +110,9 @@ static inline uint64_t meter_cost(uint64_t bytes, uint64_t pace)
 	return (uint64_t)((double)bytes * (double)pace / (1 << METER_PACE_SHIFT));
 }
 
-// Charges `cost` TSC cycles to a token bucket that workers share. *bucket is the time at which the
-// bucket is full again. If that is later than `latest`, returns false and charges nothing. Any
-// thread may call it.
+// Takes tokens worth `cost` TSC cycles from a bucket that workers share. A bucket is stored as the
+// TSC time at which it will be full again. Returns false, and takes nothing, if the bucket is too
+// empty, that is, if *bucket is later than `latest`. Any thread may call it.
 static inline bool meter_bucket_take(
 	_Atomic uint64_t *bucket, uint64_t now, uint64_t cost, uint64_t latest)
 {
@@ -121,17 +125,18 @@ static inline bool meter_bucket_take(
 	return true;
 }
 
-// Lets another program of the relay share `node`, the limit on all outgoing traffic. Charges the
-// `bytes` that the program has sent, and returns how many it may send now. The program may drain
-// the token bucket by a quarter at most, because the rest is kept for calls. Main lcore.
+// Counts the traffic of another daemon (relay-front or relay-services) against `node`, the limit on
+// all outgoing traffic. `bytes` is what that daemon has sent. Returns how many more bytes it may
+// send now. The daemon may send only while the token bucket is over three quarters full, because
+// the rest is kept for calls. Only the main lcore calls this function.
 static inline uint64_t meter_limit_charge_share(
 	struct meter_limit *node, uint64_t bytes, uint64_t now, uint64_t hz)
 {
 	const uint64_t pace = node->pace;
 	if (pace == 0)
 		return 0;
-	// Charge half a second at most. A late report covers a long time, and must not silence the
-	// calls.
+	// Charge at most half a second's worth of bytes. If the daemon reports late, `bytes` can be
+	// large enough to empty the bucket, which would interrupt the calls.
 	const uint64_t most = (hz / 2 << METER_PACE_SHIFT) / pace;
 	(void)meter_bucket_take(&node->full_at[METER_ALL], now,
 		meter_cost(bytes < most ? bytes : most, pace), UINT64_MAX);

@@ -15,34 +15,40 @@ struct trunks;   // table/trunks.h
 struct circuits; // table/circuits.h
 
 struct native_settings {
-	bool served; // the protocol is on; if false, packets with first byte 4 to 6 are dropped
+	// True if the native protocol is on. If it is off, workers drop its datagrams, which begin
+	// with a byte from 4 to 6.
+	bool served;
 	bool tell_unknown; // pass data for unregistered addresses to the control plane
 	uint8_t difficulty;
-	uint8_t admission; // enum native_admission
+	// What a client needs to be admitted: nothing, a solved puzzle or a token (enum
+	// native_admission).
+	uint8_t admission;
 	uint32_t epoch, epoch_seconds;
-	// The limit on the data that one source sends to addresses (outside calls), in bytes a
-	// second per worker.
+	// The rate limit for each sender on data that it sends to other clients without setting up
+	// a call. It is in bytes a second per worker.
 	uint32_t sender_bytes;
 	uint32_t address_bytes; // limit on the data to one address, in bytes a second per worker
-	// The next four members are chosen at random at each start. `cookie_key` is the MAC key of
-	// cookies, which prove a client's transport address (table/cookie_mac.h).
+	// The MAC key of the cookies with which a client proves that it receives packets at its IP
+	// address and port. This key, path_key, tick_offset and proof_key are random at each start.
 	uint8_t cookie_key[16];
-	// The MAC key of path tokens, which prove a new transport address during a call
-	// (stage/cookies.h).
+	// The MAC key of the challenges that verify a client's new IP address and port when they
+	// change during a call (stage/cookies.h).
 	uint8_t path_key[16];
-	// An offset that is added to each tick count (table/ticks.h) that leaves the process. It
-	// hides how long the machine has been running.
+	// A random offset that is added to the timestamps in cookies and challenges, so that they
+	// do not reveal the machine's uptime.
 	uint32_t tick_offset;
-	// The key with which the relay attests that a host receives packets at an IP address
-	// (lib/wire/address_proof.h). It is used even if the native protocol is off.
+	// The MAC key of address proofs. With such a proof from the relay, a host shows its peer
+	// that it receives packets at an IP address (lib/wire/address_proof.h). The relay issues
+	// them even if the native protocol is off.
 	uint8_t proof_key[16];
-	// Settings of trunks (API_MESH_SETTINGS). They apply even if the protocol is off for
-	// clients. `trunks` is the table of trunks. If it is NULL, the relay accepts no trunk
-	// frames (first byte 8), and forwards no data to other relays.
+	// The table of trunks. If it is NULL, the relay exchanges no data with other relays, and
+	// accepts no trunk datagrams (first byte 8). Trunks and their settings below work even if
+	// the native protocol is off for clients.
 	struct trunks *trunks;
 	uint8_t relay_id[16];
 	uint64_t trunk_bytes; // limit on the traffic from one trunk, in bytes a second per worker
-	uint64_t trunk_bytes_tick; // the same limit as trunk_bytes, in bytes per tick
+	// `trunk_bytes` converted to bytes per tick. A tick is 2^22 TSC cycles.
+	uint64_t trunk_bytes_tick;
 	// The limit on the traffic that this relay forwards between other relays. It applies to
 	// each outgoing trunk, in bytes a second per worker. 0: the relay forwards no such traffic.
 	uint64_t transit_bytes;

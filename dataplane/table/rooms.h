@@ -1,30 +1,34 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Rooms: group calls of up to 32 members, whose frames the workers copy to each other. A member's
-// number in its room is its "seat". A member subscribes to the senders that it wants, and to one of
-// three layers (levels of voice quality). "Main" is the main lcore.
+// Rooms are group calls of up to 32 members. Workers copy each member's voice frames to the members
+// that have subscribed to them.
 //
-// The table of handles (handles.h) has two entries ("lines") for each call, one for each end. A
-// member uses such a pair too, so it changes its address, expires and is wiped as a call does. The
-// entry with the even index is bound to the client, and its `peer` holds the room and the seat. The
-// odd entry has generation 0, so no packet can name it. Its `peer` and next hop lead to the client,
-// so that workers can send frames there. A member at another relay is bound to the link (trunk) to
-// that relay instead (handles_far.h).
+// Terms:
+// - seat: a member's number in its room, 0 to 31.
+// - layer: one of three levels of voice quality. A member subscribes to one layer.
+// - name: an id by which clients ask for a room. The relay stores only keyed hashes of names.
+// - handle: the id that a member puts into its packets.
+// - main: the main lcore.
 //
-// A room holds no key, and holds a member's address only while the member is there. The room's
-// names are keyed hashes. Main wipes a room within a second after its last member has left. The
-// table of rooms is mapped when the first member enters, and takes memory as it is used.
+// Like a two-party call, each member has two adjacent entries in the table of handles (handles.h).
+// So address changes and expiry work as they do for calls.
+// - The even entry is for packets from the member. Its `peer` field holds the room and the seat.
+// - The odd entry is for packets to the member. It holds the member's address and next hop, or the
+//   link to the member's relay (handles_far.h). Its generation is 0, so no packet can refer to it.
 //
-// To copy a frame, a worker writes only the sender's struct room_row. So workers share no written
-// cache line, and take no lock. If two workers count for one sender at once, the counters may miss
-// a few frames.
+// A room holds no key, and forgets a member's address when the member leaves. Main wipes a room
+// within a second after its last member has left. The table of rooms takes memory only as it is
+// used.
+//
+// Workers copy frames without a lock, and write only the sender's own counters. If two workers
+// count for one sender at once, the counters may miss a few frames.
 #pragma once
 
 #include "dataplane/table/handles.h"
 #include "dataplane/table/prefix_shares.h"
 #include "lib/wire/room.h"
 
-// The most names under which the relay finds one room. A room's name changes with each epoch (an
-// hour by default), and the members' clocks may be an epoch apart.
+// The most names that one room can have at once. A room needs several, because its name changes
+// regularly (hourly by default), and the members' clocks may differ.
 enum { ROOM_NAMES = 4 };
 
 enum { ROOM_HOLDER_CHAINS = 1 << 15 };
@@ -36,7 +40,8 @@ struct room_place {
 // The rate limits and counters of one sending member. The sender's worker writes them, and other
 // workers only read them.
 struct room_row {
-	// Token buckets: [0] for frames to all members, [1] to one member.
+	// Two token buckets, each stored as the TSC time at which it will be full again. [0] limits
+	// the frames that are sent to the whole room, and [1] those that are sent to one member.
 	_Atomic uint64_t full_at[2];
 	_Atomic uint32_t came; // frames received from the sender
 	// For each seat, the frames of this sender that were copied to it. The counts are not reset
@@ -44,17 +49,18 @@ struct room_row {
 	_Atomic uint32_t copies[ROOM_MEMBERS];
 } __attribute__((aligned(64)));
 
-// What a worker needs to send a frame to one IPv4 member, copied from the member's odd entry in the
-// table of handles. A room keeps these structs together, so a frame costs no cache miss and no page
-// walk for each receiver. A thread that writes this struct must hold the lock of the odd entry.
+// Caches what a worker needs to send a frame to one IPv4 member. A room keeps these structs in one
+// array, which saves a cache miss in the table of handles for each receiver. A writer must hold the
+// lock of the member's odd entry in that table.
 struct room_exit {
 	_Atomic uint32_t sequence; // a seqlock
 	uint32_t address;          // the member's IPv4 address, in network order
-	uint64_t handle; // the member's handle in wire format; stays after the member has left
-	// The next hop and the source address's index, packed by room_route(). With ROOM_NO_ROUTE,
-	// the worker reads the member's odd entry instead.
+	uint64_t handle; // the member's handle as sent in packets; kept after the member leaves
+	// The next hop, and which of the relay's addresses to send from, packed by room_route().
+	// ROOM_NO_ROUTE means that nothing is cached, so the worker must use the table of handles.
 	uint32_t route;
-	uint32_t epoch; // the routing table's change counter when `route` was cached
+	// The routing table's version when `route` was cached, to detect a stale route.
+	uint32_t epoch;
 	uint16_t port;
 } __attribute__((aligned(32)));
 
@@ -67,14 +73,13 @@ static inline uint32_t room_route(uint16_t hop, uint8_t server)
 
 // The state of one room that workers use. Each bit mask has one bit for each seat (member number).
 struct room {
-	// The occupied seats. Main sets a member's bit, which is cleared when the member's handles
-	// end.
+	// The occupied seats. Main sets a bit when a member enters, and rooms_leave clears it.
 	_Atomic uint32_t present;
 	// For each layer, the seats that subscribe to it. Each member's worker writes that member's
 	// bit.
 	_Atomic uint32_t takers[ROOM_LAYERS];
-	// For each sender, the seats that subscribe to it. Each member's worker writes that
-	// member's bit.
+	// Bit r of listeners[s] is set if the member in seat r wants the frames from seat s. The
+	// worker that serves member r writes that bit.
 	_Atomic uint32_t listeners[ROOM_MEMBERS];
 	_Atomic uint64_t since; // TSC at which the room was made; main writes it before `present`
 	_Alignas(64) struct room_exit exits[ROOM_MEMBERS];
@@ -83,38 +88,40 @@ struct room {
 
 // The bookkeeping of one room. Only the main lcore uses it.
 struct room_entry {
-	// Hashes of the room's names. 0 means unused, and names[0] is never 0 in a live room.
+	// Keyed hashes of the ids by which clients ask for this room. 0 marks an unused element.
+	// names[0] is 0 only if the room is not in use.
 	uint64_t names[ROOM_NAMES];
-	// A bit for each seat that counts as taken. rooms_sweep clears it after the member has
-	// left.
+	// One bit for each seat that is counted in rooms.seats. When a member leaves, its bit stays
+	// set until the next rooms_sweep.
 	uint32_t held;
-	// Identifies the source network of the room's first member. The room counts against that
-	// network's limit on rooms.
+	// The source network of the client that opened the room, as an index into rooms.of_network.
+	// Each network may have only a limited number of rooms.
 	uint16_t network;
 	uint8_t next_seat, next_name;
 };
 
-// Identifies the client (holder) that has one seat, so that the seats of one client can be limited.
-// The struct is an element of a chained hash table, whose links are an index in rooms.holders + 1.
-// Only the main lcore uses it.
+// Records which client has a seat, so that the relay can limit the seats per client. The structs
+// form a chained hash table, keyed by client. `next` is the next element's index in rooms.holders
+// plus 1, or 0 at the end of a chain. Only the main lcore uses it.
 struct room_holder {
-	uint64_t name; // a keyed hash that identifies the holder; 0: the seat is in no chain
+	uint64_t name; // a keyed hash of the client's id; 0: no client is recorded for this seat
 	uint32_t next;
 };
 
 struct rooms {
-	// `used` counts the rooms in use. The rooms from index `touched` on have never been used.
-	// Main writes both.
+	// `used` is the number of rooms in use. `touched` is the high-water mark: no room at that
+	// index or above has ever been used. Main writes both.
 	uint32_t used, touched;
 	uint64_t swept; // TSC of the last rooms_sweep; only main uses it
 	uint32_t seats; // seats in use in all rooms; main writes it
 	uint32_t chains[ROOM_HOLDER_CHAINS];
 	struct room_holder holders[ROOMS_MAX * ROOM_MEMBERS];
-	// A chained hash table that finds a room by its name. A link is room * ROOM_NAMES + (index
-	// of the name) + 1. Only the main lcore uses it.
+	// A chained hash table that finds a room by its name. `name_chains` holds the heads of the
+	// chains, and `name_links` the next pointers. In both, name i of room r has the number
+	// r * ROOM_NAMES + i + 1, and 0 ends a chain. Only the main lcore uses it.
 	uint16_t name_chains[ROOMS_MAX * ROOM_NAMES], name_links[ROOMS_MAX * ROOM_NAMES];
-	// A stack of the rooms that were used and are free again. It has touched - used elements.
-	// Only main uses it.
+	// The free list: a stack of the indexes of freed rooms. Its height is `touched` minus
+	// `used`. Only main uses it.
 	uint16_t unused[ROOMS_MAX];
 	// The number of rooms in use for each source network. Only main uses it.
 	uint16_t of_network[PREFIX_SHARES_PLACES];
@@ -131,14 +138,13 @@ static inline struct room_place room_place_of(const struct handle_fields *line)
 	return place;
 }
 
-// Handles a member's MEASURE request, which asks for packet counts and also names its
-// subscriptions. Stores the senders and the layer that it subscribes to, and writes the counts to
-// *out.
+// Handles a member's MEASURE message, which both sets its subscriptions and asks for statistics.
+// Stores which senders and which layer the member wants. Writes the member's frame counts to *out.
 void rooms_measure(struct handles *handles, const struct handle_fields *line,
 	const struct room_measure *asked, uint64_t now, struct room_measured *out);
-// Copies a member's address and next hop into its struct room_exit, from its odd entry in the table
-// of handles. `index` may name either of the member's two entries. The caller has locked the odd
-// entry.
+// Refreshes the cached address and next hop of a member (struct room_exit) from the table of
+// handles. `index` may be either of the member's two entries in that table. The caller must have
+// locked the one with the odd index.
 void rooms_exit_update(struct handles *handles, uint32_t index);
 // Frees a leaving member's seat. The caller has locked both of the member's entries in the table of
 // handles.

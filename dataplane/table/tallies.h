@@ -23,9 +23,11 @@ struct tally {
 	_Atomic uint64_t since; // TSC at which counting began for the call
 	_Atomic uint32_t came;  // datagrams from the client
 	_Atomic uint32_t went;  // datagrams from the client that were forwarded to the peer
-	_Atomic uint32_t asked; // tick of the client's last answered MEASURE; 0: none
-	// The client's MEASURE requests that were passed to the peer's relay, and are not answered
-	// yet.
+	// When the client's last MEASURE was answered, in ticks (ticks.h), for the rate limit on
+	// answers. 0: never.
+	_Atomic uint32_t asked;
+	// If the peer is at another relay, the client's MEASURE requests are forwarded there. This
+	// is the number of them that still await an answer.
 	_Atomic uint32_t owed;
 } __attribute__((aligned(64)));
 static_assert(sizeof(struct tally) == 64, "one cache line");
@@ -54,8 +56,8 @@ static inline void tally_went(const struct handles *handles, uint32_t index)
 	tally_add(&handles->tallies[index].went);
 }
 
-// Returns true if the handle's client still expects a MEASURE answer from another relay. Then also
-// reduces the number of expected answers by one.
+// Decides if a MEASURE answer from another relay may go to the client of the handle at `index`. If
+// the client has an unanswered request, counts it as answered and returns true.
 static inline bool tally_take_answer(const struct handles *handles, uint32_t index)
 {
 	uint32_t owed = handles->tallies[index].owed;
@@ -70,10 +72,11 @@ void tallies_wipe(struct handles *handles, uint32_t index);
 void tallies_free(struct handles *handles);
 
 // Reads a handle's counters into *out, to answer a MEASURE. The call's first MEASURE starts the
-// counters. `line` is the caller's copy of the handle's entry, read when it renewed the handle's
-// deadline. `now` is the TSC. Any worker may call it.
-//
-// Returns HANDLE_HERE on success, or HANDLE_ELSEWHERE if the MEASURE comes too soon after the last.
-// Returns HANDLE_NONE if the call has ended, or HANDLE_BUSY if a writer holds the entry.
+// counting. `line` is the caller's copy of the handle's table entry, and `now` is the TSC. Any
+// worker may call it. Returns:
+// - HANDLE_HERE: success.
+// - HANDLE_ELSEWHERE: the MEASURE comes too soon after the previous one.
+// - HANDLE_NONE: the call has ended.
+// - HANDLE_BUSY: another thread is writing the entry.
 enum handle_verdict tallies_read(struct handles *handles, struct native_handle handle,
 	const struct handle_fields *line, uint64_t now, struct tally_reading *out);
