@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The client's platform layer, called the host. The linker chooses one of three hosts: Linux (io/),
-// WebAssembly (web/wasm/), or the simulation (tests/sim/messages_host.c).
+// The client's platform layer, called the host. It has three implementations, chosen at link time:
+// Linux (io/), WebAssembly (web/wasm/), and the simulation (tests/sim/messages_host.c). Each client
+// has its own struct client_host, and uses it on its own thread.
 //
-//     time        endpoint_driver_now and time(3)
-//     timers      one alarm, below; engine/timer.h builds all timers on it
-//     randomness  libsodium's randombytes
-//     datagrams   io/core_io.h and resolve.h; WebAssembly has none
-//     HTTPS       mail/https.h
-//     storage     storage.h
-//
-// Each client has its own struct client_host, and uses it on its own thread.
+// This header declares the event loop and its single alarm, on which engine/timer.h builds all
+// timers. A platform also provides:
+// - the time: endpoint_driver_now and time(3)
+// - random bytes: libsodium's randombytes
+// - UDP and DNS: io/core_io.h and resolve.h (not in WebAssembly)
+// - HTTPS: mail/https.h
+// - storage: storage.h
 #pragma once
 
 #include "endpoint/driver.h"
@@ -36,13 +36,14 @@ void host_turn(struct client_host *host, bool waits);
 int host_timeout(struct client_host *host);
 // Returns a file descriptor to poll. It is readable when host_turn has input to process.
 int host_descriptor(const struct client_host *host);
-// Returns the host that runs the sockets and audio timers of voice calls, which may be `host`
-// itself. Each loop iteration of `host` also runs the returned host.
+// Returns the event loop for the sockets and audio timers of voice calls. This is a second loop
+// that runs whenever `host` runs. If no second loop is available, returns `host` itself.
 struct client_host *host_for_calls(struct client_host *host);
-// Runs the blocking function work(data) without interrupting voice calls, and returns its result.
-// `work` may run on another thread. Meanwhile only the loop of host_for_calls runs. If work is
-// NULL, runs that loop once. If a callback of that loop calls this function again, the inner call
-// blocks until the outer `work` has ended.
+// Calls the blocking function work(data), and returns its result. Voice calls continue meanwhile:
+// `work` may run on another thread, while this thread runs only the event loop of voice calls.
+//
+// If `work` is NULL, runs one iteration of that loop. A nested call from one of that loop's
+// callbacks blocks until the outer `work` has ended.
 int host_run_beside_calls(struct client_host *host, int (*work)(void *data), void *data);
 
 // Runs the timers that are due, and sets the alarm. The host calls it; engine/timer.c defines it.

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Passes received messages, files and offers to the application as events. A card is a user's
-// public keys and relays, as text. A letter is a message that a relay has stored for the user. A
-// stranger is a sender who is not a stored contact.
+// Passes received messages and files to the application as events. Terms:
+// - card: a user's public keys and relays, as text.
+// - letter: a message that a relay has stored for the user.
+// - offer: a sender's request to send a file or a text, which the user accepts or declines.
+// - stranger: a sender who is not a stored contact.
 #pragma once
 
 #include "endpoint/account/contacts.h"
@@ -11,14 +13,16 @@
 
 // The sender of a received message, identified by an authenticated key.
 struct arrival_from {
-	// The public key from which the sender's addresses are derived. It is authenticated only if
-	// identity_key is NULL or `live` is set.
+	// The public key under which relays reach the sender. Do not trust it if identity_key is
+	// set and `live` is false: in that case it is not authenticated.
 	const uint8_t *delivery_key;
 	// The key that identifies the sender. NULL if the sender has not proven it; the message
 	// then had no post-quantum protection.
 	const uint8_t *identity_key;
 	const uint8_t *id; // the message's id, or NULL if it has none
-	br_id offer;       // id of the BR_OFFER that the user has accepted, or 0
+	// If the user was asked to accept this message: the id of the event that asked (BR_OFFER).
+	// Otherwise 0.
+	br_id offer;
 	// The card that came with the message, or NULL. It is not yet verified to be the sender's
 	// own.
 	const char *card;
@@ -27,8 +31,8 @@ struct arrival_from {
 	const char *media_type; // a file's media type; NULL or empty if it has none
 	// The message came while both ends were online, and not as a letter.
 	bool live;
-	// The message is a letter. The stored state of letters already detects its duplicates. So
-	// its id is not added to the list of recently shown messages (messages/seen.h).
+	// The message is a letter. Letters have their own duplicate detection on disk, so this
+	// module remembers the message's id only in memory.
 	bool letter;
 	uint32_t written; // when a letter was written, in seconds since 1970; 0: now
 };

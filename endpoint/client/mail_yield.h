@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Throttles HTTPS requests to a relay while the same user has a voice call. Uploads are paced.
-// Downloads are requested in small byte ranges, called slices (slices.h). The caller gets the data
-// once the slices add up to a block of SERVICES_BLOCK_SIZE bytes.
+// Throttles HTTPS traffic to a relay while the user has a voice call, so that the audio does not
+// suffer. Uploads are paced. Downloads are split into small HTTP range requests, called slices.
+// This module joins the slices, and gives the caller whole blocks of SERVICES_BLOCK_SIZE bytes.
 #pragma once
 
 #include "endpoint/mail/https.h"
@@ -18,13 +18,15 @@ struct mail_yield {
 	struct https *https; // the connection to the current relay, or NULL
 	bool talks;          // the last check found a voice call of this user
 	uint64_t look_ms;    // when to check again for a voice call
-	bool fetches;        // file data has been requested from the current relay
-	bool unsliced;       // the pending request downloads file data without slicing
+	// A file download has begun on this connection, so uploads are no longer paced.
+	bool fetches;
+	bool unsliced; // the pending request downloads file data without slicing
 
 	struct slices slices;
 	char path[SERVICES_CHUNK_PATH_SIZE];
-	// begin: the current block's byte offset in its chunk, the part of the file that `path`
-	// names. have: how many bytes of the block have arrived.
+	// Progress of the block that is being downloaded.
+	// begin: the block's byte offset in the HTTP resource at `path`.
+	// have: how many bytes of the block have arrived.
 	uint32_t begin, have;
 	uint32_t asked; // size in bytes of the pending slice; 0: no slice is pending
 	uint64_t asked_ns;
@@ -37,8 +39,7 @@ void mail_yield_visit(struct mail_yield *yield, struct https *https);
 // Sends an HTTPS request to the relay. If the request is a download that must be throttled,
 // requests only its first slice.
 void mail_yield_send(struct mail_yield *yield, const struct mail_request *request);
-// Handles the relay's HTTPS answer. Returns false if the answer was a slice of an incomplete block;
-// the next slice has then been requested. Returns true if the caller should process *answer.
-// *answer is then the answer to the request of mail_yield_send. For a download, it may hold only
-// the first whole blocks of the requested range.
+// Handles an HTTPS response from the relay. Returns false while more slices are needed; the next
+// slice has then been requested. Returns true when *answer is the response to the request of
+// mail_yield_send. A download may return fewer blocks than were requested.
 bool mail_yield_answer(struct mail_yield *yield, struct https_answer *answer);

@@ -1,16 +1,21 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// One operation of a client: a message that is sent, a listener, a fetch, or a call.
+// An operation is one asynchronous job of a client, such as sending a message, listening, or making
+// a call. It runs as a series of stages, one at a time. A stage is a step such as a DNS lookup.
 //
-//     operation_create -> operation_submit -> start -> a stage -> operation_resume -> resume
-//     -> the next stage, or operation_finish -> BR_DONE -> destroy
+// 1. The caller uses operation_create and operation_submit.
+// 2. The callback `start` begins the first stage. Each stage sets op->stop, which cancels it.
+// 3. The stage calls operation_resume when it ends.
+// 4. The callback `resume` begins the next stage, or calls operation_finish.
+// 5. The application gets the event BR_DONE, and the callback `destroy` runs.
 //
-// A stage is one asynchronous step of an operation, such as a DNS lookup, a call, or a series of
-// HTTPS requests. One stage runs at a time, and sets op->stop. The event loop calls start, resume,
-// stop and answer, but never from inside another callback. Functions that return int return an enum
-// br_result, and have already reported the reason of a failure.
+// The event loop never calls `start`, `resume`, `stop` or `answer` from inside another callback.
+// Functions that return int return an enum br_result, and have already reported any failure.
 //
-// A card is a user's public keys and relays. A letter is a message that a relay stores for an
-// offline user. A hidden operation hides the user's IP address by going through several relays.
+// Terms:
+// - card: a user's public keys and relays. After a key rotation, a user has old and new cards.
+// - letter: a message that a relay stores for an offline user.
+// - hidden: routed through several relays, to hide the user's IP address.
+// - account: a user's set of devices. The first device manages the others.
 #pragma once
 
 #include "endpoint/account/contacts.h"
@@ -46,8 +51,8 @@ struct br_event {
 };
 
 struct operation_relay {
-	// The relay's addresses and key, as the card lists them. There is no address if the card
-	// has no such relay, or if the privacy setting forbids sending to it.
+	// The relay's addresses and key, copied from the card. The address list is empty if this
+	// entry is unused, or if the privacy setting forbids using the relay.
 	struct endpoint_contact_relay card;
 	char text[ENDPOINT_CONTACT_NAME_MAX + 8];
 	// The relay's IP addresses from the last DNS lookup. If there are none, `why` has the error
@@ -55,8 +60,9 @@ struct operation_relay {
 	struct phone_relay found;
 	char why[ENDPOINT_RESOLVE_WHY_SIZE];
 	bool silent; // for a relay of the user: it has not answered in time
-	// For a contact's relay. foreign: it is not one of the user's relays. exposed: the user has
-	// been told that this relay sees the user's IP address.
+	// Both flags apply only to a relay of the contact.
+	// foreign: this relay is not also one of the user's own relays.
+	// exposed: the user has been warned that this relay sees the user's IP address.
 	bool foreign, exposed;
 };
 
@@ -69,8 +75,9 @@ struct operation_kind {
 
 	// Runs when a stage has ended with the result op->code. If it is NULL, the operation ends.
 	void (*resume)(struct operation *op);
-	// Handles br_accept (`yes` is true) or br_end (`yes` is false). The id may belong to
-	// another operation.
+	// Receives the application's decision about `id`, such as an incoming call: `yes` is true
+	// for br_accept and false for br_end. All running operations get the decision, so ignore
+	// unknown ids.
 	void (*answer)(struct operation *op, br_id id, bool yes);
 	void (*destroy)(struct operation *op);
 };
@@ -78,25 +85,25 @@ struct operation_kind {
 struct operation {
 	struct br *br;
 	struct client_host *host;
-	// The event loop (host.h) that runs the operation's UDP sockets. If the operation has
-	// audio, this is the result of host_for_calls.
+	// The event loop for the operation's UDP sockets. An operation with audio uses the separate
+	// loop of voice calls. Any other operation uses `host`.
 	struct client_host *media_host;
 	const struct br_storage *storage;
 	struct contacts_store *contacts;
 	br_id id;
-	// A user with several cards needs one listener for each, and the main listener starts the
-	// others (twins.h). In such an extra listener, this points to the main one. Otherwise it is
-	// NULL.
+	// In an extra listener: the main listener that has started it. Otherwise NULL. Extra
+	// listeners keep the user reachable under the user's other cards (twins.h).
 	struct operation *leader;
 	const struct operation_kind *kind;
 	struct settings settings;
 	unsigned flags;       // BR_* flags of client.h, plus those that the contact's settings add
 	enum privacy privacy; // the privacy setting that applies to `contact`
-	// This operation is hidden by the flag BR_HIDDEN, but the contact's stored privacy setting
-	// is not "hidden". Later letters to the contact would therefore not be hidden.
+	// Only this operation is hidden (by BR_HIDDEN). The contact's stored privacy setting does
+	// not hide later messages.
 	bool hidden_once;
-	bool lan;     // the operation may use the LAN
-	bool borrows; // the operation may reach its relays through a contact on the LAN
+	bool lan; // the operation may use the LAN
+	// A contact on the LAN may forward this operation's traffic to the relays, as a proxy.
+	bool borrows;
 	// The operation's LAN state (nearby.h); NULL while the LAN is not in use.
 	struct nearby *nearby;
 	struct br_sound sound;
@@ -106,45 +113,48 @@ struct operation {
 	uint64_t circuits_until;
 	struct operation_relay relays[OPERATION_RELAYS]; // the user's, then the contact's
 	// The STUN server of a call that may take a direct path. operation_lookup also resolves
-	// this server's host name.
+	// this server's host name, unless `patient` is true.
 	struct operation_relay stun;
-	// Orders operations: those with the same `lane` and the same contact run one after another.
-	// With 0, the operation waits for no other.
+	// Names a queue by an arbitrary character; 0: no queue. Operations with the same `lane` and
+	// the same contact run one after another.
 	char lane;
-	// code: the result of the last stage. twin_code: if an extra listener for another card
-	// (twins.h) has ended this operation, that listener's result.
+	// code: the result of the last stage.
+	// twin_code: the result of an extra listener (twins.h) that has ended this main listener.
+	// Unless it is BR_OK, it replaces `code`.
 	int code, twin_code;
-	bool partial; // fetching letters has failed at one relay and worked at the other
+	// Fetching letters has worked at only one of the user's two relays.
+	bool partial;
 	bool has_twins;
 	bool quiet; // if set, operation_fail emits no BR_NOTICE
 	// The operation has spent a single-use token for admission to a relay (purse.h).
 	bool spent_token;
-	bool defers_files; // fetching letters downloads no files; mailing_download does that later
+	// Do not download files while fetching letters. mailing_download gets them later.
+	bool defers_files;
 	bool has_arrivals; // a message or a receipt has come
 	// Emit each notice only once. Otherwise each fetch of letters would repeat it.
 	bool tells_once;
-	// The operation may use the temporary identity that a new device has until it is added to
-	// an account.
+	// This device is being added to an account, so the operation may use the device's temporary
+	// identity.
 	bool joins;
-	// The operation changes this device's role in the account, such as by making it the first
-	// device. So the client omits the notices that advise the user to make such a change.
+	// The operation adds this device to an account, or makes it the account's first device.
+	// Warnings that advise the user to do so are suppressed.
 	bool changes_place;
 	// This is an additional device of the user, not the first device, which manages the others.
 	bool is_further;
-	bool stopped; // br_end has stopped the operation
-	// br_close has stopped the operation, so an unsent text with the flag BR_QUEUE is saved in
-	// the outbox.
+	bool stopped; // br_end or br_close has stopped the operation
+	// If the message is still unsent when the operation stops, save it in the outbox. br_close
+	// sets this for operations with the flag BR_QUEUE.
 	bool queues_at_stop;
 	struct timer timer; // a timer that the current stage may use
 	// Ends the current stage. A second call ends the stage without waiting for the relays.
 	void (*stop)(void *stage);
 	void *stage;
 	struct reason notice; // the last notice that the operation has reported
-	// The reason why the user's relays have not forwarded a call or message to the contact's
-	// relay (gate_words.h).
+	// Why the contact could not be reached through the user's own relays. It is kept for a
+	// later error message.
 	struct reason not_passed;
-	// The reason in `not_passed` is no refusal: our relay works, but the contact has not
-	// answered.
+	// The failure in `not_passed` is only that the contact has not answered. The user's relay
+	// works.
 	bool unanswered;
 	struct {
 		char relay[ENDPOINT_CONTACT_NAME_MAX + 8];
@@ -200,7 +210,8 @@ char *operation_describe(
 // Returns a new JSON object with all fields of an event, as br_event_json gives them. Returns NULL
 // if out of memory.
 json_t *event_fields(const struct br_event *event);
-// Encode a key, or up to 32 bytes, as a new JSON string for an event's field.
+// event_key encodes a key, and event_hex encodes up to 32 bytes. Each returns a new JSON string for
+// an event's field.
 json_t *event_key(const uint8_t key[ENDPOINT_KEY_SIZE]);
 json_t *event_hex(const uint8_t *bytes, size_t size);
 
@@ -209,16 +220,16 @@ json_t *event_hex(const uint8_t *bytes, size_t size);
 // Loads the user's identity into *out, and creates the identity if there is none. The caller wipes
 // *out.
 int operation_identity(struct operation *op, struct identity *out);
-// Loads the identity as operation_identity does, but with the secret keys of the card op->self.
-// These may be keys that the user has since replaced.
+// Loads the user's identity into *out, with the secret keys that match the card op->self. If that
+// card predates a key rotation, these are the old keys. The caller wipes *out.
 int operation_keys(struct operation *op, struct identity *out);
 // operation_account loads the user's account (own_account.h) into *out. operation_change_account
 // also applies `change`, and stores the result. The caller wipes *out.
 int operation_account(struct operation *op, struct own_account *out);
 int operation_change_account(
 	struct operation *op, struct own_account *out, own_change_fn *change, const void *context);
-// Records which of the user's identity keys, `own_key`, the contact `identity_key` has for the
-// user. Does nothing unless the user has replaced keys.
+// Records that a contact knows the user by the public key `own_key`. `identity_key` identifies the
+// contact. Does nothing if the user has never rotated keys.
 void operation_note_known(
 	struct operation *op, const uint8_t *identity_key, const uint8_t *own_key);
 // Updates op->contact if the contact has replaced its keys since the operation began.
@@ -234,21 +245,21 @@ int operation_contacts(struct operation *op, const struct contacts **out);
 void operation_copy_relays(struct operation_relay *to, const struct endpoint_contact *card);
 // Loads the user's card into op->self, and the user's relays into op->relays.
 int operation_find_self(struct operation *op);
-// Finds the recipient from `word`, which is a contact's name or a card. Sets op->contact, its
-// relays, op->flags and op->privacy. Then sets op->self and our relays, as operation_find_self
-// does.
+// Prepares the operation for the recipient `word`, which is a contact's name or a card. Loads the
+// recipient's card into op->contact, the user's card into op->self, and the relays of both into
+// op->relays. Also sets op->flags and op->privacy.
 int operation_find_contact(struct operation *op, const char *word, unsigned flags);
-// Warns the user if this operation cannot use br_lan's "borrow" mode although that mode is on. In
-// that mode, the client reaches its relays through a contact on the LAN. The caller sets op->lan
-// first.
+// Warns the user if the client is set to use a contact on the LAN as a proxy (br_lan), but this
+// operation cannot do so. Set op->lan before the call.
 void operation_check_loan(struct operation *op);
 // Returns the privacy setting in force for this operation and a contact. For a stranger, entry is
 // NULL.
 enum privacy operation_privacy(const struct operation *op, const struct contacts_entry *entry);
-// Checks the download folder and the contacts, and calls operation_find_self. Fails if the user has
-// no relay.
+// Prepares an operation that receives messages: loads the user's card and relays. Fails if the
+// download folder is unusable, the contacts cannot be read, or the user has no relay.
 int operation_prepare_receiving(struct operation *op);
-// Works as operation_prepare_receiving, and sets op->lan. With the LAN, a listener needs no relay.
+// Prepares a listener as operation_prepare_receiving does, and sets op->lan. If the listener may
+// use the LAN, the function succeeds even if the user has no relay.
 int operation_prepare_listening(struct operation *op);
 // Returns true if the user's settings allow the LAN with this contact. If entry is NULL, returns
 // true if they allow the LAN with any contact.
@@ -262,13 +273,14 @@ bool operation_may_use_lan(const struct operation *op, const struct contacts *bo
 // or -1 if none matches.
 int operation_relay_at(
 	const struct operation *op, unsigned first, const struct endpoint_transport *at);
-// Starts a stage that resolves the host names of relays, and then calls `done`. `set` is a bit mask
-// that selects entries of op->relays. The other entries lose their addresses. If `patient` is true,
-// the stage retries until one relay resolves.
+// Starts a stage that resolves the host names of relays, and then calls `done`. Bit n of `set`
+// selects op->relays[n]. All earlier lookup results are cleared. If `patient` is true, the stage
+// retries until one relay resolves.
 void operation_lookup(
 	struct operation *op, unsigned set, bool patient, void (*done)(struct operation *op));
-// Works as operation_lookup with `patient`, but runs in parallel with the current stage. That stage
-// must not use op->timer, and must call operation_lookup_cancel before it ends.
+// Resolves the relays in `set` in parallel with the current stage. Retries until one resolves, and
+// then calls `done`. The current stage must not use op->timer, and must call
+// operation_lookup_cancel before it ends.
 void operation_lookup_beside(
 	struct operation *op, unsigned set, void (*done)(struct operation *op));
 void operation_lookup_cancel(struct operation *op);

@@ -10,9 +10,10 @@
 // value is the offset of the byte to lock in the identity file.
 enum { PRESENCE_LISTENS, PRESENCE_TALKS, PRESENCE_ANSWERS, PRESENCE_KINDS };
 
-// Activities that concern one contact. PRESENCE_CALLS: the program is calling the contact.
-// PRESENCE_HEARS: the program is in a call with the contact, and has heard the contact within the
-// last PRESENCE_HEARD_MS.
+// Activities that concern one contact.
+// PRESENCE_CALLS: the program is calling the contact.
+// PRESENCE_HEARS: the program is in a call with the contact, and the contact's last packet is at
+// most PRESENCE_HEARD_MS old.
 enum presence_with { PRESENCE_CALLS, PRESENCE_HEARS };
 enum {
 	PRESENCE_PATH_SIZE = 32,
@@ -23,19 +24,19 @@ enum {
 // Returns the offset of the byte to lock for an activity with this contact.
 uint64_t presence_offset_of(enum presence_with what, const uint8_t identity_key[static 32]);
 
-// Creates an in-memory file to lock, for a client that has no identity file. Only that client sees
-// the activities announced there. Writes the file's path, and returns a descriptor for
-// presence_withdraw, or -1. After a failure, or without /proc, no activity is visible.
+// Creates a memfd as a substitute for the identity file, for a client that has none. Other programs
+// cannot see the locks on it. Writes its path in /proc to `path`. Returns a descriptor to close
+// with presence_withdraw, or -1. After a failure, or without /proc, announcements have no effect.
 int presence_in_memory(char path[static PRESENCE_PATH_SIZE]);
 
 // Announces an activity until presence_withdraw or the program's end. identity: the path of the
 // identity file. what: a PRESENCE_* activity, or a result of presence_offset_of. Returns a
 // descriptor for presence_withdraw, or -1.
 int presence_announce(const char *identity, uint64_t what);
-// Returns a seed for the device ids by which a relay tells a user's programs apart
-// (core/device_seed.h). The seed stays the same when the program restarts. The seed depends on the
-// activity `what`, the identity file's inode and the machine's boot id. shown: the descriptor from
-// presence_announce. Returns 0 if another program has announced the same activity.
+// Returns a seed that is stable across restarts of this program, so that a relay can recognize the
+// program (core/device_seed.h). The seed is a hash of the activity `what`, the identity file's
+// inode and the boot id. `shown` is the descriptor from presence_announce. Returns 0 if another
+// program has announced the same activity.
 uint64_t presence_seed(int shown, uint64_t what);
 // Ends the announcement that presence_announce has returned, and sets *shown to -1.
 void presence_withdraw(int *shown);

@@ -16,7 +16,7 @@
 
 enum { CLIENT_OPERATIONS_MAX = 1024 };
 
-// A br_accept or br_end that waits for the loop.
+// A queued call of br_accept or br_end, which the event loop handles later.
 struct client_answer {
 	br_id id;
 	bool yes;
@@ -31,13 +31,13 @@ struct client_result {
 };
 
 struct br {
-	struct timer work; // active while an operation, a br_accept or a br_end waits for the loop
+	// A zero-delay timer that runs the queued operations, br_accept calls and br_end calls.
+	struct timer work;
 	br_event_fn *event;
 	void *context;
 	struct call_loop calls;
-	// Events of voice calls that are not yet passed to the application, because another
-	// operation was waiting for the disk (call_loop.h). Each is a JSON array [type, id, fields,
-	// description].
+	// Queued events of voice calls, each a JSON array [type, id, fields, description]. The
+	// application must not get events while another operation waits for the disk (call_loop.h).
 	json_t *held_events;
 	struct timer held_timer; // emits held_events later
 	struct seen seen;
@@ -61,13 +61,17 @@ struct br {
 		struct endpoint_contact_relay relay;
 		uint64_t until_ms;
 	} published[ENDPOINT_CONTACT_RELAYS_MAX];
-	struct lending *borrower; // the running "borrow" operation of br_lan (lending.h), or NULL
+	// The running operation that uses a contact on the LAN as a proxy to the relays
+	// (lending.h), or NULL.
+	struct lending *borrower;
 	struct br_storage storage;
 	struct state state;
 	struct file_storage files; // the file storage, if br_open has opened the client
-	int presence; // descriptor of presence_in_memory after br_open_storage; else -1
-	// Descriptors of the file locks that show each activity (presence.h) to other programs, or
-	// -1. registration_seed takes these locks for a client without an identity file.
+	// The descriptor of a memfd that replaces the identity file for the locks of presence.h. It
+	// is -1 unless the application supplies the storage (br_open_storage).
+	int presence;
+	// For each activity of presence.h: the descriptor of a file lock that shows the activity to
+	// other programs, or -1. Only a client without an identity file uses these.
 	int claims[PRESENCE_KINDS];
 	char presence_path[PRESENCE_PATH_SIZE];
 	// A placeholder operation that never runs. It holds the client's settings. Functions
@@ -99,7 +103,8 @@ void client_fetch_now(struct br *br);
 
 // Stores `why` as the client's last failure, for br_error and br_reason. Returns code.
 int client_set_error(struct br *br, int code, struct reason why);
-// Calls `each` with a BR_ITEM, and releases the fields. Returns the callback's result.
+// Passes one list entry to the callback `each`, as a BR_ITEM event with these fields. Releases
+// `fields`, and returns the callback's result.
 bool client_item(br_event_fn *each, void *context, json_t *fields);
 // Reports that the argument named `what` is NULL, and returns BR_INVALID.
 int client_refuse_null(struct br *br, const char *what);

@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Sends a short text inside cover traffic: the dummy packets that the user's running `listen` sends
-// constantly (cover.h). The sending operation hands the text to that listener, which may be in
-// another process. The operation itself then uses no network.
+// Sends a short text in place of a dummy packet, so that an observer cannot tell when it is sent.
+// The user's listener sends such dummy packets constantly, as cover traffic (cover.h). This module
+// hands the text to that listener, which may be in another process, and uses no network itself.
 #pragma once
 
 #include "endpoint/client/sending.h"
 
-// Tries to send a message inside the listener's cover traffic, as the operation's next asynchronous
-// step. That is possible only if the message's first route is a box (a single onion-routed packet).
-// Returns true if the listener has taken the message. Also returns true if the message demands
-// cover and cannot get it; the message then fails. Returns false if the caller has to send the
-// message itself, without cover. If a listener with cover traffic is running, a notice then tells
-// the user why.
+// Tries to hand the message to the listener, for sending as cover traffic. This works only if
+// s->route is ROUTE_BOX, a single onion-routed packet.
+//
+// Returns true if the caller has nothing more to do. Either the listener has the message, or the
+// message requires cover (s->covered_only) and has failed.
+//
+// Returns false if the caller must send the message without cover. If the listener is running, the
+// user is told why.
 bool send_covered(struct sending *s);

@@ -12,17 +12,18 @@ struct sent_file {
 	int fd;          // the open file, or -1
 	int writes;      // inotify descriptor that detects writes to the file, or -1
 	struct stat was; // the file's status when it was opened
-	// If not NULL, the contents are read from this buffer and not from fd. Only a file that is
-	// left at a relay for an offline contact can use it.
+	// If not NULL, this buffer holds the contents, and fd is not read. This works only for
+	// uploads to a relay's storage, not for live transfers.
 	const uint8_t *memory;
 	bool changed;
 	bool spooled; // fd is an encrypted temporary copy, so read it only with sent_file_read
 	uint8_t key[SPOOL_KEY_SIZE];
 };
 
-// Opens the file, and fills in the offer's kind, size and name. Returns BR_OK, or a failure that it
-// has already reported. Call sent_file_close in either case. The path "-" is standard input, which
-// gets the name "stdin". A folder becomes NAME.tar.
+// Opens the file, and writes its kind, size and name to *offer, which describes it to the
+// recipient. The path "-" is standard input, which gets the name "stdin". A folder is sent as
+// NAME.tar. Returns BR_OK, or a failure that is already reported. Call sent_file_close in either
+// case.
 int sent_file_open(struct operation *op, struct sent_file *file, const char *path,
 	struct endpoint_offer *offer);
 // Reads `size` bytes from offset on. Returns false if the file has changed, or cannot be read.

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Binds an identity to one application. Each identity has a namespace id: 32 bytes from which, with
-// a key, its addresses are derived. A tag for the application's id is embedded in these bytes. Each
-// contact card already includes the namespace id, so no stored format needs a field for the tag.
-// docs/protocol/client-formats.md has the bytes.
+// Marks a user's identity as belonging to one application. The mark is a 64-bit tag that stands for
+// the application's id.
+//
+// The tag is stored inside the identity's namespace id, 32 otherwise random bytes that go into the
+// derivation of the user's addresses. Contacts already get the namespace id with the user's public
+// keys, so the tag needs no field of its own. docs/protocol/client-formats.md has the layout.
 #pragma once
 
 #include "lib/wire/app_id.h"

@@ -6,7 +6,7 @@
 
 #include "endpoint/endpoint.h"
 
-// Makes the endpoint derive the device id of each later lease from `seed` and the secret key of the
-// lease's epoch. An epoch is the period after which a client's address changes. Two running
-// endpoints must not share a seed. With seed 0, device ids are random.
+// Makes the device ids of all later leases reproducible. The endpoint derives each id from `seed`
+// and from a secret key that rotates with the client's address. Two running endpoints must not
+// share a seed. With seed 0, device ids are random.
 void core_set_device_seed(struct endpoint *e, uint64_t seed);

@@ -13,8 +13,8 @@ struct far_probe {
 	bool answered;
 };
 
-// Sends the probe to the remote relay with this key, unless it was sent before. `core` must be an
-// endpoint that registers at our own relay.
+// Sends the probe to the contact's relay, whose public key is relay_key. Does nothing if the probe
+// was already sent. `core` is the client's connection to our own relay.
 void far_probe_ask(struct far_probe *probe, struct endpoint *core,
 	const uint8_t relay_key[ENDPOINT_KEY_SIZE], struct endpoint_time now);
 // Checks whether an event answers the probe. Pass it each event of the probing endpoint.

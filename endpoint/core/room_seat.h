@@ -1,31 +1,34 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A seat is one member's connection to a room, a group call at a relay (docs/protocol/native.md,
-// "Rooms"). To the endpoint (endpoint.h), a seat is an ordinary call: it carries data, emits events
-// and ends in the same way. The data of ENDPOINT_OPENED is one byte, the seat's number. The rules
-// of endpoint.h apply.
+// Lets a client join a room: a group call at a relay (docs/protocol/native.md, "Rooms"). Each
+// member has a numbered seat in the room.
+//
+// After joining, use the connection like a two-party call of endpoint.h, with the same functions,
+// events and threading rules. The event ENDPOINT_OPENED carries the seat's number as one byte.
 #pragma once
 
 #include "endpoint/endpoint.h"
 
-// The state of the room, as the relay has reported it with the last ENDPOINT_MEASURED.
+// The state of the room, from the relay's last answer to room_seat_measure.
 struct room_seat_news {
 	uint32_t present; // a bit for each occupied seat
 	// A bit for each layer that another member receives. A layer is the voice in one quality.
 	uint8_t layers;
 };
 
-// Asks the relay for a seat in a room, as endpoint_open_at asks for a call. seed: the secret seed
-// of the room's delivery key, from which the room's addresses are derived. relay_key: the key of
-// the room's relay; NULL or our own relay's key if the room is at our relay. If our relay cannot
-// forward the request, ENDPOINT_END_REFUSED follows with ENDPOINT_RELAY_SILENT or
-// ENDPOINT_RELAY_UNKNOWN. ENDPOINT_RELAY_UNKNOWN can also mean that one of the two relays is too
-// old.
+// Asks to join a room, and writes the connection's id to *call.
+// seed: the room's secret key seed, from which its addresses are derived.
+// relay_key: the public key of the room's relay. It may be NULL if that is our own relay.
+//
+// If our relay cannot forward the request, the call ends with ENDPOINT_END_REFUSED. The reason is
+// ENDPOINT_RELAY_SILENT or ENDPOINT_RELAY_UNKNOWN. The latter can also mean that one of the two
+// relays is too old.
 int room_seat_enter(struct endpoint *endpoint, const uint8_t seed[static ENDPOINT_KEY_SIZE],
 	const uint8_t *relay_key, uint64_t *call, struct endpoint_time now);
-// Requests the relay's packet counts, as endpoint_measure does. Also selects what to receive:
-// `want` has a bit for each seat to hear, and `layer` is the voice quality. A room's address
-// changes with each epoch (an hour by default). When that is due, the function also joins the room
-// under its next address.
+// Tells the relay which audio to forward to us, and requests its packet counts. `want` has a bit
+// for each seat to hear, and `layer` selects the voice quality.
+//
+// Call it regularly, because it also rejoins the room when the room's address rotates (hourly by
+// default).
 void room_seat_measure(struct endpoint *endpoint, uint64_t call, uint32_t want, unsigned layer,
 	struct endpoint_time now);
 struct room_seat_news room_seat_news(struct endpoint *endpoint, uint64_t call);

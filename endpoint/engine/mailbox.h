@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The durable inbox: keeps arrived messages until the application has handled them. A stranger is a
-// sender who is not a contact, and a card holds a user's public keys and relays. The inbox uses
-// these storage records, in JSON that is compatible with release 0.3 of the npm package:
+// The durable inbox: keeps received messages until the application has handled them. Functions that
+// return int return 0, or a negative errno and a message in `error`.
 //
-//     inbox        {"first": N, "end": M}, the numbers of the waiting messages; its lock guards all
-//     message-N    the fields of an event, and its "type"
-//     cards        [[IDENTITY-KEY, CARD], ...], the newest cards of strangers
+// A stranger is a sender who is not a contact. A card holds a user's public keys and relays.
 //
-// The record "inbox" is written last. So after a crash, the application may at worst get a message
-// twice. A crash never leaves a handled message in the storage. Each function returns 0, or a
-// negative errno and a message in `error`.
+// The inbox is stored as these JSON records, compatible with release 0.3 of the npm package:
+// - "inbox": the range of the waiting messages' numbers, as {"first": N, "end": M}.
+// - "message-N": message number N, as the fields of its event plus "type".
+// - "cards": the newest cards of strangers, as [[IDENTITY-KEY, CARD], ...].
+//
+// The lock on the record "inbox" protects all of these records. That record is written last, so
+// after a crash the application may at worst get a message twice. A crash never leaves a handled
+// message in the storage.
 #pragma once
 
 #include "endpoint/account/record.h"

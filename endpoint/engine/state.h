@@ -13,8 +13,8 @@
 
 struct state {
 	struct contacts_store contacts;
-	// The user's contact card (public keys and relays). state_load_identity sets it and the
-	// three flags on the next line.
+	// The user's public keys and relays. state_load_identity sets this field, and also
+	// is_further, has_devices and has_new_keys.
 	struct endpoint_contact card;
 	bool is_further, has_devices, has_new_keys;
 	// identity_load_app has checked that the identity belongs to this application.
@@ -34,15 +34,16 @@ enum state_source { STATE_KEPT, STATE_READ, STATE_MADE };
 // is NULL if the storage cannot detect changes.
 void state_open(struct state *state, const struct br_storage *storage, record_changed_fn *changed);
 void state_close(struct state *state);
-// Updates state->card from the stored identity. Reads the identity with identity_load_app unless
-// the cache is still valid. Returns an enum state_source, or a negative errno with the reason in
-// *why. Also copies the identity to *out, which the caller wipes. With the result STATE_KEPT, *out
-// is filled only if `flags` has STATE_SEEDS.
+// Loads the user's identity from the storage, unless the cache is still valid, and updates
+// state->card. Returns an enum state_source, or a negative errno with the reason in *why.
+//
+// To be sure of getting the identity in *out, pass STATE_SEEDS. Without that flag, a cache hit
+// leaves *out unset. The caller wipes *out.
 int state_load_identity(struct state *state, uint64_t app, unsigned flags, struct identity *out,
 	struct reason *why);
 // Returns true if the storage has an identity with several devices.
 bool state_has_devices(struct state *state);
 // Returns true if the storage has an identity with this key.
 bool state_is_own(struct state *state, const uint8_t identity_key[ENDPOINT_KEY_SIZE]);
-// Returns true if the stored identity has replaced its original keys.
+// Returns true if the user has rotated keys since the identity was created.
 bool state_has_new_keys(struct state *state);

@@ -20,8 +20,8 @@ struct timer {
 };
 
 void timer_init(struct timer *timer, struct client_host *host, void *context);
-// These three functions start a timer, or reschedule it if it is active. at_ms is on the clock of
-// host_now_ms.
+// timer_start, timer_start_at and timer_repeat start a timer, or reschedule it if it is active.
+// at_ms is an absolute time on the clock of host_now_ms.
 void timer_start(struct timer *timer, timer_fn *run, uint64_t after_ms);
 void timer_start_at(struct timer *timer, timer_fn *run, uint64_t at_ms);
 void timer_repeat(struct timer *timer, timer_fn *run, uint64_t every_ms);

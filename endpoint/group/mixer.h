@@ -16,8 +16,9 @@ struct mixer_counts {
 struct mixer_input {
 	struct voice_receiver *receiver;
 	uint64_t heard_at;
-	unsigned layer;              // the layer of this member's last packet
-	struct mixer_counts earlier; // the counts of this member's earlier, freed receivers
+	unsigned layer; // the layer of this member's last packet
+	// The frame counts from this member's earlier decoders, which have been freed.
+	struct mixer_counts earlier;
 };
 
 struct mixer {
@@ -26,11 +27,11 @@ struct mixer {
 	struct mixer_input inputs[ROOM_MEMBERS];
 };
 
-// Returns the loudness of 20 ms of audio in dB, as group_speak takes it. The result is always above
-// GROUP_MUTED, the value that stands for a muted microphone.
+// Returns the RMS level of 20 ms of audio, in dB above a sample value of 1. The result is always
+// above GROUP_MUTED, the value that stands for a muted microphone.
 unsigned mixer_loudness(const int16_t *pcm);
-// Encodes 20 ms of audio in each layer whose bit is set in `layers`. A packet may span several
-// calls. out[n] has the size 0 if layer n has no complete packet yet.
+// Encodes 20 ms of audio in each layer whose bit is set in `layers`. Writes the packet of layer n
+// to out[n]. A packet may hold more than 20 ms; until it is complete, out[n] has the size 0.
 void mixer_encode(struct mixer *mixer, unsigned layers, const int16_t *pcm,
 	struct held_packet out[static ROOM_LAYERS]);
 void mixer_receive(

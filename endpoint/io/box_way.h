@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Runs the sender of boxes (endpoint/mesh/box.h) on its own UDP sockets. A box is a single message
-// that is onion-routed through several relays. Call the functions on the loop's thread.
+// Provides UDP sockets and a timer for struct hidden_boxes (endpoint/mesh/box.h), which sends boxes
+// but does no I/O itself. A box is a single packet that is onion-routed through several relays.
 //
-//     box_way_open -> events; hidden_boxes_* with box_way_boxes, and then box_way_wake
-//     -> box_way_close
+// After box_way_open, get the struct hidden_boxes from box_way_boxes. Send with the hidden_boxes_*
+// functions, and then call box_way_wake. Call all functions on the loop's thread.
 #pragma once
 
 #include "endpoint/mesh/box.h"
@@ -16,7 +16,8 @@ struct uv_loop_s;
 int box_way_open(struct box_way **out, struct uv_loop_s *loop,
 	const struct hidden_boxes_config *config, const struct hidden_boxes_calls *calls);
 struct hidden_boxes *box_way_boxes(const struct box_way *way);
-// Runs the sender's pending work. Call it after a hidden_boxes_* function has changed the sender.
+// Runs the work that is due, and reschedules the timer. Call it after a hidden_boxes_* function
+// that may create work, such as hidden_boxes_post.
 void box_way_wake(struct box_way *way);
 // Closes the sockets; the loop frees the memory later. NULL is fine. Do not call it from the
 // `event` callback.

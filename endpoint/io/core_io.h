@@ -26,8 +26,8 @@ struct core_io;
 struct core_io_calls {
 	void (*receive)(void *context, unsigned socket, const struct endpoint_transport *source,
 		const uint8_t *data, size_t size);
-	// Runs before a batch of received datagrams (`begins` is true) and after it (false). It
-	// never runs before the first use of core_io_send_bulk.
+	// Runs before a batch of received datagrams (`begins` is true) and after it (false). This
+	// callback is off until the core first calls core_io_send_bulk.
 	void (*burst)(void *context, bool begins);
 	// Reports an ICMP error on a socket with the option `probing`.
 	void (*unreachable)(void *context, unsigned socket, const struct udp_error *error);
@@ -75,15 +75,17 @@ void core_io_forbid_fragments(struct core_io *io, bool whole);
 // clock of core_io_now's monotonic_ms, or ENDPOINT_NEVER.
 void core_io_deadline(struct core_io *io, uint64_t at);
 
-// Converts the time `at` (monotonic_ms) to a timeout for uv_timer_start, which is at least `least`
-// ms. libuv 1.44 reads no socket while any timer is due. Two timers with slow callbacks could thus
-// take turns forever, and starve the sockets. To prevent that, a timer that restarts itself passes
-// 1 as `least`, and its callback does not call uv_update_time.
+// Converts the absolute time `at` (monotonic_ms) to a timeout for uv_timer_start. The result is at
+// least `least` ms.
+//
+// A timer that restarts itself must pass 1 as `least`, and its callback must not call
+// uv_update_time. Otherwise timers could starve the sockets, because libuv 1.44 reads no socket
+// while any timer is due.
 uint64_t core_io_timeout(const struct uv_loop_s *loop, uint64_t at, uint64_t least);
 
-// Hooks between the sockets and the core, with which datagrams fall back to TLS where UDP is
-// blocked (relay_detour.h). `send` returns true if it has taken an outgoing datagram for another
-// transport. `receive` returns true if an incoming datagram is not for the core.
+// Hooks that intercept datagrams, for the fallback to TLS where UDP is blocked (relay_detour.h).
+// send: sees each outgoing datagram. If it returns true, the datagram is not sent by UDP.
+// receive: sees each incoming datagram. If it returns true, the core does not get the datagram.
 struct core_io_detour {
 	bool (*send)(void *context, unsigned socket, const struct endpoint_transport *destination,
 		const void *data, size_t size);

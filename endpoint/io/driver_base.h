@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The common part of all drivers. A driver runs a protocol core, which has no I/O, on real sockets.
-// This part handles the sockets, the fallback to TLS, circuits, and closing. A circuit is an
-// onion-routed path through several relays, which hides the client's IP address. Each driver's
-// struct comes from calloc, and begins with struct driver_base. The core's callbacks get the driver
-// as their context. Call the functions on the loop's thread.
+// Code that all drivers share. A core is protocol code without I/O, and a driver runs a core on
+// real sockets. This module provides:
+// - the UDP sockets, and the fallback to TLS where UDP is blocked;
+// - optional circuits: onion-routed paths through relays, which hide the client's IP address.
+//
+// Allocate a driver with calloc, and make struct driver_base its first member. The core's callbacks
+// get the driver as their context. Call the functions on the loop's thread.
 #pragma once
 
 #include "endpoint/driver.h"
@@ -16,16 +18,16 @@ typedef void driver_way_fn(void *context, const struct relay_way_news *news);
 struct driver_base {
 	struct core_io *io;
 	const struct core_io_calls *core;
-	// The callbacks that `io` runs. They are those of `core`, except that `receive` and `tick`
-	// also run the circuits.
+	// The callbacks given to `io`. They are a copy of `core`, with `receive` and `tick` wrapped
+	// so that the circuits also get datagrams and timer ticks.
 	struct core_io_calls calls;
 	void (*closed)(void *context);
 	void *closed_context;
 
 	// ---- the fallback ----
 	struct relay_detour *detour;
-	// The latest switch between UDP and TLS for reaching a relay. way.relay has family 0 if UDP
-	// has always worked.
+	// Describes the last time that the traffic to a relay switched between UDP and TLS. If it
+	// has never switched, way.relay.family is 0.
 	struct relay_way_news way;
 	driver_way_fn *moved;
 	// Optional callback that the driver's owner may set. It reports each switch between UDP and
