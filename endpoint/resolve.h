@@ -16,10 +16,12 @@ extern "C" {
 enum { ENDPOINT_RESOLVE_WHY_SIZE = 512 };
 
 // Resolves a relay's host names, and writes the addresses to `out` in the order of the contact
-// card. On an IPv6-only network, an IPv4 address also gives its NAT64 address (RFC 7050). If no
-// name resolves but https_proxy is set, the result is the placeholder 255.255.255.255. The proxy
-// then resolves the name. Returns the number of addresses. If that is 0, writes a message to `why`,
-// which may be NULL. Any thread. Blocks for seconds if the host's resolver does not answer.
+// card. Returns their number. If that is 0, writes an error message to `why`, which may be NULL.
+// Any thread. May block for seconds.
+//
+// On an IPv6-only network, `out` also gets the NAT64 form of each IPv4 address (RFC 7050). If no
+// name resolves but https_proxy is set, `out` gets the dummy address 255.255.255.255. That address
+// means: connect through the proxy, and let the proxy resolve the name.
 size_t endpoint_resolve(const struct endpoint_contact_relay *relay,
 	struct endpoint_transport out[ENDPOINT_RELAYS_MAX], char why[ENDPOINT_RESOLVE_WHY_SIZE]);
 

@@ -15,15 +15,17 @@ struct br_storage {
 	int (*read)(void *context, const char *name, void **data, size_t *size);
 	// Replaces a record atomically and durably, or removes it if data is NULL. Returns 0.
 	int (*write)(void *context, const char *name, const void *data, size_t size);
-	// Takes the lock of the record `name`, and waits while another client holds it. Returns a
-	// non-negative number for `unlock`. `lock` and `unlock` may be NULL if only one client uses
-	// the storage at a time. Locking may create an empty record, except the one named
-	// "identity". An implementation may release the lock when the locked record is written. So
-	// the library writes that record last, and only once.
+	// Locks the record `name`, and waits if another client holds the lock. Returns a
+	// non-negative handle for `unlock`. `lock` and `unlock` may be NULL if only one client
+	// uses the storage at a time.
+	//
+	// If the record is missing, `lock` may create it empty, unless its name is "identity". The
+	// lock need only last until the record is written, because that is the library's last write
+	// under the lock.
 	int (*lock)(void *context, const char *name);
 	void (*unlock)(void *context, int lock);
-	// Writes text for error messages. If `result` is 0, writes where the record is stored.
-	// Otherwise writes a sentence that explains why `read` has failed with that result. May be
-	// NULL.
+	// Optional: writes a text about the record `name` for error messages. If `result` is 0, the
+	// text is the record's location, such as a path. Otherwise `result` is an error that `read`
+	// has returned, and the text is a sentence that explains it.
 	void (*describe)(void *context, const char *name, int result, char *text, size_t size);
 };

@@ -2,23 +2,23 @@
 // Sends and receives texts and files, compatibly with `relaycall send` and `relaycall listen`.
 //
 // endpoint_send_text sends a short text as one datagram through the relay, without a confirmation.
-// A longer text or a file needs a call, which here is a connection between two clients. The call's
-// invitation carries an offer that describes the content. A transfer then runs inside the call:
+// A longer text or a file needs a call, which here means a connection between two clients:
 //
-//     the sender                                 the receiver
-//     endpoint_offer_build, endpoint_open   -->  ENDPOINT_INVITE: endpoint_offer_parse
-//     ENDPOINT_OPENED:                      <--  endpoint_transfer_receive, endpoint_accept
-//     endpoint_transfer_send                <->  both: endpoint_transfer_data for ENDPOINT_DATA,
-//                                                endpoint_transfer_tick when it is due
-//     ENDPOINT_TRANSFER_DONE, endpoint_close     ENDPOINT_TRANSFER_DONE; ENDPOINT_ENDED follows
+// 1. The sender describes the content in an offer (endpoint_offer_build), and passes the offer to
+//    endpoint_open.
+// 2. The receiver gets the event ENDPOINT_INVITE. It calls endpoint_offer_parse,
+//    endpoint_transfer_receive and endpoint_accept.
+// 3. The sender gets ENDPOINT_OPENED, and calls endpoint_transfer_send.
+// 4. Both sides pass each ENDPOINT_DATA event to endpoint_transfer_data, and call
+//    endpoint_transfer_tick when it is due.
+// 5. At the state ENDPOINT_TRANSFER_DONE, the sender calls endpoint_close. The receiver waits for
+//    ENDPOINT_ENDED, because it may have to repeat its final acknowledgement.
 //
-// The receiver waits for the sender to close the call, because the sender asks again if the final
-// result was lost. Frames may be lost or reordered. The receiver checks the content against the
-// sender's BLAKE3.
+// A transfer tolerates lost and reordered packets (frames), and verifies the content with BLAKE3.
 //
-// The rules of endpoint.h hold. A transfer belongs to the thread of its endpoint, and does no I/O:
-// its callbacks read, write and send. The callbacks may call any function. On their own transfer,
-// they may call only endpoint_transfer_status.
+// The rules of endpoint.h apply. Use a transfer only on the thread of its endpoint. All I/O goes
+// through the transfer's callbacks. A callback must not pass its own transfer to any function
+// except endpoint_transfer_status.
 #pragma once
 
 #include "endpoint/endpoint.h"
@@ -54,10 +54,11 @@ int endpoint_send_text_at(struct endpoint *endpoint, const struct endpoint_peer 
 // it. Returns -EBADMSG if the message is not a text. Any thread.
 int endpoint_read_text(const void *data, size_t size, char text[ENDPOINT_TEXT_MAX + 1]);
 
-// Makes a text safe for a terminal, in place. Control characters, direction overrides and invalid
-// UTF-8 become '?'. If `lines` is true, it keeps newlines, tabs and direction marks, and removes a
-// carriage return at the end of a line. If `lines` is false, it removes direction marks. Any
-// thread.
+// Makes a text safe for a terminal, in place. Replaces control characters, Unicode bidi overrides
+// and invalid UTF-8 with '?'. Any thread.
+//
+// Set `lines` for a text of several lines: newlines and tabs then stay, and a CR at the end of a
+// line is removed. Unicode bidi marks stay if `lines` is set, and are removed otherwise.
 void endpoint_printable(char *text, bool lines);
 
 // ---- what a call offers ----
@@ -78,8 +79,8 @@ size_t endpoint_offer_build(uint8_t out[ENDPOINT_OFFER_SIZE], const struct endpo
 // path component, without a leading dot or control characters. If nothing is left, the name is
 // "file". Any thread.
 bool endpoint_offer_parse(const uint8_t *data, size_t size, struct endpoint_offer *out);
-// Returns true if the offer is for a voice call (phone/phone.h). Ignore such an invitation: it is
-// for another program of the same user. Any thread.
+// Returns true if the offer is for a voice call. A program that only transfers files should ignore
+// the invitation, so that the user's phone program can answer it. Any thread.
 bool endpoint_offer_is_voice(const uint8_t *data, size_t size);
 
 // ---- a transfer ----
@@ -128,20 +129,19 @@ struct endpoint_transfer;
 // output. Returns 0; -EFBIG: more than ENDPOINT_TRANSFER_SIZE_MAX; -ENOMEM.
 int endpoint_transfer_send(struct endpoint_transfer **out,
 	const struct endpoint_transfer_output *output, uint64_t size, struct endpoint_time now);
-// Works as endpoint_transfer_send, but with frames of at most 1,005 bytes. These fit into a
-// circuit, an onion path through several relays (docs/protocol/onion.md). The receiver needs no
-// setting. A receiver of an older release accepts such a transfer only up to a total of
-// ENDPOINT_TRANSFER_NARROW bytes. It acknowledges nothing of a larger one.
+// Works as endpoint_transfer_send, but limits frames to 1,005 bytes, so that they fit through an
+// onion-routed path (docs/protocol/onion.md). The receiver detects the frame size by itself. Older
+// releases cannot: if `size` exceeds ENDPOINT_TRANSFER_NARROW, they never acknowledge a frame.
 int endpoint_transfer_send_narrow(struct endpoint_transfer **out,
 	const struct endpoint_transfer_output *output, uint64_t size, struct endpoint_time now);
 // Begins to receive the `size` bytes that were offered, and allocates 600 KiB. Copies output.
 // Returns 0, -EFBIG or -ENOMEM.
 int endpoint_transfer_receive(struct endpoint_transfer **out,
 	const struct endpoint_transfer_output *output, uint64_t size);
-// Creates a transfer that only tells the sender why its offer is refused. endpoint_decline cannot
-// give such a reason. why: ENDPOINT_TRANSFER_UNKEPT, _NO_FILES, _TOO_LARGE or _NO_ROOM. The
-// receiver must still accept the call, so that the refusal can be sent. Returns 0, -ENOMEM, or
-// -EINVAL for another value of `why`.
+// Refuses an offer, and tells the sender the reason, which endpoint_decline cannot do. Call it in
+// place of endpoint_transfer_receive. Then accept the call and run the transfer in *out as usual,
+// because the refusal travels inside the call. `why` is ENDPOINT_TRANSFER_UNKEPT, _NO_FILES,
+// _TOO_LARGE or _NO_ROOM. Returns 0, -ENOMEM, or -EINVAL for any other `why`.
 int endpoint_transfer_refuse(struct endpoint_transfer **out,
 	const struct endpoint_transfer_output *output, enum endpoint_transfer_state why);
 // Wipes and frees a transfer. Does not notify the peer; endpoint_close does that. Accepts NULL.
@@ -158,8 +158,8 @@ void endpoint_transfer_path_changed(struct endpoint_transfer *transfer, struct e
 uint64_t endpoint_transfer_tick(struct endpoint_transfer *transfer, struct endpoint_time now);
 void endpoint_transfer_status(
 	const struct endpoint_transfer *transfer, struct endpoint_transfer_status *out);
-// Returns a static text that explains `state` to the user who sends. The text has no final full
-// stop. Any thread.
+// Returns a static message that describes `state`, worded for the sender of the transfer. The
+// message has no final full stop. Any thread.
 const char *endpoint_transfer_text(enum endpoint_transfer_state state);
 
 #ifdef __cplusplus

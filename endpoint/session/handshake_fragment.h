@@ -1,24 +1,27 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Splits and reassembles the two messages of a call's handshake (offer and answer), which are
-// longer than a datagram. The relay delivers each part to the peer. The first two columns are
-// offset and size in bytes:
+// Splits a call's two handshake messages, the offer and the answer, into parts that each fit into a
+// datagram. Also reassembles the parts. No I/O, no allocation.
 //
-//     0   1   the value 2 (the messages of endpoint/core/message.c begin with 1)
-//     1   1   which message: 1 offer, 2 answer; 3, 4: the same in small parts; 5, 6: for circuits;
-//             7, 8: in tiny parts
-//     2   1   high four bits: this part, from 0; low four bits: how many there are
-//     3   16  call id
-//     19      payload; all parts but the last have FRAGMENT_ROOM bytes, or the
-//             FRAGMENT_*_ROOM of their size class
+// The sender chooses one of four size classes for the parts, to suit the path:
 //
-// Small parts fit into a datagram that is forwarded to another relay. Parts for circuits (onion
-// paths through several relays) fit into one cell, the fixed-size datagram of a circuit. Tiny parts
-// fit into 576 bytes, for paths that drop larger packets. A callee of an earlier release does not
-// understand tiny parts.
+//     class   payload bytes         use
+//     large   FRAGMENT_ROOM         through one relay
+//     small   FRAGMENT_SMALL_ROOM   forwarded from one relay to another
+//     cell    FRAGMENT_CELL_ROOM    onion-routed through several relays
+//     tiny    FRAGMENT_TINY_ROOM    paths with an MTU of 576; older releases cannot read these
 //
-// Parts are not authenticated, but the reassembled handshake is. So the reassembly table is limited
-// to FRAGMENT_SLOTS messages. A new message evicts the oldest. An offer never evicts an answer,
-// because one of our own calls may be waiting for that answer. No I/O, no allocation.
+// A part has this format:
+//
+//     offset  bytes
+//     0       1      always 2, to tell a part from other messages, which begin with 1
+//     1       1      type (1 = offer, 2 = answer) + 2 * size class (0 = large to 3 = tiny)
+//     2       1      high four bits: the part's index, from 0; low four bits: the number of parts
+//     3       16     call id
+//     19      rest   payload; only the last part may have less than its class allows
+//
+// Parts can be forged, because only the whole message is authenticated. So the reassembly table
+// holds at most FRAGMENT_SLOTS messages. If it is full, a new message evicts the oldest. But an
+// offer never evicts an answer, because an outgoing call may be waiting for that answer.
 #pragma once
 
 #include "endpoint/endpoint.h"
@@ -47,8 +50,8 @@ enum {
 enum fragment_cut { FRAGMENT_LARGE, FRAGMENT_SMALL, FRAGMENT_CELL, FRAGMENT_TINY };
 
 // Returns the number of parts that a message of `size` bytes needs in the size class `cut`. `size`
-// is 1 to FRAGMENT_MESSAGE_MAX. In the smaller size classes, the message must also fit into
-// FRAGMENT_PARTS_MAX parts, or FRAGMENT_TINY_PARTS_MAX tiny parts.
+// is 1 to FRAGMENT_MESSAGE_MAX. The message can be sent only if the result is at most
+// FRAGMENT_PARTS_MAX (for tiny parts, FRAGMENT_TINY_PARTS_MAX).
 unsigned fragment_count(size_t size, enum fragment_cut cut);
 // Writes part `index` of a handshake message into `out`, which has ENDPOINT_RAW_MAX bytes. id: the
 // call id. which: FRAGMENT_OFFER or FRAGMENT_ANSWER. Returns the part's size.

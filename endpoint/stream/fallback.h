@@ -1,18 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Decides when datagrams for one relay address switch from UDP to TLS, and back. No I/O: events and
-// the time go in, and actions come out.
+// Decides when a client falls back from UDP to TLS for one relay address, and when it returns to
+// UDP. No I/O: the caller reports events and the time, and performs the resulting actions.
 //
-//            nothing heard for a second          the stream is up
-//     UDP -----------------------------> SILENT ------------------> STREAM
-//      ^                                  |  ^                        |  |
-//      |   a probe by UDP was answered    |  |   the stream has ended |  |
-//      +----------------------------------+  +------------------------+  |
-//      +-----------------------------------------------------------------+
-//                      three probes by UDP in a row were answered
+// Silence does not prove that UDP is blocked, because a relay does not answer every datagram. So
+// the client sends probes: UDP requests that the relay always answers. The states are:
 //
-// The stream is a TLS connection to the relay. A relay does not answer every datagram, so silence
-// alone proves nothing. Only answers to probes count. The stream is opened after two seconds of
-// silence.
+// - UDP: datagrams go by UDP. If the relay does not reply for one second, go to SILENT.
+// - SILENT: send probes. If one is answered, return to UDP. After two seconds of silence in all,
+//   open a TLS connection. When it is established, go to STREAM.
+// - STREAM: datagrams go by TLS, and probes continue. If three probes in a row are answered,
+//   return to UDP. If the TLS connection ends, return to SILENT.
 #pragma once
 
 #include <stdbool.h>
@@ -25,7 +22,8 @@ enum {
 	FALLBACK_PROBE = 1, // send a request by UDP that the relay always answers
 	FALLBACK_OPEN = 2,  // open a TLS connection to the relay
 	FALLBACK_SHUT = 4,  // close the TLS connection
-	// UDP and TLS have switched, so the relay sees the client at a new address.
+	// The client has switched from UDP to TLS or back, so the relay now sees it at a new source
+	// address.
 	FALLBACK_MOVED = 8,
 };
 
@@ -38,11 +36,13 @@ struct fallback {
 	bool waiting;      // a probe is waiting for its answer
 	unsigned answers;  // consecutive UDP probes that were answered while TLS is in use
 	unsigned failures; // consecutive failures of the TLS connection
-	unsigned returns;  // how often in a row UDP failed again soon after a switch back to it
-	uint32_t wait;     // the current interval between probes
-	uint64_t sent_at;  // when the client last sent a datagram to the relay
-	// When the client sent its first datagram after the relay's last UDP datagram arrived;
-	// UINT64_MAX if it has sent none since.
+	// The number of consecutive returns to UDP that lasted less than a minute. Each one doubles
+	// the wait before UDP is probed again.
+	unsigned returns;
+	uint32_t wait;    // the current interval between probes
+	uint64_t sent_at; // when the client last sent a datagram to the relay
+	// When the client began to wait for a UDP reply: the send time of its oldest unanswered
+	// datagram. UINT64_MAX if it is not waiting.
 	uint64_t asked_at;
 	uint64_t probe_at;    // when to send the next probe
 	uint64_t open_at;     // when to try the next TLS connection
@@ -57,9 +57,9 @@ void fallback_begin(struct fallback *fallback, uint64_t now);
 void fallback_sent(struct fallback *fallback, uint64_t now);
 // Records that a datagram has arrived from the relay by UDP.
 void fallback_heard(struct fallback *fallback);
-// Starts to probe UDP. Call it when the peer of a call has not received our datagrams. It probes
-// even if datagrams from the relay still arrive, because a firewall can block one direction.
-// Returns false, and does nothing, if the client has not sent to this relay address recently.
+// Starts to send UDP probes, even if the relay's datagrams still arrive. Call it when outgoing
+// datagrams seem to be lost, because a firewall may block only that direction. Returns false, and
+// does nothing, if the client has sent nothing to this relay address in the last second.
 bool fallback_start_probing(struct fallback *fallback, uint64_t now);
 // Records that a probe was answered by UDP.
 void fallback_answered(struct fallback *fallback, uint64_t now);

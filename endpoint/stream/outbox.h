@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Queues datagrams for a TCP stream. On a congested path, TCP delays data that UDP would lose. So
-// this queue drops old datagrams: late voice is useless, and a file transfer slows down only if it
-// sees loss. No I/O.
+// A send queue for datagrams that travel over TCP. Under congestion, TCP would deliver every
+// datagram, but late. This queue drops old datagrams instead, because late voice is useless, and
+// file transfers need packet loss as their signal to slow down. No I/O.
 #pragma once
 
 #include "lib/wire/native.h"
@@ -24,8 +24,8 @@ struct outbox {
 
 // Queues a datagram, and drops the oldest if the queue is full. Ignores empty and oversized ones.
 void outbox_put(struct outbox *outbox, const void *data, size_t size, uint64_t now);
-// Returns the next datagram to send, or NULL. Before that, drops datagrams older than OUTBOX_OLD_MS
-// from the head of the queue, but no control message. The returned datagram stays queued until
-// outbox_drop.
+// Returns the next datagram to send, or NULL. The datagram stays queued until outbox_drop.
+// Datagrams that have waited longer than OUTBOX_OLD_MS are discarded instead of returned. Control
+// messages for the relay do not expire.
 const struct outbox_piece *outbox_next(struct outbox *outbox, uint64_t now);
 void outbox_drop(struct outbox *outbox);

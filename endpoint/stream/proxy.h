@@ -9,7 +9,7 @@
 
 enum {
 	PROXY_HOST_SIZE = 256,
-	PROXY_CREDENTIALS_SIZE = 512, // in base64
+	PROXY_CREDENTIALS_SIZE = 512, // buffer size for "USER:PASSWORD" in base64
 	PROXY_REQUEST_SIZE = 1280,
 	// Limit of the status line and headers of a proxy's answer, in bytes.
 	PROXY_ANSWER_MAX = 8192,

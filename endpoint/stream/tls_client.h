@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The client's side of TLS 1.2 and 1.3 by GnuTLS, on a socket that does not block. No certificate
-// is checked. One thread at a time.
+// A TLS 1.2 and 1.3 client on a non-blocking socket, built on GnuTLS. It does not verify the
+// server's certificate. Only one thread at a time may use a session.
 #pragma once
 
 #include <stdbool.h>
@@ -20,9 +20,10 @@ bool tls_client_wants_write(const struct tls_client *client);
 // or -EPROTO. If `room` is at least 16 KiB (a whole TLS record), no decrypted data stays buffered
 // inside the session.
 ssize_t tls_client_read(struct tls_client *client, void *bytes, size_t room);
-// Sends `bytes` as one TLS record. With size 0, it only continues to send a record that is partly
-// sent (pending). Returns 0; -EAGAIN: not accepted, because an earlier record is pending; -EPROTO:
-// the connection is broken.
+// Sends `bytes` as one TLS record. If the socket is full, the session buffers the unsent rest; call
+// again with size 0 to flush it. Returns 0 if the bytes were sent or buffered. Returns -EAGAIN, and
+// takes no bytes, if an earlier record is still buffered. Returns -EPROTO if the connection is
+// broken.
 int tls_client_write(struct tls_client *client, const void *bytes, size_t size);
 // Returns true if a record is not yet completely sent.
 bool tls_client_pending(const struct tls_client *client);

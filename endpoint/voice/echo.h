@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Acoustic echo cancellation for two-party calls and group calls. One thread for each canceller.
+// Acoustic echo cancellation for two-party calls and group calls. A canceller must be used by only
+// one thread.
 #pragma once
 
 #include "endpoint/voice/voice.h"

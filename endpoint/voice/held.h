@@ -12,7 +12,7 @@ enum { HELD_MAX = 5 };
 struct held_packet {
 	uint64_t at_ms;  // when to send the packet
 	unsigned frames; // in a two-party call: the packet's duration in units of 20 ms
-	unsigned layer;  // in a group call: which quality variant (layer) the packet is
+	unsigned layer;  // in a group call: the packet's simulcast layer (quality level)
 	size_t size;
 	uint8_t payload[VOICE_PAYLOAD_MAX];
 };
@@ -23,7 +23,7 @@ struct held {
 	unsigned count;
 };
 
-// Sends a packet whose time has come. The callback may empty the queue.
+// The callback that sends a packet when it is due. It is allowed to clear the queue.
 typedef void held_send_fn(void *context, const struct held_packet *packet);
 
 static inline void held_send_due(
@@ -46,8 +46,8 @@ static inline void held_add(
 	held->packets[held->count++] = *packet;
 }
 
-// Returns when the next packet is due. Returns latest_ms if that is earlier, or if the queue is
-// empty.
+// Returns the earlier of two times: `latest_ms`, and the send time of the next queued packet. If
+// the queue is empty, returns `latest_ms`.
 static inline uint64_t held_next_ms(const struct held *held, uint64_t latest_ms)
 {
 	return held->count > 0 && held->packets[0].at_ms < latest_ms ? held->packets[0].at_ms

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Maps the configuration keys of the TURN server coturn (turnserver.conf, versions 4.5 to 4.17) to
-// Blindrelay's configuration keys. docs/operators/coturn.md lists the imported ones. Any
-// thread.
+// Blindrelay's keys, for importing a coturn file. docs/operators/coturn.md lists the keys that can
+// be imported. Any thread.
 #pragma once
 
 #include <stdbool.h>

@@ -2,6 +2,9 @@
 // A draft is a configuration as editable lines of text, for programs that merge several sources
 // into one file. Each line stays as it was typed, with the comments above it. All text is wiped
 // when it is freed.
+//
+// A removed setting can leave a placeholder: an entry that keeps the key, the comment and the
+// position, but has no text. A new setting of that key can later be inserted at that position.
 #pragma once
 
 #include "lib/config/config.h"
@@ -14,13 +17,12 @@ struct draft_line {
 	// The names of the line's section and key in their documented spelling; NULL if the name is
 	// unknown.
 	const char *section, *key;
-	char *header;  // "[section]", as it was typed; NULL: the line is in no section
+	char *header;  // "[section]"; NULL if the line is in no section
 	char *comment; // the comment lines above this line, or empty
-	// The text of the line, or NULL if only its comment remains. An entry with a `key` but no
-	// text is a placeholder (a vacancy), where draft_fill can insert a line with that key.
+	// The text of the line. NULL if the entry is a placeholder or only a comment.
 	char *text;
 	unsigned source; // line number in the source file, or 0
-	bool fills;      // true if draft_fill has moved the line here
+	bool fills;      // true if draft_fill has inserted this line at a placeholder
 };
 
 struct draft {
@@ -41,21 +43,22 @@ void draft_add(struct draft *draft, unsigned source, const char *section, const 
 void draft_take(struct draft *draft, struct draft *from);
 
 bool draft_has(const struct draft *draft, const char *section, const char *key);
-// Removes a line's text, but keeps its comment and position as a placeholder (a vacancy).
-// draft_fill can put a line with the same key there.
+// Turns a line into a placeholder: removes its text, but keeps its key, comment and position.
 void draft_vacate(struct draft_line *line);
-// Moves lines of `from` into `draft`. A line moves if draft_vacate has left a placeholder for its
-// key, and takes that position.
+// Moves each line of `from` to the placeholder for the same key in `draft`. Lines without such a
+// placeholder stay in `from`.
 void draft_fill(struct draft *draft, struct draft *from);
-// Removes the text of each line with this key, and leaves placeholders (draft_vacate). If `key` is
-// NULL, it does so for the whole section.
+// Turns each line that sets `key` in `section` into a placeholder. If `key` is NULL, does so for
+// every line of the section.
 void draft_remove(struct draft *draft, const char *section, const char *key);
 void draft_remove_at(struct draft *draft, size_t index);
 
-// Parses the draft, and calls draft_vacate for each line that the parser refuses. Also calls
-// `refused` with that line and the parser's message. Missing keys are no error. Returns 0, and sets
-// *out to the configuration that the remaining lines describe. After DRAFT_MISTAKES_MAX mistakes,
-// returns -E2BIG with the last mistake in `error`. Returns -ENOMEM if memory runs out.
+// Parses the draft, and turns each invalid line into a placeholder. First reports each such line to
+// the callback `refused`, with the parser's message. A missing key is not an error.
+//
+// Returns 0, and sets *out to the configuration made of the valid lines. Returns -ENOMEM if memory
+// runs out. Returns -E2BIG if more than DRAFT_MISTAKES_MAX lines are invalid; `error` then holds
+// the parser's last message.
 int draft_vacate_invalid(struct draft *draft,
 	void (*refused)(void *context, const struct draft_line *line, const char *why),
 	void *context, struct config **out, char error[static CONFIG_ERROR_SIZE]);

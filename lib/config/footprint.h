@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Computes how much memory the dataplane (the daemon that forwards packets) needs for a
-// configuration. That is the value for the key `memory` in [dataplane]. The dataplane sizes its
-// pool of packet buffers by the result. `relayctl setup` and `relayctl config check` use it, too. A
-// port is a DPDK network device. No I/O.
+// Computes how much memory and how many packet buffers the dataplane (the daemon that forwards
+// packets) needs for a configuration. The dataplane uses this to size its buffer pool. relayctl
+// uses it to choose and check the setting `memory` in [dataplane]. No I/O.
+//
+// In this file, a port is a DPDK network device, and a worker is a thread that forwards packets.
 #pragma once
 
 #include "lib/config/config.h"
@@ -11,14 +12,15 @@
 
 #include <stdbool.h>
 
-// The first five constants are numbers of packet buffers, and the last two are bytes. The dataplane
-// asserts that the numbers match its rings and caches.
+// The inputs of the memory estimate. The dataplane asserts that these buffer counts match the real
+// sizes of its rings and caches.
 enum {
-	FOOTPRINT_XDP_QUEUE = 6400,   // for receiving and sending on one AF_XDP queue
-	FOOTPRINT_OTHER_QUEUE = 2304, // for one queue of any other port
-	FOOTPRINT_WORKER = 2432,      // for a worker's rings, and packets that wait for ARP or ND
-	FOOTPRINT_HANDOFF = 256,      // for the ring from one worker to another
-	FOOTPRINT_CACHE = 512,        // for the buffer cache of each lcore
+	FOOTPRINT_XDP_QUEUE = 6400,   // packet buffers per AF_XDP queue, for RX and TX together
+	FOOTPRINT_OTHER_QUEUE = 2304, // packet buffers per queue of a port that is not AF_XDP
+	// Packet buffers per worker, for its rings and for packets that wait for ARP or ND.
+	FOOTPRINT_WORKER = 2432,
+	FOOTPRINT_HANDOFF = 256, // packet buffers per ring from one worker to another
+	FOOTPRINT_CACHE = 512,   // packet buffers in each lcore's mempool cache
 	FOOTPRINT_BUFFER_HEAD = 128 + 2 * ARCHITECTURE_LINE, // bytes before a buffer's data area
 	FOOTPRINT_PAGE = 4096,
 };
@@ -35,14 +37,15 @@ struct footprint {
 	unsigned room;      // bytes of each buffer's data area, including its headroom
 	bool cards;         // at least one port is af_xdp on a NIC (footprint_port.card)
 	unsigned least_mib; // the least memory that works, in MiB
-	// The recommended memory in MiB. It has room for three address registrations (leases) of
-	// each client. If `cards` is set, it also gives each buffer a whole page, without which the
-	// NIC's driver must copy each packet.
+	// The recommended memory in MiB. It allows for three registered addresses per client, where
+	// least_mib allows for one. With AF_XDP on a NIC, it also allows for a whole page per
+	// packet buffer, which zero copy needs.
 	unsigned ample_mib;
 };
 
-// Returns the input for footprint_of about the configured port with this index. `facts` describes
-// the port's network interface, or is NULL if it has none.
+// Returns the type, queue count and MTU of port number `index` in the configuration, as
+// footprint_of needs them. `facts` describes the port's network interface, or is NULL if it has
+// none.
 struct footprint_port footprint_port_of(
 	const struct config *config, unsigned index, const struct interface_facts *facts);
 

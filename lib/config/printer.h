@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Prints the value of a configuration key in the syntax of the configuration file. The caller
-// supplies the functions that format addresses. This keeps those functions out of the dataplane,
-// which links the table of configuration keys but must not link them. Any thread.
+// Prints the value of a configuration key in the syntax of the configuration file. The output goes
+// to the caller's callbacks. Any thread.
+//
+// The caller also supplies the functions that format IP addresses. The dataplane links this code,
+// and must not contain any function that turns an address into text.
 #pragma once
 
 #include "lib/config/schema.h"
@@ -10,8 +12,8 @@
 enum { CONFIG_PRINTED_SIZE = 512 }; // size of the longest value, with its terminating 0
 
 struct config_printer {
-	// Each value or list item goes to one of the callbacks `text`, `number` and `secret`. An
-	// empty text means that the key has no value.
+	// Receives a value, or one item of a list, as text. An empty text means that the key has no
+	// value. Numbers go to the callback `number` instead, and secrets go to `secret`.
 	void (*text)(struct config_printer *out, const char *text);
 	void (*number)(struct config_printer *out, unsigned number);
 	// Called in place of `text` for a secret. `bytes` is the secret's length, or 0 if only its
@@ -25,21 +27,18 @@ struct config_printer {
 		const struct net_endpoint *endpoint, char text[static NET_ENDPOINT_TEXT_SIZE]);
 };
 
-// Prints the value that `config` has for the key `row`, an entry of the table of keys. For a
-// repeatable key, it prints each item. It never passes a secret's text to `out`.
+// Prints the value that one key has in `config`. `row` is the key's definition (schema.h). If the
+// key is set several times, prints each value. Never passes a secret's text to `out`.
 void config_print_key(
 	const struct config_key *row, const struct config *config, struct config_printer *out);
 
-// Prints a text, formatted as by printf. It is a helper for the `print` functions in the table of
-// keys.
+// Formats a text as printf does, and passes it to out->text.
 void config_print(struct config_printer *out, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
 
-// Prints a network prefix with its length. It is a helper for the `print` functions in the table of
-// keys.
+// Formats a network prefix as ADDRESS/LENGTH, and passes it to out->text.
 void config_print_prefix(const struct net_prefix *prefix, struct config_printer *out);
 
-// Appends formatted text to `text`, as far as it fits. It is a helper for the `print` functions in
-// the table of keys.
+// Appends to the string `text`, with a format as for printf. Truncates what does not fit.
 void config_append(char text[static CONFIG_PRINTED_SIZE], const char *format, ...)
 	__attribute__((format(printf, 2, 3)));

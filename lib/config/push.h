@@ -11,14 +11,16 @@ enum { CONFIG_PUSH_APPS = 4, CONFIG_PUSH_RANGES = 16, CONFIG_PUSH_TEXT_SIZE = 10
 struct config_apns {
 	char team[12], key_id[12];
 	char file[CONFIG_PUSH_TEXT_SIZE];
-	// The topics (app ids) for Apple's push service APNs, each preceded by a space. If the
-	// configuration line ends with a URL, a space and that URL follow the topics.
+	// The topics (app ids) for Apple's push service APNs, optionally followed by the URL of the
+	// APNs server. Each item is preceded by a space, as in " org.example.chat https://HOST".
 	char topics[320];
 };
 
 struct config_push {
 	unsigned enabled; // 0 or 1
-	unsigned delay;   // seconds
+	// Seconds that the relay waits for a device to fetch an offline message, before it sends a
+	// push.
+	unsigned delay;
 	char contact[CONFIG_PUSH_TEXT_SIZE], gateway[CONFIG_PUSH_TEXT_SIZE];
 	char apns_url[CONFIG_PUSH_TEXT_SIZE], fcm_url[CONFIG_PUSH_TEXT_SIZE];
 	char ca[CONFIG_PUSH_TEXT_SIZE];

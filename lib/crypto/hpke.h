@@ -31,9 +31,9 @@ int hpke_open(const uint8_t secret_key[static HPKE_KEY_SIZE],
 	const uint8_t encapsulated[static HPKE_KEY_SIZE], struct hpke_text info,
 	struct hpke_text aad, struct hpke_text sealed, uint8_t *out);
 
-// The sender's state. Key setup and encryption are separate steps, because box_seal
-// (lib/wire/box.h) encrypts zeros first to learn the keystream, and builds its plaintext from that.
-// All encryptions use the same nonce, so only one of the ciphertexts may ever leave this host.
+// The sender's cipher and nonce for one message. A caller may encrypt more than once with them, for
+// example to learn the keystream by encrypting zeros. But the nonce never changes, so only one of
+// the ciphertexts may ever leave this host.
 struct hpke_sender {
 	struct aes256gcm cipher;
 	uint8_t nonce[AES256GCM_NONCE_SIZE];
@@ -51,16 +51,19 @@ void hpke_sender_seal(const struct hpke_sender *sender, struct hpke_text aad,
 	struct hpke_text plain, uint8_t *out);
 void hpke_sender_end(struct hpke_sender *sender);
 
-// The keys of one message and of its answer. The caller must wipe the struct after use.
+// The keys for a request and its response. `key` and `nonce` encrypt the request, and `exported` is
+// the key for the response. The caller must wipe the struct after use.
 struct hpke_context {
 	uint8_t key[AES256GCM_KEY_SIZE], nonce[AES256GCM_NONCE_SIZE];
 	// The exported secret: Export("", 32) of RFC 9180 section 5.3.
 	uint8_t exported[HPKE_KEY_SIZE];
 };
 
-// Derives the keys of a message and its answer. The sender sets `sends`, and passes its ephemeral
-// key as `secret` and the receiver's public key as `theirs`. The receiver passes its own secret key
-// as `secret`, and the encapsulated key as `theirs`. Returns 0, or -EINVAL if `theirs` gives no
-// shared secret or `info` is too long.
+// Runs HPKE's key schedule for the sender or the receiver, and writes the keys to *out. Returns 0,
+// or -EINVAL if `theirs` is an invalid public key or `info` is too long. The arguments are:
+//
+//                sends   secret                     theirs
+//     sender     true    its ephemeral secret key   the receiver's public key
+//     receiver   false   its own secret key         the encapsulated key from the sender
 int hpke_context_make(struct hpke_context *out, const uint8_t secret[static HPKE_KEY_SIZE],
 	const uint8_t theirs[static HPKE_KEY_SIZE], bool sends, struct hpke_text info);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Applies MurmurHash3's finalizer: each bit of x affects each bit of the result. It is fast, but
-// not cryptographic, so no secret may depend on it. To pick an entry by its hash, first add a new
-// random salt to x. An attacker then cannot choose an x that is picked.
+// A fast hash of a 64-bit integer: MurmurHash3's finalizer. Each input bit affects each output bit.
+// It is not cryptographic, so never use it to protect a secret. If an attacker can choose the
+// input, first add a fresh random salt, so that the attacker cannot predict the hash.
 #pragma once
 
 #include <stdint.h>

@@ -3,10 +3,8 @@
 // time of the next. If several senders use such delays, timing does not reveal which one sent a
 // message.
 //
-// Von Neumann's method compares random numbers and needs no logarithm. It draws random numbers for
-// as long as they descend (a run), and repeats this until a run has odd length. In units of the
-// mean, that run's first number is the delay's fraction. The count of earlier runs is its integer
-// part.
+// The code uses von Neumann's algorithm for exponential sampling. It only compares uniform random
+// numbers, and needs no logarithm.
 #pragma once
 
 #include <stddef.h>

@@ -24,10 +24,12 @@ int file_create(const char *path, const void *data, size_t size, mode_t mode);
 // Removes the temporary file PATH.~new~, which a killed writer of `path` may have left.
 // file_replace and file_lock do that, too. Call it before you unlink a file with secrets.
 void file_remove_unfinished(const char *path);
-// Removes the temporary files that a killed writer of `path` may have left. These are PATH.~new~,
-// and the files PATH.XXXXXX of releases up to 0.2. The latter are removed only if their contents
-// start with `beginning`, and their suffix does not look chosen by a person. It scans the whole
-// folder.
+// Removes the temporary files that a process may have left if it was killed while writing `path`.
+// Scans the whole folder for two kinds of file:
+//
+// - PATH.~new~ is always removed.
+// - PATH.XXXXXX, as releases up to 0.2 named it, might also be a user's backup. It is removed only
+//   if the six characters look random and the contents start with `beginning`.
 void file_remove_leftovers(const char *path, const char *beginning);
 // Removes a file and its temporary file PATH.~new~, durably. Returns 0 also if the file did not
 // exist.

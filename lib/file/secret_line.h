@@ -12,10 +12,11 @@ enum secret_line {
 	SECRET_LINE_LIKE_COMMENT, // probably a comment, a heading or an empty setting
 };
 
-// Decides whether a line is a secret or a comment. A generated secret may begin with a character
-// that also starts comments. So a single word that looks like a comment still counts as a secret if
-// it looks random. It also counts as a secret if it is long and `alone` is true, which means that
-// it is the file's only line.
+// Decides whether a line is a secret or a comment. Set `alone` if it is the file's only line.
+//
+// A line that begins with '#' is always a comment. But a generated secret may begin with another
+// comment marker, such as "//". Such a line counts as a secret if it has no blanks and looks
+// random. If `alone` is set, 12 or more characters without blanks are enough.
 enum secret_line secret_line_classify(const char *line, bool alone);
 
 // Checks whether a secret is probably not what the operator meant to write. Returns the reason, as

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// How memory differs between x86-64 and arm64. One build for arm64 runs on kernels
-// with pages of 4, 16 and 64 KiB.
+// Defines the memory constants that differ between x86-64 and arm64. The same arm64 binary must run
+// on kernels with pages of 4, 16 and 64 KiB.
 #pragma once
 
 // ARCHITECTURE_PAGE_MAX is the largest page size that a kernel may use, in bytes. ARCHITECTURE_LINE
@@ -9,7 +9,8 @@
 // command that reserves %u pages of 2 MiB.
 #ifdef __aarch64__
 enum { ARCHITECTURE_PAGE_MAX = 65536, ARCHITECTURE_LINE = 128, ARCHITECTURE_REORDERS = 1 };
-// On arm64, the sysctl vm.nr_hugepages would count pages of up to 512 MiB instead of 2 MiB.
+// Uses sysfs, because vm.nr_hugepages reserves huge pages of the default size. On arm64, that size
+// can be up to 512 MiB.
 #define ARCHITECTURE_RESERVE_HUGEPAGES                                                             \
 	"echo %u >/sys/kernel/mm/hugepages/hugepages-2048kB/nr_hugepages"
 #else

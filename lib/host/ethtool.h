@@ -9,6 +9,7 @@
 // command.
 int ethtool_ask(const char *name, void *command);
 
-// Fills in the driver names, queue counts and features in *out. The caller must have set out->name
-// and out->master. Facts that the driver does not report stay 0.
+// Reads the driver name, queue counts and offload features of the interface out->name into *out. If
+// out->master names the interface's bond or bridge, also reads that device's driver name. The
+// caller sets both names. Values that the driver does not report stay 0.
 void ethtool_read(struct interface_facts *out);

@@ -1,14 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Makes copies of a loaded shared library within the process. Each copy has its own global
-// variables.
+// Makes copies of a loaded shared library within the process, so that each copy has its own global
+// variables. dlmopen does the same, but supports only about ten copies.
 //
-// A copy maps the library's code and constants from its file once more, and duplicates its data
-// unchanged. The code addresses its variables relative to itself, so the copied code uses the
-// copied variables. Pointers in the data still lead to the original, and so stay valid. For
-// example, a copy of the crypto library IPsec-MB takes three pages of data, and shares all other
-// pages with the original.
+// A copy is a second mapping of the library's code and constants, plus a duplicate of its data. The
+// code is position-independent, so it uses the duplicated variables. Pointers stored in those
+// variables are not relocated: they still point into the original library.
 //
-// dlmopen does the same, but supports only about ten copies.
+// Only the data takes extra memory, for example three pages for the crypto library IPsec-MB.
 #pragma once
 
 #include <stdint.h>
