@@ -9,8 +9,8 @@
 struct family_sockets {
 	struct core_io *io;
 	struct endpoint_transport towards[2]; // the last destination, for IPv4 and for IPv6
-	struct endpoint_transport own[2];     // our source address for `towards`, at the last check
-	bool lost[2];                         // the last check found no route
+	struct endpoint_transport own[2];     // our last known source address for `towards`
+	bool lost[2]; // family_sockets_moved last found no route to `towards`
 };
 
 // Opens the IPv4 socket if `v4` is set, and the IPv6 socket if `v6` is set. Returns 0 if at least

@@ -17,9 +17,10 @@ struct file_storage {
 	struct br_storage storage; // points to this struct, which must not move
 	char identity[PATH_MAX];
 	const char *problem; // the error message of file_storage_init, or NULL
-	bool creating;       // the record "identity" is locked, and its file does not exist yet
+	// True while the caller holds the lock to create the identity file, which was missing.
+	bool creating;
 	struct file_watch {
-		const char *name; // the watched record's name; NULL: this entry is unused
+		const char *name; // a record that file_storage_changed tracks; NULL: unused entry
 		int fd;           // -1: the file could not be opened
 		struct stat status;
 	} watches[FILE_STORAGE_WATCHES];
@@ -31,13 +32,11 @@ struct file_storage {
 const char *file_storage_init(struct file_storage *files, const char *identity);
 // Writes the path of a record. Returns 0, or -ENAMETOOLONG if the path does not fit.
 int file_storage_path(const struct file_storage *files, const char *name, char path[PATH_MAX]);
-// Returns true if the file of the record `name` may have changed since the last call
-// (record_changed_fn). `context` is the struct file_storage. The checked files stay open until
-// file_storage_close.
+// Returns true if the file of the record `name` may have changed since the previous call. `context`
+// is the struct file_storage. The file stays open until file_storage_close.
 bool file_storage_changed(void *context, const char *name);
 void file_storage_close(struct file_storage *files);
-// Removes the temporary files with secret keys that a killed process has left behind. A temporary
-// copy of the identity file is removed only if it has the same keys as `identity`. So no key is
-// lost.
+// Removes temporary files that a killed process has left behind, because they contain secret keys.
+// Keeps a temporary identity file whose keys differ from `identity`, so that no key is lost.
 void file_storage_remove_leftovers(
 	const struct file_storage *files, const struct identity *identity);

@@ -20,14 +20,13 @@ struct relay_way_news {
 	struct endpoint_transport relay;
 	uint16_t port; // the TCP port of the TLS connection
 	bool by_proxy;
-	// With RELAY_WAY_NONE: the relay became unreachable during a call. Set only in the first
-	// such report.
+	// True in the first RELAY_WAY_NONE report after the relay became unreachable during a call.
 	bool in_call;
 	struct relay_stream_failure failure;
 };
 
-// Stores `news` in *last as the latest change of transport. There is one exception, for `news` that
-// only says "no route". *last then stays if it holds a more informative failure of another address.
+// Copies `news` to *last, unless that would hide a more useful error. A "no route" failure does not
+// overwrite another kind of failure at a different address.
 void relay_way_keep(struct relay_way_news *last, const struct relay_way_news *news);
 
 // Enables the TLS fallback on `io`. The loop calls `told` whenever the transport to a relay
@@ -35,8 +34,8 @@ void relay_way_keep(struct relay_way_news *last, const struct relay_way_news *ne
 // port. Returns NULL without memory.
 struct relay_detour *relay_detour_begin(struct core_io *io,
 	void (*told)(void *context, const struct relay_way_news *news), void *context);
-// Tests whether UDP still works in both directions with each relay in use. Call it when a voice
-// call loses frames. Accepts NULL.
+// Starts to probe each relay in use over UDP, and falls back to TLS if the probes get no answer.
+// Call it when a voice call loses frames. Accepts NULL.
 void relay_detour_suspect(struct relay_detour *detour);
 // Ends the fallback and its callbacks. Call it before core_io_close. NULL is fine.
 void relay_detour_end(struct relay_detour *detour);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A connection to a relay where UDP is blocked: TLS on port 443, then on 5349 and 3478. The stream
-// uses the first port on which a relay answers. On the loop's thread.
+// Carries datagrams to a relay over TLS, for networks that block UDP. The module tries the TCP
+// ports 443, 5349 and 3478 in this order, and uses the first one that a relay answers on. Call the
+// functions on the event loop's thread.
 #pragma once
 
 #include "endpoint/io/connection.h"
@@ -11,7 +12,7 @@ enum { RELAY_STREAM_PORTS = 3 };
 
 struct relay_stream;
 
-// Why no connection exists: the most informative failure of all ports.
+// Why the TLS connection has failed. If several ports have failed, this is the most useful error.
 struct relay_stream_failure {
 	enum connection_end why;
 	unsigned status; // the HTTP status, if a proxy has refused the connection
@@ -25,9 +26,9 @@ struct relay_stream_calls {
 	void (*ended)(void *context, const struct relay_stream_failure *failure);
 };
 
-// Begins to connect to a relay by TLS. The port of `relay` is ignored, except in a placeholder
-// address (relay_names.h). `calls` must outlive the stream, and none of them runs inside this
-// function. Returns NULL without memory.
+// Starts to connect to `relay` by TLS, on the ports 443, 5349 and 3478 rather than on relay->port.
+// `calls` must outlive the stream. No callback runs inside this function. Returns NULL if out of
+// memory.
 struct relay_stream *relay_stream_open(struct core_io *io, const struct endpoint_transport *relay,
 	const struct relay_stream_calls *calls, void *context);
 // Closes the stream and ends its callbacks. The loop frees it. A callback may call this.

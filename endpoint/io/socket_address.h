@@ -15,8 +15,7 @@ struct endpoint_transport socket_address_read(const struct sockaddr *address);
 // Makes an IPv6 socket prefer temporary source addresses (RFC 8981).
 void socket_address_prefer_temporary(int fd);
 // Sets whether datagrams above the path MTU are fragmented (RFC 791, RFC 8200 4.5) or dropped.
-// Messages of Blindrelay's own protocol have up to 1,232 bytes, so a tunnel with a smaller MTU
-// needs two fragments.
+// Fragments are needed in tunnels whose MTU is too small for our largest message, of 1,232 bytes.
 void socket_address_allow_fragments(int fd, unsigned family, bool allowed);
 // Returns the source address, without a port, that the kernel chooses for a destination. Prefers
 // temporary IPv6 addresses. The result has family 0 if there is no route.

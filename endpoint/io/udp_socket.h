@@ -20,7 +20,8 @@ struct udp_error {
 	struct endpoint_transport destination;
 	struct endpoint_transport from; // the router or host that sent the error; port 0
 	bool expired;                   // the datagram's TTL ran out
-	bool no_route; // the destination is unreachable, and has not just refused the datagram
+	// The network or host is unreachable, rather than the port. Ignore it if `expired` is set.
+	bool no_route;
 };
 
 // Opens a non-blocking UDP socket, and returns its descriptor. IPv6 sockets prefer temporary source
@@ -28,9 +29,8 @@ struct udp_error {
 int udp_socket_open(const struct udp_socket_options *options);
 // Returns the local port, or 0 on failure.
 uint16_t udp_socket_port(int fd);
-// Sends a datagram. hops: the TTL, or 0 for the default. A returned error is always about this
-// datagram. That also holds with the option `probing`, where the kernel would first report ICMP
-// errors of earlier datagrams.
+// Sends a datagram with the TTL `hops`, or with the default TTL if `hops` is 0. Tries up to three
+// times, because sendmsg can fail with a pending ICMP error of an earlier datagram.
 int udp_socket_send(int fd, const struct endpoint_transport *destination, const void *data,
 	size_t size, unsigned hops);
 // Reads the next ICMP error of a socket with the option `probing`. Returns false if there is none.

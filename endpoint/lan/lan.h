@@ -15,25 +15,25 @@
 #include "lib/rate/token_bucket.h"
 
 enum {
-	// Each HERE is delayed by a random time between these two limits. The delay hides how long
-	// the listener took to compare the tags.
+	// A listener delays each HERE by a random time, from LAN_ANSWER_LEAST_MS to
+	// LAN_ANSWER_MOST_MS. The delay hides how long the listener took to check the SEEK.
 	LAN_ANSWER_LEAST_MS = 10,
 	LAN_ANSWER_MOST_MS = 60,
 	LAN_ANSWERS_MAX = 128,
 	LAN_HOST_BUCKETS = 256,
 	// Rate limit for the datagrams from one host, per second.
 	LAN_HOST_RATE = 20,
-	// Burst size of that rate limit, in datagrams. A search for 4,096 contacts sends 64.
+	// Burst size for LAN_HOST_RATE, in datagrams. Seeking 4,096 contacts takes 64 datagrams.
 	LAN_HOST_BURST = 80,
 };
 
 struct lan_contact {
 	uint8_t identity_key[ENDPOINT_KEY_SIZE];
 	struct endpoint_peer peer;
-	uint8_t pair_key[ENDPOINT_KEY_SIZE]; // secret key of us and this contact, for the tags
+	uint8_t pair_key[ENDPOINT_KEY_SIZE]; // MAC key that we share with this contact
 };
 
-// The addresses of our socket and of another device's socket on one link.
+// The two ends of a datagram on the local network: our address and the other device's.
 struct lan_path {
 	struct endpoint_transport local, remote;
 };
@@ -42,8 +42,8 @@ struct lan_output {
 	void *context;
 	// Sends a datagram. If path->remote.family is 0, it goes to the link's multicast group.
 	void (*send)(void *context, const struct lan_path *path, const uint8_t *data, size_t size);
-	// Runs in a listener before it checks a datagram's tags, so that the caller can update
-	// lan.contacts. Returns false to ignore the datagram.
+	// Lets the application update its contact list in struct lan before a received datagram is
+	// matched against that list. Runs only if we listen. Returns false to drop the datagram.
 	bool (*refresh)(void *context);
 	// Reports a HERE, the answer to a SEEK. `contact` is NULL if its tag matches no contact.
 	void (*found)(void *context, const struct lan_contact *contact, enum lan_role role,
@@ -53,7 +53,7 @@ struct lan_output {
 };
 
 struct lan {
-	// The caller sets the members from here to `contact_count`, and then calls lan_begin.
+	// Before lan_begin, the caller sets this member and all others down to `contact_count`.
 	struct lan_output output;
 	uint8_t identity_key[ENDPOINT_KEY_SIZE];
 	enum lan_role role;
@@ -61,8 +61,8 @@ struct lan {
 	struct lan_contact *contacts;
 	size_t contact_count;
 
-	// A random hash key. It authenticates the nonces of our SEEKs, and maps each source address
-	// to its rate limiter in `hosts`.
+	// A random SipHash key. We use it to recognise the nonces of our own SEEKs, and to hash
+	// source addresses into `hosts`.
 	uint8_t secret[16];
 	struct token_bucket hosts[LAN_HOST_BUCKETS], work;
 	struct lan_answer {
@@ -81,8 +81,9 @@ bool lan_path_is_local(const struct lan_path *path);
 void lan_begin(struct lan *lan);
 // Sends SEEK messages for all contacts on the link of the socket `local`.
 void lan_seek(const struct lan *lan, const struct endpoint_transport *local);
-// Sends a SETUP message with a part of a handshake, of up to ENDPOINT_RAW_MAX bytes. Does nothing
-// unless `identity_key` belongs to a contact.
+// Sends a piece of a call's handshake to a contact, in a SETUP message. `size` is at most
+// ENDPOINT_RAW_MAX. The message also tells the contact `phone_port`, our UDP port for the call.
+// Does nothing if no contact has `identity_key`.
 void lan_setup(const struct lan *lan, const uint8_t *identity_key, const struct lan_path *path,
 	uint16_t phone_port, const uint8_t *part, size_t size);
 // Handles an untrusted datagram. multicast: it was sent to the multicast group. Call lan_tick

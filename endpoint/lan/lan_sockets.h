@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The UDP sockets with which a client finds its contacts on the local network (lan.h). They run on
-// the client's socket layer, struct core_io. A link is one address of one network interface. Each
-// link has one socket for all sending, and a second socket that has joined the multicast group. No
-// datagram passes a router. Call the functions on the event loop's thread.
+// The UDP sockets with which a client finds its contacts on the local network (lan.h). A link is
+// one address of one network interface. Each link has two sockets: one does all sending, and the
+// other receives multicast. No datagram passes a router. Call the functions on the event loop's
+// thread.
 //
-// A stateful firewall needs to admit only LAN_PORT, because each other datagram looks like a reply:
+// A stateful firewall needs to admit only the multicast port, LAN_PORT:
 //
-//     SEEK   seeker -> group
-//     HERE   listener -> seeker   opens the listener's firewall; the seeker's drops it
-//     HERE   listener -> group    a copy, which reaches all programs that share the port
-//     SETUP  seeker -> listener   opens the seeker's firewall
+// 1. The seeking device multicasts a query (SEEK).
+// 2. A listening device answers by unicast (HERE). The seeker's firewall drops this answer, but the
+//    listener's firewall now admits replies to it.
+// 3. The listener also multicasts the answer. This copy reaches each program on LAN_PORT.
+// 4. The seeker starts the handshake by unicast (SETUP). The listener's firewall admits it as a
+//    reply, and the seeker's firewall now admits replies, too.
 #pragma once
 
 #include "endpoint/io/core_io.h"
@@ -24,7 +26,7 @@ struct lan_link {
 
 struct lan_sockets {
 	struct core_io *io;
-	// Link n uses the indexes 2n (sending) and 2n + 1 (multicast) in the socket table of `io`.
+	// In `io`, links[n] has the socket number 2n for sending, and 2n + 1 for multicast.
 	struct lan_link links[LAN_LINKS_MAX];
 	size_t count;               // number of links in use
 	struct token_bucket copies; // rate limit for the multicast copies of HERE messages

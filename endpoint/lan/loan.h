@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Lets contacts on the LAN reach a relay through this device, which forwards their datagrams as a
-// NAT does. A loan is a UDP port on the LAN that forwards from one host (the borrower) to one
-// relay. So a datagram does not have to name its destination. Each source port of the borrower gets
-// its own socket towards the relay. Call the functions on the event loop's thread.
+// NAT does. Call the functions on the event loop's thread.
 //
-// Each borrower's first loan uses the shared port LAN_PORT, because a firewall may admit no other
-// port. Further loans to the same host take the next three ports.
+// - A borrower is a contact whose datagrams we forward. Each of its source ports gets its own
+//   socket towards the relay.
+// - A loan is a forwarding rule: the borrower's datagrams to one of our UDP ports go to one relay.
+//
+// Each borrower's first loan uses LAN_PORT, because a firewall may admit no other port. Its further
+// loans use the next three ports.
 #pragma once
 
 #include "endpoint/lan/lan.h"
@@ -15,7 +17,7 @@ enum {
 	// Rate limit for each borrower and direction, including packet headers.
 	LOAN_BYTES_A_SECOND = 32000,
 	LOAN_LIFETIME_MS = 30000,
-	// The port that a borrower asks for if it has no earlier loan to renew.
+	// The value of `wanted_port` that means "any port". A borrower sends it for a new loan.
 	LOAN_NO_PORT = 1,
 };
 

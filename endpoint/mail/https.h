@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// An HTTPS client for the services of one relay (docs/protocol/services.md), built on libcurl and a
-// libuv loop. It connects directly, or through the proxy that the environment names.
+// An HTTPS client for the services of one relay (docs/protocol/services.md), built on libcurl and
+// libuv. It connects directly, or through the proxy that the environment names.
 //
-// https_open sends GET /v1/node to each address of the relay, 250 ms apart: on port 443 first, then
-// on the relay's own port. The first connection that proves the relay's key is reported by `ready`,
-// and the others are closed. No other request is ever sent on a connection with another TLS key.
+// https_open tries the relay's addresses 250 ms apart: on port 443 first, then on the relay's own
+// port. On each connection, it sends GET /v1/node. The answer must show that the relay's key has
+// signed the server's TLS key. The client keeps the first connection that passes this check, and
+// pins its TLS key for all later requests.
 //
-// Only one request runs at a time. Call all functions on the loop's thread. Callbacks may call any
-// of them.
+// Only one request runs at a time. Call all functions on the event loop's thread. Callbacks may
+// call any of them.
 #pragma once
 
 #include "endpoint/contact.h"
@@ -41,16 +42,15 @@ struct https_answer {
 };
 
 struct https_calls {
-	// Reports a verified connection. `node` is the relay's answer to GET /v1/node. `relay_key`
-	// is the relay's X25519 key from the contact card, or from `node` if the card has no key.
+	// Reports an authenticated connection. `node` is the relay's answer to GET /v1/node.
+	// `relay_key` is its X25519 public key. If https_open got no key, it comes from `node`.
 	void (*ready)(void *context, const uint8_t *node, const uint8_t *relay_key);
 	void (*answer)(void *context, const struct https_answer *answer);
 	// Reports a failure, with a sentence for the user. https_reconnect can retry.
 	void (*trouble)(void *context, enum https_trouble trouble, const char *text);
-	// Asks the caller for the relay's entrance: a load-balanced address of a relay that
-	// consists of several machines. If the next requests may use the entrance, the callback
-	// writes it to *out and returns true. The entrance is then tried before the other
-	// addresses. This callback and `named` may be NULL.
+	// Asks for the address of the relay's load balancer, which is then tried first. The
+	// callback writes the address to *out, or returns false if none should be used. This
+	// callback and `named` may be NULL.
 	bool (*entrance)(void *context, struct endpoint_contact_address *out);
 	// Reports the load-balanced address (entrance) that the relay advertises, as
 	// "ADDRESS:PORT", or "" if there is none. Runs before `ready`.
@@ -64,8 +64,8 @@ struct https *https_open(struct uv_loop_s *loop, const struct endpoint_contact_r
 // Connects again after a failure.
 void https_reconnect(struct https *https);
 void https_send(struct https *https, const struct https_request *request);
-// Limits the upload rate if `yields` is true, which means that a voice call shares the network
-// link. During the voice call, call this function every TCP_PACE_MS (tcp_pace.h).
+// Limits the upload rate while `yields` is true, to leave bandwidth for a voice call. During the
+// voice call, call this function every TCP_PACE_MS (tcp_pace.h).
 void https_yield(struct https *https, bool yields);
 // Aborts the running request, if any. The bytes received so far are reported as an incomplete
 // answer.

@@ -1,21 +1,24 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Sends and fetches letters (sealed messages that a relay stores) and files for offline users. This
-// core does no I/O. It produces one HTTP request at a time. A "visit" is the series of requests to
-// one relay.
+// Sends and fetches messages and files that a relay stores for offline users. This module, the
+// "core", does no I/O: it builds one HTTP request at a time, and the caller sends it.
 //
-//     mail_visit   a relay is connected: our own, or a recipient's
-//     mail_next    -> MAIL_ASK: write the state to disk, then send the request
-//     mail_answer  its answer; then mail_next again, until MAIL_DONE or MAIL_FAILED
+// Terms:
+// - letter: an encrypted message that a relay stores
+// - receipt: the recipient's confirmation of a message
+// - prekeys: public keys that a user uploads, so that others can encrypt letters to that user
+// - card: a user's public keys and relays
+// - account record: a signed description of a user's account
+// - first device: the device that manages a user's other devices
+// - visit: a series of requests to one relay
 //
-// Prekeys are public keys that a user uploads, so that others can encrypt letters while the user is
-// offline. A receipt is the recipient's confirmation of a message. A card holds a user's public
-// keys and relays. Of a user's devices, the first device manages the others. The account record is
-// a signed description of a user's account.
+// To run a visit:
+// 1. Connect to the relay, and call mail_visit.
+// 2. Call mail_next. If it returns MAIL_ASK, write the state to disk, then send the request.
+// 3. Pass the response to mail_answer. Repeat from step 2 until MAIL_DONE or MAIL_FAILED.
 //
 // At our own relay, a visit uploads prekeys, fetches letters, and then fetches files. At a
-// contact's relay, it sends a file first, then queued texts, letters, receipts and repeated
-// messages. The stored state alone decides the next request, so an interrupted visit resumes, even
-// in another process.
+// contact's relay, it sends a file first, then queued texts, letters, receipts and retransmissions.
+// An interrupted visit resumes from the stored state, even in another process.
 //
 // mail_next and mail_answer change the state, so call them between mail_store_open and
 // mail_store_close. One thread uses a struct mail. Times are seconds since 1970.
@@ -24,8 +27,8 @@
 #include "endpoint/account/keyring.h"
 #include "endpoint/mail/mail_archive.h"
 
-// The reserved name of a file that carries a grant: the identity and contacts for a new device
-// (account/grant.h). No file of a user has this name, because such names never contain a slash.
+// The name of the special file that transfers a user's identity and contacts to a new device
+// (account/grant.h). It cannot clash with an ordinary file's name, which never contains a slash.
 #define MAIL_GRANT_NAME "/grant"
 
 struct mail;
@@ -34,8 +37,8 @@ enum { MAIL_TEXT_MAX = SERVICES_LETTER_MAX - LETTER_FIRST_OVERHEAD }; // bytes i
 
 enum mail_step { MAIL_NOTHING, MAIL_ASK, MAIL_AGAIN, MAIL_DONE, MAIL_FAILED };
 
-// MAIL_AGAIN means that a part of a long computation is done. The caller may run its event loop,
-// and then calls mail_next again.
+// If mail_next returns MAIL_AGAIN, it has paused a long computation. The caller may run its event
+// loop, and must then call mail_next again.
 
 struct mail_request {
 	const char *method;
@@ -62,22 +65,22 @@ enum mail_trouble {
 	MAIL_TOO_SLOW, // the file has not reached the relay within a day
 	MAIL_OLD_KEYS, // the contact's prekeys are outdated, or a clock is wrong
 	MAIL_TOKEN_REFUSED,
-	MAIL_OLD_PEER,  // the contact's client is too old for messages with bytes or cards
-	MAIL_DISPLACED, // another device has replaced this one as the identity's first device
-	// The contact's queue at the relay has space left, but that space is reserved for other
-	// senders.
+	// The contact's client is too old to read binary messages or contact cards.
+	MAIL_OLD_PEER,
+	// Another device has taken over from this one as the manager of the user's account.
+	MAIL_DISPLACED,
+	// The contact's queue at the relay is nearly full, and we have used up our share of it.
 	MAIL_SHARE_FULL,
-	// The contact's main queue at the relay is flooded with letters. Our letter therefore went
-	// to a pair queue, which is only for our letters to this contact. The contact might not
-	// read that queue.
+	// The contact's main queue at the relay is flooded, so our letter went to a fallback queue
+	// that only we write to. The contact might not read the fallback queue.
 	MAIL_FLOODED,
 	MAIL_PARTLY, // only some letters were fetched, because a part of the relay's store is down
 };
 
 enum { MAIL_FIRST_AWAY_DAYS = 21 };
 
-// Whether this additional device still belongs to the user's account. The device learns that from
-// the device list that the user's first device publishes with its prekeys.
+// Whether this device still belongs to the user's account, according to the device list that the
+// user's first device publishes. Applies only to devices other than the first.
 enum mail_standing {
 	MAIL_LISTED,
 	MAIL_UNLISTED,
@@ -95,8 +98,8 @@ enum mail_trust {
 
 // Describes a sender that has replaced its keys: its new card and devices, and its former keys.
 struct mail_successor {
-	// True if the sender is a saved contact. Otherwise nothing proves that the former keys were
-	// the sender's, and they are used only to detect duplicate messages.
+	// True if the sender is a saved contact. If false, `formers` is an unverified claim, and
+	// serves only to detect duplicate messages.
 	bool is_contact;
 	struct mail_person card;
 	struct device_list devices;
@@ -104,12 +107,12 @@ struct mail_successor {
 	uint8_t formers[32][MAIL_KEY_SIZE]; // the sender's former identity keys
 };
 
-// The result of checking whether the user's other devices support a replacement of the account's
-// keys.
+// The result of mail_survey_devices: whether the user's other devices run software that can handle
+// a rotation of the account's keys.
 struct mail_survey {
 	bool is_done;
 	char outdated[DEVICE_ID_SIZE]; // id of a device that cannot take new keys, or ""
-	unsigned count;                // internal; the caller does not use it
+	unsigned count;                // number of devices checked so far
 };
 
 // The application's callbacks. They run inside mail_next and mail_answer, and must not call these
@@ -118,8 +121,8 @@ struct mail_calls {
 	void *context;
 	// Supplies random bytes. NULL selects libsodium's generator.
 	void (*random)(void *context, void *out, size_t size);
-	// Supplies a token that admits us to a relay, as in struct endpoint_config. May be NULL if
-	// the client has no tokens.
+	// Supplies a single-use admission token, for a relay that demands one. Returns false if
+	// there is none. May be NULL.
 	bool (*token)(void *context, struct endpoint_token *out);
 	void *token_context;
 
@@ -145,12 +148,12 @@ struct mail_calls {
 	// callback `open` accepts it.
 	void (*announced)(void *context, const struct mail_incoming *file);
 	void (*received)(void *context, const struct mail_sent *sent);
-	// Reports that the relay has now stored a message that had waited in the outbox, in the
-	// state MAIL_QUEUED or MAIL_UNSURE. May be NULL.
+	// Reports that a delayed message from the outbox has now reached the relay. The message's
+	// state was MAIL_QUEUED or MAIL_UNSURE until now. May be NULL.
 	void (*dequeued)(void *context, const struct mail_sent *sent);
 	// Reports a sent message that has expired without a receipt.
 	void (*expired)(void *context, const struct mail_sent *sent);
-	// Reports that stored records of older sent messages are missing, for example after an
+	// Reports that a part of the outbox is missing from local storage, for example after an
 	// incomplete backup was restored.
 	void (*forgotten)(void *context);
 	// Reports a contact's letter that cannot be decrypted. The core asks the contact to send it
@@ -162,21 +165,24 @@ struct mail_calls {
 	// then reaches only one of the two programs.
 	void (*elsewhere)(void *context);
 	void (*standing)(void *context, enum mail_standing standing);
-	// Delivers the sender's account record and account news, such as a move to another relay.
-	// Runs before the message in the same letter is delivered. If the sender has replaced its
-	// keys, the callback fills *sender. If the callback is NULL or returns false, no receipt is
-	// sent for the news. The sender then repeats the news with a newer record.
+	// Delivers what a letter says about its sender's account: the account record, and news such
+	// as a move to another relay. Runs before the letter's message is delivered.
+	//
+	// If the sender has replaced its keys, the callback fills *sender. Returning true
+	// acknowledges the news with a receipt. If the callback returns false or is NULL, the
+	// sender repeats the news with a newer record.
 	bool (*news)(void *context, const struct mail_person *from,
 		const struct letter_content *content, struct mail_successor *sender);
-	// Returns true if a contact has replaced this identity key. May be NULL.
+	// Returns true if `identity` is an old key that a contact no longer uses. May be NULL.
 	bool (*is_retired)(void *context, const uint8_t *identity);
-	// Chooses which of our current or former keys in `ring` are used for a letter to
-	// `identity`. Returns NULL to use the keys of struct mail_owner.
+	// Chooses our sender keys for a letter to the recipient `identity`. `ring` holds our
+	// current and former keys. Returns one of its entries, or NULL for the keys that were given
+	// to mail_create.
 	const struct card_keys *(*own_keys)(void *context, const struct keyring *ring,
 		const uint8_t *identity, bool reads_records, bool has_record);
-	// Delivers one part of a grant, which brings the identity to a new device
-	// (account/grant.h). As with `text`, the part is delivered again if the callback returns
-	// false. If the callback is NULL, the part is dropped.
+	// Delivers one part of the data that transfers a user's identity to a new device
+	// (account/grant.h). If the callback returns false, the part is delivered again. If the
+	// callback is NULL, the part is dropped.
 	bool (*grant)(void *context, const struct mail_person *from,
 		const struct letter_content *content);
 
@@ -202,7 +208,9 @@ struct mail_calls {
 };
 
 struct mail_owner {
-	const uint8_t *namespace_id, *identity_seed, *delivery_seed; // 32 bytes each
+	// Each points to 32 bytes. The seeds are the user's two Ed25519 private keys.
+	// `namespace_id` is a random salt for deriving the user's addresses at relays.
+	const uint8_t *namespace_id, *identity_seed, *delivery_seed;
 };
 
 struct mail_person mail_person_of(const struct endpoint_contact *contact);
@@ -213,9 +221,8 @@ struct mail *mail_create(const struct mail_owner *owner, const struct mail_calls
 void mail_free(struct mail *mail);
 // Tells the core which of the user's devices it runs on. Call it before the first visit.
 void mail_set_devices(struct mail *mail, const struct devices *devices);
-// Returns the stored list of a person's additional devices, or NULL if none is stored. For a
-// contact, call mail_archive_recall first. It loads the list if that was moved from `state` to the
-// archive of rarely used rows.
+// Returns the list of a person's devices other than the first, or NULL if `state` has none. For a
+// contact, call mail_archive_recall first, to load the list from storage into `state`.
 struct mail_roster *mail_find_roster(
 	const struct mail_state *state, const struct mail_person *card);
 // Returns the device list that mail_find_roster finds, or an empty list.
@@ -228,10 +235,12 @@ enum mail_place {
 	MAIL_CONTACT,  // a relay of the contact `to`: send letters and files
 	// Our own relay: upload prekeys, and check that the relay still has the earlier ones.
 	MAIL_OWN_CHECKED,
-	MAIL_FORMER, // a relay that we have moved away from; `to` is our own card
-	MAIL_LEFT,   // a relay that we have moved away from: only fetch letters and files
-	// Our own relay, but with former keys that we have since replaced. `to` is our former card
-	// with these keys.
+	// A relay that we have moved away from: fetch letters and files, tell our other devices of
+	// the move, and still upload prekeys. `to` is our own card.
+	MAIL_FORMER,
+	MAIL_LEFT, // a relay that we have moved away from: only fetch letters and files
+	// Our own relay, after we have replaced our keys: keep serving contacts that still write to
+	// the old keys. `to` is our old card.
 	MAIL_FORMER_KEYS,
 	MAIL_FILES, // our present or former relay: only fetch files
 };
@@ -243,18 +252,22 @@ void mail_visit(struct mail *mail, const uint8_t node[static SERVICES_NODE_SIZE]
 	const struct endpoint_contact *to, uint32_t now);
 // Sets how many relays forward our requests to the visited relay: 0 (a direct connection), 1 or 2.
 void mail_set_hops(struct mail *mail, unsigned hops);
-// Makes `text` the "posted" message: the new message that this visit sends to the contact. The text
-// is not copied, and must stay valid.
+// Sets a text as the new message that this visit sends to the contact. The text is not copied, and
+// must stay valid.
 void mail_post_text(struct mail *mail, const char *text);
-// Sets the message to send, as mail_post_text does. `kind` is 't' for text, 'b' for bytes, 'c' for
-// a contact card, or 'd' for a part of the identity for a new device (letter.h).
+// Sets `data` as the new message that this visit sends. `data` is not copied, and must stay valid.
+// `kind` gives its type (letter.h):
+// - 't': text
+// - 'b': binary data
+// - 'c': a contact card
+// - 'd': one part of the data that transfers our identity to a new device
 void mail_post_data(struct mail *mail, uint8_t kind, const char *data, size_t size);
 // Sets a file as the message to send. `identity` is 32 bytes that distinguish this file and its
 // contents from all others.
 void mail_post_file(struct mail *mail, const char *name, uint64_t size,
 	const uint8_t identity[static MAIL_KEY_SIZE]);
-// Adds a media type to the file of the last mail_post_file. The type shares one field with the
-// file's name, and is omitted if both do not fit.
+// Sets the media type, such as "image/png", of the file given to mail_post_file. Does nothing if
+// the file's name and the type together exceed SERVICES_FILE_NAME_MAX.
 void mail_post_type(struct mail *mail, const char *type);
 // Writes the media type that the sender of a file claims. Writes "" if the type does not have the
 // form TYPE/SUBTYPE.
@@ -262,15 +275,15 @@ void mail_incoming_type(const struct mail_incoming *file, char out[static SERVIC
 // Sets the id of the message that a mail_post_* function has just set, in place of a random id. A
 // recipient drops a second message with the same sender and id.
 void mail_post_id(struct mail *mail, const uint8_t id[static MAIL_ID_SIZE]);
-// Returns true if the stored state contains the message that a mail_post_* function has set. If it
-// returns false, the message was never sent to a relay. The caller can then report it as not sent,
-// without having to write the state.
+// Returns true if `state` contains the new message, which mail_post_text, mail_post_data or
+// mail_post_file has set. False means that no relay has seen the message. The caller can then
+// report the failure without saving the state.
 bool mail_post_is_recorded(struct mail *mail, struct mail_state *state);
-// Ends the attempt to send the message that a mail_post_* function has set. Changes the state, so
-// call it between mail_store_open and mail_store_close. Returns:
-//     MAIL_STORED   a relay has it; see mail_posted_expiry
-//     MAIL_UNSURE   a relay may have it; later visits go on with it
-//     MAIL_REFUSED  no relay has it, and no later visit sends it once the state is written
+// Ends the attempt to send the new message of mail_post_text, mail_post_data or mail_post_file.
+// Changes the state, so call it between mail_store_open and mail_store_close. Returns:
+// - MAIL_STORED: a relay has the message; see mail_posted_expiry.
+// - MAIL_UNSURE: a relay may have the message, and later visits keep trying to send it.
+// - MAIL_REFUSED: no relay has the message. Once the state is saved, it is never sent.
 enum mail_sent_state mail_post_end(struct mail *mail, struct mail_state *state);
 
 enum mail_step mail_next(
@@ -291,8 +304,8 @@ void mail_limit_piece(struct mail *mail, uint32_t bytes);
 enum mail_trouble mail_trouble(const struct mail *mail);
 // Returns the seconds to wait after MAIL_BUSY.
 uint32_t mail_busy_seconds(const struct mail *mail);
-// Returns true while the message from mail_post_* still waits to be encrypted and sent. No relay
-// has it yet.
+// Returns true while the new message of mail_post_text, mail_post_data or mail_post_file still
+// waits to be encrypted and sent. No relay has that message yet.
 bool mail_is_posting(const struct mail *mail);
 // Returns until when the relay keeps the message that a mail_post_* function has set. Returns 0 if
 // the relay has not stored it.
@@ -314,9 +327,9 @@ bool mail_has_unexpired_queued(
 // function only if no relay has answered.
 void mail_expire(struct mail *mail, struct mail_state *state, uint32_t now);
 
-// Sets the signed account record that our letters carry. `record` is not copied, and must stay
-// valid. The buffer has `size` bytes of record, followed by `extra` further bytes. A letter with a
-// message also carries these further bytes if they fit.
+// Sets the signed account record to attach to our letters. `record` is not copied, and must stay
+// valid. The record has `size` bytes. It may be followed by a trailer of `extra` bytes, such as the
+// proof that we own a public @name. The trailer is sent only with a message, and only if it fits.
 void mail_set_record(struct mail *mail, const uint8_t *record, size_t size, size_t extra);
 // Adds the account record of mail_set_record even to letters that go through two forwarding relays.
 // Such letters normally omit the record, because it would tell the recipient which relay is ours.
@@ -324,11 +337,12 @@ void mail_show_record(struct mail *mail);
 // Gives the core a copy of the account's current and former keys. It needs the former keys because
 // contacts and public @names may still refer to them.
 void mail_set_keyring(struct mail *mail, const struct keyring *ring);
-// Makes each visit to our own relay (MAIL_OWN) first check whether the user's other devices support
-// a replacement of keys. The result goes to *survey, which the caller has zeroed and keeps valid.
+// Asks the core to check whether the user's other devices run software that can handle a key
+// rotation. Each MAIL_OWN visit then starts with that check. The result goes to *survey, which the
+// caller must zero and keep valid.
 void mail_survey_devices(struct mail *mail, struct mail_survey *survey);
-// Stops fetching: from now on, our letters and files stay at the relay. If `peeks` is true, letters
-// about rooms (group calls) are still read and passed to the callback `news`.
+// Makes later visits leave our letters and files at the relay. If `peeks` is true, a visit does
+// only one thing: it reads the letters about group calls, and passes them to the callback `news`.
 void mail_skip_fetching(struct mail *mail, bool peeks);
 // Schedules each message that was sent at or after `since`, and has no receipt, to be sent again in
 // a new letter.
@@ -346,8 +360,8 @@ bool mail_note_devices(struct mail_state *state, const struct mail_person *card,
 // relay was not reached. The delay doubles each time, up to a day.
 void mail_postpone_news(struct mail_state *state, const struct mail_person *to, uint32_t now);
 
-// Returns true if there is work at this person's relay. That is a queued text, a letter that the
-// relay has not confirmed, a receipt, or a message that may need resending.
+// Returns true if we have something to send to this person's relay. That can be a queued text, an
+// unconfirmed letter, a receipt that we owe, or a message that may need resending.
 bool mail_needs_visit(struct mail_state *state, const struct mail_person *to, uint32_t now);
 // Calls `each` with every identity key for which mail_needs_visit may be true. It may also pass
 // other keys, and may pass a key several times.

@@ -15,8 +15,8 @@ struct mail_credit {
 	uint32_t left_kib;
 	uint8_t admission, difficulty;
 	bool solving;
-	// keeps_token: a busy relay has not accepted `token`, so the next purchase offers it again.
-	// repeats_token: the current purchase offers such a kept token.
+	// keeps_token: the relay was too busy to take `token`, so the next purchase reuses it.
+	// repeats_token: the current purchase reuses the token of such a failed purchase.
 	bool keeps_token, repeats_token;
 	struct endpoint_token token;
 	uint8_t purchase[SERVICES_TOKEN_COVERED + SERVICES_MAC_SIZE];
@@ -30,9 +30,9 @@ enum { MAIL_WALLET_ITEMS = 1024 };
 struct mail_wallet {
 	uint8_t relay_key[MAIL_KEY_SIZE];
 	struct mail_credit own, forwarding;
-	// A ring buffer of the recipients' one-time prekeys (single-use public keys) with which we
-	// have encrypted messages. It keeps us from using one twice. For a minute, the relay
-	// returns the same prekey to each request with the same credit.
+	// A ring buffer with the ids of the one-time prekeys (recipients' single-use public keys)
+	// that we have used. It prevents reuse, because the relay may hand us the same prekey again
+	// for a minute.
 	uint32_t used_items[MAIL_WALLET_ITEMS], used_count;
 };
 
@@ -43,8 +43,8 @@ struct mail_wallet *mail_wallet_at(
 // Records in wallet->used_items that we have used a recipient's one-time prekey (a single-use
 // public key). Returns false if it was already marked.
 bool mail_wallet_use_item(struct mail_wallet *wallet, uint32_t item);
-// Lets the series of requests that mail_visit has begun spend the wallet's credits, and store new
-// credits in it. The wallet is not copied, and must stay valid.
+// Makes `mail` pay for its requests from `wallet`, and store newly bought credits there. Call it
+// after mail_visit. The wallet is not copied, and must stay valid.
 void mail_use_wallet(struct mail *mail, struct mail_wallet *wallet);
 
 // Copies the cookie, the price and any free credit from the relay's answer to GET /v1/node. Keeps

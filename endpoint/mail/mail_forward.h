@@ -2,11 +2,12 @@
 // Sends HTTPS requests to a contact's relay (the target) through our own relay
 // (docs/users/forwarding.md). To hide the target from our relay, the requests can also pass a third
 // relay, the middle relay. The module does no I/O: the caller sends each request to our own relay.
-// A relay's node body is its answer to GET /v1/node.
 //
-//   mail_forward_begin                      our own relay has shown its node body
-//   mail_forward_next, mail_forward_answer  until FORWARD_READY brings the target's node body
-//   mail_forward_post                       a request of mail_next; the same until FORWARD_ANSWERED
+// 1. Connect to our own relay, and call mail_forward_begin.
+// 2. Send the request that mail_forward_next builds, and pass the response to mail_forward_answer.
+//    Repeat until FORWARD_READY, which comes with the target's answer to GET /v1/node.
+// 3. Pass a request for the target to mail_forward_post. Then repeat the calls of step 2 until
+//    FORWARD_ANSWERED, which comes with the target's response.
 #pragma once
 
 #include "endpoint/mail/mail_credit.h"
@@ -17,7 +18,8 @@ enum forward_result {
 	FORWARD_GOES_ON, // call mail_forward_next
 	FORWARD_READY,
 	FORWARD_ANSWERED,
-	// The remaining values are failures. The target relay may still have executed the request.
+	// All values from here on are failures. After a failure, the target relay may still have
+	// executed the request.
 	FORWARD_OWN_OLD, // our own relay does not offer forwarding
 	FORWARD_OWN_BUSY,
 	FORWARD_OWN_TOKEN, // our own relay demands an admission token, and we have no valid one
@@ -33,10 +35,11 @@ enum forward_result {
 	FORWARD_CLOCK,  // a relay's certificate has expired according to our clock
 };
 
-// Creates a forwarder to the relay with the key `target`. If `hidden` is true, requests also pass a
-// middle relay. `credit` is the upload allowance at our own relay that pays for the forwarding. It
-// must stay valid, and can be reused afterwards. Of `calls`, only `token` and `random` are used.
-// Returns NULL if out of memory.
+// Creates a forwarder to the relay whose public key is `target`. Returns NULL if out of memory.
+// - hidden: also use a middle relay, so that our own relay does not learn the target.
+// - credit: our prepaid allowance at our own relay, which pays for the forwarding. It must outlive
+//   the forwarder, and can then be reused.
+// - calls: only the callbacks `token` and `random` are used.
 struct mail_forward *mail_forward_create(const uint8_t target[static MAIL_KEY_SIZE], bool hidden,
 	struct mail_credit *credit, const struct mail_calls *calls);
 void mail_forward_free(struct mail_forward *forward);

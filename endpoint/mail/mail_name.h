@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Looks up or changes a public user name, such as @alice, at a relay (docs/users/names.md). The
 // relay stores a signed record for each name, with the owner's contact card (public keys and
-// relays). The module does no I/O. Its requests fetch or write these things, in this order:
+// relays). The module does no I/O. One operation on a name is a job, which has these steps:
 //
-//     the relay's keys -> the name's id -> its record -> a new record, until the relay holds it
+// 1. Fetch the relay's public keys.
+// 2. Compute the name's id with the relay's help (VOPRF).
+// 3. Fetch the record with that id.
+// 4. To change the name, upload new records until the relay holds the wanted one.
 #pragma once
 
 #include "endpoint/account/name_address.h"
@@ -16,8 +19,8 @@ enum name_action {
 	NAME_CLAIM,
 	NAME_GIVE,
 	NAME_RELEASE,
-	// Claims the name if the relay has no record for it. If we own the name, rewrites its
-	// record only if that is old or has an outdated card.
+	// Keeps our name registered. Uploads a record only if the relay has none, or if ours is 30
+	// days old or outdated.
 	NAME_RENEW,
 };
 
@@ -35,28 +38,29 @@ enum name_outcome {
 };
 
 struct name_job {
-	// The caller sets the members from here to `was_given`, and zeroes the rest.
+	// The caller zeroes the struct, and sets this member and all others down to `was_given`.
 	enum name_action action;
 	struct name_address address;
 	// Our card for the name's record; NAME_FIND and NAME_RELEASE ignore it.
 	struct name_card own;
 	uint8_t heir[MAIL_KEY_SIZE]; // the identity key that NAME_GIVE offers the name to
-	// Fetch the record again after writing it, to get a signed answer that proves our ownership
-	// to other users. The answer to the PUT is not suitable, because its signature also covers
-	// our upload credit, which others must not see.
+	// Fetch the record again after writing it. The relay's signed answer then proves to other
+	// users that we own the name. The answer to the write cannot serve as that proof, because
+	// checking it would reveal our credit, a secret that pays for our requests.
 	bool wants_proof;
-	// True if the name's record lists `guard` as a recovery key. With that key, the user can
-	// take the name back from a stolen device.
+	// True if `guard` is set. `guard` is a public recovery key that we put into the name's
+	// record. With its private key, the user can take the name back from a stolen device.
 	bool has_guard;
 	uint8_t guard[MAIL_KEY_SIZE];
-	// Take the name back with the recovery key `guard`, if the user's keyring has its secret
-	// seed.
+	// Take the name back by signing with the recovery key `guard`. This works only if the
+	// user's keyring has the private key.
 	bool reclaims;
 	// This device has offered the name to another user with NAME_GIVE. NAME_RENEW then leaves
 	// that offer in the record.
 	bool was_given;
-	// The job fills the next four members. The caller may instead copy them from an earlier job
-	// for the same name, which saves a lookup.
+	// True if `output` holds the VOPRF result, from which the name's id comes. To save a
+	// request, the caller may copy this member and the next three from an earlier job for the
+	// same name.
 	bool has_output;
 	struct voprf_output output;
 	struct name_proof proof; // the proof of ownership, from the last lookup
@@ -74,14 +78,16 @@ struct name_job {
 	struct names_find find;
 	struct names_put put;
 	unsigned puzzle, puts, cut_answers;
-	// The record that we sent last is one step in moving the name from our former keys to our
-	// current keys. It does not yet offer the name to the recovery key `guard`.
+	// True if the record that we sent last is only an intermediate step, so another must
+	// follow. That happens while the name moves from our old keys to our new keys, or before
+	// the recovery key is added.
 	bool is_moving;
 };
 
-// Makes the series of requests that mail_visit has just begun do only this job. The job is not
-// copied, and must stay valid. After a broken connection, the job can continue after the next
-// mail_visit.
+// Makes `mail` run this job in place of its usual work with messages. Call it right after
+// mail_visit. The job is not copied, and must stay valid. After a broken connection, call both
+// functions again to continue the job.
 void mail_visit_name(struct mail *mail, struct name_job *job);
-// Returns true if the name's record at the relay offers the name to the recovery key job->guard.
+// Returns true if the name's record at the relay lists our recovery key, job->guard, as the key
+// that may take over the name.
 bool name_job_shows_guard(const struct name_job *job);
