@@ -1,8 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The parts of group call messages that a relay reads (docs/protocol/native.md, "Rooms"). A room is
-// a group call, and a seat is a member's number in it. A member sends its voice in several
-// qualities (layers), and each receiver subscribes to one. An epoch is the period, an hour by
-// default, after which keys and addresses change. The rules of native.h apply.
+// The parts of group call messages that a relay reads (docs/protocol/native.md, "Rooms").
+//
+// - room: a group call.
+// - seat: a member's number in the room.
+// - layer: one of the qualities in which a member sends its voice. Each receiver picks one layer.
+// - epoch: the period after which a room's keys change, an hour by default.
+//
+// native.h describes what parsers and builders return. No state, any thread.
 #pragma once
 
 #include "lib/wire/native.h"
@@ -20,10 +24,10 @@ enum {
 
 // Byte offsets of the header fields in the payload of a member's data packet.
 enum {
-	ROOM_AT_LAYERS = 1, // a bit for each layer whose subscribers get a copy
+	ROOM_AT_LAYERS = 1, // bit n is set if the packet is for the members that receive layer n
 	ROOM_AT_FROM,       // the sender's seat (member number), which the relay writes
-	// 0 if the packet is for all members. Otherwise the receiver's seat + 1, and the byte at
-	// ROOM_AT_LAYERS must be 0.
+	// The receiver's seat + 1, or 0 for a packet to the whole room. In a packet to one member,
+	// the byte at ROOM_AT_LAYERS must be 0.
 	ROOM_AT_TO,
 	ROOM_HEADER,
 };
@@ -36,8 +40,8 @@ static inline bool room_payload_valid(const uint8_t *payload, size_t size)
 	       (payload[ROOM_AT_LAYERS] == 0) != (payload[ROOM_AT_TO] == 0);
 }
 
-// An ENTER message asks to join a group call. The relay answers with an OPENED message. That
-// message's field `sealed` is one byte: the member's number (its seat).
+// The ENTER message, by which a client asks to join a room. The relay answers with an OPENED
+// message, which has the new member's seat as the only byte of its field `sealed`.
 struct room_enter {
 	const uint8_t *transaction, *cookie, *open_id;
 	// The member's own 32-byte address, which must be registered at the relay that gets this
@@ -45,23 +49,24 @@ struct room_enter {
 	const uint8_t *address;
 	const uint8_t *ephemeral;
 	const uint8_t *key[ROOM_KEYS];
-	// 1 if the member repeats ENTER to keep the seat that it got with the same open_id. Such an
-	// ENTER never gets a new seat.
+	// 0 to ask for a seat. 1 to keep the seat that an earlier ENTER has got; `open_id` must
+	// then be the same as in that ENTER. With 1, the relay never assigns a new seat.
 	uint8_t again;
 	const uint8_t *signature[ROOM_KEYS]; // each signature covers all bytes before it
-	// The id of the relay that hosts the room, or NULL if the room is at the member's own
-	// relay. If `relay` is set, the signatures cover the form that room_enter_mask writes. If
-	// `again` is set, too, `address` begins with the member's handle, the 8-byte id of its
-	// connection at its own relay.
+	// The id of the relay that hosts the room, or NULL if that is the member's own relay.
+	// If the id is set, two other fields change:
+	// - The signatures cover the output of room_enter_mask.
+	// - With again == 1, `address` holds the member's 8-byte connection id (handle) at its own
+	//   relay, padded with zeros.
 	const uint8_t *relay;
 };
 int room_enter_parse(const uint8_t *data, size_t size, struct room_enter *out);
 size_t room_enter_build(uint8_t *out, size_t room, const struct room_enter *in);
 
-// Writes the masked form of an ENTER, which the member's relay passes to the relay that hosts the
-// room. This form hides the member's address from that relay. The fields `transaction` and `cookie`
-// become zeros. `address` becomes `home` (the id of the member's relay), followed by a hash of the
-// original transaction, cookie and address.
+// Writes a copy of an ENTER message that hides the member's address. The member's own relay, whose
+// id is `home`, sends this copy to the relay that hosts the room. In the copy:
+// - `transaction` and `cookie` are zeros.
+// - `address` is `home`, followed by a hash of the original transaction, cookie and address.
 void room_enter_mask(uint8_t out[static ROOM_ENTER_FAR_SIZE], const struct room_enter *in,
 	const uint8_t home[static NATIVE_RELAY_ID_SIZE]);
 
@@ -71,9 +76,9 @@ static inline size_t room_signature_end(size_t size, unsigned which)
 	return size - (size_t)(ROOM_KEYS - 1 - which) * NATIVE_SIGNATURE_SIZE;
 }
 
-// The MEASURE message, which asks the relay for its packet counters. In a group call, additional
-// fields select what the member receives. struct room_measured is the answer. A two-party call
-// leaves the additional fields zero.
+// The MEASURE message, by which a client asks the relay for its packet counters. The answer is a
+// struct room_measured. In a room, `want` and `layer` also select what the member receives. In a
+// two-party call, `want`, `layer` and `far` are zero.
 struct room_measure {
 	const uint8_t *transaction, *cookie;
 	struct native_handle handle;
@@ -90,8 +95,9 @@ struct room_measured {
 	const uint8_t *transaction;
 	uint32_t time, in, out;
 	uint32_t present; // bit n is set if seat n has a member
-	uint8_t layers;   // a bit for each layer that another member receives
-	// True if the message ends with `handle`, which it does only between two relays.
+	uint8_t layers;   // bit n is set if at least one other member has picked layer n
+	// True if the message includes `handle`, the receiving relay's id for this member's
+	// connection. Only a message between two relays includes it.
 	bool has_handle;
 	struct native_handle handle;
 };

@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The encryption between a client and a relay that it reaches through other relays
-// (docs/protocol/services.md). Each request is one HPKE message. The answer is encrypted under
-// HPKE's exported secret. It has a random nonce, because a forwarding relay can replay a request,
-// and both answers would then share a key.
+// Encrypts requests and answers between a client and a distant relay, so that the relays that
+// forward them cannot read them (docs/protocol/services.md).
 //
-// A client first sends a greeting: a request that consists of HPKE's encapsulated key alone. The
-// answer brings the relay's sealing key with its certificate. The sealing key is the public key to
-// which clients encrypt requests. Input and output never overlap. No state, any thread; call
-// sodium_init first.
+// The distant relay has an HPKE public key, its "sealing key". To get this key and its certificate,
+// the client first sends a "greeting": an HPKE encapsulated key with no ciphertext. Each later
+// request is one HPKE message to the sealing key.
+//
+// The relay encrypts its answer with HPKE's exported secret and a random nonce. The nonce is random
+// because a replayed request gets a second answer under the same key.
+//
+// Input and output must not overlap. No state, any thread; call sodium_init first.
 #pragma once
 
 #include "lib/crypto/hpke.h"
@@ -46,8 +48,8 @@ struct sealed_answer {
 // Generates a random key for forwarded requests, and signs its certificate with `signer`.
 void sealed_key_make(
 	struct sealed_key *out, const struct record_signer *signer, uint32_t valid_until);
-// Returns 0 if the relay with this X25519 key has signed the certificate, -ETIME if it has expired,
-// else -EBADMSG.
+// Checks that the relay whose X25519 key is `relay_key` has signed the certificate. Returns 0,
+// -ETIME if the certificate has expired, or -EBADMSG if the signer or signature is wrong.
 int sealed_certificate_check(const struct sealed_certificate *certificate,
 	const uint8_t relay_key[static 32], uint32_t now);
 
@@ -59,9 +61,9 @@ int sealed_context_make(struct hpke_context *out, const uint8_t ephemeral[static
 // bytes. Sets *context to the keys that decrypt the answer. Returns 0 or a negative errno.
 int sealed_request_seal(struct hpke_context *context, const uint8_t key[static HPKE_KEY_SIZE],
 	const uint8_t *plain, size_t size, uint8_t *out);
-// Decrypts a request, and sets *context to the keys that encrypt its answer. Writes size -
-// SEALED_REQUEST_OVERHEAD bytes, or none for a greeting (an encapsulated key alone). Returns 0 or a
-// negative errno.
+// Decrypts a request into `out`, and sets *context to the keys that encrypt the answer. The
+// plaintext is SEALED_REQUEST_OVERHEAD bytes shorter than `size`. For a greeting, which has no
+// ciphertext, only *context is set. Returns 0 or a negative errno.
 int sealed_request_open(struct hpke_context *context, const struct sealed_key *key,
 	const uint8_t *sealed, size_t size, uint8_t *out);
 

@@ -13,8 +13,8 @@ enum { SEND_INDICATION_PEER_IPV4 = 12 }; // bytes of XOR-PEER-ADDRESS with an IP
 
 struct send_indication {
 	uint64_t peer[2]; // the peer's address in network order; IPv4 is padded with zeros
-	// Partial Internet checksum (checksum_sum) of all bytes of the message except the payload
-	// of DATA.
+	// The ones' complement sum of the message without the payload of DATA. With it, the caller
+	// updates the UDP checksum incrementally, without reading the payload.
 	uint64_t wrapping;
 	unsigned peer_port;
 	unsigned offset, length; // position and size of the payload of DATA in the message
@@ -60,8 +60,9 @@ static inline __attribute__((always_inline)) unsigned send_indication_peer(
 	return 24;
 }
 
-// Parses the DATA attribute and the attributes after it. `peer` is the size of the XOR-PEER-ADDRESS
-// before DATA, or 0 if DATA comes first. Returns false unless the message has the common form.
+// Parses the message from its DATA attribute to its end. Returns false unless the message has the
+// common form. If XOR-PEER-ADDRESS comes before DATA, pass that attribute's size in bytes as
+// `peer`. Otherwise pass 0.
 static inline __attribute__((always_inline)) bool send_indication_data(
 	const uint8_t *restrict message, unsigned size, unsigned peer,
 	struct send_indication *restrict out)

@@ -1,17 +1,19 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The bodies of HTTP requests to relay-services, the relay's HTTPS daemon, and of its answers. Each
-// body has one parser and one builder. docs/protocol/services.md specifies them byte by byte.
+// Parses and builds the HTTP bodies that clients exchange with relay-services, the relay's HTTPS
+// daemon. docs/protocol/services.md specifies them byte by byte.
 //
-// A letter is an encrypted message that the relay stores for an offline user. It waits in the queue
-// of the user's address until the user fetches (pulls) it. An address is 32 bytes, and changes with
-// each epoch (an hour by default). A credit is a sender's upload allowance. A cookie is a
-// short-lived value from the relay, which keeps requests from being replayed later. A puzzle is a
-// proof of work.
+// - letter: an encrypted message that the relay stores until its recipient fetches (pulls) it.
+// - address: a user's 32-byte pseudonym. It changes with each epoch, an hour by default.
+// - queue: the letters that wait for one address.
+// - credit: a voucher from the relay, which lets a client upload a number of bytes.
+// - cookie: a short-lived value from the relay. Requests include it, to prevent later replays.
+// - puzzle: a proof of work. Its difficulty is the number of leading zero bits of a hash.
+// - postage: the puzzle that a sender must solve to add a letter to a queue that is filling up.
 //
-// The pointers of a parsed body point into the parsed buffer. Each pointer's comment gives the
-// number of bytes. Parsers return 0 or -EBADMSG. A builder writes at most `room` bytes and returns
-// the body's size. It returns 0 if the body does not fit or a field is not allowed. Numbers in the
-// structs are in host order. No state, any thread; call sodium_init first.
+// Parsers return 0 or -EBADMSG, and their output points into the parsed buffer. A builder writes at
+// most `room` bytes and returns the body's size. It returns 0 if the body does not fit or a field
+// is invalid. Numbers in the structs are in host order. No state, any thread; call sodium_init
+// first.
 #pragma once
 
 #include "lib/crypto/blinding.h"
@@ -30,7 +32,7 @@ enum {
 	SERVICES_NODE_SIZE = 256,
 	SERVICES_ERROR_SIZE = 8,
 	SERVICES_SOLUTION_SIZE = 8,
-	// Bytes at the start of a POST /v1/credit body that an admission token's MAC covers.
+	// How many bytes at the start of a POST /v1/credit body are covered by its MAC.
 	SERVICES_TOKEN_COVERED = 56,
 	SERVICES_MAC_SIZE = 32,
 	SERVICES_PUT_COUNT = 64,   // the most letters in one request
@@ -59,36 +61,39 @@ enum services_offer {
 	SERVICES_BLOBS = 4,
 	SERVICES_PREKEYS = 8,
 	SERVICES_NAMES = 16,
-	// A client that sends a delivery receipt should fetch the recipient's keys by POST
-	// /v1/prekeys/bundle. That request uses up no one-time prekey.
+	// The relay asks clients to use POST /v1/prekeys/bundle when they need a user's keys only
+	// to send a delivery receipt. Unlike /v1/prekeys/take, it uses up no one-time prekey.
 	SERVICES_BUNDLES = 32,
-	// This flag names no service. It says that the relay is about to shut down (draining), so
-	// senders should prefer the recipient's other relay.
+	// The relay is about to shut down. If a recipient also uses a second relay, senders should
+	// prefer that one.
 	SERVICES_DRAINS = 128,
 };
 
 struct services_node {
-	uint8_t admission;  // how clients get a credit: enum native_admission
+	// Whether a credit is free, or needs a puzzle or an access token (enum native_admission).
+	uint8_t admission;
 	uint8_t difficulty; // difficulty of the puzzle that buys a credit (upload allowance)
 	uint8_t offers;     // bit set of enum services_offer; unknown bits are allowed
 	uint32_t time;      // the relay's time, in seconds since 1970
 	uint32_t epoch_seconds;
 	uint16_t epochs;       // for how many epochs letters are kept
 	const uint8_t *cookie; // SERVICES_COOKIE_SIZE bytes
-	// SERVICES_CREDIT_SIZE bytes, or NULL if the client must buy a credit.
+	// A free credit of SERVICES_CREDIT_SIZE bytes. NULL if the client must get one by POST
+	// /v1/credit.
 	const uint8_t *credit;
-	const uint8_t *signer;    // the relay's Ed25519 public key, SERVICES_KEY_SIZE bytes
-	const uint8_t *tls_key;   // SHA-256 of the TLS key's SubjectPublicKeyInfo
-	uint32_t valid_until;     // when `signature` expires, in seconds since 1970
-	const uint8_t *signature; // BLINDING_SIGNATURE_SIZE bytes
-	// SERVICES_KEY_SIZE bytes, or NULL if the relay has no name service.
+	const uint8_t *signer;  // the relay's Ed25519 public key, SERVICES_KEY_SIZE bytes
+	const uint8_t *tls_key; // SHA-256 of the TLS key's SubjectPublicKeyInfo
+	uint32_t valid_until;   // when `signature` expires, in seconds since 1970
+	// The signature of `tls_key` and `valid_until` by `signer`, BLINDING_SIGNATURE_SIZE bytes.
+	const uint8_t *signature;
+	// Unused: the relay leaves it NULL, which is sent as SERVICES_KEY_SIZE zero bytes.
 	const uint8_t *names_key;
 };
 int services_node_parse(const uint8_t *data, size_t size, struct services_node *out);
 size_t services_node_build(uint8_t *out, size_t room, const struct services_node *in);
 
-// Signs `tls_key`, the hash of the relay's TLS key, and its expiry time with the relay's long-term
-// key.
+// Signs `tls_key` and `valid_until` with the relay's long-term key. `tls_key` is the hash of the
+// relay's TLS public key.
 void services_key_sign(uint8_t signature[static BLINDING_SIGNATURE_SIZE],
 	const uint8_t tls_key[static SERVICES_KEY_SIZE], uint32_t valid_until,
 	const struct record_signer *signer);
@@ -102,11 +107,13 @@ bool services_node_genuine(const struct services_node *node,
 // ---- errors ----
 
 enum services_reason { // values below 32 are those of enum native_reason
-	// The request lacks a valid credit or cookie. The error is followed by a struct
-	// services_node, which has a new cookie.
+	// The request lacks a valid credit or cookie. The answer includes a new cookie, in
+	// services_error.node.
 	SERVICES_CREDIT_WANTED = 32,
 	SERVICES_NOT_FOUND,
-	SERVICES_CONFLICT, // a version conflict; services_error.detail has the current version
+	// The request conflicts with stored data. services_error.detail has the stored version, or
+	// the offset at which to resume an upload.
+	SERVICES_CONFLICT,
 	SERVICES_WRONG_SIZE,
 	SERVICES_CANNOT_WRITE,
 	SERVICES_NOT_SERVED, // the relay to which the request was forwarded runs no relay-services
@@ -120,8 +127,8 @@ struct services_error {
 	// If `reason` is SERVICES_CREDIT_WANTED, an encoded struct services_node
 	// (SERVICES_NODE_SIZE bytes). Otherwise NULL.
 	const uint8_t *node;
-	// A bitmap of SERVICES_SILENT_SIZE bytes, or NULL. Bit n is set if the relay cannot read
-	// queue n of the pull request from its storage now.
+	// For a failed pull: the queues that the relay cannot read at present. Bit n stands for
+	// queue n of the request. SERVICES_SILENT_SIZE bytes, or NULL.
 	const uint8_t *silent;
 };
 int services_error_parse(const uint8_t *data, size_t size, struct services_error *out);
@@ -131,14 +138,14 @@ size_t services_error_build(uint8_t *out, size_t room, const struct services_err
 
 struct services_purchase {
 	const uint8_t *cookie; // SERVICES_COOKIE_SIZE bytes
-	// How the client pays for the credit: by a puzzle or by an admission token (enum
+	// What the client offers for the credit: a solved puzzle or an access token (enum
 	// native_admission).
 	uint8_t kind;
 	const uint8_t *solution; // for a puzzle: its solution, SERVICES_SOLUTION_SIZE bytes
-	uint32_t key_id;         // for a token: the id of the key that issued it
-	const uint8_t *nonce;    // for a token: its nonce, 32 bytes
-	// For a token: its MAC (SERVICES_MAC_SIZE bytes), which covers the SERVICES_TOKEN_COVERED
-	// bytes before it. If it is NULL, the builder writes zeros.
+	uint32_t key_id;         // for an access token: the id of the key that issued it
+	const uint8_t *nonce;    // for an access token: its nonce, 32 bytes
+	// For an access token: the MAC of the body's first SERVICES_TOKEN_COVERED bytes. It has
+	// SERVICES_MAC_SIZE bytes. If it is NULL, the builder writes zeros.
 	const uint8_t *mac;
 };
 int services_purchase_parse(const uint8_t *data, size_t size, struct services_purchase *out);
@@ -152,21 +159,20 @@ unsigned services_puzzle_bits(const uint8_t cookie[static SERVICES_COOKIE_SIZE],
 enum {
 	SERVICES_WAKE_FIELD_SIZE = 23,
 	SERVICES_PAYS_POSTAGE = 1,
-	// Postage is the proof of work that a crowded queue demands for a letter. These are its
-	// lowest and highest price, in leading zero bits of the hash.
+	// The lowest and highest difficulty of postage that a relay demands, in zero bits.
 	SERVICES_POSTAGE_MIN = 16,
 	SERVICES_POSTAGE_MAX = 22,
 };
 
 struct services_letter {
 	const uint8_t *address; // EPOCH_ADDRESS_SIZE bytes
-	// Options for the push that announces the letter: SERVICES_WAKE_FIELD_SIZE bytes, or NULL.
-	// If the first byte is SERVICES_NO_WAKE, the relay sends no push.
+	// SERVICES_WAKE_FIELD_SIZE bytes, or NULL. If the first byte is SERVICES_NO_WAKE, the relay
+	// sends the recipient no push notification for this letter. The other bytes are unused.
 	const uint8_t *wake;
 	// The letter's proof of work (postage): SERVICES_SOLUTION_SIZE bytes, or NULL.
 	const uint8_t *solution;
-	// SERVICES_PAYS_POSTAGE if the client can pay a proof of work. A crowded queue then answers
-	// with its price, instead of SERVICES_QUEUE_FULL.
+	// SERVICES_PAYS_POSTAGE if the client can solve postage puzzles. If the letter needs
+	// postage, the relay then answers with the difficulty instead of SERVICES_QUEUE_FULL.
 	uint8_t postage;
 	uint8_t size; // size class: an index into services_letter_size
 	const uint8_t *bytes;
@@ -183,16 +189,16 @@ size_t services_put_build(uint8_t *out, size_t room, const struct services_put *
 // services_puzzle_bits as `cookie`.
 void services_postage_challenge(
 	const struct services_letter *letter, uint8_t out[static SERVICES_COOKIE_SIZE]);
-// Returns the extra proof of work that a letter of this size class must pay, in zero bits. It is
-// added to the price that the queue demands.
+// Returns by how many bits the postage puzzle is harder for a letter of size class `size`. The
+// caller adds them to the difficulty that the relay demands.
 unsigned services_postage_surcharge(uint8_t size);
-// Returns the highest price, in zero bits, that the letter's proof of work pays. Returns 0 if the
-// letter has none.
+// Returns the difficulty that letter->solution achieves, in zero bits, minus
+// services_postage_surcharge. Returns 0 if the letter has no solution.
 uint8_t services_postage_paid(const struct services_letter *letter);
 
-// The answer to POST /v1/letters has a byte for each letter. It is one of these values, or a higher
-// number. That number is the proof of work (postage), in zero bits, with which the client must send
-// the letter again.
+// The result for one letter, as one byte of the answer to POST /v1/letters. A value above
+// SERVICES_QUEUE_FULL is a puzzle difficulty: the client must send the letter again with that much
+// postage.
 enum services_put_result { SERVICES_STORED, SERVICES_ALREADY_THERE, SERVICES_QUEUE_FULL };
 
 // ---- POST /v1/letters/pull ----
@@ -200,7 +206,8 @@ enum services_put_result { SERVICES_STORED, SERVICES_ALREADY_THERE, SERVICES_QUE
 struct services_queue {
 	uint32_t epoch;
 	const uint8_t *address; // EPOCH_ADDRESS_SIZE bytes
-	const uint8_t *key;     // the address's public key, BLINDING_KEY_SIZE bytes
+	// The public key from which `address` is derived, BLINDING_KEY_SIZE bytes.
+	const uint8_t *key;
 	// The number of the last letter that the client has stored. The relay deletes the letters
 	// up to it, and returns the later ones.
 	uint64_t seen;
@@ -215,8 +222,9 @@ struct services_pull {
 	// queue's `seen`.
 	uint8_t most;
 	struct services_queue queues[SERVICES_PULL_COUNT];
-	// A signature of BLINDING_SIGNATURE_SIZE bytes for each queue. If it is NULL, the builder
-	// writes zeros.
+	// For each queue, a signature of the request by the queue's `key`, which proves that the
+	// client owns the queue. BLINDING_SIGNATURE_SIZE bytes each. If NULL, the builder writes
+	// zeros.
 	const uint8_t *proofs;
 };
 int services_pull_parse(const uint8_t *data, size_t size, struct services_pull *out);
@@ -240,7 +248,7 @@ size_t services_pulled_build(uint8_t *out, size_t room, const struct services_pu
 
 enum { SERVICES_PROVEN_MAX = 160 };
 
-// The message that a client signs with the key of each address in a request.
+// The bytes that a client signs to prove that it owns an address.
 struct services_proven {
 	size_t size;
 	uint8_t message[SERVICES_PROVEN_MAX];

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The formats for files (blobs) that relay-services stores for offline users, as
-// docs/protocol/services.md specifies them. A file is uploaded as encrypted chunks. This header has
-// the body that announces a chunk, and the URL paths and HTTP headers of its transfer. It also has
-// the offline message (letter) that tells the recipient about a file. An epoch is the relay's unit
-// of time, an hour by default. The rules of services.h apply. A range excludes its `end`.
+// Parses and builds the messages for sending a file (a blob) to offline users
+// (docs/protocol/services.md). The sender splits the file into encrypted chunks. It announces each
+// chunk to the relay by POST, and uploads it by PUT. It then sends each recipient a message that
+// says how to download the file.
+//
+// An epoch is the relay's unit of time, an hour by default. A byte range excludes its `end`.
+// services.h describes what parsers and builders return.
 #pragma once
 
 #include "lib/wire/services.h"
@@ -13,9 +15,10 @@ enum {
 	SERVICES_SECRET_SIZE = 16,
 	SERVICES_CHUNK_SIZES = 4,
 	SERVICES_CHUNK_MAX = 4 << 20,
-	// Each uploaded piece of a chunk begins and ends at a multiple of this.
+	// A chunk may be uploaded in several PUTs. Each must begin and end at a multiple of this.
 	SERVICES_BLOCK_SIZE = 64 << 10,
-	SERVICES_CHUNK_EPOCHS = 24, // a chunk's epoch must be among this many most recent epochs
+	// The relay refuses a new chunk whose field `epoch` is this many epochs old, or older.
+	SERVICES_CHUNK_EPOCHS = 24,
 	SERVICES_READERS_MAX = 64,
 	SERVICES_CHUNK_BODY_MAX = 72 + SERVICES_READERS_MAX * SERVICES_SECRET_SIZE,
 	SERVICES_CHUNK_PATH_SIZE = 96, // bytes of a chunk's URL path, with the terminating zero
@@ -35,10 +38,12 @@ static inline uint32_t services_chunk_size(uint8_t number)
 struct services_chunk {
 	const uint8_t *credit; // the sender's upload allowance, SERVICES_CREDIT_SIZE bytes
 	uint32_t epoch;
-	const uint8_t *id;     // SERVICES_CHUNK_ID_SIZE bytes
-	const uint8_t *writer; // the uploader's secret, SERVICES_SECRET_SIZE bytes
-	uint8_t size;          // size class, for services_chunk_size
-	uint8_t readers;       // number of recipients, 1 to SERVICES_READERS_MAX
+	const uint8_t *id; // SERVICES_CHUNK_ID_SIZE bytes
+	// The secret that allows the sender to upload and delete the chunk, SERVICES_SECRET_SIZE
+	// bytes.
+	const uint8_t *writer;
+	uint8_t size;    // size class, for services_chunk_size
+	uint8_t readers; // number of recipients, 1 to SERVICES_READERS_MAX
 	// For each recipient, the secret that allows it to download the chunk (SERVICES_SECRET_SIZE
 	// bytes).
 	const uint8_t *secrets;
@@ -84,8 +89,8 @@ void services_range_build(char out[static SERVICES_RANGE_SIZE], const struct ser
 
 // ---- in letters ----
 
-// The contents of an offline message (a letter) of the kind 'f'. It tells its recipient how to
-// fetch and decrypt a file.
+// The message that tells a recipient how to download and decrypt a file. It travels as an offline
+// message (a letter) whose type byte is 'f'.
 struct services_file {
 	uint64_t size;
 	uint32_t epoch;     // the epoch in which the upload began; chunks are stored under it

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The keyed hashes by which relay-services recognises the values that it has issued. A cookie is a
-// short-lived value that a client repeats in its requests. A credit is a sender's upload allowance.
-// A pass admits another relay that forwards requests. Only the issuing relay can compute the
-// hashes. Any thread.
+// Computes the MACs by which relay-services, the relay's HTTPS daemon, recognises the tokens that
+// it has issued. Only the issuing relay has the key. Any thread. There are three kinds of token:
+//
+// - cookie: a short-lived value that a client includes in its requests.
+// - credit: allows a client to upload a number of bytes.
+// - pass: allows another relay to forward its clients' requests to this relay.
 #pragma once
 
 #include "lib/wire/services.h"
@@ -15,8 +17,8 @@
 enum { SERVICES_CREDIT_ID_SIZE = 8, SERVICES_CREDIT_FIELDS = 16, SERVICES_HASH_SIZE = 16 };
 enum { SERVICES_HASH_COOKIE = 'k', SERVICES_HASH_CREDIT = 'c', SERVICES_HASH_PASS = 'p' };
 
-// Computes the keyed hash of `fields`. `kind` is one of SERVICES_HASH_COOKIE, _CREDIT and _PASS. A
-// cookie contains the first 12 bytes of the result.
+// Computes a token's MAC over the `size` bytes at `fields`. `kind` is SERVICES_HASH_COOKIE,
+// SERVICES_HASH_CREDIT or SERVICES_HASH_PASS. A cookie uses only the MAC's first 12 bytes.
 static inline void services_keyed_hash(const uint8_t secret[static SERVICES_KEY_SIZE], uint8_t kind,
 	const uint8_t *fields, size_t size, uint8_t out[static SERVICES_HASH_SIZE])
 {

@@ -8,13 +8,15 @@
 enum {
 	SERVICES_RELAY_ID_SIZE = 16,
 	SERVICES_FORWARD_SIZE = 52, // bytes of the header before the encrypted request
-	// The most bytes of header and request together. It is enough for the largest chunk of a
-	// file, encrypted for two relays in turn.
+	// The most bytes of header and request together. This fits the upload of a file's largest
+	// chunk, with two layers of encryption.
 	SERVICES_FORWARD_MAX = SERVICES_CHUNK_MAX + 1024,
 	SERVICES_FORWARDED_SIZE = 72,  // bytes of the header before the encrypted answer
 	SERVICES_FORWARDED_MAX = 8192, // the most bytes of header and answer together
 	SERVICES_HOPS_MAX = 2,         // the most relays that may forward one request
-	SERVICES_MIDDLES_MAX = 16,     // the most relay keys in the answer to GET /v1/relays
+	// The most relays that the answer to GET /v1/relays lists. A client can pick one as an
+	// extra hop on the way to the target.
+	SERVICES_MIDDLES_MAX = 16,
 	SERVICES_METHOD_SIZE = 8,
 	SERVICES_HEAD_SIZE = SERVICES_METHOD_SIZE + SERVICES_CHUNK_PATH_SIZE + SERVICES_RANGE_SIZE,
 };
@@ -22,14 +24,15 @@ enum {
 // The header of the bodies of POST /v1/forward and POST /v1/sealed. The encrypted request follows
 // it.
 struct services_forward {
-	// SERVICES_CREDIT_SIZE bytes, or NULL. A client sends its upload allowance (credit). A
-	// forwarding relay sends the credential that it got from the target
-	// (services_forwarded.pass).
+	// The sender's authorisation: SERVICES_CREDIT_SIZE bytes, or NULL.
+	// - From a client: its upload allowance (credit).
+	// - From a relay: the `pass` of an earlier answer by the target (struct
+	//   services_forwarded).
 	const uint8_t *credit;
 	const uint8_t *relay; // the target relay's id, SERVICES_RELAY_ID_SIZE bytes
-	// Between relays: the number of relays that have forwarded the request. From a client: 1
-	// allows its relay to forward the request by HTTPS (a lane), instead of over the UDP link
-	// between the two relays.
+	// The meaning depends on the sender.
+	// - From a relay: how many relays have forwarded the request so far.
+	// - From a client: 1 allows its relay to reach the target by HTTPS instead of UDP.
 	uint8_t hops;
 };
 int services_forward_parse(const uint8_t *data, size_t size, struct services_forward *out);
@@ -37,11 +40,11 @@ size_t services_forward_build(uint8_t *out, size_t room, const struct services_f
 
 // The target relay's answer to the relay that has forwarded a request.
 struct services_forwarded {
-	// How much of the forwarding relay's daily storage quota at the target this request has
-	// used.
+	// The storage that the request has used at the target. The target gives each forwarding
+	// relay a daily quota, and a cost of 24 << 25 is that whole quota.
 	uint32_t cost;
-	// A credential of SERVICES_CREDIT_SIZE bytes, which admits the forwarding relay to POST
-	// /v1/sealed.
+	// A token that the forwarding relay must include when it sends later requests to the target
+	// by HTTPS (POST /v1/sealed). SERVICES_CREDIT_SIZE bytes.
 	const uint8_t *pass;
 	const uint8_t *tls_key; // SHA-256 of the target's TLS key, SERVICES_KEY_SIZE bytes
 	uint32_t size;          // bytes of `sealed`; 0 if the target could not decrypt the request

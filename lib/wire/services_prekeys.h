@@ -1,9 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Bodies of HTTP requests to relay-services for prekeys, and of their answers. Prekeys are public
-// keys that users leave at their relay, so that strangers can encrypt messages to them while they
-// are offline. A bundle holds a user's reusable prekeys, and an item is a one-time prekey. A month
-// is 720 epochs, and an epoch is an hour by default. docs/protocol/services.md specifies the bodies
-// byte by byte. The rules of services.h apply.
+// Parses and builds the HTTP bodies for uploading and fetching prekeys (docs/protocol/services.md).
+// Prekeys are public keys that a user leaves at a relay, so that others can encrypt messages to the
+// user while the user is offline.
+//
+// - bundle: a user's reusable prekeys.
+// - item: a one-time prekey.
+// - epoch: the relay's unit of time, an hour by default. A month is 720 epochs.
+// - address: the pseudonym under which the relay stores a user's prekeys for one month.
+//
+// services.h describes what parsers and builders return.
 #pragma once
 
 #include "lib/wire/services.h"
@@ -25,8 +30,8 @@ static inline uint32_t services_month(uint32_t epoch)
 	return epoch / SERVICES_MONTH_EPOCHS;
 }
 
-// Returns the number to pass as the epoch to lib/crypto/epoch.h, to derive a user's address and
-// keys for a whole month. No real epoch has such a number.
+// Maps a month to an epoch number that no real epoch has. With this number, the functions of
+// lib/crypto/epoch.h derive a user's address and keys for the month.
 static inline uint32_t services_month_epoch(uint32_t month)
 {
 	return 0x80000000u + month;
@@ -35,11 +40,12 @@ static inline uint32_t services_month_epoch(uint32_t month)
 // ---- PUT /v1/prekeys: the answer is a services_left ----
 
 struct services_prekeys {
-	const uint8_t *cookie; // SERVICES_COOKIE_SIZE bytes
-	const uint8_t *credit; // SERVICES_CREDIT_SIZE bytes
+	const uint8_t *cookie; // the relay's anti-replay value, SERVICES_COOKIE_SIZE bytes
+	const uint8_t *credit; // the client's upload allowance, SERVICES_CREDIT_SIZE bytes
 	uint32_t month;
 	const uint8_t *address; // the user's address for that month, EPOCH_ADDRESS_SIZE bytes
-	const uint8_t *key;     // BLINDING_KEY_SIZE bytes
+	// The public key from which `address` is derived, BLINDING_KEY_SIZE bytes.
+	const uint8_t *key;
 	uint32_t version; // the upload's version: above 0, and above the version that the relay has
 	uint8_t count;    // number of one-time prekeys in `items`; 0 keeps the stored ones
 	const uint8_t *bundle; // the encrypted prekey bundle, SERVICES_BUNDLE_SIZE bytes
@@ -54,7 +60,9 @@ size_t services_prekeys_build(uint8_t *out, size_t room, const struct services_p
 // ---- POST /v1/prekeys/take ----
 
 struct services_take {
-	const uint8_t *credit;  // SERVICES_CREDIT_SIZE bytes
+	// The client's upload allowance, which also pays for this fetch. SERVICES_CREDIT_SIZE
+	// bytes.
+	const uint8_t *credit;
 	const uint8_t *address; // the recipient's address for the month, EPOCH_ADDRESS_SIZE bytes
 };
 int services_take_parse(const uint8_t *data, size_t size, struct services_take *out);
@@ -62,7 +70,7 @@ size_t services_take_build(uint8_t *out, size_t room, const struct services_take
 
 struct services_taken {
 	uint32_t version;
-	const uint8_t *bundle; // SERVICES_BUNDLE_SIZE bytes
+	const uint8_t *bundle; // the encrypted reusable prekeys, SERVICES_BUNDLE_SIZE bytes
 	// A one-time prekey of SERVICES_ITEM_SIZE bytes. It is NULL if the relay gives out none.
 	// The sender then uses the reusable key in the bundle (the last-resort key).
 	const uint8_t *item;
@@ -73,10 +81,11 @@ size_t services_taken_build(uint8_t *out, size_t room, const struct services_tak
 // ---- POST /v1/prekeys/left ----
 
 struct services_ask_left {
-	const uint8_t *cookie; // SERVICES_COOKIE_SIZE bytes
+	const uint8_t *cookie; // the relay's anti-replay value, SERVICES_COOKIE_SIZE bytes
 	uint32_t month;
 	const uint8_t *address; // the user's address for that month, EPOCH_ADDRESS_SIZE bytes
-	const uint8_t *key;     // BLINDING_KEY_SIZE bytes
+	// The public key from which `address` is derived, BLINDING_KEY_SIZE bytes.
+	const uint8_t *key;
 	// A signature of BLINDING_SIGNATURE_SIZE bytes by `key`. If it is NULL, the builder writes
 	// zeros.
 	const uint8_t *proof;
@@ -87,8 +96,8 @@ size_t services_ask_left_build(uint8_t *out, size_t room, const struct services_
 struct services_left {
 	uint32_t version;
 	uint8_t items;
-	// How many senders' requests got no one-time prekey since the last upload of such keys. It
-	// stops at SERVICES_TAKES_MAX.
+	// The number of fetches that got no one-time prekey, counted since the user last uploaded
+	// one-time prekeys. Saturates at SERVICES_TAKES_MAX.
 	uint32_t missed;
 };
 int services_left_parse(const uint8_t *data, size_t size, struct services_left *out);

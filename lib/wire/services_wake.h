@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Bodies of HTTP requests to relay-services for waking devices by push notifications.
-// docs/protocol/services.md specifies them. A provider is a push service: Apple's APNs, Google's
-// FCM or a Web Push server. An address is the 32 bytes under which a client is reached for one
-// epoch, an hour by default. The rules of services.h hold here, except that a parser copies a push
-// token into its struct.
+// Parses and builds the HTTP bodies by which clients ask a relay to wake devices with push
+// notifications (docs/protocol/services.md).
+//
+// - provider: a push service, which is Apple's APNs, Google's FCM or a Web Push server.
+// - address: a client's 32-byte pseudonym. It changes with each epoch, an hour by default.
+//
+// services.h describes what parsers and builders return. A parsed struct services_token is a copy,
+// and does not point into the body.
 #pragma once
 
 #include "lib/wire/services.h"
@@ -13,8 +16,9 @@ enum {
 	SERVICES_AUTH_SIZE = 16,
 	SERVICES_CODE_SIZE = 16, // bytes of a push's payload
 	SERVICES_TOKEN_MAX = 1536,
-	SERVICES_WAKE_COUNT = 256,  // the most addresses in one request
-	SERVICES_WAKE_EPOCHS = 720, // epochs for which a client registers addresses in advance
+	SERVICES_WAKE_COUNT = 256, // the most addresses in one request
+	// A client registers its future addresses this many epochs ahead.
+	SERVICES_WAKE_EPOCHS = 720,
 	SERVICES_WAKE_MAX = 72 + SERVICES_TOKEN_MAX + SERVICES_WAKE_COUNT * 128,
 	// If the field `wake` of an offline message (struct services_letter) begins with this byte,
 	// the relay sends no push for that message.
@@ -37,9 +41,10 @@ enum services_wake_result {
 	SERVICES_WAKE_LATER,
 };
 
-// The reason why a push has failed. The relay may append it to the answer to a test push, or to a
-// PUT /v1/wake that only asks whether the token is registered. A zeroed struct means that there is
-// no reason.
+// The reason why a push has failed; all zeros if there is none. The relay may append it to the
+// answers to two requests:
+// - POST /v1/wake/test.
+// - A PUT /v1/wake without addresses, which asks whether the push token is still registered.
 struct services_wake_reason {
 	uint16_t status; // the provider's HTTP status; 0 if it has not answered
 	char name[34];   // the error's name, in SERVICES_REASON_ALPHABET; may be empty
@@ -76,7 +81,7 @@ size_t services_token_build(uint8_t *out, size_t room, const struct services_tok
 
 // The body of POST /v1/wake/test, which asks for a test push to the token.
 struct services_wake_test {
-	const uint8_t *credit; // SERVICES_CREDIT_SIZE bytes
+	const uint8_t *credit; // the client's upload allowance, SERVICES_CREDIT_SIZE bytes
 	// SERVICES_KEY_SIZE secret bytes that the client chooses. They identify its registration in
 	// later requests.
 	const uint8_t *secret;
@@ -84,27 +89,30 @@ struct services_wake_test {
 };
 int services_wake_test_parse(const uint8_t *data, size_t size, struct services_wake_test *out);
 size_t services_wake_test_build(uint8_t *out, size_t room, const struct services_wake_test *in);
-// Hashes the payload (the code) of a test push. The relay answers with this hash, so that the
-// client can recognise the test among its pushes.
+// Hashes `code`, the payload of a test push. The relay's answer to POST /v1/wake/test has this
+// hash, so that the client can tell which incoming push is the test.
 void services_code_hash(
 	uint8_t out[static SERVICES_CODE_SIZE], const uint8_t code[static SERVICES_CODE_SIZE]);
 
 // The body of PUT /v1/wake, which registers a push token for a client's addresses.
 struct services_wake_put {
-	const uint8_t *cookie; // SERVICES_COOKIE_SIZE bytes
+	const uint8_t *cookie; // the relay's anti-replay value, SERVICES_COOKIE_SIZE bytes
 	const uint8_t *secret; // identifies the registration, SERVICES_KEY_SIZE bytes
-	const uint8_t *code;   // the payload of the test push, SERVICES_CODE_SIZE bytes
+	// The payload of the earlier test push, which proves that the client receives this token's
+	// pushes. SERVICES_CODE_SIZE bytes.
+	const uint8_t *code;
 	uint32_t month;
 	// Number of addresses, up to SERVICES_WAKE_COUNT. With 0, the request only asks whether the
 	// relay holds the token.
 	uint16_t count;
 	struct services_token token;
-	// Used only if `count` is 0: the last address that the client has registered, or NULL. If
-	// the relay lacks that address for `month`, it answers SERVICES_WAKE_UNKNOWN.
+	// If `count` is 0, the client may put its newest registered address here, to check that the
+	// relay still has it for `month`. A relay that lacks it answers SERVICES_WAKE_UNKNOWN. May
+	// be NULL.
 	const uint8_t *last;
 	const uint8_t *owned; // `count` pairs of an address and its public key
-	// A signature of BLINDING_SIGNATURE_SIZE bytes for each address. If it is NULL, the builder
-	// writes zeros.
+	// For each address, a signature of the request, which proves that the client owns the
+	// address. BLINDING_SIGNATURE_SIZE bytes each. If NULL, the builder writes zeros.
 	const uint8_t *proofs;
 };
 enum { SERVICES_OWNED_SIZE = EPOCH_ADDRESS_SIZE + BLINDING_KEY_SIZE };

@@ -1,17 +1,16 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The formats of a trunk, which is the encrypted link between two relays. This file has the trunk's
-// datagrams (first byte 8), the payloads of its handshake, and the control messages that only
-// trunks carry. Each has one parser and one builder. docs/protocol/native.md specifies them byte by
-// byte.
+// Parses and builds the messages of a trunk, the encrypted UDP link between two relays.
+// docs/protocol/native.md specifies them byte by byte. Each datagram begins with the byte 8.
 //
-// A FRAME is a datagram with encrypted content. HELLO, COOKIE and PART make up the handshake. A
-// cookie is a value that a relay sends to the other's IP address. Its return proves that the
-// address is not spoofed.
+// - HELLO and COOKIE start the handshake. They exchange cookies: values that the other relay must
+//   echo, to prove that its IP address is not spoofed.
+// - PART carries a fragment of a Noise handshake message.
+// - FRAME carries encrypted data or a control message, after the handshake.
+// - TRANSIT wraps one of these datagrams, so that a third relay can forward it.
 //
-// The pointers of a parsed message point into the datagram. Each pointer's comment gives the number
-// of bytes. A builder writes at most `room` bytes and returns the size. It returns 0 if the message
-// does not fit or a field is not allowed. Numbers in the structs are in host order. No state, any
-// thread.
+// The pointers of a parsed message point into the datagram. A builder writes at most `room` bytes
+// and returns the size. It returns 0 if the message does not fit or a field is invalid. Numbers in
+// the structs are in host order. No state, any thread.
 #pragma once
 
 #include "lib/wire/native.h"
@@ -41,12 +40,12 @@ enum {
 	TRUNK_HELLO_SIZE = 40,
 	TRUNK_COOKIE_MESSAGE_SIZE = 36,
 	TRUNK_PART_HEADER = 36,
-	// Byte offsets of the receiver's own cookie in the messages PART and COOKIE.
+	// Byte offset of the echoed cookie in a PART message and in a COOKIE message.
 	TRUNK_PART_COOKIE = 4,
 	TRUNK_COOKIE_COOKIE = 4,
 
-	// TRUNK_DATAGRAM_*: the two datagram sizes that a handshake tries on the path.
-	// TRUNK_ROOM_*: the largest payload of a FRAME at each size.
+	// A trunk uses large datagrams if the path carries them, and small ones otherwise. These
+	// are the two sizes in bytes. TRUNK_ROOM_* is the largest payload of a FRAME at each size.
 	TRUNK_DATAGRAM_LARGE = 1264,
 	TRUNK_DATAGRAM_SMALL = 1232,
 	TRUNK_ROOM_LARGE = TRUNK_DATAGRAM_LARGE - TRUNK_FRAME_OVERHEAD,
@@ -70,7 +69,8 @@ enum {
 // The datagram's type, in its second byte.
 enum trunk_type { TRUNK_FRAME, TRUNK_HELLO, TRUNK_COOKIE, TRUNK_PART, TRUNK_TRANSIT };
 
-// Types of native control messages (first byte 4) that are allowed only inside a FRAME.
+// Types of the control messages that two relays may exchange only inside a FRAME. They have the
+// same header as the control messages in native.h.
 enum trunk_control { TRUNK_PING = 128, TRUNK_PONG, TRUNK_BYE };
 
 enum trunk_bye_reason {
@@ -93,8 +93,8 @@ enum {
 // ---- FRAME ----
 
 struct trunk_frame {
-	// Each sending thread (worker) numbers its frames separately, and the lane says which
-	// sequence `number` belongs to. It is below TRUNK_LANES_MAX.
+	// Identifies the sending thread, because each thread counts `number` separately. Below
+	// TRUNK_LANES_MAX.
 	uint8_t lane;
 	uint32_t index;
 	uint64_t number;
@@ -123,7 +123,7 @@ struct trunk_versions {
 struct trunk_hello {
 	struct trunk_versions versions;
 	const uint8_t *cookie;  // 12 bytes that the sender makes, and that the receiver must return
-	const uint8_t *session; // 8 bytes
+	const uint8_t *session; // 8 bytes that identify this handshake
 	const uint8_t *relay;   // 16-byte id of the relay that the sender wants to reach
 };
 int trunk_hello_parse(const uint8_t *data, size_t size, struct trunk_hello *out);
@@ -132,7 +132,7 @@ size_t trunk_hello_build(uint8_t *out, size_t room, const struct trunk_hello *in
 struct trunk_cookie {
 	struct trunk_versions versions;
 	const uint8_t *cookie;  // 12 bytes, copied from HELLO
-	const uint8_t *session; // 8 bytes, copied from HELLO
+	const uint8_t *session; // the handshake's 8-byte id, copied from HELLO
 	// 12 bytes: a new cookie, which the sender of HELLO must return in PART.
 	const uint8_t *fresh;
 };
@@ -144,7 +144,7 @@ struct trunk_part {
 	// part: the fragment's index, from 0. parts: the number of fragments.
 	uint8_t part, parts;
 	const uint8_t *cookie;  // 12 bytes: the cookie that the receiver has issued earlier
-	const uint8_t *session; // 8 bytes
+	const uint8_t *session; // the handshake's 8-byte id, as in HELLO
 	const uint8_t *answer;  // 12 bytes: a cookie that the sender has made, and wants echoed
 	const uint8_t *bytes;
 	size_t size; // length of `bytes`, 1 to TRUNK_PART_BYTES_MAX
@@ -153,14 +153,13 @@ int trunk_part_parse(const uint8_t *data, size_t size, struct trunk_part *out);
 size_t trunk_part_build(uint8_t *out, size_t room, const struct trunk_part *in);
 
 // A TRANSIT message wraps a trunk datagram for a relay that can only be reached through other
-// relays. It is allowed only inside a FRAME. The cookie fields of the wrapped datagram are zeros.
-// They would only prove the sender's IP address, and an answer is not sent to that address: it goes
-// back through the same trunk.
+// relays. It is allowed only inside a FRAME. A wrapped handshake datagram has zeros as its cookies.
+// It needs no check against spoofing, because its answer returns through the same trunk.
 struct trunk_transit {
 	uint8_t hops;         // remaining hops, 1 to TRUNK_TRANSIT_HOPS; each relay subtracts one
 	const uint8_t *relay; // 16-byte id of the destination relay
-	// The 16-byte id of the original sender, to which the answer goes. It is NULL if `datagram`
-	// is a FRAME, because the frame's `index` already identifies the sender's trunk.
+	// The 16-byte id of the original sender, to which the answer goes. NULL if `datagram` is a
+	// FRAME, whose own header identifies the trunk.
 	const uint8_t *sender;
 	const uint8_t *datagram;
 	size_t size;
@@ -186,7 +185,7 @@ size_t trunk_terms_build(uint8_t *out, size_t room, const struct trunk_terms *in
 // ---- control messages inside a trunk; their parsers return 0 or -EBADMSG ----
 
 struct trunk_ping {
-	const uint8_t *transaction; // 8 bytes
+	const uint8_t *transaction; // 8-byte transaction id, which PONG repeats
 	uint64_t time;              // any value of the sender's choice; PONG repeats it
 };
 int trunk_ping_parse(const uint8_t *data, size_t size, struct trunk_ping *out);

@@ -1,24 +1,27 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The messages by which two relays set up a call between their clients (docs/protocol/native.md).
-// They travel inside a trunk, the encrypted link between two relays. A handle is the 8-byte id of
-// one end of a call at a relay. Each relay makes a pair of handles: one for its client, and one for
-// the trunk. Parsers and builders follow the rules of trunk.h.
+// They travel inside a trunk, the encrypted link between two relays.
 //
-//    caller's relay -> callee's   CALL
-//    callee's relay -> caller's   ANSWER   both have a pair of handles now, or the call is refused
-//    caller's relay -> callee's   JOIN     each knows the other's handle
+// Each relay identifies the call by two 8-byte ids, called handles. Packets from its own client
+// carry one handle, and packets from the other relay carry the other.
+//
+// 1. CALL: the caller's relay asks the callee's relay to ring the callee.
+// 2. ANSWER: the callee's relay refuses, or sends its handle for packets from the caller's relay.
+// 3. JOIN: the caller's relay sends its handle for packets from the callee's relay.
+//
+// trunk.h describes what parsers and builders return.
 #pragma once
 
 #include "lib/wire/trunk.h"
 
 enum {
-	TRUNK_CALL = 135, // message types that extend enum trunk_control
+	TRUNK_CALL = 135, // the message's type byte; enum trunk_control has other types
 	TRUNK_ANSWER,
 	TRUNK_JOIN,
 
-	// Bytes of a reference. The caller's relay encrypts its state about the call into the
-	// reference, so that it stores nothing while the call rings. CALL carries the reference,
-	// and ANSWER returns it.
+	// Bytes of the field `reference`, which holds the encrypted call state of the caller's
+	// relay. That relay sends the state in CALL and gets it back in ANSWER, so it stores
+	// nothing while the call rings.
 	TRUNK_REFERENCE_SIZE = 88,
 };
 
@@ -26,8 +29,11 @@ struct trunk_call {
 	const uint8_t *transaction; // the transaction id, 8 bytes
 	const uint8_t *open_id;     // 16 bytes that identify this call attempt
 	const uint8_t *callee;      // the callee's address, 32 bytes
-	const uint8_t *reference;   // TRUNK_REFERENCE_SIZE bytes
-	uint16_t sealed_size;       // length of `sealed`, at most NATIVE_SEALED_MAX
+	// Call state that the caller's relay has encrypted for itself, and that ANSWER returns.
+	// TRUNK_REFERENCE_SIZE bytes.
+	const uint8_t *reference;
+	// Bytes of `sealed`, the caller's encrypted offer to the callee. At most NATIVE_SEALED_MAX.
+	uint16_t sealed_size;
 	const uint8_t *sealed;
 };
 int trunk_call_parse(const uint8_t *data, size_t size, struct trunk_call *out);
@@ -40,7 +46,8 @@ struct trunk_answer {
 	// 0 if the call is accepted. Otherwise the reason for the refusal (enum native_reason), and
 	// the fields below are empty.
 	uint8_t result;
-	struct native_handle handle; // the handle that the callee's relay has made for the trunk
+	// The handle that the caller's relay must put in this call's packets to the callee's relay.
+	struct native_handle handle;
 	uint16_t sealed_size;
 	const uint8_t *sealed;
 };

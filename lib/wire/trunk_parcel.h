@@ -8,7 +8,7 @@
 #include "lib/wire/native.h"
 
 enum {
-	TRUNK_PARCEL = 150, // a message type that extends enum native_type
+	TRUNK_PARCEL = 150, // the type byte of a PARCEL; enum native_type has other types
 	// Bytes of a full piece. With this size, a PARCEL fits even a trunk that passes through a
 	// third relay.
 	PARCEL_PIECE = 1100,
@@ -16,10 +16,10 @@ enum {
 };
 
 enum parcel_kind {
-	// The forwarding relay sends these kinds.
+	// From the forwarding relay to the target:
 	PARCEL_REQUEST, // carries a piece of the request
 	PARCEL_END,     // tells the target that it can discard its state for this request
-	// The target relay sends these kinds.
+	// From the target to the forwarding relay:
 	PARCEL_ACK,     // acknowledges piece `number`; `total` counts the pieces received
 	PARCEL_ANSWER,  // carries a piece of the answer
 	PARCEL_REFUSAL, // refuses the request; `number` is the reason
@@ -54,5 +54,6 @@ struct parcel_sender {
 	// those of that relay. Zeros if they are not known.
 	struct net_endpoint place;
 	uint16_t is_direct; // 1 if `place` is the sender's own address
-	uint16_t is_peer;   // 1 if our `[federation] peer` names the sending relay
+	// 1 if our configuration lists the sender as a `peer` in the section [federation].
+	uint16_t is_peer;
 };
