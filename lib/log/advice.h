@@ -17,8 +17,8 @@ static inline bool advice_in_container(void)
 // Picks the first text on a host with systemd, and the second text in the container.
 #define ADVICE(with_systemd, in_container) (advice_in_container() ? (in_container) : (with_systemd))
 
-// Picks the advice about a daemon that does not run, or that has logged a fault. Under systemd it
-// is `with_systemd`, and in the container a pointer to the container's log.
+// Picks the advice to print when a daemon is down or has logged an error. The result is
+// `with_systemd` under systemd, and "see the container's log" in the container.
 #define ADVICE_OR_LOG(with_systemd) ADVICE(with_systemd, "see the container's log")
 
 // Picks the command that restarts a daemon.

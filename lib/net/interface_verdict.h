@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Decides whether a port (a DPDK device of the relay) can work on a network interface of the
-// kernel. The caller supplies facts from the kernel, so all programs reach the same verdict. No
-// I/O.
+// Decides whether the relay can use a Linux network interface through AF_XDP or AF_PACKET. "Port"
+// in this file means the DPDK device that the relay opens on the interface. These functions do no
+// I/O: the caller queries the kernel and passes in the results.
 #pragma once
 
 #include "lib/host/architecture.h"
@@ -14,8 +14,8 @@ enum {
 	INTERFACE_DRIVER_SIZE = 32,
 	INTERFACE_TEXT_SIZE = 384,
 	INTERFACE_COMMAND_SIZE = 128,
-	// The largest MTU for AF_XDP. An Ethernet frame and the headers of its packet buffer must
-	// fit into one page together.
+	// The largest MTU for AF_XDP. A packet buffer (the frame plus the buffer's metadata and
+	// headroom) must fit into one memory page.
 	INTERFACE_XDP_MTU_MAX = 3528 - 2 * ARCHITECTURE_LINE,
 	INTERFACE_XDP_QUEUES_MAX = 64,
 	// The largest MTU for AF_PACKET: a buffer's length has 16 bits.
@@ -42,16 +42,16 @@ struct interface_facts {
 	char master[INTERFACE_NAME_SIZE];      // name of the master interface (IFLA_MASTER), or ""
 	char master_kind[INTERFACE_NAME_SIZE]; // the master's IFLA_INFO_KIND
 	char master_driver[INTERFACE_DRIVER_SIZE];
-	// The queue counts that ETHTOOL_GCHANNELS reports now. If all are 0, the driver does not
-	// report them, and there is one queue.
+	// The current and maximum queue counts, from ETHTOOL_GCHANNELS. All are 0 if the driver
+	// does not report them. The interface then counts as having one queue.
 	unsigned rx_queues, tx_queues, combined_queues, combined_queues_max, tx_queues_max;
-	// Offload features by which the kernel merges datagrams before an AF_PACKET socket sees
-	// them. Both take effect only while generic-receive-offload is on, too.
+	// True if the ethtool feature of this name and GRO are both on. The kernel then merges UDP
+	// datagrams before an AF_PACKET socket sees them.
 	bool rx_udp_gro_forwarding, rx_gro_list;
 	char driver[INTERFACE_DRIVER_SIZE];
 	bool rx_lro, rx_gro_hw; // offload features by which the NIC merges packets
-	// Set for virtio if the hypervisor merges packets or leaves checksums unfinished, and this
-	// cannot be turned off.
+	// True for a virtio NIC whose receive offloads (packet merging or partial checksums) cannot
+	// be turned off.
 	bool fixed_offloads;
 };
 
@@ -74,10 +74,11 @@ struct interface_verdict {
 struct interface_verdict interface_verdict(
 	const struct interface_facts *facts, enum interface_use use, unsigned queues);
 
-// Predicts whether XDP will fail with the interface's current settings, based on the drivers'
-// source code. INTERFACE_REFUSED means that the driver refuses the XDP program, unless the driver
-// is too old to have native XDP. INTERFACE_WARNING means that packets may bypass the program. This
-// is only a prediction, so the dataplane tries XDP in any case.
+// Predicts whether XDP will work with the interface's driver and current settings. The prediction
+// can be wrong, so the dataplane tries XDP anyway. Two results mean trouble:
+//  - INTERFACE_REFUSED: the driver will refuse the XDP program. (This does not apply to old
+//    versions of the driver that lack native XDP.)
+//  - INTERFACE_WARNING: packets may bypass the XDP program.
 struct interface_verdict interface_predict_xdp(const struct interface_facts *facts);
 
 // Tells if the interface is a NIC, real or emulated.

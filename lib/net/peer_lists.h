@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The operator's rules about TURN peers, as merged lists of address ranges (ranges.h). The control
-// plane checks each new peer against the lists. After the lists have changed, the dataplane checks
-// the existing peers again. An address is checked both as written and in canonical form. The
-// canonical form of an IPv6 address that embeds an IPv4 address is that IPv4 address. Any thread.
+// The operator's allow and deny lists for the IP addresses of TURN peers. The control plane checks
+// each new peer. When the lists change, the dataplane checks the existing peers again.
+//
+// An address is checked in two forms: as written, and in canonical form. The two differ only for an
+// IPv6 address that embeds an IPv4 address. Its canonical form is that IPv4 address.
+//
+// Each list holds sorted, disjoint address ranges (ranges.h). Any thread may call these functions.
 #pragma once
 
 #include "lib/net/address.h"
@@ -10,8 +13,8 @@
 enum peer_list {
 	PEER_LIST_DENY,
 	PEER_LIST_ALLOW,
-	// The entries of the allow list that are single addresses. If such an address belongs to
-	// the relay's own machine, TURN clients may reach that machine's other programs at it.
+	// The single addresses (not ranges) on the allow list. Listing one of the relay host's own
+	// addresses in this way lets TURN clients reach other programs on that host.
 	PEER_LIST_HOST,
 	PEER_LISTS,
 };
@@ -28,6 +31,7 @@ bool peer_lists_hold(
 	const struct peer_lists *lists, enum peer_list list, const struct net_address *peer);
 // Returns true if the deny list contains the address, as written or in canonical form.
 bool peer_lists_deny(const struct peer_lists *lists, const struct net_address *peer);
-// Returns true if the address is globally reachable or on the allow list, both as written and in
-// canonical form. This ignores the deny list, so call peer_lists_deny first.
+// Returns true if the peer is allowed. An address is allowed if it is globally reachable or on the
+// allow list. Both `peer` and its canonical form must pass that test. This function ignores the
+// deny list, so call peer_lists_deny first.
 bool peer_lists_allow(const struct peer_lists *lists, const struct net_address *peer);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Sets of addresses, as lists of ranges. A merged list is sorted, and no two of its ranges overlap
-// or touch. Any thread.
+// Sets of IP addresses, stored as lists of ranges. A list is called "merged" if it is sorted and no
+// two of its ranges overlap or touch. Any thread may call these functions.
 #pragma once
 
 #include "lib/net/address.h"

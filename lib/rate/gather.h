@@ -1,20 +1,25 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Decides how long a worker (a thread that forwards packets) sleeps, so that it handles several
-// packets at each wake-up. A wake-up for each packet costs more than relaying it: at 100,000
-// packets/s it takes a whole core. A short sleep (a nap) costs one timer, however many packets
-// arrive meanwhile.
+// Decides how long a packet-forwarding thread (a worker) sleeps, so that it handles several packets
+// per wake-up. The idea is that of interrupt coalescing. Waking up for each packet would take a
+// whole core at 100,000 packets/s.
 //
-// The policy measures the packet rate over GATHER_WINDOW_US or more. If it expects GATHER_LEAST
-// packets within the latency budget, the worker naps for the budget minus the timer's overshoot
-// (`late`). Otherwise the next packet wakes the worker, so a lone packet leaves at once. A nap
-// never lasts longer than GATHER_MOST packets are expected to take to arrive, because larger
-// batches save little CPU and add delay.
+// Terms:
+//  - nap: a short sleep that a timer ends. Arriving packets do not end it.
+//  - budget: the longest time that a packet may wait for a napping worker.
+//  - overshoot: the time by which a nap lasts longer than requested.
 //
-// In a virtual machine, a nap costs 15 us of CPU time, and lasts 22 us longer than requested. A
-// wake-up by a packet costs 20 us. So a nap is cheaper if it collects two packets or more.
+// The rules depend on the packet rate, which is measured over at least GATHER_WINDOW_US:
+//  - Low rate (fewer than GATHER_LEAST packets per budget): the worker takes no nap. The next
+//    packet wakes it, and is forwarded at once.
+//  - Higher rate: the worker naps for the budget minus the average overshoot.
+//  - Very high rate: the nap is shortened to collect about GATHER_MOST packets. Larger batches
+//    would add delay and save little CPU time.
 //
-// The threads of relay-front (the daemon for TCP and TLS) use the same policy. Time is in ticks of
-// the caller's clock. One thread.
+// In a virtual machine, a nap costs 15 us of CPU time and overshoots by 22 us. A wake-up by a
+// packet costs 20 us. So a nap pays off if it collects two packets or more.
+//
+// relay-front (the daemon for TCP and TLS) uses this module too. Times are in ticks of the caller's
+// clock. Only one thread may use a struct gather.
 #pragma once
 
 #include <stdint.h>
@@ -23,8 +28,8 @@ enum {
 	GATHER_WINDOW_US = 1000,
 	GATHER_LEAST = 2,
 	GATHER_MOST = 40,
-	// Subtracting the timer's overshoot never makes a nap shorter than budget /
-	// GATHER_SHORTEST.
+	// The worker shortens its naps to compensate for timer overshoot, but not below
+	// budget / GATHER_SHORTEST.
 	GATHER_SHORTEST = 4,
 	GATHER_LATE_WEIGHT = 8,
 };
@@ -42,8 +47,9 @@ struct gather {
 // measured packet rate and timer overshoot are kept.
 void gather_allow(struct gather *gather, uint64_t ticks_per_us, uint64_t budget_us);
 
-// Returns for how many ticks the worker may sleep to coalesce packets, or 0. Call it when no packet
-// is left. `packets` is the number of packets that the worker has handled since it started.
+// Returns how many ticks the worker should sleep to let packets accumulate, or 0 for no timed
+// sleep. Call it when the receive queues are empty. `packets` is the total number of packets that
+// the worker has handled since it started.
 uint64_t gather_sleep_time(struct gather *gather, uint64_t now, uint64_t packets);
 
 // Records a sleep's requested duration (`asked`) and its real duration (`lasted`), to learn the

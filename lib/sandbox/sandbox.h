@@ -28,15 +28,16 @@ enum { SANDBOX_ERROR_SIZE = 192 };
 // stay usable at every level.
 enum sandbox_files {
 	SANDBOX_FILES_NONE,
-	SANDBOX_FILES_READ,     // read files; remove names and set modes, as UNIX listeners need
+	// Read files. Also unlink and chmod, which a server needs for its UNIX socket's file.
+	SANDBOX_FILES_READ,
 	SANDBOX_FILES_EXISTING, // write to devices and files that exist; make folders
 	SANDBOX_FILES_CREATE,   // create, rename and truncate files
 };
 
 // The rights that a daemon keeps. A zeroed struct is the tightest sandbox.
 struct sandbox {
-	// The Linux capabilities (SANDBOX_BIT of each) that the calling thread keeps. Threads that
-	// it starts later inherit them.
+	// A bit mask of the Linux capabilities that the calling thread keeps, such as
+	// SANDBOX_BIT(CAP_NET_ADMIN). Threads that it starts later inherit them.
 	uint64_t capabilities;
 	uint64_t thread_capabilities; // the capabilities that the other running threads keep
 	enum sandbox_files files;
@@ -57,9 +58,9 @@ int sandbox_enter(const struct sandbox *sandbox, char error[static SANDBOX_ERROR
 // Returns true if the capability (CAP_NET_ADMIN, ...) is effective in the calling thread.
 bool sandbox_has_capability(unsigned capability);
 
-// Locks the process's pages into RAM from their first use, as far as the system allows. Future
-// mappings are locked only if RLIMIT_MEMLOCK can be lifted. Otherwise mmap would fail once the
-// locked memory reached that limit.
+// Keeps the process's memory out of swap, as far as the system allows (mlockall with MCL_ONFAULT).
+// It tries to remove the limit RLIMIT_MEMLOCK first. If that fails, it locks only the existing
+// mappings, because locking future ones would make mmap fail at the limit.
 void sandbox_lock_memory(void);
 // Turns the locking of new mappings into RAM off or on again. Turn it off to map a file that should
 // not stay in memory.

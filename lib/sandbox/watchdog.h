@@ -1,15 +1,18 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The watchdog ends a daemon that hangs, so that its supervisor starts a new one.
+// The watchdog kills a daemon that hangs, so that its supervisor starts a new one.
 //
-// Under systemd, the unit's WatchdogSec= ends the daemon. Another supervisor sets the environment
-// variable WATCHDOG_USEC, and leaves NOTIFY_SOCKET unset. The daemon then arms a kernel timer that
-// sends it SIGKILL, which works even if all threads hang.
+// Under systemd, the daemon uses systemd's watchdog (WatchdogSec=). Without systemd, the daemon
+// arms a kernel timer that sends it SIGKILL, which works even if all threads hang. To select the
+// timer, the supervisor sets the environment variable WATCHDOG_USEC and leaves NOTIFY_SOCKET unset.
+//
+// The main thread calls watchdog_feed regularly. Other threads can ask to be monitored too, by
+// calling watchdog_check_in regularly.
 #pragma once
 
 // ---- the main thread ----
 
-// Starts or restarts the watchdog's timeout. If a monitored thread has not called watchdog_check_in
-// in time, it does nothing, so that the timeout expires.
+// Starts or restarts the watchdog's timeout. Does nothing while a monitored thread is overdue with
+// its watchdog_check_in, so the timeout also expires if that thread hangs.
 void watchdog_feed(void);
 // Stops the kernel's watchdog timer at shutdown, because wiping large tables may take longer than
 // the timeout.

@@ -8,6 +8,6 @@
 
 enum { APP_ID_MAX = 128 };
 
-// Computes the 64-bit tag that stands for an app id, such as org.example.chat. Ignores letter case
-// and surrounding spaces. Returns false if the text is no valid app id.
+// Hashes an application id, such as org.example.chat, to a 64-bit number, and stores it in *tag.
+// Ignores letter case and surrounding spaces. Returns false if `id` is not a valid application id.
 bool app_tag_parse(const char *id, uint64_t *tag);

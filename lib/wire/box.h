@@ -1,25 +1,31 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A box is a single onion-encrypted message that passes several relays, each of which knows only
-// its neighbours. It looks like a large cell, the datagram of an onion circuit (cell.h): it has the
-// same size, and first byte 7. A box needs no circuit. A relay keeps only a hash of each box, to
-// detect replays. docs/protocol/native.md specifies the bytes.
+// Encrypts and decrypts boxes. A box is one datagram that a client sends to another client through
+// several relays. It has a layer of encryption for each relay (onion encryption), so each relay
+// learns only its neighbours on the path. A box needs no connection setup. A relay stores only a
+// hash of each box, to detect replays.
+//
+// Each relay has a new HPKE key every day, and decrypts its layer with that key:
+//  - The last relay finds the recipient's address (32 bytes, not an IP address) and the payload.
+//  - Any other relay finds the box for the next relay. The first 16 bytes and the last BOX_LAYER
+//    bytes (zeros) of that box are omitted, and the relay adds them.
+//
+// A loop is a dummy box that a client sends to itself, as cover traffic. The last relay can hold
+// back the client's incoming messages, and deliver one in place of each returning loop. This hides
+// the timing of those messages.
+//
+// The format (docs/protocol/native.md) has the same size and first byte as a large cell (cell.h):
 //
 //    offset  size
-//         0     4   7, 3, relays that may follow, day of the relay's key (its low bits)
-//         4    12   cookie of the first relay; between relays zeros
+//         0     1   7
+//         1     1   3 (BOX_CLASS)
+//         2     1   how many more relays may follow
+//         3     1   which daily key to use (low 8 bits of the day's number)
+//         4    12   cookie that proves the client's IP address; zeros between relays
 //        16    32   encapsulated key (HPKE)
-//        48    16   tag
+//        48    16   authentication tag
 //        64  1084   ciphertext
 //
-// Each relay has a new key for boxes every day, and decrypts its layer with the key of the stated
-// day. At the last relay, the plaintext holds a client's address (32 bytes, not an IP address) and
-// a payload for that client. At other relays, it holds the next relay's box from byte 16 on. That
-// box's last BOX_LAYER bytes are zeros, and are left out.
-//
-// A loop is a box of cover traffic that returns to its sender. The last relay may queue real boxes
-// for that client, and deliver one in place of each loop.
-//
-// Pure functions, any thread. Call sodium_init first.
+// The functions keep no state, and any thread may call them. Call sodium_init first.
 #pragma once
 
 #include "lib/crypto/hpke.h"
@@ -30,10 +36,10 @@
 #include <stdint.h>
 
 enum {
-	BOX_CLASS = 3, // marks a box, in the byte where a cell has its size class
+	BOX_CLASS = 3, // the value of byte 1, which identifies a datagram as a box
 	BOX_HOPS_MAX = 5,
 	BOX_SIZE = 1148,
-	BOX_COOKIE = 4, // BOX_COOKIE to BOX_TEXT are byte offsets in a box
+	BOX_COOKIE = 4, // this and the next three constants are byte offsets in a box
 	BOX_KEY = 16,
 	BOX_TAG = 48,
 	BOX_TEXT = 64,
@@ -65,8 +71,8 @@ struct box_opened {
 	uint8_t day;   // which daily key the next relay must use (low 8 bits of the day)
 	uint16_t size; // bytes of the payload
 	bool loop;     // true for a loop: cover traffic that returns to its sender
-	// Only in a loop: for how many seconds the last relay queues real boxes for this client, to
-	// deliver them in place of later loops.
+	// Only for a loop: for how many seconds the last relay holds back the client's incoming
+	// messages. The relay delivers one of them in place of each later loop.
 	uint8_t hold_s;
 	uint8_t text[BOX_TEXT_SIZE];
 };
@@ -75,8 +81,8 @@ struct box_opened {
 // -EINVAL: its encapsulated key is invalid.
 int box_open(const uint8_t *data, const uint8_t secret[static HPKE_KEY_SIZE],
 	const uint8_t public_key[static HPKE_KEY_SIZE], struct box_opened *out);
-// box_next returns the next relay's id (NATIVE_RELAY_ID_SIZE bytes). If opened->here is set,
-// box_address and box_payload return the recipient and the payload instead.
+// Returns the id of the relay to forward the box to (NATIVE_RELAY_ID_SIZE bytes). The last relay
+// (opened->here is true) calls box_address and box_payload instead.
 static inline const uint8_t *box_next(const struct box_opened *opened)
 {
 	return opened->text;
@@ -89,8 +95,8 @@ static inline const uint8_t *box_payload(const struct box_opened *opened)
 {
 	return opened->text + BOX_PAYLOAD;
 }
-// Builds the box for the next relay. `hops` is the field `hops` of the box that was decrypted, and
-// must not be 0.
+// Builds the box to forward to the next relay. Pass the received box's hop count (box.hops) as
+// `hops`. It must not be 0.
 void box_pass_on(const struct box_opened *opened, unsigned hops, uint8_t out[static BOX_SIZE]);
 
 // ---- the client's side ----
@@ -112,8 +118,8 @@ struct box_letter {
 	// If true, the box is a loop: cover traffic that returns to its sender. A loop's path must
 	// have fewer than BOX_HOPS_MAX relays.
 	bool loop;
-	// Only in a loop: for how many seconds the last relay queues real boxes for this client, to
-	// deliver them in place of later loops.
+	// Only for a loop: for how many seconds the last relay holds back the client's incoming
+	// messages. The relay delivers one of them in place of each later loop.
 	uint8_t hold_s;
 };
 
@@ -123,12 +129,17 @@ struct box_random {
 	uint8_t filling[BOX_FILLING];
 };
 
-// Encrypts a box for the path `relays`, which begins with the client's own relay. `count` is the
-// number of relays. `hops` tells the first relay how many relays may follow. It must be at least
-// count - 1, and a higher value hides the path's length. Afterwards the caller writes the first
-// relay's cookie (proof of the client's source address) at offset BOX_COOKIE. Returns 0 or a
-// negative errno. -EMSGSIZE: the payload exceeds BOX_PAYLOAD_MAX. -EINVAL: count, hops or a key is
-// invalid. -ENOMEM: memory ran out.
+// Encrypts `letter` into a box that travels through the `count` relays in `relays`. The client
+// sends the box to relays[0]. Before that, it must write the cookie that it got from this relay at
+// offset BOX_COOKIE.
+//
+// `hops` is the hop limit that the first relay sees. It must be at least count - 1. A higher value
+// hides the path's real length.
+//
+// Returns 0, or:
+//   -EMSGSIZE  the payload exceeds BOX_PAYLOAD_MAX
+//   -EINVAL    `count`, `hops` or a key is invalid
+//   -ENOMEM    out of memory
 int box_seal(const struct box_relay *relays, unsigned count, unsigned hops,
 	const struct box_letter *letter, const struct box_random *random,
 	uint8_t out[static BOX_SIZE]);

@@ -1,32 +1,44 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Cells (first byte 7) are the fixed-size, onion-encrypted datagrams of a circuit. A circuit is a
-// path through several relays, each of which knows only its neighbours. A handle is the 8-byte id
-// by which one relay knows a circuit. This file is the client's side, which has the keys of all
-// relays of its path. tests/unit/fixtures/cell_relay.h shows what one relay does.
-// docs/protocol/native.md specifies the bytes.
+// The client's side of onion encryption: encrypts and decrypts the cells of a circuit.
+//
+// Terms:
+//  - circuit: a path through several relays, each of which knows only its neighbours. The client
+//    shares keys with each of them.
+//  - cell: a fixed-size datagram on a circuit. It carries one datagram of the client or of the
+//    last relay, under one layer of encryption per relay.
+//  - class: the size of a circuit's cells, small or large.
+//  - handle: the id by which one relay knows a circuit (struct native_handle).
+//
+// The format of a cell (docs/protocol/native.md):
 //
 //    offset  size
-//         0     2   7, class
-//         2     6   generation, index: the receiver's handle of the circuit
-//         8     4   number, highest bit set
-//        12    16   tag
+//         0     1   7
+//         1     1   class
+//         2     6   the receiver's handle
+//         8     4   sequence number, with the highest bit set
+//        12    16   authentication tag
 //        28   288   ciphertext (large cells: 1,120)
 //
-// On the way from the client, each relay decrypts its layer with AES-256-GCM. If the plaintext
-// begins with a set bit, it is the next cell from byte 8 on, and 20 zeros follow. Otherwise it is a
-// size (2 bytes) and a datagram, which the relay treats as sent by the client. On the way back, the
-// last relay encrypts a size, a datagram and zeros as padding. Each relay before it cuts off 4
-// bytes, encrypts the rest, and puts its own sequence number in front. If a relay changes a cell,
-// the last relay or the client drops it.
+// From the client: each relay decrypts one AES-256-GCM layer, and tests the plaintext's first bit.
+//  - 1: the plaintext is the cell for the next relay, from byte 8 on. The relay appends 20 zero
+//    bytes to restore the size, and forwards the cell.
+//  - 0: the plaintext is a 2-byte length and a datagram. The relay handles the datagram as if the
+//    client had sent it directly.
 //
-// How a caller uses it:
+// To the client: the last relay encrypts a length, a datagram and zero padding. Each other relay
+// removes the last 4 bytes, encrypts the rest, and prepends its own 4-byte sequence number.
+//
+// If a relay tampers with a cell, the last relay or the client drops it. For a model of the relay's
+// side, see tests/unit/fixtures/cell_relay.h.
+//
+// Usage:
 //
 //    cell_path_begin(&path, CELL_SMALL);
-//    cell_path_set_handle(&path, &handle);                   // of CREATED, from the first relay
-//    cell_path_add(&path, key_away, key_back, random);   // for each relay that has answered
-//    size = cell_seal(&path, datagram, length, cell);    // send `cell` to the first relay
-//    length = cell_open(&path, cell, size, datagram);    // what came from there
-//    cell_path_end(&path);                               // wipes the keys
+//    cell_path_set_handle(&path, &handle);             // from the first relay's handshake answer
+//    cell_path_add(&path, key_away, key_back, random); // after the handshake with each relay
+//    size = cell_seal(&path, datagram, length, cell);  // then send `cell` to the first relay
+//    length = cell_open(&path, cell, size, datagram);  // for each cell from the first relay
+//    cell_path_end(&path);                             // wipes the keys
 //
 // No global state. One thread at a time may use a path. Call sodium_init first.
 #pragma once
@@ -56,7 +68,8 @@ enum {
 	CELL_SIZE_MAX = CELL_LARGE_SIZE,
 
 	CELL_LENGTH = 2, // bytes of the length field before the datagram
-	// The bytes that each relay before the last one cuts off on the way back.
+	// A relay that forwards a cell towards the client removes this many bytes of padding, to
+	// make room for its own sequence number.
 	CELL_CUT = 4,
 	CELL_CUT_MAX = CELL_CUT * (CELL_HOPS_MAX - 1),
 
@@ -74,10 +87,11 @@ enum {
 #define CELL_NUMBER_BIT UINT32_C(0x80000000)
 static_assert(CELL_SMALL_SIZE == 316 && CELL_LARGE_SIZE == 1148, "docs/protocol/native.md");
 
-// A handle consists of a generation and an index. This bit is set in the index of a circuit's
-// handle, so that it never equals the handle of a call. A relay has two handles for each circuit.
-// Bit 0 of the index is 0 for the side towards the client, and 1 for the side towards the next
-// relay.
+// Set in native_handle.index if the handle identifies a circuit. Calls between clients use handles
+// too, but with this bit clear.
+//
+// A relay has two handles for each circuit, which differ in bit 0 of the index: 0 for the link
+// towards the client, and 1 for the link to the next relay.
 #define CELL_INDEX_BIT UINT32_C(0x80000000)
 
 enum cell_class { CELL_SMALL = 1, CELL_LARGE = 2 }; // the values on the wire
@@ -120,20 +134,22 @@ struct cell_path {
 void cell_path_begin(struct cell_path *path, enum cell_class class);
 // Sets the handle by which the first relay identifies the circuit. Each outgoing cell carries it.
 void cell_path_set_handle(struct cell_path *path, const struct native_handle *handle);
-// Appends a relay to the path. That relay becomes the client's partner for all cells, so a late
-// cell from the previous last relay no longer decrypts. `random` is the first sequence number for
-// the new relay. It must be unguessable, so that two relays cannot tell from the numbers that they
-// serve the same circuit. Returns 0, -ENOSPC if the path already has CELL_HOPS_MAX relays, or
-// -ENOMEM.
+// Appends a relay to the path. From now on, cell_seal encrypts for this relay, and cell_open
+// accepts only its cells. Cells still in flight from the previous last relay will fail to decrypt.
+//
+// `random` seeds the new relay's sequence numbers. It must be unpredictable, or two relays could
+// compare numbers and learn that they are on the same circuit.
+//
+// Returns 0, -ENOMEM, or -ENOSPC if the path already has CELL_HOPS_MAX relays.
 int cell_path_add(struct cell_path *path, const uint8_t key_away[static CELL_KEY_SIZE],
 	const uint8_t key_back[static CELL_KEY_SIZE], uint32_t random);
 void cell_path_end(struct cell_path *path); // wipes the keys; also accepts a zeroed path
 
-// Encrypts a datagram of the native protocol (first byte 4 to 6) into a cell for the last relay of
-// the path. A size of 0 makes an empty cell. `out` needs CELL_SIZE_MAX bytes. Returns the cell's
-// size or a negative errno. -EMSGSIZE: the datagram is longer than cell_room. -ENOTCONN: the path
-// has no relay yet. -EOVERFLOW: all sequence numbers are used, which takes longer than a circuit
-// lives.
+// Encrypts a datagram (a message of native.h) into a cell for the last relay of the path. `size`
+// may be 0. `out` needs CELL_SIZE_MAX bytes. Returns the cell's size, or:
+//   -EMSGSIZE   the datagram is longer than cell_room() allows
+//   -ENOTCONN   the path has no relay yet
+//   -EOVERFLOW  the sequence numbers have run out (impossible within a circuit's lifetime)
 int cell_seal(struct cell_path *path, const void *datagram, size_t size, uint8_t *out);
 
 // Decrypts a cell from the last relay. `out` needs CELL_LARGE_TEXT bytes. Returns the datagram's

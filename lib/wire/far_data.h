@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Parses and builds datagrams for a client that is registered at another relay
-// (docs/protocol/native.md, first bytes 05 02). The recipient is named by its 32-byte address,
-// which is not an IP address. The client's form goes from the sender to its own relay. The inner
-// form goes on through a trunk, the encrypted link between two relays.
+// Parses and builds the datagrams that carry data from one client to a client of another relay
+// (docs/protocol/native.md). They name the recipient by a 32-byte address, which is not an IP
+// address.
 //
-// A parsed message points into the datagram. No state, any thread. The parsers are inline, so that
-// the compiler can skip the fields that the packet path does not use.
+// There are two formats. Both begin with the bytes 05 02, a hop count (1 byte) and a zero byte. The
+// rest is, with sizes in bytes:
+//  - from the sending client to its relay: cookie (12), address (32), relay id (16), payload
+//  - from relay to relay ("inner" in the names below): address (32), payload
 //
-//    client -> relay   05 02, hops 1, zero 1, cookie 12, address 32, relay id 16, payload
-//    relay -> relay    05 02, hops 1, zero 1, address 32, payload
+// A parsed message points into the datagram. The functions keep no state, and any thread may call
+// them. The parsers are inline, so that the compiler can skip fields that the caller does not use.
 #pragma once
 
 #include "lib/wire/native.h"
@@ -20,7 +21,7 @@
 enum {
 	FAR_DATA_VERSION = 2,
 	FAR_DATA_HEADER = 64,
-	FAR_DATA_COOKIE = 4, // _COOKIE, _ADDRESS and _RELAY are byte offsets in the client's form
+	FAR_DATA_COOKIE = 4, // this and the next two are byte offsets in a datagram from a client
 	FAR_DATA_ADDRESS = 16,
 	FAR_DATA_RELAY = 48,
 	FAR_DATA_PAYLOAD_MAX = 1112,
@@ -33,10 +34,10 @@ static_assert(FAR_DATA_INNER_MAX == 1148, "what the mesh makes itself fits each 
 
 struct far_data {
 	uint8_t hops; // remaining hops, 1 to NATIVE_HOPS_MAX; each relay subtracts one
-	// 12 bytes that prove the sender's IP address; only in the client's form.
+	// 12 bytes that prove the sender's IP address. Absent between relays.
 	const uint8_t *cookie;
 	const uint8_t *address; // the recipient's address, 32 bytes
-	const uint8_t *relay;   // 16-byte id of the recipient's relay; only in the client's form
+	const uint8_t *relay;   // 16-byte id of the recipient's relay; absent between relays
 	const uint8_t *payload;
 	size_t payload_size;
 };
@@ -72,7 +73,8 @@ static inline int far_data_parse(const uint8_t *data, size_t size, struct far_da
 // field is invalid.
 size_t far_data_build(uint8_t *out, size_t room, const struct far_data *in);
 
-// Parses the form that travels inside a trunk's frame. Returns 0 or -EBADMSG.
+// Parses the relay-to-relay format, after the link's encryption has been removed. Returns 0 or
+// -EBADMSG.
 static inline int far_data_inner_parse(const uint8_t *data, size_t size, struct far_data *out)
 {
 	if (size < FAR_DATA_INNER_HEADER || size > FAR_DATA_INNER_MAX ||

@@ -1,10 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The messages by which relays exchange their signed self-descriptions (records, record.h). The
-// messages are allowed only inside a trunk, the encrypted link between two relays. Parsers and
-// builders follow the rules of trunk.h.
+// Parses and builds the gossip messages by which relays exchange records. A record is a relay's
+// signed description of itself (record.h).
 //
-// NEWS carries a record. HAVE lists records that the sender has, and WANT requests records. SUM has
-// hashes of all the sender's records, so that the receiver can find differences.
+//    NEWS   carries one record
+//    HAVE   lists records that the sender has
+//    WANT   requests records
+//    SUM    carries hashes over all the sender's records, so the receiver can find differences
+//
+// The messages are allowed only on a trunk, the encrypted link between two relays. A parsed message
+// points into the datagram. A builder returns the message's size, or 0 if the message exceeds
+// `room` or has an invalid field.
 #pragma once
 
 #include "lib/wire/native.h"
@@ -18,7 +23,7 @@ enum {
 	// Bytes of the largest message. It fits every trunk, even one that passes through a third
 	// relay.
 	GOSSIP_MESSAGE_MAX = 1148,
-	GOSSIP_PART_SIZE = 8, // these messages name a relay by this many first bytes of its id
+	GOSSIP_PART_SIZE = 8, // bytes of the id prefix that identifies a relay in these messages
 	GOSSIP_HAVE_ITEM = 12,
 	GOSSIP_HAVE_MAX = 94,
 	GOSSIP_WANT_MAX = 128,
@@ -31,7 +36,7 @@ enum {
 struct gossip_news {
 	const uint8_t *transaction; // the message's transaction id, 8 bytes
 	const uint8_t *record;
-	size_t size; // bytes of `record`, 1 to RECORD_MAX; the parser does not look into it
+	size_t size; // bytes of `record`, 1 to RECORD_MAX; the record itself is not validated
 };
 int gossip_news_parse(const uint8_t *data, size_t size, struct gossip_news *out);
 size_t gossip_news_build(uint8_t *out, size_t room, const struct gossip_news *in);

@@ -1,9 +1,18 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The name service, which maps a user's name to a contact card (the user's public keys and relays).
-// This file has the bodies of its HTTP requests, and the rules for replacing a name's record. A
-// record is the signed entry that the relay stores for a name. A puzzle is a proof of work.
-// docs/protocol/services.md is the specification. Each struct has the byte layout of the wire
-// format. No state, any thread.
+// The wire formats and rules of the name service. This HTTP service of the relay maps a user's name
+// to a contact card, which lists the user's public keys and relays. docs/protocol/services.md is
+// the specification.
+//
+// Terms:
+//  - record: the entry that the relay stores for one name. The name's owner signs it.
+//  - transfer: the owner offers the name to another key, by storing that key in the record's
+//    `next_owner`. The holder of that key may then take over the name.
+//  - guard: a recovery key with which the owner can take back a stolen name. It is stored in
+//    `next_owner` too.
+//  - puzzle: a proof of work that the relay demands from a client.
+//
+// The structs for HTTP bodies have the exact byte layout of the wire. The functions keep no state,
+// and any thread may call them.
 #pragma once
 
 #include "lib/crypto/blinding.h"
@@ -18,9 +27,10 @@ enum {
 	NAMES_LIFE_S = 180 * 86400,
 	// How long an expired name stays reserved for its last owner.
 	NAMES_HOLD_S = 7 * 86400,
-	NAMES_TIME_STEP_S = 3600, // clients round a record's time down to a multiple of this
-	// If a record's `nonce` begins with this many bytes of its `next_owner`, that key is a
-	// guard: it can take back a stolen name (names_has_guard).
+	// Clients round the timestamp in a record down to a multiple of this many seconds.
+	NAMES_TIME_STEP_S = 3600,
+	// A record marks its `next_owner` as a guard (a recovery key) by repeating the start of
+	// that key at the start of `nonce`. This is the number of repeated bytes.
 	NAMES_GUARD_MARK = 8,
 	NAMES_PUZZLE_MAX = 26, // the highest puzzle difficulty, in zero bits
 };
@@ -35,8 +45,9 @@ struct names_certificate {
 	uint8_t signature[64];
 };
 
-// The body of POST /v1/names/ask. The client sends a blinded name (VOPRF, RFC 9497), to derive the
-// id of the name's record without revealing the name. struct names_evaluated is the answer.
+// The body of POST /v1/names/ask, a VOPRF request (RFC 9497) whose input is a name. From the answer
+// (struct names_evaluated), the client computes the id under which the name's record is stored. The
+// relay does not learn the name.
 struct names_ask {
 	uint8_t credit[SERVICES_CREDIT_SIZE];
 	struct voprf_element blinded;
@@ -78,7 +89,7 @@ struct names_answer {
 	uint8_t stamp[64];
 };
 
-// The keys that a relay derives from its secret for the name service. The caller must wipe the
+// The relay's private keys for the name service, from names_keys_derive. The caller must wipe the
 // struct after use.
 struct names_keys {
 	struct voprf_key voprf;
@@ -90,11 +101,11 @@ uint32_t names_number(const uint8_t bytes[static 4]);
 void names_set_number(uint8_t bytes[static 4], uint32_t number);
 // Derives 32 bytes from `input` and a context string, with BLAKE3's key derivation.
 void names_derive(uint8_t out[static 32], const char *context, const void *input, size_t size);
-// Derives the secret of the name service from the relay's secret key. The result also encrypts the
-// long-lived records in the relay's store.
+// Derives the name service's master secret from the relay's secret key. The relay also uses the
+// result to encrypt the long-lived data in its storage.
 void names_secret(uint8_t out[static 32], const uint8_t relay_secret[static 32]);
-// Computes the group id, which keeps the names of different applications apart. `tag` is the hash
-// of the application's id (app_id.h).
+// Computes the id of an application's namespace (names_slot.group). Each application has its own
+// set of names. `tag` identifies the application, and comes from app_tag_parse (app_id.h).
 void names_group(uint8_t out[static 32], uint64_t tag);
 
 void names_keys_derive(struct names_keys *out, const uint8_t secret[static 32]);
@@ -123,16 +134,18 @@ uint32_t names_expiry(const struct names_record *record);
 // previous record. `current` is all zeros if the name has no record.
 void names_follow(struct names_record *next, const struct names_record *current);
 
-// Returns true if the record's next owner is a guard: a key that can take back a stolen name. If a
-// later record removes the guard, the guard keeps that right for NAMES_HOLD_S.
+// Returns true if record->next_owner is a guard: a recovery key that can take back a stolen name.
+// If a later record removes the guard, the relay still accepts that key for NAMES_HOLD_S seconds.
+// The relay remembers only one removed guard per name.
 bool names_has_guard(const struct names_record *record);
 
 enum names_verdict {
 	NAMES_REFUSED,
-	// A new owner takes a free name. Under the policy NAMES_LAST_WRITER, the name may also be
-	// in use. The new owner must solve a puzzle.
+	// A new owner takes the name, and must supply a proof of work. The name must be free,
+	// unless the policy is NAMES_LAST_WRITER.
 	NAMES_CLAIMED,
-	NAMES_RENEWED, // the owner has replaced the record, possibly with a transfer offer
+	// The owner has updated the record. The update may offer the name to a new owner.
+	NAMES_RENEWED,
 	NAMES_TRANSFERRED,
 	NAMES_RELEASED,
 };

@@ -1,13 +1,22 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The control messages by which a client finds relays and builds circuits (docs/protocol/onion.md).
-// A circuit is a path through several relays, each of which knows only its neighbours. It carries
-// fixed-size datagrams (cells, lib/wire/cell.h). A handle is the 8-byte id by which one relay knows
-// a circuit. EXTEND and EXTENDED are allowed only inside a trunk, the encrypted link between two
-// relays. The rules of native.h apply.
+// Parses and builds the messages by which a client discovers relays and builds a circuit
+// (docs/protocol/onion.md).
 //
-//    client -> first relay   CREATE    or through the circuit, to the relay where it ends so far
-//    that relay -> the next  EXTEND    the same bytes, if CREATE names another relay
-//    and back                EXTENDED, CREATED
+// Terms:
+//  - circuit: a path through several relays, each of which knows only its neighbours.
+//  - cell: a fixed-size datagram on a circuit (cell.h).
+//  - handle: the id by which one relay knows a circuit.
+//
+// The client builds a circuit by one handshake with each relay in turn:
+//  1. The client sends CREATE to the first relay, which answers with CREATED.
+//  2. To add a relay, the client sends CREATE through the circuit to the current last relay.
+//  3. The last relay forwards the handshake to the new relay as EXTEND, and receives EXTENDED.
+//  4. The last relay returns that answer to the client as CREATED.
+//
+// EXTEND and EXTENDED are allowed only on the encrypted link between two relays (trunk.h).
+//
+// A parsed message points into the datagram. A builder returns the message's size, or 0 if the
+// message exceeds `room` or has an invalid field. native.h has the details.
 #pragma once
 
 #include "lib/wire/native.h"
@@ -25,8 +34,8 @@ enum {
 	ONION_PARTS_MAX = 15,
 	ONION_TERMS_SIZE = 4,  // bytes of payload in the client's handshake message
 	ONION_GRANT_SIZE = 16, // bytes of payload in the relay's handshake answer
-	// Bytes of the client's handshake message (ASKED) and of the relay's answer (ANSWER),
-	// before fragmentation.
+	// The sizes in bytes of the client's handshake message and of the relay's answer, before
+	// fragmentation.
 	ONION_ASKED_SIZE = 1636,
 	ONION_ANSWER_SIZE = 1648,
 
@@ -94,7 +103,7 @@ size_t onion_created_build(uint8_t *out, size_t room, const struct onion_created
 // refuse a message with a new field. Older relays send zero in that byte.
 enum {
 	ONION_EXTEND_FLAGS = 3, // offset of the flags in the transaction id
-	// Flag: the client has passed the admission check of the circuit's first relay.
+	// Flag: the circuit's first relay has authorized the client, or requires no access token.
 	ONION_EXTEND_ADMITTED = 1,
 };
 
@@ -119,8 +128,8 @@ size_t onion_extended_build(uint8_t *out, size_t room, const struct onion_extend
 // The payload of the client's handshake message. struct onion_grant is the payload of the answer.
 struct onion_terms {
 	uint8_t class; // size class of the cells: 1 small, 2 large
-	// If 1, the relay sends exactly one cell to the client for each cell that the client
-	// addresses to this relay.
+	// If 1, the relay returns exactly one cell for each cell addressed to it, with or without
+	// data. This hides the timing of the client's incoming data.
 	uint8_t paced;
 };
 int onion_terms_parse(const uint8_t *data, size_t size, struct onion_terms *out);
@@ -136,9 +145,11 @@ struct onion_grant {
 int onion_grant_parse(const uint8_t *data, size_t size, struct onion_grant *out);
 size_t onion_grant_build(uint8_t *out, size_t room, const struct onion_grant *in);
 
-// A RECORDS message asks for the signed self-descriptions (records) of relays. The answer lists
-// relays in the order of their ids, starting after the id `point` and wrapping around. The answer
-// is never larger than the request, so the client pads the request to make room.
+// A RECORDS message asks a relay for one page of its list of relays. Each entry is a record, a
+// relay's signed description of itself. The list is sorted by relay id, and wraps around. The page
+// starts after the id in the field `point`.
+//
+// The answer is never larger than the request, so the client pads the request.
 struct onion_records {
 	const uint8_t *transaction;
 	const uint8_t *cookie;
@@ -149,10 +160,12 @@ enum { ONION_PADDING_MAX = NATIVE_MESSAGE_MAX - ONION_RECORDS_HEADER };
 int onion_records_parse(const uint8_t *data, size_t size, struct onion_records *out);
 size_t onion_records_build(uint8_t *out, size_t room, const struct onion_records *in);
 
-// Returns true if the `point` of a RECORDS message begins with 8 zero bytes and a set bit. Such a
-// message asks for a random sample of relays, from as many networks as possible. A network is an
-// IPv4 /16 or an IPv6 /32. Each network is equally likely, so an attacker gains little from running
-// many relays in a few networks.
+// Returns true if a RECORDS message asks for a random sample of relays instead of a page of the
+// list. `point` is the message's start id. It requests a sample if its first 8 bytes are zero and
+// the next bit is 1.
+//
+// The sample covers as many networks (IPv4 /16 or IPv6 /32) as possible, each with equal
+// probability. So an attacker gains little from running many relays in a few networks.
 static inline bool onion_point_asks_sample(const uint8_t point[static RECORD_ID_SIZE])
 {
 	static const uint8_t zeros[8];

@@ -1,18 +1,21 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Both sides of the handshake between a client and one relay of its circuit (an onion path through
-// several relays). It yields the keys for cells, the circuit's datagrams. The protocol is
-// Noise_NKhfs_25519+MLKEM1024_AESGCM_SHA512 with the prologue `Blindrelay circuit 1`.
+// The key exchange between a client and one relay of its circuit (an onion path through several
+// relays). It yields the keys that encrypt the circuit's datagrams, which are called cells. This
+// file has both the client's side and the relay's side.
 //
-//     <- s                     the client knows the relay's key, and has no static key
-//     -> e, es, e1             terms      (CREATE)
-//     <- e, ee, ekem1          grant      (CREATED)
+// The protocol is Noise_NKhfs_25519+MLKEM1024_AESGCM_SHA512, with the prologue
+// `Blindrelay circuit 1`:
 //
-// The client uses only ephemeral keys. The keys for cells stay secret even if the relay's key is
-// stolen later. They also stay secret if only one of X25519 and ML-KEM-1024 is broken. Only the
-// owner of the relay's key can make an answer that decrypts.
+//     <- s               the client knows the relay's static key in advance
+//     -> e, es, e1       the CREATE message; its payload is struct onion_terms
+//     <- e, ee, ekem1    the CREATED message; its payload is struct onion_grant
 //
-// No I/O, no randomness of its own. Call sodium_init first; one thread at a time for one struct.
-// The structs hold secrets. Both wipe functions accept a zeroed struct.
+// The relay is authenticated. The client is anonymous, and uses only ephemeral keys. The resulting
+// keys have forward secrecy. They stay secret as long as either X25519 or ML-KEM-1024 is unbroken.
+//
+// The functions do no I/O, and the caller supplies the random bytes. Call sodium_init first. One
+// thread at a time may use a struct. The structs hold secrets, so wipe them after use. The wipe
+// functions also accept a zeroed struct.
 #pragma once
 
 #include "lib/crypto/noise.h"
@@ -45,9 +48,9 @@ void onion_question_wipe(struct onion_question *question);
 
 // ---- the relay ----
 
-// The relay's handshake state between onion_answer_begin and onion_answer_end. In between, the
-// dataplane installs the keys and assigns the circuit's id (its handle), which the answer may
-// carry.
+// The relay's handshake state between onion_answer_begin and onion_answer_end. The relay answers in
+// two steps because the answer may contain the circuit's id. The dataplane assigns that id only
+// after it has received the keys from the first step.
 struct onion_answer {
 	struct noise_handshake noise;
 	uint8_t begun[ONION_ANSWER_SIZE];

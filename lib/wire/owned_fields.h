@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Functions that read or write one field of a message, like those of native_fields.h. When reading,
-// these copy the bytes into the caller's struct, instead of storing a pointer into the message.
+// Field codecs for message structs that own their data. As in native_fields.h, one function serves
+// both to parse and to build a field, and its argument `f` selects the direction. When parsing,
+// these functions copy the bytes into the caller's struct instead of pointing into the message.
 #pragma once
 
 #include "lib/wire/native_fields.h"

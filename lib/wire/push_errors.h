@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The names of push errors that metrics and warnings about Web Push may show. Clients choose the
-// Web Push servers, so a client could control the error names that a server returns. This fixed
-// list keeps such names out of metric labels.
+// The fixed list of push notification errors that may appear in metrics and warnings.
+//
+// A push server reports an error as a string. A client can choose its own Web Push server, and so
+// could make up such strings. Showing only listed strings keeps a client's text out of metric
+// labels.
 #pragma once
 
 #include <string.h>
 
-// Returns the error name with this number. Number 0 gives "", and stands for every name that the
-// list lacks.
+// Returns the error string at index `number` of the list. Index 0 means an unlisted error, and
+// gives "".
 static inline const char *push_error_name(size_t number)
 {
 	static const char *const names[] = {"",

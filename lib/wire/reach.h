@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The control messages by which relays behind NATs are reached (docs/protocol/native.md, "Relays
-// behind NATs"). Such a relay is first reached through an anchor: a public relay that forwards its
-// traffic. The messages are allowed only inside a trunk, the encrypted link between two relays.
-// Parsers and builders follow the rules of trunk.h.
+// Parses and builds the messages for NAT traversal between relays (docs/protocol/native.md, "Relays
+// behind NATs"). A relay behind a NAT first asks a public relay, its anchor, to forward traffic to
+// it (RESERVE). Two relays can then try to open a direct path by hole punching (MEET).
+//
+// The messages are allowed only on the encrypted link between two relays (trunk.h). A parsed
+// message points into the datagram. A builder returns the message's size, or 0 if the message
+// exceeds `room` or has an invalid field.
 #pragma once
 
 #include "lib/wire/native.h"
@@ -13,8 +16,8 @@
 enum reach_type { REACH_RESERVE = 138, REACH_RESERVED, REACH_MEET };
 
 enum {
-	REACH_LIFETIME_MAX = 3600, // seconds
-	REACH_WAIT_MAX = 2000,     // milliseconds
+	REACH_LIFETIME_MAX = 3600, // longest time that a RESERVE may ask for, in seconds
+	REACH_WAIT_MAX = 2000,     // longest delay before hole punching, in milliseconds
 	REACH_PLACES_MAX = 4,
 	REACH_MESSAGE_MAX = 100,
 };
@@ -44,7 +47,7 @@ struct reach_meet {
 	// Delay until the sender begins to probe the receiver's addresses (NAT hole punching), up
 	// to REACH_WAIT_MAX.
 	uint32_t wait_ms;
-	uint8_t count; // number of `places`, 1 to REACH_PLACES_MAX
+	uint8_t count; // number of addresses in `places`, 1 to REACH_PLACES_MAX
 	struct net_endpoint places[REACH_PLACES_MAX];
 };
 int reach_meet_parse(const uint8_t *data, size_t size, struct reach_meet *out);

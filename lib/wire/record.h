@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A record is a relay's signed description of itself (docs/protocol/native.md, "Records"). Records
-// pass through many relays, so it does not matter which relay sent one. Only the signature by the
-// described relay counts.
+// Parses, builds and signs records. A record is a relay's signed description of itself
+// (docs/protocol/native.md, "Records"). Relays pass on each other's records, so trust in a record
+// rests on its signature and not on its sender.
 //
-// The relay key is an X25519 key, and records are signed with Ed25519. The relay uses the same
-// secret scalar for both. Each X25519 public key corresponds to two Ed25519 public keys. A record
-// holds the one whose highest bit is 0, so each relay has only one signing key.
+// A relay's identity is an X25519 key. The relay signs its record with Ed25519, using the same
+// secret scalar. Two Ed25519 public keys match each X25519 public key. To make the choice unique, a
+// record always holds the one whose sign bit is 0.
 //
-// A parsed record points into the bytes that were parsed. No state, any thread; call sodium_init
-// first.
+// A parsed record points into the input bytes. The functions keep no state, and any thread may call
+// them. Call sodium_init first.
 #pragma once
 
 #include "lib/crypto/blinding.h"
@@ -20,13 +20,13 @@
 #include <string.h>
 
 enum {
-	RECORD_MAX = 700, // bytes
+	RECORD_MAX = 700, // largest size of an encoded record, in bytes
 	RECORD_KEY_SIZE = 32,
 	RECORD_ID_SIZE = 16,
 	RECORD_BOXES_SIZE = 64,
 	RECORD_ADDRESSES_MAX = 4,
 	RECORD_ANCHORS_MAX = 3,
-	RECORD_LIFE_MAX = 168, // hours
+	RECORD_LIFE_MAX = 168, // longest lifetime of a record, in hours
 };
 
 // The services that a relay announces in its record. Unknown flags are allowed.
@@ -35,10 +35,12 @@ enum record_flags {
 	RECORD_ANCHOR = 2,
 	RECORD_CIRCUITS = 4,
 	RECORD_BOXES = 8,
-	RECORD_REGISTERS = 16, // any client may register at it
-	// It connects only to relays that its configuration names, and only those get its record.
+	// The relay lets any client register, so that other clients can reach that client.
+	RECORD_REGISTERS = 16,
+	// The relay connects only to the relays in its configuration. Only they get its record.
 	RECORD_CLOSED = 32,
-	RECORD_PARCELS = 64, // it understands PARCEL messages, which carry forwarded requests
+	// The relay accepts HTTP requests that other relays forward to it in PARCEL messages.
+	RECORD_PARCELS = 64,
 };
 
 struct record {
@@ -46,10 +48,10 @@ struct record {
 	const uint8_t *key; // 32-byte Ed25519 public key; record_key converts it to X25519
 	uint64_t made_ms; // creation time in ms since 1970; a later record replaces an earlier one
 	uint16_t life;    // lifetime in hours, 1 to RECORD_LIFE_MAX
-	uint16_t box_day; // the day (counted since 1970) on which the first key in `boxes` is valid
-	// Two public keys of 32 bytes, for box_day and for the next day. Clients use them to
-	// encrypt single onion messages (boxes, box.h) to this relay. If it is NULL, the builder
-	// writes zeros.
+	// The day on which the first of the two daily keys below is valid, in days since 1970.
+	uint16_t box_day;
+	// The relay's daily public keys for onion-encrypted messages (box.h): 32 bytes for box_day,
+	// then 32 bytes for the next day. If this is NULL, record_build writes zeros.
 	const uint8_t *boxes;
 	uint32_t operator_id; // shared by the relays of one operator; see record_operator
 	uint8_t address_count, anchor_count;
@@ -69,8 +71,8 @@ struct record {
 // Parses a record. Checks neither its times nor its signature. Returns 0 or -EBADMSG.
 int record_parse(const uint8_t *data, size_t size, struct record *out);
 
-// Converts the record's key to the relay's X25519 key, which is the form that users see in contact
-// cards and in `relayctl status`. Returns false if the key is invalid.
+// Converts the record's Ed25519 key to the relay's X25519 public key. Users know the relay by that
+// key, for example from `relayctl status`. Returns false if the key is invalid.
 bool record_key(const struct record *record, uint8_t out[static RECORD_KEY_SIZE]);
 
 // Returns a number that identifies the network (IPv4 /16 or IPv6 /32) of the record's first
