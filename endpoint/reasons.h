@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Describes why something has failed, or why the user gets a notice. reasons.def lists the reason
-// codes, each with a sentence that has named placeholders (fields). A reason holds a code and the
-// values of its fields. A reason is a plain struct that can be copied. It is formatted as a
-// sentence only when it is passed to the application.
+// Structured messages for errors and notices. A reason is a code plus string arguments. reasons.def
+// gives each code a sentence with named placeholders, called fields, which the arguments fill. A
+// reason is a plain struct that can be copied. It is formatted as a sentence only when it is passed
+// to the application.
 //
-//     REASON_FROM(REASON(OWN_RELAY_SILENT, "a.example"), ADDRESS_EXPOSED, "b.example")
+// A reason can also list the consequences of its cause, called effects. This example says "our
+// relay a.example does not answer, so the relay b.example sees our address":
+//
+//   REASON_FROM(REASON(OWN_RELAY_SILENT, "a.example"), ADDRESS_EXPOSED, "b.example")
 #pragma once
 
 #include <stdbool.h>
@@ -22,15 +25,15 @@ enum reason_code {
 
 enum { REASON_EFFECTS_MAX = 4, REASON_FIELDS_MAX = 4, REASON_SIZE = 2048, REASON_WORD_SIZE = 24 };
 
-// A zeroed struct has the code REASON_UNSPECIFIED.
+// An error or notice: its cause, and any consequences. A zeroed struct is REASON_UNSPECIFIED.
 struct reason {
 	enum reason_code code; // the root cause
 	// The chain of consequences: the first follows from `code`, and each later one from the
 	// entry before it.
 	enum reason_code effects[REASON_EFFECTS_MAX];
 	unsigned effect_count;
-	// The values of all fields as consecutive strings, beginning with those of the cause. Long
-	// values may be truncated.
+	// The strings that fill the placeholders, each ended by NUL. Those for `code` come first,
+	// then those for `effects`. Long strings may be truncated.
 	char values[REASON_SIZE];
 };
 
@@ -52,8 +55,8 @@ const char *reason_number(uint64_t number, char text[static REASON_WORD_SIZE]);
 // Copies `why` to *out, and returns `result`. A failing function can thus set its reason and return
 // in one statement.
 int reason_fail(struct reason *out, int result, struct reason why);
-// Sets *out to the code REASON_STORAGE (a storage failure), and returns the buffer inside *out for
-// the error message. Pass that buffer as `error` to a storage function of account/record.h.
+// Prepares *out to describe a storage failure (REASON_STORAGE). Returns a buffer inside *out, into
+// which a storage function of account/record.h can write its error message.
 char *reason_storage(struct reason *out);
 // Returns the reason for a failed storage function of account/record.h. result: the function's
 // negative errno. detail: its error message.
@@ -61,9 +64,9 @@ struct reason reason_of_storage(int result, const char *detail);
 // If *why has the general code REASON_STORAGE, replaces it by the specific code for the negative
 // errno `result`, such as REASON_STORAGE_FULL. Returns result.
 int reason_refine_storage(struct reason *why, int result);
-// Returns true if the reason is only a side remark, which must not replace an earlier reason as the
-// cause of a failure. reasons.def marks such codes as ASIDE. The function looks at the code of the
-// last effect, or at the root cause if there is no effect.
+// Returns true if the reason is only a notice, which must not overwrite an earlier error. The
+// reason's last effect decides, or its root cause if it has no effect. reasons.def declares the
+// codes of such notices with the macro ASIDE.
 bool reason_is_aside(const struct reason *why);
 
 const char *reason_name(enum reason_code code);

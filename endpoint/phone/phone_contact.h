@@ -14,8 +14,8 @@ extern "C" {
 #endif
 
 // Resolves the host names of one relay of a card, as endpoint_resolve does. The result is meant for
-// phone_config.relays. Returns 0, or
-// -EHOSTUNREACH if the relay has no address now. Blocks; any thread may call it.
+// phone_config.relays. Returns 0, or -EHOSTUNREACH if the relay has no address now. Blocks; any
+// thread may call it.
 int phone_relay_resolve(const struct endpoint_contact_relay *relay, struct phone_relay *out,
 	char why[ENDPOINT_RESOLVE_WHY_SIZE]);
 // Resolves a card's relays for phone_call. Returns 0, or -EHOSTUNREACH if none of them has an
@@ -38,10 +38,11 @@ int phone_lookup_start(struct phone_lookup **out, struct uv_loop_s *loop,
 // loop's thread. Run the loop once more afterwards, so that it can free the lookup.
 void phone_lookup_cancel(struct phone_lookup *lookup);
 
-// Builds the user's contact card from the keys, relay addresses and relay keys in config. Behind a
-// NAT64, phone_relay_resolve gives addresses that are valid only on this network, and these end up
-// in the card too. For a card with host names, call endpoint_contact_make and fill in the relays.
-// Returns 0, or -EINVAL if config has no relay at which others could call. Any thread.
+// Builds the user's contact card from the keys and relays in `config`. Returns 0, or -EINVAL if
+// config has no relay. Any thread may call it.
+//
+// The card gets the relays' IP addresses. Behind a NAT64, these may be valid only on the local
+// network. For a card with host names, call endpoint_contact_make instead, and fill in the relays.
 int phone_config_contact(const struct phone_config *config, struct endpoint_contact *out);
 
 #ifdef __cplusplus

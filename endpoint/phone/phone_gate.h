@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The privacy gate: callbacks and settings with which the client controls which hosts see a phone's
-// IP address. A phone is the state machine for all calls of one user (phone.h). This header is not
-// installed.
+// The privacy gate: callbacks and settings with which the client controls which hosts see the
+// user's IP address. The gate is installed in a phone, the object that runs all calls of one user
+// (phone.h). This header is not installed.
 //
-// A phone with a gate sends to another user's relay only if none of its own relays carries the
-// call. If a contact's relay has a key but no address, the phone reaches it only through its own
-// relay.
+// Normally our own relay forwards a call to the callee's relay, which then does not see our IP
+// address. The phone sends the call directly to the callee's relay only if none of our relays can
+// forward it. If we know the callee's relay only by its public key, the call must be forwarded.
 #pragma once
 
 #include "endpoint/core/far_probe.h"
@@ -20,24 +20,23 @@ struct phone_gate {
 	// and the callee is silent.
 	void (*not_passed)(
 		void *context, const struct phone_relay *own, const struct endpoint_event *why);
-	// Reports that the phone begins to send to the peer's relay. That relay then sees our IP
-	// address. `for_proof` is true if the relay does not carry the call, and only confirms an
-	// IP address for NAT traversal.
+	// Reports that the phone starts sending directly to the peer's relay, which then sees our
+	// IP address. `for_proof` is false if the phone sends the call there. It is true if the
+	// phone only proves there that the IP address is ours, for NAT traversal.
 	void (*exposes)(void *context, const struct endpoint_transport *relay, bool for_proof);
-	// The user's second relay. A phone that only makes calls has the first one in
-	// phone_config.witness. It uses the second one when it needs another relay of its own.
+	// A spare relay of our own, for a phone that only makes outgoing calls. The phone uses it
+	// if its main relay (phone_config.witness) does not forward a call.
 	struct phone_relay second_witness;
 	struct phone_relay stun; // STUN servers that the ICE agent asks besides the relays
 	// How long to wait for our own relays to forward a call, before the phone sends to the
 	// callee's relay itself.
 	unsigned patience_ms;
-	// The callee's software is known to be new enough to accept calls that our relay forwards.
-	// Silence is then not due to the forwarding, so the phone does not try the callee's relay
-	// directly.
+	// Set it if the callee's release is known to accept calls forwarded by our relay. If such a
+	// call gets no response, the phone then does not retry directly at the callee's relay.
 	bool callee_is_recent;
-	// The phone reaches its relays through a contact on the LAN. The relays then report that
-	// contact's public IP address as ours. The phone must not offer that address as an ICE
-	// candidate.
+	// Set it if another user's device on the LAN forwards our traffic to the relays. The relays
+	// then see that device's public IP address, so the phone does not offer the address that
+	// they report as an ICE candidate.
 	bool borrows;
 };
 
@@ -45,7 +44,7 @@ struct phone_gate {
 void phone_set_gate(struct phone *phone, const struct phone_gate *gate);
 // Returns true if a relay has said that the callee of the last call is not registered there.
 bool phone_callee_was_absent(const struct phone *phone);
-// Returns the result of the last call's test of whether the callee's relay is up
-// (core/far_probe.h). It tells whether our relay was asked to forward a probe, and whether any
-// probed relay has answered.
+// Tells whether the callee's relay was reachable in the last outgoing call. If a forwarded call
+// gets no response, the phone sends that relay a test request. In the result, `call` is 0 if no
+// request was sent, and `answered` is true if a relay replied.
 const struct far_probe *phone_far_probe(const struct phone *phone);

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Adapts a call's voice to the network. The phone (the state machine for a user's calls) measures
-// the network path, and chooses a quality level. The level sets the duration and size of the
-// codec's packets. endpoint_phone(3) is the manual.
+// Adapts a call's voice bit rate to the network. The phone (the object that runs all calls of one
+// user) measures the network path, and chooses a quality level. The level sets the duration and
+// size of the codec's packets. The application does this:
 //
-//     phone_set(phone, PHONE_SETTING_LEVELS, 1)   the program promises to follow PHONE_LEVEL
-//     PHONE_LEVEL                                 call voice_sender_set_packet (voice/voice.h)
-//     phone_quality                               reads the level, its cause, loss and delay
+//   1. Enable adaptation with phone_set(phone, PHONE_SETTING_LEVELS, 1).
+//   2. On each PHONE_LEVEL event, reconfigure the encoder with voice_sender_set_packet.
+//   3. Optionally, call phone_quality to read the current level, loss and delay.
 //
-// The rules of phone.h for threads and callbacks apply.
+// The rules of phone.h for threads and callbacks apply. endpoint_phone(3) is the manual.
 #pragma once
 
 #include "endpoint/phone/phone.h"
@@ -24,13 +24,13 @@ enum phone_setting {
 	// Limits the quality level in both directions. The value is 0 to PHONE_LEVEL_MAX, and the
 	// default is PHONE_LEVEL_MAX.
 	PHONE_SETTING_LEVEL_MAX,
-	// With 1, the voice of outgoing calls travels in QUIC datagrams, if both applications have
-	// enabled QUIC by calling phone_take (phone_streams.h). The default is 0.
+	// With 1, calls that we make send their voice in QUIC datagrams. The default is 0. The
+	// setting takes effect only if the applications at both ends have called phone_take
+	// (phone_streams.h).
 	PHONE_SETTING_QUIC,
-	// Applies to a call that our relay forwards, so that the peer's relay does not see our IP
-	// address. With 1, the phone may still send to the peer's relay for NAT traversal, which
-	// reveals that address. A direct path through NATs that change the port for each
-	// destination needs this setting at both ends. The default is 0.
+	// With 1, the phone may reveal our IP address to the peer's relay if NAT traversal needs
+	// that. With the default 0, a call that our own relay forwards keeps the address hidden
+	// from the peer's relay. A direct path through symmetric NATs needs 1 at both ends.
 	PHONE_SETTING_PROVE_ADDRESS,
 };
 
@@ -69,8 +69,8 @@ struct phone_quality {
 	uint32_t loss_percent; // share of our frames that were lost in the last second
 	uint32_t queue_ms;     // queueing delay of our frames on the path to the peer
 	bool adapts;           // the peer reports loss and delay, so the level can adapt
-	// The members below are valid only if a relay carries the call. They rest on the relay's
-	// packet counts, which a dishonest relay can falsify.
+	// The members below are valid only for a relayed call. They are computed from packet
+	// counters that the relay reports, so a dishonest relay can falsify them.
 	enum phone_quality_where where; // the part of the path that made the level change
 	uint32_t where_percent;         // share of our frames that were lost on that part
 	// Share of the frames that were lost on the way to our relay (uplink), and on the way from

@@ -3,15 +3,21 @@
 // the call has one, and the relay otherwise. Each travels as a QUIC stream (endpoint/quic). The
 // rules of phone.h for threads and callbacks apply.
 //
-//     the sender, after phone_take            the receiver, after phone_take
-//     phone_connect, or a call                PHONE_CONNECT: phone_answer or phone_hangup
-//     PHONE_ANSWERED: phone_stream_offer      PHONE_STREAM_OFFERED: phone_stream_have,
-//                                             phone_stream_answer
-//     PHONE_STREAM_ROOM: phone_stream_next,   PHONE_STREAM_DATA: keep it
-//                        phone_stream_write   PHONE_STREAM_WHOLE: phone_stream_keep
-//     PHONE_STREAM_ENDED                      PHONE_STREAM_ENDED
+// Both applications first call phone_take. The PHONE_* names below are events. The sender:
+//   1. Calls phone_connect and waits for PHONE_ANSWERED, or uses a running voice call.
+//   2. Calls phone_stream_offer.
+//   3. On each PHONE_STREAM_ROOM, calls phone_stream_write with the bytes at the offset that
+//      phone_stream_next returns.
 //
-// If a call ends during a transfer, call again and repeat the offer. The transfer then resumes.
+// The receiver:
+//   1. On PHONE_CONNECT, accepts the call with phone_answer, or rejects it with phone_hangup.
+//   2. On PHONE_STREAM_OFFERED, passes any partial copy to phone_stream_have. It then accepts or
+//      refuses the offer with phone_stream_answer.
+//   3. Stores the bytes of each PHONE_STREAM_DATA.
+//   4. On PHONE_STREAM_WHOLE, confirms the transfer with phone_stream_keep.
+//
+// Both ends finally get PHONE_STREAM_ENDED. If a call ends during a transfer, call again and repeat
+// the offer. The transfer then resumes.
 #pragma once
 
 #include "endpoint/phone/phone.h"
@@ -47,21 +53,26 @@ enum phone_stream_result {
 
 enum { PHONE_TAKE_VOICE = 1, PHONE_TAKE_STREAMS = 2 };
 
-// Sets the kinds of calls that this program accepts. what: a mask of PHONE_TAKE_* bits. The default
-// is PHONE_TAKE_VOICE alone. A call of another kind only causes the event PHONE_OTHER, so that
-// another program of the same user can accept it. identity_seed: the secret seed of the user's
-// identity key, as in phone_config. The phone keeps the seed until it is freed, because streams
-// need it, even in outgoing calls.
+// Enables streams, and chooses which incoming calls the phone accepts. `what` is a mask:
+// PHONE_TAKE_VOICE accepts voice calls, and PHONE_TAKE_STREAMS accepts calls made with
+// phone_connect. By default the phone accepts only voice calls. The phone reports an unwanted call
+// as a PHONE_OTHER event and does not reject it, so another program of the user can answer.
+//
+// identity_seed is the same secret as phone_config.identity_seed. The phone keeps the key until
+// phone_free, to authenticate its QUIC connections.
 void phone_take(struct phone *phone, unsigned what, const uint8_t identity_seed[ENDPOINT_KEY_SIZE]);
 
 // Makes a call as phone_call does, but only for streams: it does not ring.
 int phone_connect(struct phone *phone, const struct phone_contact *contact, uint64_t *call,
 	struct endpoint_time now);
 
-// Offers a file or a text to the peer of a call, and sets *stream. Returns 0 or a negative errno.
-// -ENOENT: no such call. -ENOTCONN: the call is not answered yet. -EAGAIN: too many streams are
-// open, or the QUIC connection is not open yet; retry after a PHONE_STREAM_ROOM event that names no
-// stream. -EOPNOTSUPP: the call is onion-routed through circuits, or phone_take was not called.
+// Offers a file or a text to the peer of a call, and sets *stream to the new stream's id. Returns
+// 0, or:
+//   -ENOENT      There is no such call.
+//   -ENOTCONN    The call is not answered yet.
+//   -EAGAIN      Too many streams are open, or the QUIC connection is not open yet. When the
+//                connection opens, the phone emits PHONE_STREAM_ROOM with stream.id 0.
+//   -EOPNOTSUPP  The phone uses onion routing, or phone_take was not called.
 int phone_stream_offer(struct phone *phone, uint64_t call, const struct phone_thing *thing,
 	uint64_t *stream, struct endpoint_time now);
 // Returns the offset of the bytes that phone_stream_write expects next, or UINT64_MAX if it expects
@@ -78,8 +89,8 @@ size_t phone_stream_write(struct phone *phone, uint64_t stream, const void *data
 void phone_stream_have(struct phone *phone, uint64_t stream, const void *data, size_t size);
 void phone_stream_answer(struct phone *phone, uint64_t stream, enum phone_stream_answer answer,
 	struct endpoint_time now);
-// Tells the sender whether the receiver has stored the content. Call it after PHONE_STREAM_WHOLE.
-// With `kept` false, it may be called at any time after phone_stream_answer.
+// Tells the sender whether the receiver has stored the content. Report success (`kept` is true)
+// only after PHONE_STREAM_WHOLE. Report a failure at any time after phone_stream_answer.
 void phone_stream_keep(struct phone *phone, uint64_t stream, bool kept, struct endpoint_time now);
 // Aborts the stream, from either end.
 void phone_stream_stop(struct phone *phone, uint64_t stream, struct endpoint_time now);

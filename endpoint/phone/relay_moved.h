@@ -11,6 +11,6 @@
 void phone_relay_moved(struct phone *phone, const struct endpoint_transport *address, bool by_tls,
 	struct endpoint_time now);
 
-// Sets the function that the phone calls when frames through a relay do not arrive. The code that
-// owns the sockets (the driver) can then check whether UDP is blocked. NULL removes the function.
+// Sets a callback that the phone calls when a call's packets stop getting through a relay. The
+// callback can then check whether UDP is blocked. NULL removes the callback.
 void phone_set_suspect(struct phone *phone, void (*suspect)(void *context));

@@ -9,7 +9,6 @@
 // return value is that of phone_hangup.
 int phone_busy(struct phone *phone, uint64_t call, struct endpoint_time now);
 
-// Enables crossing calls, in which two users call each other at the same time. While our user calls
-// a contact, the phone then rings for a call from that contact. It does so even without
-// phone_listen.
+// Makes the phone ring for an incoming call from a contact whom our user is calling at that moment.
+// This works even if the phone does not otherwise listen for calls (phone_listen).
 void phone_take_crossing(struct phone *phone);

@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Calls with cover traffic, which hides when the users speak (docs/protocol/cover.md). Such a call
-// sends one slot, a frame of a fixed size, every PHONE_SLOT_MS. All other frames travel inside the
-// slots. Voice packets must last 20 ms, and have 80 bytes at most.
+// Cover traffic for calls: a constant packet rate that hides when the users speak
+// (docs/protocol/cover.md). Every PHONE_SLOT_MS, the call sends one packet of a fixed size, called
+// a slot. All data of the call travels inside the slots. Voice packets must last 20 ms, and have 80
+// bytes at most.
 //
-// A phone is the object that runs all calls of one user. Its timers are too coarse for slots: their
-// error would reveal what else the process does. So the caller runs a precise timer, and calls
-// phone_slots_send from it. The rules of phone.h apply. This header is not installed.
+// The application must run a precise timer, and call phone_slots_send from it. Ordinary timers are
+// not good enough, because their jitter would reveal what else the process does.
+//
+// A phone is the object that runs all calls of one user. The rules of phone.h for threads and
+// callbacks apply. This header is not installed.
 #pragma once
 
 #include "endpoint/phone/phone.h"
@@ -24,8 +27,8 @@ struct phone_slots_config {
 
 // Enables cover traffic in calls. Call it before the phone's first call.
 void phone_slots_enable(struct phone *phone, const struct phone_slots_config *config);
-// Sends one slot through each relay of each call that has cover traffic. Call it every
-// PHONE_SLOT_MS. Returns false if there is no such call.
+// Sends the next slot for every call that has cover traffic. A call that uses several relays sends
+// one slot through each. Call it every PHONE_SLOT_MS. Returns false if no call has cover traffic.
 bool phone_slots_send(struct phone *phone, struct endpoint_time now);
 // Shortens the cover traffic of ended calls to two more slots. Normally it continues for a random
 // time, which hides when the call has ended. Returns true if it has shortened any call's traffic.

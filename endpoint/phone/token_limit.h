@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Lets the caller decide at which relays a phone spends admission tokens. A phone is the object
-// that runs all calls of one user. A token is a single-use proof that a client may use a relay.
-// This header is not installed.
+// Lets the application decide at which relays to spend admission tokens. A token is a single-use
+// proof that a client may use a relay. The tokens are spent by a phone, the object that runs all
+// calls of one user. This header is not installed.
 #pragma once
 
 #include "endpoint/phone/phone.h"

@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Makes both ends of a call raise their quality level (a step of the voice bit rate, levels.h) at
-// the same time. Wi-Fi and cellular networks share one medium between both directions, so probing
-// one direction does not show whether both fit. No I/O; one thread at a time.
+// Lets both ends of a call agree on a time at which both raise their voice bit rate. The rate
+// changes in steps, called quality levels (levels.h). Both ends must try a higher level together,
+// because on Wi-Fi and cellular networks the two directions share one medium.
 //
-//     PROPOSE  id 1, level 1, at 2   at: time of the rise on the proposer's clock (ms, mod 65536)
-//     CONSENT  id 1, yes 1           yes is 0 if that end sees a queue, or its probe has failed
+// One end sends PROPOSE, and the other answers with CONSENT. An end refuses if its own measurements
+// show congestion. Lowering the level needs no consent. The messages:
 //
-// The numbers are field sizes in bytes. A level rises only with consent. Lowering it needs none.
+//   PROPOSE  proposal id (1 byte), new level (1 byte), time of the rise (2 bytes)
+//   CONSENT  proposal id (1 byte), yes (1 byte: 1 accepts, 0 refuses)
+//
+// The time is in ms on the proposer's clock, modulo 65536. No I/O; one thread at a time.
 #pragma once
 
 #include <stdbool.h>
@@ -38,9 +41,9 @@ bool agree_propose(struct agree *agree, unsigned level, unsigned rtt_ms, uint64_
 // Handles the peer's CONSENT message. Returns the time in ms at which to raise the level. Returns 0
 // if the message is ignored, or UINT64_MAX if the peer refuses or cancels the rise.
 uint64_t agree_answered(struct agree *agree, const uint8_t *data, size_t size, uint64_t now_ms);
-// Handles the peer's PROPOSE message, and sets *level to the proposed quality level. ahead_ms: our
-// clock minus the peer's. Returns the time in ms at which to raise the level. Returns 0 if the
-// proposal is malformed, too late, or too soon after the previous one.
+// Handles the peer's PROPOSE message. Sets *level to the proposed quality level, and returns the
+// proposed time in ms on our clock. Returns 0 if the message is malformed, arrives too late, or
+// follows the previous proposal too soon. Pass our clock minus the peer's clock as ahead_ms.
 uint64_t agree_proposed(struct agree *agree, const uint8_t *data, size_t size, uint16_t ahead_ms,
 	uint64_t now_ms, unsigned *level);
 // Writes the CONSENT message that accepts (`yes`) or refuses the peer's last proposal.

@@ -1,8 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A token bucket that paces a file transfer while a voice call shares the link. The rate is
-// adjusted in steps of 100 ms. It rises until packets queue up on the path. The longer the round
-// trip, the more slowly it rises. Then the rate falls until the queue is gone. Sending then resumes
-// slightly below the last rate that caused no queue. No I/O; times are in ns.
+// A token bucket that paces a file transfer, so that it does not delay a voice call on the same
+// link. The bucket adjusts its rate every 100 ms, based on the round-trip time:
+//
+//   1. While the round-trip time shows no queue on the path, the rate grows. It grows more slowly
+//      on a path with a long round trip.
+//   2. When a queue forms, the bucket cuts the rate until the queue has drained.
+//   3. The bucket then continues slightly below the last rate that caused no queue.
+//
+// No I/O; times are in ns.
 #pragma once
 
 #include <stdbool.h>
@@ -23,7 +28,9 @@ struct bucket {
 	bool heard;        // a packet was acknowledged since the rate was last adjusted
 	uint64_t least[2]; // shortest round trip in the current and in the previous 5 s
 	uint64_t least_at;
-	double after; // the rate to resume when the queue has drained; 0: no queue
+	// The value that `rate` returns to once the path's queue has drained; 0 if there is no
+	// queue.
+	double after;
 	double limit; // the rate at which a queue last formed
 	// True if the path's capacity counts as known: a queue has formed, and `rate` is not far
 	// above `limit`.

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Locates loss and delay on a call's path. The relay reports its packet counters (message MEASURED
-// in docs/protocol/native.md), which describe the link between the relay and us. The peer's reports
-// describe the whole path. Comparing both shows which part is at fault. No I/O; one thread at a
-// time.
+// Finds out which part of a relayed call's path causes loss or delay:
 //
-//     us == up ==> relay ==> peer         the peer reports its loss and queueing delay
-//     us <= down = relay <== peer
+//   us <--- first part ---> relay <--- second part ---> peer
 //
-// A relay can lie about its counts. False counts can shift the blame between the parts of the path.
-// They cannot show more loss or delay than the peer reports.
+// The peer tells us the loss and delay of the whole path. The relay's packet counters give those of
+// the first part (message MEASURED in docs/protocol/native.md). The difference belongs to the
+// second part. "Up" means from us to the relay, and "down" from the relay to us.
+//
+// A relay that lies about its counters can shift the blame between the two parts. It cannot make
+// the total exceed what the peer reports. No I/O; one thread at a time.
 #pragma once
 
 #include <stdbool.h>
@@ -28,7 +28,8 @@ struct judge_reading {
 	// passed: packets that the relay has sent to us. got: how many of these had arrived by
 	// answered_ms.
 	uint32_t passed, got;
-	uint8_t reported; // share of our frames that the peer reports as lost, in units of 0.5 %
+	// Loss from us to the peer, as the peer reports it, in units of 0.5 %.
+	uint8_t reported;
 };
 
 // Tracks the queueing delay of one direction: the one-way delay above its minimum of the last 30 to

@@ -1,16 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Congestion control for voice (the control law). It chooses the sender's quality level (a step of
-// the bit rate, levels.h), and whether packets are sent twice (copies). It evaluates the receiver's
-// reports every 100 ms. "Queue" means packets that wait at the path's bottleneck. No I/O; one
-// thread at a time.
+// Congestion control for a call's voice. Every 100 ms, it looks at the loss and delay that the
+// receiver reports. It then chooses the sender's quality level, which is a step of the bit rate
+// (levels.h). No I/O; one thread at a time.
 //
-//     fall     if a queue grows or persists, the level drops at once to fit the path's capacity
-//     copies   on loss without a queue, each packet is sent twice, at a lower level if necessary
-//     rise     after a calm period, padding raises the rate to the next level's for a second. If
-//              no queue forms, the level rises
+// - If a queue grows or persists at the path's bottleneck, the level falls at once.
+// - If packets are lost without a queue, the sender sends each packet twice. This redundancy is
+//   called "copies". The level falls if the copies would not fit otherwise.
+// - After a period without a queue, the sender runs a "probe": for one second, it pads its packets
+//   to the next level's bit rate. If no queue forms, the level rises.
 //
-// The level rises only after the caller has called law_rise, because both ends must rise at the
-// same time (agree.h).
+// A probe starts only after a call of law_rise, because both ends must probe together (agree.h).
 #pragma once
 
 #include "endpoint/quality/bottleneck.h"
@@ -19,7 +18,7 @@
 
 enum {
 	LAW_EVERY_MS = BOTTLENECK_STEP_MS,
-	// Length of a probe: frames are padded to the next level's rate before a rise.
+	// How long the sender tests the next level's bit rate with padding before it switches.
 	LAW_PROBE_MS = 1000,
 	LAW_QUEUE_UNKNOWN = 9999, // value of law_input.queue_ms if the delay is not known
 	LAW_CALM_QUEUE_MS = 20,   // a shorter delay does not count as a queue
@@ -29,8 +28,8 @@ struct law_input {
 	unsigned queue_ms; // queuing delay towards the receiver
 	unsigned missing;  // share of frames lost in the last second, in units of 0.5 %
 	unsigned rtt_ms;
-	// Bits of extra traffic since the last law_step, such as path checks and duplicates on
-	// other paths. The first transmission of each voice packet does not count.
+	// Bits sent since the last law_step in addition to the regular voice packets. Examples are
+	// connectivity checks, and duplicates sent on other paths.
 	unsigned others;
 	unsigned highest; // highest level that both ends want
 	unsigned lowest;  // lowest level that both ends support
@@ -38,10 +37,12 @@ struct law_input {
 
 enum law_news {
 	LAW_SAME,
-	LAW_QUEUED,  // the level fell, because a queue has formed
-	LAW_DROPPED, // the level fell, because sending packets twice has increased the loss
-	LAW_LOSSY,   // packets are now sent twice, because frames are being lost
-	LAW_CLEAN,   // packets are no longer sent twice
+	LAW_QUEUED, // the level fell, because a queue has formed
+	// The level fell or copies stopped, because the loss suggests that the bit rate is too
+	// high.
+	LAW_DROPPED,
+	LAW_LOSSY, // packets are now sent twice, because frames are being lost
+	LAW_CLEAN, // packets are no longer sent twice
 	LAW_ROSE,
 	LAW_ASKED, // the level was moved into the range from law_input.lowest to law_input.highest
 };
@@ -51,10 +52,11 @@ struct law {
 	bool copies;
 	bool ready; // the level could rise: the caller may call law_rise
 
-	// Members below are for law.c and law_loss.c.
+	// The remaining members are private to law.c and law_loss.c.
 	uint64_t rise_at; // time of the scheduled rise; 0: none
 	uint64_t calm_at; // start of the current period without a queue or a change
-	// When the wait for the next rise began, which is at the last level change or failed probe.
+	// Start of the waiting time (`wait_ms`) that must pass before the level may rise. A level
+	// change or a failed probe restarts the wait.
 	uint64_t still_at;
 	uint64_t fall_at; // the level does not fall before this time
 	// Reported loss is ignored until this time, because it concerns frames sent before the
@@ -62,39 +64,43 @@ struct law {
 	uint64_t lost_at;
 	// When the level last rose or copies began; 0 if the level has fallen since.
 	uint64_t risen_at;
-	// When the level rose to a rate that had overloaded the path earlier; 0 if it has not.
+	// When the level rose to a bit rate that had overloaded the path earlier; 0 if it has not.
+	// If the level holds for 20 s, the waiting times for higher levels are halved.
 	uint64_t wider_at;
-	// When the level rose on a path with a known rate limit (`ceiling`); 0 if it has not. For
-	// 20 s from then, increased loss lowers the level again.
+	// When the level rose on a path that was overloaded earlier; 0 if it has not. If the loss
+	// increases within the next 20 s, the level falls again.
 	uint64_t watch_at;
-	// When the current level counts as stable, which shortens its entry in `wait_ms`.
+	// When the current level will have held for another 60 s. The waiting time before a future
+	// rise to this level (`wait_ms`) is then halved.
 	uint64_t trust_at;
 	// queued_at: since when a queue has persisted. lossy_at: since when frames are being lost.
 	// clean_at: since when almost none are.
 	uint64_t queued_at, lossy_at, clean_at;
-	// When the sending rate last went up, by a higher level or by copies. It returns to 0 once
-	// the effect on loss has been measured.
+	// When the bit rate last went up, through a higher level or copies. It is 0 unless we are
+	// still measuring whether that increase causes loss.
 	uint64_t faster_at;
 	uint32_t ceiling;         // last rate that overloaded the path, in bits a second; 0: none
 	uint32_t wait_ms[LEVELS]; // for each level, how long to wait before rising to it
 	uint32_t missing_256;     // moving average of `missing`, times 256
 	// Random loss: like missing_256, but measured only while there is no queue.
 	uint32_t chance_256;
-	uint16_t missing;      // loss in the last step, in units of 0.5 %
-	uint16_t missing_then; // loss before the last probe, rise or start of copies
+	uint16_t missing; // loss in the last step, in units of 0.5 %
+	// Loss before the bit rate last went up, in units of 0.5 %. Later loss is compared with it.
+	uint16_t missing_then;
 	// Sum of the samples of `missing` since the rate went up (`faster_at`). missing_steps is
 	// the number of samples.
 	uint32_t missing_sum;
 	uint16_t missing_steps;
-	// Queueing delay that our extra traffic (law_input.others) may have caused, and that the
-	// receiver has not reported yet.
+	// Estimate of the queueing delay that our own traffic besides voice (law_input.others) has
+	// just added. The receiver's reports do not show this delay yet.
 	uint16_t others_ms;
 	bool grew; // the queue was growing in the previous step
-	// True if the current queue may be left over from a probe or from extra traffic, so that
-	// the level is not to blame.
+	// True if a short burst of our own, such as a probe, may have caused the current queue.
+	// Such a queue does not mean that the level is too high.
 	bool left_over;
-	uint16_t left_ms; // peak delay of the queue that `left_over` refers to
-	// True while copies are suspended, so that a left-over queue (`left_over`) can drain.
+	// Peak delay of a queue that our own burst has caused (see `left_over`).
+	uint16_t left_ms;
+	// True while the sender suspends copies, so that the queue from its own burst can drain.
 	bool paused;
 	// Earliest time at which the sender may drop to the lowest level to empty a long queue
 	// (drain.h).
@@ -102,18 +108,22 @@ struct law {
 	uint8_t drained_level; // the level before draining began
 	bool drained_copies;
 	struct drain drain;
-	// Delay of the last queue that lowered the level because it did not go away; 0: none.
+	// Queueing delay at the time when a standing queue last made the level fall; 0: none. If
+	// the lower level does not halve this delay, it counts as the path's base delay.
 	uint16_t stayed_ms;
 	// heavy_at: when heavy loss began. trial_at: when the sender began to test whether a lower
 	// level reduces that loss, or 0.
 	uint64_t heavy_at, trial_at;
-	uint8_t trial_level; // the level before the test that began at `trial_at`
+	// The level to return to if a lower level does not reduce the heavy loss.
+	uint8_t trial_level;
 	uint16_t trial_missing, trial_steps;
-	// trial_sum: sum of the loss samples during the test of a lower level. trial_arrived: bits
-	// a second that reached the receiver before that test.
+	// Under heavy loss, the sender tries a lower level for a few seconds. trial_sum is the sum
+	// of the loss samples during that trial. trial_arrived is the bit rate that reached the
+	// receiver before the trial.
 	uint32_t trial_sum, trial_arrived;
-	uint32_t trial_ceiling; // `ceiling` before the test of a lower level
-	bool by_chance;         // the loss is random: a lower level did not help
+	// The value of `ceiling` to restore if a lower level does not reduce the heavy loss.
+	uint32_t trial_ceiling;
+	bool by_chance; // the loss is random: a lower level did not help
 	struct bottleneck path;
 };
 
@@ -121,9 +131,9 @@ void law_start(struct law *law, unsigned level, uint64_t now_ms);
 // Updates law->level and law->copies from the receiver's latest report, and returns what has
 // changed. Call it every LAW_EVERY_MS.
 enum law_news law_step(struct law *law, const struct law_input *input, uint64_t now_ms);
-// Schedules a rise to the next quality level at at_ms, unless the level is the highest. The probe
-// with padded frames starts LAW_PROBE_MS earlier. If both ends have proposed a time, the earlier
-// time counts.
+// Schedules a rise to the next quality level at the time at_ms. The probe starts LAW_PROBE_MS
+// before that time. If a rise is already scheduled, the earlier time wins. Has no effect at the
+// highest level.
 void law_rise(struct law *law, uint64_t at_ms);
 // Returns true if our measurements allow us to accept the peer's proposal of a higher quality
 // level.
@@ -132,8 +142,9 @@ bool law_could_rise(const struct law *law);
 bool law_is_too_much(const struct law *law, uint32_t rate);
 // Cancels the rise that law_rise has scheduled. Call it if the peer will not raise its level.
 void law_cancel_rise(struct law *law, uint64_t now_ms);
-// Discards the measurements after a path change. Set same_line if the old and the new path use the
-// same access links. The known rate limit is then kept.
+// Resets the measurements, because the call has switched to another network path. Set same_line if
+// both paths use the same Internet connections at the two ends. What is known about the path's
+// capacity is then kept.
 void law_moved(struct law *law, bool same_line, uint64_t now_ms);
 // Returns how many bytes of padding to add to a frame that is sent now. The result is 0 unless a
 // probe for the next level is running.

@@ -11,13 +11,13 @@ enum {
 	LEVELS = 6,
 	LEVELS_START = 4,   // each call's first level; also the lowest level with packets of 20 ms
 	LEVELS_METERED = 2, // the highest level on a metered network
-	// Marks a voice frame whose Opus packet has a duration or size that matches no level.
+	// A pseudo level for Opus packets whose duration or size matches none of the real levels.
 	LEVELS_OWN = 7,
-	LEVELS_FRAME_MS = 20,   // frame numbers count sound in units of this duration
+	// A voice frame's number is its audio timestamp, in units of this duration.
+	LEVELS_FRAME_MS = 20,
 	LEVELS_BYTES_MAX = 195, // size of the largest Opus packet of any level
-	// Bytes of a voice datagram besides the Opus packet and its redundant copy. The terms are:
-	// IPv4 and UDP headers, encryption (the envelope), frame header, frame number, quality
-	// report.
+	// Bytes that each voice datagram needs besides its Opus data: IPv4 and UDP headers (28),
+	// encryption (26), frame header (8), frame number (4), quality report (4).
 	LEVELS_OVERHEAD = 28 + 26 + 8 + 4 + 4,
 };
 
@@ -28,8 +28,8 @@ struct level {
 
 // Returns the packet duration and size of a level. `level` must be below LEVELS.
 struct level levels_get(unsigned level);
-// Returns which earlier packet a frame repeats at this level, if redundancy is on. 1 means the
-// previous packet, and 2 the packet before that.
+// With redundancy on, each datagram also carries a copy of an earlier Opus packet. Returns which
+// packet that is at this level: 1 for the previous packet, 2 for the one before it.
 unsigned levels_copy_distance(unsigned level);
 // Returns a level's rate on the wire, in bits a second. copies: each packet is sent twice.
 unsigned levels_rate(unsigned level, bool copies);

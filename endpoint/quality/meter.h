@@ -14,8 +14,8 @@ enum {
 	METER_PATHS = 4,
 	METER_PIECES = 10, // intervals into which the last minute is divided
 	METER_RECENT = 8,
-	// How many recent frame numbers (20 ms each) are tracked for loss. It must be a power of
-	// two.
+	// Size of the window in which received frames are recorded, in units of 20 ms of audio. It
+	// must be a power of two.
 	METER_NUMBERS = 128,
 };
 
@@ -44,8 +44,9 @@ struct meter {
 };
 
 struct meter_frame {
-	unsigned path;   // the peer's number for the path, below METER_PATHS
-	uint32_t number; // position of the frame's start in the sound, in units of 20 ms
+	unsigned path; // the peer's number for the path, below METER_PATHS
+	// Audio timestamp of the frame's start, in units of 20 ms.
+	uint32_t number;
 	uint8_t numbers; // the frame's duration in units of 20 ms, 1 to 6
 	// The frame's bytes without padding. Larger frames take longer to transmit, and the meter
 	// must not take that for a queue.

@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The format of a voice frame that carries a quality report (frame kind 5), from the byte after its
-// frame number. A level is a step of the voice bit rate (levels.h). A copy is an earlier Opus
-// packet that the frame repeats against loss. The first two columns are offset and size in bytes.
-// Pure functions, any thread.
+// Reads and writes the body of a voice frame (frame kind 5), which follows the frame number. The
+// body holds a quality report of 4 bytes, and an Opus packet. A copy of an earlier Opus packet may
+// follow, as protection against loss. A level is a step of the voice bit rate (levels.h).
 //
-//     0  1  bits 7 to 5: the highest level wanted; 4 to 2: the level of this frame;
-//           1, 0: the copy behind the packet (0 none, 1 of the last packet, 2 of the one before)
-//     1  1  loss of the frames in the opposite direction in the last second, in units of 0.5 %
-//     2  1  queueing delay in the opposite direction, in units of 4 ms; 255: not known
-//     3  1  loudness of this frame, in -dBov; 255: not told
-//     4     Opus packet, copy of an earlier packet, padding (zeros)
+//   byte 0, bits 7-5  the highest level that the frame's sender wants
+//   byte 0, bits 4-2  the level of this frame
+//   byte 0, bits 1-0  the copied packet: 0 = none, 1 = the previous one, 2 = the one before that
+//   byte 1            loss that the frame's sender saw in the last second, in units of 0.5 %
+//   byte 2            queueing delay towards the frame's sender, in units of 4 ms; 255 = unknown
+//   byte 3            loudness of this frame, in -dBov; 255 = not given
+//   from byte 4       the Opus packet, then the copy, then padding (zeros)
 //
 // The level determines the size of the packet and of the copy. With level 7 (LEVELS_OWN), a size
-// field of 2 bytes precedes each of them.
+// field of 2 bytes precedes each of them. Pure functions, any thread.
 #pragma once
 
 #include "endpoint/quality/levels.h"

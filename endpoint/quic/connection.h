@@ -1,16 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A QUIC connection (RFC 9000) between the two ends of a call, with one stream for each file or
-// text message. Voice keeps the call's own frame format, but its frames may travel in QUIC
-// datagrams.
+// A QUIC connection (RFC 9000) between the two ends of a call. Each file or text message gets its
+// own stream. Voice may travel in QUIC datagrams.
 //
-// The module does no I/O: the caller passes in datagrams and the time, and sends the module's
-// datagrams. The datagrams travel on the call's paths, which may change without the connection
-// noticing. Call quic_tick after every function that takes a connection. Callbacks run inside
+// The module does no I/O. The application passes in received packets and the time, and sends the
+// packets that the module produces. It may switch network paths while the connection runs. Use one
+// thread, and call quic_tick after every function that takes a connection. Callbacks run inside
 // quic_receive and quic_tick. They may call any function except these two and quic_free.
 //
-// Strangers get no answer: the QUIC server accepts a first packet only with the connection id
-// quic_config.id. Only the two ends of the call know that id. identity.h describes how both ends
-// authenticate. One thread.
+// The QUIC server ignores a first packet unless it has the connection id quic_config.id. Only the
+// two ends of the call know that id. identity.h describes how both ends authenticate.
 #pragma once
 
 #include "endpoint/quic/identity.h"
@@ -36,7 +34,9 @@ struct quic_connection;
 
 enum quic_end {
 	QUIC_CLOSED = 1, // the peer has closed the connection
-	QUIC_STRANGER,   // the peer has another identity, or lacks the call's secret
+	// Authentication failed: the peer has the wrong identity key or the wrong
+	// quic_config.secret.
+	QUIC_STRANGER,
 	QUIC_SILENT,
 	QUIC_FAILED, // the peer broke the protocol, or there is no memory
 };
@@ -101,9 +101,10 @@ static inline bool quic_is_datagram(uint8_t first)
 bool quic_is_first_packet(const uint8_t *data, size_t size, const uint8_t id[static QUIC_ID_SIZE]);
 void quic_receive(
 	struct quic_connection *connection, const uint8_t *data, size_t size, uint64_t now);
-// Tells the connection that the call now uses another network path. direct: turns on MTU probing
-// for the new path, as quic_config.direct does. The end that made the call discards its
-// measurements of the old path, unless the peer runs an older release.
+// Tells the connection that the call has switched to another network path. The QUIC client starts a
+// connection migration, which resets the RTT and the congestion window. If the peer forbids
+// migration, as older releases do, the old values stay. Set `direct` if the new path has no relay,
+// to turn on MTU probing.
 void quic_moved(struct quic_connection *connection, bool direct);
 // Returns true if a datagram of this size is a path MTU probe, which must not be fragmented.
 bool quic_is_mtu_probe(const struct quic_connection *connection, size_t size);

@@ -1,21 +1,25 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Files and text messages on a QUIC connection. Each file or text has its own bidirectional stream.
-// An interrupted transfer resumes where it has stopped. The messages of a stream, with field sizes
-// in bytes:
+// Sends files and text messages on a QUIC connection. Each file or text has its own bidirectional
+// stream. An interrupted transfer resumes where it has stopped. No I/O; the rules of connection.h
+// for threads and callbacks apply.
 //
-//     sender    version 1 (1), kind 1, name n 2, size 8, id 16, name n
-//     receiver  answer 1, flags 1, zero 2, have 8 (bytes that it has), their BLAKE3 32
-//     sender    offset 8, the content from that offset on, BLAKE3 of the whole content 32;
-//               the offset is `have`, or 0 if the receiver's hash does not match
-//     receiver  result 1, once it has stored the content
+// Both ends verify the content with a BLAKE3 hash of all its bytes. So when a transfer resumes,
+// both applications must supply the bytes that were already transferred. The sender passes them to
+// streams_write, and the receiver to streams_have.
 //
-// The receiver sets flag 1 if it accepts a message id (see streams_message_id). The sender may then
-// set the offset's highest bit, and put the id, 16 bytes, behind the offset.
+// A stream carries four messages. Field sizes in bytes are in parentheses; numbers are big endian.
 //
-// Both ends hash all bytes from offset 0. So the sending application also passes to streams_write
-// the bytes that the receiver already has. The receiving application passes those bytes to
-// streams_have before it answers. A sender whose file has changed resets the stream with error 2.
-// Numbers are big endian. No I/O; connection.h has the rules.
+//   1. Offer, from the sender: version = 1 (1), kind (1), name length (2), content size (8),
+//      content id (16), name.
+//   2. Answer, from the receiver: enum streams_answer (1), flags (1), zeros (2), number of bytes
+//      that it already has (8), hash of those bytes (32).
+//   3. Content, from the sender: start offset (8), the content from there on, hash of the whole
+//      content (32). The offset skips the receiver's bytes if their hash matches, and is 0 if not.
+//   4. Result, from the receiver: enum streams_result (1).
+//
+// If the answer has the flag 0x01, the sender may insert a message id (16) after the offset. The
+// offset's highest bit signals that id. If a file changes while it is being sent, the sender resets
+// the stream with error 2.
 #pragma once
 
 #include "endpoint/quic/connection.h"
@@ -92,21 +96,22 @@ uint64_t streams_next(struct streams *streams, int64_t stream);
 // Queues the next bytes of a stream for sending, and returns how many it accepted. If it returns 0,
 // wait for the callback `room`.
 size_t streams_write(struct streams *streams, int64_t stream, const void *data, size_t size);
-// Withdraws a transfer that we are sending, and tells the receiver to discard the data. At the
-// receiver, the stream ends as STREAMS_DAMAGED, or as STREAMS_BROKEN in an older release. Our
-// stream ends as STREAMS_BROKEN once the receiver knows.
+// Cancels a transfer that we are sending, and tells the receiver to discard what it has got. Our
+// stream then ends with STREAMS_BROKEN. The receiver gets STREAMS_DAMAGED (STREAMS_BROKEN in older
+// releases).
 void streams_retract(struct streams *streams, int64_t stream);
 
 // Resumes a transfer at the receiver. Pass the bytes that an earlier attempt has stored, in order
 // from offset 0, before calling streams_answer.
 void streams_have(struct streams *streams, int64_t stream, const void *data, size_t size);
 void streams_answer(struct streams *streams, int64_t stream, enum streams_answer answer);
-// Tells the sender whether the receiver has stored the content. Call it after the callback `whole`.
-// To report a failure (`kept` is false), it may be called at any time after streams_answer.
+// Tells the sender whether the receiver has stored the content. Report success (`kept` is true)
+// only after the callback `whole`. Report a failure at any time after streams_answer.
 void streams_keep(struct streams *streams, int64_t stream, bool kept);
-// Returns a pointer to the stream's message id of 16 bytes, or NULL if there is no such stream. The
-// sender may write the id there right after streams_offer. The receiver can read it once the first
-// data has arrived. All zeros mean that there is no id.
+// Returns the stream's buffer of 16 bytes for a message id, or NULL if there is no such stream.
+// With this optional id, the receiver can recognize a message that reaches it twice. The sender
+// writes the id right after streams_offer. The receiver can read it once the first data has
+// arrived. All zeros mean that there is no id.
 uint8_t *streams_message_id(struct streams *streams, int64_t stream);
 // Aborts the stream, from either end.
 void streams_stop(struct streams *streams, int64_t stream);
