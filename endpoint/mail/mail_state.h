@@ -1,21 +1,21 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The stored state of a user's letters. A letter is an encrypted message that a relay stores for an
-// offline user. The state holds secret keys, sent messages (the outbox), unsent receipts and
-// incomplete downloads. docs/compatibility.md lists its format.
+// offline user. The state holds secret keys, sent messages, unsent receipts and incomplete
+// downloads.
 //
-// Prekeys are public keys with which others encrypt letters to a user, who uploads them as a signed
-// bundle. A relay queues letters under the recipient's address, which changes with each epoch (an
-// hour by default). Of a user's devices, the first device manages the others. Older sent messages
-// are stored in numbered pages (mail_store.h).
+// - Prekey: a public key that a user publishes, so that others can encrypt letters to that user.
+// - Bundle: a signed set of prekeys, which a user uploads to a relay.
+// - Epoch: a period of time, an hour by default. A user has a new address in each epoch.
+// - Queue: the letters that a relay stores for one address.
+// - Outbox: the sent messages. The older ones are stored in numbered pages (mail_store.h).
+// - First device: the user's main device. It manages the user's additional devices.
 //
-// The stored form begins with "blindrelay-mail\n" and the version (4 bytes). Each table follows as
-// a count (4 bytes) and its items. A BLAKE3 hash (32 bytes) comes last.
+// The file format is "blindrelay-mail\n", the version (4 bytes), the tables, and a BLAKE3 hash (32
+// bytes). Each table is a count (4 bytes) and its rows. See docs/compatibility.md.
 //
-// A program locks, loads, changes and saves this struct for each step (mail_store.h). So several
-// programs can work at once, and a crash loses no more than a step.
-//
-// One thread uses a state. Numbers in the structs are in host byte order. The struct holds secrets:
-// mail_state_free wipes them.
+// Several programs can share the stored state, because each change is a short transaction under a
+// lock (mail_store.h). One thread uses a struct mail_state. Its numbers are in host byte order. It
+// holds secrets, which mail_state_free wipes.
 #pragma once
 
 #include "endpoint/account/devices.h"
@@ -37,7 +37,9 @@ enum {
 #define MAIL_NO_PAGE UINT32_MAX
 
 struct mail_person {
-	uint8_t identity[MAIL_KEY_SIZE], delivery[MAIL_KEY_SIZE]; // Ed25519 public keys
+	// Ed25519 public keys. `identity` identifies the user. The user's addresses at relays are
+	// derived from `delivery`.
+	uint8_t identity[MAIL_KEY_SIZE], delivery[MAIL_KEY_SIZE];
 };
 
 enum mail_secret_kind { MAIL_PREKEY = 1, MAIL_ONE_TIME, MAIL_LAST_RESORT };
@@ -46,8 +48,8 @@ enum mail_secret_kind { MAIL_PREKEY = 1, MAIL_ONE_TIME, MAIL_LAST_RESORT };
 struct mail_secret {
 	uint8_t kind;
 	uint32_t id;
-	// The bundle that this prekey was uploaded with, named by the id of that bundle's
-	// MAIL_PREKEY.
+	// Identifies the bundle that this prekey was uploaded with. The value is the `id` of that
+	// bundle's main prekey, the row of kind MAIL_PREKEY.
 	uint32_t bundle;
 	uint32_t until; // when the secret is wiped, in s since 1970
 	uint8_t x25519[MAIL_KEY_SIZE];
@@ -58,38 +60,42 @@ struct mail_secret {
 struct mail_pile {
 	uint8_t relay_key[MAIL_KEY_SIZE];
 	uint32_t month, version;
-	uint32_t prekey;  // id of the bundle's prekey
-	uint32_t time;    // time of the upload; 0: the relay has not confirmed it
-	uint32_t checked; // when we last uploaded the bundle, or made the daily check of it
-	uint32_t dated;   // the timestamp in the bundle
-	// A digest of the bundle's list of devices, and of which of these devices we were at the
-	// upload.
+	uint32_t prekey; // id of the bundle's main prekey (kind MAIL_PREKEY)
+	uint32_t time;   // time of the upload; 0: the relay has not confirmed it
+	// When we last uploaded the bundle, or last made the daily check that the relay still has
+	// enough of its one-time prekeys.
+	uint32_t checked;
+	uint32_t dated; // the timestamp in the bundle
+	// A digest of our device list and of this device's role, as they were at the upload. If the
+	// digest changes, we upload a new bundle.
 	uint32_t devices;
 };
 
-// The state of reminders: our requests that a relay repeats its push notification for a letter
-// without a receipt (mail_remind.c). In a state from release 0.2, the same 32 bytes hold an
-// encryption key instead. Release 0.3 ignores or wipes them.
+// The schedule of the reminders for one letter. If no receipt comes, a reminder asks the relay to
+// send the recipient another push notification (mail_remind.c).
 struct mail_reminder {
 	uint8_t message[8]; // the first bytes of the message's id
 	uint32_t epoch;     // the epoch of the address that the letter was sent to
 	uint32_t next;      // when the next reminder is due; 0: never
-	// When we first could not send the due reminder, because we were connected to another relay
-	// than the letter's. 0: that has not happened.
+	// When we first postponed the due reminder, because we were connected to a different relay.
+	// 0 if it was not postponed.
 	uint32_t missed;
 	uint32_t count; // number of reminders sent so far
-	// If not 0, this whole struct holds an encryption key of release 0.2, and no reminder.
+	// Normally 0. Release 0.2 stored a 32-byte encryption key in the place of this struct. If
+	// this field is not 0, the struct still holds that key, and no reminder is sent. Release
+	// 0.3 ignores or wipes the struct.
 	uint64_t old_key;
 };
 
-// The state of our letters to one recipient at one relay, including the date of the recipient's
-// newest prekeys.
+// What we remember for sending letters to one recipient at one relay: the proofs of work that we
+// have made, the date of the recipient's prekeys, and the next reminder.
 struct mail_writer {
 	struct mail_person to;
 	uint8_t relay_key[MAIL_KEY_SIZE];
 	uint32_t begun;
-	// The low 8 bits count the letters that we have paid for with a proof of work, because the
-	// recipient's queue was crowded. The higher bits hold the epoch of that count. Release 0.3
+	// Counts our letters that needed a proof of work, which a relay demands when the
+	// recipient's queue fills up. A large letter counts as several. Bits 0 to 7 hold the count.
+	// The higher bits hold the epoch, because the count restarts in each epoch. Release 0.3
 	// writes 0.
 	uint32_t paid;
 	uint32_t keys; // when the contact signed the newest prekeys that we have seen
@@ -117,13 +123,14 @@ struct mail_outgoing {
 	uint32_t time; // when the letter was encrypted; 0: unknown
 	// How many requests to store this letter got no answer. Each of them may have succeeded.
 	uint32_t unanswered;
-	// The outbox page at which the search for this letter's message (struct mail_sent) begins.
-	// MAIL_NO_PAGE: the letter has no message in the outbox, as with a receipt.
+	// Helps to find the outbox entry (struct mail_sent) of this letter: the entry is in this
+	// page or later. MAIL_NO_PAGE if the letter has no entry, as with a receipt.
 	uint32_t page;
 	// Id of the recipient's prekey with which the letter is encrypted. 0 if the letter has the
 	// older format 1 (letter.h).
 	uint32_t prekey;
-	// Once the letter is stored, send its message to the recipient's other devices.
+	// If true, the recipient's other devices get a copy of the message once the relay has
+	// stored this letter.
 	bool fans_out;
 };
 
@@ -136,10 +143,11 @@ enum mail_sent_state {
 	MAIL_QUEUED,
 };
 
-// A sent message in the outbox. When its receipt arrives, `copy` is wiped, and for a text also
-// `title`. There is an exception if we have not yet sent the message to this device of the
-// recipient. A receipt from another of the recipient's devices then only sets `received` and wipes
-// `title`.
+// An outbox entry: one message to one device of the recipient. A receipt sets `received` and wipes
+// `copy`. For a text, it also wipes `title`.
+//
+// A receipt may come from another device of the recipient. If the entry's own device still needs
+// the message, such a receipt leaves `copy` and `state` unchanged.
 struct mail_sent {
 	struct mail_person to;
 	uint8_t id[MAIL_ID_SIZE];
@@ -153,7 +161,7 @@ struct mail_sent {
 
 	// ---- the newest letter that has carried this message ----
 	uint8_t letter[MAIL_ID_SIZE], relay_key[MAIL_KEY_SIZE];
-	// Id of the recipient's prekey with which that letter was encrypted. 0 means that the
+	// Id of the recipient's prekey that the newest letter was encrypted with. 0 means that the
 	// message has to be sent again.
 	uint32_t prekey;
 	uint32_t next; // when to check next whether the contact's prekeys have changed
@@ -163,8 +171,9 @@ struct mail_sent {
 
 	uint8_t *copy; // the content's data, for sending again; NULL: none
 	uint16_t copy_size;
-	// The user's list of sent messages omits this one. It is a copy for an additional device,
-	// or brings the identity to a new device.
+	// If true, the user's list of sent messages omits this entry. That is so for copies to a
+	// recipient's additional devices, and for internal messages, such as the news that we have
+	// moved to another relay.
 	bool is_unlisted;
 };
 
@@ -177,13 +186,16 @@ struct mail_upload {
 	uint32_t epoch, time;
 	uint8_t key[MAIL_KEY_SIZE], writer_seed[MAIL_KEY_SIZE], reader_seed[MAIL_KEY_SIZE];
 	uint32_t chunks; // number of completely uploaded chunks
-	// Digest (device_list_digest) of the list of the recipient's additional devices that may
-	// download the file.
+	// A digest of the recipient's device list when the upload began (device_list_digest). If
+	// the list changes, the upload starts again.
 	uint32_t readers;
 };
 
-// What has become of an incoming file. A discarded file changes from MAIL_FILE_DISCARDED to
-// MAIL_FILE_DROPPED once its receipt is queued.
+// The status of an incoming file:
+// - MAIL_FILE_WAITS: the download is not complete.
+// - MAIL_FILE_WHOLE: the download is complete.
+// - MAIL_FILE_DISCARDED: the user has discarded the file. The sender still needs a receipt.
+// - MAIL_FILE_DROPPED: the user has discarded the file, and the receipt is queued.
 enum mail_file_fate { MAIL_FILE_WAITS, MAIL_FILE_WHOLE, MAIL_FILE_DISCARDED, MAIL_FILE_DROPPED };
 
 // A received file whose download is not complete.
@@ -193,8 +205,8 @@ struct mail_incoming {
 	uint64_t size;
 	uint32_t epoch, expiry;
 	uint8_t key[MAIL_KEY_SIZE], reader_seed[MAIL_KEY_SIZE], hash[MAIL_KEY_SIZE];
-	// An enum mail_file_fate. Unless it is MAIL_FILE_WAITS, the file's chunks can be deleted at
-	// the relay.
+	// The file's status, an enum mail_file_fate. Once it is no longer MAIL_FILE_WAITS, we may
+	// delete the file at the relay.
 	uint8_t kept;
 	uint8_t name_size;
 	// The file name, optionally followed by a zero byte and the media type.
@@ -210,17 +222,18 @@ struct mail_owed {
 	bool asks; // true: a request to send again; false: a receipt
 };
 
-// How far we have read the queue of one epoch at one of our relays. Some rows hold other data:
-// - If `epoch` is 0, `number` is the epoch up to which all queues were read.
-// - If `epoch` has its top bit set, `number` counts that queue's letters, to detect a flood
-//   (mail_pull.c).
-// - If relay_key is a recipient's hash, `number` tells which extra queue our last onion-routed
-//   message to that recipient has used during a flood (mail_pairs.c).
-// - If relay_key is "archive", `number` tells when an archive record has work due (mail_archive.c).
+// Our read position in the queue of one epoch at one of our relays.
+//
+// The table also has four kinds of special rows, in which `number` means something else:
+// - `epoch` is 0: the epoch up to which we have read all queues.
+// - `epoch` has its top bit set: a count of the queue's letters, to detect a flood (mail_pull.c).
+// - relay_key is the hash of a recipient: which queue our last onion-routed letter to that
+//   recipient has used, in place of the flooded main queue (mail_pairs.c).
+// - relay_key is "archive": when archived rows next need processing (mail_archive.c).
 struct mail_seen {
 	uint8_t relay_key[MAIL_KEY_SIZE];
 	uint32_t epoch;
-	uint64_t number; // the read position; with epoch 0, the epoch of the last complete fetch
+	uint64_t number; // the read position, except in the special rows above
 };
 
 enum mail_search { MAIL_SEARCH_QUEUED, MAIL_SEARCH_DUE, MAIL_SEARCH_OPEN, MAIL_SEARCHES };
@@ -230,18 +243,19 @@ enum mail_search { MAIL_SEARCH_QUEUED, MAIL_SEARCH_DUE, MAIL_SEARCH_OPEN, MAIL_S
 struct mail_cursor {
 	struct mail_person to;
 	uint32_t first, last;
-	// For each kind of search (enum mail_search), the first page that may have a match, or
-	// MAIL_NO_PAGE.
+	// Where a search of the outbox starts, indexed by enum mail_search. The searches look for
+	// unsent messages, for messages that may need a resend, and for messages that await a
+	// receipt. MAIL_NO_PAGE: no page has such a message.
 	uint32_t page[MAIL_SEARCHES];
 };
 
-// The additional devices of a contact or of our own identity. The list comes from the bundle of
-// prekeys that the first device has published.
+// The list of a user's devices, without the first (main) device. The user is a contact or
+// ourselves. The list comes from that user's bundle of prekeys.
 struct mail_roster {
 	struct mail_person card;
 	uint32_t checked; // when the bundle was last read; 0: a read is due
 	uint32_t dated;   // the bundle's timestamp
-	uint32_t term;    // a counter that rises when another device becomes the first device
+	uint32_t term;    // rises each time the user makes another device the main one
 	struct device_list devices;
 };
 
@@ -290,12 +304,11 @@ MAIL_TABLES(X)
 // Removes `count` rows of the table `sents`, from the index `at` on. Wipes the rows and their
 // copies of the content.
 void mail_remove_sents(struct mail_state *state, uint32_t at, uint32_t count);
-// Returns true if the message has no outcome yet.
+// Returns true if the message is still pending: not yet received, refused or expired.
 bool mail_sent_is_open(const struct mail_sent *sent);
-// Returns true if the message's newest letter went to a pair queue. That is a separate queue for
-// one sender, used while the recipient's main queue is flooded. The message then has the state
-// MAIL_UNSURE, but is handled like a MAIL_QUEUED message. So it is sent again to the main queue
-// before any later message.
+// Returns true if the message was last sent to a fallback queue, because the recipient's main queue
+// was flooded. The recipient may not read that queue, so the message has the state MAIL_UNSURE. We
+// send it to the main queue again before any later message, as if it were MAIL_QUEUED.
 bool mail_sent_is_diverted(const struct mail_sent *sent);
 // Stores a copy of the message's content in sent->copy for resending, in place of any earlier copy.
 // The state owns the copy. Returns false if out of memory.
@@ -313,7 +326,7 @@ int mail_state_read_trusted(struct mail_state *state, const uint8_t *data, size_
 int mail_state_write(const struct mail_state *state, uint8_t **out, size_t *size);
 void mail_state_free(struct mail_state *state);
 
-// Wipes the expired keys.
+// Wipes the expired secret keys: the rows of the tables `secrets` and `readers`.
 void mail_state_expire_keys(struct mail_state *state, uint32_t now);
 // Removes the expired table rows, except the keys that mail_state_expire_keys wipes.
 void mail_state_expire(struct mail_state *state, uint32_t now);

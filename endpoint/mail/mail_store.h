@@ -1,17 +1,18 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Stores struct mail_state, the state of a user's letters (messages that relays store for offline
-// users). The state is split into several storage records, so that one step costs the same with any
-// number of sent messages. A step is the work between mail_store_open and mail_store_close. All
-// records have the format of mail_state.h.
+// Loads and saves struct mail_state, the state of a user's letters (messages that relays store for
+// offline users). A step is one transaction, from mail_store_open to mail_store_close.
 //
-//     letters      the state, with the newest sent messages
+// The state is split into several records, so that a step does not get slower as sent messages
+// accumulate. Each record is a named item in the storage, in the format of mail_state.h:
+//
+//     letters      the main record: the state, with the newest sent messages
 //     sent-N       page N: older sent messages, in the order of sending
 //     sent-first   the number of pages that have expired and were removed
-//     archive-N    see mail_archive.h
+//     archive-N    older rows about recipients and received letters (mail_archive.h)
 //
-// A step writes pages first and the record `letters` last. A crash in between can thus save a
-// change to a sent message, but lose the rest of the step. Each such change has to be safe on its
-// own. README.md has the reasons. One thread uses a store.
+// A step writes the pages first and the main record last. The program may crash in between, so a
+// change to a page must be valid even if the rest of its step is lost (see README.md). One thread
+// uses a store.
 #pragma once
 
 #include "endpoint/account/record.h"
@@ -25,8 +26,8 @@ enum { MAIL_PAGE_SIZE = 32, MAIL_RECENT_ROWS = 64 };
 struct mail_store {
 	const struct br_storage *storage;
 	uint32_t page_size; // sent messages in one page; 0: MAIL_PAGE_SIZE
-	// How many per-person rows stay in the record `letters`. Older rows move to the archive
-	// records. 0 means MAIL_RECENT_ROWS.
+	// How many rows about recent recipients stay in the main record `letters`. Older rows move
+	// to the records archive-N. 0 means MAIL_RECENT_ROWS.
 	uint32_t recent_rows;
 	void (*yield)(void *context); // called by mail_store_yield; may be NULL
 	void *context;
@@ -46,7 +47,9 @@ struct mail_store {
 	// Page numbers. first: the oldest page that still exists. loaded: the page that is in
 	// `page`.
 	uint32_t first, loaded;
-	uint8_t recalled[MAIL_KEY_SIZE]; // the identity key that was last looked up in the archive
+	// The identity key of the person whose rows were last loaded from the records archive-N. It
+	// saves loading them twice.
+	uint8_t recalled[MAIL_KEY_SIZE];
 	struct mail_state page;
 	uint8_t checksum[MAIL_KEY_SIZE]; // checksum of `page`; zeros if its record is missing
 };
@@ -82,9 +85,9 @@ void mail_store_fail(struct mail_store *store, int error, const char *name);
 // struct is empty after a failure. Only one page is in memory, so this call invalidates all
 // pointers into another page.
 struct mail_state *mail_store_page(struct mail_state *state, uint32_t number);
-// Calls `age` for each page of sent messages, so that it can expire them. Rebuilds the per-person
-// page ranges (struct mail_cursor), and removes empty pages. Returns the number of pages that were
-// missing.
+// Cleans up all pages. Calls `age` for each page, to expire the page's old messages. Deletes the
+// oldest pages if they are now empty. Rebuilds the index of the pages by recipient (struct
+// mail_cursor). Returns the number of pages that were missing from the storage.
 uint32_t mail_store_sweep(struct mail_state *state,
 	void (*age)(void *context, struct mail_state *state, struct mail_state *page),
 	void *context);
@@ -93,7 +96,9 @@ uint32_t mail_store_sweep(struct mail_state *state,
 // ones in the state. A zeroed iterator starts at the oldest message.
 struct mail_walk {
 	uint32_t page; // the current page; equals state->pages after the last page
-	uint32_t end;  // the iterator skips the pages from this number on; 0: it skips none
+	// If not 0, the iterator stops reading pages before this page number. It still returns the
+	// newest messages, which are in no page.
+	uint32_t end;
 	uint32_t at;
 };
 // Returns the iterator's next sent message, or NULL at the end. It may load another page, which

@@ -13,7 +13,8 @@ enum mail_waking_outcome {
 	WAKING_UNUSED,    // the client has not subscribed to push notifications
 	WAKING_KEYED,
 	WAKING_PENDING, // the test push has not come yet
-	// The subscription is active. With the goal WAKING_RING: the contact's device gets a push.
+	// Our subscription is active. If we have asked to wake a contact (WAKING_RING), this means
+	// that the contact's device gets a push.
 	WAKING_ACTIVE,
 	WAKING_OFF,
 	WAKING_GONE,
@@ -25,14 +26,16 @@ enum mail_waking_outcome {
 	WAKING_UNREAD,    // the stored push settings are unreadable; see `error`
 };
 
-// The goal and the outcome of the push requests to one relay. The caller zeroes the struct, and
-// sets `storage` and `goal`.
+// The push notification requests to one relay: what they are to achieve (`goal`), and their result.
+// The caller zeroes the struct, and sets `storage` and `goal`.
 struct mail_waking {
 	const struct br_storage *storage;
 	enum mail_waking_goal { WAKING_RENEW, WAKING_SUBSCRIBE, WAKING_GET_KEY, WAKING_RING } goal;
 
 	enum mail_waking_outcome outcome;
-	bool is_news;   // a request has done more than renew an existing subscription
+	// True if there is something to tell the user. A routine renewal of the subscription leaves
+	// it false.
+	bool is_news;
 	uint32_t until; // with WAKING_ACTIVE: when the subscription ends, in seconds since 1970
 	char error[RECORD_ERROR_SIZE];
 	bool has_missed; // the subscription is active, but its last push has failed
@@ -42,16 +45,19 @@ struct mail_waking {
 	// ---- private ----
 	enum { WAKING_ASKED_KEY, WAKING_ASKED_REMOVE, WAKING_ASKED_TEST, WAKING_ASKED_PUT } asked;
 	uint8_t token_hash[32]; // hash of the push token at the time of the request
-	// The relay needs the push token for each epoch (an hour by default). The pending request
-	// registers it up to this epoch, exclusive. 0: the request only checks the registration.
+	// The push token is registered at the relay for a range of epochs (periods of an hour by
+	// default). This is the end, exclusive, of the range in the current request. 0 if the
+	// request only checks the registration.
 	uint32_t filed;
-	// Not 0 after the relay has stored only a part of a request. Later requests then continue
-	// from this epoch, but their progress is not saved, so the next fetch repeats them.
+	// Normally 0. If the relay could store only a part of a registration, this is the epoch at
+	// which the next request starts. That progress is not saved, so the next fetch of letters
+	// registers these epochs again.
 	uint32_t tried;
 	bool is_checked, is_tested;
 	unsigned rung; // devices of the contact for which a push was requested so far
 };
 
-// Adds the push notification requests to the series of requests that mail_visit has begun. `waking`
-// is not copied, and must stay valid.
+// Schedules the push notification requests to the current relay. Call it after mail_visit. With
+// WAKING_RENEW, they are made in addition to the usual requests. Any other goal replaces the usual
+// requests. `waking` is not copied, and must stay valid.
 void mail_add_waking(struct mail *mail, struct mail_waking *waking);

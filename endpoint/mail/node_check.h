@@ -19,16 +19,16 @@ struct node_check {
 	const char *text;
 };
 
-// Verifies the body of GET /v1/node. Returns true if the body has the relay's signature over
-// `tls_key`, the TLS key of the connection. If `tls_key` is NULL, checks the signature over the TLS
-// key that the body names.
+// Verifies `body`, the answer to GET /v1/node. Returns true if `relay` has signed the server's TLS
+// key. Pass the connection's TLS key as `tls_key`. If it is unknown, pass NULL, and the TLS key in
+// `body` is used.
 bool node_check(struct node_check *out, const struct endpoint_contact_relay *relay,
 	const uint8_t *body, size_t size, const uint8_t *tls_key);
 
 enum { NODE_CHECK_PLACE_SIZE = 64 };
 
-// Writes "ADDRESS:PORT" into `out`, and returns `out`. ADDRESS is `address`, the value of an HTTP
-// header. PORT is the port in `place`, which has the form "HOST:PORT". Writes "" if `address` is
-// NULL.
+// Combines an IP address that the relay has sent in an HTTP header with the port that we have
+// connected to. `place` is the connection's "HOST:PORT". Writes "ADDRESS:PORT" to `out`, or "" if
+// `address` is NULL. Returns `out`.
 const char *node_check_format_address(
 	char out[static NODE_CHECK_PLACE_SIZE], const char *address, const char *place);

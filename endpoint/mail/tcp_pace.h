@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Paces a TCP connection so that a voice call on the same link keeps its bandwidth. The kernel
-// paces the packets, and endpoint/quality/bucket.h finds the rate. This file measures round trips
-// itself, because the kernel's average lags and includes delayed ACKs.
+// Limits the send rate of a TCP connection, so that a voice call on the same link keeps its
+// bandwidth. The rate is computed from round-trip times (endpoint/quality/bucket.h), and set with
+// SO_MAX_PACING_RATE. This module measures the round trips itself, because the kernel's smoothed
+// RTT reacts slowly and includes delayed ACKs.
 #pragma once
 
 #include "endpoint/quality/bucket.h"

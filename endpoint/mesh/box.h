@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Sends single messages to an address at another relay, in boxes. A box is one onion-encrypted
-// packet (docs/protocol/onion.md). It passes our own relay, two relays that are drawn at random for
-// each box, and the recipient's relay. None of these relays knows both ends. Each relay has a box
-// key, the public key for its layer of encryption, which changes daily. A relay's record is its
-// signed description. The module does no I/O: the caller passes in the time and our relay's
-// datagrams, and sends the module's datagrams.
+// Sends single messages by onion routing, so that no relay knows both the sender and the recipient
+// (docs/protocol/onion.md).
 //
-//     hidden_boxes_create -> asks our own relay which relays there are -> HIDDEN_BOXES_READY
-//     hidden_boxes_post   -> the message leaves, and twice more by other relays without a receipt
-//     hidden_boxes_send   -> one box without retries, such as a receipt
+// - Box: one onion-encrypted packet. It passes our own relay, two relays that are chosen at random
+//   for each box, and the recipient's relay.
+// - Box key: a relay's public key for its layer of the encryption. It changes daily.
+// - Record: a relay's signed description, which includes its box key.
 //
-// Only the recipient's answer shows that a box has arrived. One thread.
+// hidden_boxes_create fetches the records from our own relay, and HIDDEN_BOXES_READY follows.
+// hidden_boxes_post then sends a message with retries, and hidden_boxes_send sends one without.
+// Only a reply from the recipient shows that a box has arrived.
+//
+// The module does no I/O: the caller passes in the time and the received datagrams, and sends the
+// module's datagrams. One thread uses it.
 #pragma once
 
 #include "endpoint/mesh/directory.h"
@@ -44,10 +46,10 @@ struct hidden_boxes_calls {
 		size_t size);
 	void (*random)(void *context, void *out, size_t size);
 	void (*event)(void *context, enum hidden_boxes_event event);
-	// Writes the destination address and the payload for hidden_boxes_post, and returns the
-	// payload's size. Runs for each attempt, so that each box is encrypted anew and relays
-	// cannot match the attempts. Must not call this module. May be NULL if hidden_boxes_post is
-	// not used.
+	// Supplies the message for hidden_boxes_post: writes the recipient's address and the
+	// payload, and returns the payload's size. It is called again for each retry. Encrypt the
+	// payload anew each time, so that relays cannot recognise a retry. It must not call this
+	// module. May be NULL if hidden_boxes_post is not used.
 	size_t (*write)(void *context, uint8_t address[static NATIVE_ADDRESS_SIZE],
 		uint8_t payload[static BOX_PAYLOAD_MAX]);
 };
@@ -78,9 +80,9 @@ int hidden_boxes_send(struct hidden_boxes *boxes, const struct box_relay *to,
 	const uint8_t address[static NATIVE_ADDRESS_SIZE], const void *payload, size_t size,
 	uint64_t now_ms);
 
-// Sends a loop: a dummy box that returns to its sender, as cover traffic (lib/wire/box.h). address:
-// the sender's address at our own relay. hold_s: for how many seconds the relay then holds back
-// real boxes for that address, to deliver one in place of the next loop. Returns as
+// Sends a loop: a dummy box to ourselves, as cover traffic. `address` is our address at our own
+// relay. For the next hold_s seconds, that relay delays the real boxes for us. It delivers each one
+// in place of a later loop, so an observer cannot tell when a real box arrives. Returns as
 // hidden_boxes_send does.
 int hidden_boxes_loop(struct hidden_boxes *boxes, const uint8_t address[static NATIVE_ADDRESS_SIZE],
 	const uint8_t payload[static BOX_PAYLOAD_MAX], uint8_t hold_s, uint64_t now_ms);
@@ -88,8 +90,8 @@ int hidden_boxes_loop(struct hidden_boxes *boxes, const uint8_t address[static N
 // Returns as hidden_boxes_send does.
 int hidden_boxes_send_dummy(
 	struct hidden_boxes *boxes, const uint8_t payload[static BOX_PAYLOAD_MAX], uint64_t now_ms);
-// Fetches the relays' records again, so that hidden_boxes_find can find the relay with this key.
-// The request asks for the range of relay ids around that relay's id.
+// Fetches the relays' records again, and asks that they include the relay with this key. After
+// HIDDEN_BOXES_READY, look that relay up with hidden_boxes_find.
 void hidden_boxes_look_for(
 	struct hidden_boxes *boxes, const uint8_t key[static ENDPOINT_KEY_SIZE], uint64_t now_ms);
 // Looks up the relay with this key in the records that were fetched last. Writes its id and its box

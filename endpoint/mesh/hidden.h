@@ -1,20 +1,22 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Carries datagrams to one relay through circuits, so that the relay does not learn the client's IP
-// address (docs/protocol/onion.md). A circuit is an onion-routed path through several relays. This
-// module sits between the client and its socket. It delivers received datagrams as if they came
-// straight from that relay. It never sends a datagram of the client outside of a circuit.
+// Tunnels a client's datagrams to one destination relay by onion routing, so that this relay does
+// not learn the client's IP address (docs/protocol/onion.md). The module sits between the client
+// and its socket. Replies look as if they came straight from the destination. No datagram of the
+// client is ever sent outside of the tunnel.
 //
-//     hidden_create -> asks our own relay which relays there are -> builds a circuit -> asks the
-//     relay at its end for others -> HIDDEN_EVENT_READY -> hidden_send
+// - Circuit: an onion-routed path through several relays. The first is our own relay.
+// - Cell: a fixed-size packet in a circuit. A circuit carries either large or small cells.
+// - Cover traffic: cells leave at a fixed rate, even without data. A datagram waits for the next
+//   cell.
 //
-// If the active circuit fails, a spare circuit takes over, and a new spare is built. A cell is a
-// fixed-size packet of a circuit. A call gets an extra circuit with small cells for its voice. The
-// relay moves the call to that circuit once it has checked that the same client is behind it.
+// hidden_create fetches a list of relays and builds a circuit. HIDDEN_EVENT_READY follows. One
+// circuit with large cells is active. If it fails, a spare takes over, and a new spare is built.
 //
-// With cover traffic, cells leave at a fixed rate, even without data. The circuit of small cells
-// then always exists, and sends a cell every HIDDEN_SLOT_MS. The active circuit of large cells
-// sends one every HIDDEN_LARGE_SLOT_MS. Datagrams wait for the next cell. The module does no I/O.
-// The rules of endpoint.h for threads and callbacks apply.
+// The voice of a call uses an extra circuit with small cells. The destination switches to it after
+// checking that both circuits belong to the same client. With cover traffic, this voice circuit
+// exists even without a call.
+//
+// The module does no I/O. The rules of endpoint.h for threads and callbacks apply.
 #pragma once
 
 #include "endpoint/mesh/circuit.h"
@@ -24,8 +26,9 @@
 enum {
 	HIDDEN_CIRCUITS = 2,
 	HIDDEN_HELD = 8,
-	// The interval between small cells under cover traffic. It is slightly shorter than a voice
-	// frame's 20 ms, which leaves spare cells for control messages.
+	// With cover traffic, the voice circuit sends a cell every HIDDEN_SLOT_MS, and the active
+	// circuit every HIDDEN_LARGE_SLOT_MS. Voice frames come only every 20 ms, so some cells
+	// stay free for control messages.
 	HIDDEN_SLOT_MS = 19,
 	HIDDEN_LARGE_SLOT_MS = 250,
 };
@@ -49,8 +52,8 @@ struct hidden_config {
 	// circuits.
 	struct endpoint_transport relay[ENDPOINT_RELAYS_MAX];
 	size_t relay_count;
-	// If true, an open call gets a separate circuit with small cells. That circuit carries each
-	// of the call's datagrams that fits into such a cell.
+	// If true, each established call gets an extra circuit with small cells, meant for voice.
+	// All datagrams of the call that fit into a small cell use that circuit.
 	bool voice;
 	// Enables cover traffic: cells leave at a fixed rate all the time, with or without data.
 	// Requires `voice`.
@@ -60,8 +63,8 @@ struct hidden_config {
 	// Time limit for building the first circuit, after which HIDDEN_EVENT_FAILED is reported. 0
 	// means no limit.
 	uint64_t limit_ms;
-	// Supplies admission tokens for our own relay, as in endpoint_config. NULL if the user has
-	// none.
+	// Supplies a single-use access token when our own relay demands one. Returns false if none
+	// is available now. NULL if the user has no tokens.
 	bool (*token)(void *context, struct endpoint_token *out);
 	void *token_context;
 };
@@ -94,8 +97,9 @@ bool hidden_send(struct hidden *hidden, const struct endpoint_transport *destina
 bool hidden_receive(struct hidden *hidden, const struct endpoint_transport *source,
 	const uint8_t *data, size_t size, uint64_t now_ms);
 uint64_t hidden_tick(struct hidden *hidden, uint64_t now_ms);
-// Rebuilds the circuits after the transport to `relay` has changed between UDP and TLS. A circuit
-// is bound to the address at which its first relay sees the client. Call hidden_tick next.
+// Reports that our connection to `relay` has switched between UDP and TLS. If `relay` is the first
+// hop, the circuits are rebuilt, because they are bound to our old source address. Call hidden_tick
+// next.
 void hidden_moved(struct hidden *hidden, const struct endpoint_transport *relay, uint64_t now_ms);
 
 // Writes the names of the active circuit's relays, in order, for display. Returns their count, or 0

@@ -1,13 +1,18 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The plaintext formats of a text message in a box, and of the receipt that confirms it. A box is
-// one onion-routed packet (mesh/box.h). The numbers are field sizes in bytes.
+// The plaintext formats of a text message and of the receipt that confirms it. Each travels in a
+// box, which is one onion-routed packet (mesh/box.h).
 //
-//     text      version 1, kind 'h' 1, id 8, relay for the receipt: id 16, day 1, key 32, text
-//     receipt   version 1, kind 'r' 1, id 8
+//     offset  bytes  field
+//          0      1  version: 1
+//          1      1  kind: 'h' for a text, 'r' for a receipt
+//          2      8  message id; a receipt ends here
+//         10     16  id of the sender's relay; all zeros if no receipt is wanted
+//         26      1  the day on which the following key is valid
+//         27     32  that relay's public key for boxes
+//         59         the text
 //
-// The receipt also travels in a box. It goes to the sender's address at the relay that the text
-// names. If the text's relay field is all zeros, the sender wants no receipt. Zeros after a text or
-// a receipt are padding. Pure functions, any thread.
+// The recipient sends the receipt to the sender's address at that relay. Zeros after a text or a
+// receipt are padding. Pure functions, any thread.
 #pragma once
 
 #include "endpoint/core/sealed_message.h"

@@ -11,8 +11,8 @@ enum { BOXED_TEXT_MAX = HIDDEN_TEXT_MAX - THREADED_OVERHEAD };
 
 static_assert(THREADED_BOX_SIZE + SEALED_MESSAGE_OVERHEAD == BOX_PAYLOAD_MAX, "fills a box");
 
-// A text with its thread key and message id. It holds secrets. Any bytes form a valid struct, so it
-// can be read from another process without checks.
+// A text to send, with its encryption key and message id. It holds secrets. It has no pointers or
+// length fields, so a copy from another process needs no validation.
 struct boxed_text {
 	uint8_t key[THREADS_KEY_SIZE], id[MESSAGE_ID_SIZE];
 	char text[BOXED_TEXT_MAX]; // padded with zeros

@@ -1,19 +1,17 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Delivers one text message or file to a peer that is online, through the relay. It uses a call of
-// endpoint.h that carries data and no voice. A session from the hybrid (post-quantum) handshake
-// protects the content. docs/protocol/client-formats.md has the frames.
+// Delivers one text message or file to a peer that is online. The data goes through the relay, in a
+// call (endpoint.h) without voice. A hybrid (classical and post-quantum) handshake sets up the
+// session that encrypts the content. docs/protocol/client-formats.md has the formats.
 //
-//     sender                                    receiver
-//     live_invite, endpoint_open           -->  live_invited
-//     live_opened                          <--  endpoint_accept with LIVE_ANSWER
-//                           handshake, then the file's name
-//                                          -->  `offered`: live_take or live_decline
-//                           the frames of transfer.h, in envelopes
+// 1. The sender calls live_invite for an invitation, and passes that to endpoint_open.
+// 2. The receiver calls live_invited, and then endpoint_accept with LIVE_ANSWER.
+// 3. The sender calls live_opened, which starts the handshake.
+// 4. The receiver gets the callback `offered`, and calls live_take or live_decline.
+// 5. The content is transferred (transfer.h).
 //
-// An envelope is the session's encrypted wrapper around a frame. If the peer does not support the
-// hybrid session, it gets the frames of transfer.h without envelopes. The caller decides whether
-// that is allowed. The module does no I/O, and one thread uses it. Callbacks must not call
-// live_free.
+// If the peer does not support the hybrid handshake, the transfer runs without the hybrid session's
+// encryption. The caller decides whether that is allowed. The module does no I/O, and one thread
+// uses it. Callbacks must not call live_free.
 #pragma once
 
 #include "endpoint/account/threads.h"
@@ -21,13 +19,14 @@
 #include "endpoint/session/handshake.h"
 #include "endpoint/transfer.h"
 
-// The receiver's answer that accepts the call. It is sent with its terminating zero.
+// The data that the receiver passes to endpoint_accept, including the terminating zero. It tells
+// the sender that the receiver supports the hybrid handshake.
 #define LIVE_ANSWER "hybrid 1"
 // Replaces LIVE_ANSWER if the receiving user has several devices.
 #define LIVE_ANSWER_DEVICES LIVE_ANSWER "\0D"
 
-// The most bytes for the sender's contact card (public keys and relays). This is the space that the
-// handshake leaves in its eight fragments.
+// The size limit in bytes of the sender's contact card (public keys and relays). The card travels
+// in the handshake, whose size is limited.
 enum { LIVE_CARD_SIZE = 1760 };
 
 enum live_state {
@@ -37,9 +36,10 @@ enum live_state {
 	LIVE_TRANSFER, // the transfer has begun; live_status.transfer has its state
 	LIVE_DECLINED,
 	LIVE_WRONG_IDENTITY, // the receiver lacks the identity key that the sender expects
-	LIVE_NOT_HYBRID,     // the receiver lacks the hybrid session, and the sender demands it
-	LIVE_SILENT,         // the receiver has left the handshake unanswered for a minute
-	LIVE_FAILED,         // no memory, or a file that is too large
+	// hybrid_only is set, but the receiver does not support the hybrid handshake.
+	LIVE_NOT_HYBRID,
+	LIVE_SILENT, // the receiver has left the handshake unanswered for a minute
+	LIVE_FAILED, // no memory, or a file that is too large
 };
 
 struct live_config {
@@ -57,31 +57,34 @@ struct live_config {
 	// Size of the proof that the sender owns a public @name, or 0. The proof's bytes are in
 	// `card`, after the text's terminating zero.
 	size_t proof_size;
-	// Refuses a receiver without the hybrid session. Also keeps a file's name out of the
-	// invitation, the call's first message, which precedes the hybrid handshake.
+	// If true, sending fails if the receiver does not support the hybrid handshake. A file's
+	// name is then also sent only after the handshake, so that the session encrypts it.
 	bool hybrid_only;
 	// Use short frames, which fit into the fixed-size packets of an onion-routed circuit.
 	bool narrow;
 
-	// Only for the receiver. Runs once, when the whole offer has arrived and the sender is
-	// authenticated. The receiver then calls live_take or live_decline.
+	// Only for the receiver. Called once, when the sender is authenticated and the message's
+	// kind, size and file name are known. The receiver then calls live_take or live_decline.
 	void (*offered)(void *context);
 };
 
 struct live_status {
 	enum live_state state;
 	const struct endpoint_offer *offer;
-	// The invitation did not include the file's name. The receiver knows the name from the
-	// state LIVE_OFFERED on.
+	// True if the file's name is sent only after the handshake. The receiver then does not know
+	// the name before the state LIVE_OFFERED.
 	bool name_withheld;
-	// The peer's key if the hybrid session has proven it; else NULL.
+	// The peer's public identity key, once the hybrid handshake has authenticated it. Otherwise
+	// NULL.
 	const uint8_t *identity_key;
 	const uint8_t *id; // the message's id; NULL without the hybrid session
 	// The contact card (public keys and relays) that the sender has included. It is not yet
 	// parsed, or verified to be the sender's own.
 	const char *card;
 	size_t proof_size;
-	bool thread_kept; // the receiver has stored live_thread_key's key for later texts
+	// True if the receiver has stored the key for later short messages, which then need no
+	// handshake (see live_thread_key).
+	bool thread_kept;
 	struct endpoint_transfer_status transfer;
 };
 
@@ -94,17 +97,19 @@ int live_invite(struct live **out, const struct live_config *config,
 // Continues at the sender once the receiver has accepted the call. `answer` is the data of the
 // event ENDPOINT_OPENED.
 void live_opened(struct live *live, const uint8_t *answer, size_t size, struct endpoint_time now);
-// Tells the sender whether to leave bandwidth for a voice call.
+// Only for the sender. While `yields` is true, the transfer slows down to leave bandwidth for a
+// voice call.
 void live_yield(struct live *live, bool yields, struct endpoint_time now);
 
 // Creates a receiver from the data of the event ENDPOINT_INVITE. Returns 0, -ENOMEM, or -EBADMSG if
 // the invitation offers no message.
 int live_invited(struct live **out, const struct live_config *config, const uint8_t *invitation,
 	size_t size);
-// Accepts or refuses the offered message. `state` is ENDPOINT_TRANSFER_RUNNING to accept, or else
-// one of the reasons that endpoint_transfer_refuse takes.
+// Only for the receiver. Accepts the offered message if `state` is ENDPOINT_TRANSFER_RUNNING. Any
+// other `state` refuses the message, and is sent as the reason (see endpoint_transfer_refuse).
 void live_take(struct live *live, enum endpoint_transfer_state state);
-// Tells the sender that the receiver has stored the key from live_thread_key.
+// Only for the receiver. Call it after storing the key from live_thread_key. It tells the peer that
+// later short messages can use that key and skip the handshake.
 void live_confirm_thread(struct live *live);
 // Declines the offer without a reason.
 void live_decline(struct live *live);

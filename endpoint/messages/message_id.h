@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A message has one random id, which is the same on each transport and each try.
+// The size in bytes of a message id. The sender picks the id at random, and uses it for all retries
+// on all transports.
 #pragma once
 
 enum { MESSAGE_ID_SIZE = 16 };

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Chooses the transport for a message, and the next one after a failure. The functions have no side
-// effects. Only an enum route_failure leads to another transport. Any other failure, such as a
-// wrong identity key, ends the attempt.
+// Chooses the transport for sending a message, and the next transport if that one fails. Only the
+// failures in enum route_failure allow another try. Any other failure, such as a wrong identity
+// key, is final. The functions have no side effects.
 //
-// A letter is a message that the contact's relay stores. A circuit is an onion-routed path through
-// several relays. A hidden message uses onion routing to hide the user's IP address.
+// - Letter: a message that the contact's relay stores until the contact fetches it.
+// - Circuit: an onion-routed path through several relays.
+// - Hidden message: a message that is sent by onion routing, to hide the user's IP address.
 #pragma once
 
 #include "endpoint/account/exposure.h"
@@ -22,7 +23,7 @@ enum {
 enum route_transport {
 	ROUTE_NONE,    // nothing is left to try
 	ROUTE_DIRECT,  // QUIC on the best network path between the two clients
-	ROUTE_RELAY,   // a session or a single datagram through the relay
+	ROUTE_RELAY,   // through a relay to a contact who is online
 	ROUTE_BOX,     // one onion-routed packet (mesh/box.h)
 	ROUTE_CIRCUIT, // like ROUTE_RELAY, but through circuits
 	ROUTE_LETTER,  // a message that the contact's relay stores
@@ -32,7 +33,7 @@ enum route_transport {
 // Why a transport has failed. The values are negative, so that one int can hold either such a
 // failure or an enum br_result.
 enum route_failure {
-	ROUTE_UNUSABLE = -1,    // the transport does not lead to the contact
+	ROUTE_UNUSABLE = -1,    // this transport cannot be used to reach the contact
 	ROUTE_UNREACHABLE = -2, // the relay does not answer, or refuses
 	ROUTE_ABSENT = -3,      // the contact is not registered at that relay
 	ROUTE_SILENT = -4,      // the contact does not answer
@@ -42,8 +43,10 @@ enum route_failure {
 
 struct route_message {
 	const struct endpoint_contact *from, *to;
-	unsigned flags;       // the BR_* flags of client.h
-	enum privacy privacy; // the contact's setting; BR_HIDDEN in `flags` overrides it
+	unsigned flags; // the BR_* flags of client.h
+	// Our privacy setting for this contact, which says who may see our IP address. BR_HIDDEN in
+	// `flags` overrides it.
+	enum privacy privacy;
 	uint64_t size;
 	bool is_text;
 	bool may_use_lan;
@@ -61,18 +64,20 @@ struct route_message {
 
 struct route {
 	enum route_transport transport;
-	// Index of the user's relay to use. With ROUTE_RELAY, that relay forwards the message to
-	// the contact's relay. If the index is ROUTE_NO_RELAY, the client itself sends to the
+	// Index of our own relay through which we send. ROUTE_NO_RELAY if we send straight to the
 	// contact's relay.
 	unsigned own;
 	unsigned its; // index of the contact's relay to use
-	// This relay is not the last chance: another relay is still to be tried, or has already
-	// answered.
+	// True if the caller may give up early on this relay, because another relay is still to be
+	// tried or has already answered.
 	bool has_other;
-	bool may_store;   // if the contact is offline, the message is sent as a letter
-	bool datagram;    // ROUTE_RELAY and ROUTE_CIRCUIT send one datagram, and open no session
-	bool boxed;       // the message was already sent by ROUTE_BOX, and no receipt has come
-	bool lan_is_last; // no relay answers, so ROUTE_LAN may use its whole time-out
+	bool may_store; // if the contact is offline, the message is sent as a letter
+	// If true, ROUTE_RELAY and ROUTE_CIRCUIT send the message as a single datagram, without a
+	// handshake.
+	bool datagram;
+	bool boxed; // the message was already sent by ROUTE_BOX, and no receipt has come
+	// If true, no relay is left to try, so ROUTE_LAN searches longer for the contact.
+	bool lan_is_last;
 	// A bit for each of the contact's relays at which ROUTE_CIRCUIT has found the contact
 	// absent.
 	unsigned absent;

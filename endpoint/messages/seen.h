@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Remembers the messages that were shown last, so that a duplicate on another transport is dropped.
-// The stored record "seen" has a hash of each message's sender and id. While the storage cannot be
-// written, a copy in memory is used. Messages of strangers have a separate list, so they cannot
-// evict those of contacts.
+// Detects duplicate messages, such as one that arrives over two transports. It keeps a hash of the
+// sender and id of each message that was recently shown to the user. The hashes are saved in the
+// storage under the name "seen". If the storage cannot be written, a copy in memory is used.
+// Strangers and contacts have separate lists, so a stranger cannot evict a contact's hashes.
 #pragma once
 
 #include "endpoint/account/record.h"

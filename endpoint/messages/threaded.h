@@ -1,12 +1,17 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Encrypts a short message under a thread key, which comes from an earlier hybrid handshake
-// (account/threads.h). The format, with sizes in bytes (docs/protocol/client-formats.md):
+// Encrypts a short message under a thread key: a symmetric key that two users have kept from an
+// earlier handshake (account/threads.h). The format (docs/protocol/client-formats.md):
 //
-//     1, 'k', nonce 24, XChaCha20-Poly1305 of: message id 16, content; tag 16
+//     bytes  field
+//         1  version: 1
+//         1  kind: 'k', or 'b' in a box
+//        24  nonce
+//        16  message id, encrypted with XChaCha20-Poly1305
+//         n  content, encrypted together with the id
+//        16  authentication tag
 //
-// In a box (one onion-routed packet, mesh/box.h), 'b' replaces 'k', and zeros pad the content to
-// one size. The nonce is random, so no nonce repeats after a backup is restored. No I/O; any
-// thread.
+// A box is one onion-routed packet (mesh/box.h). In a box, zeros pad the content to a fixed size.
+// The nonce is random, so no nonce repeats after a backup is restored. No I/O; any thread.
 #pragma once
 
 #include "endpoint/account/threads.h"
@@ -15,8 +20,8 @@
 enum {
 	THREADED_OVERHEAD = 2 + 24 + MESSAGE_ID_SIZE + 16,
 	THREADED_CONTENT_MAX = ENDPOINT_MESSAGE_MAX - THREADED_OVERHEAD,
-	// Size in bytes of a message for a box. With the overhead that endpoint_seal_message adds,
-	// it fills the box exactly.
+	// The size in bytes of the output of threaded_seal_box. It is a box's payload size, less
+	// the overhead of the outer encryption (endpoint_seal_message).
 	THREADED_BOX_SIZE = 609,
 };
 

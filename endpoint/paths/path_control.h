@@ -27,9 +27,9 @@ enum {
 #define CONTROL_NEVER UINT64_MAX
 
 struct control_output {
-	// Sends a control frame. If `everywhere` is true, the frame should go on all of the call's
-	// network paths. To get these paths, pass `everywhere` to paths_choose_control as its
-	// parameter `repeated`.
+	// Sends a control frame. If `everywhere` is true, send it on all of the call's network
+	// paths, because an earlier copy may have been lost. paths_choose_control takes this flag
+	// and returns the paths to use.
 	void (*send)(void *context, uint16_t id, uint8_t type, const uint8_t *body, size_t size,
 		bool everywhere);
 	// Delivers a message from the peer, once.
@@ -55,8 +55,10 @@ struct control {
 	struct control_output output;
 	uint16_t next_id;
 	struct control_sending sending[CONTROL_QUEUE];
-	// The window that detects duplicates. any: a message of the peer has been delivered. Bit n
-	// of `delivered` is set if the message with the id `newest` - n was delivered.
+	// A sliding window that detects duplicate messages from the peer:
+	// - any: false until the first message is delivered.
+	// - newest: the newest id that was delivered.
+	// - delivered: bit n is set if the id `newest` - n was delivered.
 	bool any;
 	uint16_t newest;
 	uint64_t delivered;

@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A call with cover traffic hides when the user speaks, by sending only slots, at a fixed rate. A
-// slot is a frame of a fixed size that carries other frames as its items (docs/protocol/cover.md).
-// The format, with sizes in bytes:
+// Packs the frames of a call into slots, which are frames of a fixed size. A call with cover
+// traffic sends only slots, at a fixed rate, so an observer cannot tell when the user speaks
+// (docs/protocol/cover.md).
 //
-//     header 8 (kind 6)    items: size 1, kind 1, the rest of that frame behind its header    zeros
+// A slot has an 8-byte frame header with the kind SLOT_KIND, then items, then zeros as padding.
+// Each item holds one frame:
 //
-// An item's size counts its kind and the rest of its frame. An item has no header of its own,
-// because the slot's header applies to all items. No I/O, no allocation.
+//     1 byte    the size of the next two fields
+//     1 byte    the frame's kind
+//     n bytes   the frame without its header
+//
+// The slot's header applies to all of its items. No I/O, no allocation.
 #pragma once
 
 #include "endpoint/paths/path_frame.h"
@@ -18,8 +22,8 @@ enum {
 	SLOT_OTHER_ROOM = SLOT_SIZE - FRAME_HEADER_SIZE - SLOT_VOICE_ROOM,
 };
 
-// Queued frames, oldest first, encoded as the items of a slot. Only two voice frames fit, so a
-// backlog adds little delay.
+// A queue of frames, oldest first, in the format that they have inside a slot. The buffer has room
+// for just two voice frames, which keeps the queueing delay low.
 struct slot_items {
 	uint8_t bytes[2 * SLOT_VOICE_ROOM];
 	size_t size;

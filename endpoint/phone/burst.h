@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Functions for fast file transfers in a phone, the state machine for all calls of one user
-// (phone.h). The phone's I/O layer calls them. A stream carries one file or text. During a
-// transfer, datagrams arrive in batches, and leave at intervals below a millisecond.
+// Functions with which the I/O layer tunes a phone for fast file transfers: batched receiving,
+// packet sizes, and a clock for pacing below a millisecond. A phone is the state machine for all
+// calls of one user (phone.h). Each file or text travels in its own QUIC stream.
 #pragma once
 
 #include "endpoint/phone/phone.h"
@@ -24,9 +24,9 @@ void phone_stream_retract(struct phone *phone, uint64_t stream, struct endpoint_
 // endpoint/quic/streams.h.
 uint8_t *phone_stream_message_id(struct phone *phone, uint64_t stream);
 
-// Sets the callback with which the phone controls IP fragmentation of later datagrams. whole is
-// true to forbid fragmentation, and false to allow it. If the callback is set, file packets grow to
-// the MTU of a direct path.
+// Sets a callback that forbids (whole is true) or allows (false) IP fragmentation of the datagrams
+// that the phone sends next. With this callback, file transfers between directly connected peers
+// use packets up to the path MTU.
 void phone_set_whole(struct phone *phone, void (*whole)(void *context, bool whole));
 
 // Gives the phone a clock that returns nanoseconds, with the same origin as

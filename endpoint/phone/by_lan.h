@@ -9,7 +9,7 @@
 
 enum { PHONE_LAN_PATHS = 8 };
 
-// The LAN paths on which the callee has answered our discovery message (SEEK).
+// The pairs of local and remote addresses at which we have found the callee on the LAN.
 struct phone_lan_callee {
 	struct lan_path paths[PHONE_LAN_PATHS];
 	size_t count;
@@ -24,10 +24,10 @@ void phone_use_lan(
 void phone_lan_receive(struct phone *phone, const struct lan_contact *contact,
 	const struct lan_path *path, const struct lan_message *message, struct endpoint_time now);
 
-// Gives relays to a phone that was created without any. Copies config->relays, and config->witness,
-// which is our own relay for a phone that only makes calls.
+// Gives relays to a phone that was created without any. Only config->relays and config->witness are
+// copied; struct phone_config describes both.
 void phone_add_relays(struct phone *phone, const struct phone_config *config);
-// Lets an outgoing call also try the contact's relays, by adding a leg (a route through one relay)
-// for each. The call must have no leg yet.
+// Lets an outgoing call that began on the LAN also try each of the contact's relays. The call must
+// not use any relay yet.
 void phone_add_legs(struct phone *phone, uint64_t call, const struct phone_contact *contact,
 	struct endpoint_time now);

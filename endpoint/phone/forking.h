@@ -10,10 +10,12 @@
 
 #include "endpoint/phone/phone.h"
 
-// Enables forked calls, which ring on all of the callee's devices. has_devices returns true if our
-// own identity has several devices; it gets the same context as the phone's trust callback. From
-// now on, an outgoing call to a user with several devices may end with PHONE_END_TAKEN. Repeat such
-// a call with phone_call_forked.
+// Enables forked calls, which ring on all of the callee's devices. An ordinary outgoing call may
+// then end with PHONE_END_TAKEN, because the callee has several devices. In that case, call again
+// with phone_call_forked.
+//
+// has_devices must return true if our own user has several devices. Its argument is the field
+// trust_context of struct phone_config.
 void phone_allow_forking(struct phone *phone, bool (*has_devices)(void *context));
 // Works as phone_call, but rings all of the callee's devices. The event PHONE_RINGING does not come
 // while the devices ring, but only just before the answer.

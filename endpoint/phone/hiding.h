@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Hides the caller's IP address from the contact's relays. The phone (the state machine for a
-// user's calls) then sends everything through circuits, which are onion-routed paths
-// (endpoint/mesh). Such a phone can only make outgoing calls. Its phone_config must set
-// `relay_only`, and leave `relays` and `witness` empty.
+// Hides the caller's IP address from the contact's relays, by sending all traffic through circuits.
+// A circuit is an onion-routed path through several relays (endpoint/mesh).
+//
+// A phone (the state machine for a user's calls) in this mode can only make outgoing calls. In its
+// struct phone_config, set the field `relay_only`, and leave the fields `relays` and `witness`
+// empty.
 #pragma once
 
 #include "endpoint/mesh/hidden.h"
