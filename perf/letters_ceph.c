@@ -14,6 +14,7 @@
 #include <stdlib.h>
 #include <sys/resource.h>
 #include <time.h>
+#include <unistd.h>
 
 enum { BODY = 960, IN_FLIGHT = 64, EPOCH_S = 3600 };
 
@@ -40,6 +41,25 @@ static double processor_seconds(void)
 	getrusage(RUSAGE_SELF, &usage);
 	return (double)(usage.ru_utime.tv_sec + usage.ru_stime.tv_sec) +
 	       (double)(usage.ru_utime.tv_usec + usage.ru_stime.tv_usec) / 1e6;
+}
+
+// Returns the time that all cores have worked for any process, the OSDs included.
+static double machine_seconds(void)
+{
+	char line[256], *at = line + strlen("cpu");
+	FILE *file = fopen("/proc/stat", "re");
+	double ticks = 0;
+	if (file == NULL || fgets(line, sizeof(line), file) == NULL) {
+		perror("letters_ceph: /proc/stat");
+		exit(EXIT_FAILURE);
+	}
+	fclose(file);
+	enum { IDLE = 3, IOWAIT, STEAL = 7 };
+	for (int column = 0; column < STEAL; column++) {
+		const double value = strtod(at, &at);
+		ticks += column == IDLE || column == IOWAIT ? 0 : value;
+	}
+	return ticks / (double)sysconf(_SC_CLK_TCK);
 }
 
 static void demand(int result, const char *what)
@@ -211,7 +231,7 @@ int main(int argc, char **argv)
 	demand(pool_open(&pool, argv[1], argv[2], 0, error), error);
 	demand(store_open(&config, &loop, epoch_now(), &store, error), error);
 	for (char **turn = argv + 5; *turn; turn++) {
-		const double begin = seconds(), used = processor_seconds();
+		const double begin = seconds(), used = processor_seconds(), all = machine_seconds();
 		until = begin + strtod(argv[4], NULL);
 		finished = 0;
 		if (strcmp(*turn, "objects") == 0)
@@ -222,9 +242,11 @@ int main(int argc, char **argv)
 			run_bare(&pool, BARE_COMPARED);
 		else
 			run_store(&loop, **turn == 's' ? 1 : **turn == 'b' ? IN_FLIGHT / 8 : 0);
-		printf("{\"turn\": \"%s\", \"rate\": %.0f, \"processor_us\": %.1f}\n", *turn,
-			(double)finished / (seconds() - begin),
-			(processor_seconds() - used) / (double)finished * 1e6);
+		const double own = processor_seconds() - used;
+		printf("{\"turn\": \"%s\", \"count\": %.0f, \"seconds\": %.4f, "
+		       "\"own_us\": %.0f, \"others_us\": %.0f}\n",
+			*turn, (double)finished, seconds() - begin, own * 1e6,
+			(machine_seconds() - all - own) * 1e6);
 	}
 	store_close(store);
 	pool_close(&pool);

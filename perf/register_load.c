@@ -8,8 +8,8 @@
 // (native_client.h). Answers are checked: type, transaction, lifetime, observed source. `--keep`:
 // nobody withdraws. Prints a JSON line a phase.
 //
-// `--limit S` sends nothing: how many of such signatures a second one core can verify, which is the
-// relay's own limit.
+// `--limit S` verifies such signatures on the server's core for S seconds, after each pass has
+// registered. That rate is the relay's own limit.
 #include "perf/generator/clients.h"
 #include "perf/generator/fail.h"
 #include "perf/generator/native_client.h"
@@ -23,6 +23,7 @@ enum step { STEP_SOLICIT, STEP_REGISTER, STEP_WITHDRAW };
 
 enum {
 	LIFETIME_S = 3600,
+	SERVER_CORE = 1,
 	LIMIT_CLIENTS = 1024, // no key is in a cache because it was just there
 	CODE_OTHER = 99,      // behind all reasons of REFUSED
 };
@@ -31,7 +32,7 @@ struct load {
 	struct clients clients;
 	struct native_client *natives;
 	bool keep;
-	double limit; // seconds; 0: load
+	double limit; // seconds; 0: do not measure the limit
 };
 
 static void make_clients(struct native_client *natives, uint32_t count)
@@ -99,6 +100,50 @@ static int answer(void *context, struct client *client, const uint8_t *payload, 
 	}
 }
 
+// ---- the limit ----
+
+static double now_s(void)
+{
+	struct timespec now;
+	clock_gettime(CLOCK_MONOTONIC, &now);
+	return (double)now.tv_sec + (double)now.tv_nsec / 1e9;
+}
+
+static void move_to_core(unsigned number)
+{
+	cpu_set_t core;
+	CPU_ZERO(&core);
+	CPU_SET(number, &core);
+	if (sched_setaffinity(0, sizeof(core), &core) != 0)
+		fail("cannot run on that core", NULL);
+}
+
+static void measure_limit(const struct load *load)
+{
+	static const struct flow_path path;
+	static struct native_client natives[LIMIT_CLIENTS];
+	static uint8_t inputs[LIMIT_CLIENTS][sizeof(NATIVE_SIGNATURE_CONTEXT) + NATIVE_MESSAGE_MAX];
+	const struct net_endpoint nowhere = {.address.family = NET_IPV4};
+	size_t size = NATIVE_CLIENT_FRAME - FLOW_STAMP_PLAIN, covered = 0;
+	move_to_core(SERVER_CORE);
+	make_clients(natives, LIMIT_CLIENTS);
+	for (uint32_t i = 0; i < LIMIT_CLIENTS; i++) {
+		native_client_register(&natives[i], &path, &nowhere, &nowhere, LIFETIME_S);
+		covered = native_signature_input(
+			inputs[i], natives[i].frame + FLOW_STAMP_PLAIN, size);
+	}
+	uint64_t done = 0;
+	double began = now_s(), now = began;
+	for (; now < began + load->limit; now = now_s(), done++) {
+		const struct native_client *native = &natives[done % LIMIT_CLIENTS];
+		if (!blinding_verify(native->frame + NATIVE_CLIENT_FRAME - NATIVE_SIGNATURE_SIZE,
+			    inputs[done % LIMIT_CLIENTS], covered, native->key))
+			fail("a signature is wrong", NULL);
+	}
+	printf("{\"limit\":%.0f,\"seconds\":%.3f}\n", (double)done / (now - began), now - began);
+	move_to_core(load->clients.options.core);
+}
+
 // ---- passes ----
 
 static void run_phase(struct load *load, unsigned pass, const struct clients_phase *phase)
@@ -128,47 +173,11 @@ static void run_pass(struct load *load, unsigned pass)
 	for (uint32_t i = 0; i < clients->options.count; i++)
 		native_client_renew(&load->natives[i]);
 	run_phase(load, pass, &registration);
+	if (load->limit > 0)
+		measure_limit(load);
 	if (!load->keep)
 		run_phase(load, pass, &withdrawal);
 	clients_linger(clients);
-}
-
-// ---- the limit ----
-
-static double now_s(void)
-{
-	struct timespec now;
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	return (double)now.tv_sec + (double)now.tv_nsec / 1e9;
-}
-
-static void measure_limit(const struct load *load)
-{
-	static const struct flow_path path;
-	static struct native_client natives[LIMIT_CLIENTS];
-	static uint8_t inputs[LIMIT_CLIENTS][sizeof(NATIVE_SIGNATURE_CONTEXT) + NATIVE_MESSAGE_MAX];
-	const struct net_endpoint nowhere = {.address.family = NET_IPV4};
-	size_t size = NATIVE_CLIENT_FRAME - FLOW_STAMP_PLAIN, covered = 0;
-	cpu_set_t core;
-	CPU_ZERO(&core);
-	CPU_SET(load->clients.options.core, &core);
-	if (sched_setaffinity(0, sizeof(core), &core) != 0)
-		fail("cannot run on that core", NULL);
-	make_clients(natives, LIMIT_CLIENTS);
-	for (uint32_t i = 0; i < LIMIT_CLIENTS; i++) {
-		native_client_register(&natives[i], &path, &nowhere, &nowhere, LIFETIME_S);
-		covered = native_signature_input(
-			inputs[i], natives[i].frame + FLOW_STAMP_PLAIN, size);
-	}
-	uint64_t done = 0;
-	double began = now_s(), now = began;
-	for (; now < began + load->limit; now = now_s(), done++) {
-		const struct native_client *native = &natives[done % LIMIT_CLIENTS];
-		if (!blinding_verify(native->frame + NATIVE_CLIENT_FRAME - NATIVE_SIGNATURE_SIZE,
-			    inputs[done % LIMIT_CLIENTS], covered, native->key))
-			fail("a signature is wrong", NULL);
-	}
-	printf("{\"limit\":%.0f,\"seconds\":%.3f}\n", (double)done / (now - began), now - began);
 }
 
 // ---- set-up ----
@@ -177,8 +186,8 @@ static void parse_options(int argc, char **argv, struct load *load)
 {
 	static const struct option names[] = {CLIENTS_OPTIONS, {"keep", 0, NULL, 'k'},
 		{"limit", 1, NULL, 'l'}, {"help", 0, NULL, 'h'}, {0}};
-	static const char usage[] = "usage: register_load [--keep] " CLIENTS_USAGE
-				    "       register_load --limit SECONDS [--core N]\n"
+	static const char usage[] = "usage: register_load [--keep] [--limit SECONDS] " CLIENTS_USAGE
+				    "  --limit    verify signatures on core 1 in each pass\n"
 				    "  --keep     leave the leases\n" CLIENTS_USAGE_MORE;
 	struct clients_options *o = &load->clients.options;
 	bool wrong = false;
@@ -198,7 +207,7 @@ static void parse_options(int argc, char **argv, struct load *load)
 			wrong |= !clients_option(o, c, optarg);
 		}
 	}
-	if (wrong || (load->limit <= 0 && !clients_options_whole(o))) {
+	if (wrong || !clients_options_whole(o)) {
 		fputs(usage, stderr);
 		exit(2);
 	}
@@ -210,10 +219,6 @@ int main(int argc, char **argv)
 	parse_options(argc, argv, load);
 	if (sodium_init() < 0)
 		fail("libsodium", NULL);
-	if (load->limit > 0) {
-		measure_limit(load);
-		return 0;
-	}
 	uint32_t count = load->clients.options.count;
 	load->clients.protocol =
 		(struct clients_protocol){.context = load, .request = request, .answer = answer};
