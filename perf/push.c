@@ -4,7 +4,10 @@
 // `web-again` measures the second push to each device. perf/scenarios/push runs it.
 //
 //     push web|web-again|apns|bare|floor URL CA-FILE APNS-KEY STORE
-// wrap: desk_push_settings desk_backlog
+// wrap: desk_push_settings
+// wrap: desk_backlog
+// wrap: desk_pacer
+#include "controlplane/front/pacer.h"
 #include "controlplane/services/desk.h"
 #include "controlplane/services/push/p256.h"
 #include "controlplane/services/wake/private.h"
@@ -38,6 +41,13 @@ int __wrap_desk_backlog(const struct desk *desk)
 	if (fd < 0)
 		fd = memfd_create("pushes", MFD_CLOEXEC);
 	return fd;
+}
+
+struct pacer *__wrap_desk_pacer(struct desk *desk)
+{
+	static struct pacer unlimited;
+	(void)desk;
+	return &unlimited;
 }
 
 static void on_stored(void *context, int result)
