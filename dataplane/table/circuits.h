@@ -1,29 +1,20 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The table of the onion circuits that pass through this relay or end here
-// (docs/protocol/onion.md). It holds each circuit's keys, replay window and rate limits.
+// The table of the onion circuits that pass through this relay or end here. A circuit is a client's
+// path through several relays (docs/protocol/onion.md).
 //
 // Terms:
-// - circuit: a client's path through several relays.
 // - cell: a datagram of a circuit. Cells have one of two fixed sizes, small or large.
 // - trunk: an encrypted link to another relay.
 // - generation: a number that changes whenever a table slot is reused.
-// - handle: a circuit's id in messages, made of an index and the generation. The circuit in slot k
-//   has index 2k on the client's side, and 2k + 1 on the next relay's side. Both indexes also have
-//   CELL_INDEX_BIT set, which tells them from the ids of calls.
+// - handle: a circuit's id in messages, made of an index into this table and the generation.
+// - placeholder address ("place"): a made-up IP address and port for a client whose circuit ends
+//   here. With it, the rest of the relay can treat that client like any other.
+// - paced circuit: a circuit that hides its timing. Its last relay queues the packets for the
+//   client, and sends exactly one cell back for each cell from the client.
 // - tick: a unit of time, 2^22 TSC cycles (1 to 4 ms).
-// - main: the main lcore.
 //
-// If a circuit ends here, its client gets a made-up IP address and port: its placeholder address
-// ("place"). So the rest of the relay can treat it like any other client. Packets to a placeholder
-// address are sent back through the circuit as cells.
-//
-// A circuit can be "paced", so that timing does not reveal which cells carry data. Its last relay
-// then sends exactly one cell back for each cell from the client. Until then, packets for the
-// client wait in a queue.
-//
-// Main creates and ends circuits, and workers use them without a lock. Main sets a new circuit's
-// `generation` last, and a worker reads it first. A worker uses circuits only between
-// circuits_enter and circuits_leave. Main reuses a slot only when no worker can still be using it.
+// The main lcore ("main") creates and ends circuits. Workers use them without a lock, but only
+// between circuits_enter and circuits_leave.
 #pragma once
 
 #include "dataplane/api/messages.h"
@@ -57,10 +48,12 @@ enum {
 // The direction of a cell: away from the client, or back to it.
 enum circuit_way { CIRCUIT_AWAY, CIRCUIT_BACK, CIRCUIT_WAYS };
 
+// One slot of the table. Main sets a new circuit's `generation` last, and a worker reads it first.
+// Main reuses a slot only when no worker can still be using it.
 struct circuit {
 	_Alignas(64) _Atomic uint16_t generation; // 0: the slot holds no live circuit
-	// The cell size of this circuit (enum cell_class). Main sets this member and all up to
-	// `deadline` when it creates the circuit. Workers only read them.
+	// The cell size of this circuit (enum cell_class). The fields from `class` to `deadline`
+	// never change after main has created the circuit.
 	uint8_t class;
 	// Which of the relay's listen addresses the client sends to, as an index.
 	uint8_t server;
@@ -93,8 +86,8 @@ struct circuit {
 	// True if the relay sends exactly one cell back for each cell from the client. Main sets it
 	// when it creates the circuit.
 	bool paced;
-	// Two bytes of the client's placeholder address. They are equal for all circuits from one
-	// trunk or source network, so that limits per IP prefix apply to those circuits together.
+	// The network number in the client's placeholder address. Circuits from the same trunk or
+	// source network get the same number, so they share the relay's limits per IP prefix.
 	uint16_t network;
 	// The rate limit on cells: one token bucket for each direction. Each value is the TSC time
 	// at which the bucket will be full again. Workers write them.
@@ -119,14 +112,15 @@ struct circuits_worker {
 struct circuits_main; // state of the main lcore, private to circuits.c
 struct rte_mbuf;
 
+// The table of circuits. Workers write `held`, and only read the other fields.
 struct circuits {
-	// The array of `count` slots. Workers only read the members of this struct, except `held`.
+	// An array of `count` slots.
 	struct circuit *circuits;
 	uint32_t count;
 	unsigned worker_count;
 	struct circuits_worker *workers;
-	// For each cell size, the range of cache lines in struct gcm_key_data that hold the GHASH
-	// keys to prefetch. It is stored as first line << 4 | last line.
+	// Which cache lines of an expanded AES-GCM key to prefetch for GHASH, for each cell size.
+	// The high 4 bits are the number of the first line, and the low 4 bits that of the last.
 	uint8_t key_lines[CELL_LARGE + 1];
 	uint64_t hz; // TSC frequency
 	// The rate limit for each cell size, as the average interval between cells in TSC cycles.
@@ -176,13 +170,16 @@ static inline struct circuit *circuits_find_by_index(const struct circuits *c, u
 	return index & CELL_INDEX_BIT && at < c->count ? &c->circuits[at] : NULL;
 }
 
+// Returns the index in the circuit's handle. The circuit in slot k has index 2k on the client's
+// side, which is returned, and 2k + 1 on the next relay's side. Both indexes also have
+// CELL_INDEX_BIT set, to tell circuits from ordinary calls.
 static inline uint32_t circuits_index(const struct circuits *c, const struct circuit *circuit)
 {
 	return CELL_INDEX_BIT | (uint32_t)(circuit - c->circuits) * 2;
 }
 
-// Returns true if `address` is a placeholder address ("place") of a client behind a circuit. The
-// network part of a placeholder is never 0, so ::1 does not match.
+// Returns true if `address` is a placeholder address, which stands for a client behind a circuit.
+// Placeholders have the form 0.x.x.x or 0:n::x, where n is not 0. So ::1 does not match.
 static inline bool circuit_is_placeholder(unsigned family, const uint8_t *address)
 {
 	return address[0] == 0 &&
@@ -207,9 +204,10 @@ static inline struct circuit *circuits_find_by_place(
 		       : NULL;
 }
 
-// Writes the placeholder address of the circuit's client (16 bytes), and returns its port.
-// The address is 0.a.b.c for IPv4 or 0:ab::c for IPv6, which no real host can have. The bytes a and
-// b are circuit.network, and c is the low byte of the generation. The port is the slot plus 1.
+// Writes the placeholder IP address of the circuit's client to `address`. Returns the placeholder
+// port, which is the circuit's slot plus 1. No real host can have such an address:
+//   IPv4: 0.<network, high byte>.<network, low byte>.<generation, low byte>
+//   IPv6: 0:<network>::<generation, low byte>
 static inline uint16_t circuit_place_write(
 	const struct circuits *c, const struct circuit *circuit, uint8_t address[static 16])
 {
@@ -291,8 +289,9 @@ struct circuit_ended {
 	uint8_t path_key[NATIVE_PATH_KEY_SIZE];
 	struct api_trunk_place next; // the next relay; its slot is API_TRUNK_NEW if there is none
 	uint8_t reason;              // enum native_close_reason
-	// True for a side that need not be told that the circuit has ended. Index CIRCUIT_AWAY is
-	// the client's side, and CIRCUIT_BACK is the next relay's side.
+	// Set for a neighbour that needs no notice of the end, because it has closed the circuit
+	// itself or is unreachable. told[CIRCUIT_AWAY] is for the client or previous relay, and
+	// told[CIRCUIT_BACK] is for the next relay.
 	bool told[CIRCUIT_WAYS];
 };
 // Ends a circuit, as the control plane requests (API_CIRCUIT_END), and describes it in *out.

@@ -1,15 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A cookie proves that a client receives packets at its transport address (stage/cookies.h). This
-// file computes the cookie's hash: a 64-bit MAC of the client's transport address and the time of
-// issue, under a 128-bit key. Only the relay that made a cookie checks it.
+// Computes the MAC in a cookie. A cookie proves that a client receives packets at its IP address
+// and port (stage/cookies.h). The MAC has 64 bits, and covers that address, the port and the time
+// of issue. Only the relay that made a cookie checks it. Any worker may call these functions.
 //
-// With AES instructions, the MAC is CBC-MAC with AES-128: one block for IPv4, two for IPv6. CBC-MAC
-// is a pseudorandom function on prefix-free inputs (Bellare, Kilian and Rogaway, 2000). The address
-// family in the first block makes the inputs prefix-free. So an attacker who has seen other cookies
-// guesses a new one with a chance of 2^-64 a try. Machines without AES instructions use
-// SipHash-2-4, with the same chance.
+// The algorithm is AES-128 CBC-MAC, or SipHash-2-4 on processors without AES instructions. With
+// either, a forged cookie passes with a chance of 2^-64.
 //
-// A worker expands the key once for each burst of packets. Any worker may call these functions.
+// The CBC-MAC input is one block for IPv4 and two for IPv6. Mixing these lengths is safe, because
+// the first block holds the address family, so no input is a prefix of another.
 #pragma once
 
 #include "dataplane/table/keyed_hash_portable.h"

@@ -1,28 +1,17 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Rate limits that protect the relay from floods of unauthenticated packets.
+// Rate limits that protect the relay from floods of unauthenticated packets. A flood may force a
+// new client to retransmit, but never harms the traffic of a live TURN allocation.
 //
-// A "punt" is a request that a worker passes to the control plane. Each source prefix (IPv4 /24,
-// IPv6 /56) has its own token buckets ("budgets"). They limit:
-// - the bytes of unauthenticated replies to the prefix;
-// - punts from clients without a TURN allocation;
-// - punts from clients with an allocation, at a higher rate.
+// Terms:
+// - punt: a request that a worker passes to the control plane.
+// - prefix: the /24 (IPv4) or /56 (IPv6) of a packet's source address.
+// - budget: a token bucket. Each prefix has its own budgets for punts and for the bytes of replies.
+// - total limit: one limit on the punts from all clients without an allocation. It protects the
+//   control plane from a distributed flood.
+// - signed request: a punt in the relay's own ("native") protocol that needs a signature check.
 //
-// Each worker keeps the budgets in a table of fixed size, indexed by a keyed hash of the prefix.
-// Prefixes that collide share their budgets. So spoofed sources can neither grow the table nor
-// evict anything. A flood may force a new client to retransmit, but never harms the traffic of a
-// live allocation.
-//
-// Punts from clients without an allocation also have a total limit over all prefixes, so that a
-// distributed flood cannot overload the control plane. A quarter of the total is reserved for
-// prefixes that already have an allocation on this worker. Their clients can thus still allocate
-// during a flood.
-//
-// The relay's own ("native") protocol has signed requests. They count as several punts each,
-// because a signature check costs ten times as much as TURN's HMAC. They may use only a part of the
-// total, so that they cannot crowd out new TURN clients.
-//
-// Only the worker that owns a struct guard calls these functions, unless noted otherwise. A `tick`
-// argument is the current time (ticks.h).
+// Each worker has its own struct guard. Only that worker calls these functions, unless noted
+// otherwise. A `tick` argument is the current time (ticks.h).
 #pragma once
 
 #include "dataplane/api/messages.h"
@@ -35,8 +24,8 @@ enum {
 	// that collide share a counter. With n prefixes in the table, the chance of a false
 	// positive is at most n / GUARD_KNOWN.
 	GUARD_KNOWN = 1 << 18,
-	// 1/GUARD_KEPT_OF of the total request rate is reserved for prefixes that have a live
-	// allocation.
+	// 1/GUARD_KEPT_OF of the total limit is reserved for prefixes that already have an
+	// allocation on this worker. New clients there can thus allocate during a flood.
 	GUARD_KEPT_OF = 4,
 	// guard_total_exceeded ignores a burst of up to this many requests above the total rate.
 	GUARD_SHORT_BURST = 256,
@@ -46,26 +35,29 @@ enum {
 	GUARD_PUNTS_WITH_ALLOCATION = 20000,
 	GUARD_PUNTS_TOTAL = 50000,
 	GUARD_NEW_ALLOCATIONS = 20000,
-	// How many ordinary punts one signed request counts as:
-	// - GUARD_SIGNED_OF_TOTAL against the total limit.
-	// - GUARD_SIGNED_OF_PREFIX against its prefix's budget, if the client is registered. Such
-	//   clients share the budget of clients with an allocation, and must not starve them.
-	// By default, the registered clients of a prefix can thus send 2,500 signed requests a
-	// second. The unreserved part of the total admits 6,250. One core verifies about 16,700.
+	// A signed request from a client that has registered with this relay costs this many punts
+	// of its prefix's budget. TURN clients with an allocation share that budget, and must not
+	// be starved. The default budget allows 2,500 such requests a second.
 	GUARD_SIGNED_OF_PREFIX = 8,
+	// A signed request counts as this many punts against the total limit, because it is more
+	// work for the control plane. The signature check alone costs ten times as much as TURN's
+	// HMAC.
 	GUARD_SIGNED_OF_TOTAL = 3,
-	// Signed requests may use half of the total punt rate, not counting its reserved quarter.
+	// Signed requests may use 1/GUARD_SIGNED_SHARE of the unreserved part of the total limit,
+	// so that they cannot crowd out new TURN clients. By default, that is 6,250 requests a
+	// second. One core can verify about 16,700.
 	GUARD_SIGNED_SHARE = 2,
 	// The token bucket for signed requests holds 1/8 of a second's worth of tokens.
 	GUARD_SIGNED_BURST = 8,
-	// Limits traffic amplification by STUN Binding replies. A reply is normally at most 1.4
-	// times as large as its request, but RFC 5780's attributes can raise that to 1.75. The
-	// bytes above the normal size are the "excess". Each worker sends a prefix at most
-	// GUARD_EXCESS_BYTES of excess a second, with a burst of GUARD_EXCESS_BURST.
+	// Limits traffic amplification by STUN Binding replies. Any bytes of a reply beyond 1.4
+	// times the size of its request count as "excess". (With RFC 5780's attributes, the factor
+	// can reach 1.75.) A worker sends each prefix at most this many excess bytes a second.
 	GUARD_EXCESS_BYTES = 128,
 	GUARD_EXCESS_BURST = 512,
 };
 
+// One worker's budgets, in a hash table of fixed size. Prefixes whose keyed hashes collide share
+// their budgets. So spoofed sources can neither grow the table nor evict anything.
 struct guard;
 struct byte_budget; // defined in byte_budget.h
 
@@ -95,25 +87,28 @@ enum guard_verdict {
 	GUARD_PREFIX_SPENT, // the prefix is over its budget
 	GUARD_TOTAL_SPENT,  // the total rate is exceeded
 };
+// Charges a punt to its prefix's budget, and returns whether it may go to the control plane.
+// Clients with an allocation use a separate, larger budget, and are exempt from the total limit.
 enum guard_verdict guard_punt(struct guard *guard, const uint8_t *source, unsigned family,
 	bool has_allocation, uint32_t tick);
 
-// Returns true if prefixes without an allocation have exceeded their share of the total request
-// rate by more than GUARD_SHORT_BURST requests.
+// Detects a flood of punts. Returns true if punts arrive faster than the unreserved part of the
+// total limit allows. Ignores a burst of up to GUARD_SHORT_BURST punts.
 bool guard_total_exceeded(struct guard *guard, uint32_t tick);
 // Tells if the source's prefix has a live allocation on this worker.
 bool guard_knows(const struct guard *guard, const uint8_t *source, unsigned family);
 
 // Charges a signed request to its prefix's budget and to the total limit, and returns whether it
-// may go to the control plane. `has_lease` is true if the sender has registered with this relay. A
-// registered sender may use the part of the total that is reserved for prefixes with an allocation.
+// may go to the control plane. `has_lease` is true if the relay already knows the sender at this IP
+// address and port. Such a sender may also use the reserved part of the total limit.
 enum guard_verdict guard_punt_signed(
 	struct guard *guard, const uint8_t *source, unsigned family, bool has_lease, uint32_t tick);
 
-// Return the worker's tables of byte rate limits for data that native clients send each other
-// without setting up a call. guard_senders has the limit of each sender, and guard_addresses that
-// of each recipient.
+// Returns the worker's table of byte rate limits for each sender. They apply to datagrams that a
+// client sends to another client's id, without setting up a call first.
 struct byte_budget *guard_senders(struct guard *guard);
+// Returns the worker's table of byte rate limits for each recipient. They apply to datagrams that
+// are sent to a client's id (its "address") outside a call.
 struct byte_budget *guard_addresses(struct guard *guard);
 
 // Charges a new allocation to the worker's rate limit. Returns false if the limit is exceeded.

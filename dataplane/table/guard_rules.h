@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The rules that block source prefixes. The operator sets them in the configuration or by relayctl.
-// The longest prefix that matches an address decides. Each prefix has one rule, and a new rule
-// replaces the old one.
+// The rules that block source IP prefixes. The operator sets them in the configuration or with
+// relayctl. Each prefix has at most one rule, and the longest matching prefix decides.
 //
-// The main lcore keeps the rules, and builds an immutable table from them: sorted address ranges,
-// each blocked or not, for a binary search. Workers get the table with their settings
-// (stage/worker_settings.h). Without a rule there is no table, and the check costs one comparison
-// for a whole burst of packets. The old table stays until each worker has switched to the new one.
-// Rules never change during that switch (server/publish.h), so at most two tables exist.
+// The main lcore compiles the rules into an immutable lookup table of sorted address ranges.
+// Workers get that table with their settings (stage/worker_settings.h), and do a binary search in
+// it.
+//
+// After a change, the old table is kept until all workers use the new one. The next change has to
+// wait for that (server/publish.h), so at most two tables exist.
 #pragma once
 
 #include "dataplane/api/messages.h"

@@ -1,26 +1,18 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Calls between a client of this relay and a client of another relay.
+// Calls between a client of this relay and a client of another relay:
+//
+//    local client -- this relay ==== trunk ==== other relay -- remote client
 //
 // Terms:
-// - handle: the id of one end of a call. Each of the two ends has an entry in the table of handles.
-// - trunk: an encrypted link to another relay, identified by its table slot and that slot's
-//   generation.
-// - far end: the end of a call whose client is at the other relay.
-// - far handle: the other relay's own handle for the call.
+// - trunk: an encrypted link to another relay. It is identified by its slot in the table of trunks
+//   and by a generation, which changes when the slot is reused.
+// - handle: an id that packets carry to name their call. A call has two handles here, one for each
+//   client. Each has an entry in the table of handles.
+// - far end: the remote client's side of a call. Its entry holds the trunk instead of an IP address
+//   and key, so only the relay behind that trunk can use its handle.
+// - far handle: the handle that the other relay has assigned to the same call.
 //
-//    client C -- relay A ==== trunk ==== relay B -- client D
-//
-//    entries at A:  C's address  |  trunk to B, far handle
-//    entries at B:  D's address  |  trunk to A, far handle
-//
-// The far end's entry holds a trunk instead of a client's address and key. So only the relay behind
-// that trunk can use its handle, and only while the trunk lasts.
-//
-// After a call is closed, the relay remembers its far end for HANDLES_CLOSED_S seconds. It can thus
-// repeat its CLOSED message if the other relay has missed it.
-//
-// The main lcore keeps a list of each trunk's calls. When a trunk ends, all its calls are marked as
-// lost at once, and are then ended a few at a time.
+// The main lcore keeps a list of each trunk's calls, so that it can end them when the trunk ends.
 #pragma once
 
 #include "dataplane/table/handles.h"
@@ -50,23 +42,24 @@ static inline struct native_handle handles_far_decode(const uint8_t far_handle[s
 
 // ---- any worker ----
 
-// Looks up the handle in a message from another relay, and copies its table entry to *out. `trunk`
-// is the trunk on which the message arrived, packed by handles_far_word. Returns:
+// Looks up a handle that has arrived in a message from another relay, and copies its table entry to
+// *out. `trunk` is the trunk on which the message arrived, packed by handles_far_word. Returns:
 // - HANDLE_HERE: success.
 // - HANDLE_ELSEWHERE: the handle belongs to another trunk.
-// - HANDLE_NONE: no live call has this handle as its far end.
+// - HANDLE_NONE: the handle is unknown, has expired, or belongs to a local client.
 // - HANDLE_BUSY: another thread is writing the entry.
 enum handle_verdict handles_far_read(const struct handles *handles, struct native_handle handle,
 	uint64_t trunk, uint32_t tick, struct handle_fields *out, uint32_t *sequence);
 enum handle_verdict handles_far_keepalive(
 	struct handles *handles, struct native_handle handle, uint64_t trunk, uint32_t tick);
-// Ends a call because the other relay has sent CLOSE (a request) or CLOSED (a notice). For CLOSE,
-// `reason` is 0. For CLOSED, it is the message's enum native_close_reason, which is passed on to
-// the local client.
+// Ends a call on a message from the other relay. If the message is CLOSE (the remote client hangs
+// up), `reason` must be 0. If it is CLOSED (the call has already ended there), `reason` is the enum
+// native_close_reason to report to the local client.
 enum handle_verdict handles_far_end_pair(struct handles *handles, struct native_handle handle,
 	uint64_t trunk, uint8_t reason, uint32_t tick, struct handles_ended *out);
-// Returns true if `handle` belongs to a recently closed call through `trunk`. In that case, it
-// writes the trunk and the far handle to *place, and the reason for closing to *reason.
+// Returns true if `handle` belongs to a call through `trunk` that was closed in the last
+// HANDLES_CLOSED_S seconds. It then writes the trunk and the far handle to *place, and the reason
+// for closing to *reason. With these, the caller can repeat a lost CLOSED message.
 bool handles_far_closed(const struct handles *handles, struct native_handle handle, uint64_t trunk,
 	uint32_t tick, struct api_trunk_place *place, uint8_t *reason);
 
@@ -79,9 +72,11 @@ bool handles_far_open(struct handles *handles, uint32_t trunks);
 void handles_far_close(struct handles *handles);
 // Returns true if any call goes through the trunk in `slot`.
 bool handles_far_has(const struct handles *handles, uint32_t slot);
-// Stores the far handle of a call that was set up before that handle was known. Returns 0, -EINVAL
-// for a malformed handle, or -EALREADY if the call has a different far handle. Returns -ENOENT if
-// the call has ended; the caller then sends the other relay a CLOSED message with *reason.
+// Stores the handle that the other relay has assigned to an existing call. Returns:
+// - 0: success.
+// - -EINVAL: a handle in `join` is malformed.
+// - -EALREADY: a different far handle is already stored.
+// - -ENOENT: the call has ended. The caller then sends the other relay CLOSED with *reason.
 int handles_far_join(struct handles *handles, const struct api_handles_join *join, uint8_t *reason);
 // Marks all calls through the trunk in `slot` as lost, because the trunk has ended or its relay has
 // restarted. handles_far_end_lost then ends them.
@@ -102,10 +97,10 @@ int handles_far_which_end(const struct handles *handles, const struct api_handle
 // (struct api_trunk_place) instead of an IP address. The caller must have locked both entries of
 // the call.
 void handles_far_bind(struct handles *handles, uint32_t index, const struct net_endpoint *client);
-// Checks that a repeated request to set up a call matches the existing call. Returns true if
-// `client` holds the same trunk and far handle as the entry at `index`. A far handle that is still
-// unknown matches any, and the entry then takes it from `client`. The caller must have locked both
-// entries of the call.
+// Checks a repeated request to set up a call. Returns true if the request's `client` names the same
+// trunk and far handle as the entry at `index`. If either lacks the far handle, only the trunks are
+// compared. An entry without a far handle gets the one from `client`. The caller must have locked
+// both entries of the call.
 bool handles_far_again(struct handles *handles, uint32_t index, const struct net_endpoint *client);
 // Removes an ended call from the list of calls through its trunk.
 void handles_far_forget(struct handles *handles, uint32_t pair);

@@ -30,9 +30,8 @@ enum { LEDGER_VERSION = 1 };
 
 enum ledger_pool { LEDGER_ALLOCATIONS, LEDGER_PERMISSIONS, LEDGER_CHANNELS, LEDGER_POOLS };
 
-// The flags of an allocation's record. Each is set while the allocation has a relayed address of
-// that family. Records of permissions and channels use other flags: PEER_OURS and PEER_HOST
-// (mappings.h).
+// Flags in the record of an allocation: it has an IPv4 relayed address, an IPv6 one, or both. (For
+// the flags of permissions and channels, see PEER_OURS and PEER_HOST in mappings.h.)
 enum { LEDGER_IPV4 = 1, LEDGER_IPV6 = 2 };
 
 struct ledger_head {
@@ -46,7 +45,9 @@ struct ledger_head {
 static_assert(sizeof(struct ledger_head) == 64, "format");
 
 struct ledger_summary {
-	uint64_t drain_deadline_ms; // on the clock of ledger_clock_ms; UINT64_MAX: no deadline
+	// While the relay is draining (taking no new sessions): the time at which it ends the
+	// remaining ones, by ledger_clock_ms. UINT64_MAX means no deadline.
+	uint64_t drain_deadline_ms;
 	uint32_t draining;
 	uint32_t tenant_count;
 	// The ids of the connected relay-front processes, which serve the TCP clients. 0: unused.

@@ -9,7 +9,7 @@ enum {
 	PORTS_MAX = 16,
 	BURST_MAX = 64, // the most packets that a worker processes as one batch
 	// The most relay-front processes that can be connected to the dataplane at once.
-	// relay-front is the daemon that serves TCP clients. Each process needs its own range of
-	// the transport numbers in api/ways.h.
+	// relay-front is the daemon that serves TCP clients. Two run while one replaces the other.
+	// WAYS_MAX (api/ways.h), which limits their TCP ports, is divided among them.
 	FRONTS_MAX = 2,
 };

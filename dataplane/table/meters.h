@@ -26,9 +26,11 @@ enum {
 	METER_GRANT_MAX = 1 << 16, // the most bytes of credit that a worker takes at once
 };
 
-// Indexes of the two token buckets of meter_limits.node, the limit on all outgoing traffic.
-// METER_ALL is the bucket for all packets. METER_CONTROL is a reserve for control messages. All
-// other limits index their buckets by direction.
+// The limit on all outgoing traffic (meter_limits.node) has two token buckets. These are their
+// indexes in `full_at`:
+// - METER_ALL: every packet is charged to this bucket.
+// - METER_CONTROL: a reserve that lets the relay's own protocol messages out when data has used up
+//   METER_ALL.
 enum { METER_ALL, METER_CONTROL };
 
 struct meter_limit {
@@ -36,8 +38,9 @@ struct meter_limit {
 	// Main writes `pace` and `grant`, and workers read them.
 	_Atomic uint64_t pace;
 	_Atomic uint32_t grant; // bytes of credit that a worker takes at once
-	// All workers write the token buckets.
-	_Atomic uint64_t full_at[API_DIRECTIONS]; // TSC at which each bucket is full again
+	// The token buckets, one for each direction (for `node`, see METER_ALL). Each is stored as
+	// the TSC time at which it will be full again. All workers write them.
+	_Atomic uint64_t full_at[API_DIRECTIONS];
 };
 
 // The bandwidth limits that all workers share. A zeroed struct limits nothing.
@@ -68,9 +71,9 @@ struct meters {
 	uint64_t dropped[API_TENANTS_MAX]; // dropped packets of each tenant; main only reads them
 	int64_t relay_credit[API_DIRECTIONS];
 	int64_t node_credit;
-	// A worker checks some packets against the limit on all outgoing traffic early, but charges
-	// them only when it sends them. `pending` is the bytes of such packets in the current
-	// burst. `pending_at` is the TSC of that burst.
+	// `pending` is the bytes that have passed the check against the limit on all outgoing
+	// traffic, but are not sent and charged yet. Further checks in the same burst of packets
+	// include them. `pending_at` is the TSC of that burst.
 	uint64_t pending, pending_at;
 	struct flow_loads loads;
 	// One bit for each allocation. If it is set, the allocation is so far below all its limits
@@ -125,10 +128,10 @@ static inline bool meter_bucket_take(
 	return true;
 }
 
-// Counts the traffic of another daemon (relay-front or relay-services) against `node`, the limit on
-// all outgoing traffic. `bytes` is what that daemon has sent. Returns how many more bytes it may
-// send now. The daemon may send only while the token bucket is over three quarters full, because
-// the rest is kept for calls. Only the main lcore calls this function.
+// Charges `bytes`, which another daemon (relay-front or relay-services) has sent, to `node`, the
+// limit on all outgoing traffic. Returns how many more bytes that daemon may send now. It may use
+// only the top quarter of the token bucket; the rest is kept for the traffic that the workers
+// relay. Only the main lcore calls this function.
 static inline uint64_t meter_limit_charge_share(
 	struct meter_limit *node, uint64_t bytes, uint64_t now, uint64_t hz)
 {

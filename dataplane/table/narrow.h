@@ -4,15 +4,10 @@
 //
 // A worker takes a packet's MTU from the entry of its next hop in the routing table. For each
 // smaller MTU, this module makes a copy of that entry with the MTU lowered. A TURN channel or
-// permission that needs the smaller MTU points to the copy. So forwarding costs nothing extra, and
-// no client's address is stored.
+// permission that needs the smaller MTU points to the copy, so forwarding costs nothing extra.
 //
-// A copy is made when the first packet needs it, under the routing table's write lock. Once a next
-// hop has NARROW_EXACT copies, further path MTUs are rounded down to one of 16 common sizes. So
-// forged ICMP errors cannot fill the table.
-//
-// Learnt MTUs expire. Time is divided into "rounds" of 5 minutes, and an MTU is forgotten at the
-// end of the round after its own. So it lasts 5 to 10 minutes (RFC 1191 section 6.3).
+// Learnt MTUs expire after 5 to 10 minutes (RFC 1191 section 6.3). For that, time is divided into
+// "rounds" of 5 minutes. An MTU that is learnt in round n expires when round n + 2 begins.
 //
 // An "MTU code" is a small number that holds a learnt path MTU and its round. Code 0 means that no
 // MTU was learnt.
@@ -24,6 +19,8 @@ enum {
 	// How many path MTU values can be stored: every value from 576 to 1,500, and then multiples
 	// of 100 up to 9,200. Other values are rounded down.
 	NARROW_SIZES = 1002,
+	// Once a next hop has this many copies for learnt MTUs, further MTUs are rounded down to
+	// one of 16 common sizes. So forged ICMP errors cannot fill the table.
 	NARROW_EXACT = 16,
 	NARROW_ROUND_MS = 5 * 60 * 1000,
 };
@@ -34,9 +31,9 @@ static_assert(NEXT_HOP_LEARNT_MAX == NARROW_SIZES * 2, "two rounds");
 
 // ---- any worker ----
 
-// Returns the MTU code of the next hop `hop`, or 0 if it has no learnt MTU or the MTU has expired.
-// `hop` is the result of an earlier route lookup, and `epoch` is the routing table's version at
-// that lookup.
+// Returns the learnt path MTU of a cached next hop index, as an MTU code. Returns 0 if there is
+// none, or if it has expired. `epoch` is the routing table's version at the time when `hop` was
+// cached; it serves to detect a stale index.
 unsigned narrow_learnt(const struct next_hops *next_hops, uint16_t hop, uint32_t epoch);
 
 // Returns the MTU code to use after an ICMP error has reported `mtu`. `before` is the code used so
@@ -45,9 +42,9 @@ unsigned narrow_learnt(const struct next_hops *next_hops, uint16_t hop, uint32_t
 unsigned narrow_learn(
 	const struct next_hops *next_hops, unsigned family, unsigned mtu, unsigned before);
 
-// Packs the MTU code `learnt` into an invalid next hop index. A channel or permission stores that
-// index while it has no next hop, so that it does not lose its path MTU. The fast path needs no
-// extra check for it, because no live entry has such an index.
+// Lets a TURN channel or permission remember its path MTU while it has no next hop. Returns a value
+// to store in place of the next hop index, with the MTU code `learnt` encoded in it. The value is
+// never a valid index, so the fast path needs no extra check.
 static inline uint16_t narrow_make_placeholder(unsigned learnt)
 {
 	return (uint16_t)(NEXT_HOP_NONE - learnt);
@@ -55,9 +52,10 @@ static inline uint16_t narrow_make_placeholder(unsigned learnt)
 
 // ---- the caller holds the lock of next_hops ----
 
-// Finds the entry to use for the next hop `hop`, given the MTU of `route` and the MTU code
-// `learnt`. Sets *line to the index of the copy with the right MTU, or to `hop` if the link's MTU
-// is small enough. Returns false if the copy does not exist yet; call narrow_make then.
+// Finds the copy of the next hop `hop` that has the right MTU, and writes its index to *line. The
+// right MTU is the smaller of the route's MTU and the path MTU in the MTU code `learnt`. If the
+// link's MTU is no larger than that, writes `hop` itself. Returns false if the copy does not exist
+// yet; call narrow_make then.
 bool narrow_find(const struct next_hops *next_hops, const struct fib_group *route, uint32_t hop,
 	unsigned learnt, uint32_t *line);
 // Works like narrow_find, but creates a missing copy. The caller must hold the write lock. If the

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The workers' settings for the native protocol (docs/protocol/native.md): the values that the
-// control plane sends (API_NATIVE_SETTINGS), and random keys that are made at each start. They are
-// a part of stage/worker_settings.h, so they never change while a worker reads them. The protocol
-// is off until the control plane has sent its settings.
+// The workers' settings for the relay's own ("native") protocol (docs/protocol/native.md). The
+// protocol is off until the control plane has sent its settings (API_NATIVE_SETTINGS). Workers get
+// this struct as a part of their settings (stage/worker_settings.h), which never change while a
+// worker reads them.
 //
-// An "address" is the 32 bytes under which a client is reached. A trunk is an encrypted link to
-// another relay. A datagram's first byte tells its kind.
+// Terms:
+// - address: the 32-byte id under which a client registers and is reached. It is not an IP address.
+// - trunk: an encrypted link to another relay.
 #pragma once
 
 #include <stdbool.h>
@@ -18,7 +19,9 @@ struct native_settings {
 	// True if the native protocol is on. If it is off, workers drop its datagrams, which begin
 	// with a byte from 4 to 6.
 	bool served;
-	bool tell_unknown; // pass data for unregistered addresses to the control plane
+	// What a worker does with data for a recipient that is not registered at this relay. True:
+	// it passes the data to the control plane. False: it drops the data.
+	bool tell_unknown;
 	uint8_t difficulty;
 	// What a client needs to be admitted: nothing, a solved puzzle or a token (enum
 	// native_admission).
@@ -37,9 +40,9 @@ struct native_settings {
 	// A random offset that is added to the timestamps in cookies and challenges, so that they
 	// do not reveal the machine's uptime.
 	uint32_t tick_offset;
-	// The MAC key of address proofs. With such a proof from the relay, a host shows its peer
-	// that it receives packets at an IP address (lib/wire/address_proof.h). The relay issues
-	// them even if the native protocol is off.
+	// The MAC key of the proofs with which one client shows another that it really receives
+	// packets at its IP address (lib/wire/address_proof.h). The relay issues these proofs even
+	// if the native protocol is off.
 	uint8_t proof_key[16];
 	// The table of trunks. If it is NULL, the relay exchanges no data with other relays, and
 	// accepts no trunk datagrams (first byte 8). Trunks and their settings below work even if

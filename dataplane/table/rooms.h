@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Rooms are group calls of up to 32 members. Workers copy each member's voice frames to the members
-// that have subscribed to them.
+// Rooms are group calls of up to 32 members. Workers copy each member's voice frames, without a
+// lock, to the members that have subscribed to them.
 //
 // Terms:
 // - seat: a member's number in its room, 0 to 31.
@@ -9,18 +9,11 @@
 // - handle: the id that a member puts into its packets.
 // - main: the main lcore.
 //
-// Like a two-party call, each member has two adjacent entries in the table of handles (handles.h).
-// So address changes and expiry work as they do for calls.
-// - The even entry is for packets from the member. Its `peer` field holds the room and the seat.
-// - The odd entry is for packets to the member. It holds the member's address and next hop, or the
-//   link to the member's relay (handles_far.h). Its generation is 0, so no packet can refer to it.
+// Each member has two adjacent entries in the table of handles (handles.h). The entry with the even
+// index is for packets from the member, and the one with the odd index for packets to the member.
 //
-// A room holds no key, and forgets a member's address when the member leaves. Main wipes a room
-// within a second after its last member has left. The table of rooms takes memory only as it is
-// used.
-//
-// Workers copy frames without a lock, and write only the sender's own counters. If two workers
-// count for one sender at once, the counters may miss a few frames.
+// A room holds no key, and forgets a member's IP address when the member leaves. Main wipes a room
+// within a second after its last member has left.
 #pragma once
 
 #include "dataplane/table/handles.h"
@@ -33,12 +26,16 @@ enum { ROOM_NAMES = 4 };
 
 enum { ROOM_HOLDER_CHAINS = 1 << 15 };
 
+// A member's room and seat. The member's two entries in the table of handles are used like this:
+// - The even entry holds this struct in its `peer` field.
+// - The odd entry holds the member's IP address and next hop, or the link to the member's relay.
+//   Its generation is 0, which marks it as invalid for incoming packets.
 struct room_place {
 	uint16_t room, seat;
 };
 
-// The rate limits and counters of one sending member. The sender's worker writes them, and other
-// workers only read them.
+// The rate limits and counters of one sending member. The sender's worker writes them without a
+// lock. If two workers serve one sender at once, the counters may miss a few frames.
 struct room_row {
 	// Two token buckets, each stored as the TSC time at which it will be full again. [0] limits
 	// the frames that are sent to the whole room, and [1] those that are sent to one member.
@@ -49,9 +46,9 @@ struct room_row {
 	_Atomic uint32_t copies[ROOM_MEMBERS];
 } __attribute__((aligned(64)));
 
-// Caches what a worker needs to send a frame to one IPv4 member. A room keeps these structs in one
-// array, which saves a cache miss in the table of handles for each receiver. A writer must hold the
-// lock of the member's odd entry in that table.
+// Caches what a worker needs to send a frame to one IPv4 member. This saves a cache miss in the
+// table of handles for each receiver. To write this struct, first lock the entry that it caches:
+// the member's entry with the odd index.
 struct room_exit {
 	_Atomic uint32_t sequence; // a seqlock
 	uint32_t address;          // the member's IPv4 address, in network order
@@ -91,8 +88,8 @@ struct room_entry {
 	// Keyed hashes of the ids by which clients ask for this room. 0 marks an unused element.
 	// names[0] is 0 only if the room is not in use.
 	uint64_t names[ROOM_NAMES];
-	// One bit for each seat that is counted in rooms.seats. When a member leaves, its bit stays
-	// set until the next rooms_sweep.
+	// The seats that main still counts as occupied, one bit for each. After a member has left,
+	// its bit stays set until rooms_sweep clears it and decrements rooms.seats.
 	uint32_t held;
 	// The source network of the client that opened the room, as an index into rooms.of_network.
 	// Each network may have only a limited number of rooms.
@@ -108,6 +105,7 @@ struct room_holder {
 	uint32_t next;
 };
 
+// The table of rooms. The kernel allocates its memory pages only when they are first used.
 struct rooms {
 	// `used` is the number of rooms in use. `touched` is the high-water mark: no room at that
 	// index or above has ever been used. Main writes both.
@@ -142,9 +140,9 @@ static inline struct room_place room_place_of(const struct handle_fields *line)
 // Stores which senders and which layer the member wants. Writes the member's frame counts to *out.
 void rooms_measure(struct handles *handles, const struct handle_fields *line,
 	const struct room_measure *asked, uint64_t now, struct room_measured *out);
-// Refreshes the cached address and next hop of a member (struct room_exit) from the table of
-// handles. `index` may be either of the member's two entries in that table. The caller must have
-// locked the one with the odd index.
+// Refreshes a member's cached IP address and next hop (struct room_exit). `index` is either of the
+// member's two entries in the table of handles. The caller must have locked entry `index | 1`, from
+// which the values are copied.
 void rooms_exit_update(struct handles *handles, uint32_t index);
 // Frees a leaving member's seat. The caller has locked both of the member's entries in the table of
 // handles.

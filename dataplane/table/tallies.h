@@ -1,24 +1,21 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Counts the datagrams of a call, so that clients can measure the loss on their path. A client asks
-// for the counts by the message MEASURE (docs/protocol/native.md). A call has two ends, each with
-// an id (handle) and an entry in the table of handles. Counting starts at the call's first MEASURE,
-// which sets HANDLE_COUNTED in both entries. Packets of other calls never touch the counters.
+// for the counts with the message MEASURE (docs/protocol/native.md). Counting starts at the call's
+// first MEASURE, so other calls cost no time or memory here.
 //
-// Each handle has its counters ("tally") in its own cache line, because different workers may
-// handle the two ends. The table is mapped, and takes no memory until a call is counted. A tally is
-// wiped with its call, and identifies no client.
+// Each of a call's two ends has an id ("handle"), an entry in the table of handles, and a set of
+// counters ("tally"). The flag HANDLE_COUNTED in the entry tells that counting has started.
 //
-// Workers count without a lock. The datagrams of one client come to one worker, as long as its
-// address stays. When it changes, two workers may count at the same moment, and a few datagrams are
-// not counted. A worker may also count a datagram of a call that has just ended. So the main lcore
-// wipes both tallies again when it frees the call's entries.
+// Workers count without a lock. When a client's IP address changes, two workers may briefly count
+// at once, and miss a few datagrams.
 #pragma once
 
 #include "dataplane/table/handles.h"
 
 enum { TALLIES_A_SECOND = 5 }; // the most MEASURE answers a second for one handle
 
-// The datagram counters of one handle, that is, of one end of a call.
+// The datagram counters of one handle, that is, of one end of a call. They have their own cache
+// line, because different workers may serve the two ends.
 struct tally {
 	_Atomic uint64_t since; // TSC at which counting began for the call
 	_Atomic uint32_t came;  // datagrams from the client
@@ -56,8 +53,9 @@ static inline void tally_went(const struct handles *handles, uint32_t index)
 	tally_add(&handles->tallies[index].went);
 }
 
-// Decides if a MEASURE answer from another relay may go to the client of the handle at `index`. If
-// the client has an unanswered request, counts it as answered and returns true.
+// Matches a MEASURE answer from another relay with a request of the local client, whose handle is
+// at `index`. Returns true if a request was waiting, and counts it as answered. Otherwise returns
+// false, and the caller must drop the answer.
 static inline bool tally_take_answer(const struct handles *handles, uint32_t index)
 {
 	uint32_t owed = handles->tallies[index].owed;
@@ -66,7 +64,8 @@ static inline bool tally_take_answer(const struct handles *handles, uint32_t ind
 }
 
 // Wipes the counters of a call, if it has any. `index` may name either handle. The caller has
-// locked the entries of both handles.
+// locked the entries of both handles. A worker may still count a datagram just after the call has
+// ended. So the main lcore wipes the counters again when it frees the entries.
 void tallies_wipe(struct handles *handles, uint32_t index);
 // Wipes and frees the table of counters. Call it before the table of handles is freed.
 void tallies_free(struct handles *handles);
