@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A "way" is a number that tells how a client is connected: by UDP, or to one of the relay's TCP
-// ports. The dataplane identifies a client by its IP address, port and way. In API messages, the
-// way is stored in `reserved` of the struct net_endpoint to which the client has connected.
+// A "way" is a small number for the transport by which a client is connected: UDP, or one of the
+// relay's TCP ports. The dataplane identifies a client by its IP address, port and way.
+//
+// API messages give the relay's end of a connection as a struct net_endpoint. That struct's member
+// `reserved` holds the way.
 #pragma once
 
 #include <stdbool.h>
@@ -9,8 +11,7 @@
 enum {
 	WAY_UDP = 0,
 	WAY_KERNEL = 4, // UDP that the kernel's NAT has redirected to the listen port
-	// All ways are below this limit. Each way without a name above stands for one TCP listen
-	// port (front.h).
+	// The number of ways. The values 1 to 3 and 5 to 7 each stand for one TCP listen port.
 	WAYS_MAX = 8,
 };
 

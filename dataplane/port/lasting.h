@@ -14,10 +14,10 @@
 // The size of the set's bitmap, in words of 64 bits. Each bit stands for one descriptor.
 enum { LASTING_GROUPS = 32768 };
 
-// A callback that tells the control plane, over the socket `keeper`, about changes to 64
-// descriptors. Bit n of each mask stands for descriptor 64 * group + n. `changed` marks the
-// descriptors that were added or removed, and `added` marks only the added ones. Returns false if
-// sending fails.
+// A callback that reports changes of the set to the control plane, over the socket `keeper`.
+// Returns false if sending fails. One call covers 64 descriptors, starting at number 64 * `group`.
+// - `changed` has a bit set for each descriptor that was added or removed.
+// - `added` has a bit set for each descriptor that was added.
 typedef bool lasting_sender(int keeper, unsigned group, uint64_t changed, uint64_t added);
 
 // Adds a descriptor to the set that survives a restart. Ignores a negative one.

@@ -1,12 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Prefetches and wipes (zeroes) the frames in the mmap()ed rings of an AF_PACKET socket. Wiping
-// keeps old packets from staying readable in memory. The mapping holds the receive ring, and then a
-// transmit ring of the same size. Each frame begins with struct tpacket2_hdr (TPACKET_V2).
-//
-// Wiping a free receive frame can race with the kernel, which may be writing a new packet to it. So
-// wiping skips the PACKET_RING_DISTANCE frames that the kernel will fill next. These are wiped only
-// after a second without packets. A packet that arrives during its frame's wipe (about 100 ns) is
-// then damaged. Free transmit frames are always safe to wipe.
+// Prefetches and wipes (zeroes) the frames in the mmap()ed receive and transmit rings of an
+// AF_PACKET socket (TPACKET_V2). Wiping keeps old packets from staying readable in memory.
 //
 // The main lcore calls the set-up functions and packet_ring_count_drops. The worker (packet thread)
 // that owns the queue calls the rest. It wipes right after a poll that found no packet.
@@ -17,6 +11,8 @@
 #include <stdint.h>
 
 enum {
+	// Wiping normally skips this many receive frames: those that the kernel will fill next. A
+	// packet that arrives while its frame is being wiped (about 100 ns) would be damaged.
 	PACKET_RING_DISTANCE = 64,
 	PACKET_RING_BATCH = 64,
 };
@@ -26,15 +22,18 @@ struct packet_ring {
 	uint32_t frame_size;
 	uint32_t frames; // number of frames in each ring; a power of two
 	uint32_t taken;  // the number of packets that the worker has read from the receive ring
-	uint32_t newest; // position of the newest received packet when packet_ring_begin ran
+	// The receive frame at which this wiping pass began: the one with the newest packet. The
+	// frame's index is this value modulo `frames`.
+	uint32_t newest;
 	// Frames of both rings that this wiping pass has checked; at most 2 * frames.
 	uint32_t visited;
 };
 
-// Chooses the number of frames for each ring. The receive ring must hold the packets that arrive
-// while the worker is preempted.
-// - Normally returns 4,096, or down to 1,024 for jumbo frames.
-// - If RLIMIT_MEMLOCK applies, returns what fits in that limit: 128 to 1,024, or else 0.
+// Returns how many frames each ring should have. A large receive ring avoids loss while the worker
+// is preempted.
+// - The usual result is 4,096. Jumbo frames reduce it, but not below 1,024.
+// - If RLIMIT_MEMLOCK applies, the result is at most 1,024, and the rings of all `queues` fit in
+//   that limit. The result is 0 if not even 128 frames fit.
 uint32_t packet_ring_frames(uint32_t frame_size, unsigned queues);
 
 // Finds the rings of an AF_PACKET socket by its mapping. If that fails, returns -ENOENT and leaves

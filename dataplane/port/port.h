@@ -55,7 +55,8 @@ struct port {
 	// True if the kernel also receives from this interface, as with af_xdp. Otherwise the
 	// dataplane must pass non-relay traffic to the kernel through a TAP.
 	bool has_kernel;
-	// True if checksum offload never leaves a received packet's UDP checksum unfinished.
+	// True if received packets always carry a complete UDP checksum. A kernel or a hypervisor
+	// may deliver a partial one, because of checksum offload.
 	bool checksums_whole;
 	bool vlan_reported; // the driver takes VLAN tags out of the frame
 	// True for af_xdp on a NIC, as opposed to a software interface such as veth.
@@ -68,7 +69,8 @@ struct port {
 	char warning[INTERFACE_TEXT_SIZE]; // a warning about the interface or NIC; "": none
 	struct multicast multicast;        // the multicast groups that a pci port's NIC receives
 	struct steer_handles steering;
-	// How a packet from a TURN peer reaches the worker that owns its allocation.
+	// The port's RSS settings and flow rules. They direct a TURN peer's packets to the worker
+	// that owns the allocation.
 	struct port_steering ways;
 	// The BPF maps by which the XDP program drops unwanted packets. Unused without XDP.
 	struct steer_guard guard;
@@ -88,9 +90,10 @@ struct port {
 // Checks that the port's interface exists and is usable, before DPDK starts. Returns 0, or a
 // negative errno and a message. -ENODEV and -ENETDOWN may be temporary.
 int port_check(const struct config_port *config, char error[static PORT_ERROR_SIZE]);
-// Makes the ethdev of one configured port. The caller zeroes *port, except for `sleeps`,
-// `may_lock`, `without_program` and the members that port_inherit sets. Returns 0, or a negative
-// errno and a message.
+// Creates the ethdev of one configured port. Returns 0, or a negative errno and a message. Before
+// the call:
+// - Zero *port, and then set `sleeps`, `may_lock` and `without_program`.
+// - If the port replaces an old one, call port_inherit.
 int port_make(struct port *port, const struct config_port *config, unsigned index, unsigned workers,
 	char error[static PORT_ERROR_SIZE]);
 // Sets up the queues, starts the port, and arranges that the relay's packets arrive at the port.

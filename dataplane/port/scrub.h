@@ -1,15 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A DPDK mempool that zeroes ("scrubs") each buffer when it is freed, so that old packets do not
-// stay in memory. The af_xdp and pci drivers need it. They hold thousands of empty buffers that the
-// kernel or the NIC may fill at any moment, so zeroing those later would be unsafe.
+// stay in memory. The af_xdp and pci ports need it. Their drivers pass free buffers to the kernel
+// or the NIC, and after that it is too late to zero them safely.
 //
-// The pool has no per-core cache, because a cache would reuse freed buffers without scrubbing them.
-// After scrubbing, a buffer goes into a second, ordinary mempool that does have caches: the
-// "store".
-//
-// Scrubbing a whole buffer takes ten times as long as scrubbing a voice packet. So a worker (packet
-// thread) records which bytes each received packet occupies, and only those cache lines are
-// scrubbed. A buffer without such a record is scrubbed completely.
+// The scrubbing pool has no per-core cache, because cached buffers would skip the scrubbing. It
+// keeps its scrubbed, free buffers in the "store": a second, ordinary mempool with caches.
 //
 // DPDK's main lcore sets up the pool. Any thread may allocate and free buffers.
 #pragma once
@@ -33,8 +28,9 @@ bool scrub_is_paged(const struct rte_mempool *pool);
 // scrub_attach, or `pool` itself if it does not scrub.
 struct rte_mempool *scrub_store(struct rte_mempool *pool);
 
-// Records which bytes of each buffer will need scrubbing. Call it right after packets were received
-// or copied into buffers of a scrubbing pool.
+// Records which bytes of each buffer hold a packet, so that only those are scrubbed. Without this
+// record the whole buffer is scrubbed, which takes ten times as long for a voice packet. Call it
+// right after packets were received or copied into buffers of a scrubbing pool.
 void scrub_note(struct rte_mbuf **mbufs, unsigned count);
 
 // Tags mbufs with the worker that is transmitting them on a PCI NIC, so that scrub_sent can zero

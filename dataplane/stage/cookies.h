@@ -2,19 +2,12 @@
 // Makes and checks the cookies and path tokens of the relay's own ("native") protocol
 // (docs/protocol/native.md). Any worker may call these functions.
 // - A cookie proves that a client can receive at its IP address and port. The relay stores nothing.
-// - A path token proves the same, but only for one handle. A handle identifies one end of a call.
+// - A path token is like a cookie, but is valid only for one end of one call (a "handle").
+// - A tick is the unit of time here. It lasts 1 to 4 ms (table/ticks.h).
 //
-// Both have 12 bytes: a 4-byte timestamp (`issued`, big endian), and an 8-byte keyed hash. Cookies
-// use the hash in cookie_mac.h, and path tokens use SipHash-2-4. Their keys differ, so neither is
-// valid as the other. All workers share the keys, which are new at each start (native_settings.h).
-//
-// The timestamp counts ticks of 1 to 4 ms (table/ticks.h). A random offset, chosen at the start,
-// hides the machine's uptime. The timestamp wraps after 50 days or more, so compare two by their
-// signed difference. The hash covers the unwrapped time, so an old cookie never becomes valid
-// again.
-//
-// To prevent replays, a client needs a newer cookie each time it registers again or moves a handle
-// to another address. A cookie from the same tick is refused, and the client asks for a new one.
+// Cookies and path tokens have 12 bytes: a 4-byte timestamp and an 8-byte keyed hash. They use
+// different keys, so neither is valid as the other. All workers share the keys, which are new at
+// each start.
 #pragma once
 
 #include "dataplane/table/cookie_mac.h"
@@ -30,6 +23,11 @@ enum {
 	COOKIE_AHEAD_TICKS = 64,
 };
 
+// Returns the cookie's timestamp, in ticks. It wraps after 50 days or more, so compare two
+// timestamps by their signed difference.
+//
+// The relay uses the timestamp to refuse replays. A client needs a cookie from a later tick each
+// time it registers again or moves a call to another address.
 static inline uint32_t cookie_issued(const uint8_t *cookie)
 {
 	uint32_t word;
@@ -43,6 +41,9 @@ static inline uint32_t cookie_ticks(unsigned seconds, uint64_t hz)
 	return (uint32_t)((seconds * hz) >> TICKS_SHIFT);
 }
 
+// Writes a cookie or a path token. `offset` is a random number that is added to the timestamp to
+// hide the machine's uptime. `hash` covers the unwrapped `tick`, so an old cookie stays invalid
+// when the 32-bit timestamp wraps.
 static inline void cookie_write(
 	uint8_t out[static NATIVE_COOKIE_SIZE], uint32_t offset, uint64_t tick, uint64_t hash)
 {

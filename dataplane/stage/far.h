@@ -1,17 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Forwards calls between a local client and a client of another ("far") relay
-// (table/handles_far.h).
+// Forwards calls between a local client and a client of another ("far") relay.
 // - A trunk is the encrypted link between two relays.
-// - A handle is the id by which a relay knows one end of a call.
+// - A handle is the id by which a relay knows one end of a call (table/handles_far.h).
 // - `pass` holds the burst of packets that the worker is processing, and `at` is an index into it.
 //
-// A packet goes through these functions:
-//
-//     from a local client   by_handle -> far_send -> trunk_seal -> transmit
-//     from a trunk          trunk_open -> from_far -> transmit
-//
 // The two relays manage a call with KEEPALIVE, CLOSE and CLOSED messages in the trunk. Each message
-// carries the receiving relay's handle for the call. Its fields `cookie` and `proof` are zero,
+// names the call by the receiving relay's handle. The messages' authentication fields are zero,
 // because the trunk already authenticates the sender.
 #pragma once
 
@@ -44,7 +38,7 @@ static inline size_t far_closed_build(uint8_t out[static FAR_MESSAGE_MAX],
 
 // Sends a control message about a call to the far relay, through the trunk `to`. If this worker
 // cannot use the trunk at present, it asks the main lcore to send the message. Delivery is not
-// guaranteed. If the message is lost, the far relay's next packet for the call causes a resend.
+// guaranteed; far_repeat_closed makes up for a lost CLOSED message.
 void far_say(struct worker *worker, const struct api_trunk_place *to, const uint8_t *message,
 	size_t size, uint64_t now);
 
@@ -53,16 +47,16 @@ void far_say(struct worker *worker, const struct api_trunk_place *to, const uint
 bool far_repeat_closed(struct pass *pass, struct native_handle handle, uint64_t trunk,
 	const uint8_t transaction[static NATIVE_TRANSACTION_SIZE]);
 
-// The fast path of far_send: forwards several packets from local clients to far relays at once.
-// Walks the list pass->native[PASS_BY_HANDLE] from index `first`, and stops at the first packet
-// that the fast path cannot handle. Returns how many packets it has forwarded.
+// The fast path of far_send: forwards several packets from local clients to far relays at once. It
+// takes them from the burst's list of call data packets, starting at list index `first`. It stops
+// at the first packet that needs the slow path. Returns how many packets it has forwarded.
 unsigned far_send_usual(struct pass *pass, unsigned first);
 
 // Forwards packet `at` from a local client into the trunk to the far relay. Takes ownership of the
 // packet. `line` is the client's entry in the table of handles, and `index` is that entry's index.
 void far_send(struct pass *pass, unsigned at, uint32_t index, const struct handle_fields *line);
 
-// Handles packet `at`, a control message from a far relay. It arrived on the trunk with the table
-// index `slot` and the reuse counter `generation`. Returns false if the message is not about a
-// call; the caller then still owns the packet.
+// Handles packet `at`, a control message from a far relay. `slot` and `generation` identify the
+// trunk on which it arrived. Returns false if the message is not about a call; the caller then
+// still owns the packet.
 bool far_control(struct pass *pass, unsigned at, uint32_t slot, uint16_t generation);

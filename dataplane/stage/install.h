@@ -35,9 +35,9 @@ void install_addresses(struct worker *worker, const struct node_addresses *addre
 // for example, when a drain (a graceful shutdown) reaches its deadline. Each call handles a limited
 // number and advances *position, which starts at 0. Returns true when all are done.
 bool install_end_some(struct worker *worker, uint32_t *position);
-// Ends the allocations of all clients that are connected through `front`, one process of the TCP
-// and TLS daemon relay-front. Each call ends a limited number and advances *position, which starts
-// at 0. Returns true when all are done.
+// Ends the allocations of all TCP and TLS clients that are connected through one relay-front
+// process. `front` is that process's index. Each call ends a limited number and advances *position,
+// which starts at 0. Returns true when all are done.
 bool install_end_front(struct worker *worker, unsigned front, uint32_t *position);
 // Ends the allocation of a client that is gone, if it has one.
 void install_end_client(struct worker *worker, const struct client_key *client);

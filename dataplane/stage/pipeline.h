@@ -15,9 +15,9 @@ struct worker;
 // Runs all stages on a burst that was received on `port`. Takes ownership of the mbufs.
 void pipeline_run(struct worker *worker, uint16_t port, struct rte_mbuf **mbufs, uint16_t count,
 	uint64_t now);
-// Runs the stages on up to BURST_MAX messages from TCP clients, which the daemon relay-front has
-// passed on (api/front.h). Each mbuf is formatted like a received frame. All messages must come
-// from the same TCP listen port, which `way` identifies (api/ways.h).
+// Runs the stages on up to BURST_MAX messages from TCP clients. The daemon relay-front has received
+// them, and each mbuf is formatted like a received frame. All messages must come from the same TCP
+// listen port. `way` is that port's id (api/ways.h).
 void pipeline_front(
 	struct worker *worker, unsigned way, struct rte_mbuf **mbufs, unsigned count, uint64_t now);
 // Runs the stages on datagrams from the worker's own sockets (worker/sockets.h).
@@ -29,14 +29,14 @@ void pipeline_handed(struct worker *worker, struct rte_mbuf **mbufs, uint16_t co
 // Never blocks.
 int pipeline_send(struct worker *worker, const struct api_packet_send *send, const uint8_t *payload,
 	uint64_t now);
-// Sends a datagram from the control plane to a user (API_NATIVE_DELIVER). deliver->address is the
-// user's current 32-byte id. Each client device that has registered this id gets a copy. Returns
-// the number of devices, or a negative errno. Never blocks.
+// Sends a datagram from the control plane to all of a user's registered devices
+// (API_NATIVE_DELIVER). deliver->address is not an IP address, but the 32-byte id under which the
+// devices have registered. Returns the number of copies sent, or a negative errno. Never blocks.
 int pipeline_deliver(struct worker *worker, const struct api_native_deliver *deliver,
 	const uint8_t *payload, uint64_t now);
-// Sends a message of this relay to another relay, as one frame of the encrypted link (trunk)
-// between them. The frame gets this worker's next sequence number. Returns 0, or a negative errno
-// that is listed at API_TRUNK_SEND. Never blocks.
+// Encrypts `message` and sends it to another relay as one datagram. `send` names the trunk (the
+// link to that relay) and the message's length. Returns 0, or a negative errno that is listed at
+// struct api_trunk_send. Never blocks.
 int pipeline_trunk_send(struct worker *worker, const struct api_trunk_send *send,
 	const uint8_t *message, uint64_t now);
 // Retries the packets that wait for a neighbour's MAC address or for a TURN permission, and drops

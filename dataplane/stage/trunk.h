@@ -1,19 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Shared declarations for the code that sends and receives on trunks. A trunk is an encrypted link
-// over UDP to another relay (docs/protocol/native.md).
-// - A frame is one encrypted datagram of a trunk.
+// over UDP to another relay (docs/protocol/native.md). Two relays without a direct path tunnel
+// their trunk through a third relay.
+// - A frame is one encrypted datagram of a trunk. To "seal" is to encrypt, and to "open" is to
+//   decrypt.
 // - `slot` is a trunk's index in the table of trunks, and `generation` counts the slot's reuses.
-// - `line` is one worker's state for a trunk. A worker (packet thread) uses only its own state.
+// - `line` is the state that one worker (packet thread) keeps for a trunk. No other worker uses it.
 // - `pass` holds the burst of packets that the worker is processing, and `at` is an index into it.
-// - Two relays without a direct path tunnel their frames through the trunks of a third relay.
-//
-// trunk_open decrypts each received frame, and passes its content to one of these functions:
-//     from_relay      data for a local client, outside a call
-//     from_far        data of a call
-//     transit         a tunnelled frame, to be forwarded or decrypted here
-//     trunk_control   PING, PONG, and messages about calls or for the control plane
-//
-// In the other direction, trunk_seal encrypts the data that local clients send to other relays.
 #pragma once
 
 #include "dataplane/stage/pass.h"
@@ -38,7 +31,8 @@ struct trunk_event {
 	uint8_t size; // bytes used in `message`
 	union {
 		struct {
-			struct net_endpoint remote; // the frame's source address
+			// The frame's source address.
+			struct net_endpoint remote;
 			// A value that a PING's sender chooses, and that the PONG echoes.
 			uint64_t time;
 			// True if the frame was tunnelled through a third relay.
@@ -108,9 +102,10 @@ static inline void trunk_header(
 	*(trunk_pair *)out = (trunk_pair){first, __builtin_bswap64(frame->number)};
 }
 
-// Takes `bytes` from this worker's token bucket for the trunk. Returns false, and takes nothing, if
-// the bucket has too few. native->trunk_bytes is both the bucket's size and its refill per second.
-// A trunk that the operator has configured (API_TRUNK_PEER) has no limit.
+// Applies the trunk's rate limit: takes `bytes` from this worker's token bucket for the trunk.
+// Returns false, and takes nothing, if the bucket has too few. The rate is
+// worker->native->trunk_bytes a second, and the bucket holds one second's worth. A trunk that the
+// operator has configured (API_TRUNK_PEER) has no limit.
 static inline bool trunk_try_charge(
 	const struct worker *worker, struct trunk_line *line, unsigned bytes, uint32_t tick)
 {
@@ -133,9 +128,9 @@ static inline bool trunk_try_charge(
 	return true;
 }
 
-// Hands packet `at`, unchanged, to a worker that may send on the trunk. Only workers 0 to
-// line->lanes - 1 may do so. Returns true if it has handed the packet over. Returns false if this
-// worker may send itself, or if the packet already came from another worker.
+// Only the first line->lanes workers may send on a trunk. If this worker is not among them, the
+// function hands packet `at`, unchanged, to one that is. It never hands on a packet that came from
+// another worker. Returns true if it has handed the packet over.
 static inline bool trunk_hand_off(struct pass *pass, unsigned at, const struct trunk_line *line)
 {
 	struct worker *worker = pass->burst.worker;

@@ -55,8 +55,8 @@ struct worker {
 	struct meter_limits *limits; // bandwidth limits, shared by all workers; NULL: none
 	struct rte_mempool *pool;
 	struct stats stats; // the worker writes these counters, and main reads them
-	// For each port: true if its received packets never have a UDP checksum that is incomplete
-	// because of checksum offload.
+	// For each port: true if received packets always carry a complete UDP checksum. On other
+	// ports, checksum offload may leave a partial one.
 	bool port_checksums_whole[PORTS_MAX];
 	// For each port: true if the kernel also receives from its interface (AF_XDP, AF_PACKET).
 	// The worker then drops non-relay packets instead of passing them to the kernel.
@@ -87,18 +87,18 @@ void worker_to_kernel(struct worker *worker, struct rte_mbuf *mbuf, uint16_t por
 // Hands a received frame, unchanged, to the worker `owner`, for example because that worker has the
 // frame's TURN channel or permission.
 //
-// Special case: a packet from one of this relay's allocations to another (hairpin). The caller must
-// first rewrite its headers, as if it had arrived from an external peer.
+// `owner` treats the frame as received from the network. So a packet between two allocations of
+// this relay (hairpin) must already have the headers of a packet from an external peer.
 void worker_hand_off(struct worker *worker, uint16_t owner, struct rte_mbuf *mbuf, uint16_t port);
 // Asks the control plane to have the kernel resolve a neighbour's MAC address. The caller limits
 // the rate of these requests.
 void worker_want_neighbour(struct worker *worker, const struct api_neighbour_wanted *wanted);
 // Tells the control plane that the dataplane has ended an allocation, for example by expiry.
 void worker_expired(struct worker *worker, uint64_t allocation_id);
-// Makes the kernel's sockets deliver datagrams for an allocation's relayed UDP port to this worker
-// (worker/sockets.c). The worker must have claimed `port`. `own` is the index of the relayed IP
-// address in worker->addresses. Returns 0 or a negative errno: -EADDRINUSE if another program has
-// the port, -EMFILE if no descriptor is left.
+// Makes this worker receive the datagrams that reach an allocation's relayed UDP port through the
+// kernel instead of DPDK. Reserve `port` with relay_ports_claim first. `own` is the index of the
+// relayed IP address in worker->addresses. Returns 0 or a negative errno: -EADDRINUSE if another
+// program has the port, -EMFILE if no descriptor is left.
 int worker_open_port(struct worker *worker, unsigned own, uint16_t port);
 // Undoes worker_open_port. Call it before the port is released.
 void worker_close_port(struct worker *worker, unsigned own, uint16_t port);

@@ -6,9 +6,9 @@
 // A keyed hash picks a bucket ("slot"). The table stores no keys, so keys that collide share a
 // bucket. A full bucket holds one second's worth of bytes.
 //
-// A bucket is a single number: the time at which it will be full again (lib/rate/token_bucket.h).
-// The unit of that time is one byte: at a rate of 1,000 bytes a second, the clock advances by 1,000
-// each second. So charging a packet just adds its size to the bucket.
+// One counter, the "clock", refills all buckets: each second it grows by the bytes allowed per
+// second. A bucket is stored as the clock value at which it will be full again. So taking bytes
+// from a bucket raises its value.
 #pragma once
 
 #include "dataplane/table/keyed_hash.h"
@@ -23,9 +23,10 @@
 enum { BYTE_BUDGET_SLOTS = 1 << 15 };
 
 struct byte_clock {
-	// The current time, measured as the bytes that the rate has allowed since the start.
+	// The clock's value: the total bytes of refill since the table was created.
 	uint64_t now;
-	uint64_t limit; // `now` + the rate in bytes a second; a bucket with this value is empty
+	// The highest value that a bucket may have: `now` plus the bucket's capacity in bytes.
+	uint64_t limit;
 };
 
 struct byte_budget {
@@ -89,8 +90,8 @@ static inline struct byte_clock byte_budget_clock(
 	return budget->clock;
 }
 
-// Returns the value that the token bucket `slot` would have after a charge of `bytes`. The charge
-// is allowed if the result is at most clock.limit.
+// Computes a bucket's new value after taking `bytes` from it, without storing that value. `slot` is
+// the current value. A result above clock.limit means that the bucket has too few bytes.
 static inline uint64_t byte_slot_charged(uint64_t slot, struct byte_clock clock, unsigned bytes)
 {
 	return token_bucket_after(slot, clock.now, bytes);

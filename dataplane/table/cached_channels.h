@@ -2,11 +2,11 @@
 // Tracks one worker's entries in the channel cache (ebpf/cache.h). The cache is a table that lets
 // the XDP programs relay packets inside the kernel, bypassing the worker (packet thread).
 //
-// A "session" is a bound TURN channel. It has up to two entries, one for each direction. They are
-// wiped when the session ends, or earlier. stage/cache_upkeep.c decides which sessions are cached.
+// A "session" is a bound TURN channel. Each of its two directions can have one cache entry.
+// stage/cache_upkeep.c decides when to add and remove entries. No entry outlives its session.
 //
-// Only the owning worker uses struct cached_channels. The main lcore creates it, sets its member
-// `exits` and frees it, but only while no worker runs.
+// While workers run, only the owning worker uses struct cached_channels. The main lcore creates,
+// configures and frees it while no worker runs.
 #pragma once
 
 #include "dataplane/table/limits.h"
@@ -45,11 +45,12 @@ struct cached_sweep {
 	uint32_t cursor; // index in `list` of the entry that was checked last; it counts down
 	uint32_t length; // number of entries when this pass began
 	uint32_t tick;   // time of the pass's last step
-	// After a routing change, entries are rechecked faster. This counts how many remain.
+	// The number of entries that still need a recheck after a routing change. The pass runs
+	// faster until this is 0.
 	uint32_t hurried;
 	uint32_t epochs; // the routing table's change counter at the last step
-	// Carries the rounding remainder of "entries to check" from one step to the next. Its unit
-	// is 1/period of an entry, where period is the duration of a pass in ticks.
+	// Each step checks a whole number of entries. This holds the leftover fraction of an entry
+	// for the next step, multiplied by the pass's duration in ticks.
 	uint64_t credit;
 };
 
