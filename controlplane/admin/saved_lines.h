@@ -22,10 +22,10 @@ struct saved_lines {
 	unsigned bad_line; // number of the first line that could not be loaded, or 0
 };
 
-// Opens the journal file `name`, loads its lines, and compacts it. Call this function before the
-// process enters its sandbox, which forbids new files.
-// - `take` is called for each line of the file, and returns false if the line is invalid.
-// - `print` writes the current settings as lines, which become the compacted file.
+// Opens the journal file `name`, loads its lines, and rewrites it without the obsolete ones. Call
+// it before the process enters its sandbox, which forbids new files.
+// - The callback `take` applies one line of the file. It returns false if the line is invalid.
+// - The callback `print` then writes a line for each block in force. These lines replace the file.
 void saved_lines_open(struct saved_lines *file, const struct config *config, const char *name,
 	bool (*take)(void *context, const char *line),
 	void (*print)(const void *context, FILE *out), void *context);

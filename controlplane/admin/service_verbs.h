@@ -5,8 +5,8 @@
 
 #include "controlplane/service.h"
 
-// Runs the handler of the command in `request`. `places` is the array of the `count` services to
-// search for that handler. Each request leads to exactly one call of admin_reply_end, now or later.
-// An unknown command name fails with -ENOENT, and an unknown message type with -EOPNOTSUPP.
+// Finds the service that handles the command in `request`, and runs its handler. `places` lists the
+// `count` services to search. Each request leads to exactly one call of admin_reply_end, now or
+// later. An unknown command fails with -ENOENT, and an unknown message type with -EOPNOTSUPP.
 void service_verbs_run(const struct service_place *places, size_t count,
 	const struct admin_request *request, struct admin_reply *reply);

@@ -36,12 +36,11 @@ struct warnings_log {
 	bool begun;
 };
 
-// Calls `tell` to log each warning that has appeared or disappeared (`gone`). `now` is the current
-// list of warnings, and this function takes ownership of it.
-//
-// To keep brief faults out of the log, a change is reported only when two calls in a row see it.
-// The first call is an exception, and reports its warnings at once. A changed number in a warning's
-// text, such as "3 errors" to "4 errors", does not make it a new warning.
+// Logs the warnings that have appeared or disappeared, by calling `tell` for each. `now` is the
+// current list of warnings, and this function takes ownership of it.
+// - A change is logged only if it lasts for two calls, so brief faults stay out of the log.
+// - The very first call logs its warnings at once.
+// - Warnings that differ only in a count ("3 errors", "4 errors") are the same warning.
 void warnings_log_update(struct warnings_log *log, struct warnings *now,
 	void (*tell)(void *context, const struct admin_warning *warning, bool gone), void *context);
 void warnings_log_clear(struct warnings_log *log);

@@ -6,8 +6,8 @@
 
 enum {
 	DESK_RULES = 96, // the message's type; extends enum desk_type
-	// Feature bit that tells the control plane that a program accepts DESK_RULES.
-	// relay-services sets it in the field desk_hello.forwards, and relay-front in
-	// front_report.takes.
+	// Feature bit. A program sends it to tell the control plane that it accepts the blocklist
+	// message, DESK_RULES.
+	// The bit goes in desk_hello.forwards (relay-services) or front_report.takes (relay-front).
 	DESK_HELLO_RULES = 1024,
 };

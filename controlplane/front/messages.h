@@ -7,8 +7,7 @@
 // - front_report goes to the control plane every second.
 // - front_replace goes in both directions during an upgrade.
 //
-// Release 0.2 knows only shorter versions of front_settings and front_report. To stay compatible, a
-// sender omits the newer members if they are all zero, and a receiver accepts both lengths.
+// A receiver must also accept the shorter front_settings and front_report of release 0.2.
 #pragma once
 
 #include "lib/net/address.h"
@@ -43,8 +42,8 @@ struct front_settings {
 	// 1 if clients must use TLS 1.3. Release 0.2 lacks this member and all that follow.
 	uint32_t tls13_only;
 	uint16_t extra_count, proxy_count;
-	// Addresses with ports to listen on, besides `listen` and `ports`. They come from the
-	// setting [front] listen.
+	// Additional endpoints on which the front listens, each with its own port. They come from
+	// the setting [front] listen.
 	struct net_endpoint extra[FRONT_EXTRA_MAX];
 	struct net_prefix proxies[FRONT_PROXIES_MAX];
 };
@@ -79,6 +78,8 @@ static_assert(sizeof(struct front_replace) == 8, "crosses a process boundary");
 	X(proxied) X(proxy_malformed) X(proxy_unnamed) X(refused_family) X(refused_duplicate) \
 	X(no_descriptor)
 // clang-format on
+
+// Gives each counter its index in front_report.counters, such as FRONT_COUNT_accepted.
 #define FRONT_ENUM_COUNTER(name) FRONT_COUNT_##name,
 enum front_counter { FRONT_COUNTERS(FRONT_ENUM_COUNTER) FRONT_COUNTER_COUNT };
 
@@ -94,8 +95,8 @@ struct front_report {
 	int32_t rings_error;
 	int32_t certificate_error; // errno if the certificates cannot be used, else 0
 	uint64_t counters[FRONT_COUNTERS_ROOM];
-	// Feature bits for the optional messages that this front accepts: DESK_HELLO_PACES for
-	// bandwidth limits, and DESK_HELLO_RULES for the blocklist.
+	// Feature bits that say which optional messages this front accepts: bandwidth limits
+	// (DESK_HELLO_PACES) and the blocklist (DESK_HELLO_RULES).
 	uint64_t takes;
 	// For each endpoint in front_settings.extra: an errno if it is not served, else 0. Release
 	// 0.2 lacks this member.

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The message by which relay-controlplane gives relay-front the metrics to serve to Prometheus. It
-// also lists the relays that relay-front must probe with test traffic. Metrics about tenants come
-// in an attached memfd (SCM_RIGHTS).
+// The message by which relay-controlplane gives its metrics to relay-front, which serves them to
+// Prometheus. The message also lists the relays that relay-front must probe with test traffic.
+// Per-tenant metrics can be too large for the message, so they come in a memfd (SCM_RIGHTS).
 //
-// The control plane sends the message on connect, every ten seconds, and after an urgent change.
-// Each message replaces the previous one, and is little endian. The socket is <run>/metrics.sock
+// The control plane sends the message on connect, and then at least every ten seconds. Each message
+// replaces the previous one, and is little endian. The socket is <run>/metrics.sock
 // (SOCK_SEQPACKET), and only relay-front's user may connect.
 #pragma once
 
@@ -31,16 +31,18 @@ enum metrics_calls {
 	METRICS_FAILING
 };
 
-// Tells relay-front what the relay currently offers to its clients. The whole struct is zero if
-// the control plane is of release 0.2.
+// The relay's state and enabled features, which relay-front needs for its health reports. A control
+// plane of release 0.2 sends only zeros here.
 struct metrics_offer {
 	uint16_t udp_port;
 	uint8_t calls;   // enum metrics_calls
 	uint8_t hairpin; // 1 if two clients of this relay may reach each other (section [peers])
-	uint8_t front;   // the value of [front] enabled
+	// 1 if relay-front must accept TCP and TLS clients (the setting [front] enabled).
+	uint8_t front;
 	// 1 if the configuration disables the daemon relay-services. Releases before 0.4 send 0.
 	uint8_t no_services;
-	// 1 if relay-front must report the results of its health checks to the control plane.
+	// 1 if this machine belongs to a site, a group of machines that act as one relay.
+	// relay-front then runs health probes, and sends their results to the control plane.
 	uint8_t site;
 	uint8_t reserved;
 };

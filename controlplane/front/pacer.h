@@ -2,13 +2,12 @@
 // Limits the send rate of relay-front or relay-services, so that the whole relay stays within the
 // setting [node] bandwidth.
 //
-// Voice and video calls, which the dataplane forwards, have priority. This program's transfers,
-// such as downloads, share the remaining bandwidth round robin. A transfer may have to wait, but no
-// data is dropped. A tenth of the limit is reserved for transfers, so they continue during a flood,
-// or while the control plane is down.
+// Voice and video calls have priority. This program's transfers, such as downloads, share the
+// remaining bandwidth round robin. A transfer may have to wait, but no data is dropped. A tenth of
+// the limit is always guaranteed to transfers.
 //
-// Urgent output is sent at once, and its size is added to a counter, the debt. The pacer then works
-// off the debt by slowing the transfers, so a burst takes no bandwidth from calls.
+// Output that cannot wait is sent at once, even above the limit. The excess bytes are called the
+// debt. The pacer makes up for the debt by slowing the transfers afterwards.
 #pragma once
 
 #include "controlplane/front/pacer_messages.h"
@@ -41,8 +40,7 @@ struct pacer {
 	_Atomic uint64_t rate; // bytes a second; the loop's thread writes it, any thread reads it
 	pthread_mutex_t lock;  // protects the members below
 	uint64_t sent, until, waits, debt;
-	// Bytes that transfers may still send before the next pacer_tick, even if calls leave no
-	// bandwidth free.
+	// The guaranteed bytes that transfers have not used yet. pacer_tick refills this budget.
 	int64_t reserve;
 	bool is_bypassed;
 	size_t waiting;
@@ -62,9 +60,8 @@ void pacer_use(struct pacer_flow *flow, size_t bytes);
 // Records bytes that were sent without asking pacer_allow. They become a debt, which delays later
 // transfers.
 void pacer_charge(struct pacer *pacer, size_t bytes);
-// Decides whether the caller may send `bytes` of optional output now. If so, adds them to the debt
-// (the bytes sent ahead of the rate limit), and returns true. Returns false if the debt is already
-// above half of its allowed maximum. The caller must then skip the output.
+// Asks whether `bytes` of optional output may be sent at once. If so, counts them as sent and
+// returns true. Returns false if the debt exceeds half its limit; the caller then skips the output.
 bool pacer_try_charge(struct pacer *pacer, size_t bytes);
 // Returns true if the debt (bytes sent ahead of the rate, by pacer_charge) exceeds its limit. The
 // caller then delays new work, such as TLS handshakes.
@@ -77,9 +74,8 @@ void pacer_close(struct pacer *pacer);
 // Applies a message from the control plane, which gives the rate limit and the bytes that this
 // program may send.
 void pacer_set(struct pacer *pacer, const struct desk_pace *pace);
-// Gives the transfers their guaranteed bytes for the next interval. Returns a message with the
-// total of sent bytes, which the caller sends to the control plane. Call it DESK_PACE_TICKS times a
-// second.
+// Refills the transfers' guaranteed share of the bandwidth. Call it DESK_PACE_TICKS times a second.
+// Returns a report of the bytes sent so far, which the caller must pass to the control plane.
 struct desk_sent pacer_tick(struct pacer *pacer);
 // Removes a flow from the queue without resuming it.
 void pacer_cancel(struct pacer *pacer, struct pacer_flow *flow);

@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Messages that keep relay-services and relay-front within the relay's bandwidth limit (the setting
-// [node] bandwidth), which they share with the dataplane.
-// - DESK_PACE: the control plane tells a program how many bytes it may send. It is the first
-//   message, and also the answer to each DESK_SENT.
-// - DESK_SENT: the program reports how many bytes it has sent, and the control plane deducts them
-//   from the dataplane's budget. While a limit is set, the program reports DESK_PACE_TICKS times
-//   a second.
+// Messages that keep the programs relay-services and relay-front within the relay's bandwidth limit
+// (the setting [node] bandwidth). Both programs share that limit with the dataplane.
+// - DESK_PACE: the control plane tells a program how many bytes it may send.
+// - DESK_SENT: the program reports how many bytes it has sent.
 //
-// All counts are totals since the program's start, so a lost message does no harm.
+// The control plane begins with a DESK_PACE. While a limit is set, the program sends DESK_SENT
+// periodically, and gets a new DESK_PACE in reply. All counts are totals since the program's start,
+// so a lost message does no harm.
 #pragma once
 
 #include <assert.h>
@@ -16,9 +15,9 @@
 enum {
 	DESK_PACE = 64, // the first of this file's message types, which extend enum desk_type
 	DESK_SENT,
-	// Feature bit that tells the control plane that a program supports these messages.
-	// relay-services sets it in the field desk_hello.forwards, and relay-front in
-	// front_report.takes.
+	// Feature bit. A program sends it to tell the control plane that it supports DESK_PACE and
+	// DESK_SENT.
+	// The bit goes in desk_hello.forwards (relay-services) or front_report.takes (relay-front).
 	DESK_HELLO_PACES = 16,
 	DESK_PACE_TICKS = 20, // DESK_SENT reports per second
 };

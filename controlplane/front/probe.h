@@ -23,7 +23,8 @@ enum {
 	PROBE_TICK_US = 100000,
 	PROBE_PATIENCE = 20, // ticks (of 100 ms) after which a datagram counts as lost
 	PROBE_BUCKETS = 7,
-	PROBE_SLOTS = 3, // number of ten-second windows over which recent loss is counted
+	// The probe counts recent packet loss in this many intervals of ten seconds each.
+	PROBE_SLOTS = 3,
 	PROBE_SLOT_TICKS = 100,
 };
 
@@ -68,7 +69,8 @@ struct probe {
 	uint64_t sent_us[PROBE_PATIENCE];
 	uint32_t number;  // sequence number of the next datagram
 	unsigned missing; // datagrams lost since the last arrival
-	bool has_heard;   // a datagram has arrived; each call of probe_round() resets this flag
+	// True if a test datagram has arrived since the last call of probe_round.
+	bool has_heard;
 	struct probe_histogram histogram;
 	struct {
 		unsigned sent, lost;
@@ -90,7 +92,7 @@ void probe_take(struct probe *probe, unsigned client, const uint8_t *datagram, s
 	uint64_t now_us);
 // Returns the loss of the last 20 to 30 s in thousandths, or -1 if nothing was sent yet.
 int probe_loss(const struct probe *probe);
-// Returns true if the relay has worked since the last call: a test datagram has arrived, and a TURN
-// allocation was renewed. If the probe sends only Binding requests, one answer is enough. Each call
-// also schedules another TURN Refresh, whose success the next call checks.
+// Returns true if the relay has worked since the last call of this function. That requires a
+// received test datagram and, if the probe uses TURN, a successful Allocate or Refresh. Each call
+// triggers a new Refresh.
 bool probe_round(struct probe *probe);

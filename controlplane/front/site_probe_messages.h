@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Messages about the health probes of a site, which is a group of machines that act as one relay.
+// The probes test TURN, TLS and the store of letters, which are messages for offline users.
 // - site_findings: relay-front sends its probe results to the control plane twice a second.
 // - site_plan: the control plane answers with the targets to probe.
 //
-// The messages pass on <run>/metrics.sock, and are little endian. relay-front begins only when the
-// control plane sets metrics_offer.site. So neither message is sent if one side is of release 0.3.
+// The messages pass on <run>/metrics.sock, and are little endian. relay-front sends nothing until
+// the control plane asks for results by setting metrics_offer.site.
 #pragma once
 
 #include "lib/net/address.h"
@@ -13,14 +14,13 @@
 #include <stdint.h>
 
 enum {
-	// Differs from every METRICS_VERSION, whose messages use the same socket.
+	// The value of `version` in both messages. It must differ from METRICS_VERSION, because the
+	// metrics messages use the same socket.
 	SITE_PROBE_VERSION = 0x101,
 	SITE_MACHINES_MAX = 32,
-	// Value of site_plan.has_pool while some requests time out in the Ceph pool that stores the
-	// offline messages.
+	// Value of site_plan.has_pool that means: some requests to the Ceph storage pool time out.
 	SITE_POOL_DOUBTED = 2,
-	// Replaces the number of faults in site_standing.faults if the machine cannot serve new
-	// clients at all.
+	// Special value of site_standing.faults: the machine cannot serve any new client.
 	SITE_UNUSABLE = 9,
 };
 
@@ -47,8 +47,8 @@ struct site_standing {
 struct site_plan {
 	uint32_t version;
 	struct site_standing own;
-	// The endpoints to probe: `tls` for TLS, and `letters` for the server that stores offline
-	// messages. Port 0 turns that probe off.
+	// The endpoints to probe: the TLS server, and the server that stores letters. Port 0 turns
+	// that probe off.
 	struct net_endpoint tls, letters;
 	// 1 if the probe must begin its connection to `tls` or `letters` with a PROXY protocol
 	// header.
@@ -58,16 +58,16 @@ struct site_plan {
 	// The site's other machines. relay-front reaches them at the port of `tls`.
 	struct net_address machines[SITE_MACHINES_MAX];
 	uint8_t relay_key[32], credit[32];
-	// Seed for the key of the mailbox in which the probe stores its test messages. All machines
-	// of the site have the same seed.
+	// The probe stores test letters in mailboxes of its own, and derives their keys from this
+	// seed. All machines of the site have the same seed.
 	uint8_t queue_seed[32];
 };
 static_assert(sizeof(struct site_plan) == 796, "crosses a process boundary");
 
 struct site_findings {
 	uint32_t version;
-	// The probes' results, as bit masks of the relay's components (enum site_part). `pending`
-	// has those that have not passed their last probe, but do not count as broken yet.
+	// The probe results, as bit masks of components (enum site_part). A component is `pending`
+	// while it is not yet clear whether it works or is broken.
 	uint8_t working, pending, broken;
 	uint8_t machine_count;
 	struct site_machine {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Counts the bytes that relay-services or relay-front has sent against the dataplane's bandwidth
-// limit. Then tells that program how many more bytes it may send (front/pacer_messages.h). Only the
-// event loop's thread calls these functions.
+// Lets relay-services and relay-front share one bandwidth limit with the dataplane. Each of these
+// programs reports how many bytes it has sent. This module passes that number to the dataplane, and
+// tells the program how many more bytes it may send. Only the event loop's thread calls it.
 #pragma once
 
 #include "controlplane/service.h"
@@ -21,6 +21,6 @@ struct pace_bridge {
 // Sends the configured bandwidth limit to the connected program, if that program supports pacing.
 // Returns false if the socket fails.
 bool pace_bridge_announce(const struct pace_bridge *bridge);
-// Charges the bytes of a program's report to the dataplane's bandwidth limit. When the dataplane
-// has answered, sends the program the number of bytes that it may send.
+// Tells the dataplane how many bytes the program has sent since its previous report. The dataplane
+// later answers with the number of bytes that the program may send, and this module forwards it.
 void pace_bridge_forward_report(struct pace_bridge *bridge, const struct desk_sent *sent);

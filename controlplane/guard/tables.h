@@ -2,8 +2,7 @@
 // Builds the output of `relayctl guard`, the command that shows the relay's flood protection. The
 // tables list the dropped packets by reason, the rate limits, and the block and allow rules.
 //
-// Both the control plane and relayctl use this code. In relayctl, the input comes from another
-// process (an older control plane), so the code must accept any value.
+// The input may come from another process, so this code must accept any value.
 #pragma once
 
 #include "controlplane/admin/table.h"

@@ -24,9 +24,8 @@ struct node_key {
 // remedy to `trouble`. -EPERM: another user owns the file. -EACCES: other users have access.
 // -EINVAL: it is not a regular file of 32 bytes. Other errors come from system calls.
 int node_key_open(const char *state, struct node_key *key, char trouble[static NODE_KEY_TEXT_SIZE]);
-// Copies the key into `pair` for use in Noise handshakes, and returns `pair`. Encrypted links
-// between relays and onion routing need these handshakes. Returns NULL if `key` is NULL, or if the
-// CPU lacks PCLMULQDQ. The caller must wipe `pair`.
+// Copies the relay's key into `pair` for use in Noise handshakes, and returns `pair`. Returns NULL
+// if `key` is NULL, or if the CPU lacks PCLMULQDQ. The caller must wipe `pair`.
 const struct noise_key_pair *node_key_for_trunks(
 	const struct node_key *key, struct noise_key_pair *pair);
 // Tells if <state>/node.key exists, usable or not.

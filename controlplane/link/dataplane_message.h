@@ -16,14 +16,15 @@ struct dataplane_event {
 	uint32_t type; // enum api_type
 	uint32_t size; // size of the event's struct; 0 if the event has no payload
 	bool has_packet;
-	// If a packet follows the event's struct (has_packet), a uint16_t member of that struct
-	// holds the packet's length. This is the offset of that member.
+	// If has_packet is set: the offset of the packet's length field (a uint16_t) in the event's
+	// struct.
 	uint32_t length_at;
 	// Handles one event. `message` is the event's struct, and `packet` points to the bytes
 	// after it. Both are wiped after the call.
 	void (*take)(void *self, const void *message, const uint8_t *packet);
 };
 
+// These two macros make the row for an event whose payload is the struct `layout`, or is empty.
 // clang-format off
 #define DATAPLANE_EVENT(type, layout, take) {(type), sizeof(layout), false, 0, (take)}
 #define DATAPLANE_EMPTY_EVENT(type, take) {(type), 0, false, 0, (take)}
@@ -41,6 +42,7 @@ struct dataplane_layout {
 	bool is_list;
 };
 
+// These two macros make the row for an answer that is one struct `layout`, or a list of them.
 // clang-format off
 #define DATAPLANE_ANSWER(type, layout) {(type), sizeof(layout), false}
 #define DATAPLANE_LIST(type, layout) {(type), sizeof(layout), true}

@@ -34,8 +34,8 @@ struct dataplane_answer {
 	bool last;              // true if this is the last answer to the request
 	const uint8_t *payload; // borrowed, 8-byte aligned
 	uint32_t size;          // bytes of payload; 0 in the answer that ends a stream
-	// A hint for prefetching: the payload of the item that comes DATAPLANE_AHEAD items later in
-	// the stream. The pointer is not aligned, and is NULL if that item is not known yet.
+	// Points to the payload of a later answer in this stream, so that the callback can prefetch
+	// for it. May be NULL or unaligned.
 	const uint8_t *ahead;
 };
 
@@ -62,8 +62,9 @@ struct dataplane_session *dataplane_session_create(const struct dataplane_events
 void dataplane_session_free(struct dataplane_session *session);
 
 // Begins a connection by queueing its first message, the hello. The session must be new or ended.
-// The hello offers API_VERSION. If the dataplane rejected the version in the last attempt, the
-// hello offers the next lower one. Returns false if memory runs out.
+// Returns false if memory runs out.
+//
+// The hello offers API_VERSION. If the dataplane rejects a version, the next call offers one lower.
 bool dataplane_session_begin(struct dataplane_session *session, uint64_t now_ms);
 // Ends the connection. Wipes unsent messages, and fails pending requests with -ENOTCONN. Their
 // callbacks cannot make new requests.

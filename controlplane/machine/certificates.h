@@ -20,15 +20,15 @@ enum {
 struct certificate {
 	char *chain, *key;
 	size_t chain_length, key_length;
-	// The index of the configuration line ([front] certificate) that names this certificate. It
-	// is CERTIFICATE_OWN if the relay has generated the certificate.
+	// This certificate's position among the configured certificates, counted from 0. It is
+	// CERTIFICATE_OWN if the relay has generated the certificate itself.
 	unsigned line;
 	struct config_certificate paths;
-	// A host name that this certificate lacks, although the certificate that it replaced had
-	// it. Empty if there is no such name.
+	// A host name that was lost in a renewal: an earlier certificate covered it, but this one
+	// does not. Empty if no name was lost.
 	char lost_name[CERTIFICATE_NAME_SIZE];
-	// The certified name, and the period in which the whole chain is valid. certificates_review
-	// sets this member and all that follow.
+	// The certificate's host name, and the period in which the whole chain is valid. The
+	// members from here on are set by certificates_review.
 	struct service_certificate facts;
 	bool issuer_ends_first; // an intermediate expires before the server's certificate
 	// The reasons why clients would refuse the certificate, one bit for each. Being expired or
@@ -79,8 +79,8 @@ void certificates_clear(struct certificates *certificates);
 // machine's trusted CAs, or those in the file $SSL_CERT_FILE.
 void certificates_review(struct certificate *list, unsigned count);
 // Checks that the renewed certificate `next` covers all host names of its predecessor `old`. Stores
-// the first missing name in next->lost_name. It also checks old->lost_name, so a name stays
-// reported across further renewals.
+// the first missing name in next->lost_name. A name that an earlier renewal has lost
+// (old->lost_name) is reported again if it is still missing.
 void certificate_compare_names(const struct certificate *old, struct certificate *next);
 // Adds a warning for each reason for which clients refuse a configured certificate, or soon will.
 // now_s is the UNIX time.

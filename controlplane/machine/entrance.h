@@ -2,13 +2,11 @@
 // Controls whether this machine announces the relay's anycast addresses ("entrances"), which
 // several machines share.
 //
-// The addresses are on one end of a veth pair, and a routing daemon announces them only while that
-// end has a carrier. This module switches the carrier by setting the other end up or down.
+// The addresses are on one end of a veth pair. A routing daemon announces them only while that end
+// has a carrier. This module switches the carrier by setting the other end up or down.
 //
-// The machine's rank is the preference of its routes, and 0 is the best. The routing daemon BIRD
-// reads the rank N from the name of a second veth pair, entrance-rankN, with the same addresses.
-// - That pair never has a carrier, so other routing daemons ignore it.
-// - Its addresses expire unless they are renewed, so the rank ends if the control plane hangs.
+// The module also tells the routing daemon the machine's rank: the preference of its routes, where
+// 0 is the best.
 //
 // Each function blocks on a netlink request. Changes need CAP_NET_ADMIN.
 #pragma once
@@ -34,12 +32,16 @@ int entrance_carrier(void);
 // Returns how many addresses were restored, or a negative errno.
 int entrance_restore(const struct net_address *addresses, unsigned count);
 
-// Sets this machine's rank (its route preference) by creating the veth pair entrance-rankN, where N
-// is `rank`. Then deletes the pairs of the other ranks. Returns 0 or a negative errno.
+// Sets this machine's rank. Returns 0 or a negative errno.
+//
+// The routing daemon BIRD reads the rank from an interface name. So this function creates a veth
+// pair named entrance-rank<rank> with `addresses`, and deletes the pairs of other ranks. The pair
+// never has a carrier, so other routing daemons ignore it.
 int entrance_make_rank(unsigned rank, const struct net_address *addresses, unsigned count);
-// Extends the lifetime of the addresses on the veth pair entrance-rankN by a few seconds. Returns 0
-// or a negative errno, which is -ENODEV if the pair is gone.
+// Keeps the rank in force for a few more seconds. A rank expires unless it is renewed, so it ends
+// if the control plane hangs. Returns 0 or a negative errno, which is -ENODEV if the interface from
+// entrance_make_rank is gone.
 int entrance_renew_rank(unsigned rank, const struct net_address *addresses, unsigned count);
-// Deletes each veth pair entrance-rankN except that of the rank `kept`. Pass ENTRANCE_RANKS to
-// delete all. Returns how many it deleted, or a negative errno.
+// Deletes the veth pairs that entrance_make_rank has created, except that of the rank `kept`. Pass
+// ENTRANCE_RANKS to delete all. Returns how many it deleted, or a negative errno.
 int entrance_drop_ranks(unsigned kept);

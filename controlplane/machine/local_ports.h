@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Finds overlaps between the kernel's ephemeral ports and the relay's ports. If one of the host's
-// own connections got such a port, its replies would go to the relay. Any thread.
+// Finds overlaps between the kernel's ephemeral ports and the relay's ports. An overlap is harmful,
+// because the relay would receive the replies to the host's own outgoing connections.
+//
+// To avoid that, the relay reserves its ports. If too few ephemeral ports remain, it widens the
+// ephemeral range. Any thread may call these functions.
 #pragma once
 
 #include "lib/net/port_set.h"
@@ -9,7 +12,7 @@
 
 enum {
 	LOCAL_PORTS_LEAST = 4096, // fewest ports that the host keeps for its own connections
-	// The relay widens the ephemeral range to at most this many unreserved ports.
+	// The relay stops widening the ephemeral range once it has this many usable ports.
 	LOCAL_PORTS_WANTED = 16384,
 	// The relay never widens the ephemeral range below this port, because servers listen there.
 	LOCAL_PORTS_LOWEST = 10240,
@@ -35,9 +38,8 @@ int local_ports_read(struct local_ports *out);
 unsigned local_ports_overlap(
 	const char *range, const char *reserved, uint16_t first, uint16_t last);
 
-// Computes how far to extend the ephemeral range (`first` to `last`) downwards, to make up for
-// newly reserved ports. `before` is the old set of reserved ports, and `reserved` is the new set.
-// Returns the range's new first port, which is `first` if enough ports remain. Returns 0 if even an
-// extended range has too few ports.
+// Returns a new start for the ephemeral range `first` to `last`, low enough to make up for newly
+// reserved ports. Returns `first` if enough ports remain, and 0 if no start gives enough ports.
+// `before` holds the ports that were reserved before the change, and `reserved` those after it.
 unsigned local_ports_range_start(const struct port_set *before, const struct port_set *reserved,
 	unsigned first, unsigned last);
