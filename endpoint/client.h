@@ -36,7 +36,7 @@ typedef uint64_t br_id;
 // The result of functions that return int, and of operations. br_reason tells the cause.
 enum br_result {
 	BR_OK,
-	BR_ERROR,       // this client or the contact's client cannot read or write its data
+	BR_ERROR,       // any other failure, such as an I/O error at either end, or lack of memory
 	BR_INVALID,     // a wrong argument or setting
 	BR_UNREACHABLE, // the relay does not answer, or refuses
 	BR_PEER,        // the contact is offline, declines, or shows an unexpected key
@@ -63,16 +63,15 @@ enum br_event_type {
 	BR_CALL, // the state of a call has changed in another way, such as ringing
 	BR_HUNG_UP,
 	BR_PROGRESS, // progress of a file that is being sent, or that br_fetch downloads
-	// Each sent message has exactly one of these outcomes.
+	// Each sent message gets exactly one of the five events from BR_DELIVERED to BR_QUEUED.
 	BR_DELIVERED, // the contact has received the message
 	BR_STORED,    // the contact's relay has stored the message
 	BR_SENT,      // the message was sent as one datagram, and is not confirmed
 	BR_FAILED,
 	BR_QUEUED, // the outbox keeps the message until a relay answers
-	// The types below are not outcomes of a sent message.
-	BR_BYTES,
-	BR_CARD, // a sender who is not a contact has sent its card
-	BR_NAME, // a public @name was found, claimed, offered, released or lost
+	BR_BYTES,  // a binary message has arrived; br_event_data returns its content
+	BR_CARD,   // a sender who is not a contact has sent its card
+	BR_NAME,   // a public @name was found, claimed, offered, released or lost
 	// Reports the state of the push subscription at one relay, or the VAPID key that
 	// br_wake_key has requested.
 	BR_WAKING,
@@ -80,8 +79,8 @@ enum br_event_type {
 	// Reports whether this client is reachable on a local network, or that br_lan has found a
 	// contact there.
 	BR_LAN,
-	// The user has entered a room, or the connection to it was interrupted. Also carries the
-	// room's periodic status report.
+	// Reports on the user's connection to a room. The field "event" is "entered",
+	// "interrupted", or "status" for a periodic report.
 	BR_ROOM,
 	// Another member of a room asks to enter, has joined, has left, or the like. br_event_id
 	// returns the member's id. Pass it to br_accept to admit the member, or to br_end to remove
@@ -115,8 +114,9 @@ char *br_event_json(const struct br_event *event);
 
 // ---- the client ----
 
-// Opens a client, and sends nothing yet. identity: the path of the identity file, which is made at
-// first use; NULL: relaycall's default. event may be NULL. *out is NULL after a failure.
+// Opens a client, and sends nothing yet. `identity` is the path of the identity file, which is
+// created at first use. If it is NULL, the path is blindrelay/identity in $XDG_CONFIG_HOME or
+// ~/.config. `event` may be NULL. *out is NULL after a failure.
 int br_open(struct br **out, const char *identity, br_event_fn *event, void *context);
 // Opens a client that keeps its records in this storage, not in files. The storage's context must
 // stay valid until br_close has returned.
@@ -231,13 +231,16 @@ int br_devices(struct br *br, const char *action, const char *argument, br_id *i
 // ---- messages ----
 
 enum {
-	BR_NOW = 1,        // deliver only if the contact is listening now; leave no letter
-	BR_LATER = 2,      // leave a letter at the contact's relay without trying live delivery
-	BR_BY_ADDRESS = 4, // send the text as one unconfirmed datagram if possible
-	BR_HIDDEN = 8,     // hide the IP address by going through several relays; also for br_call
-	// Uses cover traffic, and implies BR_HIDDEN. With br_call, the client also sends cover
-	// traffic between calls. With br_send_text, the text takes the place of dummy traffic. This
-	// fails unless br_listen is running with the setting "cover-always".
+	BR_NOW = 1,   // deliver only if the contact is listening now; leave no letter
+	BR_LATER = 2, // leave a letter at the contact's relay without trying live delivery
+	// Sends a short text as a single datagram, without confirmation. If the client cannot use a
+	// datagram, it sends the text as with BR_NOW.
+	BR_BY_ADDRESS = 4,
+	BR_HIDDEN = 8, // hide the IP address by going through several relays; also for br_call
+	// Uses cover traffic to hide the times at which the user communicates. Implies BR_HIDDEN.
+	//   - br_call sends cover traffic until the operation ends, even between calls.
+	//   - br_send_text sends the text within the cover traffic of br_listen. It fails unless
+	//     br_listen is running with the setting "cover-always".
 	BR_COVER = 16,
 	BR_QUEUE = 32, // for br_send_text: keep the text in the outbox if no relay accepts it now
 };
@@ -348,14 +351,17 @@ int br_end(struct br *br, br_id id);
 // Begins to create a room (a group call) at the nearer of the user's relays. Replaces a room of
 // that name that the user owns.
 int br_room_new(struct br *br, const char *name, br_id *id);
-// Changes the stored room `name`. The meaning of `card` depends on `action`:
-//     "add"     stores the room whose card is `card`; replaces a room of the same name and owner
-//     "remove"  deletes the room; `card` is NULL
-// The room's owner can also "admit", "exclude" or "invite" a person. `card` is then that person's
-// contact name or card; endpoint_client(3) has the details.
+// Changes the stored room `name`. `action` is one of:
+//   "add"       stores the room card `card`; replaces a room of the same name and owner
+//   "remove"    deletes the room; `card` is NULL
+//   "admit"     lets a person enter the user's own room
+//   "exclude"   bans a person from the user's own room
+//   "invite"    admits a person to whom the application then sends an invitation
+// For the last three, `card` is the person's contact name or card. See endpoint_client(3).
 int br_room_change(struct br *br, const char *name, const char *action, const char *card);
-// Begins to tell absent members what the user has decided as a room's owner, such as an exclusion.
-// Without this call, the client sends these decisions when it next fetches letters.
+// Begins to send the user's decisions as a room's owner, such as an exclusion, to the room's
+// members as letters. This function is optional: the client also sends them when it next fetches
+// letters.
 int br_room_announce(struct br *br, br_id *id);
 // Calls `each` with a BR_ITEM for each stored room, until it returns false.
 int br_rooms(struct br *br, br_event_fn *each, void *context);

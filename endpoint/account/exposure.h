@@ -12,9 +12,9 @@ struct contacts_entry;
 
 // The privacy settings, from the most permissive to the strictest.
 enum privacy {
-	PRIVACY_DIRECT,
-	// Works as PRIVACY_DIRECT, but forbids packets straight to the contact's host. The option
-	// "relay-only" selects this value for one call or message. It is never stored.
+	PRIVACY_DIRECT, // the client may send to any destination, even the contact's host
+	// The client may send to any relay, but not to the contact's host. The option "relay-only"
+	// selects this value for one call or message. It is never stored.
 	PRIVACY_RELAY_ONLY,
 	PRIVACY_RELAY,
 	PRIVACY_HIDDEN,

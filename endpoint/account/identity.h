@@ -3,26 +3,11 @@
 // user gives the public keys and the relays to other people as a "contact card". One user may have
 // several devices, which share these keys.
 //
-// The file is text, and is stored under the name "identity" in the client's storage. It is created
-// at first use. Only its owner can read it, and writes are atomic.
+// The file is stored under the name "identity" in the client's storage, and is created at first
+// use. Only its owner can read it, and writes are atomic.
 //
-//     version = 2
-//     namespace = ...            32 bytes, base64url; a salt for the IDs under which relays
-//                                reach the user
-//     identity-seed = ...        32 bytes; private key (RFC 8032) that authenticates the user
-//     delivery-seed = ...        32 bytes; private key from which those IDs are derived
-//     relay = HOST:PORT          up to four addresses of the first relay
-//     relay-key = ...
-//     second-relay = HOST:PORT   up to four addresses of the second relay
-//     second-relay-key = ...
-//     device = ...               on the user's first device: another device's key; up to seven
-//     device-seed = ...          on any other device: its own private key
-//     device-term = N            rises with each removal of a device
-//     joins = ...                on a new device that waits to be added to a user's account: that
-//                                user's public key. The seeds above are then temporary.
-//
-// A file of version 1 has no version line and no identity seed. identity_load adds that seed, and
-// rewrites the file.
+// The file is text, with lines of the form `name = value`. Keys are 32 bytes in base64url. The
+// first line is `version = 2`. The fields of struct identity describe the other lines.
 #pragma once
 
 #include "endpoint/account/devices.h"
@@ -37,12 +22,24 @@ enum { IDENTITY_ERROR_SIZE = RECORD_ERROR_SIZE, IDENTITY_TEXT_SIZE = 4096 };
 struct identity {
 	const struct br_storage *storage;
 	char path[PATH_MAX]; // where the identity is stored, for error messages
+	// Line "namespace": a salt for deriving the IDs under which the user registers at relays.
 	uint8_t namespace_id[ENDPOINT_KEY_SIZE];
-	uint8_t identity_seed[ENDPOINT_KEY_SIZE]; // RFC 8032 private keys; wiped by identity_wipe
+	// Line "identity-seed": the private key (RFC 8032) that authenticates the user.
+	uint8_t identity_seed[ENDPOINT_KEY_SIZE];
+	// Line "delivery-seed": the private key (RFC 8032) for deriving the IDs under which the
+	// user registers at relays.
 	uint8_t delivery_seed[ENDPOINT_KEY_SIZE];
+	// Lines "relay" and "second-relay": HOST:PORT, up to four addresses for each relay. Lines
+	// "relay-key" and "second-relay-key": the relays' public keys.
 	struct endpoint_contact_relay relays[ENDPOINT_CONTACT_RELAYS_MAX];
 	size_t relay_count;
+	// The user's devices. One of them, the "first device", adds and removes the others. Lines:
+	//     device        on the first device: the public key of another device; up to seven
+	//     device-seed   on any other device: its own private key
+	//     device-term   a counter that rises with each removal of a device
 	struct devices devices;
+	// True if this device waits to be added to a user's account. Its seeds are then temporary,
+	// and `joins` (line "joins") is that user's public key.
 	bool is_joining;
 	uint8_t joins[ENDPOINT_KEY_SIZE];
 	// Loading has converted a file of version 1. That adds an identity key, so the user's
@@ -50,8 +47,9 @@ struct identity {
 	bool upgraded;
 };
 
-// Reads the record "identity". If there is none, creates it and sets *made. Concurrent clients get
-// the same identity. Returns 0, or a negative errno and a message in `error`.
+// Reads the identity file. If there is none, creates it and sets *made. Concurrent clients get the
+// same identity. Upgrades a file of version 1 by adding an identity seed. Returns 0, or a negative
+// errno and a message in `error`.
 int identity_load(struct identity *identity, const struct br_storage *storage, bool *made,
 	char error[IDENTITY_ERROR_SIZE]);
 // Works as identity_load, but refuses an identity that was created for another application. `app`
@@ -67,8 +65,10 @@ int identity_read(struct identity *identity, const struct br_storage *storage,
 // an identity file with temporary keys and the card's relays. Returns 0, or a negative errno and a
 // reason.
 //
-// Changes nothing in two cases. If the stored identity is that user's, or has ever been shared
-// between devices, returns 0. If the storage has any other identity, or contacts, returns -EEXIST.
+// Never overwrites an identity that is in use:
+//   - Returns 0 if the device already has that user's identity.
+//   - Returns 0 if the device is or was one of several devices of any account.
+//   - Returns -EEXIST if the device has any other identity, or has contacts but no identity.
 int identity_begin_joining(
 	const struct br_storage *storage, const struct endpoint_contact *card, struct reason *why);
 // Locks the file of a loaded identity, rereads it, calls `change`, and writes the result. On
@@ -85,8 +85,8 @@ void identity_wipe(struct identity *identity);
 void identity_contact(const struct identity *identity, struct endpoint_contact *out);
 
 // Parses the identity file. `text` has `size` arbitrary bytes and a terminating 0, and is modified.
-// Sets *version to 1 or 2; version 1 has no identity seed. Returns 0, or -EINVAL or
-// -EPROTONOSUPPORT and a message in `error` that begins with the identity's path.
+// Sets *version to 1 or 2; version 1 has no version line and no identity seed. Returns 0, or
+// -EINVAL or -EPROTONOSUPPORT and a message in `error` that begins with the identity's path.
 int identity_parse(struct identity *identity, char *text, size_t size, unsigned *version,
 	char error[IDENTITY_ERROR_SIZE]);
 // Writes the text of the identity file, and returns its length.

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A contact card holds a user's public keys and relays. This file handles the card of a user who
-// has no relay, and is reached only on the local network. Older releases refuse a card without a
-// relay, and then refuse the whole contacts file. So the card names the placeholder relay
-// "lan.invalid", which never resolves (RFC 6761).
+// Supports users who have no relay and are reachable only on the local network (LAN).
+//
+// A contact card lists a user's public keys and relays. Older releases cannot load their contacts
+// file if any card in it has no relay. The card of a LAN-only user therefore lists the placeholder
+// relay "lan.invalid", which never resolves (RFC 6761).
 #pragma once
 
 #include "endpoint/account/contacts.h"

@@ -1,17 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Stores the user's rooms (group calls) in the file "rooms", and converts room cards and
-// invitations to and from text. docs/protocol/client-formats.md has the formats.
+// invitations to and from text. A "book" is that file in memory.
 //
-//     room card   the line of text that lets a person join a room
-//     entry       one decision that the room's owner has signed, such as admitting a person
-//     record      a room's card and all its entries (room_record.h)
-//     book        all stored rooms
-//
-// A room card reuses struct endpoint_contact, whose fields then hold:
-//
-//     identity_key        the public key of the room's owner
-//     peer.namespace_id   the room's private key
-//     peer.delivery_key   the room's public key
+// A "room card" is the line of text that lets a person join a room. An "entry" is one decision that
+// the room's owner has signed, such as admitting a person. A "record" (room_record.h) is a room's
+// card and all its entries. docs/protocol/client-formats.md has the formats.
 #pragma once
 
 #include "endpoint/account/contacts.h"
@@ -28,14 +21,14 @@ enum {
 	ROOM_INVITATION_SIZE = ROOM_INVITATION_ENTRIES / 3 * 4 + 64 + ROOM_CARD_SIZE,
 };
 
-// A stored room. If the user has stored one room under several names, each name has a struct room.
-// Only the first of them holds the owner's signed entries.
+// A stored room and the user's name for it. The book may list the same room under several names. In
+// that case, only the room's first struct in the book holds the signed entries.
 struct room {
 	char name[CONTACTS_NAME_MAX + 1];
 	struct room_record record;
-	// Tells when to send the room to the user's other devices again. Holds the value that
-	// room_record_weight() + news_round() had at the last sending. That sum changes whenever
-	// the room changes, and also every 25 days.
+	// The room's version when it was last sent to the user's other devices. The room is sent
+	// again when its current version differs. The version is room_record_weight() +
+	// news_round(); the second term forces a resend every 25 days.
 	uint64_t shared;
 };
 
@@ -49,15 +42,20 @@ struct room_book {
 
 // ---- room_text.c ----
 
-// Creates the card of a new room at `relay`. owner: the owner's identity key.
+// Creates the card of a new room at `relay`. `owner` is the owner's public identity key. A room
+// card is kept in a struct endpoint_contact, whose fields then hold:
+//
+//     identity_key        the owner's public key
+//     peer.namespace_id   the room's private key
+//     peer.delivery_key   the room's public key
 void room_card_make(struct endpoint_contact *out, const uint8_t owner[static ENDPOINT_KEY_SIZE],
 	const struct endpoint_contact_relay *relay);
 // Parses a room card, and skips any text before it. Returns false if the text has no valid card.
 bool room_card_parse(const char *text, struct endpoint_contact *out);
 bool room_card_format(const struct endpoint_contact *room, char text[ROOM_CARD_SIZE]);
 
-// Writes a room's card as text. The card names only the room's first relay. If the owner has signed
-// an entry for that relay, the entry overrides the relay in record->card.
+// Writes a room's card as text, with only the room's first relay. Takes that relay from the owner's
+// signed entries if they name one, and otherwise from record->card.
 void room_card_of(const struct room_record *record, char text[ROOM_CARD_SIZE]);
 // Writes "room-record:" and then `entries` in base64url. `entries` is the output of
 // room_record_write. Returns a pointer to the terminating 0. `text` needs space for 4/3 of `size`,
@@ -67,9 +65,11 @@ char *room_text_write(char *text, const uint8_t *entries, size_t size);
 // `record`. If `verifies` is true, checks their signatures. Returns false if the encoding or an
 // entry is invalid. Returns true otherwise, also if `text` has no "room-record:".
 bool room_text_read(struct room_record *record, const char *text, bool verifies);
-// Writes the text of an invitation to a room. It has the room's card, the signed entries for its
-// name and relays, and as many other entries as fit. Skips the first *position entries, and
-// advances *position, so that the next invitation carries the following ones.
+// Writes the text of an invitation to a room: the room's card and as many signed entries as fit.
+//
+// A large record needs several invitations. Start with *position = 0, and call again until
+// *position reaches record->count. The entries for the room's name and relays are always in the
+// first invitation.
 void room_invitation_write(
 	const struct room_record *record, unsigned *position, char text[ROOM_INVITATION_SIZE]);
 // Returns the last line of an invitation, which is the command line with which the recipient adds

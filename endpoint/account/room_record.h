@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The signed record of a room (a group call). It holds the owner's decisions: the room's name, its
-// relays, and which people are admitted. Each entry has its own version number and signature, so
-// merging two copies never loses a person's exclusion. A room's card is the line of text that lets
-// a person join it (room_book.h). An identity key is the public key that identifies a person.
-// docs/protocol/client-formats.md has the format. No I/O; one thread at a time.
+// Holds the "record" of a room (a group call): the owner's decisions on the room's name, its
+// relays, and who may enter. Each decision is one entry, with its own signature and version number.
+// Two copies of a record can therefore be merged entry by entry.
+//
+// A room's "card" is the line of text that lets a person join it. An "identity key" is the public
+// key that identifies a person. docs/protocol/client-formats.md has the format. No I/O; one thread
+// at a time.
 #pragma once
 
 #include "endpoint/account/account_record.h"
@@ -32,9 +34,8 @@ enum room_standing {
 
 struct room_entry {
 	uint8_t subject;
-	// The meaning depends on `subject`. For ROOM_PERSON, it is an enum room_standing. For a
-	// relay, 1 means that this is the owner's own relay, so the room follows if the owner
-	// changes relays.
+	// In an entry about a person: an enum room_standing. In an entry about a relay: 1 if the
+	// room uses its owner's relays, and so must move when the owner changes relays.
 	uint8_t standing;
 	uint32_t number;                // version; a higher number replaces a lower one
 	uint8_t key[ENDPOINT_KEY_SIZE]; // the person's identity key or the relay's key; else zeros
@@ -70,21 +71,20 @@ enum room_standing room_record_standing(const struct room_record *record, const 
 // Returns a version number for the whole record. It rises with each change, and is the same for
 // equal records.
 uint64_t room_record_weight(const struct room_record *record);
-// Writes the room's card to *out, with the relays that the record's entries name. Returns true if
-// the owner's current key has signed those entries. Without a relay entry, writes record->card and
-// returns false.
+// Copies the room's card to *out. If the record has relay entries, their relays replace those of
+// the card. Returns true only if such entries exist and the owner's current key has signed them.
 bool room_record_relays(const struct room_record *record, struct endpoint_contact *out);
-// Updates a stored room from a card that the user has entered, which is given->card. Does nothing
-// if `given` also has signed entries. If the card names another first relay than the record's
-// entries do, deletes the record's relay entries, so that the card's relay is used.
+// Replaces the room's card by given->card, which the user has entered. If that card names a
+// different first relay, deletes the record's relay entries, which would otherwise override the
+// card. Does nothing if `given` has any entries.
 void room_record_take_card(struct room_record *record, const struct room_record *given);
 
 // Signs an entry with the owner's private key `seed`, and stores it in the record. Returns false if
 // the record is full.
 //
-// entry.number is the lowest version to use. The function raises it above the version of the
-// replaced entry. For a decision of the user, pass the current time. For an automatic change, pass
-// 0, so that the change cannot override a newer decision from another of the owner's devices.
+// Set the version, entry.number, to the current time if the user has made the decision. Set it to 0
+// for an automatic change, which must not override the user's newer decisions on other devices. If
+// needed, the function raises the version above that of the entry that it replaces.
 bool room_record_sign(struct room_record *record, struct room_entry entry, const uint8_t *seed);
 // Sets the status of the person with identity key `key`, as a signed entry. `name` is the person's
 // name, or NULL to keep the stored name. `number` is the entry's version, as for room_record_sign.

@@ -15,8 +15,8 @@ enum {
 	THREADS_KEY_SIZE = 32,
 	THREADS_SEND_S = 7 * 86400,
 	THREADS_RECEIVE_S = 8 * 86400,
-	// Seconds for which a struct threads_entry is kept. It outlives its key, as a reminder that
-	// the peer supports the hybrid handshake.
+	// Lifetime of a cache entry, in seconds. The key in the entry expires sooner. After that,
+	// the entry only records that the peer supports the hybrid handshake.
 	THREADS_REMEMBER_S = 90 * 86400,
 	THREADS_PER_SENDER = 4,
 	THREADS_OF_STRANGERS = 256, // limit of incoming threads from strangers
@@ -33,7 +33,8 @@ struct threads_entry {
 	// The peer's two public keys. `identity_key` authenticates the peer, and `delivery_key` is
 	// used to route messages to it.
 	uint8_t identity_key[ENDPOINT_KEY_SIZE], delivery_key[ENDPOINT_KEY_SIZE];
-	// The thread key. All zeros if it has expired, or if the receiver has not confirmed it.
+	// The session key. All zeros once it has expired. An outgoing key is also all zeros if the
+	// peer has not confirmed that it has stored the key.
 	uint8_t key[THREADS_KEY_SIZE];
 };
 
@@ -58,9 +59,10 @@ bool threads_receives(const struct threads_entry *entry, const uint8_t *own_iden
 	const struct endpoint_peer *from);
 
 // Adds a key to the cache, and evicts the oldest keys if the cache is full. The caller fills in all
-// of `entry` except `hour`. Its `kind` must be THREADS_OUTGOING, or THREADS_FROM_STRANGER for any
-// incoming key. The function itself looks the sender up in `contacts`, and corrects the kind.
-// Returns 0 or a negative errno.
+// of `entry` except `hour`. Returns 0 or a negative errno.
+//
+// For an incoming key, always set entry->kind to THREADS_FROM_STRANGER. The function stores it as
+// THREADS_FROM_CONTACT if the sender is in `contacts`.
 int threads_add(const struct br_storage *storage, const struct contacts *contacts,
 	const struct threads_entry *entry, uint64_t now, char error[RECORD_ERROR_SIZE]);
 // Removes all cached keys, incoming and outgoing, of the peer with this identity key. Returns 0 or

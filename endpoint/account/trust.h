@@ -24,9 +24,9 @@ enum trust {
 enum {
 	TRUST_KNOWN_ONLY = 1,  // refuses strangers
 	TRUST_HYBRID_ONLY = 2, // refuses the X25519 handshake from all peers
-	// The check is for a call's first message (the invitation), which comes before the hybrid
-	// handshake. X25519 alone is then accepted even from a contact that has used the hybrid
-	// handshake before. TRUST_HYBRID_ONLY still applies.
+	// Skips the downgrade check, which refuses plain X25519 from a contact that has used the
+	// hybrid handshake before. Pass it for a call's first message, which comes before the
+	// hybrid handshake. TRUST_HYBRID_ONLY still applies.
 	TRUST_INVITATION = 4,
 };
 
