@@ -9,9 +9,9 @@
 
 struct steer_door {
 	int link; // the BPF link that keeps the sk_lookup program attached
-	// A socket that drops every datagram. While the dataplane restarts, another process can
-	// keep this socket and `link` open. That stops the kernel from sending ICMP "port
-	// unreachable" to clients.
+	// A socket that discards the clients' datagrams while the dataplane restarts, so that the
+	// kernel sends no ICMP "port unreachable". The control plane keeps this socket and `link`
+	// open during the restart.
 	int sink;
 	// A BPF filter to attach to AF_PACKET sockets (SO_ATTACH_BPF). It drops GSO packets
 	// (several datagrams merged into one), because the slow path already delivers those.
@@ -22,11 +22,12 @@ struct steer_door {
 
 #define STEER_DOOR_NONE ((struct steer_door){-1, -1, -1, STEER_HANDLES_NONE, NULL})
 
-// Makes the kernel deliver UDP datagrams for the relay's addresses and ports to `sockets`.
+// Makes the kernel deliver UDP datagrams for the relay's addresses and ports to `sockets`. These
+// are bound UDP sockets: first the main thread's, then one for each worker. An IPv6 socket also
+// receives IPv4.
 //
-// sockets[0] belongs to the main thread, and one socket for each worker follows. All are bound UDP
-// sockets. An IPv6 socket also receives IPv4. Before the call, set *door to STEER_DOOR_NONE, and
-// then door->sink to one more bound UDP socket.
+// Before the call, set *door to STEER_DOOR_NONE. Then store a separate bound UDP socket in
+// door->sink.
 //
 // Returns 0 or a negative errno: -EINVAL on kernels before 5.9, which lack sk_lookup. Call
 // steer_door_close even after an error.

@@ -25,8 +25,8 @@ void door_flows_add(struct steer_door_workers *map, const struct net_endpoint *c
 	const struct net_endpoint *server, unsigned worker, bool redirected);
 // Removes idle flows, and returns true if any remain. Main lcore, once a second.
 bool door_flows_age(struct steer_door_workers *map);
-// Sends the datagrams of all flows to the main thread again, which then adds each flow anew. Main
-// lcore.
+// Clears the worker assignment of every flow. Each flow's next datagram then goes to the main
+// thread, which assigns the flow again. Main lcore.
 void door_flows_recall(struct steer_door_workers *map);
 // Returns true if the flow from `client` to `server` is in the table and is marked as redirected by
 // the kernel's NAT. Any thread may call it.

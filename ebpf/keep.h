@@ -23,9 +23,10 @@ int steer_keep(const char *ifname, struct steer_kept *kept);
 int steer_tc_keep(const char *ifname, struct steer_kept *kept);
 void steer_kept_close(struct steer_kept *kept);
 
-// Creates an in-memory file with a placeholder XDP program, and writes the file's path to `path`.
-// DPDK's driver loads that file when it opens the port. Call this instead of steer_program_file
-// (load.h) when you reopen a port whose real program steer_keep has kept.
+// Creates an in-memory file with a placeholder XDP program, for reopening a port. DPDK's driver
+// loads a program from a file whenever it opens the port. Give the driver this file, and then call
+// steer_attach_kept to restore the real program. Writes the file's path to `path`, and returns its
+// descriptor, which the caller closes.
 int steer_pass_file(char path[static STEER_PATH_SIZE]);
 // Replaces the placeholder program that the driver has attached with the XDP program that
 // steer_keep has kept. Gives that program the AF_XDP sockets of queues 0 to count - 1. Needs

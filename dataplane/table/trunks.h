@@ -1,48 +1,16 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The table of trunks. A trunk is an encrypted link to another relay (docs/protocol/native.md,
-// first byte 8). The table holds each trunk's keys, replay windows and remote address. Terms:
+// The table of trunks. A trunk is an encrypted link to another relay (docs/protocol/native.md). The
+// table holds each trunk's keys, replay windows and remote address. Only the main lcore ("main")
+// creates and changes trunks. Each worker sends from its own copy of a trunk.
 //
 //    frame        one encrypted datagram of a trunk
 //    slot         a trunk's position in the table
 //    generation   a number that changes each time a slot is reused
 //    key index    a number in each frame, by which the receiver finds the key
-//    main         the main lcore
 //    tick         the unit of time: 2^22 TSC cycles, or 1 to 4 ms (ticks.h)
 //
-// Lookups:
-//
-//    to receive:  key index -> hash table `indexes` -> receive key and its 16 replay windows
-//    to send:     relay's id -> hash table `ids` -> slot -> struct trunk_line (key, address)
-//
-// Key rotation. A trunk has two key sets, so that a handshake can install new keys while traffic
-// runs. Each set has a receive key and a send key, and passes through these states:
-//
-//    FREE       empty
-//    WAITING    receives only, until a first frame shows that the other relay has the keys too
-//    USED       sends and receives; the responder of a handshake starts in this state
-//    OLD        replaced by the other set, but still receives for 30 s
-//    RETIRING   removed from `indexes`, and wiped once no worker can be using it
-//
-// Concurrency. Only main creates and changes trunks. Each worker sends from its own copy of a trunk
-// (struct trunk_line). A change takes three steps, and the trunk's next change must wait for them:
-//
-//    1. Main changes struct trunk, and sends COMMAND_TRUNK to each worker.
-//    2. Each worker updates its copy between two bursts (trunks_adopt).
-//    3. Main wipes the keys that are no longer in use (trunks_settled).
-//
-// All workers share the receive keys and replay windows. Main publishes a complete key by an atomic
-// write to `indexes`, and clears that entry before it wipes the key.
-//
-// Transit. A trunk to a relay that is not directly reachable is tunnelled through the trunk to a
-// third relay. The third relay forwards the frames unchanged. The tunnelled trunk has its own
-// payload size and sequence numbers.
-//
-// Rate limit. A token bucket limits all bytes received from a trunk. It holds one second of
-// traffic. A new trunk's bucket starts only 1/64 full, so a relay gains nothing by reconnecting.
-//
-// Sequence numbers. Each worker counts its frames separately, and keeps counting when the keys
-// change. A number must never repeat under one key. Main therefore refuses to install recently
-// retired keys again.
+// If a relay is not directly reachable, its trunk is tunnelled through the trunk to a third relay.
+// The tunnelled trunk has its own payload size and sequence numbers.
 #pragma once
 
 #include "dataplane/api/messages.h"
@@ -65,11 +33,14 @@ enum {
 	TRUNKS_RETIRED = 4096,   // how many retired keys are remembered, to refuse their reuse
 	TRUNK_OLD_MS = 30000,    // how long a replaced receive key keeps working
 	TRUNK_KEYS_MS = 3600000, // the longest lifetime of a set of keys
-	TRUNK_FIRST_PART = 64,   // a new trunk's token bucket starts 1/64 full
+	// A new trunk's token bucket starts only 1/64 full, so that a relay cannot evade the rate
+	// limit by reconnecting.
+	TRUNK_FIRST_PART = 64,
 };
 
-// One receive key of a trunk and its replay windows, shared by all workers. Main fills the struct
-// before workers can find it. Workers write only `windows` and `heard`.
+// One receive key of a trunk and its replay windows, shared by all workers. Workers write only
+// `windows` and `heard`. Main fills the struct, and then publishes it by an atomic write to
+// trunks.indexes. Main clears that entry before it wipes the key.
 struct trunk_receive {
 	_Alignas(64) struct gcm_key_data key;
 	uint32_t slot;
@@ -79,6 +50,9 @@ struct trunk_receive {
 };
 
 // One worker's state of one trunk. The worker writes it. Main only reads it.
+//
+// Each worker numbers its frames separately, and keeps counting when the keys change. A sequence
+// number must never repeat under one key, so main refuses to install recently retired keys again.
 struct trunk_line {
 	// The first cache line holds what the worker needs to send a frame.
 	_Alignas(64) uint64_t number;   // sequence number of the next frame
@@ -104,21 +78,23 @@ struct trunk_line {
 	// Counters of the frames that were sent and received, and of their payload bytes.
 	uint64_t sent_packets, sent_bytes, received_packets, received_bytes;
 	uint32_t heard_tick; // when the last frame arrived, in ticks; 0: none yet
-	// The token bucket that limits received traffic. `spent` counts the bytes used up: 0 means
-	// a full bucket, and UINT32_MAX marks a new trunk. `spent_tick` is the time of the last
-	// refill.
+	// A token bucket limits the bytes received from the trunk. It holds one second of traffic.
+	//    spent        bytes taken from the bucket; UINT32_MAX: the trunk is new
+	//    spent_tick   when the bucket was last refilled, in ticks
 	uint32_t spent, spent_tick;
 	// When the trunk last sent or received relayed traffic, in ticks; 0: never.
 	uint32_t used_tick;
 };
 static_assert(sizeof(struct trunk_line) == 128, "two cache lines");
 
+// A trunk has two key sets, so that a handshake can install new keys while traffic runs. Each set
+// has a receive key and a send key, and passes through these states.
 enum trunk_set_state {
-	TRUNK_SET_FREE,
-	TRUNK_SET_WAITING,
-	TRUNK_SET_USED,
-	TRUNK_SET_OLD,
-	TRUNK_SET_RETIRING,
+	TRUNK_SET_FREE,     // empty
+	TRUNK_SET_WAITING,  // only receives, until a frame shows that the other relay has the keys
+	TRUNK_SET_USED,     // sends and receives; the responder of a handshake starts here
+	TRUNK_SET_OLD,      // replaced by the other set, but still receives for 30 s
+	TRUNK_SET_RETIRING, // no longer receives; wiped once no worker can be using it
 };
 
 // The state of one set of keys: a receive key and a send key. Only the main lcore uses it.
@@ -130,7 +106,12 @@ struct trunk_set {
 	uint64_t mark;     // keyed hash of both keys; detects keys that are installed twice
 };
 
-// The main lcore's state of one trunk. Workers read it only in trunks_adopt.
+// The main lcore's state of one trunk. Workers read it only in trunks_adopt. A change takes three
+// steps, and the trunk's next change must wait for them:
+//
+//    1. Main changes this struct, and sends COMMAND_TRUNK to each worker.
+//    2. Each worker updates its own copy between two bursts (trunks_adopt).
+//    3. Main wipes the keys that are no longer in use (trunks_settled).
 struct trunk {
 	bool live;
 	uint8_t server; // the trunk's local IP address, as an index into the listen addresses
@@ -160,8 +141,8 @@ struct trunks {
 	// A hash table from a frame's key index to its receive key. An entry has the key index in
 	// its upper 32 bits. If the key is receive[i], the lower 32 bits hold i + 1.
 	_Atomic uint64_t *indexes;
-	uint32_t index_mask; // number of buckets in `indexes`, minus 1
-	struct relay_ids ids;
+	uint32_t index_mask;  // number of buckets in `indexes`, minus 1
+	struct relay_ids ids; // a hash table from a relay's id to the slot of its trunk
 	struct relay_ways ways;
 	// Token buckets for the traffic that is forwarded between other relays. Each worker writes
 	// only its own buckets, which trunks_transit finds.
@@ -181,9 +162,9 @@ static inline struct trunk_line *trunks_line(
 	return &trunks->lines[(size_t)worker * trunks->count + slot];
 }
 
-// Returns the number of elements of trunks->transit for each worker. A worker needs one token
-// bucket for each trunk, and one for all destinations that have no route. The result is rounded up
-// to fill whole cache lines.
+// Returns how many token buckets each worker has in trunks->transit. There is one for each trunk,
+// and one more that all relays without a routing table entry share. The number is rounded up to
+// fill whole cache lines.
 static inline size_t trunks_transit_stride(const struct trunks *trunks)
 {
 	return (trunks->count + 8u) & ~7u;
@@ -240,14 +221,14 @@ static inline uint32_t trunks_slot(const struct trunks *trunks, const struct tru
 	return (uint32_t)(trunk - trunks->trunks);
 }
 
-// Creates a trunk, or gives it new keys. `server` selects the local IP address among the listen
-// addresses. The caller must have checked the addresses.
+// Creates a trunk, or gives it new keys. `server` is the trunk's local IP address, as an index into
+// the listen addresses. The caller must have validated `server` and set->remote.
 //
-// Returns 0 or a negative errno (see struct api_trunk_set). -EAGAIN means: try again after all
+// Returns 0 or a negative errno (see struct api_trunk_set). After -EAGAIN, try again once all
 // workers have called trunks_adopt.
 //
-// Sets *changed to the changed trunk, or to NULL. If it is not NULL, all workers must call
-// trunks_adopt for that trunk, even after -EAGAIN.
+// Check *changed even after an error. If it is not NULL, that trunk has changed, and all workers
+// must call trunks_adopt for it.
 int trunks_set(struct trunks *trunks, const struct api_trunk_set *set, unsigned server,
 	uint64_t now, struct api_trunk_name *out, struct trunk **changed);
 // trunks_move gives a trunk new addresses, and trunks_end closes it.

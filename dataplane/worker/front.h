@@ -25,13 +25,13 @@ enum {
 	// Bytes of the ring to the front that are reserved for answers to requests. An answer must
 	// not be dropped, because a TCP client does not retransmit its request.
 	FRONT_RESERVE = FRONT_RING / 8,
-	// These limits keep a flood towards one client from filling the ring to the front. They
-	// apply while the ring holds more than FRONT_CONTENDED bytes. A client may then get only
-	// FRONT_SHARE bytes of every FRONT_CONTENDED bytes queued. Clients are hashed to
-	// FRONT_BUCKETS byte counters.
+	// Once the ring to the front holds more bytes than this, the worker limits each client's
+	// traffic. A flood towards one client thus cannot fill the ring.
 	FRONT_CONTENDED = FRONT_RING / 2,
+	// While the ring is that full, each client may add at most this many bytes. The count
+	// restarts each time the worker has written another FRONT_CONTENDED bytes to the ring.
 	FRONT_SHARE = FRONT_RING / 16,
-	FRONT_BUCKETS = 1024,
+	FRONT_BUCKETS = 1024, // clients are hashed to this many byte counters (`shares`)
 };
 
 struct front_lane { // the rings to one thread of relay-front
@@ -44,7 +44,8 @@ struct front_lane { // the rings to one thread of relay-front
 };
 
 struct worker_front {
-	// The dataplane numbers this front's TCP ports from `ways` + 1 upwards (api/ways.h).
+	// The dataplane gives each TCP listen port a small id (api/ways.h). The ids of this front's
+	// ports start at `ways` + 1.
 	uint8_t ways;
 	int wake, wake_end; // read and write end of the pipe by which the front wakes the worker
 	struct rte_mempool *large; // buffers for large datagrams; NULL: none
@@ -60,10 +61,10 @@ struct worker_front {
 	struct front_lane lanes[FRONT_THREADS_MAX];
 };
 
-// Reads up to BURST_MAX messages from each thread of relay-front, and runs the stages on them.
-// Returns how many it has read.
+// Reads up to BURST_MAX messages from each thread of relay-front, and processes them as received
+// datagrams. Returns how many it has read.
 unsigned front_receive(struct worker *worker, struct worker_front *front, uint64_t now);
-// Returns true if a message of the front waits.
+// Returns true if relay-front has queued a message that the worker has not read yet.
 bool front_has_messages(const struct worker_front *front);
 // Tells relay-front that the worker goes to sleep, and must be woken for new messages.
 void front_mark_worker_asleep(struct worker_front *front);
@@ -71,8 +72,8 @@ void front_mark_worker_asleep(struct worker_front *front);
 void front_mark_worker_awake(struct worker_front *front, bool rung);
 
 // Passes packets for TCP clients to relay-front, and frees the mbufs. Drops the packets if `front`
-// is NULL. `port` identifies the TCP port that the clients use: PORT_FRONT plus its number from
-// api/ways.h.
+// is NULL. `port` is PORT_FRONT plus the id of the TCP listen port that the clients have connected
+// to (api/ways.h).
 void front_transmit(struct worker *worker, struct worker_front *front, struct rte_mbuf **mbufs,
 	unsigned count, uint16_t port);
 // Wakes relay-front if the worker has queued new messages for it. Call it at the end of each turn

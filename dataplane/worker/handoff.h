@@ -1,16 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Passes packets from one worker to another, through a ring with one producer and one consumer. The
-// producer counts each flow's packets, so that a few heavy flows cannot fill the ring.
+// producer collects the packets, and enqueues them a burst at a time.
 //
-// The producer collects the packets for the other worker, and enqueues them a burst at a time.
-// While the ring is less than half full, any flow may use it. Above that, a flow may hold at most
-// 1/16 of the ring. So eight flows at full speed fill one half, and the other half remains for all
-// other flows.
-//
-// A hash with a random multiplier assigns each flow to one of HANDOFF_BUCKETS buckets. Flows in one
-// bucket share their limit. The count of a bucket's packets in the ring is exact. The producer
-// remembers the bucket of each enqueued packet, and the ring's consumer index tells how many have
-// left. So the two workers share no memory but the ring.
+// A few heavy flows must not fill the ring. So once the ring is half full, each flow may hold at
+// most 1/16 of it.
 //
 // The producing worker calls these functions. Only handoff_create and handoff_free run on the main
 // lcore, while no worker runs.
@@ -33,6 +26,7 @@ enum {
 	HANDOFF_CONTENDED = HANDOFF_RING / 2,
 	HANDOFF_SHARE = HANDOFF_RING / 16,
 	HANDOFF_BUCKET_BITS = 10,
+	// Flows are hashed to this many buckets. The flows of one bucket share one limit.
 	HANDOFF_BUCKETS = 1 << HANDOFF_BUCKET_BITS,
 };
 
@@ -45,7 +39,8 @@ struct handoff {
 	struct rte_mbuf *waiting[BURST_MAX];
 	uint32_t flows[BURST_MAX];
 	uint16_t held[HANDOFF_BUCKETS]; // for each bucket of flows, its packets in the ring
-	// The bucket of each packet in the ring, in the order of enqueueing. The index wraps.
+	// The bucket of each packet in the ring, in the order of enqueueing. The index wraps. The
+	// producer uses it to decrement `held` for packets that have left the ring.
 	uint16_t bucket_of[HANDOFF_NOTED];
 };
 

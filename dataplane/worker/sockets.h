@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A worker's I/O through kernel sockets. There are two modes:
+// Sends and receives a worker's datagrams through kernel sockets. There are two modes:
 //
-// - Socket mode (a port is configured with the type `socket`): all traffic uses kernel sockets. The
-//   worker has a UDP socket for each listen port, and for each of its relayed ports. It polls them
-//   with epoll.
-// - Slow-path mode: DPDK carries the traffic, and sockets only handle what it cannot deliver, such
-//   as fragments (ebpf/door.h). The worker receives on one UDP socket, and sends on raw sockets.
+// - Socket mode: all traffic uses kernel sockets. The worker has a UDP socket for each UDP port
+//   that it listens or relays on, and polls them with epoll. The port type `socket` in the
+//   configuration selects this mode.
+// - Slow-path mode: DPDK carries most traffic. Sockets carry only the rest, such as fragmented
+//   datagrams (ebpf/door.h). The worker receives on one UDP socket, and sends on raw sockets.
 //
-// Each poll costs a system call, so the worker's loop polls only at intervals
-// (machine->sockets_due). A datagram wakes a sleeping worker at once. The main lcore does the
-// set-up, and the worker calls the other functions.
+// Each poll costs a system call, so the worker polls only at intervals. A datagram wakes a sleeping
+// worker at once. The main lcore does the set-up, and the worker calls the other functions.
 #pragma once
 
 #include "dataplane/worker/udp_reader.h"
@@ -47,7 +46,7 @@ struct worker_sockets {
 	// found a datagram.
 	uint64_t read_due, read_last;
 	bool was_full;           // the last poll found a whole burst
-	unsigned from_clients;   // datagrams that came to the listen port in this turn
+	unsigned from_clients;   // datagrams that this sockets_turn has read on the listen port
 	uint64_t packets, bytes; // received so far; the worker writes, and main reads
 };
 
@@ -59,14 +58,14 @@ struct worker_sockets *sockets_create(
 // Closes the worker's sockets, if it has any. The worker must not be running.
 void sockets_free(struct worker_machine *machine);
 
-// Opens a UDP socket on `port`, for the port type `socket`. `own` is the index of the listen
-// address, and `flags` are enum kernel_socket_flags. Returns 0 or a negative errno.
+// Opens a UDP socket, and binds it to `port` of the listen address with the index `own`. Only for
+// socket mode. `flags` are enum kernel_socket_flags. Returns 0 or a negative errno.
 int sockets_bind(struct worker *worker, unsigned own, uint16_t port, unsigned flags);
 
 // Queues an IP packet for sending through a kernel socket, and takes ownership of the mbuf. The
 // packet normally leaves in the same iteration of the worker's loop. Under heavy load in socket
 // mode, it waits about UDP_WRITER_BURSTS iterations, so that packets can be sent in larger batches.
 void sockets_send(struct worker *worker, struct rte_mbuf *mbuf);
-// Reads waiting datagrams from the sockets, runs the packet path on them, and sends the queued
-// packets. Returns the number of datagrams read, plus the packets that are still queued.
+// Reads and processes the datagrams that wait in the sockets, and then sends queued packets.
+// Returns the sum of the datagrams read and the packets that remain in the send queue.
 unsigned sockets_turn(struct worker *worker, uint64_t now);

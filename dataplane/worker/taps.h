@@ -21,9 +21,9 @@ struct worker_taps {
 	int epoll; // an epoll set that is readable while any queue has a frame from the kernel
 	int queues[PORTS_MAX]; // descriptor of this worker's queue in each port's TAP; -1: none
 	// Times in TSC cycles:
-	//    read_due     the next poll of the TAPs
-	//    last_frame   the last transfer of a frame
-	//    share_due    until then, the TAPs are skipped if a DPDK port has a receive backlog
+	//    read_due     when the worker next polls the TAPs
+	//    last_frame   when the worker last moved a frame
+	//    share_due    earliest time to serve the TAPs while a DPDK port has a receive backlog
 	uint64_t read_due, last_frame, share_due;
 };
 

@@ -7,10 +7,17 @@
 
 struct json_t;
 
-// Returns a JSON object that describes a card. `text` is the card as text. The object has the
-// fields "contact" (the card's text), "identity_key", "fingerprint", "delivery_key", "relays" and
-// "safety_number".
+// Returns a JSON object that describes the card `contact`. `text` is the same card in text form.
+// The object's fields are:
+//
+//    contact                      `text`; absent if `text` is NULL
+//    identity_key, delivery_key   the user's public keys
+//    fingerprint                  the fingerprint of the identity key
+//    relays                       the addresses and public key of each relay
+//    safety_number                a hash of all keys, which people compare to verify the card
+//    lan_only                     true if the card names no relay; absent otherwise
 struct json_t *card_json(const struct endpoint_contact *contact, const char *text);
-// Returns the object of card_json for a stored contact, with the added fields "name", "blocked" and
-// "hybrid" (the contact has used the post-quantum handshake).
+// Returns the object of card_json for a stored contact, with the added fields "name", "blocked",
+// "privacy", "hybrid" (the contact has used the post-quantum handshake) and "covered" (calls have
+// cover traffic).
 struct json_t *card_json_entry(const struct contacts_entry *entry);

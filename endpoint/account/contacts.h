@@ -1,24 +1,16 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The contacts book: the user's address book, which maps names to contact cards. Terms:
+// The user's address book, which maps names to contact cards. Terms:
 //
-//    card             a person's public keys and relays
-//    identity key     the card's key that identifies the person
-//    delivery key     the card's key from which the person's addresses at relays are derived
-//    account record   a person's signed statement of their current keys and relays
-//    snapshot         a read-only, reference-counted copy of the book in memory
+//    card           a person's public keys and relays
+//    identity key   the public key that identifies a person
+//    delivery key   a second public key, used to route packets to the person
+//    snapshot       a read-only, reference-counted copy of the book in memory
 //
 // No two contacts share a name or a key. A stored card changes only if the user replaces it
-// (contacts_accept), or if a newer account record arrives (contacts_follow.h).
+// (contacts_accept), or if the contact sends a signed update (contacts_follow.h).
 //
-// The book is a text file beside the user's identity file, with one line for each contact:
-//
-//    NAME = blindrelay:...                  the name and the card
-//    NAME = blindrelay:... hidden           calls use onion routing to hide the user's IP address
-//    NAME = blindrelay:... hidden covered   calls also have cover traffic (dummy packets)
-//    # comment                              lost when the book is rewritten
-//
-// Only the file's owner can read it. Writes are atomic. A writer first takes a lock and rereads the
-// file, so concurrent processes lose no change.
+// The book is stored in files that only their owner can read. Writes are atomic. A writer first
+// takes a lock and rereads the files, so concurrent processes lose no change.
 #pragma once
 
 #include "endpoint/account/exposure.h"
@@ -50,7 +42,11 @@ struct contacts_entry {
 	bool blocked, hybrid, relayed;
 };
 
-// The three files from which a book is loaded: "contacts", "contacts.marks" and "names".
+// The files from which a book is loaded. They lie beside the user's identity file.
+//
+//    CONTACTS_CARDS   "contacts": each contact's name and card
+//    CONTACTS_MARKS   "contacts.marks": flags for keys, such as "blocked"
+//    CONTACTS_NAMES   "names": a cache of the user names that were looked up at relays
 enum contacts_record { CONTACTS_CARDS, CONTACTS_MARKS, CONTACTS_NAMES, CONTACTS_RECORDS };
 
 // Hash tables that find a contact by its name or by one of its keys (contacts_index.c).
@@ -67,19 +63,20 @@ struct contacts {
 	struct contacts_entry *entries; // in the order in which the contacts were added
 	size_t count;
 	struct contacts_index index;
-	// `strictest` is the most restrictive privacy setting among all contacts, and `widest` the
-	// least restrictive. In an empty book, both are PRIVACY_DIRECT (no restriction).
+	// Each contact has a privacy setting, which limits who may see the user's IP address. These
+	// are the most and the least restrictive of those settings. In an empty book, both are
+	// PRIVACY_DIRECT (no restriction).
 	enum privacy strictest, widest;
 	// Further facts about keys, such as which are blocked, from the file "contacts.marks". The
 	// book's lock also protects that file.
 	struct marks marks;
-	// True if loading has renamed a contact that release 0.3 stored under a wrong name
-	// (name_label.h). The new name is not on disk yet.
+	// True if a contact was renamed during loading, and the new name is not on disk yet.
+	// Loading repairs names that release 0.3 has stored wrongly (name_label.h).
 	bool is_relabelled;
 	// True if the change in progress must also be sent to the user's other devices.
 	bool is_shared;
-	// True if this book depends on the file "names", the cache of user names looked up at
-	// relays. Loading reads that file only to verify a contact's name (name_label.h).
+	// True if the book must be reloaded when the file "names" changes. Loading needs that file
+	// only to check the HOST in contact names of the form @NAME@HOST (name_label.h).
 	bool uses_names;
 	uint8_t digests[CONTACTS_RECORDS][32]; // hash of each stored file, to detect changes
 	uint64_t version;                      // starts at 1, and rises with each new snapshot
@@ -129,8 +126,8 @@ const struct contacts_entry *contacts_find_delivery(
 enum contacts_standing {
 	CONTACTS_UNKNOWN, // matches no contact
 	CONTACTS_KNOWN,   // matches *entry
-	// Has *entry's identity key, but the values that determine its addresses at relays (struct
-	// endpoint_peer) differ.
+	// Has *entry's identity key, but another delivery key or namespace_id (struct
+	// endpoint_peer).
 	CONTACTS_MOVED,
 	// Has *entry's delivery key, but another identity key. The caller refuses this peer.
 	CONTACTS_CHANGED,
@@ -140,9 +137,8 @@ enum contacts_standing {
 enum contacts_standing contacts_check(const struct contacts *contacts,
 	const uint8_t identity_key[ENDPOINT_KEY_SIZE], const struct endpoint_peer *peer,
 	const struct contacts_entry **entry);
-// Writes to *why the reason for refusing a peer that has the delivery key of the contact `entry`,
-// but another identity key (CONTACTS_CHANGED). The reason has the contact's name, and the
-// fingerprints of the stored key and of the peer's `identity_key`.
+// Writes to *why the error for CONTACTS_CHANGED: a peer's `identity_key` differs from the key
+// stored in `entry`. The error has the contact's name and the fingerprints of both keys.
 void contacts_explain(const struct contacts_entry *entry,
 	const uint8_t identity_key[ENDPOINT_KEY_SIZE], struct reason *why);
 
@@ -151,12 +147,12 @@ void contacts_explain(const struct contacts_entry *entry,
 // a card of another version; -EKEYREJECTED: the card contradicts a stored contact.
 int contacts_meant(const struct contacts *contacts, const char *word, struct endpoint_contact *out,
 	const char **name, struct reason *why);
-// Finds the card to use for a recipient. `word` is a contact's name or the text of a card. Results
-// and errors are those of contacts_meant, with two differences for the card of a stored contact:
+// Resolves `word`, a contact's name or the text of a card, to a recipient's card. Results and
+// errors are those of contacts_meant. But if `word` is a card of a stored contact, its relays could
+// be forged, so *out gets the stored card.
 //
-// - *out is the stored card, because the relays in `word` could be forged.
-// - If a stored relay is missing from `word`, the contact may have moved, and the result is
-//   -EKEYREJECTED. A card that is known to be an old one of the contact is accepted.
+// If that card in `word` lacks one of the stored relays, the contact may have moved. The result is
+// then -EKEYREJECTED, unless `word` is a known former card of the contact.
 int contacts_recipient(const struct contacts *contacts, const char *word,
 	struct endpoint_contact *out, const char **name, struct reason *why);
 
@@ -170,11 +166,12 @@ int contacts_card(const char *word, struct endpoint_contact *out, struct reason 
 // Adds a contact. Repeating the call with the same card is harmless.
 int contacts_add(struct contacts_store *store, const char *name,
 	const struct endpoint_contact *contact, struct reason *why);
-// Replaces the card of the contact `name`. Also erases the following, even if the card is the same:
+// Replaces the card of the contact `name`. Also erases the contact's history, even if the card is
+// the same:
 //
-// - the note that the contact has used the post-quantum handshake
-// - what is known of the contact's newest account record
-// - the message keys from earlier handshakes (threads.h)
+// - the notes of contacts_note_hybrid and contacts_confirm
+// - the version of the contact's last signed update (contacts_follow.h)
+// - the cached session keys for text messages (threads.h)
 int contacts_accept(struct contacts_store *store, const char *name,
 	const struct endpoint_contact *contact, struct reason *why);
 int contacts_remove(struct contacts_store *store, const char *name, struct reason *why);
@@ -183,8 +180,8 @@ int contacts_remove(struct contacts_store *store, const char *name, struct reaso
 int contacts_set_privacy(
 	struct contacts_store *store, const char *name, enum privacy privacy, struct reason *why);
 // Sets whether calls to the contact `name` go through onion circuits (`hidden`), and whether they
-// have cover traffic (`covered`). If `hidden` is false, the contact's earlier privacy setting
-// applies again.
+// have cover traffic (`covered`). Clearing `hidden` returns the contact to its previous setting,
+// PRIVACY_DIRECT or PRIVACY_RELAY.
 int contacts_hide(struct contacts_store *store, const char *name, bool hidden, bool covered,
 	struct reason *why);
 // Blocks or unblocks a peer. `word` is a contact's name or a card. For a peer who is not a contact,
@@ -197,15 +194,15 @@ int contacts_block(
 int contacts_note_hybrid(struct contacts_store *store,
 	const uint8_t identity_key[ENDPOINT_KEY_SIZE], struct reason *why);
 
-// Stores that these contacts have the user's card ("confirmed"), because each has sent a receipt
-// for a message. `names` has the contacts' names, separated by spaces. Unknown names are ignored.
+// Marks contacts as "confirmed": each has acknowledged a message, so it must have the user's card.
+// `names` lists the contacts' names, separated by spaces. Unknown names are ignored.
 int contacts_confirm(struct contacts_store *store, const char *names, struct reason *why);
 
 // Stores whether calls and messages may use the local network.
 int contacts_set_lan(struct contacts_store *store, bool on, struct reason *why);
 
-// Records that the user's own relays accept tokens issued with the key `key_id`, a decimal number.
-// A token is a single-use proof that a client may use a relay.
+// Records that the client has offered one of its own relays an access token issued under `key_id`,
+// a decimal number. The client then never offers tokens of that key to other relays.
 int contacts_note_token(struct contacts_store *store, const char *key_id, struct reason *why);
 
 // Parses the book's text and adds its entries to *contacts. `text` has `size` arbitrary bytes and a
@@ -213,7 +210,12 @@ int contacts_note_token(struct contacts_store *store, const char *key_id, struct
 // `error`. The caller frees the book in either case.
 int contacts_parse(
 	struct contacts *contacts, char *text, size_t size, char error[CONTACTS_ERROR_SIZE]);
-// Returns the book's text in memory from malloc, or NULL if out of memory.
+// Returns the book's text in memory from malloc, or NULL if out of memory. The text has one line
+// for each contact. Comment lines ("# ...") of the original file are lost.
+//
+//    NAME = blindrelay:...                  the name and the card
+//    NAME = blindrelay:... hidden           calls use onion routing to hide the user's IP address
+//    NAME = blindrelay:... hidden covered   calls also have cover traffic (dummy packets)
 char *contacts_format(const struct contacts *contacts, size_t *size);
 
 // Returns true for a valid contact name: UTF-8 without spaces, control characters or "=". The name

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Updates a contact's stored card (its public keys and relays) from its account record. That record
-// is the contact's signed statement of its current keys, relays and devices. Each record has a
-// rank, a version by which the records of one account are ordered. The record with the highest rank
-// is valid, and the contacts book stores that rank.
+// Updates a contact's stored card (its public keys and relays) when the contact sends a newer
+// account record. An account record is a signed list of a person's current keys, relays and
+// devices. The contacts book stores the version ("rank") of each contact's newest record.
 #pragma once
 
 #include "endpoint/account/account_heirs.h"
@@ -13,13 +12,14 @@
 // account, or conflicts with the known record.
 enum account_order contacts_compare(const struct contacts *book, const uint8_t *identity_key,
 	const struct account_record *record);
-// If `record` announces new keys, returns the contact whose stored keys it claims to replace.
-// Returns NULL if there is no such contact.
+// If `record` announces a key change, returns the contact that is still stored under the old key.
+// Otherwise returns NULL. Does not verify the record.
 const struct contacts_entry *contacts_find_replaced(
 	const struct contacts *book, const struct account_record *record);
-// Applies a verified account record to the contact `identity_key`, if the record is newer than the
-// known one. Stores the record's version (rank). If the record announces new keys or relays, also
-// replaces the contact's card by `card`. Returns 0, or a negative errno and a reason in *why.
+// Updates the contact `identity_key` from a verified account record. `card` is the card that the
+// record contains. Stores the record's version, and also `card` if the keys or relays have changed.
+// Does nothing unless the record is newer than the stored version. Returns 0, or a negative errno
+// and a reason in *why.
 int contacts_follow(struct contacts_store *store, const uint8_t *identity_key,
 	const struct account_record *record, const struct endpoint_contact *card,
 	struct reason *why);

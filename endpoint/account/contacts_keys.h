@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A user can replace the identity key (the public key that identifies the user) by a new one. This
-// file tracks the former keys of contacts, and which of the user's own keys each contact knows. The
-// latter matters because a contact who runs an older release cannot switch to new keys.
+// Tracks the rotation of identity keys. An identity key is the public key that identifies a person.
+// The file records two things:
+//
+// - The former keys of each contact.
+// - Which of the user's own keys each contact knows. Old releases do not support key rotation. With
+//   a contact who runs one, the user must keep using the key that this contact knows.
 #pragma once
 
 #include "endpoint/account/contacts.h"
@@ -17,20 +20,19 @@ const struct contacts_entry *contacts_find_account(
 bool contacts_former_key(const struct contacts *book, const uint8_t *identity_key, unsigned number,
 	uint8_t out[static ENDPOINT_KEY_SIZE]);
 
-// Returns true if the contact has sent an account record (a signed statement of its keys, relays
-// and devices). Its program is then new enough to switch to the user's new keys.
+// Returns true if the contact's software supports key rotation. The evidence is that the contact
+// has sent a signed list of its keys, relays and devices (an account record).
 bool contacts_is_follower(const struct contacts *book, const uint8_t *identity_key);
-// Returns the user's own keys to use with the contact `identity_key`, whose release cannot switch
-// to new keys. These are the keys that the contact knows. They are chosen from `ring`, the list of
-// the user's current and former keys. If nothing is stored about the contact, returns the oldest.
+// Chooses the user's own keys for talking to a contact that does not support key rotation.
+// `identity_key` is the contact's key, and `ring` holds the user's current and former keys. Returns
+// the keys that the contact knows, or the oldest keys if that is not recorded.
 const struct card_keys *contacts_known_keys(
 	const struct contacts *book, const uint8_t *identity_key, const struct keyring *ring);
-// Records that the peer `identity_key` knows the user by the user's key `own_key`. `is_current` is
-// true for the user's current key, and false for a former one. Returns 0, or a negative errno and a
-// reason in *why. Stores nothing in these cases:
+// Records that the peer `identity_key` knows `own_key`, one of the user's identity keys.
+// `is_current` is false if the user has since replaced that key. Returns 0, or a negative errno and
+// a reason in *why.
 //
-// - The peer's release can switch to new keys.
-// - `own_key` is a former key, and the peer has already used another one. Its messages may have
-//   arrived out of order.
+// Stores nothing if the peer supports key rotation. A replaced key never overwrites a key that the
+// peer is known to have used, because messages can arrive out of order.
 int contacts_note_known(struct contacts_store *store, const uint8_t *identity_key,
 	const uint8_t *own_key, bool is_current, struct reason *why);

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Keeps contacts, blocks and privacy settings equal on the user's devices (docs/users/accounts.md).
+// Synchronizes the contacts, the list of blocked peers and the privacy settings between the user's
+// devices (docs/users/accounts.md).
 //
-// The devices exchange items. An item holds all stored facts about one person's key, such as the
-// name and a block. Its version vector lets a device tell a later change from a concurrent change.
+// The devices exchange items. An item holds what is stored about one person, such as the name and
+// whether the person is blocked. Each item has a version vector, to detect concurrent changes.
 // Functions return 0, or a negative errno and a reason.
 #pragma once
 
@@ -13,19 +14,20 @@ enum { CONTACTS_SHARE_MAX = 12000 }; // bytes of a batch of items
 struct contacts_sharing {
 	uint32_t device; // names this device in version vectors
 	uint32_t now;
-	// A number that changes periodically (news_round in client/news.h). Whenever it changes,
-	// contacts_share resends recent changes, blocks and settings.
+	// Triggers the periodic resend. If this number differs from that of the last call,
+	// contacts_share resends recent changes, blocked peers and privacy settings. The caller
+	// gets the number from news_round (client/news.h).
 	uint32_t round;
 	size_t most; // size limit of a batch in bytes, 4,096 to CONTACTS_SHARE_MAX
-	// Sends a batch of items to the user's other devices. `is_last` is true for the last batch.
-	// The callback must then store all batches so that they survive a crash. Returns false on a
-	// failure.
+	// Queues a batch of items for the user's other devices. If `is_last` is true, no batch
+	// follows, and the callback must write the queue to disk before it returns. Returns false
+	// on a failure.
 	bool (*send)(void *context, const uint8_t *items, size_t size, bool is_last);
 	void *context;
 };
 
-// Returns true if contacts_share has something to send: a change, or the periodic resend. `round`
-// is the current value for contacts_sharing.round.
+// Returns true if contacts_share has work: a change is unsent, or the periodic resend is due. Pass
+// the same `round` as in struct contacts_sharing.
 bool contacts_share_is_due(const struct contacts *book, uint32_t round);
 // Sends changes of the contacts to the user's other devices. Calls sharing->send with at least one
 // batch of items, and then marks the items as sent. Returns -ECANCELED if `send` has failed.

@@ -19,15 +19,15 @@ struct device_list {
 	uint8_t keys[DEVICES_FURTHER_MAX][ENDPOINT_KEY_SIZE];
 };
 
-// A device's stored view of the identity's devices. All zeros mean that there is no other device.
+// What this device stores about the user's devices. All zeros mean that it is the only device.
 struct devices {
 	// Version of the device list, so that an older list cannot bring a removed device back. It
 	// rises when a device is removed, or when another device becomes the first device.
 	uint32_t term;
 	struct device_list others; // the further devices; filled only on the first device
 	bool is_further; // this device has joined the identity, and is not its first device
-	// This device's own private key, if it is a further device. The key identifies the device
-	// to relays, which keep its offline messages, one-time public keys and push subscription.
+	// This device's own private key, if it is a further device. With this key, the device has
+	// its own mailbox, prekeys and push subscription at the relays.
 	uint8_t seed[ENDPOINT_KEY_SIZE];
 };
 
@@ -54,8 +54,8 @@ void device_key(const uint8_t seed[ENDPOINT_KEY_SIZE], uint8_t out[ENDPOINT_KEY_
 const char *device_id(const uint8_t key[ENDPOINT_KEY_SIZE], char text[DEVICE_ID_SIZE]);
 
 struct device_code {
-	// The new device's temporary identity key, which is used until it has joined. It signs the
-	// device's one-time public keys, with which others encrypt messages to the device.
+	// A temporary public key that identifies the new device until it has joined. The first
+	// device needs it to send the new device an encrypted reply.
 	uint8_t identity[ENDPOINT_KEY_SIZE];
 	uint8_t key[ENDPOINT_KEY_SIZE];
 };
