@@ -10,11 +10,11 @@
 #include "controlplane/services/site_messages.h"
 #include "controlplane/tokens/tokens.h"
 
-// Creates a struct tokens that keeps its data in Ceph instead of a local database. Spending a token
-// fails with -EAGAIN until relay-services has sent the keys. Returns 0 or -ENOMEM.
+// Creates a struct tokens that keeps its data in Ceph. Returns 0 or -ENOMEM. Spending a token fails
+// with -EAGAIN until relay-services has sent the keys.
 //
-// `state` is the path of the state folder. If a local token database is still there and Ceph has no
-// keys, no token is accepted until the operator migrates that database.
+// `state` is the folder in which an old local token database may remain. Such a database blocks all
+// tokens while Ceph has no keys, so the operator must migrate it first.
 int tokens_open_site(
 	struct uv_loop_s *loop, const char *state, uint64_t spent_max, struct tokens **out);
 

@@ -21,17 +21,17 @@ struct tenant {
 // A zeroed struct has no tenants.
 struct tenants {
 	struct tenant list[API_TENANTS_MAX]; // indexed by tenant number
-	// numbers[i] is the index into `list` of the i-th tenant in the configuration, or 0 if
-	// `list` had no room for that tenant.
+	// Maps a tenant's index in the configuration to its tenant number. 0: no number was free.
 	uint16_t numbers[CONFIG_TENANTS_MAX];
 	// Maps a tenant number to the tenant's index in the configuration. An element is valid only
 	// if list[number].is_configured is true.
 	uint16_t places[API_TENANTS_MAX];
 };
 
-// Stores the traffic totals from `item`, the dataplane's report on one tenant. Pass is_first as
-// true for the reports at start-up, before the first tenants_assign. The function then also stores
-// the name, so that the tenant keeps its number across a control plane restart.
+// Stores one tenant's traffic totals, which the dataplane has reported in `item`.
+//
+// Set `is_first` at start-up, before the first tenants_assign. The function then also copies the
+// tenant's name, so that tenants keep their numbers when the control plane restarts.
 void tenants_learn(struct tenants *tenants, const struct api_tenant *item, bool is_first);
 // Gives each configured tenant a number. Update each tenant's `allocations` first: a removed
 // tenant's number is reused only if that count is 0.

@@ -1,22 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Rings in shared memory that carry messages between relay-front and the dataplane. relay-front
 // ("the front") is the daemon that accepts clients' TCP and TLS connections. Each worker (a packet
-// thread of the dataplane) has one ring to the front and one from it.
+// thread of the dataplane) has one ring to the front and one from it. A ring has one producer and
+// one consumer.
 //
-// Setup: the front connects to <run>/rings.sock. The dataplane accepts only the front's Unix user.
-// It answers with a struct front_welcome and file descriptors. The rings live as long as this
+// The front connects to <run>/rings.sock, which accepts only the front's Unix user. The dataplane
+// answers with a struct front_welcome and file descriptors. The rings live as long as this
 // connection.
 //
-// Layout: a ring has one producer and one consumer. Each message is padded to a multiple of
-// FRONT_ALIGN bytes. Each side maps the ring twice in a row, so a message that wraps around is
-// still contiguous.
-//
-// Security: neither side trusts the other. Each keeps its own position in private memory, copies a
-// header before checking it, and stops using a ring with invalid positions. F_SEAL_SHRINK prevents
-// truncating the memory. So a compromised front can only drop or forge messages.
-//
-// Wake-up: the consumer sets `sleeping` before it sleeps, and the producer then writes a byte into
-// a pipe. An eventfd would let one side clear O_NONBLOCK for both, and so block the other.
+// Neither side trusts the other, and each stops using a corrupt ring. A compromised front can only
+// drop or forge messages.
 #pragma once
 
 #include "lib/host/architecture.h"
@@ -35,13 +28,14 @@
 enum {
 	FRONT_VERSION = 1,
 	FRONT_RING = 1 << 20, // size of one ring, in bytes
-	FRONT_ALIGN = 64,
+	FRONT_ALIGN = 64,     // each message is padded to a multiple of this many bytes
 	// The longest datagram from a client. A message to a client may be longer by TURN's
 	// headers.
 	FRONT_DATAGRAM_MAX = 9216,
 	// Bytes of shared memory before the first ring, which is page-aligned. They hold the rings'
 	// positions (struct front_ends).
 	FRONT_ENDS = ARCHITECTURE_PAGE_MAX,
+	// Bytes of shared memory for one worker. F_SEAL_SHRINK keeps the front from truncating it.
 	FRONT_MEMORY = FRONT_ENDS + 2 * FRONT_RING,
 	FRONT_WAYS = 3, // the most TCP listen ports of one front
 	FRONT_WORKERS_MAX = 64,
@@ -55,21 +49,19 @@ enum {
 struct front_welcome {
 	uint32_t version;
 	uint16_t workers; // number of workers; the front pins each connection to one of them
-	// The offset of this front's transport ids (front_message.way): its n-th TCP port, counted
-	// from 1, has the id `ways` + n. Id 0 is UDP. The dataplane identifies a client by address,
-	// port and this id. The offset keeps two fronts apart while one replaces the other.
+	// The base from which this front numbers its TCP listen ports: `ways` + 1, `ways` + 2, and
+	// so on. The front sends that number in front_message.way. While one front replaces
+	// another, they have different bases, so the dataplane can tell their clients apart.
 	uint8_t ways;
 	uint8_t threads; // how many front threads may have their own rings; 0 means 1
 };
 static_assert(sizeof(struct front_welcome) == 8, "crosses a process boundary");
 
-// The request for an additional set of rings, which a multi-threaded front sends for each thread
-// except its first. `thread` is the thread's index, from 1. The dataplane answers with another
-// struct front_welcome and the new rings' descriptors. It sends each client's messages to the
-// thread that front_thread() returns.
+// A multi-threaded front sends this request to get separate rings for one more thread. The
+// dataplane answers with a struct front_welcome and the descriptors of the new rings.
 struct front_more {
-	uint64_t key; // hash key for front_thread; the same in all requests
-	uint32_t thread;
+	uint64_t key;    // hash key for front_thread; the same in all requests
+	uint32_t thread; // the thread's index, from 1; thread 0 gets its rings when it connects
 	uint32_t reserved;
 };
 static_assert(sizeof(struct front_more) == 16, "crosses a process boundary");
@@ -77,11 +69,10 @@ static_assert(sizeof(struct front_more) == 16, "crosses a process boundary");
 enum front_kind {
 	FRONT_DATAGRAM = 0,
 	FRONT_CLOSED = 1, // to the worker: the client's connection has ended
-	// Tells the worker that a client is still connected. The front sends it for each client
-	// after a dataplane restart. Without it, the client's TURN allocation is deleted soon after
-	// the restart. If the client has no allocation, the worker answers with FRONT_LOST.
+	// To the worker, after a dataplane restart: this client is still connected, so keep its
+	// TURN allocation. The worker soon deletes the allocations that the front does not confirm.
 	FRONT_KEPT,
-	FRONT_LOST,
+	FRONT_LOST, // to the front: the answer to FRONT_KEPT if the client has no allocation
 };
 
 // The header of a message in a ring. `length` bytes of payload follow.
@@ -89,11 +80,11 @@ struct front_message {
 	struct net_address client;
 	uint16_t client_port;
 	uint8_t listen; // index of the listen address that the client uses
-	uint8_t way;
+	uint8_t way; // identifies the TCP listen port (front_welcome.ways); 0 is reserved for UDP
 	uint16_t length;
 	uint16_t kind; // enum front_kind
-	// The message's direction decides which member is valid. Blindrelay 0.2 does not know these
-	// members: it sends 0, and ignores what it receives.
+	// One member for each direction. Version 0.2 of the relay sends 0 here, and ignores the
+	// value.
 	union {
 		// In a message to the front: how long the front may delay datagrams to batch them.
 		uint32_t latency_us;
@@ -112,15 +103,17 @@ struct front_ends {
 	_Alignas(64) _Atomic uint32_t tail; // read position; only the consumer changes it
 	// 1 while the consumer sleeps; the producer clears the flag when it wakes the consumer.
 	_Atomic uint32_t sleeping;
-	// 1 if TURN allocations would currently survive a restart of the dataplane (keeper.h).
-	// Valid only in the ring FRONT_TO_WORKER of worker 0. Blindrelay 0.3 leaves it 0.
+	// The dataplane sets this to 1 while its TURN allocations would survive a restart. The
+	// front then keeps its clients connected when the dataplane exits. Only the ring from the
+	// front to worker 0 carries the flag. Version 0.3 of the relay never sets it.
 	_Atomic uint32_t keeps;
 };
 static_assert(2 * sizeof(struct front_ends) <= FRONT_ENDS, "before the rings");
 static_assert(FRONT_ENDS % ARCHITECTURE_PAGE_MAX == 0 && FRONT_RING % ARCHITECTURE_PAGE_MAX == 0,
 	"each ring is mapped twice, so it consists of whole pages");
 
-// The producer's or the consumer's private state of one ring.
+// The producer's or the consumer's private state of one ring. Each side keeps its own position
+// here, where the other side cannot change it.
 struct front_ring {
 	struct front_ends *ends;
 	uint8_t *bytes; // the ring's memory, mapped twice in a row so that no message wraps
@@ -138,12 +131,13 @@ static inline uint32_t front_padded(uint32_t length)
 	       ~(uint32_t)(FRONT_ALIGN - 1);
 }
 
-// Returns the worker that takes over a client's allocation after the dataplane has restarted with
-// `workers` workers. If the previous owner `earlier` still exists, it keeps the allocation.
-// Otherwise the client's port picks the worker. The port's lowest bit is ignored, because Linux
-// prefers even source ports, which would leave half of the workers unused.
+// Returns the worker that serves a client after a dataplane restart. `earlier` is the client's
+// previous worker, and `workers` is the new number of workers. The client stays with `earlier` if
+// that worker still exists.
 static inline unsigned front_next_worker(unsigned earlier, unsigned workers, uint16_t client_port)
 {
+	// Drop the port's lowest bit. Linux prefers even source ports, which would leave half of
+	// the workers unused.
 	return earlier < workers ? earlier : workers > 1 ? client_port / 2u % workers : 0;
 }
 
@@ -223,7 +217,8 @@ static inline void front_put(struct front_ring *ring, const struct front_message
 }
 
 // Wakes the consumer if it sleeps. Call it after front_put. `pipe` is the non-blocking write end of
-// the pipe that the consumer waits on.
+// the pipe that the consumer waits on. An eventfd would be unsafe: the other side could clear
+// O_NONBLOCK on it, and so block this side.
 static inline void front_ring_bell(struct front_ring *ring, int pipe)
 {
 	atomic_thread_fence(memory_order_seq_cst);

@@ -2,22 +2,11 @@
 // The protocol that lets calls survive a restart of the dataplane. The dataplane keeps a copy of
 // its TURN allocations, permissions and channels in shared memory, called the ledger
 // (table/ledger.h). The control plane acts as the "keeper": it holds the ledger's file descriptor,
-// and passes it to the next dataplane.
+// and passes it to the next dataplane. It also holds the dataplane's sockets and TAP devices open.
 //
-// The keeper listens on <run>/ledger.sock (SOCK_SEQPACKET). After the dataplane connects:
-//
-//   1. The keeper sends KEEPER_OFFER, with the previous ledger if it has one. A starting
-//      dataplane restores its tables from that ledger.
-//   2. The dataplane sends its own ledger in KEEPER_DEPOSIT. The keeper closes the old
-//      descriptors.
-//   3. The dataplane sends KEEPER_COPIES whenever its sockets or TAP devices change. The keeper
-//      holds copies of their descriptors, so that they stay open, too (port/lasting.h).
-//   4. The dataplane sends KEEPER_RESTARTS or KEEPER_STOPS before it exits. If the connection
-//      closes without either message, the keeper assumes a crash.
-//
-// The dataplane stays connected until its workers have stopped, so the keeper never wipes the
-// ledger of a dataplane that merely hangs. A starting dataplane also connects once before it opens
-// its ports, only to read KEEPER_OFFER.
+// The keeper listens on <run>/ledger.sock (SOCK_SEQPACKET). The dataplane stays connected until its
+// workers have stopped. If the connection closes without KEEPER_RESTARTS or KEEPER_STOPS, the
+// keeper assumes a crash.
 #pragma once
 
 #include <assert.h>
@@ -27,20 +16,25 @@
 
 enum {
 	KEEPER_GAP_MS = 30000, // Calls end if no dataplane runs for this long (RFC 7675 5.1).
-	// The keeper can hold copies of KEEPER_GROUPS * 64 file descriptors. That is enough for a
-	// socket on each UDP port of 16 addresses. keeper_copies.group is below this limit.
+	// The keeper holds copies of the dataplane's file descriptors in groups of 64. This is the
+	// maximum number of groups, enough for a socket on each UDP port of 16 addresses.
 	KEEPER_GROUPS = 32768,
 };
 
 enum keeper_kind {
+	// The keeper's first message on each connection. It carries the previous ledger, if there
+	// is one, from which a new dataplane restores its tables. A starting dataplane connects
+	// twice: the first time, before it opens its ports, it only reads this message.
 	KEEPER_OFFER = 1,
+	// The dataplane answers KEEPER_OFFER with its own ledger. The keeper closes the old one.
 	KEEPER_DEPOSIT,
-	KEEPER_RESTARTS,
-	KEEPER_STOPS,
+	KEEPER_RESTARTS, // the dataplane is about to exit for a restart
+	KEEPER_STOPS,    // the dataplane is about to stop, which ends all calls
+	// The dataplane's sockets or TAP devices have changed (struct keeper_copies).
 	KEEPER_COPIES,
-	// The dataplane exits with an error. The keeper must delete the TAP devices, by closing its
-	// copies of their descriptors. This frees their interface names, which a NIC may need when
-	// it returns to its kernel driver.
+	// The dataplane exits with an error. The keeper must close the TAP devices, which deletes
+	// them. A TAP device may have taken over the name of a NIC, and the NIC needs that name
+	// back when it returns to its kernel driver.
 	KEEPER_FAILS,
 };
 
@@ -60,15 +54,15 @@ struct keeper_counts {
 	uint64_t skipped;
 };
 
+// A message between the dataplane and the keeper. `replayed` and `instance` are valid only in
+// KEEPER_DEPOSIT.
 struct keeper_message {
 	uint32_t kind;     // enum keeper_kind
 	uint32_t replayed; // 1: the dataplane got a readable ledger at its start
 	uint64_t instance; // identifies this run of the dataplane, as in struct api_hello_answer
 	union {
-		// The payload of KEEPER_DEPOSIT. `replayed` and `instance` are also valid only in
-		// KEEPER_DEPOSIT.
-		struct keeper_counts restored;
-		struct keeper_copies copies; // the payload of KEEPER_COPIES
+		struct keeper_counts restored; // the payload of KEEPER_DEPOSIT
+		struct keeper_copies copies;   // the payload of KEEPER_COPIES
 	};
 };
 static_assert(sizeof(struct keeper_message) == 48, "crosses a process boundary");

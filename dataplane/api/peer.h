@@ -5,8 +5,8 @@
 #pragma once
 
 enum {
-	// Lets the client send to other programs on this machine, at the peer's address. Without
-	// this flag, a packet to one of the relay's own addresses is delivered only if its port
-	// belongs to a TURN allocation.
+	// The peer's address belongs to this machine, and the client may reach local programs
+	// there. Without this flag, the client can reach only the ports of TURN allocations on the
+	// relay's own addresses.
 	API_PEER_HOST = 1,
 };

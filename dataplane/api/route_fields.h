@@ -8,26 +8,27 @@
 #include "dataplane/api/messages.h"
 
 enum {
-	// route.prefix.reserved[API_PREFIX_TABLE] holds the number of the route's table, for policy
-	// routing. Table 0 applies to all packets. The other tables each apply to one source
-	// address. For a packet from the relay's listen address with index n, let t = 1 + n. The
-	// dataplane searches in this order:
-	//
-	//   1. Table t.
-	//   2. Table 0, together with table t + API_TABLES_SOURCE, which holds source-specific
-	//      routes. The longer prefix wins, and the source-specific route wins a tie.
-	//   3. Tables t + k * API_TABLES_EACH, for k from 1 to API_TABLES_BEHIND.
-	//
-	// An older dataplane refuses the source-specific tables.
+	// route.prefix.reserved[API_PREFIX_TABLE] holds the number of the route's routing table.
+	// Table 0 is the main table, which applies to all packets. The other tables are for policy
+	// routing: each applies only to packets from one of the relay's listen addresses.
 	API_PREFIX_TABLE = 0,
-	// Index of a flag in route.prefix.reserved. 1: a match continues the lookup in the next
-	// table, as a "throw" route of Linux does.
+	// If route.prefix.reserved[API_PREFIX_BACK] is 1, the route works like a "throw" route of
+	// Linux: a match continues the lookup in the next table.
 	API_PREFIX_BACK = 1,
-	// Index of a flag in route.prefix.reserved. 1: if the route has no next hops, its packets
-	// go to the kernel instead of being dropped.
+	// If route.prefix.reserved[API_PREFIX_KERNEL] is 1, a route without next hops passes its
+	// packets to the kernel instead of dropping them.
 	API_PREFIX_KERNEL = 2,
+	// The routing tables after table 0 come in blocks of this size, with one table for each
+	// listen address. The dataplane searches the first block (tables 1 to 16) before the main
+	// table.
 	API_TABLES_EACH = 16,
+	// The number of fallback tables for each listen address. They are searched in order after
+	// the main table. For listen address n (from 0), fallback k (from 1) has the table number
+	//   1 + n + k * API_TABLES_EACH
 	API_TABLES_BEHIND = 4,
+	// Table 1 + n + API_TABLES_SOURCE holds the source-specific routes of listen address n. It
+	// is searched together with the main table: the longer prefix wins, and the source-specific
+	// route wins a tie. An older dataplane refuses these tables.
 	API_TABLES_SOURCE = API_TABLES_EACH * (1 + API_TABLES_BEHIND),
 	API_TABLES = 1 + API_TABLES_SOURCE + API_TABLES_EACH,
 	// The next two constants are indexes into the array api_route.reserved.

@@ -7,9 +7,12 @@
 #include "controlplane/services/site_messages.h"
 #include "controlplane/services/store/store.h"
 
-// The callback that copies one used admission token to Ceph, so that no client can use it again. A
-// client presents such a token to be served. `tag` identifies the token. `value` has 16 bytes: 12
-// bytes of the token's MAC, and a 4-byte count of its uses.
+// The callback that records in Ceph that an admission token is spent. Clients pay for service with
+// such tokens.
+//   taker   the context of the callback
+//   key_id  the key that issued the token
+//   tag     a hash that identifies the token
+//   value   12 bytes of the token's MAC, then a 4-byte count of how often it was spent
 typedef int (*store_take_token)(
 	void *taker, uint32_t key_id, const uint8_t tag[static 16], const void *value);
 

@@ -1,37 +1,38 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Decides whether a recipient's queue has room for a new letter (offline message). The limits keep
-// one sender from filling the queue. The local store and the Ceph store both use them. Any thread.
+// Decides whether a recipient's queue has room for a new letter (offline message), so that one
+// sender cannot fill the queue. The local store and the Ceph store both use this code. Any thread.
 //
-// Each source network has a quota in the queue, called its share. A letter counts against the share
-// while the letter is stored. With N as the configured size of a queue, a new letter is accepted
-// if:
+// A "share" is the space that the letters from one source network take in a queue. N is the
+// configured size of a queue. A letter is accepted for free in two cases:
 //
-//   - its source's share holds less than N/2, and all shares together hold less than N; or
-//   - its source's share holds less than N/32, and all shares together hold less than 2N.
+//   - The sender's share is below N/2, and all shares together are below N.
+//   - The sender's share is below N/32, and all shares together are below 2N.
 //
-// Otherwise the letter must carry a proof of work. It is then accepted if:
-//
-//   - the queue's extra space of 8N has room. The letter goes there and counts against no share,
-//     so it takes no room from clients that cannot compute a proof; or
-//   - its source's share is empty, and the whole queue holds less than 16N.
+// Any other letter needs a proof of work. It goes into an extra space of 8N, outside the shares. If
+// that space is full, only a sender whose share is empty can still add such a letter.
 #pragma once
 
 #include "controlplane/services/store/store.h"
 
-enum { QUOTA_STRETCH = 16 }; // a queue holds at most so many times its configured size
+// The hard limit on the size of a queue, as a multiple of its configured size.
+enum { QUOTA_STRETCH = 16 };
 
 struct quota {
-	// The space that a queue's letters use. `queue`: all letters. `shares`: those that count
-	// against any share. `outside`: those in the extra space. `own`: those in the share of the
-	// new letter's source.
+	// The number and total size of the stored letters:
+	//   queue    in the whole queue
+	//   shares   in the shares of all source networks together
+	//   outside  in the extra space for letters with a proof of work
+	//   own      in the share of the new letter's sender
 	struct quota_use {
 		uint32_t count, kib;
 	} queue, shares, outside, own;
 };
 
-// Adds one stored letter of `kib` KiB to the totals in `quota`. Call it for each letter in the
-// queue, before quota_judge. `share` is the id of the share that the stored letter counts against,
-// or 0 for none. `letter` is the new letter that quota_judge will get.
+// Adds one stored letter to the totals in `quota`. Call it for each letter in the queue, before
+// quota_judge.
+//   letter  the new letter that waits for the decision
+//   share   the stored letter's source network (its store_letter.charged), or 0 for none
+//   kib     the stored letter's size in KiB
 void quota_include(
 	struct quota *quota, const struct store_letter *letter, uint32_t share, uint32_t kib);
 // Returns 0 if the queue accepts the letter, or -EDQUOT. Sets letter->price to the difficulty of

@@ -14,8 +14,8 @@ enum {
 	SEAL_MARK_SIZE = 16,
 	SEAL_SIZE = 24 + 16, // bytes that encryption adds: nonce and tag
 	PILE_ITEM_ROOM = SERVICES_ITEM_SIZE + SEAL_SIZE,
-	// Pass this as `number` to seal_bytes when encrypting a user's reusable prekeys. A one-time
-	// prekey uses its own index as `number`.
+	// The item number of a user's reusable prekeys, for seal_bytes and seal_open. The lower
+	// numbers belong to the one-time prekeys.
 	PILE_BUNDLE = UINT8_MAX,
 };
 
@@ -78,7 +78,8 @@ void seal_chunk_mark(const uint8_t key[static 16],
 void seal_chunk_header(
 	const uint8_t key[static 16], const struct services_chunk *chunk, struct chunk_header *out);
 bool seal_chunk_is_sound(const struct chunk_header *header);
-// Returns the index of the reader whose secret has the keyed hash `mark`, or -1.
+// Looks up a recipient of the chunk by `mark`, the keyed hash of its download secret. Returns its
+// index in header->reader, or -1.
 int seal_chunk_reader(
 	const struct chunk_header *header, const uint8_t mark[static CHUNK_MARK_SIZE]);
 // Derives a chunk's encryption key from the salt in its header and the master key `secret`. The

@@ -21,21 +21,21 @@ bool site_doubts_clock(const struct store *store);
 // `work` has not run.
 int site_defer(struct store *store, void (*work)(void *context), store_done done, void *context);
 
-// Notifies the site's other machines of the event `news`, which concerns the recipient with this
-// `address`. Each machine passes both to its callback store_config.heard. Notifications can be
-// lost, but a missed STORE_NEWS_LETTER (a new offline message) is repeated.
+// Tells the site's other machines about an event (`news`) for the recipient `address`. Their
+// callback store_config.heard gets it. Delivery is not guaranteed. Only STORE_NEWS_LETTER (a new
+// offline message) is sent again if a machine has missed it.
 void site_broadcast_news(
 	struct store *store, enum store_news news, const uint8_t address[static 32]);
 
 // Copies the site's keys for admission tokens, which clients present to be served, to *out. The
 // keys are those last read from Ceph. Returns false if Ceph does not answer now.
 bool site_token_keys(struct store *store, struct site_token_keys *out);
-// site_token_change records in Ceph that clients' admission tokens were issued, used, or made
-// usable again. site_token_swap replaces the keys that issue tokens.
-//
-// Both copy their argument, and return 0 or -EAGAIN. `done` gets 0 or a negative errno. The comment
-// on struct desk_token_changed (../site_messages.h) lists the errors.
+// Records in Ceph that admission tokens, with which clients pay for service, were issued, spent or
+// refunded. Copies `change`. Returns 0 or -EAGAIN. `done` gets 0 or one of the errors that are
+// listed at struct desk_token_changed (../site_messages.h).
 int site_token_change(struct store *store, const struct desk_token_change *change, store_done done,
 	void *context);
+// Replaces the keys in Ceph that issue admission tokens. Copies `keys`. The results are those of
+// site_token_change.
 int site_token_swap(
 	struct store *store, const struct site_token_keys *keys, store_done done, void *context);

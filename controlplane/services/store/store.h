@@ -31,9 +31,9 @@ enum store_news {
 	STORE_NEWS_PULLED, // the recipient has fetched the address's letters from another machine
 	// The keys that issue clients' admission tokens may have changed. The address is unused.
 	STORE_NEWS_KEYS,
-	// Another machine has learned how to reach a remote relay by HTTPS (lanes.c). The details
-	// take the place of the address, and need STORE_NEWS_LANE_PARTS notifications, which arrive
-	// together. Notification N, counted from 0, has the type STORE_NEWS_LANE + N.
+	// Another machine passes on the HTTPS endpoint and credentials of a remote relay (lanes.c).
+	// The data is split into STORE_NEWS_LANE_PARTS pieces of 32 bytes, which arrive together.
+	// Piece N, from 0, comes in the `address` argument of the event STORE_NEWS_LANE + N.
 	STORE_NEWS_LANE,
 };
 enum { STORE_NEWS_LANE_PARTS = 3 };
@@ -71,12 +71,15 @@ struct store_letter {
 	// Output, if `result` is -EDQUOT: the difficulty of a proof of work that would admit the
 	// letter. It is 0 if the queue is full, so that no proof helps.
 	uint8_t price;
-	// Output: the id of the network whose quota the letter counts against, or 0 for none.
+	// Output: equals `share` if the letter counts against the quota of the sender's network,
+	// else 0.
 	uint32_t charged;
 	int result; // output: 0, -EEXIST for a duplicate, or -EDQUOT if the queue refuses it
 };
 
 struct store_queue {
+	// The epoch in which `address` is valid. store_pull finds the letters that arrived in this
+	// epoch, or about one epoch earlier or later.
 	uint32_t epoch;
 	const uint8_t *address; // 32 bytes
 	// The highest sequence number (store_found.number) that the recipient has acknowledged.
@@ -126,16 +129,16 @@ void store_tick(struct store *store, uint32_t epoch);
 int store_put(struct store *store, struct store_letter *letters, unsigned count, store_done done,
 	void *context);
 
-// Fetches letters from the `count` queues, and passes them to `done`, the oldest first. `done` gets
-// at most `most` letters, whose bodies total at most `room` bytes. Before that, deletes the letters
-// that the recipient has acknowledged (store_queue.seen).
+// Deletes the letters that the recipient has acknowledged (store_queue.seen), and then fetches the
+// remaining letters of the `count` queues. `done` gets the oldest first: at most `most` letters,
+// with at most `room` bytes of bodies in total.
 //
-// The search covers the letters that arrived in store_queue.epoch, or about one epoch before or
-// after it. Returns 0 or a negative errno; after an error, `done` is not called.
+// Returns 0 or a negative errno; after an error, `done` is not called.
 int store_pull(struct store *store, const struct store_queue *queues, unsigned count, unsigned most,
 	size_t room, store_pulled done, void *context);
 
-// Statistics, which identify no user.
+// Statistics, which identify no user. With Ceph, the amounts of stored data are totals for all
+// machines that share the store.
 struct store_counts {
 	uint64_t letters, bytes; // stored letters that wait for their owners, and their size
 	uint64_t stored, repeated, refused, deleted, expired;
@@ -149,11 +152,11 @@ struct store_counts {
 	int failed;        // errno of a disk failure, or 0 if the disk works
 	bool full;         // free space is below store_config.reserve, so new data is refused
 	bool clock_jumped; // the system clock has jumped, so no data expires for some minutes
-	// The remaining members are for a store in Ceph. With Ceph, the amounts of stored data
-	// above are also totals for all machines of the site.
+	// The remaining members are only for a store in Ceph.
 	bool space_unknown; // Ceph has not reported its space, so all disk sizes here are 0
 	unsigned machines;  // machines that use the store now
-	// The number of hash ranges of the Ceph pool in which reads time out (rados/silence.h).
+	// How much of the Ceph pool does not answer reads. The pool's objects are divided by hash
+	// into SILENCE_PARTS groups (rados/silence.h), and this counts the groups that time out.
 	unsigned silent_parts;
 	// A text for the operator that says why requests get -EAGAIN, and what to do. NULL or empty
 	// while requests work.
@@ -174,11 +177,14 @@ void store_count_days(
 
 struct store_pile {
 	// `version` is the version number that the client sent with its last upload of prekeys.
-	// `missed` counts the requests since then that got no one-time prekey.
+	// `missed` counts the requests that got no one-time prekey. An upload of new one-time
+	// prekeys resets it.
 	uint32_t version, missed;
-	unsigned left;         // number of one-time prekeys that remain
-	const uint8_t *bundle; // SERVICES_BUNDLE_SIZE bytes; set only by store_pile_take
-	const uint8_t *item;   // a one-time prekey of SERVICES_ITEM_SIZE bytes, or NULL
+	unsigned left; // number of one-time prekeys that remain
+	// The recipient's reusable prekeys, SERVICES_BUNDLE_SIZE bytes. Only store_pile_take sets
+	// this.
+	const uint8_t *bundle;
+	const uint8_t *item; // a one-time prekey of SERVICES_ITEM_SIZE bytes, or NULL
 };
 // The callback that gets the result of a prekey operation. `pile` is valid until it returns.
 typedef void (*store_pile_done)(void *context, int result, const struct store_pile *pile);
@@ -197,21 +203,21 @@ int store_pile_put(
 	struct store *store, const struct store_pile_put *put, store_pile_done done, void *context);
 
 struct store_pile_take {
-	// The month to search. If it has no prekeys for the address, the next month is searched.
+	// Prekeys are stored by month. The store looks in this month first, and then in the next.
 	uint32_t month;
 	const uint8_t *address; // 32 bytes
 	// Identifies the requester. If it asks again within STORE_SAME_ITEM_S seconds, it gets the
 	// same one-time prekey.
 	uint64_t who;
 	bool wants_item;
-	// If true, a store in Ceph does not count this request in store_pile.missed, which saves a
-	// write.
+	// Set this to fetch only the reusable prekeys without a write to Ceph. A store in Ceph then
+	// hands out no one-time prekey and updates no counter. A local store ignores the flag.
 	bool only_reads;
 };
 enum { STORE_SAME_ITEM_S = 60 };
-// Fetches an address's prekey bundle, and a one-time prekey if wants_item is set. Each one-time
-// prekey is handed out once, even across a crash. The result is -ENOENT if the address has no
-// prekeys.
+// Fetches a recipient's reusable prekeys, and also a one-time prekey if take->wants_item is set.
+// Each one-time prekey is handed out once, even across a crash. The result is -ENOENT if the
+// recipient has no prekeys.
 int store_pile_take(struct store *store, const struct store_pile_take *take, store_pile_done done,
 	void *context);
 
@@ -226,9 +232,9 @@ enum { STORE_RECORD_MAX = 1900, STORE_LASTING = 0, STORE_MONTHS_AHEAD = 2 };
 
 struct store_key {
 	uint8_t kind; // enum store_kind
-	// The month (services_month) at whose end the record and its encryption keys are deleted.
-	// STORE_LASTING means that there is no such limit. Backups contain only the STORE_LASTING
-	// records.
+	// The record is deleted at the end of this month (services_month), together with its
+	// encryption keys. Use STORE_LASTING for a permanent record. Only permanent records are
+	// backed up.
 	uint32_t month;
 	uint8_t id[32];
 };
@@ -246,9 +252,10 @@ struct store_record {
 // error.
 typedef void (*store_got)(void *context, int result, const struct store_record *record);
 
-// Reads a record, and passes it to `got`. If an earlier store_swap has this key in changes[0], the
-// read waits until that call has finished. Returns 0 or -EAGAIN; after -EAGAIN, `got` is not
-// called. Callbacks of store_get and store_swap may call either function again.
+// Reads a record, and passes it to `got`. Returns 0 or -EAGAIN; after -EAGAIN, `got` is not called.
+//
+// The read waits for a pending store_swap, but only if that batch begins with the same key. The
+// callbacks of store_get and store_swap may call both functions.
 int store_get(struct store *store, const struct store_key *key, store_got got, void *context);
 
 struct store_change {

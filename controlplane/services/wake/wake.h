@@ -32,8 +32,8 @@ void wake_check_test(const struct server *server, struct exchange *exchange);
 void wake_run_test(struct server *server, struct exchange *exchange);
 void wake_check_put(const struct server *server, struct exchange *exchange);
 void wake_run_put(struct server *server, struct exchange *exchange);
-// Checks that an HTTP request's body has 32 bytes. The server calls it before wake_run_remove and
-// wake_run_call.
+// Validates the HTTP requests POST /v1/wake and POST /v1/wake/remove. Answers 400 unless the body
+// has exactly 32 bytes.
 void wake_check_id(const struct server *server, struct exchange *exchange);
 void wake_run_remove(struct server *server, struct exchange *exchange);
 void wake_run_call(struct server *server, struct exchange *exchange);

@@ -25,8 +25,8 @@ enum {
 	PART_KIB_MAX = (1 << ENTRY_PLACE_BITS) - (64 << 10),
 	PART_LETTERS_MAX = 16 << 20,
 	LETTER_HEADER_SIZE = 64,
-	// If the system clock was set back, a part also holds letters for epochs before part.epoch.
-	// `part.number >> PART_BEHIND_SHIFT` says how many epochs back they may go.
+	// `part.number >> PART_BEHIND_SHIFT` is the most epochs by which the system clock lagged
+	// behind part.epoch while the part was written. A lag arises when the clock is set back.
 	PART_BEHIND_SHIFT = 12,
 	PART_BEHIND_MAX = (1 << 20) - 1,
 };
@@ -43,8 +43,8 @@ enum part_state { PART_OPEN, PART_SORTING, PART_SORTED };
 
 struct part {
 	uint32_t epoch, number;
-	// The epoch by the system clock when the part was created. It is less than `epoch` if the
-	// clock was set back, because `epoch` never decreases.
+	// When the part was created, as an epoch number read from the system clock. It equals
+	// `epoch`, unless the clock was set back.
 	uint32_t made;
 	enum part_state state;
 	struct chain_keys keys;
@@ -56,14 +56,15 @@ struct part {
 	uint32_t floor, highest;
 	struct letters_left left;
 	uint32_t gone_kib; // KiB of deleted letters whose disk space has not been freed yet
-	// The number of entries in the file `entries`, or UINT32_MAX if every letter has one there.
-	// After a crash, the last entries may be missing from that file.
+	// The number of entries that survived a crash in the file `entries`, which may lack the
+	// last ones. UINT32_MAX in the normal case, in which no entry is missing.
 	uint32_t listed;
 	bool mended;    // the index was damaged and rebuilt
 	unsigned users; // number of threads that read or write the part now
 	struct letter_table table;
 	struct letter_index index; // valid in the state PART_SORTED
-	// The letters that were deleted while the part was being sorted, as indexes into `table`.
+	// An array of the letters that were deleted in the state PART_SORTING. Each element is an
+	// index into table.entries.
 	uint32_t *deleted;
 	uint32_t deleted_count, deleted_room;
 };
@@ -106,8 +107,8 @@ void part_seal(const struct part *part, const struct store_entry *entry,
 	const uint8_t nonce[static 24], const uint8_t *body, uint8_t *out);
 // Decrypts header and body in place. Returns false for an invalid or deleted letter.
 bool part_unseal(const struct part *part, uint8_t *letter, size_t size);
-// Makes a letter on disk undecryptable, by zeroing its nonce, its tag and the hash of its
-// recipient's address. `position` is the letter's offset in KiB. Also erases the letter's entry,
-// which has the index `entry` in the file `entries`. Pass UINT32_MAX if that file has no entry for
-// the letter.
+// Erases a letter on disk, by zeroing its nonce, its authentication tag and its hashed recipient
+// address. `position` is the offset of the letter in KiB.
+//
+// Also erases record number `entry` of the file `entries`, unless `entry` is UINT32_MAX.
 void part_overwrite(const struct part *part, uint32_t position, uint32_t entry);
