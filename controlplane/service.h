@@ -37,8 +37,9 @@ struct tokens;
 struct uv_loop_s;
 struct warnings;
 
-// Lists all services. node.c opens them, tells them of a new dataplane connection, and stops them
-// in this order. `tokens` must come before every service that checks admission tokens.
+// Lists all services, in the order in which node.c opens and stops them. Their `connected`
+// callbacks run in this order, too. `tokens` must come before every service that checks admission
+// tokens.
 #define SERVICES(X)                                                                                \
 	X(dataplane)                                                                               \
 	X(keeper)                                                                                  \
@@ -59,9 +60,9 @@ struct warnings;
 
 enum { SERVICE_ERROR_SIZE = 512 };
 
-// The interface between two services for calls between clients of different relays. `registration`
-// sets up the calls, and `mesh` carries their messages between the relays. Each service fills in
-// its own members when it is opened, and clears them when it is freed.
+// The functions that two services offer each other, so that a client can call a client of another
+// relay. The registration service sets up the call. The mesh service carries the signalling between
+// the relays. Each service sets its own members in `open`, and clears them in `free`.
 struct service_calls {
 	// Set by the mesh service. `reach` looks up the trunk to the relay whose id is `relay`. It
 	// returns 0 and sets *trunk. If that relay is unreachable, it returns a
@@ -79,51 +80,61 @@ struct service_calls {
 // runs the circuits, and the mesh service knows the other relays. Each service fills in its own
 // members. To find the trunk to a relay, the onion service uses struct service_calls.
 struct service_circuits {
-	// Set by the mesh service. `records` lists the relays that can be part of a circuit. It
-	// writes their signed descriptors to `out`, sorted by relay id and starting at the id
-	// `point`. It returns the bytes written, at most `room`. *count gets the number of
-	// descriptors, and *own gets the flags of this relay's descriptor.
-	//
-	// A `point` of all zeros asks for this relay's descriptor only. Other special values ask
-	// for a sample of the relays (onion_point_asks_sample).
+	// The mesh service's state. That service also sets `records` and `clock`.
 	void *mesh;
+	// Lists the relays that can be part of a circuit, by writing their signed descriptors to
+	// `out`. Returns the bytes written, at most `room`.
+	// - point: the relay id at which the sorted list starts. All zeros selects only this relay.
+	//   Some special ids select a random sample (onion_point_asks_sample).
+	// - *count: gets the number of descriptors.
+	// - *own: gets the flags of this relay's own descriptor.
 	size_t (*records)(void *mesh, const uint8_t point[16], uint8_t *out, size_t room,
 		unsigned *count, uint8_t *own);
 	// Returns the milliseconds to add to this relay's clock to get the time that most other
 	// relays have (mesh_core_clock).
 	int64_t (*clock)(void *mesh);
 	// Set by the onion service. `take` handles a circuit message that `relay` has sent through
-	// this trunk. `peer` is true if the configuration names that relay.
+	// `trunk`. `peer` is true if the operator has listed that relay as a peer in the
+	// configuration.
 	void *onion;
 	void (*take)(void *onion, const uint8_t relay[16], bool peer,
 		const struct api_trunk_name *trunk, const uint8_t *message, size_t size);
-	// Writes two public keys of this relay, one for the day *day and one for the day after.
-	// Clients use them to encrypt boxes: onion-routed messages that need no circuit. The mesh
-	// service publishes the keys. Returns false if this relay accepts no boxes.
+	// Gets this relay's public keys for boxes, which are onion-routed messages that need no
+	// circuit. Returns false if this relay accepts no boxes.
+	//
+	// The key changes daily. `keys` gets the keys of two consecutive days, and *day gets the
+	// number of the first. That is today, unless the caller passes yesterday in *day and that
+	// key still exists.
 	bool (*box_keys)(void *onion, uint16_t *day, uint8_t keys[64]);
 };
 
-// The functions that the onion service offers the registration service for handling guests. A guest
-// is a client that reaches this relay through a circuit. It needs no admission token here, because
-// the circuit's first relay has already admitted it. `place` is the client's source address as this
-// relay sees it. onion/onion.h describes each function.
+// The functions with which the registration service asks the onion service about guests. A guest is
+// a client that reaches this relay through a circuit. It needs no admission token here, because the
+// circuit's first relay has already admitted it.
 struct service_guests {
 	void *onion; // NULL while the onion service is not open
+	// Reports that this relay has admitted the client with the source address `place`. If a
+	// circuit starts at that address, it then counts as admitted.
 	void (*admit)(void *onion, const struct net_endpoint *place);
+	// Returns true if the client with the source address `place` is a guest.
 	bool (*is_guest)(void *onion, const struct net_endpoint *place);
+	// Counts a call of the guest at `place` against the quota of the previous relay in its
+	// circuit. Returns false if that quota is used up.
 	bool (*charge)(void *onion, const struct net_endpoint *place);
 };
 
-// The functions by which relay-services exchanges requests and answers with other relays. These
-// travel over trunks, in messages called parcels. The mesh service and the service named `services`
-// each fill in their own members.
+// The functions that carry forwarded requests, which a client sends to another relay through its
+// own relay. The requests and their answers travel over trunks, in messages called parcels. The
+// mesh service handles the trunks, and the `services` service connects to the daemon
+// relay-services. Each sets its own members.
 struct service_parcels {
-	// Set by the mesh service.
-	// - `reach` looks up the trunk to a relay, and returns 0 or a refusal code.
-	// - `middles` picks up to `room` random relays that can be an intermediate hop for a
-	//   client's request. It writes their public keys, and returns their number.
+	// The mesh service's state. That service also sets `reach` and `middles`.
 	void *mesh;
+	// Looks up the trunk to `relay`. Returns 0, or a NATIVE_REFUSED_RELAY_* code if that relay
+	// is unreachable.
 	unsigned (*reach)(void *mesh, const uint8_t relay[16], struct api_trunk_name *trunk);
+	// Picks up to `room` random relays through which a client may forward a request. Writes
+	// their public keys to `keys`, and returns their number.
 	unsigned (*middles)(void *mesh, uint8_t (*keys)[32], unsigned room);
 	// Set by the service named `services`. `take` passes a message from another relay on to
 	// relay-services. The message is part of a forwarded request or of its answer.
@@ -147,15 +158,15 @@ struct service_health {
 	// Set if a feature other than TURN, such as TLS or offline messages, cannot serve new
 	// clients.
 	const char *others;
-	// The features that are broken on this machine, as a bit mask indexed by enum site_part.
-	// Another machine of the site may still offer them.
+	// The components that are broken on this machine, such as TURN or TLS. Each value n of enum
+	// site_part has the bit 1 << n. Other machines of the site may still offer them.
 	unsigned broken;
 	uint16_t front_port; // relay-front's TCP port to probe, or 0
 	bool is_crowded;     // relay-front is near its limit of connections
-	bool doubts_pool;    // requests to a part of the Ceph pool time out
+	bool doubts_pool;    // reads of some objects in the Ceph storage pool time out
 	bool lacks_front;    // relay-front is enabled in the configuration, but does not serve
-	// True for each listen address that the health probe must skip, because no interface has
-	// the address or a rule blocks it.
+	// True for each listen address that cannot be probed: either no interface has the address,
+	// or the relay's own block list covers it.
 	bool unprobed[CONFIG_LISTEN_MAX];
 };
 
@@ -169,9 +180,9 @@ struct service_rules {
 // Returns true if the rule with the longest prefix that matches the address blocks it.
 bool service_rules_block(const struct service_rules *rules, const struct net_address *address);
 
-// Tells whether this machine holds the home address, which is the site's floating IP address. One
-// machine holds it at a time, and serves the trunks and the clients of the relay's own (non-TURN)
-// protocol.
+// Tells whether this machine holds the site's floating IP address, called the home address. Only
+// one machine holds it at a time. That machine serves the trunks, and the clients that use the
+// relay's own protocol instead of TURN.
 enum service_home {
 	SERVICE_HOME_NONE,    // no home address is configured
 	SERVICE_HOME_UNKNOWN, // the host's addresses have not been read yet
@@ -187,11 +198,11 @@ struct service_context {
 	struct tokens *tokens; // checks admission tokens and remembers the used ones; may be NULL
 	// The configuration in force. The pointer never changes (config_view.h).
 	const struct config *config;
-	// What the dataplane reported about itself when the control plane last connected to it.
-	// This copy omits the dataplane's secret.
+	// The dataplane's description of itself (version, number of workers and so on), from the
+	// latest connection to it. The member `secret` is left out of this copy.
 	struct api_hello_answer hello;
-	// The relay's key. If it is NULL, key_trouble says why, and a reload may still supply the
-	// key. Once set, the key never changes.
+	// The X25519 key pair that identifies this relay. Once set, it never changes. While it is
+	// NULL, key_trouble says why, and a configuration reload may still supply it.
 	const struct node_key *key;
 	const char *key_trouble;
 	struct service_calls calls;
@@ -211,20 +222,21 @@ struct service_context {
 	// allocations avoid them. Set by the busy_ports service.
 	struct busy_ports busy_ports;
 	enum service_home home; // updated before the `addresses` callbacks run
-	// A text that says why this machine is unfit to hold the site's shared addresses, or NULL
-	// if it is fit. Set by the metrics service.
+	// NULL if this machine is healthy enough to receive traffic for the IP addresses that the
+	// site's machines share. Otherwise a text that names the fault. Set by the metrics service.
 	const char *unfit;
 	// The machines to which new TURN clients are redirected while this machine is full. The
 	// list is empty at other times. Set by the site service.
 	struct config_machines overflow;
-	// Set by the site service. Gives that service the results of relay-front's health probes
-	// (`in`). The service writes to `out` what relay-front must probe next.
+	// Hands the results of relay-front's health probes (`in`) to the site service. `out` gets
+	// the probes that relay-front must run next. Set by the site service.
 	void (*take_findings)(void *site, const struct site_findings *in, struct site_plan *out);
 	// Set by the site service. Writes that service's Prometheus series to `out`.
 	void (*write_site_series)(const void *site, FILE *out);
 	void *site;
-	// The MAC key with which relay-services authenticates the upload allowances that it gives
-	// to clients, or NULL. Set by the service named `services`.
+	// The MAC key that protects credits against forgery, or NULL. A credit is a ticket from
+	// relay-services that lets a client upload a certain amount. Set by the service named
+	// `services`.
 	const uint8_t *services_secret;
 	// The TURN credentials with which relay-front probes the relay. They are empty until a
 	// dataplane has connected. They derive from the dataplane's secret, so they stay the same
@@ -233,16 +245,17 @@ struct service_context {
 
 	// ---- functions and results for node.c, which runs the services ----
 	void *node;
-	// Lets a reload report that a file has changed although its path has not, as after the
-	// renewal of a certificate. In `prepare`, a service stores here the index of the setting
-	// that names the file (config_key_find). -1 if no file has changed.
+	// Lets the report of a reload list a setting whose file has new contents, such as a renewed
+	// certificate. A service's `prepare` callback stores the setting's index here (from
+	// config_key_find). -1 if there is no such setting.
 	int renewed_key;
 	// Warnings about the new configuration that do not stop a reload. A service adds them in
 	// its `prepare` callback, with status_warn.
 	struct warnings *remarks;
-	// A service calls this when the result of its `ready` callback has become true.
+	// A service calls this to tell node.c that it has finished synchronising with the
+	// dataplane, so that its callback `ready` now returns true.
 	void (*is_ready)(void *node);
-	// Reports that the host's addresses have changed.
+	// The routing service calls this to give node.c the host's new list of IP addresses.
 	void (*has_addresses)(void *node, const struct net_address *addresses, size_t count);
 	// Sets the public (NAT) address of the listen address `index` in the running configuration.
 	// Returns false if a reload is running, or if the dataplane cannot be told now. The caller
@@ -256,20 +269,20 @@ struct service_context {
 		void *context);
 	// Calls the `health` callback of each service.
 	void (*ask_health)(const void *node, struct service_health *health);
-	// Returns false if the dataplane still runs with old values for this section of the
-	// configuration, because it has not restarted since they changed.
+	// Returns true if the dataplane runs with the current settings of this configuration
+	// section. Returns false if it needs a restart to apply them.
 	bool (*started_alike)(const void *node, const char *section);
 };
 
-// A relayctl command (a verb). `run` must cause exactly one admin_reply_end (admin/admin.h), at
-// once or later.
+// A relayctl command, also called a verb. There are two kinds:
+// - A typed command has its own request message in admin/messages.h.
+// - A generic command is run as `relayctl service NAME VERB [ARGUMENT]`. It replies with text or a
+//   table. It must not fail with -ENOENT, which relayctl reports as an unknown verb.
+//
+// `run` must cause exactly one admin_reply_end (admin/admin.h), at once or later.
 struct service_verb {
-	// The type of the request (enum admin_type), for a command that has its own message in
-	// admin/messages.h.
-	//
-	// The type is 0 for a command of the form `relayctl service NAME VERB [ARGUMENT]`. Such a
-	// command replies with lines of text or a table. It must not fail with -ENOENT, which
-	// relayctl reports as an unknown verb.
+	// The type of the command's request message (enum admin_type). 0 for a command that is run
+	// as `relayctl service NAME VERB`.
 	uint32_t type;
 	const char *name; // if type is 0: the word VERB on the command line
 	// If type is 0: the help text. With NULL, `relayctl service` does not list the verb.
@@ -284,8 +297,8 @@ struct service_verb {
 struct service {
 	const char *name; // one word; names the service in relayctl, and prefixes its counters
 	const char *what; // describes the service in the message "cannot open WHAT"
-	// True if `open` maps a file that is too large to lock into RAM. node.c then does not lock
-	// the memory that `open` maps.
+	// True if `open` maps a file that is too large to keep in RAM. node.c normally locks all
+	// new memory against swapping, but not while this service opens.
 	bool maps_file;
 
 	// ---- start, stop and periodic work ----
@@ -309,15 +322,15 @@ struct service {
 	// Returns true once the service and the dataplane have exchanged all state needed to serve.
 	// Called only while connected.
 	bool (*ready)(const void *self);
-	// `events` lists the dataplane's events that the service handles, with their handlers.
-	// Several services may handle the same event.
-	//
-	// `answers` gives the size of the dataplane's answer to each request type that the service
-	// sends. Types that several services send are listed in admin/dataplane_service.c instead.
+	// The events from the dataplane that the service handles, each with its handler. Several
+	// services may handle the same event.
 	const struct dataplane_event *events;
+	// A table of the requests that the service sends to the dataplane, with the expected size
+	// of each answer. A request that several services send is listed in
+	// admin/dataplane_service.c instead.
 	const struct dataplane_layout *answers;
-	// Reports that the queue to the dataplane has space again, so the service may continue its
-	// bulk requests (dataplane_link_request_bulk).
+	// Reports that the queue to the dataplane has space again. The service may now retry the
+	// low-priority requests that dataplane_link_request_bulk has refused.
 	void (*room)(void *self);
 	void (*drain)(void *self, bool on);
 
@@ -339,13 +352,15 @@ struct service {
 	const struct service_verb *verbs; // ends with an entry whose run is NULL
 	// Calls admin_reply_counter for each counter of `relayctl stats`.
 	void (*counters)(const void *self, struct admin_reply *reply);
-	// Fills the service's part of `relayctl status`. gauges is NULL without a dataplane.
+	// Fills in the service's part of `relayctl status`. `gauges` holds the dataplane's current
+	// figures, and is NULL if no dataplane is connected.
 	void (*status)(const void *self, const struct api_gauges *gauges, struct admin_status *out);
 	// Adds lines to `relayctl status` with admin_reply_line. It is for a service that has no
 	// members in struct admin_status.
 	void (*lines)(const void *self, struct admin_reply *reply);
-	// Refreshes the data behind the service's warnings, if that data is more than age_ms old.
-	// It does not wait for slow checks: `warn` reports their results once they have arrived.
+	// Repeats the checks that can lead to a warning, if their results are more than age_ms old.
+	// It must not wait for a slow check. The callback `warn` reports the results once they have
+	// arrived.
 	void (*look)(void *self, uint64_t age_ms);
 	// Runs before each `relayctl status` report. If the service sends requests to the dataplane
 	// here, their answers arrive before the callback `warn` runs.

@@ -10,11 +10,12 @@
 
 enum { PROPOSAL_ERROR_SIZE = 512 };
 
-// proposal_write puts one of these texts into the configuration file, as a comment, if it has to
-// fall back from AF_XDP to slower packet I/O. A later `relayctl setup` looks for them, to tell such
-// a fallback from the operator's own choice.
+// The comment that proposal_write puts into the configuration file if it falls back to UDP sockets.
+// A later `relayctl setup` looks for it, to tell a fallback from the operator's choice.
 #define PROPOSAL_SOCKETS "Ordinary UDP sockets, which need no privileges."
-#define PROPOSAL_NO_XDP  " leads to the clients. AF_XDP would be faster, but: "
+// Part of the comment that proposal_write puts into the configuration file if it falls back from
+// AF_XDP to AF_PACKET. The interface's name precedes this text, and the cause follows it.
+#define PROPOSAL_NO_XDP " leads to the clients. AF_XDP would be faster, but: "
 
 struct proposal_wish {
 	// The existing configuration. The proposed memory must be enough for the table sizes that
@@ -39,9 +40,9 @@ enum proposal_lack {
 	PROPOSAL_LACKS_ALL,    // clients cannot reach the relay at all
 };
 
-// Checks whether the public address for `family` is missing, and returns the effect on clients. It
-// is missing if the machine's addresses of that family are all private, and wish->external gives no
-// public one.
+// Checks whether the operator still has to supply a public address for the IP version `family`.
+// That is so if the machine has only private addresses of that version, and wish->external gives no
+// public one. Returns the effect on clients.
 enum proposal_lack proposal_lacks_external(
 	const struct machine *machine, const struct proposal_wish *wish, enum net_family family);
 
@@ -49,8 +50,8 @@ enum proposal_lack proposal_lacks_external(
 // they would not change the proposal.
 const char *proposal_lacks_rights(const struct machine *machine, const struct proposal_wish *wish);
 
-// Returns true if proposal_write has generated this comment of a configuration file. It recognises
-// only the comments above the settings for packet I/O, addresses, threads and memory.
+// Returns true if `comment`, taken from a configuration file, is an explanation that proposal_write
+// generates. Only the explanations of packet I/O, addresses, threads and memory are recognised.
 bool proposal_is_reason(const char *comment, size_t length);
 
 // Writes the proposed configuration to `out`. Returns 0, or a negative errno and a one-line message

@@ -24,6 +24,6 @@ struct push_keys {
 // Reads all key files that [push] names. If a file is unusable now, the key that was read from it
 // earlier is kept.
 void push_keys_read(struct push_keys *keys, const struct config_push *config);
-// Adds a warning for each unusable key file. If only_kept is set, a file gets a warning only if a
-// key that was read from it earlier is still in use.
+// Adds a warning for each unusable key file. only_kept limits the warnings to files that were
+// usable earlier, and whose old key is still in use (PUSH_KEY_KEPT).
 void push_keys_warn(const struct push_keys *keys, bool only_kept, struct warnings *warnings);

@@ -34,7 +34,9 @@ static inline const char *mesh_table_trouble(const struct admin_peer *peer)
 	return MESH_TABLE_WORD(troubles, peer->trouble, "?");
 }
 
-// Adds a name to the table. The text output shows an empty name as "-".
+// Adds the string `name` to the table: under `key` in the JSON output, and under `label` in the
+// text output. The text output shows an empty string as "-". `size` is the size of the string's
+// buffer.
 static inline void mesh_table_name(
 	struct admin_table *table, const char *key, const char *label, const char *name, int size)
 {

@@ -14,8 +14,8 @@ struct onion_table_name {
 	const char *key, *label;
 };
 
-// Adds counters to the JSON output. If `is_shown` is set, the text output also gets those that are
-// not zero.
+// Adds `count` counters to the table. The JSON output gets all of them. The text output gets the
+// non-zero counters if `is_shown` is true, and none otherwise.
 static inline void onion_table_counters(struct admin_table *table,
 	const struct onion_table_name *names, const uint64_t *values, size_t count, bool is_shown)
 {

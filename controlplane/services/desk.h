@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The client side of the control socket desk.sock, by which relay-services talks to the control
-// plane. relay-services is the daemon that stores letters (offline messages). It gets its settings
-// here, and the listening socket on which the daemon relay-front passes it client connections. Only
-// the event loop's thread calls these functions.
+// Connects relay-services, the daemon that stores letters (offline messages), to the control plane.
+// The connection uses the UNIX socket desk.sock. The control plane sends two things at the start:
+// the settings, and a listening socket. On that socket, the daemon relay-front hands over client
+// connections. Only the event loop's thread calls these functions.
 //
 // Terms:
 // - admission token: an anonymous single-use ticket that lets a client use the relay;
@@ -38,30 +38,33 @@ struct desk_output {
 	// Handles the answer to desk_ask_middles: a list of relays through which clients may
 	// forward requests.
 	void (*middles)(void *context, const struct desk_middles *middles);
-	// These two callbacks write to Ceph for the control plane. The machines of one relay share
-	// their state there. token_change records that admission tokens were issued, spent or
-	// returned. token_keys replaces the keys with which tokens are issued.
+	// Handles the control plane's request to record that admission tokens were issued, spent or
+	// made spendable again. The record goes to Ceph, where all machines of the relay see it.
 	void (*token_change)(void *context, const struct desk_token_change *change);
+	// Handles the control plane's request to store new keys for issuing admission tokens in
+	// Ceph.
 	void (*token_keys)(void *context, const struct desk_token_keys *keys);
 };
 
-// Opens the connection to the control plane, which reconnects by itself. `run` is the folder of the
-// sockets. Returns 0, -ENOMEM or -ENAMETOOLONG.
+// Starts connecting to the control plane. A lost connection is reopened automatically. `run` is the
+// directory that holds desk.sock. Returns 0, -ENOMEM or -ENAMETOOLONG.
 int desk_open(struct uv_loop_s *loop, const char *run, const struct tls_key *tls,
 	const struct desk_output *output, struct desk **out);
 // Closes the connection. This runs the event loop, so no callback of the loop may call it.
 void desk_close(struct desk *desk);
 bool desk_is_up(const struct desk *desk);
-// Reconnects, so that the control plane signs the new TLS key. Call it after that key has changed.
+// Reconnects to the control plane. Call it after this daemon's TLS key has changed. On each new
+// connection, the control plane signs that key to prove to clients that it belongs to this relay.
 // The signature arrives with the next settings.
 void desk_reconnect(struct desk *desk);
 // Returns true if the control plane closed the last connection without sending settings.
 bool desk_is_refused(const struct desk *desk);
 
-// Asks the control plane to verify a client's admission token and mark it as used. `mac` is the
-// client's proof that it has the token: a MAC over `covered`, the start of its request. The
-// callback `spent` gets the result exactly once, normally later. If the control plane cannot be
-// asked, `spent` gets -EAGAIN before this function returns.
+// Asks the control plane to verify a client's admission token and mark it as used.
+// - covered: the first bytes of the client's request.
+// - mac: the client's MAC over those bytes, which proves that it has the token.
+// - spent: gets the result exactly once, normally later. If the control plane cannot be asked,
+//   `spent` gets -EAGAIN before this function returns.
 void desk_spend(struct desk *desk, const uint8_t covered[static DESK_COVERED_SIZE],
 	const uint8_t mac[static 32], desk_spent spent, void *context);
 // Ends each pending desk_spend with -ECANCELED.
@@ -83,11 +86,11 @@ int desk_backlog(const struct desk *desk);
 // Returns this relay's key for decrypting the requests that other relays forward to it. Returns
 // NULL while forwarding is unavailable, as when the control plane is disconnected.
 const struct sealed_key *desk_sealing_key(const struct desk *desk);
-// desk_send_parcel sends a piece of a forwarded request, or of its answer, to another relay.
-// desk_ask_middles asks for the relays through which clients may forward requests. Both messages
-// can be lost.
+// Sends a piece of a forwarded request, or of its answer, to another relay. The piece can be lost.
 void desk_send_parcel(
 	const struct desk *desk, const uint8_t *relay, const struct trunk_parcel *parcel);
+// Asks the control plane for a list of relays through which clients may forward requests. The
+// callback desk_output.middles gets the list, unless a message is lost.
 void desk_ask_middles(const struct desk *desk);
 
 // Returns true if the relay is draining: it takes no new clients. Any thread may call it.

@@ -29,8 +29,8 @@
 enum {
 	DESK_VERSION = 1,
 	DESK_FOLDER_SIZE = 128,
-	// A client that pays for a credit with an admission token computes a MAC over this many
-	// bytes at the start of its request.
+	// A client proves that it has an admission token by a MAC over the start of its request.
+	// This is the number of bytes that the MAC covers.
 	DESK_COVERED_SIZE = 56,
 	DESK_TROUBLE_SIZE = 384,
 };
@@ -43,7 +43,7 @@ enum desk_type {
 	DESK_REPORT,
 	DESK_MAIL,
 	DESK_OFF,  // tells relay-services to stop serving and hang up; has no payload
-	DESK_MESH, // this type and the next two are for forwarding requests between relays
+	DESK_MESH, // enables the forwarding of requests between relays
 	DESK_PARCEL,
 	DESK_MIDDLES,
 	DESK_NAMES = 16,
@@ -52,8 +52,8 @@ enum desk_type {
 struct desk_hello {
 	uint32_t type, version;
 	uint32_t valid_until; // when the signature of the TLS key expires, in seconds since 1970
-	// A bit for each optional feature that relay-services supports, such as DESK_KNOWS_NAMES.
-	// Any value other than 0 also means that it can forward requests (DESK_MESH).
+	// A bit mask of the optional features that relay-services supports, such as
+	// DESK_KNOWS_NAMES. If any bit is set, relay-services also supports forwarded requests.
 	uint32_t forwards;
 	uint8_t tls_key[32]; // SHA-256 of the TLS key's SubjectPublicKeyInfo
 };
@@ -62,9 +62,9 @@ static_assert(sizeof(struct desk_hello) == 48, "crosses a process boundary");
 struct desk_settings {
 	uint32_t type, version;
 	uint8_t relay_key[32]; // the relay's public X25519 key
-	// The MAC key for the credits and the short-lived cookies that the relay issues. A client
-	// needs a fresh cookie to ask for a credit. Machines with the same relay key have the same
-	// secret.
+	// The MAC key that protects the relay's credits and cookies against forgery. A cookie is a
+	// timestamp that a client must echo when it asks for a credit. All machines with the same
+	// relay_key have the same secret.
 	uint8_t secret[32];
 	uint8_t signer[32];
 	uint8_t signature[64];
@@ -76,8 +76,8 @@ struct desk_settings {
 	uint32_t epoch_seconds;
 	// Storage limits from the configuration:
 	// - days: how long letters are kept;
-	// - count, kib: the size of a recipient's queue for one epoch (an hour by default), in
-	//   letters and in KiB;
+	// - count: how many letters of one epoch (an hour by default) may wait for one recipient;
+	// - kib: the same limit in KiB;
 	// - reserve: the percentage of the disk that stays free;
 	// - source_mib: the MiB that one client network may upload in an hour.
 	uint32_t days, count, kib, reserve, source_mib;
@@ -87,21 +87,22 @@ struct desk_settings {
 };
 static_assert(sizeof(struct desk_settings) == 360, "crosses a process boundary");
 
-// struct desk_names carries the settings of the name service, which is the directory of user names.
-// The control plane sends it before DESK_SETTINGS, but only if desk_hello.forwards has the feature
-// bit DESK_KNOWS_NAMES.
+// DESK_KNOWS_NAMES is a feature bit in desk_hello.forwards: relay-services accepts struct
+// desk_names.
 enum { DESK_KNOWS_NAMES = 2, DESK_GROUPS = 16 };
+// The settings of the name service, which is the directory of user names. The control plane sends
+// them before DESK_SETTINGS, if relay-services has announced DESK_KNOWS_NAMES.
 struct desk_names {
 	uint32_t type;
 	// `enabled` is 0 or 1. `asks` is the number of look-ups that one client network may make in
 	// an hour. `puzzle` is the difficulty, in bits, of the proof of work for claiming a name.
 	uint32_t enabled, asks, puzzle;
 	uint32_t group_count;
-	// The ids (names_group) of the applications whose user names follow the policy "last writer
-	// wins". In these applications, any user may take over a name.
+	// Each application has its own namespace of user names. This lists the namespaces in which
+	// any user may take over a name that is already in use. names_group computes their ids.
 	uint8_t groups[DESK_GROUPS][32];
-	// The secret from which the name service derives its keys. The store also uses it to
-	// encrypt long-lived data, such as user names.
+	// The secret from which relay-services derives the keys of the name service. The keys that
+	// encrypt long-lived stored data, such as user names, also derive from it.
 	uint8_t secret[32];
 	struct names_certificate certificate;
 };
@@ -131,16 +132,19 @@ struct desk_mail {
 };
 static_assert(sizeof(struct desk_mail) == 1928, "crosses a process boundary");
 
-// The counters that relay-services reports every second. They count from its start, and none
-// identifies a client. These need an explanation:
-// - letters, letter_bytes: the letters in the store now, and their size;
-// - waiting: the long polls that wait for a letter now;
-// - clock_jumped: 1 while nothing expires because the system clock has jumped;
-// - failed: 1 while the disk refuses writes;
-// - machines: the machines that use the Ceph store now;
-// - silent_parts: the parts of the Ceph pool that do not answer now;
+// The statistics that relay-services reports every second. None identifies a client.
+//
+// Most are counters since the daemon's start, for example:
 // - queue_full: letters refused because the recipient's queue was full;
-// - postage_wanted: those among queue_full that would have been accepted with a proof of work.
+// - postage_wanted: how many of those letters would have been accepted with a proof of work.
+//
+// Others show the current state, for example:
+// - letters, letter_bytes: the number and size of the stored letters;
+// - waiting: the long polls that wait for a letter;
+// - clock_jumped: 1 while expiry is suspended because the system clock has jumped;
+// - failed: 1 while the disk refuses writes;
+// - machines: the machines that share the store in Ceph;
+// - silent_parts: the hash ranges of the Ceph pool in which reads time out.
 // clang-format off
 #define DESK_COUNTERS(X) \
 	X(letters) X(letter_bytes) X(stored) X(repeated) X(queue_full) X(deleted) X(expired) X(groups) \
@@ -154,6 +158,7 @@ static_assert(sizeof(struct desk_mail) == 1928, "crosses a process boundary");
 	X(names_claimed) X(names_renewed) X(names_transferred) X(names_released) \
 	X(machines) X(postage_wanted) X(silent_parts)
 // clang-format on
+// Generates the enum constant DESK_COUNT_<name> for each entry of DESK_COUNTERS.
 #define DESK_ENUM_COUNTER(name) DESK_COUNT_##name,
 enum desk_counter { DESK_COUNTERS(DESK_ENUM_COUNTER) DESK_COUNTER_COUNT };
 
@@ -172,11 +177,11 @@ struct desk_report {
 };
 static_assert(sizeof(struct desk_report) == 1032, "crosses a process boundary");
 
-// Enables the forwarding of requests, and gives relay-services the key to decrypt those that it
-// receives. The control plane sends this message before the settings, and each day with a new key.
+// Enables forwarded requests. `key` decrypts the requests that other relays forward to this one.
+// The control plane sends this message before DESK_SETTINGS, and again each day with a new key.
 //
-// The first such message also passes a socket for the forwarded traffic (SCM_RIGHTS). With that
-// separate socket, a large file cannot delay the messages on desk.sock.
+// The first such message also passes a separate socket for forwarded traffic (SCM_RIGHTS). So a
+// large forwarded file cannot delay the messages on desk.sock.
 struct desk_mesh {
 	uint32_t type;
 	// 1 if the relay takes no new clients; the message is also sent when this changes.
@@ -185,13 +190,14 @@ struct desk_mesh {
 };
 static_assert(sizeof(struct desk_mesh) == 172, "crosses a process boundary");
 
-// Carries one piece of a forwarded request or of its answer, to or from another relay. It uses the
-// separate socket for forwarded traffic (see struct desk_mesh). Only the used bytes of `message`
-// are sent. In `other`, relay-services sets only the member `relay`, which is the destination.
+// Carries one piece of a forwarded request or of its answer, to or from another relay. It travels
+// on the separate socket for forwarded traffic (see struct desk_mesh).
 struct desk_parcel {
 	uint32_t type;
+	// In an incoming piece: the relay that sent it. In an outgoing piece, only other.relay is
+	// set, and names the destination.
 	struct parcel_sender other;
-	uint8_t message[PARCEL_MAX];
+	uint8_t message[PARCEL_MAX]; // only the used bytes are sent
 };
 enum { DESK_PARCEL_HEAD = offsetof(struct desk_parcel, message) };
 static_assert(DESK_PARCEL_HEAD == 48, "crosses a process boundary");

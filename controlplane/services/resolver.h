@@ -15,7 +15,8 @@
 enum { RESOLVER_NAME_SIZE = 256, RESOLVER_ADDRESSES_MAX = 16 };
 
 struct resolver_message {
-	uint32_t index;  // `name` is the public host name of the listen address with this index
+	// Which of the configured listen addresses the look-up is for.
+	uint32_t index;
 	uint32_t family; // enum net_family
 	char name[RESOLVER_NAME_SIZE];
 	// relay-services fills in the members from here on.

@@ -32,7 +32,8 @@ struct waiting;
 enum room { ROOM_LETTERS, ROOM_FILES, ROOMS, ROOM_NONE = ROOMS };
 
 struct room_share {
-	// The store's capacity: the highest sum of free and used space since the server opened.
+	// An estimate of the store's total size: free space plus used space. It keeps the highest
+	// value seen since the server opened.
 	uint64_t whole_kib;
 	uint64_t daily_kib; // how much one source network may store in a day
 };
@@ -47,9 +48,9 @@ struct server {
 	struct net_address entrances[2], own[2];
 	struct tls_key *tls;
 	uint16_t epochs; // for how many epochs (hours, by default) letters are kept
-	// The store limits how many letters one source network may put into a recipient's queue. It
-	// knows the network only by a hash under this key. The key is random and never written to
-	// disk, so the stored hashes reveal no network.
+	// The key for hashing the IP network of a letter's sender. The store uses the hash to limit
+	// each network's share of a recipient's queue. The key is random and never written to disk,
+	// so the stored hashes reveal no network.
 	uint8_t share_key[16];
 
 	struct http *http;
@@ -62,13 +63,14 @@ struct server {
 	struct lanes *lanes;
 	struct target *target;
 	struct exchange *middles; // HTTP requests that wait for the list of middle relays
-	// How much each source has uploaded to each other relay through this one. This keeps one
-	// source from using up the daily quota that the other relay grants to this relay.
+	// The upload volume that this relay has forwarded, per pair of source and destination
+	// relay. credit_charge_target limits it.
 	struct budget targets;
 	struct budget credits; // KiB used of each credit (upload allowance)
 	struct budget sources; // how much of its daily storage quota each source network has used
 	struct room_share rooms[ROOMS]; // space limits, updated every second
-	struct budget items;            // rate limits on fetching each recipient's one-time prekeys
+	// Counts the recent fetches of each user's one-time prekeys, to limit their rate.
+	struct budget items;
 	atomic_uint_least64_t counters[DESK_COUNTER_COUNT];
 };
 
@@ -95,9 +97,9 @@ void server_close(struct server *server, bool exits);
 void server_tick(struct server *server);
 void server_report(const struct server *server, struct desk_report *report);
 
-// Answers a request with an HTTP error status and a reason (enum services_reason).
-// SERVICES_CREDIT_WANTED tells the client to get a new credit. For that reason code, the answer
-// also includes what the client needs to do so: the body of GET /v1/node.
+// Answers a request with the HTTP error `status` and a reason code (enum services_reason). If the
+// reason is SERVICES_CREDIT_WANTED, the client must get a new credit. To save it a round trip, the
+// answer then includes the relay's description, as GET /v1/node returns it.
 void server_refuse(const struct server *server, struct exchange *exchange, unsigned status,
 	unsigned reason, uint32_t detail);
 // Refuses a request because the store has failed with this negative errno.
@@ -130,24 +132,25 @@ bool credit_take(struct server *server, struct exchange *exchange, const uint8_t
 // stored nothing new.
 void credit_refund(struct server *server, struct exchange *exchange,
 	const uint8_t credit[static SERVICES_CREDIT_SIZE], uint32_t kib);
-// Issues a pass to another relay, whose id is `source`. The pass is a bearer token with which that
-// relay authenticates its later HTTPS requests to this one. The caller must have authenticated
-// `source`.
+// Writes a pass for another relay to `out`. A pass is a bearer token that authenticates that
+// relay's later HTTPS requests to this one. `source` identifies the other relay, which the caller
+// must have authenticated.
 void credit_make_pass(
 	const struct server *server, uint64_t source, uint8_t out[static SERVICES_CREDIT_SIZE]);
-// Returns true if the issuer of a pass (see credit_make_pass) is a site: several machines that act
-// as one relay behind a shared address.
+// Returns true if the relay that issued `pass` runs on several machines behind a shared IP address.
+// A pass is the bearer token that credit_make_pass creates.
 bool credit_pass_is_of_site(const uint8_t pass[static SERVICES_CREDIT_SIZE]);
 bool credit_read_pass(const struct server *server, const uint8_t pass[static SERVICES_CREDIT_SIZE],
 	uint64_t *source);
-// Limits how much one source may upload to `relay` through this relay, because all sources share
-// one daily quota there. Adds `cost` to the source's usage. `cost` is a fraction of a daily quota,
-// as from credit_part_of_day. If the source is already over its limit, adds nothing and returns
-// false.
+// Accounts for an upload that this relay forwards from `source` to `relay`. Adds `cost` to the
+// source's usage and returns true. Returns false and adds nothing if the source is already over its
+// limit. credit_part_of_day defines the unit of `cost`.
+//
+// The limit keeps one source from using up the daily quota that `relay` grants to this whole relay.
 bool credit_charge_target(struct server *server, uint64_t source,
 	const uint8_t relay[static SERVICES_RELAY_ID_SIZE], uint32_t cost);
-// Returns the fraction 1 / `parts` of a daily quota, as a fixed-point number for
-// credit_charge_target.
+// Returns the cost of a request that may be made `parts` times a day. A cost is a fraction of the
+// daily quota, as a fixed-point number.
 uint32_t credit_part_of_day(uint32_t parts);
 // Removes expired entries from the tables that track the use of credits and quotas.
 void credit_tick(struct server *server);
@@ -161,9 +164,9 @@ void letters_run_put(struct server *server, struct exchange *exchange);
 void letters_check_pull(const struct server *server, struct exchange *exchange);
 void letters_run_pull(struct server *server, struct exchange *exchange);
 
-// Starts reading the letters that a client's download request asks for. Returns 0 if the read has
-// started: its completion callback then takes over the request. After a negative errno, the caller
-// must answer the request.
+// Starts an asynchronous read of the letters that a client's request asks for. Returns 0 if the
+// read has started, and the caller must then leave the request alone. After a negative errno, the
+// caller must answer the request.
 int letters_pull(struct server *server, struct exchange *exchange);
 
 // ---- prekeys.c ----

@@ -40,8 +40,8 @@ struct desk_site {
 	struct net_address own[2]; // this machine's own IPv4 and IPv6 address, as clients see them
 };
 static_assert(sizeof(struct desk_site) == 340, "crosses a process boundary");
-// The bytes of struct desk_site that are sent to an older relay-services, whose hello lacks the bit
-// DESK_HELLO_ENTRANCES.
+// The size of struct desk_site without `entrances` and `own`. The control plane sends this short
+// form to an older relay-services, which does not announce DESK_HELLO_ENTRANCES.
 enum { DESK_SITE_SHORT = offsetof(struct desk_site, entrances) };
 
 // The site's keys for issuing admission tokens, oldest first. This struct is also the format in
@@ -49,7 +49,8 @@ enum { DESK_SITE_SHORT = offsetof(struct desk_site, entrances) };
 struct site_token_keys {
 	uint32_t version; // grows when a key is added or removed, or changes its state
 	uint32_t count;
-	uint64_t writes; // grows with every write, even if only a key's count `issued` changes
+	// Counts all writes of this struct to Ceph, including those that leave `version` unchanged.
+	uint64_t writes;
 	struct site_token_key {
 		uint32_t id;
 		uint32_t state; // enum token_key_state
@@ -67,8 +68,11 @@ enum { SITE_TOKEN_RETIRED = 3 };
 struct desk_token_keys {
 	uint32_t type;
 	union {
-		uint32_t id;         // from the control plane: the request's id
-		uint32_t is_current; // from relay-services: 0 while Ceph does not answer
+		// If the control plane sends the message: an id, which the answer repeats.
+		uint32_t id;
+		// If relay-services sends the message: 0 if the keys may be out of date, because
+		// Ceph does not answer.
+		uint32_t is_current;
 	};
 	struct site_token_keys keys;
 };

@@ -10,9 +10,10 @@ struct pacer;
 struct push;
 struct uv_loop_s;
 
-// The purpose of a push. PUSH_LETTER announces an offline message, and is collapsible: the provider
-// may merge several such pushes into one. FCM throttles frequent collapsible pushes, so the relay
-// then sends PUSH_BURST instead, which is not collapsible.
+// The purpose of a push. Two kinds announce an offline message:
+// - PUSH_LETTER is the normal kind. The provider may collapse several such pushes into one.
+// - PUSH_BURST cannot be collapsed. The relay uses it when a device gets many pushes, because FCM
+//   delays frequent collapsible ones.
 enum push_kind { PUSH_LETTER, PUSH_CALL, PUSH_TEST, PUSH_BURST };
 
 // The common prefix of the URL paths at which a push gateway accepts pushes. A gateway turns Web
@@ -21,8 +22,10 @@ enum push_kind { PUSH_LETTER, PUSH_CALL, PUSH_TEST, PUSH_BURST };
 
 struct push_outcome {
 	enum push_result result;
-	// After a failure: the minimum delay before a retry, in seconds. After PUSH_accepted: 0, or
-	// the seconds after which to repeat the push, because the device may have dropped it.
+	// The seconds to wait before the push is sent again.
+	// - If the push has failed, this is the minimum delay before a retry.
+	// - If the provider has accepted it, the device may still drop it (iOS limits background
+	//   pushes). A value other than 0 then advises a repeat after this time.
 	uint32_t after_s;
 	struct services_wake_reason reason;
 };
@@ -45,7 +48,8 @@ bool push_serves(const struct push *push, const struct services_token *token);
 bool push_is_gateway(const struct services_token *token);
 // Queues a push. Returns false if the queue is full. Otherwise `done` gets the outcome later.
 //
-// `payload` is set if another relay has asked for the push. With NULL, the payload is random.
+// The push carries SERVICES_CODE_SIZE opaque bytes. If another relay has asked for the push, pass
+// its bytes as `payload`. Otherwise pass NULL, and random bytes are sent.
 //
 // Normally there is one attempt, which takes up to about 20 s. Only a PUSH_CALL with a NULL payload
 // is retried, for up to 25 s.

@@ -13,8 +13,8 @@ enum {
 	DESK_PUSH_REPORT,
 	// Feature bit in the hello (desk_hello.forwards): relay-services can send pushes.
 	DESK_HELLO_PUSHES = 4,
-	// Feature bit in desk_hello.forwards: relay-services can keep its unsent pushes in an
-	// in-memory file from the control plane. They then survive a restart of relay-services.
+	// Feature bit in desk_hello.forwards: relay-services can save its unsent pushes, so that
+	// they survive its restart. The control plane provides an in-memory file for them.
 	DESK_HELLO_BACKLOG = 64,
 	// The most apps that can have a push key. Arrays of this size hold the APNs apps in the
 	// first half, and the FCM apps in the second.
@@ -30,28 +30,35 @@ struct desk_push {
 	uint32_t type;
 	struct config_push config;
 	struct desk_push_key {
-		int32_t error; // the errno of reading the file
+		// The errno if the control plane could not read this key's file, or 0.
+		int32_t error;
 		char text[8192];
 	} keys[PUSH_APPS];
 };
 static_assert(sizeof(struct desk_push) == 4 + sizeof(struct config_push) + 65568,
 	"crosses a process boundary");
 
-// The possible outcomes of a push. `blocked` means that the relay refused to contact the
-// destination, because it is an internal host. `paused` means that a limit kept the push from being
-// sent.
+// The possible outcomes of a push. In two of them, the relay has not sent the push:
+// - blocked: the destination is an internal host, which the relay refuses to contact;
+// - paused: the app's pushes are suspended after failures, or the queue for the provider's server
+//   is too long.
 #define PUSH_RESULTS(X)        X(accepted) X(gone) X(throttled) X(failed) X(rejected) X(blocked) X(paused)
 #define PUSH_ENUM_RESULT(name) PUSH_##name,
 enum push_result { PUSH_RESULTS(PUSH_ENUM_RESULT) PUSH_RESULT_COUNT };
 
-// The counters of the module that decides when to wake a device by a push (wake/). `waiting` is a
-// gauge.
+// Statistics of wake-ups: pushes that tell a device to fetch its offline messages (wake/).
+// - waiting: wake-ups that are pending now;
+// - merged: wake-ups that were combined with another one;
+// - followed: wake-ups after which the device fetched its messages;
+// - abandoned: wake-ups that the relay gave up;
+// - limited: requests that a rate limit refused;
+// - full: requests refused because a table or queue was full.
 #define WAKE_COUNTERS(X)        X(waiting) X(merged) X(followed) X(abandoned) X(limited) X(full)
 #define WAKE_ENUM_COUNTER(name) WAKE_##name,
 enum wake_counter { WAKE_COUNTERS(WAKE_ENUM_COUNTER) WAKE_COUNTER_COUNT };
 
-// The error reason that Apple's Web Push server returns if it refuses the relay's VAPID claims (RFC
-// 8292).
+// The error text with which Apple's Web Push server refuses the relay's VAPID token (RFC 8292). The
+// likely cause is a bad `contact` setting in [push], or a wrong system clock.
 #define PUSH_BAD_CONTACT "BadJwtToken"
 
 // Push statistics, which relay-services sends every second.
@@ -63,10 +70,12 @@ struct desk_push_report {
 	uint32_t paused_s[PUSH_PLATFORMS];
 	uint64_t waiting[PUSH_PLATFORMS], results[PUSH_PLATFORMS][PUSH_RESULT_COUNT];
 	uint64_t wakes[WAKE_COUNTER_COUNT];
+	// The current fault of each platform (APNs, FCM, Web Push). Release 0.3 has no member
+	// `reason`, and reads its bytes as the unused end of `text`.
 	struct desk_push_trouble {
 		char text[PUSH_TROUBLE_SIZE]; // the fault, for the operator; empty if there is none
-		// The reason for the latest failure. For Web Push, it is set only while a server
-		// keeps failing. Release 0.3 treats these bytes as the unused end of `text`.
+		// The cause of the latest failure on this platform. For Web Push, it is set only
+		// while a server keeps failing.
 		struct services_wake_reason reason;
 	} troubles[PUSH_PLATFORMS];
 };

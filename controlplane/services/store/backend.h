@@ -6,6 +6,7 @@
 
 #include "controlplane/services/store/store.h"
 
+// Lists the functions that each backend implements. Expands X(prefix, name) for each of them.
 // clang-format off
 #define STORE_FUNCTIONS(X, prefix) \
 	X(prefix, open) X(prefix, settle) X(prefix, close) X(prefix, tick) X(prefix, counts) \
@@ -15,6 +16,8 @@
 	X(prefix, file_finish) X(prefix, file_size) X(prefix, file_stored) \
 	X(prefix, file_write) X(prefix, file_read) X(prefix, file_close)
 // clang-format on
+// The macros to pass to STORE_FUNCTIONS as X. They generate the members of struct store_backend, a
+// backend's prototypes, and the initialisers of its function table.
 #define STORE_MEMBER(prefix, name)  __typeof__(store_##name) *(name);
 #define STORE_DECLARE(prefix, name) __typeof__(store_##name) prefix##_##name;
 #define STORE_ENTRY(prefix, name)   .name = prefix##_##name,
@@ -23,10 +26,11 @@ struct store_backend {
 	STORE_FUNCTIONS(STORE_MEMBER, store)
 };
 
-// The common base of a store and of an open file. Each backend begins its own structs with these.
+// The first member of each backend's struct for a store. It leads to the backend's functions.
 struct store {
 	const struct store_backend *backend;
 };
+// The first member of each backend's struct for an open file.
 struct store_file {
 	const struct store_backend *backend;
 };

@@ -29,14 +29,17 @@ struct chain {
 // The caller wipes them after use.
 struct chain_keys {
 	uint8_t seal[32];
-	// SipHash key for recipients' addresses, which the store writes to disk only as hashes.
+	// The SipHash key with which the store hashes a recipient's address. Only the hash is
+	// written to disk.
 	uint8_t mark[16];
 	uint8_t digest[16]; // SipHash key for the digests that detect repeated letters
 };
 
-// Opens the chain's file in the folder with the descriptor `folder`. Set is_new if the store is
-// still empty. A missing chain is then created, and starts at `epoch`. Returns 0 or a negative
-// errno. -ENOENT: there is no chain. -EBADMSG: both copies in the file are damaged.
+// Opens the file `chain` in the directory whose descriptor is `folder`. If the file is missing and
+// is_new is true, creates a chain that starts at `epoch`. Set is_new only for an empty store.
+//
+// Returns 0 or a negative errno: -ENOENT if the file is missing, -EBADMSG if both copies in it are
+// damaged.
 int chain_open(struct chain *chain, int folder, uint32_t epoch, bool is_new);
 // Opens the chain read-only, while another process may own the store.
 int chain_open_readonly(struct chain *chain, int folder);
@@ -52,8 +55,8 @@ void chain_close(struct chain *chain);
 // already erased.
 bool chain_keys_of(const struct chain *chain, uint32_t epoch, struct chain_keys *out);
 bool chain_month_keys(const struct chain *chain, uint32_t month, struct chain_keys *out);
-// Derives the keys that protect the key-value records that expire at the end of `month`. The chain
-// must not have advanced past that month.
+// Derives the encryption keys for entries of the store's key-value table that expire at the end of
+// `month`. That month's secret must not have been erased yet.
 void chain_record_keys(const struct chain *chain, uint32_t month, struct chain_keys *out);
 // Derives from `secret` the keys that protect long-lived key-value records, such as user names.
 // These keys are independent of the chain, so they never expire.
