@@ -39,11 +39,11 @@ int host_descriptor(const struct client_host *host);
 // Returns the event loop for the sockets and audio timers of voice calls. This is a second loop
 // that runs whenever `host` runs. If no second loop is available, returns `host` itself.
 struct client_host *host_for_calls(struct client_host *host);
-// Calls the blocking function work(data), and returns its result. Voice calls continue meanwhile:
-// `work` may run on another thread, while this thread runs only the event loop of voice calls.
+// Calls the blocking function work(data) without interrupting voice calls, and returns its result.
+// `work` may run on another thread. Meanwhile this thread runs only the event loop of voice calls.
+// If a callback of that loop calls this function, the callback first waits for the running `work`.
 //
-// If `work` is NULL, runs one iteration of that loop. A nested call from one of that loop's
-// callbacks blocks until the outer `work` has ended.
+// With `work` NULL, the function only runs one iteration of the event loop of voice calls.
 int host_run_beside_calls(struct client_host *host, int (*work)(void *data), void *data);
 
 // Runs the timers that are due, and sets the alarm. The host calls it; engine/timer.c defines it.

@@ -16,8 +16,8 @@ struct arrival_from {
 	// The public key under which relays reach the sender. Do not trust it if identity_key is
 	// set and `live` is false: in that case it is not authenticated.
 	const uint8_t *delivery_key;
-	// The key that identifies the sender. NULL if the sender has not proven it; the message
-	// then had no post-quantum protection.
+	// The key that identifies the sender, or NULL if the sender has not proven its identity.
+	// NULL also means that the message had no post-quantum encryption.
 	const uint8_t *identity_key;
 	const uint8_t *id; // the message's id, or NULL if it has none
 	// If the user was asked to accept this message: the id of the event that asked (BR_OFFER).
@@ -31,8 +31,8 @@ struct arrival_from {
 	const char *media_type; // a file's media type; NULL or empty if it has none
 	// The message came while both ends were online, and not as a letter.
 	bool live;
-	// The message is a letter. Letters have their own duplicate detection on disk, so this
-	// module remembers the message's id only in memory.
+	// The message is a letter. Its id, which serves to detect duplicates, is not written to
+	// disk here, because the code that fetches letters already does that.
 	bool letter;
 	uint32_t written; // when a letter was written, in seconds since 1970; 0: now
 };

@@ -12,13 +12,14 @@
 
 struct mail_yield {
 	struct timer timer;
-	// Path of the user's identity file. A program locks a byte of it during a voice call
-	// (presence.h).
+	// Path of the user's identity file. A lock on this file shows that one of the user's
+	// programs has a voice call (presence.h).
 	const char *identity;
 	struct https *https; // the connection to the current relay, or NULL
 	bool talks;          // the last check found a voice call of this user
 	uint64_t look_ms;    // when to check again for a voice call
-	// A file download has begun on this connection, so uploads are no longer paced.
+	// A file download has begun on this connection. From then on, the connection's outgoing
+	// data is not paced.
 	bool fetches;
 	bool unsliced; // the pending request downloads file data without slicing
 

@@ -1,15 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // An operation is one asynchronous job of a client, such as sending a message, listening, or making
-// a call. It runs as a series of stages, one at a time. A stage is a step such as a DNS lookup.
+// a call. It runs as a series of stages, such as a DNS lookup, one at a time.
 //
-// 1. The caller uses operation_create and operation_submit.
-// 2. The callback `start` begins the first stage. Each stage sets op->stop, which cancels it.
-// 3. The stage calls operation_resume when it ends.
-// 4. The callback `resume` begins the next stage, or calls operation_finish.
-// 5. The application gets the event BR_DONE, and the callback `destroy` runs.
-//
-// The event loop never calls `start`, `resume`, `stop` or `answer` from inside another callback.
-// Functions that return int return an enum br_result, and have already reported any failure.
+// Functions that return int return an enum br_result. They report a failure to the application
+// themselves.
 //
 // Terms:
 // - card: a user's public keys and relays. After a key rotation, a user has old and new cards.
@@ -60,14 +54,22 @@ struct operation_relay {
 	struct phone_relay found;
 	char why[ENDPOINT_RESOLVE_WHY_SIZE];
 	bool silent; // for a relay of the user: it has not answered in time
-	// Both flags apply only to a relay of the contact.
-	// foreign: this relay is not also one of the user's own relays.
+	// These two flags are set only if this relay is one of the contact's relays.
+	// foreign: the user does not use this relay too.
 	// exposed: the user has been warned that this relay sees the user's IP address.
 	bool foreign, exposed;
 };
 
 struct operation;
 
+// The callbacks of one kind of operation. An operation runs as follows:
+// 1. The caller uses operation_create and operation_submit.
+// 2. `start` begins the first stage. Each stage sets op->stop to a function that cancels it.
+// 3. The stage calls operation_resume when it ends.
+// 4. `resume` begins the next stage, or calls operation_finish.
+// 5. The application gets the event BR_DONE, and `destroy` runs.
+//
+// The event loop never calls `start`, `resume`, `answer` or op->stop from inside another callback.
 struct operation_kind {
 	size_t size; // size of this kind's own struct, which begins with a struct operation
 	void (*start)(struct operation *op);
@@ -91,15 +93,15 @@ struct operation {
 	const struct br_storage *storage;
 	struct contacts_store *contacts;
 	br_id id;
-	// In an extra listener: the main listener that has started it. Otherwise NULL. Extra
-	// listeners keep the user reachable under the user's other cards (twins.h).
+	// A listening operation receives for one card only, so it starts a child operation for each
+	// other card of the user (twins.h). In such a child, this points to the parent. Else NULL.
 	struct operation *leader;
 	const struct operation_kind *kind;
 	struct settings settings;
 	unsigned flags;       // BR_* flags of client.h, plus those that the contact's settings add
 	enum privacy privacy; // the privacy setting that applies to `contact`
-	// Only this operation is hidden (by BR_HIDDEN). The contact's stored privacy setting does
-	// not hide later messages.
+	// The operation is hidden only because the caller has asked for it (BR_HIDDEN). Traffic
+	// with this contact is not normally hidden.
 	bool hidden_once;
 	bool lan; // the operation may use the LAN
 	// A contact on the LAN may forward this operation's traffic to the relays, as a proxy.
@@ -112,17 +114,17 @@ struct operation {
 	// monotonic ms. It is 0 before the first attempt.
 	uint64_t circuits_until;
 	struct operation_relay relays[OPERATION_RELAYS]; // the user's, then the contact's
-	// The STUN server of a call that may take a direct path. operation_lookup also resolves
-	// this server's host name, unless `patient` is true.
+	// The STUN server, for a call that may use a direct peer-to-peer path.
 	struct operation_relay stun;
-	// Names a queue by an arbitrary character; 0: no queue. Operations with the same `lane` and
-	// the same contact run one after another.
+	// Serializes operations: those with the same `lane` value and the same contact run one
+	// after another. The value is an arbitrary tag. 0: the operation waits for no other.
 	char lane;
 	// code: the result of the last stage.
-	// twin_code: the result of an extra listener (twins.h) that has ended this main listener.
-	// Unless it is BR_OK, it replaces `code`.
+	// twin_code: the result of a child operation (twins.h) whose end also ends this operation.
+	// If twin_code is an error, it becomes this operation's result.
 	int code, twin_code;
-	// Fetching letters has worked at only one of the user's two relays.
+	// The operation has fetched letters from one of the user's two relays, but could not reach
+	// the other relay.
 	bool partial;
 	bool has_twins;
 	bool quiet; // if set, operation_fail emits no BR_NOTICE
@@ -131,13 +133,14 @@ struct operation {
 	// Do not download files while fetching letters. mailing_download gets them later.
 	bool defers_files;
 	bool has_arrivals; // a message or a receipt has come
-	// Emit each notice only once. Otherwise each fetch of letters would repeat it.
+	// Suppress notices that were already emitted. An operation that polls the relays sets this,
+	// so that it does not repeat the same warning at each poll.
 	bool tells_once;
-	// This device is being added to an account, so the operation may use the device's temporary
-	// identity.
+	// The operation adds this device to an account. It may load the device's identity although
+	// the account has not accepted the device yet.
 	bool joins;
 	// The operation adds this device to an account, or makes it the account's first device.
-	// Warnings that advise the user to do so are suppressed.
+	// Meanwhile, the user gets no warnings about this device's membership in the account.
 	bool changes_place;
 	// This is an additional device of the user, not the first device, which manages the others.
 	bool is_further;
@@ -146,15 +149,16 @@ struct operation {
 	// sets this for operations with the flag BR_QUEUE.
 	bool queues_at_stop;
 	struct timer timer; // a timer that the current stage may use
-	// Ends the current stage. A second call ends the stage without waiting for the relays.
+	// Cancels the current stage, and gets `stage` as its argument. The stage may first finish
+	// its exchange with the relays. A second call cancels the stage at once.
 	void (*stop)(void *stage);
 	void *stage;
 	struct reason notice; // the last notice that the operation has reported
 	// Why the contact could not be reached through the user's own relays. It is kept for a
 	// later error message.
 	struct reason not_passed;
-	// The failure in `not_passed` is only that the contact has not answered. The user's relay
-	// works.
+	// The contact could not be reached because the contact has not answered, and not because
+	// the user's relay has failed.
 	bool unanswered;
 	struct {
 		char relay[ENDPOINT_CONTACT_NAME_MAX + 8];
@@ -172,12 +176,14 @@ struct operation {
 
 // ---- operation.c ----
 
-// Creates an operation, and sets *id to 0. On failure, reports the reason and returns NULL.
+// Allocates an operation of this kind. On failure, reports the reason and returns NULL. Clears *id,
+// which operation_submit sets later. `id` may be NULL.
 void *operation_create(struct br *br, const struct operation_kind *kind, br_id *id);
 // Sets the operation's audio callbacks. If sound is NULL, the operation sends silence.
 void operation_set_sound(struct operation *op, const struct br_sound *sound);
-// If `code` is BR_OK, queues the operation to start in the event loop. Otherwise destroys the
-// operation. Returns `code`.
+// Queues a new operation to start in the event loop, and writes its id to *id. Pass the result of
+// preparing the operation as `code`: if it is an error, the operation is destroyed instead. Returns
+// `code`.
 int operation_submit(struct operation *op, int code, br_id *id);
 // Ends the current stage with the result `code`. The stage must have closed its libuv handles.
 void operation_resume(struct operation *op, int code);
@@ -220,16 +226,17 @@ json_t *event_hex(const uint8_t *bytes, size_t size);
 // Loads the user's identity into *out, and creates the identity if there is none. The caller wipes
 // *out.
 int operation_identity(struct operation *op, struct identity *out);
-// Loads the user's identity into *out, with the secret keys that match the card op->self. If that
-// card predates a key rotation, these are the old keys. The caller wipes *out.
+// Loads the user's identity into *out, with the secret keys for the card op->self. So an old card
+// gets its old keys. The caller wipes *out.
 int operation_keys(struct operation *op, struct identity *out);
 // operation_account loads the user's account (own_account.h) into *out. operation_change_account
 // also applies `change`, and stores the result. The caller wipes *out.
 int operation_account(struct operation *op, struct own_account *out);
 int operation_change_account(
 	struct operation *op, struct own_account *out, own_change_fn *change, const void *context);
-// Records that a contact knows the user by the public key `own_key`. `identity_key` identifies the
-// contact. Does nothing if the user has never rotated keys.
+// Records which of the user's keys, old or new, a contact knows. identity_key: the contact's public
+// key. own_key: the user's public key that this contact knows. Does nothing if the user has never
+// rotated keys.
 void operation_note_known(
 	struct operation *op, const uint8_t *identity_key, const uint8_t *own_key);
 // Updates op->contact if the contact has replaced its keys since the operation began.
@@ -241,7 +248,8 @@ int operation_follow_key(struct operation *op, uint8_t identity_key[static ENDPO
 bool operation_has_devices(const struct operation *op);
 // Takes a snapshot of the contacts. The caller passes it to contacts_release.
 int operation_contacts(struct operation *op, const struct contacts **out);
-// Copies each relay of `card` into the array `to`. Sets only the members `card` and `text`.
+// Copies the relays that `card` lists into the array `to`. Sets to[i].card to the relay, and
+// to[i].text to its first address as text. Leaves the other members unchanged.
 void operation_copy_relays(struct operation_relay *to, const struct endpoint_contact *card);
 // Loads the user's card into op->self, and the user's relays into op->relays.
 int operation_find_self(struct operation *op);
@@ -249,8 +257,8 @@ int operation_find_self(struct operation *op);
 // recipient's card into op->contact, the user's card into op->self, and the relays of both into
 // op->relays. Also sets op->flags and op->privacy.
 int operation_find_contact(struct operation *op, const char *word, unsigned flags);
-// Warns the user if the client is set to use a contact on the LAN as a proxy (br_lan), but this
-// operation cannot do so. Set op->lan before the call.
+// Warns the user if this operation needs an Internet connection of its own, while the client uses a
+// contact on the LAN as its proxy (br_lan). Set op->lan before the call.
 void operation_check_loan(struct operation *op);
 // Returns the privacy setting in force for this operation and a contact. For a stranger, entry is
 // NULL.
@@ -273,9 +281,11 @@ bool operation_may_use_lan(const struct operation *op, const struct contacts *bo
 // or -1 if none matches.
 int operation_relay_at(
 	const struct operation *op, unsigned first, const struct endpoint_transport *at);
-// Starts a stage that resolves the host names of relays, and then calls `done`. Bit n of `set`
-// selects op->relays[n]. All earlier lookup results are cleared. If `patient` is true, the stage
-// retries until one relay resolves.
+// Starts a stage that resolves the host names of relays, and then calls `done`. The results replace
+// those of any earlier lookup.
+// set: a bit mask of the relays to resolve. Bit n selects op->relays[n].
+// patient: if true, retries until one relay resolves. If false, tries once, and also resolves the
+// STUN server op->stun.
 void operation_lookup(
 	struct operation *op, unsigned set, bool patient, void (*done)(struct operation *op));
 // Resolves the relays in `set` in parallel with the current stage. Retries until one resolves, and

@@ -36,8 +36,9 @@ struct br {
 	br_event_fn *event;
 	void *context;
 	struct call_loop calls;
-	// Queued events of voice calls, each a JSON array [type, id, fields, description]. The
-	// application must not get events while another operation waits for the disk (call_loop.h).
+	// Events of voice calls that are held back while another operation waits for a disk write.
+	// The application could otherwise react by changing the data that is being written. Each
+	// event is a JSON array [type, id, fields, description].
 	json_t *held_events;
 	struct timer held_timer; // emits held_events later
 	struct seen seen;
@@ -46,8 +47,9 @@ struct br {
 	uint64_t introduced_until_ms;
 	struct id_set told; // hashes of the notices that br_receive has emitted, to avoid repeats
 	unsigned told_count;
-	// receiver: the id of the newest br_receive while it runs, else 0. listener: the id of the
-	// newest br_listen.
+	// Operation ids.
+	// receiver: the operation of the last br_receive call, or 0 once it has ended.
+	// listener: the operation of the last br_listen call.
 	br_id receiver, listener;
 	struct online online;
 	// On a slow link, file transfers pause until this time, to leave the bandwidth to letters
@@ -55,8 +57,8 @@ struct br {
 	uint64_t letters_until_ms;
 	struct mail_wallet wallets[ENDPOINT_CONTACT_RELAYS_MAX];
 	struct connections connections;
-	// A relay to which the user's prekeys were uploaded. Senders need these public keys to
-	// encrypt a message for an offline user.
+	// The relays that already have the user's prekeys. Prekeys are public keys with which
+	// others encrypt messages for the user while the user is offline.
 	struct client_published {
 		struct endpoint_contact_relay relay;
 		uint64_t until_ms;
@@ -67,15 +69,16 @@ struct br {
 	struct br_storage storage;
 	struct state state;
 	struct file_storage files; // the file storage, if br_open has opened the client
-	// The descriptor of a memfd that replaces the identity file for the locks of presence.h. It
-	// is -1 unless the application supplies the storage (br_open_storage).
+	// A memfd whose file locks show what this client is doing, such as a voice call
+	// (presence.h). It is -1 if the client has an identity file, which then holds these locks.
 	int presence;
-	// For each activity of presence.h: the descriptor of a file lock that shows the activity to
-	// other programs, or -1. Only a client without an identity file uses these.
+	// Descriptors of locks on the program's executable, or -1. They detect a second process
+	// that does the same activity (PRESENCE_*) for the same user. Only a client without an
+	// identity file uses them.
 	int claims[PRESENCE_KINDS];
 	char presence_path[PRESENCE_PATH_SIZE];
-	// A placeholder operation that never runs. It holds the client's settings. Functions
-	// outside of any operation report their failures through it.
+	// A dummy operation that never runs. It holds the client's settings. Code that has no
+	// operation of its own passes it to functions that need one, such as operation_fail.
 	struct operation base;
 	TAILQ_HEAD(operation_list, operation) operations;
 	STAILQ_HEAD(answer_list, client_answer) answers;

@@ -6,12 +6,12 @@
 
 #include "endpoint/client/sending.h"
 
-// Tries to hand the message to the listener, for sending as cover traffic. This works only if
-// s->route is ROUTE_BOX, a single onion-routed packet.
+// Tries to hand the message to the listener, which sends it in place of a dummy packet. This works
+// only for a message that is to go as one onion-routed packet (ROUTE_BOX).
 //
-// Returns true if the caller has nothing more to do. Either the listener has the message, or the
-// message requires cover (s->covered_only) and has failed.
+// Returns true if the caller has nothing more to do: the listener has the message, or the send has
+// failed because s->covered_only forbids any other way.
 //
-// Returns false if the caller must send the message without cover. If the listener is running, the
-// user is told why.
+// Returns false if the caller must send the message in the normal way. If a listener is running,
+// the user is told why it was not used.
 bool send_covered(struct sending *s);

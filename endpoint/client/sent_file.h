@@ -12,8 +12,8 @@ struct sent_file {
 	int fd;          // the open file, or -1
 	int writes;      // inotify descriptor that detects writes to the file, or -1
 	struct stat was; // the file's status when it was opened
-	// If not NULL, this buffer holds the contents, and fd is not read. This works only for
-	// uploads to a relay's storage, not for live transfers.
+	// If not NULL, the contents come from this buffer instead of fd. Only an upload to a relay
+	// supports this. A transfer to a recipient who is online does not.
 	const uint8_t *memory;
 	bool changed;
 	bool spooled; // fd is an encrypted temporary copy, so read it only with sent_file_read

@@ -2,9 +2,9 @@
 // Marks a user's identity as belonging to one application. The mark is a 64-bit tag that stands for
 // the application's id.
 //
-// The tag is stored inside the identity's namespace id, 32 otherwise random bytes that go into the
-// derivation of the user's addresses. Contacts already get the namespace id with the user's public
-// keys, so the tag needs no field of its own. docs/protocol/client-formats.md has the layout.
+// Each identity has a namespace id: 32 random bytes that contacts get with the user's public keys.
+// The tag overwrites a part of these bytes, so it needs no field of its own.
+// docs/protocol/client-formats.md has the layout.
 #pragma once
 
 #include "lib/wire/app_id.h"

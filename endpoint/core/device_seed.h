@@ -6,7 +6,7 @@
 
 #include "endpoint/endpoint.h"
 
-// Makes the device ids of all later leases reproducible. The endpoint derives each id from `seed`
-// and from a secret key that rotates with the client's address. Two running endpoints must not
-// share a seed. With seed 0, device ids are random.
+// Makes the endpoint derive the device ids of later leases from `seed`, so that the same seed gives
+// the same ids after a restart. The ids still change whenever the client's address rotates. Two
+// running endpoints must not share a seed. With seed 0, device ids are random.
 void core_set_device_seed(struct endpoint *e, uint64_t seed);

@@ -11,24 +11,24 @@
 // The state of the room, from the relay's last answer to room_seat_measure.
 struct room_seat_news {
 	uint32_t present; // a bit for each occupied seat
-	// A bit for each layer that another member receives. A layer is the voice in one quality.
+	// Members can send their audio in several qualities, called layers. Bit n is set if another
+	// member wants to receive layer n.
 	uint8_t layers;
 };
 
 // Asks to join a room, and writes the connection's id to *call.
-// seed: the room's secret key seed, from which its addresses are derived.
-// relay_key: the public key of the room's relay. It may be NULL if that is our own relay.
+// seed: the seed of the room's private key.
+// relay_key: the public key of the relay that hosts the room. May be NULL for our own relay.
 //
-// If our relay cannot forward the request, the call ends with ENDPOINT_END_REFUSED. The reason is
-// ENDPOINT_RELAY_SILENT or ENDPOINT_RELAY_UNKNOWN. The latter can also mean that one of the two
-// relays is too old.
+// If our relay cannot forward the request to the room's relay, the connection ends with
+// ENDPOINT_END_REFUSED. The reason is ENDPOINT_RELAY_SILENT or ENDPOINT_RELAY_UNKNOWN. A relay that
+// is too old also causes ENDPOINT_RELAY_UNKNOWN.
 int room_seat_enter(struct endpoint *endpoint, const uint8_t seed[static ENDPOINT_KEY_SIZE],
 	const uint8_t *relay_key, uint64_t *call, struct endpoint_time now);
-// Tells the relay which audio to forward to us, and requests its packet counts. `want` has a bit
-// for each seat to hear, and `layer` selects the voice quality.
+// Tells the relay which audio to forward to us, and asks the relay for packet statistics. `want`
+// has a bit for each seat to hear, and `layer` selects the audio quality.
 //
-// Call it regularly, because it also rejoins the room when the room's address rotates (hourly by
-// default).
+// Call it regularly: it also renews our membership, which is needed once an hour by default.
 void room_seat_measure(struct endpoint *endpoint, uint64_t call, uint32_t want, unsigned layer,
 	struct endpoint_time now);
 struct room_seat_news room_seat_news(struct endpoint *endpoint, uint64_t call);

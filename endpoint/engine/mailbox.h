@@ -1,23 +1,24 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The durable inbox: keeps received messages until the application has handled them. Functions that
-// return int return 0, or a negative errno and a message in `error`.
+// The durable inbox: keeps received messages until the application has handled them. After a crash,
+// the application may get a message twice.
+//
+// Functions that return int return 0, or a negative errno and a message in `error`.
 //
 // A stranger is a sender who is not a contact. A card holds a user's public keys and relays.
-//
-// The inbox is stored as these JSON records, compatible with release 0.3 of the npm package:
-// - "inbox": the range of the waiting messages' numbers, as {"first": N, "end": M}.
-// - "message-N": message number N, as the fields of its event plus "type".
-// - "cards": the newest cards of strangers, as [[IDENTITY-KEY, CARD], ...].
-//
-// The lock on the record "inbox" protects all of these records. That record is written last, so
-// after a crash the application may at worst get a message twice. A crash never leaves a handled
-// message in the storage.
 #pragma once
 
 #include "endpoint/account/record.h"
 
 #include <jansson.h>
 #include <stdint.h>
+
+// The inbox is stored as these JSON records, compatible with release 0.3 of the npm package:
+// - "inbox": the range of the waiting messages' numbers, as {"first": N, "end": M}.
+// - "message-N": message number N, as the fields of its event plus "type".
+// - "cards": the newest cards of strangers, as [[IDENTITY-KEY, CARD], ...].
+//
+// The lock on "inbox" protects all of these records. A message's record is written or erased
+// before "inbox" is updated, so a crash cannot leave a removed message in the storage.
 
 // Appends a message to the inbox, and sets the message's field "number". If the sender is a
 // stranger who has sent a card, also sets the field "card".

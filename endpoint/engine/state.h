@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// An open client's cache of its storage: the indexed contacts, and the public part of the identity.
-// The seeds of the secret keys are read again for each use, so that an idle client does not hold
-// them.
+// Caches the contacts and the user's public identity, so that the client need not read them from
+// the storage each time. Secret keys are never cached.
 //
-// Several processes can share one storage. So before each use of the cache, the client asks the
-// callback `changed` whether a record has changed, and reads the record again if so. Call the
-// functions on the client's thread.
+// Several processes can share one storage. So before each use of the cache, the client checks
+// whether the stored data has changed, and reloads it if so. Call the functions on the client's
+// thread.
 #pragma once
 
 #include "endpoint/account/contacts.h"
@@ -13,18 +12,20 @@
 
 struct state {
 	struct contacts_store contacts;
-	// The user's public keys and relays. state_load_identity sets this field, and also
-	// is_further, has_devices and has_new_keys.
+	// The user's public keys and relays, as state_load_identity has last read them. That
+	// function also sets the three flags on the next line.
 	struct endpoint_contact card;
 	bool is_further, has_devices, has_new_keys;
-	// identity_load_app has checked that the identity belongs to this application.
+	// The cached identity has passed the check that it belongs to this application.
 	bool is_checked;
 };
 
 enum {
 	// The caller needs the secret seeds, so read the identity even if it is cached.
 	STATE_SEEDS = 1,
-	STATE_AS_STORED = 2, // read with identity_read, which never creates an identity
+	// Only read the identity: never create one, and do not check which application it belongs
+	// to.
+	STATE_AS_STORED = 2,
 };
 
 // Where state_load_identity got the identity: from the cache, from the storage, or newly created.
@@ -34,11 +35,11 @@ enum state_source { STATE_KEPT, STATE_READ, STATE_MADE };
 // is NULL if the storage cannot detect changes.
 void state_open(struct state *state, const struct br_storage *storage, record_changed_fn *changed);
 void state_close(struct state *state);
-// Loads the user's identity from the storage, unless the cache is still valid, and updates
-// state->card. Returns an enum state_source, or a negative errno with the reason in *why.
+// Loads the user's identity, from the cache if that is still valid, and updates state->card.
+// Returns an enum state_source, or a negative errno with the reason in *why.
 //
-// To be sure of getting the identity in *out, pass STATE_SEEDS. Without that flag, a cache hit
-// leaves *out unset. The caller wipes *out.
+// *out gets the identity with its secrets, unless the cache was used. The flag STATE_SEEDS makes
+// sure that *out is set. The caller wipes *out.
 int state_load_identity(struct state *state, uint64_t app, unsigned flags, struct identity *out,
 	struct reason *why);
 // Returns true if the storage has an identity with several devices.

@@ -11,8 +11,8 @@
 struct box_way;
 struct uv_loop_s;
 
-// Opens the sockets and the sender of boxes. Uses only the members `context`, `event` and `write`
-// of `calls`. Returns 0 or a negative errno.
+// Opens the UDP sockets, and creates the struct hidden_boxes that uses them. In `calls`, set only
+// `context`, `event` and `write`. Returns 0 or a negative errno.
 int box_way_open(struct box_way **out, struct uv_loop_s *loop,
 	const struct hidden_boxes_config *config, const struct hidden_boxes_calls *calls);
 struct hidden_boxes *box_way_boxes(const struct box_way *way);

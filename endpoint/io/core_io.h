@@ -26,10 +26,10 @@ struct core_io;
 struct core_io_calls {
 	void (*receive)(void *context, unsigned socket, const struct endpoint_transport *source,
 		const uint8_t *data, size_t size);
-	// Runs before a batch of received datagrams (`begins` is true) and after it (false). This
-	// callback is off until the core first calls core_io_send_bulk.
+	// Runs before (`begins` is true) and after (false) each batch of received datagrams. Only a
+	// core that has used core_io_send_bulk gets these calls.
 	void (*burst)(void *context, bool begins);
-	// Reports an ICMP error on a socket with the option `probing`.
+	// Reports an ICMP error. Only sockets opened with udp_socket_options.probing report them.
 	void (*unreachable)(void *context, unsigned socket, const struct udp_error *error);
 	// Runs when the deadline is reached. Returns the next deadline, as for core_io_deadline.
 	uint64_t (*tick)(void *context);

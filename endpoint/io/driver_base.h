@@ -18,8 +18,8 @@ typedef void driver_way_fn(void *context, const struct relay_way_news *news);
 struct driver_base {
 	struct core_io *io;
 	const struct core_io_calls *core;
-	// The callbacks given to `io`. They are a copy of `core`, with `receive` and `tick` wrapped
-	// so that the circuits also get datagrams and timer ticks.
+	// The callbacks that `io` calls. They are the core's callbacks, except that `receive` and
+	// `tick` are wrappers that also drive the circuits.
 	struct core_io_calls calls;
 	void (*closed)(void *context);
 	void *closed_context;
@@ -46,9 +46,11 @@ struct driver_base {
 	void *event_context;
 };
 
-// Creates base->io. `moved` is called when the traffic to a relay switches between UDP and TLS. If
-// `moved` is NULL, there is no fallback to TLS. Returns 0, or -ENOMEM, after which the caller frees
-// the driver.
+// Initializes `base`, and creates base->io.
+// core: the core's callbacks.
+// moved: a callback that runs when the traffic to a relay switches between UDP and TLS. NULL
+// disables the fallback to TLS.
+// Returns 0 or -ENOMEM. After a failure, the caller frees the driver.
 int driver_base_open(struct driver_base *base, struct uv_loop_s *loop,
 	const struct core_io_calls *core, driver_way_fn *moved);
 // Closes circuits and sockets. The loop then frees the driver, and calls `closed` unless it is
@@ -58,9 +60,9 @@ void driver_base_close(struct driver_base *base, void (*closed)(void *context), 
 // struct driver_base.
 void driver_base_deadline(void *driver, uint64_t at);
 
-// Routes all of the core's traffic through circuits. Call it before the core has sent anything.
-// HIDDEN_EVENT_READY reports that the relay is reached. Returns 0, -ENOMEM, or -EINVAL if `config`
-// lacks an address.
+// Routes all of the core's traffic through circuits. Call it before the core has sent anything. The
+// callback `event` gets HIDDEN_EVENT_READY when the first circuit is up. Returns 0, -ENOMEM, or
+// -EINVAL if config->own or config->relay has no address.
 int driver_base_hide(struct driver_base *base, const struct hidden_config *config,
 	void (*event)(void *context, enum hidden_event event), void *context);
 // Sends a datagram of the core through the circuits. Returns false if the driver uses none.
