@@ -64,9 +64,9 @@ struct reason reason_of_storage(int result, const char *detail);
 // If *why has the general code REASON_STORAGE, replaces it by the specific code for the negative
 // errno `result`, such as REASON_STORAGE_FULL. Returns result.
 int reason_refine_storage(struct reason *why, int result);
-// Returns true if the reason is only a notice, which must not overwrite an earlier error. The
-// reason's last effect decides, or its root cause if it has no effect. reasons.def declares the
-// codes of such notices with the macro ASIDE.
+// Returns true if the reason is a minor notice, which must not replace an earlier error. Such codes
+// are marked ASIDE in reasons.def. If the reason has consequences (`effects`), only the last one's
+// code is checked.
 bool reason_is_aside(const struct reason *why);
 
 const char *reason_name(enum reason_code code);

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Converts between contact cards and the structs of phone.h, the API for calls. A card holds a
-// user's public keys and relays. The functions resolve the contact to call and our own relays, and
+// user's public keys and relays. The functions here resolve the host names of a card's relays, and
 // build our own card.
 //
-//     endpoint_contact_parse -> phone_contact_resolve -> phone_call
+// To call a contact: endpoint_contact_parse -> phone_contact_resolve -> phone_call
 #pragma once
 
 #include "endpoint/phone/phone.h"

@@ -46,7 +46,8 @@ enum phone_quality_why {
 	PHONE_QUALITY_LOSS,    // frames are being lost, so each frame is now sent twice
 	PHONE_QUALITY_NO_LOSS, // frames are no longer lost
 	PHONE_QUALITY_WIDE,    // more bandwidth is available
-	PHONE_QUALITY_ASKED,   // a setting at either end, or a metered network, limits the level
+	// The level is capped by our settings, by the peer's, or because a network is metered.
+	PHONE_QUALITY_ASKED,
 };
 
 // The part of the path on which most frames are lost or queued.

@@ -53,13 +53,14 @@ enum phone_stream_result {
 
 enum { PHONE_TAKE_VOICE = 1, PHONE_TAKE_STREAMS = 2 };
 
-// Enables streams, and chooses which incoming calls the phone accepts. `what` is a mask:
-// PHONE_TAKE_VOICE accepts voice calls, and PHONE_TAKE_STREAMS accepts calls made with
-// phone_connect. By default the phone accepts only voice calls. The phone reports an unwanted call
-// as a PHONE_OTHER event and does not reject it, so another program of the user can answer.
+// Enables streams, and chooses which incoming calls the phone accepts. `what` is a mask of:
+//   PHONE_TAKE_VOICE    voice calls (the default)
+//   PHONE_TAKE_STREAMS  calls made with phone_connect
+// The phone reports any other call as a PHONE_OTHER event. It does not reject that call, so that
+// another of the user's programs can answer it.
 //
-// identity_seed is the same secret as phone_config.identity_seed. The phone keeps the key until
-// phone_free, to authenticate its QUIC connections.
+// Pass phone_config.identity_seed as identity_seed. The phone derives its QUIC authentication key
+// from the seed, and keeps that key until phone_free.
 void phone_take(struct phone *phone, unsigned what, const uint8_t identity_seed[ENDPOINT_KEY_SIZE]);
 
 // Makes a call as phone_call does, but only for streams: it does not ring.

@@ -9,6 +9,6 @@
 // return value is that of phone_hangup.
 int phone_busy(struct phone *phone, uint64_t call, struct endpoint_time now);
 
-// Makes the phone ring for an incoming call from a contact whom our user is calling at that moment.
-// This works even if the phone does not otherwise listen for calls (phone_listen).
+// Handles two users who call each other at the same time: the phone then rings for the other user's
+// call. It does so even if the application has not enabled incoming calls with phone_listen.
 void phone_take_crossing(struct phone *phone);

@@ -19,7 +19,8 @@
 enum {
 	AGREE_PROPOSE_SIZE = 4,
 	AGREE_CONSENT_SIZE = 2,
-	AGREE_AHEAD_MS = 1200, // a proposed rise lies this far in the future, plus two round trips
+	// Delay from a proposal to the rise of the level. Two round-trip times are added to it.
+	AGREE_AHEAD_MS = 1200,
 	AGREE_PATIENCE_MS = 2000,
 	AGREE_PAUSE_MS = 5000, // shortest time between two proposals
 };

@@ -20,8 +20,8 @@ struct bucket {
 	double rate;   // bytes per nanosecond
 	double tokens; // bytes that may be sent now; negative if more was sent than allowed
 	uint64_t filled_at, step_at;
-	// Shortest round-trip time measured in the last 20 ms of the current 100 ms step;
-	// UINT64_MAX if none was measured.
+	// The current round-trip time: the lowest sample of the 20 ms before the next rate
+	// adjustment, or else the newest sample. UINT64_MAX: none since the last adjustment.
 	uint64_t latest;
 	uint64_t last[BUCKET_LAST]; // the most recent round trips; 0: not measured yet
 	unsigned next;

@@ -54,7 +54,8 @@ struct law {
 
 	// The remaining members are private to law.c and law_loss.c.
 	uint64_t rise_at; // time of the scheduled rise; 0: none
-	uint64_t calm_at; // start of the current period without a queue or a change
+	// Since when there has been no queue and no change of the level.
+	uint64_t calm_at;
 	// Start of the waiting time (`wait_ms`) that must pass before the level may rise. A level
 	// change or a failed probe restarts the wait.
 	uint64_t still_at;
@@ -64,20 +65,21 @@ struct law {
 	uint64_t lost_at;
 	// When the level last rose or copies began; 0 if the level has fallen since.
 	uint64_t risen_at;
-	// When the level rose to a bit rate that had overloaded the path earlier; 0 if it has not.
-	// If the level holds for 20 s, the waiting times for higher levels are halved.
+	// Detects that the path has gained capacity. Holds the time when the bit rate rose to
+	// `ceiling` or above, or 0. After 20 s without a fall, `wait_ms` is halved for all higher
+	// levels.
 	uint64_t wider_at;
-	// When the level rose on a path that was overloaded earlier; 0 if it has not. If the loss
-	// increases within the next 20 s, the level falls again.
+	// If loss increases within 20 s of this time, the level falls again. 0: not set. A rise of
+	// the level can set it, but only if the path was overloaded earlier.
 	uint64_t watch_at;
-	// When the current level will have held for another 60 s. The waiting time before a future
-	// rise to this level (`wait_ms`) is then halved.
+	// Timer that expires after every 60 s at the same level. Each expiry halves that level's
+	// `wait_ms`.
 	uint64_t trust_at;
 	// queued_at: since when a queue has persisted. lossy_at: since when frames are being lost.
 	// clean_at: since when almost none are.
 	uint64_t queued_at, lossy_at, clean_at;
-	// When the bit rate last went up, through a higher level or copies. It is 0 unless we are
-	// still measuring whether that increase causes loss.
+	// Start of the check whether a higher bit rate causes loss; 0: no check is running. The
+	// check starts when the level rises or copies begin.
 	uint64_t faster_at;
 	uint32_t ceiling;         // last rate that overloaded the path, in bits a second; 0: none
 	uint32_t wait_ms[LEVELS]; // for each level, how long to wait before rising to it
@@ -105,11 +107,12 @@ struct law {
 	// Earliest time at which the sender may drop to the lowest level to empty a long queue
 	// (drain.h).
 	uint64_t drain_at;
-	uint8_t drained_level; // the level before draining began
+	// The level that was in use before the sender dropped to the lowest one to empty a queue.
+	uint8_t drained_level;
 	bool drained_copies;
 	struct drain drain;
-	// Queueing delay at the time when a standing queue last made the level fall; 0: none. If
-	// the lower level does not halve this delay, it counts as the path's base delay.
+	// The queueing delay that last persisted and so made the level fall; 0: none. If over half
+	// of this delay remains at the lower level, it is treated as path latency, not as a queue.
 	uint16_t stayed_ms;
 	// heavy_at: when heavy loss began. trial_at: when the sender began to test whether a lower
 	// level reduces that loss, or 0.
@@ -121,7 +124,8 @@ struct law {
 	// of the loss samples during that trial. trial_arrived is the bit rate that reached the
 	// receiver before the trial.
 	uint32_t trial_sum, trial_arrived;
-	// The value of `ceiling` to restore if a lower level does not reduce the heavy loss.
+	// Saved value of `ceiling` (the rate that overloads the path) from before the sender tried
+	// a lower level. It is restored if the lower level does not reduce the loss.
 	uint32_t trial_ceiling;
 	bool by_chance; // the loss is random: a lower level did not help
 	struct bottleneck path;

@@ -14,8 +14,8 @@ enum {
 	METER_PATHS = 4,
 	METER_PIECES = 10, // intervals into which the last minute is divided
 	METER_RECENT = 8,
-	// Size of the window in which received frames are recorded, in units of 20 ms of audio. It
-	// must be a power of two.
+	// How many recent frame numbers the meter remembers as received or missing. Each number
+	// stands for 20 ms of audio. Must be a power of two.
 	METER_NUMBERS = 128,
 };
 

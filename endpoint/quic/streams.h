@@ -6,23 +6,23 @@
 // Both ends verify the content with a BLAKE3 hash of all its bytes. So when a transfer resumes,
 // both applications must supply the bytes that were already transferred. The sender passes them to
 // streams_write, and the receiver to streams_have.
-//
-// A stream carries four messages. Field sizes in bytes are in parentheses; numbers are big endian.
+#pragma once
+
+#include "endpoint/quic/connection.h"
+
+// The wire format. A stream carries these four messages in order. Field sizes in bytes are in
+// parentheses; numbers are big endian.
 //
 //   1. Offer, from the sender: version = 1 (1), kind (1), name length (2), content size (8),
 //      content id (16), name.
 //   2. Answer, from the receiver: enum streams_answer (1), flags (1), zeros (2), number of bytes
-//      that it already has (8), hash of those bytes (32).
-//   3. Content, from the sender: start offset (8), the content from there on, hash of the whole
-//      content (32). The offset skips the receiver's bytes if their hash matches, and is 0 if not.
+//      that it already has (8), hash of those bytes (32). Flag 0x01: it accepts a message id.
+//   3. Content, from the sender: start offset (8), optional message id (16), the content from the
+//      offset on, hash of the whole content (32).
 //   4. Result, from the receiver: enum streams_result (1).
 //
-// If the answer has the flag 0x01, the sender may insert a message id (16) after the offset. The
-// offset's highest bit signals that id. If a file changes while it is being sent, the sender resets
-// the stream with error 2.
-#pragma once
-
-#include "endpoint/quic/connection.h"
+// The start offset skips the bytes that the receiver has, if their hash matches. Otherwise it is 0.
+// The offset's highest bit is set if a message id follows.
 
 enum { STREAMS_NAME_MAX = 255, STREAMS_ID_SIZE = 16, STREAMS_HASH_SIZE = 32 };
 
@@ -96,9 +96,9 @@ uint64_t streams_next(struct streams *streams, int64_t stream);
 // Queues the next bytes of a stream for sending, and returns how many it accepted. If it returns 0,
 // wait for the callback `room`.
 size_t streams_write(struct streams *streams, int64_t stream, const void *data, size_t size);
-// Cancels a transfer that we are sending, and tells the receiver to discard what it has got. Our
-// stream then ends with STREAMS_BROKEN. The receiver gets STREAMS_DAMAGED (STREAMS_BROKEN in older
-// releases).
+// Cancels a transfer that we are sending, for example because the file has changed. Resets the
+// stream with error 2, which tells the receiver to discard what it has got. Our stream then ends
+// with STREAMS_BROKEN. The receiver gets STREAMS_DAMAGED (STREAMS_BROKEN in older releases).
 void streams_retract(struct streams *streams, int64_t stream);
 
 // Resumes a transfer at the receiver. Pass the bytes that an earlier attempt has stored, in order
@@ -108,10 +108,10 @@ void streams_answer(struct streams *streams, int64_t stream, enum streams_answer
 // Tells the sender whether the receiver has stored the content. Report success (`kept` is true)
 // only after the callback `whole`. Report a failure at any time after streams_answer.
 void streams_keep(struct streams *streams, int64_t stream, bool kept);
-// Returns the stream's buffer of 16 bytes for a message id, or NULL if there is no such stream.
-// With this optional id, the receiver can recognize a message that reaches it twice. The sender
+// Returns a pointer to the stream's message id (16 bytes), or NULL if there is no such stream. The
+// id is optional, and lets the receiver detect duplicate messages. All zeros mean no id. The sender
 // writes the id right after streams_offer. The receiver can read it once the first data has
-// arrived. All zeros mean that there is no id.
+// arrived.
 uint8_t *streams_message_id(struct streams *streams, int64_t stream);
 // Aborts the stream, from either end.
 void streams_stop(struct streams *streams, int64_t stream);
