@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The parts of group call messages that a relay reads (docs/protocol/native.md, "Rooms").
 //
-// - room: a group call.
+// - room: a group call. One relay hosts it. A member may also join through another relay.
 // - seat: a member's number in the room.
 // - layer: one of the qualities in which a member sends its voice. Each receiver picks one layer.
 // - epoch: the period after which a room's keys change, an hour by default.
+// - address: the 32-byte pseudonym under which a client is registered at its own relay.
+// - handle: an 8-byte connection id, which a relay assigns.
 //
 // native.h describes what parsers and builders return. No state, any thread.
 #pragma once
@@ -24,11 +26,11 @@ enum {
 
 // Byte offsets of the header fields in the payload of a member's data packet.
 enum {
-	ROOM_AT_LAYERS = 1, // bit n is set if the packet is for the members that receive layer n
-	ROOM_AT_FROM,       // the sender's seat (member number), which the relay writes
-	// The receiver's seat + 1, or 0 for a packet to the whole room. In a packet to one member,
-	// the byte at ROOM_AT_LAYERS must be 0.
-	ROOM_AT_TO,
+	// Bit n is set if the packet is for the members that receive layer n. The byte must be 0 if
+	// the packet is for a single member.
+	ROOM_AT_LAYERS = 1,
+	ROOM_AT_FROM, // the sender's seat (member number), which the relay writes
+	ROOM_AT_TO,   // the receiver's seat + 1, or 0 if the packet is for the whole room
 	ROOM_HEADER,
 };
 
@@ -40,33 +42,30 @@ static inline bool room_payload_valid(const uint8_t *payload, size_t size)
 	       (payload[ROOM_AT_LAYERS] == 0) != (payload[ROOM_AT_TO] == 0);
 }
 
-// The ENTER message, by which a client asks to join a room. The relay answers with an OPENED
-// message, which has the new member's seat as the only byte of its field `sealed`.
+// The ENTER message, by which a client asks to join a room. The relay answers with a struct
+// native_opened, whose payload (`sealed`) is one byte: the client's seat.
 struct room_enter {
 	const uint8_t *transaction, *cookie, *open_id;
-	// The member's own 32-byte address, which must be registered at the relay that gets this
-	// message.
+	// The member's address. If `again` and `relay` are both set, the field instead holds the
+	// member's handle at its own relay, padded with zeros.
 	const uint8_t *address;
 	const uint8_t *ephemeral;
 	const uint8_t *key[ROOM_KEYS];
-	// 0 to ask for a seat. 1 to keep the seat that an earlier ENTER has got; `open_id` must
-	// then be the same as in that ENTER. With 1, the relay never assigns a new seat.
+	// 0 asks for a new seat. 1 only renews the member's present seat, and never gets a new one.
+	// A renewal must repeat the `open_id` (the id of this join) of the first ENTER.
 	uint8_t again;
 	const uint8_t *signature[ROOM_KEYS]; // each signature covers all bytes before it
-	// The id of the relay that hosts the room, or NULL if that is the member's own relay.
-	// If the id is set, two other fields change:
-	// - The signatures cover the output of room_enter_mask.
-	// - With again == 1, `address` holds the member's 8-byte connection id (handle) at its own
-	//   relay, padded with zeros.
+	// The id of the relay that hosts the room, or NULL if the member's own relay hosts it. If
+	// set, the member signs the anonymous copy of this message (room_enter_mask).
 	const uint8_t *relay;
 };
 int room_enter_parse(const uint8_t *data, size_t size, struct room_enter *out);
 size_t room_enter_build(uint8_t *out, size_t room, const struct room_enter *in);
 
-// Writes a copy of an ENTER message that hides the member's address. The member's own relay, whose
-// id is `home`, sends this copy to the relay that hosts the room. In the copy:
+// Writes an anonymous copy of an ENTER message, which the member's own relay forwards to the room's
+// host. `home` is the id of the member's own relay. The copy differs in three fields:
 // - `transaction` and `cookie` are zeros.
-// - `address` is `home`, followed by a hash of the original transaction, cookie and address.
+// - `address` is `home`, followed by a hash of the three original values.
 void room_enter_mask(uint8_t out[static ROOM_ENTER_FAR_SIZE], const struct room_enter *in,
 	const uint8_t home[static NATIVE_RELAY_ID_SIZE]);
 
@@ -76,16 +75,16 @@ static inline size_t room_signature_end(size_t size, unsigned which)
 	return size - (size_t)(ROOM_KEYS - 1 - which) * NATIVE_SIGNATURE_SIZE;
 }
 
-// The MEASURE message, by which a client asks the relay for its packet counters. The answer is a
-// struct room_measured. In a room, `want` and `layer` also select what the member receives. In a
-// two-party call, `want`, `layer` and `far` are zero.
+// The MEASURE message, by which a client asks how many packets the relay has received from it and
+// sent to it. The answer is a struct room_measured.
 struct room_measure {
 	const uint8_t *transaction, *cookie;
 	struct native_handle handle;
-	uint32_t want; // bit n is set if the member wants the data of seat n
-	uint8_t layer;
+	// The seats that the member wants to hear, as bit n for seat n. 0 in a two-party call.
+	uint32_t want;
+	uint8_t layer; // the layer that the member wants to receive; 0 in a two-party call
 	// True if another relay hosts the room, and the member's own relay must forward the message
-	// there.
+	// there. False in a two-party call.
 	bool far;
 };
 int room_measure_parse(const uint8_t *data, size_t size, struct room_measure *out);
@@ -96,8 +95,8 @@ struct room_measured {
 	uint32_t time, in, out;
 	uint32_t present; // bit n is set if seat n has a member
 	uint8_t layers;   // bit n is set if at least one other member has picked layer n
-	// True if the message includes `handle`, the receiving relay's id for this member's
-	// connection. Only a message between two relays includes it.
+	// True if `handle` is present. The room's host adds it when it answers through the member's
+	// own relay, so that this relay can find the member.
 	bool has_handle;
 	struct native_handle handle;
 };

@@ -2,12 +2,12 @@
 // Encrypts requests and answers between a client and a distant relay, so that the relays that
 // forward them cannot read them (docs/protocol/services.md).
 //
-// The distant relay has an HPKE public key, its "sealing key". To get this key and its certificate,
-// the client first sends a "greeting": an HPKE encapsulated key with no ciphertext. Each later
-// request is one HPKE message to the sealing key.
+// - sealing key: the distant relay's HPKE public key. Each request is one HPKE message to this key.
+// - greeting: the client's first message, which asks for the sealing key. It contains only an
+//   ephemeral public key of the client.
 //
-// The relay encrypts its answer with HPKE's exported secret and a random nonce. The nonce is random
-// because a replayed request gets a second answer under the same key.
+// The relay encrypts each answer with a key exported from the request's HPKE context. The nonce is
+// random, because a replayed request gets a second answer under the same key.
 //
 // Input and output must not overlap. No state, any thread; call sodium_init first.
 #pragma once
@@ -48,8 +48,9 @@ struct sealed_answer {
 // Generates a random key for forwarded requests, and signs its certificate with `signer`.
 void sealed_key_make(
 	struct sealed_key *out, const struct record_signer *signer, uint32_t valid_until);
-// Checks that the relay whose X25519 key is `relay_key` has signed the certificate. Returns 0,
-// -ETIME if the certificate has expired, or -EBADMSG if the signer or signature is wrong.
+// Checks that the expected relay has signed the certificate. `relay_key` is that relay's public
+// key, converted from Ed25519 to X25519. Returns 0, -ETIME if the certificate has expired, or
+// -EBADMSG if the signer or signature is wrong.
 int sealed_certificate_check(const struct sealed_certificate *certificate,
 	const uint8_t relay_key[static 32], uint32_t now);
 

@@ -13,8 +13,8 @@ enum { SEND_INDICATION_PEER_IPV4 = 12 }; // bytes of XOR-PEER-ADDRESS with an IP
 
 struct send_indication {
 	uint64_t peer[2]; // the peer's address in network order; IPv4 is padded with zeros
-	// The ones' complement sum of the message without the payload of DATA. With it, the caller
-	// updates the UDP checksum incrementally, without reading the payload.
+	// The ones' complement sum of the STUN bytes before and after the payload. The caller uses
+	// it to update the UDP checksum incrementally when it strips those bytes.
 	uint64_t wrapping;
 	unsigned peer_port;
 	unsigned offset, length; // position and size of the payload of DATA in the message
@@ -39,7 +39,8 @@ static inline __attribute__((always_inline)) unsigned send_indication_peer(
 	const uint32_t head = send_indication_word(p), port = send_indication_word(p + 4);
 	out->peer_port = (ntohl(port) ^ STUN_MAGIC_COOKIE >> 16) & 0xFFFF;
 	if (head == htonl(STUN_XOR_PEER_ADDRESS << 16 | 8) && p[5] == STUN_FAMILY_IPV4) {
-		// One store, because the caller loads all 16 bytes at once.
+		// Writes out->peer with one 16-byte store, so that the CPU can forward it to the
+		// caller's 16-byte load.
 		const uint32_t __attribute__((vector_size(16)))
 		address = {send_indication_word(p + 8) ^ htonl(STUN_MAGIC_COOKIE)};
 		memcpy(out->peer, &address, 16);
@@ -60,9 +61,9 @@ static inline __attribute__((always_inline)) unsigned send_indication_peer(
 	return 24;
 }
 
-// Parses the message from its DATA attribute to its end. Returns false unless the message has the
-// common form. If XOR-PEER-ADDRESS comes before DATA, pass that attribute's size in bytes as
-// `peer`. Otherwise pass 0.
+// Parses the DATA attribute and all attributes after it. Returns false unless the message has the
+// common form. `peer` is the number of bytes between the STUN header and DATA: the size of
+// XOR-PEER-ADDRESS, or 0 if DATA comes first.
 static inline __attribute__((always_inline)) bool send_indication_data(
 	const uint8_t *restrict message, unsigned size, unsigned peer,
 	struct send_indication *restrict out)

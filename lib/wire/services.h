@@ -61,8 +61,8 @@ enum services_offer {
 	SERVICES_BLOBS = 4,
 	SERVICES_PREKEYS = 8,
 	SERVICES_NAMES = 16,
-	// The relay asks clients to use POST /v1/prekeys/bundle when they need a user's keys only
-	// to send a delivery receipt. Unlike /v1/prekeys/take, it uses up no one-time prekey.
+	// Clients that only send a delivery receipt should get the recipient's public keys by POST
+	// /v1/prekeys/bundle. That request does not use up the recipient's one-time keys.
 	SERVICES_BUNDLES = 32,
 	// The relay is about to shut down. If a recipient also uses a second relay, senders should
 	// prefer that one.
@@ -70,7 +70,8 @@ enum services_offer {
 };
 
 struct services_node {
-	// Whether a credit is free, or needs a puzzle or an access token (enum native_admission).
+	// How a client gets a credit: for free, by solving a puzzle, or with an access token from
+	// the relay's operator (enum native_admission).
 	uint8_t admission;
 	uint8_t difficulty; // difficulty of the puzzle that buys a credit (upload allowance)
 	uint8_t offers;     // bit set of enum services_offer; unknown bits are allowed
@@ -86,7 +87,7 @@ struct services_node {
 	uint32_t valid_until;   // when `signature` expires, in seconds since 1970
 	// The signature of `tls_key` and `valid_until` by `signer`, BLINDING_SIGNATURE_SIZE bytes.
 	const uint8_t *signature;
-	// Unused: the relay leaves it NULL, which is sent as SERVICES_KEY_SIZE zero bytes.
+	// Reserved, and always NULL at the relay. The builder then writes SERVICES_KEY_SIZE zeros.
 	const uint8_t *names_key;
 };
 int services_node_parse(const uint8_t *data, size_t size, struct services_node *out);
@@ -97,9 +98,10 @@ size_t services_node_build(uint8_t *out, size_t room, const struct services_node
 void services_key_sign(uint8_t signature[static BLINDING_SIGNATURE_SIZE],
 	const uint8_t tls_key[static SERVICES_KEY_SIZE], uint32_t valid_until,
 	const struct record_signer *signer);
-// Returns true if `node` has the relay's unexpired signature of `tls_key`, the hash of this
-// connection's TLS key. `relay_key` is the relay's long-term X25519 key, which the client already
-// knows.
+// Authenticates a TLS server. Returns true if `node` holds the expected relay's unexpired signature
+// of the server's TLS key.
+// - relay_key: the expected relay's public key, converted from Ed25519 to X25519.
+// - tls_key: SHA-256 of the public key that the server has presented.
 bool services_node_genuine(const struct services_node *node,
 	const uint8_t relay_key[static SERVICES_KEY_SIZE],
 	const uint8_t tls_key[static SERVICES_KEY_SIZE], uint32_t now);
@@ -107,12 +109,13 @@ bool services_node_genuine(const struct services_node *node,
 // ---- errors ----
 
 enum services_reason { // values below 32 are those of enum native_reason
-	// The request lacks a valid credit or cookie. The answer includes a new cookie, in
-	// services_error.node.
+	// The request lacks a valid credit or cookie. The error's body includes a new cookie.
 	SERVICES_CREDIT_WANTED = 32,
 	SERVICES_NOT_FOUND,
-	// The request conflicts with stored data. services_error.detail has the stored version, or
-	// the offset at which to resume an upload.
+	// The request conflicts with the relay's state, for example:
+	// - An upload of keys is outdated. services_error.detail is the stored keys' version.
+	// - A file upload starts at the wrong offset. services_error.detail is the right one.
+	// - With HTTP status 502: the destination relay cannot decrypt a forwarded request.
 	SERVICES_CONFLICT,
 	SERVICES_WRONG_SIZE,
 	SERVICES_CANNOT_WRITE,
@@ -124,8 +127,8 @@ enum services_reason { // values below 32 are those of enum native_reason
 struct services_error {
 	uint16_t reason;
 	uint32_t detail;
-	// If `reason` is SERVICES_CREDIT_WANTED, an encoded struct services_node
-	// (SERVICES_NODE_SIZE bytes). Otherwise NULL.
+	// A copy of the answer to GET /v1/node, which has a new cookie (SERVICES_NODE_SIZE bytes).
+	// NULL unless `reason` is SERVICES_CREDIT_WANTED.
 	const uint8_t *node;
 	// For a failed pull: the queues that the relay cannot read at present. Bit n stands for
 	// queue n of the request. SERVICES_SILENT_SIZE bytes, or NULL.
@@ -166,13 +169,13 @@ enum {
 
 struct services_letter {
 	const uint8_t *address; // EPOCH_ADDRESS_SIZE bytes
-	// SERVICES_WAKE_FIELD_SIZE bytes, or NULL. If the first byte is SERVICES_NO_WAKE, the relay
-	// sends the recipient no push notification for this letter. The other bytes are unused.
+	// Lets the sender suppress the push notification for this letter, by SERVICES_NO_WAKE in
+	// the first byte. The other bytes are unused. SERVICES_WAKE_FIELD_SIZE bytes, or NULL.
 	const uint8_t *wake;
 	// The letter's proof of work (postage): SERVICES_SOLUTION_SIZE bytes, or NULL.
 	const uint8_t *solution;
-	// SERVICES_PAYS_POSTAGE if the client can solve postage puzzles. If the letter needs
-	// postage, the relay then answers with the difficulty instead of SERVICES_QUEUE_FULL.
+	// SERVICES_PAYS_POSTAGE if the client supports postage. The relay tells only such a client
+	// which puzzle difficulty it demands. Other clients get SERVICES_QUEUE_FULL.
 	uint8_t postage;
 	uint8_t size; // size class: an index into services_letter_size
 	const uint8_t *bytes;
@@ -189,11 +192,12 @@ size_t services_put_build(uint8_t *out, size_t room, const struct services_put *
 // services_puzzle_bits as `cookie`.
 void services_postage_challenge(
 	const struct services_letter *letter, uint8_t out[static SERVICES_COOKIE_SIZE]);
-// Returns by how many bits the postage puzzle is harder for a letter of size class `size`. The
-// caller adds them to the difficulty that the relay demands.
+// Returns the extra difficulty of postage for a large letter, in bits. The sender adds it to the
+// difficulty that the relay demands. `size` is an index into services_letter_size.
 unsigned services_postage_surcharge(uint8_t size);
-// Returns the difficulty that letter->solution achieves, in zero bits, minus
-// services_postage_surcharge. Returns 0 if the letter has no solution.
+// Returns how much postage a letter has paid, for comparison with the difficulty that the relay
+// demands. The extra bits that a large letter needs are not counted. Returns 0 if letter->solution
+// is NULL.
 uint8_t services_postage_paid(const struct services_letter *letter);
 
 // The result for one letter, as one byte of the answer to POST /v1/letters. A value above
@@ -208,8 +212,8 @@ struct services_queue {
 	const uint8_t *address; // EPOCH_ADDRESS_SIZE bytes
 	// The public key from which `address` is derived, BLINDING_KEY_SIZE bytes.
 	const uint8_t *key;
-	// The number of the last letter that the client has stored. The relay deletes the letters
-	// up to it, and returns the later ones.
+	// The sequence number of the last letter that the client has saved, or 0. The relay deletes
+	// that letter and the older ones, and returns the newer ones.
 	uint64_t seen;
 };
 struct services_pull {

@@ -8,8 +8,8 @@
 enum {
 	SERVICES_RELAY_ID_SIZE = 16,
 	SERVICES_FORWARD_SIZE = 52, // bytes of the header before the encrypted request
-	// The most bytes of header and request together. This fits the upload of a file's largest
-	// chunk, with two layers of encryption.
+	// The most bytes of header and request together: the largest piece of a file upload, plus
+	// space for the headers and the encryption's overhead.
 	SERVICES_FORWARD_MAX = SERVICES_CHUNK_MAX + 1024,
 	SERVICES_FORWARDED_SIZE = 72,  // bytes of the header before the encrypted answer
 	SERVICES_FORWARDED_MAX = 8192, // the most bytes of header and answer together
@@ -24,15 +24,13 @@ enum {
 // The header of the bodies of POST /v1/forward and POST /v1/sealed. The encrypted request follows
 // it.
 struct services_forward {
-	// The sender's authorisation: SERVICES_CREDIT_SIZE bytes, or NULL.
-	// - From a client: its upload allowance (credit).
-	// - From a relay: the `pass` of an earlier answer by the target (struct
-	//   services_forwarded).
+	// The token that authorises the request: SERVICES_CREDIT_SIZE bytes, or NULL. A client
+	// sends its upload allowance. A forwarding relay sends the token that the target has issued
+	// to it (services_forwarded.pass).
 	const uint8_t *credit;
 	const uint8_t *relay; // the target relay's id, SERVICES_RELAY_ID_SIZE bytes
-	// The meaning depends on the sender.
-	// - From a relay: how many relays have forwarded the request so far.
-	// - From a client: 1 allows its relay to reach the target by HTTPS instead of UDP.
+	// Between relays, a hop count: how many relays have forwarded the request so far. A client
+	// uses the byte as a flag: 1 lets its relay forward by HTTPS instead of UDP.
 	uint8_t hops;
 };
 int services_forward_parse(const uint8_t *data, size_t size, struct services_forward *out);
@@ -40,8 +38,8 @@ size_t services_forward_build(uint8_t *out, size_t room, const struct services_f
 
 // The target relay's answer to the relay that has forwarded a request.
 struct services_forwarded {
-	// The storage that the request has used at the target. The target gives each forwarding
-	// relay a daily quota, and a cost of 24 << 25 is that whole quota.
+	// How much of its daily storage quota at the target the forwarding relay has spent on this
+	// request. The value is a fraction of the quota, where 24 * 2^25 means 100%.
 	uint32_t cost;
 	// A token that the forwarding relay must include when it sends later requests to the target
 	// by HTTPS (POST /v1/sealed). SERVICES_CREDIT_SIZE bytes.

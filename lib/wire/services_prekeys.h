@@ -30,8 +30,8 @@ static inline uint32_t services_month(uint32_t epoch)
 	return epoch / SERVICES_MONTH_EPOCHS;
 }
 
-// Maps a month to an epoch number that no real epoch has. With this number, the functions of
-// lib/crypto/epoch.h derive a user's address and keys for the month.
+// Returns the value to pass as `epoch` to lib/crypto/epoch.h, to derive a user's address and keys
+// for a whole month. Its top bit is set, so it cannot collide with a real epoch.
 static inline uint32_t services_month_epoch(uint32_t month)
 {
 	return 0x80000000u + month;
@@ -46,8 +46,10 @@ struct services_prekeys {
 	const uint8_t *address; // the user's address for that month, EPOCH_ADDRESS_SIZE bytes
 	// The public key from which `address` is derived, BLINDING_KEY_SIZE bytes.
 	const uint8_t *key;
-	uint32_t version; // the upload's version: above 0, and above the version that the relay has
-	uint8_t count;    // number of one-time prekeys in `items`; 0 keeps the stored ones
+	// The version number of this set of prekeys, from 1. The relay refuses the upload unless
+	// the number is higher than that of the stored set.
+	uint32_t version;
+	uint8_t count;         // number of one-time prekeys in `items`; 0 keeps the stored ones
 	const uint8_t *bundle; // the encrypted prekey bundle, SERVICES_BUNDLE_SIZE bytes
 	const uint8_t *items;  // the encrypted one-time prekeys, SERVICES_ITEM_SIZE bytes each
 	// A signature of BLINDING_SIGNATURE_SIZE bytes by `key`. If it is NULL, the builder writes
@@ -60,8 +62,7 @@ size_t services_prekeys_build(uint8_t *out, size_t room, const struct services_p
 // ---- POST /v1/prekeys/take ----
 
 struct services_take {
-	// The client's upload allowance, which also pays for this fetch. SERVICES_CREDIT_SIZE
-	// bytes.
+	// The client's voucher (credit), which pays for this fetch. SERVICES_CREDIT_SIZE bytes.
 	const uint8_t *credit;
 	const uint8_t *address; // the recipient's address for the month, EPOCH_ADDRESS_SIZE bytes
 };

@@ -17,7 +17,8 @@ enum {
 	SERVICES_CODE_SIZE = 16, // bytes of a push's payload
 	SERVICES_TOKEN_MAX = 1536,
 	SERVICES_WAKE_COUNT = 256, // the most addresses in one request
-	// A client registers its future addresses this many epochs ahead.
+	// A client registers its addresses for this many coming epochs, so that pushes still reach
+	// it after a long time offline.
 	SERVICES_WAKE_EPOCHS = 720,
 	SERVICES_WAKE_MAX = 72 + SERVICES_TOKEN_MAX + SERVICES_WAKE_COUNT * 128,
 	// If the field `wake` of an offline message (struct services_letter) begins with this byte,
@@ -41,13 +42,12 @@ enum services_wake_result {
 	SERVICES_WAKE_LATER,
 };
 
-// The reason why a push has failed; all zeros if there is none. The relay may append it to the
-// answers to two requests:
-// - POST /v1/wake/test.
-// - A PUT /v1/wake without addresses, which asks whether the push token is still registered.
+// Why a push has failed, or all zeros if no reason is known. The relay reports it after a test push
+// (POST /v1/wake/test), or when the client checks its registration (PUT /v1/wake without
+// addresses).
 struct services_wake_reason {
 	uint16_t status; // the provider's HTTP status; 0 if it has not answered
-	char name[34];   // the error's name, in SERVICES_REASON_ALPHABET; may be empty
+	char name[34];   // the error's name, of letters and underscores; may be empty
 };
 #define SERVICES_REASON_ALPHABET "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz_"
 enum { SERVICES_REASON_MAX = 37, SERVICES_REASON_TEXT_SIZE = 48 };
@@ -81,7 +81,8 @@ size_t services_token_build(uint8_t *out, size_t room, const struct services_tok
 
 // The body of POST /v1/wake/test, which asks for a test push to the token.
 struct services_wake_test {
-	const uint8_t *credit; // the client's upload allowance, SERVICES_CREDIT_SIZE bytes
+	// The client's voucher (credit), which pays for the test. SERVICES_CREDIT_SIZE bytes.
+	const uint8_t *credit;
 	// SERVICES_KEY_SIZE secret bytes that the client chooses. They identify its registration in
 	// later requests.
 	const uint8_t *secret;
@@ -106,9 +107,9 @@ struct services_wake_put {
 	// relay holds the token.
 	uint16_t count;
 	struct services_token token;
-	// If `count` is 0, the client may put its newest registered address here, to check that the
-	// relay still has it for `month`. A relay that lacks it answers SERVICES_WAKE_UNKNOWN. May
-	// be NULL.
+	// Lets the client check that the relay has not lost its addresses. It is the newest address
+	// that the client has registered for `month`, or NULL. If the relay lacks the address, it
+	// answers SERVICES_WAKE_UNKNOWN. Used only if `count` is 0.
 	const uint8_t *last;
 	const uint8_t *owned; // `count` pairs of an address and its public key
 	// For each address, a signature of the request, which proves that the client owns the

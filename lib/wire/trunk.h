@@ -21,8 +21,8 @@
 
 enum {
 	TRUNK_FIRST = 8,
-	// The first plaintext byte of a dummy FRAME (chaff), which is sent as cover traffic. If the
-	// second byte is 1, the sender asks the receiver to answer with a dummy frame.
+	// A FRAME whose payload begins with this byte is cover traffic, and carries no data. If the
+	// payload's second byte is 1, the receiver should answer with cover traffic.
 	TRUNK_CHAFF = 0,
 	TRUNK_VERSION_LOWEST = 1, // the range of protocol versions that this build speaks
 	TRUNK_VERSION_HIGHEST = 1,
@@ -44,17 +44,16 @@ enum {
 	TRUNK_PART_COOKIE = 4,
 	TRUNK_COOKIE_COOKIE = 4,
 
-	// A trunk uses large datagrams if the path carries them, and small ones otherwise. These
-	// are the two sizes in bytes. TRUNK_ROOM_* is the largest payload of a FRAME at each size.
+	// A trunk's largest UDP payload in bytes: LARGE if the path's MTU allows it, else SMALL.
 	TRUNK_DATAGRAM_LARGE = 1264,
 	TRUNK_DATAGRAM_SMALL = 1232,
+	// The most payload bytes in one FRAME, for each of the two datagram sizes.
 	TRUNK_ROOM_LARGE = TRUNK_DATAGRAM_LARGE - TRUNK_FRAME_OVERHEAD,
 	TRUNK_ROOM_SMALL = TRUNK_DATAGRAM_SMALL - TRUNK_FRAME_OVERHEAD,
 	TRUNK_PART_BYTES_MAX = TRUNK_DATAGRAM_LARGE - TRUNK_PART_HEADER,
 	TRUNK_PARTS_MAX = 15,
 
-	// Bytes of a TRANSIT message's header if the message wraps a FRAME. If it wraps another
-	// datagram, the sender's id makes the header longer.
+	// Bytes of a TRANSIT message's header, without the optional field `sender`.
 	TRUNK_TRANSIT_HEADER = 20,
 	TRUNK_TRANSIT_HOPS = 3, // the highest hop count of a TRANSIT message
 	// By how many bytes a FRAME's largest payload shrinks if the trunk passes through a third
@@ -62,15 +61,15 @@ enum {
 	TRUNK_TRANSIT_OVERHEAD = TRUNK_TRANSIT_HEADER + TRUNK_FRAME_OVERHEAD,
 
 	TRUNK_TERMS_SIZE = 28,
-	TRUNK_PING_SIZE = 40, // bytes of a PING, and of a PONG
+	TRUNK_PING_SIZE = 40, // bytes of a PONG, and of a PING without padding
 	TRUNK_BYE_SIZE = 16,
 };
 
 // The datagram's type, in its second byte.
 enum trunk_type { TRUNK_FRAME, TRUNK_HELLO, TRUNK_COOKIE, TRUNK_PART, TRUNK_TRANSIT };
 
-// Types of the control messages that two relays may exchange only inside a FRAME. They have the
-// same header as the control messages in native.h.
+// Types of the messages that test or close a trunk. They are allowed only inside a FRAME, and begin
+// with the common control header (struct native_header).
 enum trunk_control { TRUNK_PING = 128, TRUNK_PONG, TRUNK_BYE };
 
 enum trunk_bye_reason {
@@ -93,8 +92,8 @@ enum {
 // ---- FRAME ----
 
 struct trunk_frame {
-	// Identifies the sending thread, because each thread counts `number` separately. Below
-	// TRUNK_LANES_MAX.
+	// The index of the sending thread, below TRUNK_LANES_MAX. Each thread gives its frames
+	// their own sequence numbers.
 	uint8_t lane;
 	uint32_t index;
 	uint64_t number;
@@ -145,16 +144,20 @@ struct trunk_part {
 	uint8_t part, parts;
 	const uint8_t *cookie;  // 12 bytes: the cookie that the receiver has issued earlier
 	const uint8_t *session; // the handshake's 8-byte id, as in HELLO
-	const uint8_t *answer;  // 12 bytes: a cookie that the sender has made, and wants echoed
+	// The sender's own 12-byte cookie. The receiver copies it into the field `cookie` of the
+	// PARTs that it sends back.
+	const uint8_t *answer;
 	const uint8_t *bytes;
 	size_t size; // length of `bytes`, 1 to TRUNK_PART_BYTES_MAX
 };
 int trunk_part_parse(const uint8_t *data, size_t size, struct trunk_part *out);
 size_t trunk_part_build(uint8_t *out, size_t room, const struct trunk_part *in);
 
-// A TRANSIT message wraps a trunk datagram for a relay that can only be reached through other
-// relays. It is allowed only inside a FRAME. A wrapped handshake datagram has zeros as its cookies.
-// It needs no check against spoofing, because its answer returns through the same trunk.
+// A TRANSIT message wraps a datagram for a relay that can only be reached through other relays.
+// TRANSIT is allowed only inside a FRAME.
+//
+// A handshake through TRANSIT sets its cookies to zero. Spoofed IP addresses are no risk there,
+// because each answer returns through the trunk that brought the request.
 struct trunk_transit {
 	uint8_t hops;         // remaining hops, 1 to TRUNK_TRANSIT_HOPS; each relay subtracts one
 	const uint8_t *relay; // 16-byte id of the destination relay
@@ -170,7 +173,9 @@ size_t trunk_transit_build(uint8_t *out, size_t room, const struct trunk_transit
 // The parameters that each relay sends to the other in the trunk's handshake.
 struct trunk_terms {
 	uint32_t capabilities; // TRUNK_CAN_* bits; unknown bits are allowed
-	uint32_t index;        // the sender's number for the trunk; frames to the sender carry it
+	// The id that the sender has chosen for this trunk. The other relay must put it into the
+	// header of each FRAME that it sends.
+	uint32_t index;
 	// How many lanes (separate sequences of frame numbers, one for each sending thread) there
 	// are: 1 to TRUNK_LANES_MAX.
 	uint8_t lanes;

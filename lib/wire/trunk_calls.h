@@ -2,12 +2,12 @@
 // The messages by which two relays set up a call between their clients (docs/protocol/native.md).
 // They travel inside a trunk, the encrypted link between two relays.
 //
-// Each relay identifies the call by two 8-byte ids, called handles. Packets from its own client
-// carry one handle, and packets from the other relay carry the other.
+// Each relay chooses an 8-byte id for the call, a "handle". The other relay must put that handle
+// into the call's packets.
 //
 // 1. CALL: the caller's relay asks the callee's relay to ring the callee.
-// 2. ANSWER: the callee's relay refuses, or sends its handle for packets from the caller's relay.
-// 3. JOIN: the caller's relay sends its handle for packets from the callee's relay.
+// 2. ANSWER: the callee's relay sends its handle, or refuses the call.
+// 3. JOIN: the caller's relay sends its handle.
 //
 // trunk.h describes what parsers and builders return.
 #pragma once
@@ -15,20 +15,19 @@
 #include "lib/wire/trunk.h"
 
 enum {
-	TRUNK_CALL = 135, // the message's type byte; enum trunk_control has other types
+	TRUNK_CALL = 135, // values of the type byte in the message's header
 	TRUNK_ANSWER,
 	TRUNK_JOIN,
 
-	// Bytes of the field `reference`, which holds the encrypted call state of the caller's
-	// relay. That relay sends the state in CALL and gets it back in ANSWER, so it stores
-	// nothing while the call rings.
+	// Bytes of trunk_call.reference, which works like a SYN cookie. With it, the caller's relay
+	// stores nothing while the call rings.
 	TRUNK_REFERENCE_SIZE = 88,
 };
 
 struct trunk_call {
 	const uint8_t *transaction; // the transaction id, 8 bytes
 	const uint8_t *open_id;     // 16 bytes that identify this call attempt
-	const uint8_t *callee;      // the callee's address, 32 bytes
+	const uint8_t *callee;      // the 32-byte pseudonym under which the callee is registered
 	// Call state that the caller's relay has encrypted for itself, and that ANSWER returns.
 	// TRUNK_REFERENCE_SIZE bytes.
 	const uint8_t *reference;

@@ -8,9 +8,9 @@
 #include "lib/wire/native.h"
 
 enum {
-	TRUNK_PARCEL = 150, // the type byte of a PARCEL; enum native_type has other types
-	// Bytes of a full piece. With this size, a PARCEL fits even a trunk that passes through a
-	// third relay.
+	TRUNK_PARCEL = 150, // the value of the type byte in a PARCEL's header
+	// Bytes in each piece but the last. A PARCEL of this size fits into one datagram, even if
+	// the trunk is tunnelled through a third relay.
 	PARCEL_PIECE = 1100,
 	PARCEL_MAX = NATIVE_HEADER_SIZE + 8 + PARCEL_PIECE,
 };
@@ -54,6 +54,6 @@ struct parcel_sender {
 	// those of that relay. Zeros if they are not known.
 	struct net_endpoint place;
 	uint16_t is_direct; // 1 if `place` is the sender's own address
-	// 1 if our configuration lists the sender as a `peer` in the section [federation].
+	// 1 if our operator has named the sending relay in the configuration ([federation] peer).
 	uint16_t is_peer;
 };
