@@ -5,17 +5,12 @@
 //
 // - Prekey: a public key that a user publishes, so that others can encrypt letters to that user.
 // - Bundle: a signed set of prekeys, which a user uploads to a relay.
-// - Epoch: a period of time, an hour by default. A user has a new address in each epoch.
-// - Queue: the letters that a relay stores for one address.
+// - Epoch: a period of time, an hour by default.
+// - Queue: a user's inbox at a relay. A user has a new queue, with a new address, in each epoch.
 // - Outbox: the sent messages. The older ones are stored in numbered pages (mail_store.h).
-// - First device: the user's main device. It manages the user's additional devices.
-//
-// The file format is "blindrelay-mail\n", the version (4 bytes), the tables, and a BLAKE3 hash (32
-// bytes). Each table is a count (4 bytes) and its rows. See docs/compatibility.md.
 //
 // Several programs can share the stored state, because each change is a short transaction under a
-// lock (mail_store.h). One thread uses a struct mail_state. Its numbers are in host byte order. It
-// holds secrets, which mail_state_free wipes.
+// lock (mail_store.h).
 #pragma once
 
 #include "endpoint/account/devices.h"
@@ -48,8 +43,8 @@ enum mail_secret_kind { MAIL_PREKEY = 1, MAIL_ONE_TIME, MAIL_LAST_RESORT };
 struct mail_secret {
 	uint8_t kind;
 	uint32_t id;
-	// Identifies the bundle that this prekey was uploaded with. The value is the `id` of that
-	// bundle's main prekey, the row of kind MAIL_PREKEY.
+	// The id of the bundle that this prekey was uploaded with. Each bundle has one prekey of
+	// kind MAIL_PREKEY, whose `id` serves as the bundle's id.
 	uint32_t bundle;
 	uint32_t until; // when the secret is wiped, in s since 1970
 	uint8_t x25519[MAIL_KEY_SIZE];
@@ -60,14 +55,14 @@ struct mail_secret {
 struct mail_pile {
 	uint8_t relay_key[MAIL_KEY_SIZE];
 	uint32_t month, version;
-	uint32_t prekey; // id of the bundle's main prekey (kind MAIL_PREKEY)
+	uint32_t prekey; // id of the bundle's only prekey of kind MAIL_PREKEY
 	uint32_t time;   // time of the upload; 0: the relay has not confirmed it
 	// When we last uploaded the bundle, or last made the daily check that the relay still has
 	// enough of its one-time prekeys.
 	uint32_t checked;
 	uint32_t dated; // the timestamp in the bundle
-	// A digest of our device list and of this device's role, as they were at the upload. If the
-	// digest changes, we upload a new bundle.
+	// A digest of three values at the time of the upload: our device list, whether this is our
+	// main device, and the bundle's flags. If the digest changes, we upload a new bundle.
 	uint32_t devices;
 };
 
@@ -81,9 +76,8 @@ struct mail_reminder {
 	// 0 if it was not postponed.
 	uint32_t missed;
 	uint32_t count; // number of reminders sent so far
-	// Normally 0. Release 0.2 stored a 32-byte encryption key in the place of this struct. If
-	// this field is not 0, the struct still holds that key, and no reminder is sent. Release
-	// 0.3 ignores or wipes the struct.
+	// If not 0, this struct holds no reminder, but an encryption key that release 0.2 stored in
+	// the same bytes. Release 0.3 ignores or wipes reminders.
 	uint64_t old_key;
 };
 
@@ -93,10 +87,11 @@ struct mail_writer {
 	struct mail_person to;
 	uint8_t relay_key[MAIL_KEY_SIZE];
 	uint32_t begun;
-	// Counts our letters that needed a proof of work, which a relay demands when the
-	// recipient's queue fills up. A large letter counts as several. Bits 0 to 7 hold the count.
-	// The higher bits hold the epoch, because the count restarts in each epoch. Release 0.3
-	// writes 0.
+	// Limits our share of the recipient's queue. When that queue is crowded, the relay demands
+	// a proof of work for each letter.
+	// - Bits 0 to 7: how many such letters we have sent. A large letter counts as several.
+	// - Higher bits: the epoch of that count.
+	// A new epoch or a receipt resets the count. Release 0.3 writes 0.
 	uint32_t paid;
 	uint32_t keys; // when the contact signed the newest prekeys that we have seen
 	struct mail_reminder reminder;
@@ -143,33 +138,34 @@ enum mail_sent_state {
 	MAIL_QUEUED,
 };
 
-// An outbox entry: one message to one device of the recipient. A receipt sets `received` and wipes
-// `copy`. For a text, it also wipes `title`.
-//
-// A receipt may come from another device of the recipient. If the entry's own device still needs
-// the message, such a receipt leaves `copy` and `state` unchanged.
+// An outbox entry: one message to one device of the recipient.
 struct mail_sent {
 	struct mail_person to;
 	uint8_t id[MAIL_ID_SIZE];
 	// kind: the content's type, as in struct letter_content. state: an enum mail_sent_state.
 	uint8_t kind, state;
-	// When the message was sent, when it expires, and when its receipt came, in seconds since
-	// 1970.
+	// When the message was sent, when it expires, and when the first receipt came from any of
+	// the recipient's devices. In seconds since 1970.
 	uint32_t time, expiry, received;
 	uint64_t size;
-	char title[MAIL_TITLE_SIZE]; // the file's name, or how the text begins
+	// The file's name, or the start of the text. A receipt wipes the start of the text.
+	char title[MAIL_TITLE_SIZE];
 
 	// ---- the newest letter that has carried this message ----
 	uint8_t letter[MAIL_ID_SIZE], relay_key[MAIL_KEY_SIZE];
 	// Id of the recipient's prekey that the newest letter was encrypted with. 0 means that the
 	// message has to be sent again.
 	uint32_t prekey;
-	uint32_t next; // when to check next whether the contact's prekeys have changed
+	// When we next check whether the recipient has new prekeys. If so, we send the message
+	// again, because the recipient may be unable to decrypt the earlier letter.
+	uint32_t next;
 	// How often the relay has stored this message. Each resend is a new letter with the whole
 	// message.
 	uint8_t letters;
 
-	uint8_t *copy; // the content's data, for sending again; NULL: none
+	// The content's data, for sending again, or NULL. A receipt wipes it, unless the receipt
+	// comes from another device and the device `to` still needs the message.
+	uint8_t *copy;
 	uint16_t copy_size;
 	// If true, the user's list of sent messages omits this entry. That is so for copies to a
 	// recipient's additional devices, and for internal messages, such as the news that we have
@@ -224,16 +220,18 @@ struct mail_owed {
 
 // Our read position in the queue of one epoch at one of our relays.
 //
-// The table also has four kinds of special rows, in which `number` means something else:
-// - `epoch` is 0: the epoch up to which we have read all queues.
-// - `epoch` has its top bit set: a count of the queue's letters, to detect a flood (mail_pull.c).
-// - relay_key is the hash of a recipient: which queue our last onion-routed letter to that
-//   recipient has used, in place of the flooded main queue (mail_pairs.c).
-// - relay_key is "archive": when archived rows next need processing (mail_archive.c).
+// Some rows of this table store other values; the comments on the fields say which.
 struct mail_seen {
+	// Identifies the relay. Two other values mark rows that hold no read position:
+	// - "archive": `number` is the time when archived rows are next due (mail_archive.c).
+	// - The hash of a recipient: `number` identifies the fallback queue to which we last sent
+	//   that recipient an onion-routed letter (mail_pairs.c).
 	uint8_t relay_key[MAIL_KEY_SIZE];
+	// The queue's epoch. Two other values mark rows that hold no read position:
+	// - 0: `number` is the epoch up to which we have read all queues.
+	// - Top bit set: `number` counts the queue's letters, to detect a flood (mail_pull.c).
 	uint32_t epoch;
-	uint64_t number; // the read position, except in the special rows above
+	uint64_t number; // in an ordinary row, how far we have read the queue
 };
 
 enum mail_search { MAIL_SEARCH_QUEUED, MAIL_SEARCH_DUE, MAIL_SEARCH_OPEN, MAIL_SEARCHES };
@@ -275,6 +273,8 @@ struct mail_roster {
 	X(owed, oweds)                                                                             \
 	X(seen, seens)
 
+// The state in memory. One thread uses it. Its numbers are in host byte order. It holds secrets,
+// which mail_state_free wipes.
 struct mail_state {
 #define X(name, plural)                                                                            \
 	struct mail_##name *plural;                                                                \
@@ -306,9 +306,9 @@ MAIL_TABLES(X)
 void mail_remove_sents(struct mail_state *state, uint32_t at, uint32_t count);
 // Returns true if the message is still pending: not yet received, refused or expired.
 bool mail_sent_is_open(const struct mail_sent *sent);
-// Returns true if the message was last sent to a fallback queue, because the recipient's main queue
-// was flooded. The recipient may not read that queue, so the message has the state MAIL_UNSURE. We
-// send it to the main queue again before any later message, as if it were MAIL_QUEUED.
+// Returns true if the recipient's queue was flooded, so that the message went to a fallback queue.
+// The recipient may never read the fallback queue. We therefore resend the message to the normal
+// queue, ahead of any newer message. Until then, its state is MAIL_UNSURE.
 bool mail_sent_is_diverted(const struct mail_sent *sent);
 // Stores a copy of the message's content in sent->copy for resending, in place of any earlier copy.
 // The state owns the copy. Returns false if out of memory.
@@ -323,6 +323,9 @@ int mail_state_read(struct mail_state *state, const uint8_t *data, size_t size);
 // were verified before.
 int mail_state_read_trusted(struct mail_state *state, const uint8_t *data, size_t size);
 // Serialises the state. The caller wipes and frees *out. Returns 0 or -ENOMEM.
+//
+// The file format is "blindrelay-mail\n", the version (4 bytes), the tables, and a BLAKE3 hash (32
+// bytes). Each table is a count (4 bytes) and its rows. See docs/compatibility.md.
 int mail_state_write(const struct mail_state *state, uint8_t **out, size_t *size);
 void mail_state_free(struct mail_state *state);
 

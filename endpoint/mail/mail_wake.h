@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Builds the requests for push notifications. At our own relay, the client tests, renews or removes
-// its push token, which tells the relay where to send notifications. Before a call, the client asks
-// the contact's relay to wake the contact by a push. If one of these requests fails, the other
-// requests to the relay go on. No I/O.
+// Builds the client's requests for push notifications:
+// - At our own relay, the client tests, renews or removes its push token. The token tells the relay
+//   where to send notifications.
+// - Before a call, the client asks the contact's relay to wake the contact with a push.
+//
+// A failed push request does not stop the sending or fetching of messages. No I/O.
 #pragma once
 
 #include "endpoint/mail/mail.h"
@@ -13,8 +15,8 @@ enum mail_waking_outcome {
 	WAKING_UNUSED,    // the client has not subscribed to push notifications
 	WAKING_KEYED,
 	WAKING_PENDING, // the test push has not come yet
-	// Our subscription is active. If we have asked to wake a contact (WAKING_RING), this means
-	// that the contact's device gets a push.
+	// Success. If the goal is WAKING_RING, the relay sends the contact a push. Otherwise our
+	// own subscription to push notifications is active.
 	WAKING_ACTIVE,
 	WAKING_OFF,
 	WAKING_GONE,
@@ -49,15 +51,15 @@ struct mail_waking {
 	// default). This is the end, exclusive, of the range in the current request. 0 if the
 	// request only checks the registration.
 	uint32_t filed;
-	// Normally 0. If the relay could store only a part of a registration, this is the epoch at
-	// which the next request starts. That progress is not saved, so the next fetch of letters
-	// registers these epochs again.
+	// The epoch at which the next request continues, after the relay has registered the push
+	// token for only some of the requested epochs. Otherwise 0. It is not saved, so the next
+	// fetch of messages registers all these epochs again.
 	uint32_t tried;
 	bool is_checked, is_tested;
 	unsigned rung; // devices of the contact for which a push was requested so far
 };
 
-// Schedules the push notification requests to the current relay. Call it after mail_visit. With
-// WAKING_RENEW, they are made in addition to the usual requests. Any other goal replaces the usual
-// requests. `waking` is not copied, and must stay valid.
+// Schedules the push notification requests. Call it after mail_visit, which begins a series of
+// requests to one relay. If the goal is WAKING_RENEW, the push requests are added to that series.
+// With any other goal, they replace it. `waking` is not copied, and must stay valid.
 void mail_add_waking(struct mail *mail, struct mail_waking *waking);

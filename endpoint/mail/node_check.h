@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Checks that the answer to GET /v1/node comes from the relay that a user's contact card names.
-// That answer describes the relay, and has the relay's signature over its TLS key.
+// Authenticates a relay by its answer to GET /v1/node. That answer describes the relay, and has the
+// relay's signature over its TLS key. The expected relay comes from a contact card, which lists a
+// user's public keys and relays.
 #pragma once
 
 #include "endpoint/mail/https.h"

@@ -80,10 +80,12 @@ int hidden_boxes_send(struct hidden_boxes *boxes, const struct box_relay *to,
 	const uint8_t address[static NATIVE_ADDRESS_SIZE], const void *payload, size_t size,
 	uint64_t now_ms);
 
-// Sends a loop: a dummy box to ourselves, as cover traffic. `address` is our address at our own
-// relay. For the next hold_s seconds, that relay delays the real boxes for us. It delivers each one
-// in place of a later loop, so an observer cannot tell when a real box arrives. Returns as
-// hidden_boxes_send does.
+// Sends a dummy box to ourselves, as cover traffic. `address` is our address at our own relay.
+// Returns as hidden_boxes_send does.
+//
+// For the next hold_s seconds, our relay holds back real boxes for us. When one of our dummies
+// reaches the relay, the relay sends us a held box instead. So an observer cannot tell when a real
+// box arrives.
 int hidden_boxes_loop(struct hidden_boxes *boxes, const uint8_t address[static NATIVE_ADDRESS_SIZE],
 	const uint8_t payload[static BOX_PAYLOAD_MAX], uint8_t hold_s, uint64_t now_ms);
 // Sends a dummy box, as cover traffic, to a random address at a random relay, which drops it.

@@ -9,12 +9,8 @@
 // - Cover traffic: cells leave at a fixed rate, even without data. A datagram waits for the next
 //   cell.
 //
-// hidden_create fetches a list of relays and builds a circuit. HIDDEN_EVENT_READY follows. One
-// circuit with large cells is active. If it fails, a spare takes over, and a new spare is built.
-//
-// The voice of a call uses an extra circuit with small cells. The destination switches to it after
-// checking that both circuits belong to the same client. With cover traffic, this voice circuit
-// exists even without a call.
+// One circuit with large cells is active. If it fails, a spare takes over, and a new spare is
+// built. The voice of a call uses an extra circuit with small cells.
 //
 // The module does no I/O. The rules of endpoint.h for threads and callbacks apply.
 #pragma once
@@ -53,10 +49,11 @@ struct hidden_config {
 	struct endpoint_transport relay[ENDPOINT_RELAYS_MAX];
 	size_t relay_count;
 	// If true, each established call gets an extra circuit with small cells, meant for voice.
-	// All datagrams of the call that fit into a small cell use that circuit.
+	// All datagrams of the call that fit into a small cell use that circuit. The destination
+	// relay first checks that both circuits belong to the same client.
 	bool voice;
 	// Enables cover traffic: cells leave at a fixed rate all the time, with or without data.
-	// Requires `voice`.
+	// Requires `voice`. The voice circuit then exists even without a call.
 	bool cover;
 	// Report HIDDEN_EVENT_FAILED sooner, because the application has another route to try.
 	bool hasty;
@@ -74,7 +71,8 @@ struct hidden_calls {
 	void (*send)(void *context, const struct endpoint_transport *destination, const void *data,
 		size_t size);
 	void (*random)(void *context, void *out, size_t size);
-	// Delivers a datagram from the relay. source: the relay's first address.
+	// Passes a datagram from the destination relay to the client. `source` is always that
+	// relay's address hidden_config.relay[0].
 	void (*deliver)(void *context, const struct endpoint_transport *source, const uint8_t *data,
 		size_t size);
 	void (*event)(void *context, enum hidden_event event);
@@ -82,8 +80,8 @@ struct hidden_calls {
 
 struct hidden;
 
-// Creates the module, which starts to build circuits to the relay in `config`. Returns NULL if out
-// of memory.
+// Creates the module, which fetches a list of relays and builds circuits to the relay in `config`.
+// HIDDEN_EVENT_READY follows. Returns NULL if out of memory.
 struct hidden *hidden_create(
 	const struct hidden_config *config, const struct hidden_calls *calls, uint64_t now_ms);
 void hidden_free(struct hidden *hidden); // also closes the circuits at their first relays

@@ -82,8 +82,8 @@ struct live_status {
 	// parsed, or verified to be the sender's own.
 	const char *card;
 	size_t proof_size;
-	// True if the receiver has stored the key for later short messages, which then need no
-	// handshake (see live_thread_key).
+	// True if the receiver has stored the key that live_thread_key derives. Later short
+	// messages can then use that key, and need no handshake.
 	bool thread_kept;
 	struct endpoint_transfer_status transfer;
 };

@@ -68,8 +68,8 @@ struct route {
 	// contact's relay.
 	unsigned own;
 	unsigned its; // index of the contact's relay to use
-	// True if the caller may give up early on this relay, because another relay is still to be
-	// tried or has already answered.
+	// True if the caller may use a short time-out for this relay. That is so if another attempt
+	// remains, or if we have already reached another relay.
 	bool has_other;
 	bool may_store; // if the contact is offline, the message is sent as a letter
 	// If true, ROUTE_RELAY and ROUTE_CIRCUIT send the message as a single datagram, without a

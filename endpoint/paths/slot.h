@@ -29,7 +29,8 @@ struct slot_items {
 	size_t size;
 };
 
-// The frames that wait for the slots of one path. A zeroed struct is an empty queue.
+// The frames that wait to be packed into slots. A call has one such queue for each network path. A
+// zeroed struct is an empty queue.
 struct slot_queue {
 	struct slot_items voice, others;
 };

@@ -24,8 +24,8 @@ void phone_use_lan(
 void phone_lan_receive(struct phone *phone, const struct lan_contact *contact,
 	const struct lan_path *path, const struct lan_message *message, struct endpoint_time now);
 
-// Gives relays to a phone that was created without any. Only config->relays and config->witness are
-// copied; struct phone_config describes both.
+// Gives relays to a phone that was created without any. Copies only two settings: config->relays,
+// where the phone receives calls, and config->witness, our own relay for outgoing calls.
 void phone_add_relays(struct phone *phone, const struct phone_config *config);
 // Lets an outgoing call that began on the LAN also try each of the contact's relays. The call must
 // not use any relay yet.
