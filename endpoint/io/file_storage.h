@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The client's default storage, which keeps each record (a named byte string) in its own file. Only
-// the file's owner can read it. The record "identity" is the identity file, which has the user's
-// secret keys. If that file is called "identity", the record NAME is the file NAME in the same
-// folder. Otherwise the record's path is the identity file's path followed by ".NAME".
+// the file's owner can read it. The identity file holds the user's secret keys, and its path
+// determines where the other files go:
+//
+// - With the identity file DIR/identity, the record "letters" is in DIR/letters.
+// - With any other file name, such as DIR/work, that record is in DIR/work.letters.
 #pragma once
 
 #include "endpoint/account/identity.h"
@@ -17,11 +19,13 @@ struct file_storage {
 	struct br_storage storage; // points to this struct, which must not move
 	char identity[PATH_MAX];
 	const char *problem; // the error message of file_storage_init, or NULL
-	// True while the caller holds the lock to create the identity file, which was missing.
+	// True while the record "identity" is locked, if its file was missing at that time. A write
+	// then creates the file, and fails if another process has created it first.
 	bool creating;
 	struct file_watch {
-		const char *name; // a record that file_storage_changed tracks; NULL: unused entry
-		int fd;           // -1: the file could not be opened
+		// The name of the record whose file is checked for changes; NULL: unused entry.
+		const char *name;
+		int fd; // -1: the file could not be opened
 		struct stat status;
 	} watches[FILE_STORAGE_WATCHES];
 };

@@ -25,13 +25,13 @@ struct relay_way_news {
 	struct relay_stream_failure failure;
 };
 
-// Copies `news` to *last, unless that would hide a more useful error. A "no route" failure does not
-// overwrite another kind of failure at a different address.
+// Stores `news` in *last. Exception: if *last holds a more specific failure, a "no route" failure
+// from another relay address does not replace it.
 void relay_way_keep(struct relay_way_news *last, const struct relay_way_news *news);
 
-// Enables the TLS fallback on `io`. The loop calls `told` whenever the transport to a relay
-// changes. After RELAY_WAY_UDP or RELAY_WAY_TLS, the relay sees this host at a new IP address or
-// port. Returns NULL without memory.
+// Enables the TLS fallback on `io`. Returns NULL if out of memory. The loop calls `told` whenever
+// the transport to a relay changes. A switch between UDP and TLS changes the source address or port
+// that the relay sees.
 struct relay_detour *relay_detour_begin(struct core_io *io,
 	void (*told)(void *context, const struct relay_way_news *news), void *context);
 // Starts to probe each relay in use over UDP, and falls back to TLS if the probes get no answer.

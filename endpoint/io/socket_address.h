@@ -14,8 +14,8 @@ struct endpoint_transport socket_address_read(const struct sockaddr *address);
 
 // Makes an IPv6 socket prefer temporary source addresses (RFC 8981).
 void socket_address_prefer_temporary(int fd);
-// Sets whether datagrams above the path MTU are fragmented (RFC 791, RFC 8200 4.5) or dropped.
-// Fragments are needed in tunnels whose MTU is too small for our largest message, of 1,232 bytes.
+// Allows or forbids IP fragmentation on a socket (RFC 791, RFC 8200 4.5). Our largest message has
+// 1,232 bytes, and needs fragmentation in tunnels with a small MTU.
 void socket_address_allow_fragments(int fd, unsigned family, bool allowed);
 // Returns the source address, without a port, that the kernel chooses for a destination. Prefers
 // temporary IPv6 addresses. The result has family 0 if there is no route.

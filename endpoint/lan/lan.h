@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Finds contacts on the local network, and carries the handshake of a call to them. The module does
-// no I/O, and one thread uses it.
+// Finds the user's contacts on the local network, and carries call handshakes to them. The module
+// does no I/O, and one thread uses it. There are three messages:
 //
-// A device multicasts SEEK to find its contacts. A listening device answers with HERE. SETUP
-// messages then carry the handshake. Each message has tags: short MACs that only the sender and one
-// contact can recognise.
+// - SEEK: a multicast query for our contacts.
+// - HERE: the answer. Each listener (a device that waits to be found) sends it, even to a stranger.
+// - SETUP: a fragment of a call's handshake. A SETUP from a stranger is ignored.
 //
-// A listener answers each SEEK in the same way, whether it recognises a tag or not. It answers
-// other messages only if they have a contact's tag. No message has a timestamp, because an isolated
-// network has no time server.
+// Messages identify their sender by tags. A tag is a short MAC that only one contact can verify.
+// A HERE to a stranger has a random tag, so an observer cannot tell whether the two are contacts.
+// Messages have no timestamps, because an isolated network has no time server.
 #pragma once
 
 #include "endpoint/lan/lan_wire.h"
@@ -42,8 +42,8 @@ struct lan_output {
 	void *context;
 	// Sends a datagram. If path->remote.family is 0, it goes to the link's multicast group.
 	void (*send)(void *context, const struct lan_path *path, const uint8_t *data, size_t size);
-	// Lets the application update its contact list in struct lan before a received datagram is
-	// matched against that list. Runs only if we listen. Returns false to drop the datagram.
+	// Asks the application to bring lan.contacts up to date, before we look up a datagram's
+	// sender there. Returns false to drop the datagram. Runs only if lan.listens is set.
 	bool (*refresh)(void *context);
 	// Reports a HERE, the answer to a SEEK. `contact` is NULL if its tag matches no contact.
 	void (*found)(void *context, const struct lan_contact *contact, enum lan_role role,
@@ -61,8 +61,8 @@ struct lan {
 	struct lan_contact *contacts;
 	size_t contact_count;
 
-	// A random SipHash key. We use it to recognise the nonces of our own SEEKs, and to hash
-	// source addresses into `hosts`.
+	// A random SipHash key. It authenticates the nonces of our SEEKs, which the answers echo.
+	// It also keys the hash that picks a sender's rate limiter in `hosts`.
 	uint8_t secret[16];
 	struct token_bucket hosts[LAN_HOST_BUCKETS], work;
 	struct lan_answer {
@@ -81,9 +81,9 @@ bool lan_path_is_local(const struct lan_path *path);
 void lan_begin(struct lan *lan);
 // Sends SEEK messages for all contacts on the link of the socket `local`.
 void lan_seek(const struct lan *lan, const struct endpoint_transport *local);
-// Sends a piece of a call's handshake to a contact, in a SETUP message. `size` is at most
-// ENDPOINT_RAW_MAX. The message also tells the contact `phone_port`, our UDP port for the call.
-// Does nothing if no contact has `identity_key`.
+// Sends `part`, a fragment of a call's handshake, to the contact with `identity_key`. Does nothing
+// if there is no such contact. `size` is at most ENDPOINT_RAW_MAX. `phone_port` is our UDP port for
+// the call, and is sent along.
 void lan_setup(const struct lan *lan, const uint8_t *identity_key, const struct lan_path *path,
 	uint16_t phone_port, const uint8_t *part, size_t size);
 // Handles an untrusted datagram. multicast: it was sent to the multicast group. Call lan_tick

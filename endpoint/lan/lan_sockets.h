@@ -26,10 +26,12 @@ struct lan_link {
 
 struct lan_sockets {
 	struct core_io *io;
-	// In `io`, links[n] has the socket number 2n for sending, and 2n + 1 for multicast.
+	// `io` identifies its sockets by index. links[n] sends on socket 2n, and receives multicast
+	// on socket 2n + 1.
 	struct lan_link links[LAN_LINKS_MAX];
-	size_t count;               // number of links in use
-	struct token_bucket copies; // rate limit for the multicast copies of HERE messages
+	size_t count; // number of links in use
+	// Limits how often we repeat a unicast answer (HERE) by multicast.
+	struct token_bucket copies;
 };
 
 // Makes the open links match `wanted`: opens the sockets of new links, and closes those of all

@@ -2,12 +2,9 @@
 // Lets contacts on the LAN reach a relay through this device, which forwards their datagrams as a
 // NAT does. Call the functions on the event loop's thread.
 //
-// - A borrower is a contact whose datagrams we forward. Each of its source ports gets its own
-//   socket towards the relay.
-// - A loan is a forwarding rule: the borrower's datagrams to one of our UDP ports go to one relay.
-//
-// Each borrower's first loan uses LAN_PORT, because a firewall may admit no other port. Its further
-// loans use the next three ports.
+// A loan is a forwarding rule: one contact's datagrams to one of our UDP ports go to one relay.
+// That contact is the borrower. Loans prefer LAN_PORT and the next three ports, so that a firewall
+// rule can name them.
 #pragma once
 
 #include "endpoint/lan/lan.h"
@@ -17,7 +14,7 @@ enum {
 	// Rate limit for each borrower and direction, including packet headers.
 	LOAN_BYTES_A_SECOND = 32000,
 	LOAN_LIFETIME_MS = 30000,
-	// The value of `wanted_port` that means "any port". A borrower sends it for a new loan.
+	// Pass this to loans_grant as `wanted_port` if any port will do.
 	LOAN_NO_PORT = 1,
 };
 
@@ -26,8 +23,8 @@ struct loans;
 
 // Creates an empty set of loans. Returns NULL if out of memory.
 struct loans *loans_open(struct uv_loop_s *loop);
-// Opens or renews a LAN port that forwards from the contact at path->remote to `relay`. Returns the
-// port, which is wanted_port if possible, or 0 on failure.
+// Starts or renews forwarding to `relay` for the contact at path->remote. Returns our UDP port to
+// which the contact must send, or 0 on failure. A new loan gets `wanted_port` if possible.
 uint16_t loans_grant(struct loans *loans, const uint8_t *identity_key, const struct lan_path *path,
 	const struct endpoint_transport *relay, uint16_t wanted_port);
 void loans_close(struct loans *loans);

@@ -42,8 +42,9 @@ struct https_answer {
 };
 
 struct https_calls {
-	// Reports an authenticated connection. `node` is the relay's answer to GET /v1/node.
-	// `relay_key` is its X25519 public key. If https_open got no key, it comes from `node`.
+	// Reports that the relay is connected and authenticated. `node` is the relay's answer to
+	// GET /v1/node. `relay_key` is the relay's X25519 public key: the key given to https_open,
+	// or else the key that the relay has presented.
 	void (*ready)(void *context, const uint8_t *node, const uint8_t *relay_key);
 	void (*answer)(void *context, const struct https_answer *answer);
 	// Reports a failure, with a sentence for the user. https_reconnect can retry.
@@ -52,8 +53,8 @@ struct https_calls {
 	// callback writes the address to *out, or returns false if none should be used. This
 	// callback and `named` may be NULL.
 	bool (*entrance)(void *context, struct endpoint_contact_address *out);
-	// Reports the load-balanced address (entrance) that the relay advertises, as
-	// "ADDRESS:PORT", or "" if there is none. Runs before `ready`.
+	// Reports the address of the relay's load balancer, as the relay advertises it. `entrance`
+	// is "ADDRESS:PORT", or "" if there is none. Runs before `ready`.
 	void (*named)(void *context, const char *entrance);
 };
 

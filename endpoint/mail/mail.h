@@ -1,27 +1,16 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Sends and fetches messages and files that a relay stores for offline users. This module, the
-// "core", does no I/O: it builds one HTTP request at a time, and the caller sends it.
+// "core", does no I/O: it builds one HTTP request at a time, and the caller sends it. One thread
+// uses a struct mail. Times are seconds since 1970.
 //
 // Terms:
+// - visit: a series of requests to one relay, started by mail_visit
 // - letter: an encrypted message that a relay stores
 // - receipt: the recipient's confirmation of a message
 // - prekeys: public keys that a user uploads, so that others can encrypt letters to that user
 // - card: a user's public keys and relays
 // - account record: a signed description of a user's account
 // - first device: the device that manages a user's other devices
-// - visit: a series of requests to one relay
-//
-// To run a visit:
-// 1. Connect to the relay, and call mail_visit.
-// 2. Call mail_next. If it returns MAIL_ASK, write the state to disk, then send the request.
-// 3. Pass the response to mail_answer. Repeat from step 2 until MAIL_DONE or MAIL_FAILED.
-//
-// At our own relay, a visit uploads prekeys, fetches letters, and then fetches files. At a
-// contact's relay, it sends a file first, then queued texts, letters, receipts and retransmissions.
-// An interrupted visit resumes from the stored state, even in another process.
-//
-// mail_next and mail_answer change the state, so call them between mail_store_open and
-// mail_store_close. One thread uses a struct mail. Times are seconds since 1970.
 #pragma once
 
 #include "endpoint/account/keyring.h"
@@ -36,9 +25,6 @@ struct mail;
 enum { MAIL_TEXT_MAX = SERVICES_LETTER_MAX - LETTER_FIRST_OVERHEAD }; // bytes in one text
 
 enum mail_step { MAIL_NOTHING, MAIL_ASK, MAIL_AGAIN, MAIL_DONE, MAIL_FAILED };
-
-// If mail_next returns MAIL_AGAIN, it has paused a long computation. The caller may run its event
-// loop, and must then call mail_next again.
 
 struct mail_request {
 	const char *method;
@@ -69,10 +55,11 @@ enum mail_trouble {
 	MAIL_OLD_PEER,
 	// Another device has taken over from this one as the manager of the user's account.
 	MAIL_DISPLACED,
-	// The contact's queue at the relay is nearly full, and we have used up our share of it.
+	// The contact's queue at the relay is nearly full, and already has many of our letters. We
+	// hold back further letters, to leave room for other senders.
 	MAIL_SHARE_FULL,
-	// The contact's main queue at the relay is flooded, so our letter went to a fallback queue
-	// that only we write to. The contact might not read the fallback queue.
+	// The contact's queue at the relay is flooded, so our letter went to a fallback queue.
+	// Delivery is uncertain, because the contact checks there only after noticing the flood.
 	MAIL_FLOODED,
 	MAIL_PARTLY, // only some letters were fetched, because a part of the relay's store is down
 };
@@ -85,21 +72,23 @@ enum mail_standing {
 	MAIL_LISTED,
 	MAIL_UNLISTED,
 	MAIL_KEYS_MISSED,
-	// The first device's prekeys are missing, or older than MAIL_FIRST_AWAY_DAYS.
+	// The first device seems to be out of use: it has no prekeys at the relay, or has not
+	// renewed them for MAIL_FIRST_AWAY_DAYS.
 	MAIL_FIRST_AWAY,
 };
 
 enum mail_trust {
 	MAIL_TRUST_CONTACT,
 	MAIL_TRUST_STRANGER,
-	MAIL_TRUST_REFUSED,   // the sender's texts and files are dropped without a receipt
-	MAIL_TRUST_UNDECIDED, // the contacts cannot be read: the letter stays at the relay
+	MAIL_TRUST_REFUSED, // the sender's texts and files are dropped without a receipt
+	// Our contact list cannot be loaded, so the letter stays at the relay for now.
+	MAIL_TRUST_UNDECIDED,
 };
 
 // Describes a sender that has replaced its keys: its new card and devices, and its former keys.
 struct mail_successor {
-	// True if the sender is a saved contact. If false, `formers` is an unverified claim, and
-	// serves only to detect duplicate messages.
+	// True if the sender is in our contact list. If false, the former keys in `formers` are
+	// unverified, and we use them only to recognise messages that we already have.
 	bool is_contact;
 	struct mail_person card;
 	struct device_list devices;
@@ -126,12 +115,12 @@ struct mail_calls {
 	bool (*token)(void *context, struct endpoint_token *out);
 	void *token_context;
 
-	// Returns how far the user trusts a letter's sender. Of the keys in *from, only the
-	// identity key is authenticated.
+	// Returns how far the user trusts a letter's sender. Decide by from->identity alone,
+	// because the rest of *from is not authenticated.
 	enum mail_trust (*trust)(void *context, const struct mail_person *from);
-	// Returns the number of saved contacts, or -1 if they cannot be read. Sets *identity to the
-	// identity key of the contact with the index `number`, or to NULL if that contact is
-	// blocked or does not exist. A NULL callback means no contacts.
+	// Reads entry `number` of the user's contact list. Sets *identity to the contact's identity
+	// key, or to NULL for a blocked or missing entry. Returns the length of the list, or -1 if
+	// the list cannot be loaded. May be NULL if there are no contacts.
 	int (*contact)(void *context, uint32_t number, const uint8_t **identity);
 	// Reports a text or a file that was dropped because `trust` refuses its sender.
 	void (*refused)(void *context, const struct mail_person *from);
@@ -148,8 +137,8 @@ struct mail_calls {
 	// callback `open` accepts it.
 	void (*announced)(void *context, const struct mail_incoming *file);
 	void (*received)(void *context, const struct mail_sent *sent);
-	// Reports that a delayed message from the outbox has now reached the relay. The message's
-	// state was MAIL_QUEUED or MAIL_UNSURE until now. May be NULL.
+	// Reports that the relay has now stored a message that was waiting in our outbox. May be
+	// NULL.
 	void (*dequeued)(void *context, const struct mail_sent *sent);
 	// Reports a sent message that has expired without a receipt.
 	void (*expired)(void *context, const struct mail_sent *sent);
@@ -165,19 +154,17 @@ struct mail_calls {
 	// then reaches only one of the two programs.
 	void (*elsewhere)(void *context);
 	void (*standing)(void *context, enum mail_standing standing);
-	// Delivers what a letter says about its sender's account: the account record, and news such
-	// as a move to another relay. Runs before the letter's message is delivered.
-	//
-	// If the sender has replaced its keys, the callback fills *sender. Returning true
-	// acknowledges the news with a receipt. If the callback returns false or is NULL, the
-	// sender repeats the news with a newer record.
+	// Passes on what a letter says about its sender's account, such as a move to another relay.
+	// Runs before the letter's message is delivered. May be NULL.
+	// - Return true to confirm the news with a receipt. Otherwise the sender repeats the news.
+	// - If the sender has replaced its keys, describe the change in *sender.
 	bool (*news)(void *context, const struct mail_person *from,
 		const struct letter_content *content, struct mail_successor *sender);
 	// Returns true if `identity` is an old key that a contact no longer uses. May be NULL.
 	bool (*is_retired)(void *context, const uint8_t *identity);
-	// Chooses our sender keys for a letter to the recipient `identity`. `ring` holds our
-	// current and former keys. Returns one of its entries, or NULL for the keys that were given
-	// to mail_create.
+	// Chooses which of our keys a letter to `identity` is sent under, because that recipient
+	// may know only our former keys. Returns an entry of `ring`, which holds our current and
+	// former keys. Returns NULL to use the keys that were given to mail_create.
 	const struct card_keys *(*own_keys)(void *context, const struct keyring *ring,
 		const uint8_t *identity, bool reads_records, bool has_record);
 	// Delivers one part of the data that transfers a user's identity to a new device
@@ -209,7 +196,7 @@ struct mail_calls {
 
 struct mail_owner {
 	// Each points to 32 bytes. The seeds are the user's two Ed25519 private keys.
-	// `namespace_id` is a random salt for deriving the user's addresses at relays.
+	// `namespace_id` is a random salt for deriving the ids under which relays know the user.
 	const uint8_t *namespace_id, *identity_seed, *delivery_seed;
 };
 
@@ -221,32 +208,35 @@ struct mail *mail_create(const struct mail_owner *owner, const struct mail_calls
 void mail_free(struct mail *mail);
 // Tells the core which of the user's devices it runs on. Call it before the first visit.
 void mail_set_devices(struct mail *mail, const struct devices *devices);
-// Returns the list of a person's devices other than the first, or NULL if `state` has none. For a
-// contact, call mail_archive_recall first, to load the list from storage into `state`.
+// Returns a person's device list, or NULL if `state` has none. The list omits the managing
+// ("first") device. A contact's list is in `state` only after mail_archive_recall has loaded it.
 struct mail_roster *mail_find_roster(
 	const struct mail_state *state, const struct mail_person *card);
 // Returns the device list that mail_find_roster finds, or an empty list.
 const struct device_list *mail_devices_of(
 	const struct mail_state *state, const struct mail_person *card);
 
+// Selects the relay and the work of a visit. At our own relay, a visit uploads prekeys, then
+// fetches letters, then files. At a contact's relay, it sends a file first, then queued texts,
+// letters, receipts and retransmissions.
 enum mail_place {
 	MAIL_OWN,      // our own relay: upload prekeys, and fetch letters and files
 	MAIL_OWN_KEYS, // our own relay: only upload prekeys
 	MAIL_CONTACT,  // a relay of the contact `to`: send letters and files
 	// Our own relay: upload prekeys, and check that the relay still has the earlier ones.
 	MAIL_OWN_CHECKED,
-	// A relay that we have moved away from: fetch letters and files, tell our other devices of
-	// the move, and still upload prekeys. `to` is our own card.
+	// Our previous relay, after a move. Does the same as MAIL_OWN for letters, files and
+	// prekeys, and tells our other devices of the move. Pass our own card as `to`.
 	MAIL_FORMER,
 	MAIL_LEFT, // a relay that we have moved away from: only fetch letters and files
-	// Our own relay, after we have replaced our keys: keep serving contacts that still write to
-	// the old keys. `to` is our old card.
+	// Our own relay, after we have replaced our keys: fetch letters and files sent to the old
+	// keys, and upload prekeys for those keys. Pass our old card as `to`.
 	MAIL_FORMER_KEYS,
 	MAIL_FILES, // our present or former relay: only fetch files
 };
-// Begins a visit: a series of requests to one relay. `node` is the relay's answer to GET /v1/node,
-// and `place` selects the work to do. After a broken connection, call this function again to
-// continue the visit.
+// Begins a visit; mail_next then builds its requests. `node` is the relay's answer to GET /v1/node,
+// and `place` selects the work to do. After a broken connection, call this function again. The
+// visit then resumes from the stored state, even in another process.
 void mail_visit(struct mail *mail, const uint8_t node[static SERVICES_NODE_SIZE],
 	const uint8_t relay_key[static MAIL_KEY_SIZE], enum mail_place place,
 	const struct endpoint_contact *to, uint32_t now);
@@ -262,8 +252,8 @@ void mail_post_text(struct mail *mail, const char *text);
 // - 'c': a contact card
 // - 'd': one part of the data that transfers our identity to a new device
 void mail_post_data(struct mail *mail, uint8_t kind, const char *data, size_t size);
-// Sets a file as the message to send. `identity` is 32 bytes that distinguish this file and its
-// contents from all others.
+// Sets a file as the message to send. `identity` is a fingerprint of the file, which must change
+// when the file changes. An interrupted upload resumes only with the same fingerprint.
 void mail_post_file(struct mail *mail, const char *name, uint64_t size,
 	const uint8_t identity[static MAIL_KEY_SIZE]);
 // Sets the media type, such as "image/png", of the file given to mail_post_file. Does nothing if
@@ -275,9 +265,9 @@ void mail_incoming_type(const struct mail_incoming *file, char out[static SERVIC
 // Sets the id of the message that a mail_post_* function has just set, in place of a random id. A
 // recipient drops a second message with the same sender and id.
 void mail_post_id(struct mail *mail, const uint8_t id[static MAIL_ID_SIZE]);
-// Returns true if `state` contains the new message, which mail_post_text, mail_post_data or
-// mail_post_file has set. False means that no relay has seen the message. The caller can then
-// report the failure without saving the state.
+// Returns true if the message set by a mail_post_* function has entered the outbox in `state`, and
+// has not been refused. If false, no relay has the message, so the caller can report a failure
+// without saving the state.
 bool mail_post_is_recorded(struct mail *mail, struct mail_state *state);
 // Ends the attempt to send the new message of mail_post_text, mail_post_data or mail_post_file.
 // Changes the state, so call it between mail_store_open and mail_store_close. Returns:
@@ -286,6 +276,12 @@ bool mail_post_is_recorded(struct mail *mail, struct mail_state *state);
 // - MAIL_REFUSED: no relay has the message. Once the state is saved, it is never sent.
 enum mail_sent_state mail_post_end(struct mail *mail, struct mail_state *state);
 
+// Advances the visit. Changes `state`, as mail_answer does, so call both between mail_store_open
+// and mail_store_close. Returns:
+// - MAIL_ASK: write the state to disk, send *request, and pass the response to mail_answer. Then
+//   call mail_next again.
+// - MAIL_AGAIN: a long computation has paused. Call again; the event loop may run first.
+// - MAIL_DONE or MAIL_FAILED: the visit is over.
 enum mail_step mail_next(
 	struct mail *mail, struct mail_state *state, uint32_t now, struct mail_request *request);
 // Handles the answer to the last request. `status` is the HTTP status, or 0 if no answer came; the
@@ -327,12 +323,12 @@ bool mail_has_unexpired_queued(
 // function only if no relay has answered.
 void mail_expire(struct mail *mail, struct mail_state *state, uint32_t now);
 
-// Sets the signed account record to attach to our letters. `record` is not copied, and must stay
-// valid. The record has `size` bytes. It may be followed by a trailer of `extra` bytes, such as the
-// proof that we own a public @name. The trailer is sent only with a message, and only if it fits.
+// Sets the account record to attach to our letters. `record` is not copied, and must stay valid. It
+// holds `size` bytes of record, then `extra` optional bytes, such as the proof that we own a public
+// @name. The optional bytes are added only to a user's message, and only if they fit.
 void mail_set_record(struct mail *mail, const uint8_t *record, size_t size, size_t extra);
-// Adds the account record of mail_set_record even to letters that go through two forwarding relays.
-// Such letters normally omit the record, because it would tell the recipient which relay is ours.
+// Attaches our account record even to letters whose origin we hide (mail_set_hops with 2). By
+// default these letters omit the record, because it tells the recipient which relay we use.
 void mail_show_record(struct mail *mail);
 // Gives the core a copy of the account's current and former keys. It needs the former keys because
 // contacts and public @names may still refer to them.
@@ -341,8 +337,9 @@ void mail_set_keyring(struct mail *mail, const struct keyring *ring);
 // rotation. Each MAIL_OWN visit then starts with that check. The result goes to *survey, which the
 // caller must zero and keep valid.
 void mail_survey_devices(struct mail *mail, struct mail_survey *survey);
-// Makes later visits leave our letters and files at the relay. If `peeks` is true, a visit does
-// only one thing: it reads the letters about group calls, and passes them to the callback `news`.
+// Stops later visits from fetching our letters and files, which stay at the relay. If `peeks` is
+// true, visits skip all other work too, and only look for letters about group calls. These letters
+// go to the callback `news`.
 void mail_skip_fetching(struct mail *mail, bool peeks);
 // Schedules each message that was sent at or after `since`, and has no receipt, to be sent again in
 // a new letter.
@@ -360,8 +357,8 @@ bool mail_note_devices(struct mail_state *state, const struct mail_person *card,
 // relay was not reached. The delay doubles each time, up to a day.
 void mail_postpone_news(struct mail_state *state, const struct mail_person *to, uint32_t now);
 
-// Returns true if we have something to send to this person's relay. That can be a queued text, an
-// unconfirmed letter, a receipt that we owe, or a message that may need resending.
+// Returns true if we have something to send to this person's relay: a queued message, a receipt, or
+// a retransmission.
 bool mail_needs_visit(struct mail_state *state, const struct mail_person *to, uint32_t now);
 // Calls `each` with every identity key for which mail_needs_visit may be true. It may also pass
 // other keys, and may pass a key several times.

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Buys and holds a credit: an upload allowance that pays for requests to one relay. A credit costs
-// a proof of work or a single-use admission token, unless the relay gives it for free. The module
-// also holds the relay's cookie, a short-lived value that later requests must repeat. It does no
-// I/O.
+// Obtains a credit: a prepaid allowance that a client spends on its requests to one relay. The
+// relay gives it for free, for a proof of work, or for a single-use admission token. The module
+// does no I/O.
+//
+// The module also stores the relay's cookie, a short-lived value that some requests must echo.
 #pragma once
 
 #include "endpoint/mail/mail.h"
@@ -15,8 +16,8 @@ struct mail_credit {
 	uint32_t left_kib;
 	uint8_t admission, difficulty;
 	bool solving;
-	// keeps_token: the relay was too busy to take `token`, so the next purchase reuses it.
-	// repeats_token: the current purchase reuses the token of such a failed purchase.
+	// keeps_token: the last purchase failed temporarily, so the next one reuses `token`.
+	// repeats_token: the current purchase uses a token that we have sent before.
 	bool keeps_token, repeats_token;
 	struct endpoint_token token;
 	uint8_t purchase[SERVICES_TOKEN_COVERED + SERVICES_MAC_SIZE];
@@ -30,9 +31,9 @@ enum { MAIL_WALLET_ITEMS = 1024 };
 struct mail_wallet {
 	uint8_t relay_key[MAIL_KEY_SIZE];
 	struct mail_credit own, forwarding;
-	// A ring buffer with the ids of the one-time prekeys (recipients' single-use public keys)
-	// that we have used. It prevents reuse, because the relay may hand us the same prekey again
-	// for a minute.
+	// A ring buffer with the ids of recipients' single-use public keys (one-time prekeys) that
+	// we have used. We need it to avoid using a key twice, because a relay may answer repeated
+	// requests with the same key for a minute.
 	uint32_t used_items[MAIL_WALLET_ITEMS], used_count;
 };
 
@@ -40,15 +41,15 @@ struct mail_wallet {
 // Returns `wallet`.
 struct mail_wallet *mail_wallet_at(
 	struct mail_wallet *wallet, const uint8_t relay_key[static MAIL_KEY_SIZE]);
-// Records in wallet->used_items that we have used a recipient's one-time prekey (a single-use
-// public key). Returns false if it was already marked.
+// Marks a recipient's single-use public key (one-time prekey) as used. `item` is the key's id.
+// Returns false if the key was already marked.
 bool mail_wallet_use_item(struct mail_wallet *wallet, uint32_t item);
 // Makes `mail` pay for its requests from `wallet`, and store newly bought credits there. Call it
 // after mail_visit. The wallet is not copied, and must stay valid.
 void mail_use_wallet(struct mail *mail, struct mail_wallet *wallet);
 
-// Copies the cookie, the price and any free credit from the relay's answer to GET /v1/node. Keeps
-// the current credit if the answer has none.
+// Updates *credit from `node`, the relay's answer to GET /v1/node. Stores the relay's cookie and
+// the payment that it demands. If the answer includes a free credit, that replaces the current one.
 void mail_credit_take_node(struct mail_credit *credit, const struct services_node *node);
 // Builds the request that buys a credit, using calls->random and calls->token. Returns MAIL_ASK if
 // the request is ready, or MAIL_AGAIN while the proof of work is unfinished. Returns MAIL_FAILED

@@ -18,7 +18,7 @@ enum forward_result {
 	FORWARD_GOES_ON, // call mail_forward_next
 	FORWARD_READY,
 	FORWARD_ANSWERED,
-	// All values from here on are failures. After a failure, the target relay may still have
+	// This and all later values are failures. Despite a failure, the target relay may have
 	// executed the request.
 	FORWARD_OWN_OLD, // our own relay does not offer forwarding
 	FORWARD_OWN_BUSY,

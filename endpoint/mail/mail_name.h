@@ -19,8 +19,8 @@ enum name_action {
 	NAME_CLAIM,
 	NAME_GIVE,
 	NAME_RELEASE,
-	// Keeps our name registered. Uploads a record only if the relay has none, or if ours is 30
-	// days old or outdated.
+	// Keeps our name registered. Uploads a new record only if the relay's copy is missing, is
+	// 30 days old, or no longer has our current keys and relays.
 	NAME_RENEW,
 };
 
@@ -44,23 +44,23 @@ struct name_job {
 	// Our card for the name's record; NAME_FIND and NAME_RELEASE ignore it.
 	struct name_card own;
 	uint8_t heir[MAIL_KEY_SIZE]; // the identity key that NAME_GIVE offers the name to
-	// Fetch the record again after writing it. The relay's signed answer then proves to other
-	// users that we own the name. The answer to the write cannot serve as that proof, because
-	// checking it would reveal our credit, a secret that pays for our requests.
+	// Set it to get `proof`, the relay's signed statement that we own the name. This costs one
+	// more lookup after the upload. The answer to the upload itself cannot be shown to others,
+	// because verifying it needs a secret of ours.
 	bool wants_proof;
-	// True if `guard` is set. `guard` is a public recovery key that we put into the name's
-	// record. With its private key, the user can take the name back from a stolen device.
+	// True if `guard` holds a public recovery key to put into the name's record. With the
+	// private key, the user can take the name back after a device is stolen.
 	bool has_guard;
 	uint8_t guard[MAIL_KEY_SIZE];
 	// Take the name back by signing with the recovery key `guard`. This works only if the
 	// user's keyring has the private key.
 	bool reclaims;
-	// This device has offered the name to another user with NAME_GIVE. NAME_RENEW then leaves
-	// that offer in the record.
+	// True if this device has offered the name to another user with NAME_GIVE. The caller then
+	// knows that a change of owner is no theft. The job itself does not read this member.
 	bool was_given;
-	// True if `output` holds the VOPRF result, from which the name's id comes. To save a
-	// request, the caller may copy this member and the next three from an earlier job for the
-	// same name.
+	// True if `output` already holds the name's VOPRF result, which saves one request. The
+	// caller may copy `has_output`, `output`, `proof` and `relay_key` from an earlier job for
+	// the same name.
 	bool has_output;
 	struct voprf_output output;
 	struct name_proof proof; // the proof of ownership, from the last lookup
@@ -78,9 +78,8 @@ struct name_job {
 	struct names_find find;
 	struct names_put put;
 	unsigned puzzle, puts, cut_answers;
-	// True if the record that we sent last is only an intermediate step, so another must
-	// follow. That happens while the name moves from our old keys to our new keys, or before
-	// the recovery key is added.
+	// True if the change needs another upload after the last one. Moving the name to our new
+	// keys takes several uploads, and so does claiming a name with a recovery key.
 	bool is_moving;
 };
 
@@ -88,6 +87,6 @@ struct name_job {
 // mail_visit. The job is not copied, and must stay valid. After a broken connection, call both
 // functions again to continue the job.
 void mail_visit_name(struct mail *mail, struct name_job *job);
-// Returns true if the name's record at the relay lists our recovery key, job->guard, as the key
-// that may take over the name.
+// Returns true if the record that the relay has returned names job->guard as the name's recovery
+// key.
 bool name_job_shows_guard(const struct name_job *job);
