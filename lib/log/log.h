@@ -7,9 +7,10 @@
 #include <stdarg.h>
 #include <syslog.h>
 
-// Prepares the process for logging. Ignores SIGPIPE, so that the daemon survives if the reader of
-// its log ends. Keeps descriptors 0 to 2 occupied, so that no file opened later becomes standard
-// error. Call it before opening anything.
+// Prepares the process for logging. Call it before opening any file.
+//  - Ignores SIGPIPE, so that the daemon survives if the reader of its log exits.
+//  - Opens /dev/null on each of the descriptors 0 to 2 that is closed. Otherwise a file opened
+//    later could become standard error.
 void log_begin(void);
 
 // Returns the journal's prefix for a priority, such as "<4>", or "" if the log does not go to the

@@ -45,8 +45,8 @@ struct interface_facts {
 	// The current and maximum queue counts, from ETHTOOL_GCHANNELS. All are 0 if the driver
 	// does not report them. The interface then counts as having one queue.
 	unsigned rx_queues, tx_queues, combined_queues, combined_queues_max, tx_queues_max;
-	// True if the ethtool feature of this name and GRO are both on. The kernel then merges UDP
-	// datagrams before an AF_PACKET socket sees them.
+	// The ethtool features rx-udp-gro-forwarding and rx-gro-list; both false if GRO is off.
+	// With either one, the kernel merges UDP datagrams before an AF_PACKET socket sees them.
 	bool rx_udp_gro_forwarding, rx_gro_list;
 	char driver[INTERFACE_DRIVER_SIZE];
 	bool rx_lro, rx_gro_hw; // offload features by which the NIC merges packets
@@ -74,10 +74,10 @@ struct interface_verdict {
 struct interface_verdict interface_verdict(
 	const struct interface_facts *facts, enum interface_use use, unsigned queues);
 
-// Predicts whether XDP will work with the interface's driver and current settings. The prediction
-// can be wrong, so the dataplane tries XDP anyway. Two results mean trouble:
-//  - INTERFACE_REFUSED: the driver will refuse the XDP program. (This does not apply to old
-//    versions of the driver that lack native XDP.)
+// Predicts whether XDP will work with the interface's driver and current settings. It assumes a
+// driver version that has native XDP. The prediction can be wrong, so the dataplane tries XDP
+// anyway. Two results mean trouble:
+//  - INTERFACE_REFUSED: the driver will refuse the XDP program.
 //  - INTERFACE_WARNING: packets may bypass the XDP program.
 struct interface_verdict interface_predict_xdp(const struct interface_facts *facts);
 

@@ -13,8 +13,9 @@
 enum peer_list {
 	PEER_LIST_DENY,
 	PEER_LIST_ALLOW,
-	// The single addresses (not ranges) on the allow list. Listing one of the relay host's own
-	// addresses in this way lets TURN clients reach other programs on that host.
+	// The entries of the allow list that are single addresses. TURN clients may reach other
+	// programs on the relay's own host only if the host's address is such an entry. A wider
+	// range that includes the address is not enough.
 	PEER_LIST_HOST,
 	PEER_LISTS,
 };
@@ -31,7 +32,6 @@ bool peer_lists_hold(
 	const struct peer_lists *lists, enum peer_list list, const struct net_address *peer);
 // Returns true if the deny list contains the address, as written or in canonical form.
 bool peer_lists_deny(const struct peer_lists *lists, const struct net_address *peer);
-// Returns true if the peer is allowed. An address is allowed if it is globally reachable or on the
-// allow list. Both `peer` and its canonical form must pass that test. This function ignores the
-// deny list, so call peer_lists_deny first.
+// Returns true if the address is globally reachable or on the allow list. If an IPv6 address embeds
+// an IPv4 address, both must pass this test. Ignores the deny list, so call peer_lists_deny first.
 bool peer_lists_allow(const struct peer_lists *lists, const struct net_address *peer);

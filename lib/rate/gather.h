@@ -1,35 +1,31 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Decides how long a packet-forwarding thread (a worker) sleeps, so that it handles several packets
-// per wake-up. The idea is that of interrupt coalescing. Waking up for each packet would take a
-// whole core at 100,000 packets/s.
+// per wake-up. This saves CPU time, as interrupt coalescing does.
 //
 // Terms:
 //  - nap: a short sleep that a timer ends. Arriving packets do not end it.
 //  - budget: the longest time that a packet may wait for a napping worker.
 //  - overshoot: the time by which a nap lasts longer than requested.
 //
-// The rules depend on the packet rate, which is measured over at least GATHER_WINDOW_US:
-//  - Low rate (fewer than GATHER_LEAST packets per budget): the worker takes no nap. The next
-//    packet wakes it, and is forwarded at once.
-//  - Higher rate: the worker naps for the budget minus the average overshoot.
-//  - Very high rate: the nap is shortened to collect about GATHER_MOST packets. Larger batches
-//    would add delay and save little CPU time.
+// A nap normally lasts for the budget minus the average overshoot. At a very high packet rate, it
+// is shorter. At a low rate, the worker takes no nap, and each packet wakes it at once.
 //
-// In a virtual machine, a nap costs 15 us of CPU time and overshoots by 22 us. A wake-up by a
-// packet costs 20 us. So a nap pays off if it collects two packets or more.
-//
-// relay-front (the daemon for TCP and TLS) uses this module too. Times are in ticks of the caller's
-// clock. Only one thread may use a struct gather.
+// Times are in ticks of the caller's clock. Only one thread may use a struct gather.
 #pragma once
 
 #include <stdint.h>
 
 enum {
-	GATHER_WINDOW_US = 1000,
+	GATHER_WINDOW_US = 1000, // the packet rate is measured over at least this time
+	// The worker naps only if at least this many packets arrive within one budget. Otherwise a
+	// nap would not pay off: in a virtual machine, it costs 15 us of CPU time, and a wake-up by
+	// a packet costs 20 us.
 	GATHER_LEAST = 2,
+	// A nap is shortened so that it collects at most about this many packets. Larger batches
+	// would add delay and save little CPU time.
 	GATHER_MOST = 40,
-	// The worker shortens its naps to compensate for timer overshoot, but not below
-	// budget / GATHER_SHORTEST.
+	// The worker subtracts the timer's overshoot from each nap. The result is at least the
+	// budget divided by this number.
 	GATHER_SHORTEST = 4,
 	GATHER_LATE_WEIGHT = 8,
 };

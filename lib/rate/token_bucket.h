@@ -15,7 +15,8 @@ struct token_bucket {
 	uint64_t full_at;
 };
 
-// Returns the time at which the bucket is full again, after tokens worth `cost` are taken.
+// Returns the new value of a bucket's `full_at` (the time at which it is full again) if tokens
+// worth `cost` are taken now. Changes no bucket.
 static inline uint64_t token_bucket_after(uint64_t full_at, uint64_t now, uint64_t cost)
 {
 	return (full_at > now ? full_at : now) + cost;

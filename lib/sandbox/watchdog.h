@@ -11,8 +11,8 @@
 
 // ---- the main thread ----
 
-// Starts or restarts the watchdog's timeout. Does nothing while a monitored thread is overdue with
-// its watchdog_check_in, so the timeout also expires if that thread hangs.
+// Starts or restarts the watchdog's timeout, but only if every monitored thread has called
+// watchdog_check_in since the last restart. So a hang in any of these threads kills the daemon too.
 void watchdog_feed(void);
 // Stops the kernel's watchdog timer at shutdown, because wiping large tables may take longer than
 // the timeout.

@@ -4,16 +4,11 @@
 // learns only its neighbours on the path. A box needs no connection setup. A relay stores only a
 // hash of each box, to detect replays.
 //
-// Each relay has a new HPKE key every day, and decrypts its layer with that key:
-//  - The last relay finds the recipient's address (32 bytes, not an IP address) and the payload.
-//  - Any other relay finds the box for the next relay. The first 16 bytes and the last BOX_LAYER
-//    bytes (zeros) of that box are omitted, and the relay adds them.
+// Each relay has a new HPKE key every day, and decrypts its layer with that key. The last relay
+// finds the payload and the recipient's address (32 bytes, not an IP address). Any other relay
+// finds the box for the next relay.
 //
-// A loop is a dummy box that a client sends to itself, as cover traffic. The last relay can hold
-// back the client's incoming messages, and deliver one in place of each returning loop. This hides
-// the timing of those messages.
-//
-// The format (docs/protocol/native.md) has the same size and first byte as a large cell (cell.h):
+// The format (docs/protocol/native.md):
 //
 //    offset  size
 //         0     1   7
@@ -38,11 +33,11 @@
 enum {
 	BOX_CLASS = 3, // the value of byte 1, which identifies a datagram as a box
 	BOX_HOPS_MAX = 5,
-	BOX_SIZE = 1148,
-	BOX_COOKIE = 4, // this and the next three constants are byte offsets in a box
-	BOX_KEY = 16,
-	BOX_TAG = 48,
-	BOX_TEXT = 64,
+	BOX_SIZE = 1148, // equals the size of a large cell (cell.h), so the size reveals nothing
+	BOX_COOKIE = 4,  // byte offset of the cookie in a box
+	BOX_KEY = 16,    // byte offset of the encapsulated key
+	BOX_TAG = 48,    // byte offset of the authentication tag
+	BOX_TEXT = 64,   // byte offset of the ciphertext
 	BOX_TEXT_SIZE = BOX_SIZE - BOX_TEXT,
 	BOX_HEADER = 24,                             // bytes of the plaintext's header
 	BOX_LAYER = BOX_HEADER + BOX_TEXT - BOX_KEY, // bytes that each relay's layer adds
@@ -68,11 +63,14 @@ int box_parse(const uint8_t *data, size_t size, struct box *out);
 struct box_opened {
 	uint32_t made; // when the sender made the box, in minutes since 1970
 	bool here;     // true if this relay is the last one, and delivers the payload
-	uint8_t day;   // which daily key the next relay must use (low 8 bits of the day)
+	// Selects the next relay's daily key: the low 8 bits of that key's day number.
+	uint8_t day;
 	uint16_t size; // bytes of the payload
 	bool loop;     // true for a loop: cover traffic that returns to its sender
-	// Only for a loop: for how many seconds the last relay holds back the client's incoming
-	// messages. The relay delivers one of them in place of each later loop.
+	// Used only in a loop, a dummy box that a client sends to itself. For this many seconds,
+	// the last relay queues the client's real incoming messages. Each time a loop arrives, the
+	// relay delivers a queued message instead. So an observer cannot tell when real messages
+	// arrive.
 	uint8_t hold_s;
 	uint8_t text[BOX_TEXT_SIZE];
 };
@@ -118,8 +116,10 @@ struct box_letter {
 	// If true, the box is a loop: cover traffic that returns to its sender. A loop's path must
 	// have fewer than BOX_HOPS_MAX relays.
 	bool loop;
-	// Only for a loop: for how many seconds the last relay holds back the client's incoming
-	// messages. The relay delivers one of them in place of each later loop.
+	// Used only in a loop, a dummy box that a client sends to itself. For this many seconds,
+	// the last relay queues the client's real incoming messages. Each time a loop arrives, the
+	// relay delivers a queued message instead. So an observer cannot tell when real messages
+	// arrive.
 	uint8_t hold_s;
 };
 

@@ -19,17 +19,9 @@
 //        12    16   authentication tag
 //        28   288   ciphertext (large cells: 1,120)
 //
-// From the client: each relay decrypts one AES-256-GCM layer, and tests the plaintext's first bit.
-//  - 1: the plaintext is the cell for the next relay, from byte 8 on. The relay appends 20 zero
-//    bytes to restore the size, and forwards the cell.
-//  - 0: the plaintext is a 2-byte length and a datagram. The relay handles the datagram as if the
-//    client had sent it directly.
-//
-// To the client: the last relay encrypts a length, a datagram and zero padding. Each other relay
-// removes the last 4 bytes, encrypts the rest, and prepends its own 4-byte sequence number.
-//
-// If a relay tampers with a cell, the last relay or the client drops it. For a model of the relay's
-// side, see tests/unit/fixtures/cell_relay.h.
+// On a cell from the client, each relay removes one layer of AES-256-GCM. On a cell to the client,
+// each relay adds one. If a relay tampers with a cell, the last relay or the client drops it.
+// tests/unit/fixtures/cell_relay.h is a model of the relay's side.
 //
 // Usage:
 //
@@ -87,11 +79,11 @@ enum {
 #define CELL_NUMBER_BIT UINT32_C(0x80000000)
 static_assert(CELL_SMALL_SIZE == 316 && CELL_LARGE_SIZE == 1148, "docs/protocol/native.md");
 
-// Set in native_handle.index if the handle identifies a circuit. Calls between clients use handles
-// too, but with this bit clear.
+// The bit of native_handle.index that marks the handle of a circuit. It is clear in other handles,
+// which identify a call between two clients.
 //
-// A relay has two handles for each circuit, which differ in bit 0 of the index: 0 for the link
-// towards the client, and 1 for the link to the next relay.
+// A relay has two handles for each circuit. The lowest bit of the index is 0 in the handle for the
+// client's side, and 1 in the handle for the next relay's side.
 #define CELL_INDEX_BIT UINT32_C(0x80000000)
 
 enum cell_class { CELL_SMALL = 1, CELL_LARGE = 2 }; // the values on the wire
@@ -102,8 +94,8 @@ static inline size_t cell_text(unsigned class)
 	return class == CELL_SMALL ? CELL_SMALL_TEXT : class == CELL_LARGE ? CELL_LARGE_TEXT : 0;
 }
 
-// Returns the size of the largest datagram that fits into a cell from the client to the relay at
-// position `hops` of the path (1 to CELL_HOPS_MAX).
+// Returns the size of the largest datagram that the client can send in one cell. `hops` is the
+// number of relays on the path, 1 to CELL_HOPS_MAX.
 static inline size_t cell_room(unsigned class, unsigned hops)
 {
 	return cell_text(class) - CELL_LENGTH - (size_t)CELL_LAYER * (hops - 1);

@@ -21,9 +21,9 @@
 enum {
 	FAR_DATA_VERSION = 2,
 	FAR_DATA_HEADER = 64,
-	FAR_DATA_COOKIE = 4, // this and the next two are byte offsets in a datagram from a client
-	FAR_DATA_ADDRESS = 16,
-	FAR_DATA_RELAY = 48,
+	FAR_DATA_COOKIE = 4,   // byte offset of the cookie in a datagram from a client
+	FAR_DATA_ADDRESS = 16, // byte offset of the recipient's address in a datagram from a client
+	FAR_DATA_RELAY = 48,   // byte offset of the relay id in a datagram from a client
 	FAR_DATA_PAYLOAD_MAX = 1112,
 
 	FAR_DATA_INNER_HEADER = 36,

@@ -20,8 +20,8 @@
 enum gossip_type { GOSSIP_NEWS = 131, GOSSIP_HAVE, GOSSIP_WANT, GOSSIP_SUM };
 
 enum {
-	// Bytes of the largest message. It fits every trunk, even one that passes through a third
-	// relay.
+	// Size of the largest message, in bytes. It fits into one datagram between any two relays,
+	// even if a third relay has to forward that datagram.
 	GOSSIP_MESSAGE_MAX = 1148,
 	GOSSIP_PART_SIZE = 8, // bytes of the id prefix that identifies a relay in these messages
 	GOSSIP_HAVE_ITEM = 12,

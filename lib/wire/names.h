@@ -3,13 +3,9 @@
 // to a contact card, which lists the user's public keys and relays. docs/protocol/services.md is
 // the specification.
 //
-// Terms:
-//  - record: the entry that the relay stores for one name. The name's owner signs it.
-//  - transfer: the owner offers the name to another key, by storing that key in the record's
-//    `next_owner`. The holder of that key may then take over the name.
-//  - guard: a recovery key with which the owner can take back a stolen name. It is stored in
-//    `next_owner` too.
-//  - puzzle: a proof of work that the relay demands from a client.
+// The relay stores one record for each name, signed by the name's owner. A record may contain a
+// second public key, `next_owner`, whose holder may take over the name. The owner uses that field
+// to transfer the name, or to store a recovery key (a "guard") in case the name is stolen.
 //
 // The structs for HTTP bodies have the exact byte layout of the wire. The functions keep no state,
 // and any thread may call them.
@@ -29,10 +25,10 @@ enum {
 	NAMES_HOLD_S = 7 * 86400,
 	// Clients round the timestamp in a record down to a multiple of this many seconds.
 	NAMES_TIME_STEP_S = 3600,
-	// A record marks its `next_owner` as a guard (a recovery key) by repeating the start of
-	// that key at the start of `nonce`. This is the number of repeated bytes.
+	// If this many leading bytes of a record's `nonce` and `next_owner` are equal, `next_owner`
+	// is the owner's recovery key. Otherwise it is the key of a new owner.
 	NAMES_GUARD_MARK = 8,
-	NAMES_PUZZLE_MAX = 26, // the highest puzzle difficulty, in zero bits
+	NAMES_PUZZLE_MAX = 26, // the highest difficulty of a proof of work, in zero bits
 };
 
 enum names_kind { NAMES_SET = 1, NAMES_OFFER, NAMES_RELEASE };
@@ -45,9 +41,9 @@ struct names_certificate {
 	uint8_t signature[64];
 };
 
-// The body of POST /v1/names/ask, a VOPRF request (RFC 9497) whose input is a name. From the answer
-// (struct names_evaluated), the client computes the id under which the name's record is stored. The
-// relay does not learn the name.
+// The body of POST /v1/names/ask. With this request, a client obtains the id of a name's record
+// without revealing the name to the relay. It is a VOPRF request (RFC 9497) with the name as input.
+// The client computes the id from the answer, struct names_evaluated.
 struct names_ask {
 	uint8_t credit[SERVICES_CREDIT_SIZE];
 	struct voprf_element blinded;
@@ -104,14 +100,15 @@ void names_derive(uint8_t out[static 32], const char *context, const void *input
 // Derives the name service's master secret from the relay's secret key. The relay also uses the
 // result to encrypt the long-lived data in its storage.
 void names_secret(uint8_t out[static 32], const uint8_t relay_secret[static 32]);
-// Computes the id of an application's namespace (names_slot.group). Each application has its own
-// set of names. `tag` identifies the application, and comes from app_tag_parse (app_id.h).
+// Computes the id of an application's namespace. Each application has its own set of names. `tag`
+// is the hash of the application's id, from app_tag_parse (app_id.h).
 void names_group(uint8_t out[static 32], uint64_t tag);
 
 void names_keys_derive(struct names_keys *out, const uint8_t secret[static 32]);
 void names_certify(struct names_certificate *out, const struct names_keys *keys,
 	const struct record_signer *signer);
-// Returns true if the relay with this X25519 key has signed the certificate.
+// Returns true if the certificate has a valid signature from the expected relay. `relay_key` is
+// that relay's X25519 public key, which the function compares with the X25519 form of `signer`.
 bool names_is_certified(
 	const struct names_certificate *certificate, const uint8_t relay_key[static 32]);
 
@@ -134,15 +131,17 @@ uint32_t names_expiry(const struct names_record *record);
 // previous record. `current` is all zeros if the name has no record.
 void names_follow(struct names_record *next, const struct names_record *current);
 
-// Returns true if record->next_owner is a guard: a recovery key that can take back a stolen name.
-// If a later record removes the guard, the relay still accepts that key for NAMES_HOLD_S seconds.
-// The relay remembers only one removed guard per name.
+// Returns true if record->next_owner is a recovery key (a guard), with which the owner can take
+// back a stolen name.
+//
+// A thief could store a new record without the recovery key. So the relay accepts a removed
+// recovery key for another NAMES_HOLD_S seconds. It remembers only one such key per name.
 bool names_has_guard(const struct names_record *record);
 
 enum names_verdict {
 	NAMES_REFUSED,
-	// A new owner takes the name, and must supply a proof of work. The name must be free,
-	// unless the policy is NAMES_LAST_WRITER.
+	// A new owner takes a free name, and must supply a proof of work. Under the policy
+	// NAMES_LAST_WRITER, a name that already has an owner can be taken in this way too.
 	NAMES_CLAIMED,
 	// The owner has updated the record. The update may offer the name to a new owner.
 	NAMES_RENEWED,

@@ -26,7 +26,7 @@
 #include <stdint.h>
 #include <string.h>
 
-// Message types that extend enum native_type.
+// The type numbers of EXTEND and EXTENDED. The other messages' numbers are in native.h.
 enum onion_type { ONION_EXTEND = 141, ONION_EXTENDED };
 
 enum {
@@ -50,14 +50,18 @@ enum {
 
 // One fragment of a handshake message. All fragments of a message have the same transaction id.
 struct onion_part {
-	// number: the fragment's index, from 0. of: the number of fragments, 1 to ONION_PARTS_MAX.
+	// This is fragment `number` (counted from 0). The field `of` holds the total number of
+	// fragments, 1 to ONION_PARTS_MAX.
 	uint8_t number, of;
 	uint16_t size; // length of `bytes`, at least 1
 	const uint8_t *bytes;
 };
 
-// Locates fragment `number` in a message of `whole` bytes that is cut into `of` fragments. Returns
-// the fragment's size, and sets *offset. All fragments but the last have the same size.
+// Computes where a fragment lies in its message. Returns the fragment's size, and sets *offset. All
+// fragments but the last have the same size.
+//  - `whole`: the message's size in bytes
+//  - `of`: the total number of fragments
+//  - `number`: the fragment's index, from 0
 static inline size_t onion_part_place(size_t whole, unsigned of, unsigned number, size_t *offset)
 {
 	size_t each = (whole + of - 1) / of;
@@ -72,8 +76,9 @@ struct onion_assembly {
 	uint8_t bytes[ONION_ANSWER_SIZE];
 };
 
-// Adds a fragment of a message of `whole` bytes. Returns true if it completes the message. Ignores
-// a duplicate, and a fragment whose size or fragment count does not match.
+// Adds a fragment, and returns true if it completes the message. `whole` is the size of the
+// complete message in bytes. Ignores a duplicate, and a fragment with the wrong size or fragment
+// count.
 bool onion_assembly_take(
 	struct onion_assembly *assembly, size_t whole, const struct onion_part *part);
 
@@ -99,11 +104,12 @@ struct onion_created {
 int onion_created_parse(const uint8_t *data, size_t size, struct onion_created *out);
 size_t onion_created_build(uint8_t *out, size_t room, const struct onion_created *in);
 
-// An EXTEND message carries its flags in a byte of its transaction id, because older relays would
-// refuse a message with a new field. Older relays send zero in that byte.
+// The flags of an EXTEND message. They are stored in one byte of the transaction id, because older
+// relays would refuse a message with a new field. Older relays send no flags (zero).
 enum {
 	ONION_EXTEND_FLAGS = 3, // offset of the flags in the transaction id
-	// Flag: the circuit's first relay has authorized the client, or requires no access token.
+	// Flag: the circuit's first relay has authorized the client. A first relay that requires no
+	// access token authorizes every client.
 	ONION_EXTEND_ADMITTED = 1,
 };
 
@@ -128,8 +134,9 @@ size_t onion_extended_build(uint8_t *out, size_t room, const struct onion_extend
 // The payload of the client's handshake message. struct onion_grant is the payload of the answer.
 struct onion_terms {
 	uint8_t class; // size class of the cells: 1 small, 2 large
-	// If 1, the relay returns exactly one cell for each cell addressed to it, with or without
-	// data. This hides the timing of the client's incoming data.
+	// Only for the circuit's last relay. If 1, that relay answers each of the client's cells
+	// with exactly one cell, and sends no others. The answer is empty if no data is waiting. So
+	// an observer cannot tell when data arrives for the client.
 	uint8_t paced;
 };
 int onion_terms_parse(const uint8_t *data, size_t size, struct onion_terms *out);
@@ -145,9 +152,9 @@ struct onion_grant {
 int onion_grant_parse(const uint8_t *data, size_t size, struct onion_grant *out);
 size_t onion_grant_build(uint8_t *out, size_t room, const struct onion_grant *in);
 
-// A RECORDS message asks a relay for one page of its list of relays. Each entry is a record, a
-// relay's signed description of itself. The list is sorted by relay id, and wraps around. The page
-// starts after the id in the field `point`.
+// A RECORDS message asks a relay for one page of the list of relays that it knows. Each entry is a
+// relay's signed description of itself (record.h). The list is circular, and sorted by relay id.
+// The page starts at the first id that is greater than or equal to `point`.
 //
 // The answer is never larger than the request, so the client pads the request.
 struct onion_records {
@@ -161,11 +168,10 @@ int onion_records_parse(const uint8_t *data, size_t size, struct onion_records *
 size_t onion_records_build(uint8_t *out, size_t room, const struct onion_records *in);
 
 // Returns true if a RECORDS message asks for a random sample of relays instead of a page of the
-// list. `point` is the message's start id. It requests a sample if its first 8 bytes are zero and
-// the next bit is 1.
+// list. The message does so if its field `point` begins with 64 zero bits and a 1 bit.
 //
-// The sample covers as many networks (IPv4 /16 or IPv6 /32) as possible, each with equal
-// probability. So an attacker gains little from running many relays in a few networks.
+// The answering relay picks networks (IPv4 /16 or IPv6 /32) at random, and one relay in each. So an
+// attacker gains little from running many relays in a few networks.
 static inline bool onion_point_asks_sample(const uint8_t point[static RECORD_ID_SIZE])
 {
 	static const uint8_t zeros[8];

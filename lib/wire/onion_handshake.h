@@ -48,9 +48,9 @@ void onion_question_wipe(struct onion_question *question);
 
 // ---- the relay ----
 
-// The relay's handshake state between onion_answer_begin and onion_answer_end. The relay answers in
-// two steps because the answer may contain the circuit's id. The dataplane assigns that id only
-// after it has received the keys from the first step.
+// The relay's handshake state. The relay answers in two steps:
+//  1. onion_answer_begin derives the keys, which the caller needs to create the circuit.
+//  2. onion_answer_end writes the answer, which may contain the new circuit's id.
 struct onion_answer {
 	struct noise_handshake noise;
 	uint8_t begun[ONION_ANSWER_SIZE];

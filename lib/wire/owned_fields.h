@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Field codecs for message structs that own their data. As in native_fields.h, one function serves
-// both to parse and to build a field, and its argument `f` selects the direction. When parsing,
-// these functions copy the bytes into the caller's struct instead of pointing into the message.
+// Parses and builds the array and string fields of a message. Parsing copies the bytes into the
+// caller's buffer, whereas the functions of native_fields.h return pointers into the message.
+//
+// Each function works in both directions. Its argument `f` holds the position in the message, and
+// selects parsing or building.
 #pragma once
 
 #include "lib/wire/native_fields.h"

@@ -28,7 +28,8 @@ static inline const char *push_error_name(size_t number)
 	return names[number < sizeof(names) / sizeof(*names) ? number : 0];
 }
 
-// Returns the number of an error name, or 0 if the list lacks it. Reads at most `size` bytes.
+// Returns the index of the error string `name` in the list, or 0 if it is not listed. Reads at most
+// `size` bytes of `name`.
 static inline size_t push_error_number(const char *name, size_t size)
 {
 	for (size_t i = 1; push_error_name(i)[0]; i++)

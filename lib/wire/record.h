@@ -35,11 +35,12 @@ enum record_flags {
 	RECORD_ANCHOR = 2,
 	RECORD_CIRCUITS = 4,
 	RECORD_BOXES = 8,
-	// The relay lets any client register, so that other clients can reach that client.
+	// The relay accepts registrations: a client may announce itself there, so that other
+	// clients can reach it through this relay.
 	RECORD_REGISTERS = 16,
 	// The relay connects only to the relays in its configuration. Only they get its record.
 	RECORD_CLOSED = 32,
-	// The relay accepts HTTP requests that other relays forward to it in PARCEL messages.
+	// The relay accepts clients' HTTP requests that another relay forwards to it.
 	RECORD_PARCELS = 64,
 };
 
@@ -48,12 +49,14 @@ struct record {
 	const uint8_t *key; // 32-byte Ed25519 public key; record_key converts it to X25519
 	uint64_t made_ms; // creation time in ms since 1970; a later record replaces an earlier one
 	uint16_t life;    // lifetime in hours, 1 to RECORD_LIFE_MAX
-	// The day on which the first of the two daily keys below is valid, in days since 1970.
+	// The day on which the first key in `boxes` is valid, in days since 1970.
 	uint16_t box_day;
 	// The relay's daily public keys for onion-encrypted messages (box.h): 32 bytes for box_day,
 	// then 32 bytes for the next day. If this is NULL, record_build writes zeros.
 	const uint8_t *boxes;
-	uint32_t operator_id; // shared by the relays of one operator; see record_operator
+	// A hash of the operator's name, or 0 if none is configured. Clients use it to avoid a path
+	// with two relays of the same operator.
+	uint32_t operator_id;
 	uint8_t address_count, anchor_count;
 	struct net_endpoint addresses[RECORD_ADDRESSES_MAX];
 	// The 16-byte ids of the relays that forward traffic to this relay.
@@ -103,6 +106,6 @@ void record_signer_make(struct record_signer *signer, const uint8_t secret[stati
 size_t record_build(
 	uint8_t *out, size_t room, const struct record *in, const struct record_signer *signer);
 
-// Computes record.operator_id from `word`, the name that an operator configures on all of their
-// relays. Returns 0 for an empty word.
+// Hashes an operator's name (`word`) to the value for record.operator_id. An operator configures
+// the same name on all of their relays. Returns 0 for an empty name.
 uint32_t record_operator(const char *word);
