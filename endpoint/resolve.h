@@ -4,7 +4,7 @@
 //
 // Resolve the names before endpoint_create. Resolve them again after each event
 // ENDPOINT_UNREACHABLE, because the relay may have a new address. Pass the results to
-// endpoint_set_relays. phone/phone_contact.h does the same for calls between people.
+// endpoint_set_relays.
 #pragma once
 
 #include "endpoint/contact.h"

@@ -16,16 +16,17 @@ struct br_storage {
 	// Replaces a record atomically and durably, or removes it if data is NULL. Returns 0.
 	int (*write)(void *context, const char *name, const void *data, size_t size);
 	// Locks the record `name`, and waits if another client holds the lock. Returns a
-	// non-negative handle for `unlock`. `lock` and `unlock` may be NULL if only one client
-	// uses the storage at a time.
+	// non-negative handle for `unlock`. `lock` and `unlock` may be NULL if only one client uses
+	// the storage at a time.
 	//
-	// If the record is missing, `lock` may create it empty, unless its name is "identity". The
-	// lock need only last until the record is written, because that is the library's last write
-	// under the lock.
+	// If the record is missing, `lock` may create it empty, except for the record "identity".
+	// The lock may end early, as soon as `write` has replaced the locked record. The library
+	// writes nothing more before it calls `unlock`.
 	int (*lock)(void *context, const char *name);
 	void (*unlock)(void *context, int lock);
-	// Optional: writes a text about the record `name` for error messages. If `result` is 0, the
-	// text is the record's location, such as a path. Otherwise `result` is an error that `read`
-	// has returned, and the text is a sentence that explains it.
+	// Helps the library to word its error messages about the record `name`. May be NULL.
+	//
+	// - If `result` is 0, writes the record's location, such as a path, to `text`.
+	// - If `result` is an error from `read`, writes a sentence that explains the error.
 	void (*describe)(void *context, const char *name, int result, char *text, size_t size);
 };

@@ -1,24 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Sends and receives texts and files, compatibly with `relaycall send` and `relaycall listen`.
+// Sends and receives texts and files, compatibly with `relaycall send` and `relaycall listen`. A
+// short text travels as one datagram. A longer text or a file needs a transfer. The terms are:
 //
-// endpoint_send_text sends a short text as one datagram through the relay, without a confirmation.
-// A longer text or a file needs a call, which here means a connection between two clients:
+// - call: an encrypted connection between two clients.
+// - offer: the description of a text or file, which the sender attaches to its request for a call.
+// - transfer: the reliable delivery of that text or file over the call, verified with BLAKE3.
+// - frame: one packet of a transfer.
 //
-// 1. The sender describes the content in an offer (endpoint_offer_build), and passes the offer to
-//    endpoint_open.
-// 2. The receiver gets the event ENDPOINT_INVITE. It calls endpoint_offer_parse,
-//    endpoint_transfer_receive and endpoint_accept.
-// 3. The sender gets ENDPOINT_OPENED, and calls endpoint_transfer_send.
-// 4. Both sides pass each ENDPOINT_DATA event to endpoint_transfer_data, and call
-//    endpoint_transfer_tick when it is due.
-// 5. At the state ENDPOINT_TRANSFER_DONE, the sender calls endpoint_close. The receiver waits for
-//    ENDPOINT_ENDED, because it may have to repeat its final acknowledgement.
-//
-// A transfer tolerates lost and reordered packets (frames), and verifies the content with BLAKE3.
-//
-// The rules of endpoint.h apply. Use a transfer only on the thread of its endpoint. All I/O goes
-// through the transfer's callbacks. A callback must not pass its own transfer to any function
-// except endpoint_transfer_status.
+// The "Rules for all functions" at the top of endpoint.h apply here, too.
 #pragma once
 
 #include "endpoint/endpoint.h"
@@ -36,7 +25,8 @@ enum {
 	ENDPOINT_TRANSFER_HASH_SIZE = 32,
 	ENDPOINT_TRANSFER_NARROW = 1000,
 };
-#define ENDPOINT_TRANSFER_SIZE_MAX (UINT64_C(1190) * UINT32_MAX) // bytes: five terabytes
+// The size of the largest file that can be transferred, in bytes: about 5 TB.
+#define ENDPOINT_TRANSFER_SIZE_MAX (UINT64_C(1190) * UINT32_MAX)
 
 // ---- a text by address ----
 
@@ -46,7 +36,8 @@ enum {
 int endpoint_send_text(struct endpoint *endpoint, const struct endpoint_peer *peer,
 	const char *text, struct endpoint_time now);
 // Sends a text as endpoint_send_text does, to a peer that is registered at another relay.
-// relay_key: that relay's public key. It sends by endpoint_send_to_peer_at.
+// `relay_key` is that relay's public key. Returns 0, an error of endpoint_send_to_peer_at, or
+// -EMSGSIZE if the text has more than ENDPOINT_TEXT_FAR_MAX bytes.
 int endpoint_send_text_at(struct endpoint *endpoint, const struct endpoint_peer *peer,
 	const uint8_t relay_key[ENDPOINT_KEY_SIZE], const char *text, struct endpoint_time now);
 // Copies the text from the data of an ENDPOINT_MESSAGE event, adds a terminating zero, and returns
@@ -54,11 +45,11 @@ int endpoint_send_text_at(struct endpoint *endpoint, const struct endpoint_peer 
 // it. Returns -EBADMSG if the message is not a text. Any thread.
 int endpoint_read_text(const void *data, size_t size, char text[ENDPOINT_TEXT_MAX + 1]);
 
-// Makes a text safe for a terminal, in place. Replaces control characters, Unicode bidi overrides
-// and invalid UTF-8 with '?'. Any thread.
+// Makes a text safe for a terminal, in place. Replaces control characters, invalid UTF-8 and the
+// right-to-left and left-to-right overrides (U+202E, U+202D) with '?'. Any thread.
 //
-// Set `lines` for a text of several lines: newlines and tabs then stay, and a CR at the end of a
-// line is removed. Unicode bidi marks stay if `lines` is set, and are removed otherwise.
+// - If `lines` is true, keeps newlines and tabs, and removes a CR at the end of a line.
+// - If `lines` is false, removes Unicode's other text direction controls, such as U+200F.
 void endpoint_printable(char *text, bool lines);
 
 // ---- what a call offers ----
@@ -87,21 +78,23 @@ bool endpoint_offer_is_voice(const uint8_t *data, size_t size);
 
 enum endpoint_transfer_state {
 	ENDPOINT_TRANSFER_RUNNING,
-	ENDPOINT_TRANSFER_DONE,    // the content has arrived complete and verified
-	ENDPOINT_TRANSFER_DAMAGED, // the hash differs: the source changed while it was read
-	ENDPOINT_TRANSFER_UNKEPT,  // the receiver could not store the content
-	ENDPOINT_TRANSFER_SILENT,  // the receiver has not answered for a minute
-	ENDPOINT_TRANSFER_UNREAD,  // the sender could not read the content
-	// The states below are the receiver's reasons for refusing the transfer.
-	ENDPOINT_TRANSFER_NO_FILES,
-	ENDPOINT_TRANSFER_TOO_LARGE,
-	ENDPOINT_TRANSFER_NO_ROOM,
+	ENDPOINT_TRANSFER_DONE,      // the content has arrived complete and verified
+	ENDPOINT_TRANSFER_DAMAGED,   // the hash differs: the source changed while it was read
+	ENDPOINT_TRANSFER_UNKEPT,    // the receiver could not store the content
+	ENDPOINT_TRANSFER_SILENT,    // the receiver has not answered for a minute
+	ENDPOINT_TRANSFER_UNREAD,    // the sender could not read the content
+	ENDPOINT_TRANSFER_NO_FILES,  // refused: the receiver accepts no files
+	ENDPOINT_TRANSFER_TOO_LARGE, // refused: the file exceeds the receiver's size limit
+	ENDPOINT_TRANSFER_NO_ROOM,   // refused: the receiver has too little free space
 };
 
+// The callbacks that do all I/O of a transfer. A callback must not pass its own transfer to any
+// function except endpoint_transfer_status.
 struct endpoint_transfer_output {
 	void *context;
 	// Sends a frame of at most ENDPOINT_DATA_MAX bytes to the peer, by calling endpoint_send.
-	// The callback may lose the frame without reporting that.
+	// The callback may ignore a failure, because the transfer tolerates lost and reordered
+	// frames.
 	void (*send)(void *context, const uint8_t *data, size_t size);
 	// Sender: reads `size` bytes of the content at `offset` into `out`. The same bytes may be
 	// requested several times. Returning false ends the transfer.
@@ -123,6 +116,16 @@ struct endpoint_transfer_status {
 	uint8_t hash[ENDPOINT_TRANSFER_HASH_SIZE];
 };
 
+// One side of a transfer. Use it only on the thread of its endpoint. The steps are:
+//
+// 1. The sender calls endpoint_offer_build, and passes the offer to endpoint_open.
+// 2. The receiver gets the event ENDPOINT_INVITE. It calls endpoint_offer_parse,
+//    endpoint_transfer_receive and endpoint_accept.
+// 3. The sender gets ENDPOINT_OPENED, and calls endpoint_transfer_send.
+// 4. Both sides pass each ENDPOINT_DATA event to endpoint_transfer_data, and call
+//    endpoint_transfer_tick when it is due.
+// 5. At the state ENDPOINT_TRANSFER_DONE, the sender calls endpoint_close. The receiver waits for
+//    ENDPOINT_ENDED, because it may have to repeat its final acknowledgement.
 struct endpoint_transfer;
 
 // Creates the sending side of a transfer of `size` bytes, and starts to send at once. Copies
@@ -130,18 +133,22 @@ struct endpoint_transfer;
 int endpoint_transfer_send(struct endpoint_transfer **out,
 	const struct endpoint_transfer_output *output, uint64_t size, struct endpoint_time now);
 // Works as endpoint_transfer_send, but limits frames to 1,005 bytes, so that they fit through an
-// onion-routed path (docs/protocol/onion.md). The receiver detects the frame size by itself. Older
-// releases cannot: if `size` exceeds ENDPOINT_TRANSFER_NARROW, they never acknowledge a frame.
+// onion-routed path (docs/protocol/onion.md). The receiver needs no setting for this.
+//
+// If the receiver runs an older release, a transfer of more than ENDPOINT_TRANSFER_NARROW bytes
+// gets no acknowledgements.
 int endpoint_transfer_send_narrow(struct endpoint_transfer **out,
 	const struct endpoint_transfer_output *output, uint64_t size, struct endpoint_time now);
 // Begins to receive the `size` bytes that were offered, and allocates 600 KiB. Copies output.
 // Returns 0, -EFBIG or -ENOMEM.
 int endpoint_transfer_receive(struct endpoint_transfer **out,
 	const struct endpoint_transfer_output *output, uint64_t size);
-// Refuses an offer, and tells the sender the reason, which endpoint_decline cannot do. Call it in
-// place of endpoint_transfer_receive. Then accept the call and run the transfer in *out as usual,
-// because the refusal travels inside the call. `why` is ENDPOINT_TRANSFER_UNKEPT, _NO_FILES,
-// _TOO_LARGE or _NO_ROOM. Returns 0, -ENOMEM, or -EINVAL for any other `why`.
+// Creates a transfer that only tells the sender why its offer is refused. Call it in place of
+// endpoint_transfer_receive. The reason travels inside the call, so you must still accept the call
+// and run the transfer as usual.
+//
+// `why` is ENDPOINT_TRANSFER_UNKEPT, _NO_FILES, _TOO_LARGE or _NO_ROOM. Returns 0, -ENOMEM, or
+// -EINVAL for any other `why`.
 int endpoint_transfer_refuse(struct endpoint_transfer **out,
 	const struct endpoint_transfer_output *output, enum endpoint_transfer_state why);
 // Wipes and frees a transfer. Does not notify the peer; endpoint_close does that. Accepts NULL.

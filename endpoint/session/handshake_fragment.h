@@ -2,14 +2,14 @@
 // Splits a call's two handshake messages, the offer and the answer, into parts that each fit into a
 // datagram. Also reassembles the parts. No I/O, no allocation.
 //
-// The sender chooses one of four size classes for the parts, to suit the path:
-//
-//     class   payload bytes         use
-//     large   FRAGMENT_ROOM         through one relay
-//     small   FRAGMENT_SMALL_ROOM   forwarded from one relay to another
-//     cell    FRAGMENT_CELL_ROOM    onion-routed through several relays
-//     tiny    FRAGMENT_TINY_ROOM    paths with an MTU of 576; older releases cannot read these
-//
+// The sender chooses the size of the parts to suit the path. There are four size classes (enum
+// fragment_cut).
+#pragma once
+
+#include "endpoint/endpoint.h"
+
+#include "lib/wire/cell.h"
+
 // A part has this format:
 //
 //     offset  bytes
@@ -18,16 +18,6 @@
 //     2       1      high four bits: the part's index, from 0; low four bits: the number of parts
 //     3       16     call id
 //     19      rest   payload; only the last part may have less than its class allows
-//
-// Parts can be forged, because only the whole message is authenticated. So the reassembly table
-// holds at most FRAGMENT_SLOTS messages. If it is full, a new message evicts the oldest. But an
-// offer never evicts an answer, because an outgoing call may be waiting for that answer.
-#pragma once
-
-#include "endpoint/endpoint.h"
-
-#include "lib/wire/cell.h"
-
 enum {
 	FRAGMENT_FIRST_BYTE = 2,
 	FRAGMENT_OFFER = 1,
@@ -46,7 +36,15 @@ enum {
 	FRAGMENT_KEEP_MS = 5000, // how long an incomplete message waits for its missing parts
 };
 
-// The size class of a message's parts.
+// The size class of a message's parts. The sender chooses it by the path:
+//
+//     class   payload bytes         path
+//     LARGE   FRAGMENT_ROOM         through one relay
+//     SMALL   FRAGMENT_SMALL_ROOM   forwarded from one relay to another
+//     CELL    FRAGMENT_CELL_ROOM    onion-routed through several relays
+//     TINY    FRAGMENT_TINY_ROOM    has an MTU of 576
+//
+// Older releases cannot read tiny parts.
 enum fragment_cut { FRAGMENT_LARGE, FRAGMENT_SMALL, FRAGMENT_CELL, FRAGMENT_TINY };
 
 // Returns the number of parts that a message of `size` bytes needs in the size class `cut`. `size`
@@ -83,6 +81,9 @@ struct fragment_slot {
 	uint8_t bytes[FRAGMENT_MESSAGE_MAX];
 };
 
+// The reassembly table. Its size is fixed, because an attacker can forge parts: only a whole
+// message is authenticated. If the table is full, a new message evicts the oldest. But an offer
+// never evicts an answer, because an outgoing call may be waiting for that answer.
 struct fragments {
 	struct fragment_slot slots[FRAGMENT_SLOTS];
 };

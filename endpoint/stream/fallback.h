@@ -48,7 +48,7 @@ struct fallback {
 	uint64_t open_at;     // when to try the next TLS connection
 	uint64_t shut_at;     // when to close a TLS connection that is no longer needed
 	uint64_t returned_at; // when datagrams last switched back to UDP
-	unsigned orders;      // actions that wait for fallback_take_actions
+	unsigned orders;      // pending actions: FALLBACK_PROBE and the other bits
 };
 
 void fallback_begin(struct fallback *fallback, uint64_t now);
@@ -67,8 +67,8 @@ void fallback_answered(struct fallback *fallback, uint64_t now);
 // or has failed to open.
 void fallback_opened(struct fallback *fallback, uint64_t now);
 void fallback_ended(struct fallback *fallback, uint64_t now);
-// Handles a possible change of network. Set `lost` if the change has certainly broken the TLS
-// connection.
+// Records that the client may have moved to another network. Resets the backoff, and probes UDP at
+// once unless the state is UDP. Set `lost` if the move has certainly broken the TLS connection.
 void fallback_network_changed(struct fallback *fallback, bool lost, uint64_t now);
 void fallback_tick(struct fallback *fallback, uint64_t now);
 

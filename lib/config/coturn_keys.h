@@ -17,6 +17,6 @@ struct coturn_key {
 	const char *reason; // why the import omits the key, if `ours` is NULL
 };
 
-// Looks up the coturn key with which a line begins. The comparison ignores letter case, hyphens and
-// underscores. Returns the length of the key's name in the line, or 0 if it is no key of coturn.
+// Looks up the first word of `line` among coturn's keys, ignoring letter case, hyphens and
+// underscores. If the word is a key, fills *out and returns the word's length. Otherwise returns 0.
 size_t coturn_key_find(const char *line, size_t length, struct coturn_key *out);

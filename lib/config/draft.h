@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A draft is a configuration as editable lines of text, for programs that merge several sources
-// into one file. Each line stays as it was typed, with the comments above it. All text is wiped
-// when it is freed.
+// A draft is a configuration file in memory, as a list of editable lines. Programs use drafts to
+// merge several sources into one file. Each line stays as it was typed, with the comments above it.
 //
-// A removed setting can leave a placeholder: an entry that keeps the key, the comment and the
-// position, but has no text. A new setting of that key can later be inserted at that position.
+// A placeholder is a line whose setting was removed. It remembers the key and the comments, so that
+// a new value for that key can take the same place in the file.
 #pragma once
 
 #include "lib/config/config.h"
@@ -22,7 +21,7 @@ struct draft_line {
 	// The text of the line. NULL if the entry is a placeholder or only a comment.
 	char *text;
 	unsigned source; // line number in the source file, or 0
-	bool fills;      // true if draft_fill has inserted this line at a placeholder
+	bool fills;      // true if this line replaces a removed setting (set by draft_fill)
 };
 
 struct draft {
@@ -53,12 +52,13 @@ void draft_fill(struct draft *draft, struct draft *from);
 void draft_remove(struct draft *draft, const char *section, const char *key);
 void draft_remove_at(struct draft *draft, size_t index);
 
-// Parses the draft, and turns each invalid line into a placeholder. First reports each such line to
-// the callback `refused`, with the parser's message. A missing key is not an error.
+// Parses the draft, and removes its invalid settings. Passes each invalid line and the parser's
+// message to the callback `refused`, and then turns the line into a placeholder. The draft may lack
+// required keys.
 //
-// Returns 0, and sets *out to the configuration made of the valid lines. Returns -ENOMEM if memory
-// runs out. Returns -E2BIG if more than DRAFT_MISTAKES_MAX lines are invalid; `error` then holds
-// the parser's last message.
+// Returns 0 and sets *out to the configuration of the remaining lines, or returns -ENOMEM. Returns
+// -E2BIG if more than DRAFT_MISTAKES_MAX lines are invalid; `error` then holds the parser's last
+// message.
 int draft_vacate_invalid(struct draft *draft,
 	void (*refused)(void *context, const struct draft_line *line, const char *why),
 	void *context, struct config **out, char error[static CONFIG_ERROR_SIZE]);
@@ -71,4 +71,5 @@ void draft_write(const struct draft *base, const struct draft *over, FILE *out);
 // unchanged.
 bool draft_needs_quotes(const char *text);
 
+// Wipes and frees all lines of the draft.
 void draft_free(struct draft *draft);

@@ -12,8 +12,8 @@
 
 #include <stdbool.h>
 
-// The inputs of the memory estimate. The dataplane asserts that these buffer counts match the real
-// sizes of its rings and caches.
+// Buffer counts and sizes from which the memory need is computed. Assertions in the dataplane check
+// that the counts match its real rings and caches.
 enum {
 	FOOTPRINT_XDP_QUEUE = 6400,   // packet buffers per AF_XDP queue, for RX and TX together
 	FOOTPRINT_OTHER_QUEUE = 2304, // packet buffers per queue of a port that is not AF_XDP
@@ -37,15 +37,15 @@ struct footprint {
 	unsigned room;      // bytes of each buffer's data area, including its headroom
 	bool cards;         // at least one port is af_xdp on a NIC (footprint_port.card)
 	unsigned least_mib; // the least memory that works, in MiB
-	// The recommended memory in MiB. It allows for three registered addresses per client, where
-	// least_mib allows for one. With AF_XDP on a NIC, it also allows for a whole page per
-	// packet buffer, which zero copy needs.
+	// The recommended memory in MiB. It lets each client register three addresses at the relay,
+	// while least_mib assumes one. With AF_XDP on a NIC, it also gives each packet buffer a
+	// whole page, for zero copy.
 	unsigned ample_mib;
 };
 
-// Returns the type, queue count and MTU of port number `index` in the configuration, as
-// footprint_of needs them. `facts` describes the port's network interface, or is NULL if it has
-// none.
+// Returns the type, queue count and MTU of the configured port number `index`, as input for
+// footprint_of. `facts` describes the port's Linux network interface. Pass NULL if the port has no
+// such interface.
 struct footprint_port footprint_port_of(
 	const struct config *config, unsigned index, const struct interface_facts *facts);
 

@@ -2,8 +2,8 @@
 // Prints the value of a configuration key in the syntax of the configuration file. The output goes
 // to the caller's callbacks. Any thread.
 //
-// The caller also supplies the functions that format IP addresses. The dataplane links this code,
-// and must not contain any function that turns an address into text.
+// IP addresses are formatted by callbacks, too. That keeps address formatting out of the packet
+// forwarding daemon, which links this code but must be unable to log an address.
 #pragma once
 
 #include "lib/config/schema.h"
@@ -27,8 +27,9 @@ struct config_printer {
 		const struct net_endpoint *endpoint, char text[static NET_ENDPOINT_TEXT_SIZE]);
 };
 
-// Prints the value that one key has in `config`. `row` is the key's definition (schema.h). If the
-// key is set several times, prints each value. Never passes a secret's text to `out`.
+// Prints the value that one key has in `config`, or all values if the key is a list. `row`
+// identifies the key: it is the key's entry in the table of all keys (schema.h). Never passes a
+// secret's text to `out`.
 void config_print_key(
 	const struct config_key *row, const struct config *config, struct config_printer *out);
 

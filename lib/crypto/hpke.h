@@ -31,9 +31,9 @@ int hpke_open(const uint8_t secret_key[static HPKE_KEY_SIZE],
 	const uint8_t encapsulated[static HPKE_KEY_SIZE], struct hpke_text info,
 	struct hpke_text aad, struct hpke_text sealed, uint8_t *out);
 
-// The sender's cipher and nonce for one message. A caller may encrypt more than once with them, for
-// example to learn the keystream by encrypting zeros. But the nonce never changes, so only one of
-// the ciphertexts may ever leave this host.
+// The sender's cipher and nonce for one message. Every hpke_sender_seal with this struct uses the
+// same nonce. So the caller may encrypt several times, but must never send more than one of the
+// ciphertexts.
 struct hpke_sender {
 	struct aes256gcm cipher;
 	uint8_t nonce[AES256GCM_NONCE_SIZE];
@@ -59,11 +59,12 @@ struct hpke_context {
 	uint8_t exported[HPKE_KEY_SIZE];
 };
 
-// Runs HPKE's key schedule for the sender or the receiver, and writes the keys to *out. Returns 0,
-// or -EINVAL if `theirs` is an invalid public key or `info` is too long. The arguments are:
+// Derives the keys for a request and its response, and writes them to *out. Returns 0, or -EINVAL
+// if `theirs` is an invalid public key or `info` is too long.
 //
-//                sends   secret                     theirs
-//     sender     true    its ephemeral secret key   the receiver's public key
-//     receiver   false   its own secret key         the encapsulated key from the sender
+// - The sender sets `sends`. It passes its ephemeral secret key as `secret`, and the receiver's
+//   public key as `theirs`.
+// - The receiver passes its own secret key as `secret`, and the sender's encapsulated key as
+//   `theirs`.
 int hpke_context_make(struct hpke_context *out, const uint8_t secret[static HPKE_KEY_SIZE],
 	const uint8_t theirs[static HPKE_KEY_SIZE], bool sends, struct hpke_text info);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A session's anti-replay window, as in RFC 6479. Each
-// sequence number has a bit in a ring of blocks, which are cleared as the window advances. Numbers
-// older than the window count as seen. Check a packet's number, authenticate the packet, then mark
-// the number. So a forgery cannot move the window.
+// Detects replayed packets by their sequence numbers, with a sliding window as in RFC 6479.
+//
+// For each packet, call replay_window_seen, then authenticate the packet, then call
+// replay_window_mark. This order keeps a forged packet from moving the window.
 #pragma once
 
 #include <stdbool.h>

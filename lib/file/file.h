@@ -21,15 +21,15 @@ int file_write(int fd, const void *data, size_t size);
 int file_replace(const char *path, const void *data, size_t size, mode_t mode);
 // Creates a file as file_replace does. Returns -EEXIST if a file or a link has that path.
 int file_create(const char *path, const void *data, size_t size, mode_t mode);
-// Removes the temporary file PATH.~new~, which a killed writer of `path` may have left.
-// file_replace and file_lock do that, too. Call it before you unlink a file with secrets.
+// Removes PATH.~new~, the temporary file that remains if a process is killed while it writes
+// `path`. Call it before you unlink a file with secrets, so that no copy of them remains.
+// file_replace and file_lock remove the temporary file by themselves.
 void file_remove_unfinished(const char *path);
-// Removes the temporary files that a process may have left if it was killed while writing `path`.
-// Scans the whole folder for two kinds of file:
+// Removes the temporary files that remain if a process is killed while it writes `path`. These are
+// PATH.~new~ and, from releases up to 0.2, PATH.XXXXXX. Scans the whole folder.
 //
-// - PATH.~new~ is always removed.
-// - PATH.XXXXXX, as releases up to 0.2 named it, might also be a user's backup. It is removed only
-//   if the six characters look random and the contents start with `beginning`.
+// A user's backup could also have a name like PATH.XXXXXX. So such a file is removed only if its
+// suffix looks random and its contents start with the string `beginning`.
 void file_remove_leftovers(const char *path, const char *beginning);
 // Removes a file and its temporary file PATH.~new~, durably. Returns 0 also if the file did not
 // exist.

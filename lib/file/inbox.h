@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Receives a file into a folder. The file has a hidden name until it is complete. There are
-// fallbacks for file systems that lack RENAME_NOREPLACE, hard links or some characters. No existing
-// file is overwritten.
+// Stores an incoming file in a folder, and never overwrites an existing file. The data goes into a
+// hidden partial file, which is renamed when it is complete.
+//
+// Also works on limited file systems such as FAT: characters that are not allowed in a name are
+// replaced, and neither hard links nor RENAME_NOREPLACE are required.
 #pragma once
 
 #include <limits.h>
@@ -24,9 +26,9 @@ struct inbox {
 // or a negative errno, such as -ENOSPC. -EFBIG means that the file is too large for the file
 // system. A failure leaves no file.
 int inbox_open(struct inbox *inbox, const char *directory, const char *name, uint64_t size);
-// Works as inbox_open, for a transfer that can be resumed. `id` names the transfer by 32
-// hexadecimal digits that no other file has. Sets *have to the number of bytes that earlier
-// attempts have stored. Returns -EBUSY if another program is receiving the file.
+// Works as inbox_open, but continues the partial file of an earlier attempt, if there is one. `id`
+// is the transfer's unique id, as 32 hexadecimal digits. Sets *have to the number of bytes that are
+// already stored. Returns -EBUSY if another program is receiving the file.
 int inbox_resume(struct inbox *inbox, const char *directory, const char *name, uint64_t size,
 	const char *id, uint64_t *have);
 // Gives the file its final name, and sets inbox->path. Adds a number to the name if it is taken.

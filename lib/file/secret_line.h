@@ -14,15 +14,17 @@ enum secret_line {
 
 // Decides whether a line is a secret or a comment. Set `alone` if it is the file's only line.
 //
-// A line that begins with '#' is always a comment. But a generated secret may begin with another
-// comment marker, such as "//". Such a line counts as a secret if it has no blanks and looks
-// random. If `alone` is set, 12 or more characters without blanks are enough.
+// A line that begins with '#' is always a comment. A single word that begins with another comment
+// marker, such as "//x7Qb2Kp9", counts as a secret in two cases:
+//
+// - It looks random.
+// - It is the file's only line, and has at least 12 characters.
 enum secret_line secret_line_classify(const char *line, bool alone);
 
-// Checks whether a secret is probably not what the operator meant to write. Returns the reason, as
-// a phrase that can follow the words "the line", or NULL if the secret looks fine.
+// Checks a secret for signs of a copy-and-paste mistake. Returns a static text that names the
+// problem, such as "has quotes", or NULL if the secret looks fine.
 const char *secret_line_doubt(const char *line);
 
-// Works as secret_line_doubt, but looks only for shell syntax: a leading `NAME=` in capitals, or a
-// variable that was not expanded.
+// Checks a secret only for leftover shell syntax: a leading `NAME=` in capitals, or an unexpanded
+// variable such as ${SECRET}. Returns a static text that names the problem, or NULL.
 const char *secret_line_shell_doubt(const char *line);

@@ -3,14 +3,16 @@
 // on kernels with pages of 4, 16 and 64 KiB.
 #pragma once
 
-// ARCHITECTURE_PAGE_MAX is the largest page size that a kernel may use, in bytes. ARCHITECTURE_LINE
-// is the cache line size by which DPDK aligns its buffers. ARCHITECTURE_REORDERS is 1 if the CPU
-// may reorder two loads from memory. ARCHITECTURE_RESERVE_HUGEPAGES is the printf format of a
-// command that reserves %u pages of 2 MiB.
+// Each architecture defines:
+//
+// - ARCHITECTURE_PAGE_MAX: the largest page size that a kernel may use, in bytes.
+// - ARCHITECTURE_LINE: the cache line size by which DPDK aligns its buffers.
+// - ARCHITECTURE_REORDERS: 1 if the CPU may reorder two loads from memory.
+// - ARCHITECTURE_RESERVE_HUGEPAGES: a shell command that reserves %u huge pages of 2 MiB.
 #ifdef __aarch64__
 enum { ARCHITECTURE_PAGE_MAX = 65536, ARCHITECTURE_LINE = 128, ARCHITECTURE_REORDERS = 1 };
-// Uses sysfs, because vm.nr_hugepages reserves huge pages of the default size. On arm64, that size
-// can be up to 512 MiB.
+// The printf format of a shell command that reserves %u huge pages of 2 MiB. On arm64, the sysctl
+// vm.nr_hugepages is unsuitable, because its pages can be as large as 512 MiB.
 #define ARCHITECTURE_RESERVE_HUGEPAGES                                                             \
 	"echo %u >/sys/kernel/mm/hugepages/hugepages-2048kB/nr_hugepages"
 #else

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Embeds a file in the program: EMBED("name", "path") defines name[] and the size_t name_length.
-// The path is relative to the folder in which make runs, and the Makefile must list the dependency.
-// The data is aligned to 8 bytes, because libelf reads headers in place.
+// Embeds a file in the program at build time. EMBED("logo", "path") defines two symbols: the array
+// `logo` with the file's bytes, aligned to 8 bytes, and the size_t `logo_length`.
+//
+// The path is relative to the folder in which make runs. The Makefile must list the file as a
+// dependency.
 #pragma once
 
 #include <assert.h>

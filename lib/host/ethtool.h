@@ -9,7 +9,9 @@
 // command.
 int ethtool_ask(const char *name, void *command);
 
-// Reads the driver name, queue counts and offload features of the interface out->name into *out. If
-// out->master names the interface's bond or bridge, also reads that device's driver name. The
-// caller sets both names. Values that the driver does not report stay 0.
+// Reads an interface's driver name, queue counts and offload features into *out. Values that the
+// driver does not report stay 0.
+//
+// The caller must first set out->name to the interface, and out->master to its bond or bridge, or
+// to "". The driver name of that bond or bridge goes to out->master_driver.
 void ethtool_read(struct interface_facts *out);
