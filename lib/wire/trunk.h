@@ -81,14 +81,6 @@ enum trunk_bye_reason {
 	TRUNK_BYE_OTHER_STAYS,
 };
 
-// The bits of trunk_terms.capabilities.
-enum {
-	TRUNK_CAN_TRANSIT = 1,
-	TRUNK_CAN_CIRCUITS = 2,
-	TRUNK_CAN_BOXES = 4,
-	TRUNK_CAN_CALLS = 8,
-};
-
 // ---- FRAME ----
 
 struct trunk_frame {
@@ -172,7 +164,7 @@ size_t trunk_transit_build(uint8_t *out, size_t room, const struct trunk_transit
 
 // The parameters that each relay sends to the other in the trunk's handshake.
 struct trunk_terms {
-	uint32_t capabilities; // TRUNK_CAN_* bits; unknown bits are allowed
+	uint32_t capabilities; // reserved: the sender writes 0, and the receiver ignores it
 	// The id that the sender has chosen for this trunk. The other relay must put it into the
 	// header of each FRAME that it sends.
 	uint32_t index;
