@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Saves the operator's blocks of sources and users in a journal file, so that they survive a
-// restart. Each change appends one line. The file is in the state folder (the setting [node]
-// state).
+// The operator can block source addresses and users. This module saves those rules in a journal
+// file, so that they survive a restart. Each change appends one line. The file is in the state
+// folder (the setting [node] state).
 //
 // A failed write only causes a warning, and is retried later, so that blocking works on a full
 // disk. Only the main thread calls these functions.
@@ -22,10 +22,10 @@ struct saved_lines {
 	unsigned bad_line; // number of the first line that could not be loaded, or 0
 };
 
-// Opens the journal file `name`, loads its lines, and rewrites it without the obsolete ones. Call
-// it before the process enters its sandbox, which forbids new files.
-// - The callback `take` applies one line of the file. It returns false if the line is invalid.
-// - The callback `print` then writes a line for each block in force. These lines replace the file.
+// Opens the journal file `name`, replays it, and then compacts it. Call it before the process
+// enters its sandbox, which forbids new files.
+// - `take` is called for each line, to apply it. It returns false if the line is invalid.
+// - `print` is called afterwards, to write all current rules. Its output replaces the file.
 void saved_lines_open(struct saved_lines *file, const struct config *config, const char *name,
 	bool (*take)(void *context, const char *line),
 	void (*print)(const void *context, FILE *out), void *context);

@@ -6,6 +6,7 @@
 
 #include "controlplane/service.h"
 
+// The context of the status queries. `places` lists the `count` services that report their status.
 struct status_desk {
 	const struct service_context *context;
 	const struct service_place *places;
@@ -13,8 +14,8 @@ struct status_desk {
 	uint64_t started_ms;
 };
 
-// The callbacks that answer relayctl's status queries. Their argument `self` must point to a struct
-// status_desk, which the caller owns.
+// The callbacks that answer relayctl's status queries. Pass a struct status_desk as their context
+// argument (`self`). The caller owns that struct.
 extern const struct service status_service;
 
 // Collects the warnings of all services into *warnings. The warnings may be based on cached data

@@ -69,8 +69,8 @@ static inline void admin_table_list(
 	admin_table_put(table, ADMIN_FIELD_LIST, key, title, empty, 0);
 }
 
-// Begins a table of rows, which prints as admin_table_list does. In JSON it is an object that has
-// each row under the row's key.
+// Begins a table of named rows. In JSON it is an object with one member for each row, such as
+// {"ada": {...}, "bob": {...}}. The text output is the same as for admin_table_list.
 static inline void admin_table_map(
 	struct admin_table *table, const char *key, const char *title, const char *empty)
 {

@@ -6,8 +6,7 @@
 
 enum {
 	DESK_RULES = 96, // the message's type; extends enum desk_type
-	// Feature bit. A program sends it to tell the control plane that it accepts the blocklist
-	// message, DESK_RULES.
-	// The bit goes in desk_hello.forwards (relay-services) or front_report.takes (relay-front).
+	// The feature bit by which a program tells the control plane that it accepts the blocklist.
+	// relay-services sets it in desk_hello.forwards, and relay-front in front_report.takes.
 	DESK_HELLO_RULES = 1024,
 };

@@ -53,7 +53,7 @@ static_assert(FRONT_SETTINGS_FIRST == 352 && sizeof(struct front_settings) == 12
 
 // The message with one certificate. `pem` holds the chain and then the private key, both in PEM.
 struct front_certificate {
-	uint32_t chain, key; // their lengths in bytes
+	uint32_t chain, key; // lengths in bytes of the chain and of the key in `pem`
 	char pem[];
 };
 static_assert(sizeof(struct front_certificate) == 8, "crosses a process boundary");
@@ -106,9 +106,10 @@ enum { FRONT_REPORT_FIRST = offsetof(struct front_report, extra_errors) };
 static_assert(FRONT_REPORT_FIRST == 288 && sizeof(struct front_report) == 304,
 	"crosses a process boundary");
 
-// Returns how many bytes of a message to send. `whole` is the size of its struct, and `first` is
-// the smaller size that the struct had in release 0.2. If the newer members are all zero, returns
-// `first`, so that release 0.2 can read the message. Otherwise returns `whole`.
+// Returns the length with which to send a message. Leaves out the members added after release 0.2
+// if they are all zero, so that release 0.2 can read the message.
+// - `first` is the size of the message's struct in release 0.2.
+// - `whole` is the struct's current size.
 static inline size_t front_message_length(const void *message, size_t first, size_t whole)
 {
 	return sodium_is_zero((const uint8_t *)message + first, whole - first) ? first : whole;

@@ -21,7 +21,7 @@ enum {
 	METRICS_TROUBLE_SIZE = 120,
 };
 
-// Whether a browser can call through the relay.
+// The state of the relay's TURN service, as GET /health reports it.
 enum metrics_calls {
 	METRICS_UNKNOWN,
 	METRICS_SERVING,

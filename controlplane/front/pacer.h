@@ -7,7 +7,8 @@
 // the limit is always guaranteed to transfers.
 //
 // Output that cannot wait is sent at once, even above the limit. The excess bytes are called the
-// debt. The pacer makes up for the debt by slowing the transfers afterwards.
+// debt. The pacer makes up for the debt by slowing the transfers afterwards. The debt limit
+// is 100 ms of traffic at the full rate, but at least 64 KiB.
 #pragma once
 
 #include "controlplane/front/pacer_messages.h"
@@ -28,7 +29,8 @@ enum { PACER_HANDSHAKE = 1000 };
 struct pacer_flow {
 	// Stops the transfer. pacer_allow calls it with the pacer's lock held. May be NULL.
 	void (*pause)(void *context);
-	void (*resume)(void *context); // continues the transfer; called on the loop's thread
+	// Continues the paused transfer. The pacer calls it on the event loop's thread.
+	void (*resume)(void *context);
 	void *context;
 
 	size_t wanted, granted;
@@ -37,8 +39,10 @@ struct pacer_flow {
 };
 
 struct pacer {
-	_Atomic uint64_t rate; // bytes a second; the loop's thread writes it, any thread reads it
-	pthread_mutex_t lock;  // protects the members below
+	// The relay's bandwidth limit in bytes a second, or 0 for no limit. Only the event loop's
+	// thread writes it. Any thread may read it.
+	_Atomic uint64_t rate;
+	pthread_mutex_t lock; // protects the members below
 	uint64_t sent, until, waits, debt;
 	// The guaranteed bytes that transfers have not used yet. pacer_tick refills this budget.
 	int64_t reserve;
@@ -61,13 +65,14 @@ void pacer_use(struct pacer_flow *flow, size_t bytes);
 // transfers.
 void pacer_charge(struct pacer *pacer, size_t bytes);
 // Asks whether `bytes` of optional output may be sent at once. If so, counts them as sent and
-// returns true. Returns false if the debt exceeds half its limit; the caller then skips the output.
+// returns true. Returns false if the debt is above half the debt limit. The caller then skips the
+// output.
 bool pacer_try_charge(struct pacer *pacer, size_t bytes);
-// Returns true if the debt (bytes sent ahead of the rate, by pacer_charge) exceeds its limit. The
-// caller then delays new work, such as TLS handshakes.
+// Returns true if the debt is above the debt limit. The caller then delays new work, such as TLS
+// handshakes.
 bool pacer_is_overdrawn(struct pacer *pacer);
 
-// ---- on the loop's thread ----
+// ---- on the event loop's thread ----
 
 void pacer_open(struct pacer *pacer);
 void pacer_close(struct pacer *pacer);
@@ -77,7 +82,7 @@ void pacer_set(struct pacer *pacer, const struct desk_pace *pace);
 // Refills the transfers' guaranteed share of the bandwidth. Call it DESK_PACE_TICKS times a second.
 // Returns a report of the bytes sent so far, which the caller must pass to the control plane.
 struct desk_sent pacer_tick(struct pacer *pacer);
-// Removes a flow from the queue without resuming it.
+// Cancels a paused transfer's wait for bandwidth. The pacer will not call its `resume`.
 void pacer_cancel(struct pacer *pacer, struct pacer_flow *flow);
 // Suspends pacing if `on` is true, and restores it otherwise. Suspending resumes all paused flows,
 // so that the HTTP server can shut down.

@@ -15,9 +15,8 @@
 enum {
 	DESK_PACE = 64, // the first of this file's message types, which extend enum desk_type
 	DESK_SENT,
-	// Feature bit. A program sends it to tell the control plane that it supports DESK_PACE and
-	// DESK_SENT.
-	// The bit goes in desk_hello.forwards (relay-services) or front_report.takes (relay-front).
+	// The feature bit by which a program tells the control plane that it supports rate limits.
+	// relay-services sets it in desk_hello.forwards, and relay-front in front_report.takes.
 	DESK_HELLO_PACES = 16,
 	DESK_PACE_TICKS = 20, // DESK_SENT reports per second
 };

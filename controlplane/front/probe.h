@@ -23,7 +23,7 @@ enum {
 	PROBE_TICK_US = 100000,
 	PROBE_PATIENCE = 20, // ticks (of 100 ms) after which a datagram counts as lost
 	PROBE_BUCKETS = 7,
-	// The probe counts recent packet loss in this many intervals of ten seconds each.
+	// Length of the sliding window for packet loss, in slots of ten seconds.
 	PROBE_SLOTS = 3,
 	PROBE_SLOT_TICKS = 100,
 };
@@ -92,7 +92,7 @@ void probe_take(struct probe *probe, unsigned client, const uint8_t *datagram, s
 	uint64_t now_us);
 // Returns the loss of the last 20 to 30 s in thousandths, or -1 if nothing was sent yet.
 int probe_loss(const struct probe *probe);
-// Returns true if the relay has worked since the last call of this function. That requires a
-// received test datagram and, if the probe uses TURN, a successful Allocate or Refresh. Each call
-// triggers a new Refresh.
+// Returns true if a test datagram has arrived since the last call of this function. If the probe
+// uses TURN, an Allocate or Refresh must also have succeeded in that time. Each call makes the
+// probe send a Refresh, whose result counts for the next call.
 bool probe_round(struct probe *probe);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Messages about the health probes of a site, which is a group of machines that act as one relay.
-// The probes test TURN, TLS and the store of letters, which are messages for offline users.
+// The probes test TURN, TLS and the storage of messages for offline users ("letters").
 // - site_findings: relay-front sends its probe results to the control plane twice a second.
 // - site_plan: the control plane answers with the targets to probe.
 //
@@ -18,7 +18,8 @@ enum {
 	// metrics messages use the same socket.
 	SITE_PROBE_VERSION = 0x101,
 	SITE_MACHINES_MAX = 32,
-	// Value of site_plan.has_pool that means: some requests to the Ceph storage pool time out.
+	// Special value of site_plan.has_pool: the site stores offline messages in a Ceph pool, and
+	// some reads from that pool time out.
 	SITE_POOL_DOUBTED = 2,
 	// Special value of site_standing.faults: the machine cannot serve any new client.
 	SITE_UNUSABLE = 9,
@@ -58,8 +59,8 @@ struct site_plan {
 	// The site's other machines. relay-front reaches them at the port of `tls`.
 	struct net_address machines[SITE_MACHINES_MAX];
 	uint8_t relay_key[32], credit[32];
-	// The probe stores test letters in mailboxes of its own, and derives their keys from this
-	// seed. All machines of the site have the same seed.
+	// The seed for the keys of the test mailboxes, in which the probe stores its test messages.
+	// All machines of the site have the same seed, so they test the same mailboxes.
 	uint8_t queue_seed[32];
 };
 static_assert(sizeof(struct site_plan) == 796, "crosses a process boundary");

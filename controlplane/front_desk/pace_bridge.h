@@ -10,7 +10,9 @@
 // The pacing state of one connection to relay-services or relay-front. The caller sets `context`
 // and `fd` for each new connection, and zeros the other members.
 struct pace_bridge {
-	const struct service_context *context; // NULL if no connected program supports pacing
+	// Gives access to the configuration and to the dataplane. NULL if no program is connected,
+	// or if the program does not support pacing.
+	const struct service_context *context;
 	int fd;
 	// The program's previous report, from which the newly sent bytes are computed. Its `type`
 	// is 0 until the first report arrives.

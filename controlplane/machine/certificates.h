@@ -17,6 +17,7 @@ enum {
 };
 
 // A certificate chain and its private key, both in PEM. The struct owns both buffers.
+// certificates_review fills in `facts` and the members after it.
 struct certificate {
 	char *chain, *key;
 	size_t chain_length, key_length;
@@ -27,8 +28,7 @@ struct certificate {
 	// A host name that was lost in a renewal: an earlier certificate covered it, but this one
 	// does not. Empty if no name was lost.
 	char lost_name[CERTIFICATE_NAME_SIZE];
-	// The certificate's host name, and the period in which the whole chain is valid. The
-	// members from here on are set by certificates_review.
+	// The certificate's host name, and the period in which the whole chain is valid.
 	struct service_certificate facts;
 	bool issuer_ends_first; // an intermediate expires before the server's certificate
 	// The reasons why clients would refuse the certificate, one bit for each. Being expired or
@@ -47,9 +47,9 @@ struct certificates {
 // Returns true if relay-controlplane cannot see this path, because its systemd unit sets
 // ProtectHome.
 bool certificate_file_is_hidden(const char *file);
-// Reads and checks a certificate from the files at the paths `chain` and `key`. Returns 0, or a
-// negative errno with the fault and its remedy in `trouble`. `trouble` is NULL or has
-// CERTIFICATES_TEXT_SIZE bytes. *out may be reused after an error.
+// Reads and checks a certificate from the files at the paths `chain` and `key`. Returns 0 or a
+// negative errno. On failure, *out holds nothing to free, and `trouble` gets a text with the fault
+// and its remedy. `trouble` is NULL or has CERTIFICATES_TEXT_SIZE bytes.
 int certificate_read(const char *chain, const char *key, struct certificate *out, char *trouble);
 // Reads the two files without checking their contents. This is the first step of certificate_read.
 int certificate_load(const char *chain, const char *key, struct certificate *out, char *trouble);

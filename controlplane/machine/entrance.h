@@ -32,11 +32,11 @@ int entrance_carrier(void);
 // Returns how many addresses were restored, or a negative errno.
 int entrance_restore(const struct net_address *addresses, unsigned count);
 
-// Sets this machine's rank. Returns 0 or a negative errno.
+// Tells the routing daemon BIRD this machine's rank. Returns 0 or a negative errno.
 //
-// The routing daemon BIRD reads the rank from an interface name. So this function creates a veth
-// pair named entrance-rank<rank> with `addresses`, and deletes the pairs of other ranks. The pair
-// never has a carrier, so other routing daemons ignore it.
+// BIRD learns the rank from the name of a marker interface, entrance-rank<rank>. This function
+// creates that interface as a veth pair with `addresses`, and deletes the markers of other ranks. A
+// marker never has a carrier, so other routing daemons ignore it.
 int entrance_make_rank(unsigned rank, const struct net_address *addresses, unsigned count);
 // Keeps the rank in force for a few more seconds. A rank expires unless it is renewed, so it ends
 // if the control plane hangs. Returns 0 or a negative errno, which is -ENODEV if the interface from

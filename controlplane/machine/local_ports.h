@@ -12,7 +12,7 @@
 
 enum {
 	LOCAL_PORTS_LEAST = 4096, // fewest ports that the host keeps for its own connections
-	// The relay stops widening the ephemeral range once it has this many usable ports.
+	// When the relay widens the ephemeral range, it stops at this many unreserved ports.
 	LOCAL_PORTS_WANTED = 16384,
 	// The relay never widens the ephemeral range below this port, because servers listen there.
 	LOCAL_PORTS_LOWEST = 10240,
@@ -38,8 +38,11 @@ int local_ports_read(struct local_ports *out);
 unsigned local_ports_overlap(
 	const char *range, const char *reserved, uint16_t first, uint16_t last);
 
-// Returns a new start for the ephemeral range `first` to `last`, low enough to make up for newly
-// reserved ports. Returns `first` if enough ports remain, and 0 if no start gives enough ports.
-// `before` holds the ports that were reserved before the change, and `reserved` those after it.
+// Computes how far to extend the ephemeral range downwards, to make up for newly reserved ports.
+// - `first` to `last` is the current ephemeral range.
+// - `before` is the old set of reserved ports, and `reserved` is the new set.
+//
+// Returns the range's new first port, which is `first` if enough ports remain. Returns 0 if even
+// the widest range has too few ports.
 unsigned local_ports_range_start(const struct port_set *before, const struct port_set *reserved,
 	unsigned first, unsigned last);
