@@ -82,12 +82,14 @@ struct service_calls {
 struct service_circuits {
 	// The mesh service's state. That service also sets `records` and `clock`.
 	void *mesh;
-	// Lists the relays that can be part of a circuit, by writing their signed descriptors to
-	// `out`. Returns the bytes written, at most `room`.
-	// - point: the relay id at which the sorted list starts. All zeros selects only this relay.
-	//   Some special ids select a random sample (onion_point_asks_sample).
-	// - *count: gets the number of descriptors.
-	// - *own: gets the flags of this relay's own descriptor.
+	// Writes the signed descriptors of relays that can be part of a circuit to `out`. Returns
+	// the bytes written, at most `room`. *count gets the number of descriptors, and *own gets
+	// the flags of this relay's own descriptor.
+	//
+	// `point` selects the relays:
+	// - a relay id: the relays from that id on, in the order of their ids;
+	// - all zeros: only this relay;
+	// - 64 zero bits, then a 1 bit: a random sample (onion_point_asks_sample).
 	size_t (*records)(void *mesh, const uint8_t point[16], uint8_t *out, size_t room,
 		unsigned *count, uint8_t *own);
 	// Returns the milliseconds to add to this relay's clock to get the time that most other
@@ -102,9 +104,9 @@ struct service_circuits {
 	// Gets this relay's public keys for boxes, which are onion-routed messages that need no
 	// circuit. Returns false if this relay accepts no boxes.
 	//
-	// The key changes daily. `keys` gets the keys of two consecutive days, and *day gets the
-	// number of the first. That is today, unless the caller passes yesterday in *day and that
-	// key still exists.
+	// Each day has its own key. Normally `keys` gets today's and tomorrow's. To ask for
+	// yesterday's and today's, set *day to yesterday's day number. This works only while
+	// yesterday's key exists. On return, *day is the day of the first key.
 	bool (*box_keys)(void *onion, uint16_t *day, uint8_t keys[64]);
 };
 
@@ -113,20 +115,23 @@ struct service_circuits {
 // circuit's first relay has already admitted it.
 struct service_guests {
 	void *onion; // NULL while the onion service is not open
-	// Reports that this relay has admitted the client with the source address `place`. If a
-	// circuit starts at that address, it then counts as admitted.
+	// Tells the onion service that this relay has admitted the client with the source address
+	// `place`. If this relay is the first in that client's circuit, the later relays will
+	// accept the client as a guest.
 	void (*admit)(void *onion, const struct net_endpoint *place);
 	// Returns true if the client with the source address `place` is a guest.
 	bool (*is_guest)(void *onion, const struct net_endpoint *place);
-	// Counts a call of the guest at `place` against the quota of the previous relay in its
-	// circuit. Returns false if that quota is used up.
+	// Applies a rate limit when the guest with the source address `place` starts or joins a
+	// call. All guests that arrive from the same neighbouring relay share one limit. Returns
+	// false if the limit is exceeded.
 	bool (*charge)(void *onion, const struct net_endpoint *place);
 };
 
-// The functions that carry forwarded requests, which a client sends to another relay through its
-// own relay. The requests and their answers travel over trunks, in messages called parcels. The
-// mesh service handles the trunks, and the `services` service connects to the daemon
-// relay-services. Each sets its own members.
+// The functions that pass forwarded requests between the trunks and the daemon relay-services. A
+// forwarded request is one that a client sends to another relay through its own relay. On a trunk,
+// the request and its answer travel in messages called parcels.
+//
+// Two services each set their own members: `mesh` and `services`.
 struct service_parcels {
 	// The mesh service's state. That service also sets `reach` and `middles`.
 	void *mesh;
@@ -145,7 +150,8 @@ struct service_parcels {
 
 // A certificate that the relay presents to TLS clients.
 struct service_certificate {
-	char name[64];      // the certified name, as the operator's CA wrote it
+	// The certificate's DNS name. If it has none: its common name, or else its IP address.
+	char name[64];
 	uint64_t expires_s; // UNIX time
 	uint64_t begins_s;  // UNIX time
 };
@@ -158,15 +164,18 @@ struct service_health {
 	// Set if a feature other than TURN, such as TLS or offline messages, cannot serve new
 	// clients.
 	const char *others;
-	// The components that are broken on this machine, such as TURN or TLS. Each value n of enum
-	// site_part has the bit 1 << n. Other machines of the site may still offer them.
+	// A bit mask of the components that are broken on this machine, such as 1 << SITE_TLS (enum
+	// site_part). Other machines of the site may still offer them.
 	unsigned broken;
-	uint16_t front_port; // relay-front's TCP port to probe, or 0
-	bool is_crowded;     // relay-front is near its limit of connections
-	bool doubts_pool;    // reads of some objects in the Ceph storage pool time out
-	bool lacks_front;    // relay-front is enabled in the configuration, but does not serve
-	// True for each listen address that cannot be probed: either no interface has the address,
-	// or the relay's own block list covers it.
+	// The TCP port to which this machine connects to test its own TLS server (relay-front).
+	// With 0, the test is skipped.
+	uint16_t front_port;
+	bool is_crowded;  // relay-front is near its limit of connections
+	bool doubts_pool; // reads of some objects in the Ceph storage pool time out
+	bool lacks_front; // relay-front is enabled in the configuration, but does not serve
+	// The relay tests its health by sending requests to one of its own listen addresses. An
+	// entry is true if the test must skip that address: either no interface has it, or the
+	// relay's block list covers it.
 	bool unprobed[CONFIG_LISTEN_MAX];
 };
 
@@ -193,8 +202,9 @@ enum service_home {
 // The state that all services share. A service may keep the pointer from its `open` to its `free`
 // callback, but the members change meanwhile.
 struct service_context {
-	struct uv_loop_s *loop;      // uv_now(loop) is the clock
-	struct dataplane_link *link; // the link to the dataplane; NULL while services are opened
+	struct uv_loop_s *loop; // uv_now(loop) is the clock
+	// The connection to the dataplane. Still NULL when the `open` callbacks run.
+	struct dataplane_link *link;
 	struct tokens *tokens; // checks admission tokens and remembers the used ones; may be NULL
 	// The configuration in force. The pointer never changes (config_view.h).
 	const struct config *config;
@@ -245,9 +255,9 @@ struct service_context {
 
 	// ---- functions and results for node.c, which runs the services ----
 	void *node;
-	// Lets the report of a reload list a setting whose file has new contents, such as a renewed
-	// certificate. A service's `prepare` callback stores the setting's index here (from
-	// config_key_find). -1 if there is no such setting.
+	// A reload reports which settings have changed. A setting can keep its value while the file
+	// that it names changes, as with a renewed certificate. To report such a setting, `prepare`
+	// stores its index (from config_key_find) here. -1 means none.
 	int renewed_key;
 	// Warnings about the new configuration that do not stop a reload. A service adds them in
 	// its `prepare` callback, with status_warn.
@@ -358,9 +368,9 @@ struct service {
 	// Adds lines to `relayctl status` with admin_reply_line. It is for a service that has no
 	// members in struct admin_status.
 	void (*lines)(const void *self, struct admin_reply *reply);
-	// Repeats the checks that can lead to a warning, if their results are more than age_ms old.
-	// It must not wait for a slow check. The callback `warn` reports the results once they have
-	// arrived.
+	// Refreshes the data on which the service bases its warnings, if the data is older than
+	// age_ms. It must not wait for a slow query. It only starts such a query, and a later call
+	// of `warn` uses the result.
 	void (*look)(void *self, uint64_t age_ms);
 	// Runs before each `relayctl status` report. If the service sends requests to the dataplane
 	// here, their answers arrive before the callback `warn` runs.

@@ -21,7 +21,8 @@ struct proposal_wish {
 	// The existing configuration. The proposed memory must be enough for the table sizes that
 	// it sets. With NULL, the default table sizes apply.
 	const struct config *kept;
-	bool keeps_threads; // keep the number of relay-front's threads that `kept` sets
+	// If true, the TCP and TLS daemon (relay-front) keeps the thread count from `kept`.
+	bool keeps_threads;
 	// The names of the interfaces to serve on. If the list is empty, the proposal takes the
 	// interfaces that lead to the Internet.
 	const char *const *interfaces;
@@ -40,9 +41,9 @@ enum proposal_lack {
 	PROPOSAL_LACKS_ALL,    // clients cannot reach the relay at all
 };
 
-// Checks whether the operator still has to supply a public address for the IP version `family`.
-// That is so if the machine has only private addresses of that version, and wish->external gives no
-// public one. Returns the effect on clients.
+// Checks whether the operator must still supply a public address for the IP version `family`.
+// Returns PROPOSAL_LACKS_NOTHING if not. An address is needed if the machine has only private
+// addresses of that version, and wish->external gives no public one.
 enum proposal_lack proposal_lacks_external(
 	const struct machine *machine, const struct proposal_wish *wish, enum net_family family);
 
@@ -50,8 +51,8 @@ enum proposal_lack proposal_lacks_external(
 // they would not change the proposal.
 const char *proposal_lacks_rights(const struct machine *machine, const struct proposal_wish *wish);
 
-// Returns true if `comment`, taken from a configuration file, is an explanation that proposal_write
-// generates. Only the explanations of packet I/O, addresses, threads and memory are recognised.
+// Returns true if proposal_write has generated this comment of a configuration file. It recognises
+// only the comments on packet I/O, addresses, threads and memory.
 bool proposal_is_reason(const char *comment, size_t length);
 
 // Writes the proposed configuration to `out`. Returns 0, or a negative errno and a one-line message

@@ -26,8 +26,8 @@ static inline void onion_table_counters(struct admin_table *table,
 	}
 }
 
-// Adds the table with the statistics of the onion circuits and single onion messages (boxes) that
-// pass this relay.
+// Adds the table of this relay's onion routing statistics. It counts circuits, and also boxes:
+// onion-routed messages that travel without a circuit.
 static inline void onion_table_circuits(
 	struct admin_table *table, const struct admin_circuits *circuits)
 {

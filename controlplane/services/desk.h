@@ -26,8 +26,8 @@ typedef void (*desk_spent)(void *context, int result);
 
 struct desk_output {
 	void *context;
-	// Reports changed settings. If `settings` is NULL, the program must stop serving until new
-	// settings arrive.
+	// Handles new settings from the control plane. If `settings` is NULL, relay-services must
+	// stop serving clients until the next settings arrive.
 	void (*settings)(void *context, const struct desk_settings *settings);
 	// Takes the descriptor of a connection that relay-front has handed over.
 	handover_take *connection;
@@ -38,8 +38,9 @@ struct desk_output {
 	// Handles the answer to desk_ask_middles: a list of relays through which clients may
 	// forward requests.
 	void (*middles)(void *context, const struct desk_middles *middles);
-	// Handles the control plane's request to record that admission tokens were issued, spent or
-	// made spendable again. The record goes to Ceph, where all machines of the relay see it.
+	// Handles the control plane's request to record a change of admission tokens in Ceph: they
+	// were issued, spent or made spendable again. If the relay runs on several machines, they
+	// all see that record.
 	void (*token_change)(void *context, const struct desk_token_change *change);
 	// Handles the control plane's request to store new keys for issuing admission tokens in
 	// Ceph.

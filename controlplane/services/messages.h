@@ -98,8 +98,9 @@ struct desk_names {
 	// an hour. `puzzle` is the difficulty, in bits, of the proof of work for claiming a name.
 	uint32_t enabled, asks, puzzle;
 	uint32_t group_count;
-	// Each application has its own namespace of user names. This lists the namespaces in which
-	// any user may take over a name that is already in use. names_group computes their ids.
+	// Each application has its own namespace of user names. Normally a name changes hands only
+	// with its owner's signature. In the namespaces listed here, the last writer wins: any user
+	// may take over a name. Each entry is a namespace id from names_group.
 	uint8_t groups[DESK_GROUPS][32];
 	// The secret from which relay-services derives the keys of the name service. The keys that
 	// encrypt long-lived stored data, such as user names, also derive from it.
@@ -132,19 +133,16 @@ struct desk_mail {
 };
 static_assert(sizeof(struct desk_mail) == 1928, "crosses a process boundary");
 
-// The statistics that relay-services reports every second. None identifies a client.
-//
-// Most are counters since the daemon's start, for example:
+// The statistics that relay-services reports every second. None identifies a client. Some are
+// gauges, and most are counters since the daemon's start. The less obvious ones:
 // - queue_full: letters refused because the recipient's queue was full;
-// - postage_wanted: how many of those letters would have been accepted with a proof of work.
-//
-// Others show the current state, for example:
-// - letters, letter_bytes: the number and size of the stored letters;
-// - waiting: the long polls that wait for a letter;
-// - clock_jumped: 1 while expiry is suspended because the system clock has jumped;
-// - failed: 1 while the disk refuses writes;
-// - machines: the machines that share the store in Ceph;
-// - silent_parts: the hash ranges of the Ceph pool in which reads time out.
+// - postage_wanted: those refused letters that a proof of work would have let in;
+// - letters, letter_bytes (gauges): the number and size of the stored letters;
+// - waiting (gauge): long polls that wait for a letter;
+// - clock_jumped (gauge): 1 while nothing expires, because the system clock has jumped;
+// - failed (gauge): 1 while the disk refuses writes;
+// - machines (gauge): machines that share the store in Ceph;
+// - silent_parts (gauge): parts of the Ceph pool where reads time out, split by object hash.
 // clang-format off
 #define DESK_COUNTERS(X) \
 	X(letters) X(letter_bytes) X(stored) X(repeated) X(queue_full) X(deleted) X(expired) X(groups) \

@@ -63,8 +63,8 @@ struct server {
 	struct lanes *lanes;
 	struct target *target;
 	struct exchange *middles; // HTTP requests that wait for the list of middle relays
-	// The upload volume that this relay has forwarded, per pair of source and destination
-	// relay. credit_charge_target limits it.
+	// Tracks how much this relay has forwarded. There is one entry for each pair (source,
+	// destination relay). credit_charge_target enforces the limit.
 	struct budget targets;
 	struct budget credits; // KiB used of each credit (upload allowance)
 	struct budget sources; // how much of its daily storage quota each source network has used
@@ -97,9 +97,10 @@ void server_close(struct server *server, bool exits);
 void server_tick(struct server *server);
 void server_report(const struct server *server, struct desk_report *report);
 
-// Answers a request with the HTTP error `status` and a reason code (enum services_reason). If the
-// reason is SERVICES_CREDIT_WANTED, the client must get a new credit. To save it a round trip, the
-// answer then includes the relay's description, as GET /v1/node returns it.
+// Answers a request with the HTTP error `status` and a reason code (enum services_reason).
+//
+// If the reason is SERVICES_CREDIT_WANTED, the client must get a new credit. For that it needs the
+// answer to GET /v1/node. The error includes that answer, to save a round trip.
 void server_refuse(const struct server *server, struct exchange *exchange, unsigned status,
 	unsigned reason, uint32_t detail);
 // Refuses a request because the store has failed with this negative errno.
@@ -132,9 +133,9 @@ bool credit_take(struct server *server, struct exchange *exchange, const uint8_t
 // stored nothing new.
 void credit_refund(struct server *server, struct exchange *exchange,
 	const uint8_t credit[static SERVICES_CREDIT_SIZE], uint32_t kib);
-// Writes a pass for another relay to `out`. A pass is a bearer token that authenticates that
-// relay's later HTTPS requests to this one. `source` identifies the other relay, which the caller
-// must have authenticated.
+// Creates a pass: a bearer token that this relay gives to another relay. The other relay shows the
+// pass in its later HTTPS requests, to authenticate itself. `source` identifies the other relay.
+// The caller must already have authenticated it.
 void credit_make_pass(
 	const struct server *server, uint64_t source, uint8_t out[static SERVICES_CREDIT_SIZE]);
 // Returns true if the relay that issued `pass` runs on several machines behind a shared IP address.
@@ -142,15 +143,15 @@ void credit_make_pass(
 bool credit_pass_is_of_site(const uint8_t pass[static SERVICES_CREDIT_SIZE]);
 bool credit_read_pass(const struct server *server, const uint8_t pass[static SERVICES_CREDIT_SIZE],
 	uint64_t *source);
-// Accounts for an upload that this relay forwards from `source` to `relay`. Adds `cost` to the
-// source's usage and returns true. Returns false and adds nothing if the source is already over its
-// limit. credit_part_of_day defines the unit of `cost`.
+// Limits how much one source may forward to the destination `relay`. The destination grants one
+// daily quota to all our clients together, and a single source must not use it up.
 //
-// The limit keeps one source from using up the daily quota that `relay` grants to this whole relay.
+// Returns false if the source is already over its limit. Otherwise adds `cost` to the source's
+// usage and returns true. `cost` is a fixed-point fraction of that daily quota
+// (credit_part_of_day).
 bool credit_charge_target(struct server *server, uint64_t source,
 	const uint8_t relay[static SERVICES_RELAY_ID_SIZE], uint32_t cost);
-// Returns the cost of a request that may be made `parts` times a day. A cost is a fraction of the
-// daily quota, as a fixed-point number.
+// Returns the fraction 1/parts of a daily quota, in the fixed-point format that quota costs use.
 uint32_t credit_part_of_day(uint32_t parts);
 // Removes expired entries from the tables that track the use of credits and quotas.
 void credit_tick(struct server *server);

@@ -22,10 +22,9 @@ enum push_kind { PUSH_LETTER, PUSH_CALL, PUSH_TEST, PUSH_BURST };
 
 struct push_outcome {
 	enum push_result result;
-	// The seconds to wait before the push is sent again.
-	// - If the push has failed, this is the minimum delay before a retry.
-	// - If the provider has accepted it, the device may still drop it (iOS limits background
-	//   pushes). A value other than 0 then advises a repeat after this time.
+	// How many seconds the caller should wait before it sends the push again. After a failure,
+	// this is a minimum. After a success, 0 means that no repeat is needed. A repeat can be
+	// needed because iOS may drop a background push that the provider has accepted.
 	uint32_t after_s;
 	struct services_wake_reason reason;
 };
@@ -48,8 +47,8 @@ bool push_serves(const struct push *push, const struct services_token *token);
 bool push_is_gateway(const struct services_token *token);
 // Queues a push. Returns false if the queue is full. Otherwise `done` gets the outcome later.
 //
-// The push carries SERVICES_CODE_SIZE opaque bytes. If another relay has asked for the push, pass
-// its bytes as `payload`. Otherwise pass NULL, and random bytes are sent.
+// `payload` is the SERVICES_CODE_SIZE bytes to deliver to the device. With NULL, random bytes are
+// sent.
 //
 // Normally there is one attempt, which takes up to about 20 s. Only a PUSH_CALL with a NULL payload
 // is retried, for up to 25 s.

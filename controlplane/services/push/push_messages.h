@@ -70,8 +70,8 @@ struct desk_push_report {
 	uint32_t paused_s[PUSH_PLATFORMS];
 	uint64_t waiting[PUSH_PLATFORMS], results[PUSH_PLATFORMS][PUSH_RESULT_COUNT];
 	uint64_t wakes[WAKE_COUNTER_COUNT];
-	// The current fault of each platform (APNs, FCM, Web Push). Release 0.3 has no member
-	// `reason`, and reads its bytes as the unused end of `text`.
+	// The current fault of each platform (APNs, FCM, Web Push). The layout is compatible with
+	// release 0.3, in which a longer `text` also covers the bytes of `reason`.
 	struct desk_push_trouble {
 		char text[PUSH_TROUBLE_SIZE]; // the fault, for the operator; empty if there is none
 		// The cause of the latest failure on this platform. For Web Push, it is set only
