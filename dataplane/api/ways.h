@@ -10,7 +10,9 @@
 
 enum {
 	WAY_UDP = 0,
-	WAY_KERNEL = 4, // UDP that the kernel's NAT has redirected to the listen port
+	// A UDP client that sends to another port, such as 443, which a NAT rule of the kernel
+	// redirects to the relay's listen port. Replies must pass through that NAT too.
+	WAY_KERNEL = 4,
 	// The number of ways. The values 1 to 3 and 5 to 7 each stand for one TCP listen port.
 	WAYS_MAX = 8,
 };

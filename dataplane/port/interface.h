@@ -8,8 +8,7 @@
 
 #include <stdint.h>
 
-// Fills *out with the interface's properties, from which interface_verdict decides whether the
-// dataplane can use the interface. A property that the driver does not report stays 0.
+// Fills *out with the interface's properties. A property that the driver does not report stays 0.
 int interface_facts(const char *name, struct interface_facts *out);
 // Returns the interface's index. The index changes if the interface is deleted and created again.
 int interface_index(const char *name);

@@ -29,8 +29,10 @@ socklen_t udp_name_set(
 // address.
 struct net_endpoint udp_name_endpoint(const union udp_name *name);
 
-// Binds a UDP socket to `at`. After a restart, this works even while a socket of the previous
-// dataplane process is still bound there (lasting.h). Returns false and sets errno if it fails.
+// Binds a UDP socket to `at`. Returns false and sets errno if it fails.
+//
+// During a restart, the control plane keeps the old dataplane's sockets open (lasting.h). Such a
+// socket does not make this call fail.
 bool kernel_socket_bind(int fd, const struct net_endpoint *at);
 
 // Opens a non-blocking UDP socket that is bound to `at`. Returns the descriptor or a negative

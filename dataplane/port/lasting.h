@@ -32,7 +32,8 @@ void lasting_renew(void);
 // next call sends the rest. Main lcore.
 void lasting_send(int keeper, lasting_sender *send);
 
-// Sets the value that lasting_inherited returns. Call it only while no packet thread runs.
+// Records whether the control plane still keeps the old dataplane's descriptors open after a
+// restart. Call it only while no packet thread runs.
 void lasting_set_inherited(bool inherited);
 // Returns true just after a restart, while the control plane still keeps the old dataplane's
 // descriptors open. The new dataplane may then use a UDP port or an interface even though it

@@ -22,8 +22,8 @@ struct packet_ring {
 	uint32_t frame_size;
 	uint32_t frames; // number of frames in each ring; a power of two
 	uint32_t taken;  // the number of packets that the worker has read from the receive ring
-	// The receive frame at which this wiping pass began: the one with the newest packet. The
-	// frame's index is this value modulo `frames`.
+	// The position of the newest received packet when packet_ring_begin was called. Wiping goes
+	// backwards from there. Take it modulo `frames` to get a frame index.
 	uint32_t newest;
 	// Frames of both rings that this wiping pass has checked; at most 2 * frames.
 	uint32_t visited;
@@ -36,8 +36,8 @@ struct packet_ring {
 //   that limit. The result is 0 if not even 128 frames fit.
 uint32_t packet_ring_frames(uint32_t frame_size, unsigned queues);
 
-// Finds the rings of an AF_PACKET socket by its mapping. If that fails, returns -ENOENT and leaves
-// the ring's pointers NULL.
+// Finds where the AF_PACKET socket's rings are mmap()ed in this process, and fills *ring. Returns
+// 0, or -ENOENT with the ring's pointers set to NULL.
 int packet_ring_find(struct packet_ring *ring, int socket, uint32_t frame_size);
 
 // Prefetches up to `most` pending packets. Another core has written them, so the driver would have

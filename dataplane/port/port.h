@@ -38,7 +38,8 @@ struct port {
 	char device[32];           // DPDK's device name
 	char driver[32];
 	uint16_t queues;
-	uint16_t queue_owner[PORT_QUEUES_MAX]; // the worker of each queue; see server/queues.c
+	// For each queue, the id of the worker that owns it. server/queues.c assigns them.
+	uint16_t queue_owner[PORT_QUEUES_MAX];
 	struct wake wake[PORT_QUEUES_MAX];
 	struct stall stall[PORT_QUEUES_MAX];
 	uint16_t stalls; // how often the port was reopened because a transmit queue hung
@@ -69,8 +70,8 @@ struct port {
 	char warning[INTERFACE_TEXT_SIZE]; // a warning about the interface or NIC; "": none
 	struct multicast multicast;        // the multicast groups that a pci port's NIC receives
 	struct steer_handles steering;
-	// The port's RSS settings and flow rules. They direct a TURN peer's packets to the worker
-	// that owns the allocation.
+	// The NIC's RSS settings and flow rules. They make each packet from a TURN peer arrive on a
+	// queue of the worker that owns the allocation.
 	struct port_steering ways;
 	// The BPF maps by which the XDP program drops unwanted packets. Unused without XDP.
 	struct steer_guard guard;
@@ -96,7 +97,8 @@ int port_check(const struct config_port *config, char error[static PORT_ERROR_SI
 // - If the port replaces an old one, call port_inherit.
 int port_make(struct port *port, const struct config_port *config, unsigned index, unsigned workers,
 	char error[static PORT_ERROR_SIZE]);
-// Sets up the queues, starts the port, and arranges that the relay's packets arrive at the port.
+// Sets up the queues and starts the port. On a kernel interface, also configures the BPF steering
+// program from `steer`. Returns 0, or a negative errno and a message.
 int port_start(struct port *port, struct rte_mempool *pool, const struct steer_config *steer,
 	char error[static PORT_ERROR_SIZE]);
 // Returns how many packets an af_packet port has lost so far because a receive ring was full.

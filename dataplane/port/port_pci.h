@@ -17,8 +17,8 @@ enum port_health {
 
 // Makes DPDK probe (attach) the PCI device, unless DPDK has already done so.
 int port_pci_probe(struct port *port, char error[static PORT_ERROR_SIZE]);
-// Lowers port->queues to the most queues that the device supports. A number that the configuration
-// sets explicitly stays unchanged.
+// Lowers port->queues to the device's maximum. Does nothing if the configuration sets the number of
+// queues explicitly.
 void port_pci_limit_queues(struct port *port, const struct rte_eth_dev_info *info);
 // Configures the device, and then starts it through the callback `start`. If that fails, retries
 // with fewer features: no interrupts, no custom RSS key, or fewer queues. port->warning then names

@@ -28,9 +28,11 @@ bool scrub_is_paged(const struct rte_mempool *pool);
 // scrub_attach, or `pool` itself if it does not scrub.
 struct rte_mempool *scrub_store(struct rte_mempool *pool);
 
-// Records which bytes of each buffer hold a packet, so that only those are scrubbed. Without this
-// record the whole buffer is scrubbed, which takes ten times as long for a voice packet. Call it
-// right after packets were received or copied into buffers of a scrubbing pool.
+// Records in each mbuf where its packet starts and ends, so that freeing it zeroes only those
+// bytes. Call it right after packets were received or copied into a scrubbing pool's buffers.
+//
+// Without this call the whole buffer is zeroed. For a small (voice) packet, that takes ten times as
+// long.
 void scrub_note(struct rte_mbuf **mbufs, unsigned count);
 
 // Tags mbufs with the worker that is transmitting them on a PCI NIC, so that scrub_sent can zero

@@ -6,7 +6,8 @@
 
 enum { PROGRESS_SAY_MS = 5000 };
 
-// Starts the reports. While a step is slow, its name is reported every PROGRESS_SAY_MS.
+// Starts the reporting thread. It reports a step that has lasted PROGRESS_SAY_MS, and repeats the
+// report at that interval.
 void progress_begin(void);
 // Names the current step, for example "opening port af_xdp:eth0". Copies the text.
 void progress_step(const char *step);

@@ -22,8 +22,8 @@ struct serve {
 	uint64_t sockets_ms;
 	uint64_t links_ms; // time of the next check of the ports' link states
 	struct unanswered unanswered;
-	// True if SIGINT has arrived, which ends all relayed sessions. After SIGTERM this stays
-	// false, and the next dataplane process continues the sessions.
+	// True after SIGINT: the dataplane ends all relayed sessions when it exits. SIGTERM leaves
+	// this false, so that the next dataplane process can continue the sessions.
 	bool stops_for_good;
 };
 
@@ -39,10 +39,10 @@ int serve_exceptions(struct serve *serve, char error[static SOCKET_ERROR_SIZE]);
 // opens the listening sockets, which then carry all traffic. Returns 0, or a negative errno and a
 // message.
 int serve_host(struct serve *serve, char error[static SOCKET_ERROR_SIZE]);
-// Applies the setting `unallocated` of the configuration's [guard] section to the BPF programs.
-// That setting concerns the UDP ports in the TURN relay range that have no allocation. Datagrams to
-// them are either dropped or passed to the kernel. Call it after serve_host. Returns 0, or a
-// negative errno and a message.
+// Tells the BPF programs what to do with datagrams to a relayed UDP port that has no TURN
+// allocation: drop them, or pass them to the kernel. The setting `unallocated` in the
+// configuration's [guard] section decides. Call it after serve_host. Returns 0, or a negative errno
+// and a message.
 int serve_sharing(struct serve *serve, char error[static SOCKET_ERROR_SIZE]);
 // Checks for signals during the start, before serve_run reads them. Returns true after SIGTERM or
 // SIGINT.

@@ -14,6 +14,6 @@
 // before the process drops its privileges. Returns 0 or a negative errno; -EMFILE if there are more
 // ports than open files allowed.
 int sink_sockets_open(const struct steer_config *config);
-// Returns true if the sink sockets cover the whole range of TURN relayed ports from `first` to
-// `last`. Also returns true if the dataplane uses no sink sockets.
+// Checks whether the relay may use the UDP ports `first` to `last` for TURN allocations. They must
+// lie in the range for which sink sockets were opened. Without sink sockets, any range is allowed.
 bool sink_sockets_have_port(uint16_t first, uint16_t last);

@@ -22,13 +22,10 @@ enum {
 	CACHE_MARGIN_MS = 20,
 };
 
-// Updates the cache entries of all channels that were used or changed since the last call. Also
-// renews some of the other entries, so that none expires while in use. The worker must have a
-// cache.
-//
-// Call it after transmitting the worker's pending packets. Otherwise packets that XDP relays could
-// overtake them.
-//
-// `now` is the TSC, and `kernel_ns` is the result of steer_cache_now. Read `kernel_ns` first: a
-// delay between the two readings then makes entries expire early, never late.
+// Updates the cache entries of the channels that were used or changed since the last call. Also
+// renews some other entries before they expire.
+// - The worker must have a cache.
+// - Transmit the worker's pending packets first, or packets that XDP relays could overtake them.
+// - `kernel_ns` is the kernel's time, from steer_cache_now, and `now` is the TSC. Read them in that
+//   order, so that a delay between the readings cannot make an entry expire late.
 void cache_upkeep(struct worker *worker, uint64_t now, uint64_t kernel_ns);

@@ -26,8 +26,8 @@ enum {
 // Returns the cookie's timestamp, in ticks. It wraps after 50 days or more, so compare two
 // timestamps by their signed difference.
 //
-// The relay uses the timestamp to refuse replays. A client needs a cookie from a later tick each
-// time it registers again or moves a call to another address.
+// The relay uses the timestamp to refuse replays. To register again, or to move a call to another
+// address, a client must present a newer cookie than last time.
 static inline uint32_t cookie_issued(const uint8_t *cookie)
 {
 	uint32_t word;
@@ -41,9 +41,10 @@ static inline uint32_t cookie_ticks(unsigned seconds, uint64_t hz)
 	return (uint32_t)((seconds * hz) >> TICKS_SHIFT);
 }
 
-// Writes a cookie or a path token. `offset` is a random number that is added to the timestamp to
-// hide the machine's uptime. `hash` covers the unwrapped `tick`, so an old cookie stays invalid
-// when the 32-bit timestamp wraps.
+// Writes a cookie or a path token: a 32-bit timestamp, followed by `hash`.
+// - The timestamp is `tick` + `offset`. The offset is random, and hides the machine's uptime.
+// - Compute `hash` over the 64-bit `tick`. An old cookie then stays invalid when the timestamp
+//   wraps.
 static inline void cookie_write(
 	uint8_t out[static NATIVE_COOKIE_SIZE], uint32_t offset, uint64_t tick, uint64_t hash)
 {
@@ -52,8 +53,9 @@ static inline void cookie_write(
 	memcpy(out + 4, &hash, 8);
 }
 
-// Expands a cookie's 32-bit timestamp to a 64-bit tick count, and returns that. Sets *age to the
-// cookie's age in ticks. Does not verify the cookie.
+// Returns the 64-bit tick at which the cookie was issued, and sets *age to its age in ticks. Does
+// not verify the cookie. `now` is the TSC, and `offset` is the value that was passed to
+// cookie_write.
 static inline uint64_t cookie_tick(
 	const uint8_t *cookie, uint32_t offset, uint64_t now, int32_t *age)
 {
@@ -81,9 +83,9 @@ static inline void cookie_make(const struct native_settings *native,
 	cookie_write(out, native->tick_offset, tick, cookie_mac_of(&mac, holder, tick));
 }
 
-// Returns true if the cookie was issued to the transport address `holder`, and is at most `oldest`
-// ticks old. `mac` is the expanded key, from cookie_mac_expand_key(mac, native->cookie_key). The
-// caller can reuse it for many packets.
+// Returns true if the cookie was issued to the IP address and port `holder`, and is at most
+// `oldest` ticks old. `mac` is the key schedule of native->cookie_key. Compute it once with
+// cookie_mac_expand_key, and reuse it for many packets.
 static inline __attribute__((always_inline)) bool cookie_check_by(const struct cookie_mac *mac,
 	const struct native_settings *native, const struct cookie_holder *holder, uint64_t now,
 	uint32_t oldest, const uint8_t *cookie)

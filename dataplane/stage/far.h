@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Forwards calls between a local client and a client of another ("far") relay.
 // - A trunk is the encrypted link between two relays.
-// - A handle is the id by which a relay knows one end of a call (table/handles_far.h).
+// - A handle is a relay's id for one end of a call (table/handles_far.h).
 // - `pass` holds the burst of packets that the worker is processing, and `at` is an index into it.
 //
-// The two relays manage a call with KEEPALIVE, CLOSE and CLOSED messages in the trunk. Each message
-// names the call by the receiving relay's handle. The messages' authentication fields are zero,
-// because the trunk already authenticates the sender.
+// The two relays manage a call by control messages in the trunk, such as KEEPALIVE, CLOSE and
+// CLOSED. A message carries the handle that its receiver has assigned to the call. Its
+// authentication fields are zero, because the trunk already authenticates the sender.
 #pragma once
 
 #include "dataplane/stage/pass.h"
@@ -14,9 +14,8 @@
 
 enum { FAR_MESSAGE_MAX = 48 };
 
-// far_keepalive_build writes a KEEPALIVE message for one call to `out`, and far_closed_build writes
-// a CLOSED message. Both return the message's size, or 0 if the far relay's handle for the call is
-// not known yet.
+// Writes a KEEPALIVE message for a call to `out`. Returns the message's size, or 0 if the far
+// relay's handle for the call is not known yet.
 static inline size_t far_keepalive_build(uint8_t out[static FAR_MESSAGE_MAX],
 	const struct api_trunk_place *to, const uint8_t transaction[static NATIVE_TRANSACTION_SIZE])
 {
@@ -26,6 +25,8 @@ static inline size_t far_keepalive_build(uint8_t out[static FAR_MESSAGE_MAX],
 	return to->far_handle[0] ? native_keepalive_build(out, FAR_MESSAGE_MAX, &message) : 0;
 }
 
+// Writes a CLOSED message for a call to `out`. Returns the message's size, or 0 if the far relay's
+// handle for the call is not known yet.
 static inline size_t far_closed_build(uint8_t out[static FAR_MESSAGE_MAX],
 	const struct api_trunk_place *to, const uint8_t transaction[static NATIVE_TRANSACTION_SIZE],
 	uint8_t reason)
@@ -36,9 +37,9 @@ static inline size_t far_closed_build(uint8_t out[static FAR_MESSAGE_MAX],
 	return to->far_handle[0] ? native_closed_build(out, FAR_MESSAGE_MAX, &message) : 0;
 }
 
-// Sends a control message about a call to the far relay, through the trunk `to`. If this worker
-// cannot use the trunk at present, it asks the main lcore to send the message. Delivery is not
-// guaranteed; far_repeat_closed makes up for a lost CLOSED message.
+// Sends a control message about a call to the far relay. `to` identifies the trunk. If this worker
+// cannot send there now, for example without a valid key, it asks the main lcore to send the
+// message. The message may get lost; far_repeat_closed repeats a lost CLOSED.
 void far_say(struct worker *worker, const struct api_trunk_place *to, const uint8_t *message,
 	size_t size, uint64_t now);
 
@@ -47,16 +48,17 @@ void far_say(struct worker *worker, const struct api_trunk_place *to, const uint
 bool far_repeat_closed(struct pass *pass, struct native_handle handle, uint64_t trunk,
 	const uint8_t transaction[static NATIVE_TRANSACTION_SIZE]);
 
-// The fast path of far_send: forwards several packets from local clients to far relays at once. It
-// takes them from the burst's list of call data packets, starting at list index `first`. It stops
+// Forwards a run of call data packets from local clients to far relays. This is the fast path of
+// far_send. It starts at element `first` of the packet list pass->native[PASS_BY_HANDLE], and stops
 // at the first packet that needs the slow path. Returns how many packets it has forwarded.
 unsigned far_send_usual(struct pass *pass, unsigned first);
 
 // Forwards packet `at` from a local client into the trunk to the far relay. Takes ownership of the
-// packet. `line` is the client's entry in the table of handles, and `index` is that entry's index.
+// packet. `index` is the position of the client's handle in the table of handles, and `line` holds
+// the fields of that table entry.
 void far_send(struct pass *pass, unsigned at, uint32_t index, const struct handle_fields *line);
 
-// Handles packet `at`, a control message from a far relay. `slot` and `generation` identify the
-// trunk on which it arrived. Returns false if the message is not about a call; the caller then
-// still owns the packet.
+// Handles packet `at`, a control message from a far relay. Returns false if the message is not
+// about a call; the caller then still owns the packet. `slot` is the trunk's index in the table of
+// trunks, and `generation` counts that slot's reuses.
 bool far_control(struct pass *pass, unsigned at, uint32_t slot, uint16_t generation);

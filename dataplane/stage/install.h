@@ -25,9 +25,9 @@ int install_execute(
 // - another negative errno if the record is refused, for example after a change of IP addresses.
 int install_record(
 	struct worker *worker, enum ledger_pool pool, struct ledger_record *record, uint64_t now);
-// Confirms that a client's TCP connection has survived the dataplane's restart. Until then, the
-// client's restored allocation has only a short timeout; this call gives it back its remaining
-// lifetime. Returns false if the client has no allocation.
+// Gives a TCP client's allocation its full remaining lifetime back after a restart. Such an
+// allocation is restored with a short timeout, in case its connection is gone. Call this function
+// once the connection is known to be alive. Returns false if the client has no allocation.
 bool install_keep_client(struct worker *worker, const struct client_key *client, uint64_t now);
 // Switches the worker to new listen addresses (worker_settings.h), between two bursts.
 void install_addresses(struct worker *worker, const struct node_addresses *addresses);
@@ -35,9 +35,9 @@ void install_addresses(struct worker *worker, const struct node_addresses *addre
 // for example, when a drain (a graceful shutdown) reaches its deadline. Each call handles a limited
 // number and advances *position, which starts at 0. Returns true when all are done.
 bool install_end_some(struct worker *worker, uint32_t *position);
-// Ends the allocations of all TCP and TLS clients that are connected through one relay-front
-// process. `front` is that process's index. Each call ends a limited number and advances *position,
-// which starts at 0. Returns true when all are done.
+// Ends the allocations of all clients of one relay-front process, the daemon that accepts TCP and
+// TLS connections. `front` is that process's index. Each call ends a limited number and advances
+// *position, which starts at 0. Returns true when all are done.
 bool install_end_front(struct worker *worker, unsigned front, uint32_t *position);
 // Ends the allocation of a client that is gone, if it has one.
 void install_end_client(struct worker *worker, const struct client_key *client);

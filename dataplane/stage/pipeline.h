@@ -15,12 +15,14 @@ struct worker;
 // Runs all stages on a burst that was received on `port`. Takes ownership of the mbufs.
 void pipeline_run(struct worker *worker, uint16_t port, struct rte_mbuf **mbufs, uint16_t count,
 	uint64_t now);
-// Runs the stages on up to BURST_MAX messages from TCP clients. The daemon relay-front has received
-// them, and each mbuf is formatted like a received frame. All messages must come from the same TCP
-// listen port. `way` is that port's id (api/ways.h).
+// Runs the stages on up to BURST_MAX messages from TCP clients, or on UDP datagrams that the
+// kernel's NAT has redirected. Each mbuf holds one message behind synthetic packet headers. All
+// messages must have arrived by the same transport, such as one TCP listen port. `way` is that
+// transport's id (api/ways.h).
 void pipeline_front(
 	struct worker *worker, unsigned way, struct rte_mbuf **mbufs, unsigned count, uint64_t now);
-// Runs the stages on datagrams from the worker's own sockets (worker/sockets.h).
+// Runs the stages on datagrams that the worker has read from kernel UDP sockets rather than from
+// DPDK (worker/sockets.h).
 void pipeline_sockets(struct worker *worker, struct rte_mbuf **mbufs, unsigned count, uint64_t now);
 // Runs the stages on packets that other workers have handed over, because this worker owns their
 // TURN channels or permissions.
@@ -29,9 +31,9 @@ void pipeline_handed(struct worker *worker, struct rte_mbuf **mbufs, uint16_t co
 // Never blocks.
 int pipeline_send(struct worker *worker, const struct api_packet_send *send, const uint8_t *payload,
 	uint64_t now);
-// Sends a datagram from the control plane to all of a user's registered devices
-// (API_NATIVE_DELIVER). deliver->address is not an IP address, but the 32-byte id under which the
-// devices have registered. Returns the number of copies sent, or a negative errno. Never blocks.
+// Sends a datagram from the control plane to each device that a user has registered with the relay
+// (API_NATIVE_DELIVER). deliver->address is the user's 32-byte id. Returns the number of copies
+// sent, or a negative errno. Never blocks.
 int pipeline_deliver(struct worker *worker, const struct api_native_deliver *deliver,
 	const uint8_t *payload, uint64_t now);
 // Encrypts `message` and sends it to another relay as one datagram. `send` names the trunk (the

@@ -8,9 +8,11 @@
 
 struct worker;
 
-// Restores this worker's share of the allocations, permissions and channels, and returns their
-// counts. `earlier` is the previous process's saved state. `workers` is the new number of workers,
-// which may differ from the old one (see front_next_worker in api/front.h). `clock` returns the
-// TSC. Runs on the worker's lcore.
+// Restores the allocations, permissions and channels that belong to this worker, and returns their
+// counts. Runs on the worker's lcore.
+// - `workers` is the new number of workers. If it has shrunk, the remaining workers share the
+//   clients of the removed ones.
+// - `earlier` is the previous process's ledger.
+// - `clock` returns the TSC.
 struct keeper_counts restore_mappings(struct worker *worker, unsigned workers,
 	const struct ledger_view *earlier, uint64_t (*clock)(void));

@@ -20,7 +20,8 @@ enum trunk_event_kind {
 	TRUNK_EVENT_PLACE,
 	TRUNK_EVENT_PING,
 	TRUNK_EVENT_PONG,
-	// Asks the main lcore to send `message`, because this worker cannot use the trunk now.
+	// Asks the main lcore to send `message` on the trunk. A worker does this if it cannot send
+	// there itself, for example because it has no valid key.
 	TRUNK_EVENT_SAY,
 	TRUNK_EVENT_CHAFF, // a dummy frame (cover traffic) has arrived and asks for an answer
 };
@@ -33,7 +34,7 @@ struct trunk_event {
 		struct {
 			// The frame's source address.
 			struct net_endpoint remote;
-			// A value that a PING's sender chooses, and that the PONG echoes.
+			// The token of a PING or PONG message. A PONG echoes the token of its PING.
 			uint64_t time;
 			// True if the frame was tunnelled through a third relay.
 			bool carried;
@@ -85,8 +86,8 @@ void trunk_control(
 // source prefix, or the limit for all sources together. Takes ownership of the packet.
 void trunk_punt(struct pass *pass, unsigned at, struct api_trunk_punt *punt);
 
-// 16 bytes that are written by a single store: a frame's header, or its nonce. The cipher loads
-// them as a whole right afterwards, and several smaller stores would stall store forwarding.
+// A 16-byte vector for writing a frame's header or nonce with a single store. The cipher loads all
+// 16 bytes right afterwards, so smaller stores would stall store forwarding.
 typedef uint64_t trunk_pair __attribute__((vector_size(16), aligned(1), may_alias));
 static inline void trunk_nonce(uint8_t out[static 16], const struct trunk_frame *frame)
 {
@@ -128,9 +129,9 @@ static inline bool trunk_try_charge(
 	return true;
 }
 
-// Only the first line->lanes workers may send on a trunk. If this worker is not among them, the
-// function hands packet `at`, unchanged, to one that is. It never hands on a packet that came from
-// another worker. Returns true if it has handed the packet over.
+// Hands packet `at`, unchanged, to another worker if this one may not send on the trunk. Only
+// workers with an id below line->lanes may send. A packet is handed over once at most. Returns true
+// if this call has handed the packet over.
 static inline bool trunk_hand_off(struct pass *pass, unsigned at, const struct trunk_line *line)
 {
 	struct worker *worker = pass->burst.worker;
@@ -150,8 +151,8 @@ static inline void trunk_seal_later(struct pass *pass, unsigned at, uint32_t slo
 	pass_list_add(&pass->seal, at);
 }
 
-// Encrypts the packets that other workers have handed to this one (marked PACKET_INTO_TRUNK). They
-// do that because only some of the workers may send on each trunk.
+// Encrypts packets on behalf of other workers that may not send on the packets' trunk. Those
+// workers have handed the packets to this one, marked PACKET_INTO_TRUNK.
 void trunk_seal_handed(struct pass *pass);
 
 // Encrypts `size` bytes at `inside` in place as one trunk frame. Writes the frame's header before

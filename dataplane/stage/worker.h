@@ -24,7 +24,7 @@ struct next_hops;    // table/next_hops.h: routes and neighbours; shared, main w
 struct client_index; // table/client_index.h: the worker that owns each client; shared
 struct guard;        // table/guard_budgets.h: this worker's rate limits on unauthenticated senders
 struct guard_table;  // table/guard_rules.h: the blocked source prefixes
-struct leases;       // table/leases.h: each native client's IP and port; shared, main writes
+struct leases;       // table/leases.h: each native client's IP and port; shared, main writes them
 struct handles;      // table/handles.h: one entry for each party of a native call; shared
 struct meter_limits; // table/meters.h: bandwidth limits
 struct native_settings;
@@ -35,8 +35,9 @@ struct worker {
 	uint16_t id;
 	uint16_t core;
 	bool backlog; // true if the receive queue is backing up: its last bursts were all full
-	// True while the worker sends signalling rather than relayed data. Signalling has priority
-	// under the relay's total bandwidth limit (`bandwidth` in the [node] section).
+	// True while the worker is sending control messages, such as replies to requests. They have
+	// priority over relayed data when the relay reaches its total bandwidth limit (`bandwidth`
+	// in the configuration's [node] section).
 	bool sends_control;
 	// The relay's own IP addresses and UDP ports. Main sets it only before the worker runs.
 	const struct node_addresses *addresses;
@@ -87,18 +88,20 @@ void worker_to_kernel(struct worker *worker, struct rte_mbuf *mbuf, uint16_t por
 // Hands a received frame, unchanged, to the worker `owner`, for example because that worker has the
 // frame's TURN channel or permission.
 //
-// `owner` treats the frame as received from the network. So a packet between two allocations of
-// this relay (hairpin) must already have the headers of a packet from an external peer.
+// `owner` treats the frame as received from the network. To hand over a hairpin packet (between two
+// allocations of this relay), first give it the headers that an external peer's packet would have.
 void worker_hand_off(struct worker *worker, uint16_t owner, struct rte_mbuf *mbuf, uint16_t port);
 // Asks the control plane to have the kernel resolve a neighbour's MAC address. The caller limits
 // the rate of these requests.
 void worker_want_neighbour(struct worker *worker, const struct api_neighbour_wanted *wanted);
 // Tells the control plane that the dataplane has ended an allocation, for example by expiry.
 void worker_expired(struct worker *worker, uint64_t allocation_id);
-// Makes this worker receive the datagrams that reach an allocation's relayed UDP port through the
-// kernel instead of DPDK. Reserve `port` with relay_ports_claim first. `own` is the index of the
-// relayed IP address in worker->addresses. Returns 0 or a negative errno: -EADDRINUSE if another
-// program has the port, -EMFILE if no descriptor is left.
+// Registers this worker for an allocation's relayed UDP port on the kernel's side. Datagrams to
+// that port then reach this worker even if they arrive through a kernel socket.
+// - `own` is the index of the relayed IP address in worker->addresses.
+// - Reserve `port` with relay_ports_claim first.
+// Returns 0 or a negative errno: -EADDRINUSE if another program has the port, -EMFILE if no
+// descriptor is left.
 int worker_open_port(struct worker *worker, unsigned own, uint16_t port);
 // Undoes worker_open_port. Call it before the port is released.
 void worker_close_port(struct worker *worker, unsigned own, uint16_t port);

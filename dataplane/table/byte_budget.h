@@ -6,9 +6,8 @@
 // A keyed hash picks a bucket ("slot"). The table stores no keys, so keys that collide share a
 // bucket. A full bucket holds one second's worth of bytes.
 //
-// One counter, the "clock", refills all buckets: each second it grows by the bytes allowed per
-// second. A bucket is stored as the clock value at which it will be full again. So taking bytes
-// from a bucket raises its value.
+// The buckets use virtual time, as in GCRA. A shared "clock" counts bytes, and advances at the
+// allowed rate. Each bucket stores the clock value at which it will be full again.
 #pragma once
 
 #include "dataplane/table/keyed_hash.h"
@@ -25,7 +24,7 @@ enum { BYTE_BUDGET_SLOTS = 1 << 15 };
 struct byte_clock {
 	// The clock's value: the total bytes of refill since the table was created.
 	uint64_t now;
-	// The highest value that a bucket may have: `now` plus the bucket's capacity in bytes.
+	// `now` plus a bucket's capacity in bytes. A bucket that stores this value is empty.
 	uint64_t limit;
 };
 
@@ -33,7 +32,8 @@ struct byte_budget {
 	struct keyed_hash_key key;
 	uint64_t *slots; // token buckets; 0 means full, so zeroed memory is ready for use
 	struct byte_clock clock;
-	// The rate (bytes a second) and the time (ticks.h) at the last update of `clock`.
+	// `rate` is the limit in bytes a second. `tick` is when `clock` was last advanced
+	// (ticks.h).
 	uint32_t rate, tick;
 	uint64_t hz;
 	uint64_t per_tick; // bytes that a bucket regains in one tick, times 256

@@ -42,15 +42,17 @@ struct cached_exit {
 
 // The state of the periodic pass over all cache entries that renews them.
 struct cached_sweep {
-	uint32_t cursor; // index in `list` of the entry that was checked last; it counts down
+	// The pass's position in cached_channels.list. The pass runs from the list's end to its
+	// start.
+	uint32_t cursor;
 	uint32_t length; // number of entries when this pass began
 	uint32_t tick;   // time of the pass's last step
 	// The number of entries that still need a recheck after a routing change. The pass runs
 	// faster until this is 0.
 	uint32_t hurried;
 	uint32_t epochs; // the routing table's change counter at the last step
-	// Each step checks a whole number of entries. This holds the leftover fraction of an entry
-	// for the next step, multiplied by the pass's duration in ticks.
+	// Carries the remainder of a division over to the next step. Each step checks
+	// (entries * elapsed ticks + credit) / (ticks per pass) entries.
 	uint64_t credit;
 };
 
@@ -60,8 +62,8 @@ struct cached_channels {
 	struct cached_exit exits[PORTS_MAX];
 	struct cached_sweep sweep;
 	uint32_t sessions;
-	// For each session and direction, the index of its entry in `list` plus 1, or 0 if it has
-	// no entry.
+	// Finds a session's entry in `list`: places[session][direction] - 1 is the entry's index. A
+	// value of 0 means that there is no entry.
 	uint32_t (*places)[CACHE_DIRECTIONS];
 	uint32_t note_count;
 	struct cached_note notes[CACHED_NOTES_MAX];
@@ -84,8 +86,9 @@ static inline struct cached_channel *cached_channels_find(
 	return place ? &cached->list[place - 1] : NULL;
 }
 
-// Allocates a cache entry for one direction of a session, in the hash bucket of the flow `from`.
-// The entry relays nothing until cached_channel_write fills it. Returns NULL if the bucket is full.
+// Allocates a cache entry for one direction of a session. `from` is the entry's key: the addresses,
+// ports and channel of the arriving packets. Returns NULL if the key's hash bucket is full. The
+// entry relays nothing until cached_channel_write fills it.
 struct cached_channel *cached_channels_add(struct cached_channels *cached, uint32_t session,
 	enum cache_direction direction, const union cache_flow *from);
 // Fills a cache entry: the XDP program applies `rewrite` to packets of the flow `from` until
@@ -94,7 +97,7 @@ void cached_channel_write(const struct cached_channel *channel, const union cach
 	const struct cache_rewrite *rewrite, uint64_t expires);
 // Tells if the entry has relayed a packet since the last call.
 bool cached_channel_was_used(const struct cached_channel *channel);
-// Wipes the entry. The list's last entry takes its position.
+// Wipes and removes a cache entry. The last element of cached->list moves into the gap.
 void cached_channels_remove(struct cached_channels *cached, struct cached_channel *channel);
 
 // Queues sessions as candidates for the cache. The worker calls it after it has relayed their
