@@ -30,7 +30,8 @@ struct gcm_key_data {
 };
 
 struct cipher {
-	uint32_t (*crc)(const void *data, uint64_t size); // NULL until ciphers_open
+	// Computes a CRC-32. It is NULL until ciphers_open has prepared this cipher.
+	uint32_t (*crc)(const void *data, uint64_t size);
 };
 #endif
 

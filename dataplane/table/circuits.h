@@ -6,7 +6,9 @@
 // - cell: a datagram of a circuit. Cells have one of two fixed sizes, small or large.
 // - trunk: an encrypted link to another relay.
 // - generation: a number that changes whenever a table slot is reused.
-// - handle: a circuit's id in messages, made of an index into this table and the generation.
+// - handle: a circuit's id in cells and messages, made of an index into this table and the
+//   generation. A circuit has two handles here: one for the client's side, and one for the next
+//   relay's side.
 // - placeholder address ("place"): a made-up IP address and port for a client whose circuit ends
 //   here. With it, the rest of the relay can treat that client like any other.
 // - paced circuit: a circuit that hides its timing. Its last relay queues the packets for the
@@ -32,8 +34,8 @@
 #include <stdint.h>
 
 enum {
-	// A pseudo port number, used in place of a DPDK port's. A packet that is sent to this port
-	// is encrypted as a cell, and goes back through its circuit to the client.
+	// A reserved value for a packet's output port; no DPDK port has this number. A packet that
+	// is sent to it is encrypted as a cell, and goes through its circuit to the client.
 	CIRCUITS_PORT = 0xFFFE,
 	// The MTU for packets that go to a client through its circuit. It is the largest UDP
 	// payload that fits into a cell of the large size, plus the IPv6 and UDP headers.
@@ -49,11 +51,11 @@ enum {
 enum circuit_way { CIRCUIT_AWAY, CIRCUIT_BACK, CIRCUIT_WAYS };
 
 // One slot of the table. Main sets a new circuit's `generation` last, and a worker reads it first.
-// Main reuses a slot only when no worker can still be using it.
+// The fields from `class` to `deadline` never change while the circuit lives. Main reuses a slot
+// only when no worker can still be using it.
 struct circuit {
 	_Alignas(64) _Atomic uint16_t generation; // 0: the slot holds no live circuit
-	// The cell size of this circuit (enum cell_class). The fields from `class` to `deadline`
-	// never change after main has created the circuit.
+	// The size of this circuit's cells, small or large (enum cell_class).
 	uint8_t class;
 	// Which of the relay's listen addresses the client sends to, as an index.
 	uint8_t server;
@@ -66,13 +68,14 @@ struct circuit {
 	// relay instead (struct api_trunk_place).
 	uint8_t client[16];
 	uint32_t deadline; // the time at which the circuit expires, in ticks
-	// When the client's last cell arrived, in ticks, for the idle timeout. To save writes,
-	// workers let it lag by up to 1/64 of that timeout.
+	// The arrival time of the client's last cell, in ticks, for the idle timeout. To save
+	// writes, workers update it only when it is older than 1/64 of that timeout.
 	_Atomic uint32_t heard;
-	// The trunk to the next relay: its generation << 32 | its slot in the table of trunks. It
-	// is 0 if the circuit ends here. Main writes this member and `next_handle` only once.
+	// The trunk to the next relay, or 0 if the circuit ends here. The upper 32 bits hold the
+	// trunk's generation, and the lower 32 its slot. Main writes it only once.
 	_Atomic uint64_t next;
-	// The circuit's id (handle) at the next relay: generation << 32 | index.
+	// The circuit's handle at the next relay: generation << 32 | index. Main writes it only
+	// once.
 	_Atomic uint64_t next_handle;
 	// Caches the route lookup for the client's address; workers write it. The low bits hold the
 	// next hop. The upper 32 bits hold the routing table's version, to detect a stale result.
@@ -80,14 +83,17 @@ struct circuit {
 
 	// The sequence number of the next cell that is sent to the client. Workers write it.
 	_Alignas(64) _Atomic uint32_t number;
-	// A worker sets this to ask main to end the circuit; until then it is 0. The low bits hold
-	// the reason (enum native_close_reason), and the high bits tell which side closed it.
+	// 0 until the circuit is closed. A worker then sets it, so that main ends the circuit.
+	// - Bits 0 to 3: the reason (enum native_close_reason).
+	// - Bits 4 to 7: the direction in which the closing message travelled (enum circuit_way),
+	//   or CIRCUIT_WAYS if a directly connected client sent it.
 	_Atomic uint8_t over;
 	// True if the relay sends exactly one cell back for each cell from the client. Main sets it
 	// when it creates the circuit.
 	bool paced;
-	// The network number in the client's placeholder address. Circuits from the same trunk or
-	// source network get the same number, so they share the relay's limits per IP prefix.
+	// The prefix bits of the client's placeholder address. All circuits that come from one
+	// trunk, or from one /24 or /56, get the same bits. So the relay's limits per IP prefix
+	// apply to those circuits together.
 	uint16_t network;
 	// The rate limit on cells: one token bucket for each direction. Each value is the TSC time
 	// at which the bucket will be full again. Workers write them.
@@ -112,15 +118,15 @@ struct circuits_worker {
 struct circuits_main; // state of the main lcore, private to circuits.c
 struct rte_mbuf;
 
-// The table of circuits. Workers write `held`, and only read the other fields.
+// The table of circuits. Workers only read this struct, except for the packet counter `held`.
 struct circuits {
 	// An array of `count` slots.
 	struct circuit *circuits;
 	uint32_t count;
 	unsigned worker_count;
 	struct circuits_worker *workers;
-	// Which cache lines of an expanded AES-GCM key to prefetch for GHASH, for each cell size.
-	// The high 4 bits are the number of the first line, and the low 4 bits that of the last.
+	// For each cell size, the range of cache lines to prefetch from an expanded AES-GCM key for
+	// GHASH. It is stored as first line << 4 | last line.
 	uint8_t key_lines[CELL_LARGE + 1];
 	uint64_t hz; // TSC frequency
 	// The rate limit for each cell size, as the average interval between cells in TSC cycles.
@@ -162,24 +168,25 @@ static inline void circuit_key_prefetch(
 		rte_prefetch0(at + 64 * i);
 }
 
-// Returns the table slot that a cell's index names, or NULL if the index is invalid. The caller
-// must check the slot's generation.
+// Returns the table slot for `index`, the index part of a handle. Returns NULL if the index is
+// invalid. The caller must still compare the slot's generation with the handle's.
 static inline struct circuit *circuits_find_by_index(const struct circuits *c, uint32_t index)
 {
 	const uint32_t at = (index & ~CELL_INDEX_BIT) / 2;
 	return index & CELL_INDEX_BIT && at < c->count ? &c->circuits[at] : NULL;
 }
 
-// Returns the index in the circuit's handle. The circuit in slot k has index 2k on the client's
-// side, which is returned, and 2k + 1 on the next relay's side. Both indexes also have
-// CELL_INDEX_BIT set, to tell circuits from ordinary calls.
+// Returns the index part of the handle for the client's side of the circuit. It is twice the slot
+// number, with CELL_INDEX_BIT set to mark the handle as a circuit's. Add 1 to get the index for the
+// next relay's side.
 static inline uint32_t circuits_index(const struct circuits *c, const struct circuit *circuit)
 {
 	return CELL_INDEX_BIT | (uint32_t)(circuit - c->circuits) * 2;
 }
 
 // Returns true if `address` is a placeholder address, which stands for a client behind a circuit.
-// Placeholders have the form 0.x.x.x or 0:n::x, where n is not 0. So ::1 does not match.
+// IPv4 placeholders are in 0.0.0.0/8. IPv6 placeholders are in ::/16 but not in ::/32, so ::1 is
+// not one.
 static inline bool circuit_is_placeholder(unsigned family, const uint8_t *address)
 {
 	return address[0] == 0 &&
@@ -249,9 +256,11 @@ struct rte_mbuf *circuits_hold(struct circuits *c, struct circuit *circuit, stru
 // Takes the oldest queued packet, or returns NULL.
 struct rte_mbuf *circuits_take_held(struct circuits *c, struct circuit *circuit);
 
-// Handles a message in which the previous or the next relay closes a circuit. Marks the circuit, so
-// that main ends it within CIRCUITS_SWEEP_MS. `trunk` is the trunk on which the message arrived, as
-// generation << 32 | slot. Returns false if no circuit on that trunk has this handle.
+// Marks a circuit as closed at the request of the previous or the next relay. Main ends the circuit
+// at its next scan of the table (every CIRCUITS_SWEEP_MS).
+//
+// `trunk` is the trunk on which the request arrived, as generation << 32 | slot. Returns false if
+// no circuit on that trunk has this handle.
 bool circuits_mark_closed(
 	struct circuits *c, struct native_handle handle, uint64_t trunk, uint8_t reason);
 // Handles the CLOSE message with which a directly connected client ends its circuit. Marks the
@@ -267,10 +276,11 @@ void circuits_free(struct circuits *c); // also wipes the keys
 // Sets the highest number of live circuits.
 void circuits_limit(struct circuits *c, uint32_t most);
 
-// Creates a circuit at the control plane's request, and writes its handles and placeholder address
-// to *out. `server` is the index of the relay's listen address at which the cells arrive, and
-// `family` is that address's family. The caller must have validated the addresses in `set`. Returns
-// 0, -EINVAL or -ENOSPC.
+// Creates a circuit at the control plane's request. Writes the circuit's two handles and its
+// placeholder address to *out. Returns 0, -EINVAL or -ENOSPC.
+// - `set`: the request. The caller must have validated the addresses in it.
+// - `server`: the index of the listen address at which the cells arrive.
+// - `family`: the family of that listen address.
 int circuits_set(struct circuits *c, const struct api_circuit_set *set, unsigned server,
 	unsigned family, uint64_t now, struct api_circuit_made *out);
 // Extends a circuit to the next relay: stores the trunk to that relay and the circuit's handle
@@ -287,11 +297,14 @@ struct circuit_ended {
 	uint8_t client[16];
 	uint16_t client_port;
 	uint8_t path_key[NATIVE_PATH_KEY_SIZE];
-	struct api_trunk_place next; // the next relay; its slot is API_TRUNK_NEW if there is none
-	uint8_t reason;              // enum native_close_reason
-	// Set for a neighbour that needs no notice of the end, because it has closed the circuit
-	// itself or is unreachable. told[CIRCUIT_AWAY] is for the client or previous relay, and
-	// told[CIRCUIT_BACK] is for the next relay.
+	// The trunk to the next relay, and the circuit's handle there. If there is no next relay,
+	// next.slot is API_TRUNK_NEW.
+	struct api_trunk_place next;
+	uint8_t reason; // enum native_close_reason
+	// True for a side that need not be notified, because it closed the circuit itself or is
+	// unreachable.
+	// - told[CIRCUIT_AWAY]: the client or the previous relay.
+	// - told[CIRCUIT_BACK]: the next relay.
 	bool told[CIRCUIT_WAYS];
 };
 // Ends a circuit, as the control plane requests (API_CIRCUIT_END), and describes it in *out.

@@ -81,7 +81,8 @@ static inline __attribute__((always_inline)) uint64_t cookie_mac_of(
 	return (uint64_t)_mm_cvtsi128_si64(state);
 }
 
-// Returns 128 pseudorandom bits derived from `number`. Do not use the same key for cookies.
+// Writes 128 pseudorandom bits, derived from `number`, to `bits`. The key in `mac` must not be one
+// that is also used for cookies.
 static inline __attribute__((always_inline)) void cookie_mac_draw(
 	const struct cookie_mac *mac, uint64_t number, uint64_t bits[static 2])
 {

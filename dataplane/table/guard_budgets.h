@@ -7,7 +7,8 @@
 // - prefix: the /24 (IPv4) or /56 (IPv6) of a packet's source address.
 // - budget: a token bucket. Each prefix has its own budgets for punts and for the bytes of replies.
 // - total limit: one limit on the punts from all clients without an allocation. It protects the
-//   control plane from a distributed flood.
+//   control plane from a distributed flood. A quarter of it is reserved for prefixes that already
+//   have an allocation. The rest, the "unreserved part", is open to all.
 // - signed request: a punt in the relay's own ("native") protocol that needs a signature check.
 //
 // Each worker has its own struct guard. Only that worker calls these functions, unless noted
@@ -20,38 +21,38 @@
 #include <stdint.h>
 
 enum {
-	// The size of the hash table that counts the live allocations of each prefix. Prefixes
-	// that collide share a counter. With n prefixes in the table, the chance of a false
-	// positive is at most n / GUARD_KNOWN.
+	// The number of counters in the hash table of live allocations per prefix. After a hash
+	// collision, a prefix without allocations can seem to have some. If n prefixes have
+	// allocations, the chance of that is at most n / GUARD_KNOWN.
 	GUARD_KNOWN = 1 << 18,
-	// 1/GUARD_KEPT_OF of the total limit is reserved for prefixes that already have an
-	// allocation on this worker. New clients there can thus allocate during a flood.
+	// A divisor: a quarter of the total limit is reserved for prefixes that already have an
+	// allocation on this worker. So new clients in those prefixes can allocate during a flood.
 	GUARD_KEPT_OF = 4,
 	// guard_total_exceeded ignores a burst of up to this many requests above the total rate.
 	GUARD_SHORT_BURST = 256,
-	// Defaults of struct api_guard_limits.
+	// The default rate limits, all per second (struct api_guard_limits).
 	GUARD_REPLY_BYTES = 256 * 1024,
 	GUARD_PUNTS = 2000,
 	GUARD_PUNTS_WITH_ALLOCATION = 20000,
 	GUARD_PUNTS_TOTAL = 50000,
 	GUARD_NEW_ALLOCATIONS = 20000,
-	// A signed request from a client that has registered with this relay costs this many punts
-	// of its prefix's budget. TURN clients with an allocation share that budget, and must not
-	// be starved. The default budget allows 2,500 such requests a second.
+	// A signed request from a registered client counts as this many punts against its prefix's
+	// budget. The weight protects TURN clients with an allocation, which use the same budget.
+	// By default, a prefix can send 2,500 such requests a second.
 	GUARD_SIGNED_OF_PREFIX = 8,
 	// A signed request counts as this many punts against the total limit, because it is more
 	// work for the control plane. The signature check alone costs ten times as much as TURN's
 	// HMAC.
 	GUARD_SIGNED_OF_TOTAL = 3,
-	// Signed requests may use 1/GUARD_SIGNED_SHARE of the unreserved part of the total limit,
-	// so that they cannot crowd out new TURN clients. By default, that is 6,250 requests a
-	// second. One core can verify about 16,700.
+	// A divisor: signed requests may use only half of the total limit's unreserved part, so
+	// that they cannot crowd out new TURN clients. By default, that is 6,250 requests a second.
+	// One core can verify about 16,700.
 	GUARD_SIGNED_SHARE = 2,
-	// The token bucket for signed requests holds 1/8 of a second's worth of tokens.
+	// A divisor: the largest burst of signed requests is an eighth of their limit per second.
 	GUARD_SIGNED_BURST = 8,
-	// Limits traffic amplification by STUN Binding replies. Any bytes of a reply beyond 1.4
-	// times the size of its request count as "excess". (With RFC 5780's attributes, the factor
-	// can reach 1.75.) A worker sends each prefix at most this many excess bytes a second.
+	// The most "excess" bytes that a worker sends to one prefix in a second. This limits
+	// traffic amplification by STUN Binding replies. Excess is the part of a reply beyond 1.4
+	// times the size of its request. With RFC 5780's attributes, a reply can reach 1.75 times.
 	GUARD_EXCESS_BYTES = 128,
 	GUARD_EXCESS_BURST = 512,
 };
@@ -65,9 +66,12 @@ struct byte_budget; // defined in byte_budget.h
 struct guard *guard_create(unsigned workers, int socket);
 void guard_free(struct guard *guard);
 
-// Sets the rate limits. Each is from 1 to 10^9 a second, and allows a burst of one second.
-// `workers` is the number of workers, among which the limits on replies and punts are divided. The
-// main lcore may call it while the worker runs, because each limit is one atomic word.
+// Sets one worker's rate limits. Each value in `limits` is from 1 to 10^9 a second, and allows a
+// burst of one second. The values for replies and punts are for the whole relay, so they are
+// divided by the number of `workers`.
+//
+// The main lcore may call this function while the worker runs, because each limit is stored
+// atomically.
 void guard_limits_set(struct guard *guard, const struct api_guard_limits *limits, unsigned workers);
 
 // Prefetches the token buckets of the source's prefix.
@@ -77,8 +81,9 @@ void guard_prefetch(const struct guard *guard, const uint8_t *source, unsigned f
 // Returns false, and charges nothing, if the budget is too low.
 bool guard_reply(
 	struct guard *guard, const uint8_t *source, unsigned family, unsigned bytes, uint32_t tick);
-// Works like guard_reply, but charges the separate budget for oversized STUN Binding replies.
-// `bytes` is the amount above the normal size (see GUARD_EXCESS_BYTES).
+// Charges the prefix's separate budget against amplification by STUN Binding replies. `bytes` is
+// the part of the reply beyond 1.4 times the size of the request. Returns false, and charges
+// nothing, if the budget is too low.
 bool guard_excess(
 	struct guard *guard, const uint8_t *source, unsigned family, unsigned bytes, uint32_t tick);
 
@@ -92,23 +97,25 @@ enum guard_verdict {
 enum guard_verdict guard_punt(struct guard *guard, const uint8_t *source, unsigned family,
 	bool has_allocation, uint32_t tick);
 
-// Detects a flood of punts. Returns true if punts arrive faster than the unreserved part of the
-// total limit allows. Ignores a burst of up to GUARD_SHORT_BURST punts.
+// Returns true during a flood, that is, if punts arrive faster than the total limit's unreserved
+// part allows. A burst of up to GUARD_SHORT_BURST punts does not count as a flood.
 bool guard_total_exceeded(struct guard *guard, uint32_t tick);
 // Tells if the source's prefix has a live allocation on this worker.
 bool guard_knows(const struct guard *guard, const uint8_t *source, unsigned family);
 
-// Charges a signed request to its prefix's budget and to the total limit, and returns whether it
-// may go to the control plane. `has_lease` is true if the relay already knows the sender at this IP
-// address and port. Such a sender may also use the reserved part of the total limit.
+// Charges a signed request to its prefix's budget and to the total limit. Returns whether the
+// request may go to the control plane.
+//
+// Set `has_lease` if the sender is already registered at this IP address and port. The sender may
+// then also use the reserved quarter of the total limit.
 enum guard_verdict guard_punt_signed(
 	struct guard *guard, const uint8_t *source, unsigned family, bool has_lease, uint32_t tick);
 
-// Returns the worker's table of byte rate limits for each sender. They apply to datagrams that a
-// client sends to another client's id, without setting up a call first.
+// Returns the worker's token buckets that limit the bytes from each sender. They apply to native
+// datagrams that one client sends to another without setting up a session ("call") first.
 struct byte_budget *guard_senders(struct guard *guard);
-// Returns the worker's table of byte rate limits for each recipient. They apply to datagrams that
-// are sent to a client's id (its "address") outside a call.
+// Returns the worker's token buckets that limit the bytes to each recipient. They apply to native
+// datagrams that one client sends to another without setting up a session ("call") first.
 struct byte_budget *guard_addresses(struct guard *guard);
 
 // Charges a new allocation to the worker's rate limit. Returns false if the limit is exceeded.

@@ -23,8 +23,8 @@ static_assert(sizeof(struct api_trunk_place) == sizeof(((struct handle_fields *)
 		      sizeof(struct api_trunk_place) == NATIVE_PROOF_SIZE,
 	"it takes the place of a client's address, and of a proof");
 
-// Packs a trunk's slot and generation into one word. A handle's entry stores that word instead of a
-// client's address if its end is at another relay.
+// Packs a trunk's slot and generation into one word. The entry of a far end stores this word in
+// place of an IP address.
 static inline uint64_t handles_far_word(uint32_t slot, uint16_t generation)
 {
 	return slot | (uint64_t)generation << 32;
@@ -42,24 +42,26 @@ static inline struct native_handle handles_far_decode(const uint8_t far_handle[s
 
 // ---- any worker ----
 
-// Looks up a handle that has arrived in a message from another relay, and copies its table entry to
-// *out. `trunk` is the trunk on which the message arrived, packed by handles_far_word. Returns:
+// Looks up the handle in a message from another relay, and copies the handle's table entry to *out.
+// `trunk` is the trunk on which the message arrived, packed by handles_far_word. Returns:
 // - HANDLE_HERE: success.
-// - HANDLE_ELSEWHERE: the handle belongs to another trunk.
-// - HANDLE_NONE: the handle is unknown, has expired, or belongs to a local client.
+// - HANDLE_ELSEWHERE: the handle's call goes through a different trunk.
+// - HANDLE_NONE: the handle is unknown, has expired, or is not that of a far end.
 // - HANDLE_BUSY: another thread is writing the entry.
 enum handle_verdict handles_far_read(const struct handles *handles, struct native_handle handle,
 	uint64_t trunk, uint32_t tick, struct handle_fields *out, uint32_t *sequence);
 enum handle_verdict handles_far_keepalive(
 	struct handles *handles, struct native_handle handle, uint64_t trunk, uint32_t tick);
-// Ends a call on a message from the other relay. If the message is CLOSE (the remote client hangs
-// up), `reason` must be 0. If it is CLOSED (the call has already ended there), `reason` is the enum
-// native_close_reason to report to the local client.
+// Ends a call because the other relay has sent one of these messages:
+// - CLOSE: the remote client hangs up. Pass 0 as `reason`.
+// - CLOSED: the other relay has already ended the call. Pass the reason to report to the local
+//   client (enum native_close_reason).
 enum handle_verdict handles_far_end_pair(struct handles *handles, struct native_handle handle,
 	uint64_t trunk, uint8_t reason, uint32_t tick, struct handles_ended *out);
-// Returns true if `handle` belongs to a call through `trunk` that was closed in the last
-// HANDLES_CLOSED_S seconds. It then writes the trunk and the far handle to *place, and the reason
-// for closing to *reason. With these, the caller can repeat a lost CLOSED message.
+// Looks up a call that has just ended, so that the caller can tell the other relay again if the
+// first notice (CLOSED) was lost. Returns true if the call of `handle` went through `trunk` and
+// ended in the last HANDLES_CLOSED_S seconds. In that case, *place gets the trunk and the far
+// handle, and *reason tells why the call ended.
 bool handles_far_closed(const struct handles *handles, struct native_handle handle, uint64_t trunk,
 	uint32_t tick, struct api_trunk_place *place, uint8_t *reason);
 
@@ -93,14 +95,15 @@ bool handles_far_end_lost(
 // -ENOENT if both ends are local, or -EINVAL if the far end is invalid. Returns -EOPNOTSUPP if
 // handles_far_open has not been called.
 int handles_far_which_end(const struct handles *handles, const struct api_handles_install *in);
-// Makes the entry at `index` the far end of its call. `client` holds the trunk and the far handle
-// (struct api_trunk_place) instead of an IP address. The caller must have locked both entries of
-// the call.
+// Sets up the handle entry at `index` as a far end, and adds its call to the trunk's list. The
+// address bytes of `client` must hold the trunk and the far handle (struct api_trunk_place). The
+// caller must have locked both entries of the call.
 void handles_far_bind(struct handles *handles, uint32_t index, const struct net_endpoint *client);
-// Checks a repeated request to set up a call. Returns true if the request's `client` names the same
-// trunk and far handle as the entry at `index`. If either lacks the far handle, only the trunks are
-// compared. An entry without a far handle gets the one from `client`. The caller must have locked
-// both entries of the call.
+// Returns true if a repeated request to set up a call matches the far end at `index`. The request's
+// `client` must name the same trunk, and the same far handle if both have one.
+//
+// If the entry has no far handle yet, this function stores the request's. The caller must have
+// locked both entries of the call.
 bool handles_far_again(struct handles *handles, uint32_t index, const struct net_endpoint *client);
 // Removes an ended call from the list of calls through its trunk.
 void handles_far_forget(struct handles *handles, uint32_t pair);

@@ -19,9 +19,10 @@ struct leases_burst {
 	// For each address, the cache line that is being prefetched: first its hash bucket, and
 	// later its lease.
 	const void *line[BURST_MAX];
-	// Bit i is set if this fast lookup has failed for address[i]. The caller must then use the
-	// slower leases_devices. If the bit is clear, the address has exactly one lease, which is
-	// in device[i].
+	// One bit for each address:
+	// - Bit i clear: address[i] has exactly one lease, which is in device[i].
+	// - Bit i set: there is no result, for example because the address has no lease or several.
+	//   The caller must look it up with the slower leases_devices.
 	uint64_t unusual;
 	struct lease_line device[BURST_MAX];
 };
@@ -30,6 +31,6 @@ struct leases_burst {
 void leases_burst_hash(const struct leases *leases, struct leases_burst *burst);
 // Searches the prefetched hash buckets for the addresses, and starts to prefetch the leases found.
 void leases_burst_find(const struct leases *leases, struct leases_burst *burst);
-// Waits for the prefetched leases, and copies them to burst->device. Sets a bit in burst->unusual
-// for each address that needs the slow lookup instead.
+// Waits for the prefetched leases, and copies them to burst->device. If it does not find exactly
+// one lease for an address, it sets that address's bit in burst->unusual.
 void leases_burst_read(struct leases_burst *burst, uint32_t tick);

@@ -30,8 +30,8 @@ enum { LEDGER_VERSION = 1 };
 
 enum ledger_pool { LEDGER_ALLOCATIONS, LEDGER_PERMISSIONS, LEDGER_CHANNELS, LEDGER_POOLS };
 
-// Flags in the record of an allocation: it has an IPv4 relayed address, an IPv6 one, or both. (For
-// the flags of permissions and channels, see PEER_OURS and PEER_HOST in mappings.h.)
+// The flags of an allocation's record: the allocation has an IPv4 relayed address, an IPv6 one, or
+// both. The flags of the other records are defined in mappings.h (PEER_OURS, PEER_HOST).
 enum { LEDGER_IPV4 = 1, LEDGER_IPV6 = 2 };
 
 struct ledger_head {
@@ -45,8 +45,8 @@ struct ledger_head {
 static_assert(sizeof(struct ledger_head) == 64, "format");
 
 struct ledger_summary {
-	// While the relay is draining (taking no new sessions): the time at which it ends the
-	// remaining ones, by ledger_clock_ms. UINT64_MAX means no deadline.
+	// The deadline for the remaining sessions while the relay drains (takes no new sessions).
+	// It is CLOCK_BOOTTIME in milliseconds. UINT64_MAX means no deadline.
 	uint64_t drain_deadline_ms;
 	uint32_t draining;
 	uint32_t tenant_count;

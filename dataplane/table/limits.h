@@ -10,6 +10,6 @@ enum {
 	BURST_MAX = 64, // the most packets that a worker processes as one batch
 	// The most relay-front processes that can be connected to the dataplane at once.
 	// relay-front is the daemon that serves TCP clients. Two run while one replaces the other.
-	// WAYS_MAX (api/ways.h), which limits their TCP ports, is divided among them.
+	// Each gets an equal share of the ids for TCP listen ports (api/ways.h).
 	FRONTS_MAX = 2,
 };

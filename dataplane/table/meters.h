@@ -3,6 +3,9 @@
 // tenant is a group of users with a common limit. "Main" is the main lcore. The code that charges
 // packets to the buckets is in stage/meter.h.
 //
+// There are limits for each allocation, for each tenant, for all TURN traffic, and for all outgoing
+// traffic. The last one is called the "node limit".
+//
 // An allocation's buckets belong to one worker. The buckets of a tenant and of the whole relay are
 // shared by all workers. A worker takes about a millisecond's worth of bytes from a shared bucket
 // at once, and keeps them as "credit". So most packets touch no shared cache line.
@@ -26,20 +29,21 @@ enum {
 	METER_GRANT_MAX = 1 << 16, // the most bytes of credit that a worker takes at once
 };
 
-// The limit on all outgoing traffic (meter_limits.node) has two token buckets. These are their
-// indexes in `full_at`:
+// The indexes of the node limit's two token buckets:
 // - METER_ALL: every packet is charged to this bucket.
-// - METER_CONTROL: a reserve that lets the relay's own protocol messages out when data has used up
-//   METER_ALL.
+// - METER_CONTROL: a reserve, so that the relay can still send control messages when data has
+//   emptied the first bucket.
 enum { METER_ALL, METER_CONTROL };
 
 struct meter_limit {
-	// The rate, as TSC cycles per byte, shifted left by METER_PACE_SHIFT. 0 means no limit.
-	// Main writes `pace` and `grant`, and workers read them.
+	// The rate limit in TSC cycles per byte, as a fixed-point number with METER_PACE_SHIFT
+	// fraction bits. 0 means no limit. Main writes it, and workers read it.
 	_Atomic uint64_t pace;
-	_Atomic uint32_t grant; // bytes of credit that a worker takes at once
-	// The token buckets, one for each direction (for `node`, see METER_ALL). Each is stored as
-	// the TSC time at which it will be full again. All workers write them.
+	// The bytes of credit that a worker takes at once. Main writes it, and workers read it.
+	_Atomic uint32_t grant;
+	// Two token buckets, each stored as the TSC time at which it will be full again. All
+	// workers write them. The index is the traffic's direction; only the node limit uses
+	// METER_ALL and METER_CONTROL instead.
 	_Atomic uint64_t full_at[API_DIRECTIONS];
 };
 
@@ -49,7 +53,9 @@ struct meter_limits {
 	struct meter_limit allocation; // the limit of each allocation; only `pace` is used
 	struct meter_limit tenants[API_TENANTS_MAX];
 	struct meter_limit relay; // the limit on all TURN traffic together
-	struct meter_limit node; // the limit on all outgoing traffic; applies even if `on` is false
+	// The limit on all outgoing traffic. Unlike the other limits, it does not depend on the
+	// switch `on`.
+	struct meter_limit node;
 };
 
 // The token buckets of one allocation. They are wiped when the allocation ends.
@@ -71,9 +77,9 @@ struct meters {
 	uint64_t dropped[API_TENANTS_MAX]; // dropped packets of each tenant; main only reads them
 	int64_t relay_credit[API_DIRECTIONS];
 	int64_t node_credit;
-	// `pending` is the bytes that have passed the check against the limit on all outgoing
-	// traffic, but are not sent and charged yet. Further checks in the same burst of packets
-	// include them. `pending_at` is the TSC of that burst.
+	// `pending` counts the bytes of the current burst of packets that the node limit has
+	// admitted, but that are not yet sent and charged. Later checks in that burst treat them as
+	// spent. `pending_at` is the TSC of the burst.
 	uint64_t pending, pending_at;
 	struct flow_loads loads;
 	// One bit for each allocation. If it is set, the allocation is so far below all its limits
@@ -113,9 +119,9 @@ static inline uint64_t meter_cost(uint64_t bytes, uint64_t pace)
 	return (uint64_t)((double)bytes * (double)pace / (1 << METER_PACE_SHIFT));
 }
 
-// Takes tokens worth `cost` TSC cycles from a bucket that workers share. A bucket is stored as the
-// TSC time at which it will be full again. Returns false, and takes nothing, if the bucket is too
-// empty, that is, if *bucket is later than `latest`. Any thread may call it.
+// Charges a shared token bucket. *bucket is the TSC time at which the bucket will be full again,
+// and the charge moves that time `cost` cycles later. Returns false, and charges nothing, if that
+// time is already after `latest`. Any thread may call it.
 static inline bool meter_bucket_take(
 	_Atomic uint64_t *bucket, uint64_t now, uint64_t cost, uint64_t latest)
 {
@@ -128,10 +134,11 @@ static inline bool meter_bucket_take(
 	return true;
 }
 
-// Charges `bytes`, which another daemon (relay-front or relay-services) has sent, to `node`, the
-// limit on all outgoing traffic. Returns how many more bytes that daemon may send now. It may use
-// only the top quarter of the token bucket; the rest is kept for the traffic that the workers
-// relay. Only the main lcore calls this function.
+// Charges the node limit with `bytes` that another daemon (relay-front or relay-services) has sent.
+// Returns how many more bytes that daemon may send now. Only the main lcore calls this function.
+//
+// The daemon may send only while the token bucket is more than three quarters full. The rest is
+// kept for the traffic that the workers relay.
 static inline uint64_t meter_limit_charge_share(
 	struct meter_limit *node, uint64_t bytes, uint64_t now, uint64_t hz)
 {

@@ -19,8 +19,8 @@ enum {
 	// How many path MTU values can be stored: every value from 576 to 1,500, and then multiples
 	// of 100 up to 9,200. Other values are rounded down.
 	NARROW_SIZES = 1002,
-	// Once a next hop has this many copies for learnt MTUs, further MTUs are rounded down to
-	// one of 16 common sizes. So forged ICMP errors cannot fill the table.
+	// The most copies of one next hop with an exact learnt MTU. Any further learnt MTU is
+	// rounded down to one of 16 common sizes, so that forged ICMP errors cannot fill the table.
 	NARROW_EXACT = 16,
 	NARROW_ROUND_MS = 5 * 60 * 1000,
 };
@@ -31,9 +31,9 @@ static_assert(NEXT_HOP_LEARNT_MAX == NARROW_SIZES * 2, "two rounds");
 
 // ---- any worker ----
 
-// Returns the learnt path MTU of a cached next hop index, as an MTU code. Returns 0 if there is
-// none, or if it has expired. `epoch` is the routing table's version at the time when `hop` was
-// cached; it serves to detect a stale index.
+// Returns the MTU code that belongs to `hop`, the next hop index that a TURN channel or permission
+// has cached. Returns 0 if no MTU was learnt, or if it has expired. `epoch` is the routing table's
+// version that was cached with `hop`, to detect a stale index.
 unsigned narrow_learnt(const struct next_hops *next_hops, uint16_t hop, uint32_t epoch);
 
 // Returns the MTU code to use after an ICMP error has reported `mtu`. `before` is the code used so
@@ -42,9 +42,9 @@ unsigned narrow_learnt(const struct next_hops *next_hops, uint16_t hop, uint32_t
 unsigned narrow_learn(
 	const struct next_hops *next_hops, unsigned family, unsigned mtu, unsigned before);
 
-// Lets a TURN channel or permission remember its path MTU while it has no next hop. Returns a value
-// to store in place of the next hop index, with the MTU code `learnt` encoded in it. The value is
-// never a valid index, so the fast path needs no extra check.
+// Encodes the MTU code `learnt` as an invalid next hop index. A TURN channel or permission stores
+// this value while its next hop is unknown, and so keeps its path MTU. The fast path rejects the
+// value like any invalid index, without an extra check.
 static inline uint16_t narrow_make_placeholder(unsigned learnt)
 {
 	return (uint16_t)(NEXT_HOP_NONE - learnt);
@@ -52,10 +52,11 @@ static inline uint16_t narrow_make_placeholder(unsigned learnt)
 
 // ---- the caller holds the lock of next_hops ----
 
-// Finds the copy of the next hop `hop` that has the right MTU, and writes its index to *line. The
-// right MTU is the smaller of the route's MTU and the path MTU in the MTU code `learnt`. If the
-// link's MTU is no larger than that, writes `hop` itself. Returns false if the copy does not exist
-// yet; call narrow_make then.
+// Chooses the next hop entry for a path, and writes its index to *line. The path's MTU is the
+// smaller of the route's MTU and the one in the MTU code `learnt`.
+// - If that MTU is below the link's, the entry is the copy of `hop` with that MTU.
+// - Otherwise, the entry is `hop` itself.
+// Returns false if the copy does not exist yet; call narrow_make then.
 bool narrow_find(const struct next_hops *next_hops, const struct fib_group *route, uint32_t hop,
 	unsigned learnt, uint32_t *line);
 // Works like narrow_find, but creates a missing copy. The caller must hold the write lock. If the

@@ -19,8 +19,8 @@ struct native_settings {
 	// True if the native protocol is on. If it is off, workers drop its datagrams, which begin
 	// with a byte from 4 to 6.
 	bool served;
-	// What a worker does with data for a recipient that is not registered at this relay. True:
-	// it passes the data to the control plane. False: it drops the data.
+	// True if workers pass data to the control plane when its recipient is not registered at
+	// this relay. If it is false, they drop such data.
 	bool tell_unknown;
 	uint8_t difficulty;
 	// What a client needs to be admitted: nothing, a solved puzzle or a token (enum
@@ -31,18 +31,19 @@ struct native_settings {
 	// a call. It is in bytes a second per worker.
 	uint32_t sender_bytes;
 	uint32_t address_bytes; // limit on the data to one address, in bytes a second per worker
-	// The MAC key of the cookies with which a client proves that it receives packets at its IP
-	// address and port. This key, path_key, tick_offset and proof_key are random at each start.
+	// The MAC key for cookies. A client echoes a cookie to prove that it receives packets at
+	// its IP address and port. The key is random at each start.
 	uint8_t cookie_key[16];
-	// The MAC key of the challenges that verify a client's new IP address and port when they
-	// change during a call (stage/cookies.h).
+	// The MAC key for path challenges (stage/cookies.h). When a client moves to a new IP
+	// address or port during a call, a challenge verifies the new path. The key is random at
+	// each start.
 	uint8_t path_key[16];
-	// A random offset that is added to the timestamps in cookies and challenges, so that they
-	// do not reveal the machine's uptime.
+	// An offset that is added to the timestamps in cookies and challenges, so that they do not
+	// reveal the machine's uptime. It is random at each start.
 	uint32_t tick_offset;
-	// The MAC key of the proofs with which one client shows another that it really receives
-	// packets at its IP address (lib/wire/address_proof.h). The relay issues these proofs even
-	// if the native protocol is off.
+	// The MAC key for proofs of IP address (lib/wire/address_proof.h). A client gets such a
+	// proof from the relay, to show a peer that it receives packets at its IP address. The
+	// relay issues proofs even if the native protocol is off. The key is random at each start.
 	uint8_t proof_key[16];
 	// The table of trunks. If it is NULL, the relay exchanges no data with other relays, and
 	// accepts no trunk datagrams (first byte 8). Trunks and their settings below work even if

@@ -7,10 +7,13 @@
 // - layer: one of three levels of voice quality. A member subscribes to one layer.
 // - name: an id by which clients ask for a room. The relay stores only keyed hashes of names.
 // - handle: the id that a member puts into its packets.
+// - source network: the /24 (IPv4) or /56 (IPv6) of a client's IP address.
 // - main: the main lcore.
 //
 // Each member has two adjacent entries in the table of handles (handles.h). The entry with the even
-// index is for packets from the member, and the one with the odd index for packets to the member.
+// index is for packets from the member. The odd entry is for packets to the member: it holds the
+// member's IP address and next hop, or the link to the member's relay. Incoming packets cannot use
+// the odd entry, because it is marked as invalid for them (generation 0).
 //
 // A room holds no key, and forgets a member's IP address when the member leaves. Main wipes a room
 // within a second after its last member has left.
@@ -26,10 +29,8 @@ enum { ROOM_NAMES = 4 };
 
 enum { ROOM_HOLDER_CHAINS = 1 << 15 };
 
-// A member's room and seat. The member's two entries in the table of handles are used like this:
-// - The even entry holds this struct in its `peer` field.
-// - The odd entry holds the member's IP address and next hop, or the link to the member's relay.
-//   Its generation is 0, which marks it as invalid for incoming packets.
+// A member's room and seat. It is stored in the `peer` field of the member's even entry in the
+// table of handles.
 struct room_place {
 	uint16_t room, seat;
 };
@@ -46,9 +47,9 @@ struct room_row {
 	_Atomic uint32_t copies[ROOM_MEMBERS];
 } __attribute__((aligned(64)));
 
-// Caches what a worker needs to send a frame to one IPv4 member. This saves a cache miss in the
-// table of handles for each receiver. To write this struct, first lock the entry that it caches:
-// the member's entry with the odd index.
+// A copy of what a worker needs to send a frame to one IPv4 member. It saves a cache miss in the
+// table of handles for each receiver. A writer must first lock the original, which is the member's
+// odd entry in that table.
 struct room_exit {
 	_Atomic uint32_t sequence; // a seqlock
 	uint32_t address;          // the member's IPv4 address, in network order
@@ -88,20 +89,20 @@ struct room_entry {
 	// Keyed hashes of the ids by which clients ask for this room. 0 marks an unused element.
 	// names[0] is 0 only if the room is not in use.
 	uint64_t names[ROOM_NAMES];
-	// The seats that main still counts as occupied, one bit for each. After a member has left,
-	// its bit stays set until rooms_sweep clears it and decrements rooms.seats.
+	// A bit mask of the seats that are included in the total number of seats in use
+	// (rooms.seats). When a member leaves, the seat stays included until the next rooms_sweep.
 	uint32_t held;
-	// The source network of the client that opened the room, as an index into rooms.of_network.
-	// Each network may have only a limited number of rooms.
+	// A hash of the source network of the client that opened the room. It is the index into
+	// rooms.of_network, whose counters limit the rooms per network.
 	uint16_t network;
 	uint8_t next_seat, next_name;
 };
 
-// Records which client has a seat, so that the relay can limit the seats per client. The structs
-// form a chained hash table, keyed by client. `next` is the next element's index in rooms.holders
-// plus 1, or 0 at the end of a chain. Only the main lcore uses it.
+// Records which client has a seat, so that the relay can limit the seats per client. It is an
+// element of a chained hash table, keyed by client. Only the main lcore uses it.
 struct room_holder {
 	uint64_t name; // a keyed hash of the client's id; 0: no client is recorded for this seat
+	// The next element of the chain, as its index in rooms.holders plus 1. 0 ends the chain.
 	uint32_t next;
 };
 
@@ -114,14 +115,16 @@ struct rooms {
 	uint32_t seats; // seats in use in all rooms; main writes it
 	uint32_t chains[ROOM_HOLDER_CHAINS];
 	struct room_holder holders[ROOMS_MAX * ROOM_MEMBERS];
-	// A chained hash table that finds a room by its name. `name_chains` holds the heads of the
-	// chains, and `name_links` the next pointers. In both, name i of room r has the number
-	// r * ROOM_NAMES + i + 1, and 0 ends a chain. Only the main lcore uses it.
+	// A chained hash table that finds a room by its name. Only the main lcore uses it.
+	// - `name_chains` holds the first element of each chain.
+	// - `name_links` holds the successor of each element.
+	// The element for name i of room r is stored as r * ROOM_NAMES + i + 1. 0 ends a chain.
 	uint16_t name_chains[ROOMS_MAX * ROOM_NAMES], name_links[ROOMS_MAX * ROOM_NAMES];
 	// The free list: a stack of the indexes of freed rooms. Its height is `touched` minus
 	// `used`. Only main uses it.
 	uint16_t unused[ROOMS_MAX];
-	// The number of rooms in use for each source network. Only main uses it.
+	// The number of open rooms per source network, indexed by a hash of the network. Only main
+	// uses it.
 	uint16_t of_network[PREFIX_SHARES_PLACES];
 	struct room_entry entries[ROOMS_MAX];
 	struct room all[ROOMS_MAX];
@@ -140,9 +143,9 @@ static inline struct room_place room_place_of(const struct handle_fields *line)
 // Stores which senders and which layer the member wants. Writes the member's frame counts to *out.
 void rooms_measure(struct handles *handles, const struct handle_fields *line,
 	const struct room_measure *asked, uint64_t now, struct room_measured *out);
-// Refreshes a member's cached IP address and next hop (struct room_exit). `index` is either of the
-// member's two entries in the table of handles. The caller must have locked entry `index | 1`, from
-// which the values are copied.
+// Copies a member's IP address and next hop from the table of handles to the room's cache (struct
+// room_exit). `index` may be the member's even or odd entry. The caller must have locked the odd
+// entry.
 void rooms_exit_update(struct handles *handles, uint32_t index);
 // Frees a leaving member's seat. The caller has locked both of the member's entries in the table of
 // handles.

@@ -20,8 +20,8 @@ struct tally {
 	_Atomic uint64_t since; // TSC at which counting began for the call
 	_Atomic uint32_t came;  // datagrams from the client
 	_Atomic uint32_t went;  // datagrams from the client that were forwarded to the peer
-	// When the client's last MEASURE was answered, in ticks (ticks.h), for the rate limit on
-	// answers. 0: never.
+	// The time of the last answer to this client's MEASURE, or 0 if there was none. It serves
+	// to limit the rate of answers. The unit is 2^22 TSC cycles.
 	_Atomic uint32_t asked;
 	// If the peer is at another relay, the client's MEASURE requests are forwarded there. This
 	// is the number of them that still await an answer.
@@ -63,9 +63,11 @@ static inline bool tally_take_answer(const struct handles *handles, uint32_t ind
 	       atomic_compare_exchange_strong(&handles->tallies[index].owed, &owed, owed - 1);
 }
 
-// Wipes the counters of a call, if it has any. `index` may name either handle. The caller has
-// locked the entries of both handles. A worker may still count a datagram just after the call has
-// ended. So the main lcore wipes the counters again when it frees the entries.
+// Wipes the counters of both ends of a call, if counting has started. `index` is the table entry of
+// either end. The caller must have locked both entries.
+//
+// The main lcore wipes the counters a second time when it frees the entries, because a worker may
+// count one more datagram after the call has ended.
 void tallies_wipe(struct handles *handles, uint32_t index);
 // Wipes and frees the table of counters. Call it before the table of handles is freed.
 void tallies_free(struct handles *handles);
