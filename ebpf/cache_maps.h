@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Loads the channel cache (cache.h), which relays TURN channel data in the kernel, without a
-// worker. The cache consists of one table of channels, and an XDP program for each DPDK port. Each
-// port also has its ordinary XDP program, the "steering program", which passes packets to the
-// workers.
+// worker. The cache has one table of channels, and one XDP program for each DPDK port.
+//
+//    cache program      the XDP program of the cache
+//    steering program   the port's ordinary XDP program, which passes packets to the workers
 //
 // The table is mapped into the dataplane's memory, so workers write it without system calls.
 // Nothing is pinned: the kernel frees the table and the programs when the dataplane ends.
 //
-// Only the main lcore calls these functions, except steer_cache_now. Errors are negative errno
-// values, as in load.h.
+// Only the main lcore calls these functions, but any thread may call steer_cache_now. Errors are
+// negative errno values, as in load.h.
 #pragma once
 
 #include "ebpf/cache.h"

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Loads the BPF programs of the slow path through the kernel (door.bpf.c), and attaches them in
-// this network namespace. That path, the "door", carries datagrams that no DPDK port delivers, such
-// as fragments. The main lcore calls this at the start, with CAP_BPF and CAP_NET_ADMIN.
+// Sets up the slow path, which the code calls the "door". On this path, kernel UDP sockets receive
+// the datagrams that no DPDK port delivers, such as fragmented ones. BPF programs (door.bpf.c)
+// direct these datagrams to the sockets, within the current network namespace.
+//
+// The main lcore does the set-up when the dataplane starts. It needs CAP_BPF and CAP_NET_ADMIN.
 #pragma once
 
 #include "ebpf/door_map.h"
@@ -9,12 +11,13 @@
 
 struct steer_door {
 	int link; // the BPF link that keeps the sk_lookup program attached
-	// A socket that discards the clients' datagrams while the dataplane restarts, so that the
-	// kernel sends no ICMP "port unreachable". The control plane keeps this socket and `link`
-	// open during the restart.
+	// A UDP socket that discards the clients' datagrams while the dataplane restarts. Without
+	// it, the kernel would answer with ICMP "port unreachable". The control plane's process
+	// holds `sink` and `link` open during the restart.
 	int sink;
-	// A BPF filter to attach to AF_PACKET sockets (SO_ATTACH_BPF). It drops GSO packets
-	// (several datagrams merged into one), because the slow path already delivers those.
+	// A BPF filter for AF_PACKET sockets (SO_ATTACH_BPF) that drops GSO packets. No data is
+	// lost: the kernel also splits each GSO packet, and delivers its datagrams to the slow
+	// path.
 	int one;
 	struct steer_handles steering;      // the BPF maps that say which UDP ports are the relay's
 	struct steer_door_workers *workers; // a mapped BPF map: which worker gets a datagram

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Keeps a DPDK port's steering program loaded while the port is closed and opened again. That BPF
-// program (XDP or tc) separates the relay's packets from the kernel's. Loading a program and
-// finding its maps by id need privileges that the dataplane drops after its start. So the dataplane
-// keeps descriptors of the loaded program. When the program is attached again, it still has all its
-// maps, rules and counters.
+// Keeps a DPDK port's BPF program loaded while the port is closed and reopened. The program (XDP or
+// tc) separates the relay's packets from the kernel's.
+//
+// The dataplane cannot load the program again or look up its maps, because it drops the necessary
+// privileges after its start. So it holds descriptors of the program, and reattaches it later. The
+// program's maps, rules and counters survive.
 //
 // Only the main lcore calls these functions. Errors are negative errno values, as in load.h.
 #pragma once
@@ -23,13 +24,14 @@ int steer_keep(const char *ifname, struct steer_kept *kept);
 int steer_tc_keep(const char *ifname, struct steer_kept *kept);
 void steer_kept_close(struct steer_kept *kept);
 
-// Creates an in-memory file with a placeholder XDP program, for reopening a port. DPDK's driver
-// loads a program from a file whenever it opens the port. Give the driver this file, and then call
-// steer_attach_kept to restore the real program. Writes the file's path to `path`, and returns its
-// descriptor, which the caller closes.
+// Creates an in-memory file that holds a placeholder XDP program. Writes the file's path to `path`,
+// and returns its descriptor, which the caller closes.
+//
+// DPDK's driver loads an XDP program from a file whenever it opens a port. To reopen a port, give
+// the driver this file, and then restore the real program with steer_attach_kept.
 int steer_pass_file(char path[static STEER_PATH_SIZE]);
-// Replaces the placeholder program that the driver has attached with the XDP program that
-// steer_keep has kept. Gives that program the AF_XDP sockets of queues 0 to count - 1. Needs
+// Reattaches the kept XDP program to the interface, in place of the placeholder. `sockets` are the
+// AF_XDP sockets of queues 0 to count - 1, to which the program will redirect packets. Needs
 // CAP_NET_ADMIN and CAP_BPF.
 int steer_attach_kept(
 	const char *ifname, const struct steer_kept *kept, const int *sockets, unsigned count);

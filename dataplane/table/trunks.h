@@ -39,8 +39,10 @@ enum {
 };
 
 // One receive key of a trunk and its replay windows, shared by all workers. Workers write only
-// `windows` and `heard`. Main fills the struct, and then publishes it by an atomic write to
-// trunks.indexes. Main clears that entry before it wipes the key.
+// `windows` and `heard`.
+//
+// Workers find the key through the hash table trunks.indexes. Main adds the key to that table
+// atomically, after it has filled this struct. Main removes the key again before it wipes the key.
 struct trunk_receive {
 	_Alignas(64) struct gcm_key_data key;
 	uint32_t slot;
@@ -59,8 +61,8 @@ struct trunk_line {
 	const struct gcm_key_data *key; // the send key; NULL: nothing can be sent
 	uint32_t index;    // sent in each frame, so that the other relay finds its receive key
 	uint32_t deadline; // when the send key expires, in ticks
-	// The other relay's IP address. For a tunnelled trunk (`family` is NET_TRUNK), the bytes
-	// instead hold a struct api_trunk_place, which identifies the outer trunk.
+	// The other relay's IP address. If this trunk is tunnelled through another trunk, `family`
+	// is NET_TRUNK, and these bytes name that other trunk (struct api_trunk_place).
 	uint8_t remote[16];
 	uint16_t remote_port, source_port;
 	uint8_t server, family;
@@ -73,7 +75,7 @@ struct trunk_line {
 	// pass their packets to one of these.
 	uint8_t lanes;
 	uint8_t reserved[6];
-	// The second cache line serves both sending and receiving.
+	// The id of the other relay. The struct's second cache line starts here.
 	uint8_t id[TRUNK_ID_SIZE];
 	// Counters of the frames that were sent and received, and of their payload bytes.
 	uint64_t sent_packets, sent_bytes, received_packets, received_bytes;
@@ -106,12 +108,13 @@ struct trunk_set {
 	uint64_t mark;     // keyed hash of both keys; detects keys that are installed twice
 };
 
-// The main lcore's state of one trunk. Workers read it only in trunks_adopt. A change takes three
-// steps, and the trunk's next change must wait for them:
+// The main lcore's state of one trunk. Workers read it only in trunks_adopt. To change a trunk:
 //
 //    1. Main changes this struct, and sends COMMAND_TRUNK to each worker.
 //    2. Each worker updates its own copy between two bursts (trunks_adopt).
 //    3. Main wipes the keys that are no longer in use (trunks_settled).
+//
+// All three steps must finish before main changes the same trunk again.
 struct trunk {
 	bool live;
 	uint8_t server; // the trunk's local IP address, as an index into the listen addresses
@@ -138,8 +141,9 @@ struct trunks {
 	struct trunk_receive *receive; // receive keys, at [slot * TRUNK_SETS + set]
 	struct gcm_key_data *send;     // send keys, at [slot * TRUNK_SETS + set]
 	struct trunk_line *lines; // each worker's state of each trunk, at [worker * count + slot]
-	// A hash table from a frame's key index to its receive key. An entry has the key index in
-	// its upper 32 bits. If the key is receive[i], the lower 32 bits hold i + 1.
+	// A hash table that finds the receive key for a frame. Each entry holds:
+	//    upper 32 bits   the key index that the frame carries
+	//    lower 32 bits   the key's position in `receive`, plus 1
 	_Atomic uint64_t *indexes;
 	uint32_t index_mask;  // number of buckets in `indexes`, minus 1
 	struct relay_ids ids; // a hash table from a relay's id to the slot of its trunk
@@ -162,9 +166,9 @@ static inline struct trunk_line *trunks_line(
 	return &trunks->lines[(size_t)worker * trunks->count + slot];
 }
 
-// Returns how many token buckets each worker has in trunks->transit. There is one for each trunk,
-// and one more that all relays without a routing table entry share. The number is rounded up to
-// fill whole cache lines.
+// Returns how many token buckets each worker has in trunks->transit, rounded up to whole cache
+// lines. Each trunk has one bucket. One extra bucket limits the traffic to all relays that are
+// missing from the routing table (trunks->ways).
 static inline size_t trunks_transit_stride(const struct trunks *trunks)
 {
 	return (trunks->count + 8u) & ~7u;
@@ -222,23 +226,24 @@ static inline uint32_t trunks_slot(const struct trunks *trunks, const struct tru
 }
 
 // Creates a trunk, or gives it new keys. `server` is the trunk's local IP address, as an index into
-// the listen addresses. The caller must have validated `server` and set->remote.
+// the listen addresses. The function does not validate `server` or set->remote: the caller must.
+//
+// Sets *changed to the modified trunk, or to NULL. Even a failed call can modify a trunk. If
+// *changed is not NULL, all workers must call trunks_adopt for that trunk.
 //
 // Returns 0 or a negative errno (see struct api_trunk_set). After -EAGAIN, try again once all
 // workers have called trunks_adopt.
-//
-// Check *changed even after an error. If it is not NULL, that trunk has changed, and all workers
-// must call trunks_adopt for it.
 int trunks_set(struct trunks *trunks, const struct api_trunk_set *set, unsigned server,
 	uint64_t now, struct api_trunk_name *out, struct trunk **changed);
-// trunks_move gives a trunk new addresses, and trunks_end closes it.
-//
-// These two and trunks_age require that all workers have copied the trunk's previous change
-// (trunk->pending is 0). After a change, all workers must call trunks_adopt.
+// Changes a trunk's local and remote address. Call it only while trunk->pending is 0. Afterwards,
+// all workers must call trunks_adopt.
 void trunks_move(struct trunk *trunk, unsigned server, const struct net_endpoint *remote);
+// Closes a trunk. Call it only while trunk->pending is 0. Afterwards, all workers must call
+// trunks_adopt.
 void trunks_end(struct trunks *trunks, struct trunk *trunk);
 // Advances a trunk's key rotation. Starts sending with the new keys once the other relay has used
-// them, and retires old keys whose time is up. Returns true if it has changed the trunk.
+// them, and retires old keys whose time is up. Call it only while trunk->pending is 0.
+// Returns true if it has changed the trunk. All workers must then call trunks_adopt.
 bool trunks_age(struct trunks *trunks, struct trunk *trunk, uint64_t now);
 // Returns true if the trunk has no valid keys left: neither current ones nor waiting new ones.
 bool trunks_keys_expired(const struct trunk *trunk, uint64_t now);

@@ -23,8 +23,8 @@ struct worker_settings; // stage/worker_settings.h
 enum {
 	COMMAND_SLOTS = 256, // slots of each worker; a power of two
 	COMMAND_PAYLOAD_MAX = 2048,
-	// The most allocations that one COMMAND_SNAPSHOT lists. Listing half a million takes 2,500
-	// commands.
+	// The most TURN allocations that one COMMAND_SNAPSHOT lists. A list of 500,000 allocations
+	// thus takes 2,500 commands.
 	COMMAND_SNAPSHOT_ITEMS = 200,
 };
 
@@ -64,10 +64,10 @@ struct command_settings {
 	const struct worker_settings *settings;
 };
 
-// The payload of COMMAND_FRONT. If a relay-front has connected, fronts[i] holds the rings between
-// it and worker i. If it has disconnected, `fronts` is NULL, and the worker ends the allocations of
-// its TCP clients.
+// The payload of COMMAND_FRONT, which reports that a relay-front has connected or disconnected.
 struct command_front {
+	// The shared-memory rings to that relay-front, indexed by worker. NULL means that it has
+	// disconnected: the worker then ends the allocations of that front's TCP clients.
 	struct worker_front *fronts;
 };
 

@@ -22,14 +22,14 @@ enum {
 	// The largest UDP payload that fits the minimum IPv6 MTU. A larger message needs a buffer
 	// from worker_front.large, and may be fragmented (stage/fragment.h).
 	FRONT_USUAL = 1280 - 48,
-	// Bytes of the ring to the front that are reserved for answers to requests. An answer must
-	// not be dropped, because a TCP client does not retransmit its request.
+	// The worker reserves this many bytes of its outgoing ring for answers to requests. An
+	// answer must not be dropped, because a TCP client does not retransmit its request.
 	FRONT_RESERVE = FRONT_RING / 8,
 	// Once the ring to the front holds more bytes than this, the worker limits each client's
 	// traffic. A flood towards one client thus cannot fill the ring.
 	FRONT_CONTENDED = FRONT_RING / 2,
-	// While the ring is that full, each client may add at most this many bytes. The count
-	// restarts each time the worker has written another FRONT_CONTENDED bytes to the ring.
+	// Each client's quota of bytes while the outgoing ring is more than half full. The quotas
+	// are renewed each time the worker has written another half ring of data.
 	FRONT_SHARE = FRONT_RING / 16,
 	FRONT_BUCKETS = 1024, // clients are hashed to this many byte counters (`shares`)
 };
@@ -44,8 +44,8 @@ struct front_lane { // the rings to one thread of relay-front
 };
 
 struct worker_front {
-	// The dataplane gives each TCP listen port a small id (api/ways.h). The ids of this front's
-	// ports start at `ways` + 1.
+	// Each TCP listen port has a small id (api/ways.h), and each relay-front has its own range
+	// of ids. The first id of this front's range is `ways` + 1.
 	uint8_t ways;
 	int wake, wake_end; // read and write end of the pipe by which the front wakes the worker
 	struct rte_mempool *large; // buffers for large datagrams; NULL: none
@@ -72,8 +72,10 @@ void front_mark_worker_asleep(struct worker_front *front);
 void front_mark_worker_awake(struct worker_front *front, bool rung);
 
 // Passes packets for TCP clients to relay-front, and frees the mbufs. Drops the packets if `front`
-// is NULL. `port` is PORT_FRONT plus the id of the TCP listen port that the clients have connected
-// to (api/ways.h).
+// is NULL.
+//
+// The clients must all be connected to the same TCP listen port. Pass that port's id (api/ways.h)
+// as `port` = PORT_FRONT + id.
 void front_transmit(struct worker *worker, struct worker_front *front, struct rte_mbuf **mbufs,
 	unsigned count, uint16_t port);
 // Wakes relay-front if the worker has queued new messages for it. Call it at the end of each turn

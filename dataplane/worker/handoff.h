@@ -20,7 +20,7 @@ struct rte_ring;
 
 enum {
 	HANDOFF_RING = 1024,
-	// Size of `bucket_of`: enough for a full ring and one more burst.
+	// How many enqueued packets the producer can track: at least a full ring plus one burst.
 	HANDOFF_NOTED = 2 * HANDOFF_RING,
 	// Once the ring holds more packets than this, a flow may hold only HANDOFF_SHARE of them.
 	HANDOFF_CONTENDED = HANDOFF_RING / 2,
@@ -39,8 +39,8 @@ struct handoff {
 	struct rte_mbuf *waiting[BURST_MAX];
 	uint32_t flows[BURST_MAX];
 	uint16_t held[HANDOFF_BUCKETS]; // for each bucket of flows, its packets in the ring
-	// The bucket of each packet in the ring, in the order of enqueueing. The index wraps. The
-	// producer uses it to decrement `held` for packets that have left the ring.
+	// A circular log of the hash bucket of each enqueued packet. When a packet has left the
+	// ring, the producer looks its bucket up here, and decrements that counter in `held`.
 	uint16_t bucket_of[HANDOFF_NOTED];
 };
 

@@ -23,7 +23,9 @@ enum {
 };
 
 struct real_time {
-	bool refused; // no real-time policy: the kernel refuses it, or another worker has this core
+	// True if the worker must not switch to SCHED_FIFO. Possible reasons: the kernel has
+	// refused, another worker shares the core, or the thread started with a non-default policy.
+	bool refused;
 	bool on;
 	uint64_t window;
 	uint64_t begin, rested; // start of the current window, and the time slept in it

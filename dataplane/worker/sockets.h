@@ -36,7 +36,7 @@ struct worker_sockets {
 	struct epoll_event ready[BURST_MAX];
 	int ready_count, ready_next;
 
-	// Members for the slow path through the kernel. server/host.c owns them.
+	// `raw` and `door` are used only in slow-path mode. server/host.c opens and closes them.
 	int raw[2];                      // raw sockets for sending: [0] IPv4, [1] IPv6
 	struct steer_door_workers *door; // tells which worker gets a datagram (ebpf/door_map.h)
 
@@ -45,8 +45,9 @@ struct worker_sockets {
 	// `read_due` is the TSC of the next poll. `read_last` is the TSC of the last poll that
 	// found a datagram.
 	uint64_t read_due, read_last;
-	bool was_full;           // the last poll found a whole burst
-	unsigned from_clients;   // datagrams that this sockets_turn has read on the listen port
+	bool was_full; // the last poll found a whole burst
+	// How many datagrams the current call of sockets_turn has read from the UDP listen port.
+	unsigned from_clients;
 	uint64_t packets, bytes; // received so far; the worker writes, and main reads
 };
 

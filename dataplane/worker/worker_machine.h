@@ -1,17 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The I/O state ("machine") of one worker: the queues that it polls, its transmit buffers, and its
-// rings. "Main" is the main lcore, and a "turn" is one iteration of the worker's loop.
+// The I/O state of one worker, which the code calls its "machine": the receive queues, the transmit
+// buffers, and the rings to other threads. Each ring has one producer and one consumer.
 //
-// Each ring has one producer and one consumer:
-//
-//    ring            from -> to               carries
-//    handed_out[B]   worker -> worker B       frames that B must relay or transmit
-//    punts           worker -> main           STUN messages for the control plane
-//    kernel          worker -> itself         frames that wait to be written to a TAP (taps.h)
-//    events          worker -> main           expiries, requests to resolve MAC addresses
-//    from_main       main -> worker           datagrams that main has read from a kernel socket
-//    fronts          worker <-> relay-front   messages of TCP clients (front.h)
-//    lane            main <-> worker          commands and their results (command.h)
+//    main          the main lcore
+//    turn          one iteration of the worker's loop
+//    relay-front   the daemon that serves TCP clients
 #pragma once
 
 #include "dataplane/port/packet_ring.h"
@@ -59,7 +52,8 @@ struct machine_transmit {
 	// its packets to the worker with the id `owner`, which transmits them.
 	bool own;
 	bool memif, xdp;
-	bool keeps; // the driver frees sent mbufs only later, as on a PCI device
+	// True for a PCI device, whose driver holds on to mbufs for a while after sending them.
+	bool keeps;
 	uint16_t queue;
 	uint16_t owner;
 	uint16_t count;
@@ -76,17 +70,22 @@ struct worker_machine {
 	struct machine_queue queues[MACHINE_QUEUES_MAX];
 	struct machine_transmit transmit[PORTS_MAX];
 	uint16_t port_count;
-	uint16_t sent_to; // the port for which packets were last added to `transmit`
+	// The egress port of the packet that the worker last queued for transmission.
+	uint16_t sent_to;
 
-	// A ring to each other worker, which this worker fills. Its own element is NULL.
+	// A ring to each other worker, for frames that the other worker must relay or transmit.
+	// This worker's own element is NULL.
 	struct handoff *handed_out[WORKERS_MAX];
 	struct rte_ring *handed_in[WORKERS_MAX]; // a ring from each other worker
-	struct rte_ring *punts;     // packets for the control plane, from the worker to main
+	struct rte_ring *punts;     // STUN messages for the control plane, from worker to main
 	struct rte_ring *kernel;    // frames that wait for a TAP; the worker produces and consumes
 	struct rte_ring *from_main; // datagrams that main has read from a kernel socket
-	struct event_ring events;   // events such as expiries, from the worker to main
+	// Events from the worker to main: expiries, and requests to resolve MAC addresses.
+	struct event_ring events;
+	// Commands from main to the worker, and their results (command.h).
 	struct command_lane lane;
-	// The rings to each relay-front; NULL: not connected.
+	// The rings to each relay-front, for messages of TCP clients (front.h). An element is
+	// NULL if that relay-front is not connected.
 	struct worker_front *fronts[FRONTS_MAX];
 	struct worker_sockets *sockets; // the worker's kernel sockets; NULL: it has none
 	struct worker_taps *taps;       // the worker's TAP queues; NULL: it has none

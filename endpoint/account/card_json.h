@@ -17,7 +17,11 @@ struct json_t;
 //    safety_number                a hash of all keys, which people compare to verify the card
 //    lan_only                     true if the card names no relay; absent otherwise
 struct json_t *card_json(const struct endpoint_contact *contact, const char *text);
-// Returns the object of card_json for a stored contact, with the added fields "name", "blocked",
-// "privacy", "hybrid" (the contact has used the post-quantum handshake) and "covered" (calls have
-// cover traffic).
+// Returns a JSON object that describes a stored contact. It has the fields of card_json, and these:
+//
+//    name      the contact's name
+//    blocked   true if the user has blocked the contact
+//    privacy   the setting that limits who may see the user's IP address
+//    hybrid    true if the contact has used the post-quantum handshake
+//    covered   true if calls to the contact have cover traffic (dummy packets)
 struct json_t *card_json_entry(const struct contacts_entry *entry);

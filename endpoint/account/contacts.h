@@ -63,20 +63,21 @@ struct contacts {
 	struct contacts_entry *entries; // in the order in which the contacts were added
 	size_t count;
 	struct contacts_index index;
-	// Each contact has a privacy setting, which limits who may see the user's IP address. These
-	// are the most and the least restrictive of those settings. In an empty book, both are
+	// The most restrictive and the least restrictive privacy setting among all contacts. The
+	// setting limits who may see the user's IP address. In an empty book, both are
 	// PRIVACY_DIRECT (no restriction).
 	enum privacy strictest, widest;
-	// Further facts about keys, such as which are blocked, from the file "contacts.marks". The
+	// The contents of the file "contacts.marks": flags such as "blocked", stored by key. The
 	// book's lock also protects that file.
 	struct marks marks;
-	// True if a contact was renamed during loading, and the new name is not on disk yet.
-	// Loading repairs names that release 0.3 has stored wrongly (name_label.h).
+	// True if loading has corrected a contact's name in memory, but not yet on disk. Only names
+	// that release 0.3 wrote can need this correction (name_label.h).
 	bool is_relabelled;
 	// True if the change in progress must also be sent to the user's other devices.
 	bool is_shared;
-	// True if the book must be reloaded when the file "names" changes. Loading needs that file
-	// only to check the HOST in contact names of the form @NAME@HOST (name_label.h).
+	// True if the book must be reloaded when the file "names" changes. That file caches lookups
+	// of user names at relays. Loading reads it only to verify contact names such as
+	// @alice@example.org (name_label.h).
 	bool uses_names;
 	uint8_t digests[CONTACTS_RECORDS][32]; // hash of each stored file, to detect changes
 	uint64_t version;                      // starts at 1, and rises with each new snapshot
@@ -126,8 +127,8 @@ const struct contacts_entry *contacts_find_delivery(
 enum contacts_standing {
 	CONTACTS_UNKNOWN, // matches no contact
 	CONTACTS_KNOWN,   // matches *entry
-	// Has *entry's identity key, but another delivery key or namespace_id (struct
-	// endpoint_peer).
+	// Has *entry's identity key, but another delivery key or another namespace_id. The
+	// namespace_id is the salt from which a person's addresses at relays are derived.
 	CONTACTS_MOVED,
 	// Has *entry's delivery key, but another identity key. The caller refuses this peer.
 	CONTACTS_CHANGED,
@@ -142,17 +143,21 @@ enum contacts_standing contacts_check(const struct contacts *contacts,
 void contacts_explain(const struct contacts_entry *entry,
 	const uint8_t identity_key[ENDPOINT_KEY_SIZE], struct reason *why);
 
-// Resolves `word`, which is a contact's name or the text of a card, to a card. Sets *name to the
-// contact's stored name, or NULL. -ENOENT: no such name; -EINVAL: malformed card; -EPROTONOSUPPORT:
-// a card of another version; -EKEYREJECTED: the card contradicts a stored contact.
+// Sets *out to the card that `word` stands for. `word` is a contact's name, or a card in text form.
+// Sets *name to the contact's stored name, or to NULL if the person is not a contact. Errors:
+//
+//    -ENOENT            no contact has this name
+//    -EINVAL            the card is malformed
+//    -EPROTONOSUPPORT   the card has an unsupported version
+//    -EKEYREJECTED      the card matches a stored contact's keys only in part
 int contacts_meant(const struct contacts *contacts, const char *word, struct endpoint_contact *out,
 	const char **name, struct reason *why);
-// Resolves `word`, a contact's name or the text of a card, to a recipient's card. Results and
-// errors are those of contacts_meant. But if `word` is a card of a stored contact, its relays could
-// be forged, so *out gets the stored card.
+// Sets *out to the card to use for sending to `word`, a contact's name or a card in text form.
+// Works like contacts_meant, but always gives the stored card for a stored contact. The reason is
+// that the relays in a supplied card could be forged.
 //
-// If that card in `word` lacks one of the stored relays, the contact may have moved. The result is
-// then -EKEYREJECTED, unless `word` is a known former card of the contact.
+// Also returns -EKEYREJECTED if the supplied card lacks one of the stored relays, because the
+// contact may have moved. A known former card of the contact does not cause this error.
 int contacts_recipient(const struct contacts *contacts, const char *word,
 	struct endpoint_contact *out, const char **name, struct reason *why);
 
@@ -166,10 +171,10 @@ int contacts_card(const char *word, struct endpoint_contact *out, struct reason 
 // Adds a contact. Repeating the call with the same card is harmless.
 int contacts_add(struct contacts_store *store, const char *name,
 	const struct endpoint_contact *contact, struct reason *why);
-// Replaces the card of the contact `name`. Also erases the contact's history, even if the card is
-// the same:
+// Replaces the card of the contact `name`. Even if the card is the same, the book forgets:
 //
-// - the notes of contacts_note_hybrid and contacts_confirm
+// - that the contact has used the post-quantum handshake (contacts_note_hybrid)
+// - that the contact has acknowledged a message (contacts_confirm)
 // - the version of the contact's last signed update (contacts_follow.h)
 // - the cached session keys for text messages (threads.h)
 int contacts_accept(struct contacts_store *store, const char *name,
@@ -201,8 +206,8 @@ int contacts_confirm(struct contacts_store *store, const char *names, struct rea
 // Stores whether calls and messages may use the local network.
 int contacts_set_lan(struct contacts_store *store, bool on, struct reason *why);
 
-// Records that the client has offered one of its own relays an access token issued under `key_id`,
-// a decimal number. The client then never offers tokens of that key to other relays.
+// Records that the user's own relays were shown an access token. `key_id` is the decimal id of the
+// key that issued the token. From then on, the client shows that key's tokens to no other relay.
 int contacts_note_token(struct contacts_store *store, const char *key_id, struct reason *why);
 
 // Parses the book's text and adds its entries to *contacts. `text` has `size` arbitrary bytes and a

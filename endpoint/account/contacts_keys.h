@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Tracks the rotation of identity keys. An identity key is the public key that identifies a person.
-// The file records two things:
+// The address book stores two things for each contact:
 //
-// - The former keys of each contact.
-// - Which of the user's own keys each contact knows. Old releases do not support key rotation. With
-//   a contact who runs one, the user must keep using the key that this contact knows.
+// - The contact's former keys.
+// - Which of the user's own keys the contact knows. If the contact's software is too old to
+//   support key rotation, the user must keep using that key with this contact.
 #pragma once
 
 #include "endpoint/account/contacts.h"
@@ -29,10 +29,10 @@ bool contacts_is_follower(const struct contacts *book, const uint8_t *identity_k
 const struct card_keys *contacts_known_keys(
 	const struct contacts *book, const uint8_t *identity_key, const struct keyring *ring);
 // Records that the peer `identity_key` knows `own_key`, one of the user's identity keys.
-// `is_current` is false if the user has since replaced that key. Returns 0, or a negative errno and
-// a reason in *why.
+// `is_current` is false if `own_key` is a former key. Returns 0, or a negative errno and a reason
+// in *why.
 //
-// Stores nothing if the peer supports key rotation. A replaced key never overwrites a key that the
-// peer is known to have used, because messages can arrive out of order.
+// Stores nothing if the peer supports key rotation. If `own_key` is a former key, it does not
+// overwrite a key that the peer was seen to use, because messages can arrive out of order.
 int contacts_note_known(struct contacts_store *store, const uint8_t *identity_key,
 	const uint8_t *own_key, bool is_current, struct reason *why);

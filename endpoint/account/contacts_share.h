@@ -14,9 +14,9 @@ enum { CONTACTS_SHARE_MAX = 12000 }; // bytes of a batch of items
 struct contacts_sharing {
 	uint32_t device; // names this device in version vectors
 	uint32_t now;
-	// Triggers the periodic resend. If this number differs from that of the last call,
-	// contacts_share resends recent changes, blocked peers and privacy settings. The caller
-	// gets the number from news_round (client/news.h).
+	// A number that the caller changes periodically, to force a resend (see news_round in
+	// client/news.h). On a new value, contacts_share resends the recent changes, the blocked
+	// peers and the privacy settings.
 	uint32_t round;
 	size_t most; // size limit of a batch in bytes, 4,096 to CONTACTS_SHARE_MAX
 	// Queues a batch of items for the user's other devices. If `is_last` is true, no batch

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The devices that share one user's identity, and the join code: the text with which a new device
-// asks to be added. One device is the "first" device, which keeps the list of the others. The
-// others are "further" devices. docs/protocol/client-formats.md has the formats. Any thread.
+// Describes the devices that share one user's identity. Any thread may call these functions.
+// docs/protocol/client-formats.md has the formats.
+//
+//    first device     the primary device, which keeps the list of the others
+//    further device   any other device of the user
+//    join code        the text with which a new device asks to be added
 #pragma once
 
 #include "endpoint/contact.h"
@@ -26,8 +29,8 @@ struct devices {
 	uint32_t term;
 	struct device_list others; // the further devices; filled only on the first device
 	bool is_further; // this device has joined the identity, and is not its first device
-	// This device's own private key, if it is a further device. With this key, the device has
-	// its own mailbox, prekeys and push subscription at the relays.
+	// This device's own private key; set only on a further device. The key gives the device a
+	// separate mailbox for offline messages, separate prekeys and its own push subscription.
 	uint8_t seed[ENDPOINT_KEY_SIZE];
 };
 
@@ -44,8 +47,8 @@ void device_list_remove(struct device_list *list, const uint8_t key[ENDPOINT_KEY
 // Returns a hash of the device list. The hash is 0 only for an empty list.
 uint32_t device_list_digest(const struct device_list *list);
 
-// Returns a number that changes with the device list and with this device's role (first or
-// further). Returns 0 if the identity has never had another device.
+// Returns a hash for detecting changes of the device list. A further device has no list, and always
+// gets UINT32_MAX. Returns 0 if the user has never had a second device.
 uint32_t devices_digest(const struct devices *devices);
 
 void device_key(const uint8_t seed[ENDPOINT_KEY_SIZE], uint8_t out[ENDPOINT_KEY_SIZE]);
