@@ -13,8 +13,9 @@
 // Creates a struct tokens that keeps its data in Ceph. Returns 0 or -ENOMEM. Spending a token fails
 // with -EAGAIN until relay-services has sent the keys.
 //
-// `state` is the folder in which an old local token database may remain. Such a database blocks all
-// tokens while Ceph has no keys, so the operator must migrate it first.
+// `state` is the folder of this machine's local token database, if it has one. If that database
+// exists and Ceph has no keys yet, the operator must run `relayctl store move`. Until then, no
+// token is accepted.
 int tokens_open_site(
 	struct uv_loop_s *loop, const char *state, uint64_t spent_max, struct tokens **out);
 

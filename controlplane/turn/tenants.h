@@ -21,7 +21,8 @@ struct tenant {
 // A zeroed struct has no tenants.
 struct tenants {
 	struct tenant list[API_TENANTS_MAX]; // indexed by tenant number
-	// Maps a tenant's index in the configuration to its tenant number. 0: no number was free.
+	// Maps a tenant's index in the configuration to its tenant number. The element is 0 if the
+	// tenant got no number, because all were in use.
 	uint16_t numbers[CONFIG_TENANTS_MAX];
 	// Maps a tenant number to the tenant's index in the configuration. An element is valid only
 	// if list[number].is_configured is true.
@@ -30,8 +31,8 @@ struct tenants {
 
 // Stores one tenant's traffic totals, which the dataplane has reported in `item`.
 //
-// Set `is_first` at start-up, before the first tenants_assign. The function then also copies the
-// tenant's name, so that tenants keep their numbers when the control plane restarts.
+// If `is_first` is true, also adopts the dataplane's name for that tenant number. Tenants thus keep
+// their numbers when the control plane restarts. Pass true only before the first tenants_assign.
 void tenants_learn(struct tenants *tenants, const struct api_tenant *item, bool is_first);
 // Gives each configured tenant a number. Update each tenant's `allocations` first: a removed
 // tenant's number is reused only if that count is 0.

@@ -33,11 +33,12 @@ struct api_bandwidth {
 };
 static_assert(sizeof(struct api_bandwidth) == 24, "wire");
 
-// The payload of API_BANDWIDTH_CHARGE and of its answer. This message counts the traffic of the
-// daemons relay-front and relay-services against the machine's limit (api_bandwidth.node_kbit).
+// The payload of API_BANDWIDTH_CHARGE and of its answer. With this message, the control plane
+// reports what relay-front or relay-services has sent. The dataplane includes these bytes in the
+// machine's bandwidth limit (api_bandwidth.node_kbit).
 //
-// In the request, `bytes` is how much the daemon has sent. In the answer, `bytes` is how much the
-// daemon may send now without taking bandwidth from calls.
+// In the request, `bytes` is how much that daemon has sent since the last report. In the answer, it
+// is how much the daemon may send now without taking bandwidth from calls.
 struct api_bandwidth_bytes {
 	uint64_t bytes;
 };

@@ -37,7 +37,7 @@ enum {
 	FRONT_ENDS = ARCHITECTURE_PAGE_MAX,
 	// Bytes of shared memory for one worker. F_SEAL_SHRINK keeps the front from truncating it.
 	FRONT_MEMORY = FRONT_ENDS + 2 * FRONT_RING,
-	FRONT_WAYS = 3, // the most TCP listen ports of one front
+	FRONT_WAYS = 3, // maximum number of TCP ports on which one front listens
 	FRONT_WORKERS_MAX = 64,
 	FRONT_THREADS_MAX = 64,
 	FRONT_WAKE_BATCH = 64, // bytes read from a pipe at once
@@ -49,9 +49,9 @@ enum {
 struct front_welcome {
 	uint32_t version;
 	uint16_t workers; // number of workers; the front pins each connection to one of them
-	// The base from which this front numbers its TCP listen ports: `ways` + 1, `ways` + 2, and
-	// so on. The front sends that number in front_message.way. While one front replaces
-	// another, they have different bases, so the dataplane can tell their clients apart.
+	// An offset for the ids of this front's TCP listen ports: the first has the id `ways` + 1,
+	// the second `ways` + 2, and so on. An old front and its replacement get different offsets,
+	// so the dataplane can tell their clients apart.
 	uint8_t ways;
 	uint8_t threads; // how many front threads may have their own rings; 0 means 1
 };
@@ -60,7 +60,9 @@ static_assert(sizeof(struct front_welcome) == 8, "crosses a process boundary");
 // A multi-threaded front sends this request to get separate rings for one more thread. The
 // dataplane answers with a struct front_welcome and the descriptors of the new rings.
 struct front_more {
-	uint64_t key;    // hash key for front_thread; the same in all requests
+	// The key of the hash that assigns clients to threads (front_thread). It is the same in all
+	// requests.
+	uint64_t key;
 	uint32_t thread; // the thread's index, from 1; thread 0 gets its rings when it connects
 	uint32_t reserved;
 };
@@ -80,11 +82,13 @@ struct front_message {
 	struct net_address client;
 	uint16_t client_port;
 	uint8_t listen; // index of the listen address that the client uses
-	uint8_t way; // identifies the TCP listen port (front_welcome.ways); 0 is reserved for UDP
+	// The id of the TCP listen port that the client uses: front_welcome.ways + 1 for the first
+	// port, and so on. 0 is reserved for UDP.
+	uint8_t way;
 	uint16_t length;
 	uint16_t kind; // enum front_kind
-	// One member for each direction. Version 0.2 of the relay sends 0 here, and ignores the
-	// value.
+	// The message's direction decides which member is valid. Version 0.2 of the relay sends 0
+	// here, and ignores the value.
 	union {
 		// In a message to the front: how long the front may delay datagrams to batch them.
 		uint32_t latency_us;
@@ -103,9 +107,9 @@ struct front_ends {
 	_Alignas(64) _Atomic uint32_t tail; // read position; only the consumer changes it
 	// 1 while the consumer sleeps; the producer clears the flag when it wakes the consumer.
 	_Atomic uint32_t sleeping;
-	// The dataplane sets this to 1 while its TURN allocations would survive a restart. The
-	// front then keeps its clients connected when the dataplane exits. Only the ring from the
-	// front to worker 0 carries the flag. Version 0.3 of the relay never sets it.
+	// 1: if the dataplane exits, the front must keep its clients connected, because their TURN
+	// allocations will survive. The dataplane sets the flag, and only in the ring from the
+	// front to worker 0. Version 0.3 of the relay never sets it.
 	_Atomic uint32_t keeps;
 };
 static_assert(2 * sizeof(struct front_ends) <= FRONT_ENDS, "before the rings");

@@ -16,15 +16,15 @@
 
 enum {
 	KEEPER_GAP_MS = 30000, // Calls end if no dataplane runs for this long (RFC 7675 5.1).
-	// The keeper holds copies of the dataplane's file descriptors in groups of 64. This is the
-	// maximum number of groups, enough for a socket on each UDP port of 16 addresses.
+	// The keeper can hold the dataplane's file descriptors below 64 * KEEPER_GROUPS. That is
+	// enough for one socket for each UDP port on 16 IP addresses.
 	KEEPER_GROUPS = 32768,
 };
 
 enum keeper_kind {
-	// The keeper's first message on each connection. It carries the previous ledger, if there
-	// is one, from which a new dataplane restores its tables. A starting dataplane connects
-	// twice: the first time, before it opens its ports, it only reads this message.
+	// The keeper's first message on each connection. It carries the previous dataplane's
+	// ledger, if there is one. A starting dataplane connects twice: first only to learn whether
+	// a ledger exists, before it opens its network ports, and later to restore its tables.
 	KEEPER_OFFER = 1,
 	// The dataplane answers KEEPER_OFFER with its own ledger. The keeper closes the old one.
 	KEEPER_DEPOSIT,
@@ -32,9 +32,9 @@ enum keeper_kind {
 	KEEPER_STOPS,    // the dataplane is about to stop, which ends all calls
 	// The dataplane's sockets or TAP devices have changed (struct keeper_copies).
 	KEEPER_COPIES,
-	// The dataplane exits with an error. The keeper must close the TAP devices, which deletes
-	// them. A TAP device may have taken over the name of a NIC, and the NIC needs that name
-	// back when it returns to its kernel driver.
+	// The dataplane exits with an error, so the keeper must close the TAP devices, which
+	// deletes them. This frees their names: a NIC may need such a name back when it returns
+	// from DPDK to its kernel driver.
 	KEEPER_FAILS,
 };
 

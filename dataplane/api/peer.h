@@ -5,8 +5,8 @@
 #pragma once
 
 enum {
-	// The peer's address belongs to this machine, and the client may reach local programs
-	// there. Without this flag, the client can reach only the ports of TURN allocations on the
-	// relay's own addresses.
+	// Allows the client to reach programs on the relay's machine through this peer address. If
+	// the flag is clear and the address is the relay's own, the client can reach only TURN
+	// allocations there.
 	API_PEER_HOST = 1,
 };

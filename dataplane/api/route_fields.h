@@ -18,26 +18,31 @@ enum {
 	// If route.prefix.reserved[API_PREFIX_KERNEL] is 1, a route without next hops passes its
 	// packets to the kernel instead of dropping them.
 	API_PREFIX_KERNEL = 2,
-	// The routing tables after table 0 come in blocks of this size, with one table for each
-	// listen address. The dataplane searches the first block (tables 1 to 16) before the main
-	// table.
+	// The maximum number of listen addresses with routing tables of their own. Packets from
+	// listen address n (counted from 0) are looked up in this order:
+	//   1. table 1 + n
+	//   2. the main table, together with the source-specific table (API_TABLES_SOURCE)
+	//   3. the fallback tables (API_TABLES_BEHIND)
 	API_TABLES_EACH = 16,
-	// The number of fallback tables for each listen address. They are searched in order after
-	// the main table. For listen address n (from 0), fallback k (from 1) has the table number
-	//   1 + n + k * API_TABLES_EACH
+	// The number of fallback tables for each listen address. They are searched in order, if the
+	// main table has no route. Listen address n (counted from 0) has the fallback tables
+	//   1 + n + API_TABLES_EACH, 1 + n + 2 * API_TABLES_EACH, and so on.
 	API_TABLES_BEHIND = 4,
-	// Table 1 + n + API_TABLES_SOURCE holds the source-specific routes of listen address n. It
-	// is searched together with the main table: the longer prefix wins, and the source-specific
-	// route wins a tie. An older dataplane refuses these tables.
+	// The offset of the tables for source-specific routes (`ip route add ... from ADDRESS`).
+	// Listen address n (counted from 0) uses table API_TABLES_SOURCE + 1 + n.
+	//
+	// Such a route beats the main table's route if its prefix is at least as long. An older
+	// dataplane refuses these tables.
 	API_TABLES_SOURCE = API_TABLES_EACH * (1 + API_TABLES_BEHIND),
 	API_TABLES = 1 + API_TABLES_SOURCE + API_TABLES_EACH,
-	// The next two constants are indexes into the array api_route.reserved.
-	API_ROUTE_MTU = 0,        // this element holds the route's MTU, or 0 for the link's MTU
-	API_ROUTE_MTU_LOCKED = 1, // if this element is 1, a smaller path MTU is ignored
+	// route.reserved[API_ROUTE_MTU] holds the route's MTU, or 0 for the link's MTU.
+	API_ROUTE_MTU = 0,
+	// If route.reserved[API_ROUTE_MTU_LOCKED] is 1, a smaller path MTU is ignored.
+	API_ROUTE_MTU_LOCKED = 1,
 };
 
-// Returns the next hop's multipath weight minus 1, which is stored in gateway.reserved. An older
-// dataplane ignores the weight.
+// Returns the next hop's multipath weight minus 1. This value is stored in gateway.reserved, so
+// zeros there mean weight 1. An older dataplane ignores the weight.
 static inline uint16_t api_hop_extra_weight(const struct api_next_hop *hop)
 {
 	uint16_t extra;

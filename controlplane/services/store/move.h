@@ -7,12 +7,12 @@
 #include "controlplane/services/site_messages.h"
 #include "controlplane/services/store/store.h"
 
-// The callback that records in Ceph that an admission token is spent. Clients pay for service with
-// such tokens.
-//   taker   the context of the callback
-//   key_id  the key that issued the token
+// The callback that copies the record of one spent admission token to Ceph. Clients pay for service
+// with such tokens.
+//   taker   the callback's context pointer
+//   key_id  the id of the key that issued the token
 //   tag     a hash that identifies the token
-//   value   12 bytes of the token's MAC, then a 4-byte count of how often it was spent
+//   value   16 bytes: 12 bytes of the token's MAC, then a 4-byte count of the token's uses
 typedef int (*store_take_token)(
 	void *taker, uint32_t key_id, const uint8_t tag[static 16], const void *value);
 
@@ -34,9 +34,9 @@ struct store_moved {
 	bool has_tokens; // true if this machine's admission token keys are now in Ceph
 };
 
-// Copies the local store to Ceph, switches over, and then deletes the local data. If it is
+// Copies the local store to Ceph, switches over, and then deletes the local data. If the call is
 // interrupted, at least one of the two stores is complete, and the next call resumes the work.
-// `epoch` is the number of the current epoch (an hour by default).
+// `epoch` is the current time, counted in epochs (hours by default).
 int store_move(const struct store_config *config, uint32_t epoch, const struct store_tokens *tokens,
 	struct store_moved *out, char error[static STORE_ERROR_SIZE]);
 

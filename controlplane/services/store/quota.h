@@ -2,14 +2,9 @@
 // Decides whether a recipient's queue has room for a new letter (offline message), so that one
 // sender cannot fill the queue. The local store and the Ceph store both use this code. Any thread.
 //
-// A "share" is the space that the letters from one source network take in a queue. N is the
-// configured size of a queue. A letter is accepted for free in two cases:
-//
-//   - The sender's share is below N/2, and all shares together are below N.
-//   - The sender's share is below N/32, and all shares together are below 2N.
-//
-// Any other letter needs a proof of work. It goes into an extra space of 8N, outside the shares. If
-// that space is full, only a sender whose share is empty can still add such a letter.
+// The letters from one source network form that network's "share" of the queue. If the share is too
+// large, further letters need a proof of work. Such letters go into an extra space, outside all
+// shares.
 #pragma once
 
 #include "controlplane/services/store/store.h"
@@ -18,25 +13,31 @@
 enum { QUOTA_STRETCH = 16 };
 
 struct quota {
-	// The number and total size of the stored letters:
-	//   queue    in the whole queue
-	//   shares   in the shares of all source networks together
-	//   outside  in the extra space for letters with a proof of work
-	//   own      in the share of the new letter's sender
+	// The number and total size of the letters that are stored in:
+	//   queue    the whole queue
+	//   shares   all source networks' shares together
+	//   outside  the extra space for letters with a proof of work
+	//   own      the share of the network that sends the new letter
 	struct quota_use {
 		uint32_t count, kib;
 	} queue, shares, outside, own;
 };
 
-// Adds one stored letter to the totals in `quota`. Call it for each letter in the queue, before
-// quota_judge.
-//   letter  the new letter that waits for the decision
-//   share   the stored letter's source network (its store_letter.charged), or 0 for none
-//   kib     the stored letter's size in KiB
+// Adds one stored letter to the totals in `quota`. Call it for each stored letter of the queue,
+// before quota_judge. `letter` is always the new letter, which is not stored yet.
+//
+// The stored letter has `kib` KiB. `share` is the id of the network whose share holds it, or 0 if
+// it is in no share.
 void quota_include(
 	struct quota *quota, const struct store_letter *letter, uint32_t share, uint32_t kib);
-// Returns 0 if the queue accepts the letter, or -EDQUOT. Sets letter->price to the difficulty of
-// the required proof of work, or to 0 if a proof is not needed or would not help. Sets
-// letter->charged to the id of the share that the letter counts against, or to 0 for none.
+// Returns 0 if the queue accepts the letter, or -EDQUOT. Sets two members of `letter`:
+//   price    the difficulty of the required proof of work; 0 if none is needed or none would help
+//   charged  the id of the network whose share takes the letter; 0 for no share
+//
+// With N as the queue's configured size, a letter needs no proof of work in two cases:
+//   - The sender's share is below N/2, and all shares together are below N.
+//   - The sender's share is below N/32, and all shares together are below 2N.
+//
+// The extra space holds 8N. When it is full, a proof helps only a sender whose share is empty.
 int quota_judge(
 	const struct quota *quota, const struct store_config *config, struct store_letter *letter);

@@ -14,14 +14,15 @@ enum {
 	SEAL_MARK_SIZE = 16,
 	SEAL_SIZE = 24 + 16, // bytes that encryption adds: nonce and tag
 	PILE_ITEM_ROOM = SERVICES_ITEM_SIZE + SEAL_SIZE,
-	// The item number of a user's reusable prekeys, for seal_bytes and seal_open. The lower
-	// numbers belong to the one-time prekeys.
+	// The `number` to pass to seal_bytes and seal_open for a user's reusable prekeys. The
+	// user's one-time prekeys have the lower numbers.
 	PILE_BUNDLE = UINT8_MAX,
 };
 
-// Encrypts `bytes`, and writes nonce, ciphertext and tag to `out`. The associated data is `mark`
-// and the lowest byte of `number`. `mark` is the hashed id under which the data is stored. `number`
-// distinguishes items with the same id.
+// Encrypts `bytes`, and writes nonce, ciphertext and tag to `out`. Two arguments form the AEAD's
+// associated data:
+//   mark    the hashed id under which the data is stored
+//   number  tells apart several values under one id; only its lowest byte is used
 void seal_bytes(const struct chain_keys *keys, const uint8_t mark[static SEAL_MARK_SIZE],
 	unsigned number, const uint8_t *bytes, size_t size, uint8_t *out);
 // Decrypts the output of seal_bytes, whose plaintext has `size` bytes. Returns false if keys, mark
@@ -43,8 +44,8 @@ void seal_record_mark(const struct chain_keys *keys, const struct store_key *key
 // or -EBADMSG.
 int seal_record_open(const struct chain_keys *keys, const uint8_t mark[static SEAL_MARK_SIZE],
 	const uint8_t *sealed, size_t size, uint32_t now_s, struct plain_record *out);
-// Encrypts the data of `change` as a record. `version` is the record's previous version, and the
-// new record gets the next one. Returns the size of the encrypted record.
+// Encrypts a key-value record, made of change->data and change->expiry. `version` is the record's
+// previous version, and the new record gets the next one. Returns the bytes written to `out`.
 size_t seal_record(const struct chain_keys *keys, const uint8_t mark[static SEAL_MARK_SIZE],
 	const struct store_change *change, uint32_t version, uint8_t out[static SEALED_RECORD_MAX]);
 
@@ -82,8 +83,8 @@ bool seal_chunk_is_sound(const struct chunk_header *header);
 // index in header->reader, or -1.
 int seal_chunk_reader(
 	const struct chunk_header *header, const uint8_t mark[static CHUNK_MARK_SIZE]);
-// Derives a chunk's encryption key from the salt in its header and the master key `secret`. The
-// store has one master key for each epoch, which is an hour by default (chain.h).
+// Derives a chunk's encryption key from the salt in its header and from `secret`. `secret` is the
+// store's key for the last epoch (an hour by default) in which the chunk may be written.
 void seal_chunk_key(
 	const struct chunk_header *header, const uint8_t secret[static 32], uint8_t out[static 32]);
 // seal_block encrypts a block of a chunk in place, and seal_block_open decrypts it in place.

@@ -14,16 +14,17 @@ bool site_store_is_ceph(const struct store *store);
 // from its answers. Any thread may call it.
 bool site_doubts_clock(const struct store *store);
 
-// The functions below may be called only for a store in Ceph.
+// ---- only for a store in Ceph ----
 
 // Runs `work` on a thread that may block on Ceph, and then `done` on the event loop. Any thread may
 // call it. Returns 0 or -EAGAIN; after -EAGAIN, neither callback runs. `done` gets -EAGAIN if
 // `work` has not run.
 int site_defer(struct store *store, void (*work)(void *context), store_done done, void *context);
 
-// Tells the site's other machines about an event (`news`) for the recipient `address`. Their
-// callback store_config.heard gets it. Delivery is not guaranteed. Only STORE_NEWS_LETTER (a new
-// offline message) is sent again if a machine has missed it.
+// Sends the event `news` about the recipient `address` to the site's other machines. Each of them
+// passes it to its callback store_config.heard.
+//
+// Events can be lost. The store retransmits only STORE_NEWS_LETTER (a new offline message).
 void site_broadcast_news(
 	struct store *store, enum store_news news, const uint8_t address[static 32]);
 
@@ -31,11 +32,13 @@ void site_broadcast_news(
 // keys are those last read from Ceph. Returns false if Ceph does not answer now.
 bool site_token_keys(struct store *store, struct site_token_keys *out);
 // Records in Ceph that admission tokens, with which clients pay for service, were issued, spent or
-// refunded. Copies `change`. Returns 0 or -EAGAIN. `done` gets 0 or one of the errors that are
-// listed at struct desk_token_changed (../site_messages.h).
+// refunded. Copies `change`. Returns 0 or -EAGAIN. `done` gets 0 or a negative errno:
+//   -EALREADY  another request has already spent the token
+//   -ESTALE    the token's key is no longer accepted
+//   -EAGAIN    Ceph does not answer
 int site_token_change(struct store *store, const struct desk_token_change *change, store_done done,
 	void *context);
 // Replaces the keys in Ceph that issue admission tokens. Copies `keys`. The results are those of
-// site_token_change.
+// site_token_change, but -ESTALE means that the stored keys have another version.
 int site_token_swap(
 	struct store *store, const struct site_token_keys *keys, store_done done, void *context);

@@ -31,9 +31,9 @@ enum store_news {
 	STORE_NEWS_PULLED, // the recipient has fetched the address's letters from another machine
 	// The keys that issue clients' admission tokens may have changed. The address is unused.
 	STORE_NEWS_KEYS,
-	// Another machine passes on the HTTPS endpoint and credentials of a remote relay (lanes.c).
-	// The data is split into STORE_NEWS_LANE_PARTS pieces of 32 bytes, which arrive together.
-	// Piece N, from 0, comes in the `address` argument of the event STORE_NEWS_LANE + N.
+	// Another machine tells this one how to reach a remote relay by HTTPS (lanes.h). The
+	// endpoint and credentials fill the 32-byte `address` arguments of STORE_NEWS_LANE_PARTS
+	// events. These arrive together, numbered STORE_NEWS_LANE, STORE_NEWS_LANE + 1, and so on.
 	STORE_NEWS_LANE,
 };
 enum { STORE_NEWS_LANE_PARTS = 3 };
@@ -45,8 +45,8 @@ struct store_config {
 	uint32_t count, kib;
 	unsigned reserve; // percent of the disk that stay free
 	unsigned blobs;   // percent of the disk that chunks of files may take
-	// The number of empty files to create in advance for each epoch. The store later renames
-	// them for new data, so a file's creation time does not reveal when a client came.
+	// How many empty files to create in advance in each epoch. New data goes into these files,
+	// because the creation time of a new file would reveal when a client came.
 	unsigned spares;
 	// The encryption key for long-lived records (STORE_LASTING), such as user names. Unlike the
 	// store's other keys, it is never erased.
@@ -63,29 +63,30 @@ struct store_letter {
 	const uint8_t *address; // the recipient's address, 32 bytes
 	uint8_t size;           // size class: an index into services_letter_size
 	const uint8_t *body;
-	// An id of the sender's network, up to STORE_SHARE_MAX. Each network may fill only a part
-	// of the recipient's queue (quota.h). 0 turns off this limit, but not the limit on the
-	// whole queue.
+	// Identifies the sender's network, by a number up to STORE_SHARE_MAX. Each network may fill
+	// only a part of the recipient's queue (quota.h). With 0, only the limit on the whole queue
+	// applies.
 	uint32_t share;
 	uint8_t postage; // difficulty of the letter's proof of work, in leading zero bits
 	// Output, if `result` is -EDQUOT: the difficulty of a proof of work that would admit the
 	// letter. It is 0 if the queue is full, so that no proof helps.
 	uint8_t price;
-	// Output: equals `share` if the letter counts against the quota of the sender's network,
-	// else 0.
+	// Output: the id of the network whose quota the letter uses. It is `share`, or 0 if the
+	// letter uses no network's quota, as is usual with a proof of work.
 	uint32_t charged;
 	int result; // output: 0, -EEXIST for a duplicate, or -EDQUOT if the queue refuses it
 };
 
 struct store_queue {
-	// The epoch in which `address` is valid. store_pull finds the letters that arrived in this
-	// epoch, or about one epoch earlier or later.
+	// The epoch in which `address` is valid. store_pull searches the letters that arrived from
+	// epoch - 1 to epoch + 1, and in later epochs if the clock was set back.
 	uint32_t epoch;
 	const uint8_t *address; // 32 bytes
 	// The highest sequence number (store_found.number) that the recipient has acknowledged.
 	// store_pull deletes all letters up to it.
 	uint64_t seen;
-	// Set this to 0. The store uses it internally to skip damaged letters.
+	// The caller sets this to 0. To get past damaged letters, the store puts a sequence number
+	// here, and skips all letters up to it.
 	uint64_t damaged;
 };
 
@@ -103,8 +104,8 @@ typedef void (*store_done)(void *context, int result);
 // The callback that gets the result of store_pull. `found` has `count` letters, and `more` is true
 // if further letters wait.
 //
-// With the result -EAGAIN, `found` instead lists the queues that could not be read
-// (store_found.queue). That list is empty if the whole request failed.
+// If `result` is -EAGAIN, there are no letters. Each found[i].queue then names a queue that could
+// not be read. If the whole request failed, `count` is 0.
 typedef void (*store_pulled)(
 	void *context, int result, const struct store_found *found, unsigned count, bool more);
 
@@ -155,8 +156,8 @@ struct store_counts {
 	// The remaining members are only for a store in Ceph.
 	bool space_unknown; // Ceph has not reported its space, so all disk sizes here are 0
 	unsigned machines;  // machines that use the store now
-	// How much of the Ceph pool does not answer reads. The pool's objects are divided by hash
-	// into SILENCE_PARTS groups (rados/silence.h), and this counts the groups that time out.
+	// The fraction of the Ceph pool in which reads time out, in units of 1/SILENCE_PARTS
+	// (rados/silence.h).
 	unsigned silent_parts;
 	// A text for the operator that says why requests get -EAGAIN, and what to do. NULL or empty
 	// while requests work.
@@ -176,9 +177,9 @@ void store_count_days(
 // ---- prekeys: for each month and address, a bundle and one-time prekeys (a pile of items) ----
 
 struct store_pile {
-	// `version` is the version number that the client sent with its last upload of prekeys.
-	// `missed` counts the requests that got no one-time prekey. An upload of new one-time
-	// prekeys resets it.
+	// Two values about the recipient's prekeys:
+	//   version  the version number that the client sent with its last upload
+	//   missed   requests that got no one-time prekey, since such keys were last uploaded
 	uint32_t version, missed;
 	unsigned left; // number of one-time prekeys that remain
 	// The recipient's reusable prekeys, SERVICES_BUNDLE_SIZE bytes. Only store_pile_take sets
@@ -203,15 +204,15 @@ int store_pile_put(
 	struct store *store, const struct store_pile_put *put, store_pile_done done, void *context);
 
 struct store_pile_take {
-	// Prekeys are stored by month. The store looks in this month first, and then in the next.
+	// The month whose prekeys are wanted. If it has none, the store tries month + 1.
 	uint32_t month;
 	const uint8_t *address; // 32 bytes
 	// Identifies the requester. If it asks again within STORE_SAME_ITEM_S seconds, it gets the
 	// same one-time prekey.
 	uint64_t who;
 	bool wants_item;
-	// Set this to fetch only the reusable prekeys without a write to Ceph. A store in Ceph then
-	// hands out no one-time prekey and updates no counter. A local store ignores the flag.
+	// If true, a store in Ceph writes nothing: it returns only the reusable prekeys, and
+	// updates no counter. A local store ignores the flag.
 	bool only_reads;
 };
 enum { STORE_SAME_ITEM_S = 60 };
@@ -232,9 +233,9 @@ enum { STORE_RECORD_MAX = 1900, STORE_LASTING = 0, STORE_MONTHS_AHEAD = 2 };
 
 struct store_key {
 	uint8_t kind; // enum store_kind
-	// The record is deleted at the end of this month (services_month), together with its
-	// encryption keys. Use STORE_LASTING for a permanent record. Only permanent records are
-	// backed up.
+	// The last month in which the record is kept (see services_month). The store then deletes
+	// the record, and the key that encrypts it. Use STORE_LASTING for a permanent record. Only
+	// permanent records are backed up.
 	uint32_t month;
 	uint8_t id[32];
 };
@@ -254,8 +255,9 @@ typedef void (*store_got)(void *context, int result, const struct store_record *
 
 // Reads a record, and passes it to `got`. Returns 0 or -EAGAIN; after -EAGAIN, `got` is not called.
 //
-// The read waits for a pending store_swap, but only if that batch begins with the same key. The
-// callbacks of store_get and store_swap may call both functions.
+// If `key` equals changes[0].key of a pending store_swap, the read waits for that store_swap. It
+// does not wait for other writes. The callbacks of store_get and store_swap may call both
+// functions.
 int store_get(struct store *store, const struct store_key *key, store_got got, void *context);
 
 struct store_change {
@@ -298,7 +300,7 @@ typedef void (*store_file_done)(void *context, const struct store_filed *filed);
 //   -EEXIST  a different chunk has this id
 //   -EAGAIN  the chunk is being written
 //   -ENOSPC  there is no free space
-//   -ESTALE  the chunk's epoch has expired
+//   -ESTALE  chunk->epoch is outside the period for which the store keeps chunks
 int store_file_announce(struct store *store, const struct services_chunk *chunk,
 	store_file_done done, void *context);
 // Records that a recipient no longer needs a chunk. `path` names the chunk, and holds the

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Remembers which recipients still need a push notification, so that a restart of this process
-// loses none. The list is an in-memory file that the control plane creates. The file is an array of
+// loses none. The control plane creates a file in RAM for this list. The file is an array of the
 // recipients' 32-byte addresses, with zeros in free slots.
 //
-// The file must never be on a disk, because an address also serves as the decryption key for that
+// The file must never be on a disk, because the addresses are secret: each one decrypts its
 // recipient's stored push token.
 //
-// If there is no file (fd -1) or a write fails, the push is still sent, unless the process restarts
-// first. Only the event loop's thread calls these functions.
+// Without a file (fd -1), or after a failed write, pushes are still sent, but a restart loses them.
+// Only the event loop's thread calls these functions.
 #pragma once
 
 #include "lib/crypto/epoch.h"
@@ -24,8 +24,9 @@ struct backlog {
 uint32_t backlog_add(
 	struct backlog *backlog, int fd, const uint8_t address[static EPOCH_ADDRESS_SIZE]);
 void backlog_remove(struct backlog *backlog, int fd, uint32_t slot);
-// Empties the file, and then passes each of its addresses to `take`. Call it before backlog_add.
-// Returns false if the file had the size 0, as it has after a reboot.
+// Takes all addresses out of the file, and calls `take` for each. The file is already empty during
+// these calls. Call this function before backlog_add. Returns false if the file had the size 0, as
+// it has after a reboot.
 bool backlog_drain(int fd, void (*take)(void *context, const uint8_t *address), void *context);
 // Moves the contents of the file *fd to the file `next`, closes *fd, and sets it to `next`. If
 // `next` is -1, the contents are discarded.

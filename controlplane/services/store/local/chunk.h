@@ -32,9 +32,9 @@ int chunk_open_file(
 // Works like chunk_open_file, but opens the chunk read-only.
 int chunk_open_readonly(
 	struct chunk *chunk, int folder, const char *name, const uint8_t secret[static 32]);
-// Prepares an open chunk for more writes. `run` is an id of the current process, which is new at
-// each start. If another process wrote the chunk last, the function verifies all blocks, because a
-// power cut may have damaged them. It truncates the file at the first bad block.
+// Prepares an open chunk for more writes. `run` is an id that is new at each start of the program.
+// If the program has restarted since the last write, a power cut may have damaged the file. The
+// function then verifies all blocks, and truncates the file at the first bad one.
 int chunk_resume_writing(struct chunk *chunk, const uint8_t run[static 16]);
 void chunk_close(struct chunk *chunk);
 // Deletes a chunk's file. Overwrites its header first, so that data that remains on the raw disk
@@ -52,7 +52,7 @@ int chunk_write(struct chunk *chunk, uint8_t block[static CHUNK_SEALED_SIZE]);
 int chunk_sync(struct chunk *chunk);
 // Reads a block. Returns -EBADMSG if it does not decrypt.
 int chunk_read(const struct chunk *chunk, uint32_t number, uint8_t block[static CHUNK_SEALED_SIZE]);
-// Records on disk that one recipient has finished downloading the chunk. `mark` identifies the
-// recipient, and must match an element of chunk->header.reader. Sets *left to the number of
-// recipients that have not finished. Returns -ENOENT if no element matches.
+// Records on disk that one recipient has finished downloading the chunk. `mark` is the keyed hash
+// of that recipient's download secret. Sets *left to the number of recipients that have not
+// finished. Returns -ENOENT if `mark` is not in chunk->header.reader.
 int chunk_release(struct chunk *chunk, const uint8_t mark[static CHUNK_MARK_SIZE], unsigned *left);

@@ -25,8 +25,8 @@ enum {
 	PART_KIB_MAX = (1 << ENTRY_PLACE_BITS) - (64 << 10),
 	PART_LETTERS_MAX = 16 << 20,
 	LETTER_HEADER_SIZE = 64,
-	// `part.number >> PART_BEHIND_SHIFT` is the most epochs by which the system clock lagged
-	// behind part.epoch while the part was written. A lag arises when the clock is set back.
+	// If the system clock is set back, it lags behind part.epoch. The largest lag that a part
+	// covers, in epochs, is stored in its number, as part.number >> PART_BEHIND_SHIFT.
 	PART_BEHIND_SHIFT = 12,
 	PART_BEHIND_MAX = (1 << 20) - 1,
 };
@@ -43,21 +43,21 @@ enum part_state { PART_OPEN, PART_SORTING, PART_SORTED };
 
 struct part {
 	uint32_t epoch, number;
-	// When the part was created, as an epoch number read from the system clock. It equals
-	// `epoch`, unless the clock was set back.
+	// The epoch that the system clock showed when the part was created. It is lower than the
+	// member `epoch` only if the clock had been set back.
 	uint32_t made;
 	enum part_state state;
 	struct chain_keys keys;
 	int folder, letters, entries; // descriptors; -1 if the file is not created yet, or closed
 	uint32_t end;                 // KiB of the file `letters` that are in use
 	uint32_t durable;             // KiB of the file `letters` that are synced to disk
-	// The range of the letters' sequence numbers (letter_header.counter) in this part. All are
-	// above `floor`, and `highest` is the highest so far.
+	// Bounds of the sequence numbers (letter_header.counter) of this part's letters:
+	//   floor < counter <= highest
 	uint32_t floor, highest;
 	struct letters_left left;
 	uint32_t gone_kib; // KiB of deleted letters whose disk space has not been freed yet
-	// The number of entries that survived a crash in the file `entries`, which may lack the
-	// last ones. UINT32_MAX in the normal case, in which no entry is missing.
+	// Normally UINT32_MAX. If the index was rebuilt at start-up, this is the number of entries
+	// that were read from the file `entries`. A crash may have lost later ones.
 	uint32_t listed;
 	bool mended;    // the index was damaged and rebuilt
 	unsigned users; // number of threads that read or write the part now
@@ -79,9 +79,10 @@ int part_make(struct part *part, struct spares *spares, int letters);
 // Loads a part that an earlier run of the program has left. `letters` is the descriptor of its
 // parent folder. Blocks while it reads the disk. Returns 0 or a negative errno.
 int part_load(struct part *part, int letters);
-// Loads a part read-only, so another process may use the store meanwhile. Reads the part's index.
-// If there is no index, reads the intact entries from the file `entries`, and sets part->end to the
-// end of their letters. Letters after that offset are not loaded.
+// Loads a part read-only, so another process may use the store meanwhile.
+//
+// If the part has no index yet, loads only the letters that have an intact entry in the file
+// `entries`. part->end is then the offset just after the last of these letters.
 int part_load_readonly(struct part *part, int letters);
 void part_close(struct part *part);
 // Closes the part's folder and its file `entries`, once the index exists. No thread may be using
@@ -107,8 +108,8 @@ void part_seal(const struct part *part, const struct store_entry *entry,
 	const uint8_t nonce[static 24], const uint8_t *body, uint8_t *out);
 // Decrypts header and body in place. Returns false for an invalid or deleted letter.
 bool part_unseal(const struct part *part, uint8_t *letter, size_t size);
-// Erases a letter on disk, by zeroing its nonce, its authentication tag and its hashed recipient
-// address. `position` is the offset of the letter in KiB.
-//
-// Also erases record number `entry` of the file `entries`, unless `entry` is UINT32_MAX.
+// Erases a letter on disk, by zeroing its nonce, authentication tag and hashed recipient address.
+// Also erases the letter's entry, unless `entry` is UINT32_MAX.
+//   position  the letter's offset in the file `letters`, in KiB
+//   entry     the index of the letter's entry in the file `entries`
 void part_overwrite(const struct part *part, uint32_t position, uint32_t entry);
