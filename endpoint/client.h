@@ -48,9 +48,11 @@ enum br_result {
 
 // A later library may add types. Ignore those that you do not know.
 enum br_event_type {
-	BR_NOTICE = 1,       // a warning or hint; show its field "description" to the user
-	BR_IDENTITY_CHANGED, // a message or call was refused, because the contact has another key
-	BR_DONE,             // the last event of an operation
+	BR_NOTICE = 1, // a warning or hint; show its field "description" to the user
+	// The client has refused a contact's message or call, because the sender's identity key
+	// differs from the stored one.
+	BR_IDENTITY_CHANGED,
+	BR_DONE,       // the last event of an operation
 	BR_ITEM,       // one entry of a list, as from br_contacts, br_names, br_outbox or br_rooms
 	BR_REGISTERED, // the client is reachable at a relay
 	BR_TEXT,
@@ -72,10 +74,10 @@ enum br_event_type {
 	BR_BYTES,  // a binary message has arrived; br_event_data returns its content
 	BR_CARD,   // a sender who is not a contact has sent its card
 	BR_NAME,   // a public @name was found, claimed, offered, released or lost
-	// Reports the state of the push subscription at one relay, or the VAPID key that
-	// br_wake_key has requested.
+	// Reports on Web Push notifications. The event carries either the state of the user's
+	// subscription at one relay (see br_wake), or the VAPID key (see br_wake_key).
 	BR_WAKING,
-	BR_DEVICE, // a result of br_devices
+	BR_DEVICE, // br_devices reports a pairing code, or a device that it has listed or changed
 	// Reports whether this client is reachable on a local network, or that br_lan has found a
 	// contact there.
 	BR_LAN,
@@ -86,9 +88,9 @@ enum br_event_type {
 	// returns the member's id. Pass it to br_accept to admit the member, or to br_end to remove
 	// the member.
 	BR_MEMBER,
-	BR_INBOX,      // a message waits in the inbox
+	BR_INBOX,      // the client has stored an incoming message; read it with br_inbox
 	BR_FILE_OFFER, // a file waits at the relay for br_fetch or br_discard
-	BR_PART,       // the next bytes of a streamed file
+	BR_PART,       // the next bytes of a file that br_fetch downloads with BR_STREAM
 	BR_ONLINE,     // the user's relays became reachable or unreachable during br_receive
 	BR_DEQUEUED,   // a relay has stored a message that waited in the outbox
 };
@@ -175,11 +177,14 @@ int br_contact_add(struct br *br, const char *name, const char *card);
 //     "accept"            replaces the contact's card by `card`
 //     "remove"            deletes the contact
 //     "block", "unblock"  refuses the contact's calls and messages, or admits them again
-//     "direct"            lets the contact and its relays see the user's IP address
-//     "relay"             lets only the user's own relays see that address
-//     "hidden", "hide"    sends all calls and messages to the contact by onion routing
-//     "unhide"            turns onion routing off again
-//     "cover", "uncover"  turns cover traffic on or off; both also turn onion routing on
+//
+// These actions set the privacy of calls and messages to the contact:
+//     "direct"            the contact and its relays may see the user's IP address
+//     "relay"             only the user's own relays may see the user's IP address
+//     "hidden"            uses onion routing
+//     "cover"             uses onion routing with cover traffic
+//     "hide", "uncover"   uses onion routing without cover traffic
+//     "unhide"            stops onion routing and cover traffic
 int br_contact_change(struct br *br, const char *name, const char *action, const char *card);
 // Calls `each` with a BR_ITEM for each contact, until it returns false.
 int br_contacts(struct br *br, br_event_fn *each, void *context);
@@ -215,17 +220,19 @@ int br_names(struct br *br, br_event_fn *each, void *context);
 // ---- devices ----
 
 // Starts an operation that manages the user's devices. Results arrive as BR_DEVICE events. One
-// device, called the first device, adds and removes the others. `action` is one of:
-//     "list"     Lists the devices. `argument` is NULL.
-//     "join"     Run it on a new device without an identity, and pass the user's card. It emits a
-//                pairing code, and waits until the first device has run "add".
-//     "add"      Run it on the first device, and pass the pairing code. It sends the user's keys
-//                and contacts to the new device.
-//     "remove"   Run it on the first device, and pass the id of the device to remove. On another
-//                device, pass "first" to remove the first device and take over its role.
-//     "recover"  Pass the recovery code from br_export. It removes all other devices, and
-//                overrides their changes to the account.
-// Removing a device replaces the user's keys, so the user's card changes too.
+// device, called the first device, adds and removes the others. Removing a device replaces the
+// user's keys, so the user's card changes too.
+//
+//     action     argument         effect
+//     "list"     NULL             Lists the devices.
+//     "join"     the user's card  On a new device without an identity: emits a pairing code, and
+//                                 waits until the first device has run "add".
+//     "add"      a pairing code   On the first device: sends the user's keys and contacts to the
+//                                 new device.
+//     "remove"   a device's id    On the first device: removes that device.
+//     "remove"   "first"          On another device: removes the first device, and takes its role.
+//     "recover"  the recovery     Removes all other devices, and overrides their changes to the
+//                code             account. br_export provides the code.
 int br_devices(struct br *br, const char *action, const char *argument, br_id *id);
 
 // ---- messages ----
@@ -233,14 +240,15 @@ int br_devices(struct br *br, const char *action, const char *argument, br_id *i
 enum {
 	BR_NOW = 1,   // deliver only if the contact is listening now; leave no letter
 	BR_LATER = 2, // leave a letter at the contact's relay without trying live delivery
-	// Sends a short text as a single datagram, without confirmation. If the client cannot use a
-	// datagram, it sends the text as with BR_NOW.
+	// Sends a short text as a single datagram, without confirmation. Acts as BR_NOW if the text
+	// is too long, or if the privacy or encryption settings rule out a datagram.
 	BR_BY_ADDRESS = 4,
 	BR_HIDDEN = 8, // hide the IP address by going through several relays; also for br_call
 	// Uses cover traffic to hide the times at which the user communicates. Implies BR_HIDDEN.
-	//   - br_call sends cover traffic until the operation ends, even between calls.
-	//   - br_send_text sends the text within the cover traffic of br_listen. It fails unless
-	//     br_listen is running with the setting "cover-always".
+	//   - br_call sends cover traffic to the contact until br_end. It emits BR_OFFER whenever
+	//     it is ready for a call, and br_accept then dials.
+	//   - br_send_text needs a running br_listen with the setting "cover-always", and fails
+	//     otherwise. The text travels hidden in that listener's cover traffic.
 	BR_COVER = 16,
 	BR_QUEUE = 32, // for br_send_text: keep the text in the outbox if no relay accepts it now
 };
@@ -263,9 +271,9 @@ int br_outbox(struct br *br, br_event_fn *each, void *context);
 int br_listen(struct br *br, br_id *id);
 // Starts an operation that fetches letters once. It also sends the pending receipts and letters.
 int br_sync(struct br *br, br_id *id);
-// Starts an operation that fetches letters (stored messages) until br_end. It needs only HTTPS, and
-// receives no live messages. To make it try the relay at once, call br_accept with the operation's
-// id.
+// Starts an operation that keeps fetching letters (stored messages) until br_end. Unlike br_listen,
+// it needs only HTTPS, and receives nothing but letters. It retries after a failure. To retry at
+// once, call br_accept with the operation's id.
 int br_receive(struct br *br, br_id *id);
 // Calls `each` with the oldest message or receipt in the inbox, if there is one. The client fills
 // the inbox if the setting "inbox" is on. The message stays in the storage until br_inbox_done.
@@ -310,9 +318,10 @@ int br_woken(struct br *br, const char *payload, br_id *id);
 //     "on", "off"  allows or forbids calls and messages over the LAN, which need no relay; this
 //                  takes effect at once
 //     "find"       starts a search for contacts that are reachable on the LAN
-//     "lend"       makes this device a gateway to the user's relays for contacts on the LAN
-//     "borrow"     makes later operations reach their relays through a contact's gateway
-// "lend" and "borrow" last until br_end.
+//
+// Two more actions help a device that cannot reach a relay itself. Both last until br_end:
+//     "lend"       lets contacts on the LAN reach the user's relays through this device
+//     "borrow"     sends the relay traffic of later operations through a contact that runs "lend"
 int br_lan(struct br *br, const char *action, br_id *id);
 
 // ---- calls ----
@@ -352,12 +361,14 @@ int br_end(struct br *br, br_id id);
 // that name that the user owns.
 int br_room_new(struct br *br, const char *name, br_id *id);
 // Changes the stored room `name`. `action` is one of:
-//   "add"       stores the room card `card`; replaces a room of the same name and owner
-//   "remove"    deletes the room; `card` is NULL
-//   "admit"     lets a person enter the user's own room
-//   "exclude"   bans a person from the user's own room
-//   "invite"    admits a person to whom the application then sends an invitation
-// For the last three, `card` is the person's contact name or card. See endpoint_client(3).
+//     "add"      stores the room card `card`; replaces a room of the same name and owner
+//     "remove"   deletes the room; `card` is NULL
+//
+// The room's owner also has these actions, for which `card` is a person's contact name or card:
+//     "admit"    lets the person enter the room
+//     "exclude"  bans the person from the room
+//     "invite"   admits the person; the application must then send that person the field
+//                "invitation" from br_rooms, as a text message
 int br_room_change(struct br *br, const char *name, const char *action, const char *card);
 // Begins to send the user's decisions as a room's owner, such as an exclusion, to the room's
 // members as letters. This function is optional: the client also sends them when it next fetches

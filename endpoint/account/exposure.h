@@ -42,9 +42,11 @@ enum privacy privacy_of(const struct contacts_entry *entry);
 // and what the caller requests. `hidden` requests PRIVACY_HIDDEN (onion routing), and `relay_only`
 // requests PRIVACY_RELAY_ONLY.
 enum privacy privacy_in_force(const struct contacts_entry *entry, bool hidden, bool relay_only);
-// Returns the privacy setting for an incoming call, given the caller's authenticated public key.
-// For a contact, this is its stored setting. For an unknown caller, it is the strictest setting
-// among all contacts, so that no contact can learn the user's IP address by calling with a new key.
+// Returns the privacy setting for an incoming call, given the caller's authenticated public key. A
+// contact gets its stored setting.
+//
+// An unknown caller gets the strictest setting that any contact has. Otherwise a contact could pose
+// as a stranger to learn the user's IP address.
 enum privacy privacy_of_caller(const struct contacts *book, const uint8_t *identity_key);
 
 // Returns "direct", "relay" or "hidden".

@@ -13,8 +13,7 @@ enum {
 	GRANT_HASH_SIZE = 16,
 	GRANT_PIECE = 14336,
 	GRANT_PART_MAX = GRANT_HASH_SIZE + 4 + GRANT_PIECE,
-	// Maximum number of parts in a grant. It equals a relay's hourly limit on letters of this
-	// size from one sender.
+	// Maximum number of parts in a grant. A larger grant is sent as a file instead of letters.
 	GRANT_PARTS_MAX = 60,
 	GRANT_LETTERS_MAX = GRANT_PARTS_MAX * GRANT_PIECE,
 	// Size limit of a grant in bytes. The largest possible list of contacts fits, with its

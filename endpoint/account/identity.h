@@ -33,10 +33,10 @@ struct identity {
 	// "relay-key" and "second-relay-key": the relays' public keys.
 	struct endpoint_contact_relay relays[ENDPOINT_CONTACT_RELAYS_MAX];
 	size_t relay_count;
-	// The user's devices. One of them, the "first device", adds and removes the others. Lines:
-	//     device        on the first device: the public key of another device; up to seven
-	//     device-seed   on any other device: its own private key
-	//     device-term   a counter that rises with each removal of a device
+	// The user's devices. The "first device" adds and removes the others. The file's lines are:
+	//   "device"       another device's public key; up to seven, only on the first device
+	//   "device-seed"  this device's private key; on all devices except the first
+	//   "device-term"  the version of the device list; rises when a device is removed
 	struct devices devices;
 	// True if this device waits to be added to a user's account. Its seeds are then temporary,
 	// and `joins` (line "joins") is that user's public key.
@@ -65,10 +65,11 @@ int identity_read(struct identity *identity, const struct br_storage *storage,
 // an identity file with temporary keys and the card's relays. Returns 0, or a negative errno and a
 // reason.
 //
-// Never overwrites an identity that is in use:
-//   - Returns 0 if the device already has that user's identity.
-//   - Returns 0 if the device is or was one of several devices of any account.
-//   - Returns -EEXIST if the device has any other identity, or has contacts but no identity.
+// Writes nothing if the device is already in use, and then returns:
+//   0        if the device already has that user's identity
+//   0        if the device has ever shared an identity with other devices. It may be a removed
+//            device of that user, whose keys have changed since.
+//   -EEXIST  if the device has any other identity, or has contacts but no identity
 int identity_begin_joining(
 	const struct br_storage *storage, const struct endpoint_contact *card, struct reason *why);
 // Locks the file of a loaded identity, rereads it, calls `change`, and writes the result. On

@@ -24,9 +24,9 @@ void card_keys_read(struct card_keys *out, const struct identity *identity);
 void card_keys_write(const struct card_keys *keys, struct identity *identity);
 // Writes the public part of `keys` into a card, and keeps the card's relays.
 void card_keys_to_card(const struct card_keys *keys, struct endpoint_contact *card);
-// Returns true if these two private keys come from keyring_replace, and false if they are the
-// user's original keys. The keys themselves show this: keyring_replace derives `delivery_seed` from
-// `identity_seed`, whereas original keys are independent.
+// Returns true if keyring_replace has generated this pair of private keys, and false for the user's
+// original pair. Checks whether `delivery_seed` is derived from `identity_seed`, which only
+// keyring_replace does.
 bool card_keys_are_replacement(const uint8_t *identity_seed, const uint8_t *delivery_seed);
 
 void keyring_fields(struct native_fields *f, struct keyring *ring);

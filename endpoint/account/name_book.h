@@ -11,24 +11,26 @@
 #include <jansson.h>
 #include <stdint.h>
 
-// The file "names" in memory. `all` is its top-level JSON object, which has these members:
+// The file "names" in memory. Its top-level JSON object has these members:
 //
 //     version   1
-//     own       maps each of the user's names to its registration (see below)
-//     found     maps each name that the user has looked up to its owner's public key
-//     changes   maps a name to the time when the user claimed it, or to minus the time of release
-//     lost      maps a name to the time when the client noticed that the user no longer owns it
+//     own       for each of the user's names: its registration at the relay
+//     found     for each name that the user has looked up: its owner's public key
+//     changes   for each name that the user has claimed or released: when; negative for a release
+//     lost      for each name that the user no longer owns: when the client noticed the loss
 //     told      hash of the names that were last sent to the user's other devices
 struct name_book {
 	const struct br_storage *storage;
-	// Each value in `own` is a JSON object that describes the registration of one name:
-	//     until     when the registration expires
+	// `all` is the file's top-level JSON object, and the other pointers are its members. `own`
+	// maps each of the user's names to an object with these members:
+	//     until     when the name's registration expires
 	//     due       when the client next checks the registration
 	//     card      hash of the user's contact card (public keys and relays)
 	//     output    result of the relay's VOPRF (RFC 9497) for the name
-	//     proof     shows other users that the user owns the name
+	//     proof     the proof with which other users verify that the user owns the name
 	//     given     true if the user has offered the name to another user
-	//     reclaim   true if the client must take the name back, in case it was stolen
+	//     reclaim   true if a stolen device may have given the name away; the next renewal
+	//               then takes the name back
 	json_t *all, *own, *found, *changes, *lost;
 	int lock; // the file's lock, from record_lock; -1: the book is open only for reading
 	char error[RECORD_ERROR_SIZE];
@@ -37,7 +39,7 @@ struct name_book {
 // Reads the file "names" into `book`. To modify the file, pass true for `changes`, which locks it
 // first. After a failure, the caller need not close the book.
 int name_book_open(struct name_book *book, const struct br_storage *storage, bool changes);
-// Writes the record if it was opened for changes, and frees the book.
+// Frees the book. If the book was opened for modification, first writes it to the file "names".
 int name_book_close(struct name_book *book);
 
 // Encodes up to 2,048 bytes as a new hexadecimal JSON string.

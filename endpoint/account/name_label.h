@@ -10,23 +10,20 @@
 #include "endpoint/account/contacts.h"
 #include "endpoint/account/name_address.h"
 
-// Writes the label (the contact name) for an @name that the user has entered. `self` is the user's
-// own contact card, of which only the relays are read.
+// Writes the label under which the contact list shows an @name that the user has entered:
+//   - @alice@HOST keeps its form.
+//   - @alice@HOST#KEY becomes @alice#KEY, with KEY cut to 132 bits.
+//   - @alice@HOST#KEY becomes @alice@HOST instead if HOST and KEY match one of the user's own
+//     relays. `self`, the user's contact card, lists those relays.
 //
-//     entered                            label
-//     @alice@HOST                        @alice@HOST
-//     @alice@HOST#KEY                    @alice#KEY, with the first 132 bits of KEY
-//     @alice@HOST#KEY, the user's relay  @alice@HOST
-//
-// If @alice@HOST is too long for a label, writes @alice#HASH, with a hash of the @name.
+// If the label @alice@HOST would be too long, writes @alice#HASH, with a hash of the whole @name.
 void name_label(const struct name_address *address, const struct endpoint_contact *self,
 	char label[CONTACTS_NAME_MAX + 1]);
 // Returns true if a contact name has the form @NAME@HOST.
 bool name_label_has_host(const char *name);
-// Repairs the contact names that release 0.3 stored as @NAME@HOST with an unverified or truncated
-// HOST. Renames such contacts to @NAME#KEY or @NAME#HASH, in memory only.
+// Repairs labels from release 0.3, which stored @NAME@HOST even if HOST was unverified or
+// truncated. Changes such labels to @NAME#KEY or @NAME#HASH, in memory only.
 //
-// The stored results of earlier lookups (name_book.h) show whether HOST was verified. If they
-// cannot be read, nothing changes. A contact without a lookup result is renamed only if it may have
-// been copied from another of the user's devices.
+// Checks each HOST against the stored lookups (name_book.h), and does nothing if they are
+// unreadable. A label without a stored lookup changes only if it may have come from another device.
 void name_label_correct(struct contacts *contacts);

@@ -18,8 +18,9 @@
 
 enum {
 	OWN_FORMERS_MAX = 10,
-	// Contacts may still send letters to an old card of the user. The client keeps uploading
-	// prekeys for that card until this many seconds after its last use.
+	// How long the client keeps uploading prekeys for an old card of the user, in seconds. The
+	// time counts from the card's replacement, and restarts whenever a letter arrives for that
+	// card or a contact still needs it.
 	OWN_SERVED_S = 365 * 86400,
 	// A device that makes itself the first device waits this many seconds before it replaces
 	// the user's keys. The delay lets it notice another device that does the same at the same
@@ -28,14 +29,16 @@ enum {
 };
 enum { OWN_TELLS_DEVICES = 1, OWN_TELLS_CONTACTS = 2, OWN_TELLS_CODE = 4, OWN_TELLS_IMPORT = 8 };
 
-// A former mailbox: a relay and an old card of the user, at which letters may still arrive.
+// An old mailbox of the user: one relay of a card that the user has replaced. Contacts who only
+// know the old card still send letters there, so the client keeps fetching them.
 struct own_former {
 	char card[ENDPOINT_CONTACT_TEXT_SIZE]; // the user's former card, with only this relay
 	uint32_t used; // when the user left this relay, or last got a letter there
 	// `failed` is the time since which requests to this relay fail. `retry` is the time of the
 	// next attempt. Both are 0 while the relay works.
 	uint32_t failed, retry;
-	// True if the relay reports that another device now controls the old card `card`.
+	// True if the relay reports that another device, such as a removed one, has made itself the
+	// first device for the old keys in `card`.
 	bool is_taken;
 };
 
@@ -54,14 +57,15 @@ struct own_account {
 	// The user's card as text. It is compared with the file "identity" to detect a change of
 	// the user's keys or relays.
 	char card[ENDPOINT_CONTACT_TEXT_SIZE];
-	// `devices` is a hash of the list of the user's devices. `term` is a counter that rises
-	// each time the user removes a device. Both serve to detect changes in the file "identity".
+	// The hash (`devices`) and the version (`term`) of the user's device list. They are
+	// compared with the file "identity" to detect changes. The version rises when a device is
+	// removed.
 	uint32_t devices, term;
 
 	uint32_t keys_due; // when to replace the keys after a device's removal; 0: not due
-	// The value of news_round() when this device last sent the user's keys to the other
-	// devices. That value changes every 25 days and with each new account record. The keys are
-	// then sent again.
+	// Makes this device resend the user's keys to the other devices every 25 days, and with
+	// each new account record. The counter news_round() changes at those times. This field
+	// holds its value at the last sending.
 	uint32_t keys_round;
 	uint32_t replaced; // when the keys were replaced; reset to 0 once the contacts are told
 	// When this device last confirmed that its copy of the user's keys is up to date, or 0 if
@@ -70,9 +74,8 @@ struct own_account {
 	// True if this device was offline so long that it may have missed a replacement of the
 	// user's keys. The flag stays set until the first device sends the keys.
 	bool was_behind;
-	// True if this device distrusts the first device. Set if a new first device appears while
-	// this device's keys may be out of date. The user may have removed that device in the
-	// meantime.
+	// True if the current first device may be a device that the user has removed. Set if the
+	// first device changes while this device is too far out of date to know of removals.
 	bool doubts_first;
 	// The public identity key of the user whose account this device joins. Until the device has
 	// an account record, it accepts only a record that contains this key.
@@ -110,10 +113,10 @@ int own_account_change(struct own_account *out, const struct br_storage *storage
 	own_change_fn *change, const void *context, char error[RECORD_ERROR_SIZE]);
 // Parses the stored record "account". Returns false if the data is malformed.
 bool own_account_parse(struct own_account *out, const void *data, size_t size);
-// Makes this device the first device, using the user's recovery code `code` as a private key. Adds
-// two signatures to own->record:
-//   - The recovery code signs this device's public key.
-//   - This device signs `devices`, the list of the user's other devices.
+// Makes this device the first device, by the authority of the user's recovery code. `code` serves
+// as a private signing key. Adds two signed statements to the account record own->record:
+//   - This device's public key, signed with `code`.
+//   - `devices`, the list of the user's other devices, signed with this device's key.
 void own_account_delegate(struct own_account *own, const uint8_t code[static ENDPOINT_KEY_SIZE],
 	const struct device_list *devices, uint32_t now);
 void own_account_wipe(struct own_account *own);
@@ -132,13 +135,13 @@ own_change_fn own_account_adopt;
 
 // ---- own_formers.c ----
 
-// Records that the user's card has changed from `old` to `card`, so that the client still fetches
-// letters that are sent to `old`. Adds or refreshes one entry of own->formers for each relay of
-// `old`. Leaves no entry for a mailbox that `card` itself uses (same key and same relay).
+// Makes the client keep fetching letters for the card `old`, after the user's card has changed to
+// `card`. Adds each relay of `old` to own->formers, the list of old mailboxes, or refreshes its
+// entry. Keeps the mailboxes of `card` itself (same key and same relay) out of that list.
 void own_formers_add(struct own_account *own, const struct endpoint_contact *old,
 	const struct endpoint_contact *card, uint32_t now);
-// Records that letters for the user's former keys `keys` may still arrive. Adds or renews one entry
-// of own->formers for each of the user's current relays.
+// Makes the client keep fetching letters that are addressed to the user's former keys `keys`. For
+// each current relay, adds or refreshes an entry in own->formers, the list of old mailboxes.
 void own_formers_add_keys(struct own_account *own, const struct card_keys *keys, uint32_t now);
 // Returns a bit mask of the user's key sets for which the client still publishes prekeys at its
 // current relays. Bit n stands for own->ring.keys[n].

@@ -21,14 +21,14 @@ enum {
 	ROOM_INVITATION_SIZE = ROOM_INVITATION_ENTRIES / 3 * 4 + 64 + ROOM_CARD_SIZE,
 };
 
-// A stored room and the user's name for it. The book may list the same room under several names. In
-// that case, only the room's first struct in the book holds the signed entries.
+// A stored room and the user's name for it. A room with several names has one struct for each name.
+// Only the first of these structs holds the signed entries.
 struct room {
 	char name[CONTACTS_NAME_MAX + 1];
 	struct room_record record;
 	// The room's version when it was last sent to the user's other devices. The room is sent
-	// again when its current version differs. The version is room_record_weight() +
-	// news_round(); the second term forces a resend every 25 days.
+	// again when the version changes. The version, room_record_weight() + news_round(), changes
+	// with the room's entries, and at least every 25 days.
 	uint64_t shared;
 };
 
@@ -42,11 +42,12 @@ struct room_book {
 
 // ---- room_text.c ----
 
-// Creates the card of a new room at `relay`. `owner` is the owner's public identity key. A room
-// card is kept in a struct endpoint_contact, whose fields then hold:
+// Creates the card of a new room at `relay`, with a random key pair for the room. `owner` is the
+// owner's public identity key. Room cards reuse the struct of contact cards, so its fields have
+// other meanings:
 //
 //     identity_key        the owner's public key
-//     peer.namespace_id   the room's private key
+//     peer.namespace_id   the room's private key, which all holders of the card share
 //     peer.delivery_key   the room's public key
 void room_card_make(struct endpoint_contact *out, const uint8_t owner[static ENDPOINT_KEY_SIZE],
 	const struct endpoint_contact_relay *relay);
@@ -54,8 +55,8 @@ void room_card_make(struct endpoint_contact *out, const uint8_t owner[static END
 bool room_card_parse(const char *text, struct endpoint_contact *out);
 bool room_card_format(const struct endpoint_contact *room, char text[ROOM_CARD_SIZE]);
 
-// Writes a room's card as text, with only the room's first relay. Takes that relay from the owner's
-// signed entries if they name one, and otherwise from record->card.
+// Writes a room's current card as text. The card names only the room's first relay. A relay in the
+// owner's signed entries takes precedence over the relay in record->card.
 void room_card_of(const struct room_record *record, char text[ROOM_CARD_SIZE]);
 // Writes "room-record:" and then `entries` in base64url. `entries` is the output of
 // room_record_write. Returns a pointer to the terminating 0. `text` needs space for 4/3 of `size`,
@@ -87,8 +88,8 @@ int room_book_open(
 int room_book_close(struct room_book *book, bool stores, struct reason *why);
 // Returns a hash of the stored record "rooms", with which the caller can detect changes.
 uint64_t room_book_digest(const struct br_storage *storage);
-// These two functions find a room by its name, or by the secret key and the owner in its card. They
-// return NULL if there is none.
+// These two functions find a room by its name or by its card, and return NULL if there is none. Two
+// cards match if they have the same room key and the same owner.
 struct room *room_book_find_name(const struct room_book *book, const char *name);
 struct room *room_book_find_card(const struct room_book *book, const struct endpoint_contact *card);
 // Returns 0 if `name` is a valid name for a room, or else a negative errno and a reason.

@@ -29,13 +29,14 @@ enum room_standing {
 	ROOM_ADMITTED,
 	ROOM_BLOCKED, // excluded until the owner unblocks the person
 	ROOM_EXCLUDED,
-	ROOM_RETIRED, // the person has replaced this key
+	ROOM_RETIRED, // the entry is for an old identity key, which the person has replaced
 };
 
 struct room_entry {
 	uint8_t subject;
-	// In an entry about a person: an enum room_standing. In an entry about a relay: 1 if the
-	// room uses its owner's relays, and so must move when the owner changes relays.
+	// The meaning depends on `subject`:
+	//   - For a person: the person's status, an enum room_standing.
+	//   - For a relay: 1 if the room switches relays whenever its owner does.
 	uint8_t standing;
 	uint32_t number;                // version; a higher number replaces a lower one
 	uint8_t key[ENDPOINT_KEY_SIZE]; // the person's identity key or the relay's key; else zeros
@@ -50,7 +51,8 @@ struct room_record {
 	struct endpoint_contact card; // the room's card; its identity key verifies the entries
 	struct room_entry *entries;   // in the order of their arrival
 	unsigned count;
-	// True if a change must be sent as an offline message (letter) to absent members or to the
+	// True if the record has a change, such as a ban, that cannot wait until people next join
+	// the room. The client then sends the record as an offline message to the members or the
 	// owner.
 	bool is_urgent;
 };
@@ -74,17 +76,18 @@ uint64_t room_record_weight(const struct room_record *record);
 // Copies the room's card to *out. If the record has relay entries, their relays replace those of
 // the card. Returns true only if such entries exist and the owner's current key has signed them.
 bool room_record_relays(const struct room_record *record, struct endpoint_contact *out);
-// Replaces the room's card by given->card, which the user has entered. If that card names a
-// different first relay, deletes the record's relay entries, which would otherwise override the
-// card. Does nothing if `given` has any entries.
+// Makes the room use a card that the user has entered by hand, given->card. If that card names a
+// new first relay, also deletes the record's relay entries, so that the new relay takes effect.
+// Does nothing if the card came with signed entries (given->count > 0).
 void room_record_take_card(struct room_record *record, const struct room_record *given);
 
 // Signs an entry with the owner's private key `seed`, and stores it in the record. Returns false if
 // the record is full.
 //
-// Set the version, entry.number, to the current time if the user has made the decision. Set it to 0
-// for an automatic change, which must not override the user's newer decisions on other devices. If
-// needed, the function raises the version above that of the entry that it replaces.
+// The caller sets the entry's version, entry.number:
+//   - For a decision of the user, pass the current time.
+//   - For an automatic change, pass 0, so that newer decisions from other devices still win.
+// If the entry replaces another, the function makes sure that the new version is higher.
 bool room_record_sign(struct room_record *record, struct room_entry entry, const uint8_t *seed);
 // Sets the status of the person with identity key `key`, as a signed entry. `name` is the person's
 // name, or NULL to keep the stored name. `number` is the entry's version, as for room_record_sign.

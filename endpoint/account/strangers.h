@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The file (storage record) "strangers" keeps account records from senders who are not contacts,
-// oldest first. An account record is a user's signed statement of their current keys, relays and
-// devices. The user may add such a sender as a contact much later. By then the sender may have
-// changed relays or removed a device, and the kept records show that.
+// Remembers the account records of senders who are not contacts, in case the user adds such a
+// sender as a contact later. An account record is a user's signed list of their current keys,
+// relays and devices. It tells the client if the sender has changed relays or removed a device.
 //
-// Both functions return 0, or a negative errno and a message. They ignore damaged trailing data.
+// The file "strangers" holds the records, oldest first. Both functions ignore damaged data at its
+// end. They return 0, or a negative errno and a message.
 #pragma once
 
 #include "endpoint/account/account_record.h"

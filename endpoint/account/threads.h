@@ -25,7 +25,7 @@ enum {
 
 enum threads_kind { THREADS_OUTGOING, THREADS_FROM_CONTACT, THREADS_FROM_STRANGER };
 
-// One thread key. The storage holds the bytes of this struct unchanged.
+// One cached session key. The file stores this struct byte for byte, so its layout is fixed.
 struct threads_entry {
 	uint8_t kind;
 	uint8_t hour[3]; // time of the handshake, in hours since 1970, big endian
@@ -54,7 +54,8 @@ void threads_free(struct threads *threads);
 // with this contact, even one whose key has expired.
 const uint8_t *threads_sending_key(const struct threads *threads, const uint8_t *own_identity,
 	const struct endpoint_contact *to, bool *hybrid);
-// Returns true if the entry has a key for messages from this peer.
+// Returns true if `entry` holds an unexpired key for messages from the peer `from` to the user.
+// `own_identity` is the user's public identity key.
 bool threads_receives(const struct threads_entry *entry, const uint8_t *own_identity,
 	const struct endpoint_peer *from);
 

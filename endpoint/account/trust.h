@@ -24,9 +24,9 @@ enum trust {
 enum {
 	TRUST_KNOWN_ONLY = 1,  // refuses strangers
 	TRUST_HYBRID_ONLY = 2, // refuses the X25519 handshake from all peers
-	// Skips the downgrade check, which refuses plain X25519 from a contact that has used the
-	// hybrid handshake before. Pass it for a call's first message, which comes before the
-	// hybrid handshake. TRUST_HYBRID_ONLY still applies.
+	// Accepts plain X25519 even from a contact that has used the hybrid handshake before. Pass
+	// it for a call's invitation, because a call runs the hybrid handshake only later.
+	// TRUST_HYBRID_ONLY overrides this flag.
 	TRUST_INVITATION = 4,
 };
 
