@@ -40,8 +40,8 @@ int host_descriptor(const struct client_host *host);
 // that runs whenever `host` runs. If no second loop is available, returns `host` itself.
 struct client_host *host_for_calls(struct client_host *host);
 // Calls the blocking function work(data) without interrupting voice calls, and returns its result.
-// `work` may run on another thread. Meanwhile this thread runs only the event loop of voice calls.
-// If a callback of that loop calls this function, the callback first waits for the running `work`.
+// `work` may run on another thread, while this thread runs only the event loop of voice calls. A
+// nested call, from a callback of that loop, blocks until the outer `work` has finished.
 //
 // With `work` NULL, the function only runs one iteration of the event loop of voice calls.
 int host_run_beside_calls(struct client_host *host, int (*work)(void *data), void *data);

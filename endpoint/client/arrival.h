@@ -13,8 +13,8 @@
 
 // The sender of a received message, identified by an authenticated key.
 struct arrival_from {
-	// The public key under which relays reach the sender. Do not trust it if identity_key is
-	// set and `live` is false: in that case it is not authenticated.
+	// The sender's public key for routing: relays reach the sender under it.
+	// Beware: this key is unauthenticated when `live` is false and identity_key is set.
 	const uint8_t *delivery_key;
 	// The key that identifies the sender, or NULL if the sender has not proven its identity.
 	// NULL also means that the message had no post-quantum encryption.
@@ -31,8 +31,8 @@ struct arrival_from {
 	const char *media_type; // a file's media type; NULL or empty if it has none
 	// The message came while both ends were online, and not as a letter.
 	bool live;
-	// The message is a letter. Its id, which serves to detect duplicates, is not written to
-	// disk here, because the code that fetches letters already does that.
+	// The message is a letter. The code that fetches letters already saves their ids on disk to
+	// detect duplicates, so this module keeps the id only in memory.
 	bool letter;
 	uint32_t written; // when a letter was written, in seconds since 1970; 0: now
 };
@@ -62,9 +62,9 @@ bool arrival_text(struct operation *op, const struct arrival_from *from, char *t
 // Emits BR_BYTES. Returns false if the application has not accepted the bytes.
 bool arrival_bytes(
 	struct operation *op, const struct arrival_from *from, const uint8_t *data, size_t size);
-// Emits BR_CARD for a card that a stranger has sent. Drops the card if the sender is a contact, or
-// if the card belongs to another identity or application. Returns false if the application has not
-// accepted the event.
+// Emits BR_CARD when a stranger has sent their own card. Ignores a card that comes from a contact,
+// is not the sender's own, or was made for a different application. Returns false if the
+// application has not accepted the event.
 bool arrival_card(
 	struct operation *op, const struct arrival_from *from, const uint8_t *data, size_t size);
 // Emits BR_FILE for a received file that is now stored at `path`.

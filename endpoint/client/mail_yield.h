@@ -18,10 +18,10 @@ struct mail_yield {
 	struct https *https; // the connection to the current relay, or NULL
 	bool talks;          // the last check found a voice call of this user
 	uint64_t look_ms;    // when to check again for a voice call
-	// A file download has begun on this connection. From then on, the connection's outgoing
-	// data is not paced.
+	// A file download has begun on this connection, which turns off upload pacing for it.
 	bool fetches;
-	bool unsliced; // the pending request downloads file data without slicing
+	// The pending request is a full-speed download. It is aborted if a voice call begins.
+	bool unsliced;
 
 	struct slices slices;
 	char path[SERVICES_CHUNK_PATH_SIZE];
@@ -40,7 +40,7 @@ void mail_yield_visit(struct mail_yield *yield, struct https *https);
 // Sends an HTTPS request to the relay. If the request is a download that must be throttled,
 // requests only its first slice.
 void mail_yield_send(struct mail_yield *yield, const struct mail_request *request);
-// Handles an HTTPS response from the relay. Returns false while more slices are needed; the next
-// slice has then been requested. Returns true when *answer is the response to the request of
-// mail_yield_send. A download may return fewer blocks than were requested.
+// Handles an HTTPS response from the relay. Returns false if it has requested another slice, so the
+// caller must keep waiting. Returns true if *answer now holds the final response for the caller. A
+// download may return fewer blocks than were requested.
 bool mail_yield_answer(struct mail_yield *yield, struct https_answer *answer);

@@ -55,7 +55,7 @@ struct operation_relay {
 	char why[ENDPOINT_RESOLVE_WHY_SIZE];
 	bool silent; // for a relay of the user: it has not answered in time
 	// These two flags are set only if this relay is one of the contact's relays.
-	// foreign: the user does not use this relay too.
+	// foreign: this relay is not among the user's own relays.
 	// exposed: the user has been warned that this relay sees the user's IP address.
 	bool foreign, exposed;
 };
@@ -93,15 +93,15 @@ struct operation {
 	const struct br_storage *storage;
 	struct contacts_store *contacts;
 	br_id id;
-	// A listening operation receives for one card only, so it starts a child operation for each
-	// other card of the user (twins.h). In such a child, this points to the parent. Else NULL.
+	// The parent operation, or NULL. Only a listener has children: it starts one for each
+	// additional card of the user, to receive under that card's keys (twins.h).
 	struct operation *leader;
 	const struct operation_kind *kind;
 	struct settings settings;
 	unsigned flags;       // BR_* flags of client.h, plus those that the contact's settings add
 	enum privacy privacy; // the privacy setting that applies to `contact`
-	// The operation is hidden only because the caller has asked for it (BR_HIDDEN). Traffic
-	// with this contact is not normally hidden.
+	// The caller has asked to hide this one operation (BR_HIDDEN), although the contact's
+	// privacy setting does not require that.
 	bool hidden_once;
 	bool lan; // the operation may use the LAN
 	// A contact on the LAN may forward this operation's traffic to the relays, as a proxy.
@@ -120,8 +120,8 @@ struct operation {
 	// after another. The value is an arbitrary tag. 0: the operation waits for no other.
 	char lane;
 	// code: the result of the last stage.
-	// twin_code: the result of a child operation (twins.h) whose end also ends this operation.
-	// If twin_code is an error, it becomes this operation's result.
+	// twin_code: an error that a child operation (twins.h) has passed up to this parent, or
+	// BR_OK. The parent ends with that error.
 	int code, twin_code;
 	// The operation has fetched letters from one of the user's two relays, but could not reach
 	// the other relay.
@@ -136,13 +136,13 @@ struct operation {
 	// Suppress notices that were already emitted. An operation that polls the relays sets this,
 	// so that it does not repeat the same warning at each poll.
 	bool tells_once;
-	// The operation adds this device to an account. It may load the device's identity although
-	// the account has not accepted the device yet.
+	// The operation is adding this device to an account. This flag lets it load the device's
+	// identity before the account has accepted the device.
 	bool joins;
-	// The operation adds this device to an account, or makes it the account's first device.
-	// Meanwhile, the user gets no warnings about this device's membership in the account.
+	// Suppresses warnings about this device's membership in the account. It is set while the
+	// device joins an account, or takes over as the account's first device.
 	bool changes_place;
-	// This is an additional device of the user, not the first device, which manages the others.
+	// The client runs on an additional device of the account, not on the first device.
 	bool is_further;
 	bool stopped; // br_end or br_close has stopped the operation
 	// If the message is still unsent when the operation stops, save it in the outbox. br_close
@@ -187,8 +187,8 @@ void operation_set_sound(struct operation *op, const struct br_sound *sound);
 int operation_submit(struct operation *op, int code, br_id *id);
 // Ends the current stage with the result `code`. The stage must have closed its libuv handles.
 void operation_resume(struct operation *op, int code);
-// Queues the operation to start again, after the earlier operations with the same op->lane and
-// contact. Call it only from the `resume` callback.
+// Queues the operation to run again from its `start` callback. It first waits for earlier
+// operations with the same op->lane and contact. Call it only from `resume`.
 void operation_restart(struct operation *op);
 // Ends the operation with the result `code`. Call it only from `resume`.
 void operation_finish(struct operation *op, int code);
@@ -226,17 +226,16 @@ json_t *event_hex(const uint8_t *bytes, size_t size);
 // Loads the user's identity into *out, and creates the identity if there is none. The caller wipes
 // *out.
 int operation_identity(struct operation *op, struct identity *out);
-// Loads the user's identity into *out, with the secret keys for the card op->self. So an old card
-// gets its old keys. The caller wipes *out.
+// Loads the user's identity into *out. If op->self is an old card, *out gets that card's secret
+// keys instead of the current ones. The caller wipes *out.
 int operation_keys(struct operation *op, struct identity *out);
 // operation_account loads the user's account (own_account.h) into *out. operation_change_account
 // also applies `change`, and stores the result. The caller wipes *out.
 int operation_account(struct operation *op, struct own_account *out);
 int operation_change_account(
 	struct operation *op, struct own_account *out, own_change_fn *change, const void *context);
-// Records which of the user's keys, old or new, a contact knows. identity_key: the contact's public
-// key. own_key: the user's public key that this contact knows. Does nothing if the user has never
-// rotated keys.
+// Records that a contact knows the user by the public key `own_key`, which may be old or current.
+// `identity_key` identifies the contact. Does nothing if the user has never rotated keys.
 void operation_note_known(
 	struct operation *op, const uint8_t *identity_key, const uint8_t *own_key);
 // Updates op->contact if the contact has replaced its keys since the operation began.
@@ -257,8 +256,9 @@ int operation_find_self(struct operation *op);
 // recipient's card into op->contact, the user's card into op->self, and the relays of both into
 // op->relays. Also sets op->flags and op->privacy.
 int operation_find_contact(struct operation *op, const char *word, unsigned flags);
-// Warns the user if this operation needs an Internet connection of its own, while the client uses a
-// contact on the LAN as its proxy (br_lan). Set op->lan before the call.
+// Warns the user if this operation cannot go through the LAN proxy. That proxy is a contact who
+// forwards the client's traffic to the relays (br_lan). Does nothing if the client uses no such
+// proxy. Set op->lan before the call.
 void operation_check_loan(struct operation *op);
 // Returns the privacy setting in force for this operation and a contact. For a stranger, entry is
 // NULL.
@@ -276,9 +276,8 @@ bool operation_may_use_lan(const struct operation *op, const struct contacts *bo
 
 // ---- lookup.c ----
 
-// Finds the relay whose first resolved address is `at`. Pass 0 as `first` to search the user's
-// relays, or OPERATION_ITS to search the contact's. Returns the relay's index in its card (0 or 1),
-// or -1 if none matches.
+// Finds the relay whose first IP address is `at`. Searches the user's two relays if `first` is 0,
+// or the contact's two if it is OPERATION_ITS. Returns 0 or 1 for the relay that matches, or -1.
 int operation_relay_at(
 	const struct operation *op, unsigned first, const struct endpoint_transport *at);
 // Starts a stage that resolves the host names of relays, and then calls `done`. The results replace

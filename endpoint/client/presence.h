@@ -24,9 +24,9 @@ enum {
 // Returns the offset of the byte to lock for an activity with this contact.
 uint64_t presence_offset_of(enum presence_with what, const uint8_t identity_key[static 32]);
 
-// Creates a memfd to hold the locks, for a client that does not store its identity in a file. Other
-// programs cannot see these locks. Writes the memfd's /proc path to `path`; use it as the path of
-// the identity file.
+// Creates a memfd as a substitute for the identity file, for a client that has no such file. Writes
+// the memfd's /proc path to `path`; pass that as `identity` to the functions below. Other programs
+// cannot see locks on the memfd.
 //
 // Returns a descriptor to close with presence_withdraw, or -1. After a failure, or without /proc,
 // announcements have no effect.
@@ -36,12 +36,11 @@ int presence_in_memory(char path[static PRESENCE_PATH_SIZE]);
 // identity file. what: a PRESENCE_* activity, or a result of presence_offset_of. Returns a
 // descriptor for presence_withdraw, or -1.
 int presence_announce(const char *identity, uint64_t what);
-// Returns a number that stays the same when this program restarts. The client derives its device
-// ids from it, so that a relay recognizes the restarted program (core/device_seed.h).
-//
-// Pass the descriptor from presence_announce as `shown`, and the announced activity as `what`.
-// Returns 0 on failure, or if another program has announced the same activity. The number changes
-// after a reboot, and differs for a copy of the identity file.
+// Returns a seed that stays the same when this program restarts, so that a relay can recognize the
+// program again (core/device_seed.h). The seed differs after a reboot, and for a copy of the
+// identity file. Returns 0 on failure, or if another program has announced the same activity.
+// shown: the descriptor from presence_announce.
+// what: the announced activity.
 uint64_t presence_seed(int shown, uint64_t what);
 // Ends the announcement that presence_announce has returned, and sets *shown to -1.
 void presence_withdraw(int *shown);

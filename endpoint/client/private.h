@@ -36,9 +36,9 @@ struct br {
 	br_event_fn *event;
 	void *context;
 	struct call_loop calls;
-	// Events of voice calls that are held back while another operation waits for a disk write.
-	// The application could otherwise react by changing the data that is being written. Each
-	// event is a JSON array [type, id, fields, description].
+	// A queue of delayed voice call events, each a JSON array [type, id, fields, description].
+	// Calls keep running during a disk write, but their events wait here until it ends.
+	// Otherwise the application's callback could change the data that is being written.
 	json_t *held_events;
 	struct timer held_timer; // emits held_events later
 	struct seen seen;
@@ -72,9 +72,9 @@ struct br {
 	// A memfd whose file locks show what this client is doing, such as a voice call
 	// (presence.h). It is -1 if the client has an identity file, which then holds these locks.
 	int presence;
-	// Descriptors of locks on the program's executable, or -1. They detect a second process
-	// that does the same activity (PRESENCE_*) for the same user. Only a client without an
-	// identity file uses them.
+	// Used only if the client has no identity file. Such a client announces each activity
+	// (PRESENCE_*) to the user's other processes by locking a byte of its own executable. These
+	// are the descriptors of those locks, or -1.
 	int claims[PRESENCE_KINDS];
 	char presence_path[PRESENCE_PATH_SIZE];
 	// A dummy operation that never runs. It holds the client's settings. Code that has no

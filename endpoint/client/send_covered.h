@@ -6,12 +6,11 @@
 
 #include "endpoint/client/sending.h"
 
-// Tries to hand the message to the listener, which sends it in place of a dummy packet. This works
-// only for a message that is to go as one onion-routed packet (ROUTE_BOX).
+// Tries to hand the message to the listener, which sends it in place of a dummy packet. The message
+// must already be planned as a single onion-routed packet (ROUTE_BOX).
 //
-// Returns true if the caller has nothing more to do: the listener has the message, or the send has
-// failed because s->covered_only forbids any other way.
+// Returns true if the listener has taken the message. Otherwise returns false, and the caller sends
+// the message normally. If a listener is running, the user is told why it was not used.
 //
-// Returns false if the caller must send the message in the normal way. If a listener is running,
-// the user is told why it was not used.
+// If s->covered_only forbids normal sending, the function fails the send instead, and returns true.
 bool send_covered(struct sending *s);

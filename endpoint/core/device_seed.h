@@ -6,7 +6,9 @@
 
 #include "endpoint/endpoint.h"
 
-// Makes the endpoint derive the device ids of later leases from `seed`, so that the same seed gives
-// the same ids after a restart. The ids still change whenever the client's address rotates. Two
-// running endpoints must not share a seed. With seed 0, device ids are random.
+// Sets the seed from which the endpoint derives the device ids of new leases. The same seed gives
+// the same ids after a restart. With seed 0, the ids are random. Two running endpoints must not
+// share a seed.
+//
+// Even with a seed, the ids change periodically, together with the client's address at the relay.
 void core_set_device_seed(struct endpoint *e, uint64_t seed);

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Finds out whether a call gets no answer because of the contact, or because the contact's relay is
-// down. Our relay reaches that relay through a trunk (a link between two relays), and notices a
-// dead trunk only after some time. So the client sends a probe: it calls an address that does not
-// exist at the contact's relay. A working relay answers with a refusal.
+// Tests whether a contact's relay is reachable, to explain why a call gets no answer. The probe is
+// a call to a nonexistent address at that relay. A working relay refuses the call, so silence means
+// that the relay is unreachable.
+//
+// The client needs this test because its own relay is slow to notice a dead link to another relay.
 #pragma once
 
 #include "endpoint/endpoint.h"
@@ -17,7 +18,8 @@ struct far_probe {
 // was already sent. `core` is the client's connection to our own relay.
 void far_probe_ask(struct far_probe *probe, struct endpoint *core,
 	const uint8_t relay_key[ENDPOINT_KEY_SIZE], struct endpoint_time now);
-// Checks whether an event answers the probe. Pass it each event of the probing endpoint.
+// Sets probe->answered if `event` is the relay's answer to the probe. Call it for each event of the
+// endpoint that was passed to far_probe_ask.
 void far_probe_event(struct far_probe *probe, const struct endpoint_event *event);
 // Returns true if the probe was sent and the remote relay has not answered.
 bool far_probe_is_silent(const struct far_probe *probe);

@@ -17,12 +17,13 @@ struct room_seat_news {
 };
 
 // Asks to join a room, and writes the connection's id to *call.
-// seed: the seed of the room's private key.
+// seed: the secret from which all members derive the key pair that identifies the room.
 // relay_key: the public key of the relay that hosts the room. May be NULL for our own relay.
 //
-// If our relay cannot forward the request to the room's relay, the connection ends with
-// ENDPOINT_END_REFUSED. The reason is ENDPOINT_RELAY_SILENT or ENDPOINT_RELAY_UNKNOWN. A relay that
-// is too old also causes ENDPOINT_RELAY_UNKNOWN.
+// If our relay cannot forward the request, the connection ends with ENDPOINT_END_REFUSED and one of
+// these reasons:
+// - ENDPOINT_RELAY_SILENT: its link to the room's relay is down.
+// - ENDPOINT_RELAY_UNKNOWN: it has no such link, does not forward, or a relay is too old.
 int room_seat_enter(struct endpoint *endpoint, const uint8_t seed[static ENDPOINT_KEY_SIZE],
 	const uint8_t *relay_key, uint64_t *call, struct endpoint_time now);
 // Tells the relay which audio to forward to us, and asks the relay for packet statistics. `want`

@@ -12,13 +12,13 @@
 #include <jansson.h>
 #include <stdint.h>
 
-// The inbox is stored as these JSON records, compatible with release 0.3 of the npm package:
-// - "inbox": the range of the waiting messages' numbers, as {"first": N, "end": M}.
-// - "message-N": message number N, as the fields of its event plus "type".
+// Storage format: three kinds of JSON records, compatible with release 0.3 of the npm package.
+// - "message-N": message number N. It holds the fields of the message's event, plus "type".
+// - "inbox": the range of numbers in use, as {"first": N, "end": M}.
 // - "cards": the newest cards of strangers, as [[IDENTITY-KEY, CARD], ...].
 //
-// The lock on "inbox" protects all of these records. A message's record is written or erased
-// before "inbox" is updated, so a crash cannot leave a removed message in the storage.
+// The lock on "inbox" protects all three. "inbox" is always updated last, so a crash cannot leave a
+// removed message in the storage.
 
 // Appends a message to the inbox, and sets the message's field "number". If the sender is a
 // stranger who has sent a card, also sets the field "card".

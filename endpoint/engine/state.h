@@ -12,9 +12,12 @@
 
 struct state {
 	struct contacts_store contacts;
-	// The user's public keys and relays, as state_load_identity has last read them. That
-	// function also sets the three flags on the next line.
+	// The user's public keys and relays, cached by state_load_identity.
 	struct endpoint_contact card;
+	// Also cached by state_load_identity:
+	// is_further: this is an additional device of the user, not the first one.
+	// has_devices: the user has several devices.
+	// has_new_keys: the user has rotated keys.
 	bool is_further, has_devices, has_new_keys;
 	// The cached identity has passed the check that it belongs to this application.
 	bool is_checked;
@@ -35,11 +38,11 @@ enum state_source { STATE_KEPT, STATE_READ, STATE_MADE };
 // is NULL if the storage cannot detect changes.
 void state_open(struct state *state, const struct br_storage *storage, record_changed_fn *changed);
 void state_close(struct state *state);
-// Loads the user's identity, from the cache if that is still valid, and updates state->card.
-// Returns an enum state_source, or a negative errno with the reason in *why.
+// Loads the user's identity, and updates state->card. Returns an enum state_source, or a negative
+// errno with the reason in *why.
 //
-// *out gets the identity with its secrets, unless the cache was used. The flag STATE_SEEDS makes
-// sure that *out is set. The caller wipes *out.
+// With the flag STATE_SEEDS, *out gets the identity and its secrets. Without the flag, a cache hit
+// leaves *out unset. The caller wipes *out.
 int state_load_identity(struct state *state, uint64_t app, unsigned flags, struct identity *out,
 	struct reason *why);
 // Returns true if the storage has an identity with several devices.

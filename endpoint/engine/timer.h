@@ -27,6 +27,6 @@ void timer_start_at(struct timer *timer, timer_fn *run, uint64_t at_ms);
 void timer_repeat(struct timer *timer, timer_fn *run, uint64_t every_ms);
 // Stops a timer, which may then be freed. Also accepts a timer that is all zeros.
 void timer_stop(struct timer *timer);
-// Closes a timer, so that it ignores later starts and stops. Unless `last` is NULL, the loop calls
-// `last` once, as soon as possible.
+// Stops a timer for good: later starts and stops are ignored. `last` is an optional final callback,
+// for example to free the timer's owner. The event loop calls it as soon as possible.
 void timer_close(struct timer *timer, timer_fn *last);

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Provides UDP sockets and a timer for struct hidden_boxes (endpoint/mesh/box.h), which sends boxes
-// but does no I/O itself. A box is a single packet that is onion-routed through several relays.
+// Sends boxes. A box is a single packet that is onion-routed through several relays. The protocol
+// is in struct hidden_boxes (endpoint/mesh/box.h), which does no I/O. This module adds the UDP
+// sockets and a timer.
 //
-// After box_way_open, get the struct hidden_boxes from box_way_boxes. Send with the hidden_boxes_*
-// functions, and then call box_way_wake. Call all functions on the loop's thread.
+// Usage, all on the event loop's thread:
+// 1. Call box_way_open, and get the struct hidden_boxes from box_way_boxes.
+// 2. Send with the hidden_boxes_* functions.
+// 3. Call box_way_wake.
 #pragma once
 
 #include "endpoint/mesh/box.h"
@@ -11,8 +14,9 @@
 struct box_way;
 struct uv_loop_s;
 
-// Opens the UDP sockets, and creates the struct hidden_boxes that uses them. In `calls`, set only
-// `context`, `event` and `write`. Returns 0 or a negative errno.
+// Opens the UDP sockets, and creates the struct hidden_boxes that uses them. Returns 0 or a
+// negative errno. `calls` holds the caller's callbacks: fill in `context`, `event` and `write`.
+// This module supplies the others.
 int box_way_open(struct box_way **out, struct uv_loop_s *loop,
 	const struct hidden_boxes_config *config, const struct hidden_boxes_calls *calls);
 struct hidden_boxes *box_way_boxes(const struct box_way *way);

@@ -26,8 +26,8 @@ struct driver_base {
 
 	// ---- the fallback ----
 	struct relay_detour *detour;
-	// Describes the last time that the traffic to a relay switched between UDP and TLS. If it
-	// has never switched, way.relay.family is 0.
+	// The latest switch between UDP and TLS for a relay's traffic. Until the first switch, its
+	// relay address is empty (family 0).
 	struct relay_way_news way;
 	driver_way_fn *moved;
 	// Optional callback that the driver's owner may set. It reports each switch between UDP and
