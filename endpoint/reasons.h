@@ -55,8 +55,8 @@ const char *reason_number(uint64_t number, char text[static REASON_WORD_SIZE]);
 // Copies `why` to *out, and returns `result`. A failing function can thus set its reason and return
 // in one statement.
 int reason_fail(struct reason *out, int result, struct reason why);
-// Prepares *out to describe a storage failure (REASON_STORAGE). Returns a buffer inside *out, into
-// which a storage function of account/record.h can write its error message.
+// Sets *out to REASON_STORAGE, and returns the buffer in *out for the error's text. Pass it as the
+// error buffer of a storage function (account/record.h).
 char *reason_storage(struct reason *out);
 // Returns the reason for a failed storage function of account/record.h. result: the function's
 // negative errno. detail: its error message.
@@ -64,9 +64,9 @@ struct reason reason_of_storage(int result, const char *detail);
 // If *why has the general code REASON_STORAGE, replaces it by the specific code for the negative
 // errno `result`, such as REASON_STORAGE_FULL. Returns result.
 int reason_refine_storage(struct reason *why, int result);
-// Returns true if the reason is a minor notice, which must not replace an earlier error. Such codes
-// are marked ASIDE in reasons.def. If the reason has consequences (`effects`), only the last one's
-// code is checked.
+// Returns true if the reason is only a notice, which must not replace an earlier error. reasons.def
+// marks the codes of notices with ASIDE. A reason with consequences is classified by its last
+// consequence.
 bool reason_is_aside(const struct reason *why);
 
 const char *reason_name(enum reason_code code);
@@ -76,7 +76,8 @@ const char *reason_sentence(enum reason_code code);
 // first, then those of the effects.
 void reason_each_field(const struct reason *why,
 	void (*each)(void *context, const char *field, const char *value), void *context);
-// Formats a reason as a sentence, and returns text. reworded: NULL, or the application's own
-// sentences (set by br_reword), indexed by reason code. A NULL entry selects the default sentence.
+// Writes the reason as a sentence to `text`, and returns `text`. `reworded` is an optional table of
+// the application's own sentences (br_reword), indexed by reason code. If the table or its entry is
+// NULL, the default sentence is used.
 char *reason_format(
 	const struct reason *why, const char *const *reworded, char text[static REASON_SIZE]);

@@ -34,8 +34,8 @@ int phone_lookup_start(struct phone_lookup **out, struct uv_loop_s *loop,
 	void (*found)(
 		void *context, int result, const struct phone_contact *contact, const char *why),
 	void *context);
-// Cancels and frees a lookup whose `found` has not been called yet. NULL is fine. Call it on the
-// loop's thread. Run the loop once more afterwards, so that it can free the lookup.
+// Cancels a lookup. Call it on the loop's thread, and only before `found` has been called. Then run
+// the loop once more, so that it frees the lookup. Accepts NULL.
 void phone_lookup_cancel(struct phone_lookup *lookup);
 
 // Builds the user's contact card from the keys and relays in `config`. Returns 0, or -EINVAL if

@@ -16,16 +16,17 @@ struct phone_gate {
 	void *context;
 	// Returns true if the authenticated caller with this identity key may learn our IP address.
 	bool (*allows_direct)(void *context, const uint8_t identity_key[ENDPOINT_KEY_SIZE]);
-	// Reports why our relay `own` has not forwarded a call. `why` is NULL if the relay works
-	// and the callee is silent.
+	// Reports that a call through our relay `own` does not ring at the callee. `why` is the
+	// error event. It is NULL if there was no error, but no response came from the callee.
 	void (*not_passed)(
 		void *context, const struct phone_relay *own, const struct endpoint_event *why);
-	// Reports that the phone starts sending directly to the peer's relay, which then sees our
-	// IP address. `for_proof` tells what the phone sends: false for the call itself, true for
-	// just an address check during NAT traversal.
+	// Reports that the peer's relay will now see our IP address, because the phone sends to it
+	// directly. `for_proof` is false if the phone sends the call there. It is true if the phone
+	// only asks that relay for a proof of our address, for NAT traversal.
 	void (*exposes)(void *context, const struct endpoint_transport *relay, bool for_proof);
-	// A spare relay of our own, for a phone that only makes outgoing calls. The phone uses it
-	// if its main relay (phone_config.witness) does not forward a call.
+	// Our backup relay, which the phone tries if our first relay does not forward a call. Used
+	// only by a phone that just makes outgoing calls. Such a phone has its first relay in
+	// phone_config.witness.
 	struct phone_relay second_witness;
 	struct phone_relay stun; // STUN servers that the ICE agent asks besides the relays
 	// How long to wait for our own relays to forward a call, before the phone sends to the
@@ -34,9 +35,9 @@ struct phone_gate {
 	// Set it if the callee's software is known to be new enough to accept forwarded calls. If
 	// false, the phone may retry an unanswered call directly at the callee's relay.
 	bool callee_is_recent;
-	// Set it if another user's device on the LAN forwards our traffic to the relays. The relays
-	// then see that device's public IP address, so the phone does not offer the address that
-	// they report as an ICE candidate.
+	// Set it if we reach the relays through another user's device on the LAN. The public IP
+	// address that the relays report is then not ours, so the phone does not offer it as an ICE
+	// candidate.
 	bool borrows;
 };
 
@@ -44,8 +45,8 @@ struct phone_gate {
 void phone_set_gate(struct phone *phone, const struct phone_gate *gate);
 // Returns true if a relay has said that the callee of the last call is not registered there.
 bool phone_callee_was_absent(const struct phone *phone);
-// Returns the result of a reachability test for the last outgoing call. The phone tests the
-// callee's relay when a forwarded call gets no response. Fields of the result:
-//   call      nonzero if the test was started
+// If a forwarded call gets no response, the phone probes whether the callee's relay is reachable.
+// This function returns that probe for the last outgoing call:
+//   call      the probe's id; 0 if no probe was sent
 //   answered  true if the callee's relay replied
 const struct far_probe *phone_far_probe(const struct phone *phone);

@@ -3,7 +3,9 @@
 // the call has one, and the relay otherwise. Each travels as a QUIC stream (endpoint/quic). The
 // rules of phone.h for threads and callbacks apply.
 //
-// Both applications first call phone_take. The PHONE_* names below are events. The sender:
+// Both applications first enable streams with phone_take. The PHONE_* names below are events.
+//
+// The sender:
 //   1. Calls phone_connect and waits for PHONE_ANSWERED, or uses a running voice call.
 //   2. Calls phone_stream_offer.
 //   3. On each PHONE_STREAM_ROOM, calls phone_stream_write with the bytes at the offset that
@@ -53,14 +55,16 @@ enum phone_stream_result {
 
 enum { PHONE_TAKE_VOICE = 1, PHONE_TAKE_STREAMS = 2 };
 
-// Enables streams, and chooses which incoming calls the phone accepts. `what` is a mask of:
-//   PHONE_TAKE_VOICE    voice calls (the default)
-//   PHONE_TAKE_STREAMS  calls made with phone_connect
-// The phone reports any other call as a PHONE_OTHER event. It does not reject that call, so that
-// another of the user's programs can answer it.
+// Enables streams, and chooses which kinds of incoming calls this program handles.
 //
-// Pass phone_config.identity_seed as identity_seed. The phone derives its QUIC authentication key
-// from the seed, and keeps that key until phone_free.
+// `what` is a mask of:
+//   PHONE_TAKE_VOICE    voice calls (the default)
+//   PHONE_TAKE_STREAMS  calls that carry only streams (phone_connect)
+// A call of another kind only causes a PHONE_OTHER event. It is not rejected, so that another of
+// the user's programs can answer it.
+//
+// `identity_seed` must equal phone_config.identity_seed. The private key for QUIC is derived from
+// it, and stays in memory until phone_free.
 void phone_take(struct phone *phone, unsigned what, const uint8_t identity_seed[ENDPOINT_KEY_SIZE]);
 
 // Makes a call as phone_call does, but only for streams: it does not ring.

@@ -9,6 +9,6 @@
 // return value is that of phone_hangup.
 int phone_busy(struct phone *phone, uint64_t call, struct endpoint_time now);
 
-// Handles two users who call each other at the same time: the phone then rings for the other user's
-// call. It does so even if the application has not enabled incoming calls with phone_listen.
+// Enables ringing for crossed calls, where the user whom we are calling calls us at the same time.
+// That user's call then rings here even if incoming calls are not enabled (phone_listen).
 void phone_take_crossing(struct phone *phone);

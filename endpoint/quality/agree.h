@@ -42,9 +42,11 @@ bool agree_propose(struct agree *agree, unsigned level, unsigned rtt_ms, uint64_
 // Handles the peer's CONSENT message. Returns the time in ms at which to raise the level. Returns 0
 // if the message is ignored, or UINT64_MAX if the peer refuses or cancels the rise.
 uint64_t agree_answered(struct agree *agree, const uint8_t *data, size_t size, uint64_t now_ms);
-// Handles the peer's PROPOSE message. Sets *level to the proposed quality level, and returns the
-// proposed time in ms on our clock. Returns 0 if the message is malformed, arrives too late, or
-// follows the previous proposal too soon. Pass our clock minus the peer's clock as ahead_ms.
+// Parses the peer's PROPOSE message, and sets *level to the proposed quality level. ahead_ms is our
+// clock minus the peer's clock.
+//
+// Returns the proposed time of the rise, in ms on our clock. Returns 0 if the message is malformed,
+// follows the previous proposal too soon, or names a time outside the next 10 s.
 uint64_t agree_proposed(struct agree *agree, const uint8_t *data, size_t size, uint16_t ahead_ms,
 	uint64_t now_ms, unsigned *level);
 // Writes the CONSENT message that accepts (`yes`) or refuses the peer's last proposal.

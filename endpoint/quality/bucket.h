@@ -20,8 +20,8 @@ struct bucket {
 	double rate;   // bytes per nanosecond
 	double tokens; // bytes that may be sent now; negative if more was sent than allowed
 	uint64_t filled_at, step_at;
-	// The current round-trip time: the lowest sample of the 20 ms before the next rate
-	// adjustment, or else the newest sample. UINT64_MAX: none since the last adjustment.
+	// The newest round-trip time. During the last 20 ms before a rate adjustment, only a lower
+	// sample replaces it. UINT64_MAX: no sample since the last adjustment.
 	uint64_t latest;
 	uint64_t last[BUCKET_LAST]; // the most recent round trips; 0: not measured yet
 	unsigned next;
@@ -32,8 +32,9 @@ struct bucket {
 	// queue.
 	double after;
 	double limit; // the rate at which a queue last formed
-	// True if the path's capacity counts as known: a queue has formed, and `rate` is not far
-	// above `limit`.
+	// True once the bucket has found the path's capacity by causing a queue. The rate then
+	// grows more slowly. Cleared when the rate gets 30 % above that capacity (`limit`), or
+	// falls to its minimum.
 	bool found;
 };
 

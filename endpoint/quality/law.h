@@ -38,8 +38,8 @@ struct law_input {
 enum law_news {
 	LAW_SAME,
 	LAW_QUEUED, // the level fell, because a queue has formed
-	// The level fell or copies stopped, because the loss suggests that the bit rate is too
-	// high.
+	// The sender has reduced its bit rate because of packet loss: it has lowered the level, or
+	// stopped sending packets twice.
 	LAW_DROPPED,
 	LAW_LOSSY, // packets are now sent twice, because frames are being lost
 	LAW_CLEAN, // packets are no longer sent twice
@@ -65,15 +65,15 @@ struct law {
 	uint64_t lost_at;
 	// When the level last rose or copies began; 0 if the level has fallen since.
 	uint64_t risen_at;
-	// Detects that the path has gained capacity. Holds the time when the bit rate rose to
-	// `ceiling` or above, or 0. After 20 s without a fall, `wait_ms` is halved for all higher
-	// levels.
+	// When the bit rate rose to a value that had overloaded the path before; 0: not set. If
+	// that rate holds for 20 s, the path has gained capacity. The waiting times before further
+	// rises are then halved.
 	uint64_t wider_at;
-	// If loss increases within 20 s of this time, the level falls again. 0: not set. A rise of
-	// the level can set it, but only if the path was overloaded earlier.
+	// Start of a 20 s probation for a newly raised level; 0: none. If loss increases during the
+	// probation, the level falls again. Used only on a path that was overloaded before.
 	uint64_t watch_at;
-	// Timer that expires after every 60 s at the same level. Each expiry halves that level's
-	// `wait_ms`.
+	// When the current level will have held for another 60 s. The waiting time before a future
+	// rise to this level is then halved.
 	uint64_t trust_at;
 	// queued_at: since when a queue has persisted. lossy_at: since when frames are being lost.
 	// clean_at: since when almost none are.
@@ -84,17 +84,18 @@ struct law {
 	uint32_t ceiling;         // last rate that overloaded the path, in bits a second; 0: none
 	uint32_t wait_ms[LEVELS]; // for each level, how long to wait before rising to it
 	uint32_t missing_256;     // moving average of `missing`, times 256
-	// Random loss: like missing_256, but measured only while there is no queue.
+	// Moving average of the loss while there is no queue, which estimates the path's random
+	// loss. In units of 0.5 %, times 256.
 	uint32_t chance_256;
 	uint16_t missing; // loss in the last step, in units of 0.5 %
 	// Loss before the bit rate last went up, in units of 0.5 %. Later loss is compared with it.
 	uint16_t missing_then;
-	// Sum of the samples of `missing` since the rate went up (`faster_at`). missing_steps is
-	// the number of samples.
+	// Sum and number of the loss samples taken after the bit rate last went up. Their average
+	// shows whether the higher rate causes loss.
 	uint32_t missing_sum;
 	uint16_t missing_steps;
-	// Estimate of the queueing delay that our own traffic besides voice (law_input.others) has
-	// just added. The receiver's reports do not show this delay yet.
+	// Estimated queueing delay from our recent extra packets, such as connectivity checks
+	// (law_input.others). The receiver's reports do not show this delay yet.
 	uint16_t others_ms;
 	bool grew; // the queue was growing in the previous step
 	// True if a short burst of our own, such as a probe, may have caused the current queue.
@@ -111,18 +112,19 @@ struct law {
 	uint8_t drained_level;
 	bool drained_copies;
 	struct drain drain;
-	// The queueing delay that last persisted and so made the level fall; 0: none. If over half
-	// of this delay remains at the lower level, it is treated as path latency, not as a queue.
+	// The delay measured when a standing queue last made the level fall; 0: none. If the lower
+	// level does not halve the delay, the delay counts as path latency instead of a queue.
 	uint16_t stayed_ms;
-	// heavy_at: when heavy loss began. trial_at: when the sender began to test whether a lower
-	// level reduces that loss, or 0.
+	// Under heavy loss, the sender runs a trial: it tests whether a lower level loses less.
+	//   heavy_at  when the heavy loss began
+	//   trial_at  when the trial began; 0 if none is running
 	uint64_t heavy_at, trial_at;
 	// The level to return to if a lower level does not reduce the heavy loss.
 	uint8_t trial_level;
 	uint16_t trial_missing, trial_steps;
-	// Under heavy loss, the sender tries a lower level for a few seconds. trial_sum is the sum
-	// of the loss samples during that trial. trial_arrived is the bit rate that reached the
-	// receiver before the trial.
+	// Measurements that show whether trying a lower level has reduced heavy loss:
+	//   trial_sum      sum of the loss samples at the lower level
+	//   trial_arrived  bit rate that reached the receiver at the previous level
 	uint32_t trial_sum, trial_arrived;
 	// Saved value of `ceiling` (the rate that overloads the path) from before the sender tried
 	// a lower level. It is restored if the lower level does not reduce the loss.

@@ -2,9 +2,9 @@
 // Measures the loss and the queueing delay of incoming frames, for the quality reports that go back
 // to the sender. No I/O; one thread at a time.
 //
-// The queueing delay is the one-way delay above the last minute's minimum, so the two clocks need
-// not agree. The meter uses the recent frame with the lowest delay, because a queue delays all
-// frames and jitter only some.
+// The queueing delay is the current one-way delay minus the last minute's minimum, so the two
+// clocks need not agree. To filter out jitter, the meter takes the lowest delay of the last few
+// frames as the current delay.
 #pragma once
 
 #include <stdbool.h>
@@ -44,7 +44,7 @@ struct meter {
 };
 
 struct meter_frame {
-	unsigned path; // the peer's number for the path, below METER_PATHS
+	unsigned path; // id of the network path, from the frame's header; below METER_PATHS
 	// Audio timestamp of the frame's start, in units of 20 ms.
 	uint32_t number;
 	uint8_t numbers; // the frame's duration in units of 20 ms, 1 to 6

@@ -3,12 +3,15 @@
 // own stream. Voice may travel in QUIC datagrams.
 //
 // The module does no I/O. The application passes in received packets and the time, and sends the
-// packets that the module produces. It may switch network paths while the connection runs. Use one
-// thread, and call quic_tick after every function that takes a connection. Callbacks run inside
-// quic_receive and quic_tick. They may call any function except these two and quic_free.
+// packets that the module produces. It may switch network paths while the connection runs.
 //
-// The QUIC server ignores a first packet unless it has the connection id quic_config.id. Only the
-// two ends of the call know that id. identity.h describes how both ends authenticate.
+// Rules for the application:
+//   - Use one thread.
+//   - Call quic_tick after every function that takes a connection.
+//   - Callbacks run inside quic_receive and quic_tick. They must not call quic_receive, quic_tick
+//     or quic_free.
+//
+// identity.h describes how both ends authenticate.
 #pragma once
 
 #include "endpoint/quic/identity.h"
@@ -73,7 +76,8 @@ struct quic_config {
 	uint8_t peer[QUIC_KEY_SIZE];
 	// A secret that both ends derive from the call's keys (envelope_export, label "quic").
 	uint8_t secret[QUIC_SECRET_SIZE];
-	// The connection id, which both ends derive from the call's keys (envelope_export, label
+	// The connection id, which only the two ends know. The QUIC server ignores a client's first
+	// packet if it has another id. Derive the id from the call's keys (envelope_export, label
 	// "quic id").
 	uint8_t id[QUIC_ID_SIZE];
 	uint32_t rtt_ms; // the path's round-trip time; 0: not known

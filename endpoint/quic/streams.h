@@ -23,6 +23,9 @@
 //
 // The start offset skips the bytes that the receiver has, if their hash matches. Otherwise it is 0.
 // The offset's highest bit is set if a message id follows.
+//
+// The content id lets an interrupted transfer resume. The message id lets the receiver detect a
+// message that it has already received.
 
 enum { STREAMS_NAME_MAX = 255, STREAMS_ID_SIZE = 16, STREAMS_HASH_SIZE = 32 };
 
@@ -96,9 +99,10 @@ uint64_t streams_next(struct streams *streams, int64_t stream);
 // Queues the next bytes of a stream for sending, and returns how many it accepted. If it returns 0,
 // wait for the callback `room`.
 size_t streams_write(struct streams *streams, int64_t stream, const void *data, size_t size);
-// Cancels a transfer that we are sending, for example because the file has changed. Resets the
-// stream with error 2, which tells the receiver to discard what it has got. Our stream then ends
-// with STREAMS_BROKEN. The receiver gets STREAMS_DAMAGED (STREAMS_BROKEN in older releases).
+// Cancels a transfer that we are sending, and tells the receiver to discard the partial content.
+// Use it, for example, if the file has changed. The stream is reset with error code 2, and ends:
+//   at the sender    with STREAMS_BROKEN
+//   at the receiver  with STREAMS_DAMAGED (STREAMS_BROKEN in older releases)
 void streams_retract(struct streams *streams, int64_t stream);
 
 // Resumes a transfer at the receiver. Pass the bytes that an earlier attempt has stored, in order
@@ -108,10 +112,10 @@ void streams_answer(struct streams *streams, int64_t stream, enum streams_answer
 // Tells the sender whether the receiver has stored the content. Report success (`kept` is true)
 // only after the callback `whole`. Report a failure at any time after streams_answer.
 void streams_keep(struct streams *streams, int64_t stream, bool kept);
-// Returns a pointer to the stream's message id (16 bytes), or NULL if there is no such stream. The
-// id is optional, and lets the receiver detect duplicate messages. All zeros mean no id. The sender
-// writes the id right after streams_offer. The receiver can read it once the first data has
-// arrived.
+// Returns the 16-byte buffer that holds a stream's message id, or NULL if there is no such stream.
+// The receiver uses this optional id to detect duplicate messages. All zeros mean no id.
+//   Sender:    write the id into the buffer right after streams_offer.
+//   Receiver:  read the buffer once the first data has arrived.
 uint8_t *streams_message_id(struct streams *streams, int64_t stream);
 // Aborts the stream, from either end.
 void streams_stop(struct streams *streams, int64_t stream);
