@@ -28,9 +28,9 @@ size_t endpoint_resolve(const struct endpoint_contact_relay *relay,
 struct uv_loop_s;
 struct endpoint_lookup;
 
-// Resolves a relay without blocking. The loop calls `found` once with the results of
-// endpoint_resolve, and then frees the lookup. Copies relay. Returns 0 or -ENOMEM. Call it on the
-// loop's thread.
+// Runs endpoint_resolve in the background. When it has finished, the loop passes the addresses to
+// the callback `found`, and then frees the lookup. The function keeps no pointer to `relay`.
+// Returns 0 or -ENOMEM. Call it on the loop's thread.
 int endpoint_lookup_start(struct endpoint_lookup **out, struct uv_loop_s *loop,
 	const struct endpoint_contact_relay *relay,
 	void (*found)(void *context, const struct endpoint_transport *addresses, size_t count,

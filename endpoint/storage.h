@@ -16,17 +16,19 @@ struct br_storage {
 	// Replaces a record atomically and durably, or removes it if data is NULL. Returns 0.
 	int (*write)(void *context, const char *name, const void *data, size_t size);
 	// Locks the record `name`, and waits if another client holds the lock. Returns a
-	// non-negative handle for `unlock`. `lock` and `unlock` may be NULL if only one client uses
-	// the storage at a time.
+	// non-negative handle for `unlock`. `lock` may create a missing record as an empty one, but
+	// must not create the record "identity".
 	//
-	// If the record is missing, `lock` may create it empty, except for the record "identity".
-	// The lock may end early, as soon as `write` has replaced the locked record. The library
-	// writes nothing more before it calls `unlock`.
+	// `lock` and `unlock` may be NULL if only one client uses the storage at a time.
 	int (*lock)(void *context, const char *name);
+	// Releases a lock. The storage may also release it earlier, once `write` has replaced the
+	// locked record. That is safe, because the library writes nothing between that `write` and
+	// `unlock`.
 	void (*unlock)(void *context, int lock);
-	// Helps the library to word its error messages about the record `name`. May be NULL.
+	// Writes a string about the record `name` to `text`, for use in error messages. May be
+	// NULL.
 	//
-	// - If `result` is 0, writes the record's location, such as a path, to `text`.
-	// - If `result` is an error from `read`, writes a sentence that explains the error.
+	// - If `result` is 0, the string is the record's location, such as a path.
+	// - If `result` is an error from `read`, the string is a sentence that explains it.
 	void (*describe)(void *context, const char *name, int result, char *text, size_t size);
 };

@@ -28,11 +28,11 @@ enum {
 // The size of the largest file that can be transferred, in bytes: about 5 TB.
 #define ENDPOINT_TRANSFER_SIZE_MAX (UINT64_C(1190) * UINT32_MAX)
 
-// ---- a text by address ----
+// ---- short texts, sent without a call ----
 
-// Encrypts a text for a peer, and sends it as one unconfirmed datagram. `text` is UTF-8 with a
-// terminating zero. Returns 0, an error of endpoint_send_to_peer, or -EMSGSIZE if the text has more
-// than ENDPOINT_TEXT_MAX bytes.
+// Encrypts a text for a peer, and sends it as one datagram. The peer does not acknowledge it.
+// `text` is UTF-8 with a terminating zero. Returns 0, an error of endpoint_send_to_peer, or
+// -EMSGSIZE if the text has more than ENDPOINT_TEXT_MAX bytes.
 int endpoint_send_text(struct endpoint *endpoint, const struct endpoint_peer *peer,
 	const char *text, struct endpoint_time now);
 // Sends a text as endpoint_send_text does, to a peer that is registered at another relay.
@@ -45,11 +45,12 @@ int endpoint_send_text_at(struct endpoint *endpoint, const struct endpoint_peer 
 // it. Returns -EBADMSG if the message is not a text. Any thread.
 int endpoint_read_text(const void *data, size_t size, char text[ENDPOINT_TEXT_MAX + 1]);
 
-// Makes a text safe for a terminal, in place. Replaces control characters, invalid UTF-8 and the
-// right-to-left and left-to-right overrides (U+202E, U+202D) with '?'. Any thread.
+// Makes a text safe for a terminal, in place. Replaces control characters, invalid UTF-8 and
+// Unicode's bidi overrides (U+202D, U+202E) with '?'. Any thread.
 //
-// - If `lines` is true, keeps newlines and tabs, and removes a CR at the end of a line.
-// - If `lines` is false, removes Unicode's other text direction controls, such as U+200F.
+// Set `lines` for a text of several lines: newlines and tabs then stay, and a CR at the end of a
+// line is removed. If `lines` is false, the function also removes bidi marks, embeddings and
+// isolates, such as U+200F.
 void endpoint_printable(char *text, bool lines);
 
 // ---- what a call offers ----
@@ -71,7 +72,7 @@ size_t endpoint_offer_build(uint8_t out[ENDPOINT_OFFER_SIZE], const struct endpo
 // "file". Any thread.
 bool endpoint_offer_parse(const uint8_t *data, size_t size, struct endpoint_offer *out);
 // Returns true if the offer is for a voice call. A program that only transfers files should ignore
-// the invitation, so that the user's phone program can answer it. Any thread.
+// such a call, so that another program of the same user can answer it. Any thread.
 bool endpoint_offer_is_voice(const uint8_t *data, size_t size);
 
 // ---- a transfer ----
@@ -128,24 +129,25 @@ struct endpoint_transfer_status {
 //    ENDPOINT_ENDED, because it may have to repeat its final acknowledgement.
 struct endpoint_transfer;
 
-// Creates the sending side of a transfer of `size` bytes, and starts to send at once. Copies
-// output. Returns 0; -EFBIG: more than ENDPOINT_TRANSFER_SIZE_MAX; -ENOMEM.
+// Creates the sending side of a transfer of `size` bytes, and starts to send at once. Keeps a copy
+// of the struct `output`. Returns 0, -ENOMEM, or -EFBIG if `size` exceeds
+// ENDPOINT_TRANSFER_SIZE_MAX.
 int endpoint_transfer_send(struct endpoint_transfer **out,
 	const struct endpoint_transfer_output *output, uint64_t size, struct endpoint_time now);
 // Works as endpoint_transfer_send, but limits frames to 1,005 bytes, so that they fit through an
 // onion-routed path (docs/protocol/onion.md). The receiver needs no setting for this.
 //
-// If the receiver runs an older release, a transfer of more than ENDPOINT_TRANSFER_NARROW bytes
-// gets no acknowledgements.
+// Older releases can receive such a transfer only if it fits into one frame (`size` is at most
+// ENDPOINT_TRANSFER_NARROW). They never acknowledge a larger one.
 int endpoint_transfer_send_narrow(struct endpoint_transfer **out,
 	const struct endpoint_transfer_output *output, uint64_t size, struct endpoint_time now);
-// Begins to receive the `size` bytes that were offered, and allocates 600 KiB. Copies output.
-// Returns 0, -EFBIG or -ENOMEM.
+// Creates the receiving side of a transfer. `size` is the size in the offer. Allocates 600 KiB, and
+// keeps a copy of the struct `output`. Returns 0, -EFBIG or -ENOMEM.
 int endpoint_transfer_receive(struct endpoint_transfer **out,
 	const struct endpoint_transfer_output *output, uint64_t size);
-// Creates a transfer that only tells the sender why its offer is refused. Call it in place of
-// endpoint_transfer_receive. The reason travels inside the call, so you must still accept the call
-// and run the transfer as usual.
+// Refuses an offer, and tells the sender why. Use it in place of endpoint_transfer_receive. You
+// must still accept the call and run the new transfer as usual, because the refusal is sent as a
+// frame of that transfer.
 //
 // `why` is ENDPOINT_TRANSFER_UNKEPT, _NO_FILES, _TOO_LARGE or _NO_ROOM. Returns 0, -ENOMEM, or
 // -EINVAL for any other `why`.

@@ -36,13 +36,13 @@ enum {
 	FRAGMENT_KEEP_MS = 5000, // how long an incomplete message waits for its missing parts
 };
 
-// The size class of a message's parts. The sender chooses it by the path:
+// The size class of a message's parts. The sender picks the class that fits the network path:
 //
-//     class   payload bytes         path
-//     LARGE   FRAGMENT_ROOM         through one relay
-//     SMALL   FRAGMENT_SMALL_ROOM   forwarded from one relay to another
-//     CELL    FRAGMENT_CELL_ROOM    onion-routed through several relays
-//     TINY    FRAGMENT_TINY_ROOM    has an MTU of 576
+//     class   payload bytes         used for
+//     LARGE   FRAGMENT_ROOM         a path through one relay
+//     SMALL   FRAGMENT_SMALL_ROOM   a path on which one relay forwards to another
+//     CELL    FRAGMENT_CELL_ROOM    an onion-routed path through several relays
+//     TINY    FRAGMENT_TINY_ROOM    a path with an MTU of 576 bytes
 //
 // Older releases cannot read tiny parts.
 enum fragment_cut { FRAGMENT_LARGE, FRAGMENT_SMALL, FRAGMENT_CELL, FRAGMENT_TINY };
@@ -81,9 +81,11 @@ struct fragment_slot {
 	uint8_t bytes[FRAGMENT_MESSAGE_MAX];
 };
 
-// The reassembly table. Its size is fixed, because an attacker can forge parts: only a whole
-// message is authenticated. If the table is full, a new message evicts the oldest. But an offer
-// never evicts an answer, because an outgoing call may be waiting for that answer.
+// The reassembly table. Single parts are not authenticated, so the table has a fixed size to limit
+// the memory that forged parts can take.
+//
+// If the table is full, a new message evicts the oldest. But an offer never evicts an answer,
+// because an outgoing call may be waiting for that answer.
 struct fragments {
 	struct fragment_slot slots[FRAGMENT_SLOTS];
 };

@@ -36,8 +36,8 @@ struct fallback {
 	bool waiting;      // a probe is waiting for its answer
 	unsigned answers;  // consecutive UDP probes that were answered while TLS is in use
 	unsigned failures; // consecutive failures of the TLS connection
-	// The number of consecutive returns to UDP that lasted less than a minute. Each one doubles
-	// the wait before UDP is probed again.
+	// How many times in a row the client switched back to UDP, and then needed TLS again within
+	// a minute. Each time doubles the delay before the next UDP probe.
 	unsigned returns;
 	uint32_t wait;    // the current interval between probes
 	uint64_t sent_at; // when the client last sent a datagram to the relay
@@ -57,9 +57,10 @@ void fallback_begin(struct fallback *fallback, uint64_t now);
 void fallback_sent(struct fallback *fallback, uint64_t now);
 // Records that a datagram has arrived from the relay by UDP.
 void fallback_heard(struct fallback *fallback);
-// Starts to send UDP probes, even if the relay's datagrams still arrive. Call it when outgoing
-// datagrams seem to be lost, because a firewall may block only that direction. Returns false, and
-// does nothing, if the client has sent nothing to this relay address in the last second.
+// Starts to probe UDP without waiting for the relay to fall silent. Call it when outgoing datagrams
+// seem to be lost: a firewall may block them and still let incoming ones pass.
+//
+// Returns false, and does nothing, if the client has not sent to the relay in the last second.
 bool fallback_start_probing(struct fallback *fallback, uint64_t now);
 // Records that a probe was answered by UDP.
 void fallback_answered(struct fallback *fallback, uint64_t now);
@@ -67,8 +68,9 @@ void fallback_answered(struct fallback *fallback, uint64_t now);
 // or has failed to open.
 void fallback_opened(struct fallback *fallback, uint64_t now);
 void fallback_ended(struct fallback *fallback, uint64_t now);
-// Records that the client may have moved to another network. Resets the backoff, and probes UDP at
-// once unless the state is UDP. Set `lost` if the move has certainly broken the TLS connection.
+// Records that the client may have moved to another network. Resets the retry delays for UDP probes
+// and TLS connections. In the states SILENT and STREAM, the next probe is due at once. Pass true
+// for `lost` if the move has certainly broken the TLS connection.
 void fallback_network_changed(struct fallback *fallback, bool lost, uint64_t now);
 void fallback_tick(struct fallback *fallback, uint64_t now);
 

@@ -24,9 +24,9 @@ struct outbox {
 
 // Queues a datagram, and drops the oldest if the queue is full. Ignores empty and oversized ones.
 void outbox_put(struct outbox *outbox, const void *data, size_t size, uint64_t now);
-// Returns the next datagram to send, or NULL. Call outbox_drop to remove it from the queue.
+// Returns the next datagram to send, or NULL. The datagram stays queued until outbox_drop.
 //
-// Discards datagrams that have waited longer than OUTBOX_OLD_MS. The client's requests to the relay
-// itself (first byte NATIVE_FIRST_CONTROL) never expire.
+// Skips and discards datagrams that are older than OUTBOX_OLD_MS. Control messages for the relay
+// (first byte NATIVE_FIRST_CONTROL) never expire.
 const struct outbox_piece *outbox_next(struct outbox *outbox, uint64_t now);
 void outbox_drop(struct outbox *outbox);

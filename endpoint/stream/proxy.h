@@ -21,11 +21,14 @@ struct proxy {
 	char credentials[PROXY_CREDENTIALS_SIZE]; // for Basic authentication (RFC 7617); "": none
 };
 
-// Chooses the HTTP proxy for a destination. `url` and `except` are the values of https_proxy and
-// no_proxy, and may be NULL or "". `except` lists addresses, prefixes, domain suffixes, or "*".
-// name: the destination's host name, or NULL. Returns 1 and sets *out, or returns 0 if no proxy is
-// to be used. Returns -EINVAL if url is not [http://][USER:PASSWORD@]HOST[:PORT], or
-// -EPROTONOSUPPORT for another scheme, such as https:// or socks5://.
+// Decides whether to reach a destination through an HTTP proxy.
+//
+// - url: the value of https_proxy, [http://][USER:PASSWORD@]HOST[:PORT]. May be NULL or "".
+// - except: the value of no_proxy: addresses, prefixes, domain suffixes or "*". May be NULL or "".
+// - name: the destination's host name, or NULL.
+//
+// Returns 1 and sets *out to the proxy, or returns 0 for a direct connection. Returns -EINVAL if
+// `url` is malformed, or -EPROTONOSUPPORT if its scheme is not http://.
 int proxy_choose(struct proxy *out, const char *url, const char *except,
 	const struct endpoint_transport *destination, const char *name);
 // Calls proxy_choose with the environment variables https_proxy and no_proxy, or their upper-case

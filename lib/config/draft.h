@@ -13,15 +13,16 @@
 enum { DRAFT_MISTAKES_MAX = 64 };
 
 struct draft_line {
-	// The names of the line's section and key in their documented spelling; NULL if the name is
-	// unknown.
+	// The names of the line's section and key, spelled as in the documentation, even if the
+	// file spells them differently. NULL if the parser does not know the name.
 	const char *section, *key;
 	char *header;  // "[section]"; NULL if the line is in no section
 	char *comment; // the comment lines above this line, or empty
 	// The text of the line. NULL if the entry is a placeholder or only a comment.
 	char *text;
 	unsigned source; // line number in the source file, or 0
-	bool fills;      // true if this line replaces a removed setting (set by draft_fill)
+	// True if draft_fill has inserted this line at the position of a placeholder.
+	bool fills;
 };
 
 struct draft {
@@ -52,13 +53,12 @@ void draft_fill(struct draft *draft, struct draft *from);
 void draft_remove(struct draft *draft, const char *section, const char *key);
 void draft_remove_at(struct draft *draft, size_t index);
 
-// Parses the draft, and removes its invalid settings. Passes each invalid line and the parser's
-// message to the callback `refused`, and then turns the line into a placeholder. The draft may lack
-// required keys.
+// Parses the draft into *out, and turns each invalid line into a placeholder. The callback
+// `refused` first gets that line and the parser's error message. A missing required key is not an
+// error.
 //
-// Returns 0 and sets *out to the configuration of the remaining lines, or returns -ENOMEM. Returns
-// -E2BIG if more than DRAFT_MISTAKES_MAX lines are invalid; `error` then holds the parser's last
-// message.
+// Returns 0, -ENOMEM, or -E2BIG if more than DRAFT_MISTAKES_MAX lines are invalid. With -E2BIG,
+// `error` holds the parser's last message.
 int draft_vacate_invalid(struct draft *draft,
 	void (*refused)(void *context, const struct draft_line *line, const char *why),
 	void *context, struct config **out, char error[static CONFIG_ERROR_SIZE]);

@@ -29,17 +29,21 @@ struct footprint_port {
 	enum config_port_type type;
 	unsigned queues;
 	unsigned mtu;
-	bool card; // true for af_xdp on a NIC, whose driver may support zero copy
+	// True if the port uses AF_XDP on a NIC, and not on a software interface such as veth. A
+	// NIC's driver may support zero copy.
+	bool card;
 };
 
 struct footprint {
 	unsigned buffers;
-	unsigned room;      // bytes of each buffer's data area, including its headroom
-	bool cards;         // at least one port is af_xdp on a NIC (footprint_port.card)
+	unsigned room; // bytes of each buffer's data area, including its headroom
+	// True if at least one port uses AF_XDP on a NIC, where zero copy may be possible.
+	bool cards;
 	unsigned least_mib; // the least memory that works, in MiB
-	// The recommended memory in MiB. It lets each client register three addresses at the relay,
-	// while least_mib assumes one. With AF_XDP on a NIC, it also gives each packet buffer a
-	// whole page, for zero copy.
+	// The recommended memory in MiB. Compared with least_mib, it has room for:
+	//
+	// - three entries per client in the table of registrations, instead of one;
+	// - a whole page per packet buffer if `cards` is true, as zero copy needs.
 	unsigned ample_mib;
 };
 
@@ -53,5 +57,5 @@ struct footprint_port footprint_port_of(
 // each configured port.
 struct footprint footprint_of(const struct config *config, const struct footprint_port *ports);
 
-// Computes the bytes of a frame in the rings of an AF_PACKET socket.
+// Returns the size in bytes of one packet slot (tp_frame_size) in an AF_PACKET ring with this MTU.
 unsigned footprint_packet_frame(unsigned mtu);

@@ -20,16 +20,16 @@ struct config_printer {
 	// hash is known. `user` is the secret's user name, or NULL.
 	void (*secret)(struct config_printer *out, const char *user, size_t bytes);
 
-	// The caller sets these two members to net_address_format and net_endpoint_format.
+	// `address` formats an IP address as text, and `endpoint` formats an IP address with a
+	// port. Set them to net_address_format and net_endpoint_format.
 	const char *(*address)(
 		const struct net_address *address, char text[static NET_ADDRESS_TEXT_SIZE]);
 	const char *(*endpoint)(
 		const struct net_endpoint *endpoint, char text[static NET_ENDPOINT_TEXT_SIZE]);
 };
 
-// Prints the value that one key has in `config`, or all values if the key is a list. `row`
-// identifies the key: it is the key's entry in the table of all keys (schema.h). Never passes a
-// secret's text to `out`.
+// Prints the value of one configuration key, taken from `config`. `row` says which key. If the
+// value is a list, prints each item. Never passes a secret's text to `out`.
 void config_print_key(
 	const struct config_key *row, const struct config *config, struct config_printer *out);
 

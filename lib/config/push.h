@@ -11,9 +11,8 @@ enum { CONFIG_PUSH_APPS = 4, CONFIG_PUSH_RANGES = 16, CONFIG_PUSH_TEXT_SIZE = 10
 struct config_apns {
 	char team[12], key_id[12];
 	char file[CONFIG_PUSH_TEXT_SIZE];
-	// A list of app ids ("topics") for Apple's push service APNs, with a space before each
-	// item. The last item may be the URL of the APNs server instead.
-	// Example: " org.example.chat https://HOST".
+	// The app ids ("topics") for Apple's push service APNs, optionally followed by the URL of
+	// the APNs server. A space precedes each item, as in " org.example.chat https://HOST".
 	char topics[320];
 };
 

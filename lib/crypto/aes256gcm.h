@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// AES-256-GCM (NIST SP 800-38D) with 12-byte nonces and 16-byte tags. Uses libsodium, which is
-// fastest, if the CPU has the AES instructions that it needs. Otherwise uses GnuTLS, with the same
-// output. libsodium runs in constant time. GnuTLS does so only with SSSE3 and carry-less
-// multiplication. Without them it uses lookup tables, so cache timing may leak keys.
+// AES-256-GCM (NIST SP 800-38D) with 12-byte nonces and 16-byte tags. One of two libraries does the
+// work, with the same output:
 //
-// Call sodium_init first. Only one thread at a time may use a key, because GnuTLS keeps state in
-// it.
+// - libsodium, if the CPU has AES instructions. It is the fastest, and runs in constant time.
+// - GnuTLS otherwise. On a CPU that lacks SSSE3 or carry-less multiplication, GnuTLS uses lookup
+//   tables, so cache timing may leak keys. On other CPUs it runs in constant time.
+//
+// Call sodium_init first. Only one thread at a time may use a struct aes256gcm, because GnuTLS
+// keeps state there.
 #pragma once
 
 #include <stdalign.h>

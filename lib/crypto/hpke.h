@@ -23,25 +23,29 @@ struct hpke_text {
 	size_t size;
 };
 
-// Decrypts a message with the receiver's key pair, and writes sealed.size - HPKE_OVERHEAD bytes to
-// `out`. Returns -EBADMSG if the message was altered, or made for another key, info or aad.
-// Otherwise returns 0, or an error of hpke_sender_begin.
+// Decrypts `sealed` with the receiver's key pair, and writes sealed.size - HPKE_OVERHEAD bytes to
+// `out`. `encapsulated` is the sender's ephemeral public key. Returns 0, -ENOMEM, or:
+//
+//     -EBADMSG   the message was altered, or made for another key, `info` or `aad`
+//     -EINVAL    `encapsulated` is an invalid key, or `info` has more than 256 bytes
 int hpke_open(const uint8_t secret_key[static HPKE_KEY_SIZE],
 	const uint8_t public_key[static HPKE_KEY_SIZE],
 	const uint8_t encapsulated[static HPKE_KEY_SIZE], struct hpke_text info,
 	struct hpke_text aad, struct hpke_text sealed, uint8_t *out);
 
-// The sender's cipher and nonce for one message. Every hpke_sender_seal with this struct uses the
-// same nonce. So the caller may encrypt several times, but must never send more than one of the
-// ciphertexts.
+// The sender's cipher and nonce for one message. Calling hpke_sender_seal again reuses the nonce.
+// That is safe only if no more than one of the ciphertexts is ever sent.
 struct hpke_sender {
 	struct aes256gcm cipher;
 	uint8_t nonce[AES256GCM_NONCE_SIZE];
 };
-// Sets up encryption to `public_key`. `ephemeral` is a random secret key from the caller. `info`
-// names the key's purpose in up to 256 bytes, and both sides must agree on it. The caller sends
-// `encapsulated` with the message. Returns 0, and the caller must then call hpke_sender_end.
-// Returns -EINVAL if the public key gives no shared secret or `info` is too long, or -ENOMEM.
+// Prepares to encrypt one message to `public_key`. After success, call hpke_sender_end when done.
+//
+// - ephemeral: a fresh random secret key.
+// - info: up to 256 bytes that name the message's purpose. The receiver must use the same bytes.
+// - encapsulated: gets the ephemeral public key. Send it with the message.
+//
+// Returns 0, -ENOMEM, or -EINVAL if `public_key` is invalid or `info` is too long.
 int hpke_sender_begin(struct hpke_sender *sender, const uint8_t ephemeral[static HPKE_KEY_SIZE],
 	const uint8_t public_key[static HPKE_KEY_SIZE], struct hpke_text info,
 	uint8_t encapsulated[static HPKE_KEY_SIZE]);

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The AES-256-GCM of aes256gcm.h, for many packets under one key. It uses Intel's library IPsec-MB,
-// which takes a quarter of GnuTLS's time. That library is loaded at first use, so programs also
-// start where it is not installed. No branch or memory address depends on a secret. Any thread.
+// Encrypts and decrypts many packets under one key with AES-256-GCM. No branch or memory address
+// depends on a secret. Any thread.
+//
+// The output is the same as with aes256gcm.h. But this module uses Intel's library IPsec-MB, which
+// is four times as fast as GnuTLS. The library is loaded at first use, so a program can start even
+// if the library is not installed.
 #pragma once
 
 #include <stdbool.h>

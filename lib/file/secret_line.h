@@ -14,11 +14,9 @@ enum secret_line {
 
 // Decides whether a line is a secret or a comment. Set `alone` if it is the file's only line.
 //
-// A line that begins with '#' is always a comment. A single word that begins with another comment
-// marker, such as "//x7Qb2Kp9", counts as a secret in two cases:
-//
-// - It looks random.
-// - It is the file's only line, and has at least 12 characters.
+// A line that begins with '#' is always a comment. Other comment markers, such as "//", can also be
+// the start of a secret, as in "//x7Qb2Kp9". Such a line counts as a secret if it is one word that
+// looks random. With `alone`, the word may instead just have 12 or more characters.
 enum secret_line secret_line_classify(const char *line, bool alone);
 
 // Checks a secret for signs of a copy-and-paste mistake. Returns a static text that names the

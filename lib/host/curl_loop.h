@@ -25,9 +25,8 @@ void curl_loop_end(struct curl_loop *loop);
 void curl_loop_keep(struct curl_loop *loop, long connections);
 void curl_loop_add(struct curl_loop *loop, CURL *curl);
 void curl_loop_remove(struct curl_loop *loop, CURL *curl);
-// Returns libcurl's current socket, so that the caller can set socket options on it. With several
-// connections, this is the socket that libcurl last asked the loop to watch. Returns
-// CURL_SOCKET_BAD if the loop no longer watches that socket.
+// Returns the socket that libcurl most recently asked the loop to poll, so that the caller can set
+// socket options. Returns CURL_SOCKET_BAD if there is none, or if that socket is no longer polled.
 curl_socket_t curl_loop_socket(const struct curl_loop *loop);
 // Schedules one call of the callback `due` in after_ms milliseconds. A value of 0 cancels the call.
 void curl_loop_wake(struct curl_loop *loop, unsigned after_ms);
