@@ -13,9 +13,8 @@
 enum peer_list {
 	PEER_LIST_DENY,
 	PEER_LIST_ALLOW,
-	// The entries of the allow list that are single addresses. TURN clients may reach other
-	// programs on the relay's own host only if the host's address is such an entry. A wider
-	// range that includes the address is not enough.
+	// The single addresses on the allow list, without its ranges. TURN clients may reach other
+	// programs on the relay's own host only if this list contains the host's address.
 	PEER_LIST_HOST,
 	PEER_LISTS,
 };

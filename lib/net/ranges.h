@@ -12,7 +12,7 @@ unsigned net_ranges_merge(struct net_range *ranges, unsigned count);
 bool net_ranges_cover(
 	const struct net_range *merged, unsigned count, const struct net_range *range);
 
-// Subtracts the merged list `holes` from `merged`. out has room for count + hole_count ranges.
-// Returns how many were written.
+// Writes to `out` the address ranges that are in `merged` but not in `holes`, and returns their
+// number. Both lists must be merged. `out` needs room for count + hole_count ranges.
 unsigned net_ranges_cut(const struct net_range *merged, unsigned count,
 	const struct net_range *holes, unsigned hole_count, struct net_range *out);

@@ -24,8 +24,7 @@ enum {
 	// A nap is shortened so that it collects at most about this many packets. Larger batches
 	// would add delay and save little CPU time.
 	GATHER_MOST = 40,
-	// The worker subtracts the timer's overshoot from each nap. The result is at least the
-	// budget divided by this number.
+	// Subtracting the overshoot never makes a nap shorter than budget / GATHER_SHORTEST.
 	GATHER_SHORTEST = 4,
 	GATHER_LATE_WEIGHT = 8,
 };

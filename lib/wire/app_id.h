@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Parses application ids, such as org.example.chat, which name the application that a client
-// belongs to. Clients and the relay's configuration use the same syntax. Any thread.
+// belongs to. Clients and the relay's configuration use the same syntax. Any thread may call the
+// parser.
 #pragma once
 
 #include <stdbool.h>

@@ -11,11 +11,11 @@
 // The format (docs/protocol/native.md):
 //
 //    offset  size
-//         0     1   7
-//         1     1   3 (BOX_CLASS)
+//         0     1   the constant 7
+//         1     1   the constant 3 (BOX_CLASS)
 //         2     1   how many more relays may follow
-//         3     1   which daily key to use (low 8 bits of the day's number)
-//         4    12   cookie that proves the client's IP address; zeros between relays
+//         3     1   the day of the HPKE key (days since 1970, modulo 256)
+//         4    12   anti-spoofing cookie from the first relay; zeros between relays
 //        16    32   encapsulated key (HPKE)
 //        48    16   authentication tag
 //        64  1084   ciphertext
@@ -33,13 +33,17 @@
 enum {
 	BOX_CLASS = 3, // the value of byte 1, which identifies a datagram as a box
 	BOX_HOPS_MAX = 5,
-	BOX_SIZE = 1148, // equals the size of a large cell (cell.h), so the size reveals nothing
-	BOX_COOKIE = 4,  // byte offset of the cookie in a box
-	BOX_KEY = 16,    // byte offset of the encapsulated key
-	BOX_TAG = 48,    // byte offset of the authentication tag
-	BOX_TEXT = 64,   // byte offset of the ciphertext
+	// Bytes in every box. The large datagrams of onion circuits (cell.h) have the same size, so
+	// the size does not tell the two apart.
+	BOX_SIZE = 1148,
+	BOX_COOKIE = 4, // byte offset of the cookie in a box
+	BOX_KEY = 16,   // byte offset of the encapsulated key
+	BOX_TAG = 48,   // byte offset of the authentication tag
+	BOX_TEXT = 64,  // byte offset of the ciphertext
 	BOX_TEXT_SIZE = BOX_SIZE - BOX_TEXT,
-	BOX_HEADER = 24,                             // bytes of the plaintext's header
+	// Bytes at the start of a decrypted layer that hold the next relay's id, the box's creation
+	// time and the day of the next relay's key.
+	BOX_HEADER = 24,
 	BOX_LAYER = BOX_HEADER + BOX_TEXT - BOX_KEY, // bytes that each relay's layer adds
 	BOX_PAYLOAD = BOX_HEADER + NATIVE_ADDRESS_SIZE + 2,
 	BOX_PAYLOAD_MAX = 738,
@@ -63,14 +67,14 @@ int box_parse(const uint8_t *data, size_t size, struct box *out);
 struct box_opened {
 	uint32_t made; // when the sender made the box, in minutes since 1970
 	bool here;     // true if this relay is the last one, and delivers the payload
-	// Selects the next relay's daily key: the low 8 bits of that key's day number.
+	// The day of the HPKE key that the next relay must use (days since 1970, modulo 256).
 	uint8_t day;
 	uint16_t size; // bytes of the payload
 	bool loop;     // true for a loop: cover traffic that returns to its sender
-	// Used only in a loop, a dummy box that a client sends to itself. For this many seconds,
-	// the last relay queues the client's real incoming messages. Each time a loop arrives, the
-	// relay delivers a queued message instead. So an observer cannot tell when real messages
-	// arrive.
+	// Hides from an observer when a client receives real boxes. The client sends itself dummy
+	// boxes (`loop` is true). For hold_s seconds after each dummy, the last relay queues real
+	// boxes for the client, and delivers them in place of later dummies. This applies only to
+	// boxes with a payload of BOX_PAYLOAD_MAX bytes.
 	uint8_t hold_s;
 	uint8_t text[BOX_TEXT_SIZE];
 };
@@ -116,10 +120,10 @@ struct box_letter {
 	// If true, the box is a loop: cover traffic that returns to its sender. A loop's path must
 	// have fewer than BOX_HOPS_MAX relays.
 	bool loop;
-	// Used only in a loop, a dummy box that a client sends to itself. For this many seconds,
-	// the last relay queues the client's real incoming messages. Each time a loop arrives, the
-	// relay delivers a queued message instead. So an observer cannot tell when real messages
-	// arrive.
+	// Hides from an observer when a client receives real boxes. The client sends itself dummy
+	// boxes (`loop` is true). For hold_s seconds after each dummy, the last relay queues real
+	// boxes for the client, and delivers them in place of later dummies. This applies only to
+	// boxes with a payload of BOX_PAYLOAD_MAX bytes.
 	uint8_t hold_s;
 };
 

@@ -9,30 +9,11 @@
 //  - class: the size of a circuit's cells, small or large.
 //  - handle: the id by which one relay knows a circuit (struct native_handle).
 //
-// The format of a cell (docs/protocol/native.md):
-//
-//    offset  size
-//         0     1   7
-//         1     1   class
-//         2     6   the receiver's handle
-//         8     4   sequence number, with the highest bit set
-//        12    16   authentication tag
-//        28   288   ciphertext (large cells: 1,120)
-//
 // On a cell from the client, each relay removes one layer of AES-256-GCM. On a cell to the client,
 // each relay adds one. If a relay tampers with a cell, the last relay or the client drops it.
 // tests/unit/fixtures/cell_relay.h is a model of the relay's side.
 //
-// Usage:
-//
-//    cell_path_begin(&path, CELL_SMALL);
-//    cell_path_set_handle(&path, &handle);             // from the first relay's handshake answer
-//    cell_path_add(&path, key_away, key_back, random); // after the handshake with each relay
-//    size = cell_seal(&path, datagram, length, cell);  // then send `cell` to the first relay
-//    length = cell_open(&path, cell, size, datagram);  // for each cell from the first relay
-//    cell_path_end(&path);                             // wipes the keys
-//
-// No global state. One thread at a time may use a path. Call sodium_init first.
+// There is no global state. One thread at a time may use a circuit. Call sodium_init first.
 #pragma once
 
 #include "lib/crypto/aes256gcm.h"
@@ -42,6 +23,15 @@
 #include <stddef.h>
 #include <stdint.h>
 
+// The format of a cell (docs/protocol/native.md):
+//
+//    offset  size
+//         0     1   the constant 7 (CELL_FIRST)
+//         1     1   class: 1 for a small cell, 2 for a large cell
+//         2     6   handle: the id by which the cell's receiver knows the circuit
+//         8     4   sequence number, with the highest bit set
+//        12    16   authentication tag
+//        28   288   ciphertext (large cells: 1,120)
 enum {
 	CELL_FIRST = 7,
 	CELL_HOPS_MAX = 5,
@@ -60,8 +50,8 @@ enum {
 	CELL_SIZE_MAX = CELL_LARGE_SIZE,
 
 	CELL_LENGTH = 2, // bytes of the length field before the datagram
-	// A relay that forwards a cell towards the client removes this many bytes of padding, to
-	// make room for its own sequence number.
+	// A relay that forwards a cell towards the client inserts its own 4-byte sequence number.
+	// To keep the cell's size fixed, it cuts this many bytes of padding off the end.
 	CELL_CUT = 4,
 	CELL_CUT_MAX = CELL_CUT * (CELL_HOPS_MAX - 1),
 
@@ -79,11 +69,11 @@ enum {
 #define CELL_NUMBER_BIT UINT32_C(0x80000000)
 static_assert(CELL_SMALL_SIZE == 316 && CELL_LARGE_SIZE == 1148, "docs/protocol/native.md");
 
-// The bit of native_handle.index that marks the handle of a circuit. It is clear in other handles,
-// which identify a call between two clients.
+// This bit is set in native_handle.index if the handle identifies a circuit. It is clear if the
+// handle identifies an ordinary relayed connection between two clients.
 //
-// A relay has two handles for each circuit. The lowest bit of the index is 0 in the handle for the
-// client's side, and 1 in the handle for the next relay's side.
+// For a circuit, bit 0 of the index names the side of the relay: 0 faces the client, and 1 faces
+// the next relay.
 #define CELL_INDEX_BIT UINT32_C(0x80000000)
 
 enum cell_class { CELL_SMALL = 1, CELL_LARGE = 2 }; // the values on the wire
@@ -114,7 +104,14 @@ struct cell_hop {
 	uint32_t number; // sequence number of the next cell to this relay, without CELL_NUMBER_BIT
 };
 
-// A client's circuit. Callers may only read the members.
+// A client's circuit. Callers may only read the members. Usage:
+//
+//    cell_path_begin(&path, CELL_SMALL);
+//    cell_path_set_handle(&path, &handle);             // from the first relay's handshake answer
+//    cell_path_add(&path, key_away, key_back, random); // after the handshake with each relay
+//    size = cell_seal(&path, datagram, length, cell);  // then send `cell` to the first relay
+//    length = cell_open(&path, cell, size, datagram);  // for each cell from the first relay
+//    cell_path_end(&path);                             // wipes the keys
 struct cell_path {
 	uint8_t class; // enum cell_class
 	uint8_t count; // number of relays that were added so far
@@ -137,8 +134,9 @@ int cell_path_add(struct cell_path *path, const uint8_t key_away[static CELL_KEY
 	const uint8_t key_back[static CELL_KEY_SIZE], uint32_t random);
 void cell_path_end(struct cell_path *path); // wipes the keys; also accepts a zeroed path
 
-// Encrypts a datagram (a message of native.h) into a cell for the last relay of the path. `size`
-// may be 0. `out` needs CELL_SIZE_MAX bytes. Returns the cell's size, or:
+// Encrypts a datagram for the path's last relay, and writes the cell to `out`, which needs
+// CELL_SIZE_MAX bytes. The datagram is a client-to-relay message (native.h), or is empty. Returns
+// the cell's size, or:
 //   -EMSGSIZE   the datagram is longer than cell_room() allows
 //   -ENOTCONN   the path has no relay yet
 //   -EOVERFLOW  the sequence numbers have run out (impossible within a circuit's lifetime)

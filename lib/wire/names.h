@@ -25,8 +25,9 @@ enum {
 	NAMES_HOLD_S = 7 * 86400,
 	// Clients round the timestamp in a record down to a multiple of this many seconds.
 	NAMES_TIME_STEP_S = 3600,
-	// If this many leading bytes of a record's `nonce` and `next_owner` are equal, `next_owner`
-	// is the owner's recovery key. Otherwise it is the key of a new owner.
+	// A client marks the key in `next_owner` as a recovery key by copying its first
+	// NAMES_GUARD_MARK bytes to the start of the record's `nonce`. A key without this mark
+	// belongs to a new owner.
 	NAMES_GUARD_MARK = 8,
 	NAMES_PUZZLE_MAX = 26, // the highest difficulty of a proof of work, in zero bits
 };
@@ -134,14 +135,14 @@ void names_follow(struct names_record *next, const struct names_record *current)
 // Returns true if record->next_owner is a recovery key (a guard), with which the owner can take
 // back a stolen name.
 //
-// A thief could store a new record without the recovery key. So the relay accepts a removed
-// recovery key for another NAMES_HOLD_S seconds. It remembers only one such key per name.
+// A thief could remove the recovery key from the record. So a removed key can still take back the
+// name for NAMES_HOLD_S seconds, less two hours. The relay remembers only one removed key per name.
 bool names_has_guard(const struct names_record *record);
 
 enum names_verdict {
 	NAMES_REFUSED,
-	// A new owner takes a free name, and must supply a proof of work. Under the policy
-	// NAMES_LAST_WRITER, a name that already has an owner can be taken in this way too.
+	// A new owner takes a free name, and must supply a proof of work. If the relay lets anyone
+	// overwrite a name (policy NAMES_LAST_WRITER), the name need not be free.
 	NAMES_CLAIMED,
 	// The owner has updated the record. The update may offer the name to a new owner.
 	NAMES_RENEWED,

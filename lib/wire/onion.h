@@ -104,8 +104,8 @@ struct onion_created {
 int onion_created_parse(const uint8_t *data, size_t size, struct onion_created *out);
 size_t onion_created_build(uint8_t *out, size_t room, const struct onion_created *in);
 
-// The flags of an EXTEND message. They are stored in one byte of the transaction id, because older
-// relays would refuse a message with a new field. Older relays send no flags (zero).
+// One byte of an EXTEND message's transaction id holds flags. The flags have no field of their own,
+// because older relays would refuse such a message. Older relays set this byte to 0.
 enum {
 	ONION_EXTEND_FLAGS = 3, // offset of the flags in the transaction id
 	// Flag: the circuit's first relay has authorized the client. A first relay that requires no
@@ -184,7 +184,8 @@ struct onion_recorded {
 	uint8_t flags;    // enum record_flags of the answering relay
 	uint8_t count;
 	uint16_t records_size;
-	// Records that record_parse accepts, one after another. Their signatures are not checked.
+	// The relays' signed descriptions (record.h), one after another. Parsing the message checks
+	// their format, but not their signatures.
 	const uint8_t *records;
 };
 int onion_recorded_parse(const uint8_t *data, size_t size, struct onion_recorded *out);

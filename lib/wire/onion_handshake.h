@@ -38,9 +38,9 @@ struct onion_question {
 int onion_ask(struct onion_question *question, const uint8_t relay_key[static NOISE_KEY_SIZE],
 	const struct onion_terms *terms, const struct noise_fresh *fresh,
 	uint8_t out[static ONION_ASKED_SIZE]);
-// Decrypts the relay's reassembled answer, and sets *grant and *keys. Returns 0 or an error of
-// onion_ask. -EBADMSG means that it is not this relay's answer to this handshake. After a failure,
-// `question` stays valid, so a forged answer cannot abort the handshake.
+// Decrypts the relay's reassembled answer, and sets *grant and *keys. Returns 0, -ENOMEM, -EIO, or
+// -EBADMSG if `in` is not this relay's answer to this handshake. After a failure, `question` stays
+// valid, so a forged answer cannot abort the handshake.
 int onion_read_answer(const struct onion_question *question,
 	const uint8_t in[static ONION_ANSWER_SIZE], struct onion_grant *grant,
 	struct onion_keys *keys);

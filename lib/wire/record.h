@@ -40,7 +40,7 @@ enum record_flags {
 	RECORD_REGISTERS = 16,
 	// The relay connects only to the relays in its configuration. Only they get its record.
 	RECORD_CLOSED = 32,
-	// The relay accepts clients' HTTP requests that another relay forwards to it.
+	// Clients can send HTTP requests to this relay indirectly, with another relay as a proxy.
 	RECORD_PARCELS = 64,
 };
 
