@@ -42,12 +42,13 @@ static inline bool room_payload_valid(const uint8_t *payload, size_t size)
 	       (payload[ROOM_AT_LAYERS] == 0) != (payload[ROOM_AT_TO] == 0);
 }
 
-// The ENTER message, by which a client asks to join a room. The relay answers with a struct
-// native_opened, whose payload (`sealed`) is one byte: the client's seat.
+// The ENTER message, by which a client asks to join a room. The relay answers with an OPENED
+// message (struct native_opened), whose one-byte payload is the client's seat.
 struct room_enter {
 	const uint8_t *transaction, *cookie, *open_id;
-	// The member's address. If `again` and `relay` are both set, the field instead holds the
-	// member's handle at its own relay, padded with zeros.
+	// The member's address. There is one exception: to renew a seat in a room that another
+	// relay hosts, the member puts its handle here. That is the handle from its own relay,
+	// padded with zeros.
 	const uint8_t *address;
 	const uint8_t *ephemeral;
 	const uint8_t *key[ROOM_KEYS];
@@ -62,10 +63,10 @@ struct room_enter {
 int room_enter_parse(const uint8_t *data, size_t size, struct room_enter *out);
 size_t room_enter_build(uint8_t *out, size_t room, const struct room_enter *in);
 
-// Writes an anonymous copy of an ENTER message, which the member's own relay forwards to the room's
-// host. `home` is the id of the member's own relay. The copy differs in three fields:
+// Writes a copy of an ENTER message that hides the member's address from the room's host. The
+// member's own relay, whose id is `home`, forwards this copy to the host. In the copy:
 // - `transaction` and `cookie` are zeros.
-// - `address` is `home`, followed by a hash of the three original values.
+// - `address` is `home`, followed by a hash of the original `transaction`, `cookie` and `address`.
 void room_enter_mask(uint8_t out[static ROOM_ENTER_FAR_SIZE], const struct room_enter *in,
 	const uint8_t home[static NATIVE_RELAY_ID_SIZE]);
 
@@ -95,8 +96,8 @@ struct room_measured {
 	uint32_t time, in, out;
 	uint32_t present; // bit n is set if seat n has a member
 	uint8_t layers;   // bit n is set if at least one other member has picked layer n
-	// True if `handle` is present. The room's host adds it when it answers through the member's
-	// own relay, so that this relay can find the member.
+	// True if the message includes `handle`. Only an answer from the room's host to the
+	// member's own relay does. The member's relay uses the handle to look up the member.
 	bool has_handle;
 	struct native_handle handle;
 };

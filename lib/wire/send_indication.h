@@ -62,8 +62,8 @@ static inline __attribute__((always_inline)) unsigned send_indication_peer(
 }
 
 // Parses the DATA attribute and all attributes after it. Returns false unless the message has the
-// common form. `peer` is the number of bytes between the STUN header and DATA: the size of
-// XOR-PEER-ADDRESS, or 0 if DATA comes first.
+// common form. If XOR-PEER-ADDRESS comes before DATA, pass that attribute's size as `peer`.
+// Otherwise pass 0.
 static inline __attribute__((always_inline)) bool send_indication_data(
 	const uint8_t *restrict message, unsigned size, unsigned peer,
 	struct send_indication *restrict out)

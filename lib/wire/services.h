@@ -61,8 +61,9 @@ enum services_offer {
 	SERVICES_BLOBS = 4,
 	SERVICES_PREKEYS = 8,
 	SERVICES_NAMES = 16,
-	// Clients that only send a delivery receipt should get the recipient's public keys by POST
-	// /v1/prekeys/bundle. That request does not use up the recipient's one-time keys.
+	// The relay recommends POST /v1/prekeys/bundle to clients that need a user's public keys
+	// only to encrypt a delivery receipt. That request uses up none of the user's single-use
+	// keys.
 	SERVICES_BUNDLES = 32,
 	// The relay is about to shut down. If a recipient also uses a second relay, senders should
 	// prefer that one.
@@ -108,14 +109,17 @@ bool services_node_genuine(const struct services_node *node,
 
 // ---- errors ----
 
-enum services_reason { // values below 32 are those of enum native_reason
+// The error codes in an HTTP error's body. Codes below 32 are shared with the relay's UDP protocol,
+// and are defined in native.h (enum native_reason).
+enum services_reason {
 	// The request lacks a valid credit or cookie. The error's body includes a new cookie.
 	SERVICES_CREDIT_WANTED = 32,
 	SERVICES_NOT_FOUND,
-	// The request conflicts with the relay's state, for example:
-	// - An upload of keys is outdated. services_error.detail is the stored keys' version.
-	// - A file upload starts at the wrong offset. services_error.detail is the right one.
-	// - With HTTP status 502: the destination relay cannot decrypt a forwarded request.
+	// The request conflicts with the relay's state. Examples:
+	// - A client uploads an outdated version of its public keys. The error's `detail` is the
+	//   version that the relay has.
+	// - A file upload starts at the wrong offset. The error's `detail` is the right offset.
+	// - A relay cannot decrypt a request that was forwarded to it (HTTP status 502).
 	SERVICES_CONFLICT,
 	SERVICES_WRONG_SIZE,
 	SERVICES_CANNOT_WRITE,
@@ -130,8 +134,9 @@ struct services_error {
 	// A copy of the answer to GET /v1/node, which has a new cookie (SERVICES_NODE_SIZE bytes).
 	// NULL unless `reason` is SERVICES_CREDIT_WANTED.
 	const uint8_t *node;
-	// For a failed pull: the queues that the relay cannot read at present. Bit n stands for
-	// queue n of the request. SERVICES_SILENT_SIZE bytes, or NULL.
+	// If a pull has failed because some queues are unreadable at present: a bitmap of those
+	// queues, so that the client can retry without them. Bit n stands for queue n of the
+	// request. SERVICES_SILENT_SIZE bytes, or NULL.
 	const uint8_t *silent;
 };
 int services_error_parse(const uint8_t *data, size_t size, struct services_error *out);
@@ -147,8 +152,8 @@ struct services_purchase {
 	const uint8_t *solution; // for a puzzle: its solution, SERVICES_SOLUTION_SIZE bytes
 	uint32_t key_id;         // for an access token: the id of the key that issued it
 	const uint8_t *nonce;    // for an access token: its nonce, 32 bytes
-	// For an access token: the MAC of the body's first SERVICES_TOKEN_COVERED bytes. It has
-	// SERVICES_MAC_SIZE bytes. If it is NULL, the builder writes zeros.
+	// For an access token: a MAC of the body's first SERVICES_TOKEN_COVERED bytes, with a key
+	// derived from the token. SERVICES_MAC_SIZE bytes. If NULL, the builder writes zeros.
 	const uint8_t *mac;
 };
 int services_purchase_parse(const uint8_t *data, size_t size, struct services_purchase *out);
@@ -169,13 +174,13 @@ enum {
 
 struct services_letter {
 	const uint8_t *address; // EPOCH_ADDRESS_SIZE bytes
-	// Lets the sender suppress the push notification for this letter, by SERVICES_NO_WAKE in
-	// the first byte. The other bytes are unused. SERVICES_WAKE_FIELD_SIZE bytes, or NULL.
+	// If the first byte is SERVICES_NO_WAKE, the relay sends no push notification for this
+	// letter. The other bytes are unused. SERVICES_WAKE_FIELD_SIZE bytes, or NULL.
 	const uint8_t *wake;
 	// The letter's proof of work (postage): SERVICES_SOLUTION_SIZE bytes, or NULL.
 	const uint8_t *solution;
-	// SERVICES_PAYS_POSTAGE if the client supports postage. The relay tells only such a client
-	// which puzzle difficulty it demands. Other clients get SERVICES_QUEUE_FULL.
+	// Set to SERVICES_PAYS_POSTAGE if the client can solve postage puzzles. If postage is due,
+	// the relay then answers with the puzzle's difficulty instead of SERVICES_QUEUE_FULL.
 	uint8_t postage;
 	uint8_t size; // size class: an index into services_letter_size
 	const uint8_t *bytes;
@@ -195,14 +200,13 @@ void services_postage_challenge(
 // Returns the extra difficulty of postage for a large letter, in bits. The sender adds it to the
 // difficulty that the relay demands. `size` is an index into services_letter_size.
 unsigned services_postage_surcharge(uint8_t size);
-// Returns how much postage a letter has paid, for comparison with the difficulty that the relay
-// demands. The extra bits that a large letter needs are not counted. Returns 0 if letter->solution
-// is NULL.
+// Returns the difficulty that the letter's proof of work meets: the leading zero bits of its hash,
+// minus the extra bits that a large letter needs. Returns 0 if letter->solution is NULL.
 uint8_t services_postage_paid(const struct services_letter *letter);
 
-// The result for one letter, as one byte of the answer to POST /v1/letters. A value above
-// SERVICES_QUEUE_FULL is a puzzle difficulty: the client must send the letter again with that much
-// postage.
+// The answer to POST /v1/letters has one of these result bytes for each letter. A value above
+// SERVICES_QUEUE_FULL means that postage is due. The client must then solve a puzzle with that
+// value as its difficulty, and send the letter again.
 enum services_put_result { SERVICES_STORED, SERVICES_ALREADY_THERE, SERVICES_QUEUE_FULL };
 
 // ---- POST /v1/letters/pull ----

@@ -17,8 +17,8 @@ enum {
 	SERVICES_CHUNK_MAX = 4 << 20,
 	// A chunk may be uploaded in several PUTs. Each must begin and end at a multiple of this.
 	SERVICES_BLOCK_SIZE = 64 << 10,
-	// The relay accepts new chunks of a file for this many epochs, counted from the epoch in
-	// which the upload began.
+	// The time limit for announcing all chunks of a file, in epochs. It counts from the epoch
+	// in which the upload began.
 	SERVICES_CHUNK_EPOCHS = 24,
 	SERVICES_READERS_MAX = 64,
 	SERVICES_CHUNK_BODY_MAX = 72 + SERVICES_READERS_MAX * SERVICES_SECRET_SIZE,

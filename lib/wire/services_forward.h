@@ -24,13 +24,14 @@ enum {
 // The header of the bodies of POST /v1/forward and POST /v1/sealed. The encrypted request follows
 // it.
 struct services_forward {
-	// The token that authorises the request: SERVICES_CREDIT_SIZE bytes, or NULL. A client
-	// sends its upload allowance. A forwarding relay sends the token that the target has issued
-	// to it (services_forwarded.pass).
+	// The token that authorises the request: SERVICES_CREDIT_SIZE bytes, or NULL.
+	// - From a client: a voucher that its relay has issued, good for a number of bytes.
+	// - From a forwarding relay: the token from an earlier answer of the target.
 	const uint8_t *credit;
 	const uint8_t *relay; // the target relay's id, SERVICES_RELAY_ID_SIZE bytes
-	// Between relays, a hop count: how many relays have forwarded the request so far. A client
-	// uses the byte as a flag: 1 lets its relay forward by HTTPS instead of UDP.
+	// The meaning depends on the sender:
+	// - From a relay: the number of relays that have forwarded the request so far.
+	// - From a client: 1 lets its relay forward even a small request by HTTPS instead of UDP.
 	uint8_t hops;
 };
 int services_forward_parse(const uint8_t *data, size_t size, struct services_forward *out);
@@ -38,8 +39,8 @@ size_t services_forward_build(uint8_t *out, size_t room, const struct services_f
 
 // The target relay's answer to the relay that has forwarded a request.
 struct services_forwarded {
-	// How much of its daily storage quota at the target the forwarding relay has spent on this
-	// request. The value is a fraction of the quota, where 24 * 2^25 means 100%.
+	// The share of the forwarding relay's daily storage quota at the target that this request
+	// has used. A value of 24 * 2^25 means the whole quota.
 	uint32_t cost;
 	// A token that the forwarding relay must include when it sends later requests to the target
 	// by HTTPS (POST /v1/sealed). SERVICES_CREDIT_SIZE bytes.

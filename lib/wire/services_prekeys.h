@@ -30,8 +30,9 @@ static inline uint32_t services_month(uint32_t epoch)
 	return epoch / SERVICES_MONTH_EPOCHS;
 }
 
-// Returns the value to pass as `epoch` to lib/crypto/epoch.h, to derive a user's address and keys
-// for a whole month. Its top bit is set, so it cannot collide with a real epoch.
+// Returns a pseudo epoch number that stands for a whole month. A user's address and keys for the
+// month are derived from this number (lib/crypto/epoch.h). Its top bit is set, so it cannot collide
+// with a real epoch.
 static inline uint32_t services_month_epoch(uint32_t month)
 {
 	return 0x80000000u + month;

@@ -42,9 +42,8 @@ enum services_wake_result {
 	SERVICES_WAKE_LATER,
 };
 
-// Why a push has failed, or all zeros if no reason is known. The relay reports it after a test push
-// (POST /v1/wake/test), or when the client checks its registration (PUT /v1/wake without
-// addresses).
+// Why a push has failed, or all zeros if no reason is known. The relay includes it when it answers
+// a request for a test push, or a client's query whether its push token is still registered.
 struct services_wake_reason {
 	uint16_t status; // the provider's HTTP status; 0 if it has not answered
 	char name[34];   // the error's name, of letters and underscores; may be empty
@@ -102,14 +101,14 @@ struct services_wake_put {
 	// The payload of the earlier test push, which proves that the client receives this token's
 	// pushes. SERVICES_CODE_SIZE bytes.
 	const uint8_t *code;
-	uint32_t month;
+	uint32_t month; // the period of 720 epochs to which the addresses belong
 	// Number of addresses, up to SERVICES_WAKE_COUNT. With 0, the request only asks whether the
 	// relay holds the token.
 	uint16_t count;
 	struct services_token token;
-	// Lets the client check that the relay has not lost its addresses. It is the newest address
-	// that the client has registered for `month`, or NULL. If the relay lacks the address, it
-	// answers SERVICES_WAKE_UNKNOWN. Used only if `count` is 0.
+	// Used only if `count` is 0: the last address that the client has registered for `month`,
+	// or NULL. The relay checks that it still has this address, and answers
+	// SERVICES_WAKE_UNKNOWN if not.
 	const uint8_t *last;
 	const uint8_t *owned; // `count` pairs of an address and its public key
 	// For each address, a signature of the request, which proves that the client owns the

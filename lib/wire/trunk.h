@@ -56,7 +56,7 @@ enum {
 	// Bytes of a TRANSIT message's header, without the optional field `sender`.
 	TRUNK_TRANSIT_HEADER = 20,
 	TRUNK_TRANSIT_HOPS = 3, // the highest hop count of a TRANSIT message
-	// By how many bytes a FRAME's largest payload shrinks if the trunk passes through a third
+	// The extra bytes of overhead in each datagram if a trunk is tunnelled through a third
 	// relay.
 	TRUNK_TRANSIT_OVERHEAD = TRUNK_TRANSIT_HEADER + TRUNK_FRAME_OVERHEAD,
 
@@ -136,8 +136,8 @@ struct trunk_part {
 	uint8_t part, parts;
 	const uint8_t *cookie;  // 12 bytes: the cookie that the receiver has issued earlier
 	const uint8_t *session; // the handshake's 8-byte id, as in HELLO
-	// The sender's own 12-byte cookie. The receiver copies it into the field `cookie` of the
-	// PARTs that it sends back.
+	// 12 bytes: a cookie that the sender has issued. The receiver must echo it as `cookie` when
+	// it replies.
 	const uint8_t *answer;
 	const uint8_t *bytes;
 	size_t size; // length of `bytes`, 1 to TRUNK_PART_BYTES_MAX
@@ -148,8 +148,8 @@ size_t trunk_part_build(uint8_t *out, size_t room, const struct trunk_part *in);
 // A TRANSIT message wraps a datagram for a relay that can only be reached through other relays.
 // TRANSIT is allowed only inside a FRAME.
 //
-// A handshake through TRANSIT sets its cookies to zero. Spoofed IP addresses are no risk there,
-// because each answer returns through the trunk that brought the request.
+// Wrapped handshake messages need no protection against IP spoofing, because each answer returns
+// through the trunk that brought the request. Their cookies are therefore zeros.
 struct trunk_transit {
 	uint8_t hops;         // remaining hops, 1 to TRUNK_TRANSIT_HOPS; each relay subtracts one
 	const uint8_t *relay; // 16-byte id of the destination relay
@@ -168,8 +168,8 @@ struct trunk_terms {
 	// The id that the sender has chosen for this trunk. The other relay must put it into the
 	// header of each FRAME that it sends.
 	uint32_t index;
-	// How many lanes (separate sequences of frame numbers, one for each sending thread) there
-	// are: 1 to TRUNK_LANES_MAX.
+	// How many threads the other relay may use to send FRAMEs, 1 to TRUNK_LANES_MAX. Each
+	// thread has its own sequence numbers.
 	uint8_t lanes;
 	// A random number that changes whenever the sender's packet-forwarding daemon (the
 	// dataplane) restarts.

@@ -19,8 +19,8 @@ enum {
 	TRUNK_ANSWER,
 	TRUNK_JOIN,
 
-	// Bytes of trunk_call.reference, which works like a SYN cookie. With it, the caller's relay
-	// stores nothing while the call rings.
+	// Bytes of the encrypted call state that the caller's relay sends in CALL and gets back in
+	// ANSWER. The caller's relay thus stores nothing while the call rings.
 	TRUNK_REFERENCE_SIZE = 88,
 };
 

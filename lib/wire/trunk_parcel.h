@@ -9,8 +9,8 @@
 
 enum {
 	TRUNK_PARCEL = 150, // the value of the type byte in a PARCEL's header
-	// Bytes in each piece but the last. A PARCEL of this size fits into one datagram, even if
-	// the trunk is tunnelled through a third relay.
+	// Bytes in each piece but the last. One piece with its headers fits into one datagram, even
+	// if the trunk is tunnelled through a third relay.
 	PARCEL_PIECE = 1100,
 	PARCEL_MAX = NATIVE_HEADER_SIZE + 8 + PARCEL_PIECE,
 };
