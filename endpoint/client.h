@@ -181,9 +181,9 @@ int br_contact_add(struct br *br, const char *name, const char *card);
 // These actions set the privacy of calls and messages to the contact:
 //     "direct"            the contact and its relays may see the user's IP address
 //     "relay"             only the user's own relays may see the user's IP address
-//     "hidden"            uses onion routing
+//     "hidden", "hide"    uses onion routing, and keeps cover traffic if that is on
 //     "cover"             uses onion routing with cover traffic
-//     "hide", "uncover"   uses onion routing without cover traffic
+//     "uncover"           uses onion routing without cover traffic
 //     "unhide"            stops onion routing and cover traffic
 int br_contact_change(struct br *br, const char *name, const char *action, const char *card);
 // Calls `each` with a BR_ITEM for each contact, until it returns false.

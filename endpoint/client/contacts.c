@@ -120,7 +120,8 @@ static int apply(struct contacts_store *store, const char *name, const char *act
 	if (strcmp(stem, "block") == 0)
 		return contacts_block(store, name, on, why);
 	if (strcmp(stem, "hide") == 0)
-		return contacts_hide(store, name, on, false, why);
+		return on ? contacts_set_privacy(store, name, PRIVACY_HIDDEN, why)
+			  : contacts_hide(store, name, false, false, why);
 	return strcmp(stem, "cover") == 0 ? contacts_hide(store, name, true, on, why) : 1;
 }
 

@@ -138,6 +138,8 @@ grep -q "^bob = blindrelay:.* hidden$" "$contacts" || wrong "the book does not t
 expect 0 "fingerprint" contacts show bob
 expect 0 "calls to bob are hidden and covered" contacts cover bob
 grep -q "^bob = blindrelay:.* hidden covered$" "$contacts" || wrong "the book does not tell that bob is covered"
+expect 0 "calls to bob are hidden" contacts hide bob
+grep -q "^bob = blindrelay:.* hidden covered$" "$contacts" || wrong "hiding bob has ended his cover traffic"
 expect 0 "hidden and not covered" contacts uncover bob
 expect 0 '"result":"not hidden"' -j contacts unhide bob
 ! grep -q hidden "$contacts" || wrong "bob is still hidden"
