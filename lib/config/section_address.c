@@ -454,7 +454,7 @@ static const struct config_key keys[] = {
 		.print = print_external,
 		.values = "`PUBLIC` or `PUBLIC/LISTEN`",
 		.example = "203.0.113.9",
-		.help = "The public address behind 1:1 NAT, on a line of its own.\n\n"
+		.help = "The public address behind 1:1 NAT, for a `listen` without `external=`.\n\n"
 			"The relay announces `PUBLIC` instead of the `listen` address of the same "
 			"family. If that family has several `listen` addresses, add a slash and "
 			"the matching `listen` address. `PUBLIC` may be a host name, such as a "

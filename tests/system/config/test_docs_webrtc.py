@@ -7,6 +7,7 @@ import hmac
 import json
 import pathlib
 import re
+import socket
 import sys
 import time
 
@@ -59,6 +60,14 @@ def _():
 @check("the addresses for Prosody work with the expiry alone")
 def _():
     call_as_application("lua", r'type = "(\w+)", host = "(.+)", port = (\d+), transport = "(\w+)"', str(EXPIRY))
+
+
+@check("the ruleset admits the HTTP challenge with which certbot renews the certificate")
+def _():
+    with lab.namespace("relay"):
+        server = socket.create_server((lab.RELAY4, 80))
+    with server, lab.namespace("client"):
+        socket.create_connection((lab.RELAY4, 80), timeout=10).close()
 
 
 expect("nft", lab.run_in("relay", "nft", "-f", "-", input=snippet("firewall.md", "nft")).stderr, "")
