@@ -10,7 +10,8 @@ struct family_sockets {
 	struct core_io *io;
 	struct endpoint_transport towards[2]; // the last destination, for IPv4 and for IPv6
 	struct endpoint_transport own[2];     // our last known source address for `towards`
-	bool lost[2]; // family_sockets_moved last found no route to `towards`
+	// True if there was no route to `towards` at the last call of family_sockets_moved.
+	bool lost[2];
 };
 
 // Opens the IPv4 socket if `v4` is set, and the IPv6 socket if `v6` is set. Returns 0 if at least

@@ -19,8 +19,8 @@ struct file_storage {
 	struct br_storage storage; // points to this struct, which must not move
 	char identity[PATH_MAX];
 	const char *problem; // the error message of file_storage_init, or NULL
-	// True while the record "identity" is locked, if its file was missing at that time. A write
-	// then creates the file, and fails if another process has created it first.
+	// True while the caller holds the lock for an identity file that does not exist yet. A
+	// write then creates the file, or fails if another process has created it first.
 	bool creating;
 	struct file_watch {
 		// The name of the record whose file is checked for changes; NULL: unused entry.
@@ -40,7 +40,8 @@ int file_storage_path(const struct file_storage *files, const char *name, char p
 // is the struct file_storage. The file stays open until file_storage_close.
 bool file_storage_changed(void *context, const char *name);
 void file_storage_close(struct file_storage *files);
-// Removes temporary files that a killed process has left behind, because they contain secret keys.
-// Keeps a temporary identity file whose keys differ from `identity`, so that no key is lost.
+// Deletes the temporary files of killed processes, because such files contain secret keys. Does not
+// delete a temporary identity file with other keys than those in `identity`: it may be their only
+// copy.
 void file_storage_remove_leftovers(
 	const struct file_storage *files, const struct identity *identity);

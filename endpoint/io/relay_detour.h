@@ -20,13 +20,14 @@ struct relay_way_news {
 	struct endpoint_transport relay;
 	uint16_t port; // the TCP port of the TLS connection
 	bool by_proxy;
-	// True in the first RELAY_WAY_NONE report after the relay became unreachable during a call.
+	// True if the relay has become unreachable during a voice call. Only the first
+	// RELAY_WAY_NONE report of such an outage sets it.
 	bool in_call;
 	struct relay_stream_failure failure;
 };
 
-// Stores `news` in *last. Exception: if *last holds a more specific failure, a "no route" failure
-// from another relay address does not replace it.
+// Copies `news` to *last, unless that would hide a more useful error. A "no route" error does not
+// overwrite a different kind of error from another relay address.
 void relay_way_keep(struct relay_way_news *last, const struct relay_way_news *news);
 
 // Enables the TLS fallback on `io`. Returns NULL if out of memory. The loop calls `told` whenever

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Finds the user's contacts on the local network, and carries call handshakes to them. The module
-// does no I/O, and one thread uses it. There are three messages:
+// Finds the user's contacts on the local network, and carries the handshakes of voice calls to
+// them. The module does no I/O, and one thread uses it. There are three messages:
 //
 // - SEEK: a multicast query for our contacts.
-// - HERE: the answer. Each listener (a device that waits to be found) sends it, even to a stranger.
-// - SETUP: a fragment of a call's handshake. A SETUP from a stranger is ignored.
+// - HERE: the answer from a listener, which is a device that waits to be found.
+// - SETUP: a fragment of a call's handshake. Only contacts' fragments are accepted.
 //
-// Messages identify their sender by tags. A tag is a short MAC that only one contact can verify.
-// A HERE to a stranger has a random tag, so an observer cannot tell whether the two are contacts.
-// Messages have no timestamps, because an isolated network has no time server.
+// A message identifies its sender by a tag: a short MAC that only one contact can verify. Messages
+// have no timestamps, because an isolated network has no time server.
 #pragma once
 
 #include "endpoint/lan/lan_wire.h"
@@ -53,7 +52,7 @@ struct lan_output {
 };
 
 struct lan {
-	// Before lan_begin, the caller sets this member and all others down to `contact_count`.
+	// The caller sets the members from `output` to `contact_count` before it calls lan_begin.
 	struct lan_output output;
 	uint8_t identity_key[ENDPOINT_KEY_SIZE];
 	enum lan_role role;
@@ -61,8 +60,9 @@ struct lan {
 	struct lan_contact *contacts;
 	size_t contact_count;
 
-	// A random SipHash key. It authenticates the nonces of our SEEKs, which the answers echo.
-	// It also keys the hash that picks a sender's rate limiter in `hosts`.
+	// A random SipHash key with two uses:
+	// - It lets us recognise our own nonce when a HERE echoes the nonce of a SEEK.
+	// - It hashes a sender's address to a rate limiter in `hosts`.
 	uint8_t secret[16];
 	struct token_bucket hosts[LAN_HOST_BUCKETS], work;
 	struct lan_answer {
@@ -88,6 +88,9 @@ void lan_setup(const struct lan *lan, const uint8_t *identity_key, const struct 
 	uint16_t phone_port, const uint8_t *part, size_t size);
 // Handles an untrusted datagram. multicast: it was sent to the multicast group. Call lan_tick
 // afterwards.
+//
+// A listener also answers a stranger's SEEK, but with a random tag. An observer therefore cannot
+// tell from the answer whether two devices are contacts.
 void lan_receive(struct lan *lan, const struct lan_path *path, bool multicast, const uint8_t *data,
 	size_t size, uint64_t now_ms);
 // Sends the answers that are due. Returns the next deadline, or ENDPOINT_NEVER.

@@ -1,17 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The UDP sockets with which a client finds its contacts on the local network (lan.h). A link is
-// one address of one network interface. Each link has two sockets: one does all sending, and the
-// other receives multicast. No datagram passes a router. Call the functions on the event loop's
-// thread.
+// The UDP sockets with which a client finds its contacts on the local network (lan.h). No datagram
+// passes a router. Call the functions on the event loop's thread.
 //
-// A stateful firewall needs to admit only the multicast port, LAN_PORT:
-//
-// 1. The seeking device multicasts a query (SEEK).
-// 2. A listening device answers by unicast (HERE). The seeker's firewall drops this answer, but the
-//    listener's firewall now admits replies to it.
-// 3. The listener also multicasts the answer. This copy reaches each program on LAN_PORT.
-// 4. The seeker starts the handshake by unicast (SETUP). The listener's firewall admits it as a
-//    reply, and the seeker's firewall now admits replies, too.
+// A link is one address of one network interface. Each link has two sockets: one does all sending,
+// and the other receives multicast. A stateful firewall needs to admit only the multicast port,
+// LAN_PORT.
 #pragma once
 
 #include "endpoint/io/core_io.h"
@@ -34,8 +27,9 @@ struct lan_sockets {
 	struct token_bucket copies;
 };
 
-// Makes the open links match `wanted`: opens the sockets of new links, and closes those of all
-// other links. Returns 0, or the last negative errno.
+// Opens sockets for the links in `wanted`, and closes the sockets of links that are not in it. Set
+// `listens` if this device waits to be found: a new link then fails unless it can join the
+// multicast group. Returns 0, or the negative errno of the last link that failed.
 int lan_sockets_set(
 	struct lan_sockets *sockets, const struct lan_link *wanted, size_t count, bool listens);
 // Sets SO_DONTROUTE, so that a bound socket's datagrams stay on the local network. A routing rule
@@ -43,6 +37,11 @@ int lan_sockets_set(
 // same link. Returns 0 or a negative errno.
 int lan_sockets_stay_on_link(int fd);
 // Sends a datagram from the socket of path->local. Implements lan_output.send.
+//
+// An answer to a query (HERE) is sent twice, to get through stateful firewalls:
+// - By unicast. The peer's firewall may drop it, but our firewall now admits the peer's handshake
+//   as a reply. That handshake in turn opens the peer's firewall for our replies.
+// - By multicast. This copy reaches each program on LAN_PORT, and is rate-limited.
 void lan_sockets_send(
 	struct lan_sockets *sockets, const struct lan_path *path, const uint8_t *data, size_t size);
 // Passes a datagram that core_io has received to lan_receive.

@@ -2,9 +2,9 @@
 // Lets contacts on the LAN reach a relay through this device, which forwards their datagrams as a
 // NAT does. Call the functions on the event loop's thread.
 //
-// A loan is a forwarding rule: one contact's datagrams to one of our UDP ports go to one relay.
-// That contact is the borrower. Loans prefer LAN_PORT and the next three ports, so that a firewall
-// rule can name them.
+// A loan is one NAT mapping. A contact, the borrower, sends datagrams to one of our UDP ports, and
+// we forward them to one relay. Loans use LAN_PORT and the next three ports if possible, so that a
+// firewall rule can list the ports.
 #pragma once
 
 #include "endpoint/lan/lan.h"

@@ -49,12 +49,11 @@ struct https_calls {
 	void (*answer)(void *context, const struct https_answer *answer);
 	// Reports a failure, with a sentence for the user. https_reconnect can retry.
 	void (*trouble)(void *context, enum https_trouble trouble, const char *text);
-	// Asks for the address of the relay's load balancer, which is then tried first. The
-	// callback writes the address to *out, or returns false if none should be used. This
-	// callback and `named` may be NULL.
+	// Supplies the address of the relay's load balancer in *out. The client tries this address
+	// first. Returns false to use no load balancer. May be NULL.
 	bool (*entrance)(void *context, struct endpoint_contact_address *out);
 	// Reports the address of the relay's load balancer, as the relay advertises it. `entrance`
-	// is "ADDRESS:PORT", or "" if there is none. Runs before `ready`.
+	// is "ADDRESS:PORT", or "" if there is none. Runs before `ready`. May be NULL.
 	void (*named)(void *context, const char *entrance);
 };
 

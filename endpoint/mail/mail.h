@@ -4,13 +4,15 @@
 // uses a struct mail. Times are seconds since 1970.
 //
 // Terms:
-// - visit: a series of requests to one relay, started by mail_visit
-// - letter: an encrypted message that a relay stores
+// - visit: a series of requests to one relay
+// - letter: a message in the encrypted form that a relay stores
 // - receipt: the recipient's confirmation of a message
 // - prekeys: public keys that a user uploads, so that others can encrypt letters to that user
 // - card: a user's public keys and relays
 // - account record: a signed description of a user's account
 // - first device: the device that manages a user's other devices
+// - state: the data that the client keeps on disk between visits (struct mail_state)
+// - outbox: the state's list of outgoing messages
 #pragma once
 
 #include "endpoint/account/keyring.h"
@@ -22,7 +24,8 @@
 
 struct mail;
 
-enum { MAIL_TEXT_MAX = SERVICES_LETTER_MAX - LETTER_FIRST_OVERHEAD }; // bytes in one text
+// The maximum size of a text or a binary message, in bytes.
+enum { MAIL_TEXT_MAX = SERVICES_LETTER_MAX - LETTER_FIRST_OVERHEAD };
 
 enum mail_step { MAIL_NOTHING, MAIL_ASK, MAIL_AGAIN, MAIL_DONE, MAIL_FAILED };
 
@@ -40,34 +43,35 @@ enum mail_trouble {
 	MAIL_NO_KEYS,     // the relay has no prekeys of the contact
 	MAIL_BAD_KEYS,    // the prekeys at the relay do not belong to the contact
 	MAIL_QUEUE_FULL,
-	MAIL_DISK_FULL,    // the relay's disk is full
-	MAIL_BUSY,         // the relay asks us to retry later; see mail_busy_seconds
-	MAIL_TOKEN_WANTED, // the relay demands an admission token, and we have none
-	MAIL_PUZZLE,       // the relay's proof of work is too hard
-	MAIL_UNKNOWN,      // the relay refuses for a reason that we do not know
-	MAIL_TOO_LONG,     // the text does not fit into a letter
-	MAIL_UNREAD,       // the file cannot be read, or has changed meanwhile
+	MAIL_DISK_FULL, // the relay's disk is full
+	MAIL_BUSY,      // the relay asks us to retry later; see mail_busy_seconds
+	// The relay demands a token as proof that we may use it, and we have none.
+	MAIL_TOKEN_WANTED,
+	MAIL_PUZZLE,   // the relay's proof of work is too hard
+	MAIL_UNKNOWN,  // the relay refuses for a reason that we do not know
+	MAIL_TOO_LONG, // the text does not fit into a letter
+	MAIL_UNREAD,   // the file cannot be read, or has changed meanwhile
 	MAIL_NO_MEMORY,
 	MAIL_TOO_SLOW, // the file has not reached the relay within a day
 	MAIL_OLD_KEYS, // the contact's prekeys are outdated, or a clock is wrong
 	MAIL_TOKEN_REFUSED,
 	// The contact's client is too old to read binary messages or contact cards.
 	MAIL_OLD_PEER,
-	// Another device has taken over from this one as the manager of the user's account.
+	// This device no longer manages the user's account, because another device does so now.
 	MAIL_DISPLACED,
 	// The contact's queue at the relay is nearly full, and already has many of our letters. We
 	// hold back further letters, to leave room for other senders.
 	MAIL_SHARE_FULL,
-	// The contact's queue at the relay is flooded, so our letter went to a fallback queue.
-	// Delivery is uncertain, because the contact checks there only after noticing the flood.
+	// The contact's queue at the relay is full, so our letter went to a spare queue. It may not
+	// arrive: the contact reads the spare queue only after noticing the overflow.
 	MAIL_FLOODED,
 	MAIL_PARTLY, // only some letters were fetched, because a part of the relay's store is down
 };
 
 enum { MAIL_FIRST_AWAY_DAYS = 21 };
 
-// Whether this device still belongs to the user's account, according to the device list that the
-// user's first device publishes. Applies only to devices other than the first.
+// Whether this device is still on the user's list of devices. The first device publishes that list,
+// so these values apply only to the other devices.
 enum mail_standing {
 	MAIL_LISTED,
 	MAIL_UNLISTED,
@@ -85,10 +89,10 @@ enum mail_trust {
 	MAIL_TRUST_UNDECIDED,
 };
 
-// Describes a sender that has replaced its keys: its new card and devices, and its former keys.
+// Describes a sender after a key rotation. `card` and `devices` hold the new values.
 struct mail_successor {
-	// True if the sender is in our contact list. If false, the former keys in `formers` are
-	// unverified, and we use them only to recognise messages that we already have.
+	// True if the sender is in our contact list. If false, `formers` is not verified, and
+	// serves only to detect duplicate messages.
 	bool is_contact;
 	struct mail_person card;
 	struct device_list devices;
@@ -96,8 +100,7 @@ struct mail_successor {
 	uint8_t formers[32][MAIL_KEY_SIZE]; // the sender's former identity keys
 };
 
-// The result of mail_survey_devices: whether the user's other devices run software that can handle
-// a rotation of the account's keys.
+// The result of mail_survey_devices: whether the user's other devices support a key rotation.
 struct mail_survey {
 	bool is_done;
 	char outdated[DEVICE_ID_SIZE]; // id of a device that cannot take new keys, or ""
@@ -110,8 +113,8 @@ struct mail_calls {
 	void *context;
 	// Supplies random bytes. NULL selects libsodium's generator.
 	void (*random)(void *context, void *out, size_t size);
-	// Supplies a single-use admission token, for a relay that demands one. Returns false if
-	// there is none. May be NULL.
+	// Supplies a single-use token that proves our right to use the relay. Only some relays
+	// demand one. Returns false if there is none. May be NULL.
 	bool (*token)(void *context, struct endpoint_token *out);
 	void *token_context;
 
@@ -142,8 +145,8 @@ struct mail_calls {
 	void (*dequeued)(void *context, const struct mail_sent *sent);
 	// Reports a sent message that has expired without a receipt.
 	void (*expired)(void *context, const struct mail_sent *sent);
-	// Reports that a part of the outbox is missing from local storage, for example after an
-	// incomplete backup was restored.
+	// Reports that some of our outgoing messages are missing from local storage. This can
+	// happen after the user restores an incomplete backup.
 	void (*forgotten)(void *context);
 	// Reports a contact's letter that cannot be decrypted. The core asks the contact to send it
 	// again.
@@ -154,17 +157,17 @@ struct mail_calls {
 	// then reaches only one of the two programs.
 	void (*elsewhere)(void *context);
 	void (*standing)(void *context, enum mail_standing standing);
-	// Passes on what a letter says about its sender's account, such as a move to another relay.
-	// Runs before the letter's message is delivered. May be NULL.
-	// - Return true to confirm the news with a receipt. Otherwise the sender repeats the news.
-	// - If the sender has replaced its keys, describe the change in *sender.
+	// Reports a change to the sender's account, such as a move to another relay. Runs before
+	// the message in the same letter is delivered. May be NULL.
+	// - Return true to acknowledge the change. Otherwise the sender announces it again.
+	// - If the sender has new keys, fill in *sender.
 	bool (*news)(void *context, const struct mail_person *from,
 		const struct letter_content *content, struct mail_successor *sender);
 	// Returns true if `identity` is an old key that a contact no longer uses. May be NULL.
 	bool (*is_retired)(void *context, const uint8_t *identity);
-	// Chooses which of our keys a letter to `identity` is sent under, because that recipient
-	// may know only our former keys. Returns an entry of `ring`, which holds our current and
-	// former keys. Returns NULL to use the keys that were given to mail_create.
+	// Chooses our sender keys for a letter to `identity`, who may not know our newest keys yet.
+	// Returns an entry of `ring`, the list of our current and former keys. Returns NULL to use
+	// the keys that were given to mail_create.
 	const struct card_keys *(*own_keys)(void *context, const struct keyring *ring,
 		const uint8_t *identity, bool reads_records, bool has_record);
 	// Delivers one part of the data that transfers a user's identity to a new device
@@ -195,8 +198,10 @@ struct mail_calls {
 };
 
 struct mail_owner {
-	// Each points to 32 bytes. The seeds are the user's two Ed25519 private keys.
-	// `namespace_id` is a random salt for deriving the ids under which relays know the user.
+	// Each points to 32 bytes:
+	// - namespace_id: a random salt for deriving the user's ids at relays
+	// - identity_seed: the Ed25519 private key that authenticates the user to contacts
+	// - delivery_seed: the Ed25519 private key for deriving the user's ids at relays
 	const uint8_t *namespace_id, *identity_seed, *delivery_seed;
 };
 
@@ -208,29 +213,31 @@ struct mail *mail_create(const struct mail_owner *owner, const struct mail_calls
 void mail_free(struct mail *mail);
 // Tells the core which of the user's devices it runs on. Call it before the first visit.
 void mail_set_devices(struct mail *mail, const struct devices *devices);
-// Returns a person's device list, or NULL if `state` has none. The list omits the managing
-// ("first") device. A contact's list is in `state` only after mail_archive_recall has loaded it.
+// Returns the list of a user's additional devices, without the device that manages the account.
+// Returns NULL if `state` has no such list. For a contact, call mail_archive_recall first to load
+// the list from disk.
 struct mail_roster *mail_find_roster(
 	const struct mail_state *state, const struct mail_person *card);
 // Returns the device list that mail_find_roster finds, or an empty list.
 const struct device_list *mail_devices_of(
 	const struct mail_state *state, const struct mail_person *card);
 
-// Selects the relay and the work of a visit. At our own relay, a visit uploads prekeys, then
-// fetches letters, then files. At a contact's relay, it sends a file first, then queued texts,
-// letters, receipts and retransmissions.
+// Selects which relay a visit goes to, and what the visit does there.
 enum mail_place {
-	MAIL_OWN,      // our own relay: upload prekeys, and fetch letters and files
+	// Our own relay: upload prekeys, then fetch letters, then fetch files.
+	MAIL_OWN,
 	MAIL_OWN_KEYS, // our own relay: only upload prekeys
-	MAIL_CONTACT,  // a relay of the contact `to`: send letters and files
+	// A relay of the contact `to`: upload the file, if any. Then send messages, receipts and
+	// retransmissions.
+	MAIL_CONTACT,
 	// Our own relay: upload prekeys, and check that the relay still has the earlier ones.
 	MAIL_OWN_CHECKED,
-	// Our previous relay, after a move. Does the same as MAIL_OWN for letters, files and
-	// prekeys, and tells our other devices of the move. Pass our own card as `to`.
+	// Our previous relay, after a move: fetch letters and files, tell our other devices of the
+	// move, and upload prekeys. Pass our own card as `to`.
 	MAIL_FORMER,
 	MAIL_LEFT, // a relay that we have moved away from: only fetch letters and files
-	// Our own relay, after we have replaced our keys: fetch letters and files sent to the old
-	// keys, and upload prekeys for those keys. Pass our old card as `to`.
+	// Our own relay, for contacts that still use our old keys after a key rotation: do the work
+	// of MAIL_OWN with the old keys. Pass our old card as `to`.
 	MAIL_FORMER_KEYS,
 	MAIL_FILES, // our present or former relay: only fetch files
 };
@@ -265,19 +272,19 @@ void mail_incoming_type(const struct mail_incoming *file, char out[static SERVIC
 // Sets the id of the message that a mail_post_* function has just set, in place of a random id. A
 // recipient drops a second message with the same sender and id.
 void mail_post_id(struct mail *mail, const uint8_t id[static MAIL_ID_SIZE]);
-// Returns true if the message set by a mail_post_* function has entered the outbox in `state`, and
-// has not been refused. If false, no relay has the message, so the caller can report a failure
-// without saving the state.
+// Returns true if the outbox holds the message of the last mail_post_* call, and no relay has
+// refused it. If false, no relay has the message: the caller can report a failure, and need not
+// save `state`.
 bool mail_post_is_recorded(struct mail *mail, struct mail_state *state);
-// Ends the attempt to send the new message of mail_post_text, mail_post_data or mail_post_file.
-// Changes the state, so call it between mail_store_open and mail_store_close. Returns:
+// Ends the attempt to send the message of the last mail_post_* call. Changes `state`, so call it
+// inside a storage transaction (mail_store_open to mail_store_close). Returns:
 // - MAIL_STORED: a relay has the message; see mail_posted_expiry.
 // - MAIL_UNSURE: a relay may have the message, and later visits keep trying to send it.
-// - MAIL_REFUSED: no relay has the message. Once the state is saved, it is never sent.
+// - MAIL_REFUSED: no relay has the message. Once `state` is saved, the message is never sent.
 enum mail_sent_state mail_post_end(struct mail *mail, struct mail_state *state);
 
-// Advances the visit. Changes `state`, as mail_answer does, so call both between mail_store_open
-// and mail_store_close. Returns:
+// Runs the next step of the visit. Changes `state`, so call it inside a storage transaction
+// (mail_store_open to mail_store_close). Returns:
 // - MAIL_ASK: write the state to disk, send *request, and pass the response to mail_answer. Then
 //   call mail_next again.
 // - MAIL_AGAIN: a long computation has paused. Call again; the event loop may run first.
@@ -285,7 +292,8 @@ enum mail_sent_state mail_post_end(struct mail *mail, struct mail_state *state);
 enum mail_step mail_next(
 	struct mail *mail, struct mail_state *state, uint32_t now, struct mail_request *request);
 // Handles the answer to the last request. `status` is the HTTP status, or 0 if no answer came; the
-// relay may still have executed the request. `whole` is true if the body is complete.
+// relay may still have executed the request. `whole` is true if the body is complete. Like
+// mail_next, it needs a storage transaction.
 void mail_answer(struct mail *mail, struct mail_state *state, uint32_t now, unsigned status,
 	const uint8_t *body, size_t size, bool whole);
 
@@ -309,8 +317,8 @@ uint32_t mail_posted_expiry(const struct mail *mail);
 // Returns the bytes transferred of the current upload or download.
 uint64_t mail_progress(const struct mail *mail);
 
-// Puts a text, bytes or a card into the outbox, unless a message with this id is already pending.
-// The next visit to the recipient's relay sends it. Sets *until to its expiry time. Returns 0,
+// Adds a message to the outbox, for the next visit to the recipient's relay. Adds nothing if a
+// message with the same id is already pending. Sets *until to the message's expiry time. Returns 0,
 // -EMSGSIZE or -ENOMEM.
 int mail_queue(struct mail_state *state, const struct mail_person *to,
 	const struct letter_content *content, uint32_t *until);
@@ -323,23 +331,25 @@ bool mail_has_unexpired_queued(
 // function only if no relay has answered.
 void mail_expire(struct mail *mail, struct mail_state *state, uint32_t now);
 
-// Sets the account record to attach to our letters. `record` is not copied, and must stay valid. It
-// holds `size` bytes of record, then `extra` optional bytes, such as the proof that we own a public
-// @name. The optional bytes are added only to a user's message, and only if they fit.
+// Sets the account record to attach to our letters. `record` is not copied, and must stay valid.
+// - size: the length of the account record, in bytes
+// - extra: the length of optional data after it, such as the proof that we own a user name
+// The optional data is attached only to messages that the user sends, and only if it fits.
 void mail_set_record(struct mail *mail, const uint8_t *record, size_t size, size_t extra);
-// Attaches our account record even to letters whose origin we hide (mail_set_hops with 2). By
-// default these letters omit the record, because it tells the recipient which relay we use.
+// Attaches our account record even when two relays forward our requests (mail_set_hops). By default
+// the record is then omitted for privacy, because it tells the recipient which relay we use.
 void mail_show_record(struct mail *mail);
-// Gives the core a copy of the account's current and former keys. It needs the former keys because
-// contacts and public @names may still refer to them.
+// Copies the user's current and former keys into `mail`. The former keys are needed because
+// contacts may still use them, and a public user name may still be registered to them.
 void mail_set_keyring(struct mail *mail, const struct keyring *ring);
 // Asks the core to check whether the user's other devices run software that can handle a key
 // rotation. Each MAIL_OWN visit then starts with that check. The result goes to *survey, which the
 // caller must zero and keep valid.
 void mail_survey_devices(struct mail *mail, struct mail_survey *survey);
-// Stops later visits from fetching our letters and files, which stay at the relay. If `peeks` is
-// true, visits skip all other work too, and only look for letters about group calls. These letters
-// go to the callback `news`.
+// Restricts what later visits do. Our incoming letters and files stay at the relay.
+// - `peeks` is false: visits fetch neither letters nor files, but do their other work.
+// - `peeks` is true: visits only look for letters about group calls, and pass them to the callback
+//   `news`.
 void mail_skip_fetching(struct mail *mail, bool peeks);
 // Schedules each message that was sent at or after `since`, and has no receipt, to be sent again in
 // a new letter.
@@ -353,8 +363,8 @@ bool mail_add_news(struct mail_state *state, const struct mail_person *to,
 // Stores the device list from a person's account record. Returns false if out of memory.
 bool mail_note_devices(struct mail_state *state, const struct mail_person *card,
 	const struct device_list *devices);
-// Postpones the next attempt to tell this person that our account has moved, after the person's
-// relay was not reached. The delay doubles each time, up to a day.
+// Delays the next attempt to tell `to` that our account has moved. Call it when the relay of `to`
+// is unreachable. The delay doubles each time, up to a day.
 void mail_postpone_news(struct mail_state *state, const struct mail_person *to, uint32_t now);
 
 // Returns true if we have something to send to this person's relay: a queued message, a receipt, or

@@ -16,8 +16,9 @@ struct mail_credit {
 	uint32_t left_kib;
 	uint8_t admission, difficulty;
 	bool solving;
-	// keeps_token: the last purchase failed temporarily, so the next one reuses `token`.
-	// repeats_token: the current purchase uses a token that we have sent before.
+	// Both flags concern retrying the purchase of a credit with the same token:
+	// - keeps_token: the relay has refused for now, so the next attempt sends `token` again.
+	// - repeats_token: the current attempt is such a retry.
 	bool keeps_token, repeats_token;
 	struct endpoint_token token;
 	uint8_t purchase[SERVICES_TOKEN_COVERED + SERVICES_MAC_SIZE];
@@ -31,9 +32,9 @@ enum { MAIL_WALLET_ITEMS = 1024 };
 struct mail_wallet {
 	uint8_t relay_key[MAIL_KEY_SIZE];
 	struct mail_credit own, forwarding;
-	// A ring buffer with the ids of recipients' single-use public keys (one-time prekeys) that
-	// we have used. We need it to avoid using a key twice, because a relay may answer repeated
-	// requests with the same key for a minute.
+	// A ring buffer with the ids of the recipients' single-use public keys that we have used.
+	// It keeps us from using a key twice: for a minute, a relay may hand out the same key
+	// again.
 	uint32_t used_items[MAIL_WALLET_ITEMS], used_count;
 };
 
@@ -48,8 +49,8 @@ bool mail_wallet_use_item(struct mail_wallet *wallet, uint32_t item);
 // after mail_visit. The wallet is not copied, and must stay valid.
 void mail_use_wallet(struct mail *mail, struct mail_wallet *wallet);
 
-// Updates *credit from `node`, the relay's answer to GET /v1/node. Stores the relay's cookie and
-// the payment that it demands. If the answer includes a free credit, that replaces the current one.
+// Stores the relay's cookie and its price for a credit in *credit. `node` is the relay's answer to
+// GET /v1/node. If that answer includes a free credit, the free credit replaces ours.
 void mail_credit_take_node(struct mail_credit *credit, const struct services_node *node);
 // Builds the request that buys a credit, using calls->random and calls->token. Returns MAIL_ASK if
 // the request is ready, or MAIL_AGAIN while the proof of work is unfinished. Returns MAIL_FAILED

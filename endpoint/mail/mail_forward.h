@@ -14,12 +14,12 @@
 
 struct mail_forward;
 
+// The result of a forwarding step. All values after FORWARD_ANSWERED are failures. Even after a
+// failure, the target relay may have executed the request.
 enum forward_result {
 	FORWARD_GOES_ON, // call mail_forward_next
 	FORWARD_READY,
 	FORWARD_ANSWERED,
-	// This and all later values are failures. Despite a failure, the target relay may have
-	// executed the request.
 	FORWARD_OWN_OLD, // our own relay does not offer forwarding
 	FORWARD_OWN_BUSY,
 	FORWARD_OWN_TOKEN, // our own relay demands an admission token, and we have no valid one
@@ -56,8 +56,9 @@ void mail_forward_post(
 // MAIL_FAILED with the cause in *failure.
 enum mail_step mail_forward_next(
 	struct mail_forward *forward, struct mail_request *request, enum forward_result *failure);
-// Unwraps our relay's answer: replaces *status, *body and *size with the target relay's answer. The
-// new body is valid until the next call.
+// Handles our own relay's HTTP response, which the caller passes in *status, *body and *size. With
+// the result FORWARD_READY or FORWARD_ANSWERED, these three then hold the target relay's response.
+// The new body is valid until the next call.
 enum forward_result mail_forward_answer(struct mail_forward *forward, uint32_t now, uint64_t now_ms,
 	unsigned *status, const uint8_t **body, size_t *size);
 

@@ -19,8 +19,8 @@ enum name_action {
 	NAME_CLAIM,
 	NAME_GIVE,
 	NAME_RELEASE,
-	// Keeps our name registered. Uploads a new record only if the relay's copy is missing, is
-	// 30 days old, or no longer has our current keys and relays.
+	// Renews our name. Uploads nothing if the relay already has a record with our current keys
+	// and relays that is less than 30 days old.
 	NAME_RENEW,
 };
 
@@ -44,23 +44,23 @@ struct name_job {
 	// Our card for the name's record; NAME_FIND and NAME_RELEASE ignore it.
 	struct name_card own;
 	uint8_t heir[MAIL_KEY_SIZE]; // the identity key that NAME_GIVE offers the name to
-	// Set it to get `proof`, the relay's signed statement that we own the name. This costs one
-	// more lookup after the upload. The answer to the upload itself cannot be shown to others,
-	// because verifying it needs a secret of ours.
+	// Set it to get `proof`, the relay's signed statement that we own the name. This costs an
+	// extra lookup, because other users cannot verify the relay's answer to an upload without a
+	// secret of ours.
 	bool wants_proof;
 	// True if `guard` holds a public recovery key to put into the name's record. With the
 	// private key, the user can take the name back after a device is stolen.
 	bool has_guard;
 	uint8_t guard[MAIL_KEY_SIZE];
-	// Take the name back by signing with the recovery key `guard`. This works only if the
-	// user's keyring has the private key.
+	// Set it to take a stolen name back with the recovery key. `guard` is the public half of
+	// that key. The private half must be among the keys given to mail_set_keyring.
 	bool reclaims;
-	// True if this device has offered the name to another user with NAME_GIVE. The caller then
-	// knows that a change of owner is no theft. The job itself does not read this member.
+	// For the caller's own use: true if this device has offered the name to another user
+	// (NAME_GIVE). A new owner then does not mean that the name was stolen.
 	bool was_given;
-	// True if `output` already holds the name's VOPRF result, which saves one request. The
-	// caller may copy `has_output`, `output`, `proof` and `relay_key` from an earlier job for
-	// the same name.
+	// True if `output` already holds the VOPRF result, so that the job can skip step 2. To
+	// reuse the result of an earlier job for the same name, copy this member and the next
+	// three.
 	bool has_output;
 	struct voprf_output output;
 	struct name_proof proof; // the proof of ownership, from the last lookup
@@ -78,8 +78,8 @@ struct name_job {
 	struct names_find find;
 	struct names_put put;
 	unsigned puzzle, puts, cut_answers;
-	// True if the change needs another upload after the last one. Moving the name to our new
-	// keys takes several uploads, and so does claiming a name with a recovery key.
+	// True if the current upload is not the job's last. Two changes take several uploads:
+	// moving the name to our new keys, and claiming a name with a recovery key.
 	bool is_moving;
 };
 
