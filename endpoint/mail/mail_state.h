@@ -4,9 +4,10 @@
 // downloads.
 //
 // - Prekey: a public key that a user publishes, so that others can encrypt letters to that user.
-// - Bundle: a signed set of prekeys, which a user uploads to a relay.
+// - Bundle: a signed set of prekeys, which a user uploads to a relay. It has one main prekey.
 // - Epoch: a period of time, an hour by default.
 // - Queue: a user's inbox at a relay. A user has a new queue, with a new address, in each epoch.
+// - Fallback queue: an extra queue for one sender, used while someone floods the normal queue.
 // - Outbox: the sent messages. The older ones are stored in numbered pages (mail_store.h).
 //
 // Several programs can share the stored state, because each change is a short transaction under a
@@ -43,8 +44,8 @@ enum mail_secret_kind { MAIL_PREKEY = 1, MAIL_ONE_TIME, MAIL_LAST_RESORT };
 struct mail_secret {
 	uint8_t kind;
 	uint32_t id;
-	// The id of the bundle that this prekey was uploaded with. Each bundle has one prekey of
-	// kind MAIL_PREKEY, whose `id` serves as the bundle's id.
+	// Identifies the bundle that this prekey was uploaded with, by the id of the bundle's main
+	// prekey (kind MAIL_PREKEY).
 	uint32_t bundle;
 	uint32_t until; // when the secret is wiped, in s since 1970
 	uint8_t x25519[MAIL_KEY_SIZE];
@@ -55,14 +56,14 @@ struct mail_secret {
 struct mail_pile {
 	uint8_t relay_key[MAIL_KEY_SIZE];
 	uint32_t month, version;
-	uint32_t prekey; // id of the bundle's only prekey of kind MAIL_PREKEY
+	uint32_t prekey; // id of the bundle's main prekey
 	uint32_t time;   // time of the upload; 0: the relay has not confirmed it
 	// When we last uploaded the bundle, or last made the daily check that the relay still has
 	// enough of its one-time prekeys.
 	uint32_t checked;
 	uint32_t dated; // the timestamp in the bundle
-	// A digest of three values at the time of the upload: our device list, whether this is our
-	// main device, and the bundle's flags. If the digest changes, we upload a new bundle.
+	// Detects that the uploaded bundle is outdated, so that we upload a new one. It is a digest
+	// of our user's device settings (devices_digest) and of the bundle's flags.
 	uint32_t devices;
 };
 
@@ -72,12 +73,13 @@ struct mail_reminder {
 	uint8_t message[8]; // the first bytes of the message's id
 	uint32_t epoch;     // the epoch of the address that the letter was sent to
 	uint32_t next;      // when the next reminder is due; 0: never
-	// When we first postponed the due reminder, because we were connected to a different relay.
-	// 0 if it was not postponed.
+	// A reminder can only go to the relay that stores the letter. This is when we first had to
+	// postpone the reminder because we were connected to another relay. 0: not postponed.
 	uint32_t missed;
 	uint32_t count; // number of reminders sent so far
-	// If not 0, this struct holds no reminder, but an encryption key that release 0.2 stored in
-	// the same bytes. Release 0.3 ignores or wipes reminders.
+	// Must be 0 for the reminder to be valid. Any other value is left over from release 0.2,
+	// which stored an encryption key in place of this struct. Release 0.3 ignores or wipes
+	// reminders.
 	uint64_t old_key;
 };
 
@@ -87,10 +89,10 @@ struct mail_writer {
 	struct mail_person to;
 	uint8_t relay_key[MAIL_KEY_SIZE];
 	uint32_t begun;
-	// Limits our share of the recipient's queue. When that queue is crowded, the relay demands
-	// a proof of work for each letter.
-	// - Bits 0 to 7: how many such letters we have sent. A large letter counts as several.
-	// - Higher bits: the epoch of that count.
+	// Counts our letters that needed a proof of work, which the relay demands when the
+	// recipient's queue is nearly full. We limit this count, to leave room for other senders.
+	// - Bits 0 to 7: the count. A large letter counts as several.
+	// - Higher bits: the epoch in which we counted.
 	// A new epoch or a receipt resets the count. Release 0.3 writes 0.
 	uint32_t paid;
 	uint32_t keys; // when the contact signed the newest prekeys that we have seen
@@ -118,8 +120,8 @@ struct mail_outgoing {
 	uint32_t time; // when the letter was encrypted; 0: unknown
 	// How many requests to store this letter got no answer. Each of them may have succeeded.
 	uint32_t unanswered;
-	// Helps to find the outbox entry (struct mail_sent) of this letter: the entry is in this
-	// page or later. MAIL_NO_PAGE if the letter has no entry, as with a receipt.
+	// The outbox page at which the search for this letter's message (struct mail_sent) starts.
+	// MAIL_NO_PAGE if the letter is not in the outbox, for example because it is a receipt.
 	uint32_t page;
 	// Id of the recipient's prekey with which the letter is encrypted. 0 if the letter has the
 	// older format 1 (letter.h).
@@ -148,7 +150,8 @@ struct mail_sent {
 	// the recipient's devices. In seconds since 1970.
 	uint32_t time, expiry, received;
 	uint64_t size;
-	// The file's name, or the start of the text. A receipt wipes the start of the text.
+	// For a file, its name. For a text message, the first characters, which are wiped when a
+	// receipt arrives.
 	char title[MAIL_TITLE_SIZE];
 
 	// ---- the newest letter that has carried this message ----
@@ -163,8 +166,8 @@ struct mail_sent {
 	// message.
 	uint8_t letters;
 
-	// The content's data, for sending again, or NULL. A receipt wipes it, unless the receipt
-	// comes from another device and the device `to` still needs the message.
+	// A copy of the message's content for resending, or NULL. A receipt from the device `to`
+	// wipes it. A receipt from another device wipes it only if `to` no longer needs it.
 	uint8_t *copy;
 	uint16_t copy_size;
 	// If true, the user's list of sent messages omits this entry. That is so for copies to a
@@ -220,16 +223,19 @@ struct mail_owed {
 
 // Our read position in the queue of one epoch at one of our relays.
 //
-// Some rows of this table store other values; the comments on the fields say which.
+// The same table also stores four unrelated values in `number`. A special `relay_key` or `epoch`
+// marks such a row.
 struct mail_seen {
-	// Identifies the relay. Two other values mark rows that hold no read position:
-	// - "archive": `number` is the time when archived rows are next due (mail_archive.c).
-	// - The hash of a recipient: `number` identifies the fallback queue to which we last sent
-	//   that recipient an onion-routed letter (mail_pairs.c).
+	// The relay's key, or one of two special values:
+	// - The string "archive": `number` is the time of the next task, such as a reminder, for
+	//   the contacts in the stored record archive-N (mail_store.h). `epoch` holds N.
+	// - The hash of a recipient: `number` identifies the fallback queue of our last
+	//   onion-routed letter to that recipient (mail_pairs.c).
 	uint8_t relay_key[MAIL_KEY_SIZE];
-	// The queue's epoch. Two other values mark rows that hold no read position:
-	// - 0: `number` is the epoch up to which we have read all queues.
-	// - Top bit set: `number` counts the queue's letters, to detect a flood (mail_pull.c).
+	// The queue's epoch, or one of two special values:
+	// - If 0, `number` is the epoch up to which we have read all queues.
+	// - If the top bit is set, `number` counts the letters in the queue. The count shows
+	//   whether someone floods the queue (mail_pull.c).
 	uint32_t epoch;
 	uint64_t number; // in an ordinary row, how far we have read the queue
 };
@@ -241,9 +247,10 @@ enum mail_search { MAIL_SEARCH_QUEUED, MAIL_SEARCH_DUE, MAIL_SEARCH_OPEN, MAIL_S
 struct mail_cursor {
 	struct mail_person to;
 	uint32_t first, last;
-	// Where a search of the outbox starts, indexed by enum mail_search. The searches look for
-	// unsent messages, for messages that may need a resend, and for messages that await a
-	// receipt. MAIL_NO_PAGE: no page has such a message.
+	// The outbox page at which each kind of search starts, or MAIL_NO_PAGE if no page matches:
+	// - MAIL_SEARCH_QUEUED finds messages that wait to be sent.
+	// - MAIL_SEARCH_DUE finds messages that may need a resend.
+	// - MAIL_SEARCH_OPEN finds messages that await a receipt.
 	uint32_t page[MAIL_SEARCHES];
 };
 
@@ -306,9 +313,9 @@ MAIL_TABLES(X)
 void mail_remove_sents(struct mail_state *state, uint32_t at, uint32_t count);
 // Returns true if the message is still pending: not yet received, refused or expired.
 bool mail_sent_is_open(const struct mail_sent *sent);
-// Returns true if the recipient's queue was flooded, so that the message went to a fallback queue.
-// The recipient may never read the fallback queue. We therefore resend the message to the normal
-// queue, ahead of any newer message. Until then, its state is MAIL_UNSURE.
+// Returns true if the message has only reached a fallback queue, which the recipient may never
+// read. We resend such a message to the normal queue, ahead of any newer message. Until then, its
+// state is MAIL_UNSURE.
 bool mail_sent_is_diverted(const struct mail_sent *sent);
 // Stores a copy of the message's content in sent->copy for resending, in place of any earlier copy.
 // The state owns the copy. Returns false if out of memory.

@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Loads and saves struct mail_state, the state of a user's letters (messages that relays store for
-// offline users). A step is one transaction, from mail_store_open to mail_store_close.
+// offline users). Each change is a transaction, from mail_store_open to mail_store_close.
 //
-// The state is split into several records, so that a step does not get slower as sent messages
-// accumulate. Each record is a named item in the storage, in the format of mail_state.h:
+// The state is split into several records, so that transactions stay fast as sent messages
+// accumulate. A record is a named item in the storage, in the format of mail_state.h:
 //
 //     letters      the main record: the state, with the newest sent messages
 //     sent-N       page N: older sent messages, in the order of sending
 //     sent-first   the number of pages that have expired and were removed
 //     archive-N    older rows about recipients and received letters (mail_archive.h)
 //
-// A step writes the pages first and the main record last. The program may crash in between, so a
-// change to a page must be valid even if the rest of its step is lost (see README.md). One thread
-// uses a store.
+// A transaction writes the pages first and the main record last. So a crash can leave new pages
+// with the old main record, and callers must allow for that (see README.md). One thread uses a
+// store.
 #pragma once
 
 #include "endpoint/account/record.h"
@@ -47,8 +47,8 @@ struct mail_store {
 	// Page numbers. first: the oldest page that still exists. loaded: the page that is in
 	// `page`.
 	uint32_t first, loaded;
-	// The identity key of the person whose rows were last loaded from the records archive-N. It
-	// saves loading them twice.
+	// The public key of the contact whose data was last loaded from the records archive-N. This
+	// avoids loading the same data twice in a row.
 	uint8_t recalled[MAIL_KEY_SIZE];
 	struct mail_state page;
 	uint8_t checksum[MAIL_KEY_SIZE]; // checksum of `page`; zeros if its record is missing
@@ -61,9 +61,9 @@ int mail_store_open(struct mail_store *store, struct mail_state *state);
 int mail_store_read(struct mail_store *store, struct mail_state *state);
 // Writes what has changed, wipes the state and unlocks. Returns 0 or the first failure.
 int mail_store_close(struct mail_state *state);
-// Sets whether a copy of the record `letters` stays in memory between steps. If the next step reads
-// the same bytes, it can skip the slower verification of the checksum. The copy holds secrets, so
-// turn this off again soon.
+// Sets whether a copy of the record `letters` stays in memory between transactions. If the next one
+// reads the same bytes, it can skip the slower verification of the checksum. The copy holds
+// secrets, so turn this off again soon.
 void mail_store_keep_copy(struct mail_store *store, bool keeps);
 // Calls the store's `yield` callback, so that the program can do urgent work during a long
 // operation. The callback must not touch the state.

@@ -4,6 +4,8 @@
 //   where to send notifications.
 // - Before a call, the client asks the contact's relay to wake the contact with a push.
 //
+// The relay registers a push token for a range of epochs. An epoch lasts an hour by default.
+//
 // A failed push request does not stop the sending or fetching of messages. No I/O.
 #pragma once
 
@@ -15,8 +17,8 @@ enum mail_waking_outcome {
 	WAKING_UNUSED,    // the client has not subscribed to push notifications
 	WAKING_KEYED,
 	WAKING_PENDING, // the test push has not come yet
-	// Success. If the goal is WAKING_RING, the relay sends the contact a push. Otherwise our
-	// own subscription to push notifications is active.
+	// Success: our subscription to push notifications is active. If we have asked to wake a
+	// contact (WAKING_RING), it means that the relay sends the contact a push.
 	WAKING_ACTIVE,
 	WAKING_OFF,
 	WAKING_GONE,
@@ -47,19 +49,19 @@ struct mail_waking {
 	// ---- private ----
 	enum { WAKING_ASKED_KEY, WAKING_ASKED_REMOVE, WAKING_ASKED_TEST, WAKING_ASKED_PUT } asked;
 	uint8_t token_hash[32]; // hash of the push token at the time of the request
-	// The push token is registered at the relay for a range of epochs (periods of an hour by
-	// default). This is the end, exclusive, of the range in the current request. 0 if the
+	// The current request registers the push token for the epochs before this one. 0 if the
 	// request only checks the registration.
 	uint32_t filed;
-	// The epoch at which the next request continues, after the relay has registered the push
-	// token for only some of the requested epochs. Otherwise 0. It is not saved, so the next
-	// fetch of messages registers all these epochs again.
+	// Normally 0. If the relay has registered only part of a range of epochs, we go on from
+	// this epoch. That progress is not saved, so the next fetch of messages repeats the whole
+	// range.
 	uint32_t tried;
 	bool is_checked, is_tested;
 	unsigned rung; // devices of the contact for which a push was requested so far
 };
 
-// Schedules the push notification requests. Call it after mail_visit, which begins a series of
-// requests to one relay. If the goal is WAKING_RENEW, the push requests are added to that series.
-// With any other goal, they replace it. `waking` is not copied, and must stay valid.
+// Schedules the push notification requests. Call it after mail_visit, which schedules the normal
+// requests to a relay, such as fetching messages. A routine renewal (goal WAKING_RENEW) runs in
+// addition to the normal requests. Any other goal replaces them. `waking` is not copied, and must
+// stay valid.
 void mail_add_waking(struct mail *mail, struct mail_waking *waking);

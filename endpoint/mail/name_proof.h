@@ -17,8 +17,9 @@ struct name_proof {
 	struct names_answer answer;
 };
 
-// Returns true if the proof shows that this identity has owned the name within the last week. Then
-// writes the name and its relay's key to *out. `app` identifies the recipient's application, as
-// app_tag returns it, and `now` is in seconds since 1970. The function has no side effects.
+// Returns true if the proof shows that the user with `identity_key` has owned the name within the
+// last week. On success, writes the name and its relay's key to *out. Has no other side effects.
+// - app: the number that identifies the recipient's application (see app_tag).
+// - now: seconds since 1970.
 bool name_proof_check(const struct name_proof *proof, const uint8_t identity_key[static 32],
 	uint64_t app, uint32_t now, struct name_address *out);

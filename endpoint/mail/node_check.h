@@ -28,8 +28,8 @@ bool node_check(struct node_check *out, const struct endpoint_contact_relay *rel
 
 enum { NODE_CHECK_PLACE_SIZE = 64 };
 
-// Combines an IP address that the relay has sent in an HTTP header with the port that we have
-// connected to. `place` is the connection's "HOST:PORT". Writes "ADDRESS:PORT" to `out`, or "" if
-// `address` is NULL. Returns `out`.
+// Writes "ADDRESS:PORT" for the relay's load balancer to `out`, and returns `out`.
+// - address: the IP address that the relay has sent in an HTTP header. If NULL, `out` becomes "".
+// - place: the "HOST:PORT" of our connection to the relay. Only its port is used.
 const char *node_check_format_address(
 	char out[static NODE_CHECK_PLACE_SIZE], const char *address, const char *place);

@@ -80,12 +80,11 @@ int hidden_boxes_send(struct hidden_boxes *boxes, const struct box_relay *to,
 	const uint8_t address[static NATIVE_ADDRESS_SIZE], const void *payload, size_t size,
 	uint64_t now_ms);
 
-// Sends a dummy box to ourselves, as cover traffic. `address` is our address at our own relay.
+// Sends a dummy box to ourselves, so that an observer cannot tell when we receive a real box.
 // Returns as hidden_boxes_send does.
-//
-// For the next hold_s seconds, our relay holds back real boxes for us. When one of our dummies
-// reaches the relay, the relay sends us a held box instead. So an observer cannot tell when a real
-// box arrives.
+// - address: our address at our own relay.
+// - hold_s: for this many seconds, our relay queues the real boxes for us. It delivers each of them
+//   in place of one of our dummy boxes.
 int hidden_boxes_loop(struct hidden_boxes *boxes, const uint8_t address[static NATIVE_ADDRESS_SIZE],
 	const uint8_t payload[static BOX_PAYLOAD_MAX], uint8_t hold_s, uint64_t now_ms);
 // Sends a dummy box, as cover traffic, to a random address at a random relay, which drops it.

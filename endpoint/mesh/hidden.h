@@ -22,9 +22,9 @@
 enum {
 	HIDDEN_CIRCUITS = 2,
 	HIDDEN_HELD = 8,
-	// With cover traffic, the voice circuit sends a cell every HIDDEN_SLOT_MS, and the active
-	// circuit every HIDDEN_LARGE_SLOT_MS. Voice frames come only every 20 ms, so some cells
-	// stay free for control messages.
+	// The intervals between cells with cover traffic. HIDDEN_SLOT_MS is for the voice circuit,
+	// and HIDDEN_LARGE_SLOT_MS for the circuit with large cells. The first is just below the 20
+	// ms of a voice frame, which leaves a few cells for control messages.
 	HIDDEN_SLOT_MS = 19,
 	HIDDEN_LARGE_SLOT_MS = 250,
 };

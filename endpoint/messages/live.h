@@ -22,7 +22,7 @@
 // The data that the receiver passes to endpoint_accept, including the terminating zero. It tells
 // the sender that the receiver supports the hybrid handshake.
 #define LIVE_ANSWER "hybrid 1"
-// Replaces LIVE_ANSWER if the receiving user has several devices.
+// The receiver sends this instead of LIVE_ANSWER, to report that its user has several devices.
 #define LIVE_ANSWER_DEVICES LIVE_ANSWER "\0D"
 
 // The size limit in bytes of the sender's contact card (public keys and relays). The card travels
@@ -48,7 +48,8 @@ struct live_config {
 	const struct handshake_random *random; // source of randomness; NULL: libsodium
 	struct endpoint_transfer_output output;
 
-	// Only for the sender.
+	// The public identity key that the sender expects the receiver to have. This field and the
+	// following ones, through `hybrid_only`, are only for the sender.
 	uint8_t receiver_identity[ENDPOINT_KEY_SIZE];
 	uint8_t id[MESSAGE_ID_SIZE];
 	// The sender's contact card (public keys and relays) as text, so that the receiver can
@@ -105,8 +106,9 @@ void live_yield(struct live *live, bool yields, struct endpoint_time now);
 // the invitation offers no message.
 int live_invited(struct live **out, const struct live_config *config, const uint8_t *invitation,
 	size_t size);
-// Only for the receiver. Accepts the offered message if `state` is ENDPOINT_TRANSFER_RUNNING. Any
-// other `state` refuses the message, and is sent as the reason (see endpoint_transfer_refuse).
+// Only for the receiver. Accepts or refuses the offered message. To accept, pass
+// ENDPOINT_TRANSFER_RUNNING as `state`. To refuse, pass the reason, which the sender is told (see
+// endpoint_transfer_refuse).
 void live_take(struct live *live, enum endpoint_transfer_state state);
 // Only for the receiver. Call it after storing the key from live_thread_key. It tells the peer that
 // later short messages can use that key and skip the handshake.

@@ -68,8 +68,8 @@ struct route {
 	// contact's relay.
 	unsigned own;
 	unsigned its; // index of the contact's relay to use
-	// True if the caller may use a short time-out for this relay. That is so if another attempt
-	// remains, or if we have already reached another relay.
+	// True if the caller may use a short time-out, because this relay is not the only chance.
+	// Either another attempt will follow, or another relay has already answered.
 	bool has_other;
 	bool may_store; // if the contact is offline, the message is sent as a letter
 	// If true, ROUTE_RELAY and ROUTE_CIRCUIT send the message as a single datagram, without a
@@ -81,8 +81,9 @@ struct route {
 	// A bit for each of the contact's relays at which ROUTE_CIRCUIT has found the contact
 	// absent.
 	unsigned absent;
-	// Masks with a bit for each of the contact's relays. asked: the relay was already tried or
-	// ruled out. unpassed: none of the user's relays can forward to that relay.
+	// Bit n of these masks stands for the contact's relay n.
+	// - asked: we have already tried that relay, or ruled it out.
+	// - unpassed: our own relays cannot forward to it, so we would have to connect to it.
 	unsigned asked, unpassed;
 	enum route_failure failure; // the most informative failure so far
 	// For a hidden message: how many combinations of our relay and the contact's relay were
@@ -90,8 +91,8 @@ struct route {
 	unsigned pair;
 };
 
-// Returns the index of the relay in `self` that shares its key or an address with the contact's
-// relay `its`, or ROUTE_NO_RELAY.
+// Checks whether `its`, a relay of the contact, is also one of our own relays. Returns the index in
+// self->relays, or ROUTE_NO_RELAY. Two relays match if they share the key or an address.
 unsigned route_own_relay(
 	const struct endpoint_contact *self, const struct endpoint_contact_relay *its);
 

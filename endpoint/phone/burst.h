@@ -24,9 +24,9 @@ void phone_stream_retract(struct phone *phone, uint64_t stream, struct endpoint_
 // endpoint/quic/streams.h.
 uint8_t *phone_stream_message_id(struct phone *phone, uint64_t stream);
 
-// Sets a callback that forbids (whole is true) or allows (false) IP fragmentation of the datagrams
-// that the phone sends next. With this callback, file transfers between directly connected peers
-// use packets up to the path MTU.
+// Enables path MTU discovery for file transfers between directly connected peers. The phone calls
+// the callback with true before it sends an MTU probe, and with false afterwards. The callback must
+// forbid IP fragmentation on true, and allow it again on false.
 void phone_set_whole(struct phone *phone, void (*whole)(void *context, bool whole));
 
 // Gives the phone a clock that returns nanoseconds, with the same origin as

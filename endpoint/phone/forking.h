@@ -3,9 +3,11 @@
 // call rings on all devices of the callee. This header is not installed.
 // docs/protocol/client-formats.md has the messages.
 //
-// A relay connects an ordinary call to the first device that accepts it. That device tells the
-// caller that the callee has other devices. The caller then ends the call, and makes a forked call.
-// A device accepts a forked call only when its user answers.
+// A call becomes a forked call in these steps:
+// 1. The caller makes an ordinary call. The relay connects it to the first device that accepts.
+// 2. That device reports that the callee has several devices.
+// 3. The caller hangs up, and makes a forked call.
+// 4. All devices ring. A device accepts the call only when its user answers.
 #pragma once
 
 #include "endpoint/phone/phone.h"
