@@ -6,7 +6,8 @@
 
 #include "controlplane/service.h"
 
-// The context of the status queries. `places` lists the `count` services that report their status.
+// The state that the handlers of relayctl's status queries need. `places` is an array of `count`
+// services, which the handlers ask for their reports.
 struct status_desk {
 	const struct service_context *context;
 	const struct service_place *places;

@@ -36,8 +36,8 @@ struct admin_field {
 	uint64_t number;
 };
 
-// The destination of one answer: the functions below pass each field to `put`. A service gets this
-// struct from admin_reply_table.
+// Receives the answer to one relayctl command. Each admin_table_* function passes its field to the
+// callback `put`. A service gets this struct from admin_reply_table.
 struct admin_table {
 	void (*put)(struct admin_table *table, const struct admin_field *field);
 };
@@ -62,7 +62,9 @@ static inline void admin_table_record(
 	admin_table_put(table, ADMIN_FIELD_RECORD, key, title, empty, 0);
 }
 
-// Begins a table of rows, with the labels as headings. In JSON it is an array of objects.
+// Begins a table of rows and columns. In JSON it is an array named `key`, with one object for each
+// row. The text output has the heading `title`, or shows only the string `empty` if there are no
+// values. Each value's label becomes a column heading.
 static inline void admin_table_list(
 	struct admin_table *table, const char *key, const char *title, const char *empty)
 {

@@ -5,8 +5,11 @@
 #pragma once
 
 enum {
-	DESK_RULES = 96, // the message's type; extends enum desk_type
-	// The feature bit by which a program tells the control plane that it accepts the blocklist.
-	// relay-services sets it in desk_hello.forwards, and relay-front in front_report.takes.
+	// The message's type number. It must differ from all other types on the same sockets, such
+	// as those in enum desk_type.
+	DESK_RULES = 96,
+	// A feature flag. A program sends it to tell the control plane that it accepts the
+	// blocklist. relay-services sends it in its hello message, and relay-front in its periodic
+	// report.
 	DESK_HELLO_RULES = 1024,
 };

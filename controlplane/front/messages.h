@@ -37,7 +37,9 @@ struct front_settings {
 	uint16_t port_count;
 	uint16_t more_threads; // threads in addition to the main thread
 	uint16_t ports[FRONT_PORTS_MAX];
-	uint16_t linger; // the most seconds for which a replaced front keeps serving its clients
+	// After an upgrade, the old relay-front keeps serving its open connections for at most this
+	// many seconds.
+	uint16_t linger;
 	struct net_address listen[FRONT_LISTEN_MAX];
 	// 1 if clients must use TLS 1.3. Release 0.2 lacks this member and all that follow.
 	uint32_t tls13_only;
@@ -89,7 +91,9 @@ static_assert((int)FRONT_COUNTER_COUNT <= (int)FRONT_COUNTERS_ROOM, "room for mo
 struct front_report {
 	uint32_t version;
 	uint32_t connections;
-	int32_t port_errors[FRONT_PORTS_MAX]; // errno of each port that is not served, else 0
+	// For each TCP port in front_settings.ports: an errno if the front cannot listen on it,
+	// else 0.
+	int32_t port_errors[FRONT_PORTS_MAX];
 	uint32_t threads; // number of threads; an older, single-threaded front sends 0
 	// The errno if the front cannot use its shared-memory rings to the dataplane, else 0.
 	int32_t rings_error;
@@ -106,10 +110,9 @@ enum { FRONT_REPORT_FIRST = offsetof(struct front_report, extra_errors) };
 static_assert(FRONT_REPORT_FIRST == 288 && sizeof(struct front_report) == 304,
 	"crosses a process boundary");
 
-// Returns the length with which to send a message. Leaves out the members added after release 0.2
-// if they are all zero, so that release 0.2 can read the message.
-// - `first` is the size of the message's struct in release 0.2.
-// - `whole` is the struct's current size.
+// Returns how many bytes of a front_settings or front_report to send. `whole` is the struct's size,
+// and `first` is its smaller size in release 0.2. If all bytes after `first` are zero, the result
+// is `first`, so that release 0.2 can read the message. Otherwise it is `whole`.
 static inline size_t front_message_length(const void *message, size_t first, size_t whole)
 {
 	return sodium_is_zero((const uint8_t *)message + first, whole - first) ? first : whole;

@@ -21,7 +21,7 @@ enum {
 	METRICS_TROUBLE_SIZE = 120,
 };
 
-// The state of the relay's TURN service, as GET /health reports it.
+// The state of the relay's TURN service. relay-front reports it to HTTP clients at GET /health.
 enum metrics_calls {
 	METRICS_UNKNOWN,
 	METRICS_SERVING,
@@ -35,8 +35,10 @@ enum metrics_calls {
 // plane of release 0.2 sends only zeros here.
 struct metrics_offer {
 	uint16_t udp_port;
-	uint8_t calls;   // enum metrics_calls
-	uint8_t hairpin; // 1 if two clients of this relay may reach each other (section [peers])
+	uint8_t calls; // enum metrics_calls
+	// 1 if the relay forwards packets between two of its own TURN clients. The [peers] settings
+	// decide that.
+	uint8_t hairpin;
 	// 1 if relay-front must accept TCP and TLS clients (the setting [front] enabled).
 	uint8_t front;
 	// 1 if the configuration disables the daemon relay-services. Releases before 0.4 send 0.
@@ -52,8 +54,8 @@ struct metrics_relay {
 	struct net_endpoint at;
 };
 
-// The control plane's message with the metrics and the probe's settings. All strings are
-// NUL-terminated.
+// The message from the control plane to relay-front. It holds the metrics, and says which relays to
+// probe. All strings are NUL-terminated.
 struct metrics_message {
 	uint32_t version;
 	uint32_t log;              // the log level, from the setting [node] log

@@ -44,7 +44,8 @@ struct pacer {
 	_Atomic uint64_t rate;
 	pthread_mutex_t lock; // protects the members below
 	uint64_t sent, until, waits, debt;
-	// The guaranteed bytes that transfers have not used yet. pacer_tick refills this budget.
+	// Bytes that transfers may still send even if calls use all the bandwidth. pacer_tick
+	// refills this budget at a tenth of the bandwidth limit.
 	int64_t reserve;
 	bool is_bypassed;
 	size_t waiting;

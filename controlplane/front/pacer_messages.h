@@ -13,10 +13,13 @@
 #include <stdint.h>
 
 enum {
-	DESK_PACE = 64, // the first of this file's message types, which extend enum desk_type
+	// The type numbers of the two messages. They must differ from all other types on the same
+	// sockets, such as those in enum desk_type.
+	DESK_PACE = 64,
 	DESK_SENT,
-	// The feature bit by which a program tells the control plane that it supports rate limits.
-	// relay-services sets it in desk_hello.forwards, and relay-front in front_report.takes.
+	// A feature flag. A program sends it to tell the control plane that it supports rate
+	// limits. relay-services sends it in its hello message, and relay-front in its periodic
+	// report.
 	DESK_HELLO_PACES = 16,
 	DESK_PACE_TICKS = 20, // DESK_SENT reports per second
 };
@@ -24,7 +27,8 @@ enum {
 struct desk_sent {
 	uint32_t type, reserved;
 	uint64_t bytes;
-	uint64_t waits; // how often a transfer had to wait
+	// How often the program has paused a transfer, such as a download, for lack of bandwidth.
+	uint64_t waits;
 };
 static_assert(sizeof(struct desk_sent) == 24, "crosses a process boundary");
 

@@ -27,8 +27,8 @@ bool page_is_request_start(uint8_t first);
 bool page_is_for_services(const uint8_t *request, size_t length);
 // Returns true if a request's Origin header names localhost, 127.0.0.1 or [::1].
 bool page_has_local_origin(const uint8_t *head, size_t length);
-// Sets the values that GET /health reports: the relay's state and UDP port from `offer`, and the
-// relay's TCP port. Pass 0 as `tcp_port` if no TCP port is open.
+// Sets the values that the HTTP endpoint GET /health reports. `offer` holds the relay's state and
+// its UDP port. `tcp_port` is the relay's TCP port, or 0 if none is open.
 void page_publish(const struct metrics_offer *offer, uint16_t tcp_port);
 // Sets this machine's health, as GET /site reports it. If several machines act as one relay, they
 // check each other with that request. Pass a zeroed struct to turn GET /site off.

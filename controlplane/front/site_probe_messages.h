@@ -18,10 +18,11 @@ enum {
 	// metrics messages use the same socket.
 	SITE_PROBE_VERSION = 0x101,
 	SITE_MACHINES_MAX = 32,
-	// Special value of site_plan.has_pool: the site stores offline messages in a Ceph pool, and
-	// some reads from that pool time out.
+	// site_plan.has_pool has this value if the site stores offline messages in Ceph, and some
+	// reads from Ceph time out.
 	SITE_POOL_DOUBTED = 2,
-	// Special value of site_standing.faults: the machine cannot serve any new client.
+	// A machine reports this value as its number of faults (site_standing.faults) if it cannot
+	// serve any new client.
 	SITE_UNUSABLE = 9,
 };
 
@@ -48,8 +49,8 @@ struct site_standing {
 struct site_plan {
 	uint32_t version;
 	struct site_standing own;
-	// The endpoints to probe: the TLS server, and the server that stores letters. Port 0 turns
-	// that probe off.
+	// The addresses and ports to probe. `tls` is the relay's TLS server, and `letters` is its
+	// server for offline messages. Port 0 turns that probe off.
 	struct net_endpoint tls, letters;
 	// 1 if the probe must begin its connection to `tls` or `letters` with a PROXY protocol
 	// header.
@@ -59,16 +60,17 @@ struct site_plan {
 	// The site's other machines. relay-front reaches them at the port of `tls`.
 	struct net_address machines[SITE_MACHINES_MAX];
 	uint8_t relay_key[32], credit[32];
-	// The seed for the keys of the test mailboxes, in which the probe stores its test messages.
-	// All machines of the site have the same seed, so they test the same mailboxes.
+	// The probe tests the storage of offline messages by writing to test mailboxes. It derives
+	// their keys from this seed. All machines of the site have the same seed, so they test the
+	// same mailboxes.
 	uint8_t queue_seed[32];
 };
 static_assert(sizeof(struct site_plan) == 796, "crosses a process boundary");
 
 struct site_findings {
 	uint32_t version;
-	// The probe results, as bit masks of components (enum site_part). A component is `pending`
-	// while it is not yet clear whether it works or is broken.
+	// Three bit masks of the probed components (enum site_part): those that work, those with no
+	// clear result yet, and those that have failed.
 	uint8_t working, pending, broken;
 	uint8_t machine_count;
 	struct site_machine {

@@ -10,8 +10,8 @@
 // The pacing state of one connection to relay-services or relay-front. The caller sets `context`
 // and `fd` for each new connection, and zeros the other members.
 struct pace_bridge {
-	// Gives access to the configuration and to the dataplane. NULL if no program is connected,
-	// or if the program does not support pacing.
+	// The control plane's shared state, through which this module reaches the configuration and
+	// the dataplane. NULL unless a program that supports bandwidth limits is connected.
 	const struct service_context *context;
 	int fd;
 	// The program's previous report, from which the newly sent bytes are computed. Its `type`

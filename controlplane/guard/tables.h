@@ -11,8 +11,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-// The reasons to drop a packet. Each row names the counters for that reason in the XDP programs and
-// in the dataplane's worker threads.
+// The reasons for which the relay drops a packet, one in each row. Either an XDP program or a
+// worker thread of the dataplane drops it. A row names the counters that record those drops.
 static const struct guard_reason {
 	const char *key, *text;
 	const char *xdp;        // name of the XDP counter; NULL if only workers detect this reason
@@ -54,8 +54,8 @@ static inline bool guard_counter_is(const struct api_counter *counter, const cha
 	return name && strncmp(counter->name, name, sizeof(counter->name)) == 0;
 }
 
-// Adds a dataplane counter to the per-reason totals of dropped packets in *facts. Ignores a counter
-// that the table guard_reasons does not list.
+// Takes one of the dataplane's counters, and adds its value to the total for its drop reason in
+// *facts. Ignores a counter that belongs to no drop reason in guard_reasons.
 static inline void guard_facts_count(struct guard_facts *facts, const struct api_counter *counter)
 {
 	if (counter->kind != API_COUNTER_DROP && counter->kind != API_COUNTER_EVENT)
@@ -152,7 +152,8 @@ static inline void guard_table_rule(struct admin_table *table, const struct api_
 		rule->origin == API_GUARD_CONFIGURED ? "configuration" : "relayctl");
 }
 
-// Sorts the rules, and adds the tables of drops, limits and rules to the answer.
+// Writes the output of `relayctl guard` to `table`: the dropped packets, the rate limits, and the
+// block and allow rules. Sorts facts->rules in place.
 static inline void guard_table_all(struct admin_table *table, struct guard_facts *facts)
 {
 	guard_table_drops(table, facts);

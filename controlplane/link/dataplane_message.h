@@ -16,15 +16,16 @@ struct dataplane_event {
 	uint32_t type; // enum api_type
 	uint32_t size; // size of the event's struct; 0 if the event has no payload
 	bool has_packet;
-	// If has_packet is set: the offset of the packet's length field (a uint16_t) in the event's
-	// struct.
+	// If has_packet is set, a network packet follows the event's struct. That struct holds the
+	// packet's length as a uint16_t, at this offset.
 	uint32_t length_at;
-	// Handles one event. `message` is the event's struct, and `packet` points to the bytes
-	// after it. Both are wiped after the call.
+	// Handles one event. `message` is the event's struct. If has_packet is set, `packet` is the
+	// network packet that came with the event. Both are wiped after the call.
 	void (*take)(void *self, const void *message, const uint8_t *packet);
 };
 
-// These two macros make the row for an event whose payload is the struct `layout`, or is empty.
+// Makes a table row for an event whose payload is the struct `layout`. DATAPLANE_EMPTY_EVENT does
+// the same for an event without a payload.
 // clang-format off
 #define DATAPLANE_EVENT(type, layout, take) {(type), sizeof(layout), false, 0, (take)}
 #define DATAPLANE_EMPTY_EVENT(type, take) {(type), 0, false, 0, (take)}
@@ -42,15 +43,16 @@ struct dataplane_layout {
 	bool is_list;
 };
 
-// These two macros make the row for an answer that is one struct `layout`, or a list of them.
+// Makes a table row for an answer that consists of one struct `layout`. DATAPLANE_LIST does the
+// same for an array of such structs.
 // clang-format off
 #define DATAPLANE_ANSWER(type, layout) {(type), sizeof(layout), false}
 #define DATAPLANE_LIST(type, layout) {(type), sizeof(layout), true}
 // clang-format on
 
-// Calls the table's handler for an event of this type. table may be NULL. message must be aligned
-// for any struct. Returns 0, -ENOENT if the table has no such row, or -EBADMSG if the size does not
-// fit the row.
+// Looks up the event type `type` in `table`, and calls that row's handler with `self` and
+// `message`. `table` may be NULL. `message` must be aligned for any struct. Returns 0, -ENOENT if
+// no row has this type, or -EBADMSG if `size` is wrong for this type.
 int dataplane_event_deliver(const struct dataplane_event *table, void *self, uint32_t type,
 	const void *message, uint32_t size);
 

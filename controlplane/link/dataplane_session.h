@@ -30,18 +30,20 @@ enum {
 struct dataplane_answer {
 	uint32_t id;
 	uint32_t type;
-	int result;             // 0 or a negative errno; -ENOTCONN when the connection ended first
-	bool last;              // true if this is the last answer to the request
-	const uint8_t *payload; // borrowed, 8-byte aligned
-	uint32_t size;          // bytes of payload; 0 in the answer that ends a stream
-	// Points to the payload of a later answer in this stream, so that the callback can prefetch
-	// for it. May be NULL or unaligned.
+	int result; // 0 or a negative errno; -ENOTCONN when the connection ended first
+	bool last;  // true if this is the last answer to the request
+	// The answer's data, 8-byte aligned. It is valid only during the request's callback.
+	const uint8_t *payload;
+	uint32_t size; // bytes of payload; 0 in the answer that ends a stream
+	// If the request gets a stream of answers: the payload of a later answer, so that the
+	// callback can prefetch the memory that it will need then. May be NULL or unaligned.
 	const uint8_t *ahead;
 };
 
 typedef void (*dataplane_callback)(void *context, const struct dataplane_answer *answer);
 
-// Callbacks of dataplane_session_receive. Payloads are borrowed for the call.
+// The callbacks by which a session reports the messages that it receives from the dataplane. A
+// message is valid only during its callback.
 struct dataplane_events {
 	void *context;
 	// Reports that the dataplane has accepted the hello, the first message of a connection.
@@ -52,7 +54,8 @@ struct dataplane_events {
 	// Handles an event of any type. message is aligned for any struct. Returns false if the
 	// type is unknown or the size is wrong, which ends the connection.
 	bool (*event)(void *context, uint32_t type, const void *message, uint32_t size);
-	// Returns the layout of the answer to a request type, or NULL for an empty answer.
+	// Returns a struct that gives the expected size of the dataplane's answer to a request of
+	// this type. Returns NULL if that answer has no payload.
 	const struct dataplane_layout *(*layout)(void *context, uint32_t type);
 };
 
@@ -69,7 +72,7 @@ bool dataplane_session_begin(struct dataplane_session *session, uint64_t now_ms)
 // Ends the connection. Wipes unsent messages, and fails pending requests with -ENOTCONN. Their
 // callbacks cannot make new requests.
 void dataplane_session_end(struct dataplane_session *session);
-// Returns true from the dataplane's answer to hello until the connection ends.
+// Returns true if the connection's handshake has succeeded, and the connection has not ended.
 bool dataplane_session_ready(const struct dataplane_session *session);
 // Returns the negotiated API version, or 0 if the session is not ready.
 uint32_t dataplane_session_version(const struct dataplane_session *session);
@@ -99,9 +102,11 @@ bool dataplane_session_has_room(const struct dataplane_session *session);
 const uint8_t *dataplane_session_output(struct dataplane_session *session, size_t *size);
 void dataplane_session_sent(struct dataplane_session *session);
 
-// Checks whether a request has waited DATAPLANE_ANSWER_TIMEOUT_MS for its answer. If so, returns
-// true, and the caller must end the connection. Call it about once a second. Requests do not time
-// out while the dataplane is busy sending its list of all allocations.
+// Returns true if a request has waited DATAPLANE_ANSWER_TIMEOUT_MS for its answer. The caller must
+// then end the connection. Call it about once a second.
+//
+// No request times out while the dataplane is sending a dump of all TURN allocations, because that
+// dump delays all other answers.
 bool dataplane_session_tick(struct dataplane_session *session, uint64_t now_ms);
 
 // Reports that this process was paused for `ms`. That time does not count towards the timeout.

@@ -16,8 +16,8 @@ enum {
 	CERTIFICATE_OWN = CONFIG_CERTIFICATES_MAX,
 };
 
-// A certificate chain and its private key, both in PEM. The struct owns both buffers.
-// certificates_review fills in `facts` and the members after it.
+// A certificate chain and its private key, both in PEM. The struct owns both buffers. The members
+// `facts`, `issuer_ends_first` and `faults` are set only by certificates_review.
 struct certificate {
 	char *chain, *key;
 	size_t chain_length, key_length;
@@ -25,8 +25,8 @@ struct certificate {
 	// CERTIFICATE_OWN if the relay has generated the certificate itself.
 	unsigned line;
 	struct config_certificate paths;
-	// A host name that was lost in a renewal: an earlier certificate covered it, but this one
-	// does not. Empty if no name was lost.
+	// A host name that this certificate no longer covers, although it did before a renewal.
+	// Empty if there is no such name.
 	char lost_name[CERTIFICATE_NAME_SIZE];
 	// The certificate's host name, and the period in which the whole chain is valid.
 	struct service_certificate facts;
@@ -39,8 +39,8 @@ struct certificate {
 struct certificates {
 	struct certificate list[CONFIG_CERTIFICATES_MAX];
 	unsigned count;
-	// For each line of [front] certificate, a text that says why its files are unusable. The
-	// text is empty for a usable certificate, which is then in `list`.
+	// One error message for each configured certificate, which says why its files are unusable.
+	// The message is empty if they are usable. `list` holds the usable certificates.
 	char troubles[CONFIG_CERTIFICATES_MAX][CERTIFICATES_TEXT_SIZE];
 };
 
@@ -51,25 +51,27 @@ bool certificate_file_is_hidden(const char *file);
 // negative errno. On failure, *out holds nothing to free, and `trouble` gets a text with the fault
 // and its remedy. `trouble` is NULL or has CERTIFICATES_TEXT_SIZE bytes.
 int certificate_read(const char *chain, const char *key, struct certificate *out, char *trouble);
-// Reads the two files without checking their contents. This is the first step of certificate_read.
+// Reads the PEM files at the paths `chain` and `key` into *out, without checking their contents.
+// Returns 0, or a negative errno with an error message in `trouble`, which may be NULL.
 int certificate_load(const char *chain, const char *key, struct certificate *out, char *trouble);
-// Checks that the loaded chain is complete and matches the key. This is the second step of
-// certificate_read.
+// Checks that the certificate chain in *loaded is complete and matches its private key. `chain` and
+// `key` are the files' paths, for use in error messages. Returns 0 or a negative errno. On failure,
+// frees the buffers of *loaded, and writes a message to `trouble` unless that is NULL.
 int certificate_check(
 	const char *chain, const char *key, struct certificate *loaded, char *trouble);
-// Reads all configured certificates, and runs certificates_review on them. *out gets the usable
-// certificates, even after an error. Returns 0, or the negative errno of the first unusable
-// certificate, with its fault in `trouble`.
+// Reads and checks all configured certificates, and fills in their names, validity times and
+// faults. *out gets the usable certificates, even after an error. Returns 0, or the negative errno
+// of the first unusable certificate, with an error message in `trouble`.
 int certificates_read(const struct config *config, struct certificates *out,
 	char trouble[static CERTIFICATES_TEXT_SIZE]);
-// These two functions return true if a and b have identical chains and keys. Two lists of
-// certificates must also have the same order.
+// Returns true if a and b have identical chains and keys. certificates_equal does the same for two
+// lists of certificates, which must also have the same order.
 bool certificate_equal(const struct certificate *a, const struct certificate *b);
 bool certificates_equal(const struct certificates *a, const struct certificates *b);
-// Copies the chain, the key and their paths, but not the results of certificates_review. Returns 0
-// or -ENOMEM.
+// Copies a certificate's chain, its key and the paths of their files. Zeroes the other members of
+// *out. Returns 0 or -ENOMEM.
 int certificate_copy(const struct certificate *from, struct certificate *out);
-// These two functions wipe and free the PEM buffers.
+// Wipes and frees a certificate's chain and key. certificates_clear does the same for a list.
 void certificate_clear(struct certificate *certificate);
 void certificates_clear(struct certificates *certificates);
 
@@ -86,6 +88,7 @@ void certificate_compare_names(const struct certificate *old, struct certificate
 // now_s is the UNIX time.
 void certificate_warn(
 	const struct certificate *certificate, uint64_t now_s, struct warnings *warnings);
-// Calls certificate_warn for each certificate, and warns of configured files that are unusable.
+// Adds a warning for each certificate that clients refuse or soon will, and for each configured
+// certificate whose files are unusable. now_s is the UNIX time.
 void certificates_warn(
 	const struct certificates *certificates, uint64_t now_s, struct warnings *warnings);

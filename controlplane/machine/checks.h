@@ -12,7 +12,10 @@
 // with this machine's interfaces.
 struct footprint machine_footprint(const struct machine *machine, const struct config *config);
 
-// Runs the checks that apply both before the start and to a running relay.
+// Runs the checks that are useful whether or not the relay is running. They cover the dataplane's
+// interfaces, the routes and public reachability of the listen addresses, and storage that several
+// machines must share. Unless the dataplane uses ordinary UDP sockets, they also cover port
+// conflicts with the host.
 void machine_check(
 	const struct machine *machine, const struct config *config, struct warnings *warnings);
 

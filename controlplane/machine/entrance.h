@@ -20,16 +20,17 @@
 
 enum { ENTRANCE_RANKS = 4 };
 
-// Creates the veth pair of ENTRANCE_LINK with these addresses and without a carrier. Replaces an
-// earlier pair. Returns 0 or a negative errno.
+// Creates the veth pair, and puts the anycast `addresses` on its end ENTRANCE_LINK. The carrier
+// starts off. Replaces an earlier pair. Returns 0 or a negative errno.
 int entrance_make(const struct net_address *addresses, unsigned count);
-// Turns the carrier of ENTRANCE_LINK on or off. Returns 0 or a negative errno, which is -ENODEV if
-// the veth pair does not exist.
+// Starts or stops the announcement of the anycast addresses, by turning their interface's carrier
+// on or off. Returns 0 or a negative errno, which is -ENODEV if the veth pair does not exist.
 int entrance_switch(bool on);
-// Returns 1 if ENTRANCE_LINK has a carrier, 0 if it has none, or a negative errno.
+// Returns 1 if the interface with the anycast addresses has a carrier, 0 if it has none, or a
+// negative errno.
 int entrance_carrier(void);
-// Adds each of `addresses` to ENTRANCE_LINK again if the address or its local route is missing.
-// Returns how many addresses were restored, or a negative errno.
+// Adds each of the anycast `addresses` to the veth interface again, if the address or its local
+// route is missing. Returns how many addresses were restored, or a negative errno.
 int entrance_restore(const struct net_address *addresses, unsigned count);
 
 // Tells the routing daemon BIRD this machine's rank. Returns 0 or a negative errno.
@@ -38,10 +39,11 @@ int entrance_restore(const struct net_address *addresses, unsigned count);
 // creates that interface as a veth pair with `addresses`, and deletes the markers of other ranks. A
 // marker never has a carrier, so other routing daemons ignore it.
 int entrance_make_rank(unsigned rank, const struct net_address *addresses, unsigned count);
-// Keeps the rank in force for a few more seconds. A rank expires unless it is renewed, so it ends
-// if the control plane hangs. Returns 0 or a negative errno, which is -ENODEV if the interface from
-// entrance_make_rank is gone.
+// Keeps this machine's rank in force for a few more seconds. A rank expires unless it is renewed,
+// so it ends if the control plane hangs. Returns 0 or a negative errno, which is -ENODEV if the
+// interface entrance-rank<rank> is gone.
 int entrance_renew_rank(unsigned rank, const struct net_address *addresses, unsigned count);
-// Deletes the veth pairs that entrance_make_rank has created, except that of the rank `kept`. Pass
-// ENTRANCE_RANKS to delete all. Returns how many it deleted, or a negative errno.
+// Withdraws every rank except `kept`, by deleting the interfaces entrance-rank<rank> that signal
+// them to the routing daemon. Pass ENTRANCE_RANKS to withdraw all. Returns how many ranks it
+// withdrew, or a negative errno.
 int entrance_drop_ranks(unsigned kept);

@@ -12,9 +12,11 @@
 
 enum {
 	LOCAL_PORTS_LEAST = 4096, // fewest ports that the host keeps for its own connections
-	// When the relay widens the ephemeral range, it stops at this many unreserved ports.
+	// The relay stops widening the ephemeral range once the range has this many unreserved
+	// ports.
 	LOCAL_PORTS_WANTED = 16384,
-	// The relay never widens the ephemeral range below this port, because servers listen there.
+	// The lowest port to which the relay may extend the ephemeral range. Lower ports are left
+	// to servers.
 	LOCAL_PORTS_LOWEST = 10240,
 };
 

@@ -32,8 +32,9 @@ struct machine_interface {
 	enum machine_xdp xdp;
 	char bus[MACHINE_DRIVER_SIZE]; // PCI address, such as "0000:01:00.0"; empty if it is no NIC
 	int numa_node; // the NIC's NUMA node; -1 if it is unknown, or there is only one
-	char cpus[MACHINE_CPUS_SIZE]; // the CPUs of that NUMA node, such as "0-15,32-47"
-	bool whole;                   // DPDK can drive the NIC once it is bound to vfio-pci
+	// The CPUs of the NIC's NUMA node, such as "0-15,32-47".
+	char cpus[MACHINE_CPUS_SIZE];
+	bool whole; // DPDK can drive the NIC once it is bound to vfio-pci
 	// A text that says why DPDK cannot drive the NIC. NULL if DPDK can drive it, or if the
 	// interface is not a NIC.
 	const char *not_whole;
@@ -88,7 +89,8 @@ int machine_read_whole(struct machine *out);
 void machine_read_dataplane(struct machine *machine, const char *run);
 void machine_forget(struct machine *machine);
 
-// These functions look up an interface or an address. They return NULL if the machine lacks it.
+// Returns the interface with this name, or NULL if the machine has none. machine_find_index and
+// machine_find_address do the same for an interface index and for an IP address.
 const struct machine_interface *machine_find(const struct machine *machine, const char *name);
 const struct machine_interface *machine_find_index(const struct machine *machine, int index);
 const struct machine_address *machine_find_address(

@@ -4,8 +4,9 @@
 
 #include "controlplane/machine/machine.h"
 
-// These two functions append the kernel's interfaces or addresses to *out. They return 0 or a
-// negative errno, which is -EINTR if the list changed during the netlink dump.
+// Appends the kernel's network interfaces to *out. Returns 0 or a negative errno, which is -EINTR
+// if the list changed during the netlink dump. network_read_addresses does the same for the IP
+// addresses.
 int network_read_interfaces(struct machine *out);
 int network_read_addresses(struct machine *out);
 
