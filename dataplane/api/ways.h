@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A "way" is a small number for the transport by which a client is connected: UDP, or one of the
-// relay's TCP ports. The dataplane identifies a client by its IP address, port and way.
+// Defines the "way": a small number that says how a client is connected to the relay. UDP is one
+// way, and each of the relay's TCP listen ports is another. The dataplane identifies a client by
+// its IP address, port and way.
 //
-// API messages give the relay's end of a connection as a struct net_endpoint. That struct's member
-// `reserved` holds the way.
+// API messages store the way with the relay's own IP address and port, in the member `reserved` of
+// struct net_endpoint.
 #pragma once
 
 #include <stdbool.h>

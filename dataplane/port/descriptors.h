@@ -36,8 +36,8 @@ void descriptors_close_new(const struct descriptors *before, const struct descri
 // Returns true if fd is an eventfd.
 bool descriptors_is_event(int fd);
 
-// Returns the address at which this process has mmap()ed the socket at `offset`, or NULL. Sets
-// *length to the mapping's size in bytes, a multiple of the page size.
+// Finds this process's mmap() of `socket` that was made with the file offset `offset`. Returns the
+// mapping's address, or NULL. Sets *length to its size in bytes, a multiple of the page size.
 void *descriptors_mapping(int socket, uint64_t offset, size_t *length);
 
 // Identifies a socket that a DPDK driver has opened, so that descriptors_socket_end can release it

@@ -15,7 +15,8 @@ union udp_name {
 };
 
 enum kernel_socket_flags {
-	KERNEL_SOCKET_SHARED = 1, // each worker binds this address: SO_REUSEPORT
+	// SO_REUSEPORT: several sockets share one IP address and port, one for each packet thread.
+	KERNEL_SOCKET_SHARED = 1,
 	KERNEL_SOCKET_MERGES = 2, // one read may return many datagrams: UDP_GRO
 	KERNEL_SOCKET_BUSY = 4,   // the socket serves many flows, and gets larger buffers
 	KERNEL_SOCKET_ERRORS = 8, // IP_RECVERR: the caller must read queued ICMP errors
@@ -31,8 +32,8 @@ struct net_endpoint udp_name_endpoint(const union udp_name *name);
 
 // Binds a UDP socket to `at`. Returns false and sets errno if it fails.
 //
-// During a restart, the control plane keeps the old dataplane's sockets open (lasting.h). Such a
-// socket does not make this call fail.
+// Just after a restart, a socket of the previous dataplane process may still be bound to `at`
+// (lasting.h). The function then binds with SO_REUSEPORT, and so avoids EADDRINUSE.
 bool kernel_socket_bind(int fd, const struct net_endpoint *at);
 
 // Opens a non-blocking UDP socket that is bound to `at`. Returns the descriptor or a negative

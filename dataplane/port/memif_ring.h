@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Adds receive interrupts and prefetching to DPDK's memif driver, which has no API for them.
+// Adds receive interrupts and prefetching to DPDK's memif driver, which has no API for them. A
+// memif queue is a ring in shared memory. The "peer" is the process at the ring's other end.
 //
 // This code reads the driver's private structs, and knows their layout in DPDK 22.11 and 24.11.8.
 // With any other layout, the worker (packet thread) polls between short sleeps and does not
@@ -24,10 +25,10 @@ bool memif_ring_known(uint16_t port, uint16_t queue, const struct rte_mempool *p
 // that packet.
 int memif_ring_interrupts(uint16_t port, uint16_t queue, bool wanted);
 
-// Prefetches the start of the next packets to be received, at most `most` of them. The peer's core
+// Prefetches the first bytes of up to `most` packets that wait in this receive queue. Another core
 // has just written them, so the driver would have a cache miss for each. The queue's worker calls
 // it.
 void memif_ring_fetch_next(uint16_t port, uint16_t queue, unsigned most);
-// Prefetches the ring's buffers for the next `count` packets to be sent. The queue's worker calls
-// it.
+// Prefetches the shared-memory buffers that this transmit queue will use for its next `count`
+// packets. The queue's worker calls it.
 void memif_ring_fetch_free(uint16_t port, uint16_t queue, unsigned count);

@@ -11,8 +11,9 @@
 #include <stdint.h>
 
 enum {
-	// Wiping normally skips this many receive frames: those that the kernel will fill next. A
-	// packet that arrives while its frame is being wiped (about 100 ns) would be damaged.
+	// The number of receive frames just ahead of the kernel's write position that are normally
+	// not wiped. A wipe takes about 100 ns, and would damage a packet that the kernel writes
+	// into the frame meanwhile.
 	PACKET_RING_DISTANCE = 64,
 	PACKET_RING_BATCH = 64,
 };
@@ -22,10 +23,11 @@ struct packet_ring {
 	uint32_t frame_size;
 	uint32_t frames; // number of frames in each ring; a power of two
 	uint32_t taken;  // the number of packets that the worker has read from the receive ring
-	// The position of the newest received packet when packet_ring_begin was called. Wiping goes
-	// backwards from there. Take it modulo `frames` to get a frame index.
+	// Wiping of the receive ring starts at frame `newest` % `frames`, and goes backwards.
+	// packet_ring_begin sets it to the frame of the most recently received packet.
 	uint32_t newest;
-	// Frames of both rings that this wiping pass has checked; at most 2 * frames.
+	// How many frames wiping has checked since packet_ring_begin. Both rings are done when it
+	// reaches 2 * frames.
 	uint32_t visited;
 };
 

@@ -70,10 +70,11 @@ struct port {
 	char warning[INTERFACE_TEXT_SIZE]; // a warning about the interface or NIC; "": none
 	struct multicast multicast;        // the multicast groups that a pci port's NIC receives
 	struct steer_handles steering;
-	// The NIC's RSS settings and flow rules. They make each packet from a TURN peer arrive on a
-	// queue of the worker that owns the allocation.
+	// The NIC's RSS settings and flow rules. They deliver each packet for a TURN allocation's
+	// relayed address to a queue of the worker that owns that allocation.
 	struct port_steering ways;
-	// The BPF maps by which the XDP program drops unwanted packets. Unused without XDP.
+	// The BPF maps that tell the steering program which malformed or unsolicited packets to
+	// drop. Used only with XDP.
 	struct steer_guard guard;
 	// Descriptors that keep the BPF steering program loaded while the port is reopened.
 	struct steer_kept kept;

@@ -9,6 +9,7 @@
 // the caller can write `return port_fail(...)`.
 int port_fail(char error[static PORT_ERROR_SIZE], const struct port *port, int result,
 	const char *format, ...) __attribute__((format(printf, 4, 5)));
-// Writes a message as port_fail does, and appends the end of DPDK's log.
+// Reports a failed DPDK call. Writes "port NAME: ", `what`, the text for the negative errno
+// `result`, and the end of DPDK's log into `error`. Returns `result`.
 int port_fail_device(
 	char error[static PORT_ERROR_SIZE], const struct port *port, int result, const char *what);

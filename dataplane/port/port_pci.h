@@ -12,7 +12,8 @@ struct rte_eth_dev_info;
 enum port_health {
 	PORT_HEALTHY,
 	PORT_RECOVERING, // the driver is recovering from an error: do not stop the device
-	PORT_RESET,      // the port has to be closed and made again
+	// The driver has reported a reset or the end of a recovery: close and reopen the port.
+	PORT_RESET,
 };
 
 // Makes DPDK probe (attach) the PCI device, unless DPDK has already done so.
@@ -26,6 +27,6 @@ void port_pci_limit_queues(struct port *port, const struct rte_eth_dev_info *inf
 int port_pci_start(struct port *port, struct rte_mempool *pool,
 	int (*start)(struct port *, struct rte_mempool *, char[static PORT_ERROR_SIZE]),
 	char error[static PORT_ERROR_SIZE]);
-// Returns whether the driver has reported a reset or a recovery since the port started. Ports other
-// than pci are always PORT_HEALTHY.
+// Returns the NIC's state, according to its driver's latest reset or recovery event. Returns
+// PORT_HEALTHY if there was no such event since the port started, or if the port is not a PCI NIC.
 enum port_health port_pci_health(const struct port *port);

@@ -35,9 +35,9 @@ struct rte_mempool *scrub_store(struct rte_mempool *pool);
 // long.
 void scrub_note(struct rte_mbuf **mbufs, unsigned count);
 
-// Tags mbufs with the worker that is transmitting them on a PCI NIC, so that scrub_sent can zero
-// them later. Scrubbing on free is not enough here: an idle driver may not free sent mbufs for a
-// long time.
+// Records in each mbuf that packet thread number `worker` is transmitting it on a PCI NIC.
+// scrub_sent uses that record to find and zero the mbuf later. Scrubbing on free is not enough
+// here: an idle driver may not free sent mbufs for a long time.
 void scrub_note_sent(struct rte_mbuf **mbufs, unsigned count, unsigned worker);
 // Zeroes mbufs that `worker` has transmitted, but that the driver has not freed yet (see
 // scrub_note_sent). Call it only when the NIC has certainly finished sending them.

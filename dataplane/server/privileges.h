@@ -21,6 +21,6 @@ int privileges_real_time(void);
 // memory and devices are set up. Returns 0, or a negative errno if that is not permitted, as in
 // containers. The caller then warns and goes on.
 int privileges_lock_memory(void);
-// Enters the sandbox. Call it before the workers read their first packet. Returns the result of
-// sandbox_enter.
+// Permanently drops most capabilities, and filters the process's system calls. Call it before the
+// first packet is read. Returns 0, or a negative errno with a message in `error`.
 int privileges_drop(char error[static SANDBOX_ERROR_SIZE]);

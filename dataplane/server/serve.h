@@ -18,7 +18,8 @@ struct serve {
 	int signals; // signalfd
 	struct watch watch;
 	struct sharing sharing;
-	// When to check next that the dataplane's Unix sockets still exist in the file system.
+	// Time (CLOCK_MONOTONIC) of the next check that the files of the dataplane's Unix sockets
+	// still exist.
 	uint64_t sockets_ms;
 	uint64_t links_ms; // time of the next check of the ports' link states
 	struct unanswered unanswered;
@@ -39,10 +40,9 @@ int serve_exceptions(struct serve *serve, char error[static SOCKET_ERROR_SIZE]);
 // opens the listening sockets, which then carry all traffic. Returns 0, or a negative errno and a
 // message.
 int serve_host(struct serve *serve, char error[static SOCKET_ERROR_SIZE]);
-// Tells the BPF programs what to do with datagrams to a relayed UDP port that has no TURN
-// allocation: drop them, or pass them to the kernel. The setting `unallocated` in the
-// configuration's [guard] section decides. Call it after serve_host. Returns 0, or a negative errno
-// and a message.
+// Sets what happens to a datagram for an unused UDP port in the range for TURN allocations. The
+// relay's BPF programs either drop it or pass it to the kernel, as the setting `unallocated` in
+// [guard] says. Call it after serve_host. Returns 0, or a negative errno and a message.
 int serve_sharing(struct serve *serve, char error[static SOCKET_ERROR_SIZE]);
 // Checks for signals during the start, before serve_run reads them. Returns true after SIGTERM or
 // SIGINT.

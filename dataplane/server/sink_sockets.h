@@ -10,10 +10,13 @@
 
 #include <stdbool.h>
 
-// Opens the sockets. Skips a UDP port that another program has bound. Needs CAP_CHOWN, so call it
-// before the process drops its privileges. Returns 0 or a negative errno; -EMFILE if there are more
-// ports than open files allowed.
+// Binds a sink socket to each IP address and UDP port that `config` gives the relay. Skips a port
+// that another program has bound. Returns 0 or a negative errno; -EMFILE if the limit on open files
+// is too low.
+//
+// Call it before the process drops its privileges. It needs CAP_CHOWN to give the sockets their own
+// user id, which tells them apart from other programs' sockets.
 int sink_sockets_open(const struct steer_config *config);
-// Checks whether the relay may use the UDP ports `first` to `last` for TURN allocations. They must
-// lie in the range for which sink sockets were opened. Without sink sockets, any range is allowed.
+// Returns true if the UDP ports `first` to `last` lie within the port range for TURN allocations
+// that was passed to sink_sockets_open. Always returns true if sink_sockets_open was not called.
 bool sink_sockets_have_port(uint16_t first, uint16_t last);

@@ -41,10 +41,11 @@ static inline uint32_t cookie_ticks(unsigned seconds, uint64_t hz)
 	return (uint32_t)((seconds * hz) >> TICKS_SHIFT);
 }
 
-// Writes a cookie or a path token: a 32-bit timestamp, followed by `hash`.
-// - The timestamp is `tick` + `offset`. The offset is random, and hides the machine's uptime.
-// - Compute `hash` over the 64-bit `tick`. An old cookie then stays invalid when the timestamp
-//   wraps.
+// Writes a cookie or a path token to `out`: the 32-bit timestamp `tick` + `offset`, then `hash`.
+// - `tick` is the time of issue.
+// - `offset` is a random value that hides the machine's uptime.
+// - `hash` is the keyed hash. It must cover all 64 bits of `tick`, so that an expired cookie does
+//   not become valid again when the timestamp wraps.
 static inline void cookie_write(
 	uint8_t out[static NATIVE_COOKIE_SIZE], uint32_t offset, uint64_t tick, uint64_t hash)
 {
@@ -83,8 +84,8 @@ static inline void cookie_make(const struct native_settings *native,
 	cookie_write(out, native->tick_offset, tick, cookie_mac_of(&mac, holder, tick));
 }
 
-// Returns true if the cookie was issued to the IP address and port `holder`, and is at most
-// `oldest` ticks old. `mac` is the key schedule of native->cookie_key. Compute it once with
+// Returns true if `cookie` was issued to the IP address and port in `holder`, at most `oldest`
+// ticks ago. `mac` is the expanded key for cookies. Compute it once from native->cookie_key with
 // cookie_mac_expand_key, and reuse it for many packets.
 static inline __attribute__((always_inline)) bool cookie_check_by(const struct cookie_mac *mac,
 	const struct native_settings *native, const struct cookie_holder *holder, uint64_t now,

@@ -6,5 +6,6 @@
 
 struct worker;
 
-// Scans up to `budget` entries, and removes the expired ones. Returns how many it removed.
+// Checks about `budget` allocations, permissions and channels in total, and removes the expired
+// ones. Continues where the previous call stopped. Returns how many it removed.
 unsigned expiry_scan(struct worker *worker, uint64_t now, unsigned budget);

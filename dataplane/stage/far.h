@@ -37,25 +37,27 @@ static inline size_t far_closed_build(uint8_t out[static FAR_MESSAGE_MAX],
 	return to->far_handle[0] ? native_closed_build(out, FAR_MESSAGE_MAX, &message) : 0;
 }
 
-// Sends a control message about a call to the far relay. `to` identifies the trunk. If this worker
-// cannot send there now, for example without a valid key, it asks the main lcore to send the
-// message. The message may get lost; far_repeat_closed repeats a lost CLOSED.
+// Sends a control message about a call over the trunk `to`. If this worker cannot use the trunk
+// now, for example because it has no valid key, the main lcore sends the message instead. Delivery
+// is not guaranteed; far_repeat_closed makes up for a lost CLOSED.
 void far_say(struct worker *worker, const struct api_trunk_place *to, const uint8_t *message,
 	size_t size, uint64_t now);
 
-// Sends CLOSED again to another relay that still sends packets for a recently closed call. Returns
-// false if the call was not closed recently.
+// Answers a far relay's packet for a recently closed call with CLOSED, in case the first CLOSED was
+// lost. Returns false, and sends nothing, if `handle` does not belong to a recently closed call.
 bool far_repeat_closed(struct pass *pass, struct native_handle handle, uint64_t trunk,
 	const uint8_t transaction[static NATIVE_TRANSACTION_SIZE]);
 
-// Forwards a run of call data packets from local clients to far relays. This is the fast path of
-// far_send. It starts at element `first` of the packet list pass->native[PASS_BY_HANDLE], and stops
-// at the first packet that needs the slow path. Returns how many packets it has forwarded.
+// Forwards consecutive packets of call data from local clients to far relays, on a fast path.
+// Returns how many it has forwarded.
+//
+// The list pass->native[PASS_BY_HANDLE] holds the burst's packets of call data. The function starts
+// at element `first`, and stops at the first packet that needs the slow path (far_send).
 unsigned far_send_usual(struct pass *pass, unsigned first);
 
 // Forwards packet `at` from a local client into the trunk to the far relay. Takes ownership of the
-// packet. `index` is the position of the client's handle in the table of handles, and `line` holds
-// the fields of that table entry.
+// packet. `line` is the state of the client's end of the call, and `index` is that state's position
+// in the table of handles.
 void far_send(struct pass *pass, unsigned at, uint32_t index, const struct handle_fields *line);
 
 // Handles packet `at`, a control message from a far relay. Returns false if the message is not

@@ -12,9 +12,10 @@ struct client_key;
 struct node_addresses;
 struct worker;
 
-// Executes one request of the control plane on this worker's tables. `type` lies between
-// API_ALLOCATION_INSTALL and API_CHANNEL_BIND. The caller has checked that `size` is valid for that
-// type. Returns 0, or a negative errno that messages.h lists.
+// Executes one request of the control plane: it installs, refreshes or removes an allocation,
+// installs permissions, or binds a channel. `type` is the request's API message type. The caller
+// has checked that `size` is valid for that type. Returns 0, or a negative errno that messages.h
+// lists.
 int install_execute(
 	struct worker *worker, uint32_t type, const void *payload, uint32_t size, uint64_t now);
 // Restores one allocation, permission or channel after a restart. `record` was saved by the
@@ -25,9 +26,11 @@ int install_execute(
 // - another negative errno if the record is refused, for example after a change of IP addresses.
 int install_record(
 	struct worker *worker, enum ledger_pool pool, struct ledger_record *record, uint64_t now);
-// Gives a TCP client's allocation its full remaining lifetime back after a restart. Such an
-// allocation is restored with a short timeout, in case its connection is gone. Call this function
-// once the connection is known to be alive. Returns false if the client has no allocation.
+// Keeps a TCP client's allocation alive after a restart of the dataplane. Call it once the client's
+// connection is known to have survived. Returns false if the client has no allocation.
+//
+// A restart gives each TCP client's allocation a short timeout, in case its connection is gone.
+// This function resets the timeout to the allocation's real remaining lifetime.
 bool install_keep_client(struct worker *worker, const struct client_key *client, uint64_t now);
 // Switches the worker to new listen addresses (worker_settings.h), between two bursts.
 void install_addresses(struct worker *worker, const struct node_addresses *addresses);

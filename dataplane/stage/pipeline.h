@@ -15,10 +15,10 @@ struct worker;
 // Runs all stages on a burst that was received on `port`. Takes ownership of the mbufs.
 void pipeline_run(struct worker *worker, uint16_t port, struct rte_mbuf **mbufs, uint16_t count,
 	uint64_t now);
-// Runs the stages on up to BURST_MAX messages from TCP clients, or on UDP datagrams that the
-// kernel's NAT has redirected. Each mbuf holds one message behind synthetic packet headers. All
-// messages must have arrived by the same transport, such as one TCP listen port. `way` is that
-// transport's id (api/ways.h).
+// Runs the stages on up to BURST_MAX messages from TCP clients. Also accepts UDP datagrams that a
+// NAT rule of the kernel has redirected to the relay's listen port.
+// - Each mbuf holds one message, with packet headers added in front as if it came from a NIC.
+// - `way` says how all the messages arrived: on which TCP listen port, or by NAT (api/ways.h).
 void pipeline_front(
 	struct worker *worker, unsigned way, struct rte_mbuf **mbufs, unsigned count, uint64_t now);
 // Runs the stages on datagrams that the worker has read from kernel UDP sockets rather than from
@@ -27,7 +27,8 @@ void pipeline_sockets(struct worker *worker, struct rte_mbuf **mbufs, unsigned c
 // Runs the stages on packets that other workers have handed over, because this worker owns their
 // TURN channels or permissions.
 void pipeline_handed(struct worker *worker, struct rte_mbuf **mbufs, uint16_t count, uint64_t now);
-// Sends one datagram that the relay originates (API_PACKET_SEND). Returns 0 or a negative errno.
+// Sends `payload` as one UDP datagram for the control plane (API_PACKET_SEND), for example a reply
+// to a TURN request. `send` gives the addresses and the length. Returns 0 or a negative errno.
 // Never blocks.
 int pipeline_send(struct worker *worker, const struct api_packet_send *send, const uint8_t *payload,
 	uint64_t now);

@@ -8,10 +8,10 @@
 
 struct worker;
 
-// Restores the allocations, permissions and channels that belong to this worker, and returns their
-// counts. Runs on the worker's lcore.
-// - `workers` is the new number of workers. If it has shrunk, the remaining workers share the
-//   clients of the removed ones.
+// Restores the allocations, permissions and channels that belong to this worker. Returns how many
+// of each it has restored. Runs on the worker's lcore.
+// - `workers` is the number of workers after the restart. If there are fewer than before, the
+//   clients of the removed workers are divided among the remaining ones.
 // - `earlier` is the previous process's ledger.
 // - `clock` returns the TSC.
 struct keeper_counts restore_mappings(struct worker *worker, unsigned workers,

@@ -9,6 +9,7 @@
 struct peer_lists;
 struct worker;
 
-// Checks a bounded number of mappings, and ends those whose peer address is forbidden by `lists`.
-// Continues from *position, which starts at 0. Returns true when all are checked.
+// Checks a limited number of mappings against `lists`, the allowed and denied ranges of peer
+// addresses. Ends each mapping whose peer is not allowed. Continues from *position, which starts at
+// 0. Returns true when all are checked.
 bool revoke_some(struct worker *worker, const struct peer_lists *lists, uint32_t *position);

@@ -16,12 +16,12 @@
 // Events of a trunk that a worker reports to the main lcore.
 enum trunk_event_kind {
 	TRUNK_EVENT_HEARD = 1, // the first frame under a new key has arrived
-	// A frame has arrived from an IP address or port that differs from the stored one.
+	// The other relay has sent a frame from a new IP address or port.
 	TRUNK_EVENT_PLACE,
 	TRUNK_EVENT_PING,
 	TRUNK_EVENT_PONG,
-	// Asks the main lcore to send `message` on the trunk. A worker does this if it cannot send
-	// there itself, for example because it has no valid key.
+	// Asks the main lcore to send trunk_event.message to the other relay. A worker asks this if
+	// it cannot use the trunk itself, for example because it has no valid key.
 	TRUNK_EVENT_SAY,
 	TRUNK_EVENT_CHAFF, // a dummy frame (cover traffic) has arrived and asks for an answer
 };
@@ -32,11 +32,12 @@ struct trunk_event {
 	uint8_t size; // bytes used in `message`
 	union {
 		struct {
-			// The frame's source address.
+			// The source IP address and port of the frame that caused this event.
 			struct net_endpoint remote;
-			// The token of a PING or PONG message. A PONG echoes the token of its PING.
+			// For the path probe PING and its answer PONG: a value that the PING's
+			// sender chooses, and that the PONG echoes.
 			uint64_t time;
-			// True if the frame was tunnelled through a third relay.
+			// True if the frame that caused this event came through a third relay.
 			bool carried;
 			uint8_t transaction[NATIVE_TRANSACTION_SIZE];
 		};
@@ -44,7 +45,7 @@ struct trunk_event {
 	};
 };
 
-// Reports an event to the main lcore. worker/trunk_doors.c implements this function and the next.
+// Reports an event of a trunk to the main lcore (implemented in worker/trunk_doors.c).
 void worker_trunk_event(struct worker *worker, const struct trunk_event *event);
 // Passes a message that arrived on a trunk to the control plane, and takes ownership of the mbuf.
 // `punt` is the metadata that goes with the message. The caller need not set its members `remote`,
@@ -73,8 +74,9 @@ static inline bool same_source(const uint8_t *address, const struct headers *h)
 				     : memcmp(address, h->source, 16) == 0;
 }
 
-// Decrypts the frames in `list`, which have arrived tunnelled through a third relay. The outer
-// frames are already decrypted, and pass->burst.headers[] must describe the inner ones.
+// Decrypts frames that were tunnelled through a third relay. Each packet in `list` arrived as a
+// frame inside another frame. The caller has decrypted the outer frame, and has set the packet's
+// entry in pass->burst.headers[] to describe the inner frame.
 void trunk_open_carried(struct pass *pass, const struct pass_list *list);
 // Handles packet `at`, a message of the handshake that sets up a trunk: HELLO, COOKIE or PART.
 void trunk_handshake(struct pass *pass, unsigned at);
@@ -82,8 +84,9 @@ void trunk_handshake(struct pass *pass, unsigned at);
 // frame was tunnelled through a third relay.
 void trunk_control(
 	struct pass *pass, unsigned at, uint32_t slot, uint16_t generation, bool carried);
-// Passes packet `at` to the control plane. Drops it instead if it exceeds the rate limit for its
-// source prefix, or the limit for all sources together. Takes ownership of the packet.
+// Passes the message in packet `at` to the control plane, with the metadata `punt`. Drops the
+// packet instead if its source prefix, or all sources together, exceed the rate limit for such
+// messages. Takes ownership of the packet.
 void trunk_punt(struct pass *pass, unsigned at, struct api_trunk_punt *punt);
 
 // A 16-byte vector for writing a frame's header or nonce with a single store. The cipher loads all
@@ -129,9 +132,11 @@ static inline bool trunk_try_charge(
 	return true;
 }
 
-// Hands packet `at`, unchanged, to another worker if this one may not send on the trunk. Only
-// workers with an id below line->lanes may send. A packet is handed over once at most. Returns true
-// if this call has handed the packet over.
+// Hands packet `at`, unchanged, to another worker if this one may not send on the trunk. Returns
+// true if it has done so. A packet that came from another worker is not handed on again.
+//
+// The other relay accepts frames from only line->lanes senders. So only the workers with an id
+// below that number may send.
 static inline bool trunk_hand_off(struct pass *pass, unsigned at, const struct trunk_line *line)
 {
 	struct worker *worker = pass->burst.worker;
@@ -151,8 +156,8 @@ static inline void trunk_seal_later(struct pass *pass, unsigned at, uint32_t slo
 	pass_list_add(&pass->seal, at);
 }
 
-// Encrypts packets on behalf of other workers that may not send on the packets' trunk. Those
-// workers have handed the packets to this one, marked PACKET_INTO_TRUNK.
+// Encrypts and sends the packets in `pass`, each on its trunk. Other workers have handed them over
+// (marked PACKET_INTO_TRUNK), because only some workers may send on a given trunk.
 void trunk_seal_handed(struct pass *pass);
 
 // Encrypts `size` bytes at `inside` in place as one trunk frame. Writes the frame's header before

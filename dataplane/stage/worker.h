@@ -29,7 +29,7 @@ struct handles;      // table/handles.h: one entry for each party of a native ca
 struct meter_limits; // table/meters.h: bandwidth limits
 struct native_settings;
 struct node_addresses; // table/own_addresses.h: the relay's own addresses and ports
-struct worker_machine; // worker/worker_machine.h: queues, rings, buffers
+struct worker_machine; // worker/worker_machine.h: a worker's packet I/O state
 
 struct worker {
 	uint16_t id;
@@ -62,7 +62,9 @@ struct worker {
 	// For each port: true if the kernel also receives from its interface (AF_XDP, AF_PACKET).
 	// The worker then drops non-relay packets instead of passing them to the kernel.
 	bool port_has_kernel[PORTS_MAX];
-	struct worker_machine *machine; // queues, rings and buffers; the stages do not use them
+	// The worker's packet I/O state: device queues, rings to other threads, and buffers. The
+	// stages do not use it.
+	struct worker_machine *machine;
 };
 
 // ---- The functions ("doors") by which packets leave the stages. worker/doors.c implements them,
@@ -71,9 +73,9 @@ struct worker {
 // Queues complete Ethernet frames for transmission on `port`, in order. The worker sends them at
 // the end of the current iteration of its loop.
 void worker_transmit(struct worker *worker, struct rte_mbuf **mbufs, unsigned count, uint16_t port);
-// Passes a UDP payload to the control plane. `context` describes the client's allocation; its
-// allocation_id is 0 if the client has none. The mbuf holds the whole frame, which `headers`
-// describes.
+// Passes a received UDP payload to the control plane. `context` describes the TURN allocation of
+// the packet's sender; its allocation_id is 0 if the sender has none. The mbuf holds the whole
+// frame, which `headers` describes.
 void worker_punt(struct worker *worker, struct rte_mbuf *mbuf, const struct headers *headers,
 	uint16_t port, const struct api_allocation_context *context);
 // Passes a message of the native protocol to the control plane. `punt` is the metadata that goes
@@ -96,14 +98,15 @@ void worker_hand_off(struct worker *worker, uint16_t owner, struct rte_mbuf *mbu
 void worker_want_neighbour(struct worker *worker, const struct api_neighbour_wanted *wanted);
 // Tells the control plane that the dataplane has ended an allocation, for example by expiry.
 void worker_expired(struct worker *worker, uint64_t allocation_id);
-// Registers this worker for an allocation's relayed UDP port on the kernel's side. Datagrams to
-// that port then reach this worker even if they arrive through a kernel socket.
+// Makes datagrams for a TURN allocation's relayed UDP port reach this worker even if they arrive
+// through a kernel socket instead of DPDK.
 // - `own` is the index of the relayed IP address in worker->addresses.
-// - Reserve `port` with relay_ports_claim first.
+// - `port` is the UDP port. Reserve it with relay_ports_claim first.
 // Returns 0 or a negative errno: -EADDRINUSE if another program has the port, -EMFILE if no
 // descriptor is left.
 int worker_open_port(struct worker *worker, unsigned own, uint16_t port);
-// Undoes worker_open_port. Call it before the port is released.
+// Stops receiving from kernel sockets for an allocation's relayed UDP port: undoes
+// worker_open_port. Call it before the UDP port is released for other allocations.
 void worker_close_port(struct worker *worker, unsigned own, uint16_t port);
 // Drops a packet, and counts the reason.
 void worker_drop(struct worker *worker, struct rte_mbuf *mbuf, enum stats_drop reason);

@@ -7,7 +7,7 @@
 #include "dataplane/table/native_settings.h"
 #include "dataplane/table/own_addresses.h"
 
-struct guard_table; // table/guard_rules.h
+struct guard_table; // table/guard_rules.h: the source prefixes whose packets are dropped
 
 struct worker_settings {
 	struct node_addresses addresses;

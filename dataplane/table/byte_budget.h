@@ -7,7 +7,8 @@
 // bucket. A full bucket holds one second's worth of bytes.
 //
 // The buckets use virtual time, as in GCRA. A shared "clock" counts bytes, and advances at the
-// allowed rate. Each bucket stores the clock value at which it will be full again.
+// allowed rate. Each bucket stores the clock value at which it will be full again. Real time is
+// measured in "ticks" of 1 to 4 ms (ticks.h).
 #pragma once
 
 #include "dataplane/table/keyed_hash.h"
@@ -24,7 +25,8 @@ enum { BYTE_BUDGET_SLOTS = 1 << 15 };
 struct byte_clock {
 	// The clock's value: the total bytes of refill since the table was created.
 	uint64_t now;
-	// `now` plus a bucket's capacity in bytes. A bucket that stores this value is empty.
+	// The highest value that a bucket may store: `now` plus a bucket's capacity in bytes. A
+	// bucket at this value has no tokens left.
 	uint64_t limit;
 };
 
@@ -32,25 +34,27 @@ struct byte_budget {
 	struct keyed_hash_key key;
 	uint64_t *slots; // token buckets; 0 means full, so zeroed memory is ready for use
 	struct byte_clock clock;
-	// `rate` is the limit in bytes a second. `tick` is when `clock` was last advanced
-	// (ticks.h).
+	// `rate`: the limit in bytes a second. `tick`: the time when `clock` was last advanced.
 	uint32_t rate, tick;
 	uint64_t hz;
 	uint64_t per_tick; // bytes that a bucket regains in one tick, times 256
 	uint8_t fraction;  // the fractional part of clock.now, in units of 1/256 byte
 };
 
-// Allocates the table. Returns false without memory.
+// Allocates the table on NUMA node `socket`. `hz` is the TSC frequency. Returns false if out of
+// memory.
 bool byte_budget_open(struct byte_budget *budget, uint64_t hz, int socket);
 void byte_budget_close(struct byte_budget *budget);
-// Advances budget->clock to `tick`, and applies `rate` (bytes a second) from then on.
+// Refills all buckets up to the current time `tick`, by advancing budget->clock. The limit is
+// `rate` bytes a second from then on.
 void byte_budget_advance(struct byte_budget *budget, uint32_t rate, uint32_t tick);
 
 // Returns the key that identifies a sender: its IPv4 address or its IPv6 /56 prefix. The port is
 // ignored.
 static inline uint64_t byte_budget_sender_key(const uint8_t *source, unsigned family)
 {
-	// Loads whole words, because a word that was stored in pieces stalls store forwarding.
+	// Builds the key in a register. Writing it to memory in pieces and reading it back as one
+	// word would stall store forwarding.
 	uint64_t word;
 	if (family == NET_IPV4) {
 		uint32_t address;

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Tracks one worker's entries in the channel cache (ebpf/cache.h). The cache is a table that lets
-// the XDP programs relay packets inside the kernel, bypassing the worker (packet thread).
-//
-// A "session" is a bound TURN channel. Each of its two directions can have one cache entry.
-// stage/cache_upkeep.c decides when to add and remove entries. No entry outlives its session.
+// the XDP programs relay packets inside the kernel, bypassing the worker (packet thread). All
+// workers share that table. stage/cache_upkeep.c decides when to add and remove entries.
+// - A "session" is a bound TURN channel. Each of its two directions can have one cache entry. No
+//   entry outlives its session.
+// - A "sweep" is a periodic pass that rechecks and renews all of the worker's entries. It runs in
+//   small steps.
+// - A "tick" is a unit of time of 1 to 4 ms (ticks.h).
 //
 // While workers run, only the owning worker uses struct cached_channels. The main lcore creates,
 // configures and frees it while no worker runs.
@@ -33,32 +36,37 @@ struct cached_note {
 	enum cache_direction direction;
 };
 
-// An egress port of the XDP programs.
+// A network device (DPDK port) through which the XDP programs may send relayed packets.
 struct cached_exit {
-	uint32_t ifindex; // the port's interface; 0: the XDP programs cannot send through it
+	// The network device's interface index; 0: the XDP programs cannot send through it.
+	uint32_t ifindex;
 	uint8_t tally;
-	bool redirects; // the XDP programs of other ports can redirect frames to this port
+	// True if packets that arrive on other devices may leave by this one (XDP_REDIRECT).
+	bool redirects;
 };
 
 // The state of the periodic pass over all cache entries that renews them.
 struct cached_sweep {
-	// The pass's position in cached_channels.list. The pass runs from the list's end to its
-	// start.
+	// The index in cached_channels.list of the entry that the sweep checked last. The sweep
+	// runs from the list's end to its start.
 	uint32_t cursor;
-	uint32_t length; // number of entries when this pass began
-	uint32_t tick;   // time of the pass's last step
-	// The number of entries that still need a recheck after a routing change. The pass runs
-	// faster until this is 0.
+	uint32_t length; // number of the worker's cache entries when the current sweep began
+	uint32_t tick;   // time of the sweep's latest step, in ticks
+	// The number of cache entries that still need a recheck after a routing change. The sweep
+	// runs faster until this is 0.
 	uint32_t hurried;
-	uint32_t epochs; // the routing table's change counter at the last step
-	// Carries the remainder of a division over to the next step. Each step checks
-	// (entries * elapsed ticks + credit) / (ticks per pass) entries.
+	// The routing table's change counter, as the sweep last read it. A different value means
+	// that routes or neighbours have changed.
+	uint32_t epochs;
+	// A fraction of an entry that carries over to the sweep's next step, so that rounding down
+	// does not slow the sweep. The unit is 1 / (ticks per sweep) of an entry.
 	uint64_t credit;
 };
 
 struct cached_channels {
 	const struct steer_cache *shared;
-	uint16_t owner; // worker number + 1, which marks its entries in the shared cache
+	// The worker's id + 1. Each cache entry that the worker adds is marked with this value.
+	uint16_t owner;
 	struct cached_exit exits[PORTS_MAX];
 	struct cached_sweep sweep;
 	uint32_t sessions;
@@ -71,8 +79,8 @@ struct cached_channels {
 	struct cached_channel list[CACHE_ENTRIES];
 };
 
-// Creates a worker's empty list of cache entries. `sessions` is the size of the worker's pool of
-// channels. Returns NULL if out of memory.
+// Creates the state that tracks a worker's entries in the channel cache `shared`. `sessions` is the
+// largest number of sessions that the worker can have. Returns NULL if out of memory.
 struct cached_channels *cached_channels_create(
 	const struct steer_cache *shared, uint16_t worker, uint32_t sessions);
 // Wipes the worker's entries in the shared cache, and frees `cached`. Accepts NULL.
