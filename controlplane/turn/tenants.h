@@ -14,7 +14,8 @@ struct tenant {
 	uint32_t quota;   // most allocations at a time; 0 for no limit
 	uint32_t secrets; // number of the tenant's TURN shared secrets that are in use
 	uint32_t allocations;
-	uint64_t refused;            // allocations that the quota has refused
+	// Number of TURN allocations refused because the tenant already had its maximum (`quota`).
+	uint64_t refused;
 	struct api_tenant_sums sums; // traffic totals, as the dataplane last reported them
 };
 

@@ -33,9 +33,9 @@ struct api_bandwidth {
 };
 static_assert(sizeof(struct api_bandwidth) == 24, "wire");
 
-// The payload of API_BANDWIDTH_CHARGE and of its answer. With this message, the control plane
-// reports what relay-front or relay-services has sent. The dataplane includes these bytes in the
-// machine's bandwidth limit (api_bandwidth.node_kbit).
+// The payload of API_BANDWIDTH_CHARGE and of its answer. This message makes the traffic of another
+// daemon (relay-front or relay-services) count against the machine's bandwidth limit,
+// api_bandwidth.node_kbit.
 //
 // In the request, `bytes` is how much that daemon has sent since the last report. In the answer, it
 // is how much the daemon may send now without taking bandwidth from calls.

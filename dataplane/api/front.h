@@ -40,7 +40,8 @@ enum {
 	FRONT_WAYS = 3, // maximum number of TCP ports on which one front listens
 	FRONT_WORKERS_MAX = 64,
 	FRONT_THREADS_MAX = 64,
-	FRONT_WAKE_BATCH = 64, // bytes read from a pipe at once
+	// Bytes that a ring's consumer reads at once from the pipe that wakes it.
+	FRONT_WAKE_BATCH = 64,
 };
 
 // The dataplane's answer to a relay-front process that has just connected. The first attached
@@ -49,9 +50,8 @@ enum {
 struct front_welcome {
 	uint32_t version;
 	uint16_t workers; // number of workers; the front pins each connection to one of them
-	// An offset for the ids of this front's TCP listen ports: the first has the id `ways` + 1,
-	// the second `ways` + 2, and so on. An old front and its replacement get different offsets,
-	// so the dataplane can tell their clients apart.
+	// The front numbers its TCP listen ports from `ways` + 1 upwards. An old front and its
+	// replacement get different values, so the dataplane can tell their clients apart.
 	uint8_t ways;
 	uint8_t threads; // how many front threads may have their own rings; 0 means 1
 };
@@ -81,12 +81,13 @@ enum front_kind {
 struct front_message {
 	struct net_address client;
 	uint16_t client_port;
-	uint8_t listen; // index of the listen address that the client uses
-	// The id of the TCP listen port that the client uses: front_welcome.ways + 1 for the first
-	// port, and so on. 0 is reserved for UDP.
+	// Which of the relay's listen IP addresses the client has connected to, counted from 0.
+	uint8_t listen;
+	// Which of the front's TCP listen ports the client has connected to. The ports are numbered
+	// from front_welcome.ways + 1 upwards. 0 is reserved for UDP.
 	uint8_t way;
 	uint16_t length;
-	uint16_t kind; // enum front_kind
+	uint16_t kind; // the message's type (enum front_kind)
 	// The message's direction decides which member is valid. Version 0.2 of the relay sends 0
 	// here, and ignores the value.
 	union {

@@ -16,8 +16,8 @@
 
 enum {
 	KEEPER_GAP_MS = 30000, // Calls end if no dataplane runs for this long (RFC 7675 5.1).
-	// The keeper can hold the dataplane's file descriptors below 64 * KEEPER_GROUPS. That is
-	// enough for one socket for each UDP port on 16 IP addresses.
+	// The keeper holds the dataplane's file descriptors in groups of 64, and this is the
+	// maximum number of groups. It allows one socket for each UDP port on 16 IP addresses.
 	KEEPER_GROUPS = 32768,
 };
 
@@ -57,7 +57,7 @@ struct keeper_counts {
 // A message between the dataplane and the keeper. `replayed` and `instance` are valid only in
 // KEEPER_DEPOSIT.
 struct keeper_message {
-	uint32_t kind;     // enum keeper_kind
+	uint32_t kind;     // the message's type (enum keeper_kind)
 	uint32_t replayed; // 1: the dataplane got a readable ledger at its start
 	uint64_t instance; // identifies this run of the dataplane, as in struct api_hello_answer
 	union {

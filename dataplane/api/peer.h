@@ -5,8 +5,8 @@
 #pragma once
 
 enum {
-	// Allows the client to reach programs on the relay's machine through this peer address. If
-	// the flag is clear and the address is the relay's own, the client can reach only TURN
-	// allocations there.
+	// The peer address leads to the relay's own machine, and the client may reach other
+	// programs there. Without this flag, a packet to one of the relay's addresses can reach
+	// only a TURN allocation.
 	API_PEER_HOST = 1,
 };

@@ -4,7 +4,11 @@
 //
 // The letters from one source network form that network's "share" of the queue. If the share is too
 // large, further letters need a proof of work. Such letters go into an extra space, outside all
-// shares.
+// shares. With N as the queue's configured size, a letter needs no proof of work in two cases:
+//   - The sender's share is below N/2, and all shares together are below N.
+//   - The sender's share is below N/32, and all shares together are below 2N.
+//
+// The extra space holds 8N. When it is full, a proof helps only a sender whose share is empty.
 #pragma once
 
 #include "controlplane/services/store/store.h"
@@ -23,21 +27,15 @@ struct quota {
 	} queue, shares, outside, own;
 };
 
-// Adds one stored letter to the totals in `quota`. Call it for each stored letter of the queue,
-// before quota_judge. `letter` is always the new letter, which is not stored yet.
-//
-// The stored letter has `kib` KiB. `share` is the id of the network whose share holds it, or 0 if
-// it is in no share.
+// Adds one stored letter to the totals in `quota`. Call it for each letter in the queue, before
+// quota_judge.
+//   letter  the new letter that waits for the decision; only its source network is read
+//   share   the id of the network whose share holds the stored letter; 0 for no share
+//   kib     the size of the stored letter
 void quota_include(
 	struct quota *quota, const struct store_letter *letter, uint32_t share, uint32_t kib);
-// Returns 0 if the queue accepts the letter, or -EDQUOT. Sets two members of `letter`:
+// Returns 0 if the queue accepts the new letter, or -EDQUOT. Sets two members of `letter`:
 //   price    the difficulty of the required proof of work; 0 if none is needed or none would help
 //   charged  the id of the network whose share takes the letter; 0 for no share
-//
-// With N as the queue's configured size, a letter needs no proof of work in two cases:
-//   - The sender's share is below N/2, and all shares together are below N.
-//   - The sender's share is below N/32, and all shares together are below 2N.
-//
-// The extra space holds 8N. When it is full, a proof helps only a sender whose share is empty.
 int quota_judge(
 	const struct quota *quota, const struct store_config *config, struct store_letter *letter);

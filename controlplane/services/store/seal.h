@@ -53,7 +53,9 @@ size_t seal_record(const struct chain_keys *keys, const uint8_t mark[static SEAL
 
 enum { CHUNK_MARK_SIZE = 16, CHUNK_SEALED_SIZE = STORE_BLOCK_ROOM };
 
-#define CHUNK_FORM "chunk 1" // the value of chunk_header.form, including the terminating zero
+// The magic string that begins a stored file chunk, and names the version of its format. The
+// terminating zero is stored, too.
+#define CHUNK_FORM "chunk 1"
 
 struct chunk_header {
 	char form[8];
@@ -83,8 +85,9 @@ bool seal_chunk_is_sound(const struct chunk_header *header);
 // index in header->reader, or -1.
 int seal_chunk_reader(
 	const struct chunk_header *header, const uint8_t mark[static CHUNK_MARK_SIZE]);
-// Derives a chunk's encryption key from the salt in its header and from `secret`. `secret` is the
-// store's key for the last epoch (an hour by default) in which the chunk may be written.
+// Derives a chunk's encryption key from the salt in its header and from the master key `secret`.
+// The store has one master key for each epoch (an hour by default). Pass the key of the last epoch
+// in which the chunk may be written.
 void seal_chunk_key(
 	const struct chunk_header *header, const uint8_t secret[static 32], uint8_t out[static 32]);
 // seal_block encrypts a block of a chunk in place, and seal_block_open decrypts it in place.

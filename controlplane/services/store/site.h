@@ -38,7 +38,9 @@ bool site_token_keys(struct store *store, struct site_token_keys *out);
 //   -EAGAIN    Ceph does not answer
 int site_token_change(struct store *store, const struct desk_token_change *change, store_done done,
 	void *context);
-// Replaces the keys in Ceph that issue admission tokens. Copies `keys`. The results are those of
-// site_token_change, but -ESTALE means that the stored keys have another version.
+// Replaces the keys in Ceph that issue clients' admission tokens, by compare-and-swap. Copies
+// `keys`. Returns 0 or -EAGAIN. `done` gets 0 or a negative errno:
+//   -ESTALE  the version in Ceph differs from keys->version
+//   -EAGAIN  Ceph does not answer
 int site_token_swap(
 	struct store *store, const struct site_token_keys *keys, store_done done, void *context);

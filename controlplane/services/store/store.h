@@ -9,6 +9,11 @@
 // A letter is an offline message. Its recipient is known by an address of 32 bytes, which changes
 // with each epoch (an hour by default). A queue holds the letters for one address. A month is 720
 // epochs. A site is several machines that share one store in Ceph.
+//
+// Besides letters, the store holds:
+//   prekeys  a recipient's public keys, with which senders begin a session
+//   records  small key-value pairs, such as user names and push tokens
+//   chunks   the pieces of users' files; a chunk is written and read in blocks of 64 KiB
 #pragma once
 
 #include "lib/wire/services_blobs.h"
@@ -31,9 +36,9 @@ enum store_news {
 	STORE_NEWS_PULLED, // the recipient has fetched the address's letters from another machine
 	// The keys that issue clients' admission tokens may have changed. The address is unused.
 	STORE_NEWS_KEYS,
-	// Another machine tells this one how to reach a remote relay by HTTPS (lanes.h). The
-	// endpoint and credentials fill the 32-byte `address` arguments of STORE_NEWS_LANE_PARTS
-	// events. These arrive together, numbered STORE_NEWS_LANE, STORE_NEWS_LANE + 1, and so on.
+	// Another machine tells this one the HTTPS endpoint and credentials of a remote relay
+	// (lanes.h). This data is split over STORE_NEWS_LANE_PARTS events, which arrive together.
+	// Event n has the type STORE_NEWS_LANE + n, and carries 32 bytes in place of an address.
 	STORE_NEWS_LANE,
 };
 enum { STORE_NEWS_LANE_PARTS = 3 };
@@ -71,22 +76,23 @@ struct store_letter {
 	// Output, if `result` is -EDQUOT: the difficulty of a proof of work that would admit the
 	// letter. It is 0 if the queue is full, so that no proof helps.
 	uint8_t price;
-	// Output: the id of the network whose quota the letter uses. It is `share`, or 0 if the
-	// letter uses no network's quota, as is usual with a proof of work.
+	// Output: `share` if the letter counts against the quota of the sender's network, or else
+	// 0. A letter that needs a proof of work usually does not count.
 	uint32_t charged;
 	int result; // output: 0, -EEXIST for a duplicate, or -EDQUOT if the queue refuses it
 };
 
 struct store_queue {
-	// The epoch in which `address` is valid. store_pull searches the letters that arrived from
-	// epoch - 1 to epoch + 1, and in later epochs if the clock was set back.
+	// The epoch to which the recipient's address belongs. store_pull searches the letters that
+	// arrived from epoch - 1 to epoch + 1. If the clock was set back, it also searches later
+	// epochs.
 	uint32_t epoch;
-	const uint8_t *address; // 32 bytes
+	const uint8_t *address; // the recipient's address, 32 bytes
 	// The highest sequence number (store_found.number) that the recipient has acknowledged.
 	// store_pull deletes all letters up to it.
 	uint64_t seen;
-	// The caller sets this to 0. To get past damaged letters, the store puts a sequence number
-	// here, and skips all letters up to it.
+	// Internal to the store; the caller sets it to 0. When store_pull meets damaged letters, it
+	// continues its search after this sequence number.
 	uint64_t damaged;
 };
 
@@ -104,8 +110,8 @@ typedef void (*store_done)(void *context, int result);
 // The callback that gets the result of store_pull. `found` has `count` letters, and `more` is true
 // if further letters wait.
 //
-// If `result` is -EAGAIN, there are no letters. Each found[i].queue then names a queue that could
-// not be read. If the whole request failed, `count` is 0.
+// If `result` is -EAGAIN, `found` lists the unreadable queues instead of letters, in
+// found[i].queue. The list is empty if the whole request failed.
 typedef void (*store_pulled)(
 	void *context, int result, const struct store_found *found, unsigned count, bool more);
 
@@ -156,8 +162,8 @@ struct store_counts {
 	// The remaining members are only for a store in Ceph.
 	bool space_unknown; // Ceph has not reported its space, so all disk sizes here are 0
 	unsigned machines;  // machines that use the store now
-	// The fraction of the Ceph pool in which reads time out, in units of 1/SILENCE_PARTS
-	// (rados/silence.h).
+	// How much of the Ceph pool does not answer reads in time, from 0 (none) to SILENCE_PARTS
+	// (the whole pool).
 	unsigned silent_parts;
 	// A text for the operator that says why requests get -EAGAIN, and what to do. NULL or empty
 	// while requests work.
@@ -192,7 +198,7 @@ typedef void (*store_pile_done)(void *context, int result, const struct store_pi
 
 struct store_pile_put {
 	uint32_t month;
-	const uint8_t *address; // 32 bytes
+	const uint8_t *address; // the recipient's address, 32 bytes
 	uint32_t version;
 	const uint8_t *bundle, *items;
 	unsigned count; // number of one-time prekeys in `items`; 0 keeps the stored ones
@@ -206,7 +212,7 @@ int store_pile_put(
 struct store_pile_take {
 	// The month whose prekeys are wanted. If it has none, the store tries month + 1.
 	uint32_t month;
-	const uint8_t *address; // 32 bytes
+	const uint8_t *address; // the recipient's address, 32 bytes
 	// Identifies the requester. If it asks again within STORE_SAME_ITEM_S seconds, it gets the
 	// same one-time prekey.
 	uint64_t who;
@@ -232,7 +238,7 @@ enum { STORE_RECORD_MAX = 1900, STORE_LASTING = 0, STORE_MONTHS_AHEAD = 2 };
 #define STORE_ANY_VERSION UINT32_MAX
 
 struct store_key {
-	uint8_t kind; // enum store_kind
+	uint8_t kind; // the record's type (enum store_kind)
 	// The last month in which the record is kept (see services_month). The store then deletes
 	// the record, and the key that encrypts it. Use STORE_LASTING for a permanent record. Only
 	// permanent records are backed up.
@@ -254,16 +260,16 @@ struct store_record {
 typedef void (*store_got)(void *context, int result, const struct store_record *record);
 
 // Reads a record, and passes it to `got`. Returns 0 or -EAGAIN; after -EAGAIN, `got` is not called.
+// The callbacks of store_get and store_swap may call both functions.
 //
-// If `key` equals changes[0].key of a pending store_swap, the read waits for that store_swap. It
-// does not wait for other writes. The callbacks of store_get and store_swap may call both
-// functions.
+// The read does not wait for pending writes, with one exception: it waits for a store_swap whose
+// first change has the same key.
 int store_get(struct store *store, const struct store_key *key, store_got got, void *context);
 
 struct store_change {
 	struct store_key key;
-	// The version that the stored record must have, 0 if no record may exist, or
-	// STORE_ANY_VERSION.
+	// The change is made only if the stored record has this version. 0 means that the record
+	// must not exist yet. STORE_ANY_VERSION skips the check.
 	uint32_t expected;
 	uint32_t expiry; // when the record expires, in seconds since 1970; 0 for never
 	const void *data;
@@ -286,7 +292,8 @@ int store_swap(struct store *store, const struct store_change *changes, unsigned
 // opens its own handle.
 struct store_file;
 
-enum { STORE_BLOCK_ROOM = SERVICES_BLOCK_SIZE + 16 }; // a block, and its authentication tag
+// The size of a buffer for one block of a chunk, including its authentication tag.
+enum { STORE_BLOCK_ROOM = SERVICES_BLOCK_SIZE + 16 };
 
 struct store_filed {
 	int result;
@@ -319,15 +326,15 @@ int store_file_open(struct store *store, const struct services_chunk_path *path,
 	struct store_file **out);
 uint32_t store_file_size(const struct store_file *file);
 uint32_t store_file_stored(const struct store_file *file);
-// Appends a block to the chunk, and overwrites the caller's buffer. Returns -ESTALE if another
-// request writes the chunk now.
+// Appends a block to a chunk that is open for writing. Overwrites the buffer `block`. Returns
+// -ESTALE if another request writes the chunk now.
 int store_file_write(struct store_file *file, uint8_t block[static STORE_BLOCK_ROOM]);
-// Reads a block. Returns -EBADMSG if it is damaged.
+// Reads the block `number` of an open chunk. Returns -EBADMSG if the block is damaged.
 int store_file_read(
 	const struct store_file *file, uint32_t number, uint8_t block[static STORE_BLOCK_ROOM]);
 void store_file_close(struct store_file *file);
 
-// Syncs all written blocks, and then calls `done`. Takes ownership of the file if it returns 0.
-// Only on the loop's thread.
+// Syncs the blocks that were written to a chunk, and then calls `done`. If the call returns 0, the
+// store takes ownership of `file`. Only the event loop's thread may call it.
 int store_file_finish(
 	struct store *store, struct store_file *file, store_file_done done, void *context);

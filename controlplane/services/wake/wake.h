@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The functions by which relay-services wakes sleeping devices with push notifications, for a call
-// or a letter (offline message). server.h has the rules for threads. While [push] is off, the HTTP
-// routes answer 404, and the other functions do nothing.
+// or a letter (offline message). server.h has the rules for threads. If the configuration does not
+// enable pushes (section [push]), the HTTP routes answer 404, and the other functions do nothing.
 #pragma once
 
 #include "controlplane/services/push/push.h"
@@ -17,7 +17,8 @@ void wake_restore(struct server *server);
 void wake_flush(struct server *server);
 // Stops sending pushes, and aborts those in progress. Call it during shutdown, before store_settle.
 void wake_drain(struct server *server);
-// Frees the remaining state. Call it after the store and HTTPS are closed.
+// Frees all state for push notifications (server->wake). Call it after the message store and HTTPS
+// are closed.
 void wake_close(struct server *server);
 void wake_tick(struct server *server);
 

@@ -21,9 +21,10 @@ struct chunk {
 	uint8_t key[32];
 };
 
-// Creates the file `name` for a new chunk, in the directory with the descriptor `folder`. Reuses an
-// empty file from `spares`, if one is left. The chunk's key is derived from `secret` and the
-// header's salt. Returns 0 or a negative errno, such as -EEXIST.
+// Creates the file `name` for a new chunk. Returns 0 or a negative errno, such as -EEXIST.
+//   spares  a pool of empty files; if one is left, it is renamed and used
+//   folder  the descriptor of the directory for the file
+//   secret  the master key, from which the chunk's key is derived with the header's salt
 int chunk_make(struct chunk *chunk, struct spares *spares, int folder, const char *name,
 	const struct chunk_header *header, const uint8_t secret[static 32]);
 // Opens an existing chunk. Returns 0 or a negative errno; -EBADMSG: the header is damaged.

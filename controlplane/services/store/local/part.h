@@ -25,8 +25,9 @@ enum {
 	PART_KIB_MAX = (1 << ENTRY_PLACE_BITS) - (64 << 10),
 	PART_LETTERS_MAX = 16 << 20,
 	LETTER_HEADER_SIZE = 64,
-	// If the system clock is set back, it lags behind part.epoch. The largest lag that a part
-	// covers, in epochs, is stored in its number, as part.number >> PART_BEHIND_SHIFT.
+	// The bits of part.number from this bit up hold a count of epochs, normally 0. After the
+	// system clock was set back, the count says how far the clock was behind part.epoch. A
+	// search for a recipient's letters needs the count to pick the right parts.
 	PART_BEHIND_SHIFT = 12,
 	PART_BEHIND_MAX = (1 << 20) - 1,
 };
@@ -56,15 +57,16 @@ struct part {
 	uint32_t floor, highest;
 	struct letters_left left;
 	uint32_t gone_kib; // KiB of deleted letters whose disk space has not been freed yet
-	// Normally UINT32_MAX. If the index was rebuilt at start-up, this is the number of entries
-	// that were read from the file `entries`. A crash may have lost later ones.
+	// Only entries with an index below this limit exist in the file `entries`. The limit is
+	// normally UINT32_MAX. It is lower if the index was rebuilt at start-up, because a crash
+	// may have lost the file's last entries.
 	uint32_t listed;
 	bool mended;    // the index was damaged and rebuilt
 	unsigned users; // number of threads that read or write the part now
 	struct letter_table table;
 	struct letter_index index; // valid in the state PART_SORTED
-	// An array of the letters that were deleted in the state PART_SORTING. Each element is an
-	// index into table.entries.
+	// The letters that were deleted while the part's index was being built (PART_SORTING). Each
+	// element is a position in the array part.table.entries.
 	uint32_t *deleted;
 	uint32_t deleted_count, deleted_room;
 };
@@ -91,8 +93,8 @@ void part_close_entries(struct part *part);
 // Overwrites and deletes the part's file `entries`, so that the raw disk keeps none of the hashed
 // recipient addresses in it. The part's index must already be on disk. Any thread.
 void part_remove_entries(const struct part *part);
-// Returns the space of deleted letters to the file system, in blocks of 64 KiB. The part must be in
-// the state PART_SORTED. Any thread.
+// Returns the space of deleted letters to the file system, in blocks of 64 KiB. The part must
+// already have its index (PART_SORTED). Any thread.
 void part_punch_holes(const struct part *part);
 // Deletes a part's files, which must all be closed. Any thread.
 void part_remove(uint32_t epoch, uint32_t number, int letters);
