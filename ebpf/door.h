@@ -10,7 +10,9 @@
 #include "ebpf/load.h"
 
 struct steer_door {
-	int link; // the BPF link that keeps the sk_lookup program attached
+	// The BPF link of the sk_lookup program that directs datagrams to the slow path's sockets.
+	// The program stays attached while this descriptor is open.
+	int link;
 	// A UDP socket that discards the clients' datagrams while the dataplane restarts. Without
 	// it, the kernel would answer with ICMP "port unreachable". The control plane's process
 	// holds `sink` and `link` open during the restart.
@@ -29,8 +31,8 @@ struct steer_door {
 // are bound UDP sockets: first the main thread's, then one for each worker. An IPv6 socket also
 // receives IPv4.
 //
-// Before the call, set *door to STEER_DOOR_NONE. Then store a separate bound UDP socket in
-// door->sink.
+// Before the call, initialize *door with STEER_DOOR_NONE, and set door->sink to one more bound UDP
+// socket.
 //
 // Returns 0 or a negative errno: -EINVAL on kernels before 5.9, which lack sk_lookup. Call
 // steer_door_close even after an error.

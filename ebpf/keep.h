@@ -13,7 +13,7 @@
 
 struct steer_kept {
 	int program;
-	int sockets; // the XDP program's xsks_map
+	int sockets; // descriptor of the XDP program's map of AF_XDP sockets (xsks_map)
 };
 #define STEER_KEPT_NONE ((struct steer_kept){-1, -1})
 
@@ -30,9 +30,9 @@ void steer_kept_close(struct steer_kept *kept);
 // DPDK's driver loads an XDP program from a file whenever it opens a port. To reopen a port, give
 // the driver this file, and then restore the real program with steer_attach_kept.
 int steer_pass_file(char path[static STEER_PATH_SIZE]);
-// Reattaches the kept XDP program to the interface, in place of the placeholder. `sockets` are the
-// AF_XDP sockets of queues 0 to count - 1, to which the program will redirect packets. Needs
-// CAP_NET_ADMIN and CAP_BPF.
+// Reattaches the kept XDP program to a reopened port, replacing the temporary program from
+// steer_pass_file. `sockets` are the AF_XDP sockets of queues 0 to count - 1, to which the kept
+// program will redirect packets. Needs CAP_NET_ADMIN and CAP_BPF.
 int steer_attach_kept(
 	const char *ifname, const struct steer_kept *kept, const int *sockets, unsigned count);
 // Attaches the kept tc program. Needs CAP_NET_ADMIN.

@@ -6,6 +6,7 @@
 //    frame        one encrypted datagram of a trunk
 //    slot         a trunk's position in the table
 //    generation   a number that changes each time a slot is reused
+//    key set      a receive key and a send key; a trunk has two sets, for key rotation
 //    key index    a number in each frame, by which the receiver finds the key
 //    tick         the unit of time: 2^22 TSC cycles, or 1 to 4 ms (ticks.h)
 //
@@ -33,8 +34,8 @@ enum {
 	TRUNKS_RETIRED = 4096,   // how many retired keys are remembered, to refuse their reuse
 	TRUNK_OLD_MS = 30000,    // how long a replaced receive key keeps working
 	TRUNK_KEYS_MS = 3600000, // the longest lifetime of a set of keys
-	// A new trunk's token bucket starts only 1/64 full, so that a relay cannot evade the rate
-	// limit by reconnecting.
+	// A token bucket limits the bytes received from a trunk. A new trunk's bucket starts
+	// only 1/64 full, so that a relay cannot evade the limit by reconnecting.
 	TRUNK_FIRST_PART = 64,
 };
 
@@ -70,7 +71,7 @@ struct trunk_line {
 	uint32_t hop_epoch;
 	uint16_t generation; // changes each time the slot is reused; 0: the slot holds no trunk
 	uint16_t room;
-	uint8_t flags; // API_TRUNK_*
+	uint8_t flags; // the trunk's options, such as API_TRUNK_ONE_PORT (api/trunk_messages.h)
 	// How many workers may send on this trunk: those with ids 0 to lanes - 1. The other workers
 	// pass their packets to one of these.
 	uint8_t lanes;
@@ -92,10 +93,12 @@ static_assert(sizeof(struct trunk_line) == 128, "two cache lines");
 // A trunk has two key sets, so that a handshake can install new keys while traffic runs. Each set
 // has a receive key and a send key, and passes through these states.
 enum trunk_set_state {
-	TRUNK_SET_FREE,     // empty
-	TRUNK_SET_WAITING,  // only receives, until a frame shows that the other relay has the keys
-	TRUNK_SET_USED,     // sends and receives; the responder of a handshake starts here
-	TRUNK_SET_OLD,      // replaced by the other set, but still receives for 30 s
+	TRUNK_SET_FREE,    // empty
+	TRUNK_SET_WAITING, // only receives, until a frame shows that the other relay has the keys
+	// Sends and receives. The responder of a handshake installs new keys directly in this
+	// state.
+	TRUNK_SET_USED,
+	TRUNK_SET_OLD,      // replaced by newer keys, but still receives for 30 s
 	TRUNK_SET_RETIRING, // no longer receives; wiped once no worker can be using it
 };
 
@@ -103,9 +106,10 @@ enum trunk_set_state {
 struct trunk_set {
 	uint8_t state; // enum trunk_set_state
 	uint32_t receive_index, send_index;
-	uint32_t deadline; // tick at which the keys expire, or at which an old set stops receiving
-	uint64_t since;    // TSC at which the set was installed
-	uint64_t mark;     // keyed hash of both keys; detects keys that are installed twice
+	// When the keys expire, in ticks. Replaced keys expire 30 s after their replacement.
+	uint32_t deadline;
+	uint64_t since; // TSC at which the set was installed
+	uint64_t mark;  // keyed hash of both keys; detects keys that are installed twice
 };
 
 // The main lcore's state of one trunk. Workers read it only in trunks_adopt. To change a trunk:
@@ -138,8 +142,8 @@ struct trunks {
 	uint32_t count, workers;
 	uint64_t hz; // TSC frequency
 	struct trunk *trunks;
-	struct trunk_receive *receive; // receive keys, at [slot * TRUNK_SETS + set]
-	struct gcm_key_data *send;     // send keys, at [slot * TRUNK_SETS + set]
+	struct trunk_receive *receive; // receive keys, at [slot * TRUNK_SETS + key set]
+	struct gcm_key_data *send;     // send keys, at [slot * TRUNK_SETS + key set]
 	struct trunk_line *lines; // each worker's state of each trunk, at [worker * count + slot]
 	// A hash table that finds the receive key for a frame. Each entry holds:
 	//    upper 32 bits   the key index that the frame carries
@@ -152,7 +156,7 @@ struct trunks {
 	// only its own buckets, which trunks_transit finds.
 	struct trunk_transit_spent *transit;
 	// Only the main lcore uses the remaining members.
-	uint32_t live;
+	uint32_t live; // how many slots hold a trunk
 	uint8_t mark_key[16];
 	uint64_t *retired;
 	uint32_t retired_next;
@@ -167,8 +171,10 @@ static inline struct trunk_line *trunks_line(
 }
 
 // Returns how many token buckets each worker has in trunks->transit, rounded up to whole cache
-// lines. Each trunk has one bucket. One extra bucket limits the traffic to all relays that are
-// missing from the routing table (trunks->ways).
+// lines. The buckets limit the traffic that this relay forwards between other relays.
+//
+// Each outgoing trunk has one bucket. All destinations without a route in trunks->ways share one
+// extra bucket.
 static inline size_t trunks_transit_stride(const struct trunks *trunks)
 {
 	return (trunks->count + 8u) & ~7u;
@@ -245,12 +251,12 @@ void trunks_end(struct trunks *trunks, struct trunk *trunk);
 // them, and retires old keys whose time is up. Call it only while trunk->pending is 0.
 // Returns true if it has changed the trunk. All workers must then call trunks_adopt.
 bool trunks_age(struct trunks *trunks, struct trunk *trunk, uint64_t now);
-// Returns true if the trunk has no valid keys left: neither current ones nor waiting new ones.
+// Returns true if the trunk has no unexpired keys that it sends with, or will send with later.
 bool trunks_keys_expired(const struct trunk *trunk, uint64_t now);
 // Wipes the keys that the trunk no longer uses. Call it after each change, once all workers have
 // called trunks_adopt.
 void trunks_settled(struct trunks *trunks, struct trunk *trunk);
 // Returns the largest payload, in bytes, that one frame of this trunk can carry.
 uint16_t trunk_max_payload(const struct trunk *trunk);
-// Returns the current key set, or NULL.
+// Returns the key set with which the trunk sends, or NULL if it has none.
 const struct trunk_set *trunk_current_keys(const struct trunk *trunk);

@@ -33,10 +33,11 @@ enum command_kind {
 	// API_CHANNEL_BIND).
 	COMMAND_INSTALL = 1,
 	COMMAND_SEND, // sends a datagram (API_PACKET_SEND)
-	// Writes a list of the live allocations to the buffer command_lane.snapshot, starting at
-	// command.position. The result is the number of items.
+	// Lists the worker's TURN allocations in the buffer command_lane.snapshot, starting at
+	// command.position. The result is the number of allocations listed.
 	COMMAND_SNAPSHOT,
-	// Ends the worker's allocations, one batch at a time. The result is -EAGAIN if more remain.
+	// Ends all TURN allocations of the worker, one batch at a time. The result is -EAGAIN if
+	// more remain.
 	COMMAND_END_ALL,
 	COMMAND_SETTINGS, // switches to new settings; payload: struct command_settings
 	// Sends a datagram to all connected devices of one user (API_NATIVE_DELIVER). The result is
@@ -54,8 +55,8 @@ enum command_kind {
 	COMMAND_REVOKE,
 };
 
-// Tells a worker to end the permissions and channels whose peers `lists` forbids. If `lists` is
-// NULL, the worker ends all its allocations.
+// Tells a worker to end its TURN permissions and channels to the peer addresses that `lists`
+// forbids. If `lists` is NULL, the worker ends all its TURN allocations.
 struct command_revoke {
 	const struct peer_lists *lists;
 };
@@ -66,8 +67,8 @@ struct command_settings {
 
 // The payload of COMMAND_FRONT, which reports that a relay-front has connected or disconnected.
 struct command_front {
-	// The shared-memory rings to that relay-front, indexed by worker. NULL means that it has
-	// disconnected: the worker then ends the allocations of that front's TCP clients.
+	// The shared-memory rings to a newly connected relay-front, indexed by worker. NULL reports
+	// a disconnect: the worker then ends the TURN allocations of that daemon's clients.
 	struct worker_front *fronts;
 };
 
@@ -79,12 +80,13 @@ struct command_trunk {
 
 struct command {
 	uint32_t kind;       // enum command_kind
-	uint32_t type;       // enum api_type
+	uint32_t type;       // which API request this command executes (enum api_type)
 	uint32_t id;         // id of the API request that this command executes
 	uint32_t size;       // bytes of payload
 	uint64_t connection; // serial number of the API connection that gets the answer; 0: none
 	int32_t result;
-	// Where a scan of the allocations continues when the command is submitted again.
+	// For a command that scans the worker's TURN allocations in batches: where the next batch
+	// starts.
 	uint32_t position;
 	uint16_t worker;
 	_Alignas(8) uint8_t payload[COMMAND_PAYLOAD_MAX];
@@ -108,8 +110,8 @@ void command_lane_free(struct command_lane *lane);
 
 // Returns an empty slot, or NULL while all are in use. Main lcore.
 struct command *command_take(struct command_lane *lane);
-// Returns an empty slot for COMMAND_SNAPSHOT. Returns NULL while all slots are in use, or while the
-// worker runs another snapshot.
+// Returns an empty slot for COMMAND_SNAPSHOT, which lists TURN allocations. Returns NULL while all
+// slots are in use, or until main has released the previous COMMAND_SNAPSHOT.
 struct command *command_take_snapshot(struct command_lane *lane);
 void command_submit(struct command_lane *lane, struct command *command);
 // Returns the next command that the worker has executed, or NULL. The main lcore then releases the

@@ -31,21 +31,26 @@ enum {
 	// Each client's quota of bytes while the outgoing ring is more than half full. The quotas
 	// are renewed each time the worker has written another half ring of data.
 	FRONT_SHARE = FRONT_RING / 16,
-	FRONT_BUCKETS = 1024, // clients are hashed to this many byte counters (`shares`)
+	// Clients are hashed to this many buckets. The clients of one bucket share one quota of
+	// bytes in the ring to the front.
+	FRONT_BUCKETS = 1024,
 };
 
 struct front_lane { // the rings to one thread of relay-front
 	struct front_rings rings;
-	int wake_front;       // the pipe that wakes that thread
-	bool broken;          // the ring is corrupt, and is no longer read
-	bool told;            // the worker has added a message since it last woke the thread
-	uint32_t shares_from; // the ring's write position when the counters below were last reset
-	uint32_t shares[FRONT_BUCKETS]; // bytes queued for the clients of each hash bucket
+	int wake_front; // the pipe that wakes that thread
+	bool broken;    // the ring from the front is corrupt, and is no longer read
+	bool told;      // the worker has added a message since it last woke the thread
+	// The outgoing ring's write position when the clients' quotas (`shares`) were last reset.
+	uint32_t shares_from;
+	// How many bytes each client has used of its quota in the outgoing ring (FRONT_SHARE). The
+	// index is a hash of the client's address and port, so clients may share a counter.
+	uint32_t shares[FRONT_BUCKETS];
 };
 
 struct worker_front {
-	// Each TCP listen port has a small id (api/ways.h), and each relay-front has its own range
-	// of ids. The first id of this front's range is `ways` + 1.
+	// The TCP listen ports of this front have consecutive ids, starting at `ways` + 1. No two
+	// fronts share an id (api/ways.h).
 	uint8_t ways;
 	int wake, wake_end; // read and write end of the pipe by which the front wakes the worker
 	struct rte_mempool *large; // buffers for large datagrams; NULL: none

@@ -20,7 +20,8 @@ struct rte_ring;
 
 enum {
 	HANDOFF_RING = 1024,
-	// How many enqueued packets the producer can track: at least a full ring plus one burst.
+	// Entries in the producer's log of which flow each enqueued packet belongs to
+	// (`bucket_of`). The log must cover a full ring plus one burst.
 	HANDOFF_NOTED = 2 * HANDOFF_RING,
 	// Once the ring holds more packets than this, a flow may hold only HANDOFF_SHARE of them.
 	HANDOFF_CONTENDED = HANDOFF_RING / 2,
@@ -57,7 +58,8 @@ struct handoff *handoff_create(void);
 // Frees the hand-off and every mbuf still in the ring.
 void handoff_free(struct handoff *handoff);
 
-// Adds a packet to the batch. Returns true if the batch is full, and must be flushed now.
+// Collects a packet for the other worker. `flow` identifies the packet's flow. Returns true once a
+// whole burst is collected: the caller must then call handoff_flush.
 static inline bool handoff_add(struct handoff *handoff, struct rte_mbuf *mbuf, uint32_t flow)
 {
 	handoff->waiting[handoff->count] = mbuf;

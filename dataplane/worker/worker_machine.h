@@ -5,6 +5,7 @@
 //    main          the main lcore
 //    turn          one iteration of the worker's loop
 //    relay-front   the daemon that serves TCP clients
+//    TAP           the interface that carries the kernel's traffic of a DPDK port (taps.h)
 #pragma once
 
 #include "dataplane/port/packet_ring.h"
@@ -80,7 +81,8 @@ struct worker_machine {
 	struct rte_ring *punts;     // STUN messages for the control plane, from worker to main
 	struct rte_ring *kernel;    // frames that wait for a TAP; the worker produces and consumes
 	struct rte_ring *from_main; // datagrams that main has read from a kernel socket
-	// Events from the worker to main: expiries, and requests to resolve MAC addresses.
+	// Events from the worker to main, such as an expired TURN allocation or a request to
+	// resolve a MAC address.
 	struct event_ring events;
 	// Commands from main to the worker, and their results (command.h).
 	struct command_lane lane;
@@ -96,15 +98,15 @@ struct worker_machine {
 	struct launder launder;
 
 	// Statistics. The worker writes them, and main reads them.
-	uint64_t busy_cycles, idle_cycles;
+	uint64_t busy_cycles, idle_cycles; // TSC cycles that the worker spent with and without work
 	uint64_t received, transmitted, handed_in_count, handed_out_count;
 };
 
 // Allocates a worker's I/O state and its rings. server/queues.c adds the rings between workers
 // later. Returns NULL if out of memory.
 struct worker_machine *machine_create(struct doorbell *main, const _Atomic bool *stop);
-// Frees every mbuf that still waits in this worker's rings for the worker or for the main lcore. No
-// worker may be running.
+// Frees the mbufs in the rings that lead to this worker, and in its ring to main. No worker may be
+// running.
 void machine_drain(struct worker_machine *machine);
 // Frees the machine and every mbuf still in its rings.
 void machine_free(struct worker_machine *machine);
@@ -126,9 +128,9 @@ static inline void machine_keep_awake(struct worker_machine *machine)
 		rest_wake(machine);
 }
 
-// Runs one turn of the worker's loop: packets, commands and expiry. `now` is the TSC. The caller
-// keeps *next_expiry, the time of the next expiry scan, between turns. Returns the number of
-// packets and commands handled.
+// Runs one turn of the worker's loop: handles packets and commands, and scans for expired TURN
+// state. `now` is the TSC. *next_expiry is the TSC of the next scan; the caller keeps it between
+// turns. Returns the number of packets, commands and expiries handled.
 unsigned worker_turn(struct worker *worker, uint64_t now, uint64_t *next_expiry);
 
 // Runs the worker's loop until *machine->stop is true. It is the lcore's entry point for

@@ -22,7 +22,7 @@
 #include <limits.h>
 
 enum {
-	CONTACTS_NAME_MAX = 64,     // bytes of UTF-8
+	CONTACTS_NAME_MAX = 64,     // the longest name of a contact, in bytes of UTF-8
 	CONTACTS_MAX = 100000,      // contacts in one book
 	CONTACTS_ERROR_SIZE = 1024, // bytes of an error message, which may have several lines
 };
@@ -73,11 +73,12 @@ struct contacts {
 	// True if loading has corrected a contact's name in memory, but not yet on disk. Only names
 	// that release 0.3 wrote can need this correction (name_label.h).
 	bool is_relabelled;
-	// True if the change in progress must also be sent to the user's other devices.
+	// Set while a writer changes this book: true if the change must also be sent to the user's
+	// other devices.
 	bool is_shared;
-	// True if the book must be reloaded when the file "names" changes. That file caches lookups
-	// of user names at relays. Loading reads it only to verify contact names such as
-	// @alice@example.org (name_label.h).
+	// True if the book must be reloaded when the cache of name lookups (the file "names")
+	// changes. Loading reads that cache only to verify contact names such as @alice@example.org
+	// (name_label.h).
 	bool uses_names;
 	uint8_t digests[CONTACTS_RECORDS][32]; // hash of each stored file, to detect changes
 	uint64_t version;                      // starts at 1, and rises with each new snapshot
@@ -89,8 +90,8 @@ struct contacts {
 // thread-safe.
 struct contacts_store {
 	const struct br_storage *storage;
-	// Tells whether one of the book's files has changed. If this callback is NULL, each use of
-	// the store reads and hashes the files.
+	// A callback that tells whether one of the book's files has changed. If it is NULL, each
+	// access to the contacts reads and hashes the files.
 	record_changed_fn *changed;
 	struct contacts *newest;
 	uint64_t version;
@@ -126,11 +127,12 @@ const struct contacts_entry *contacts_find_delivery(
 // How a peer's identity key and delivery key compare with the stored contacts.
 enum contacts_standing {
 	CONTACTS_UNKNOWN, // matches no contact
-	CONTACTS_KNOWN,   // matches *entry
-	// Has *entry's identity key, but another delivery key or another namespace_id. The
+	CONTACTS_KNOWN,   // both keys match the same contact
+	// The peer has a contact's identity key, but another delivery key or namespace_id. The
 	// namespace_id is the salt from which a person's addresses at relays are derived.
 	CONTACTS_MOVED,
-	// Has *entry's delivery key, but another identity key. The caller refuses this peer.
+	// The peer has a contact's delivery key, but another identity key. The caller refuses this
+	// peer.
 	CONTACTS_CHANGED,
 };
 // Compares a peer's keys with the contacts. Sets *entry to the matching contact, or to NULL with
@@ -152,12 +154,13 @@ void contacts_explain(const struct contacts_entry *entry,
 //    -EKEYREJECTED      the card matches a stored contact's keys only in part
 int contacts_meant(const struct contacts *contacts, const char *word, struct endpoint_contact *out,
 	const char **name, struct reason *why);
-// Sets *out to the card to use for sending to `word`, a contact's name or a card in text form.
-// Works like contacts_meant, but always gives the stored card for a stored contact. The reason is
-// that the relays in a supplied card could be forged.
+// Sets *out to the card of a recipient. `word` is a contact's name, or a card in text form. For a
+// stored contact, *out is always the stored card, because a card in `word` could name forged
+// relays.
 //
-// Also returns -EKEYREJECTED if the supplied card lacks one of the stored relays, because the
-// contact may have moved. A known former card of the contact does not cause this error.
+// *name and the errors are as in contacts_meant. Also returns -EKEYREJECTED if a card in `word`
+// lacks one of the contact's stored relays, because the contact may have moved. A known former card
+// of the contact does not cause this error.
 int contacts_recipient(const struct contacts *contacts, const char *word,
 	struct endpoint_contact *out, const char **name, struct reason *why);
 
@@ -206,8 +209,9 @@ int contacts_confirm(struct contacts_store *store, const char *names, struct rea
 // Stores whether calls and messages may use the local network.
 int contacts_set_lan(struct contacts_store *store, bool on, struct reason *why);
 
-// Records that the user's own relays were shown an access token. `key_id` is the decimal id of the
-// key that issued the token. From then on, the client shows that key's tokens to no other relay.
+// Records that the client has shown an anonymous admission token to the user's own relays. `key_id`
+// is the decimal id of the key that issued the token. From then on, the client shows tokens from
+// that key to no other relay.
 int contacts_note_token(struct contacts_store *store, const char *key_id, struct reason *why);
 
 // Parses the book's text and adds its entries to *contacts. `text` has `size` arbitrary bytes and a

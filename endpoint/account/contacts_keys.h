@@ -32,7 +32,7 @@ const struct card_keys *contacts_known_keys(
 // `is_current` is false if `own_key` is a former key. Returns 0, or a negative errno and a reason
 // in *why.
 //
-// Stores nothing if the peer supports key rotation. If `own_key` is a former key, it does not
-// overwrite a key that the peer was seen to use, because messages can arrive out of order.
+// Stores nothing if the peer supports key rotation. If the peer was already seen to use another of
+// the user's keys, only the current key replaces it, because messages can arrive out of order.
 int contacts_note_known(struct contacts_store *store, const uint8_t *identity_key,
 	const uint8_t *own_key, bool is_current, struct reason *why);

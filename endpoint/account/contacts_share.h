@@ -14,9 +14,9 @@ enum { CONTACTS_SHARE_MAX = 12000 }; // bytes of a batch of items
 struct contacts_sharing {
 	uint32_t device; // names this device in version vectors
 	uint32_t now;
-	// A number that the caller changes periodically, to force a resend (see news_round in
-	// client/news.h). On a new value, contacts_share resends the recent changes, the blocked
-	// peers and the privacy settings.
+	// When this number changes, contacts_share sends the recent changes, the blocked peers and
+	// the privacy settings again. The caller changes it periodically, before undelivered
+	// messages expire (news_round in client/news.h).
 	uint32_t round;
 	size_t most; // size limit of a batch in bytes, 4,096 to CONTACTS_SHARE_MAX
 	// Queues a batch of items for the user's other devices. If `is_last` is true, no batch
@@ -26,8 +26,8 @@ struct contacts_sharing {
 	void *context;
 };
 
-// Returns true if contacts_share has work: a change is unsent, or the periodic resend is due. Pass
-// the same `round` as in struct contacts_sharing.
+// Returns true if contacts_share has items to send: a change is unsent, or `round` has changed
+// since the last send. Pass the same `round` as in struct contacts_sharing.
 bool contacts_share_is_due(const struct contacts *book, uint32_t round);
 // Sends changes of the contacts to the user's other devices. Calls sharing->send with at least one
 // batch of items, and then marks the items as sent. Returns -ECANCELED if `send` has failed.

@@ -67,6 +67,7 @@ struct device_code {
 // join.
 void device_code_format(const struct device_code *code, const uint8_t owner[ENDPOINT_KEY_SIZE],
 	char text[DEVICE_CODE_SIZE]);
-// Parses a join code. Returns NULL, or an error message. Skips spaces, line breaks and a BOM.
+// Parses a join code, and checks that it was made for the identity with the public key `owner`.
+// Returns NULL, or an error message. Skips spaces, line breaks and a BOM.
 const char *device_code_parse(
 	const char *text, const uint8_t owner[ENDPOINT_KEY_SIZE], struct device_code *out);
