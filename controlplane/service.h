@@ -8,7 +8,10 @@
 // - trunk: an encrypted link to another relay;
 // - circuit: an onion-routed path through several relays;
 // - admission token: an anonymous single-use ticket that lets a client use the relay;
+// - guest: a client that arrives through a circuit, and so needs no admission token here;
+// - forwarded request: a request that a client sends to another relay through its own relay;
 // - site: several machines that act as one relay;
+// - home address: a site's floating IP address, which one machine holds at a time;
 // - relay-front: the daemon that accepts TCP and TLS connections;
 // - relay-services: the daemon that stores offline messages. The service named `services` manages
 //   the connection to it.
@@ -38,8 +41,8 @@ struct uv_loop_s;
 struct warnings;
 
 // Lists all services, in the order in which node.c opens and stops them. Their `connected`
-// callbacks run in this order, too. `tokens` must come before every service that checks admission
-// tokens.
+// callbacks run in this order, too. The service named `tokens` checks admission tokens for other
+// services, and must come before them.
 #define SERVICES(X)                                                                                \
 	X(dataplane)                                                                               \
 	X(keeper)                                                                                  \
@@ -69,8 +72,8 @@ struct service_calls {
 	// NATIVE_REFUSED_RELAY_* code.
 	void *mesh;
 	unsigned (*reach)(void *mesh, const uint8_t relay[16], struct api_trunk_name *trunk);
-	// Set by the registration service. `take` handles a call message that `relay` has sent
-	// through this trunk (the encrypted link between two relays).
+	// Set by the registration service, which sets up calls between clients. `take` handles a
+	// call signalling message that another relay (`relay`) has sent through `trunk`.
 	void *registration;
 	void (*take)(void *registration, const uint8_t relay[16],
 		const struct api_trunk_name *trunk, const uint8_t *message, size_t size);
@@ -80,11 +83,12 @@ struct service_calls {
 // runs the circuits, and the mesh service knows the other relays. Each service fills in its own
 // members. To find the trunk to a relay, the onion service uses struct service_calls.
 struct service_circuits {
-	// The mesh service's state. That service also sets `records` and `clock`.
+	// The mesh service's state: the first argument of the next two functions, which that
+	// service also sets.
 	void *mesh;
-	// Writes the signed descriptors of relays that can be part of a circuit to `out`. Returns
-	// the bytes written, at most `room`. *count gets the number of descriptors, and *own gets
-	// the flags of this relay's own descriptor.
+	// Lists relays that can be part of a circuit. Writes each relay's signed self-description
+	// (its descriptor) to `out`. Returns the bytes written, at most `room`. *count gets the
+	// number of descriptors, and *own gets the flags of this relay's own descriptor.
 	//
 	// `point` selects the relays:
 	// - a relay id: the relays from that id on, in the order of their ids;
@@ -104,9 +108,9 @@ struct service_circuits {
 	// Gets this relay's public keys for boxes, which are onion-routed messages that need no
 	// circuit. Returns false if this relay accepts no boxes.
 	//
-	// Each day has its own key. Normally `keys` gets today's and tomorrow's. To ask for
-	// yesterday's and today's, set *day to yesterday's day number. This works only while
-	// yesterday's key exists. On return, *day is the day of the first key.
+	// The key changes daily. `keys` gets the keys of two consecutive days, and *day gets the
+	// first day (in days since 1970). That is normally today. It is yesterday if the caller
+	// passes yesterday in *day, and yesterday's key still exists.
 	bool (*box_keys)(void *onion, uint16_t *day, uint8_t keys[64]);
 };
 
@@ -114,10 +118,10 @@ struct service_circuits {
 // a client that reaches this relay through a circuit. It needs no admission token here, because the
 // circuit's first relay has already admitted it.
 struct service_guests {
-	void *onion; // NULL while the onion service is not open
+	void *onion; // the onion service's state; NULL while that service is not open
 	// Tells the onion service that this relay has admitted the client with the source address
-	// `place`. If this relay is the first in that client's circuit, the later relays will
-	// accept the client as a guest.
+	// `place`. If that client builds a circuit that starts here, the circuit's other relays
+	// will accept it as a guest.
 	void (*admit)(void *onion, const struct net_endpoint *place);
 	// Returns true if the client with the source address `place` is a guest.
 	bool (*is_guest)(void *onion, const struct net_endpoint *place);
@@ -133,13 +137,14 @@ struct service_guests {
 //
 // Two services each set their own members: `mesh` and `services`.
 struct service_parcels {
-	// The mesh service's state. That service also sets `reach` and `middles`.
+	// The mesh service's state: the first argument of the next two functions, which that
+	// service also sets.
 	void *mesh;
 	// Looks up the trunk to `relay`. Returns 0, or a NATIVE_REFUSED_RELAY_* code if that relay
 	// is unreachable.
 	unsigned (*reach)(void *mesh, const uint8_t relay[16], struct api_trunk_name *trunk);
-	// Picks up to `room` random relays through which a client may forward a request. Writes
-	// their public keys to `keys`, and returns their number.
+	// Picks up to `room` random relays that can be an intermediate hop of a forwarded request.
+	// Writes their public keys to `keys`, and returns their number.
 	unsigned (*middles)(void *mesh, uint8_t (*keys)[32], unsigned room);
 	// Set by the service named `services`. `take` passes a message from another relay on to
 	// relay-services. The message is part of a forwarded request or of its answer.
@@ -152,8 +157,8 @@ struct service_parcels {
 struct service_certificate {
 	// The certificate's DNS name. If it has none: its common name, or else its IP address.
 	char name[64];
-	uint64_t expires_s; // UNIX time
-	uint64_t begins_s;  // UNIX time
+	uint64_t expires_s; // the certificate's notAfter, in UNIX time
+	uint64_t begins_s;  // the certificate's notBefore, in UNIX time
 };
 
 // The reasons why the relay would not serve a new client. Each reason is a static text for the
@@ -183,7 +188,7 @@ struct service_health {
 struct service_rules {
 	const struct api_guard_rule *list;
 	unsigned count;
-	uint64_t version; // starts at 1, and grows with each change
+	uint64_t version; // starts at 1, and grows each time the list of rules changes
 };
 
 // Returns true if the rule with the longest prefix that matches the address blocks it.
@@ -193,16 +198,18 @@ bool service_rules_block(const struct service_rules *rules, const struct net_add
 // one machine holds it at a time. That machine serves the trunks, and the clients that use the
 // relay's own protocol instead of TURN.
 enum service_home {
-	SERVICE_HOME_NONE,    // no home address is configured
-	SERVICE_HOME_UNKNOWN, // the host's addresses have not been read yet
+	SERVICE_HOME_NONE, // no home address is configured
+	// The host's IP addresses have not been read yet, so it may or may not hold the home
+	// address.
+	SERVICE_HOME_UNKNOWN,
 	SERVICE_HOME_HERE,
-	SERVICE_HOME_ELSEWHERE, // this machine is a standby
+	SERVICE_HOME_ELSEWHERE, // this machine does not hold the home address: it is a standby
 };
 
 // The state that all services share. A service may keep the pointer from its `open` to its `free`
 // callback, but the members change meanwhile.
 struct service_context {
-	struct uv_loop_s *loop; // uv_now(loop) is the clock
+	struct uv_loop_s *loop; // the libuv event loop; services read the time with uv_now(loop)
 	// The connection to the dataplane. Still NULL when the `open` callbacks run.
 	struct dataplane_link *link;
 	struct tokens *tokens; // checks admission tokens and remembers the used ones; may be NULL
@@ -219,27 +226,33 @@ struct service_context {
 	struct service_circuits circuits;
 	struct service_parcels parcels;
 	struct service_guests guests;
-	struct service_rules rules;    // set by the guard service
-	const struct tenants *tenants; // set by the turn service
+	// The rules that block or allow source addresses. Set by the guard service.
+	struct service_rules rules;
+	// The operator's customers, each with its own TURN secrets and limits. Set by the turn
+	// service.
+	const struct tenants *tenants;
 	// Set by the turn service. Adds the relayed ports of live allocations to `ports`. Returns
 	// false while they are not known.
 	bool (*add_held_ports)(const void *turn, struct port_set *ports);
 	const void *turn;
-	// The certificates in use. Set by the front service.
+	// The TLS certificates that relay-front presents to clients. Set by the front service.
 	struct service_certificate certificates[CONFIG_CERTIFICATES_MAX];
 	unsigned certificate_count;
 	// The UDP ports that the host's own sockets or its NAT use at the relay's addresses. TURN
 	// allocations avoid them. Set by the busy_ports service.
 	struct busy_ports busy_ports;
-	enum service_home home; // updated before the `addresses` callbacks run
+	// Whether this machine holds the home address. When the host's IP addresses change, this is
+	// updated before the services' `addresses` callbacks run.
+	enum service_home home;
 	// NULL if this machine is healthy enough to receive traffic for the IP addresses that the
 	// site's machines share. Otherwise a text that names the fault. Set by the metrics service.
 	const char *unfit;
 	// The machines to which new TURN clients are redirected while this machine is full. The
 	// list is empty at other times. Set by the site service.
 	struct config_machines overflow;
-	// Hands the results of relay-front's health probes (`in`) to the site service. `out` gets
-	// the probes that relay-front must run next. Set by the site service.
+	// relay-front tests whether the site's TURN, TLS and offline messages work. This function
+	// passes its results (`in`) to the site service. `out` gets the targets to test next. Set
+	// by the site service.
 	void (*take_findings)(void *site, const struct site_findings *in, struct site_plan *out);
 	// Set by the site service. Writes that service's Prometheus series to `out`.
 	void (*write_site_series)(const void *site, FILE *out);
@@ -255,9 +268,10 @@ struct service_context {
 
 	// ---- functions and results for node.c, which runs the services ----
 	void *node;
-	// A reload reports which settings have changed. A setting can keep its value while the file
-	// that it names changes, as with a renewed certificate. To report such a setting, `prepare`
-	// stores its index (from config_key_find) here. -1 means none.
+	// Makes a configuration reload report a setting as changed although its value is the same.
+	// A service uses this if the file that the setting names has changed, such as a
+	// certificate. Its `prepare` callback stores the setting's index (from config_key_find)
+	// here. -1 means none.
 	int renewed_key;
 	// Warnings about the new configuration that do not stop a reload. A service adds them in
 	// its `prepare` callback, with status_warn.
@@ -271,9 +285,10 @@ struct service_context {
 	// Returns false if a reload is running, or if the dataplane cannot be told now. The caller
 	// then tries again later.
 	bool (*set_external)(void *node, unsigned index, const struct net_address *address);
-	// Runs a relayctl request of this `type` from inside the control plane. `take` is called
-	// for each item of the answer, and finally with NULL and the result. Returns 0, or a
-	// negative errno without calling `take`.
+	// Lets a service run a relayctl command itself. `type` selects the command (enum
+	// admin_type). The callback `take` gets each record of the answer as `item`. Its last call
+	// has a NULL `item` and the command's result. Returns 0, or a negative errno without
+	// calling `take`.
 	int (*ask)(void *node, uint32_t type,
 		void (*take)(void *context, const void *item, uint32_t size, int result),
 		void *context);
@@ -294,12 +309,15 @@ struct service_verb {
 	// The type of the command's request message (enum admin_type). 0 for a command that is run
 	// as `relayctl service NAME VERB`.
 	uint32_t type;
-	const char *name; // if type is 0: the word VERB on the command line
-	// If type is 0: the help text. With NULL, `relayctl service` does not list the verb.
+	const char *name; // the word VERB in `relayctl service NAME VERB`; only if type is 0
+	// The help text that `relayctl service` shows for this command. With NULL, the command is
+	// not listed. Used only if type is 0.
 	const char *help;
-	// If type is 0: the verb answers with admin_reply_table instead of admin_reply_line.
+	// True if this command answers with a table (admin_reply_table) instead of lines of text
+	// (admin_reply_line). Used only if type is 0.
 	bool is_table;
-	// If type is 0: only root and the control plane's own user may run the verb.
+	// True if only root and the control plane's own user may run this command. Used only if
+	// type is 0.
 	bool privileged;
 	void (*run)(void *self, const struct admin_request *request, struct admin_reply *reply);
 };
@@ -330,7 +348,7 @@ struct service {
 	void (*connected)(void *self, const struct api_hello_answer *hello, bool restarted);
 	void (*disconnected)(void *self);
 	// Returns true once the service and the dataplane have exchanged all state needed to serve.
-	// Called only while connected.
+	// Called only while a dataplane is connected.
 	bool (*ready)(const void *self);
 	// The events from the dataplane that the service handles, each with its handler. Several
 	// services may handle the same event.
@@ -359,7 +377,8 @@ struct service {
 	void (*abandon)(void *self);
 
 	// ---- reports for relayctl, which must not identify a client ----
-	const struct service_verb *verbs; // ends with an entry whose run is NULL
+	// The service's relayctl commands. The array ends with an entry whose `run` is NULL.
+	const struct service_verb *verbs;
 	// Calls admin_reply_counter for each counter of `relayctl stats`.
 	void (*counters)(const void *self, struct admin_reply *reply);
 	// Fills in the service's part of `relayctl status`. `gauges` holds the dataplane's current
@@ -368,9 +387,9 @@ struct service {
 	// Adds lines to `relayctl status` with admin_reply_line. It is for a service that has no
 	// members in struct admin_status.
 	void (*lines)(const void *self, struct admin_reply *reply);
-	// Refreshes the data on which the service bases its warnings, if the data is older than
-	// age_ms. It must not wait for a slow query. It only starts such a query, and a later call
-	// of `warn` uses the result.
+	// Repeats the checks from which the service derives its warnings for the operator, if their
+	// results are older than age_ms. It must only start a slow check, and not wait for it. The
+	// callback `warn` reports the result later.
 	void (*look)(void *self, uint64_t age_ms);
 	// Runs before each `relayctl status` report. If the service sends requests to the dataplane
 	// here, their answers arrive before the callback `warn` runs.

@@ -21,7 +21,8 @@ struct proposal_wish {
 	// The existing configuration. The proposed memory must be enough for the table sizes that
 	// it sets. With NULL, the default table sizes apply.
 	const struct config *kept;
-	// If true, the TCP and TLS daemon (relay-front) keeps the thread count from `kept`.
+	// If true, the TCP and TLS daemon (relay-front) keeps the thread count that the existing
+	// configuration (`kept`) gives it.
 	bool keeps_threads;
 	// The names of the interfaces to serve on. If the list is empty, the proposal takes the
 	// interfaces that lead to the Internet.
@@ -37,8 +38,10 @@ struct proposal_wish {
 
 enum proposal_lack {
 	PROPOSAL_LACKS_NOTHING,
-	PROPOSAL_LACKS_FAMILY, // one IP version lacks a public address, but the other one works
-	PROPOSAL_LACKS_ALL,    // clients cannot reach the relay at all
+	// Clients cannot reach the relay over one IP version, which has no public address. The
+	// other version works.
+	PROPOSAL_LACKS_FAMILY,
+	PROPOSAL_LACKS_ALL, // clients cannot reach the relay at all
 };
 
 // Checks whether the operator must still supply a public address for the IP version `family`.
@@ -51,8 +54,8 @@ enum proposal_lack proposal_lacks_external(
 // they would not change the proposal.
 const char *proposal_lacks_rights(const struct machine *machine, const struct proposal_wish *wish);
 
-// Returns true if proposal_write has generated this comment of a configuration file. It recognises
-// only the comments on packet I/O, addresses, threads and memory.
+// Returns true if `comment`, taken from a configuration file, is one that proposal_write generates.
+// Only the comments on packet I/O, addresses, threads and memory are recognised.
 bool proposal_is_reason(const char *comment, size_t length);
 
 // Writes the proposed configuration to `out`. Returns 0, or a negative errno and a one-line message

@@ -13,10 +13,10 @@ struct warnings;
 // A zeroed struct means that nothing was read yet.
 struct push_keys {
 	struct push_key {
-		// Empty if no key is configured for this slot.
+		// The name of the key file. Empty if this array entry is unused.
 		char path[sizeof(((struct config_push *)0)->fcm[0])];
 		char text[8192];
-		int error; // the errno of reading the file
+		int error; // the errno if the key file could not be read, or 0
 		enum { PUSH_KEY_UNUSABLE, PUSH_KEY_GOOD, PUSH_KEY_KEPT } state;
 	} list[2 * CONFIG_PUSH_APPS];
 };
@@ -24,6 +24,6 @@ struct push_keys {
 // Reads all key files that [push] names. If a file is unusable now, the key that was read from it
 // earlier is kept.
 void push_keys_read(struct push_keys *keys, const struct config_push *config);
-// Adds a warning for each unusable key file. only_kept limits the warnings to files that were
-// usable earlier, and whose old key is still in use (PUSH_KEY_KEPT).
+// Adds a warning for each unusable key file. If only_kept is true, it warns only where the relay
+// still uses a key that it read from the file earlier.
 void push_keys_warn(const struct push_keys *keys, bool only_kept, struct warnings *warnings);

@@ -21,8 +21,8 @@ enum { MESH_TABLE_ID_DIGITS = 8, MESH_TABLE_SIGNATURES_MOST = 500 };
 
 static inline const char *mesh_table_trouble(const struct admin_peer *peer)
 {
-	// Texts for the reason codes with which another relay refuses a link (the BYE message in
-	// docs/protocol/native.md).
+	// Says why another relay has refused this relay's connection. The index is the reason code
+	// in its BYE message (docs/protocol/native.md).
 	static const char *const byes[] = {
 		"refuses", "does not admit this relay", "is full", "is draining"};
 	static const char *const troubles[] = {"", "does not answer", "has to dial this relay",
@@ -70,7 +70,7 @@ static inline void mesh_table_peers(struct admin_table *table)
 	admin_table_list(table, NULL, NULL, MESH_TABLE_EMPTY);
 }
 
-// Adds the row of one relay.
+// Adds a row that describes one other relay to the table of `relayctl peers`.
 static inline void mesh_table_peer(struct admin_table *table, const struct admin_peer *peer)
 {
 	static const char *const kinds[] = {

@@ -5,6 +5,6 @@
 #include "controlplane/routing/routes_mirror.h"
 #include "controlplane/service.h"
 
-// Writes to *out how many entries the service has copied from the kernel's routing state. The
-// counts are for the log. `self` is the routing service's state.
+// Counts the kernel's interfaces, neighbours and routes that the routing module has copied to the
+// dataplane. The counts are for the log. `self` is the routing module's state.
 void routing_service_count(const void *self, struct routes_mirror_counts *out);

@@ -68,7 +68,7 @@ bool desk_is_refused(const struct desk *desk);
 //   `spent` gets -EAGAIN before this function returns.
 void desk_spend(struct desk *desk, const uint8_t covered[static DESK_COVERED_SIZE],
 	const uint8_t mac[static 32], desk_spent spent, void *context);
-// Ends each pending desk_spend with -ECANCELED.
+// Cancels all pending checks of admission tokens (desk_spend). Their callbacks get -ECANCELED.
 void desk_cancel(struct desk *desk);
 // Asks the control plane to notify a recipient's online devices of a new letter (offline message).
 // `address` identifies the recipient. Does nothing while the control plane is not connected.
@@ -99,5 +99,5 @@ bool desk_drains(const struct desk *desk);
 // Returns the settings of the name service (the directory of user names), which are zeros until the
 // control plane has sent them.
 const struct desk_names *desk_names(const struct desk *desk);
-// Returns the pacer, which limits this program's bandwidth. It is valid until desk_close.
+// Returns the rate limiter for the data that relay-services sends. It is valid until desk_close.
 struct pacer *desk_pacer(struct desk *desk);

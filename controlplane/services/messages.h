@@ -55,16 +55,17 @@ struct desk_hello {
 	// A bit mask of the optional features that relay-services supports, such as
 	// DESK_KNOWS_NAMES. If any bit is set, relay-services also supports forwarded requests.
 	uint32_t forwards;
-	uint8_t tls_key[32]; // SHA-256 of the TLS key's SubjectPublicKeyInfo
+	// The SHA-256 hash of the public TLS key (SubjectPublicKeyInfo) of relay-services.
+	uint8_t tls_key[32];
 };
 static_assert(sizeof(struct desk_hello) == 48, "crosses a process boundary");
 
 struct desk_settings {
 	uint32_t type, version;
 	uint8_t relay_key[32]; // the relay's public X25519 key
-	// The MAC key that protects the relay's credits and cookies against forgery. A cookie is a
-	// timestamp that a client must echo when it asks for a credit. All machines with the same
-	// relay_key have the same secret.
+	// The MAC key that protects credits against forgery. It also protects cookies: timestamps
+	// that a client must echo when it asks for a credit. If the relay runs on several machines,
+	// they all have the same key.
 	uint8_t secret[32];
 	uint8_t signer[32];
 	uint8_t signature[64];
@@ -82,7 +83,9 @@ struct desk_settings {
 	// - source_mib: the MiB that one client network may upload in an hour.
 	uint32_t days, count, kib, reserve, source_mib;
 	uint32_t blobs; // percent of the disk for files ([store] blobs); 0: no files are kept
-	struct net_endpoint listen; // from [services] listen; the port is 0 if it is not set
+	// The address on which relay-services accepts HTTPS connections directly ([services]
+	// listen). The port is 0 if there is none.
+	struct net_endpoint listen;
 	char folder[DESK_FOLDER_SIZE];
 };
 static_assert(sizeof(struct desk_settings) == 360, "crosses a process boundary");
@@ -98,9 +101,10 @@ struct desk_names {
 	// an hour. `puzzle` is the difficulty, in bits, of the proof of work for claiming a name.
 	uint32_t enabled, asks, puzzle;
 	uint32_t group_count;
-	// Each application has its own namespace of user names. Normally a name changes hands only
-	// with its owner's signature. In the namespaces listed here, the last writer wins: any user
-	// may take over a name. Each entry is a namespace id from names_group.
+	// Lists the applications in which any user may take over another user's name: the last
+	// writer wins. In all other applications, a name changes hands only with its owner's
+	// signature. Each entry is the id of an application's namespace of user names, as
+	// names_group computes it.
 	uint8_t groups[DESK_GROUPS][32];
 	// The secret from which relay-services derives the keys of the name service. The keys that
 	// encrypt long-lived stored data, such as user names, also derive from it.
@@ -129,7 +133,8 @@ static_assert(sizeof(struct desk_spent_message) == 16, "crosses a process bounda
 enum { DESK_MAIL_COUNT = 60 };
 struct desk_mail {
 	uint32_t type, count;
-	uint8_t addresses[DESK_MAIL_COUNT][32]; // unused entries are zeros
+	// The addresses of recipients that have new letters. Unused entries are zeros.
+	uint8_t addresses[DESK_MAIL_COUNT][32];
 };
 static_assert(sizeof(struct desk_mail) == 1928, "crosses a process boundary");
 
@@ -182,7 +187,8 @@ static_assert(sizeof(struct desk_report) == 1032, "crosses a process boundary");
 // large forwarded file cannot delay the messages on desk.sock.
 struct desk_mesh {
 	uint32_t type;
-	// 1 if the relay takes no new clients; the message is also sent when this changes.
+	// 1 if the relay is draining: it takes no new clients. The control plane sends a new struct
+	// desk_mesh whenever this changes.
 	uint32_t drains;
 	struct sealed_key key;
 };
@@ -195,7 +201,9 @@ struct desk_parcel {
 	// In an incoming piece: the relay that sent it. In an outgoing piece, only other.relay is
 	// set, and names the destination.
 	struct parcel_sender other;
-	uint8_t message[PARCEL_MAX]; // only the used bytes are sent
+	// One piece of a forwarded request or of its answer. The unused end of the array is not
+	// sent.
+	uint8_t message[PARCEL_MAX];
 };
 enum { DESK_PARCEL_HEAD = offsetof(struct desk_parcel, message) };
 static_assert(DESK_PARCEL_HEAD == 48, "crosses a process boundary");

@@ -17,7 +17,7 @@ enum { RESOLVER_NAME_SIZE = 256, RESOLVER_ADDRESSES_MAX = 16 };
 struct resolver_message {
 	// Which of the configured listen addresses the look-up is for.
 	uint32_t index;
-	uint32_t family; // enum net_family
+	uint32_t family; // whether to look up IPv4 or IPv6 addresses (enum net_family)
 	char name[RESOLVER_NAME_SIZE];
 	// relay-services fills in the members from here on.
 	int32_t error; // the result of getaddrinfo

@@ -58,7 +58,8 @@ struct server {
 	struct server_names names;
 	struct waiting *waiting;
 	struct notices *notices;
-	struct wake *wake; // NULL if [push] is off
+	// Tells devices of new letters by push notifications. NULL if [push] is off.
+	struct wake *wake;
 	struct forwards *forwards;
 	struct lanes *lanes;
 	struct target *target;
@@ -143,15 +144,15 @@ void credit_make_pass(
 bool credit_pass_is_of_site(const uint8_t pass[static SERVICES_CREDIT_SIZE]);
 bool credit_read_pass(const struct server *server, const uint8_t pass[static SERVICES_CREDIT_SIZE],
 	uint64_t *source);
-// Limits how much one source may forward to the destination `relay`. The destination grants one
-// daily quota to all our clients together, and a single source must not use it up.
+// Limits how much one source may forward to another relay (`relay`). That relay gives one daily
+// quota to all our clients together, and a single source must not use it up.
 //
-// Returns false if the source is already over its limit. Otherwise adds `cost` to the source's
-// usage and returns true. `cost` is a fixed-point fraction of that daily quota
-// (credit_part_of_day).
+// Returns false if the source is already over its limit. Otherwise charges `cost` to the source and
+// returns true. `cost` is in fixed point: credit_part_of_day(100) is 1% of the quota.
 bool credit_charge_target(struct server *server, uint64_t source,
 	const uint8_t relay[static SERVICES_RELAY_ID_SIZE], uint32_t cost);
-// Returns the fraction 1/parts of a daily quota, in the fixed-point format that quota costs use.
+// Returns 1/parts of what a source may use in a day. The result is in the fixed-point unit in which
+// the server counts the cost of a request.
 uint32_t credit_part_of_day(uint32_t parts);
 // Removes expired entries from the tables that track the use of credits and quotas.
 void credit_tick(struct server *server);

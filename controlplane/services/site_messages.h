@@ -47,13 +47,18 @@ enum { DESK_SITE_SHORT = offsetof(struct desk_site, entrances) };
 // The site's keys for issuing admission tokens, oldest first. This struct is also the format in
 // which Ceph stores them, encrypted.
 struct site_token_keys {
-	uint32_t version; // grows when a key is added or removed, or changes its state
+	// The version of this list of keys for issuing admission tokens. It grows when a key is
+	// added or removed, or changes its state.
+	uint32_t version;
 	uint32_t count;
-	// Counts all writes of this struct to Ceph, including those that leave `version` unchanged.
+	// How often this list of keys has been written to Ceph. Unlike the list's `version`, it
+	// also grows if a write changes only a key's statistics.
 	uint64_t writes;
 	struct site_token_key {
 		uint32_t id;
-		uint32_t state; // enum token_key_state
+		// Whether this key issues tokens, only verifies them, or is retired (enum
+		// token_key_state).
+		uint32_t state;
 		uint64_t created_s, issued, spent;
 		uint8_t secret[32];
 	} keys[SITE_TOKEN_KEYS];
@@ -68,10 +73,11 @@ enum { SITE_TOKEN_RETIRED = 3 };
 struct desk_token_keys {
 	uint32_t type;
 	union {
-		// If the control plane sends the message: an id, which the answer repeats.
+		// In a request from the control plane: an id, which relay-services repeats in its
+		// answer.
 		uint32_t id;
-		// If relay-services sends the message: 0 if the keys may be out of date, because
-		// Ceph does not answer.
+		// In a report from relay-services: 0 if Ceph does not answer, so that the reported
+		// keys for issuing tokens may be out of date.
 		uint32_t is_current;
 	};
 	struct site_token_keys keys;
@@ -84,7 +90,7 @@ enum site_token_kind { SITE_TOKEN_SPEND, SITE_TOKEN_RETURN, SITE_TOKEN_ISSUED };
 // again). The members mean the same as in struct token_store_change (tokens/store.h).
 struct desk_token_change {
 	uint32_t type, id;
-	uint32_t kind; // enum site_token_kind
+	uint32_t kind; // whether tokens were spent, returned or issued (enum site_token_kind)
 	uint32_t key_id, count;
 	uint8_t tag[16], mark[12];
 };

@@ -22,9 +22,10 @@ enum push_kind { PUSH_LETTER, PUSH_CALL, PUSH_TEST, PUSH_BURST };
 
 struct push_outcome {
 	enum push_result result;
-	// How many seconds the caller should wait before it sends the push again. After a failure,
-	// this is a minimum. After a success, 0 means that no repeat is needed. A repeat can be
-	// needed because iOS may drop a background push that the provider has accepted.
+	// The seconds to wait before sending the same push again.
+	// - After a failure, this is the minimum delay of a retry.
+	// - After a success, a value above 0 advises the caller to repeat the push, because iOS may
+	//   drop a background push that the provider has accepted.
 	uint32_t after_s;
 	struct services_wake_reason reason;
 };
@@ -54,5 +55,6 @@ bool push_is_gateway(const struct services_token *token);
 // is retried, for up to 25 s.
 bool push_send(struct push *push, const struct services_token *token, enum push_kind kind,
 	const uint8_t *payload, push_done done, void *context);
-// Fills in the push statistics of `report`, except for its member `wakes`.
+// Fills in `report` with the push statistics. The caller must add the counters in report->wakes
+// afterwards.
 void push_report(struct push *push, struct desk_push_report *report);

@@ -30,7 +30,7 @@ struct desk_push {
 	uint32_t type;
 	struct config_push config;
 	struct desk_push_key {
-		// The errno if the control plane could not read this key's file, or 0.
+		// 0, or the errno if the control plane could not read this APNs or FCM key.
 		int32_t error;
 		char text[8192];
 	} keys[PUSH_APPS];
@@ -70,10 +70,11 @@ struct desk_push_report {
 	uint32_t paused_s[PUSH_PLATFORMS];
 	uint64_t waiting[PUSH_PLATFORMS], results[PUSH_PLATFORMS][PUSH_RESULT_COUNT];
 	uint64_t wakes[WAKE_COUNTER_COUNT];
-	// The current fault of each platform (APNs, FCM, Web Push). The layout is compatible with
-	// release 0.3, in which a longer `text` also covers the bytes of `reason`.
+	// The current fault of each platform (APNs, FCM, Web Push). The size of an entry must stay
+	// as in release 0.3, where the whole entry is one string.
 	struct desk_push_trouble {
-		char text[PUSH_TROUBLE_SIZE]; // the fault, for the operator; empty if there is none
+		// Tells the operator why pushes fail on this platform. Empty if there is no fault.
+		char text[PUSH_TROUBLE_SIZE];
 		// The cause of the latest failure on this platform. For Web Push, it is set only
 		// while a server keeps failing.
 		struct services_wake_reason reason;

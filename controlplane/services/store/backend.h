@@ -16,8 +16,8 @@
 	X(prefix, file_finish) X(prefix, file_size) X(prefix, file_stored) \
 	X(prefix, file_write) X(prefix, file_read) X(prefix, file_close)
 // clang-format on
-// The macros to pass to STORE_FUNCTIONS as X. They generate the members of struct store_backend, a
-// backend's prototypes, and the initialisers of its function table.
+// Three X macros for the list of backend functions (STORE_FUNCTIONS). For each function, they
+// generate a member of struct store_backend, a prototype, and an initialiser of that member.
 #define STORE_MEMBER(prefix, name)  __typeof__(store_##name) *(name);
 #define STORE_DECLARE(prefix, name) __typeof__(store_##name) prefix##_##name;
 #define STORE_ENTRY(prefix, name)   .name = prefix##_##name,

@@ -20,7 +20,7 @@ enum { CHAIN_SECRET_SIZE = 32, CHAIN_FILE_SIZE = 8192 };
 struct chain {
 	int fd;
 	uint32_t epoch;                    // the oldest epoch that has a secret
-	uint8_t secret[CHAIN_SECRET_SIZE]; // the secret of that epoch
+	uint8_t secret[CHAIN_SECRET_SIZE]; // the oldest epoch secret that is not yet erased
 	uint32_t month;                    // the oldest month that has a secret
 	uint8_t month_secret[CHAIN_SECRET_SIZE];
 };

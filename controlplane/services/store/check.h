@@ -17,7 +17,7 @@ struct store_checked {
 	// `bundles` counts prekey bundles, and `items` counts one-time prekeys. damaged_prekeys
 	// counts the damaged entries of both kinds.
 	uint64_t bundles, items, damaged_prekeys;
-	uint64_t bytes; // bytes read
+	uint64_t bytes; // the total size of the letters, prekeys and files that were checked
 };
 
 // The callback that gets each fault once, with its remedy. `text` is one line without a newline.
