@@ -20,7 +20,8 @@
 
 struct cipher {
 	aes_gcm_enc_dec_t encrypt, decrypt;
-	crc32_fn_t crc; // NULL until ciphers_open has prepared this cipher
+	// Computes a CRC-32. It is NULL until ciphers_open has prepared this cipher.
+	crc32_fn_t crc;
 };
 #else
 #include "dataplane/table/gcm_nettle.h"
@@ -86,8 +87,8 @@ static inline uint32_t cipher_crc(const struct cipher *cipher, const uint8_t *da
 
 // ---- for main ----
 
-// Prepares the ciphers for that number of workers. Keeps the ciphers that are already open. Returns
-// false without memory, or on a processor without AES or carry-less multiplication.
+// Prepares one cipher for each of `workers` workers. Ciphers that are already prepared stay as they
+// are. Returns false if out of memory, or if the processor lacks AES or carry-less multiplication.
 bool ciphers_open(unsigned workers);
 // Computes the AES-GCM key schedule, which any worker may then use. Call ciphers_open first.
 void ciphers_expand(const uint8_t key[static AES256GCM_KEY_SIZE], struct gcm_key_data *out);

@@ -57,7 +57,8 @@ struct circuit {
 	_Alignas(64) _Atomic uint16_t generation; // 0: the slot holds no live circuit
 	// The size of this circuit's cells, small or large (enum cell_class).
 	uint8_t class;
-	// Which of the relay's listen addresses the client sends to, as an index.
+	// The local address at which cells from the client's side arrive. The low 4 bits are an
+	// index into the relay's listen addresses. The top 3 bits tell UDP from TCP (api/ways.h).
 	uint8_t server;
 	// Address family of `client`: enum net_family, or NET_TRUNK if the cells come from another
 	// relay.
@@ -83,17 +84,17 @@ struct circuit {
 
 	// The sequence number of the next cell that is sent to the client. Workers write it.
 	_Alignas(64) _Atomic uint32_t number;
-	// 0 until the circuit is closed. A worker then sets it, so that main ends the circuit.
+	// A worker sets this field to ask main to end the circuit. It is 0 until then.
 	// - Bits 0 to 3: the reason (enum native_close_reason).
-	// - Bits 4 to 7: the direction in which the closing message travelled (enum circuit_way),
-	//   or CIRCUIT_WAYS if a directly connected client sent it.
+	// - Bits 4 to 7: who closed the circuit. CIRCUIT_AWAY is the previous relay, CIRCUIT_BACK
+	//   the next relay, and CIRCUIT_WAYS a directly connected client.
 	_Atomic uint8_t over;
 	// True if the relay sends exactly one cell back for each cell from the client. Main sets it
 	// when it creates the circuit.
 	bool paced;
-	// The prefix bits of the client's placeholder address. All circuits that come from one
-	// trunk, or from one /24 or /56, get the same bits. So the relay's limits per IP prefix
-	// apply to those circuits together.
+	// A number for the circuit's origin: its trunk, or its client's /24 or /56. The placeholder
+	// address has this number in its prefix. So circuits of the same origin share the relay's
+	// limits per IP prefix.
 	uint16_t network;
 	// The rate limit on cells: one token bucket for each direction. Each value is the TSC time
 	// at which the bucket will be full again. Workers write them.
@@ -102,8 +103,8 @@ struct circuit {
 	struct trunk_window window; // replay window for cells from the client
 	_Alignas(64) struct gcm_key_data away, back;
 
-	// `held` is a ring of the packets that wait to be sent to the client of a paced circuit.
-	// `held_put` counts the packets added, and `held_taken` those removed. Workers write them.
+	// The queue of a paced circuit: packets for the client wait in the ring buffer `held`.
+	// `held_put` and `held_taken` are its write and read counters. Workers write all three.
 	_Alignas(64) _Atomic uint32_t held_put;
 	_Atomic uint32_t held_taken;
 	struct rte_mbuf *_Atomic held[CIRCUITS_HELD];
@@ -115,7 +116,8 @@ struct circuits_worker {
 	_Alignas(64) _Atomic uint32_t bursts;
 };
 
-struct circuits_main; // state of the main lcore, private to circuits.c
+// The part of the table that only the main lcore uses, such as the free list (see circuits.c).
+struct circuits_main;
 struct rte_mbuf;
 
 // The table of circuits. Workers only read this struct, except for the packet counter `held`.
@@ -125,8 +127,8 @@ struct circuits {
 	uint32_t count;
 	unsigned worker_count;
 	struct circuits_worker *workers;
-	// For each cell size, the range of cache lines to prefetch from an expanded AES-GCM key for
-	// GHASH. It is stored as first line << 4 | last line.
+	// For each cell size, which cache lines of an expanded AES-GCM key to prefetch. These lines
+	// hold the GHASH key powers that such a cell needs. Format: first line << 4 | last line.
 	uint8_t key_lines[CELL_LARGE + 1];
 	uint64_t hz; // TSC frequency
 	// The rate limit for each cell size, as the average interval between cells in TSC cycles.
@@ -154,9 +156,10 @@ static inline void circuits_leave(const struct circuits *c, unsigned worker)
 		memory_order_release);
 }
 
-// Prefetches the parts of an expanded AES-GCM key that are needed for a cell of size `class`. These
-// are the AES round keys (the first four cache lines) and some powers of the GHASH key. It uses
-// rte_prefetch0, because gcc removes calls of a function that only has __builtin_prefetch in it.
+// Prefetches the parts of `key` that AES-GCM needs for one cell: the AES round keys (the first four
+// cache lines) and some GHASH key powers. `class` is the cell's size (enum cell_class).
+//
+// Do not use __builtin_prefetch here: gcc removes the calls of a function that does nothing else.
 static inline void circuit_key_prefetch(
 	const struct circuits *c, const struct gcm_key_data *key, unsigned class)
 {
@@ -176,9 +179,8 @@ static inline struct circuit *circuits_find_by_index(const struct circuits *c, u
 	return index & CELL_INDEX_BIT && at < c->count ? &c->circuits[at] : NULL;
 }
 
-// Returns the index part of the handle for the client's side of the circuit. It is twice the slot
-// number, with CELL_INDEX_BIT set to mark the handle as a circuit's. Add 1 to get the index for the
-// next relay's side.
+// Returns the index in the circuit's client-side handle. The handle for the next relay's side has
+// that index plus 1. The flag CELL_INDEX_BIT is set in both, to mark them as a circuit's handles.
 static inline uint32_t circuits_index(const struct circuits *c, const struct circuit *circuit)
 {
 	return CELL_INDEX_BIT | (uint32_t)(circuit - c->circuits) * 2;
@@ -212,9 +214,10 @@ static inline struct circuit *circuits_find_by_place(
 }
 
 // Writes the placeholder IP address of the circuit's client to `address`. Returns the placeholder
-// port, which is the circuit's slot plus 1. No real host can have such an address:
-//   IPv4: 0.<network, high byte>.<network, low byte>.<generation, low byte>
-//   IPv6: 0:<network>::<generation, low byte>
+// port, which is the circuit's slot plus 1.
+//
+// The address is one that no real host can have. It is built from the two bytes of circuit->network
+// (N1, N2) and the low byte of the generation (G). IPv4: 0.N1.N2.G. IPv6: 0:N1N2::G.
 static inline uint16_t circuit_place_write(
 	const struct circuits *c, const struct circuit *circuit, uint8_t address[static 16])
 {
@@ -253,7 +256,8 @@ static inline void circuit_heard(const struct circuits *c, struct circuit *circu
 // packet that the caller must drop. That is the oldest packet if this circuit's queue is full, or
 // `mbuf` itself if CIRCUITS_HELD_ALL is reached.
 struct rte_mbuf *circuits_hold(struct circuits *c, struct circuit *circuit, struct rte_mbuf *mbuf);
-// Takes the oldest queued packet, or returns NULL.
+// Removes and returns the oldest packet that waits for the client of a paced circuit. Returns NULL
+// if no packet waits.
 struct rte_mbuf *circuits_take_held(struct circuits *c, struct circuit *circuit);
 
 // Marks a circuit as closed at the request of the previous or the next relay. Main ends the circuit
@@ -273,13 +277,14 @@ bool circuits_close(struct circuits *c, const struct native_close *close);
 // Creates the table. Returns NULL without memory, or if the processor lacks AES instructions.
 struct circuits *circuits_create(uint32_t count, unsigned workers, uint64_t hz);
 void circuits_free(struct circuits *c); // also wipes the keys
-// Sets the highest number of live circuits.
+// Limits the number of live circuits to `most`. At that limit, no new circuit can be created.
 void circuits_limit(struct circuits *c, uint32_t most);
 
-// Creates a circuit at the control plane's request. Writes the circuit's two handles and its
-// placeholder address to *out. Returns 0, -EINVAL or -ENOSPC.
-// - `set`: the request. The caller must have validated the addresses in it.
-// - `server`: the index of the listen address at which the cells arrive.
+// Creates a circuit. Writes its two handles and its placeholder address to *out. Returns 0, -EINVAL
+// for a malformed request, or -ENOSPC if a limit on the number of circuits is reached.
+// - `set`: the control plane's request. The caller must have validated the addresses in it.
+// - `server`: the listen address that will receive the circuit's cells, encoded as in struct
+//   circuit.
 // - `family`: the family of that listen address.
 int circuits_set(struct circuits *c, const struct api_circuit_set *set, unsigned server,
 	unsigned family, uint64_t now, struct api_circuit_made *out);
@@ -301,10 +306,10 @@ struct circuit_ended {
 	// next.slot is API_TRUNK_NEW.
 	struct api_trunk_place next;
 	uint8_t reason; // enum native_close_reason
-	// True for a side that need not be notified, because it closed the circuit itself or is
-	// unreachable.
-	// - told[CIRCUIT_AWAY]: the client or the previous relay.
-	// - told[CIRCUIT_BACK]: the next relay.
+	// Tells which sides need no notice that the circuit has ended. An element is true if that
+	// side closed the circuit itself, or is unreachable.
+	// - told[CIRCUIT_AWAY] is for the client or the previous relay.
+	// - told[CIRCUIT_BACK] is for the next relay.
 	bool told[CIRCUIT_WAYS];
 };
 // Ends a circuit, as the control plane requests (API_CIRCUIT_END), and describes it in *out.
@@ -319,6 +324,7 @@ bool circuits_end(struct circuits *c, struct native_handle handle, struct circui
 bool circuits_expire(struct circuits *c, uint64_t now,
 	bool (*trunk_live)(void *context, uint32_t slot, uint16_t generation), void *context,
 	bool all, uint32_t *position, struct circuit_ended *out);
-// Wipes the ended circuits that no worker can be using any more.
+// Wipes the slots of ended circuits and frees them for reuse. Slots that a worker may still be
+// using are left for a later call.
 void circuits_settle(struct circuits *c);
 void circuits_count(const struct circuits *c, struct api_circuits *out);

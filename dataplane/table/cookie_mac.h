@@ -81,8 +81,8 @@ static inline __attribute__((always_inline)) uint64_t cookie_mac_of(
 	return (uint64_t)_mm_cvtsi128_si64(state);
 }
 
-// Writes 128 pseudorandom bits, derived from `number`, to `bits`. The key in `mac` must not be one
-// that is also used for cookies.
+// Generates 128 pseudorandom bits by encrypting the counter `number` with the key in `mac`. Use it
+// for random values such as transaction ids. Never pass a key that is also used for cookies.
 static inline __attribute__((always_inline)) void cookie_mac_draw(
 	const struct cookie_mac *mac, uint64_t number, uint64_t bits[static 2])
 {

@@ -21,38 +21,40 @@
 #include <stdint.h>
 
 enum {
-	// The number of counters in the hash table of live allocations per prefix. After a hash
-	// collision, a prefix without allocations can seem to have some. If n prefixes have
-	// allocations, the chance of that is at most n / GUARD_KNOWN.
+	// Each worker counts its live allocations per prefix, in a hash table with this many
+	// counters. After a hash collision, a prefix without allocations can seem to have some. If
+	// n prefixes have allocations, the chance of that is at most n / GUARD_KNOWN.
 	GUARD_KNOWN = 1 << 18,
 	// A divisor: a quarter of the total limit is reserved for prefixes that already have an
 	// allocation on this worker. So new clients in those prefixes can allocate during a flood.
 	GUARD_KEPT_OF = 4,
-	// guard_total_exceeded ignores a burst of up to this many requests above the total rate.
+	// The largest burst of punts that guard_total_exceeded does not yet report as a flood.
 	GUARD_SHORT_BURST = 256,
-	// The default rate limits, all per second (struct api_guard_limits).
+	// The next five values are the default rate limits (struct api_guard_limits), all per
+	// second. The first three apply to each prefix.
 	GUARD_REPLY_BYTES = 256 * 1024,
 	GUARD_PUNTS = 2000,
 	GUARD_PUNTS_WITH_ALLOCATION = 20000,
 	GUARD_PUNTS_TOTAL = 50000,
 	GUARD_NEW_ALLOCATIONS = 20000,
-	// A signed request from a registered client counts as this many punts against its prefix's
-	// budget. The weight protects TURN clients with an allocation, which use the same budget.
-	// By default, a prefix can send 2,500 such requests a second.
+	// If a client is registered at this relay, each of its signed requests costs this many
+	// punts from its prefix's budget. TURN clients with an allocation share that budget, and
+	// the high cost protects them. By default, a prefix can send 2,500 such requests a second.
 	GUARD_SIGNED_OF_PREFIX = 8,
 	// A signed request counts as this many punts against the total limit, because it is more
 	// work for the control plane. The signature check alone costs ten times as much as TURN's
 	// HMAC.
 	GUARD_SIGNED_OF_TOTAL = 3,
-	// A divisor: signed requests may use only half of the total limit's unreserved part, so
-	// that they cannot crowd out new TURN clients. By default, that is 6,250 requests a second.
-	// One core can verify about 16,700.
+	// Signed requests may use only 1/2 of the total limit's unreserved part, so that they
+	// cannot crowd out new TURN clients. By default, that allows 6,250 signed requests a
+	// second. For comparison, one core can verify about 16,700 signatures a second.
 	GUARD_SIGNED_SHARE = 2,
-	// A divisor: the largest burst of signed requests is an eighth of their limit per second.
+	// A burst of signed requests may be at most 1/8 of the number that is allowed per second.
 	GUARD_SIGNED_BURST = 8,
-	// The most "excess" bytes that a worker sends to one prefix in a second. This limits
-	// traffic amplification by STUN Binding replies. Excess is the part of a reply beyond 1.4
-	// times the size of its request. With RFC 5780's attributes, a reply can reach 1.75 times.
+	// Limits traffic amplification by STUN Binding replies. A reply may be 1.4 times as large
+	// as its request, and any further bytes are "excess". A worker sends at most this many
+	// excess bytes a second to one prefix. With RFC 5780's attributes, a reply can be 1.75
+	// times as large as its request.
 	GUARD_EXCESS_BYTES = 128,
 	GUARD_EXCESS_BURST = 512,
 };
@@ -62,13 +64,14 @@ enum {
 struct guard;
 struct byte_budget; // defined in byte_budget.h
 
-// Creates a worker's budgets before it runs. Returns NULL without memory. Main lcore.
+// Creates the budgets of one worker, with the default limits. The main lcore calls it before that
+// worker starts. Returns NULL if out of memory.
 struct guard *guard_create(unsigned workers, int socket);
 void guard_free(struct guard *guard);
 
-// Sets one worker's rate limits. Each value in `limits` is from 1 to 10^9 a second, and allows a
-// burst of one second. The values for replies and punts are for the whole relay, so they are
-// divided by the number of `workers`.
+// Sets one worker's rate limits. Each value in `limits` is a rate from 1 to 10^9 a second, and
+// allows a burst of one second. `new_allocations` applies to each worker. All other rates are for
+// the whole relay, so this function divides them by `workers`.
 //
 // The main lcore may call this function while the worker runs, because each limit is stored
 // atomically.
@@ -90,7 +93,7 @@ bool guard_excess(
 enum guard_verdict {
 	GUARD_ADMITS,
 	GUARD_PREFIX_SPENT, // the prefix is over its budget
-	GUARD_TOTAL_SPENT,  // the total rate is exceeded
+	GUARD_TOTAL_SPENT,  // the total limit on punts is exceeded
 };
 // Charges a punt to its prefix's budget, and returns whether it may go to the control plane.
 // Clients with an allocation use a separate, larger budget, and are exempt from the total limit.
@@ -106,8 +109,8 @@ bool guard_knows(const struct guard *guard, const uint8_t *source, unsigned fami
 // Charges a signed request to its prefix's budget and to the total limit. Returns whether the
 // request may go to the control plane.
 //
-// Set `has_lease` if the sender is already registered at this IP address and port. The sender may
-// then also use the reserved quarter of the total limit.
+// Set `has_lease` if the sender is a native client that has already registered with this relay,
+// from the same IP address and port. It may then also use the reserved quarter of the total limit.
 enum guard_verdict guard_punt_signed(
 	struct guard *guard, const uint8_t *source, unsigned family, bool has_lease, uint32_t tick);
 

@@ -49,8 +49,10 @@ int guard_rules_set(struct guard_rules *rules, const struct api_guard_rule *rule
 // Removes a rule. Returns 0, -ENOENT, -EINVAL or -ENOMEM. After -ENOMEM, the rule stays. Main
 // lcore.
 int guard_rules_remove(struct guard_rules *rules, const struct net_prefix *prefix);
-// Builds `table` from all rules. Returns 0, or -ENOMEM, which changes nothing. Main lcore.
+// Compiles all rules into a new lookup table, rules->table. Returns 0, or -ENOMEM, which changes
+// nothing. Only the main lcore calls it.
 int guard_rules_build(struct guard_rules *rules);
 
-// Frees the previous table. The main lcore calls it once all workers use `table`.
+// Frees the old lookup table after a change of the rules. The main lcore calls it once all workers
+// use the new table.
 void guard_rules_reclaim(struct guard_rules *rules);

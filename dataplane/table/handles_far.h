@@ -52,23 +52,25 @@ enum handle_verdict handles_far_read(const struct handles *handles, struct nativ
 	uint64_t trunk, uint32_t tick, struct handle_fields *out, uint32_t *sequence);
 enum handle_verdict handles_far_keepalive(
 	struct handles *handles, struct native_handle handle, uint64_t trunk, uint32_t tick);
-// Ends a call because the other relay has sent one of these messages:
-// - CLOSE: the remote client hangs up. Pass 0 as `reason`.
-// - CLOSED: the other relay has already ended the call. Pass the reason to report to the local
+// Ends the call of `handle` because a message from the other relay says so. Returns HANDLE_HERE on
+// success, and then describes the call in *out. `reason` depends on the message:
+// - CLOSE (the remote client hangs up): pass 0.
+// - CLOSED (the other relay has already ended the call): pass the reason to report to the local
 //   client (enum native_close_reason).
 enum handle_verdict handles_far_end_pair(struct handles *handles, struct native_handle handle,
 	uint64_t trunk, uint8_t reason, uint32_t tick, struct handles_ended *out);
-// Looks up a call that has just ended, so that the caller can tell the other relay again if the
-// first notice (CLOSED) was lost. Returns true if the call of `handle` went through `trunk` and
-// ended in the last HANDLES_CLOSED_S seconds. In that case, *place gets the trunk and the far
-// handle, and *reason tells why the call ended.
+// Returns true if the call of `handle` went through `trunk` and has ended in the last
+// HANDLES_CLOSED_S seconds. It then writes the trunk and the far handle to *place, and why the call
+// ended to *reason.
+//
+// With these, the caller can repeat the CLOSED message to the other relay, in case it was lost.
 bool handles_far_closed(const struct handles *handles, struct native_handle handle, uint64_t trunk,
 	uint32_t tick, struct api_trunk_place *place, uint8_t *reason);
 
 // ---- for main ----
 
-// Allocates the lists of calls for up to `trunks` trunks. It must run before the first call to a
-// client of another relay is set up. Returns false if out of memory.
+// Allocates an empty list of calls for each of `trunks` trunks. No call can go through a trunk
+// before this function has run. Returns false if out of memory.
 bool handles_far_open(struct handles *handles, uint32_t trunks);
 // Frees the lists of calls that handles_far_open has allocated.
 void handles_far_close(struct handles *handles);
@@ -91,19 +93,21 @@ bool handles_far_end_lost(
 
 // ---- for handles.c ----
 
-// Finds the far end in `in`, a request to set up a call, and returns its index (0 or 1). Returns
-// -ENOENT if both ends are local, or -EINVAL if the far end is invalid. Returns -EOPNOTSUPP if
-// handles_far_open has not been called.
+// Checks which of a new call's two clients is at another relay. Returns that client's index in
+// in->end (0 or 1), or -ENOENT if both are local. Returns -EINVAL if the remote client's fields are
+// invalid, or -EOPNOTSUPP if handles_far_open has not run.
 int handles_far_which_end(const struct handles *handles, const struct api_handles_install *in);
-// Sets up the handle entry at `index` as a far end, and adds its call to the trunk's list. The
-// address bytes of `client` must hold the trunk and the far handle (struct api_trunk_place). The
-// caller must have locked both entries of the call.
-void handles_far_bind(struct handles *handles, uint32_t index, const struct net_endpoint *client);
-// Returns true if a repeated request to set up a call matches the far end at `index`. The request's
-// `client` must name the same trunk, and the same far handle if both have one.
+// Makes the entry at `index` in the table of handles a far end, and adds its call to the trunk's
+// list. The caller must have locked both entries of the call.
 //
-// If the entry has no far handle yet, this function stores the request's. The caller must have
-// locked both entries of the call.
+// In place of an IP address, `client` must hold a struct api_trunk_place: trunk and far handle.
+void handles_far_bind(struct handles *handles, uint32_t index, const struct net_endpoint *client);
+// Checks a duplicate request to set up a call against the existing far end at `index`. Returns true
+// if `client`, taken from that request, names the same trunk and the same far handle. A far handle
+// that is not known yet matches any other.
+//
+// If the far end has no far handle yet, it gets the one in `client`. The caller must have locked
+// both entries of the call.
 bool handles_far_again(struct handles *handles, uint32_t index, const struct net_endpoint *client);
 // Removes an ended call from the list of calls through its trunk.
 void handles_far_forget(struct handles *handles, uint32_t pair);

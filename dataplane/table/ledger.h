@@ -30,8 +30,8 @@ enum { LEDGER_VERSION = 1 };
 
 enum ledger_pool { LEDGER_ALLOCATIONS, LEDGER_PERMISSIONS, LEDGER_CHANNELS, LEDGER_POOLS };
 
-// The flags of an allocation's record: the allocation has an IPv4 relayed address, an IPv6 one, or
-// both. The flags of the other records are defined in mappings.h (PEER_OURS, PEER_HOST).
+// The flags in an allocation's record, which tell the families of its relayed addresses. Both may
+// be set. Permissions and channels use the flags PEER_OURS and PEER_HOST (mappings.h) instead.
 enum { LEDGER_IPV4 = 1, LEDGER_IPV6 = 2 };
 
 struct ledger_head {
@@ -50,7 +50,7 @@ struct ledger_summary {
 	uint64_t drain_deadline_ms;
 	uint32_t draining;
 	uint32_t tenant_count;
-	// The ids of the connected relay-front processes, which serve the TCP clients. 0: unused.
+	// The process ids of the connected relay-front daemons, which serve TCP clients. 0: unused.
 	uint32_t fronts[FRONTS_MAX];
 	struct api_bandwidth bandwidth;
 	// [0] is the configured range of relayed ports. [1] is the range before the last change,
@@ -101,7 +101,8 @@ uint64_t ledger_clock_ms(void);
 size_t ledger_size(const struct ledger_head *head);
 // Initialises an empty ledger in `memory`, which must be ledger_size(head) zeroed bytes.
 void ledger_format(struct ledger_view *ledger, void *memory, const struct ledger_head *head);
-// Opens another process's ledger. Returns 0, -EPROTONOSUPPORT for another version, or -EBADMSG.
+// Opens the ledger that another process has left in `memory`. Returns 0, -EPROTONOSUPPORT if its
+// format is not LEDGER_VERSION, or -EBADMSG if its header or size is invalid.
 int ledger_parse(struct ledger_view *ledger, void *memory, size_t size);
 struct ledger_part ledger_part_of(const struct ledger_view *ledger, unsigned worker);
 
@@ -110,8 +111,11 @@ void ledger_write_summary(const struct ledger_view *ledger, const struct ledger_
 // neither is complete.
 bool ledger_read_summary(const struct ledger_view *ledger, struct ledger_summary *out);
 
-// Writes a record into a slot of `pool`. If the slot is already in use, `body` is ignored, and only
-// the lifetime and the flags are updated.
+// Writes a record into a slot of `pool`. If the slot is already in use, updates only the record's
+// lifetime and flags.
+//
+// `body` is the record's content: a struct api_allocation_install for an allocation, or a struct
+// ledger_peer for a permission or channel.
 void ledger_write(const struct ledger_part *part, enum ledger_pool pool, uint32_t slot,
 	const void *body, uint32_t lifetime_ms, uint8_t flags);
 void ledger_refresh(
@@ -122,7 +126,7 @@ void ledger_erase(const struct ledger_part *part, enum ledger_pool pool, uint32_
 
 // Returns how many slots of the pool a reader has to scan. Later slots were never written.
 uint32_t ledger_slots_to_scan(const struct ledger_part *part, enum ledger_pool pool);
-// Copies a record, which the caller wipes. Returns 0, -ENOENT if the slot is free or the record has
-// expired, or -EBADMSG if it is damaged.
+// Copies the record in `slot` to *out. The caller must zero *out after use. Returns 0, -ENOENT if
+// the slot is free or the record has expired, or -EBADMSG if the record is damaged.
 int ledger_read(const struct ledger_part *part, enum ledger_pool pool, uint32_t slot,
 	struct ledger_record *out);

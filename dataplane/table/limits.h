@@ -10,6 +10,7 @@ enum {
 	BURST_MAX = 64, // the most packets that a worker processes as one batch
 	// The most relay-front processes that can be connected to the dataplane at once.
 	// relay-front is the daemon that serves TCP clients. Two run while one replaces the other.
-	// Each gets an equal share of the ids for TCP listen ports (api/ways.h).
+	// The dataplane tells their TCP listen ports apart by ids below WAYS_MAX, so each process
+	// gets an equal share of those ids.
 	FRONTS_MAX = 2,
 };

@@ -29,10 +29,10 @@ enum {
 	METER_GRANT_MAX = 1 << 16, // the most bytes of credit that a worker takes at once
 };
 
-// The indexes of the node limit's two token buckets:
+// The node limit has two token buckets, with these indexes:
 // - METER_ALL: every packet is charged to this bucket.
-// - METER_CONTROL: a reserve, so that the relay can still send control messages when data has
-//   emptied the first bucket.
+// - METER_CONTROL: a reserve, so that the relay can still send control messages when data packets
+//   have emptied METER_ALL.
 enum { METER_ALL, METER_CONTROL };
 
 struct meter_limit {
@@ -41,20 +41,24 @@ struct meter_limit {
 	_Atomic uint64_t pace;
 	// The bytes of credit that a worker takes at once. Main writes it, and workers read it.
 	_Atomic uint32_t grant;
-	// Two token buckets, each stored as the TSC time at which it will be full again. All
-	// workers write them. The index is the traffic's direction; only the node limit uses
-	// METER_ALL and METER_CONTROL instead.
+	// One token bucket for each direction of traffic, stored as the TSC time at which it will
+	// be full again. All workers write them. In the node limit, the two buckets are not for
+	// directions, but are METER_ALL and METER_CONTROL.
 	_Atomic uint64_t full_at[API_DIRECTIONS];
 };
 
 // The bandwidth limits that all workers share. A zeroed struct limits nothing.
 struct meter_limits {
-	_Atomic bool on; // packets have to be metered; main writes it, and workers read it
-	struct meter_limit allocation; // the limit of each allocation; only `pace` is used
+	// True if workers must charge TURN packets to token buckets, because there are tenants or a
+	// limit on TURN traffic. Main writes it, and workers read it.
+	_Atomic bool on;
+	// The bandwidth limit that applies to each single allocation. Only its rate (`pace`) is
+	// used, because each allocation has its own token buckets.
+	struct meter_limit allocation;
 	struct meter_limit tenants[API_TENANTS_MAX];
 	struct meter_limit relay; // the limit on all TURN traffic together
-	// The limit on all outgoing traffic. Unlike the other limits, it does not depend on the
-	// switch `on`.
+	// The limit on all outgoing traffic. It is the only limit that applies even if this
+	// struct's field `on` is false.
 	struct meter_limit node;
 };
 
@@ -77,9 +81,9 @@ struct meters {
 	uint64_t dropped[API_TENANTS_MAX]; // dropped packets of each tenant; main only reads them
 	int64_t relay_credit[API_DIRECTIONS];
 	int64_t node_credit;
-	// `pending` counts the bytes of the current burst of packets that the node limit has
-	// admitted, but that are not yet sent and charged. Later checks in that burst treat them as
-	// spent. `pending_at` is the TSC of the burst.
+	// `pending` counts the bytes that have passed the node limit's check, but are not yet sent
+	// and charged. The next checks treat these bytes as spent. The count is valid only for one
+	// burst of packets, the one whose TSC time is `pending_at`.
 	uint64_t pending, pending_at;
 	struct flow_loads loads;
 	// One bit for each allocation. If it is set, the allocation is so far below all its limits
@@ -99,7 +103,8 @@ static inline void meters_note_room(struct meters *meters, uint32_t slot, bool h
 		meters->has_room[slot / 64] ^= UINT64_C(1) << slot % 64;
 }
 
-// Tells if packets have to be metered. limits may be NULL. Any thread.
+// Returns true if workers must charge TURN packets to token buckets, because there are tenants or a
+// limit on TURN traffic. `limits` may be NULL. Any thread may call it.
 static inline bool meter_limits_on(const struct meter_limits *limits)
 {
 	return limits && atomic_load_explicit(&limits->on, memory_order_relaxed);
@@ -120,8 +125,10 @@ static inline uint64_t meter_cost(uint64_t bytes, uint64_t pace)
 }
 
 // Charges a shared token bucket. *bucket is the TSC time at which the bucket will be full again,
-// and the charge moves that time `cost` cycles later. Returns false, and charges nothing, if that
-// time is already after `latest`. Any thread may call it.
+// and the charge moves that time `cost` cycles later. Any thread may call this function.
+//
+// The bucket counts as empty if *bucket is later than the TSC time `latest`. The function then
+// charges nothing and returns false.
 static inline bool meter_bucket_take(
 	_Atomic uint64_t *bucket, uint64_t now, uint64_t cost, uint64_t latest)
 {
@@ -145,8 +152,8 @@ static inline uint64_t meter_limit_charge_share(
 	const uint64_t pace = node->pace;
 	if (pace == 0)
 		return 0;
-	// Charge at most half a second's worth of bytes. If the daemon reports late, `bytes` can be
-	// large enough to empty the bucket, which would interrupt the calls.
+	// Charge at most half a second's worth of bytes. Otherwise one late, large report of sent
+	// bytes could empty the node limit's bucket, and interrupt the traffic that workers relay.
 	const uint64_t most = (hz / 2 << METER_PACE_SHIFT) / pace;
 	(void)meter_bucket_take(&node->full_at[METER_ALL], now,
 		meter_cost(bytes < most ? bytes : most, pace), UINT64_MAX);

@@ -19,21 +19,22 @@ enum {
 	// How many path MTU values can be stored: every value from 576 to 1,500, and then multiples
 	// of 100 up to 9,200. Other values are rounded down.
 	NARROW_SIZES = 1002,
-	// The most copies of one next hop with an exact learnt MTU. Any further learnt MTU is
-	// rounded down to one of 16 common sizes, so that forged ICMP errors cannot fill the table.
+	// Once a next hop has this many copies for learnt MTUs, each further MTU is rounded down to
+	// one of 16 common sizes. So forged ICMP errors cannot fill the table with copies.
 	NARROW_EXACT = 16,
 	NARROW_ROUND_MS = 5 * 60 * 1000,
 };
 
-// There are two MTU codes for each MTU value, one for even rounds and one for odd rounds:
-//     code = 1 + 2 * (index of the MTU value) + round % 2.
+// Each of the NARROW_SIZES possible path MTUs has two MTU codes, one for even rounds and one for
+// odd rounds. For the i-th smallest MTU, counted from 0, the code is 1 + 2 * i + round % 2.
 static_assert(NEXT_HOP_LEARNT_MAX == NARROW_SIZES * 2, "two rounds");
 
 // ---- any worker ----
 
-// Returns the MTU code that belongs to `hop`, the next hop index that a TURN channel or permission
-// has cached. Returns 0 if no MTU was learnt, or if it has expired. `epoch` is the routing table's
-// version that was cached with `hop`, to detect a stale index.
+// Returns the learnt path MTU of a TURN channel or permission, as an MTU code. Returns 0 if no MTU
+// was learnt, or if it has expired.
+// - `hop`: the next hop index that the channel or permission has cached.
+// - `epoch`: the routing table's version at the time of caching, to detect a stale index.
 unsigned narrow_learnt(const struct next_hops *next_hops, uint16_t hop, uint32_t epoch);
 
 // Returns the MTU code to use after an ICMP error has reported `mtu`. `before` is the code used so
@@ -42,9 +43,9 @@ unsigned narrow_learnt(const struct next_hops *next_hops, uint16_t hop, uint32_t
 unsigned narrow_learn(
 	const struct next_hops *next_hops, unsigned family, unsigned mtu, unsigned before);
 
-// Encodes the MTU code `learnt` as an invalid next hop index. A TURN channel or permission stores
-// this value while its next hop is unknown, and so keeps its path MTU. The fast path rejects the
-// value like any invalid index, without an extra check.
+// Returns a dummy next hop index that holds only the MTU code `learnt`. While a TURN channel or
+// permission has no next hop, it stores this dummy to remember its path MTU. The dummy is out of
+// range, so the fast path rejects it without an extra check.
 static inline uint16_t narrow_make_placeholder(unsigned learnt)
 {
 	return (uint16_t)(NEXT_HOP_NONE - learnt);
@@ -52,15 +53,17 @@ static inline uint16_t narrow_make_placeholder(unsigned learnt)
 
 // ---- the caller holds the lock of next_hops ----
 
-// Chooses the next hop entry for a path, and writes its index to *line. The path's MTU is the
-// smaller of the route's MTU and the one in the MTU code `learnt`.
-// - If that MTU is below the link's, the entry is the copy of `hop` with that MTU.
-// - Otherwise, the entry is `hop` itself.
-// Returns false if the copy does not exist yet; call narrow_make then.
+// Finds the entry of next hop `hop` that has the right MTU, and writes the entry's index to *line.
+// The right MTU is the smaller of the route's MTU and the path MTU in the MTU code `learnt`. If the
+// route's MTU is locked, `learnt` is ignored.
+//
+// If that MTU is below the link's, the result is a lower-MTU copy of `hop`, otherwise `hop` itself.
+// Returns false if that copy does not exist yet; call narrow_make then.
 bool narrow_find(const struct next_hops *next_hops, const struct fib_group *route, uint32_t hop,
 	unsigned learnt, uint32_t *line);
-// Works like narrow_find, but creates a missing copy. The caller must hold the write lock. If the
-// table is full, sets *line to `hop`.
+// Finds or creates the copy of next hop `hop` with the MTU that `route` and the MTU code `learnt`
+// allow. Writes the copy's index to *line. Writes `hop` instead if no copy is needed, or if the
+// table is full. The caller must hold next_hops->lock for writing.
 void narrow_make(struct next_hops *next_hops, const struct fib_group *route, uint32_t hop,
 	unsigned learnt, uint32_t *line);
 

@@ -19,8 +19,8 @@ struct native_settings {
 	// True if the native protocol is on. If it is off, workers drop its datagrams, which begin
 	// with a byte from 4 to 6.
 	bool served;
-	// True if workers pass data to the control plane when its recipient is not registered at
-	// this relay. If it is false, they drop such data.
+	// Decides what workers do with a datagram for an address that is not registered at this
+	// relay. True: they pass it to the control plane. False: they drop it.
 	bool tell_unknown;
 	uint8_t difficulty;
 	// What a client needs to be admitted: nothing, a solved puzzle or a token (enum
@@ -30,7 +30,9 @@ struct native_settings {
 	// The rate limit for each sender on data that it sends to other clients without setting up
 	// a call. It is in bytes a second per worker.
 	uint32_t sender_bytes;
-	uint32_t address_bytes; // limit on the data to one address, in bytes a second per worker
+	// The rate limit for each receiving address on data that clients send to it without setting
+	// up a call. It is in bytes a second per worker.
+	uint32_t address_bytes;
 	// The MAC key for cookies. A client echoes a cookie to prove that it receives packets at
 	// its IP address and port. The key is random at each start.
 	uint8_t cookie_key[16];
@@ -38,8 +40,9 @@ struct native_settings {
 	// address or port during a call, a challenge verifies the new path. The key is random at
 	// each start.
 	uint8_t path_key[16];
-	// An offset that is added to the timestamps in cookies and challenges, so that they do not
-	// reveal the machine's uptime. It is random at each start.
+	// Hides the machine's uptime from clients. It is added to the timestamps that the relay
+	// sends when it verifies a client's IP address (stage/cookies.h). It is random at each
+	// start.
 	uint32_t tick_offset;
 	// The MAC key for proofs of IP address (lib/wire/address_proof.h). A client gets such a
 	// proof from the relay, to show a peer that it receives packets at its IP address. The
@@ -51,7 +54,8 @@ struct native_settings {
 	struct trunks *trunks;
 	uint8_t relay_id[16];
 	uint64_t trunk_bytes; // limit on the traffic from one trunk, in bytes a second per worker
-	// `trunk_bytes` converted to bytes per tick. A tick is 2^22 TSC cycles.
+	// The limit on the traffic from one trunk, in bytes per tick (2^22 TSC cycles) and worker.
+	// It is computed from `trunk_bytes`.
 	uint64_t trunk_bytes_tick;
 	// The limit on the traffic that this relay forwards between other relays. It applies to
 	// each outgoing trunk, in bytes a second per worker. 0: the relay forwards no such traffic.

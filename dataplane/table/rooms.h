@@ -47,15 +47,15 @@ struct room_row {
 	_Atomic uint32_t copies[ROOM_MEMBERS];
 } __attribute__((aligned(64)));
 
-// A copy of what a worker needs to send a frame to one IPv4 member. It saves a cache miss in the
-// table of handles for each receiver. A writer must first lock the original, which is the member's
-// odd entry in that table.
+// Caches what a worker needs to send a frame to one IPv4 member. This saves a CPU cache miss in the
+// table of handles for each receiver. The data comes from the member's odd entry in that table.
+// Lock that entry before writing this struct.
 struct room_exit {
 	_Atomic uint32_t sequence; // a seqlock
 	uint32_t address;          // the member's IPv4 address, in network order
 	uint64_t handle; // the member's handle as sent in packets; kept after the member leaves
-	// The next hop, and which of the relay's addresses to send from, packed by room_route().
-	// ROOM_NO_ROUTE means that nothing is cached, so the worker must use the table of handles.
+	// The next hop towards the member and the relay's source address, as two indexes packed by
+	// room_route(). If it is ROOM_NO_ROUTE, the worker must get both from the table of handles.
 	uint32_t route;
 	// The routing table's version when `route` was cached, to detect a stale route.
 	uint32_t epoch;
@@ -89,11 +89,11 @@ struct room_entry {
 	// Keyed hashes of the ids by which clients ask for this room. 0 marks an unused element.
 	// names[0] is 0 only if the room is not in use.
 	uint64_t names[ROOM_NAMES];
-	// A bit mask of the seats that are included in the total number of seats in use
-	// (rooms.seats). When a member leaves, the seat stays included until the next rooms_sweep.
+	// A bit mask of this room's seats that count as in use in the relay-wide total
+	// (rooms.seats). After a member has left, its bit stays set until rooms_sweep clears it.
 	uint32_t held;
-	// A hash of the source network of the client that opened the room. It is the index into
-	// rooms.of_network, whose counters limit the rooms per network.
+	// The source network of the client that opened the room, hashed to an index into
+	// rooms.of_network. The counter there limits how many rooms that network may open.
 	uint16_t network;
 	uint8_t next_seat, next_name;
 };
@@ -101,7 +101,8 @@ struct room_entry {
 // Records which client has a seat, so that the relay can limit the seats per client. It is an
 // element of a chained hash table, keyed by client. Only the main lcore uses it.
 struct room_holder {
-	uint64_t name; // a keyed hash of the client's id; 0: no client is recorded for this seat
+	// A keyed hash of the id of the client that has the seat. 0 if no client is recorded.
+	uint64_t name;
 	// The next element of the chain, as its index in rooms.holders plus 1. 0 ends the chain.
 	uint32_t next;
 };

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Counts the datagrams of a call, so that clients can measure the loss on their path. A client asks
-// for the counts with the message MEASURE (docs/protocol/native.md). Counting starts at the call's
-// first MEASURE, so other calls cost no time or memory here.
+// Counts the datagrams of a call, so that clients can measure the loss on their path. A call is a
+// session between two clients in the relay's own protocol (docs/protocol/native.md). A client asks
+// for the counts with the message MEASURE. Counting starts at the call's first MEASURE, so other
+// calls cost no time or memory here.
 //
 // Each of a call's two ends has an id ("handle"), an entry in the table of handles, and a set of
 // counters ("tally"). The flag HANDLE_COUNTED in the entry tells that counting has started.
@@ -47,15 +48,16 @@ static inline void tally_came(const struct handles *handles, uint32_t index)
 	tally_add(&handles->tallies[index].came);
 }
 
-// Counts a datagram of the handle as forwarded to the peer.
+// Counts a datagram that the relay has forwarded from one client of a call to the other. `index` is
+// the sender's entry in the table of handles.
 static inline void tally_went(const struct handles *handles, uint32_t index)
 {
 	tally_add(&handles->tallies[index].went);
 }
 
-// Matches a MEASURE answer from another relay with a request of the local client, whose handle is
-// at `index`. Returns true if a request was waiting, and counts it as answered. Otherwise returns
-// false, and the caller must drop the answer.
+// Checks if a local client is waiting for a MEASURE answer from another relay. If so, counts one of
+// its requests as answered and returns true. If not, returns false, and the caller must drop the
+// answer. `index` is the client's entry in the table of handles.
 static inline bool tally_take_answer(const struct handles *handles, uint32_t index)
 {
 	uint32_t owed = handles->tallies[index].owed;
