@@ -36,8 +36,9 @@ int endpoint_lookup_start(struct endpoint_lookup **out, struct uv_loop_s *loop,
 	void (*found)(void *context, const struct endpoint_transport *addresses, size_t count,
 		const char *why),
 	void *context);
-// Cancels and frees a lookup whose `found` has not been called yet. NULL is fine. Call it on the
-// loop's thread, and then run the loop once more to finish the cleanup.
+// Cancels and frees a background lookup that has not yet called its result callback. Accepts NULL.
+// Call it on the thread of the lookup's libuv loop. Then run that loop once more to finish the
+// cleanup.
 void endpoint_lookup_cancel(struct endpoint_lookup *lookup);
 
 #ifdef __cplusplus

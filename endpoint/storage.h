@@ -21,9 +21,10 @@ struct br_storage {
 	//
 	// `lock` and `unlock` may be NULL if only one client uses the storage at a time.
 	int (*lock)(void *context, const char *name);
-	// Releases a lock. The storage may also release it earlier, once `write` has replaced the
-	// locked record. That is safe, because the library writes nothing between that `write` and
-	// `unlock`.
+	// Releases a record's lock, given the handle that the callback `lock` returned.
+	//
+	// It is harmless if replacing the record has already released the lock. The library writes
+	// nothing more between replacing a locked record and unlocking it.
 	void (*unlock)(void *context, int lock);
 	// Writes a string about the record `name` to `text`, for use in error messages. May be
 	// NULL.

@@ -59,12 +59,13 @@ enum endpoint_offer_kind { ENDPOINT_OFFER_TEXT = 't', ENDPOINT_OFFER_FILE = 'f' 
 
 struct endpoint_offer {
 	enum endpoint_offer_kind kind;
-	uint64_t size; // bytes
+	uint64_t size; // bytes of the offered text or file
 	// The file's name in UTF-8, if the offer is for a file.
 	char name[ENDPOINT_OFFER_NAME_MAX + 1];
 };
 
-// Encodes an offer for endpoint_open, and returns its size. Any thread.
+// Encodes an offer into `out`, and returns the encoded size. Pass these bytes to endpoint_open,
+// which requests the call. Any thread.
 size_t endpoint_offer_build(uint8_t out[ENDPOINT_OFFER_SIZE], const struct endpoint_offer *offer);
 // Parses the offer in the data of an ENDPOINT_INVITE event. If the offer is for neither a text nor
 // a file, returns false and leaves *out undefined. Sanitizes the file name: it becomes a single
@@ -79,8 +80,9 @@ bool endpoint_offer_is_voice(const uint8_t *data, size_t size);
 
 enum endpoint_transfer_state {
 	ENDPOINT_TRANSFER_RUNNING,
-	ENDPOINT_TRANSFER_DONE,      // the content has arrived complete and verified
-	ENDPOINT_TRANSFER_DAMAGED,   // the hash differs: the source changed while it was read
+	ENDPOINT_TRANSFER_DONE, // the content has arrived complete and verified
+	// The BLAKE3 hashes of sender and receiver differ, as when a file changes while it is sent.
+	ENDPOINT_TRANSFER_DAMAGED,
 	ENDPOINT_TRANSFER_UNKEPT,    // the receiver could not store the content
 	ENDPOINT_TRANSFER_SILENT,    // the receiver has not answered for a minute
 	ENDPOINT_TRANSFER_UNREAD,    // the sender could not read the content

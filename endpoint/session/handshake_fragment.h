@@ -71,12 +71,13 @@ static inline enum fragment_cut fragment_cut_of(const uint8_t *part)
 }
 
 struct fragment_slot {
-	uint64_t until; // when the entry expires, in monotonic ms; 0: the entry is free
+	// When this slot's incomplete message expires, in monotonic ms. 0 if the slot is free.
+	uint64_t until;
 	uint8_t id[FRAGMENT_ID_SIZE];
 	// which: FRAGMENT_OFFER or FRAGMENT_ANSWER. count: the number of parts. have: a bit for
 	// each received part.
 	uint8_t which, count, have;
-	uint8_t cut; // enum fragment_cut
+	uint8_t cut; // the size class of the message's parts (enum fragment_cut)
 	size_t size; // the message's size, known once its last part has arrived
 	uint8_t bytes[FRAGMENT_MESSAGE_MAX];
 };

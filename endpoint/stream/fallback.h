@@ -36,10 +36,10 @@ struct fallback {
 	bool waiting;      // a probe is waiting for its answer
 	unsigned answers;  // consecutive UDP probes that were answered while TLS is in use
 	unsigned failures; // consecutive failures of the TLS connection
-	// How many times in a row the client switched back to UDP, and then needed TLS again within
-	// a minute. Each time doubles the delay before the next UDP probe.
+	// Counts consecutive failed returns to UDP. A return has failed if the client needs TLS
+	// again within a minute. Each failure doubles the delay before the next UDP probe.
 	unsigned returns;
-	uint32_t wait;    // the current interval between probes
+	uint32_t wait;    // the current interval between UDP probes, in ms
 	uint64_t sent_at; // when the client last sent a datagram to the relay
 	// When the client began to wait for a UDP reply: the send time of its oldest unanswered
 	// datagram. UINT64_MAX if it is not waiting.

@@ -18,7 +18,8 @@ struct outbox {
 	struct outbox_piece {
 		uint64_t since;
 		uint16_t size;
-		uint8_t bytes[OUTBOX_PIECE]; // the datagram, preceded by its header for the stream
+		// A 4-byte framing header with the datagram's length, followed by the datagram.
+		uint8_t bytes[OUTBOX_PIECE];
 	} places[OUTBOX_PLACES];
 };
 

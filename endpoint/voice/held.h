@@ -23,7 +23,8 @@ struct held {
 	unsigned count;
 };
 
-// The callback that sends a packet when it is due. It is allowed to clear the queue.
+// The callback that sends a held packet when it is due. The callback may discard all other held
+// packets by zeroing their struct held.
 typedef void held_send_fn(void *context, const struct held_packet *packet);
 
 static inline void held_send_due(

@@ -15,7 +15,7 @@ static inline const char *shortened(const char *path, char out[static SHORTENED_
 
 	if (length < SHORTENED_SIZE)
 		return path;
-	// Moves both cuts to the boundary of a UTF-8 character.
+	// Widens the omitted middle part, so that no UTF-8 character is split.
 	while (first > 0 && ((unsigned char)path[first] & 0xc0) == 0x80)
 		first--;
 	while (((unsigned char)path[tail] & 0xc0) == 0x80)

@@ -14,7 +14,8 @@ struct coturn_key {
 	// Blindrelay's key, such as "[turn] secret"; NULL if importing a coturn file drops this
 	// key.
 	const char *ours;
-	const char *reason; // why the import omits the key, if `ours` is NULL
+	// Why this coturn key cannot be imported. Applies only to keys that the import drops.
+	const char *reason;
 };
 
 // Looks up the first word of `line` among coturn's keys, ignoring letter case, hyphens and

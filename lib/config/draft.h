@@ -21,7 +21,7 @@ struct draft_line {
 	// The text of the line. NULL if the entry is a placeholder or only a comment.
 	char *text;
 	unsigned source; // line number in the source file, or 0
-	// True if draft_fill has inserted this line at the position of a placeholder.
+	// True if this line was moved here from another draft, to the position of a placeholder.
 	bool fills;
 };
 

@@ -17,7 +17,8 @@
 enum {
 	FOOTPRINT_XDP_QUEUE = 6400,   // packet buffers per AF_XDP queue, for RX and TX together
 	FOOTPRINT_OTHER_QUEUE = 2304, // packet buffers per queue of a port that is not AF_XDP
-	// Packet buffers per worker, for its rings and for packets that wait for ARP or ND.
+	// Packet buffers per worker, for packets that wait for ARP or ND, or that are queued to or
+	// from the main thread or the kernel.
 	FOOTPRINT_WORKER = 2432,
 	FOOTPRINT_HANDOFF = 256, // packet buffers per ring from one worker to another
 	FOOTPRINT_CACHE = 512,   // packet buffers in each lcore's mempool cache
@@ -40,10 +41,10 @@ struct footprint {
 	// True if at least one port uses AF_XDP on a NIC, where zero copy may be possible.
 	bool cards;
 	unsigned least_mib; // the least memory that works, in MiB
-	// The recommended memory in MiB. Compared with least_mib, it has room for:
+	// The recommended memory in MiB. It exceeds the minimum in two ways:
 	//
-	// - three entries per client in the table of registrations, instead of one;
-	// - a whole page per packet buffer if `cards` is true, as zero copy needs.
+	// - Each registered client gets three leases (records of where to reach it), not one.
+	// - With AF_XDP on a NIC, each packet buffer gets a whole page, as zero copy needs.
 	unsigned ample_mib;
 };
 

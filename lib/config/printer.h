@@ -16,8 +16,9 @@ struct config_printer {
 	// value. Numbers go to the callback `number` instead, and secrets go to `secret`.
 	void (*text)(struct config_printer *out, const char *text);
 	void (*number)(struct config_printer *out, unsigned number);
-	// Called in place of `text` for a secret. `bytes` is the secret's length, or 0 if only its
-	// hash is known. `user` is the secret's user name, or NULL.
+	// Receives the description of a secret value, never the secret itself. `bytes` is the
+	// secret's length, or 0 if only its hash is known. `user` is the secret's user name, or
+	// NULL.
 	void (*secret)(struct config_printer *out, const char *user, size_t bytes);
 
 	// `address` formats an IP address as text, and `endpoint` formats an IP address with a

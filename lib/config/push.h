@@ -17,7 +17,7 @@ struct config_apns {
 };
 
 struct config_push {
-	unsigned enabled; // 0 or 1
+	unsigned enabled; // 1 if push notifications are turned on, else 0
 	// Seconds that the relay waits for a device to fetch an offline message, before it sends a
 	// push.
 	unsigned delay;

@@ -33,8 +33,8 @@ int hpke_open(const uint8_t secret_key[static HPKE_KEY_SIZE],
 	const uint8_t encapsulated[static HPKE_KEY_SIZE], struct hpke_text info,
 	struct hpke_text aad, struct hpke_text sealed, uint8_t *out);
 
-// The sender's cipher and nonce for one message. Calling hpke_sender_seal again reuses the nonce.
-// That is safe only if no more than one of the ciphertexts is ever sent.
+// The sender's cipher and nonce for one message. Every call of hpke_sender_seal uses this same
+// nonce. So if you encrypt more than once, never send more than one of the ciphertexts.
 struct hpke_sender {
 	struct aes256gcm cipher;
 	uint8_t nonce[AES256GCM_NONCE_SIZE];

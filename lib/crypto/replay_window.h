@@ -12,7 +12,7 @@ enum { REPLAY_WINDOW_SIZE = 2048 }; // how far a sequence number may lag behind 
 
 // A zeroed struct is an empty window.
 struct replay_window {
-	uint64_t highest; // highest marked number + 1
+	uint64_t highest; // the highest sequence number seen so far, plus 1; 0 if none
 	// A bit for each sequence number, in a ring of 64-bit blocks. A block is cleared when the
 	// window advances into it.
 	uint64_t blocks[REPLAY_WINDOW_SIZE / 64 + 1];

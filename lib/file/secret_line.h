@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Distinguishes secrets from the other text, such as comments, that people put into a file of
-// secrets. The caller passes a non-empty line without leading or trailing blanks. The returned
-// texts never contain the line, so they are safe to log. Any thread.
+// Checks the lines of a file in which people keep secrets. Tells secrets from comments, and finds
+// copy-and-paste mistakes. Any thread.
+//
+// The caller passes a non-empty line without leading or trailing blanks. The functions' messages
+// about a line never quote it, so they are safe to log.
 #pragma once
 
 #include <stdbool.h>
@@ -9,14 +11,17 @@
 enum secret_line {
 	SECRET_LINE_SECRET,
 	SECRET_LINE_COMMENT,
-	SECRET_LINE_LIKE_COMMENT, // probably a comment, a heading or an empty setting
+	// Probably not a secret: the line looks like a comment, a [heading] or "NAME=".
+	SECRET_LINE_LIKE_COMMENT,
 };
 
 // Decides whether a line is a secret or a comment. Set `alone` if it is the file's only line.
 //
-// A line that begins with '#' is always a comment. Other comment markers, such as "//", can also be
-// the start of a secret, as in "//x7Qb2Kp9". Such a line counts as a secret if it is one word that
-// looks random. With `alone`, the word may instead just have 12 or more characters.
+// A line that begins with '#' is always a comment. A line with another comment marker, such as
+// "//x7Qb2Kp9", counts as a secret in two cases:
+//
+// - The line is one word that looks random.
+// - The line is one word of 12 or more characters, and `alone` is set.
 enum secret_line secret_line_classify(const char *line, bool alone);
 
 // Checks a secret for signs of a copy-and-paste mistake. Returns a static text that names the

@@ -11,8 +11,10 @@ struct curl_loop;
 struct curl_loop_calls {
 	// Reports a finished transfer, which may now be removed and freed.
 	void (*done)(void *context, CURL *curl, CURLcode result);
-	void (*due)(void *context);    // called when the timer of curl_loop_wake expires
-	void (*closed)(void *context); // the last callback, after curl_loop_end
+	// Called when the delay that the caller has passed to curl_loop_wake is over.
+	void (*due)(void *context);
+	// Reports that curl_loop_end has finished closing the curl_loop. No callback follows.
+	void (*closed)(void *context);
 };
 
 // Attaches libcurl to the loop, and copies `calls`. Returns NULL if memory runs out.

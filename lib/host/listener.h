@@ -7,7 +7,8 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
-enum { LISTENER_LOOK_MS = 500 }; // how often a daemon should call listener_renew
+// How often a daemon should check whether its socket file was deleted (listener_renew).
+enum { LISTENER_LOOK_MS = 500 };
 
 // Listens at a path that does not exist yet. The file's permissions never exceed `mode`. Returns
 // the descriptor or a negative errno.
