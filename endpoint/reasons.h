@@ -55,8 +55,8 @@ const char *reason_number(uint64_t number, char text[static REASON_WORD_SIZE]);
 // Copies `why` to *out, and returns `result`. A failing function can thus set its reason and return
 // in one statement.
 int reason_fail(struct reason *out, int result, struct reason why);
-// Sets *out to REASON_STORAGE, and returns the buffer in *out for the error's text. Pass it as the
-// error buffer of a storage function (account/record.h).
+// Makes *out a general storage error (REASON_STORAGE), and returns the buffer for its message. Pass
+// that buffer to a storage function of account/record.h, which writes its error there.
 char *reason_storage(struct reason *out);
 // Returns the reason for a failed storage function of account/record.h. result: the function's
 // negative errno. detail: its error message.

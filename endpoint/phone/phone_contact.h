@@ -13,9 +13,9 @@
 extern "C" {
 #endif
 
-// Resolves the host names of one relay of a card, as endpoint_resolve does. The result is meant for
-// phone_config.relays. Returns 0, or -EHOSTUNREACH if the relay has no address now. Blocks; any
-// thread may call it.
+// Resolves the host names of one relay of a card, for use in phone_config.relays. Returns 0, or
+// -EHOSTUNREACH with an error message in `why` if the relay has no address now. Blocks; any thread
+// may call it. endpoint/resolve.h describes how NAT64 and proxies affect the result.
 int phone_relay_resolve(const struct endpoint_contact_relay *relay, struct phone_relay *out,
 	char why[ENDPOINT_RESOLVE_WHY_SIZE]);
 // Resolves a card's relays for phone_call. Returns 0, or -EHOSTUNREACH if none of them has an
@@ -34,8 +34,9 @@ int phone_lookup_start(struct phone_lookup **out, struct uv_loop_s *loop,
 	void (*found)(
 		void *context, int result, const struct phone_contact *contact, const char *why),
 	void *context);
-// Cancels a lookup. Call it on the loop's thread, and only before `found` has been called. Then run
-// the loop once more, so that it frees the lookup. Accepts NULL.
+// Cancels a lookup that phone_lookup_start began. Call it on the thread of the lookup's libuv loop,
+// and only before the lookup's callback has run. Then run that loop once more, so that it frees the
+// lookup. Accepts NULL.
 void phone_lookup_cancel(struct phone_lookup *lookup);
 
 // Builds the user's contact card from the keys and relays in `config`. Returns 0, or -EINVAL if

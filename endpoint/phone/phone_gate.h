@@ -4,8 +4,8 @@
 // of the public API.
 //
 // Normally our own relay forwards a call to the callee's relay, which then does not see our IP
-// address. The phone sends the call directly to the callee's relay only if none of our relays can
-// forward it. That fallback needs the relay's IP address; its public key alone is not enough.
+// address. If none of our relays can forward the call, the phone sends it directly to the callee's
+// relay. The phone cannot do so if it knows that relay only by public key, without an IP address.
 #pragma once
 
 #include "endpoint/core/far_probe.h"
@@ -16,17 +16,18 @@ struct phone_gate {
 	void *context;
 	// Returns true if the authenticated caller with this identity key may learn our IP address.
 	bool (*allows_direct)(void *context, const uint8_t identity_key[ENDPOINT_KEY_SIZE]);
-	// Reports that a call through our relay `own` does not ring at the callee. `why` is the
-	// error event. It is NULL if there was no error, but no response came from the callee.
+	// Reports that a call that we sent through our relay `own` does not ring at the callee.
+	// `why` describes the failure. It is NULL if no error occurred, but the callee did not
+	// respond.
 	void (*not_passed)(
 		void *context, const struct phone_relay *own, const struct endpoint_event *why);
 	// Reports that the peer's relay will now see our IP address, because the phone sends to it
-	// directly. `for_proof` is false if the phone sends the call there. It is true if the phone
-	// only asks that relay for a proof of our address, for NAT traversal.
+	// directly. If `for_proof` is false, the phone sends the call there. If it is true, the
+	// phone only asks that relay to confirm our public address to the peer, for NAT traversal.
 	void (*exposes)(void *context, const struct endpoint_transport *relay, bool for_proof);
-	// Our backup relay, which the phone tries if our first relay does not forward a call. Used
-	// only by a phone that just makes outgoing calls. Such a phone has its first relay in
-	// phone_config.witness.
+	// Our backup relay, which the phone tries if our main relay (phone_config.witness) does not
+	// forward a call. Used only by a phone that just makes outgoing calls (phone_config.relays
+	// is empty).
 	struct phone_relay second_witness;
 	struct phone_relay stun; // STUN servers that the ICE agent asks besides the relays
 	// How long to wait for our own relays to forward a call, before the phone sends to the
@@ -45,8 +46,8 @@ struct phone_gate {
 void phone_set_gate(struct phone *phone, const struct phone_gate *gate);
 // Returns true if a relay has said that the callee of the last call is not registered there.
 bool phone_callee_was_absent(const struct phone *phone);
-// If a forwarded call gets no response, the phone probes whether the callee's relay is reachable.
-// This function returns that probe for the last outgoing call:
-//   call      the probe's id; 0 if no probe was sent
-//   answered  true if the callee's relay replied
+// Returns the result of the probe that tests whether the callee's relay is reachable. The phone
+// sends such a probe if a forwarded call gets no response. The result concerns the last outgoing
+// call. Its member `call` is the probe's id, or 0 if no probe was sent. Its member `answered` is
+// true if the callee's relay replied.
 const struct far_probe *phone_far_probe(const struct phone *phone);

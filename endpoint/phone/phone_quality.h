@@ -73,7 +73,8 @@ struct phone_quality {
 	// The members below are valid only for a relayed call. They are computed from packet
 	// counters that the relay reports, so a dishonest relay can falsify them.
 	enum phone_quality_where where; // the part of the path that made the level change
-	uint32_t where_percent;         // share of our frames that were lost on that part
+	// Share of our frames that were lost before or after our relay, whichever part lost more.
+	uint32_t where_percent;
 	// Share of the frames that were lost on the way to our relay (uplink), and on the way from
 	// it (downlink).
 	uint32_t uplink_percent, downlink_percent;

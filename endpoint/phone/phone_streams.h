@@ -34,7 +34,8 @@ enum phone_thing_kind { PHONE_LINE = 't', PHONE_FILE = 'f' };
 struct phone_thing {
 	enum phone_thing_kind kind;
 	uint64_t size;
-	uint8_t id[16]; // must be the same when the offer is repeated, so that the transfer resumes
+	// Identifies the file or text. To resume a transfer, repeat the offer with the same id.
+	uint8_t id[16];
 	char name[256]; // UTF-8, terminated; untrusted, so sanitize it before use
 };
 

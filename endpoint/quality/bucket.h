@@ -20,8 +20,9 @@ struct bucket {
 	double rate;   // bytes per nanosecond
 	double tokens; // bytes that may be sent now; negative if more was sent than allowed
 	uint64_t filled_at, step_at;
-	// The newest round-trip time. During the last 20 ms before a rate adjustment, only a lower
-	// sample replaces it. UINT64_MAX: no sample since the last adjustment.
+	// The round-trip time on which the next rate adjustment is based. It is the lowest sample
+	// of the final 20 ms, or else the newest one. UINT64_MAX: no sample since the last
+	// adjustment.
 	uint64_t latest;
 	uint64_t last[BUCKET_LAST]; // the most recent round trips; 0: not measured yet
 	unsigned next;
@@ -32,9 +33,9 @@ struct bucket {
 	// queue.
 	double after;
 	double limit; // the rate at which a queue last formed
-	// True once the bucket has found the path's capacity by causing a queue. The rate then
-	// grows more slowly. Cleared when the rate gets 30 % above that capacity (`limit`), or
-	// falls to its minimum.
+	// True while the path's capacity is known, which makes the rate grow more slowly. Set when
+	// a queue forms. Cleared when the rate falls to its minimum, or gets 30 % above the rate
+	// that caused the queue.
 	bool found;
 };
 

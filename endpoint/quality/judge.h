@@ -6,6 +6,7 @@
 // The peer tells us the loss and delay of the whole path. The relay's packet counters give those of
 // the first part (message MEASURED in docs/protocol/native.md). The difference belongs to the
 // second part. "Up" means from us to the relay, and "down" from the relay to us.
+// A "reading" is one sample of the relay's packet counters and clock, together with our own.
 //
 // A relay that lies about its counters can shift the blame between the two parts. It cannot make
 // the total exceed what the peer reports. No I/O; one thread at a time.
@@ -22,11 +23,11 @@ struct judge_reading {
 	// Both are on our clock.
 	uint64_t asked_ms, answered_ms;
 	uint32_t relay_ms; // the relay's clock when it answered
-	// sent: packets that we had sent to the relay by asked_ms. received: how many of our
-	// packets the relay has counted.
+	// sent: packets that we had sent to the relay when we requested its counters. received: how
+	// many of our packets the relay has counted.
 	uint32_t sent, received;
-	// passed: packets that the relay has sent to us. got: how many of these had arrived by
-	// answered_ms.
+	// passed: packets that the relay has sent to us. got: how many of these had arrived when we
+	// received the relay's counters.
 	uint32_t passed, got;
 	// Loss from us to the peer, as the peer reports it, in units of 0.5 %.
 	uint8_t reported;

@@ -50,7 +50,8 @@ enum law_news {
 struct law {
 	uint8_t level;
 	bool copies;
-	bool ready; // the level could rise: the caller may call law_rise
+	// True if the level may rise now. Start the rise with law_rise.
+	bool ready;
 
 	// The remaining members are private to law.c and law_loss.c.
 	uint64_t rise_at; // time of the scheduled rise; 0: none
@@ -65,15 +66,15 @@ struct law {
 	uint64_t lost_at;
 	// When the level last rose or copies began; 0 if the level has fallen since.
 	uint64_t risen_at;
-	// When the bit rate rose to a value that had overloaded the path before; 0: not set. If
-	// that rate holds for 20 s, the path has gained capacity. The waiting times before further
-	// rises are then halved.
+	// When the sender reached a bit rate that had overloaded the path before; 0: not set. If
+	// this rate works for 20 s, the path has gained capacity, so the sender halves its waiting
+	// times between level rises.
 	uint64_t wider_at;
 	// Start of a 20 s probation for a newly raised level; 0: none. If loss increases during the
 	// probation, the level falls again. Used only on a path that was overloaded before.
 	uint64_t watch_at;
-	// When the current level will have held for another 60 s. The waiting time before a future
-	// rise to this level is then halved.
+	// Expiry of a timer that fires every 60 s while the level stays the same. Each expiry
+	// halves how long the sender must wait before it rises to this level again.
 	uint64_t trust_at;
 	// queued_at: since when a queue has persisted. lossy_at: since when frames are being lost.
 	// clean_at: since when almost none are.
@@ -83,11 +84,13 @@ struct law {
 	uint64_t faster_at;
 	uint32_t ceiling;         // last rate that overloaded the path, in bits a second; 0: none
 	uint32_t wait_ms[LEVELS]; // for each level, how long to wait before rising to it
-	uint32_t missing_256;     // moving average of `missing`, times 256
+	// Moving average of the reported loss. In units of 0.5 %, times 256.
+	uint32_t missing_256;
 	// Moving average of the loss while there is no queue, which estimates the path's random
 	// loss. In units of 0.5 %, times 256.
 	uint32_t chance_256;
-	uint16_t missing; // loss in the last step, in units of 0.5 %
+	// The loss that the receiver last reported, in units of 0.5 %.
+	uint16_t missing;
 	// Loss before the bit rate last went up, in units of 0.5 %. Later loss is compared with it.
 	uint16_t missing_then;
 	// Sum and number of the loss samples taken after the bit rate last went up. Their average
@@ -97,13 +100,15 @@ struct law {
 	// Estimated queueing delay from our recent extra packets, such as connectivity checks
 	// (law_input.others). The receiver's reports do not show this delay yet.
 	uint16_t others_ms;
-	bool grew; // the queue was growing in the previous step
+	// True if the path's queue was growing at the previous call of law_step.
+	bool grew;
 	// True if a short burst of our own, such as a probe, may have caused the current queue.
 	// Such a queue does not mean that the level is too high.
 	bool left_over;
-	// Peak delay of a queue that our own burst has caused (see `left_over`).
+	// Peak queueing delay caused by a short burst of our own packets, such as a probe.
 	uint16_t left_ms;
-	// True while the sender suspends copies, so that the queue from its own burst can drain.
+	// True while the sender suspends copies, to drain a queue that a probe or other extra
+	// packets of ours have caused.
 	bool paused;
 	// Earliest time at which the sender may drop to the lowest level to empty a long queue
 	// (drain.h).
@@ -112,8 +117,9 @@ struct law {
 	uint8_t drained_level;
 	bool drained_copies;
 	struct drain drain;
-	// The delay measured when a standing queue last made the level fall; 0: none. If the lower
-	// level does not halve the delay, the delay counts as path latency instead of a queue.
+	// The queueing delay at the time when a persistent queue last made the level fall; 0: none.
+	// If more than half of it remains after the fall, the sender concludes that the path has
+	// become longer and has no queue.
 	uint16_t stayed_ms;
 	// Under heavy loss, the sender runs a trial: it tests whether a lower level loses less.
 	//   heavy_at  when the heavy loss began
@@ -122,9 +128,9 @@ struct law {
 	// The level to return to if a lower level does not reduce the heavy loss.
 	uint8_t trial_level;
 	uint16_t trial_missing, trial_steps;
-	// Measurements that show whether trying a lower level has reduced heavy loss:
-	//   trial_sum      sum of the loss samples at the lower level
-	//   trial_arrived  bit rate that reached the receiver at the previous level
+	// Under heavy loss, the sender tries out a lower level. trial_sum: sum of the loss samples
+	// during this trial. trial_arrived: the bit rate that reached the receiver before the
+	// trial.
 	uint32_t trial_sum, trial_arrived;
 	// Saved value of `ceiling` (the rate that overloads the path) from before the sender tried
 	// a lower level. It is restored if the lower level does not reduce the loss.

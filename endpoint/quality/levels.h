@@ -13,7 +13,7 @@ enum {
 	LEVELS_METERED = 2, // the highest level on a metered network
 	// A pseudo level for Opus packets whose duration or size matches none of the real levels.
 	LEVELS_OWN = 7,
-	// A voice frame's number is a timestamp that goes up by 1 for every 20 ms of audio.
+	// The unit of voice frame numbers, which are timestamps: 1 stands for 20 ms of audio.
 	LEVELS_FRAME_MS = 20,
 	LEVELS_BYTES_MAX = 195, // size of the largest Opus packet of any level
 	// Bytes that each voice datagram needs besides its Opus data: IPv4 and UDP headers (28),

@@ -12,7 +12,8 @@
 
 enum {
 	METER_PATHS = 4,
-	METER_PIECES = 10, // intervals into which the last minute is divided
+	// The last minute's minimum delay is tracked in this many intervals of 6 s.
+	METER_PIECES = 10,
 	METER_RECENT = 8,
 	// How many recent frame numbers the meter remembers as received or missing. Each number
 	// stands for 20 ms of audio. Must be a power of two.
@@ -25,7 +26,8 @@ struct meter_path {
 	uint16_t first;              // our clock minus the sender's timestamp, for the first frame
 	uint16_t size;               // current size of the frames on this path, in bytes
 	int32_t least[METER_PIECES]; // lowest delay in each 6 s interval; INT32_MAX: no frame
-	uint64_t piece;              // number of the newest 6 s interval
+	// Arrival time of the path's newest frame, in units of 6 s.
+	uint64_t piece;
 	struct {
 		uint64_t at;
 		int32_t delay;

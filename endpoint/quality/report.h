@@ -19,9 +19,10 @@
 
 enum {
 	REPORT_SIZE = 4,
-	REPORT_WHOLE = 200,    // the value of report.missing for a loss of 100 %
-	REPORT_QUEUE_UNIT = 4, // ms
-	REPORT_UNKNOWN = 255,  // the value of `queue` or `loudness` if it is not known
+	REPORT_WHOLE = 200, // the value of report.missing for a loss of 100 %
+	// The unit of a report's queueing delay, in ms.
+	REPORT_QUEUE_UNIT = 4,
+	REPORT_UNKNOWN = 255, // the value of `queue` or `loudness` if it is not known
 	REPORT_COPY_MAX = 2,
 };
 

@@ -51,8 +51,8 @@ struct quic_output {
 	// Reports that the peer is authenticated. Data from quic_write is not sent before this
 	// callback.
 	void (*open)(void *context);
-	// Reports that the connection has ended. Afterwards, call only quic_free. It is not called
-	// after quic_close.
+	// Reports that the connection has ended. Afterwards, call only quic_free. This callback
+	// does not run after the application has called quic_close.
 	void (*ended)(void *context, enum quic_end why);
 	// Delivers a stream's bytes in order. Call quic_taken once they are consumed, so that the
 	// peer may send more. last: the stream ends here.
