@@ -19,7 +19,8 @@ struct client_host {
 	// The event loop for datagrams and HTTPS; opaque outside of the host.
 	struct uv_loop_s *loop;
 	struct timer *timers; // list of the active timers, sorted by due time
-	uint64_t turn;        // counts the calls of timers_run
+	// Counts the event loop's passes over the due timers (the calls of timers_run).
+	uint64_t turn;
 };
 
 // Creates a host with its event loop. Returns NULL on failure.

@@ -31,8 +31,8 @@ struct arrival_from {
 	const char *media_type; // a file's media type; NULL or empty if it has none
 	// The message came while both ends were online, and not as a letter.
 	bool live;
-	// The message is a letter. The code that fetches letters already saves their ids on disk to
-	// detect duplicates, so this module keeps the id only in memory.
+	// The message is a letter. Its message id is then kept only in memory to detect duplicates,
+	// because the code that fetches letters already saves it on disk.
 	bool letter;
 	uint32_t written; // when a letter was written, in seconds since 1970; 0: now
 };

@@ -6,6 +6,8 @@
 // themselves.
 //
 // Terms:
+// - the contact: the other user, whom the operation calls or sends to (op->contact).
+// - listener: an operation that waits for incoming messages or calls.
 // - card: a user's public keys and relays. After a key rotation, a user has old and new cards.
 // - letter: a message that a relay stores for an offline user.
 // - hidden: routed through several relays, to hide the user's IP address.
@@ -25,7 +27,7 @@
 
 enum {
 	OPERATION_TEXT_SIZE = 2048,
-	// Index of the contact's first relay in op->relays.
+	// The index in op->relays at which the contact's relays begin, after the user's own.
 	OPERATION_ITS = ENDPOINT_CONTACT_RELAYS_MAX,
 	OPERATION_RELAYS = 2 * ENDPOINT_CONTACT_RELAYS_MAX,
 	OPERATION_OWN_SET = (1 << OPERATION_ITS) - 1,
@@ -45,8 +47,8 @@ struct br_event {
 };
 
 struct operation_relay {
-	// The relay's addresses and key, copied from the card. The address list is empty if this
-	// entry is unused, or if the privacy setting forbids using the relay.
+	// The relay's addresses and key, from the user's or the contact's card. The address list is
+	// empty if this entry is unused, or if the privacy setting forbids using the relay.
 	struct endpoint_contact_relay card;
 	char text[ENDPOINT_CONTACT_NAME_MAX + 8];
 	// The relay's IP addresses from the last DNS lookup. If there are none, `why` has the error
@@ -113,15 +115,16 @@ struct operation {
 	// Deadline for building the first circuit (an onion-routed path through relays), in
 	// monotonic ms. It is 0 before the first attempt.
 	uint64_t circuits_until;
-	struct operation_relay relays[OPERATION_RELAYS]; // the user's, then the contact's
+	// The user's own relays, followed by the contact's relays from index OPERATION_ITS on.
+	struct operation_relay relays[OPERATION_RELAYS];
 	// The STUN server, for a call that may use a direct peer-to-peer path.
 	struct operation_relay stun;
 	// Serializes operations: those with the same `lane` value and the same contact run one
 	// after another. The value is an arbitrary tag. 0: the operation waits for no other.
 	char lane;
 	// code: the result of the last stage.
-	// twin_code: an error that a child operation (twins.h) has passed up to this parent, or
-	// BR_OK. The parent ends with that error.
+	// twin_code: if not BR_OK, this operation ends with this result instead. A listener gets it
+	// from one of its child operations, which listen under the user's other cards (twins.h).
 	int code, twin_code;
 	// The operation has fetched letters from one of the user's two relays, but could not reach
 	// the other relay.
@@ -132,7 +135,8 @@ struct operation {
 	bool spent_token;
 	// Do not download files while fetching letters. mailing_download gets them later.
 	bool defers_files;
-	bool has_arrivals; // a message or a receipt has come
+	// The operation has received a message, or a delivery receipt for a message of the user.
+	bool has_arrivals;
 	// Suppress notices that were already emitted. An operation that polls the relays sets this,
 	// so that it does not repeat the same warning at each poll.
 	bool tells_once;
@@ -149,16 +153,16 @@ struct operation {
 	// sets this for operations with the flag BR_QUEUE.
 	bool queues_at_stop;
 	struct timer timer; // a timer that the current stage may use
-	// Cancels the current stage, and gets `stage` as its argument. The stage may first finish
-	// its exchange with the relays. A second call cancels the stage at once.
+	// Cancels the current stage, and gets op->stage as its argument. After the first call, the
+	// stage may still shut down gracefully with the relays. A second call cancels it at once.
 	void (*stop)(void *stage);
 	void *stage;
 	struct reason notice; // the last notice that the operation has reported
 	// Why the contact could not be reached through the user's own relays. It is kept for a
 	// later error message.
 	struct reason not_passed;
-	// The contact could not be reached because the contact has not answered, and not because
-	// the user's relay has failed.
+	// The last attempt to reach the contact through the user's own relay has failed because the
+	// contact did not answer. The relay was not at fault.
 	bool unanswered;
 	struct {
 		char relay[ENDPOINT_CONTACT_NAME_MAX + 8];
@@ -192,12 +196,14 @@ void operation_resume(struct operation *op, int code);
 void operation_restart(struct operation *op);
 // Ends the operation with the result `code`. Call it only from `resume`.
 void operation_finish(struct operation *op, int code);
-// Returns a new, unused id for an offer or a call.
+// Returns a new, unused id by which the application can refer to something, such as an incoming
+// call or file.
 br_id operation_new_id(struct operation *op);
 
 // ---- event.c ----
 
-// Passes an event to the application, and releases its fields. Returns the callback's result.
+// Passes an event to the application's event callback, and releases event.fields. Returns that
+// callback's result: true if the application has accepted the event.
 bool operation_emit(struct operation *op, struct br_event event);
 // Reports `why` to the application as a BR_NOTICE, and remembers it as the cause in case the
 // operation fails. Returns `code`.
@@ -226,8 +232,8 @@ json_t *event_hex(const uint8_t *bytes, size_t size);
 // Loads the user's identity into *out, and creates the identity if there is none. The caller wipes
 // *out.
 int operation_identity(struct operation *op, struct identity *out);
-// Loads the user's identity into *out. If op->self is an old card, *out gets that card's secret
-// keys instead of the current ones. The caller wipes *out.
+// Loads the user's identity into *out, with the secret keys of the card that this operation uses
+// (op->self). That may be an old card. The caller wipes *out.
 int operation_keys(struct operation *op, struct identity *out);
 // operation_account loads the user's account (own_account.h) into *out. operation_change_account
 // also applies `change`, and stores the result. The caller wipes *out.
@@ -243,7 +249,7 @@ void operation_follow_contact(struct operation *op);
 // If `identity_key` is a replaced key of the user or of a contact, overwrites it with that person's
 // current key.
 int operation_follow_key(struct operation *op, uint8_t identity_key[static ENDPOINT_KEY_SIZE]);
-// Returns true if the identity has several devices.
+// Returns true if the user's account has several devices.
 bool operation_has_devices(const struct operation *op);
 // Takes a snapshot of the contacts. The caller passes it to contacts_release.
 int operation_contacts(struct operation *op, const struct contacts **out);
@@ -256,9 +262,8 @@ int operation_find_self(struct operation *op);
 // recipient's card into op->contact, the user's card into op->self, and the relays of both into
 // op->relays. Also sets op->flags and op->privacy.
 int operation_find_contact(struct operation *op, const char *word, unsigned flags);
-// Warns the user if this operation cannot go through the LAN proxy. That proxy is a contact who
-// forwards the client's traffic to the relays (br_lan). Does nothing if the client uses no such
-// proxy. Set op->lan before the call.
+// Warns the user if the client reaches the relays through a proxy on the LAN (br_lan), but this
+// operation cannot use that proxy. Set op->lan before the call.
 void operation_check_loan(struct operation *op);
 // Returns the privacy setting in force for this operation and a contact. For a stranger, entry is
 // NULL.
@@ -276,8 +281,9 @@ bool operation_may_use_lan(const struct operation *op, const struct contacts *bo
 
 // ---- lookup.c ----
 
-// Finds the relay whose first IP address is `at`. Searches the user's two relays if `first` is 0,
-// or the contact's two if it is OPERATION_ITS. Returns 0 or 1 for the relay that matches, or -1.
+// Returns which of two relays (0 or 1) has `at` as its first IP address and port, or -1 if neither
+// has.
+// first: 0 searches the user's two relays, and OPERATION_ITS searches the contact's.
 int operation_relay_at(
 	const struct operation *op, unsigned first, const struct endpoint_transport *at);
 // Starts a stage that resolves the host names of relays, and then calls `done`. The results replace

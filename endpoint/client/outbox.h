@@ -6,7 +6,8 @@
 #include "endpoint/client/operation.h"
 #include "endpoint/mail/mail_state.h"
 
-// Returns a new JSON object that describes a sent message, for br_outbox and BR_RECEIPT.
+// Returns a new JSON object that describes a sent message: its recipient, id, size, state and more.
+// The recipient's name is looked up in the contact list `book`.
 json_t *outbox_fields(const struct contacts *book, const struct mail_sent *sent);
 // Returns a sent message's state as text, for the event field "state".
 const char *outbox_state(const struct mail_sent *sent);

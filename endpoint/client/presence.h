@@ -36,11 +36,12 @@ int presence_in_memory(char path[static PRESENCE_PATH_SIZE]);
 // identity file. what: a PRESENCE_* activity, or a result of presence_offset_of. Returns a
 // descriptor for presence_withdraw, or -1.
 int presence_announce(const char *identity, uint64_t what);
-// Returns a seed that stays the same when this program restarts, so that a relay can recognize the
-// program again (core/device_seed.h). The seed differs after a reboot, and for a copy of the
-// identity file. Returns 0 on failure, or if another program has announced the same activity.
-// shown: the descriptor from presence_announce.
-// what: the announced activity.
+// Returns a number that identifies this program across restarts. It seeds the ids by which a relay
+// recognizes the program (core/device_seed.h). It differs after a reboot, and for a copy of the
+// identity file.
+// what: an activity that this program has announced.
+// shown: the descriptor that presence_announce has returned for it.
+// Returns 0 on failure, or if another program has announced the same activity.
 uint64_t presence_seed(int shown, uint64_t what);
 // Ends the announcement that presence_announce has returned, and sets *shown to -1.
 void presence_withdraw(int *shown);

@@ -40,7 +40,8 @@ struct br {
 	// Calls keep running during a disk write, but their events wait here until it ends.
 	// Otherwise the application's callback could change the data that is being written.
 	json_t *held_events;
-	struct timer held_timer; // emits held_events later
+	// Emits the voice call events that were delayed during a disk write (held_events).
+	struct timer held_timer;
 	struct seen seen;
 	// The contacts to whom we have sent our contact card (public keys and relays) in this hour.
 	struct id_set introduced;
@@ -68,13 +69,15 @@ struct br {
 	struct lending *borrower;
 	struct br_storage storage;
 	struct state state;
-	struct file_storage files; // the file storage, if br_open has opened the client
+	// Stores the user's identity and other data in files. Used only by a client from br_open.
+	struct file_storage files;
 	// A memfd whose file locks show what this client is doing, such as a voice call
 	// (presence.h). It is -1 if the client has an identity file, which then holds these locks.
 	int presence;
-	// Used only if the client has no identity file. Such a client announces each activity
-	// (PRESENCE_*) to the user's other processes by locking a byte of its own executable. These
-	// are the descriptors of those locks, or -1.
+	// Descriptors of locks on the program's own executable, one for each PRESENCE_* activity,
+	// or -1. Only a client without an identity file takes them. They show whether another
+	// process already registers at the relays for the same user and activity
+	// (registration_seed).
 	int claims[PRESENCE_KINDS];
 	char presence_path[PRESENCE_PATH_SIZE];
 	// A dummy operation that never runs. It holds the client's settings. Code that has no
@@ -85,13 +88,17 @@ struct br {
 	LIST_HEAD(link_list, link) idle_links; // the unused connections to relays (link.h)
 	unsigned operation_count;
 	br_id last_id;
-	struct client_result results[CLIENT_OPERATIONS_MAX]; // a ring buffer of the latest results
+	// A ring buffer with the results of the operations that have ended most recently.
+	struct client_result results[CLIENT_OPERATIONS_MAX];
 	uint64_t result_count;
-	void *strings;  // the strings of client_keep_string, in a tsearch(3) tree
+	// A tsearch(3) tree of string copies that stay valid until br_close (client_keep_string).
+	void *strings;
 	unsigned depth; // how many loop iterations and callbacks are running inside each other
 	bool in_notice, closing;
-	const char *reworded[REASON_COUNT]; // the sentences from br_reword, stored in `strings`
-	enum reason_code reason;            // the code of the last failure, which `error` describes
+	// For each reason code, the application's replacement for the library's message
+	// (br_reword), or NULL. `strings` owns the memory.
+	const char *reworded[REASON_COUNT];
+	enum reason_code reason; // the code of the last failure, which `error` describes
 	char error[REASON_SIZE], card[ENDPOINT_CONTACT_TEXT_SIZE];
 };
 
@@ -99,7 +106,8 @@ struct br {
 const char *client_keep_string(struct br *br, const char *text);
 // Asks an operation to end.
 void client_stop(struct operation *op);
-// Asks all operations to end. Messages with BR_QUEUE go into the outbox.
+// Asks all operations to end. An unsent message with the flag BR_QUEUE is saved in the outbox, to
+// be sent later.
 void client_stop_all(struct br *br);
 // Makes each operation that polls the relays for letters (stored messages) poll at once.
 void client_fetch_now(struct br *br);

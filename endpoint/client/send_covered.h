@@ -6,11 +6,12 @@
 
 #include "endpoint/client/sending.h"
 
-// Tries to hand the message to the listener, which sends it in place of a dummy packet. The message
-// must already be planned as a single onion-routed packet (ROUTE_BOX).
+// Tries to hand the message `s` to the listener, which sends it in place of a dummy packet. This
+// works only if the route chosen for the message is a single onion-routed packet (ROUTE_BOX).
 //
 // Returns true if the listener has taken the message. Otherwise returns false, and the caller sends
 // the message normally. If a listener is running, the user is told why it was not used.
 //
-// If s->covered_only forbids normal sending, the function fails the send instead, and returns true.
+// If the user has forbidden normal sending (s->covered_only), the function never returns false. It
+// ends the send with an error instead, and returns true.
 bool send_covered(struct sending *s);

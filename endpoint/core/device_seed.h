@@ -6,9 +6,10 @@
 
 #include "endpoint/endpoint.h"
 
-// Sets the seed from which the endpoint derives the device ids of new leases. The same seed gives
-// the same ids after a restart. With seed 0, the ids are random. Two running endpoints must not
-// share a seed.
+// Sets the seed from which the client `e` derives the device ids of new leases. The same seed gives
+// the same ids after a restart. With seed 0, the ids are random. Two running clients must not share
+// a seed.
 //
-// Even with a seed, the ids change periodically, together with the client's address at the relay.
+// Even with a seed, the ids change periodically, together with the pseudonymous address that the
+// client registers.
 void core_set_device_seed(struct endpoint *e, uint64_t seed);

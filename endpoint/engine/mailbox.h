@@ -13,7 +13,7 @@
 #include <stdint.h>
 
 // Storage format: three kinds of JSON records, compatible with release 0.3 of the npm package.
-// - "message-N": message number N. It holds the fields of the message's event, plus "type".
+// - "message-N": message number N, with the fields that the application gets, plus "type".
 // - "inbox": the range of numbers in use, as {"first": N, "end": M}.
 // - "cards": the newest cards of strangers, as [[IDENTITY-KEY, CARD], ...].
 //

@@ -24,7 +24,8 @@ struct state {
 };
 
 enum {
-	// The caller needs the secret seeds, so read the identity even if it is cached.
+	// The caller needs the user's secret keys, so read the identity from the storage even if
+	// its public part is cached.
 	STATE_SEEDS = 1,
 	// Only read the identity: never create one, and do not check which application it belongs
 	// to.

@@ -91,7 +91,8 @@ struct core_io_detour {
 		const void *data, size_t size);
 	bool (*receive)(void *context, const struct endpoint_transport *source, const uint8_t *data,
 		size_t size);
-	void (*network_changed)(void *context); // runs before the core's own network_changed
+	// Reports changed links, addresses or routes, just before the core learns of them.
+	void (*network_changed)(void *context);
 };
 // Installs the hooks, which are not copied and must stay valid. NULL removes them.
 void core_io_set_detour(struct core_io *io, const struct core_io_detour *detour, void *context);
@@ -110,7 +111,8 @@ struct uv_loop_s *core_io_loop(const struct core_io *io);
 // frees io.
 void core_io_close(struct core_io *io, void (*closed)(void *context));
 bool core_io_closing(const struct core_io *io);
-// These two functions delay the callback `closed` until the caller's own libuv handles are closed.
-// Call core_io_hold when such a handle opens, and core_io_release when it has closed.
+// core_io_hold and core_io_release make core_io_close wait for the caller's own libuv handles
+// before it reports completion. Call core_io_hold when such a handle opens, and core_io_release
+// when it has closed.
 void core_io_hold(struct core_io *io);
 void core_io_release(struct core_io *io);

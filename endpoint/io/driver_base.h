@@ -18,8 +18,8 @@ typedef void driver_way_fn(void *context, const struct relay_way_news *news);
 struct driver_base {
 	struct core_io *io;
 	const struct core_io_calls *core;
-	// The callbacks that `io` calls. They are the core's callbacks, except that `receive` and
-	// `tick` are wrappers that also drive the circuits.
+	// The callbacks for socket and timer events. They are the core's callbacks, except that
+	// `receive` and `tick` are wrappers that also drive the circuits.
 	struct core_io_calls calls;
 	void (*closed)(void *context);
 	void *closed_context;
@@ -37,8 +37,8 @@ struct driver_base {
 
 	// ---- circuits ----
 	struct hidden *hidden; // the circuits (mesh/hidden.h), or NULL if the driver uses none
-	// The circuits' UDP sockets for IPv4 and IPv6, as indexes into the socket table of `io`.
-	// They are not file descriptors.
+	// The circuits' UDP sockets for IPv4 and IPv6. These are socket indexes from core_io_open,
+	// not file descriptors.
 	unsigned sockets[2];
 	// Deadlines in monotonic ms: `due` for the circuits, and `core_due` for the core.
 	uint64_t due, core_due;
