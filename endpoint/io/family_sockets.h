@@ -20,6 +20,6 @@ int family_sockets_open(struct family_sockets *sockets, struct core_io *io, bool
 // Sends a datagram, and first opens the socket if necessary. Returns false if there is no route.
 bool family_sockets_send(struct family_sockets *sockets,
 	const struct endpoint_transport *destination, const uint8_t *data, size_t size);
-// Returns true if the source address that the kernel chooses for the last destinations has changed
-// since the previous call.
+// Returns true if our IPv4 or IPv6 source address has changed since the previous call, or if a lost
+// route is back. Checks the route to the last destination of each socket.
 bool family_sockets_moved(struct family_sockets *sockets);

@@ -16,16 +16,19 @@
 enum { FILE_STORAGE_WATCHES = 4 };
 
 struct file_storage {
-	struct br_storage storage; // points to this struct, which must not move
+	// The callbacks that read, write and lock records. Their context pointer is this struct,
+	// which therefore must not move.
+	struct br_storage storage;
 	char identity[PATH_MAX];
 	const char *problem; // the error message of file_storage_init, or NULL
-	// True while the caller holds the lock for an identity file that does not exist yet. A
+	// True while the caller has locked the identity record, but its file does not exist yet. A
 	// write then creates the file, or fails if another process has created it first.
 	bool creating;
 	struct file_watch {
-		// The name of the record whose file is checked for changes; NULL: unused entry.
+		// The name of a record that file_storage_changed watches; NULL: unused entry.
 		const char *name;
-		int fd; // -1: the file could not be opened
+		// The watched record's open file, or -1 if it could not be opened.
+		int fd;
 		struct stat status;
 	} watches[FILE_STORAGE_WATCHES];
 };
@@ -40,8 +43,8 @@ int file_storage_path(const struct file_storage *files, const char *name, char p
 // is the struct file_storage. The file stays open until file_storage_close.
 bool file_storage_changed(void *context, const char *name);
 void file_storage_close(struct file_storage *files);
-// Deletes the temporary files of killed processes, because such files contain secret keys. Does not
-// delete a temporary identity file with other keys than those in `identity`: it may be their only
-// copy.
+// Deletes temporary files that killed processes have left behind, because they contain secret keys.
+// A temporary identity file is kept if its keys differ from `identity`, because it may be the only
+// copy of those keys.
 void file_storage_remove_leftovers(
 	const struct file_storage *files, const struct identity *identity);

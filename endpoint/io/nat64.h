@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Maps IPv4 addresses for IPv6-only networks (NAT64: RFC 6052, RFC 7050). Any thread.
+// Translates IPv4 addresses to IPv6 addresses, so that a host on an IPv6-only network can reach
+// them (NAT64: RFC 6052, RFC 7050). Any thread may call the functions.
 #pragma once
 
 #include "endpoint/endpoint.h"

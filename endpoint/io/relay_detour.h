@@ -26,8 +26,8 @@ struct relay_way_news {
 	struct relay_stream_failure failure;
 };
 
-// Copies `news` to *last, unless that would hide a more useful error. A "no route" error does not
-// overwrite a different kind of error from another relay address.
+// Saves the report `news` in *last. Exception: if *last holds a more specific error for a different
+// relay address, a "no route" error does not overwrite it.
 void relay_way_keep(struct relay_way_news *last, const struct relay_way_news *news);
 
 // Enables the TLS fallback on `io`. Returns NULL if out of memory. The loop calls `told` whenever

@@ -38,7 +38,7 @@ void relay_stream_close(struct relay_stream *stream);
 void relay_stream_send(struct relay_stream *stream, const void *data, size_t size);
 uint16_t relay_stream_port(const struct relay_stream *stream);
 bool relay_stream_by_proxy(const struct relay_stream *stream);
-// Returns the round trip to the relay's port, in ms.
+// Returns the round-trip time to the relay in ms, as measured when the stream opened.
 unsigned relay_stream_round_trip(const struct relay_stream *stream);
 // Returns true if the host is still on the network where the stream was opened.
 bool relay_stream_is_on_same_network(const struct relay_stream *stream);

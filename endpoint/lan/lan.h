@@ -61,8 +61,9 @@ struct lan {
 	size_t contact_count;
 
 	// A random SipHash key with two uses:
-	// - It lets us recognise our own nonce when a HERE echoes the nonce of a SEEK.
-	// - It hashes a sender's address to a rate limiter in `hosts`.
+	// - It authenticates the nonce in each SEEK that we send. We can thus recognise that nonce
+	//   in a HERE without storing it.
+	// - It hashes a sender's IP address to choose one of the rate limiters in `hosts`.
 	uint8_t secret[16];
 	struct token_bucket hosts[LAN_HOST_BUCKETS], work;
 	struct lan_answer {

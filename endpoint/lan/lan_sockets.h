@@ -19,11 +19,12 @@ struct lan_link {
 
 struct lan_sockets {
 	struct core_io *io;
-	// `io` identifies its sockets by index. links[n] sends on socket 2n, and receives multicast
-	// on socket 2n + 1.
+	// The links that have sockets. In core_io, links[n] sends on socket number 2n, and receives
+	// multicast on socket number 2n + 1.
 	struct lan_link links[LAN_LINKS_MAX];
 	size_t count; // number of links in use
-	// Limits how often we repeat a unicast answer (HERE) by multicast.
+	// Rate limit for the multicast copies of our answers to other devices' queries. We send
+	// such a copy because a firewall may drop the unicast answer.
 	struct token_bucket copies;
 };
 

@@ -50,9 +50,11 @@ enum mail_trouble {
 	MAIL_PUZZLE,   // the relay's proof of work is too hard
 	MAIL_UNKNOWN,  // the relay refuses for a reason that we do not know
 	MAIL_TOO_LONG, // the text does not fit into a letter
-	MAIL_UNREAD,   // the file cannot be read, or has changed meanwhile
+	// The file that we are sending cannot be read, or has changed during the upload.
+	MAIL_UNREAD,
 	MAIL_NO_MEMORY,
-	MAIL_TOO_SLOW, // the file has not reached the relay within a day
+	// The upload of a file has not finished within a day.
+	MAIL_TOO_SLOW,
 	MAIL_OLD_KEYS, // the contact's prekeys are outdated, or a clock is wrong
 	MAIL_TOKEN_REFUSED,
 	// The contact's client is too old to read binary messages or contact cards.
@@ -89,10 +91,11 @@ enum mail_trust {
 	MAIL_TRUST_UNDECIDED,
 };
 
-// Describes a sender after a key rotation. `card` and `devices` hold the new values.
+// Describes a letter's sender who has changed to new keys. The callback mail_calls.news fills it
+// in. `card` holds the new keys, and `devices` the new device list.
 struct mail_successor {
-	// True if the sender is in our contact list. If false, `formers` is not verified, and
-	// serves only to detect duplicate messages.
+	// True if the letter's sender is in our contact list. If false, the sender's former keys
+	// (`formers`) are not verified, and serve only to detect duplicate messages.
 	bool is_contact;
 	struct mail_person card;
 	struct device_list devices;
@@ -103,8 +106,10 @@ struct mail_successor {
 // The result of mail_survey_devices: whether the user's other devices support a key rotation.
 struct mail_survey {
 	bool is_done;
-	char outdated[DEVICE_ID_SIZE]; // id of a device that cannot take new keys, or ""
-	unsigned count;                // number of devices checked so far
+	// The id of a device whose software is too old for a key rotation, or "" if none.
+	char outdated[DEVICE_ID_SIZE];
+	// How many of the user's other devices have had their software checked so far.
+	unsigned count;
 };
 
 // The application's callbacks. They run inside mail_next and mail_answer, and must not call these
@@ -157,17 +162,17 @@ struct mail_calls {
 	// then reaches only one of the two programs.
 	void (*elsewhere)(void *context);
 	void (*standing)(void *context, enum mail_standing standing);
-	// Reports a change to the sender's account, such as a move to another relay. Runs before
-	// the message in the same letter is delivered. May be NULL.
+	// Lets the application read account changes in a received letter, such as its sender's move
+	// to another relay. Runs before the letter's message is delivered. May be NULL.
 	// - Return true to acknowledge the change. Otherwise the sender announces it again.
-	// - If the sender has new keys, fill in *sender.
+	// - If the sender has changed keys, write the new and former keys to *sender.
 	bool (*news)(void *context, const struct mail_person *from,
 		const struct letter_content *content, struct mail_successor *sender);
 	// Returns true if `identity` is an old key that a contact no longer uses. May be NULL.
 	bool (*is_retired)(void *context, const uint8_t *identity);
-	// Chooses our sender keys for a letter to `identity`, who may not know our newest keys yet.
-	// Returns an entry of `ring`, the list of our current and former keys. Returns NULL to use
-	// the keys that were given to mail_create.
+	// Chooses which of our keys identify us in a letter to the user `identity`. After our key
+	// rotation, that user may know only our former keys. Returns an entry of `ring` (our
+	// current and former keys), or NULL for the keys given to mail_create.
 	const struct card_keys *(*own_keys)(void *context, const struct keyring *ring,
 		const uint8_t *identity, bool reads_records, bool has_record);
 	// Delivers one part of the data that transfers a user's identity to a new device
@@ -199,9 +204,9 @@ struct mail_calls {
 
 struct mail_owner {
 	// Each points to 32 bytes:
-	// - namespace_id: a random salt for deriving the user's ids at relays
+	// - namespace_id: a random salt for deriving the user's mailbox addresses at relays
 	// - identity_seed: the Ed25519 private key that authenticates the user to contacts
-	// - delivery_seed: the Ed25519 private key for deriving the user's ids at relays
+	// - delivery_seed: the Ed25519 private key that proves ownership of those mailboxes
 	const uint8_t *namespace_id, *identity_seed, *delivery_seed;
 };
 
@@ -213,9 +218,9 @@ struct mail *mail_create(const struct mail_owner *owner, const struct mail_calls
 void mail_free(struct mail *mail);
 // Tells the core which of the user's devices it runs on. Call it before the first visit.
 void mail_set_devices(struct mail *mail, const struct devices *devices);
-// Returns the list of a user's additional devices, without the device that manages the account.
-// Returns NULL if `state` has no such list. For a contact, call mail_archive_recall first to load
-// the list from disk.
+// Returns the device list of the user with this card, or NULL if `state` has none. The list omits
+// the device that manages the account. For a contact, first call mail_archive_recall to load the
+// list from disk.
 struct mail_roster *mail_find_roster(
 	const struct mail_state *state, const struct mail_person *card);
 // Returns the device list that mail_find_roster finds, or an empty list.
@@ -227,17 +232,19 @@ enum mail_place {
 	// Our own relay: upload prekeys, then fetch letters, then fetch files.
 	MAIL_OWN,
 	MAIL_OWN_KEYS, // our own relay: only upload prekeys
-	// A relay of the contact `to`: upload the file, if any. Then send messages, receipts and
-	// retransmissions.
+	// A contact's relay: upload the file given to mail_post_file, if any. Then send messages,
+	// receipts and retransmissions. Pass the contact's card to mail_visit as `to`.
 	MAIL_CONTACT,
 	// Our own relay: upload prekeys, and check that the relay still has the earlier ones.
 	MAIL_OWN_CHECKED,
 	// Our previous relay, after a move: fetch letters and files, tell our other devices of the
-	// move, and upload prekeys. Pass our own card as `to`.
+	// move, and upload prekeys. Pass our own card to mail_visit as `to`.
 	MAIL_FORMER,
-	MAIL_LEFT, // a relay that we have moved away from: only fetch letters and files
-	// Our own relay, for contacts that still use our old keys after a key rotation: do the work
-	// of MAIL_OWN with the old keys. Pass our old card as `to`.
+	// A relay that we have moved away from: only fetch letters and files. Pass our own card to
+	// mail_visit as `to`.
+	MAIL_LEFT,
+	// Like MAIL_OWN, but with the keys that we had before a key rotation, because some contacts
+	// still use them. Pass our old card to mail_visit as `to`.
 	MAIL_FORMER_KEYS,
 	MAIL_FILES, // our present or former relay: only fetch files
 };
@@ -272,9 +279,9 @@ void mail_incoming_type(const struct mail_incoming *file, char out[static SERVIC
 // Sets the id of the message that a mail_post_* function has just set, in place of a random id. A
 // recipient drops a second message with the same sender and id.
 void mail_post_id(struct mail *mail, const uint8_t id[static MAIL_ID_SIZE]);
-// Returns true if the outbox holds the message of the last mail_post_* call, and no relay has
-// refused it. If false, no relay has the message: the caller can report a failure, and need not
-// save `state`.
+// Returns true if the message of the last mail_post_* call is in the outbox and has not been
+// refused. False means that no relay has the message, so the caller can report a failure without
+// saving `state`.
 bool mail_post_is_recorded(struct mail *mail, struct mail_state *state);
 // Ends the attempt to send the message of the last mail_post_* call. Changes `state`, so call it
 // inside a storage transaction (mail_store_open to mail_store_close). Returns:
@@ -327,8 +334,8 @@ bool mail_has_queued(struct mail_state *state, const struct mail_person *to);
 // Returns true if a text for this person is queued, and has not expired at `now`.
 bool mail_has_unexpired_queued(
 	struct mail_state *state, const struct mail_person *to, uint32_t now);
-// Reports and wipes the sent messages that have expired. Each visit does the same, so call this
-// function only if no relay has answered.
+// Wipes expired messages from the outbox, and reports them to the callback mail_calls.expired. Each
+// visit does the same, so call this function only if no relay has answered.
 void mail_expire(struct mail *mail, struct mail_state *state, uint32_t now);
 
 // Sets the account record to attach to our letters. `record` is not copied, and must stay valid.
@@ -346,10 +353,10 @@ void mail_set_keyring(struct mail *mail, const struct keyring *ring);
 // rotation. Each MAIL_OWN visit then starts with that check. The result goes to *survey, which the
 // caller must zero and keep valid.
 void mail_survey_devices(struct mail *mail, struct mail_survey *survey);
-// Restricts what later visits do. Our incoming letters and files stay at the relay.
-// - `peeks` is false: visits fetch neither letters nor files, but do their other work.
-// - `peeks` is true: visits only look for letters about group calls, and pass them to the callback
-//   `news`.
+// Makes later visits leave our incoming letters and files at the relay.
+// - If `peeks` is false, visits skip fetching, but do all their other work.
+// - If `peeks` is true, visits do only one thing: they pass waiting letters about group calls to
+//   the callback mail_calls.news, which must be set.
 void mail_skip_fetching(struct mail *mail, bool peeks);
 // Schedules each message that was sent at or after `since`, and has no receipt, to be sent again in
 // a new letter.

@@ -16,9 +16,10 @@ struct mail_credit {
 	uint32_t left_kib;
 	uint8_t admission, difficulty;
 	bool solving;
-	// Both flags concern retrying the purchase of a credit with the same token:
-	// - keeps_token: the relay has refused for now, so the next attempt sends `token` again.
-	// - repeats_token: the current attempt is such a retry.
+	// If the relay temporarily refuses to sell a credit, we retry with the same admission
+	// token.
+	// - keeps_token: the next purchase request will reuse `token`.
+	// - repeats_token: the current purchase request reuses `token`.
 	bool keeps_token, repeats_token;
 	struct endpoint_token token;
 	uint8_t purchase[SERVICES_TOKEN_COVERED + SERVICES_MAC_SIZE];
@@ -32,9 +33,9 @@ enum { MAIL_WALLET_ITEMS = 1024 };
 struct mail_wallet {
 	uint8_t relay_key[MAIL_KEY_SIZE];
 	struct mail_credit own, forwarding;
-	// A ring buffer with the ids of the recipients' single-use public keys that we have used.
-	// It keeps us from using a key twice: for a minute, a relay may hand out the same key
-	// again.
+	// A ring buffer with the ids of the one-time prekeys (recipients' single-use public keys)
+	// that we have used. It prevents reuse, because a relay may return the same key again for
+	// up to a minute.
 	uint32_t used_items[MAIL_WALLET_ITEMS], used_count;
 };
 

@@ -44,9 +44,9 @@ struct name_job {
 	// Our card for the name's record; NAME_FIND and NAME_RELEASE ignore it.
 	struct name_card own;
 	uint8_t heir[MAIL_KEY_SIZE]; // the identity key that NAME_GIVE offers the name to
-	// Set it to get `proof`, the relay's signed statement that we own the name. This costs an
-	// extra lookup, because other users cannot verify the relay's answer to an upload without a
-	// secret of ours.
+	// Set it to get `proof`, the relay's signed statement that we own the name. This costs one
+	// more lookup after the upload. The answer to the upload itself cannot serve as proof:
+	// verifying it takes one of our secrets.
 	bool wants_proof;
 	// True if `guard` holds a public recovery key to put into the name's record. With the
 	// private key, the user can take the name back after a device is stolen.
@@ -55,15 +55,16 @@ struct name_job {
 	// Set it to take a stolen name back with the recovery key. `guard` is the public half of
 	// that key. The private half must be among the keys given to mail_set_keyring.
 	bool reclaims;
-	// For the caller's own use: true if this device has offered the name to another user
-	// (NAME_GIVE). A new owner then does not mean that the name was stolen.
+	// True if this device has earlier offered the name to another user (NAME_GIVE). Only the
+	// caller reads it, to tell a gift from a theft when the name has a new owner.
 	bool was_given;
 	// True if `output` already holds the VOPRF result, so that the job can skip step 2. To
 	// reuse the result of an earlier job for the same name, copy this member and the next
 	// three.
 	bool has_output;
 	struct voprf_output output;
-	struct name_proof proof; // the proof of ownership, from the last lookup
+	// The relay's signed statement of who owns the name. Each fetch of the record updates it.
+	struct name_proof proof;
 	uint8_t relay_key[MAIL_KEY_SIZE];
 
 	enum name_outcome outcome;
@@ -78,8 +79,8 @@ struct name_job {
 	struct names_find find;
 	struct names_put put;
 	unsigned puzzle, puts, cut_answers;
-	// True if the current upload is not the job's last. Two changes take several uploads:
-	// moving the name to our new keys, and claiming a name with a recovery key.
+	// True if another upload must follow the current one. A job needs several uploads to move
+	// the name to our new keys, or to claim a name with a recovery key.
 	bool is_moving;
 };
 
