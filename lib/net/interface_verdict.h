@@ -10,7 +10,8 @@
 #include <stdint.h>
 
 enum {
-	INTERFACE_NAME_SIZE = 16, // IFNAMSIZ; also the size of a link kind's name
+	// IFNAMSIZ. Also the buffer size for the name of an interface type, such as "bond".
+	INTERFACE_NAME_SIZE = 16,
 	INTERFACE_DRIVER_SIZE = 32,
 	INTERFACE_TEXT_SIZE = 384,
 	INTERFACE_COMMAND_SIZE = 128,
@@ -65,7 +66,7 @@ enum interface_judgement {
 struct interface_verdict {
 	enum interface_judgement judgement;
 	char text[INTERFACE_TEXT_SIZE]; // the fault and its remedy, to print after "port NAME: "
-	// The shell command from `text` that fixes the fault, or "".
+	// A shell command that fixes the interface's problem, or "". `text` contains it too.
 	char command[INTERFACE_COMMAND_SIZE];
 };
 

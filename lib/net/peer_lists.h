@@ -13,8 +13,8 @@
 enum peer_list {
 	PEER_LIST_DENY,
 	PEER_LIST_ALLOW,
-	// The single addresses on the allow list, without its ranges. TURN clients may reach other
-	// programs on the relay's own host only if this list contains the host's address.
+	// The allow list's entries that name exactly one address. A TURN client may reach other
+	// programs on the relay's host only if the host's address is such an entry.
 	PEER_LIST_HOST,
 	PEER_LISTS,
 };

@@ -37,5 +37,5 @@ struct busy_ports {
 	// `used` plus the kernel's ephemeral port range. An allocation gets an ephemeral port only
 	// if no other port is free.
 	struct port_set avoided;
-	uint64_t version; // rises when `avoided` changes
+	uint64_t version; // rises whenever the set of ports to avoid changes
 };

@@ -32,9 +32,10 @@ enum {
 struct gather {
 	uint64_t budget; // the longest time that a packet may wait; 0 turns naps off
 	uint64_t window; // the shortest time over which packets are counted
-	// begin: when the current window began. seen: the worker's total packet count at that time.
+	// The start of the running measurement of the packet rate: its time (`begin`), and the
+	// worker's total packet count at that time (`seen`).
 	uint64_t begin, seen;
-	uint64_t gap;  // average time between two packets in the last window
+	uint64_t gap;  // average time between two packets, as last measured
 	uint64_t late; // moving average of the time by which naps last longer than requested
 };
 

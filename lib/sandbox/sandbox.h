@@ -39,7 +39,9 @@ struct sandbox {
 	// A bit mask of the Linux capabilities that the calling thread keeps, such as
 	// SANDBOX_BIT(CAP_NET_ADMIN). Threads that it starts later inherit them.
 	uint64_t capabilities;
-	uint64_t thread_capabilities; // the capabilities that the other running threads keep
+	// A bit mask of the capabilities that the process's other threads keep. It does not apply
+	// to the thread that calls sandbox_enter.
+	uint64_t thread_capabilities;
 	enum sandbox_files files;
 	bool network; // allows sockets other than UNIX and netlink sockets
 	bool bpf;

@@ -8,6 +8,9 @@
 // finds the payload and the recipient's address (32 bytes, not an IP address). Any other relay
 // finds the box for the next relay.
 //
+// A loop is a dummy box that a client sends to itself as cover traffic. The last relay can deliver
+// a real box in place of a loop, so that an observer cannot tell when real boxes arrive.
+//
 // The format (docs/protocol/native.md):
 //
 //    offset  size
@@ -71,15 +74,15 @@ struct box_opened {
 	uint8_t day;
 	uint16_t size; // bytes of the payload
 	bool loop;     // true for a loop: cover traffic that returns to its sender
-	// Hides from an observer when a client receives real boxes. The client sends itself dummy
-	// boxes (`loop` is true). For hold_s seconds after each dummy, the last relay queues real
-	// boxes for the client, and delivers them in place of later dummies. This applies only to
-	// boxes with a payload of BOX_PAYLOAD_MAX bytes.
+	// Only in a loop: asks the last relay to queue the client's real boxes for this many
+	// seconds. The relay delivers them one by one, in place of later loops. Both the loop and
+	// the real box must have a payload of BOX_PAYLOAD_MAX bytes.
 	uint8_t hold_s;
 	uint8_t text[BOX_TEXT_SIZE];
 };
-// Decrypts one layer of a box that box_parse has accepted, with the relay's key pair of that day.
-// Returns 0 or a negative errno. -EBADMSG: the box is for another key, altered or malformed.
+// Decrypts one layer of a box that box_parse has accepted. Pass the relay's HPKE key pair for the
+// day that the box names. Returns 0 or a negative errno:
+// -EBADMSG: the box is for another key, altered or malformed.
 // -EINVAL: its encapsulated key is invalid.
 int box_open(const uint8_t *data, const uint8_t secret[static HPKE_KEY_SIZE],
 	const uint8_t public_key[static HPKE_KEY_SIZE], struct box_opened *out);
@@ -105,7 +108,8 @@ void box_pass_on(const struct box_opened *opened, unsigned hops, uint8_t out[sta
 
 struct box_relay {
 	uint8_t id[NATIVE_RELAY_ID_SIZE];
-	uint8_t key[HPKE_KEY_SIZE]; // the relay's public key for boxes on `day`
+	// The relay's public HPKE key. The field `day` says for which day it is valid.
+	uint8_t key[HPKE_KEY_SIZE];
 	uint8_t day;
 };
 
@@ -120,10 +124,9 @@ struct box_letter {
 	// If true, the box is a loop: cover traffic that returns to its sender. A loop's path must
 	// have fewer than BOX_HOPS_MAX relays.
 	bool loop;
-	// Hides from an observer when a client receives real boxes. The client sends itself dummy
-	// boxes (`loop` is true). For hold_s seconds after each dummy, the last relay queues real
-	// boxes for the client, and delivers them in place of later dummies. This applies only to
-	// boxes with a payload of BOX_PAYLOAD_MAX bytes.
+	// Only in a loop: asks the last relay to queue the client's real boxes for this many
+	// seconds. The relay delivers them one by one, in place of later loops. Both the loop and
+	// the real box must have a payload of BOX_PAYLOAD_MAX bytes.
 	uint8_t hold_s;
 };
 

@@ -49,7 +49,8 @@ enum {
 	CELL_LARGE_SIZE = CELL_TEXT + CELL_LARGE_TEXT,
 	CELL_SIZE_MAX = CELL_LARGE_SIZE,
 
-	CELL_LENGTH = 2, // bytes of the length field before the datagram
+	// A cell's plaintext begins with the length of its datagram, in this many bytes.
+	CELL_LENGTH = 2,
 	// A relay that forwards a cell towards the client inserts its own 4-byte sequence number.
 	// To keep the cell's size fixed, it cuts this many bytes of padding off the end.
 	CELL_CUT = 4,
@@ -69,14 +70,15 @@ enum {
 #define CELL_NUMBER_BIT UINT32_C(0x80000000)
 static_assert(CELL_SMALL_SIZE == 316 && CELL_LARGE_SIZE == 1148, "docs/protocol/native.md");
 
-// This bit is set in native_handle.index if the handle identifies a circuit. It is clear if the
-// handle identifies an ordinary relayed connection between two clients.
+// Marks a handle as a circuit's handle, when set in native_handle.index. The handle of an ordinary
+// relayed connection between two clients has this bit clear.
 //
-// For a circuit, bit 0 of the index names the side of the relay: 0 faces the client, and 1 faces
-// the next relay.
+// A relay has two handles for each circuit. The one with an even index is for cells from the
+// client's direction. The one with an odd index is for cells from the next relay.
 #define CELL_INDEX_BIT UINT32_C(0x80000000)
 
-enum cell_class { CELL_SMALL = 1, CELL_LARGE = 2 }; // the values on the wire
+// The two cell sizes, as byte 1 of a cell encodes them.
+enum cell_class { CELL_SMALL = 1, CELL_LARGE = 2 };
 
 // Returns the size of a cell's ciphertext, or 0 for an unknown class.
 static inline size_t cell_text(unsigned class)
@@ -101,7 +103,9 @@ static inline size_t cell_room_back(unsigned class)
 // to the client.
 struct cell_hop {
 	struct aes256gcm away, back;
-	uint32_t number; // sequence number of the next cell to this relay, without CELL_NUMBER_BIT
+	// Sequence number of the next cell to this relay. The highest bit is 0 here, and is set
+	// only on the wire.
+	uint32_t number;
 };
 
 // A client's circuit. Callers may only read the members. Usage:

@@ -21,7 +21,7 @@
 enum {
 	FAR_DATA_VERSION = 2,
 	FAR_DATA_HEADER = 64,
-	FAR_DATA_COOKIE = 4,   // byte offset of the cookie in a datagram from a client
+	FAR_DATA_COOKIE = 4, // byte offset of the anti-spoofing cookie in a datagram from a client
 	FAR_DATA_ADDRESS = 16, // byte offset of the recipient's address in a datagram from a client
 	FAR_DATA_RELAY = 48,   // byte offset of the relay id in a datagram from a client
 	FAR_DATA_PAYLOAD_MAX = 1112,
@@ -73,8 +73,8 @@ static inline int far_data_parse(const uint8_t *data, size_t size, struct far_da
 // field is invalid.
 size_t far_data_build(uint8_t *out, size_t room, const struct far_data *in);
 
-// Parses the relay-to-relay format, after the link's encryption has been removed. Returns 0 or
-// -EBADMSG.
+// Parses the relay-to-relay format. Relays encrypt the traffic between them, so decrypt the
+// datagram first. Returns 0 or -EBADMSG.
 static inline int far_data_inner_parse(const uint8_t *data, size_t size, struct far_data *out)
 {
 	if (size < FAR_DATA_INNER_HEADER || size > FAR_DATA_INNER_MAX ||

@@ -49,9 +49,11 @@ enum gossip_have_kind {
 
 struct gossip_have {
 	const uint8_t *transaction;
-	uint8_t kind;         // enum gossip_have_kind; unknown values are allowed
-	uint16_t count;       // number of items, 1 to GOSSIP_HAVE_MAX
-	const uint8_t *items; // GOSSIP_HAVE_ITEM bytes each, as gossip_item_write makes them
+	uint8_t kind;   // enum gossip_have_kind; unknown values are allowed
+	uint16_t count; // number of records listed, 1 to GOSSIP_HAVE_MAX
+	// GOSSIP_HAVE_ITEM bytes for each listed record: a prefix of its relay's id, and the
+	// record's creation time. gossip_item_write encodes them.
+	const uint8_t *items;
 };
 int gossip_have_parse(const uint8_t *data, size_t size, struct gossip_have *out);
 size_t gossip_have_build(uint8_t *out, size_t room, const struct gossip_have *in);
@@ -63,7 +65,7 @@ uint32_t gossip_item_made(const uint8_t item[static GOSSIP_HAVE_ITEM]);
 
 struct gossip_want {
 	const uint8_t *transaction;
-	uint16_t count;     // number of ids, 1 to GOSSIP_WANT_MAX
+	uint16_t count;     // number of records requested, 1 to GOSSIP_WANT_MAX
 	const uint8_t *ids; // the first GOSSIP_PART_SIZE bytes of each wanted relay's id
 };
 int gossip_want_parse(const uint8_t *data, size_t size, struct gossip_want *out);
@@ -71,7 +73,9 @@ size_t gossip_want_build(uint8_t *out, size_t room, const struct gossip_want *in
 
 struct gossip_sum {
 	const uint8_t *transaction;
-	const uint8_t *sums; // GOSSIP_SUM_BYTES bytes
+	// 256 hashes of 4 bytes (GOSSIP_SUM_BYTES in all). Hash n covers the records of the relays
+	// whose id begins with the byte n.
+	const uint8_t *sums;
 };
 int gossip_sum_parse(const uint8_t *data, size_t size, struct gossip_sum *out);
 size_t gossip_sum_build(uint8_t *out, size_t room, const struct gossip_sum *in);

@@ -25,11 +25,11 @@ enum {
 	NAMES_HOLD_S = 7 * 86400,
 	// Clients round the timestamp in a record down to a multiple of this many seconds.
 	NAMES_TIME_STEP_S = 3600,
-	// A client marks the key in `next_owner` as a recovery key by copying its first
-	// NAMES_GUARD_MARK bytes to the start of the record's `nonce`. A key without this mark
-	// belongs to a new owner.
+	// `next_owner` is a recovery key if the record's `nonce` begins with the same bytes as that
+	// key. This many bytes must match. Otherwise `next_owner` is a new owner's key.
 	NAMES_GUARD_MARK = 8,
-	NAMES_PUZZLE_MAX = 26, // the highest difficulty of a proof of work, in zero bits
+	// Claiming a name costs a proof of work. This is its highest difficulty, in zero bits.
+	NAMES_PUZZLE_MAX = 26,
 };
 
 enum names_kind { NAMES_SET = 1, NAMES_OFFER, NAMES_RELEASE };
@@ -108,13 +108,15 @@ void names_group(uint8_t out[static 32], uint64_t tag);
 void names_keys_derive(struct names_keys *out, const uint8_t secret[static 32]);
 void names_certify(struct names_certificate *out, const struct names_keys *keys,
 	const struct record_signer *signer);
-// Returns true if the certificate has a valid signature from the expected relay. `relay_key` is
-// that relay's X25519 public key, which the function compares with the X25519 form of `signer`.
+// Returns true if the name service's public keys in `certificate` are signed by the expected relay.
+// `relay_key` is that relay's X25519 public key. It must equal certificate->signer, converted from
+// Ed25519 to X25519.
 bool names_is_certified(
 	const struct names_certificate *certificate, const uint8_t relay_key[static 32]);
 
-// Signs an answer together with the request's body, so that the answer cannot be replayed for
-// another request. The signature goes into answer->stamp.
+// Signs the relay's answer to a request that looks up or stores a name, and sets answer->stamp to
+// the signature. The signature also covers the request's body, so that the answer cannot be
+// replayed for another request.
 void names_stamp(struct names_answer *answer, const void *request, size_t size,
 	const struct names_keys *keys);
 bool names_is_stamped(const struct names_answer *answer, const void *request, size_t size,
@@ -123,7 +125,7 @@ bool names_is_stamped(const struct names_answer *answer, const void *request, si
 // Sets the record's owner to the public key of `owner`, and signs the record with that key.
 void names_sign(struct names_record *record, const struct blinding_secret *owner);
 // Verifies a name's record. Returns 0, -EBADMSG if it is malformed, or -EKEYREJECTED if its owner
-// has not signed it for this relay.
+// has not signed it for the relay whose public key is `relay_key`.
 int names_check(const struct names_record *record, const uint8_t relay_key[static 32]);
 // Returns when the record expires, in seconds since 1970. From then on, the name leads to no
 // contact card.
@@ -135,8 +137,9 @@ void names_follow(struct names_record *next, const struct names_record *current)
 // Returns true if record->next_owner is a recovery key (a guard), with which the owner can take
 // back a stolen name.
 //
-// A thief could remove the recovery key from the record. So a removed key can still take back the
-// name for NAMES_HOLD_S seconds, less two hours. The relay remembers only one removed key per name.
+// If an update removes a recovery key, the relay still accepts that key for NAMES_HOLD_S seconds
+// minus two hours, because the update may come from a thief. The relay remembers only one removed
+// key per name.
 bool names_has_guard(const struct names_record *record);
 
 enum names_verdict {

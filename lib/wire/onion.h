@@ -39,7 +39,7 @@ enum {
 	ONION_ASKED_SIZE = 1636,
 	ONION_ANSWER_SIZE = 1648,
 
-	// The header size of each message.
+	// The bytes before the variable-length part, for each message type.
 	ONION_CREATE_HEADER = 44,
 	ONION_CREATED_HEADER = 16,
 	ONION_EXTEND_HEADER = 24,
@@ -107,7 +107,8 @@ size_t onion_created_build(uint8_t *out, size_t room, const struct onion_created
 // One byte of an EXTEND message's transaction id holds flags. The flags have no field of their own,
 // because older relays would refuse such a message. Older relays set this byte to 0.
 enum {
-	ONION_EXTEND_FLAGS = 3, // offset of the flags in the transaction id
+	// Offset of the byte in an EXTEND message's transaction id that holds flags.
+	ONION_EXTEND_FLAGS = 3,
 	// Flag: the circuit's first relay has authorized the client. A first relay that requires no
 	// access token authorizes every client.
 	ONION_EXTEND_ADMITTED = 1,
@@ -124,8 +125,9 @@ size_t onion_extend_build(uint8_t *out, size_t room, const struct onion_extend *
 
 struct onion_extended {
 	const uint8_t *transaction;
-	struct native_handle asker; // copied from EXTEND
-	struct native_handle end;   // the handle by which the sending relay knows the circuit
+	// The handle by which the relay that sent EXTEND knows the circuit, copied from EXTEND.
+	struct native_handle asker;
+	struct native_handle end; // the handle by which the sending relay knows the circuit
 	struct onion_part part;
 };
 int onion_extended_parse(const uint8_t *data, size_t size, struct onion_extended *out);
@@ -160,15 +162,17 @@ size_t onion_grant_build(uint8_t *out, size_t room, const struct onion_grant *in
 struct onion_records {
 	const uint8_t *transaction;
 	const uint8_t *cookie;
-	const uint8_t *point; // 16-byte relay id; zeros ask for the receiver's own record
-	uint16_t padding;     // bytes of padding, up to ONION_PADDING_MAX
+	// The client asks for a list of relays that starts at this 16-byte relay id. Zeros ask for
+	// the answering relay's description of itself.
+	const uint8_t *point;
+	uint16_t padding; // bytes of padding, up to ONION_PADDING_MAX
 };
 enum { ONION_PADDING_MAX = NATIVE_MESSAGE_MAX - ONION_RECORDS_HEADER };
 int onion_records_parse(const uint8_t *data, size_t size, struct onion_records *out);
 size_t onion_records_build(uint8_t *out, size_t room, const struct onion_records *in);
 
-// Returns true if a RECORDS message asks for a random sample of relays instead of a page of the
-// list. The message does so if its field `point` begins with 64 zero bits and a 1 bit.
+// Returns true if a client's request for a list of relays (a RECORDS message) asks for a random
+// sample. It does so if the request's field `point` begins with 64 zero bits and a 1 bit.
 //
 // The answering relay picks networks (IPv4 /16 or IPv6 /32) at random, and one relay in each. So an
 // attacker gains little from running many relays in a few networks.
@@ -190,6 +194,7 @@ struct onion_recorded {
 };
 int onion_recorded_parse(const uint8_t *data, size_t size, struct onion_recorded *out);
 size_t onion_recorded_build(uint8_t *out, size_t room, const struct onion_recorded *in);
-// Parses the record at *offset (0 at first), and advances *offset. Returns the record's size, or 0
-// at the end or at a malformed record.
+// Iterates over the relay descriptions (record.h) in onion_recorded.records. Parses the one at
+// *offset (0 at first), and advances *offset. Returns its size, or 0 at the end or if it is
+// malformed.
 size_t onion_record_next(const uint8_t *records, size_t size, size_t *offset, struct record *out);

@@ -49,7 +49,8 @@ struct record {
 	const uint8_t *key; // 32-byte Ed25519 public key; record_key converts it to X25519
 	uint64_t made_ms; // creation time in ms since 1970; a later record replaces an earlier one
 	uint16_t life;    // lifetime in hours, 1 to RECORD_LIFE_MAX
-	// The day on which the first key in `boxes` is valid, in days since 1970.
+	// The record holds the relay's public encryption keys for two consecutive days (`boxes`).
+	// This is the first of these days, in days since 1970.
 	uint16_t box_day;
 	// The relay's daily public keys for onion-encrypted messages (box.h): 32 bytes for box_day,
 	// then 32 bytes for the next day. If this is NULL, record_build writes zeros.
