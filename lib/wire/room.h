@@ -46,18 +46,21 @@ static inline bool room_payload_valid(const uint8_t *payload, size_t size)
 // message (struct native_opened), whose one-byte payload is the client's seat.
 struct room_enter {
 	const uint8_t *transaction, *cookie, *open_id;
-	// The member's address. There is one exception: to renew a seat in a room that another
-	// relay hosts, the member puts its handle here. That is the handle from its own relay,
-	// padded with zeros.
+	// The member's address. When a member renews its seat through a relay that is not the
+	// room's host, this field holds the member's handle at that relay instead, padded with
+	// zeros.
 	const uint8_t *address;
 	const uint8_t *ephemeral;
 	const uint8_t *key[ROOM_KEYS];
 	// 0 asks for a new seat. 1 only renews the member's present seat, and never gets a new one.
 	// A renewal must repeat the `open_id` (the id of this join) of the first ENTER.
 	uint8_t again;
-	const uint8_t *signature[ROOM_KEYS]; // each signature covers all bytes before it
+	// signature[i] is made with the secret key of key[i], one of the room's public keys. It
+	// covers all bytes of the message before it.
+	const uint8_t *signature[ROOM_KEYS];
 	// The id of the relay that hosts the room, or NULL if the member's own relay hosts it. If
-	// set, the member signs the anonymous copy of this message (room_enter_mask).
+	// set, the signatures cover the output of room_enter_mask: a copy of this message that
+	// hides the member's address.
 	const uint8_t *relay;
 };
 int room_enter_parse(const uint8_t *data, size_t size, struct room_enter *out);
@@ -96,8 +99,8 @@ struct room_measured {
 	uint32_t time, in, out;
 	uint32_t present; // bit n is set if seat n has a member
 	uint8_t layers;   // bit n is set if at least one other member has picked layer n
-	// True if the message includes `handle`. Only an answer from the room's host to the
-	// member's own relay does. The member's relay uses the handle to look up the member.
+	// True if the message includes `handle`. This is so only between two relays: the room's
+	// host answers a member's own relay, which uses `handle` to find that member.
 	bool has_handle;
 	struct native_handle handle;
 };

@@ -32,8 +32,8 @@ struct sealed_certificate {
 	uint8_t signature[64];
 };
 
-// The key with which a relay decrypts forwarded requests, and its certificate. The caller must wipe
-// the struct after use.
+// The secret half of a relay's sealing key, and a signed certificate of the public half. The caller
+// must wipe the struct after use.
 struct sealed_key {
 	uint8_t secret[HPKE_KEY_SIZE];
 	struct sealed_certificate certificate;

@@ -61,9 +61,9 @@ static inline __attribute__((always_inline)) unsigned send_indication_peer(
 	return 24;
 }
 
-// Parses the DATA attribute and all attributes after it. Returns false unless the message has the
-// common form. If XOR-PEER-ADDRESS comes before DATA, pass that attribute's size as `peer`.
-// Otherwise pass 0.
+// Parses a Send indication from its DATA attribute to its end. `peer` is the size of the
+// XOR-PEER-ADDRESS attribute before DATA, or 0 if DATA comes first. Returns false if the message
+// is not of the common form.
 static inline __attribute__((always_inline)) bool send_indication_data(
 	const uint8_t *restrict message, unsigned size, unsigned peer,
 	struct send_indication *restrict out)

@@ -32,7 +32,8 @@ enum {
 	SERVICES_NODE_SIZE = 256,
 	SERVICES_ERROR_SIZE = 8,
 	SERVICES_SOLUTION_SIZE = 8,
-	// How many bytes at the start of a POST /v1/credit body are covered by its MAC.
+	// A client that asks for a credit with an access token adds a MAC to its request. The MAC
+	// covers this many bytes at the start of the body.
 	SERVICES_TOKEN_COVERED = 56,
 	SERVICES_MAC_SIZE = 32,
 	SERVICES_PUT_COUNT = 64,   // the most letters in one request
@@ -47,7 +48,7 @@ enum {
 	SERVICES_PULL_MAX = 20 + SERVICES_PULL_COUNT * (76 + BLINDING_SIGNATURE_SIZE),
 };
 
-// The bytes of a letter in each size class.
+// The sizes in bytes that a letter may have. An index into this array is called a size class.
 extern const uint16_t services_letter_size[SERVICES_LETTER_SIZES];
 
 // ---- GET /v1/node ----
@@ -61,9 +62,8 @@ enum services_offer {
 	SERVICES_BLOBS = 4,
 	SERVICES_PREKEYS = 8,
 	SERVICES_NAMES = 16,
-	// The relay recommends POST /v1/prekeys/bundle to clients that need a user's public keys
-	// only to encrypt a delivery receipt. That request uses up none of the user's single-use
-	// keys.
+	// Advises clients to encrypt delivery receipts with the recipient's reusable public keys
+	// (POST /v1/prekeys/bundle). Receipts then use up none of the recipient's single-use keys.
 	SERVICES_BUNDLES = 32,
 	// The relay is about to shut down. If a recipient also uses a second relay, senders should
 	// prefer that one.
@@ -78,8 +78,9 @@ struct services_node {
 	uint8_t offers;     // bit set of enum services_offer; unknown bits are allowed
 	uint32_t time;      // the relay's time, in seconds since 1970
 	uint32_t epoch_seconds;
-	uint16_t epochs;       // for how many epochs letters are kept
-	const uint8_t *cookie; // SERVICES_COOKIE_SIZE bytes
+	uint16_t epochs; // the relay keeps a letter for this many epochs
+	// A new cookie for the client's next requests, SERVICES_COOKIE_SIZE bytes.
+	const uint8_t *cookie;
 	// A free credit of SERVICES_CREDIT_SIZE bytes. NULL if the client must get one by POST
 	// /v1/credit.
 	const uint8_t *credit;
@@ -88,7 +89,7 @@ struct services_node {
 	uint32_t valid_until;   // when `signature` expires, in seconds since 1970
 	// The signature of `tls_key` and `valid_until` by `signer`, BLINDING_SIGNATURE_SIZE bytes.
 	const uint8_t *signature;
-	// Reserved, and always NULL at the relay. The builder then writes SERVICES_KEY_SIZE zeros.
+	// Reserved; relays send no value. NULL stands for SERVICES_KEY_SIZE zeros in the body.
 	const uint8_t *names_key;
 };
 int services_node_parse(const uint8_t *data, size_t size, struct services_node *out);
@@ -145,7 +146,7 @@ size_t services_error_build(uint8_t *out, size_t room, const struct services_err
 // ---- POST /v1/credit ----
 
 struct services_purchase {
-	const uint8_t *cookie; // SERVICES_COOKIE_SIZE bytes
+	const uint8_t *cookie; // the relay's anti-replay value, SERVICES_COOKIE_SIZE bytes
 	// What the client offers for the credit: a solved puzzle or an access token (enum
 	// native_admission).
 	uint8_t kind;
@@ -173,7 +174,7 @@ enum {
 };
 
 struct services_letter {
-	const uint8_t *address; // EPOCH_ADDRESS_SIZE bytes
+	const uint8_t *address; // the recipient's address, EPOCH_ADDRESS_SIZE bytes
 	// If the first byte is SERVICES_NO_WAKE, the relay sends no push notification for this
 	// letter. The other bytes are unused. SERVICES_WAKE_FIELD_SIZE bytes, or NULL.
 	const uint8_t *wake;
@@ -186,7 +187,7 @@ struct services_letter {
 	const uint8_t *bytes;
 };
 struct services_put {
-	const uint8_t *credit; // SERVICES_CREDIT_SIZE bytes
+	const uint8_t *credit; // pays for the letters; SERVICES_CREDIT_SIZE bytes
 	uint16_t count;        // number of letters, 1 to SERVICES_PUT_COUNT
 	struct services_letter letters[SERVICES_PUT_COUNT];
 };
@@ -213,7 +214,7 @@ enum services_put_result { SERVICES_STORED, SERVICES_ALREADY_THERE, SERVICES_QUE
 
 struct services_queue {
 	uint32_t epoch;
-	const uint8_t *address; // EPOCH_ADDRESS_SIZE bytes
+	const uint8_t *address; // the client's address in `epoch`, EPOCH_ADDRESS_SIZE bytes
 	// The public key from which `address` is derived, BLINDING_KEY_SIZE bytes.
 	const uint8_t *key;
 	// The sequence number of the last letter that the client has saved, or 0. The relay deletes
@@ -221,7 +222,7 @@ struct services_queue {
 	uint64_t seen;
 };
 struct services_pull {
-	const uint8_t *cookie; // SERVICES_COOKIE_SIZE bytes
+	const uint8_t *cookie; // the relay's anti-replay value, SERVICES_COOKIE_SIZE bytes
 	uint16_t count;        // number of queues, 1 to SERVICES_PULL_COUNT
 	// Seconds to wait for a letter, up to SERVICES_WAIT_MAX. A request that waits may have at
 	// most SERVICES_WAIT_COUNT queues.
@@ -246,7 +247,7 @@ struct services_pulled_letter {
 };
 struct services_pulled {
 	uint16_t count;
-	bool more; // true if more letters wait
+	bool more; // true if the queues hold more letters than this answer returns
 	struct services_pulled_letter letters[UINT8_MAX];
 };
 int services_pulled_parse(const uint8_t *data, size_t size, struct services_pulled *out);

@@ -39,7 +39,8 @@ static inline uint32_t services_chunk_size(uint8_t number)
 struct services_chunk {
 	const uint8_t *credit; // the sender's upload allowance, SERVICES_CREDIT_SIZE bytes
 	uint32_t epoch;
-	const uint8_t *id; // SERVICES_CHUNK_ID_SIZE bytes
+	// The chunk's id, which the sender chooses. SERVICES_CHUNK_ID_SIZE bytes.
+	const uint8_t *id;
 	// The secret that allows the sender to upload and delete the chunk, SERVICES_SECRET_SIZE
 	// bytes.
 	const uint8_t *writer;
@@ -52,7 +53,8 @@ struct services_chunk {
 int services_chunk_parse(const uint8_t *data, size_t size, struct services_chunk *out);
 size_t services_chunk_build(uint8_t *out, size_t room, const struct services_chunk *in);
 
-// The answer to POST /v1/blobs, and to a PUT that leaves the chunk unfinished.
+// The relay's answer when a sender announces a chunk (POST /v1/blobs), or uploads a part that does
+// not complete the chunk (PUT).
 struct services_stored {
 	uint32_t bytes; // bytes of the chunk that the relay has stored so far
 };
@@ -66,7 +68,9 @@ size_t services_stored_build(uint8_t *out, size_t room, const struct services_st
 struct services_chunk_path {
 	uint32_t epoch;
 	uint8_t id[SERVICES_CHUNK_ID_SIZE];
-	uint8_t secret[SERVICES_SECRET_SIZE]; // the uploader's secret or a recipient's secret
+	// Authorises the request. The sender has one secret for uploading and deleting the chunk,
+	// and each recipient has one for downloading it.
+	uint8_t secret[SERVICES_SECRET_SIZE];
 };
 int services_chunk_path_parse(const char *text, struct services_chunk_path *out);
 void services_chunk_path_build(

@@ -7,13 +7,17 @@
 
 enum {
 	SERVICES_RELAY_ID_SIZE = 16,
-	SERVICES_FORWARD_SIZE = 52, // bytes of the header before the encrypted request
+	// Bytes of the header (struct services_forward) before a client's encrypted request.
+	SERVICES_FORWARD_SIZE = 52,
 	// The most bytes of header and request together: the largest piece of a file upload, plus
 	// space for the headers and the encryption's overhead.
 	SERVICES_FORWARD_MAX = SERVICES_CHUNK_MAX + 1024,
-	SERVICES_FORWARDED_SIZE = 72,  // bytes of the header before the encrypted answer
-	SERVICES_FORWARDED_MAX = 8192, // the most bytes of header and answer together
-	SERVICES_HOPS_MAX = 2,         // the most relays that may forward one request
+	// Bytes of the fields that precede the encrypted part of the target's answer (struct
+	// services_forwarded).
+	SERVICES_FORWARDED_SIZE = 72,
+	// The most bytes in the target's whole answer to a forwarding relay.
+	SERVICES_FORWARDED_MAX = 8192,
+	SERVICES_HOPS_MAX = 2, // the most relays that may forward one request
 	// The most relays that the answer to GET /v1/relays lists. A client can pick one as an
 	// extra hop on the way to the target.
 	SERVICES_MIDDLES_MAX = 16,
@@ -21,8 +25,8 @@ enum {
 	SERVICES_HEAD_SIZE = SERVICES_METHOD_SIZE + SERVICES_CHUNK_PATH_SIZE + SERVICES_RANGE_SIZE,
 };
 
-// The header of the bodies of POST /v1/forward and POST /v1/sealed. The encrypted request follows
-// it.
+// The header that precedes a client's encrypted request. A client sends both to its own relay by
+// POST /v1/forward. A relay that uses HTTPS passes them on by POST /v1/sealed.
 struct services_forward {
 	// The token that authorises the request: SERVICES_CREDIT_SIZE bytes, or NULL.
 	// - From a client: a voucher that its relay has issued, good for a number of bytes.
@@ -39,14 +43,16 @@ size_t services_forward_build(uint8_t *out, size_t room, const struct services_f
 
 // The target relay's answer to the relay that has forwarded a request.
 struct services_forwarded {
-	// The share of the forwarding relay's daily storage quota at the target that this request
-	// has used. A value of 24 * 2^25 means the whole quota.
+	// The target lets each forwarding relay store a limited amount per day. This is the
+	// fraction of that amount which the request has used, where 24 * 2^25 means 100%.
 	uint32_t cost;
 	// A token that the forwarding relay must include when it sends later requests to the target
 	// by HTTPS (POST /v1/sealed). SERVICES_CREDIT_SIZE bytes.
 	const uint8_t *pass;
 	const uint8_t *tls_key; // SHA-256 of the target's TLS key, SERVICES_KEY_SIZE bytes
-	uint32_t size;          // bytes of `sealed`; 0 if the target could not decrypt the request
+	// Length of `sealed`, the encrypted answer for the client. 0 if the target could not
+	// decrypt the request.
+	uint32_t size;
 	const uint8_t *sealed;
 };
 int services_forwarded_parse(const uint8_t *data, size_t size, struct services_forwarded *out);
@@ -55,7 +61,7 @@ size_t services_forwarded_build(uint8_t *out, size_t room, const struct services
 // The header at the start of a forwarded request's plaintext. The HTTP body follows it.
 struct services_head {
 	const char *method, *path;
-	const char *range; // the value of Content-Range, or ""
+	const char *range; // the request's Content-Range header value, or "" if it has none
 };
 int services_head_parse(const uint8_t *data, size_t size, struct services_head *out);
 size_t services_head_build(uint8_t *out, size_t room, const struct services_head *in);

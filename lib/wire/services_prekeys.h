@@ -30,9 +30,8 @@ static inline uint32_t services_month(uint32_t epoch)
 	return epoch / SERVICES_MONTH_EPOCHS;
 }
 
-// Returns a pseudo epoch number that stands for a whole month. A user's address and keys for the
-// month are derived from this number (lib/crypto/epoch.h). Its top bit is set, so it cannot collide
-// with a real epoch.
+// Returns the number to pass as the epoch when deriving a user's address and keys for `month`
+// (lib/crypto/epoch.h). The number's top bit is set, so it never equals a real epoch.
 static inline uint32_t services_month_epoch(uint32_t month)
 {
 	return 0x80000000u + month;
@@ -44,7 +43,7 @@ struct services_prekeys {
 	const uint8_t *cookie; // the relay's anti-replay value, SERVICES_COOKIE_SIZE bytes
 	const uint8_t *credit; // the client's upload allowance, SERVICES_CREDIT_SIZE bytes
 	uint32_t month;
-	const uint8_t *address; // the user's address for that month, EPOCH_ADDRESS_SIZE bytes
+	const uint8_t *address; // the user's address for `month`, EPOCH_ADDRESS_SIZE bytes
 	// The public key from which `address` is derived, BLINDING_KEY_SIZE bytes.
 	const uint8_t *key;
 	// The version number of this set of prekeys, from 1. The relay refuses the upload unless
@@ -53,8 +52,8 @@ struct services_prekeys {
 	uint8_t count;         // number of one-time prekeys in `items`; 0 keeps the stored ones
 	const uint8_t *bundle; // the encrypted prekey bundle, SERVICES_BUNDLE_SIZE bytes
 	const uint8_t *items;  // the encrypted one-time prekeys, SERVICES_ITEM_SIZE bytes each
-	// A signature of BLINDING_SIGNATURE_SIZE bytes by `key`. If it is NULL, the builder writes
-	// zeros.
+	// A signature of the request by `key`, which proves that the client owns `address`.
+	// BLINDING_SIGNATURE_SIZE bytes. If NULL, the builder writes zeros.
 	const uint8_t *proof;
 };
 int services_prekeys_parse(const uint8_t *data, size_t size, struct services_prekeys *out);
@@ -85,11 +84,11 @@ size_t services_taken_build(uint8_t *out, size_t room, const struct services_tak
 struct services_ask_left {
 	const uint8_t *cookie; // the relay's anti-replay value, SERVICES_COOKIE_SIZE bytes
 	uint32_t month;
-	const uint8_t *address; // the user's address for that month, EPOCH_ADDRESS_SIZE bytes
+	const uint8_t *address; // the user's address for `month`, EPOCH_ADDRESS_SIZE bytes
 	// The public key from which `address` is derived, BLINDING_KEY_SIZE bytes.
 	const uint8_t *key;
-	// A signature of BLINDING_SIGNATURE_SIZE bytes by `key`. If it is NULL, the builder writes
-	// zeros.
+	// A signature of the request by `key`, which proves that the client owns `address`.
+	// BLINDING_SIGNATURE_SIZE bytes. If NULL, the builder writes zeros.
 	const uint8_t *proof;
 };
 int services_ask_left_parse(const uint8_t *data, size_t size, struct services_ask_left *out);

@@ -4,6 +4,10 @@
 //
 // - provider: a push service, which is Apple's APNs, Google's FCM or a Web Push server.
 // - address: a client's 32-byte pseudonym. It changes with each epoch, an hour by default.
+// - push token: tells the relay where to send a device's pushes.
+//
+// To register a push token, a client first asks for a test push. It then sends the token, the test
+// push's payload and its addresses to the relay.
 //
 // services.h describes what parsers and builders return. A parsed struct services_token is a copy,
 // and does not point into the body.
@@ -14,7 +18,8 @@
 enum {
 	SERVICES_POINT_SIZE = 65, // bytes of an uncompressed P-256 point
 	SERVICES_AUTH_SIZE = 16,
-	SERVICES_CODE_SIZE = 16, // bytes of a push's payload
+	// Bytes of the payload that the relay puts into a push, before hex encoding.
+	SERVICES_CODE_SIZE = 16,
 	SERVICES_TOKEN_MAX = 1536,
 	SERVICES_WAKE_COUNT = 256, // the most addresses in one request
 	// A client registers its addresses for this many coming epochs, so that pushes still reach
@@ -42,8 +47,9 @@ enum services_wake_result {
 	SERVICES_WAKE_LATER,
 };
 
-// Why a push has failed, or all zeros if no reason is known. The relay includes it when it answers
-// a request for a test push, or a client's query whether its push token is still registered.
+// Why a push has failed, or all zeros if no reason is known. The relay reports it in two answers:
+// - to a request for a test push;
+// - to a client that asks whether its push token is still registered.
 struct services_wake_reason {
 	uint16_t status; // the provider's HTTP status; 0 if it has not answered
 	char name[34];   // the error's name, of letters and underscores; may be empty
@@ -97,20 +103,24 @@ void services_code_hash(
 // The body of PUT /v1/wake, which registers a push token for a client's addresses.
 struct services_wake_put {
 	const uint8_t *cookie; // the relay's anti-replay value, SERVICES_COOKIE_SIZE bytes
-	const uint8_t *secret; // identifies the registration, SERVICES_KEY_SIZE bytes
-	// The payload of the earlier test push, which proves that the client receives this token's
-	// pushes. SERVICES_CODE_SIZE bytes.
+	// The secret that the client chose when it asked for the test push. It identifies the push
+	// token's registration. SERVICES_KEY_SIZE bytes.
+	const uint8_t *secret;
+	// The payload of the test push (POST /v1/wake/test). It proves that the client receives the
+	// pushes that go to `token`. SERVICES_CODE_SIZE bytes.
 	const uint8_t *code;
 	uint32_t month; // the period of 720 epochs to which the addresses belong
 	// Number of addresses, up to SERVICES_WAKE_COUNT. With 0, the request only asks whether the
 	// relay holds the token.
 	uint16_t count;
 	struct services_token token;
-	// Used only if `count` is 0: the last address that the client has registered for `month`,
-	// or NULL. The relay checks that it still has this address, and answers
-	// SERVICES_WAKE_UNKNOWN if not.
+	// Lets a client check that the relay has not lost its addresses. Holds the last address
+	// that the client registered for `month`, or NULL. If the relay lacks that address, it
+	// answers SERVICES_WAKE_UNKNOWN. Used only if `count` is 0.
 	const uint8_t *last;
-	const uint8_t *owned; // `count` pairs of an address and its public key
+	// The `count` addresses to register. Each is followed by the public key from which it is
+	// derived.
+	const uint8_t *owned;
 	// For each address, a signature of the request, which proves that the client owns the
 	// address. BLINDING_SIGNATURE_SIZE bytes each. If NULL, the builder writes zeros.
 	const uint8_t *proofs;

@@ -21,7 +21,7 @@ enum {
 struct stream_piece {
 	const uint8_t *datagram;
 	uint32_t length; // bytes of the datagram
-	uint32_t size;   // bytes that it occupies in the stream, with header or padding
+	uint32_t size;   // bytes of the datagram plus its header or padding in the stream
 };
 
 // Finds the first datagram in `count` bytes of a stream. Returns 1 and sets *piece, or returns 0 if

@@ -7,6 +7,8 @@
 // - PART carries a fragment of a Noise handshake message.
 // - FRAME carries encrypted data or a control message, after the handshake.
 // - TRANSIT wraps one of these datagrams, so that a third relay can forward it.
+// - PING, PONG and BYE are control messages. PING tests the trunk, PONG answers it, and BYE closes
+//   the trunk.
 //
 // The pointers of a parsed message point into the datagram. A builder writes at most `room` bytes
 // and returns the size. It returns 0 if the message does not fit or a field is invalid. Numbers in
@@ -44,10 +46,11 @@ enum {
 	TRUNK_PART_COOKIE = 4,
 	TRUNK_COOKIE_COOKIE = 4,
 
-	// A trunk's largest UDP payload in bytes: LARGE if the path's MTU allows it, else SMALL.
+	// A trunk's largest UDP payload in bytes. A trunk falls back to TRUNK_DATAGRAM_SMALL if the
+	// path's MTU is too low for this size.
 	TRUNK_DATAGRAM_LARGE = 1264,
 	TRUNK_DATAGRAM_SMALL = 1232,
-	// The most payload bytes in one FRAME, for each of the two datagram sizes.
+	// The most payload bytes in a FRAME of TRUNK_DATAGRAM_LARGE or TRUNK_DATAGRAM_SMALL bytes.
 	TRUNK_ROOM_LARGE = TRUNK_DATAGRAM_LARGE - TRUNK_FRAME_OVERHEAD,
 	TRUNK_ROOM_SMALL = TRUNK_DATAGRAM_SMALL - TRUNK_FRAME_OVERHEAD,
 	TRUNK_PART_BYTES_MAX = TRUNK_DATAGRAM_LARGE - TRUNK_PART_HEADER,
@@ -61,15 +64,15 @@ enum {
 	TRUNK_TRANSIT_OVERHEAD = TRUNK_TRANSIT_HEADER + TRUNK_FRAME_OVERHEAD,
 
 	TRUNK_TERMS_SIZE = 28,
-	TRUNK_PING_SIZE = 40, // bytes of a PONG, and of a PING without padding
+	TRUNK_PING_SIZE = 40, // bytes of a PING message without padding, and of a PONG message
 	TRUNK_BYE_SIZE = 16,
 };
 
 // The datagram's type, in its second byte.
 enum trunk_type { TRUNK_FRAME, TRUNK_HELLO, TRUNK_COOKIE, TRUNK_PART, TRUNK_TRANSIT };
 
-// Types of the messages that test or close a trunk. They are allowed only inside a FRAME, and begin
-// with the common control header (struct native_header).
+// Types of the control messages that test or close a trunk. Such a message is allowed only inside a
+// FRAME, and begins with a struct native_header.
 enum trunk_control { TRUNK_PING = 128, TRUNK_PONG, TRUNK_BYE };
 
 enum trunk_bye_reason {
@@ -182,7 +185,7 @@ size_t trunk_terms_build(uint8_t *out, size_t room, const struct trunk_terms *in
 // ---- control messages inside a trunk; their parsers return 0 or -EBADMSG ----
 
 struct trunk_ping {
-	const uint8_t *transaction; // 8-byte transaction id, which PONG repeats
+	const uint8_t *transaction; // 8-byte id of this PING; the answering PONG repeats it
 	uint64_t time;              // any value of the sender's choice; PONG repeats it
 };
 int trunk_ping_parse(const uint8_t *data, size_t size, struct trunk_ping *out);

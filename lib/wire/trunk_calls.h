@@ -19,8 +19,8 @@ enum {
 	TRUNK_ANSWER,
 	TRUNK_JOIN,
 
-	// Bytes of the encrypted call state that the caller's relay sends in CALL and gets back in
-	// ANSWER. The caller's relay thus stores nothing while the call rings.
+	// The caller's relay stores nothing while a call rings. It encrypts its state for the call,
+	// sends it in CALL and gets it back in ANSWER. This is that state's size in bytes.
 	TRUNK_REFERENCE_SIZE = 88,
 };
 

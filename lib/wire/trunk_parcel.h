@@ -20,9 +20,10 @@ enum parcel_kind {
 	PARCEL_REQUEST, // carries a piece of the request
 	PARCEL_END,     // tells the target that it can discard its state for this request
 	// From the target to the forwarding relay:
-	PARCEL_ACK,     // acknowledges piece `number`; `total` counts the pieces received
-	PARCEL_ANSWER,  // carries a piece of the answer
-	PARCEL_REFUSAL, // refuses the request; `number` is the reason
+	PARCEL_ACK,    // acknowledges piece `number`; `total` counts the pieces received
+	PARCEL_ANSWER, // carries a piece of the answer
+	// Refuses the request. `number` is an enum native_reason or enum services_reason.
+	PARCEL_REFUSAL,
 };
 
 struct trunk_parcel {
