@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The stored state of a user's letters. A letter is an encrypted message that a relay stores for an
 // offline user. The state holds secret keys, sent messages, unsent receipts and incomplete
-// downloads.
+// downloads. It consists of tables: arrays whose rows are the structs below.
 //
 // - Prekey: a public key that a user publishes, so that others can encrypt letters to that user.
 // - Bundle: a signed set of prekeys, which a user uploads to a relay. It has one main prekey.
@@ -25,8 +25,8 @@ enum {
 	MAIL_TITLE_SIZE = 96,
 	MAIL_STATE_VERSION = 4,
 	MAIL_TABLE_MAX = 65536, // the most rows in a table
-	// The most rows in each table that has rows per person: struct mail_writer, mail_cursor and
-	// mail_roster. That is enough for all devices of all contacts.
+	// A higher row limit for the tables that grow with the number of contacts: `writers`,
+	// `cursors` and `rosters`. It is enough for all devices of all contacts.
 	MAIL_PEOPLE_MAX = 1 << 21,
 };
 
@@ -62,13 +62,14 @@ struct mail_pile {
 	// enough of its one-time prekeys.
 	uint32_t checked;
 	uint32_t dated; // the timestamp in the bundle
-	// Detects that the uploaded bundle is outdated, so that we upload a new one. It is a digest
-	// of our user's device settings (devices_digest) and of the bundle's flags.
+	// A digest of the uploaded bundle's flags and of the list of our user's devices
+	// (devices_digest). If the current values give another digest, we upload a new bundle.
 	uint32_t devices;
 };
 
 // The schedule of the reminders for one letter. If no receipt comes, a reminder asks the relay to
-// send the recipient another push notification (mail_remind.c).
+// send the recipient another push notification (mail_remind.c). If release 0.3 opens the state,
+// it ignores or wipes the reminders.
 struct mail_reminder {
 	uint8_t message[8]; // the first bytes of the message's id
 	uint32_t epoch;     // the epoch of the address that the letter was sent to
@@ -77,9 +78,8 @@ struct mail_reminder {
 	// postpone the reminder because we were connected to another relay. 0: not postponed.
 	uint32_t missed;
 	uint32_t count; // number of reminders sent so far
-	// Must be 0 for the reminder to be valid. Any other value is left over from release 0.2,
-	// which stored an encryption key in place of this struct. Release 0.3 ignores or wipes
-	// reminders.
+	// If not 0, this struct holds no reminder. Its bytes are left over from release 0.2, which
+	// stored an encryption key here.
 	uint64_t old_key;
 };
 
@@ -89,13 +89,14 @@ struct mail_writer {
 	struct mail_person to;
 	uint8_t relay_key[MAIL_KEY_SIZE];
 	uint32_t begun;
-	// Counts our letters that needed a proof of work, which the relay demands when the
-	// recipient's queue is nearly full. We limit this count, to leave room for other senders.
+	// How many of our letters to this recipient have needed a proof of work, which a relay
+	// demands when a queue is nearly full. We limit this count, to leave room for other
+	// senders.
 	// - Bits 0 to 7: the count. A large letter counts as several.
-	// - Higher bits: the epoch in which we counted.
-	// A new epoch or a receipt resets the count. Release 0.3 writes 0.
+	// - Higher bits: the epoch to which the count applies.
+	// A new epoch or a receipt resets the count, and so does release 0.3 of the client.
 	uint32_t paid;
-	uint32_t keys; // when the contact signed the newest prekeys that we have seen
+	uint32_t keys; // the timestamp in the recipient's newest bundle that we have seen
 	struct mail_reminder reminder;
 };
 
@@ -126,8 +127,8 @@ struct mail_outgoing {
 	// Id of the recipient's prekey with which the letter is encrypted. 0 if the letter has the
 	// older format 1 (letter.h).
 	uint32_t prekey;
-	// If true, the recipient's other devices get a copy of the message once the relay has
-	// stored this letter.
+	// This letter goes to one device of the recipient. If true, we send the same message to the
+	// recipient's other devices once the relay has stored this letter.
 	bool fans_out;
 };
 
@@ -156,18 +157,21 @@ struct mail_sent {
 
 	// ---- the newest letter that has carried this message ----
 	uint8_t letter[MAIL_ID_SIZE], relay_key[MAIL_KEY_SIZE];
-	// Id of the recipient's prekey that the newest letter was encrypted with. 0 means that the
+	// Id of the recipient's prekey with which we last encrypted this message. 0 means that the
 	// message has to be sent again.
 	uint32_t prekey;
 	// When we next check whether the recipient has new prekeys. If so, we send the message
 	// again, because the recipient may be unable to decrypt the earlier letter.
 	uint32_t next;
-	// How often the relay has stored this message. Each resend is a new letter with the whole
-	// message.
+	// The number of letters with this message that a relay has stored: one for the first
+	// sending, and one for each resend.
 	uint8_t letters;
 
 	// A copy of the message's content for resending, or NULL. A receipt from the device `to`
-	// wipes it. A receipt from another device wipes it only if `to` no longer needs it.
+	// wipes it. So does a receipt from another of the recipient's devices, unless:
+	// - no letter for `to` has been stored yet,
+	// - a resend to `to` is already due, or
+	// - the message is an internal one that every device must get.
 	uint8_t *copy;
 	uint16_t copy_size;
 	// If true, the user's list of sent messages omits this entry. That is so for copies to a
@@ -204,8 +208,8 @@ struct mail_incoming {
 	uint64_t size;
 	uint32_t epoch, expiry;
 	uint8_t key[MAIL_KEY_SIZE], reader_seed[MAIL_KEY_SIZE], hash[MAIL_KEY_SIZE];
-	// The file's status, an enum mail_file_fate. Once it is no longer MAIL_FILE_WAITS, we may
-	// delete the file at the relay.
+	// The status of the download, an enum mail_file_fate. Once the file is downloaded or
+	// discarded, we may delete the relay's copy of it.
 	uint8_t kept;
 	uint8_t name_size;
 	// The file name, optionally followed by a zero byte and the media type.
@@ -223,19 +227,20 @@ struct mail_owed {
 
 // Our read position in the queue of one epoch at one of our relays.
 //
-// The same table also stores four unrelated values in `number`. A special `relay_key` or `epoch`
-// marks such a row.
+// A row with a special `relay_key` or `epoch` holds something else in `number`, as described at
+// those two fields.
 struct mail_seen {
-	// The relay's key, or one of two special values:
-	// - The string "archive": `number` is the time of the next task, such as a reminder, for
-	//   the contacts in the stored record archive-N (mail_store.h). `epoch` holds N.
-	// - The hash of a recipient: `number` identifies the fallback queue of our last
-	//   onion-routed letter to that recipient (mail_pairs.c).
+	// The public key of the relay that holds the queue. Two special values mark rows that hold
+	// no read position:
+	// - The string "archive": the row is a timer for one group of archived contacts
+	//   (mail_store.h). `epoch` is the group's number. `number` is the time of the group's next
+	//   task, such as a reminder.
+	// - The hash of a recipient: `number` says which fallback queue got our last onion-routed
+	//   letter to that recipient (mail_pairs.c).
 	uint8_t relay_key[MAIL_KEY_SIZE];
-	// The queue's epoch, or one of two special values:
-	// - If 0, `number` is the epoch up to which we have read all queues.
-	// - If the top bit is set, `number` counts the letters in the queue. The count shows
-	//   whether someone floods the queue (mail_pull.c).
+	// The queue's epoch. Special values mark rows that hold no read position:
+	// - 0: we have read all queues up to the epoch in `number`.
+	// - Top bit set: `number` counts the letters in the queue, to detect a flood (mail_pull.c).
 	uint32_t epoch;
 	uint64_t number; // in an ordinary row, how far we have read the queue
 };
@@ -247,10 +252,12 @@ enum mail_search { MAIL_SEARCH_QUEUED, MAIL_SEARCH_DUE, MAIL_SEARCH_OPEN, MAIL_S
 struct mail_cursor {
 	struct mail_person to;
 	uint32_t first, last;
-	// The outbox page at which each kind of search starts, or MAIL_NO_PAGE if no page matches:
-	// - MAIL_SEARCH_QUEUED finds messages that wait to be sent.
-	// - MAIL_SEARCH_DUE finds messages that may need a resend.
-	// - MAIL_SEARCH_OPEN finds messages that await a receipt.
+	// Speeds up searches of the outbox for our messages to the person `to`. Each element is the
+	// first page to search, or MAIL_NO_PAGE if there is nothing to find. The index says what is
+	// sought:
+	// - MAIL_SEARCH_QUEUED: messages that wait to be sent.
+	// - MAIL_SEARCH_DUE: messages that may need a resend.
+	// - MAIL_SEARCH_OPEN: messages that await a receipt.
 	uint32_t page[MAIL_SEARCHES];
 };
 
@@ -258,14 +265,17 @@ struct mail_cursor {
 // ourselves. The list comes from that user's bundle of prekeys.
 struct mail_roster {
 	struct mail_person card;
-	uint32_t checked; // when the bundle was last read; 0: a read is due
-	uint32_t dated;   // the bundle's timestamp
-	uint32_t term;    // rises each time the user makes another device the main one
+	// When we last read this device list from its owner's bundle. 0: a read is due.
+	uint32_t checked;
+	uint32_t dated; // the timestamp of the bundle that this device list came from
+	// A counter that rises each time the owner of these devices chooses another one as the main
+	// device.
+	uint32_t term;
 	struct device_list devices;
 };
 
-// An X macro that lists the singular and plural name of each table, in the order of the stored
-// format.
+// An X macro that lists the tables of the state, in the order in which they are stored.
+// X(name, plural) stands for the array `plural`, whose rows are of type struct mail_<name>.
 #define MAIL_TABLES(X) MAIL_VERSION_1_TABLES(X) X(cursor, cursors) X(roster, rosters)
 #define MAIL_VERSION_1_TABLES(X)                                                                   \
 	X(secret, secrets)                                                                         \
@@ -288,8 +298,8 @@ struct mail_state {
 	uint32_t name##_count;
 	MAIL_TABLES(X)
 #undef X
-	// How many outbox pages were ever written. The table `sents` holds only the newer messages,
-	// which are in no page yet.
+	// How many outbox pages were ever written. The newest sent messages are in no page yet, but
+	// in this struct's array `sents`.
 	uint32_t pages;
 	uint32_t swept; // when the outbox pages were last checked for expiry, by our clock
 	bool swept_after_pull;
@@ -336,7 +346,7 @@ int mail_state_read_trusted(struct mail_state *state, const uint8_t *data, size_
 int mail_state_write(const struct mail_state *state, uint8_t **out, size_t *size);
 void mail_state_free(struct mail_state *state);
 
-// Wipes the expired secret keys: the rows of the tables `secrets` and `readers`.
+// Wipes the expired secret keys for decrypting letters (struct mail_secret and struct mail_reader).
 void mail_state_expire_keys(struct mail_state *state, uint32_t now);
 // Removes the expired table rows, except the keys that mail_state_expire_keys wipes.
 void mail_state_expire(struct mail_state *state, uint32_t now);

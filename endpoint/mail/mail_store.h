@@ -26,8 +26,9 @@ enum { MAIL_PAGE_SIZE = 32, MAIL_RECENT_ROWS = 64 };
 struct mail_store {
 	const struct br_storage *storage;
 	uint32_t page_size; // sent messages in one page; 0: MAIL_PAGE_SIZE
-	// How many rows about recent recipients stay in the main record `letters`. Older rows move
-	// to the records archive-N. 0 means MAIL_RECENT_ROWS.
+	// Limits the size of the main record. It keeps about this many table rows with data on the
+	// most recent recipients. Older rows move to the records archive-N. 0 means
+	// MAIL_RECENT_ROWS.
 	uint32_t recent_rows;
 	void (*yield)(void *context); // called by mail_store_yield; may be NULL
 	void *context;
@@ -44,14 +45,15 @@ struct mail_store {
 	} copy; // the record `letters`, as it was last read or written
 	bool writable;
 	int lock;
-	// Page numbers. first: the oldest page that still exists. loaded: the page that is in
-	// `page`.
+	// Page numbers. first: the oldest page that still exists in the storage. loaded: the one
+	// page that is now in memory.
 	uint32_t first, loaded;
 	// The public key of the contact whose data was last loaded from the records archive-N. This
 	// avoids loading the same data twice in a row.
 	uint8_t recalled[MAIL_KEY_SIZE];
 	struct mail_state page;
-	uint8_t checksum[MAIL_KEY_SIZE]; // checksum of `page`; zeros if its record is missing
+	// The checksum of the page that is now in memory. Zeros if the storage lacks that page.
+	uint8_t checksum[MAIL_KEY_SIZE];
 };
 
 // Takes the lock and loads the state, which is empty if there is no record. Returns 0, or an error
@@ -96,8 +98,8 @@ uint32_t mail_store_sweep(struct mail_state *state,
 // ones in the state. A zeroed iterator starts at the oldest message.
 struct mail_walk {
 	uint32_t page; // the current page; equals state->pages after the last page
-	// If not 0, the iterator stops reading pages before this page number. It still returns the
-	// newest messages, which are in no page.
+	// If not 0, the iterator skips all pages with this number or a higher one. It still returns
+	// the newest messages, which are in no page.
 	uint32_t end;
 	uint32_t at;
 };

@@ -16,9 +16,10 @@ enum mail_waking_outcome {
 	WAKING_UNSETTLED, // no outcome yet: the push requests are not finished
 	WAKING_UNUSED,    // the client has not subscribed to push notifications
 	WAKING_KEYED,
-	WAKING_PENDING, // the test push has not come yet
-	// Success: our subscription to push notifications is active. If we have asked to wake a
-	// contact (WAKING_RING), it means that the relay sends the contact a push.
+	// Our push token is not confirmed yet, because no test notification has reached us.
+	WAKING_PENDING,
+	// Success. After a request for our own push token: our subscription is active. After a
+	// request to wake a contact: the relay sends the contact a push.
 	WAKING_ACTIVE,
 	WAKING_OFF,
 	WAKING_GONE,
@@ -40,28 +41,32 @@ struct mail_waking {
 	// True if there is something to tell the user. A routine renewal of the subscription leaves
 	// it false.
 	bool is_news;
-	uint32_t until; // with WAKING_ACTIVE: when the subscription ends, in seconds since 1970
+	// When our push subscription ends, in seconds since 1970. Valid only if it is active.
+	uint32_t until;
 	char error[RECORD_ERROR_SIZE];
 	bool has_missed; // the subscription is active, but its last push has failed
-	// With `has_missed`, why the last push has failed. Otherwise why the request has failed.
+	// The relay's explanation of a failure. If `has_missed` is true, a push notification to us
+	// has failed. Otherwise our request to the relay has failed.
 	struct services_wake_reason reason;
 
 	// ---- private ----
 	enum { WAKING_ASKED_KEY, WAKING_ASKED_REMOVE, WAKING_ASKED_TEST, WAKING_ASKED_PUT } asked;
 	uint8_t token_hash[32]; // hash of the push token at the time of the request
-	// The current request registers the push token for the epochs before this one. 0 if the
-	// request only checks the registration.
+	// The end (exclusive) of the range of epochs for which the current request registers our
+	// push token. 0 if the request only checks the registration.
 	uint32_t filed;
-	// Normally 0. If the relay has registered only part of a range of epochs, we go on from
-	// this epoch. That progress is not saved, so the next fetch of messages repeats the whole
-	// range.
+	// Normally 0. After the relay has partly failed to register our push token: the epoch at
+	// which our next request starts. This value is not saved, so the next fetch of messages
+	// retries the failed epochs.
 	uint32_t tried;
 	bool is_checked, is_tested;
-	unsigned rung; // devices of the contact for which a push was requested so far
+	// When waking a contact: for how many of its devices we have requested a push so far.
+	unsigned rung;
 };
 
-// Schedules the push notification requests. Call it after mail_visit, which schedules the normal
-// requests to a relay, such as fetching messages. A routine renewal (goal WAKING_RENEW) runs in
-// addition to the normal requests. Any other goal replaces them. `waking` is not copied, and must
-// stay valid.
+// Adds the push requests that `waking` describes to a connection with a relay. Call it after
+// mail_visit, which schedules the normal requests, such as fetching messages.
+//
+// If waking->goal is WAKING_RENEW (a routine renewal), the normal requests run too. With any other
+// goal, they are dropped. `waking` is not copied, and must stay valid.
 void mail_add_waking(struct mail *mail, struct mail_waking *waking);

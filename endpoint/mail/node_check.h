@@ -13,7 +13,8 @@
 	"the server at the relay's address is not the relay: it answers with another key"
 
 struct node_check {
-	// The relay's key from the card. If the card has none, the key from the relay's answer.
+	// The relay's public key, as listed in the contact card. If the card lists the relay
+	// without a key, this is the key from the relay's answer.
 	uint8_t relay_key[ENDPOINT_KEY_SIZE];
 	uint8_t tls_key[32];        // the TLS key that the relay has signed
 	enum https_trouble trouble; // why the check has failed

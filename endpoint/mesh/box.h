@@ -24,8 +24,9 @@ enum { HIDDEN_BOX_TRIES = 3 };
 
 enum hidden_boxes_event {
 	HIDDEN_BOXES_READY = 1, // the relays' records have been fetched; reported after each fetch
-	HIDDEN_BOXES_LEFT,      // the message was sent; hidden_boxes_path names its relays
-	HIDDEN_BOXES_FAILED,    // sending has failed for good; hidden_boxes_why has the reason
+	// hidden_boxes_post has sent a box, perhaps as a retry. hidden_boxes_path names its relays.
+	HIDDEN_BOXES_LEFT,
+	HIDDEN_BOXES_FAILED, // sending has failed for good; hidden_boxes_why has the reason
 };
 
 struct hidden_boxes_config {
@@ -80,11 +81,12 @@ int hidden_boxes_send(struct hidden_boxes *boxes, const struct box_relay *to,
 	const uint8_t address[static NATIVE_ADDRESS_SIZE], const void *payload, size_t size,
 	uint64_t now_ms);
 
-// Sends a dummy box to ourselves, so that an observer cannot tell when we receive a real box.
-// Returns as hidden_boxes_send does.
+// Sends a dummy box to ourselves, as cover traffic. Our relay can deliver a real box in place of
+// the dummy, so an observer cannot tell when we receive a message. Returns as hidden_boxes_send
+// does.
 // - address: our address at our own relay.
-// - hold_s: for this many seconds, our relay queues the real boxes for us. It delivers each of them
-//   in place of one of our dummy boxes.
+// - hold_s: for this many seconds, our relay holds back real boxes for us, to swap them for later
+//   dummies.
 int hidden_boxes_loop(struct hidden_boxes *boxes, const uint8_t address[static NATIVE_ADDRESS_SIZE],
 	const uint8_t payload[static BOX_PAYLOAD_MAX], uint8_t hold_s, uint64_t now_ms);
 // Sends a dummy box, as cover traffic, to a random address at a random relay, which drops it.

@@ -22,10 +22,10 @@
 enum {
 	HIDDEN_CIRCUITS = 2,
 	HIDDEN_HELD = 8,
-	// The intervals between cells with cover traffic. HIDDEN_SLOT_MS is for the voice circuit,
-	// and HIDDEN_LARGE_SLOT_MS for the circuit with large cells. The first is just below the 20
-	// ms of a voice frame, which leaves a few cells for control messages.
+	// With cover traffic, the interval between cells on the voice circuit. It is just below the
+	// 20 ms of a voice frame, which leaves a few cells for control messages.
 	HIDDEN_SLOT_MS = 19,
+	// With cover traffic, the interval between cells on the circuit with large cells.
 	HIDDEN_LARGE_SLOT_MS = 250,
 };
 
@@ -49,13 +49,14 @@ struct hidden_config {
 	struct endpoint_transport relay[ENDPOINT_RELAYS_MAX];
 	size_t relay_count;
 	// If true, each established call gets an extra circuit with small cells, meant for voice.
-	// All datagrams of the call that fit into a small cell use that circuit. The destination
-	// relay first checks that both circuits belong to the same client.
+	// It carries all of the call's datagrams that fit into a small cell. The destination relay
+	// accepts it only after checking that the same client owns the circuit with large cells.
 	bool voice;
 	// Enables cover traffic: cells leave at a fixed rate all the time, with or without data.
 	// Requires `voice`. The voice circuit then exists even without a call.
 	bool cover;
-	// Report HIDDEN_EVENT_FAILED sooner, because the application has another route to try.
+	// If true, HIDDEN_EVENT_FAILED comes after fewer failed attempts to build the first
+	// circuit. Set it if the application has another route to try.
 	bool hasty;
 	// Time limit for building the first circuit, after which HIDDEN_EVENT_FAILED is reported. 0
 	// means no limit.

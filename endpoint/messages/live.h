@@ -19,8 +19,8 @@
 #include "endpoint/session/handshake.h"
 #include "endpoint/transfer.h"
 
-// The data that the receiver passes to endpoint_accept, including the terminating zero. It tells
-// the sender that the receiver supports the hybrid handshake.
+// The receiver's answer to an invitation, which tells the sender that the receiver supports the
+// hybrid handshake. Pass it to endpoint_accept, including the terminating zero.
 #define LIVE_ANSWER "hybrid 1"
 // The receiver sends this instead of LIVE_ANSWER, to report that its user has several devices.
 #define LIVE_ANSWER_DEVICES LIVE_ANSWER "\0D"
@@ -35,7 +35,9 @@ enum live_state {
 	LIVE_OFFERED,  // the receiver has to call live_take or live_decline
 	LIVE_TRANSFER, // the transfer has begun; live_status.transfer has its state
 	LIVE_DECLINED,
-	LIVE_WRONG_IDENTITY, // the receiver lacks the identity key that the sender expects
+	// The handshake has failed to prove the peer's identity, for example because the receiver
+	// has another identity key than the sender expects.
+	LIVE_WRONG_IDENTITY,
 	// hybrid_only is set, but the receiver does not support the hybrid handshake.
 	LIVE_NOT_HYBRID,
 	LIVE_SILENT, // the receiver has left the handshake unanswered for a minute
@@ -58,8 +60,9 @@ struct live_config {
 	// Size of the proof that the sender owns a public @name, or 0. The proof's bytes are in
 	// `card`, after the text's terminating zero.
 	size_t proof_size;
-	// If true, sending fails if the receiver does not support the hybrid handshake. A file's
-	// name is then also sent only after the handshake, so that the session encrypts it.
+	// Requires the hybrid handshake: sending fails if the receiver does not support it. This
+	// flag also delays a file's name until after the handshake, so that the session encrypts
+	// the name.
 	bool hybrid_only;
 	// Use short frames, which fit into the fixed-size packets of an onion-routed circuit.
 	bool narrow;
@@ -78,13 +81,13 @@ struct live_status {
 	// The peer's public identity key, once the hybrid handshake has authenticated it. Otherwise
 	// NULL.
 	const uint8_t *identity_key;
-	const uint8_t *id; // the message's id; NULL without the hybrid session
+	const uint8_t *id; // the message's id; NULL unless a hybrid handshake has succeeded
 	// The contact card (public keys and relays) that the sender has included. It is not yet
 	// parsed, or verified to be the sender's own.
 	const char *card;
 	size_t proof_size;
-	// True if the receiver has stored the key that live_thread_key derives. Later short
-	// messages can then use that key, and need no handshake.
+	// True if the receiver has stored a key from this session (live_thread_key). The sender can
+	// encrypt later short messages with that key, and skip the handshake.
 	bool thread_kept;
 	struct endpoint_transfer_status transfer;
 };
@@ -110,10 +113,10 @@ int live_invited(struct live **out, const struct live_config *config, const uint
 // ENDPOINT_TRANSFER_RUNNING as `state`. To refuse, pass the reason, which the sender is told (see
 // endpoint_transfer_refuse).
 void live_take(struct live *live, enum endpoint_transfer_state state);
-// Only for the receiver. Call it after storing the key from live_thread_key. It tells the peer that
-// later short messages can use that key and skip the handshake.
+// Tells the sender that we have stored a key from this session, so later short messages can skip
+// the handshake. Only the receiver calls it, after it has stored the result of live_thread_key.
 void live_confirm_thread(struct live *live);
-// Declines the offer without a reason.
+// Refuses the sender's message, and gives no reason. Only for the receiver.
 void live_decline(struct live *live);
 
 // Derives the thread key, which encrypts later short messages from the sender to the receiver

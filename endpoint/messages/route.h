@@ -25,9 +25,9 @@ enum route_transport {
 	ROUTE_DIRECT,  // QUIC on the best network path between the two clients
 	ROUTE_RELAY,   // through a relay to a contact who is online
 	ROUTE_BOX,     // one onion-routed packet (mesh/box.h)
-	ROUTE_CIRCUIT, // like ROUTE_RELAY, but through circuits
+	ROUTE_CIRCUIT, // through circuits to a contact who is online
 	ROUTE_LETTER,  // a message that the contact's relay stores
-	ROUTE_LAN,     // like ROUTE_DIRECT, but on the local network, without any relay
+	ROUTE_LAN,     // QUIC on the local network, without any relay
 };
 
 // Why a transport has failed. The values are negative, so that one int can hold either such a
@@ -59,7 +59,7 @@ struct route_message {
 	// other relay is tried.
 	bool has_timeout;
 	bool has_devices; // the contact is known to have several devices
-	bool is_late;     // the user's time-out has passed
+	bool is_late;     // the time limit that the user has set for sending has passed
 };
 
 struct route {
@@ -68,22 +68,23 @@ struct route {
 	// contact's relay.
 	unsigned own;
 	unsigned its; // index of the contact's relay to use
-	// True if the caller may use a short time-out, because this relay is not the only chance.
-	// Either another attempt will follow, or another relay has already answered.
+	// True if the caller may give up early on this attempt. That is so if another attempt will
+	// follow, or if a relay has already answered in an earlier attempt.
 	bool has_other;
 	bool may_store; // if the contact is offline, the message is sent as a letter
-	// If true, ROUTE_RELAY and ROUTE_CIRCUIT send the message as a single datagram, without a
+	// If true, the message goes through the relay or circuit as a single datagram, without a
 	// handshake.
 	bool datagram;
 	bool boxed; // the message was already sent by ROUTE_BOX, and no receipt has come
 	// If true, no relay is left to try, so ROUTE_LAN searches longer for the contact.
 	bool lan_is_last;
-	// A bit for each of the contact's relays at which ROUTE_CIRCUIT has found the contact
-	// absent.
+	// Bit n is set if we have tried the contact's relay n through a circuit, and the contact
+	// was offline there or did not answer.
 	unsigned absent;
 	// Bit n of these masks stands for the contact's relay n.
-	// - asked: we have already tried that relay, or ruled it out.
-	// - unpassed: our own relays cannot forward to it, so we would have to connect to it.
+	// - asked: we have already considered relay n for this message.
+	// - unpassed: our own relays cannot forward to relay n. A direct connection to it is still
+	//   to be tried, if our privacy setting allows that.
 	unsigned asked, unpassed;
 	enum route_failure failure; // the most informative failure so far
 	// For a hidden message: how many combinations of our relay and the contact's relay were

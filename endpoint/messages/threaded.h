@@ -20,8 +20,8 @@
 enum {
 	THREADED_OVERHEAD = 2 + 24 + MESSAGE_ID_SIZE + 16,
 	THREADED_CONTENT_MAX = ENDPOINT_MESSAGE_MAX - THREADED_OVERHEAD,
-	// The size in bytes of the output of threaded_seal_box. It is a box's payload size, less
-	// the overhead of the outer encryption (endpoint_seal_message).
+	// The fixed size in bytes of an encrypted message for a box. It is less than a box's
+	// payload, because endpoint_seal_message then adds a second layer of encryption.
 	THREADED_BOX_SIZE = 609,
 };
 

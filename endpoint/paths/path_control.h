@@ -34,8 +34,8 @@ struct control_output {
 		bool everywhere);
 	// Delivers a message from the peer, once.
 	void (*message)(void *context, uint8_t type, const uint8_t *body, size_t size);
-	// Reports that our message has arrived or timed out. The message no longer counts against
-	// CONTROL_QUEUE.
+	// Reports that a message from control_send was acknowledged (`arrived`) or has timed out.
+	// The message no longer counts against the limit CONTROL_QUEUE.
 	void (*done)(void *context, uint16_t id, uint8_t type, bool arrived);
 	void *context;
 };

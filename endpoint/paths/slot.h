@@ -18,7 +18,8 @@
 enum {
 	SLOT_KIND = 6,
 	SLOT_SIZE = 138,
-	SLOT_VOICE_ROOM = 2 + FRAME_VOICE_PREFIX + 80, // bytes for 20 ms of voice at 32 kbit/s
+	// The bytes that a slot reserves for voice: one item with 20 ms of voice at 32 kbit/s.
+	SLOT_VOICE_ROOM = 2 + FRAME_VOICE_PREFIX + 80,
 	SLOT_OTHER_ROOM = SLOT_SIZE - FRAME_HEADER_SIZE - SLOT_VOICE_ROOM,
 };
 

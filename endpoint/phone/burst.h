@@ -15,8 +15,8 @@ void phone_burst_end(struct phone *phone);
 // as they do for the phone's own voice calls.
 void phone_yield(struct phone *phone, bool yields);
 
-// Tells the receiver to discard a stream's data. PHONE_STREAM_ENDED follows once the receiver
-// knows.
+// Aborts a file or text that we are sending, and tells the peer to discard what it has received.
+// The event PHONE_STREAM_ENDED follows once the peer knows.
 void phone_stream_retract(struct phone *phone, uint64_t stream, struct endpoint_time now);
 
 // Returns a pointer to the 16-byte id of the message that a stream carries, or NULL if there is no

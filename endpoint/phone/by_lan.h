@@ -24,8 +24,9 @@ void phone_use_lan(
 void phone_lan_receive(struct phone *phone, const struct lan_contact *contact,
 	const struct lan_path *path, const struct lan_message *message, struct endpoint_time now);
 
-// Gives relays to a phone that was created without any. Copies only two settings: config->relays,
-// where the phone receives calls, and config->witness, our own relay for outgoing calls.
+// Gives relays to a phone that was created without any. Reads only two fields of `config`:
+// - relays: the relays at which the phone receives calls.
+// - witness: our own relay, which forwards our outgoing calls if `relays` is empty.
 void phone_add_relays(struct phone *phone, const struct phone_config *config);
 // Lets an outgoing call that began on the LAN also try each of the contact's relays. The call must
 // not use any relay yet.

@@ -12,12 +12,12 @@
 
 #include "endpoint/phone/phone.h"
 
-// Enables forked calls, which ring on all of the callee's devices. An ordinary outgoing call may
-// then end with PHONE_END_TAKEN, because the callee has several devices. In that case, call again
+// Enables forked calls. From then on, an ordinary outgoing call may end with the reason
+// PHONE_END_TAKEN, which here means that the callee has several devices. In that case, call again
 // with phone_call_forked.
 //
-// has_devices must return true if our own user has several devices. Its argument is the field
-// trust_context of struct phone_config.
+// The callback has_devices must return true if our own user has several devices. The phone passes
+// it phone_config.trust_context as `context`.
 void phone_allow_forking(struct phone *phone, bool (*has_devices)(void *context));
 // Works as phone_call, but rings all of the callee's devices. The event PHONE_RINGING does not come
 // while the devices ring, but only just before the answer.

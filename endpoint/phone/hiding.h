@@ -14,8 +14,11 @@
 // one cell, the fixed-size packet of a circuit.
 void phone_hide(struct phone *phone);
 
-// Routes all of the phone's traffic through circuits. Call it right after phone_driver_create.
-// Returns 0, -ENOMEM, or -EINVAL if `config` lacks an address. Make the voice call only after
-// `event` has reported HIDDEN_EVENT_READY.
+// Routes all of a phone's traffic through circuits. `driver` is the phone's I/O layer. Call this
+// function right after phone_driver_create. Make the voice call only after the callback `event` has
+// reported HIDDEN_EVENT_READY.
+//
+// Returns 0, -ENOMEM, or -EINVAL if `config` has no address for our own relay or for the contact's
+// relay.
 int phone_driver_hide(struct phone_driver *driver, const struct hidden_config *config,
 	void (*event)(void *context, enum hidden_event event), void *context);
