@@ -2,10 +2,13 @@
 // The Blindrelay client: identity, contacts, text messages, files and calls. endpoint_client(3) is
 // the manual, and lists the settings and the fields of each event.
 //
-// A card is one line of text with a user's public keys and relays. A letter is an encrypted message
-// that a relay stores until the recipient fetches it. A receipt is the recipient's confirmation of
-// a message. A room is a group call. Cover traffic is dummy traffic that hides when the user
-// communicates.
+//     card            one line of text with a user's public keys and relays
+//     @name           a public user name that is registered at a relay, such as @alice
+//     letter          an encrypted message that a relay stores until the recipient fetches it
+//     outbox          the client's list of outgoing letters, including those not yet sent
+//     receipt         the recipient's confirmation of a message
+//     room            a group call
+//     cover traffic   dummy traffic that hides when the user communicates
 //
 // Sending, listening, fetching and calling are operations. Each operation has an id, runs
 // concurrently with the others in the client's event loop, and ends with the event BR_DONE. A
@@ -62,7 +65,9 @@ enum br_event_type {
 	BR_RECEIPT,  // our offline message has reached its recipient, or has expired
 	BR_INCOMING, // a call waits for br_accept or br_end
 	BR_ANSWERED,
-	BR_CALL, // the state of a call has changed in another way, such as ringing
+	// Reports a call's progress, except for answering and hanging up. The field "event" is, for
+	// example, "ringing" or "busy".
+	BR_CALL,
 	BR_HUNG_UP,
 	BR_PROGRESS, // progress of a file that is being sent, or that br_fetch downloads
 	// Each sent message gets exactly one of the five events from BR_DELIVERED to BR_QUEUED.
@@ -77,7 +82,9 @@ enum br_event_type {
 	// Reports on Web Push notifications. The event carries either the state of the user's
 	// subscription at one relay (see br_wake), or the VAPID key (see br_wake_key).
 	BR_WAKING,
-	BR_DEVICE, // br_devices reports a pairing code, or a device that it has listed or changed
+	// A result of br_devices: one of the user's devices was listed or changed. On a new device,
+	// the event can also carry the code that the user must enter to add that device.
+	BR_DEVICE,
 	// Reports whether this client is reachable on a local network, or that br_lan has found a
 	// contact there.
 	BR_LAN,
@@ -120,13 +127,14 @@ char *br_event_json(const struct br_event *event);
 // created at first use. If it is NULL, the path is blindrelay/identity in $XDG_CONFIG_HOME or
 // ~/.config. `event` may be NULL. *out is NULL after a failure.
 int br_open(struct br **out, const char *identity, br_event_fn *event, void *context);
-// Opens a client that keeps its records in this storage, not in files. The storage's context must
-// stay valid until br_close has returned.
+// Opens a client that keeps its data, such as keys and contacts, in `storage` instead of files. The
+// storage's context must stay valid until br_close has returned.
 int br_open_storage(
 	struct br **out, const struct br_storage *storage, br_event_fn *event, void *context);
-// Turns on caching of stored records for a client from br_open_storage. Before the client uses a
-// cached record, it calls `changed` with the storage's context and the record's name. The callback
-// must return true if the record may have changed since this client last asked about that name.
+// Lets a client from br_open_storage cache the records (named byte strings) that it reads from its
+// storage. Before the client uses a cached record, it calls `changed` with the storage's context
+// and the record's name. The callback must return true if the record may have changed since this
+// client last asked about that name.
 void br_watch_storage(struct br *br, bool (*changed)(void *context, const char *name));
 // Ends all operations and frees the client. Accepts NULL. Blocks for up to 4 s while the last
 // requests to relays finish. After a call with cover traffic, it first waits up to 20 s for that
@@ -145,9 +153,10 @@ int br_set(struct br *br, const char *key, const char *value);
 // Returns an English sentence that explains the last failure. br may be NULL, after br_open has
 // failed.
 const char *br_error(const struct br *br);
-// Returns the reason code of the last failure, as a static string.
+// Returns a code for the cause of the last failure, such as "MAILBOX_FULL". The string is static.
 const char *br_reason(const struct br *br);
-// Calls `each` with a BR_ITEM for each reason code, until it returns false.
+// Lists all codes that br_reason and the event field "reason" can give. Calls `each` with a BR_ITEM
+// for each code, until it returns false.
 int br_reasons(struct br *br, br_event_fn *each, void *context);
 // Replaces the sentence that explains a reason code, for example by a translation. The sentence may
 // contain placeholders of the form {field}, which the client fills with the details of the failure.
@@ -190,7 +199,8 @@ int br_contact_change(struct br *br, const char *name, const char *action, const
 int br_contacts(struct br *br, br_event_fn *each, void *context);
 // Calls `each` with a BR_ITEM for the contact with this name. BR_INVALID: no such contact.
 int br_contact(struct br *br, const char *name, br_event_fn *each, void *context);
-// Calls `each` with a BR_ITEM for each blocked key, until it returns false.
+// Calls `each` with a BR_ITEM for each public key whose calls and messages the user has blocked,
+// until `each` returns false.
 int br_blocks(struct br *br, br_event_fn *each, void *context);
 // Exports the account. Calls `each` with one item, whose field "export" is an encrypted copy of the
 // account as text. The first export, and any export with new_code, also has the field
@@ -214,7 +224,7 @@ int br_forget_relays(struct br *br);
 //     "find"     looks up the name's owner, and stores that person as a contact
 // `to` is NULL except with "give". The client renews the user's names whenever it fetches letters.
 int br_name(struct br *br, const char *action, const char *name, const char *to, br_id *id);
-// Calls `each` with a BR_ITEM for each of the user's names, until it returns false.
+// Calls `each` with a BR_ITEM for each @name that the user has claimed, until it returns false.
 int br_names(struct br *br, br_event_fn *each, void *context);
 
 // ---- devices ----
@@ -244,11 +254,13 @@ enum {
 	// is too long, or if the privacy or encryption settings rule out a datagram.
 	BR_BY_ADDRESS = 4,
 	BR_HIDDEN = 8, // hide the IP address by going through several relays; also for br_call
-	// Uses cover traffic to hide the times at which the user communicates. Implies BR_HIDDEN.
-	//   - br_call sends cover traffic to the contact until br_end. It emits BR_OFFER whenever
-	//     it is ready for a call, and br_accept then dials.
-	//   - br_send_text needs a running br_listen with the setting "cover-always", and fails
-	//     otherwise. The text travels hidden in that listener's cover traffic.
+	// Uses cover traffic to hide when the user communicates. Implies BR_HIDDEN.
+	//
+	// With this flag, br_call sends cover traffic to the contact until br_end. It emits
+	// BR_OFFER whenever it is ready for a call. Call br_accept to dial.
+	//
+	// br_send_text hides the text in the cover traffic of a running br_listen. It fails unless
+	// such a listener runs with the setting "cover-always".
 	BR_COVER = 16,
 	BR_QUEUE = 32, // for br_send_text: keep the text in the outbox if no relay accepts it now
 };

@@ -25,8 +25,9 @@ void export_key(const uint8_t code[static 32], uint8_t key[static 32]);
 // Encrypts a copy of the account under `key`. The caller frees *text.
 int export_make(
 	const struct br_storage *storage, const uint8_t *key, char **text, struct reason *why);
-// Decrypts an export with the recovery code, and writes its contents to the storage. -EEXIST: the
-// storage has an identity; -EINVAL: the code or the text is wrong.
+// Decrypts the export `text`, and writes its contents to the storage. `code` is the user's recovery
+// code, the secret for decrypting exports. Returns -EEXIST if the storage already has an identity,
+// and -EINVAL if `code` or `text` is wrong.
 int export_restore(
 	const struct br_storage *storage, const char *code, const char *text, struct reason *why);
 // Writes the contents of an export, such as the identity and the contacts, to the storage. `plain`

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Decides which destinations a client may send packets to under a privacy setting. No other code
-// decides this. The decision also says whether the client may look the destination up in the DNS.
-// Pure functions, any thread.
+// Decides which destinations a client may send packets to under a privacy setting. The same rules
+// limit which destinations the client may look up in the DNS. No other code decides this. Pure
+// functions, any thread.
 #pragma once
 
 #include <stdbool.h>
@@ -13,8 +13,9 @@ struct contacts_entry;
 // The privacy settings, from the most permissive to the strictest.
 enum privacy {
 	PRIVACY_DIRECT, // the client may send to any destination, even the contact's host
-	// The client may send to any relay, but not to the contact's host. The option "relay-only"
-	// selects this value for one call or message. It is never stored.
+	// The client may send to any relay, but not to the contact's host. The client setting
+	// "relay-only" selects this value for one call or message. This value is never stored for a
+	// contact.
 	PRIVACY_RELAY_ONLY,
 	PRIVACY_RELAY,
 	PRIVACY_HIDDEN,

@@ -34,8 +34,8 @@ size_t grant_part(const struct grant *grant, unsigned number, uint8_t out[static
 void grant_free(struct grant *grant);
 
 // Stores one part of a grant on the new device. After the last part, the grant replaces the
-// device's identity and contacts. Ignores a part with a wrong size or offset. Returns 0, or an
-// error of the storage.
+// device's identity and contacts. Ignores a part with a wrong size or offset. Returns 0, or a
+// negative errno and a message in `error`.
 int grant_store_part(
 	struct identity *identity, const uint8_t *part, size_t size, char error[RECORD_ERROR_SIZE]);
 // Replaces the new device's identity and contacts by those in a whole grant. Returns 0, or an error

@@ -22,12 +22,13 @@ enum { IDENTITY_ERROR_SIZE = RECORD_ERROR_SIZE, IDENTITY_TEXT_SIZE = 4096 };
 struct identity {
 	const struct br_storage *storage;
 	char path[PATH_MAX]; // where the identity is stored, for error messages
-	// Line "namespace": a salt for deriving the IDs under which the user registers at relays.
+	// Line "namespace": a salt. The user's addresses at relays are derived from it and from the
+	// public key of `delivery_seed`.
 	uint8_t namespace_id[ENDPOINT_KEY_SIZE];
 	// Line "identity-seed": the private key (RFC 8032) that authenticates the user.
 	uint8_t identity_seed[ENDPOINT_KEY_SIZE];
-	// Line "delivery-seed": the private key (RFC 8032) for deriving the IDs under which the
-	// user registers at relays.
+	// Line "delivery-seed": a private key (RFC 8032) for routing. Its public key determines the
+	// addresses at which others reach the user through a relay.
 	uint8_t delivery_seed[ENDPOINT_KEY_SIZE];
 	// Lines "relay" and "second-relay": HOST:PORT, up to four addresses for each relay. Lines
 	// "relay-key" and "second-relay-key": the relays' public keys.
@@ -42,8 +43,8 @@ struct identity {
 	// and `joins` (line "joins") is that user's public key.
 	bool is_joining;
 	uint8_t joins[ENDPOINT_KEY_SIZE];
-	// Loading has converted a file of version 1. That adds an identity key, so the user's
-	// contact card has changed.
+	// True if identity_load has just upgraded the file from version 1. The upgrade adds the key
+	// "identity-seed", so the user's contact card has changed.
 	bool upgraded;
 };
 
@@ -65,11 +66,11 @@ int identity_read(struct identity *identity, const struct br_storage *storage,
 // an identity file with temporary keys and the card's relays. Returns 0, or a negative errno and a
 // reason.
 //
-// Writes nothing if the device is already in use, and then returns:
-//   0        if the device already has that user's identity
-//   0        if the device has ever shared an identity with other devices. It may be a removed
-//            device of that user, whose keys have changed since.
-//   -EEXIST  if the device has any other identity, or has contacts but no identity
+// Never overwrites a device that is already in use:
+//   - If the device already has that user's identity, returns 0.
+//   - If the device has ever shared an identity with other devices, also returns 0. The user may
+//     have removed this device earlier, and changed keys since.
+//   - If the device has any other identity, or only contacts, returns -EEXIST.
 int identity_begin_joining(
 	const struct br_storage *storage, const struct endpoint_contact *card, struct reason *why);
 // Locks the file of a loaded identity, rereads it, calls `change`, and writes the result. On

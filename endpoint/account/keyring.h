@@ -24,13 +24,14 @@ void card_keys_read(struct card_keys *out, const struct identity *identity);
 void card_keys_write(const struct card_keys *keys, struct identity *identity);
 // Writes the public part of `keys` into a card, and keeps the card's relays.
 void card_keys_to_card(const struct card_keys *keys, struct endpoint_contact *card);
-// Returns true if keyring_replace has generated this pair of private keys, and false for the user's
-// original pair. Checks whether `delivery_seed` is derived from `identity_seed`, which only
-// keyring_replace does.
+// Returns false if these two private keys are the user's original ones, and true if keyring_replace
+// has generated them. Only keyring_replace derives the second key from the first, so this function
+// checks for that derivation.
 bool card_keys_are_replacement(const uint8_t *identity_seed, const uint8_t *delivery_seed);
 
 void keyring_fields(struct native_fields *f, struct keyring *ring);
-// Returns the set of keys in the ring that has this identity key, or NULL.
+// Returns the set of keys in `ring` whose public key for authenticating the user is `identity_key`,
+// or NULL.
 const struct card_keys *keyring_find(const struct keyring *ring, const uint8_t *identity_key);
 // Adds a set of former keys to a ring that already has current keys. A full ring drops its second
 // oldest set. The oldest set stays, because contacts who run an older release know only that set.

@@ -14,23 +14,25 @@
 // The file "names" in memory. Its top-level JSON object has these members:
 //
 //     version   1
-//     own       for each of the user's names: its registration at the relay
-//     found     for each name that the user has looked up: its owner's public key
-//     changes   for each name that the user has claimed or released: when; negative for a release
-//     lost      for each name that the user no longer owns: when the client noticed the loss
+//     own       maps each of the user's names to its registration at the relay
+//     found     maps each name that the user has looked up to its owner's public key
+//     changes   maps a name to the time at which the user claimed it, or to the negated time at
+//               which the user released it
+//     lost      maps each name that the user has lost to the time at which the client noticed
 //     told      hash of the names that were last sent to the user's other devices
 struct name_book {
 	const struct br_storage *storage;
-	// `all` is the file's top-level JSON object, and the other pointers are its members. `own`
-	// maps each of the user's names to an object with these members:
+	// `all` is the file's top-level JSON object. The other pointers are its members.
+	//
+	// For each name that the user owns, `own` holds an object with these members:
 	//     until     when the name's registration expires
 	//     due       when the client next checks the registration
 	//     card      hash of the user's contact card (public keys and relays)
 	//     output    result of the relay's VOPRF (RFC 9497) for the name
-	//     proof     the proof with which other users verify that the user owns the name
+	//     proof     lets other users verify that the user owns the name
 	//     given     true if the user has offered the name to another user
-	//     reclaim   true if a stolen device may have given the name away; the next renewal
-	//               then takes the name back
+	//     reclaim   true if the next renewal must take the name back, because a stolen
+	//               device may have given it away
 	json_t *all, *own, *found, *changes, *lost;
 	int lock; // the file's lock, from record_lock; -1: the book is open only for reading
 	char error[RECORD_ERROR_SIZE];

@@ -24,6 +24,7 @@ bool name_label_has_host(const char *name);
 // Repairs labels from release 0.3, which stored @NAME@HOST even if HOST was unverified or
 // truncated. Changes such labels to @NAME#KEY or @NAME#HASH, in memory only.
 //
-// Checks each HOST against the stored lookups (name_book.h), and does nothing if they are
-// unreadable. A label without a stored lookup changes only if it may have come from another device.
+// The file "names" (name_book.h) lists this device's past lookups, and so shows which HOST was
+// verified. Does nothing if that file is unreadable. A label that is not in the file changes only
+// if it may have been copied from another of the user's devices.
 void name_label_correct(struct contacts *contacts);

@@ -18,13 +18,12 @@
 
 enum {
 	OWN_FORMERS_MAX = 10,
-	// How long the client keeps uploading prekeys for an old card of the user, in seconds. The
-	// time counts from the card's replacement, and restarts whenever a letter arrives for that
-	// card or a contact still needs it.
+	// After the user's card is replaced, the client keeps uploading prekeys for the old card
+	// for this many seconds. The period restarts whenever a letter arrives for the old card, or
+	// a contact still needs that card.
 	OWN_SERVED_S = 365 * 86400,
-	// A device that makes itself the first device waits this many seconds before it replaces
-	// the user's keys. The delay lets it notice another device that does the same at the same
-	// time.
+	// Seconds that a device waits between taking over as the first device and replacing the
+	// user's keys. The delay lets it notice if another device takes over at the same time.
 	OWN_SETTLE_S = 2,
 };
 enum { OWN_TELLS_DEVICES = 1, OWN_TELLS_CONTACTS = 2, OWN_TELLS_CODE = 4, OWN_TELLS_IMPORT = 8 };
@@ -32,13 +31,16 @@ enum { OWN_TELLS_DEVICES = 1, OWN_TELLS_CONTACTS = 2, OWN_TELLS_CODE = 4, OWN_TE
 // An old mailbox of the user: one relay of a card that the user has replaced. Contacts who only
 // know the old card still send letters there, so the client keeps fetching them.
 struct own_former {
-	char card[ENDPOINT_CONTACT_TEXT_SIZE]; // the user's former card, with only this relay
-	uint32_t used; // when the user left this relay, or last got a letter there
-	// `failed` is the time since which requests to this relay fail. `retry` is the time of the
-	// next attempt. Both are 0 while the relay works.
+	// The old card that this mailbox belongs to. It lists only the relay that hosts the
+	// mailbox.
+	char card[ENDPOINT_CONTACT_TEXT_SIZE];
+	// When this old mailbox was last in use: when the user left it, or last got a letter there.
+	uint32_t used;
+	// `failed` is when fetching letters from this old mailbox began to fail. `retry` is the
+	// time of the next attempt. Both are 0 while fetching works.
 	uint32_t failed, retry;
-	// True if the relay reports that another device, such as a removed one, has made itself the
-	// first device for the old keys in `card`.
+	// True if another device, such as a removed one, now claims to be the first device for the
+	// user's old card `card`. The relay in `card` reports this.
 	bool is_taken;
 };
 
@@ -57,15 +59,15 @@ struct own_account {
 	// The user's card as text. It is compared with the file "identity" to detect a change of
 	// the user's keys or relays.
 	char card[ENDPOINT_CONTACT_TEXT_SIZE];
-	// The hash (`devices`) and the version (`term`) of the user's device list. They are
-	// compared with the file "identity" to detect changes. The version rises when a device is
+	// Used to detect changes of the user's device list in the file "identity". `devices` is the
+	// list's last known hash. `term` is its last known version, which rises when a device is
 	// removed.
 	uint32_t devices, term;
 
 	uint32_t keys_due; // when to replace the keys after a device's removal; 0: not due
-	// Makes this device resend the user's keys to the other devices every 25 days, and with
-	// each new account record. The counter news_round() changes at those times. This field
-	// holds its value at the last sending.
+	// Tells when to resend the user's keys to the other devices. Holds the value that
+	// news_round() had at the last sending. That value changes every 25 days and with each new
+	// account record, and each change triggers a resend.
 	uint32_t keys_round;
 	uint32_t replaced; // when the keys were replaced; reset to 0 once the contacts are told
 	// When this device last confirmed that its copy of the user's keys is up to date, or 0 if
@@ -74,8 +76,9 @@ struct own_account {
 	// True if this device was offline so long that it may have missed a replacement of the
 	// user's keys. The flag stays set until the first device sends the keys.
 	bool was_behind;
-	// True if the current first device may be a device that the user has removed. Set if the
-	// first device changes while this device is too far out of date to know of removals.
+	// True if this device distrusts the current first device, because the user may have removed
+	// that device. Set when a new first device appears after this device was offline long
+	// enough to miss a removal.
 	bool doubts_first;
 	// The public identity key of the user whose account this device joins. Until the device has
 	// an account record, it accepts only a record that contains this key.
@@ -111,10 +114,11 @@ int own_account_load(struct own_account *out, const struct identity *identity,
 // `change` replaces the user's keys, the new keys are written to that file.
 int own_account_change(struct own_account *out, const struct br_storage *storage, uint32_t now,
 	own_change_fn *change, const void *context, char error[RECORD_ERROR_SIZE]);
-// Parses the stored record "account". Returns false if the data is malformed.
+// Parses the contents of the file "account". Returns false if the data is malformed.
 bool own_account_parse(struct own_account *out, const void *data, size_t size);
-// Makes this device the first device, by the authority of the user's recovery code. `code` serves
-// as a private signing key. Adds two signed statements to the account record own->record:
+// Makes this device the first device. `code` authorizes this: it is the user's recovery code, the
+// secret for backups, which also serves as a private signing key. Adds two signed statements to the
+// account record own->record:
 //   - This device's public key, signed with `code`.
 //   - `devices`, the list of the user's other devices, signed with this device's key.
 void own_account_delegate(struct own_account *own, const uint8_t code[static ENDPOINT_KEY_SIZE],
@@ -135,9 +139,10 @@ own_change_fn own_account_adopt;
 
 // ---- own_formers.c ----
 
-// Makes the client keep fetching letters for the card `old`, after the user's card has changed to
-// `card`. Adds each relay of `old` to own->formers, the list of old mailboxes, or refreshes its
-// entry. Keeps the mailboxes of `card` itself (same key and same relay) out of that list.
+// Makes the client keep fetching letters that are sent to the user's previous card `old`. For each
+// relay of `old`, adds or refreshes an entry in own->formers, the list of old mailboxes. `card` is
+// the user's new card. A mailbox that `card` still uses (same key and same relay) is kept out of
+// the list.
 void own_formers_add(struct own_account *own, const struct endpoint_contact *old,
 	const struct endpoint_contact *card, uint32_t now);
 // Makes the client keep fetching letters that are addressed to the user's former keys `keys`. For

@@ -26,16 +26,17 @@ enum {
 struct room {
 	char name[CONTACTS_NAME_MAX + 1];
 	struct room_record record;
-	// The room's version when it was last sent to the user's other devices. The room is sent
-	// again when the version changes. The version, room_record_weight() + news_round(), changes
-	// with the room's entries, and at least every 25 days.
+	// The room's version when it was last sent to the user's other devices. The client sends
+	// the room again when the version changes. That happens when the room's entries change, and
+	// at least every 25 days.
 	uint64_t shared;
 };
 
 struct room_book {
-	const struct br_storage *storage; // NULL unless the book holds the lock
+	// Where the file "rooms" is stored. NULL if the book was opened only for reading.
+	const struct br_storage *storage;
 	int lock;
-	uint64_t digest; // hash of the stored text, to detect changes
+	uint64_t digest; // hash of the file "rooms" as it was read, to detect changes
 	struct room *rooms;
 	size_t count;
 };
@@ -86,7 +87,7 @@ int room_book_open(
 // Frees the book. If `stores` is true and the book is locked, first writes its changes to the
 // storage.
 int room_book_close(struct room_book *book, bool stores, struct reason *why);
-// Returns a hash of the stored record "rooms", with which the caller can detect changes.
+// Returns a hash of the file "rooms", with which the caller can detect changes.
 uint64_t room_book_digest(const struct br_storage *storage);
 // These two functions find a room by its name or by its card, and return NULL if there is none. Two
 // cards match if they have the same room key and the same owner.

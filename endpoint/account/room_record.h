@@ -16,7 +16,7 @@ enum {
 	// entries are reserved, so that the owner can still ban people from the room.
 	ROOM_ADMISSIONS_MAX = 403,
 	ROOM_TEXT_SIZE = 300,
-	ROOM_ENTRY_MAX = 107 + ROOM_TEXT_SIZE, // bytes on the wire
+	ROOM_ENTRY_MAX = 107 + ROOM_TEXT_SIZE, // largest serialized entry, in bytes
 	ROOM_SIGNER_SIZE = 4,
 };
 
@@ -38,10 +38,15 @@ struct room_entry {
 	//   - For a person: the person's status, an enum room_standing.
 	//   - For a relay: 1 if the room switches relays whenever its owner does.
 	uint8_t standing;
-	uint32_t number;                // version; a higher number replaces a lower one
-	uint8_t key[ENDPOINT_KEY_SIZE]; // the person's identity key or the relay's key; else zeros
-	char text[ROOM_TEXT_SIZE];      // a name, or a relay's addresses; may be empty
-	uint8_t signer[ROOM_SIGNER_SIZE]; // the first bytes of the owner's identity key
+	uint32_t number; // version; a higher number replaces a lower one
+	// The public key of the person or relay that this entry is about. Otherwise all zeros.
+	uint8_t key[ENDPOINT_KEY_SIZE];
+	// Depending on `subject`: a person's name, the room's name, or a relay's addresses. May be
+	// empty.
+	char text[ROOM_TEXT_SIZE];
+	// Tells which of the owner's current or former identity keys has signed this entry. Holds
+	// the first bytes of that key.
+	uint8_t signer[ROOM_SIGNER_SIZE];
 	uint8_t signature[ACCOUNT_SIGNATURE_SIZE];
 };
 
@@ -76,9 +81,11 @@ uint64_t room_record_weight(const struct room_record *record);
 // Copies the room's card to *out. If the record has relay entries, their relays replace those of
 // the card. Returns true only if such entries exist and the owner's current key has signed them.
 bool room_record_relays(const struct room_record *record, struct endpoint_contact *out);
-// Makes the room use a card that the user has entered by hand, given->card. If that card names a
-// new first relay, also deletes the record's relay entries, so that the new relay takes effect.
-// Does nothing if the card came with signed entries (given->count > 0).
+// Replaces the room's card by given->card, which the user has entered by hand. Does nothing if that
+// card came with signed entries (given->count > 0).
+//
+// The record's entries about relays override the card. The function therefore deletes them if the
+// new card names a different first relay.
 void room_record_take_card(struct room_record *record, const struct room_record *given);
 
 // Signs an entry with the owner's private key `seed`, and stores it in the record. Returns false if

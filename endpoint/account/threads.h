@@ -19,7 +19,8 @@ enum {
 	// the entry only records that the peer supports the hybrid handshake.
 	THREADS_REMEMBER_S = 90 * 86400,
 	THREADS_PER_SENDER = 4,
-	THREADS_OF_STRANGERS = 256, // limit of incoming threads from strangers
+	// Most incoming keys that the cache holds from senders who are not contacts.
+	THREADS_OF_STRANGERS = 256,
 	THREADS_OF_OTHERS = 4096,
 };
 
@@ -41,7 +42,7 @@ struct threads_entry {
 struct threads {
 	struct threads_entry *entries; // the newest first
 	size_t count;
-	char *record; // the stored bytes, into which `entries` points
+	char *record; // the contents of the file "threads"; `entries` points into them
 	size_t size;
 };
 

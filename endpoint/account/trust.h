@@ -10,8 +10,8 @@
 #include "endpoint/account/contacts.h"
 
 enum trust {
-	TRUST_CONTACT,         // admitted under the contact's name
-	TRUST_STRANGER,        // admitted without a name
+	TRUST_CONTACT,         // accepted: the peer is one of the user's contacts
+	TRUST_STRANGER,        // accepted, although the peer is not a contact
 	TRUST_UNKNOWN_REFUSED, // refused: a stranger, and the flag TRUST_KNOWN_ONLY is set
 	// Refused: the user has blocked the peer, or the peer shows an old key that a contact has
 	// replaced.
@@ -25,8 +25,8 @@ enum {
 	TRUST_KNOWN_ONLY = 1,  // refuses strangers
 	TRUST_HYBRID_ONLY = 2, // refuses the X25519 handshake from all peers
 	// Accepts plain X25519 even from a contact that has used the hybrid handshake before. Pass
-	// it for a call's invitation, because a call runs the hybrid handshake only later.
-	// TRUST_HYBRID_ONLY overrides this flag.
+	// this flag when checking an incoming call request, because a call runs the hybrid
+	// handshake only later. TRUST_HYBRID_ONLY overrides this flag.
 	TRUST_INVITATION = 4,
 };
 
