@@ -58,7 +58,8 @@ void draft_remove_at(struct draft *draft, size_t index);
 // error.
 //
 // Returns 0, -ENOMEM, or -E2BIG if more than DRAFT_MISTAKES_MAX lines are invalid. With -E2BIG,
-// `error` holds the parser's last message.
+// `error` holds the parser's last message. Returns -EINVAL if the parser reports an error that
+// belongs to no line.
 int draft_vacate_invalid(struct draft *draft,
 	void (*refused)(void *context, const struct draft_line *line, const char *why),
 	void *context, struct config **out, char error[static CONFIG_ERROR_SIZE]);

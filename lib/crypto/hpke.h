@@ -35,6 +35,9 @@ int hpke_open(const uint8_t secret_key[static HPKE_KEY_SIZE],
 
 // The sender's cipher and nonce for one message. Every call of hpke_sender_seal uses this same
 // nonce. So if you encrypt more than once, never send more than one of the ciphertexts.
+//
+// Key setup and encryption are separate steps for box_seal (lib/wire/box.h). That function first
+// encrypts zeros to learn the keystream, and builds its plaintext from the result.
 struct hpke_sender {
 	struct aes256gcm cipher;
 	uint8_t nonce[AES256GCM_NONCE_SIZE];

@@ -17,15 +17,17 @@ enum secret_line {
 
 // Decides whether a line is a secret or a comment. Set `alone` if it is the file's only line.
 //
-// A line that begins with '#' is always a comment. A line with another comment marker, such as
-// "//x7Qb2Kp9", counts as a secret in two cases:
+// A line that begins with '#' is always a comment, and so is a line of only marks such as "====". A
+// generated secret may begin with another comment marker, as in "//x7Qb2Kp9". So a line with such a
+// marker counts as a secret in two cases:
 //
 // - The line is one word that looks random.
 // - The line is one word of 12 or more characters, and `alone` is set.
 enum secret_line secret_line_classify(const char *line, bool alone);
 
 // Checks a secret for signs of a copy-and-paste mistake. Returns a static text that names the
-// problem, such as "has quotes", or NULL if the secret looks fine.
+// problem, such as "has quotes", or NULL if the secret looks fine. The text can follow the words
+// "the line" in a message.
 const char *secret_line_doubt(const char *line);
 
 // Checks a secret only for leftover shell syntax: a leading `NAME=` in capitals, or an unexpanded

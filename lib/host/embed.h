@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Embeds a file in the program at build time. EMBED("logo", "path") defines two symbols: the array
-// `logo` with the file's bytes, aligned to 8 bytes, and the size_t `logo_length`.
+// `logo` with the file's bytes, aligned to 8 bytes, and the size_t `logo_length`. The alignment is
+// needed because libelf reads the headers of an embedded BPF object in place.
 //
 // The path is relative to the folder in which make runs. The Makefile must list the file as a
 // dependency.

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Decides whether the relay can use a Linux network interface through AF_XDP or AF_PACKET. "Port"
 // in this file means the DPDK device that the relay opens on the interface. These functions do no
-// I/O: the caller queries the kernel and passes in the results.
+// I/O: the caller queries the kernel and passes in the results. So all programs reach the same
+// verdict.
 #pragma once
 
 #include "lib/host/architecture.h"
@@ -70,8 +71,9 @@ struct interface_verdict {
 	char command[INTERFACE_COMMAND_SIZE];
 };
 
-// Checks whether a port of the type `use` can work on the interface, and returns the most severe
-// finding. `queues` is the port's configured number of queues, or 0 for all queues.
+// Checks whether a port of the type `use` can work on the interface, and returns the first finding
+// of its rules. The rules are ordered gravest first. `queues` is the port's configured number of
+// queues, or 0 for all queues.
 struct interface_verdict interface_verdict(
 	const struct interface_facts *facts, enum interface_use use, unsigned queues);
 

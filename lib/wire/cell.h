@@ -10,7 +10,8 @@
 //  - handle: the id by which one relay knows a circuit (struct native_handle).
 //
 // On a cell from the client, each relay removes one layer of AES-256-GCM. On a cell to the client,
-// each relay adds one. If a relay tampers with a cell, the last relay or the client drops it.
+// each relay adds a layer of encryption, but only the last relay adds an authentication tag. If a
+// relay tampers with a cell, the last relay or the client drops it.
 // tests/unit/fixtures/cell_relay.h is a model of the relay's side.
 //
 // There is no global state. One thread at a time may use a circuit. Call sodium_init first.

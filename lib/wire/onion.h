@@ -154,9 +154,9 @@ struct onion_grant {
 int onion_grant_parse(const uint8_t *data, size_t size, struct onion_grant *out);
 size_t onion_grant_build(uint8_t *out, size_t room, const struct onion_grant *in);
 
-// A RECORDS message asks a relay for one page of the list of relays that it knows. Each entry is a
-// relay's signed description of itself (record.h). The list is circular, and sorted by relay id.
-// The page starts at the first id that is greater than or equal to `point`.
+// A RECORDS message asks a relay for one page of its list of relays that serve circuits. Each entry
+// is a relay's signed description of itself (record.h). The list is circular, and sorted by relay
+// id. The page starts at the first id that is greater than or equal to `point`.
 //
 // The answer is never larger than the request, so the client pads the request.
 struct onion_records {
@@ -175,7 +175,8 @@ size_t onion_records_build(uint8_t *out, size_t room, const struct onion_records
 // sample. It does so if the request's field `point` begins with 64 zero bits and a 1 bit.
 //
 // The answering relay picks networks (IPv4 /16 or IPv6 /32) at random, and one relay in each. So an
-// attacker gains little from running many relays in a few networks.
+// attacker gains little from running many relays in a few networks. In a mesh of three to five
+// reachable relays, the relay picks all of them, because a path may need each one.
 static inline bool onion_point_asks_sample(const uint8_t point[static RECORD_ID_SIZE])
 {
 	static const uint8_t zeros[8];
