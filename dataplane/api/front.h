@@ -171,6 +171,7 @@ static inline void front_unmap(struct front_rings *rings)
 }
 
 // Maps the rings. fd: shared memory of FRONT_MEMORY bytes. Returns 0 or a negative errno.
+// Each ring is mapped twice in a row, so that no message is split at the ring's end.
 static inline int front_map(int fd, struct front_rings *rings)
 {
 	const size_t all = FRONT_ENDS + 4 * (size_t)FRONT_RING;

@@ -5,8 +5,8 @@
 // and passes it to the next dataplane. It also holds the dataplane's sockets and TAP devices open.
 //
 // The keeper listens on <run>/ledger.sock (SOCK_SEQPACKET). The dataplane stays connected until its
-// workers have stopped. If the connection closes without KEEPER_RESTARTS or KEEPER_STOPS, the
-// keeper assumes a crash.
+// workers have stopped. So the keeper never wipes the ledger of a dataplane that merely hangs. If
+// the connection closes without KEEPER_RESTARTS or KEEPER_STOPS, the keeper assumes a crash.
 #pragma once
 
 #include <assert.h>
@@ -26,10 +26,13 @@ enum keeper_kind {
 	// ledger, if there is one. A starting dataplane connects twice: first only to learn whether
 	// a ledger exists, before it opens its network ports, and later to restore its tables.
 	KEEPER_OFFER = 1,
-	// The dataplane answers KEEPER_OFFER with its own ledger. The keeper closes the old one.
+	// The dataplane passes its own ledger, and the keeper closes the old one. A starting
+	// dataplane sends this message only on its second connection.
 	KEEPER_DEPOSIT,
-	KEEPER_RESTARTS, // the dataplane is about to exit for a restart
-	KEEPER_STOPS,    // the dataplane is about to stop, which ends all calls
+	// The dataplane is about to close this connection, and the calls must survive. It sends
+	// this message before it exits for a restart, and also on its short connections.
+	KEEPER_RESTARTS,
+	KEEPER_STOPS, // the dataplane is about to stop, which ends all calls
 	// The dataplane's sockets or TAP devices have changed (struct keeper_copies).
 	KEEPER_COPIES,
 	// The dataplane exits with an error, so the keeper must close the TAP devices, which

@@ -10,8 +10,8 @@
 // such as "CAP_NET_ADMIN". Returns NULL if none is missing. If all devices have the type af_packet,
 // CAP_NET_RAW and CAP_CHOWN are enough.
 const char *privileges_missing(const struct config *config);
-// Returns true if the process lacks the capabilities to attach BPF programs. The result is valid
-// only after privileges_missing was called.
+// Returns true if the process lacks the capabilities to attach BPF programs. Returns false for the
+// port type `socket`, which needs no such program. Call privileges_missing first.
 bool privileges_without_programs(void);
 // Allows workers to switch to real-time scheduling after the process has dropped its capabilities
 // (real_time.h). Returns 0, or a negative errno if that is not permitted, as in containers. The

@@ -36,9 +36,8 @@ int serve_open(struct serve *serve, struct dataplane *dataplane);
 // message.
 int serve_exceptions(struct serve *serve, char error[static SOCKET_ERROR_SIZE]);
 // Opens kernel UDP sockets for datagrams that DPDK does not deliver, such as fragmented ones
-// (server/host.h). The relay can run without them. If the configured port type is `socket`, also
-// opens the listening sockets, which then carry all traffic. Returns 0, or a negative errno and a
-// message.
+// (server/host.h). The relay can run without them. If the configured port type is `socket`, opens
+// the listening sockets instead. Returns 0, or a negative errno and a message.
 int serve_host(struct serve *serve, char error[static SOCKET_ERROR_SIZE]);
 // Sets what happens to a datagram for an unused UDP port in the range for TURN allocations. The
 // relay's BPF programs either drop it or pass it to the kernel, as the setting `unallocated` in

@@ -44,8 +44,8 @@ static inline uint32_t cookie_ticks(unsigned seconds, uint64_t hz)
 // Writes a cookie or a path token to `out`: the 32-bit timestamp `tick` + `offset`, then `hash`.
 // - `tick` is the time of issue.
 // - `offset` is a random value that hides the machine's uptime.
-// - `hash` is the keyed hash. It must cover all 64 bits of `tick`, so that an expired cookie does
-//   not become valid again when the timestamp wraps.
+// - `hash` is the keyed hash. It must cover more than the low 32 bits of `tick`, so that an expired
+//   cookie does not become valid again when the timestamp wraps.
 static inline void cookie_write(
 	uint8_t out[static NATIVE_COOKIE_SIZE], uint32_t offset, uint64_t tick, uint64_t hash)
 {

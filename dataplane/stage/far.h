@@ -52,7 +52,8 @@ bool far_repeat_closed(struct pass *pass, struct native_handle handle, uint64_t 
 // Returns how many it has forwarded.
 //
 // The list pass->native[PASS_BY_HANDLE] holds the burst's packets of call data. The function starts
-// at element `first`, and stops at the first packet that needs the slow path (far_send).
+// at element `first`, and stops at the first packet that needs the slow path (far_send), or whose
+// receiver is not at a far relay.
 unsigned far_send_usual(struct pass *pass, unsigned first);
 
 // Forwards packet `at` from a local client into the trunk to the far relay. Takes ownership of the

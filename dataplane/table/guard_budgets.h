@@ -60,7 +60,8 @@ enum {
 };
 
 // One worker's budgets, in a hash table of fixed size. Prefixes whose keyed hashes collide share
-// their budgets. So spoofed sources can neither grow the table nor evict anything.
+// their budgets. So spoofed sources can neither grow the table nor evict anything. The table
+// stores no address.
 struct guard;
 struct byte_budget; // defined in byte_budget.h
 

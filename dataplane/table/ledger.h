@@ -8,6 +8,7 @@
 // - a header;
 // - two copies of the "summary", which is the relay-wide state, such as limits and block rules;
 // - for each worker, three arrays ("pools") of records: allocations, permissions and channels.
+//   Before them stands a count for each pool, which tells how many slots a reader has to scan.
 //
 // These rules keep the ledger valid even if the process is killed between any two writes:
 // - A record's checksum is written last and erased first.

@@ -4,7 +4,8 @@
 //
 // A worker takes a packet's MTU from the entry of its next hop in the routing table. For each
 // smaller MTU, this module makes a copy of that entry with the MTU lowered. A TURN channel or
-// permission that needs the smaller MTU points to the copy, so forwarding costs nothing extra.
+// permission that needs the smaller MTU points to the copy, so forwarding costs nothing extra. The
+// copy holds no client's address.
 //
 // Learnt MTUs expire after 5 to 10 minutes (RFC 1191 section 6.3). For that, time is divided into
 // "rounds" of 5 minutes. An MTU that is learnt in round n expires when round n + 2 begins.

@@ -5,7 +5,8 @@
 // calls cost no time or memory here.
 //
 // Each of a call's two ends has an id ("handle"), an entry in the table of handles, and a set of
-// counters ("tally"). The flag HANDLE_COUNTED in the entry tells that counting has started.
+// counters ("tally"). The flag HANDLE_COUNTED in the entry tells that counting has started. A tally
+// identifies no client.
 //
 // Workers count without a lock. When a client's IP address changes, two workers may briefly count
 // at once, and miss a few datagrams.

@@ -78,7 +78,7 @@ struct worker_machine {
 	// This worker's own element is NULL.
 	struct handoff *handed_out[WORKERS_MAX];
 	struct rte_ring *handed_in[WORKERS_MAX]; // a ring from each other worker
-	struct rte_ring *punts;     // STUN messages for the control plane, from worker to main
+	struct rte_ring *punts;     // packets for the control plane, from the worker to main
 	struct rte_ring *kernel;    // frames that wait for a TAP; the worker produces and consumes
 	struct rte_ring *from_main; // datagrams that main has read from a kernel socket
 	// Events from the worker to main, such as an expired TURN allocation or a request to
