@@ -19,6 +19,6 @@ struct status_desk {
 // argument (`self`). The caller owns that struct.
 extern const struct service status_service;
 
-// Collects the warnings of all services into *warnings. The warnings may be based on cached data
-// that is at most age_ms old.
+// Collects the warnings of all services into *warnings. A service first repeats its checks if their
+// results are more than age_ms old. The result of a slow check appears only in a later call.
 void status_gather(const struct status_desk *desk, uint64_t age_ms, struct warnings *warnings);

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The message by which the control plane sends the source address blocklist to relay-services and
 // relay-front. The message body is only its type. The block and allow rules come in an attached
-// memfd (SCM_RIGHTS), as an array of struct api_guard_rule.
+// memfd (SCM_RIGHTS), as an array of struct api_guard_rule. The message passes on desk.sock
+// (relay-services) and on front.sock (relay-front).
 #pragma once
 
 enum {

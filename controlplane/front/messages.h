@@ -100,7 +100,8 @@ struct front_report {
 	int32_t certificate_error; // errno if the certificates cannot be used, else 0
 	uint64_t counters[FRONT_COUNTERS_ROOM];
 	// Feature bits that say which optional messages this front accepts: bandwidth limits
-	// (DESK_HELLO_PACES) and the blocklist (DESK_HELLO_RULES).
+	// (DESK_HELLO_PACES) and the blocklist (DESK_HELLO_RULES). Up to release 0.3, this member
+	// was an unused counter.
 	uint64_t takes;
 	// For each endpoint in front_settings.extra: an errno if it is not served, else 0. Release
 	// 0.2 lacks this member.

@@ -43,8 +43,8 @@ struct metrics_offer {
 	uint8_t front;
 	// 1 if the configuration disables the daemon relay-services. Releases before 0.4 send 0.
 	uint8_t no_services;
-	// 1 if this machine belongs to a site, a group of machines that act as one relay.
-	// relay-front then runs health probes, and sends their results to the control plane.
+	// 1 if the configuration has a floating or anycast address, which the machines of a site
+	// share. relay-front then runs health probes, and sends their results to the control plane.
 	uint8_t site;
 	uint8_t reserved;
 };

@@ -8,7 +8,8 @@
 //
 // Output that cannot wait is sent at once, even above the limit. The excess bytes are called the
 // debt. The pacer makes up for the debt by slowing the transfers afterwards. The debt limit
-// is 100 ms of traffic at the full rate, but at least 64 KiB.
+// is 100 ms of traffic at the full rate, but at least 64 KiB. The pacer reports the debt to the
+// control plane only as it repays it, so a burst takes no bandwidth from calls.
 #pragma once
 
 #include "controlplane/front/pacer_messages.h"

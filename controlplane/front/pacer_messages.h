@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Messages that keep the programs relay-services and relay-front within the relay's bandwidth limit
-// (the setting [node] bandwidth). Both programs share that limit with the dataplane.
+// (the setting [node] bandwidth). Both programs share that limit with the dataplane. The messages
+// pass on desk.sock (relay-services) and on front.sock (relay-front).
 // - DESK_PACE: the control plane tells a program how many bytes it may send.
 // - DESK_SENT: the program reports how many bytes it has sent.
 //

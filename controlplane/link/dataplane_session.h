@@ -67,7 +67,8 @@ void dataplane_session_free(struct dataplane_session *session);
 // Begins a connection by queueing its first message, the hello. The session must be new or ended.
 // Returns false if memory runs out.
 //
-// The hello offers API_VERSION. If the dataplane rejects a version, the next call offers one lower.
+// The hello offers API_VERSION. If the dataplane rejects a version, the next call offers one lower,
+// but never less than API_VERSION_OLDEST.
 bool dataplane_session_begin(struct dataplane_session *session, uint64_t now_ms);
 // Ends the connection. Wipes unsent messages, and fails pending requests with -ENOTCONN. Their
 // callbacks cannot make new requests.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Connects relay-services, the daemon that stores letters (offline messages), to the control plane.
-// The connection uses the UNIX socket desk.sock. The control plane sends two things at the start:
-// the settings, and a listening socket. On that socket, the daemon relay-front hands over client
+// The connection uses the UNIX socket desk.sock. At the start, the control plane's messages include
+// the settings and a listening socket. On that socket, the daemon relay-front hands over client
 // connections. Only the event loop's thread calls these functions.
 //
 // Terms:

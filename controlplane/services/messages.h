@@ -77,7 +77,8 @@ struct desk_settings {
 	uint32_t epoch_seconds;
 	// Storage limits from the configuration:
 	// - days: how long letters are kept;
-	// - count: how many letters of one epoch (an hour by default) may wait for one recipient;
+	// - count: how many letters of one epoch (an hour by default) fill a recipient's queue;
+	//   store/quota.h tells when a full queue takes more;
 	// - kib: the same limit in KiB;
 	// - reserve: the percentage of the disk that stays free;
 	// - source_mib: the MiB that one client network may upload in an hour.

@@ -52,7 +52,8 @@ bool push_is_gateway(const struct services_token *token);
 // sent.
 //
 // Normally there is one attempt, which takes up to about 20 s. Only a PUSH_CALL with a NULL payload
-// is retried, for up to 25 s.
+// is retried, for up to 25 s. A PUSH_CALL with a payload comes from another relay, which does the
+// retries itself.
 bool push_send(struct push *push, const struct services_token *token, enum push_kind kind,
 	const uint8_t *payload, push_done done, void *context);
 // Fills in `report` with the push statistics. The caller must add the counters in report->wakes

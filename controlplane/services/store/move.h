@@ -7,8 +7,8 @@
 #include "controlplane/services/site_messages.h"
 #include "controlplane/services/store/store.h"
 
-// The callback that copies the record of one spent admission token to Ceph. Clients pay for service
-// with such tokens.
+// The callback that copies the record of one spent admission token to Ceph, so that the token stays
+// spent. Clients pay for service with such tokens.
 //   taker   the callback's context pointer
 //   key_id  the id of the key that issued the token
 //   tag     a hash that identifies the token

@@ -4,7 +4,9 @@
 //
 // The letters from one source network form that network's "share" of the queue. If the share is too
 // large, further letters need a proof of work. Such letters go into an extra space, outside all
-// shares. With N as the queue's configured size, a letter needs no proof of work in two cases:
+// shares. So they take no space from clients that cannot compute a proof.
+//
+// With N as the queue's configured size, a letter needs no proof of work in two cases:
 //   - The sender's share is below N/2, and all shares together are below N.
 //   - The sender's share is below N/32, and all shares together are below 2N.
 //

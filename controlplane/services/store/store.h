@@ -72,7 +72,9 @@ struct store_letter {
 	// only a part of the recipient's queue (quota.h). With 0, only the limit on the whole queue
 	// applies.
 	uint32_t share;
-	uint8_t postage; // difficulty of the letter's proof of work, in leading zero bits
+	// The difficulty of the letter's proof of work, in the unit of `price`: leading zero bits,
+	// less the surcharge for the largest letters (services_postage_paid).
+	uint8_t postage;
 	// Output, if `result` is -EDQUOT: the difficulty of a proof of work that would admit the
 	// letter. It is 0 if the queue is full, so that no proof helps.
 	uint8_t price;
@@ -240,8 +242,8 @@ enum { STORE_RECORD_MAX = 1900, STORE_LASTING = 0, STORE_MONTHS_AHEAD = 2 };
 struct store_key {
 	uint8_t kind; // the record's type (enum store_kind)
 	// The last month in which the record is kept (see services_month). The store then deletes
-	// the record, and the key that encrypts it. Use STORE_LASTING for a permanent record. Only
-	// permanent records are backed up.
+	// the record, and the key that encrypts it. With STORE_LASTING, the record outlives all
+	// months, but store_change.expiry still applies. Only STORE_LASTING records are backed up.
 	uint32_t month;
 	uint8_t id[32];
 };
