@@ -14,6 +14,8 @@ enum {
 	GRANT_PIECE = 14336,
 	GRANT_PART_MAX = GRANT_HASH_SIZE + 4 + GRANT_PIECE,
 	// Maximum number of parts in a grant. A larger grant is sent as a file instead of letters.
+	// By default, a relay accepts this many large letters from one sender in an hour without a
+	// proof of work.
 	GRANT_PARTS_MAX = 60,
 	GRANT_LETTERS_MAX = GRANT_PARTS_MAX * GRANT_PIECE,
 	// Size limit of a grant in bytes. The largest possible list of contacts fits, with its

@@ -26,7 +26,8 @@ void card_keys_write(const struct card_keys *keys, struct identity *identity);
 void card_keys_to_card(const struct card_keys *keys, struct endpoint_contact *card);
 // Returns false if these two private keys are the user's original ones, and true if keyring_replace
 // has generated them. Only keyring_replace derives the second key from the first, so this function
-// checks for that derivation.
+// checks for that derivation. The identity file has no flag for this, because older releases would
+// refuse a file with such a flag.
 bool card_keys_are_replacement(const uint8_t *identity_seed, const uint8_t *delivery_seed);
 
 void keyring_fields(struct native_fields *f, struct keyring *ring);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Stores this device's view of the user's account in the file "account". The file holds the
-// device's signing key, the user's current and former keys, and the newest account record.
+// device's signing key, the user's current and former keys, and the newest account record. It is
+// separate from the file "identity", because that file is copied to each of the user's devices.
 //
 // A user may have several devices. One of them, the "first device", manages the account. It signs
 // the "account record", which lists the user's public keys, relays and devices. It also replaces

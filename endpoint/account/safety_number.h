@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Computes the fingerprint that two people compare to verify a contact card, which holds a user's
-// public keys and relays. The fingerprint is a hash of all keys in the card, including the relays'
-// keys. It does not cover the relays' addresses. See docs/protocol/security.md.
+// Computes the safety number that two people compare to verify a contact card, which holds a user's
+// public keys and relays. The number is a hash of the card's namespace id and all its keys,
+// including the relays' keys. It does not cover the relays' addresses. See
+// docs/protocol/security.md.
 #pragma once
 
 #include "endpoint/contact.h"

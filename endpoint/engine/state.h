@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Caches the contacts and the user's public identity, so that the client need not read them from
-// the storage each time. Secret keys are never cached.
+// the storage each time. Secret keys are never cached, so that an idle client does not hold them.
 //
 // Several processes can share one storage. So before each use of the cache, the client checks
 // whether the stored data has changed, and reloads it if so. Call the functions on the client's

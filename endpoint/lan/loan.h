@@ -2,9 +2,10 @@
 // Lets contacts on the LAN reach a relay through this device, which forwards their datagrams as a
 // NAT does. Call the functions on the event loop's thread.
 //
-// A loan is one NAT mapping. A contact, the borrower, sends datagrams to one of our UDP ports, and
-// we forward them to one relay. Loans use LAN_PORT and the next three ports if possible, so that a
-// firewall rule can list the ports.
+// A loan is one forwarding rule. A contact, the borrower, sends datagrams to one of our UDP ports,
+// and we forward them to one relay. Each source port of the borrower gets its own socket towards
+// the relay. Loans use LAN_PORT and the next three ports if possible, so that a firewall rule can
+// list the ports.
 #pragma once
 
 #include "endpoint/lan/lan.h"

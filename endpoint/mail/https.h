@@ -49,11 +49,12 @@ struct https_calls {
 	void (*answer)(void *context, const struct https_answer *answer);
 	// Reports a failure, with a sentence for the user. https_reconnect can retry.
 	void (*trouble)(void *context, enum https_trouble trouble, const char *text);
-	// Supplies the address of the relay's load balancer in *out. The client tries this address
-	// first. Returns false to use no load balancer. May be NULL.
+	// Supplies the relay's entrance in *out. An entrance is an address that all machines of a
+	// site share by ECMP or anycast. The client tries this address first. Returns false to use
+	// no entrance. May be NULL.
 	bool (*entrance)(void *context, struct endpoint_contact_address *out);
-	// Reports the address of the relay's load balancer, as the relay advertises it. `entrance`
-	// is "ADDRESS:PORT", or "" if there is none. Runs before `ready`. May be NULL.
+	// Reports the shared address (entrance) that the relay advertises. `entrance` is
+	// "ADDRESS:PORT", or "" if there is none. Runs before `ready`. May be NULL.
 	void (*named)(void *context, const char *entrance);
 };
 

@@ -20,7 +20,8 @@ enum name_action {
 	NAME_GIVE,
 	NAME_RELEASE,
 	// Renews our name. Uploads nothing if the relay already has a record with our current keys
-	// and relays that is less than 30 days old.
+	// and relays that is less than 30 days old. If the relay has no record for the name, claims
+	// the name again.
 	NAME_RENEW,
 };
 

@@ -68,5 +68,6 @@ struct mail_waking {
 // mail_visit, which schedules the normal requests, such as fetching messages.
 //
 // If waking->goal is WAKING_RENEW (a routine renewal), the normal requests run too. With any other
-// goal, they are dropped. `waking` is not copied, and must stay valid.
+// goal, they are dropped. However, each goal except WAKING_RING still uploads our prekeys if they
+// are due. `waking` is not copied, and must stay valid.
 void mail_add_waking(struct mail *mail, struct mail_waking *waking);

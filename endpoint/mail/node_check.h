@@ -29,7 +29,8 @@ bool node_check(struct node_check *out, const struct endpoint_contact_relay *rel
 
 enum { NODE_CHECK_PLACE_SIZE = 64 };
 
-// Writes "ADDRESS:PORT" for the relay's load balancer to `out`, and returns `out`.
+// Writes "ADDRESS:PORT" for the relay's entrance to `out`, and returns `out`. An entrance is an
+// address that all machines of a site share.
 // - address: the IP address that the relay has sent in an HTTP header. If NULL, `out` becomes "".
 // - place: the "HOST:PORT" of our connection to the relay. Only its port is used.
 const char *node_check_format_address(

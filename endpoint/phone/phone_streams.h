@@ -64,8 +64,9 @@ enum { PHONE_TAKE_VOICE = 1, PHONE_TAKE_STREAMS = 2 };
 // A call of another kind only causes a PHONE_OTHER event. It is not rejected, so that another of
 // the user's programs can answer it.
 //
-// `identity_seed` must equal phone_config.identity_seed. The private key for QUIC is derived from
-// it, and stays in memory until phone_free.
+// `identity_seed` must equal phone_config.identity_seed. QUIC authenticates with the user's
+// private identity key, even in outgoing calls. So the phone keeps that key in memory until
+// phone_free.
 void phone_take(struct phone *phone, unsigned what, const uint8_t identity_seed[ENDPOINT_KEY_SIZE]);
 
 // Makes a call as phone_call does, but only for streams: it does not ring.
