@@ -5,6 +5,7 @@
 #include "dataplane/table/handles.h"
 #include "dataplane/table/leases.h"
 #include "dataplane/table/own_addresses.h"
+#include "perf/world/doors.h"
 #include "perf/world/mapping_world.h"
 
 #include <rte_cycles.h>
