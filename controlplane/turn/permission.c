@@ -110,7 +110,9 @@ void turn_channel_bind(struct turn_core *core, struct turn_call *call)
 		return;
 	struct api_channel_bind payload = {.allocation_id = call->context->allocation_id,
 		.lifetime_ms = TURN_CHANNEL_LIFETIME_MS,
-		.permission_lifetime_ms = TURN_PERMISSION_LIFETIME_MS,
+		// RFC 8656 12.2 gives 300 s, but aioice and werift renew only after 500 s. They
+		// rely on coturn, which keeps the permission for as long as the channel.
+		.permission_lifetime_ms = TURN_CHANNEL_LIFETIME_MS,
 		.worker = call->context->worker};
 	unsigned code = read_channel(core, call, &payload.channel, &payload.peer);
 	if (code != 0)

@@ -48,8 +48,8 @@ struct api_allocation_change {
 };
 static_assert(sizeof(struct api_allocation_change) == 16, "wire");
 
-// Installs or refreshes all of them or none. -ENOENT; -ENOSPC more than the allocation or the
-// worker may have.
+// Installs or refreshes all of them or none. A refresh never shortens a permission. -ENOENT;
+// -ENOSPC more than the allocation or the worker may have.
 struct api_permissions_install {
 	uint64_t allocation_id;
 	uint32_t lifetime_ms;

@@ -284,9 +284,13 @@ static int permissions(struct worker *worker, uint32_t slot, const struct net_ad
 	for (unsigned i = 0; i < count; i++) {
 		struct permission *p = &m->permissions[all[i]];
 		transmit_refreshed(worker, &(struct hop_cache){&p->to_peer, NULL, &p->hop_epoch});
-		permission_set_deadline(m, all[i], deadline);
+		// A CreatePermission must not cut the longer time that a ChannelBind has given.
+		const uint32_t before = m->permission_pool.due[all[i]];
+		const uint32_t later = ticks_passed(before, deadline) ? deadline : before;
+		permission_set_deadline(m, all[i], later);
 		p->peer_ours = peer_ours(worker, &peers[i]); // the rules may have changed
-		record_permission(m, all[i], lifetime_ms);
+		record_permission(m, all[i],
+			later == deadline ? lifetime_ms : ticks_left_ms(later, now, m->hz));
 	}
 	for (unsigned i = 0; i < added_count; i++)
 		prepare_peer(worker, &m->allocations[slot], &m->permissions[added[i]], now);

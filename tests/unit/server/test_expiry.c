@@ -152,6 +152,33 @@ static void random_lives(void **state)
 	world_close();
 }
 
+static void a_refresh_never_shortens_a_permission(void **state)
+{
+	(void)state;
+	world_open();
+	assert_int_equal(install_allocation_for(0, 0, 1), 0);
+	struct api_allocation_change change = {.allocation_id = 1, .lifetime_ms = 900000};
+	assert_int_equal(install(0, API_ALLOCATION_REFRESH, &change, sizeof(change)), 0);
+	struct api_channel_bind bind = {.allocation_id = 1,
+		.lifetime_ms = 600000,
+		.permission_lifetime_ms = 600000,
+		.peer = endpoint(world_peer[0], 5000),
+		.channel = 0x4001};
+	assert_int_equal(install(0, API_CHANNEL_BIND, &bind, sizeof(bind)), 0);
+	assert_int_equal(install_permission(0, 1, world_peer[0]), 0); // for 300 s
+	world.now += seconds(500);
+	scan_all();
+	assert_int_equal(usage().permissions, 1);
+	assert_int_equal(install_permission(0, 1, world_peer[0]), 0);
+	world.now += seconds(299);
+	scan_all();
+	assert_int_equal(usage().permissions, 1);
+	world.now += seconds(2);
+	scan_all();
+	assert_int_equal(usage().permissions, 0);
+	world_close();
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -159,6 +186,7 @@ int main(void)
 		cmocka_unit_test(an_allocation_takes_all_with_it),
 		cmocka_unit_test(the_budget_bounds_the_scan),
 		cmocka_unit_test(random_lives),
+		cmocka_unit_test(a_refresh_never_shortens_a_permission),
 	};
 	return cmocka_run_group_tests(tests, world_setup, NULL);
 }

@@ -67,7 +67,7 @@ static void test_life_of_an_allocation(void **state)
 	assert_int_equal(desk_last(desk)->type, API_CHANNEL_BIND);
 	assert_int_equal(bind->channel, 0x4001);
 	assert_int_equal(bind->lifetime_ms, 600000);
-	assert_int_equal(bind->permission_lifetime_ms, 300000);
+	assert_int_equal(bind->permission_lifetime_ms, 600000);
 	assert_true(net_endpoint_equal(&bind->peer, &peer));
 
 	stun_add_u32(desk_request(desk, STUN_REFRESH), STUN_LIFETIME, 0);
