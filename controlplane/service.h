@@ -247,6 +247,9 @@ struct service_context {
 	// NULL if this machine is healthy enough to receive traffic for the IP addresses that the
 	// site's machines share. Otherwise a text that names the fault. Set by the metrics service.
 	const char *unfit;
+	bool drains; // the relay is draining; set by the metrics service, only in a site
+	// True if a next dataplane is expected to restore the calls. Set by the keeper service.
+	bool keeps_calls;
 	// The machines to which new TURN clients are redirected while this machine is full. The
 	// list is empty at other times. Set by the site service.
 	struct config_machines overflow;

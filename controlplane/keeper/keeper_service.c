@@ -57,6 +57,7 @@ static void release(struct keeper *keeper)
 	descriptors_close(&keeper->ledger, 1);
 	keeper->wipe_ms = 0;
 	keeper->lock_error = 0;
+	keeper->context->keeps_calls = false;
 }
 
 static void end_calls(struct keeper *keeper, const char *reason)
@@ -117,13 +118,16 @@ static void take(
 		release(keeper);
 		keeper->ledger = fds[0];
 		keeper->deposit = *message;
+		keeper->context->keeps_calls = true;
 		dataplane_link_connect_now(keeper->context->link);
 		return;
 	}
 	descriptors_close(fds, count);
 	keeper->leaves |= message->kind == KEEPER_RESTARTS;
-	if (message->kind == KEEPER_FAILS)
+	if (message->kind == KEEPER_FAILS) {
 		copies_close_taps(&keeper->copies);
+		keeper->context->keeps_calls = false; // the next start is likely to fail, too
+	}
 	if (message->kind == KEEPER_STOPS)
 		end_calls(keeper, "relay-dataplane was stopped");
 }

@@ -290,10 +290,12 @@ static uint64_t tick(void *self)
 		look(metrics);
 	else if (wanted && !metrics->asking)
 		follow_health(metrics);
-	if (is_in_site && !metrics->asking)
+	if (is_in_site && !metrics->asking) {
 		metrics->context->unfit = health_unfit(metrics->context, &metrics->facts);
-	else if (is_in_site && now >= metrics->looked_ms + HUNG_MS)
+		metrics->context->drains = metrics->facts.status.state == ADMIN_STATE_DRAINING;
+	} else if (is_in_site && now >= metrics->looked_ms + HUNG_MS) {
 		metrics->context->unfit = "relay-dataplane does not answer";
+	}
 	for (unsigned i = 0; is_in_site && i < FRONTS; i++)
 		if (metrics->fronts[i] >= 0)
 			answer_findings(metrics->context, metrics->fronts[i]);

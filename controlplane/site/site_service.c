@@ -3,11 +3,13 @@
 // by that health, and reports on entrances and the home address. The event loop's thread.
 #include "controlplane/admin/admin.h"
 #include "controlplane/admin/warnings.h"
+#include "controlplane/link/dataplane_link.h"
 #include "controlplane/machine/bgp.h"
 #include "controlplane/machine/entrance.h"
 #include "controlplane/machine/network.h"
 #include "controlplane/service.h"
 #include "controlplane/site/announcer.h"
+#include "controlplane/site/grace.h"
 #include "controlplane/site/standing.h"
 #include "lib/log/log.h"
 #include "lib/net/address_text.h"
@@ -40,6 +42,7 @@ static const struct {
 struct site {
 	struct service_context *context;
 	struct announcer announcer;
+	struct grace grace;
 	struct site_findings findings; // version 0: none has come, as from a front of release 0.3
 	uint64_t silent_ms, ticked_ms, bgp_due_ms, routes_due_ms;
 	unsigned routed_families; // a bit for each that should reach the Internet
@@ -100,13 +103,39 @@ static const char *find_unfit(const struct site *site, const struct service_heal
 	return health->lacks_front ? "relay-front does not run" : NULL;
 }
 
+// Returns the health that decides about the shared addresses.
+static struct grace_health judge(struct site *site, const struct service_health *health)
+{
+	const struct service_context *context = site->context;
+	const struct grace_health actual = {.unfit = find_unfit(site, health),
+		.is_usable = !context->unfit,
+		.faults = standing_faults(health)};
+	enum grace_dataplane dataplane = GRACE_LEAVING;
+	if (!context->drains && dataplane_link_up(context->link))
+		dataplane = GRACE_CONNECTED;
+	else if (!context->drains && context->keeps_calls)
+		dataplane = GRACE_AWAITED;
+	return grace_apply(&site->grace, actual, dataplane, uv_now(context->loop));
+}
+
+// Begins the grace period, also if the next dataplane connects before the next tick.
+static void disconnected(void *self)
+{
+	struct site *site = self;
+	if (site->context->keeps_calls)
+		grace_apply(&site->grace, site->grace.before, GRACE_AWAITED,
+			uv_now(site->context->loop));
+}
+
 static void take_findings(void *self, const struct site_findings *in, struct site_plan *out)
 {
 	struct site *site = self;
 	site->findings = *in;
 	site->silent_ms = 0;
 	const struct service_health health = ask_health(site);
-	standing_plan(site->context, &health, out);
+	const struct grace_health judged = judge(site, &health);
+	standing_plan(
+		site->context, &health, judged.is_usable ? judged.faults : SITE_UNUSABLE, out);
 }
 
 // Drops old findings. If our own process was paused, relay-front is not blamed for that time.
@@ -150,9 +179,10 @@ static uint64_t tick(void *self)
 		site->routes_due_ms = now + ROUTES_MS;
 	}
 	const struct service_health health = ask_health(site);
-	const struct announcer_wish wish = {.unfit = find_unfit(site, &health),
-		.is_usable = !context->unfit,
-		.rank = standing_rank(standing_faults(&health), &site->findings)};
+	const struct grace_health judged = judge(site, &health);
+	const struct announcer_wish wish = {.unfit = judged.unfit,
+		.is_usable = judged.is_usable,
+		.rank = standing_rank(judged.faults, &site->findings)};
 	context->overflow.count = 0;
 	if (health.full || health.is_crowded)
 		standing_overflow(&site->findings, &context->overflow);
@@ -315,7 +345,7 @@ static void show_parts(struct admin_table *table, const char *key, unsigned set)
 
 static void show(void *self, const struct admin_request *request, struct admin_reply *reply)
 {
-	const struct site *site = self;
+	struct site *site = self;
 	const struct service_context *context = site->context;
 	const struct config *config = context->config;
 	const struct service_health health = ask_health(site);
@@ -328,8 +358,9 @@ static void show(void *self, const struct admin_request *request, struct admin_r
 		admin_table_text(table, "reason", "reason", "%s", unfit);
 	if (is_in_site(config)) {
 		const unsigned doubted = site->unrouted > 0 ? 1u << SITE_NETWORK : 0;
-		admin_table_flag(table, "usable", "usable", !context->unfit);
-		admin_table_count(table, "faults", "broken parts", standing_faults(&health));
+		const struct grace_health judged = judge(site, &health);
+		admin_table_flag(table, "usable", "usable", judged.is_usable);
+		admin_table_count(table, "faults", "broken parts", judged.faults);
 		show_parts(table, "working", site->findings.working & ~health.broken & ~doubted);
 		show_parts(table, "pending", (site->findings.pending | doubted) & ~health.broken);
 		show_parts(table, "broken", health.broken);
@@ -357,6 +388,7 @@ const struct service site_service = {
 	.stop = stop,
 	.free = free,
 	.tick = tick,
+	.disconnected = disconnected,
 	.addresses = addresses,
 	.verbs = verbs,
 	.lines = lines,

@@ -59,11 +59,11 @@ static void plan_letter(const struct service_context *context, struct site_plan 
 }
 
 void standing_plan(const struct service_context *context, const struct service_health *health,
-	struct site_plan *out)
+	unsigned faults, struct site_plan *out)
 {
 	*out = (struct site_plan){.version = SITE_PROBE_VERSION};
 	out->own = (struct site_standing){.is_known = 1,
-		.faults = (uint8_t)(context->unfit ? SITE_UNUSABLE : standing_faults(health)),
+		.faults = (uint8_t)faults,
 		.has_room = !context->unfit && !health->full && !health->is_crowded &&
 			    !(health->broken & 1u << SITE_TURN)};
 	plan_front(context->config, health, out);

@@ -5,9 +5,10 @@
 
 #include "controlplane/service.h"
 
-// Fills the plan, which holds secrets.
+// Fills the plan, which holds secrets. The other machines will learn `faults`: the number of broken
+// parts, or SITE_UNUSABLE.
 void standing_plan(const struct service_context *context, const struct service_health *health,
-	struct site_plan *out);
+	unsigned faults, struct site_plan *out);
 // Returns the number of broken parts.
 unsigned standing_faults(const struct service_health *health);
 // Returns the rank that a machine with so many faults deserves; 0 is the best. If no other machine

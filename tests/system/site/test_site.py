@@ -116,7 +116,7 @@ def _():
         expect(f"answers of {address}", len(client.inbox), int(address in (lab.HOME4, lab.HOME6)))
 
 
-@check("the unit withdraws the entrances of a killed control plane; so does a control plane without its dataplane")
+@check("the unit withdraws the entrances of a killed control plane; so does a control plane whose dataplane is stopped")
 def _():
     standby = ONE if site_lab.holder().number == 2 else TWO
     others = [3 - standby.number]
@@ -125,7 +125,7 @@ def _():
     wait_for(lambda: site_lab.announced() == site_lab.announced(lab.ENTRANCE6) == others, 5, "the withdrawal")
     standby.run("lab_controlplane_start")
     site_lab.wait_until_whole()
-    standby.run("lab_stop dataplane KILL")
+    standby.run("lab_stop dataplane INT")
     wait_for(lambda: site_lab.announced() == others, 5, "the withdrawal")
     expect("relayctl site", (standby.relayctl("site").returncode, standby.told("site")["reason"]),
            (1, "relay-dataplane does not answer"))
@@ -133,6 +133,45 @@ def _():
     expect("relay-upgrade", (refused.returncode, f"{standby} does not serve" in refused.stderr, refused.stdout), (1, True, ""))
     standby.run("lab_dataplane_start")
     site_lab.wait_until_whole()
+
+
+@check("TLS calls at the entrance and the home address go on when the dataplane restarts or crashes")
+def _():
+    site_lab.wait_until_well()
+    machine, echo, calls = site_lab.holder(), site_lab.Echo(), []
+
+    def lands_here(server):
+        client, response = site_lab.allocate_by_tls(server)
+        expect("Allocate and ChannelBind", (response.code, client.bind(0x4000, echo.place).code), (0, 0))
+        if client.relayed[0][0] == machine.own4:
+            return client
+        client.refresh(0)
+        return client.close()
+
+    def echoes(call, word):
+        call.send_channel(0x4000, word)
+        return call.receive(1) == ("channel", 0x4000, word)
+
+    try:
+        for server in lab.ENTRANCE4, lab.HOME4:
+            calls.append(wait_for(lambda: lands_here(server), 60, "a call on the holder"))
+        for how in "TERM", "KILL":
+            machine.run(f"lab_stop dataplane {how}")
+            wait_for(lambda: not machine.told("site")["fit"], 15, "the control plane to notice")
+            told = machine.told("site")
+            expect("during the gap", (told["announced"], told.get("rank"), told["usable"]), (True, 0, True))
+            expect("keepalived's check", machine.relayctl("site", "tolerate", "0").returncode, 0)
+            machine.run("lab_dataplane_start")
+            for call in calls:
+                wait_for(lambda: echoes(call, how.encode()), 30, f"a call to go on after SIG{how}")
+            site_lab.wait_until_well()
+    finally:
+        if not (machine.folder / "dataplane.pid").exists():
+            machine.run("lab_dataplane_start")
+        for call in calls:
+            with contextlib.suppress(OSError, turn_client.Silence):
+                call.refresh(0)
+            call.close()
 
 
 @check("a full machine sends new clients to the other one, and keeps its routes")

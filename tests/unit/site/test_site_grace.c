@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// What a machine of a site announces while its dataplane restarts, on a virtual clock.
+#include "controlplane/site/grace.h"
+#include "dataplane/api/keeper.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+enum { TICK_MS = 100 };
+
+static const struct grace_health well = {.is_usable = true};
+static const struct grace_health limping = {.is_usable = true, .faults = 1};
+static const struct grace_health down = {.unfit = "no dataplane", .faults = 3};
+
+static struct grace grace;
+static uint64_t now_ms;
+
+static int reset(void **state)
+{
+	(void)state;
+	grace = (struct grace){0};
+	now_ms = 1000;
+	return 0;
+}
+
+// Lets `ms` pass, and checks what is announced at each tick.
+static void pass(uint64_t ms, enum grace_dataplane dataplane, struct grace_health actual,
+	struct grace_health announced)
+{
+	for (const uint64_t end = now_ms + ms; now_ms < end; now_ms += TICK_MS) {
+		const struct grace_health told = grace_apply(&grace, actual, dataplane, now_ms);
+		assert_ptr_equal(told.unfit, announced.unfit);
+		assert_int_equal(told.is_usable, announced.is_usable);
+		assert_int_equal(told.faults, announced.faults);
+	}
+}
+
+static void a_slow_restart_changes_nothing(void **state)
+{
+	(void)state;
+	pass(1000, GRACE_CONNECTED, limping, limping);
+	pass(KEEPER_GAP_MS - 1000, GRACE_AWAITED, down, limping);
+	pass(GRACE_SETTLE_MS - 1000, GRACE_CONNECTED, down, limping); // the link is still down
+	pass(5000, GRACE_CONNECTED, well, well);
+	pass(1000, GRACE_CONNECTED, down, down);
+}
+
+static void a_dataplane_that_stays_away_or_broken_loses_the_addresses(void **state)
+{
+	(void)state;
+	pass(1000, GRACE_CONNECTED, well, well);
+	pass(KEEPER_GAP_MS - TICK_MS, GRACE_AWAITED, down, well);
+	pass(1000, GRACE_AWAITED, down, down);
+
+	pass(1000, GRACE_CONNECTED, well, well);
+	pass(1000, GRACE_AWAITED, down, well);
+	pass(GRACE_SETTLE_MS - TICK_MS, GRACE_CONNECTED, down, well);
+	pass(1000, GRACE_CONNECTED, down, down);
+}
+
+static void a_stop_or_drain_ends_the_grace_period(void **state)
+{
+	(void)state;
+	pass(1000, GRACE_CONNECTED, well, well);
+	pass(1000, GRACE_AWAITED, down, well);
+	pass(TICK_MS, GRACE_LEAVING, down, down);
+	pass(1000, GRACE_CONNECTED, down, down);
+}
+
+static void a_restart_does_not_announce_an_unfit_machine(void **state)
+{
+	(void)state;
+	pass(1000, GRACE_AWAITED, down, down); // the control plane has just started
+	pass(1000, GRACE_CONNECTED, well, well);
+	pass(1000, GRACE_CONNECTED, down, down); // it hangs, and is then killed
+	pass(1000, GRACE_AWAITED, down, down);
+	pass(1000, GRACE_CONNECTED, well, well);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup(a_slow_restart_changes_nothing, reset),
+		cmocka_unit_test_setup(
+			a_dataplane_that_stays_away_or_broken_loses_the_addresses, reset),
+		cmocka_unit_test_setup(a_stop_or_drain_ends_the_grace_period, reset),
+		cmocka_unit_test_setup(a_restart_does_not_announce_an_unfit_machine, reset),
+	};
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
