@@ -223,6 +223,11 @@ def private(folder):
         path.chmod(0o700 if path.is_dir() else 0o600)
 
 
+def same_blocks(old):
+    for answer in old.glob("answers/guard*"):
+        same(answer.name, answer, lab.relayctl("-j", *answer.name.split("-")).stdout)
+
+
 def state_opens(old):
     restart_with(old / "relay")
     key = (old / "answers/relay-key").read_text().strip()
@@ -231,6 +236,7 @@ def state_opens(old):
     limits = {key: lab.status()["registration"][key] for key in ("leases_max", "handles_max")}
     expect("limits", limits, {"leases_max": 65536, "handles_max": 65536})
     same("keys of tokens", old / "answers/token-keys", lab.relayctl("-j", "token", "keys").stdout)
+    same_blocks(old)
     command = {}
     for who in "alice", "bob":
         shutil.rmtree(DIR / who, ignore_errors=True)
@@ -265,6 +271,7 @@ def backup_opens(old):
         expect(name, (restored / "blindrelay" / name).read_bytes(), (old / "relay" / name).read_bytes())
     restart_with(restored / "blindrelay", "[federation]\nmode = open\n[front]\nenabled = yes\n")
     same("keys of tokens", old / "answers/token-keys", lab.relayctl("-j", "token", "keys").stdout)
+    same_blocks(old)
     assert "mesh.book" not in lab.relayctl("status").stdout, lab.relayctl("status").stdout
     expect("relay-front starts", lab.shell("lab_front_start").returncode, 0)
     with lab.namespace("client"):

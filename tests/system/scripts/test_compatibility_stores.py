@@ -3,7 +3,8 @@
 # light
 # limit: 300
 # needs: build/npm/blindrelay.tgz
-"""Letters, devices, names, blocks, push tokens and npm stores of each release work 12 hours later, on disk and in Ceph.
+"""Letters, devices, names, blocks, exports, push tokens and npm stores of each release work 12 hours later, on disk and
+in Ceph.
 
     alice, carol (blocked), app (npm) --> relay on loopback --> bob and his phone
 
@@ -17,6 +18,8 @@ import signal
 import subprocess
 import sys
 import time
+
+import rados
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import ceph_lab
@@ -75,15 +78,42 @@ def add_phone(world, card):
     world.run("phone", "mail")
 
 
+def split_pool(world):
+    """Fills the pool until it has split its objects, so that the users' letters land in the new ones."""
+    def keys(name, after=""):
+        with rados.Rados(conffile=str(ceph_lab.cluster().conf)) as cluster, cluster.open_ioctx(world.rados.split()[1]) as pool:
+            pool.set_namespace(ceph_lab.NAMESPACE)
+            try:
+                return shared_store.read_keys(pool, name, after)
+            except rados.ObjectNotFound:
+                return {}
+    client = world.client()
+    for _ in range(22):
+        client.put(*[(letters.owner().at(client.epoch()).address, shared_store.letter()) for _ in range(8)])
+    client.close()
+    lab.wait_for(lambda: "split" in keys("letters.1023", "s"), 200, "the split")
+
+
 def write(archive, kind):
     with World(kind) as world:
+        if world.rados:
+            with open(world.rados.split()[0], "a", encoding="utf-8") as conf:
+                conf.write("osd deep scrub large omap object key threshold = 1\n")
         world.start().client().close()
+        if world.rados:
+            split_pool(world)
         alice, bob, carol = map(world.new, ("alice", "bob", "carol"))
         for who in "alice", "carol":
             world.run(who, "contacts", "add", "bob", bob)
         for words in ("contacts", "add", "alice", alice), ("contacts", "block", carol), ("name", "claim", "bobby"), ("mail",):
             world.run("bob", *words)
         add_phone(world, bob)
+        world.new("erin")
+        world.run("erin", "send", bob, "--later", "--text", "from a stranger")
+        code = world.run("bob", "account", "export", world.folder / "users/export")[0]["recovery_code"]
+        (world.folder / "users/code").write_text(code)
+        for who in "bob", "phone":
+            world.run(who, "mail")
         app = world.app(f"await c.addContact('bob', '{bob}'); console.log(c.card)",
                         relay="%s:%d" % PLACE, key=token_client.text(world.key()))
         world.run("alice", "send", app, "--later", "--text", "in the inbox")
@@ -98,6 +128,16 @@ def write(archive, kind):
         (world.folder / "time").write_text(str(int(time.time())))
         world.tar("-cJSf", archive, "--exclude=lock.mdb", "time", "state", "state-store", "users", "app",
                   *["pool"] * bool(world.rados))
+
+
+def recovers(world):
+    """Imports bob's export on a new machine, and takes the account back with its code."""
+    code, card = (world.folder / "users/code").read_text(), world.run("bob", "id")[0]["contact"]
+    world.run("restored", "account", "import", world.folder / "users/export", text=code)
+    expect("the restored card", world.run("restored", "id")[0]["contact"], card)
+    assert "alice" in str(world.run("restored", "contacts")), "the export has lost a contact"
+    world.run("restored", "devices", "recover", text=code)
+    assert world.run("restored", "id")[0]["contact"] != card, "the recovery has kept the keys"
 
 
 def opens(archive, kind):
@@ -120,6 +160,8 @@ def opens(archive, kind):
         woken = world.run("alice", "wake", "push", world.device.next().payload)
         assert "wake up" in [event.get("text") for event in woken], woken
         expect("alice's outbox", [row["state"] for row in world.run("alice", "sent")], ["stored", "stored", "received"])
+        if (world.folder / "users/export").exists():
+            recovers(world)
 
 
 for store in "local", "ceph":

@@ -244,18 +244,18 @@ static void test_archived_work_is_found(void **unused)
 	store.recent_rows = 0;
 }
 
-static void assert_remembered(bool expected)
+static void assert_remembered(uint32_t people, bool expected)
 {
 	struct mail_state state;
 
 	assert_int_equal(mail_store_read(&store, &state), 0);
-	for (uint32_t i = 0; i < FEW; i++) {
+	for (uint32_t i = 0; i < people; i++) {
 		const struct mail_person card = person(i);
 		mail_archive_recall(&state, card.identity);
 		assert_int_equal(mail_find_roster(&state, &card) != NULL, expected);
 		assert_int_equal(mail_was_read(&state, card.identity), expected);
 	}
-	assert_int_equal(state.writer_count, expected ? FEW * DEVICES : 0);
+	assert_int_equal(state.writer_count, expected ? people * DEVICES : 0);
 	assert_int_equal(mail_store_close(&state), 0);
 }
 
@@ -275,7 +275,7 @@ static void test_crash_loses_no_row(void **unused)
 			const int result = mail_store_close(&state);
 			assert_int_equal(result == 0, writes_left > 0);
 		}
-		assert_remembered(true);
+		assert_remembered(FEW, true);
 	}
 	writes_left = 0;
 	assert_true(limit > 64);
@@ -285,10 +285,49 @@ static void test_rows_expire(void **state)
 {
 	(void)state;
 	archive_all();
-	assert_remembered(true);
+	assert_remembered(FEW, true);
 	w.relay->now += 401 * DAY;
 	fetch(&w.alice);
-	assert_remembered(false);
+	assert_remembered(FEW, false);
+}
+
+// Copies a record between the storage and its frozen file.
+static void freeze_or_thaw(const char *folder, const char *name, bool freezes)
+{
+	static uint8_t data[1 << 16];
+	char path[256];
+
+	snprintf(path, sizeof(path), "%s/%s", folder, name);
+	FILE *file = fopen(path, freezes ? "wb" : "rb");
+	assert_non_null(file);
+	const struct memory_record *record = memory_find(&memory, name);
+	if (freezes)
+		assert_int_equal(fwrite(record->data, record->size, 1, file), 1);
+	else
+		memory_write(&memory, name, data, fread(data, 1, sizeof(data), file));
+	fclose(file);
+}
+
+// With WRITE_ARCHIVE=FOLDER, this build writes the records instead.
+static void test_released_archive_opens(void **unused)
+{
+	const char *const names[] = {"letters", "archive-0", "archive-1", "archive-2", "archive-3"};
+	const char *written = getenv("WRITE_ARCHIVE");
+
+	(void)unused;
+	if (written) {
+		store.recent_rows = 1;
+		add_people(0, 4);
+		assert_int_equal(fetch(&w.alice), MAIL_NO_TROUBLE);
+		store.recent_rows = 0;
+	}
+	for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++)
+		freeze_or_thaw(written ? written : "tests/compat/archive-4", names[i], written);
+	assert_remembered(4, true);
+	memory_write(&memory, "archive-0", NULL, 0);
+	struct mail_state state = load(&w.alice);
+	assert_false(mail_was_read(&state, person(0).identity));
+	assert_int_equal(mail_store_close(&state), 0);
 }
 
 static void test_damage_is_named(void **unused)
@@ -340,6 +379,7 @@ int main(void)
 		TEST(test_crash_loses_no_row),
 		TEST(test_rows_expire),
 		TEST(test_damage_is_named),
+		TEST(test_released_archive_opens),
 		TEST(test_all_contacts_can_owe_a_receipt),
 	};
 	if (sodium_init() < 0)
