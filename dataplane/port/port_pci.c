@@ -108,7 +108,7 @@ static int configure(
 	port->queues = settings->queues;
 	port->ways.planned = settings->planned;
 	// virtio without RSS refuses that mode. Its host spreads the packets.
-	const uint64_t hashes = (RTE_ETH_RSS_IP | RTE_ETH_RSS_UDP) & info.flow_type_rss_offloads;
+	const uint64_t hashes = rss_plain_types(&info);
 	if (settings->planned) {
 		rss_configure(&configuration, &port->ways.plan, &info);
 	} else if (port->queues > 1 && hashes) {

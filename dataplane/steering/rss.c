@@ -5,6 +5,8 @@
 #include <errno.h>
 #include <string.h>
 
+enum { TABLE_GROUPS = RSS_TABLE_MAX / RTE_ETH_RETA_GROUP_SIZE };
+
 unsigned rss_table_size(const struct rte_eth_dev_info *info, enum net_family family)
 {
 	unsigned size = info->reta_size;
@@ -48,12 +50,19 @@ static int check_hash(uint16_t port, const struct rte_eth_rss_conf *want)
 		       : -EIO;
 }
 
+// Reads the table back. The device must also use no more entries than these.
 static int check_table(uint16_t port, const struct rte_eth_rss_reta_entry64 *want, uint16_t size)
 {
-	struct rte_eth_rss_reta_entry64 have[RSS_TABLE_MAX / RTE_ETH_RETA_GROUP_SIZE] = {0};
+	struct rte_eth_rss_reta_entry64 have[TABLE_GROUPS] = {0};
+	struct rte_eth_dev_info info;
+	int result = rte_eth_dev_info_get(port, &info);
+	if (result < 0)
+		return result;
+	if (info.reta_size != size)
+		return -EIO;
 	for (unsigned g = 0; g < size / RTE_ETH_RETA_GROUP_SIZE; g++)
 		have[g].mask = UINT64_MAX;
-	int result = rte_eth_dev_rss_reta_query(port, have, size);
+	result = rte_eth_dev_rss_reta_query(port, have, size);
 	if (result == -ENOTSUP)
 		return 0;
 	if (result < 0)
@@ -64,24 +73,54 @@ static int check_table(uint16_t port, const struct rte_eth_rss_reta_entry64 *wan
 	return 0;
 }
 
+static void set_entry(struct rte_eth_rss_reta_entry64 *table, unsigned index, uint16_t queue)
+{
+	struct rte_eth_rss_reta_entry64 *group = &table[index / RTE_ETH_RETA_GROUP_SIZE];
+	group->mask |= UINT64_C(1) << index % RTE_ETH_RETA_GROUP_SIZE;
+	group->reta[index % RTE_ETH_RETA_GROUP_SIZE] = queue;
+}
+
+// Replaces whatever the device has taken of a plan by plain RSS. `info` is from before the plan's
+// table was written. The device may refuse either step, and the other one still helps.
+static void undo(uint16_t port, const struct rte_eth_dev_info *info)
+{
+	// The driver's own key is lost, because the port was configured with the plan's. This is
+	// the usual default. No input reaches beyond its 40 bytes.
+	static _Alignas(4) uint8_t key[RSS_KEY_MAX] = {0x6d, 0x5a, 0x56, 0xda, 0x25, 0x5b, 0x0e,
+		0xc2, 0x41, 0x67, 0x25, 0x3d, 0x43, 0xa3, 0x8f, 0xb0, 0xd0, 0xca, 0x2b, 0xcb, 0xae,
+		0x7b, 0x30, 0xb4, 0x77, 0xcb, 0x2d, 0xa3, 0x80, 0x30, 0xf2, 0x0c, 0x6a, 0x42, 0xb7,
+		0x3b, 0xbe, 0xac, 0x01, 0xfa};
+	struct rte_eth_rss_conf hash = {.rss_key = key,
+		.rss_key_len = info->hash_key_size,
+		.rss_hf = rss_plain_types(info)};
+	struct rte_eth_rss_reta_entry64 table[TABLE_GROUPS] = {0};
+	const uint16_t size = info->reta_size < RSS_TABLE_MAX ? info->reta_size : RSS_TABLE_MAX;
+	for (unsigned i = 0; i < size; i++)
+		set_entry(table, i, (uint16_t)(i % info->nb_rx_queues));
+	// The key goes first, because mlx5 gives it to the NIC only with the next table.
+	rte_eth_dev_rss_hash_update(port, &hash);
+	rte_eth_dev_rss_reta_update(port, table, size);
+}
+
 int rss_program(uint16_t port, struct rss_plan *plan, const struct rte_eth_dev_info *info,
 	uint16_t (*queue_of)(const void *context, unsigned worker, unsigned n), const void *context)
 {
-	struct rte_eth_rss_reta_entry64 table[RSS_TABLE_MAX / RTE_ETH_RETA_GROUP_SIZE];
+	struct rte_eth_rss_reta_entry64 table[TABLE_GROUPS] = {0};
 	struct rte_eth_rss_conf hash = hash_of(plan, info);
-	for (unsigned i = 0; i < info->reta_size; i++) {
-		struct rte_eth_rss_reta_entry64 *group = &table[i / RTE_ETH_RETA_GROUP_SIZE];
-		group->mask = UINT64_MAX;
-		group->reta[i % RTE_ETH_RETA_GROUP_SIZE] =
-			queue_of(context, rss_plan_entry(plan, i), i);
-	}
+	// Not info->reta_size: if the number of queues is a power of two, mlx5 shrinks its table to
+	// that number at the start. An update gives the table the size of the update.
+	const uint16_t size = (uint16_t)(1u << (plan->class_bits + plan->spread_bits));
+	for (unsigned i = 0; i < size; i++)
+		set_entry(table, i, queue_of(context, rss_plan_entry(plan, i), i));
 	// Some drivers took the key with the configuration and take it at no other time.
 	int result = rte_eth_dev_rss_hash_update(port, &hash);
 	if (result == 0 || result == -ENOTSUP)
 		result = check_hash(port, &hash);
 	if (result == 0)
-		result = rte_eth_dev_rss_reta_update(port, table, info->reta_size);
+		result = rte_eth_dev_rss_reta_update(port, table, size);
 	if (result == 0)
-		result = check_table(port, table, info->reta_size);
+		result = check_table(port, table, size);
+	if (result != 0)
+		undo(port, info);
 	return result;
 }

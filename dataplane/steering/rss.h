@@ -12,6 +12,12 @@ static inline uint64_t rss_udp_type(enum net_family family)
 	return family == NET_IPV4 ? RTE_ETH_RSS_NONFRAG_IPV4_UDP : RTE_ETH_RSS_NONFRAG_IPV6_UDP;
 }
 
+// Hash types of plain RSS, which a device has without a plan.
+static inline uint64_t rss_plain_types(const struct rte_eth_dev_info *info)
+{
+	return (RTE_ETH_RSS_IP | RTE_ETH_RSS_UDP) & info->flow_type_rss_offloads;
+}
+
 // Entries of the device's redirection table if its hash can be predicted for UDP of that family:
 // it hashes ports, and key and table can be set; 0: not.
 unsigned rss_table_size(const struct rte_eth_dev_info *info, enum net_family family);
@@ -23,8 +29,8 @@ void rss_configure(struct rte_eth_conf *configuration, struct rss_plan *plan,
 	const struct rte_eth_dev_info *info);
 
 // Sets key and table of a started port and looks whether they are in force. queue_of: the queue of
-// this port for a worker and the n-th entry. 0, or a negative errno: they are not, the port hashes
-// as it likes.
+// this port for a worker and the n-th entry. The table gets the plan's size. Returns 0, or a
+// negative errno after it has set the port back to plain RSS over all its queues.
 int rss_program(uint16_t port, struct rss_plan *plan, const struct rte_eth_dev_info *info,
 	uint16_t (*queue_of)(const void *context, unsigned worker, unsigned n),
 	const void *context);
