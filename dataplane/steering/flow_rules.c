@@ -4,9 +4,11 @@
 
 #include <rte_byteorder.h>
 #include <rte_errno.h>
+#include <rte_ethdev.h>
 #include <rte_flow.h>
 
 #include <errno.h>
+#include <string.h>
 
 struct rule {
 	struct rte_flow_item_udp spec, mask;
@@ -43,6 +45,15 @@ static void build(struct rule *out, enum net_family family, const struct port_ru
 	};
 }
 
+// i40e accepts a partial port mask, and then compares no port (i40e_flow_parse_fdir_pattern). One
+// rule would take all UDP of its family, and no call of rte_flow reveals that.
+static bool may_ignore_port_masks(uint16_t port)
+{
+	struct rte_eth_dev_info info;
+	return rte_eth_dev_info_get(port, &info) != 0 ||
+	       (info.driver_name && strcmp(info.driver_name, "net_i40e") == 0);
+}
+
 int flow_rules_create(struct flow_rules *flows, uint16_t port, enum net_family family,
 	const struct port_rule *rules, unsigned count, const uint16_t *queues)
 {
@@ -50,6 +61,8 @@ int flow_rules_create(struct flow_rules *flows, uint16_t port, enum net_family f
 	struct rule rule;
 	flows->port = port;
 	flows->count = 0;
+	if (may_ignore_port_masks(port))
+		return -ENOTSUP;
 	for (unsigned i = 0; i < count; i++) {
 		build(&rule, family, &rules[i], queues);
 		int result = rte_flow_validate(port, &ingress, rule.pattern, rule.actions, &error);

@@ -14,7 +14,8 @@ struct flow_rules {
 };
 
 // Creates one rule each, whole UDP datagrams of the family to queues[rule.worker]; before the first
-// one all are validated. All or none: 0, or a negative errno and none is there.
+// one all are validated. All or none: 0, or a negative errno and none is there. A driver that
+// is known to ignore port masks gets none: -ENOTSUP.
 int flow_rules_create(struct flow_rules *flows, uint16_t port, enum net_family family,
 	const struct port_rule *rules, unsigned count, const uint16_t *queues);
 // Safe when there are none.

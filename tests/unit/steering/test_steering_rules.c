@@ -2,6 +2,7 @@
 // Steering by rules on the destination port: which ports they match, what a device's rte_flow is
 // asked for (a device of ours that evaluates its rules packet by packet), and what the kernel's
 // n-tuple filters are (a card of ours behind ioctl).
+// wrap: rte_eth_dev_info_get
 // wrap: rte_flow_validate
 // wrap: rte_flow_create
 // wrap: rte_flow_destroy
@@ -14,6 +15,7 @@
 #include <linux/sockios.h>
 #include <net/if.h>
 #include <rte_errno.h>
+#include <rte_ethdev.h>
 #include <rte_flow.h>
 
 #include <arpa/inet.h>
@@ -132,6 +134,14 @@ static struct device {
 		uint16_t value, mask, queue;
 	} rules[DEVICE_RULES];
 } device;
+
+int __wrap_rte_eth_dev_info_get(uint16_t port, struct rte_eth_dev_info *info);
+int __wrap_rte_eth_dev_info_get(uint16_t port, struct rte_eth_dev_info *info)
+{
+	assert_int_equal(port, 7);
+	*info = (struct rte_eth_dev_info){.driver_name = "net_mock"};
+	return 0;
+}
 
 static bool understand(const struct rte_flow_attr *attributes, const struct rte_flow_item *pattern,
 	const struct rte_flow_action *actions, struct device_rule *out)
