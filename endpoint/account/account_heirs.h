@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Ranks the takeover of a device that has missed the newest record (docs/users/accounts.md, rule
-// 8). Pure functions of any thread.
+// Ranks the takeover of a device that has missed the newest record (rule 8 of
+// docs/protocol/client-formats.md#which-record-wins). Pure functions of any thread.
 #pragma once
 
 #include "endpoint/account/account_record.h"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The signed record that names an account's card and devices. docs/users/accounts.md has its rules,
-// and docs/protocol/client-formats.md its format. Pure functions of any thread.
+// The signed record that names an account's card and devices. Its rules and its format are in
+// docs/protocol/client-formats.md#account-records. Pure functions of any thread.
 #pragma once
 
 #include "endpoint/account/keyring.h"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The rules for records of docs/users/accounts.md. The desk is the first device, and lists a phone and a
-// stolen laptop. The relay shows the contact any record that exists, in any order, or none.
+// The rules for records of docs/protocol/client-formats.md. The desk is the first device, and lists a phone
+// and a stolen laptop. The relay shows the contact any record that exists, in any order, or none.
 // The recovery code stands to the desk as the desk stands to the laptop. -DWITHOUT=N leaves rule N out.
 #ifndef WITHOUT
 #define WITHOUT 0
