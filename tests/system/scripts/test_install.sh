@@ -71,6 +71,10 @@ done <<-FILES
 	644 /usr/share/doc/blindrelay/blindrelay.conf.sample
 	644 /usr/share/blindrelay/monitoring/alerts.yml
 	644 /usr/share/blindrelay/monitoring/dashboard.json
+	755 /etc/needrestart/restart.d/relay-dataplane.service
+	755 /etc/needrestart/restart.d/relay-controlplane.service
+	755 /etc/needrestart/restart.d/relay-front.service
+	755 /etc/needrestart/restart.d/relay-services.service
 	640 /etc/blindrelay/blindrelay.conf
 FILES
 [ "$(stat -c %a "$dir/etc/blindrelay")" = 750 ] || wrong "/etc/blindrelay is open to everybody"
