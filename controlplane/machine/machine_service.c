@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What of the configuration in force does not fit the machine, or nothing at all: warnings while
-// the relay runs.
+// the relay runs. Each check also empties the kernel's TCP metrics.
 #include "controlplane/machine/checks.h"
+#include "controlplane/machine/tcp_metrics.h"
 #include "controlplane/service.h"
 
 #include <errno.h>
@@ -13,6 +14,7 @@ enum { OF_CONFIG_MAX = 10 };
 struct machine_seen {
 	struct service_context *context;
 	struct machine machine; // empty at first
+	enum tcp_metrics_state tcp_metrics;
 	uint64_t read_ms;
 };
 
@@ -44,6 +46,7 @@ static void look(void *self, uint64_t age_ms)
 	// With a socket port, the list would grow with the allocations, and no check needs it.
 	machine_read(&seen->machine,
 		seen->context->config->dataplane.ports[0].type != CONFIG_PORT_SOCKET);
+	seen->tcp_metrics = tcp_metrics_flush(seen->context->config);
 	seen->read_ms = now;
 }
 
@@ -63,6 +66,7 @@ static void warn(const void *self, struct warnings *warnings)
 	const struct machine_seen *seen = self;
 	if (seen->machine.interface_count)
 		machine_check(&seen->machine, seen->context->config, warnings);
+	tcp_metrics_warn(seen->tcp_metrics, warnings);
 	warn_of_file(seen->context->config, warnings);
 }
 

@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What drivers can do with XDP: the generic netlink family "netdev" of Linux 6.3, whose header is
 // younger than that of Debian 12.
-#include "controlplane/machine/netlink.h"
+#include "controlplane/machine/generic_netlink.h"
 #include "controlplane/machine/network.h"
 
 #include <linux/genetlink.h>
 
 enum {
-	REQUEST_SIZE = 128,
 	NETDEV_COMMAND_GET = 1,
 	NETDEV_INDEX = 1,
 	NETDEV_XDP = 3,
@@ -15,31 +14,6 @@ enum {
 	XDP_REDIRECT = 2,
 	XDP_ZERO_COPY = 8,
 };
-
-static struct nlmsghdr *begin(char *buffer, uint16_t family, uint8_t command, uint16_t flags)
-{
-	struct nlmsghdr *request = mnl_nlmsg_put_header(buffer);
-	request->nlmsg_type = family;
-	request->nlmsg_flags = NLM_F_REQUEST | flags;
-	struct genlmsghdr *head = mnl_nlmsg_put_extra_header(request, sizeof(*head));
-	head->cmd = command;
-	head->version = 1;
-	return request;
-}
-
-static int take_family_attribute(const struct nlattr *attribute, void *context)
-{
-	if (mnl_attr_get_type(attribute) == CTRL_ATTR_FAMILY_ID &&
-		mnl_attr_get_payload_len(attribute) == sizeof(uint16_t))
-		*(uint16_t *)context = mnl_attr_get_u16(attribute);
-	return MNL_CB_OK;
-}
-
-static int take_family(const struct nlmsghdr *message, void *context)
-{
-	mnl_attr_parse(message, sizeof(struct genlmsghdr), take_family_attribute, context);
-	return MNL_CB_OK;
-}
 
 struct found {
 	uint32_t index;
@@ -79,12 +53,5 @@ static int take_device(const struct nlmsghdr *message, void *context)
 
 void network_read_xdp(struct machine *out)
 {
-	char buffer[REQUEST_SIZE];
-	uint16_t family = 0;
-	struct nlmsghdr *request = begin(buffer, GENL_ID_CTRL, CTRL_CMD_GETFAMILY, 0);
-	mnl_attr_put_strz(request, CTRL_ATTR_FAMILY_NAME, "netdev");
-	if (netlink_ask(NETLINK_GENERIC, request, take_family, &family) < 0 || !family)
-		return;
-	request = begin(buffer, family, NETDEV_COMMAND_GET, NLM_F_DUMP);
-	netlink_ask(NETLINK_GENERIC, request, take_device, out);
+	generic_netlink_ask("netdev", NETDEV_COMMAND_GET, NLM_F_DUMP, take_device, out);
 }

@@ -244,6 +244,7 @@ if [ "$(id -u)" = 0 ] && unshare -m true 2>/dev/null; then
 			mount -t tmpfs none /etc && PREFIX=$1/machine scripts/install-files >/dev/null &&
 				cat /etc/blindrelay/blindrelay.conf >"$1/machine.conf.$2" || exit 1
 			[ "$(cat $reserved)" = 3480-3495,8080,49152-65535 ] || { echo "reserved: $(cat $reserved)"; exit 1; }
+			grep -qx 1 /proc/sys/net/ipv4/tcp_no_metrics_save || { echo "the kernel still lists TCP clients"; exit 1; }
 			# The next one finds a configuration, and reserves what that has instead. The operator keeps what was there before.
 			sed -i "s/^#relay-ports = .*/relay-ports = 20000-29999/" /etc/blindrelay/blindrelay.conf
 			PREFIX=$1/machine scripts/install-files >/dev/null
