@@ -52,10 +52,11 @@ __attribute__((format(printf, 2, 3))) static void say(int priority, const char *
 
 static void usage(FILE *out)
 {
-	fputs("usage: relay-controlplane -c FILE\n"
-	      "  -c, --config FILE  the configuration, shared with relay-dataplane\n"
-	      "  -h, --help         this text\n"
-	      "  -V, --version      print the version\n",
+	fputs("usage: relay-controlplane -c FILE [--last-good COPY]\n"
+	      "  -c, --config FILE     the configuration, shared with relay-dataplane\n"
+	      "      --last-good COPY  keep the settings there, and use them after a crash\n"
+	      "  -h, --help            this text\n"
+	      "  -V, --version         print the version\n",
 		out);
 }
 
@@ -211,6 +212,7 @@ static void on_stop_signal(uv_signal_t *handle, int number)
 {
 	(void)handle;
 	say(LOG_INFO, "%s: stopping; live allocations go on in the dataplane", strsignal(number));
+	last_good_remove(&program.node.reload.last_good);
 	stop();
 }
 
@@ -298,9 +300,15 @@ static int run(void)
 	rc = start();
 	if (!rc)
 		rc = confine();
-	if (rc)
+	struct reload *reload = &program.node.reload;
+	if (rc) {
+		last_good_fail(&reload->last_good, reload->file);
 		stop();
-	else {
+	} else {
+		last_good_commit(&reload->last_good);
+		// A mistake in the file must stay visible after the crash.
+		if (reload->last_good.restored)
+			node_reload(&program.node, true, reload_note, &program.node);
 		on_warnings(&program.warnings);
 		uv_timer_start(&program.warnings, on_warnings, WARNINGS_MS, WARNINGS_MS);
 	}
@@ -313,13 +321,17 @@ static int run(void)
 static const char *parse_options(int argc, char **argv)
 {
 	static const struct option options[] = {{"config", required_argument, NULL, 'c'},
-		{"help", no_argument, NULL, 'h'}, {"version", no_argument, NULL, 'V'}, {0}};
+		{"last-good", required_argument, NULL, 'g'}, {"help", no_argument, NULL, 'h'},
+		{"version", no_argument, NULL, 'V'}, {0}};
 	const char *file = NULL;
 	int option;
 	while ((option = getopt_long(argc, argv, "c:hV", options, NULL)) != -1) {
 		switch (option) {
 		case 'c':
 			file = optarg;
+			break;
+		case 'g':
+			program.node.reload.last_good.path = optarg;
 			break;
 		case 'h':
 			usage(stdout);
@@ -363,13 +375,15 @@ int main(int argc, char **argv)
 		say(LOG_ERR, "libsodium cannot start");
 		return EXIT_FAILURE;
 	}
-	if (config_load(file, &program.node.config, error)) {
+	if (last_good_start(&program.node.reload.last_good, file, &program.node.config, error)) {
 		say(LOG_ERR, "%s", error);
 		return EXIT_FAILURE;
 	}
 	// One tenant's missing file must not stop the others. It becomes a warning.
 	(void)config_read_secrets(program.node.config);
 	log_limit((int)program.node.config->node.log);
+	if (program.node.reload.last_good.restored)
+		say(LOG_NOTICE, LAST_GOOD_RESTORED, file);
 	program.node.reload.file = file;
 	int result = run();
 	node_free(&program.node);

@@ -349,6 +349,8 @@ static void reload_over(void *context, const struct reload_report *report)
 {
 	struct reload_wait wait = *(struct reload_wait *)context;
 	free(context);
+	if (!report->checked_only)
+		reload_note(wait.node, report);
 	if (wait.done)
 		wait.done(wait.context, report);
 	if (!report->checked_only)

@@ -25,7 +25,8 @@ __attribute__((format(printf, 2, 3))) static void fail(
 
 // ---- the file ----
 
-static int read_file(const char *file, struct config **out, struct reload_report *report)
+static int read_file(
+	struct last_good *copy, const char *file, struct config **out, struct reload_report *report)
 {
 	struct stat st;
 	// A pipe would hold up the loop until somebody writes to it.
@@ -33,7 +34,7 @@ static int read_file(const char *file, struct config **out, struct reload_report
 		fail(report, "%s: is no regular file; expected the configuration", file);
 		return -EINVAL;
 	}
-	int result = config_load(file, out, report->error);
+	int result = last_good_load(copy, file, out, report->error);
 	if (result == 0 && !config_read_secrets(*out)) {
 		fail(report, "%s", (*out)->notes.unread_secret);
 		return -EINVAL;
@@ -179,6 +180,7 @@ static void end(struct node *node)
 {
 	struct reload *reload = &node->reload;
 	reload_done done = reload->done;
+	last_good_discard(&reload->last_good);
 	config_free(reload->next);
 	reload->next = NULL;
 	reload->done = NULL;
@@ -195,6 +197,7 @@ static void commit(struct node *node)
 {
 	struct reload *reload = &node->reload;
 	node_commit(node, reload->next);
+	last_good_commit(&reload->last_good);
 	reload->next = NULL;
 	end(node);
 }
@@ -273,7 +276,7 @@ void reload_start(struct node *node, bool check, reload_done done, void *context
 		done(context, &report);
 		return;
 	}
-	if (read_file(reload->file, &next, &report) == 0) {
+	if (read_file(&reload->last_good, reload->file, &next, &report) == 0) {
 		char error[SERVICE_ERROR_SIZE];
 		compare(node, next, &report);
 		node->context.renewed_key = -1;
@@ -292,12 +295,14 @@ void reload_start(struct node *node, bool check, reload_done done, void *context
 	if (check || !prepared) {
 		if (prepared)
 			node_abandon(node);
+		last_good_discard(&reload->last_good);
 		config_free(next);
 		done(context, &report);
 		return;
 	}
 	if (!applies) {
 		node_commit(node, next);
+		last_good_commit(&reload->last_good);
 		done(context, &report);
 		return;
 	}
@@ -306,6 +311,13 @@ void reload_start(struct node *node, bool check, reload_done done, void *context
 	reload->done = done;
 	reload->context = context;
 	ask_dataplane(node);
+}
+
+void reload_note(void *context, const struct reload_report *report)
+{
+	struct node *node = context;
+	memcpy(node->reload.refusal, report->error, sizeof(report->error));
+	node->context.reload_failed = report->error[0] != '\0';
 }
 
 void reload_stop(struct node *node)
@@ -330,10 +342,11 @@ static void initial_settings_answered(void *context, const struct dataplane_answ
 static void follow_dataplane(struct node *node)
 {
 	struct reload_report report = {0};
+	struct last_good no_copy = {0};
 	struct config *file = NULL;
 	if (reload_started_alike(node, "dataplane"))
 		return;
-	const bool is_read = read_file(node->reload.file, &file, &report) == 0;
+	const bool is_read = read_file(&no_copy, node->reload.file, &file, &report) == 0;
 	for (unsigned key = 0; is_read && key < config_keys(); key++) {
 		if (config_key_restart(key) != CONFIG_RESTART_DATAPLANE ||
 			strcmp(config_key_section(key), "dataplane") != 0 ||
@@ -403,6 +416,14 @@ bool reload_started_alike(const struct node *node, const char *section)
 
 void reload_warn(const struct node *node, struct warnings *warnings)
 {
+	const struct last_good *copy = &node->reload.last_good;
+	if (node->context.reload_failed)
+		status_warn(warnings,
+			"the configuration was refused, so the relay runs with its last good "
+			"settings: correct the mistake and run \"relayctl reload\": %s",
+			node->reload.refusal);
+	if (copy->error)
+		status_warn(warnings, LAST_GOOD_UNWRITTEN, copy->path, strerror(-copy->error));
 	if (!dataplane_link_up(node->context.link))
 		return;
 	for (int key = -1; (key = disagreement(node, (unsigned)(key + 1))) >= 0;)

@@ -15,6 +15,7 @@
 #include "controlplane/admin/warnings.h"
 #include "dataplane/api/messages.h"
 #include "lib/config/difference.h"
+#include "lib/config/last_good.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -40,6 +41,8 @@ typedef void (*reload_done)(void *context, const struct reload_report *report);
 // In struct node.
 struct reload {
 	const char *file; // borrowed
+	struct last_good last_good;
+	char refusal[CONFIG_ERROR_SIZE]; // why the last reload failed; empty: it did not
 	// What the dataplane that is, or was last, connected was started with.
 	struct {
 		bool known;
@@ -58,6 +61,9 @@ struct reload {
 // Reads the file and takes it over (check: only tells what would change). done is called once,
 // perhaps before this returns.
 void reload_start(struct node *node, bool check, reload_done done, void *context);
+// Remembers whether the file was refused, for status and metrics. It is a reload_done whose context
+// is the node.
+void reload_note(void *context, const struct reload_report *report);
 // Changes one external address here and in the dataplane, without reading the file. Returns false
 // and changes nothing while a reload is under way or the link is full.
 bool reload_set_external(struct node *node, unsigned index, const struct net_address *address);
@@ -69,7 +75,7 @@ void reload_stop(struct node *node);
 bool reload_connected(struct node *node);
 // Whether the dataplane was started with our values of all keys of a section.
 bool reload_started_alike(const struct node *node, const char *section);
-// Warns while the two programs go by different values.
+// Warns after a failed reload, and while the two programs go by different values.
 void reload_warn(const struct node *node, struct warnings *warnings);
 // A reload_done whose context is a struct admin_reply, of ADMIN_RELOAD or ADMIN_RELOAD_CHECK.
 void reload_answer(void *context, const struct reload_report *report);

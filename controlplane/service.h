@@ -215,6 +215,8 @@ struct service_context {
 	struct tokens *tokens; // checks admission tokens and remembers the used ones; may be NULL
 	// The configuration in force. The pointer never changes (config_view.h).
 	const struct config *config;
+	// True from a refused reload of the configuration until one succeeds.
+	bool reload_failed;
 	// The dataplane's description of itself (version, number of workers and so on), from the
 	// latest connection to it. The member `secret` is left out of this copy.
 	struct api_hello_answer hello;

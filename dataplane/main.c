@@ -13,6 +13,7 @@
 #include "dataplane/server/serve.h"
 #include "lib/sandbox/watchdog.h"
 #include "lib/config/config.h"
+#include "lib/config/last_good.h"
 #include "lib/log/log.h"
 
 #include <systemd/sd-daemon.h>
@@ -39,20 +40,22 @@ enum {
 
 static void usage(FILE *out)
 {
-	fputs("usage: relay-dataplane -c FILE\n"
+	fputs("usage: relay-dataplane -c FILE [--last-good COPY]\n"
 	      "\n"
-	      "  -c, --config FILE  configuration (see relay-dataplane(8))\n"
-	      "      --in-memory    keep nothing in files; always so, accepted for clarity\n"
-	      "  -h, --help         this text\n"
-	      "  -V, --version      version\n",
+	      "  -c, --config FILE     configuration (see relay-dataplane(8))\n"
+	      "      --last-good COPY  keep the settings there, and use them after a crash\n"
+	      "      --in-memory       keep no call in files; always so, accepted for clarity\n"
+	      "  -h, --help            this text\n"
+	      "  -V, --version         version\n",
 		out);
 }
 
 // Returns the configuration's path; NULL: end with *code.
-static const char *parse_arguments(int argc, char **argv, int *code)
+static const char *parse_arguments(int argc, char **argv, struct last_good *copy, int *code)
 {
 	static const struct option options[] = {
 		{"config", required_argument, NULL, 'c'},
+		{"last-good", required_argument, NULL, 'g'},
 		{"in-memory", no_argument, NULL, 'm'},
 		{"help", no_argument, NULL, 'h'},
 		{"version", no_argument, NULL, 'V'},
@@ -65,6 +68,9 @@ static const char *parse_arguments(int argc, char **argv, int *code)
 		switch (option) {
 		case 'c':
 			file = optarg;
+			break;
+		case 'g':
+			copy->path = optarg;
 			break;
 		case 'm':
 			break;
@@ -106,6 +112,8 @@ static void forget_secrets(struct config *config)
 }
 
 struct program {
+	const char *file;
+	struct last_good last_good;
 	struct config *config;
 	struct fallback fallback;
 	struct eal eal;
@@ -219,7 +227,9 @@ static int open_sink_sockets(struct program *program)
 			"cannot open a socket on each of the relay's UDP ports: %s; %sgrant "
 			"CAP_NET_ADMIN, CAP_BPF, CAP_PERFMON and CAP_SYS_ADMIN",
 			strerror(-result),
-			result == -EMFILE ? "narrow [address] relay-ports, or " : "");
+			result == -EMFILE   ? "narrow [address] relay-ports, or "
+			: result == -EACCES ? "grant CAP_NET_BIND_SERVICE, or "
+					    : "");
 	return result;
 }
 
@@ -287,14 +297,24 @@ static int start(struct program *program)
 	return dataplane_launch(dataplane, program->error);
 }
 
+static void keep_settings(struct last_good *copy)
+{
+	last_good_commit(copy);
+	if (copy->error)
+		dataplane_say(LOG_WARNING, LAST_GOOD_UNWRITTEN, copy->path, strerror(-copy->error));
+}
+
 static int run(struct program *program)
 {
 	int result = start(program);
 	progress_end();
-	if (result < 0)
+	if (result < 0) {
 		dataplane_say(
 			LOG_ERR, "%s", program->error[0] ? program->error : strerror(-result));
+		last_good_fail(&program->last_good, program->file);
+	}
 	if (result == 0) {
+		keep_settings(&program->last_good);
 		say_what_is_served(program);
 		sd_notify(0, "READY=1\nSTATUS=Serving");
 		watchdog_feed();
@@ -302,6 +322,7 @@ static int run(struct program *program)
 			result = -EIO;
 	}
 	if (result >= 0) {
+		last_good_remove(&program->last_good);
 		sd_notify(0, "STOPPING=1");
 		dataplane_say(LOG_NOTICE, "stopping");
 	}
@@ -322,16 +343,21 @@ int main(int argc, char **argv)
 {
 	int code;
 	static struct program program;
-	const char *file = parse_arguments(argc, argv, &code);
+	const char *file = parse_arguments(argc, argv, &program.last_good, &code);
 	if (!file)
 		return code;
+	program.file = file;
+	program.last_good.without_turn = true;
 	log_begin();
 	char error[CONFIG_ERROR_SIZE] = "";
-	if (sandbox_begin(error) != 0 || config_load(file, &program.config, error) != 0) {
+	if (sandbox_begin(error) != 0 ||
+		last_good_start(&program.last_good, file, &program.config, error) != 0) {
 		dataplane_say(LOG_ERR, "%s", error);
 		return EXIT_FAILED;
 	}
 	log_limit((int)program.config->node.log);
+	if (program.last_good.restored)
+		dataplane_say(LOG_NOTICE, LAST_GOOD_RESTORED, file);
 	forget_secrets(program.config);
 	program.dataplane = calloc(1, sizeof(*program.dataplane));
 	int result = program.dataplane ? serve_open(&program.serve, program.dataplane) : -ENOMEM;

@@ -251,6 +251,7 @@ static void look(struct metrics *metrics)
 	metrics->asked = 0;
 	metrics->facts.totals.count = metrics->facts.totals.next = 0;
 	metrics->facts.port_up = false;
+	metrics->facts.reload_failed = metrics->context->reload_failed;
 	dataplane_link_request(
 		metrics->context->link, API_GAUGES, NULL, 0, gauges_answered, metrics);
 	ask_next(metrics);
@@ -286,6 +287,8 @@ static uint64_t tick(void *self)
 	bool wanted = is_in_site || config->node.log == LOG_DEBUG;
 	for (unsigned i = 0; i < FRONTS; i++)
 		wanted |= metrics->fronts[i] >= 0;
+	if (metrics->facts.reload_failed != metrics->context->reload_failed)
+		hurry(metrics);
 	if (wanted && !metrics->asking && now >= metrics->due_ms)
 		look(metrics);
 	else if (wanted && !metrics->asking)

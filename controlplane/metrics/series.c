@@ -401,6 +401,8 @@ void series_write(const struct series_facts *facts, const struct service_certifi
 	write_versions(facts, out);
 	write_certificates(certificates, certificate_count, out);
 	write_letters(&facts->totals, out);
+	gauge(out, "config_reload_failed",
+		"Whether the configuration was refused at the last reload.", facts->reload_failed);
 	// Without a dataplane nothing is known of what it counts.
 	if (facts->status.state == ADMIN_STATE_UNREACHABLE)
 		return;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What the relay counts as series for Prometheus, and as lines for the log at debug. At most 413
+// What the relay counts as series for Prometheus, and as lines for the log at debug. At most 414
 // series with those of the probes, and four more for each worker. No label comes from a client. No
 // I/O but the given stream.
 #pragma once
@@ -29,7 +29,7 @@ struct series_facts {
 	struct series_totals totals;
 	struct series_worker workers[SERIES_WORKERS_MAX];
 	unsigned worker_count;
-	bool port_up;
+	bool port_up, reload_failed;
 	uint64_t dataplane_start_s; // UNIX time
 };
 

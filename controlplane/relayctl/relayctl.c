@@ -362,15 +362,16 @@ static bool read_seconds(const char *text, double *out)
 	return true;
 }
 
-// The control plane of the configuration installed here. Who may not read that file, or has none,
-// gets the built-in place.
+// The control plane of the configuration installed here, or of its last good settings if that file
+// has a mistake. Who may read neither gets the built-in place.
 static void find_socket(char path[static CONFIG_PATH_SIZE])
 {
 	char error[CONFIG_ERROR_SIZE];
 	struct config *config = NULL;
 	const char *run = "/run/blindrelay";
 
-	if (config_load(RELAYCTL_CONFIG_FILE, &config, error) == 0)
+	if (config_load(RELAYCTL_CONFIG_FILE, &config, error) == 0 ||
+		config_load("/run/blindrelay/relay-controlplane.last-good", &config, error) == 0)
 		run = config->node.run;
 	snprintf(path, CONFIG_PATH_SIZE, "%.*s/control.sock",
 		CONFIG_PATH_SIZE - (int)sizeof("/control.sock"), run);

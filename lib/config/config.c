@@ -184,7 +184,25 @@ static ssize_t read_bytes(
 	return -EFBIG;
 }
 
-int config_load(const char *file, struct config **out, char error[static CONFIG_ERROR_SIZE])
+// Returns the bytes as a string in UTF-8, or NULL without memory.
+static char *text_of(const char *bytes, size_t length)
+{
+	char *text = bytes == NULL ? NULL : calloc(length / 2 * 3 + 4, 1);
+
+	if (text == NULL)
+		return NULL;
+	if (config_is_utf16(bytes, length))
+		length = config_from_utf16(bytes, length, text);
+	else
+		memcpy(text, bytes, length);
+	for (size_t i = 0; i < length; i++)
+		if (text[i] == 0)
+			text[i] = 0x7f;
+	return text;
+}
+
+int config_load_text(
+	const char *file, struct config **out, char **text, char error[static CONFIG_ERROR_SIZE])
 {
 	struct config *config = NULL;
 	struct stat st = {0};
@@ -195,6 +213,8 @@ int config_load(const char *file, struct config **out, char error[static CONFIG_
 			    : config_parse_bytes(bytes, (size_t)length, file, &config, error);
 	if (rc == 0)
 		rc = check_mode(&st, config, file, error);
+	if (rc == 0 && text != NULL)
+		*text = text_of(bytes, (size_t)length);
 	if (rc == 0)
 		*out = config;
 	else
@@ -203,18 +223,18 @@ int config_load(const char *file, struct config **out, char error[static CONFIG_
 	return rc;
 }
 
+int config_load(const char *file, struct config **out, char error[static CONFIG_ERROR_SIZE])
+{
+	return config_load_text(file, out, NULL, error);
+}
+
 int config_read_file(const char *file, char **out, char error[static CONFIG_ERROR_SIZE])
 {
 	struct stat st;
 	char *bytes;
 	const ssize_t read = read_bytes(file, &bytes, &st, error);
-	char *text = read < 0 || bytes == NULL ? NULL : calloc((size_t)read / 2 * 3 + 4, 1);
-	size_t length = (size_t)read;
+	char *text = read < 0 ? NULL : text_of(bytes, (size_t)read);
 
-	if (text != NULL && config_is_utf16(bytes, length))
-		length = config_from_utf16(bytes, length, text);
-	else if (text != NULL)
-		memcpy(text, bytes, length);
 	free_bytes(bytes);
 	if (read < 0)
 		return (int)read;
@@ -222,9 +242,6 @@ int config_read_file(const char *file, char **out, char error[static CONFIG_ERRO
 		snprintf(error, CONFIG_ERROR_SIZE, "%s: out of memory", file);
 		return -ENOMEM;
 	}
-	for (size_t i = 0; i < length; i++)
-		if (text[i] == 0)
-			text[i] = 0x7f;
 	*out = text;
 	return 0;
 }

@@ -61,6 +61,11 @@ void config_doubt(struct config *config, const char *format, ...)
 void config_list_add(char list[static CONFIG_ERROR_SIZE], unsigned left, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
 
+// Works like config_load. If `text` is not NULL, *text gets what was parsed, as config_read_file
+// gives it, or NULL without memory.
+int config_load_text(
+	const char *file, struct config **out, char **text, char error[static CONFIG_ERROR_SIZE]);
+
 // Gives each key the default of its row.
 void config_set_defaults(struct config *config);
 

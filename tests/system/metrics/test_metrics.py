@@ -26,7 +26,7 @@ from lab import check, expect, wait_for
 lab.enter(front_lines="enabled = yes\nmetrics = 127.0.0.1:9478", services_lines="enabled = yes", workers=2)
 FAMILIES = """allocations allocations_max relayed_ports_free relayed_packets_total relayed_bytes_total dropped_packets_total
 requests_total credentials_refused_total worker_seconds_total leases handles rooms room_seats
-draining healthy start_time_seconds build_info dataplane_restarts_total restart_mappings
+config_reload_failed draining healthy start_time_seconds build_info dataplane_restarts_total restart_mappings
 connections slow_reader_drops_total handshakes_total certificate_expiry_timestamp_seconds probe_seconds probe_lost_total
 certificate_start_timestamp_seconds
 names name_changes_total name_lookups_total

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """The container's command as an ordinary user on a read-only root. tests/packages/ runs the real image."""
+import http.client
 import json
 import os
 import pathlib
@@ -55,6 +56,15 @@ class Container:
         self.process.wait(30)
 
 
+def metrics():
+    connection = http.client.HTTPConnection("127.0.0.1", 9478, timeout=5)
+    try:
+        connection.request("GET", "/metrics")
+        return connection.getresponse().read().decode()
+    except OSError:
+        return ""
+
+
 @check("it serves on the socket port, and SIGTERM waits for the last call")
 def _():
     with Container(600) as relay:
@@ -84,6 +94,40 @@ def _():
         for daemon, how, text in ("dataplane", signal.SIGKILL, "by SIGKILL"), ("services", signal.SIGTERM, "with status 0"):
             os.kill(int(run(f"pgrep -P {relay.process.pid} -of ^relay-{daemon}", who=[])), how)
             wait_for(lambda: f"relay-{daemon} has ended {text}" in path.read_text(), 10, path.read_text)
+
+
+@check("a crash of either daemon restarts with the last good settings, and a new container refuses the mistake")
+def _():
+    config = ROOT / "state/config/blindrelay.conf"
+
+    def reports_failure(value):
+        wait_for(lambda: f"\nblindrelay_config_reload_failed {value}\n" in metrics(), 30, metrics)
+        expect("the warning", "qouta" in relay.ask("status"), bool(value))
+
+    with Container(0) as relay:
+        caller, other = relay.client(), relay.client()
+        good = config.read_text().replace("61000-61255", "62000-62255")
+        config.write_text(good)
+        relay.ask("reload")
+        config.write_text(good + "[turn]\nqouta = 5\n")
+        assert "refused" in relay.ask("reload")
+        reports_failure(1)
+        for daemon, client in ("dataplane", caller), ("controlplane", other):
+            find = f"pgrep -P {relay.process.pid} -of ^relay-{daemon} || true"
+            os.kill(int(crashed := run(find, who=[])), signal.SIGKILL)
+            wait_for(lambda: run(find, who=[]) not in ("", crashed), 30, f"a new {daemon}")
+            relay.shows("serving")
+            expect("Allocate", client.allocate().code, 0)
+            assert client.relayed[0][1] >= 62000, client.relayed
+            reports_failure(1)
+        config.write_text(good)
+        relay.ask("reload")
+        reports_failure(0)
+        config.write_text(good + "[turn]\nqouta = 5\n")
+    try:
+        expect("the exit status", Container(0).process.wait(30), 1)
+    finally:
+        config.write_text(good)
 
 
 @check("its messages do not advise systemd's commands")

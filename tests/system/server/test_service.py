@@ -10,6 +10,7 @@ import ctypes
 import os
 import pathlib
 import re
+import shlex
 import shutil
 import signal
 import socket
@@ -124,6 +125,32 @@ def unit():
     assert re.search(r"^Restart=(on-failure|always)$", sections["Service"], re.M)
 
 
+def crash_and_mistake(folder):
+    """Runs the units' own commands with a mistake in the file: only the restart after a crash may go on."""
+    (folder / "bin").symlink_to(PROGRAM.parent)
+    (folder / "bad.conf").write_text("[turn]\nqouta = 5\n")
+    copy = folder / "last-good"
+
+    def run(key, result=""):
+        codes = []
+        for command in re.findall(rf"^{key}=[-+]*(/bin/sh .*LAST_GOOD.*|.*config check.*)", text, re.M):
+            command = command.replace("$$", "$").replace("@PREFIX@", str(folder))
+            command = command.replace("/etc/blindrelay/blindrelay.conf", f"{folder}/bad.conf")
+            if "config release" not in command:
+                codes.append(subprocess.run(shlex.split(command), env={"LAST_GOOD": copy, "SERVICE_RESULT": result},
+                                            stderr=subprocess.DEVNULL, check=False).returncode)
+        return codes
+
+    for name in "dataplane", "controlplane":
+        text = (ROOT / f"scripts/install.d/relay-{name}.service").read_text(encoding="utf-8")
+        for result, code in ("signal", 0), ("watchdog", 0), ("exit-code", 0), ("success", 1), ("timeout", 1):
+            copy.write_text("settings")
+            run("ExecStopPost", result)
+            lab.expect(f"the condition of relay-{name} after {result}", run("ExecCondition"), [code])
+        assert re.search(r"^ExecStart=.* --last-good \$\{LAST_GOOD}$", text, re.M), "the daemon keeps no settings"
+    assert re.search(r"^ExecReload=\+?@PREFIX@/bin/relayctl reload$", text, re.M), "a refused reload exits 0"
+
+
 def main():
     if os.getuid():
         print("namespaces need root")
@@ -131,6 +158,7 @@ def main():
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     unit()
     with tempfile.TemporaryDirectory(prefix=f"brlab{os.getpid()}.") as folder:
+        crash_and_mistake(pathlib.Path(folder))
         ip("netns", "add", SPACE)
         manager = None
         try:
