@@ -4,6 +4,7 @@
 
 #include "controlplane/machine/certificates.h"
 #include "controlplane/machine/checks.h"
+#include "controlplane/machine/confinement.h"
 #include "controlplane/machine/push_keys.h"
 #include "controlplane/relayctl/config_show.h"
 #include "controlplane/relayctl/json.h"
@@ -84,6 +85,7 @@ static bool gather(const struct config *config, struct warnings *warnings)
 		machine_check_start(&machine, config, warnings);
 	}
 	machine_forget(&machine);
+	confinement_warn(config, warnings);
 	relayctl_check_certificates(config, warnings);
 	check_push_keys(config, warnings);
 	relayctl_clean_warnings(warnings->list, warnings->count);

@@ -30,12 +30,12 @@ USER = 65534
 
 
 @contextlib.contextmanager
-def started(name, given=None, user=0, outer_filter=None):
+def started(name, given=None, user=0, outer_filter=None, change=lambda text: text):
     """Starts a daemon with an empty environment and the given capabilities (None: all). Yields it, and whether it is ready."""
     with tempfile.TemporaryDirectory() as folder, socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as notices, \
             open(f"{lab.LAB_BIN}/relay-{name}", "rb") as program:  # the user may have no access to its folder
         config = pathlib.Path(folder, "conf")
-        config.write_text(pathlib.Path(lab.LAB_CONFIG).read_text().replace(lab.LAB_DIR, folder))
+        config.write_text(change(pathlib.Path(lab.LAB_CONFIG).read_text()).replace(lab.LAB_DIR, folder))
         config.chmod(0o600)
         notices.bind(f"{folder}/notify")
         for path in folder, config, f"{folder}/notify":
@@ -78,6 +78,14 @@ def confined(name, given=None, user=0):
         expect(daemon.communicate(timeout=60)[1], daemon.returncode, 0)
 
 
+def unit(name):
+    return (lab.ROOT / f"scripts/install.d/relay-{name}.service").read_text()
+
+
+def unit_capabilities(name):
+    return set(re.search("^CapabilityBoundingSet=(.*)", unit(name), re.M)[1].lower().replace("cap_", "").split())
+
+
 @check("by hand as root")
 def _():
     for name in KEPT:
@@ -87,9 +95,39 @@ def _():
 @check("with the capabilities of the units, and without root where they name a user")
 def _():
     for name in KEPT:
-        unit = (lab.ROOT / f"scripts/install.d/relay-{name}.service").read_text()
-        given = re.search("^CapabilityBoundingSet=(.*)", unit, re.M)[1].lower().replace("cap_", "").split()
-        confined(name, set(given), USER if "\nUser=" in unit else 0)
+        confined(name, unit_capabilities(name), USER if "\nUser=" in unit(name) else 0)
+
+
+@check("each port type starts on UDP 443 with the capabilities of the unit, which also admits the devices of NICs")
+def _():
+    for port in "socket", r"af_packet:\1", r"af_xdp:\1", "tap:whole0", f"memif:{lab.LAB_DIR}/memif.sock,role=server":
+        def change(text, port=port):
+            text, count = re.subn(r"(?:^port = af_packet:(\w+).*\n)+", f"port = {port}\n", text, flags=re.M)
+            expect("ports", count, 1)
+            return re.sub(r"^alternate-port .*", "", text, flags=re.M) + "\n[address]\nalternate-port = 443\n"
+        with started("dataplane", unit_capabilities("dataplane"), change=change) as (daemon, ready):
+            assert ready, daemon.stderr.read()
+            daemon.terminate()
+            expect(daemon.communicate(timeout=60)[1], daemon.returncode, 0)
+    for device in "/dev/net/tun", "/dev/vfio/vfio", "char-vfio", "char-uio", "char-infiniband_verbs":
+        assert f"\nDeviceAllow={device} rw\n" in unit("dataplane"), device
+
+
+@check("config check tells what the container or the unit would not let the dataplane open")
+def _():
+    def said(port, *prefix):
+        config = pathlib.Path(lab.LAB_DIR, "checked.conf")
+        config.write_text(f"[dataplane]\nport = {port}\n[address]\nlisten = 11.0.0.1\nalternate-port = 443\n[turn]\nauth = open\n")
+        config.chmod(0o600)
+        with lab.namespace("relay"):
+            return subprocess.check_output([*prefix, f"{lab.LAB_BIN}/relayctl", "config", "check", config], text=True)
+
+    container, without = ("env", "BLINDRELAY_CONTAINER=1"), ("setpriv", "--bounding-set=-net_bind_service")
+    expect("UDP 443", ["may not open UDP port 443" in said("socket", *prefix)
+                       for prefix in (container + without, container, without)], [True, False, False])
+    for port, warns in (("/srv/a.sock,role=server", True), ("/run/blindrelay/a.sock,role=server", False),
+                        ("/srv/a.sock", False), ("/tmp/a.sock", True)):
+        expect(port, "cannot use this folder" in said(f"memif:{port}"), warns)
 
 
 @check("in a container without CAP_SETPCAP, and without some capabilities that the daemons would keep")
