@@ -6,6 +6,9 @@
 
 enum { SWITCH_MS = 300, REPEAT_MS = 200, REPEAT_NARROW_MS = 400, BACKOFF_MOST = 8 };
 
+_Static_assert(
+	(int)SWITCH_MS < SENDER_GRACE_MS, "listeners keep a key until its sender has switched");
+
 void key_exchange_tell(struct member *m)
 {
 	m->version++;
@@ -110,7 +113,7 @@ static void take_state(struct group *g, struct member *m, const struct group_wor
 	m->their_version = word->version;
 	m->our_standing = word->standing;
 	if (word->standing == GROUP_IN)
-		sender_keys_learn(&m->keys, word);
+		sender_keys_learn(&m->keys, word, g->now);
 	take_verdicts(g, m, word);
 	admit_review(g);
 }
@@ -137,6 +140,7 @@ void key_exchange_tick(struct group *g)
 	bool confirmed = true;
 
 	for (struct member *m = group_from(g, 0); m != NULL; m = group_next(g, m)) {
+		sender_keys_expire(&m->keys, g->now);
 		if (m->acknowledged == m->version)
 			continue;
 		confirmed = confirmed && m->standing != GROUP_IN;

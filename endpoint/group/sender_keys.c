@@ -49,26 +49,71 @@ size_t sender_key_seal(const struct sender_key *key, uint32_t number, const uint
 	return SENDER_OVERHEAD + size;
 }
 
-void sender_keys_learn(struct sender_keys *keys, const struct group_word *state)
+static bool is_same_ratchet(uint16_t generation, uint16_t other)
 {
-	if (keys->told[0].generation != state->generation[0])
-		keys->told[2] = keys->told[0];
-	for (unsigned i = 0; i < 2; i++) {
-		keys->told[i].valid = true;
-		keys->told[i].generation = state->generation[i];
-		memcpy(keys->told[i].secret, state->key[i], GROUP_KEY_SIZE);
-	}
-	keys->last = keys->told[0];
+	return generation >> 8 == other >> 8;
 }
 
-static const struct sender_key *ancestor(const struct sender_keys *keys, uint16_t generation)
+// Takes a key of a STATE. A key that was told before keeps its window and its expiry.
+static void take(struct told_key *out, const struct sender_keys *before, uint16_t generation,
+	const uint8_t secret[static GROUP_KEY_SIZE])
 {
-	const struct sender_key *all[] = {&keys->last, keys->told, keys->told + 1, keys->told + 2};
+	if (is_same_ratchet(before->told[TOLD_CURRENT].key.generation, generation))
+		*out = before->told[TOLD_CURRENT];
+	else if (is_same_ratchet(before->told[TOLD_NEXT].key.generation, generation))
+		*out = before->told[TOLD_NEXT];
+	out->key.valid = true;
+	out->key.generation = generation;
+	memcpy(out->key.secret, secret, GROUP_KEY_SIZE);
+}
 
-	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)
-		if (all[i]->valid && all[i]->generation >> 8 == generation >> 8 &&
-			all[i]->generation <= generation)
-			return all[i];
+void sender_keys_learn(struct sender_keys *keys, const struct group_word *state, uint64_t now)
+{
+	const bool has_next = !is_same_ratchet(state->generation[0], state->generation[1]);
+	const bool has_switched =
+		!is_same_ratchet(keys->told[TOLD_CURRENT].key.generation, state->generation[0]);
+	struct sender_keys after = {0};
+
+	take(&after.told[TOLD_CURRENT], keys, state->generation[0], state->key[0]);
+	if (has_next)
+		take(&after.told[TOLD_NEXT], keys, state->generation[1], state->key[1]);
+	after.told[TOLD_PREVIOUS] = keys->told[has_switched ? TOLD_CURRENT : TOLD_PREVIOUS];
+	after.last = after.told[TOLD_CURRENT].key;
+	for (unsigned i = 0; i < TOLD_KEYS; i++) {
+		if (i == (has_next ? TOLD_NEXT : TOLD_CURRENT))
+			after.told[i].expires_at = 0;
+		else if (after.told[i].key.valid && after.told[i].expires_at == 0)
+			after.told[i].expires_at = now + SENDER_GRACE_MS;
+	}
+	*keys = after;
+	sodium_memzero(&after, sizeof(after));
+	sender_keys_expire(keys, now);
+}
+
+void sender_keys_expire(struct sender_keys *keys, uint64_t now)
+{
+	for (struct told_key *told = keys->told; told < keys->told + TOLD_KEYS; told++) {
+		if (!told->key.valid || told->expires_at == 0 || now < told->expires_at)
+			continue;
+		if (is_same_ratchet(keys->last.generation, told->key.generation))
+			sodium_memzero(&keys->last, sizeof(keys->last));
+		// The generation stays, so that a delayed STATE cannot bring the key back.
+		told->key.valid = false;
+		sodium_memzero(told->key.secret, GROUP_KEY_SIZE);
+	}
+}
+
+static bool leads_to(const struct sender_key *key, uint16_t generation)
+{
+	return key->valid && is_same_ratchet(key->generation, generation) &&
+	       key->generation <= generation;
+}
+
+static struct told_key *ancestor(struct sender_keys *keys, uint16_t generation)
+{
+	for (unsigned i = 0; i < TOLD_KEYS; i++)
+		if (leads_to(&keys->told[i].key, generation))
+			return &keys->told[i];
 	return NULL;
 }
 
@@ -83,10 +128,10 @@ bool sender_keys_open(struct sender_keys *keys, const uint8_t *frame, size_t siz
 	if (size < SENDER_OVERHEAD || cursor_take(&in, ROOM_HEADER + 1) == NULL ||
 		!cursor_u16(&in, &generation) || !cursor_u32(&in, &number))
 		return false;
-	const struct sender_key *known = ancestor(keys, generation);
-	if (known == NULL || replay_window_seen(&keys->window, number))
+	struct told_key *told = ancestor(keys, generation);
+	if (told == NULL || replay_window_seen(&told->window, number))
 		return false;
-	struct sender_key key = *known;
+	struct sender_key key = leads_to(&keys->last, generation) ? keys->last : told->key;
 	while (key.generation != generation)
 		sender_key_step(&key);
 	const bool opened = begin(&cipher, nonce, &key, frame) &&
@@ -94,7 +139,7 @@ bool sender_keys_open(struct sender_keys *keys, const uint8_t *frame, size_t siz
 				    size - SENDER_HEADER, plain) == 0;
 	if (opened) {
 		keys->last = key;
-		replay_window_mark(&keys->window, number);
+		replay_window_mark(&told->window, number);
 	}
 	aes256gcm_end(&cipher);
 	sodium_memzero(&key, sizeof(key));

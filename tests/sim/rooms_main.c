@@ -246,9 +246,44 @@ static unsigned narrow_link(void)
 	return ms;
 }
 
+// Hands a listener a frame in the owner's name. Returns true if the listener takes it.
+static bool forge(const struct person *listener, const struct sender_key *key, uint32_t number)
+{
+	enum { FORGED = LOUD + 1 };
+	uint8_t frame[ROOM_PAYLOAD_MAX] = {
+		ROOM_FIRST, ROOM_ALL_LAYERS, (uint8_t)people[OWNER].seat};
+	uint8_t plain[ROOM_PAYLOAD_MAX - SENDER_OVERHEAD];
+	const size_t size = group_frame_build(plain, sizeof(plain),
+		(struct group_frame){.loudness = FORGED,
+			.loudest = listener->group->hint,
+			.roster = listener->group->roster});
+
+	group_receive(listener->group, frame, sender_key_seal(key, number, plain, size, frame),
+		world.now);
+	return listener->group->members[people[OWNER].seat]->loudness == FORGED;
+}
+
+// The outcast keeps the owner's key, and uses it with the relay's help.
+static void exclude(struct person *outcast, const struct person *listener)
+{
+	struct person *owner = &people[OWNER];
+	const struct sender_key kept = owner->group->key;
+	const struct member *known = listener->group->members[owner->seat];
+
+	group_decide(owner->group, outcast->identity, false, world.now);
+	outcast->deaf_from = world.now + 1000;
+	world_run(500);
+	world_require(forge(listener, &kept, UINT32_MAX - 1), "a late frame opens");
+	take_turn(owner, NULL);
+	world_require(!forge(listener, &kept, UINT32_MAX), "a replaced key opens no frame");
+	world_require(memmem(known, sizeof(*known), kept.secret, GROUP_KEY_SIZE) == NULL,
+		"a replaced key is wiped");
+}
+
 static void stranger_and_removal(void)
 {
 	struct person *away = any_guest(), *stranger = &people[members], *owner = &people[OWNER];
+	const struct person *guest = &people[away == &people[1] ? 2 : 1];
 
 	leave(away);
 	stranger->stranger = true;
@@ -258,16 +293,14 @@ static void stranger_and_removal(void)
 	world_require(owner->events[GROUP_ASKS] == 1, "the owner is asked");
 	stranger->deaf_from = 0;
 	const unsigned warned = owner->events[GROUP_DIFFERS];
-	group_decide(people[away == &people[1] ? 2 : 1].group, stranger->identity, true, world.now);
+	group_decide(guest->group, stranger->identity, true, world.now);
 	world_run(6000);
 	world_require(owner->events[GROUP_DIFFERS] > warned, "a further listener is reported");
 	group_decide(owner->group, stranger->identity, true, world.now);
 	settle(5000, "all admit whom the owner admits");
 
 	stranger->stranger = false;
-	group_decide(owner->group, stranger->identity, false, world.now);
-	stranger->deaf_from = world.now + 1000;
-	take_turn(owner, NULL);
+	exclude(stranger, guest);
 	world_require(stranger->events[GROUP_REFUSES_US] > 0, "a removed member is told");
 	if (members == ROOM_MEMBERS)
 		world_leave(stranger);

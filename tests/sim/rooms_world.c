@@ -65,7 +65,8 @@ static bool opens(const struct person *p, const struct datagram *d)
 	if (m == NULL)
 		return false;
 	struct sender_keys keys = m->keys;
-	keys.window = (struct replay_window){0};
+	for (unsigned i = 0; i < TOLD_KEYS; i++)
+		keys.told[i].window = (struct replay_window){0};
 	world.tried++;
 	return sender_keys_open(&keys, d->data, d->size, plain);
 }
