@@ -359,6 +359,11 @@ int br_call(struct br *br, const char *to, const struct br_sound *sound, unsigne
 // Receives calls, one at a time, until br_end. Also fetches letters, unless a br_listen operation
 // is running.
 int br_listen_calls(struct br *br, const struct br_sound *sound, br_id *id);
+// Mutes or unmutes the user: a muted user sends silence in place of the captured sound. id: the id
+// from br_call, br_listen_calls or br_room_join, or of a call that rings or runs. The choice holds
+// for that whole operation, also for its later calls. To begin muted, call it before the event loop
+// runs again. A room's members see who is muted; the other side of a call is not told.
+int br_mute(struct br *br, br_id id, bool muted);
 
 // Accepts an offer or a call, in the next iteration of the event loop. Ignores an id that no longer
 // exists.
@@ -392,8 +397,7 @@ int br_rooms(struct br *br, br_event_fn *each, void *context);
 // card. flags: BR_HIDDEN or 0. After BR_DONE, the callbacks of `sound` no longer run.
 int br_room_join(
 	struct br *br, const char *room, const struct br_sound *sound, unsigned flags, br_id *id);
-// Mutes or unmutes the user in a room, and tells its members. id: the id from br_room_join. To join
-// muted, call it before the event loop runs again.
+// Works as br_mute, but takes only the id from br_room_join.
 int br_room_mute(struct br *br, br_id id, bool muted);
 
 // ---- the loop ----

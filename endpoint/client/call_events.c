@@ -107,16 +107,17 @@ void call_event_status(struct operation *op, const struct call_record *record, u
 	char paths[CALL_WORDS_PATHS_SIZE], line[160];
 	const struct voice_statistics *v = &record->voice;
 	unsigned seconds = (unsigned)((now_ms - record->answered_ms) / 1000);
+	const bool muted = operation_is_muted(op);
 
 	call_words_paths(record->info.paths, paths);
-	json_t *more = json_pack("{s:i,s:s,s:i,s:i,s:f,s:i,s:I,s:I,s:I}", "seconds", (int)seconds,
-		"paths", paths, "round_trip_ms", (int)round_trip(record), "loss_percent",
-		(int)v->loss_percent, "jitter_ms", v->jitter_ms, "buffer_delay_ms",
+	json_t *more = json_pack("{s:i,s:s,s:i,s:i,s:f,s:i,s:I,s:I,s:I,s:b}", "seconds",
+		(int)seconds, "paths", paths, "round_trip_ms", (int)round_trip(record),
+		"loss_percent", (int)v->loss_percent, "jitter_ms", v->jitter_ms, "buffer_delay_ms",
 		(int)v->buffer_delay_ms, "sent", (json_int_t)record->sent, "received",
-		(json_int_t)v->received, "lost", (json_int_t)v->lost);
+		(json_int_t)v->received, "lost", (json_int_t)v->lost, "muted", muted);
 	snprintf(line, sizeof(line),
-		"%u:%02u  %s  round trip %u ms  loss %u %%  jitter %.0f ms  delay %u ms",
-		seconds / 60, seconds % 60, paths, round_trip(record), v->loss_percent,
-		v->jitter_ms, v->buffer_delay_ms);
+		"%u:%02u  %s%s  round trip %u ms  loss %u %%  jitter %.0f ms  delay %u ms",
+		seconds / 60, seconds % 60, muted ? "muted  " : "", paths, round_trip(record),
+		v->loss_percent, v->jitter_ms, v->buffer_delay_ms);
 	call_event(op, record, BR_CALL, "status", more, line);
 }

@@ -118,6 +118,9 @@ static void send_frame(struct conversation *c, uint64_t now)
 		c->end_at = now + TAIL_MS;
 	if (!c->has_path)
 		return;
+	// A muted user encodes and sends silence, so that the network sees no change.
+	if (operation_is_muted(c->op))
+		memset(pcm, 0, sizeof(pcm));
 	if (c->echo != NULL)
 		echo_cancel(c->echo, pcm, c->played);
 	packet.frames = ++c->frames;
@@ -215,7 +218,7 @@ void conversation_record(struct conversation *conversation, br_id id, bool incom
 	clock_gettime(CLOCK_REALTIME, &wall);
 	r->start_wall_ms = (uint64_t)wall.tv_sec * 1000 + (uint64_t)wall.tv_nsec / 1000000;
 	r->start_ms = host_now_ms();
-	r->id = id;
+	r->id = conversation->op->call = id;
 	r->incoming = incoming;
 	r->known = known;
 	memcpy(r->identity_key, identity_key, sizeof(r->identity_key));
@@ -342,7 +345,7 @@ void conversation_end(struct conversation *conversation, const char *word, struc
 		call_loop_allow(c->op->br, may_nest);
 		c->op->br->calls.talks--;
 	}
-	c->call = 0;
+	c->call = c->op->call = 0;
 	presence_withdraw(&c->shown);
 	presence_withdraw(&c->shown_hears);
 	c->held.count = c->frames = 0;

@@ -46,7 +46,6 @@ struct meeting {
 	struct timer clock;
 	struct beat beat;
 	struct held held;
-	bool muted;
 	struct meeting_member members[ROOM_MEMBERS];
 	uint64_t status_at, leave_at; // or ENDPOINT_NEVER
 	uint64_t second_at;           // when the second seat starts

@@ -148,5 +148,5 @@ void meeting_tell_status(struct meeting *m)
 			.description = text,
 			.fields = json_pack("{s:s,s:i,s:i,s:i,s:b,s:o}", "event", "status", "layer",
 				(int)status.layer, "sent_layer", (int)status.sent_layer, "waiting",
-				waiting, "muted", m->muted, "members", members)});
+				waiting, "muted", operation_is_muted(&m->op), "members", members)});
 }

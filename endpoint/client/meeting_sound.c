@@ -25,8 +25,8 @@ static void send_packet(void *group, const struct held_packet *packet)
 // A muted member encodes and sends silence, so that the relay sees no change.
 static void encode(struct meeting *m, const int16_t *said)
 {
-	const unsigned layers =
-		group_speak(m->group, m->muted ? GROUP_MUTED : mixer_loudness(said));
+	const unsigned layers = group_speak(
+		m->group, operation_is_muted(&m->op) ? GROUP_MUTED : mixer_loudness(said));
 	struct held_packet packets[ROOM_LAYERS];
 
 	mixer_encode(&m->mixer, layers, said, packets);
@@ -50,7 +50,7 @@ static void move_frame(struct meeting *m, uint64_t now)
 	if (sound->capture != NULL && !sound->capture(sound->context, m->op.id, said, sent) &&
 		m->leave_at > now + TAIL_MS)
 		m->leave_at = now + TAIL_MS;
-	if (!sent || m->muted)
+	if (!sent || operation_is_muted(&m->op))
 		memset(said, 0, sizeof(said));
 	if (m->echo != NULL)
 		echo_cancel(m->echo, said, heard);
@@ -69,10 +69,8 @@ int br_room_mute(struct br *br, br_id id, bool muted)
 {
 	for (struct operation *op = TAILQ_FIRST(&br->operations); op != NULL;
 		op = TAILQ_NEXT(op, link)) {
-		if (op->id == id && op->kind == &meeting_kind) {
-			((struct meeting *)op)->muted = muted;
-			return BR_OK;
-		}
+		if (op->id == id && op->kind == &meeting_kind)
+			return br_mute(br, id, muted);
 	}
 	return operation_fail(&br->base, BR_INVALID, REASON(NOT_IN_ROOM));
 }

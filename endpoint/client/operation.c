@@ -222,8 +222,27 @@ void *operation_create(struct br *br, const struct operation_kind *kind, br_id *
 void operation_set_sound(struct operation *op, const struct br_sound *sound)
 {
 	op->media_host = host_for_calls(op->host);
+	op->has_sound = true;
 	if (sound != NULL)
 		op->sound = *sound;
+}
+
+bool operation_is_muted(const struct operation *op)
+{
+	return op->leader != NULL ? op->leader->muted : op->muted;
+}
+
+int br_mute(struct br *br, br_id id, bool muted)
+{
+	for (struct operation *op = TAILQ_FIRST(&br->operations); op != NULL && id != 0;
+		op = TAILQ_NEXT(op, link)) {
+		struct operation *leader = op->leader != NULL ? op->leader : op;
+		if (leader->has_sound && (op->id == id || op->call == id)) {
+			leader->muted = muted;
+			return BR_OK;
+		}
+	}
+	return operation_fail(&br->base, BR_INVALID, REASON(NOTHING_TO_MUTE));
 }
 
 int operation_submit(struct operation *op, int code, br_id *id)

@@ -111,6 +111,9 @@ struct operation {
 	// The operation's LAN state (nearby.h); NULL while the LAN is not in use.
 	struct nearby *nearby;
 	struct br_sound sound;
+	bool has_sound; // the operation makes calls, takes calls, or is in a room
+	bool muted;     // read it with operation_is_muted, because a child follows its parent
+	br_id call;     // the application's id of the call that rings or runs; 0: none
 	struct endpoint_contact self, contact;
 	// Deadline for building the first circuit (an onion-routed path through relays), in
 	// monotonic ms. It is 0 before the first attempt.
@@ -185,6 +188,8 @@ struct operation {
 void *operation_create(struct br *br, const struct operation_kind *kind, br_id *id);
 // Sets the operation's audio callbacks. If sound is NULL, the operation sends silence.
 void operation_set_sound(struct operation *op, const struct br_sound *sound);
+// Returns true if the operation must send silence in place of the captured sound.
+bool operation_is_muted(const struct operation *op);
 // Queues a new operation to start in the event loop, and writes its id to *id. Pass the result of
 // preparing the operation as `code`: if it is an error, the operation is destroyed instead. Returns
 // `code`.

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// relaycall call and relaycall answer: ask the user, and print what happens in calls.
+// relaycall call and relaycall answer: ask the user, take commands, and print what happens in
+// calls.
 #include "endpoint/relaycall/ringer.h"
 #include "endpoint/relaycall/run.h"
 #include "endpoint/relaycall/sound.h"
@@ -75,16 +76,24 @@ static void print_end(const struct call_run *c, const struct br_event *event, co
 		number_in(call, NULL, "switches"));
 }
 
+static const char *microphone_hint(const struct run *run)
+{
+	if (run->questions.over)
+		return run->muted ? "; you are muted" : "";
+	return run->muted ? "; you are muted: type unmute to speak"
+			  : "; type mute to turn the microphone off";
+}
+
 static void print_news(const struct call_run *c, const struct br_event *event)
 {
 	const char *what = br_event_text(event, "event"),
 		   *text = br_event_text(event, "description");
 
 	if (br_event_type(event) == BR_ANSWERED && c->answers)
-		output_line(
-			"talking with %s; Ctrl-C hangs up and exits", br_event_text(event, "name"));
+		output_line("talking with %s; Ctrl-C hangs up and exits%s",
+			br_event_text(event, "name"), microphone_hint(&c->run));
 	else if (br_event_type(event) == BR_ANSWERED)
-		output_line("answered; Ctrl-C hangs up");
+		output_line("answered; Ctrl-C hangs up%s", microphone_hint(&c->run));
 	else if (br_event_type(event) == BR_NAME && !c->answers)
 		output_line("found %s; it is your contact %s", br_event_text(event, "name"),
 			br_event_text(event, "contact"));
@@ -136,7 +145,6 @@ static void ask_to_call(struct call_run *c, const struct br_event *event)
 {
 	sound_close(&c->sound);
 	c->run.questions.asks = "Call now?";
-	run_read_answers(&c->run);
 	if (!questions_ask(
 		    &c->run.questions, br_event_id(event), br_event_text(event, "description"))) {
 		if (!c->asked)
@@ -177,6 +185,17 @@ static void on_event(struct run *run, const struct br_event *event)
 
 // ---- the verbs ----
 
+static bool obey(void *context, const char *line)
+{
+	struct run *run = context;
+
+	if (run_obey_mute(run, line))
+		return true;
+	if (run->questions.count == 0 && line[0] != 0)
+		relaycall_fail(0, "unknown command: type mute or unmute; Ctrl-C hangs up");
+	return false;
+}
+
 static int begin(struct call_run *c)
 {
 	const struct relaycall_options *o = c->run.options;
@@ -186,12 +205,15 @@ static int begin(struct call_run *c)
 			      : br_call(c->run.br, o->operand[0], &sound, flags, &c->run.id);
 
 	if (code == BR_OK)
+		code = run_mute(&c->run, o->muted);
+	if (code == BR_OK)
 		code = stats_file_begin(o->stats);
 	if (code == BR_OK && !sound_open(&c->sound))
 		code = RELAYCALL_FAILED;
 	if (c->answers)
 		sound_close(&c->sound); // it was only checked
-	if (code == BR_OK && (c->answers ? !o->automatic : o->cover))
+	c->run.questions.command = obey;
+	if (code == BR_OK)
 		run_read_answers(&c->run);
 	return code;
 }

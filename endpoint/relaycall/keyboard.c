@@ -9,7 +9,7 @@
 static struct termios original;
 static volatile sig_atomic_t is_taken;
 
-static bool is_foreground(void)
+bool keyboard_is_ours(void)
 {
 	const pid_t foreground = tcgetpgrp(STDIN_FILENO);
 
@@ -18,7 +18,7 @@ static bool is_foreground(void)
 
 void keyboard_release(void)
 {
-	if (is_taken && is_foreground())
+	if (is_taken && keyboard_is_ours())
 		(void)tcsetattr(STDIN_FILENO, TCSANOW, &original);
 	is_taken = false;
 }
@@ -43,7 +43,7 @@ enum keyboard_state keyboard_take(void)
 {
 	struct termios mode;
 
-	if (tcgetattr(STDIN_FILENO, &mode) != 0 || !is_foreground())
+	if (tcgetattr(STDIN_FILENO, &mode) != 0 || !keyboard_is_ours())
 		return KEYBOARD_NONE;
 	if (is_taken && !(mode.c_lflag & ICANON))
 		return KEYBOARD_KEPT;

@@ -11,6 +11,8 @@ enum keyboard_state {
 	KEYBOARD_KEPT,
 };
 
+// Returns false if relaycall is a background job of that terminal. A read would then stop it.
+bool keyboard_is_ours(void);
 // Turns off the terminal's line editing. Call it before each use, because of job control.
 enum keyboard_state keyboard_take(void);
 // Restores the terminal. Ctrl-Z and SIGQUIT do that too.

@@ -17,6 +17,7 @@
 
 // A person needs about so long to notice that the question is another one now.
 enum { NOTICE_MS = 1000 };
+enum { BACKGROUND_MS = 200 }; // between two looks at input that is meant for another job
 
 static uint64_t now_ms(void)
 {
@@ -31,7 +32,7 @@ static bool is_answer(const char *line)
 
 static const char *prompt_of(const struct questions *q)
 {
-	if (q->command != NULL)
+	if (q->has_no_default)
 		return q->count > 0 ? "[y/n] " : "> ";
 	return q->count > 0 ? "[y/N] " : "";
 }
@@ -81,7 +82,7 @@ static void end_of_input(struct questions *q)
 {
 	q->over = true;
 	uv_poll_stop(&q->poll);
-	if (q->command != NULL) // in a room, the owner's no would last
+	if (q->has_no_default) // in a room, the owner's no would last
 		q->count = 0;
 	show_input(q);
 	while (q->count > 0)
@@ -102,8 +103,7 @@ static void end_of_line(struct questions *q)
 		fprintf(stderr, "%s%s\n", prompt_of(q), whole);
 	}
 	const char *line = whole + strspn(whole, " ");
-	if (q->command != NULL && (q->count == 0 || !is_answer(line))) {
-		q->command(q->context, line);
+	if (q->command != NULL && !is_answer(line) && q->command(q->context, line)) {
 		if (q->count > 0)
 			print_question(q);
 	} else if (q->count > 0 && q->line_at >= q->asked_at && now_ms() >= q->noticed_at) {
@@ -142,6 +142,10 @@ static bool edit(struct questions *q, char key)
 		q->typed = 0;
 	} else if (keyboard_is(key, VEOF) && q->typed == 0) {
 		end_of_input(q);
+		if (q->command != NULL)
+			fputs("The input is closed, so mute and other commands no longer work. "
+			      "Ctrl-C still does.\n",
+				stderr);
 	} else {
 		return false;
 	}
@@ -165,6 +169,15 @@ static void take_byte(struct questions *q, char byte, uint64_t at)
 	}
 }
 
+static void on_readable(uv_poll_t *handle, int status, int events);
+
+static void on_pause_over(uv_timer_t *timer)
+{
+	struct questions *q = timer->data;
+
+	uv_poll_start(&q->poll, UV_READABLE, on_readable);
+}
+
 static void on_readable(uv_poll_t *handle, int status, int events)
 {
 	struct questions *q = handle->data;
@@ -172,6 +185,11 @@ static void on_readable(uv_poll_t *handle, int status, int events)
 	char bytes[256];
 
 	(void)events;
+	if (status == 0 && !keyboard_is_ours()) {
+		uv_poll_stop(&q->poll);
+		uv_timer_start(&q->pause, on_pause_over, BACKGROUND_MS, 0);
+		return;
+	}
 	// The input may block, and may have been discarded since the loop has looked.
 	if (status == 0 && poll(&input, 1, 0) <= 0)
 		return;
@@ -204,11 +222,13 @@ void questions_begin(struct questions *questions, uv_loop_t *loop,
 	questions->over = !questions->open;
 	questions->is_terminal = isatty(STDIN_FILENO);
 	show_input(questions);
-	questions->poll.data = questions;
-	if (questions->open)
+	if (questions->open) {
+		uv_timer_init(loop, &questions->pause);
+		questions->poll.data = questions->pause.data = questions;
 		uv_poll_start(&questions->poll, UV_READABLE, on_readable);
-	else if (questions->watch >= 0)
+	} else if (questions->watch >= 0) {
 		close(questions->watch);
+	}
 }
 
 bool questions_ask(struct questions *questions, uint64_t call, const char *text)
@@ -245,6 +265,7 @@ void questions_end(struct questions *questions)
 	if (!questions->open)
 		return;
 	uv_close((uv_handle_t *)&questions->poll, NULL);
+	uv_close((uv_handle_t *)&questions->pause, NULL);
 	close(questions->watch);
 	questions->open = false;
 	questions->over = true;

@@ -15,8 +15,9 @@ enum { QUESTIONS_MAX = 16, QUESTION_SIZE = 512, QUESTION_LINE_SIZE = 130 };
 
 struct questions {
 	uv_poll_t poll;
+	uv_timer_t pause; // of poll, while relaycall is a background job
 	int watch;        // an epoll with the input in it
-	bool open;        // poll and watch are in use
+	bool open;        // poll, pause and watch are in use
 	bool over;        // no more input
 	const char *asks; // NULL: "Accept?"
 	unsigned count;
@@ -31,9 +32,12 @@ struct questions {
 	uint64_t read_at, line_at, asked_at;
 	uint64_t noticed_at; // monotonic ms: answers count from then on
 	void (*answered)(void *context, uint64_t call, bool yes);
-	// Takes each line that answers no question, trimmed. If it is set, only y, yes, n and no
-	// are answers. May be NULL.
-	void (*command)(void *context, const char *line);
+	// Gets each line but y, yes, n and no, trimmed. Returns false to leave the line to the
+	// question that waits. May be NULL.
+	bool (*command)(void *context, const char *line);
+	// No is not the default, so the end of input answers nothing. Also shows a prompt for
+	// commands.
+	bool has_no_default;
 	char line[QUESTION_LINE_SIZE]; // that is being typed
 	size_t typed;
 	void *context;

@@ -58,19 +58,12 @@ static void decide(struct room_run *r, const char *name, bool admits)
 			admits ? "admitted" : "excluded");
 }
 
-static int mute(struct room_run *r, bool muted)
-{
-	r->roster.muted = muted;
-	return br_room_mute(r->run.br, r->run.id, muted);
-}
-
-static void obey(void *context, const char *line)
+static bool obey(void *context, const char *line)
 {
 	struct room_run *r = context;
 
-	if (strcasecmp(line, "mute") == 0 || strcasecmp(line, "unmute") == 0) {
-		if (mute(r, strcasecmp(line, "mute") == 0) == BR_OK)
-			relaycall_fail(0, "the microphone is %s", r->roster.muted ? "off" : "on");
+	if (run_obey_mute(&r->run, line)) {
+		r->roster.muted = r->run.muted;
 	} else if (strncasecmp(line, "admit ", strlen("admit ")) == 0) {
 		decide(r, line + strlen("admit"), true);
 	} else if (strncasecmp(line, "remove ", strlen("remove ")) == 0) {
@@ -83,6 +76,7 @@ static void obey(void *context, const char *line)
 		relaycall_fail(0, "unknown command: " COMMANDS);
 	}
 	(void)show_table(r);
+	return true;
 }
 
 // ---- events ----
@@ -140,14 +134,16 @@ int relaycall_room_join(const struct relaycall_options *options, const char *roo
 		code = br_room_join(
 			r.run.br, room, &sound, options->hidden ? BR_HIDDEN : 0, &r.run.id);
 	if (code == BR_OK)
-		code = mute(&r, options->muted);
+		code = run_mute(&r.run, options->muted);
 	if (code == BR_OK) {
 		r.sound =
 			(struct sound){.options = options, .loop = br_loop(r.run.br), .number = 1};
 		code = sound_open(&r.sound) ? BR_OK : RELAYCALL_FAILED;
 	}
 	if (code == BR_OK) {
+		r.roster.muted = r.run.muted;
 		r.run.questions.command = obey;
+		r.run.questions.has_no_default = true;
 		run_read_answers(&r.run);
 		code = run_wait(&r.run, code);
 		sound_close(&r.sound);

@@ -7,6 +7,8 @@
 #include <signal.h>
 #include <sodium.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 static bool on_event(void *context, const struct br_event *event)
 {
@@ -107,10 +109,40 @@ static void on_answer(void *context, uint64_t id, bool yes)
 	(void)(yes ? br_accept(run->br, id) : br_end(run->br, id));
 }
 
+static bool is_standard_input(const char *path)
+{
+	struct stat file, input;
+
+	return path != NULL && stat(path, &file) == 0 && fstat(STDIN_FILENO, &input) == 0 &&
+	       file.st_dev == input.st_dev && file.st_ino == input.st_ino;
+}
+
 void run_read_answers(struct run *run)
 {
-	if (run->questions.answered == NULL)
+	if (is_standard_input(run->options->in))
+		run->questions.over = true;
+	else
 		questions_begin(&run->questions, br_loop(run->br), on_answer, run);
+}
+
+int run_mute(struct run *run, bool muted)
+{
+	const int code = br_mute(run->br, run->id, muted);
+
+	if (code == BR_OK)
+		run->muted = muted;
+	return code;
+}
+
+bool run_obey_mute(struct run *run, const char *line)
+{
+	const bool mutes = strcasecmp(line, "mute") == 0;
+
+	if (!mutes && strcasecmp(line, "unmute") != 0)
+		return false;
+	if (run_mute(run, mutes) == BR_OK)
+		relaycall_fail(0, "the microphone is %s", mutes ? "off" : "on");
+	return true;
 }
 
 static void on_signal(uv_signal_t *handle, int number)

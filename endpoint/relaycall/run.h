@@ -12,6 +12,7 @@ struct run {
 	br_id call;           // a signal ends this instead; 0: none
 	const char *farewell; // is printed at the first signal; may be NULL
 	bool made;            // the client has made the identity
+	bool muted;           // the microphone is off
 	struct questions questions;
 	uv_signal_t signals[3];
 	// Gets the events that are not common. The verb's struct begins with its run. May be NULL.
@@ -29,8 +30,13 @@ int run_open(struct run *run);
 int run_add_advice(struct br *br);
 // Formats a relay as br_set and br_relay take it. A missing part is "".
 struct run_relay run_format_relay(const struct endpoint_contact_relay *relay);
-// Begins to read answers from the standard input. Each accepts or ends the id of its question.
+// Begins to read answers and commands from the standard input, unless --in takes sound from it.
+// Each answer accepts or ends the id of its question.
 void run_read_answers(struct run *run);
+// Turns the microphone of run->id off or on. Returns an exit code.
+int run_mute(struct run *run, bool muted);
+// Obeys the commands mute and unmute. Returns false for any other line.
+bool run_obey_mute(struct run *run, const char *line);
 // Waits for run->id, if code is BR_OK. Returns the exit code. The verb then calls br_close.
 int run_wait(struct run *run, int code);
 

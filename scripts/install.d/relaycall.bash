@@ -56,7 +56,7 @@ _relaycall() {
 		esac
 	done
 
-	local talking='--in --out --device --relay-only --no-lan --borrow --no-port-mapping --relay-after --no-search --stun --prove-address --quic --probe-rate --duration --hangup-at-end --stats -v --verbose --tokens --epoch'
+	local talking='--in --out --device --muted --relay-only --no-lan --borrow --no-port-mapping --relay-after --no-search --stun --prove-address --quic --probe-rate --duration --hangup-at-end --stats -v --verbose --tokens --epoch'
 	local options='--identity -j --json -h --help --version'
 	case $verb in
 	'') options+=" $verbs" ;;

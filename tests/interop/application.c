@@ -189,6 +189,8 @@ static int obey(struct br *br, char *line)
 		return br_sync(br, NULL);
 	if (strcmp(verb, "accept") == 0)
 		return br_accept(br, strtoull(first, NULL, 10));
+	if (strcmp(verb, "mute") == 0)
+		return br_mute(br, strtoull(first, NULL, 10), true);
 	if (strcmp(verb, "end") == 0)
 		return br_end(br, strtoull(first, NULL, 10));
 	takes = false;

@@ -53,6 +53,8 @@ def _():
     assert pathlib.Path(bob.got("FILE")[0]["path"]).read_bytes() == (DIR / "large").read_bytes()
     expect("ids", len({event["id"] for event in alice.got("DELIVERED", 13)}), 13)
     bob.event("heard")
+    bob.say(f"mute {call}")
+    lab.wait_for(lambda: any(event.get("muted") for event in bob.all("CALL")), 15, "a call that is muted by its own id")
     bob.say(f"end {call}")
     expect("the end", alice.got("HUNG_UP")[0]["why"], "by_peer")
     alice.quit()

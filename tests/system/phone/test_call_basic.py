@@ -7,6 +7,7 @@ wrong is said, with its exit code. test_call_measured.py looks at the voice.
     alice (client) 11.0.0.2 == 11.0.0.1 relay 11.0.1.1 == 11.0.1.2 bob (peer)
 """
 import pathlib
+import subprocess
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
@@ -31,6 +32,40 @@ def interrupted():
         lab.expect("why", (first.record()["ended"], second.record()["ended"]), ("by_self", "by_peer"))
         for name in ("alice-out.wav", "bob-out.wav"):
             assert calls.seconds(calls.path(name)) > 0.8, f"{name} holds {calls.seconds(calls.path(name))} s"
+
+
+@lab.check("--muted, mute and unmute decide what the other side hears, at the caller and at the callee")
+def muted():
+    def levels(who):
+        return calls.loudness(calls.path(f"{who}-hears.wav"))
+
+    def start(who, *words):
+        return calls.Run(who, *words, "--muted", "--in", "tone", "--out", calls.path(f"{who}-hears.wav"), stdin=subprocess.PIPE)
+    bob = start("bob", "answer", "--auto")
+    bob.event("registered")
+    runs = {"alice": start("alice", "call", calls.CARDS["bob"]), "bob": bob}
+    for who, run in runs.items():
+        lab.wait_for(lambda: run.last("status").get("received", 0) >= 25, 30, run.said)
+        lab.expect(f"{who} is muted", run.last("status")["muted"], True)
+        assert levels(who).max() < 10, f"{who} hears the other side"
+    for command, is_right in ("unmute", lambda level: level > 1000), ("mute", lambda level: level < 10):
+        for run in runs.values():
+            run.say(command)
+        for who in runs:
+            lab.wait_for(lambda: is_right(levels(who)[-50:].max()), 30, f"what {who} hears after {command}")
+    bob.say("mtue")
+    bob.says("unknown command")
+
+
+@lab.check("sound from the standard input is not taken for commands")
+def piped():
+    calls.answer("bob", "--in", "silence", "--out", calls.path("piped.wav"))
+    said = calls.speech("piped", "Four hours of steady work faced us.")
+    with subprocess.Popen(["cat", said], stdout=subprocess.PIPE) as cat:
+        alice = calls.Run("alice", "call", calls.CARDS["bob"], "--in", "/dev/stdin", "--out", "none", "--hangup-at-end",
+                          stdin=cat.stdout)
+        assert "unknown command" not in alice.ends(0), alice.said()
+    assert alice.record()["voice"]["sent"] >= 50 * calls.seconds(said), alice.record()
 
 
 @lab.check("--auto off: asked, declined, given up by the caller, and a second caller finds it busy")

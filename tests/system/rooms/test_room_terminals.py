@@ -104,6 +104,29 @@ def _():
     alice.ends(4, "has declined")
 
 
+@lab.check("mute is no answer to a call's question, and the call's status shows it")
+def _():
+    bob = Terminal("bob", "answer", "--silent", *QUIET).shows_text("registered at")
+    Run("alice", "call", "bob", *QUIET)
+    bob.shows_text("Accept?").types("mute\n").shows_text("the microphone is off").types("y\n").shows_text("you are muted")
+    bob.shows(lambda rows: "  muted  " in rows[-1], "the status").types("unmute\n").shows_text("the microphone is on")
+
+
+@lab.check("a background job takes calls while the user types, and obeys after fg")
+def _():
+    shell, go = people.place("shell"), people.place("fg")
+    shell.write_text(f"""#!/bin/sh
+exec setsid -c bash -mc '"$@" & until [ -e {go} ]; do sleep 0.1; done; fg' bash {lab.LAB_BIN}/relaycall "$@"
+""")
+    shell.chmod(0o700)
+    bob = Terminal("bob", "answer", "--auto", "--once", *QUIET, program=shell).shows_text("registered at").types("mute\n")
+    alice = Run("alice", "call", "bob", *QUIET).says("answered")
+    go.touch()
+    bob.shows_text("the microphone is off")
+    alice.close()
+    bob.ends(0)
+
+
 if OLD:
     @lab.check("a member of the release takes part beside a muted one")
     def _():

@@ -67,7 +67,7 @@ static bool on_capture(void *context, br_id id, int16_t *frame, bool sent)
 {
 	(void)context, (void)id, (void)sent;
 	randombytes_buf(frame, BR_FRAME_SAMPLES * sizeof(*frame));
-	now += speaker.muted ? 0 : WORK_MS;
+	now += speaker.op.muted ? 0 : WORK_MS;
 	return true;
 }
 
@@ -114,7 +114,7 @@ static struct seen meet(bool muted)
 	speaker.group = seated(&speaker, 0);
 	listener = seated(NULL, 1);
 	run_until(END_MS);
-	speaker.muted = muted;
+	speaker.op.muted = muted;
 	run_until(END_MS + 2u * group_level(0).ms + VOICE_FRAME_MS); // muting takes two packets
 	assert_int_equal(group_status(listener).muted, muted);
 	assert_int_equal(group_status(listener).speaking, !muted);
