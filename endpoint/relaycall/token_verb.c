@@ -5,6 +5,7 @@
 //     take FILE ANSWER TOKENS       makes tokens of the operator's answer; FILE.pending goes
 //     count TOKENS                  how many are left
 #include "lib/file/file.h"
+#include "lib/wire/token_text.h"
 #include "endpoint/account/identity.h"
 #include "endpoint/relaycall/output.h"
 #include "endpoint/tokens.h"
@@ -19,7 +20,10 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { TOKENS_MAX = 1024 * 1024 };
+enum { TOKENS_MAX = 1024 * 1024, KEY_VARIANT = sodium_base64_VARIANT_URLSAFE_NO_PADDING };
+
+#define PUBLISHED_KEY                                                                              \
+	"the token key that the operator publishes for all users (relayctl token public)"
 
 static int tell_count(const struct relaycall_options *options, unsigned count, const char *file)
 {
@@ -70,8 +74,8 @@ static int request(const char *number, const char *path)
 		return cannot("write", path, result);
 	fprintf(stderr,
 		"relaycall: give %s to the relay's operator (relayctl token issue), then: "
-		"relaycall "
-		"token take %s ANSWER TOKENS\n",
+		"relaycall token take %s ANSWER TOKENS --relay-key KEY\n"
+		"relaycall: KEY is " PUBLISHED_KEY "\n",
 		path, path);
 	return RELAYCALL_OK;
 }
@@ -81,9 +85,29 @@ struct files {
 	char tokens[TOKENS_MAX];
 };
 
+// An operator that gives each user another key recognises their tokens (RFC 9576, 6.2). Asking the
+// relay for its key would prove nothing, because it can give each user another answer, too.
+static void warn_unchecked(const char *text, size_t size)
+{
+	char key[sodium_base64_ENCODED_LEN(VOPRF_ELEMENT_SIZE, KEY_VARIANT)];
+	struct token_answer answer;
+	unsigned line;
+
+	if (token_answer_parse(text, size, &answer, &line) != 0)
+		return;
+	sodium_bin2base64(
+		key, sizeof(key), answer.public_key, sizeof(answer.public_key), KEY_VARIANT);
+	fprintf(stderr,
+		"relaycall: warning: the tokens' key was not checked, so the operator may be able "
+		"to recognise you by them. Before you spend them, compare %s with " PUBLISHED_KEY
+		". Next time, give that key with --relay-key\n",
+		key);
+}
+
 static int take(const struct relaycall_options *options, struct files *f)
 {
 	const char *answer_path = options->operand[2], *tokens_path = options->operand[3];
+	const uint8_t *key = options->relays[0].has_key ? options->relays[0].key : NULL;
 	char pending_file[PATH_MAX];
 	size_t pending_size, answer_size, size;
 	unsigned count;
@@ -99,12 +123,13 @@ static int take(const struct relaycall_options *options, struct files *f)
 	result = file_read(tokens_path, f->tokens, sizeof(f->tokens), &size);
 	if (result != 0 && result != -ENOENT)
 		return cannot("read", tokens_path, result);
-	result = endpoint_tokens_take(f->pending, pending_size, f->answer, answer_size,
-		options->relays[0].has_key ? options->relays[0].key : NULL, f->tokens,
-		sizeof(f->tokens), &size, &count);
-	if (result == -EKEYREJECTED)
+	result = endpoint_tokens_take(f->pending, pending_size, f->answer, answer_size, key,
+		f->tokens, sizeof(f->tokens), &size, &count);
+	if (result == -EKEYREJECTED && key != NULL)
 		return relaycall_fail(RELAYCALL_FAILED,
-			"%s was not made with the operator's key: do not use it", answer_path);
+			"%s was not made for this request with the given key: do not use it. "
+			"Check that --relay-key is " PUBLISHED_KEY ", and not the relay's own key",
+			answer_path);
 	if (result != 0)
 		return relaycall_fail(
 			RELAYCALL_FAILED, "%s is not the answer to this request", answer_path);
@@ -112,6 +137,8 @@ static int take(const struct relaycall_options *options, struct files *f)
 	if (result != 0)
 		return cannot("write", tokens_path, result);
 	unlink(pending_file); // it would let somebody know these tokens again
+	if (key == NULL)
+		warn_unchecked(f->answer, answer_size);
 	return tell_count(options, (unsigned)endpoint_tokens_count(f->tokens, size), tokens_path);
 }
 

@@ -69,6 +69,25 @@ for name, home, issuer in ("alice", 0, 0), ("dave", 0, 0), ("bob", 1, 1), ("erin
     spent(name, "mail")
 
 
+@check("tokens of another key than the published one are refused, and unchecked ones come with a warning")
+def _():
+    def key_of(relay):
+        return relay.ctl("token", "public").stdout.split()[-1]
+
+    def answered_by(relay):
+        assert "--relay-key KEY" in Run("dave", "token", "request", 1, request).ends(0), "the advice omits the check"
+        answer.write_text(relay.ctl("token", "issue", str(request)).stdout)
+
+    request, answer, taken = (people.place(name) for name in ("request", "answer", "taken"))
+    take = "dave", "token", "take", request, answer, taken
+    answered_by(MESH[1])
+    Run(*take, "--relay-key", key_of(MESH[0])).ends(1, "do not use it")
+    assert not taken.exists(), "refused tokens are stored"
+    assert key_of(MESH[1]) in Run(*take).ends(0, "key was not checked"), "the warning omits the key"
+    answered_by(MESH[0])
+    assert "warning" not in Run(*take, "--relay-key", key_of(MESH[0])).ends(0, "2 tokens"), "a checked key warns"
+
+
 @check("the contact's relay gets none of the own relay's tokens")
 def _():
     for words in ("call", *CALL), ("send", "--now", "--text", "x"), ("send", "--later", "--text", "x"):
