@@ -7,8 +7,8 @@ import type {Platform} from "./platform.js";
 import {Receiver} from "./receiver.js";
 import {Records} from "./records.js";
 import type {
-  Contact, Device, Export, FileMode, Join, Name, Offer, Options, Queued, QueueOptions, ReceiveOptions, Received,
-  SendOptions, Sent, Store, TransferOptions,
+  BlindrelayError, Contact, Device, Export, FileMode, Join, Name, Offer, Options, Queued, QueueOptions, ReceiveOptions,
+  Received, SendOptions, Sent, Store, TransferOptions,
 } from "./types.js";
 import {Queue} from "./waiting.js";
 
@@ -62,6 +62,7 @@ export class Client<Mode extends FileMode = "fetch"> {
   readonly #uploads = new Map<string, Queue>(); // so that one file for each recipient is in memory
   #own!: Fields;
   #identity?: Uint8Array; // the record that #own was made from
+  #displaced?: {error: BlindrelayError; identity: string}; // what `open` has found, and for which record
   #closed = false;
   #isNew = false;
 
@@ -91,7 +92,7 @@ export class Client<Mode extends FileMode = "fetch"> {
       else await client.#restore(options);
       await client.#engine.turn(() => client.#setRelays(options.join ? {} : options));
       client.#engine.onTurn = () => client.#followCard();
-      await client.#publish();
+      await client.#publish(!!options.join);
     } catch (error) {
       await client.close();
       throw error;
@@ -140,6 +141,7 @@ export class Client<Mode extends FileMode = "fetch"> {
     to = word(to, "the recipient");
     const run = (name: string, ...values: (string | number | Uint8Array)[]) => this.#sends.run(async () => {
       if (options.queue ? wasClosed : this.#closed) throw CLOSED;
+      if (this.#displaced) await this.#refuseDisplaced();
       return toSentOrQueued(await this.#engine.run(name, [to, ...values], begin));
     });
     if (typeof body === "string") return run("br_send_text", body, flags);
@@ -154,8 +156,9 @@ export class Client<Mode extends FileMode = "fetch"> {
   }
 
   /** Yields messages and receipts. Of all loops on one store, one runs and the others wait. */
-  receive(options: ReceiveOptions = {}): AsyncGenerator<Received<Mode>, void> {
-    return this.#receiver.receive(options) as AsyncGenerator<Received<Mode>, void>;
+  async *receive(options: ReceiveOptions = {}): AsyncGenerator<Received<Mode>, void> {
+    if (this.#displaced) await this.#refuseDisplaced();
+    yield* this.#receiver.receive(options) as AsyncGenerator<Received<Mode>, void>;
   }
 
   /** Makes this client's running loop try the relay now, and the files that the store has refused. */
@@ -253,11 +256,13 @@ export class Client<Mode extends FileMode = "fetch"> {
   /** Removes a device, and replaces the keys and the card. With "first", this device takes that place. */
   async removeDevice(id: string): Promise<void> {
     await this.#devices("remove", word(id, "the id"));
+    await this.#notePublished();
   }
 
   /** Removes all other devices. The recovery code outranks a stolen first device. */
   async recover(recoveryCode: string): Promise<void> {
     await this.#devices("recover", word(recoveryCode, "the recovery code"));
+    await this.#notePublished();
   }
 
   /** Returns an encrypted copy of the account for the option `restore`. It holds no messages. */
@@ -320,7 +325,7 @@ export class Client<Mode extends FileMode = "fetch"> {
     const published = this.#records.getJson<string>("published", ""), identity = this.#records.get("identity");
     const store = (number: number, given: Options, option: string) => this.#engine.call("br_relay", number,
       word(given.relay, `${option}relay`).replace(/^https:\/\/|\/$/gi, ""), word(given.key, `${option}key`));
-    const before = published && this.#engine.call("web_card")[0].contact;
+    const before = published && this.#engine.call("web_card")[0].contact, text = this.#identityText();
     try {
       if (relay !== undefined || key !== undefined) store(0, {relay, key}, "the option ");
       if (secondRelay) store(1, secondRelay, "secondRelay.");
@@ -328,6 +333,7 @@ export class Client<Mode extends FileMode = "fetch"> {
       demand(move || !before || [before, published].includes(this.card),
         "the store has other relays or keys: leave them out, or set the option move",
         "RELAYS_DIFFER");
+      if (this.#identityText() !== text) this.#records.setJson("chosen", this.card);
     } catch (error) {
       this.#records.set("identity", identity);
       throw error;
@@ -341,11 +347,44 @@ export class Client<Mode extends FileMode = "fetch"> {
     [this.#own] = this.#engine.call("web_card");
   }
 
-  /** Leaves prekeys at the relays of a new card, because no letter can be written without them. */
-  async #publish(): Promise<void> {
-    if (await this.#engine.turn(() => this.#records.getJson("published", "")) === this.card) return;
-    await this.#engine.run("br_sync", []);
-    await this.#engine.turn(() => this.#records.setJson("published", this.card));
+  #identityText(): string {
+    return new TextDecoder().decode(this.#records.get("identity"));
+  }
+
+  /**
+   * Leaves prekeys at relays that lack this device's, because no letter can be written without them. After new keys,
+   * the C client does that itself. Only a relay that the options have chosen must answer: other failures are repaired
+   * with the client.
+   */
+  async #publish(hasJoined: boolean): Promise<void> {
+    const [published, chosen] = await this.#engine.turn(() =>
+      ["published", "chosen"].map(name => this.#records.getJson<string>(name, "")));
+    if (published === this.card) return;
+    const isChosen = chosen === this.card;
+    try {
+      if (!published || isChosen || hasJoined) await this.#engine.run("br_sync", []);
+    } catch (thrown) {
+      const error = thrown as BlindrelayError;
+      if (error.reason === "DEVICE_DISPLACED") {
+        this.#displaced = {error, identity: await this.#engine.turn(() => this.#identityText())};
+      } else if (isChosen || !["unreachable", "tokens"].includes(error.code)) {
+        throw error;
+      }
+      return queueMicrotask(() => this.#onNotice(error.message, error.reason));
+    }
+    await this.#notePublished();
+  }
+
+  #notePublished(): Promise<void> {
+    return this.#engine.turn(() => this.#records.setJson("published", this.card));
+  }
+
+  /** Throws until a client of this store has taken the first place or joined, which both change the identity. */
+  #refuseDisplaced(): Promise<void> {
+    return this.#engine.turn(() => {
+      if (this.#displaced?.identity === this.#identityText()) throw this.#displaced.error;
+      this.#displaced = undefined;
+    });
   }
 
   async #restore({restore}: Options<Mode>): Promise<void> {

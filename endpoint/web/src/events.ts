@@ -53,7 +53,7 @@ export const ADVICE: Record<string, string> = {
   NO_RELAY: "{what}: give the options relay and key",
   CONTACT_EXISTS: "{what}: the card's identity is already stored under that name; remove that contact to rename it",
   CONTACT_MOVED: "{what}, and this card names another place: only if {name} gave you the card, call replaceContact()",
-  DEVICE_DISPLACED: '{what}: open with the option join, or call removeDevice("first")',
+  DEVICE_DISPLACED: '{what}: open with the option join, or call recover() or removeDevice("first")',
   DEVICE_UNLISTED: "{what}: open with the option join",
   FILE_UNKNOWN: "{what}: files() lists the ids",
   FIRST_DEVICE_AWAY: '{what}: fetch letters on that device, or call removeDevice("first")',

@@ -135,4 +135,53 @@ def _():
             [d.isNew, d.card == c.card, (await d.contacts())[0].name])""", options), [False, True, "bob"])
 
 
+def outdate_export(node, store):
+    """Leaves an export in `saved`, removes a device, and closes the clients."""
+    card = node("(c = await open($)).card", {**OPTIONS, "store": store})
+    code = node("new Promise(onCode => joined = open({store: $, app: $, timeout: 60, join: {card: $, onCode}}))",
+                store + "-laptop", web_lab.APP, card)
+    node("(added = await c.addDevice($), d = await joined, saved = await c.export(), await c.removeDevice(added.id))", code)
+    assert node("(await c.close(), await d.close(), c.card)") != card, "the keys have not changed"
+
+
+@check("after new keys, open needs no network, and an outdated export gives a client that recovers")
+def _():
+    watched = "void (notices = [], c = await open({...$, restore: () => saved, onNotice: (_, why) => notices.push(why)}))"
+    with Node() as node:
+        outdate_export(node, "robbed")
+        with web_lab.offline():
+            # A store of release 0.4 has an earlier card in this record.
+            people.place("app/robbed/records/published").write_text(json.dumps(BOB))
+            node(watched, {**OPTIONS, "store": "robbed", "move": True, "timeout": 1})
+            expect("offline", node("[[...notices], (await c.send($, 'x', {queue: true})).state]", BOB), [[], "queued"])
+        for _ in range(2):
+            node(watched, {**OPTIONS, "store": "found"})
+            expect("notices", node("notices"), ["DEVICE_DISPLACED"])
+        expect("wrong code", node("c.recover('12').catch(e => e.reason)"), "BAD_RECOVERY_CODE")
+        for call in "c.receive().next()", "c.send(c.card, 'lost')":
+            expect(call, node(call + ".catch(e => e.reason)"), "DEVICE_DISPLACED")
+        node("(await open({store: 'found', timeout: 60})).recover(saved.recoveryCode)")
+        node("fetched(c)")
+        bob("send", "--later", node("c.card"), "--text", "welcome back")
+        expect("texts", node("(await fetched(c)).map(m => m.text)"), ["welcome back"])
+        with web_lab.offline():
+            node(watched, {"store": "found", "timeout": 1})
+            expect("notices after the recovery", node("notices"), [])
+
+
+@check("offline, an export opens and recovers, but a new identity and a move fail each time")
+def _():
+    with Node() as node:
+        outdate_export(node, "stolen")
+        hasty = {**OPTIONS, "timeout": 1}
+        with web_lab.offline():
+            for options in 2 * [{"store": "unborn"}, {"store": "stolen", "move": True, "relay": "127.0.0.1:9"}]:
+                expect(f"open with {options}", node("open($).catch(e => e.code)", hasty | options), "unreachable")
+            node("void (c = await open({...$, restore: () => saved}))", {**hasty, "store": "train"})
+            expect("recover", node("c.recover(saved.recoveryCode).catch(e => e.details.effect)"), "DEVICES_UNPUBLISHED")
+        node("(await c.close(), fetched(c = await open({store: 'train', timeout: 60})))")
+        bob("send", "--later", node("c.card"), "--text", "welcome back")
+        expect("texts", node("(await fetched(c)).map(m => m.text)"), ["welcome back"])
+
+
 lab.run_checks()
