@@ -290,8 +290,11 @@ static void take_settings(struct desk *desk, const struct desk_settings *setting
 	const bool site_alike = memcmp(&desk->site, &desk->next_site, sizeof(desk->site)) == 0;
 	desk->site = desk->next_site;
 	desk->next_site = (struct desk_site){0};
-	if (pushes_alike && site_alike && memcmp(settings, &desk->settings, sizeof(*settings)) == 0)
+	if (pushes_alike && site_alike &&
+		memcmp(settings, &desk->settings, sizeof(*settings)) == 0) {
+		desk->output.same_settings(desk->output.context);
 		return;
+	}
 	desk->settings = *settings;
 	desk->output.settings(desk->output.context, settings);
 }

@@ -29,6 +29,9 @@ struct desk_output {
 	// Handles new settings from the control plane. If `settings` is NULL, relay-services must
 	// stop serving clients until the next settings arrive.
 	void (*settings)(void *context, const struct desk_settings *settings);
+	// Handles settings that equal the current ones. They come after a reload without changes,
+	// and after a restart of the control plane.
+	void (*same_settings)(void *context);
 	// Takes the descriptor of a connection that relay-front has handed over.
 	handover_take *connection;
 	// Handles a PARCEL message: a piece of a forwarded request or its answer, from another

@@ -6,6 +6,7 @@
 #include "controlplane/services/resolver.h"
 #include "controlplane/services/server.h"
 #include "controlplane/services/site_desk.h"
+#include "controlplane/services/wake/wake.h"
 #include "lib/log/log.h"
 #include "lib/sandbox/sandbox.h"
 #include "lib/sandbox/watchdog.h"
@@ -119,6 +120,14 @@ static void on_settings(void *context, const struct desk_settings *settings)
 	program.has_settings = settings != NULL;
 	program.changed = true;
 	uv_stop(&program.loop);
+}
+
+// The operator may have fixed a fault at a push provider, which changes no setting.
+static void on_same_settings(void *context)
+{
+	(void)context;
+	if (program.serves)
+		wake_resume(&program.server);
 }
 
 static void on_connection(void *context, int fd, const struct net_address *client, bool is_tunnel)
@@ -251,6 +260,7 @@ static int begin(const char *path)
 {
 	static const int numbers[] = {SIGTERM, SIGINT};
 	const struct desk_output output = {.settings = on_settings,
+		.same_settings = on_same_settings,
 		.connection = on_connection,
 		.parcel = on_parcel,
 		.middles = on_middles,

@@ -119,7 +119,8 @@ static unsigned react(struct push_app *app, const struct push_job *job, struct p
 	services_wake_reason_format(&app->reason, reason);
 	if (++app->errors >= PUSH_ERRORS_WARNING || verdict.outcome.result == PUSH_blocked)
 		snprintf(app->trouble, sizeof(app->trouble),
-			"pushes with the key %.107s fail: %s: check %s", app->file, reason,
+			"pushes with the key %.107s fail: %s: check %s, then run relayctl reload",
+			app->file, reason,
 			verdict.app == PUSH_APP_DOWN
 				? "the provider, DNS, the firewall, and [push] allow, deny and ca"
 				: "the app's settings at the provider");
@@ -132,10 +133,18 @@ static unsigned react(struct push_app *app, const struct push_job *job, struct p
 		(app->apns ? time(NULL) >= app->issued + DENIED_S : app->has_worked))
 		return 0;
 	snprintf(app->trouble, sizeof(app->trouble),
-		"the push provider refuses the key %.107s: %s: check the key, its ids and this "
+		"the push provider refuses the key %.107s: %s: check the key, its ids, its "
+		"permissions and this "
 		"machine's clock, then run relayctl reload",
 		app->file, reason);
 	return DENIED_S;
+}
+
+void push_app_resume(struct push_app *app)
+{
+	app->failures = app->errors = app->failed_devices = app->last_failed = 0;
+	app->paused_until_ms = 0;
+	app->trouble[0] = 0;
 }
 
 void push_app_hear(const struct push_job *job, struct push_verdict verdict)
@@ -151,8 +160,7 @@ void push_app_hear(const struct push_job *job, struct push_verdict verdict)
 	if (push_is_trouble(verdict.outcome)) {
 		app->paused_until_ms = now_ms + react(app, job, verdict) * UINT64_C(1000);
 	} else if (job->done) {
-		app->failures = app->errors = app->failed_devices = app->last_failed = 0;
-		app->trouble[0] = 0;
+		push_app_resume(app);
 	}
 	uv_mutex_unlock(&push->lock);
 }

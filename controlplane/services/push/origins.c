@@ -114,7 +114,7 @@ static void on_done(void *context, CURL *curl, CURLcode result)
 	curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
 	curl_easy_getinfo(curl, CURLINFO_HTTP_VERSION, &version);
 	struct push_origin *origin = job->origin;
-	const struct push_verdict verdict = judge(job, result, status);
+	struct push_verdict verdict = judge(job, result, status);
 	if (result != CURLE_OK)
 		origin->window = WINDOW_LEAST;
 	else if (verdict.outcome.result == PUSH_accepted &&
@@ -126,6 +126,8 @@ static void on_done(void *context, CURL *curl, CURLcode result)
 		push_app_hear(job, verdict);
 	else if (!origin->app)
 		push_failure_note_web(origin, verdict.outcome);
+	verdict.outcome.is_app_paused = verdict.outcome.result == PUSH_failed && origin->app &&
+					origin->app->paused_until_ms > uv_now(&origin->push->loop);
 	if (verdict.is_foreign)
 		pass_on(origin->push, stop(job), verdict.outcome);
 	else
@@ -194,7 +196,7 @@ static void serve(struct push_origin *origin)
 			const uint32_t after_s =
 				(uint32_t)((app->paused_until_ms - now_ms) / 1000 + 1);
 			push_finish(push, dequeue(job),
-				(struct push_outcome){PUSH_paused, after_s, app->reason});
+				(struct push_outcome){PUSH_paused, after_s, app->reason, true});
 		} else if (now_ms > job->queued_ms + PUSH_TIMEOUT_MS) {
 			push_finish(push, dequeue(job), paused);
 		} else if (origin->running >= origin->window ||
@@ -277,6 +279,20 @@ static void disconnect(struct curl_loop **transfers)
 	if (*transfers)
 		curl_loop_end(*transfers);
 	*transfers = NULL;
+}
+
+void push_origins_resume(struct push *push)
+{
+	for (struct push_app *app = push->apps; app < push->apps + PUSH_APPS; app++) {
+		if (!app->provider) // the warning about its key file still holds
+			continue;
+		// APNs refuses an early new bearer token on the connection of the old one.
+		if (!app->bearer[0] && app->origin.running == 0)
+			disconnect(&app->curl);
+		uv_mutex_lock(&push->lock);
+		push_app_resume(app);
+		uv_mutex_unlock(&push->lock);
+	}
 }
 
 // Queues the calls whose next try is due. ends: finishes all instead.

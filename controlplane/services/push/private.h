@@ -113,7 +113,7 @@ struct push {
 	// of both threads, under the lock
 	uv_mutex_t lock;
 	struct push_jobs submitted, finished;
-	bool stops;
+	bool resumes, stops;
 	struct services_wake_reason web_failure;
 	uint64_t web_failure_until_ms;
 
@@ -161,6 +161,8 @@ void push_finish(struct push *push, struct push_job *job, struct push_outcome ou
 
 void push_origins_begin(struct push *push);
 void push_origins_add(struct push *push, struct push_job *job);
+// Resumes all apps.
+void push_origins_resume(struct push *push);
 // Finishes all jobs, and closes the handles.
 void push_origins_end(struct push *push);
 
@@ -176,6 +178,8 @@ bool push_apps_lack_key(const struct push *push, const struct services_token *to
 bool push_app_authorize(struct push_app *app);
 // Pauses or resumes the job's app, as the answer demands.
 void push_app_hear(const struct push_job *job, struct push_verdict verdict);
+// Forgets an app's failures, with their pause and their warning. The caller holds push.lock.
+void push_app_resume(struct push_app *app);
 
 // ---- request.c ----
 

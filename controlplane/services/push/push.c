@@ -52,8 +52,11 @@ static void on_submitted(uv_async_t *async)
 	struct push_jobs jobs = TAILQ_HEAD_INITIALIZER(jobs);
 	uv_mutex_lock(&push->lock);
 	TAILQ_CONCAT(&jobs, &push->submitted, link);
-	const bool stops = push->stops;
+	const bool resumes = push->resumes, stops = push->stops;
+	push->resumes = false;
 	uv_mutex_unlock(&push->lock);
+	if (resumes)
+		push_origins_resume(push);
 	for (struct push_job *job = TAILQ_FIRST(&jobs), *next; job; job = next) {
 		next = TAILQ_NEXT(job, link);
 		push_origins_add(push, job);
@@ -181,6 +184,15 @@ struct push *push_open(
 	uv_run(&push->loop, UV_RUN_DEFAULT);
 	uv_close((uv_handle_t *)&push->has_finished, on_closed);
 	return NULL;
+}
+
+void push_resume(struct push *push)
+{
+	uv_mutex_lock(&push->lock);
+	push->resumes = true;
+	if (!push->stops)
+		uv_async_send(&push->has_submitted);
+	uv_mutex_unlock(&push->lock);
 }
 
 void push_stop(struct push *push)

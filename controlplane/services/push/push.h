@@ -28,6 +28,9 @@ struct push_outcome {
 	//   drop a background push that the provider has accepted.
 	uint32_t after_s;
 	struct services_wake_reason reason;
+	// The push failed, and its whole app is paused. The token needs no pause of its own, and
+	// the push is worth another try after push_resume.
+	bool is_app_paused;
 };
 typedef void (*push_done)(void *context, struct push_outcome outcome);
 
@@ -35,6 +38,9 @@ typedef void (*push_done)(void *context, struct push_outcome outcome);
 // limit that `pacer` enforces. Returns NULL if memory or threads run out.
 struct push *push_open(
 	struct uv_loop_s *loop, struct pacer *pacer, const struct desk_push *settings);
+// Ends the pauses and warnings of all apps, because the operator may have fixed their cause. Pushes
+// that are queued after this call reach the provider again.
+void push_resume(struct push *push);
 // Ends all pushes, runs their callbacks, and refuses new pushes.
 void push_stop(struct push *push);
 // Makes the event loop free `push`. Call it after push_stop.

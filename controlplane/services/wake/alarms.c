@@ -37,6 +37,7 @@ struct alarm {
 	uint32_t slot;              // in the backlog
 	bool was_pulled, has_newer; // since it became BUSY
 	bool is_repeated;           // it was UNSURE since the last letter
+	bool is_app_paused;         // it is WAITING for the end of its app's pause
 	bool has_reason;            // in the store
 	uint16_t status;            // of that reason
 	unsigned failures;
@@ -178,10 +179,13 @@ static void on_pushed(void *context, struct push_outcome outcome)
 	case PUSH_blocked:
 		end(alarm);
 		break;
-	default:
+	default: {
+		alarm->is_app_paused = outcome.is_app_paused;
+		const uint64_t ms = retry(alarm, outcome.after_s);
 		rations_return(&server->wake->rations, ration,
-			uv_now(server->loop) + retry(alarm, outcome.after_s));
+			outcome.is_app_paused ? 0 : uv_now(server->loop) + ms);
 		break;
+	}
 	}
 }
 
@@ -227,7 +231,7 @@ static void on_due(uv_timer_t *timer)
 	if (alarm->search.server->wake->drains)
 		return;
 	set_state(alarm, BUSY);
-	alarm->was_pulled = alarm->has_newer = false;
+	alarm->was_pulled = alarm->has_newer = alarm->is_app_paused = false;
 	directory_find_address(&alarm->search, alarm->address);
 }
 
@@ -303,6 +307,23 @@ static void hurry(const void *node, VISIT visit, int depth)
 	(void)depth;
 	if ((visit == postorder || visit == leaf) && alarm->state == WAITING)
 		wait_for(alarm, 0);
+}
+
+// Spreads the pushes to one in a millisecond.
+static void resume(const void *node, VISIT visit, void *count)
+{
+	struct alarm *alarm = *(struct alarm *const *)node;
+	if ((visit == postorder || visit == leaf) && alarm->is_app_paused)
+		wait_for(alarm, ++*(unsigned *)count);
+}
+
+void wake_resume(struct server *server)
+{
+	unsigned count = 0;
+	if (!server->wake)
+		return;
+	push_resume(server->wake->push);
+	twalk_r(server->wake->alarms, resume, &count);
 }
 
 void wake_flush(struct server *server)

@@ -19,7 +19,9 @@ static void on_pushed(void *context, struct push_outcome outcome)
 		directory_revoke(&ring->search);
 	else if (outcome.after_s > 0)
 		rations_return(&server->wake->rations, ring->ration,
-			uv_now(server->loop) + outcome.after_s * UINT64_C(1000));
+			outcome.is_app_paused
+				? 0
+				: uv_now(server->loop) + outcome.after_s * UINT64_C(1000));
 	free(ring);
 }
 

@@ -12,6 +12,9 @@ int wake_open(struct server *server);
 // Requeues the pushes that were still unsent before a restart or a reload. Logs a warning if they
 // were lost, as happens in a reboot. Call it after store_open.
 void wake_restore(struct server *server);
+// Ends the pauses of all apps, and sends the pushes that these pauses held back. The pause that a
+// provider has asked for a single token stays.
+void wake_resume(struct server *server);
 // Tries to send all waiting pushes at once. Call it before the process exits, because a reboot
 // would lose them. Runs the event loop for up to 3 s.
 void wake_flush(struct server *server);

@@ -173,6 +173,23 @@ def _():
         assert first == push.headers["authorization"] != comes_after(one.device, push, 10).headers["authorization"]
 
 
+@check("a reload without changes ends an app's pause and its warning, but not a token's pause")
+def _():
+    throttled, _ = failing("fcm", (429, "QUOTA_EXCEEDED", 86400))
+    for platform, answer in ("apns", (403, "InvalidProviderToken")), ("fcm", (403,)):
+        held = sleeper(platform, **({"visible": True} if platform == "apns" else {}))
+        refused, _ = failing(platform, answer)
+        wait_for(lambda: "then run relayctl reload" in RELAY.relayctl("status").stdout, 5, "the warning")
+        before = counted(RELAY, platform, "paused")
+        held.letter()
+        wait_for(lambda name=platform, count=before: counted(RELAY, name, "paused") > count, 5, "a paused push")
+        expect("the reload", RELAY.relayctl("reload").returncode, 0)
+        held.device.next(), refused.device.next()
+        wait_for(lambda: "not woken" not in RELAY.relayctl("status").stdout, 5, "the warning to end")
+    expect("pushes to the throttled token", throttled.device.pushes, [])
+    throttled.pull()
+
+
 @check("a refused key stops its app for 20 minutes, with a warning")
 def _():
     for platform, *errors in ("apns", (403, "InvalidProviderToken")), ("fcm", (403,)), ("fcm", (401,), (401,)):
