@@ -3,8 +3,10 @@
 // and a row in docs/operators/metrics.md.
 #include "controlplane/metrics/limits.h"
 
-#define RELOAD    ", then run \"relayctl reload\""
-#define RESTART   ", then restart relay-dataplane"
+#define RELOAD  ", then run \"relayctl reload\""
+#define RESTART ", then restart relay-dataplane"
+// The dataplane gets the size of these tables from the control plane, once.
+#define RESIZE    RELOAD " and restart relay-dataplane"
 #define ADD_RELAY "if this continues and is not a flood, add a relay"
 
 const struct limit limits_table[] = {
@@ -68,11 +70,11 @@ const struct limit limits_table[] = {
 	{"slow_path", API_COUNTER_EVENT, "host_rate", "packets were dropped",
 		"too many packets arrived through the kernel",
 		"configure clients to avoid IP fragments, and list each interface as a [dataplane] "
-		"port"},
+		"port" RESTART},
 	{"slow_path_prefix", API_COUNTER_EVENT, "host_share", "packets were dropped",
 		"one network sent too many packets through the kernel",
 		"configure clients to avoid IP fragments, and list each interface as a [dataplane] "
-		"port"},
+		"port" RESTART},
 	{"front_files", ADMIN_COUNTER_SERVICE, "front_no_descriptor",
 		"attempts to accept a connection failed", "relay-front had too many open files",
 		"raise its limit (ulimit -Hn, LimitNOFILE), then restart relay-front"},
@@ -84,17 +86,19 @@ const struct limit limits_table[] = {
 		"raise [front] prefix-connections" RELOAD},
 	{"front_handshakes", ADMIN_COUNTER_SERVICE, "front_handshakes_waited",
 		"TLS handshakes had to wait", "too many handshakes began in one second",
-		"if they come from many networks, raise [front] threads" RELOAD},
+		"if they come from many networks, raise [front] threads" RELOAD
+		" and replace relay-front (systemctl reload relay-front)"},
 	{"front_proxy_header", ADMIN_COUNTER_SERVICE, "front_proxy_malformed",
 		"connections were refused", "a proxy sent no valid PROXY header",
-		"enable the PROXY protocol in the proxy, or remove the proxy from [front] proxy"},
+		"enable the PROXY protocol in the proxy, or remove the proxy from [front] proxy "
+		"and run \"relayctl reload\""},
 	{"front_proxy", ADMIN_COUNTER_SERVICE, "front_proxy_unnamed", "connections were refused",
 		"they sent a PROXY header from an address that may not send one",
 		"if the proxy is yours, add its address to [front] proxy" RELOAD},
 	{"front_family", ADMIN_COUNTER_SERVICE, "front_refused_family", "connections were refused",
 		"the relay has no address of the client's address family",
-		"add an address of that family to [address] listen, or remove that family from "
-		"DNS"},
+		"remove that family from DNS, or add an address of it to [address] listen and "
+		"restart relay-dataplane and relay-controlplane"},
 	{"front_duplicates", ADMIN_COUNTER_SERVICE, "front_refused_duplicate",
 		"connections were refused", "three other connections had the same address and port",
 		"configure the proxy to send each client's real port"},
@@ -131,11 +135,10 @@ const struct limit limits_table[] = {
 		"the token store was slow or failed",
 		"check the disk under [node] state, or Ceph if [store] rados is set"},
 	{"federation_trunks", ADMIN_COUNTER_SERVICE, "mesh_trunks_full", "trunks were refused",
-		"the relay or one network had too many trunks",
-		"raise [federation] trunks" RESTART},
+		"the relay or one network had too many trunks", "raise [federation] trunks" RESIZE},
 	{"federation_handshakes", ADMIN_COUNTER_SERVICE, "mesh_slots_full",
 		"handshakes of other relays were dropped", "too many handshakes arrived at once",
-		"list the relays that you need as [federation] peer"},
+		"list the relays that you need as [federation] peer" RELOAD},
 	{"federation_calls", ADMIN_COUNTER_SERVICE, "mesh_calls_above_rate",
 		"messages about calls were dropped", "another relay sent too many of them",
 		"if this continues, contact that relay's operator"},
@@ -150,7 +153,7 @@ const struct limit limits_table[] = {
 		"a relay behind a NAT received too much data",
 		"raise [federation] transit-bytes" RELOAD},
 	{"onion_circuits", ADMIN_COUNTER_SERVICE, "onion_refused_full", "circuits were refused",
-		"the relay or one source had too many circuits", "raise [onion] circuits" RESTART},
+		"the relay or one source had too many circuits", "raise [onion] circuits" RESIZE},
 	{"onion_creations", ADMIN_COUNTER_SERVICE, "onion_refused_busy", "circuits were refused",
 		"too many were requested in one second", "raise [onion] creations" RELOAD},
 	{"onion_cells", API_COUNTER_DROP, "cell_budget", "cells were dropped",
@@ -159,7 +162,7 @@ const struct limit limits_table[] = {
 		"too many boxes arrived in one second", "raise [onion] boxes" RELOAD},
 	{"onion_boxes_waiting", ADMIN_COUNTER_SERVICE, "onion_boxes_full", "boxes were dropped",
 		"too many boxes (onion messages) were being delayed, or kept for the replay check",
-		"lower [onion] delay" RELOAD},
+		"lower [onion] delay, or raise [onion] boxes" RELOAD},
 	{"letters_queue", ADMIN_COUNTER_SERVICE, "services_queue_full",
 		"letters were refused or needed postage",
 		"their recipient's mailbox, or their network's share of it, was full",

@@ -11,6 +11,7 @@
 #include "controlplane/turn/turn.h"
 #include "dataplane/server/host.h"
 #include "dataplane/stage/stats.h"
+#include "lib/config/keys.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -123,11 +124,47 @@ static void test_a_warning_counts_five_minutes(void **state)
 	assert_int_equal(limits.counts[0].total, 7);
 }
 
+static void assert_step(const struct limit *limit, bool is_needed, const char *step)
+{
+	if (is_needed && !strstr(limit->remedy, step))
+		fail_msg("the remedy of %s lacks \"%s\"", limit->label, step);
+}
+
+static void assert_steps(const struct limit *limit, const char *section, const char *name)
+{
+	const int key = config_key_find(section, name);
+	if (key < 0)
+		fail_msg("%s: there is no key [%s] %s", limit->label, section, name);
+	if (strncmp(limit->remedy, "check ", 6) == 0) // it changes no key
+		return;
+	const unsigned restart = config_key_restart((unsigned)key);
+	// The dataplane allocates these tables once, with the size that the control plane has.
+	const bool is_table = strcmp(name, "trunks") == 0 || strcmp(name, "circuits") == 0;
+	assert_step(limit, !(restart & CONFIG_RESTART_BOTH), "relayctl reload");
+	assert_step(
+		limit, is_table || (restart & CONFIG_RESTART_DATAPLANE), "restart relay-dataplane");
+	assert_step(limit, restart & CONFIG_RESTART_CONTROLPLANE, "relay-controlplane");
+	assert_step(limit, restart & CONFIG_RESTART_FRONT, "systemctl reload relay-front");
+}
+
+static void test_each_remedy_names_the_steps_that_its_keys_need(void **state)
+{
+	char section[32], name[32];
+	(void)state;
+	for (const struct limit *limit = limits_table; limit < limits_table + limits_table_size;
+		limit++)
+		for (const char *at = limit->remedy; (at = strchr(at, '[')); at++) {
+			assert_int_equal(sscanf(at, "[%31[a-z]] %31[a-z-]", section, name), 2);
+			assert_steps(limit, section, name);
+		}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_each_limit_has_a_row_and_each_row_a_counter),
 		cmocka_unit_test(test_a_warning_counts_five_minutes),
+		cmocka_unit_test(test_each_remedy_names_the_steps_that_its_keys_need),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
