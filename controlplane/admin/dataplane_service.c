@@ -147,7 +147,7 @@ static void warn(const void *self, struct warnings *warnings)
 	if (dataplane->context->hello.version < API_VERSION)
 		status_warn(warnings,
 			"relay-dataplane is older than relay-controlplane and lacks some of its "
-			"functions: run relayctl drain, then restart relay-dataplane");
+			"functions: run relayctl drain --wait, then restart relay-dataplane");
 	if (dataplane->host_error)
 		status_warn(warnings,
 			"fragmented datagrams and local programs are not served, because the "
@@ -165,7 +165,9 @@ static void warn(const void *self, struct warnings *warnings)
 	if (dataplane->stalled.stalls)
 		status_warn(warnings,
 			"port %s stopped sending and was reopened %u times since relay-dataplane "
-			"started: see the kernel's log, or set port = af_packet",
+			"started: see the kernel's log, or change it to af_packet:INTERFACE in "
+			"[dataplane] port; a restart of relay-dataplane applies that, and ends "
+			"this warning",
 			dataplane->stalled.name, dataplane->stalled.stalls);
 }
 

@@ -417,8 +417,8 @@ static void warn(const void *self, struct warnings *warnings)
 		status_warn(warnings, "relay-front is too old for [node] bandwidth: run systemctl "
 				      "reload relay-front");
 	if (desk->context->rules.count && report->version && !(report->takes & DESK_HELLO_RULES))
-		status_warn(
-			warnings, "relay-front is too old to close blocked connections: reload it");
+		status_warn(warnings, "relay-front is too old to close blocked connections: run "
+				      "systemctl reload relay-front");
 	const unsigned threads = desk->context->config->front.threads;
 	if (report->threads && report->threads != threads)
 		status_warn(warnings,

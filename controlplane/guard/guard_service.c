@@ -513,9 +513,12 @@ static void warn(const void *self, struct warnings *warnings)
 		!service_rules_block(&guard->context->rules, &config->address.listen[0]))
 		return;
 	net_address_format(&config->address.listen[0], own);
+	// An allow rule wins only against a shorter prefix.
 	status_warn(warnings,
 		"a [guard] rule blocks %s, which is this relay's own address, so the health probe "
-		"cannot test it: add allow = %s to [guard], then \"relayctl reload\"",
+		"cannot test it: remove that rule (\"relayctl guard\" lists it); if it blocks "
+		"other addresses too, add allow = %s to [guard] instead, then run \"relayctl "
+		"reload\"",
 		own, own);
 }
 

@@ -5,6 +5,7 @@
 
 #include "lib/crypto/cpu.h"
 #include "lib/crypto/noise.h"
+#include "lib/log/advice.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -40,13 +41,14 @@ static int open_folder(const char *state, char *trouble)
 	if (errno == ENOENT && mkdir(state, 0700) != 0 && errno != EEXIST)
 		return fail(trouble, -errno,
 			"cannot make %s ([node] state): %s; create it with write access for this "
-			"user, or set [node] state to a writable folder",
-			state, strerror(errno));
+			"user, or set [node] state to a writable folder, then restart "
+			"relay-controlplane%s",
+			state, strerror(errno), ADVICE_READ_ONLY(errno, "relay-controlplane"));
 	folder = open(state, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (folder < 0)
 		return fail(trouble, -errno,
 			"cannot open %s ([node] state): %s; make it a folder that this user owns, "
-			"or set [node] state to such a folder",
+			"or set [node] state to such a folder, then restart relay-controlplane",
 			state, strerror(errno));
 	return folder;
 }
@@ -81,11 +83,12 @@ static int make_key(int folder, const char *state, char *trouble)
 	if (result != 0)
 		return fail(trouble, result,
 			"cannot make %s/" FILE_NAME ": %s; %s, or set [node] state to another "
-			"folder, then restart relay-controlplane",
+			"folder, then restart relay-controlplane%s",
 			state, strerror(-result),
 			result == -ENOSPC || result == -EDQUOT
 				? "free space there"
-				: "give this user write access there");
+				: "give this user write access there",
+			ADVICE_READ_ONLY(-result, "relay-controlplane"));
 	return 0;
 }
 
@@ -95,18 +98,21 @@ static int check_key(const struct stat *st, const char *state, char *trouble)
 		return fail(trouble, -EINVAL,
 			"%s/" FILE_NAME
 			" is not the relay's key: expected a file of 32 bytes; restore it from a "
-			"backup, or remove it to get a new key at the next start (clients that "
-			"know the old one then need the new key)",
+			"backup and run relayctl reload, or remove it and restart "
+			"relay-controlplane to get a new key (clients that know the old one then "
+			"need the new key)",
 			state);
 	if (st->st_uid != geteuid())
 		return fail(trouble, -EPERM,
-			"%s/" FILE_NAME " belongs to user %u, expected %u: chown it if the key is "
-			"yours, else remove it",
+			"%s/" FILE_NAME
+			" belongs to user %u, expected %u: if the key is yours, chown it and run "
+			"relayctl reload, else remove it and restart relay-controlplane",
 			state, (unsigned)st->st_uid, (unsigned)geteuid());
 	if ((st->st_mode & 077) != 0)
 		return fail(trouble, -EACCES,
 			"%s/" FILE_NAME " has mode %04o, expected 0600: if others may have read "
-			"it, remove it, else chmod 0600",
+			"it, remove it and restart relay-controlplane, else chmod 0600 and run "
+			"relayctl reload",
 			state, (unsigned)st->st_mode & 07777);
 	return 0;
 }

@@ -46,10 +46,10 @@ static const char *const fault_texts[FAULT_COUNT] = {
 			      "certificate authority",
 	[FAULT_ALONE] = "comes without its issuer's certificate, so clients may refuse it: "
 			"configure the full chain (fullchain.pem), or add your own authority to "
-			"this machine's trust store",
+			"this machine's trust store and run relayctl reload",
 	[FAULT_UNTRUSTED] = "has no valid chain to an authority that this machine trusts, so "
 			    "clients may refuse it: check the chain, or add your own authority to "
-			    "this machine's trust store",
+			    "this machine's trust store and run relayctl reload",
 	[FAULT_NO_NAME] = "has no valid name in subjectAltName, so browsers refuse it: get a "
 			  "certificate that lists the relay's name in that field",
 	[FAULT_KEY] =

@@ -135,7 +135,8 @@ static void check_ways(const struct machine *machine, const struct config *confi
 			status_warn(warnings,
 				"replies from %s to the Internet leave by %s, which is not a "
 				"dataplane port, so they take the kernel's slow path: add \"port = "
-				"af_xdp:%s\", or change the route (ip route, ip rule)",
+				"af_xdp:%s\" and restart relay-dataplane, or change the route (ip "
+				"route, ip rule)",
 				text, out->facts.name, out->facts.name);
 		return;
 	}
@@ -145,7 +146,8 @@ static void check_ways(const struct machine *machine, const struct config *confi
 		!has_port_as_member(machine, config, in))
 		status_warn(warnings,
 			"[address] listen %s is on %s, which is not a dataplane port: add \"port = "
-			"af_xdp:%s\", or listen on an address of a dataplane port",
+			"af_xdp:%s\" and restart relay-dataplane, or listen on an address of a "
+			"dataplane port",
 			text, in->facts.name, in->facts.name);
 }
 
@@ -180,7 +182,8 @@ static void check_shared_store(const struct config *config, struct warnings *war
 		(config->services.enabled || config_uses_tokens(config)))
 		status_warn(warnings,
 			"each machine of this site keeps its own letters (offline messages) and "
-			"spent tokens: set [store] rados to share them in Ceph");
+			"spent tokens: to share them in Ceph, set [store] rados and restart "
+			"relay-controlplane");
 }
 
 static void check_present(
@@ -247,7 +250,7 @@ static void check_sockets(
 			"%u sockets of other programs use relayed ports and get no packets from "
 			"the network (lowest port: %u): find the program with \"ss -lunp sport = "
 			":%u\", then change its port or [address] relay-ports, or set [guard] "
-			"unallocated = kernel",
+			"unallocated = kernel and restart relay-dataplane",
 			relayed_count, relayed, relayed);
 }
 
@@ -270,7 +273,8 @@ static void check_local_ports(
 	if (machine->masquerades && config->guard.unallocated == CONFIG_UNALLOCATED_DROP)
 		status_warn(warnings,
 			"containers behind this machine's NAT do not receive replies that arrive "
-			"on relayed ports: remove \"unallocated = drop\" from [guard]");
+			"on relayed ports: remove \"unallocated = drop\" from [guard], then "
+			"restart relay-dataplane");
 	if (!shares_ports(config))
 		check_local_range(machine, "relayed", config->address.relay_first,
 			config->address.relay_last, warnings);

@@ -35,9 +35,10 @@ static void read_file(struct mesh *mesh, const char *path)
 		return;
 	snprintf(mesh->file.trouble, sizeof(mesh->file.trouble),
 		result == -EPROTONOSUPPORT
-			? "%s was written by a later version and is left unchanged; remove it if "
-			  "you stay with this version"
-			: "%s is no address book of this relay and is left unchanged; remove it",
+			? "%s was written by a later version and is left unchanged; if you stay "
+			  "with this version, remove it and restart relay-controlplane"
+			: "%s is no address book of this relay and is left unchanged; remove it, "
+			  "then restart relay-controlplane",
 		path);
 	mesh_file_close(mesh);
 }
@@ -58,8 +59,9 @@ void mesh_file_open(struct mesh *mesh)
 		return;
 	}
 	snprintf(mesh->file.trouble, sizeof(mesh->file.trouble),
-		"cannot open %s: %s; give this user write access there", path,
-		mesh->file.fd >= 0 ? "it is not a regular file" : strerror(errno));
+		"cannot open %s: %s; give this user write access there, then restart "
+		"relay-controlplane",
+		path, mesh->file.fd >= 0 ? "it is not a regular file" : strerror(errno));
 	mesh_file_close(mesh);
 }
 
@@ -76,7 +78,7 @@ void mesh_file_tick(struct mesh *mesh, bool now)
 		mesh->file.trouble[0] = 0;
 	else
 		snprintf(mesh->file.trouble, sizeof(mesh->file.trouble),
-			"cannot write " FILE_NAME " in [node] state: %s",
+			"cannot write " FILE_NAME " in [node] state: %s; check that disk",
 			written < 0 ? strerror(errno) : "no space is left");
 }
 

@@ -178,8 +178,8 @@ static const char *trouble_text(const struct mesh_relay_status *relay)
 				 "relay's key to its configuration, or correct the key there"
 			       : "it accepts no more relays at the moment";
 	default:
-		return "it does not answer: check that it has [federation] enabled, and that its "
-		       "address and its key are right";
+		return "it does not answer: check that its [federation] mode is not off, and that "
+		       "its address and its key are right";
 	}
 }
 

@@ -151,7 +151,8 @@ void services_status_warn(const void *self, struct warnings *warnings)
 	if (desk->report.counters[DESK_COUNT_mended])
 		status_warn_priority(warnings, LOG_WARNING,
 			"files in [store] folder were damaged and have been rebuilt from the "
-			"intact data: check the disk (smartctl -a), then run relayctl store check");
+			"intact data: check the disk (smartctl -a), and run relayctl store check; "
+			"a restart of relay-services ends this warning");
 	if (desk->report.counters[DESK_COUNT_clock_jumped])
 		status_warn_priority(warnings, LOG_WARNING,
 			"the clock differs by more than a day from the time that relay-services "

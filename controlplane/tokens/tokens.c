@@ -386,6 +386,7 @@ const char *tokens_trouble(const struct tokens *tokens)
 		       "space";
 	if (tokens->spent >= tokens->spent_max)
 		return "the store of spent tokens is full: run relayctl token rotate, then "
-		       "--retire the old key, or raise [tokens] spent";
+		       "relayctl token rotate --retire OLD-KEY, or raise [tokens] spent and "
+		       "restart relay-controlplane";
 	return NULL;
 }

@@ -93,12 +93,13 @@ void turn_bandwidth_warn(const struct turn_service *turn, struct warnings *warni
 	if (dataplane_link_up(link) && !dataplane_link_speaks(link, API_BANDWIDTH_SET) &&
 		(config->turn.allocation_bandwidth || config->turn.bandwidth ||
 			config->turn.tenant_count))
-		status_warn(warnings, "relay-dataplane is too old to limit bandwidth or to count "
-				      "the traffic of tenants: restart it");
+		status_warn(warnings,
+			"relay-dataplane is too old to limit bandwidth or to count "
+			"the traffic of tenants: run relayctl drain --wait, then restart it");
 	if (dataplane_link_up(link) && !dataplane_link_speaks(link, API_BANDWIDTH_CHARGE) &&
 		config->node.bandwidth)
-		status_warn(
-			warnings, "relay-dataplane is too old for [node] bandwidth: restart it");
+		status_warn(warnings, "relay-dataplane is too old for [node] bandwidth: run "
+				      "relayctl drain --wait, then restart it");
 }
 
 void turn_bandwidth_table(

@@ -126,6 +126,7 @@ static void key_that_others_may_read_is_refused(void **unused)
 	for (size_t i = 0; i < sizeof(modes) / sizeof(modes[0]); i++) {
 		put("a key, 32 bytes: 32 bytes: alas.", 32, modes[i]);
 		assert_trouble(-EACCES, "expected 0600");
+		assert_trouble(-EACCES, "chmod 0600 and run relayctl reload");
 		unlink(file);
 	}
 }

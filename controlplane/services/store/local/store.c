@@ -2,6 +2,8 @@
 // The store's folder: its format, its lock, and the parts that are in it.
 #include "controlplane/services/store/local/private.h"
 
+#include "lib/log/advice.h"
+
 #include <sodium.h>
 
 #include <dirent.h>
@@ -129,8 +131,8 @@ static int open_folder(struct local_store *store, const char *path, char *error)
 	if (mkdir(path, 0700) != 0 && errno != EEXIST)
 		return fail(error, -errno,
 			"cannot make %s ([store] folder): %s; create it with write access for the "
-			"user relay-services",
-			path, strerror(errno));
+			"user relay-services%s",
+			path, strerror(errno), ADVICE_READ_ONLY(errno, "relay-services"));
 	store->folder = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	store->format = store->folder < 0 ? -1
 					  : openat(store->folder, "format",
@@ -138,8 +140,8 @@ static int open_folder(struct local_store *store, const char *path, char *error)
 	if (store->format < 0)
 		return fail(error, -errno,
 			"cannot open %s ([store] folder): %s; give the user relay-services write "
-			"access",
-			path, strerror(errno));
+			"access%s",
+			path, strerror(errno), ADVICE_READ_ONLY(errno, "relay-services"));
 	if (flock(store->format, LOCK_EX | LOCK_NB) != 0)
 		return fail(error, -EBUSY,
 			"%s is in use by another relay-services; stop that process, or set [store] "
