@@ -337,20 +337,30 @@ static void initial_settings_answered(void *context, const struct dataplane_answ
 	node->reload.settings_refused = answer->result < 0 && answer->result != -ENOTCONN;
 }
 
-// Takes over the values of [dataplane] with which a new dataplane has started. The dataplane tells
-// only their digests, so the values come from the file.
+// Returns the first key from `from` on that needs exactly the restarts in `restart`, and with
+// whose value the dataplane disagrees. Returns -1 if there is none.
+static int disagreement(const struct node *node, unsigned from, unsigned restart)
+{
+	for (unsigned key = from; key < config_keys(); key++)
+		if (config_key_restart(key) == restart && node->reload.dataplane[key].known &&
+			dataplane_differs(node, node->config, key))
+			return (int)key;
+	return -1;
+}
+
+// Takes over the values that need only a restart of the dataplane, once a new one has started with
+// them. The dataplane tells only their digests, so the values come from the file.
 static void follow_dataplane(struct node *node)
 {
 	struct reload_report report = {0};
 	struct last_good no_copy = {0};
 	struct config *file = NULL;
-	if (reload_started_alike(node, "dataplane"))
+	if (disagreement(node, 0, CONFIG_RESTART_DATAPLANE) < 0)
 		return;
 	const bool is_read = read_file(&no_copy, node->reload.file, &file, &report) == 0;
 	for (unsigned key = 0; is_read && key < config_keys(); key++) {
 		if (config_key_restart(key) != CONFIG_RESTART_DATAPLANE ||
-			strcmp(config_key_section(key), "dataplane") != 0 ||
-			dataplane_differs(node, file, key))
+			!node->reload.dataplane[key].known || dataplane_differs(node, file, key))
 			continue;
 		config_key_copy(key, node->config, file);
 		config_key_copy(key, &node->view.config, file);
@@ -392,18 +402,6 @@ bool reload_connected(struct node *node)
 		       node->context.link, API_CONFIG_KEYS, NULL, 0, keys_answered, node);
 }
 
-// The key, of those that both programs take at start, in which the dataplane was started with
-// another value than we were; -1: none. Begin with from 0, go on from the last one + 1.
-static int disagreement(const struct node *node, unsigned from)
-{
-	for (unsigned key = from; key < config_keys(); key++)
-		if (config_key_restart(key) == CONFIG_RESTART_BOTH &&
-			node->reload.dataplane[key].known &&
-			dataplane_differs(node, node->config, key))
-			return (int)key;
-	return -1;
-}
-
 bool reload_started_alike(const struct node *node, const char *section)
 {
 	for (unsigned key = 0; key < config_keys(); key++)
@@ -426,7 +424,8 @@ void reload_warn(const struct node *node, struct warnings *warnings)
 		status_warn(warnings, LAST_GOOD_UNWRITTEN, copy->path, strerror(-copy->error));
 	if (!dataplane_link_up(node->context.link))
 		return;
-	for (int key = -1; (key = disagreement(node, (unsigned)(key + 1))) >= 0;)
+	for (int key = -1;
+		(key = disagreement(node, (unsigned)(key + 1), CONFIG_RESTART_BOTH)) >= 0;)
 		status_warn(warnings,
 			"relay-dataplane and relay-controlplane were started with different values "
 			"of [%s] %s: restart the one that was started first",
@@ -434,7 +433,8 @@ void reload_warn(const struct node *node, struct warnings *warnings)
 	if (node->reload.settings_refused)
 		status_warn(warnings,
 			"relay-dataplane refuses relay-ports %u-%u: it listens on a port inside "
-			"this range, or still serves allocations on two earlier ranges",
+			"this range, or still serves allocations on two earlier ranges; choose "
+			"another range and run \"relayctl reload\", or restart relay-dataplane",
 			node->config->address.relay_first, node->config->address.relay_last);
 }
 

@@ -222,6 +222,10 @@ def own_interface_checks():
         restart("unallocated = drop")
         expect("an answer", answered(lab.udp("box", BOX, FIRST + 8), lab.udp("client", lab.CLIENT4), 1), False)
         expect("warned", any("unallocated = drop" in text for text in lab.status()["warnings"]), True)
+        config = pathlib.Path(lab.LAB_CONFIG)
+        config.write_text(config.read_text().replace("unallocated = drop", ""))
+        run("lab_stop dataplane; lab_dataplane_start; lab_wait 30 'the relay' lab_ready")
+        wait_for(lambda: "unallocated = drop" not in str(lab.status()["warnings"]), 5, "the warning to go after its remedy")
 
 
 class Named:
