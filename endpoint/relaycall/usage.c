@@ -61,7 +61,7 @@ const char relaycall_usage[] =
 	"  lan lend                     let contacts on this network use your uplink\n"
 	"  lan                          list the contacts that listen on this network\n"
 	"  token request COUNT FILE     write a request for the relay's operator into FILE\n"
-	"  token take FILE ANSWER TOKENS\n"
+	"  token take FILE ANSWER TOKENS --relay-key KEY\n"
 	"                               put the operator's answer into the file TOKENS\n"
 	"  token count TOKENS           show how many tokens are left\n"
 	"  netcheck [RELAY] [--long]    test within a second how this network affects calls;\n"
