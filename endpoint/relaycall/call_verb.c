@@ -78,7 +78,7 @@ static void print_end(const struct call_run *c, const struct br_event *event, co
 
 static const char *microphone_hint(const struct run *run)
 {
-	if (run->questions.over)
+	if (!run->questions.open || run->questions.over)
 		return run->muted ? "; you are muted" : "";
 	return run->muted ? "; you are muted: type unmute to speak"
 			  : "; type mute to turn the microphone off";
@@ -145,6 +145,7 @@ static void ask_to_call(struct call_run *c, const struct br_event *event)
 {
 	sound_close(&c->sound);
 	c->run.questions.asks = "Call now?";
+	run_read_answers(&c->run);
 	if (!questions_ask(
 		    &c->run.questions, br_event_id(event), br_event_text(event, "description"))) {
 		if (!c->asked)
@@ -213,7 +214,9 @@ static int begin(struct call_run *c)
 	if (c->answers)
 		sound_close(&c->sound); // it was only checked
 	c->run.questions.command = obey;
-	if (code == BR_OK)
+	// A script's input may be meant for its later commands, as in a "while read" loop.
+	const bool asks = c->answers ? !o->automatic : o->cover;
+	if (code == BR_OK && (asks || o->muted || isatty(STDIN_FILENO)))
 		run_read_answers(&c->run);
 	return code;
 }

@@ -121,7 +121,7 @@ void run_read_answers(struct run *run)
 {
 	if (is_standard_input(run->options->in))
 		run->questions.over = true;
-	else
+	else if (run->questions.answered == NULL)
 		questions_begin(&run->questions, br_loop(run->br), on_answer, run);
 }
 

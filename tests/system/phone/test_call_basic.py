@@ -63,9 +63,19 @@ def piped():
     said = calls.speech("piped", "Four hours of steady work faced us.")
     with subprocess.Popen(["cat", said], stdout=subprocess.PIPE) as cat:
         alice = calls.Run("alice", "call", calls.CARDS["bob"], "--in", "/dev/stdin", "--out", "none", "--hangup-at-end",
-                          stdin=cat.stdout)
+                          "--muted", stdin=cat.stdout)
         assert "unknown command" not in alice.ends(0), alice.said()
     assert alice.record()["voice"]["sent"] >= 50 * calls.seconds(said), alice.record()
+
+
+@lab.check("a call in a script leaves the script's input to its later commands")
+def scripted():
+    calls.answer("bob", "--in", "silence", "--out", "none")
+    with subprocess.Popen(["echo", "next line"], stdout=subprocess.PIPE) as script:
+        alice = calls.Run("alice", "call", calls.CARDS["bob"], "--in", calls.speech("short", "Hello."), "--out", "none",
+                          "--hangup-at-end", stdin=script.stdout)
+        assert "type mute" not in alice.ends(0), alice.said()
+        lab.expect("the rest of the input", script.stdout.read(), b"next line\n")
 
 
 @lab.check("--auto off: asked, declined, given up by the caller, and a second caller finds it busy")
