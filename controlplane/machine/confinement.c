@@ -56,6 +56,7 @@ static void check_memif(const struct config_port *port, const char *run, struct 
 	for (size_t i = 0; i < sizeof(hidden) / sizeof(*hidden); i++)
 		usable &= !is_below(port->target, hidden[i]);
 	if (!usable && !is_below(port->target, run))
+		// told: paths of the configuration
 		status_warn(warnings,
 			"port memif:%s: the systemd unit of relay-dataplane cannot use this "
 			"folder: move the socket to %s, or add BindPaths= for the folder with "

@@ -179,6 +179,7 @@ def leave_no_trace(relay, config):
     expect("reload --check", relay.reload(other, "--check").get("error"), None)
     refused = relay.reload(other | {"front enabled": "yes", "front certificate": "@/one.pem @/two.key"})
     assert "[front] certificate" in refused["error"], refused
+    assert "the configuration was refused" in lab.relayctl("status").stdout, "status hides the refusal"
 
 
 def compare(walker, fresh, config):

@@ -117,7 +117,8 @@ def _():
 def _():
     def said(port, *prefix):
         config = pathlib.Path(lab.LAB_DIR, "checked.conf")
-        config.write_text(f"[dataplane]\nport = {port}\n[address]\nlisten = 11.0.0.1\nalternate-port = 443\n[turn]\nauth = open\n")
+        config.write_text(f"[dataplane]\nport = {port}\n[address]\nlisten = 11.0.0.1\nalternate-port = 443\n"
+                          "[turn]\nauth = open\n")
         config.chmod(0o600)
         with lab.namespace("relay"):
             return subprocess.check_output([*prefix, f"{lab.LAB_BIN}/relayctl", "config", "check", config], text=True)
