@@ -82,7 +82,7 @@ static const char usage_text[] =
 	"                               update the appliance, and restart into the new version\n"
 	"  image previous [--no-restart]\n"
 	"                               restart into the other version\n"
-	"  config check FILE            check a configuration; needs no running relay\n"
+	"  config check [FILE]          check a configuration; needs no running relay\n"
 	"  config show [FILE]           print the parsed configuration, without secrets\n"
 	"  config import COTURN-FILE [--cards] [--external ADDRESS]... [--write | --replace] "
 	"[--file FILE]\n"
@@ -187,13 +187,12 @@ static int read_config_words(unsigned count, char **words, struct relayctl_optio
 {
 	const char *action = count > 0 ? words[0] : "";
 	const bool imports = strcmp(action, "import") == 0;
-	const bool needs_file = imports || strcmp(action, "check") == 0;
-	const bool others = strcmp(action, "show") == 0 || strcmp(action, "reserve") == 0 ||
-			    strcmp(action, "release") == 0;
+	const bool others = strcmp(action, "check") == 0 || strcmp(action, "show") == 0 ||
+			    strcmp(action, "reserve") == 0 || strcmp(action, "release") == 0;
 
-	if (!(needs_file && count == 2) && !(others && count <= 2))
-		return wrong_usage("expected: relayctl config check FILE, config import FILE, or "
-				   "config show, reserve or release [FILE]",
+	if (!(imports && count == 2) && !(others && count <= 2))
+		return wrong_usage("expected: relayctl config import FILE, or "
+				   "config check, show, reserve or release [FILE]",
 			NULL);
 	if (!imports && (options->write || options->cards || options->external_count > 0 ||
 				options->file != NULL))

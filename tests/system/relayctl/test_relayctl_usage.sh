@@ -56,10 +56,13 @@ expect 2 "not valid for this command: status" status --file "$dir/x"
 expect 2 "--external can be given twice" setup --external 1 --external 2 --external 3
 expect 1 "--external 1.2.3 is not an address" setup --external 1.2.3
 expect 1 "there is no interface nowhere0" setup nowhere0 --external none
-expect 2 "config check FILE" config
-expect 2 "config check FILE" config check
-expect 2 "config check FILE" config test "$dir/x"
-expect 2 "config check FILE" config check a b
+expect 2 "config check, show" config
+expect 2 "config import FILE" config import
+expect 2 "config check, show" config test "$dir/x"
+expect 2 "config check, show" config check a b
+# Without a file, it checks the installed one, which this machine may or may not have.
+[ "$("$program" config check 2>&1)" = "$("$program" config check /etc/blindrelay/blindrelay.conf 2>&1)" ] ||
+	wrong "config check without a file does not check the installed one"
 
 expect 3 "is relay-controlplane running" -s "$dir/control.sock" status
 for verb in stats top ports workers drain undrain reload guard "guard block 192.0.2.0/24"; do
