@@ -197,6 +197,9 @@ static void on_readable(uv_poll_t *handle, int status, int events)
 	if (got < 0 && (errno == EINTR || errno == EAGAIN))
 		return;
 	if (got <= 0) {
+		// A pipe's last command may lack its newline.
+		if (q->typed > 0 && q->command != NULL && !q->is_terminal && !is_answer(q->line))
+			end_of_line(q);
 		end_of_input(q);
 		return;
 	}

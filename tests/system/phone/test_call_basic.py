@@ -6,6 +6,7 @@ wrong is said, with its exit code. test_call_measured.py looks at the voice.
 
     alice (client) 11.0.0.2 == 11.0.0.1 relay 11.0.1.1 == 11.0.1.2 bob (peer)
 """
+import os
 import pathlib
 import subprocess
 import sys
@@ -55,6 +56,9 @@ def muted():
             lab.wait_for(lambda: is_right(levels(who)[-50:].max()), 30, f"what {who} hears after {command}")
     bob.say("mtue")
     bob.says("unknown command")
+    os.write(bob.process.stdin.fileno(), b"unmute")  # a last line without its newline
+    bob.process.stdin.close()
+    lab.wait_for(lambda: not bob.last("status")["muted"], 30, bob.said)
 
 
 @lab.check("sound from the standard input is not taken for commands")
