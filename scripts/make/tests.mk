@@ -25,15 +25,17 @@ perf_c := $(wildcard perf/*.c)
 
 chosen = $(patsubst %,'%',$(or $(T),quick))
 
-.PHONY: test test-all
-test: ## the unit tests and real traffic for each feature, also without root; T="topics, names or patterns" runs those instead
+.PHONY: test test-build test-all
+test: test-build ## the unit tests and real traffic for each feature, also without root; T="topics, names or patterns" runs those instead
+	@tests/run $(chosen)
+
+test-build: ## only install and build what those tests need
 	@scripts/install $$(unshare --net --mount true 2>/dev/null && echo quick || echo unit)
 	@suites=$$(tests/run --suites $(chosen)) && { [ "$$suites" = quick ] || scripts/install test; }
 	@needs=$$(tests/run --needs $(chosen)) && \
 		$(MAKE) --no-print-directory $(jobs) needed NEEDS="$$needs" && \
 		$(MAKE) --no-print-directory $(jobs) needed NEEDS="$$needs" SANITIZE=1 && \
 		$(MAKE) --no-print-directory $(jobs) needed NEEDS="$$needs" TSAN=1
-	@tests/run $(chosen)
 
 test-all: ## also sanitizers, fuzzing, simulations, browsers, Ceph and the long tables
 	@$(MAKE) --no-print-directory test T='quick rest'
@@ -147,6 +149,13 @@ matrix: build test-dependencies ## calls between all pairs of NATs: path and tim
 lint: build test-dependencies ## check sources, scripts and documentation: some minutes; scripts/lint STEP runs one step
 	@$(MAKE) --no-print-directory $(jobs) perf-programs
 	@scripts/lint
+
+# make prints the commands for all objects without running them, and sed turns them into JSON.
+.PHONY: compile_commands.json
+compile_commands.json: ## the compiler's command for each C file, for clangd and other tools
+	@$(MAKE) -nB V=1 $(call object,$(shell find controlplane/ dataplane/ ebpf/ endpoint/ lib/ perf/ scripts/ tests/ -name '*.c')) | \
+		sed -nE 's/["\\]/\\&/g; s|.* -c -o \S+ (\S+\.c)$$|{"directory": "$(CURDIR)", "file": "\1", "command": "&"},|p' | \
+		sed '1s/^/[/; $$s/,$$/]/' >$@
 
 # ---- tests: a line "// wrap: symbol" in a test replaces that neighbour ----
 
