@@ -9,6 +9,7 @@ import re
 import quick
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
+SEED = os.environ.get("SEED", "1")  # the tests read it themselves
 LIMIT = 120
 FUZZ_INPUTS = 1000  # for each target, seeds included; a line "// inputs: N" in a slow one tells fewer
 PATIENCE = 20  # times its limit, for a test that runs on what the others leave

@@ -8,10 +8,12 @@ import re
 import select
 import signal
 import subprocess
+import tempfile
 import time
+import zlib
 
 import network
-from catalogue import ROOT
+from catalogue import ROOT, SEED
 
 GRACE = 15  # seconds in which a test that is told to end may clean up
 PIPE_BYTES = 1 << 16
@@ -40,15 +42,19 @@ def remove_cgroup(folder):
 class Account:
     """A test with all that it starts, daemons included: a cgroup of its own holds them, and counts their processor time."""
 
-    def __init__(self, pid):
+    def __init__(self):
         self.folder, parent = None, own_cgroup()
-        try:
-            folder = parent / f"blindrelay-test-{pid}"
-            folder.mkdir()
-            self.folder = folder
-            (folder / "cgroup.procs").write_text(str(pid))
-        except (OSError, TypeError):  # there is none, or it is not ours
-            self.close()
+        # To move a process, the kernel asks for the right to write to the parent's list, too.
+        if parent is not None and os.access(parent / "cgroup.procs", os.W_OK):
+            with contextlib.suppress(OSError):
+                self.folder = pathlib.Path(tempfile.mkdtemp(prefix="blindrelay-test-", dir=parent))
+                self.folder.chmod(0o755)
+
+    def around(self, command):
+        """Returns a command that enters the cgroup first. If it were moved later, its first children would stay outside."""
+        if self.folder is None:
+            return command
+        return ["/bin/sh", "-c", '{ echo 0 >"$0"; } 2>/dev/null; exec "$@"', self.folder / "cgroup.procs", *command]
 
     def close(self):
         """Returns the seconds, or None if they are not known."""
@@ -65,13 +71,14 @@ class Account:
 class Process:
     def __init__(self, test, nice):
         environment = dict(os.environ, UBSAN_OPTIONS="print_stacktrace=1", PYTHONPYCACHEPREFIX=str(ROOT / "build/python"),
-                           **test.environment)
+                           PYTHONHASHSEED=str(zlib.crc32(SEED.encode())), **test.environment)
         environment.pop("PYTHONDONTWRITEBYTECODE", None)  # some hundred times Python would compile the same modules
         self.begin, self.limit = time.monotonic(), test.limit
+        self.account = Account()
         with network.fresh():
-            self.child = subprocess.Popen(test.command, cwd=ROOT, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                                          stderr=subprocess.STDOUT, start_new_session=True, env=environment)
-        self.account = Account(self.child.pid)
+            self.child = subprocess.Popen(self.account.around(test.command), cwd=ROOT, stdin=subprocess.DEVNULL,
+                                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, start_new_session=True,
+                                          env=environment)
         self.kill_at = None  # set when it is told to end
         self.expired = False
         self.seconds = self.processor = None

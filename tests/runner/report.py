@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """What the runner prints and keeps: a line for each test, whole logs, and the closing lines."""
+import collections
 import contextlib
 import fcntl
 import os
@@ -11,9 +12,10 @@ import tempfile
 import threading
 import time
 
-from catalogue import ROOT
+from catalogue import ROOT, SEED
 
 RUNS_KEPT = 30  # folders of logs
+COSTLIEST = 20  # a run of more tests than this lists so many by processor time
 FAILED = ROOT / "build/failed-tests"
 # The first of these that the output has tells most: a failed check, a report of a sanitizer or of a lab, any error.
 FAILURES = [re.compile(pattern, re.M) for pattern in (
@@ -73,7 +75,7 @@ class Report:
         self.count = {"pass": 0, "fail": 0, "skip": 0}
         self.causes = {}  # by name: the first failure
         self.ran = set()
-        self.processor = 0.0
+        self.processor = collections.Counter()  # seconds, by name
         self.folder = log_folder()
         self.lock = threading.Lock()
 
@@ -96,7 +98,8 @@ class Report:
         with self.lock:
             self.ran.add(name)
             self.count[result] += 1
-            self.processor += process.processor or 0
+            if process.processor is not None:
+                self.processor[name] += process.processor
             if result == "fail":
                 self.causes.setdefault(name, first_failure(output, detail))
                 lines += [] if self.verbose else ["    " + line for line in output.splitlines()[-200:]]
@@ -119,9 +122,13 @@ class Report:
         with contextlib.suppress(OSError):  # the checkout may be another user's
             FAILED.parent.mkdir(exist_ok=True)
             FAILED.write_text("".join(f"{name}\n" for name in sorted(failed_before() - self.ran | set(self.causes))))
-        print(f"{time.monotonic() - self.begin:.0f} s, {self.processor:.0f} s CPU{'; stopped before the end' * stopped}")
-        print(machine())
+        if len(self.processor) > COSTLIEST:
+            print(f"the {COSTLIEST} costliest tests:")
+            for name, seconds in self.processor.most_common(COSTLIEST):
+                print(f"{seconds:8.1f} s CPU  {name}")
+        print(f"{time.monotonic() - self.begin:.0f} s, {self.processor.total():.0f} s CPU{'; stopped before the end' * stopped}")
+        print(f"{machine()}; SEED={SEED}")
         print(f"whole logs: {self.folder}")
         for name, cause in self.causes.items():
-            print(f"failed {name}: {cause}\n    again: tests/run {name}")
+            print(f"failed {name}: {cause}\n    again: {'' if SEED == '1' else f'SEED={SEED} '}tests/run {name}")
         print("{pass} passed, {fail} failed, {skip} skipped".format(**self.count))

@@ -6,8 +6,10 @@
 A copy of the runner has made-up tests in a folder of its own."""
 import collections
 import contextlib
+import json
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import sys
@@ -86,7 +88,7 @@ def _():
         _, (*_, machine, logs, cause, again, _) = run_in(folder, "tests/run")
         assert machine.startswith(f"Linux {os.uname().release}, ") and " CPUs (" in machine and ", up " in machine, machine
         expect("the cause", cause, "failed asan/test_a: [ ERROR ] --- 1 != 2 [ LINE ] --- a.c:7: error: Failure!")
-        expect("what the command runs", names(run_in(folder, *again.split()[1:])[1]), ["asan/test_a"])
+        expect("what the command runs", names(run_in(folder, "env", *again.split()[1:])[1]), ["asan/test_a"])
         shutil.rmtree(folder)
         expect("lines in the log", len(pathlib.Path(logs.split(": ")[1], "asan-test_a.log").read_text().splitlines()), 5003)
 
@@ -194,34 +196,93 @@ def _():
     expect("slow builds", [need for need in needs if need.split("/")[1] not in ("bin", "lib", "tests")], [])
 
 
-@lab.check("CI runs both suites, and fails if one does")
+def run_ci(make, *parts, lint="true", **environment):
+    """Runs .ci/run with stand-ins for make and scripts/lint. Returns its exit code, its lines, and what make was asked."""
+    with checkout({"bin/make": f'echo "$*" >>made; {make}', "bin/cppcheck": "", "scripts/lint": lint, ".ci/run": ""}) as folder:
+        shutil.copy(lab.ROOT / ".ci/run", folder / ".ci")
+        (folder / "made").touch()
+        code, lines = run_in(folder, ".ci/run", *parts, PATH=f"{folder}/bin:{os.environ['PATH']}", **environment)
+        return code, lines, (folder / "made").read_text().replace("-s ", "").splitlines()
+
+
+@lab.check("CI runs both suites, and fails if one does, or its build")
 def _():
-    for failing in "-s test", "-s test T=rest":
-        with checkout({"bin/make": f'echo "$*" >>made; [ "$*" != "{failing}" ]', "scripts/lint": "", ".ci/run": ""}) as folder:
-            shutil.copy(lab.ROOT / ".ci/run", folder / ".ci")
-            expect("exit code", run_in(folder, ".ci/run", PATH=f"{folder}/bin:{os.environ['PATH']}")[0], 1)
-            expect("made", (folder / "made").read_text().splitlines()[-2:], ["-s test", "-s test T=rest"])
+    for failing in "test T=quick", "test T=rest", "test-build T=quick", "test-build T=rest", "build":
+        code, _, made = run_ci(f'[ "$*" != "-s {failing}" ]')
+        left_out = {"test-build T=quick": "test T=quick", "test-build T=rest": "test T=rest"}.get(failing)
+        expect(f"if {failing} fails", (code, [goal for goal in made if goal.startswith("test ")]),
+               (1, [goal for goal in ("test T=quick", "test T=rest") if goal != left_out]))
+
+
+@lab.check("CI prints the time of each phase, and runs a part alone")
+def _():
+    code, lines, _ = run_ci("true")
+    phases = [found[1] for line in lines if (found := re.fullmatch(r"(.*?) +\d+:\d\d +\d+ s CPU", line))]
+    expect("phases", (code, phases), (0, ["apt, cppcheck", "build programs", "lint", "build quick", "test quick", "build rest",
+                                          "test rest", "all"]))
+    expect("lint", run_ci("true", "lint")[2], ["test-dependencies", "build", "lint"])
+    expect("rest", run_ci("true", "rest", lint="false")[::2], (0, ["test-dependencies", "test-build T=rest", "test T=rest"]))
+    expect("a wrong name", run_ci("true", "all")[::2], (2, []))
+    expect("without the packages", run_ci("false")[::2], (1, ["test-dependencies"]))
 
 
 @lab.check("CI runs the tests after a failed lint, tells of both at the end, and ignores the environment")
 def _():
     make = ('case $* in *lint) echo "python         FAILED"; echo "a.py:1: wrong"; exit 2 ;; '
-            '*test) echo "tests with [$SEED$T$RELAY$LAB_PORT$MAKEFLAGS]" ;; esac')
-    with checkout({"bin/make": make, "scripts/lint": "true", ".ci/run": ""}) as folder:
-        shutil.copy(lab.ROOT / ".ci/run", folder / ".ci")
-        code, lines = run_in(folder, ".ci/run", PATH=f"{folder}/bin:{os.environ['PATH']}", SEED="7", T="test_a", RELAY="coturn",
-                             LAB_PORT="tap", MAKEFLAGS="T=test_a")
+            '*"test T=rest") echo "tests with [$SEED$T$RELAY$LAB_PORT$MAKEFLAGS]"; exit 2 ;; esac')
+    code, lines, _ = run_ci(make, SEED="7", T="test_a", RELAY="coturn", LAB_PORT="tap", MAKEFLAGS="T=test_a")
     expect("exit code", code, 1)
     expect("the end", lines[-4:], ["tests with []", "make lint has failed:", "python         FAILED", "a.py:1: wrong"])
 
 
 @lab.check("CI fails if only cppcheck does, which runs beside the installation")
 def _():
-    with checkout({"bin/make": "true", "bin/cppcheck": "true", "scripts/lint": 'echo "$1 FAILED"; exit 1',
-                   ".ci/run": ""}) as folder:
-        shutil.copy(lab.ROOT / ".ci/run", folder / ".ci")
-        code, lines = run_in(folder, ".ci/run", PATH=f"{folder}/bin:{os.environ['PATH']}")
+    code, lines, _ = run_ci("true", lint='echo "$1 FAILED"; exit 1')
     expect("the end", (code, lines[-2:]), (1, ["make lint has failed:", "cppcheck FAILED"]))
+
+
+@lab.check("a long run lists its 20 costliest tests")
+def _():
+    tests = {f"build/tests/test_{number}": "" for number in range(20)}
+    _, lines = run({**tests, "tests/system/test_busy": "ulimit -t 1; (while :; do :; done) || true"})
+    if not any(line.startswith("pass ") and line.endswith(" s CPU") for line in lines):
+        print("the runner may make no cgroup here, so it knows no processor time\n[  SKIPPED ] costliest tests")
+        return
+    listed = [line.split()[-1] for line in lines if re.fullmatch(r" *[\d.]+ s CPU  \S+", line)]
+    expect("the list", (len(listed), listed[:1]), (20, ["system/test_busy"]))
+
+
+@lab.check("a test draws the same numbers again, and others with another seed, which the runner prints")
+def _():
+    script = """import lab, os, random, secrets
+if not os.fork():
+    print("drawn", os.urandom(8).hex(), flush=True)
+    os._exit(0)
+os.wait()
+print("drawn", os.urandom(8).hex(), random.random(), secrets.token_hex(8), hash("text"))
+exit(1)"""
+    command = f"PYTHONPATH='{lab.ROOT}/tests/system' {sys.executable} test_draws.py"
+    with checkout({"tests/system/test_draws": command}) as folder:
+        (folder / "test_draws.py").write_text(script)
+        outputs = [run_in(folder, "tests/run", "test_draws", SEED=seed)[1] for seed in "117"]
+    first, again, other = (" ".join(re.findall("^drawn (.*)", "\n".join(lines), re.M)).split() for lines in outputs)
+    expect("with the same seed", again, first)
+    expect("different values of two seeds", len({*first, *other}), 10)
+    assert outputs[2][-5].endswith("; SEED=7") and outputs[2][-2] == "    again: SEED=7 tests/run system/test_draws", outputs[2]
+
+
+@lab.check("compile_commands.json has a command that compiles a daemon's file, and one for each file of the tests")
+def _():
+    with tempfile.TemporaryDirectory() as folder:
+        for entry in lab.ROOT.iterdir():
+            if entry.name not in ("build", "compile_commands.json"):
+                pathlib.Path(folder, entry.name).symlink_to(entry)
+        subprocess.run(["make", "-s", "compile_commands.json"], cwd=folder, check=True, env={"PATH": os.environ["PATH"]})
+        commands = {row["file"]: row for row in json.loads(pathlib.Path(folder, "compile_commands.json").read_text())}
+        sources = [*lab.ROOT.glob("tests/unit/*/test_*.c"), *lab.ROOT.glob("tests/fuzz/*.c")]
+        expect("missing", [path.name for path in sources if str(path.relative_to(lab.ROOT)) not in commands], [])
+        row = commands["dataplane/main.c"]
+        subprocess.run(row["command"] + " -fsyntax-only", shell=True, cwd=row["directory"], check=True)
 
 
 @lab.check("a lab tells of a daemon that died, also when its test has failed")

@@ -13,6 +13,7 @@ person() {
 	"$program" --identity "$dir/$name" id "$@" 2>/dev/null
 }
 
+key=$(tests/system/seed.py key 32 | base64)
 cd "$dir" || exit 1
 
 # ---- QR codes ----
@@ -21,7 +22,6 @@ expect 2 "ends with .svg or .pbm" id --qr-file code.png
 expect 2 "ends with .svg or .pbm" id --qr-file .svg
 expect 2 "--qr cannot be combined with --json" -j id --qr
 expect 2 "either --fingerprint or a QR code" id --qr --fingerprint
-key=$(head -c 32 /dev/urandom | base64)
 # Nothing on stderr of the reader's that matters: it looks for a desktop.
 decode() { zbarimg --quiet --raw -Sdisable -Sqrcode.enable "$1" 2>/dev/null; }
 card=$(person alice --relay 192.0.2.1 --relay-key "$key")

@@ -23,7 +23,7 @@ cat >"$dir/ssh" <<-'END'
 	systemctl() { [ "$*" != '--quiet is-active keepalived' ] || has_lost keepalived || return 0
 		[ "$1" = restart ] || [ "$1" = reboot ] || return 1; note "$1"; touch "$dir/$host.restarted"; }
 	has_lost() { [[ ${LACKS:-} = "$host $1" || ${LOSES:-} = "$1" && -e $dir/$host.restarted ]]; }
-	ss() { has_lost bgp || echo "0 0 [2001:db8::11]:179 [2001:db8::1]:$RANDOM  "; }
+	ss() { has_lost bgp || echo "0 0 [2001:db8::11]:179 [2001:db8::1]:$BASHPID  "; }
 	cat() {
 		case ${1:-} in
 		*/boot_id) ls "$dir/$host.restarted" 2>&1 || true ;;
