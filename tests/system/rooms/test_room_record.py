@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 # limit: 400
-"""A room remembers its owner's decisions (docs/users/rooms.md#admission). All guests know Alice, and not each other.
+"""A room remembers its owner's decisions (docs/users/rooms.md#remove-a-member). All guests know Alice, and not each other.
 
 With RELEASE=0fc4315, Olga runs that release.
 """
