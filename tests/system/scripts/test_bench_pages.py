@@ -203,6 +203,19 @@ def own_pages_match_own_results():
             assert path.read_text() == text, f"{path.name} differs from perf/results; run perf/run --report"
 
 
+def readme_prose_matches_own_results():
+    """perf/run writes only the table, so a person has to update these sentences after a new run."""
+    results = reading.read_results(str(ROOT / "perf/results"))
+    figures = {figure["name"]: figure for name in ("browsers", "media") for figure in results[name]["figures"]}
+    speed, example = figures["browsers-af_xdp-calls"], figures["media-af_packet-calls"]
+    spread = f"from {pages.rounded(example['min'])} to {pages.rounded(example['max'])}"
+    readme = " ".join((ROOT / "README.md").read_text().split())
+    for words in (pages.filled("One core relays {value} browser calls, where {program} relays {baseline}.", speed),
+                  f"{results['browsers']['machine']['cpu']} virtual machine",
+                  pages.filled("behind {value} and {baseline} had ratios " + spread + ", with a median of {ratio}.", example)):
+        assert words in readme, f"README.md differs from perf/results; it should say: {words}"
+
+
 def main():
     with tempfile.TemporaryDirectory() as folder:
         repository = Repository(pathlib.Path(folder))
@@ -214,6 +227,7 @@ def main():
     a_loss_forbids_at_least()
     sizing_adds_the_cost_of_tls()
     own_pages_match_own_results()
+    readme_prose_matches_own_results()
     print("the pages have valid figures with their machine and commit, or stay as they are")
 
 
