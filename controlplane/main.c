@@ -23,6 +23,7 @@
 
 enum {
 	EXIT_USAGE = 2,
+	EXIT_CONFIG = 78, // EX_CONFIG of sysexits.h; the unit does not restart after it
 	// A service manager is told that we are ready without a dataplane after this long: starting
 	// must not hang on it, and relayctl tells what is missing.
 	READY_ANYWAY_MS = 5000,
@@ -375,9 +376,11 @@ int main(int argc, char **argv)
 		say(LOG_ERR, "libsodium cannot start");
 		return EXIT_FAILURE;
 	}
-	if (last_good_start(&program.node.reload.last_good, file, &program.node.config, error)) {
+	const int rc =
+		last_good_start(&program.node.reload.last_good, file, &program.node.config, error);
+	if (rc) {
 		say(LOG_ERR, "%s", error);
-		return EXIT_FAILURE;
+		return rc == -ENOMEM ? EXIT_FAILURE : EXIT_CONFIG;
 	}
 	// One tenant's missing file must not stop the others. It becomes a warning.
 	(void)config_read_secrets(program.node.config);

@@ -29,6 +29,7 @@ enum exit_code {
 	EXIT_CLEAN = 0,
 	EXIT_FAILED = 1,
 	EXIT_USAGE = 2,
+	EXIT_CONFIG = 78, // EX_CONFIG of sysexits.h; the unit does not restart after it
 };
 
 enum { INTERRUPTED = 1 };
@@ -350,17 +351,21 @@ int main(int argc, char **argv)
 	program.last_good.without_turn = true;
 	log_begin();
 	char error[CONFIG_ERROR_SIZE] = "";
-	if (sandbox_begin(error) != 0 ||
-		last_good_start(&program.last_good, file, &program.config, error) != 0) {
+	if (sandbox_begin(error) != 0) {
 		dataplane_say(LOG_ERR, "%s", error);
 		return EXIT_FAILED;
+	}
+	int result = last_good_start(&program.last_good, file, &program.config, error);
+	if (result) {
+		dataplane_say(LOG_ERR, "%s", error);
+		return result == -ENOMEM ? EXIT_FAILED : EXIT_CONFIG;
 	}
 	log_limit((int)program.config->node.log);
 	if (program.last_good.restored)
 		dataplane_say(LOG_NOTICE, LAST_GOOD_RESTORED, file);
 	forget_secrets(program.config);
 	program.dataplane = calloc(1, sizeof(*program.dataplane));
-	int result = program.dataplane ? serve_open(&program.serve, program.dataplane) : -ENOMEM;
+	result = program.dataplane ? serve_open(&program.serve, program.dataplane) : -ENOMEM;
 	if (result) {
 		dataplane_say(LOG_ERR, "%s", strerror(-result));
 		return EXIT_FAILED;

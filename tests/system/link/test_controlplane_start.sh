@@ -48,10 +48,10 @@ expect_exit 2 "usage: relay-controlplane"
 expect_exit 2 "usage: relay-controlplane" --nonsense
 expect_exit 2 "usage: relay-controlplane" -c "$DIR/relay.conf" more
 expect_exit 2 '"more" is not expected here' -c "$DIR/relay.conf" more
-expect_exit 1 "$DIR/relay.conf" -c "$DIR/relay.conf"
+expect_exit 78 "$DIR/relay.conf" -c "$DIR/relay.conf"
 printf '[node]\nrun = %s/run\nstate = %s/node\n[dataplane]\nport = af_xdp:r0\n[address]\nlisten = 10.9.0.1\n[turn]\nauth = open\n' "$DIR" "$DIR" >"$DIR/relay.conf"
 { cat "$DIR/relay.conf"; echo "colour = blue"; } >"$DIR/wrong.conf"
-expect_exit 1 "wrong.conf:10:.*colour" -c "$DIR/wrong.conf"
+expect_exit 78 "wrong.conf:10:.*colour" -c "$DIR/wrong.conf"
 sed "s,^run = .*,run = $DIR/wrong.conf," "$DIR/relay.conf" >"$DIR/run.conf"
 expect_exit 1 "cannot open control.sock .*: Not a directory; .node. run must be a folder" -c "$DIR/run.conf"
 

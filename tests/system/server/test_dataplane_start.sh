@@ -100,9 +100,9 @@ refuses 2 "usage:" --no-such-option
 refuses 2 "usage:" -c "$CONFIG" surplus
 refuses 0 "usage: relay-dataplane -c FILE" --help
 refuses 0 "relay-dataplane [0-9]" --version
-refuses 1 "nowhere.conf" -c "$LAB_DIR/nowhere.conf"
+refuses 78 "nowhere.conf" -c "$LAB_DIR/nowhere.conf"
 configure af_xdp:r0 "workerz = 2"
-refuses 1 "relay.conf:[0-9]+: .*workerz" -c "$CONFIG"
+refuses 78 "relay.conf:[0-9]+: .*workerz" -c "$CONFIG"
 
 # ---- the run folder ----
 configure af_xdp:r0

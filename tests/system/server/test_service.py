@@ -126,27 +126,40 @@ def unit():
 
 
 def crash_and_mistake(folder):
-    """Runs the units' own commands with a mistake in the file: only the restart after a crash may go on."""
-    (folder / "bin").symlink_to(PROGRAM.parent)
-    (folder / "bad.conf").write_text("[turn]\nqouta = 5\n")
-    copy = folder / "last-good"
+    """Runs the units' own commands. Only a file that was never set up is skipped. Any other mistake fails the unit for good."""
+    for name in "bin", "sbin":
+        (folder / name).symlink_to(PROGRAM.parent)
+    config, copy = folder / "unit.conf", folder / "last-good"
+    sample = (ROOT / "scripts/install.d/blindrelay.conf.sample").read_text().replace("change-me", "5f1d0c9b7a3e48e2" * 4)
+    fresh = re.sub("^(port|listen) = ", r"#\g<0>", sample, flags=re.M)  # as the package writes it
 
-    def run(key, result=""):
+    def run(key, result="", unit=None):
         codes = []
-        for command in re.findall(rf"^{key}=[-+]*(/bin/sh .*LAST_GOOD.*|.*config check.*)", text, re.M):
-            command = command.replace("$$", "$").replace("@PREFIX@", str(folder))
-            command = command.replace("/etc/blindrelay/blindrelay.conf", f"{folder}/bad.conf")
+        for command in re.findall(rf"^{key}=[-+]*(.*LAST_GOOD.*)", (unit or text).replace("\\\n", " "), re.M):
+            command = command.replace("${LAST_GOOD}", str(copy)).replace("$$", "$").replace("@PREFIX@", str(folder))
+            command = command.replace("/etc/blindrelay/blindrelay.conf", str(config))
             if "config release" not in command:
-                codes.append(subprocess.run(shlex.split(command), env={"LAST_GOOD": copy, "SERVICE_RESULT": result},
-                                            stderr=subprocess.DEVNULL, check=False).returncode)
+                env = {"LAST_GOOD": copy, "SERVICE_RESULT": result, "PATH": f"{folder}/bin:/usr/bin:/bin"}
+                codes.append(subprocess.run(shlex.split(command), env=env, capture_output=True, check=False).returncode)
         return codes
 
+    config.touch(0o600)
     for name in "dataplane", "controlplane":
         text = (ROOT / f"scripts/install.d/relay-{name}.service").read_text(encoding="utf-8")
+        drop_ins = ROOT / f"scripts/packaging/image.d/root/usr/lib/systemd/system/relay-{name}.service.d"
+        appliance = (drop_ins / "appliance.conf").read_text(encoding="utf-8")
+        config.write_text(fresh)
         for result, code in ("signal", 0), ("watchdog", 0), ("exit-code", 0), ("success", 1), ("timeout", 1):
             copy.write_text("settings")
             run("ExecStopPost", result)
             lab.expect(f"the condition of relay-{name} after {result}", run("ExecCondition"), [code])
+        final = [int(code) for code in re.findall(r"^RestartPreventExitStatus=(\d+)$", text, re.M)]
+        for what, wrong, waits in (("a mistyped key", sample + "qouta = 5\n", 0), ("an empty file", "", 0),
+                                   ("a port without an address", fresh.replace("#port = af", "port = af"), 1)):
+            config.write_text(wrong)
+            lab.expect(f"the condition of relay-{name} with {what}", run("ExecCondition"), [0])
+            lab.expect(f"the exit status of relay-{name} with {what}", run("ExecStart"), final)
+            lab.expect(f"the appliance's condition with {what}", run("ExecCondition", unit=appliance), [waits])
         assert re.search(r"^ExecStart=.* --last-good \$\{LAST_GOOD}$", text, re.M), "the daemon keeps no settings"
     assert re.search(r"^ExecReload=\+?@PREFIX@/bin/relayctl reload$", text, re.M), "a refused reload exits 0"
 
