@@ -4,6 +4,7 @@
 #include "controlplane/relayctl/relayctl.h"
 
 #include "controlplane/relayctl/json.h"
+#include "controlplane/relayctl/print.h"
 #include "lib/config/config.h"
 
 #include <errno.h>
@@ -12,6 +13,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 static const char usage_text[] =
 	"usage: relayctl [-s SOCKET] [-j] VERB [OPTION...]\n"
@@ -361,20 +363,23 @@ static bool read_seconds(const char *text, double *out)
 	return true;
 }
 
-// The control plane of the configuration installed here, or of its last good settings if that file
-// has a mistake. Who may read neither gets the built-in place.
-static void find_socket(char path[static CONFIG_PATH_SIZE])
+// Finds the control socket from the installed configuration, or from the last good settings if that
+// file has a mistake. If the user can read neither, the default path is used. Returns true if the
+// user can read the file and it has a mistake, which is then in `mistake`.
+static bool find_socket(char path[static CONFIG_PATH_SIZE], char mistake[static CONFIG_ERROR_SIZE])
 {
 	char error[CONFIG_ERROR_SIZE];
 	struct config *config = NULL;
 	const char *run = "/run/blindrelay";
+	const int rc = config_load(RELAYCTL_CONFIG_FILE, &config, mistake);
 
-	if (config_load(RELAYCTL_CONFIG_FILE, &config, error) == 0 ||
+	if (rc == 0 ||
 		config_load("/run/blindrelay/relay-controlplane.last-good", &config, error) == 0)
 		run = config->node.run;
 	snprintf(path, CONFIG_PATH_SIZE, "%.*s/control.sock",
 		CONFIG_PATH_SIZE - (int)sizeof("/control.sock"), run);
 	config_free(config);
+	return rc < 0 && rc != -ENOMEM && access(RELAYCTL_CONFIG_FILE, R_OK) == 0;
 }
 
 static const struct verb *find_verb(const char *name)
@@ -541,7 +546,7 @@ static int finish(int code)
 int main(int argc, char **argv)
 {
 	struct relayctl_options options = {.delay_s = 1};
-	char path[CONFIG_PATH_SIZE];
+	char path[CONFIG_PATH_SIZE], mistake[CONFIG_ERROR_SIZE];
 	unsigned given = 0;
 
 	relayctl_json_begin();
@@ -561,11 +566,17 @@ int main(int argc, char **argv)
 	if (code != RELAYCTL_OK)
 		return code;
 	if (options.socket == NULL && !verb->alone) {
-		find_socket(path);
+		if (find_socket(path, mistake)) {
+			relayctl_clean_text(mistake, sizeof(mistake));
+			options.mistake = mistake;
+		}
 		options.socket = path;
 	}
 	if (verb->run == NULL)
-		return finish(
-			relayctl_service_table(&options, verb->name, verb->service, verb->table));
-	return finish(verb->run(&options));
+		code = relayctl_service_table(&options, verb->name, verb->service, verb->table);
+	else
+		code = verb->run(&options);
+	if (code == RELAYCTL_UNREACHABLE && options.mistake != NULL)
+		relayctl_complain(RELAYCTL_MISTAKE, options.mistake);
+	return finish(code);
 }

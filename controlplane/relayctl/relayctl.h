@@ -14,6 +14,9 @@
 		"if relay-dataplane has ended, run \"systemctl start relay-dataplane\", and see "  \
 		"\"journalctl -u relay-dataplane\" for why it ended")
 
+// Format for the mistake in the installed file.
+#define RELAYCTL_MISTAKE "the daemons cannot start until the configuration is corrected: %s"
+
 struct admin_words;
 struct relayctl_client;
 
@@ -50,6 +53,9 @@ struct relayctl_options {
 	bool has_lifetime;  // --lifetime
 	unsigned lifetime_s;
 	bool no_restart; // --no-restart
+	// The mistake in RELAYCTL_CONFIG_FILE. NULL if there is none, or if -s has named the
+	// socket.
+	const char *mistake;
 };
 
 // Tells people that a verb has failed: "relayctl: ", the text and a line end, to stderr. The text

@@ -45,6 +45,27 @@ static int fetch_warnings(struct relayctl_client *client, const struct admin_sta
 	return 0;
 }
 
+// The control plane knows of a mistake only after a reload, but the dataplane may have refused the
+// file already, and the next boot will. Returns 0 or -ENOMEM.
+static int add_mistake(const char *mistake, struct relayctl_list *warnings)
+{
+	struct admin_warning *list = warnings->items;
+	char start[200]; // the control plane's warning may be cut short
+
+	snprintf(start, sizeof(start), "%s", mistake);
+	for (size_t i = 0; i < warnings->count; i++)
+		if (memmem(list[i].text, sizeof(list[i].text), start, strlen(start)) != NULL)
+			return 0;
+	list = reallocarray(list, warnings->count + 1, sizeof(*list));
+	if (list == NULL)
+		return -ENOMEM;
+	warnings->items = list;
+	struct admin_warning *added = &list[warnings->count++];
+	*added = (struct admin_warning){.priority = LOG_WARNING};
+	snprintf(added->text, sizeof(added->text), RELAYCTL_MISTAKE, mistake);
+	return 0;
+}
+
 // Sets *out to the figures of a service, if the control plane tells them. Returns 0 or -ENOMEM.
 static int fetch_figures(
 	struct relayctl_client *client, const char *path, const char *service, json_t **out)
@@ -98,6 +119,8 @@ int relayctl_status(const struct relayctl_options *options)
 	rc = relayctl_client_ask(client, ADMIN_STATUS, NULL, 0, &status, sizeof(status));
 	if (rc == 0)
 		rc = fetch_warnings(client, &status, &warnings);
+	if (rc == 0 && options->mistake != NULL)
+		rc = add_mistake(options->mistake, &warnings);
 	// An older control plane has none of these.
 	if (rc == 0 && relayctl_client_list(client, ADMIN_SERVICE_LINES, sizeof(struct admin_line),
 			       &lines) == -ENOMEM)

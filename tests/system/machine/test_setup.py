@@ -237,6 +237,38 @@ def interface_down():
     lab.wait_for(port_is_up, 5, "the port to be up again")
 
 
+@contextlib.contextmanager
+def small_relay():
+    """Yields a machine of its own with a file for port = socket, and that file. No daemon runs yet."""
+    small = Machine("peer")
+    try:
+        config = pathlib.Path(small.path("/etc/blindrelay/blindrelay.conf"))
+        config.write_text(f"[dataplane]\nport = socket\nidle = sleep\n[address]\nlisten = {lab.PEER4}\n[turn]\nauth = open\n")
+        yield small, config
+    finally:
+        small.end()
+
+
+@lab.check("status names a mistake in the file, whichever daemons run")
+def _():
+    mistake = "blindrelay.conf:8: [turn] qouta"
+    with small_relay() as (small, config):
+        good = config.read_text()
+        config.write_text(good + "qouta = 5\n")
+        done = small.run("relayctl", "status")
+        expect(f"without daemons: {done.stderr}", (done.returncode, mistake in done.stderr), (3, True))
+        config.write_text(good)
+        small.serve()
+        config.write_text(good + "qouta = 5\n")
+        expect("before a reload", small.warns(mistake), True)
+        small.daemons[0].terminate()
+        lab.wait_for(lambda: small.status()["state"] != "serving", 30, "the dataplane's end")
+        done = small.run("relayctl", "status")
+        expect(f"without the dataplane: {done.stdout}", (done.returncode, mistake in done.stdout), (1, True))
+        small.run("relayctl", "reload")
+        expect("once after a reload", small.run("relayctl", "status").stdout.count(mistake), 1)
+
+
 @lab.check("behind 1:1 NAT: setup asks for the external address, and a call")
 def behind_nat():
     machine.end()
