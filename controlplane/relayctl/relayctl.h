@@ -107,7 +107,11 @@ int relayctl_service_table(const struct relayctl_options *options, const char *n
 	const char *service, const char *verb);
 
 struct config;
+struct machine;
 struct warnings;
 
+// Warns of settings that do not fit the machine. What a running relay holds is no conflict.
+void relayctl_check_machine(
+	struct machine *machine, const struct config *config, struct warnings *warnings);
 // Warns of the certificates as `config check` does. Returns false if the relay cannot use one.
 bool relayctl_check_certificates(const struct config *config, struct warnings *warnings);

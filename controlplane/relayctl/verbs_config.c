@@ -7,6 +7,7 @@
 #include "controlplane/machine/confinement.h"
 #include "controlplane/machine/push_keys.h"
 #include "controlplane/relayctl/config_show.h"
+#include "controlplane/relayctl/control_socket.h"
 #include "controlplane/relayctl/json.h"
 #include "controlplane/relayctl/print.h"
 #include "controlplane/relayctl/relayctl.h"
@@ -15,6 +16,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
@@ -70,6 +72,36 @@ static void check_push_keys(const struct config *config, struct warnings *warnin
 	explicit_bzero(&keys, sizeof(keys));
 }
 
+// Returns false only if the running relay says that it does not use port = socket.
+static bool may_use_sockets(const char *run)
+{
+	char path[CONFIG_PATH_SIZE + sizeof("/control.sock")];
+	struct relayctl_client *client;
+	struct relayctl_list ports = {0};
+
+	snprintf(path, sizeof(path), "%s/control.sock", run);
+	if (relayctl_client_open(path, &client) < 0)
+		return true;
+	relayctl_client_list(client, ADMIN_PORTS, sizeof(struct api_port), &ports);
+	relayctl_client_close(client);
+	const struct api_port *first = ports.items;
+	const bool may =
+		ports.count == 0 || strncmp(first->driver, "socket", sizeof(first->driver)) == 0;
+	free(ports.items);
+	return may;
+}
+
+void relayctl_check_machine(
+	struct machine *machine, const struct config *config, struct warnings *warnings)
+{
+	machine_read_dataplane(machine, config->node.run);
+	// The kernel's list does not tell the relay's own sockets from those of other programs.
+	if (machine->dataplane_runs && may_use_sockets(config->node.run))
+		machine->socket_count = 0;
+	machine_check(machine, config, warnings);
+	machine_check_start(machine, config, warnings);
+}
+
 // What may not be meant, and what does not fit the machine that this runs on. False without memory.
 static bool gather(const struct config *config, struct warnings *warnings)
 {
@@ -79,11 +111,8 @@ static bool gather(const struct config *config, struct warnings *warnings)
 	for (unsigned i = 0; config_warning(config, i, text); i++)
 		status_warn(warnings, "%s", text);
 	int rc = machine_read_whole(&machine);
-	if (rc == 0) {
-		machine_read_dataplane(&machine, config->node.run);
-		machine_check(&machine, config, warnings);
-		machine_check_start(&machine, config, warnings);
-	}
+	if (rc == 0)
+		relayctl_check_machine(&machine, config, warnings);
 	machine_forget(&machine);
 	confinement_warn(config, warnings);
 	relayctl_check_certificates(config, warnings);

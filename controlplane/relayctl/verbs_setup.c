@@ -308,9 +308,7 @@ static int finish(struct setup *setup)
 		if (rights != NULL)
 			status_warn(&setup->warnings, "%s", rights);
 		warn_external(setup, config, &setup->warnings);
-		machine_read_dataplane(&setup->machine, config->node.run);
-		machine_check(&setup->machine, config, &setup->warnings);
-		machine_check_start(&setup->machine, config, &setup->warnings);
+		relayctl_check_machine(&setup->machine, config, &setup->warnings);
 	}
 	if (rc == 0 && setup->left_out != NULL)
 		relayctl_setup_compare(setup, config);

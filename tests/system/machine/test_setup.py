@@ -206,6 +206,7 @@ def another_server():
     lab.wait_for(lambda: machine.warns("UDP port 3478", "ss -lunp"), 15, "the warning")
     expect("what a relayctl before the list of warnings sees", "UDP port 3478" in old_status(machine), True)
     lab.wait_for(lambda: machine.log_says("warning: another program has a socket"), 5, "the warning in the log")
+    expect("config check", "UDP port 3478" in machine.run("relayctl", "config", "check").stdout, True)
     other.close()
     lab.wait_for(lambda: machine.log_says("resolved: another program has a socket"), 15, "the log to say that it is mended")
     expect("warnings", machine.status()["warnings"], [])
@@ -267,6 +268,15 @@ def _():
         expect(f"without the dataplane: {done.stdout}", (done.returncode, mistake in done.stdout), (1, True))
         small.run("relayctl", "reload")
         expect("once after a reload", small.run("relayctl", "status").stdout.count(mistake), 1)
+
+
+@lab.check("config check does not take the running relay for another program")
+def _():
+    with small_relay() as (small, config):
+        small.serve()
+        config.write_text(config.read_text().replace("port = socket", "port = af_xdp:p0"))
+        said = small.run("relayctl", "config", "check").stdout
+        expect(said, (": ok" in said, "another program" in said), (True, False))
 
 
 @lab.check("behind 1:1 NAT: setup asks for the external address, and a call")
