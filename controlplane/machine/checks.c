@@ -335,6 +335,24 @@ static void check_memory(
 			memory, (unsigned long long)machine->memory_mib);
 }
 
+static void check_cores(
+	const struct machine *machine, const struct config *config, struct warnings *warnings)
+{
+	struct port_set online = {0}; // the kernel lists CPUs in the same format as ports
+
+	port_set_parse(&online, machine->online_cpus);
+	for (unsigned i = 0; machine->online_cpus[0] && i < config->dataplane.core_count; i++) {
+		const unsigned core = config->dataplane.cores[i];
+		if (port_set_has(&online, core))
+			continue;
+		status_warn_priority(warnings, LOG_ERR,
+			"[dataplane] cores names core %u, which this machine does not have, so the "
+			"dataplane cannot start here: remove that line, or choose among %.200s",
+			core, machine->online_cpus);
+		return;
+	}
+}
+
 static void check_cpus(
 	const struct machine *machine, const struct config *config, struct warnings *warnings)
 {
@@ -380,6 +398,7 @@ void machine_check_start(
 		check_sockets(machine, config, warnings);
 	check_footprint(machine, config, warnings);
 	check_memory(machine, config, warnings);
+	check_cores(machine, config, warnings);
 	check_cpus(machine, config, warnings);
 	check_firewall(machine, config, warnings);
 }

@@ -175,6 +175,7 @@ static void read_host(struct machine *out)
 	cpu_set_t cpus;
 	if (sched_getaffinity(0, sizeof(cpus), &cpus) == 0)
 		out->cpus = (unsigned)CPU_COUNT(&cpus);
+	read_text("/sys/devices/system/cpu/online", out->online_cpus, sizeof(out->online_cpus));
 	out->memory_mib = read_available_mib();
 	out->hugepages = (unsigned)read_number(
 		"/sys/kernel/mm/hugepages/hugepages-2048kB/free_hugepages", 0);

@@ -63,6 +63,7 @@ struct machine {
 	char local_ports[32];      // sysctl net.ipv4.ip_local_port_range
 	char reserved_ports[4096]; // sysctl net.ipv4.ip_local_reserved_ports
 	unsigned cpus;             // number of CPUs that this process may use
+	char online_cpus[4096];    // such as "0-15,32-47"; empty if it is not known
 	uint64_t memory_mib;       // available memory; 0 if it is not known
 	unsigned hugepages;        // free pages of 2 MiB
 	// The host may be doing NAT: IP forwarding is on, and conntrack is in use.

@@ -279,6 +279,15 @@ def _():
         expect(said, (": ok" in said, "another program" in said), (True, False))
 
 
+@lab.check("config check warns of cores that this machine does not have")
+def _():
+    with small_relay() as (small, config):
+        good, own = config.read_text(), sorted(os.sched_getaffinity(0))
+        config.write_text(f"{good}[dataplane]\ncores = {own[0]},1023\n")
+        done = small.run("relayctl", "config", "check")
+        expect(done.stdout + done.stderr, (done.returncode, re.findall(r"cores names core (\d+)", done.stdout)), (0, ["1023"]))
+
+
 @lab.check("behind 1:1 NAT: setup asks for the external address, and a call")
 def behind_nat():
     machine.end()
