@@ -35,6 +35,16 @@ int front_watch(const struct front *front, int fd, uint64_t tag, uint32_t events
 	return epoll_ctl(epoll, anew ? EPOLL_CTL_ADD : EPOLL_CTL_MOD, fd, &event) ? -errno : 0;
 }
 
+// Returns why a new client would not be served, or NULL. If both planes restart, only the front can
+// tell /ready that the dataplane is gone.
+static const char *find_refusal(const struct front *front)
+{
+	int listeners[LISTENERS_MAX];
+	if (accept_list(front, listeners) == 0)
+		return "relay-front listens on no TCP port";
+	return front->gap.lasts ? "relay-front waits for relay-dataplane" : NULL;
+}
+
 static void dispatch(struct front *front, const struct epoll_event *event)
 {
 	const uint64_t tag = event->data.u64;
@@ -47,7 +57,7 @@ static void dispatch(struct front *front, const struct epoll_event *event)
 	else if (tag == TAG_LINKS)
 		links_ready(front);
 	else if (tag == TAG_METRICS && front->metrics)
-		metrics_ready(front->metrics);
+		metrics_ready(front->metrics, find_refusal(front));
 	else if (tag == TAG_HANDOVER)
 		handover_ready(front);
 	else if (tag == TAG_ORDERS)
@@ -71,8 +81,7 @@ static uint16_t open_port(const struct front *front, uint16_t preferred)
 
 static void tick_metrics(struct front *front)
 {
-	int listeners[LISTENERS_MAX];
-	metrics_tick(front->metrics, accept_list(front, listeners) > 0);
+	metrics_tick(front->metrics, find_refusal(front));
 	const struct metrics_offer offer = metrics_current_offer(front->metrics);
 	page_publish(&offer, open_port(front, offer.udp_port));
 }

@@ -52,7 +52,7 @@ struct metrics {
 	char trouble[METRICS_TROUBLE_SIZE]; // of the control plane's last message
 	char *series;                       // the same; NULL: none
 	struct metrics_offer offer;         // the same
-	bool listens;                       // for clients by TCP
+	const char *refusal;                // why no new client by TCP is served, or NULL
 	bool page_is_healthy;
 	char *page;
 	size_t series_length, page_length;
@@ -77,8 +77,8 @@ static const char *trouble(const struct metrics *metrics)
 		return "relay-controlplane does not answer";
 	if (metrics->trouble[0])
 		return metrics->trouble;
-	if (metrics->offer.front && !metrics->listens)
-		return "relay-front listens on no TCP port";
+	if (metrics->offer.front && metrics->refusal)
+		return metrics->refusal;
 	return probes_trouble(&metrics->probes);
 }
 
@@ -381,9 +381,10 @@ int metrics_descriptor(const struct metrics *metrics)
 	return metrics->epoll;
 }
 
-void metrics_ready(struct metrics *metrics)
+void metrics_ready(struct metrics *metrics, const char *refusal)
 {
 	struct epoll_event edges[SITE_MACHINES_MAX];
+	metrics->refusal = refusal;
 	if (metrics->site) // takes the edges of its sockets, or the loop would not sleep
 		epoll_wait(metrics->epoll, edges, SITE_MACHINES_MAX, 0);
 	receive_desk(metrics);
@@ -394,10 +395,10 @@ void metrics_ready(struct metrics *metrics)
 		MHD_run(metrics->http);
 }
 
-void metrics_tick(struct metrics *metrics, bool listens)
+void metrics_tick(struct metrics *metrics, const char *refusal)
 {
 	const uint64_t now = now_ms();
-	metrics->listens = listens;
+	metrics->refusal = refusal;
 	if (metrics->desk < 0 && now >= metrics->desk_again_ms)
 		connect_desk(metrics);
 	if (!metrics->http && metrics->serve.port && now >= metrics->http_again_ms)
@@ -407,6 +408,6 @@ void metrics_tick(struct metrics *metrics, bool listens)
 	if (now - metrics->page_ms >= METRICS_EVERY_MS + AGAIN_MS ||
 		metrics->page_is_healthy != (trouble(metrics) == NULL))
 		make_page(metrics);
-	metrics_ready(metrics); // connections that have been silent for too long end
+	metrics_ready(metrics, refusal); // connections that have been silent for too long end
 	tick_site(metrics, now);
 }

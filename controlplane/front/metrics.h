@@ -18,8 +18,9 @@ struct metrics *metrics_open(const char *run);
 void metrics_close(struct metrics *metrics);
 // To be watched for reading; then metrics_ready.
 int metrics_descriptor(const struct metrics *metrics);
-void metrics_ready(struct metrics *metrics);
+// `refusal` is a static text that says why the front serves no new client now, or NULL.
+void metrics_ready(struct metrics *metrics, const char *refusal);
 // Returns what the control plane has told, corrected by what the front has seen itself.
 struct metrics_offer metrics_current_offer(const struct metrics *metrics);
-// Runs every 100 ms. listens: the front has a listening socket for clients.
-void metrics_tick(struct metrics *metrics, bool listens);
+// Runs every 100 ms, with the same `refusal`.
+void metrics_tick(struct metrics *metrics, const char *refusal);

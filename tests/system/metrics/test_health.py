@@ -157,6 +157,19 @@ def _():
     wait_for_ready()
 
 
+@check("the first answer after the end of both planes is 503, and a TLS client is served after the next 200")
+def _():
+    for how in "KILL", "TERM":  # the front keeps its ports after a crash, and closes them after a stop
+        wait_for_ready()
+        with stopped("controlplane"):
+            lab.shell(f"lab_stop dataplane {how}")
+            status, _ = get("/ready")
+            lab.shell("lab_dataplane_start")
+        expect(f"after SIG{how}", status, 503)
+        wait_for_ready()
+        assert served_by_tcp(port=443, tls=True)
+
+
 @long_check("relay-services starts, and then cannot open its store")
 def _():
     with configured("[front]", "[services]\nenabled = yes\n[front]"):
