@@ -12,7 +12,20 @@
 #include <stdalign.h>
 #include <sys/socket.h>
 
-enum { RANK_LIFE_S = 6 };
+enum {
+	RANK_LIFE_S = 6,
+	// Longer than the unit's WatchdogSec, so a machine whose control plane hangs remains the
+	// last resort until systemd has restarted it.
+	ENTRANCE_LIFE_S = 30,
+};
+
+// How an address is added.
+struct terms {
+	uint32_t life_s, flags;
+};
+
+static const struct terms of_entrance = {ENTRANCE_LIFE_S, 0}, of_leaving = {RANK_LIFE_S, 0},
+			  of_rank = {RANK_LIFE_S, IFA_F_NOPREFIXROUTE};
 
 static const struct pair {
 	const char *link, *peer;
@@ -96,11 +109,10 @@ static int add_pair(const struct pair *pair)
 	return netlink_ask(NETLINK_ROUTE, header, NULL, NULL);
 }
 
-// Adds or deletes an address. With NLM_F_REPLACE it is that of a rank.
-static int change_address(
-	uint16_t type, uint16_t flags, int index, const struct net_address *address)
+// Adds, renews or deletes an address. `terms` is NULL for RTM_DELADDR.
+static int change_address(uint16_t type, uint16_t flags, int index,
+	const struct net_address *address, const struct terms *terms)
 {
-	const struct ifa_cacheinfo life = {.ifa_prefered = RANK_LIFE_S, .ifa_valid = RANK_LIFE_S};
 	const bool is_ipv4 = address->family == NET_IPV4;
 	struct request request = {0};
 	struct nlmsghdr *header = begin(&request, type, NLM_F_ACK | flags);
@@ -112,12 +124,64 @@ static int change_address(
 		.ifa_index = (uint32_t)index,
 	};
 	mnl_attr_put(header, IFA_LOCAL, is_ipv4 ? 4 : 16, address->bytes);
-	if (flags & NLM_F_REPLACE) {
+	if (terms) {
+		const struct ifa_cacheinfo life = {
+			.ifa_prefered = terms->life_s, .ifa_valid = terms->life_s};
 		mnl_attr_put(header, IFA_CACHEINFO, sizeof(life), &life);
-		mnl_attr_put_u32(
-			header, IFA_FLAGS, message->ifa_flags | (uint32_t)IFA_F_NOPREFIXROUTE);
+		mnl_attr_put_u32(header, IFA_FLAGS, message->ifa_flags | terms->flags);
 	}
 	return netlink_ask(NETLINK_ROUTE, header, NULL, NULL);
+}
+
+struct census {
+	int index;
+	const struct net_address *wanted;
+	unsigned count;
+	unsigned found, matches; // the interface's global addresses, and the wanted ones among them
+};
+
+static int match_address(const struct nlattr *attribute, void *out)
+{
+	struct census *census = out;
+	if (mnl_attr_get_type(attribute) != IFA_ADDRESS)
+		return MNL_CB_OK;
+	const void *bytes = mnl_attr_get_payload(attribute);
+	const bool is_ipv6 = mnl_attr_get_payload_len(attribute) == 16;
+	const struct net_address address = is_ipv6 ? net_address_v6(bytes) : net_address_v4(bytes);
+	for (unsigned i = 0; i < census->count; i++)
+		census->matches += net_address_equal(&address, &census->wanted[i]);
+	return MNL_CB_OK;
+}
+
+static int take_address(const struct nlmsghdr *header, void *out)
+{
+	struct census *census = out;
+	const struct ifaddrmsg *message = mnl_nlmsg_get_payload(header);
+	if (mnl_nlmsg_get_payload_len(header) < sizeof(*message) ||
+		message->ifa_index != (uint32_t)census->index ||
+		message->ifa_scope != RT_SCOPE_UNIVERSE)
+		return MNL_CB_OK;
+	census->found++;
+	return mnl_attr_parse(header, sizeof(*message), match_address, census);
+}
+
+// Returns true if the link has these addresses and no others.
+static bool has_exactly(const char *name, const struct net_address *addresses, unsigned count)
+{
+	struct ifinfomsg link = {0};
+	struct census census = {0};
+	int result = read_link(name, &link);
+	if (result != 0 || !(link.ifi_flags & IFF_UP))
+		return false;
+	do {
+		struct request request = {0};
+		struct nlmsghdr *header = begin(&request, RTM_GETADDR, NLM_F_DUMP);
+		mnl_nlmsg_put_extra_header(header, sizeof(struct ifaddrmsg));
+		census = (struct census){
+			.index = link.ifi_index, .wanted = addresses, .count = count};
+		result = netlink_ask(NETLINK_ROUTE, header, take_address, &census);
+	} while (result == -EINTR);
+	return result == 0 && census.found == count && census.matches == count;
 }
 
 static int take_route_type(const struct nlmsghdr *header, void *out)
@@ -158,7 +222,31 @@ static int replace_pair(const struct pair *pair)
 	return result ? result : add_pair(pair);
 }
 
-int entrance_restore(const struct net_address *addresses, unsigned count)
+static int renew_all(const char *name, const struct net_address *addresses, unsigned count,
+	const struct terms *terms)
+{
+	const int index = raise_link(name);
+	int result = index < 0 ? index : 0;
+	for (unsigned i = 0; result == 0 && i < count; i++)
+		result = change_address(
+			RTM_NEWADDR, NLM_F_CREATE | NLM_F_REPLACE, index, &addresses[i], terms);
+	return result;
+}
+
+struct entrance_state entrance_read(const struct net_address *addresses, unsigned count)
+{
+	struct entrance_state state = {0};
+	if (!has_exactly(ENTRANCE_LINK, addresses, count))
+		return state;
+	state.announced = entrance_carrier() == 1;
+	for (unsigned rank = 0; rank < ENTRANCE_RANKS && !state.ranked; rank++) {
+		state.ranked = has_exactly(ranks[rank].link, addresses, count);
+		state.rank = state.ranked ? rank : 0;
+	}
+	return state;
+}
+
+int entrance_renew(const struct net_address *addresses, unsigned count)
 {
 	const int index = raise_link(ENTRANCE_LINK);
 	int added = 0;
@@ -166,21 +254,27 @@ int entrance_restore(const struct net_address *addresses, unsigned count)
 		return index;
 	for (unsigned i = 0; i < count; i++) {
 		if (lacks_local_route(&addresses[i])) // the kernel makes it with the address
-			change_address(RTM_DELADDR, 0, index, &addresses[i]);
+			change_address(RTM_DELADDR, 0, index, &addresses[i], NULL);
 		const int result = change_address(
-			RTM_NEWADDR, NLM_F_CREATE | NLM_F_EXCL, index, &addresses[i]);
+			RTM_NEWADDR, NLM_F_CREATE | NLM_F_EXCL, index, &addresses[i], &of_entrance);
 		if (result != 0 && result != -EEXIST)
 			return result;
 		added += result == 0;
 	}
-	return added;
+	const int result = renew_all(ENTRANCE_LINK, addresses, count, &of_entrance);
+	return result ? result : added;
+}
+
+int entrance_expire_soon(const struct net_address *addresses, unsigned count)
+{
+	return renew_all(ENTRANCE_LINK, addresses, count, &of_leaving);
 }
 
 int entrance_make(const struct net_address *addresses, unsigned count)
 {
 	int result = replace_pair(&entrance);
 	if (result == 0)
-		result = entrance_restore(addresses, count);
+		result = entrance_renew(addresses, count);
 	return result < 0 ? result : 0;
 }
 
@@ -201,12 +295,7 @@ int entrance_carrier(void)
 
 int entrance_renew_rank(unsigned rank, const struct net_address *addresses, unsigned count)
 {
-	const int index = raise_link(ranks[rank].link);
-	int result = index < 0 ? index : 0;
-	for (unsigned i = 0; result == 0 && i < count; i++)
-		result = change_address(
-			RTM_NEWADDR, NLM_F_CREATE | NLM_F_REPLACE, index, &addresses[i]);
-	return result;
+	return renew_all(ranks[rank].link, addresses, count, &of_rank);
 }
 
 int entrance_make_rank(unsigned rank, const struct net_address *addresses, unsigned count)

@@ -8,6 +8,9 @@
 // The module also tells the routing daemon the machine's rank: the preference of its routes, where
 // 0 is the best.
 //
+// All addresses expire unless they are renewed. So the announcement outlasts a restart of the
+// control plane, and the kernel ends it if no control plane comes back.
+//
 // Each function blocks on a netlink request. Changes need CAP_NET_ADMIN.
 #pragma once
 
@@ -20,6 +23,17 @@
 
 enum { ENTRANCE_RANKS = 4 };
 
+// What the routing daemon sees.
+struct entrance_state {
+	bool announced; // ENTRANCE_LINK has a carrier
+	bool ranked;    // the interface of `rank` has the addresses
+	unsigned rank;
+};
+
+// Returns what an earlier control plane has left in force. Returns all zeros if its addresses have
+// expired, or if they differ from `addresses`.
+struct entrance_state entrance_read(const struct net_address *addresses, unsigned count);
+
 // Creates the veth pair, and puts the anycast `addresses` on its end ENTRANCE_LINK. The carrier
 // starts off. Replaces an earlier pair. Returns 0 or a negative errno.
 int entrance_make(const struct net_address *addresses, unsigned count);
@@ -29,9 +43,11 @@ int entrance_switch(bool on);
 // Returns 1 if the interface with the anycast addresses has a carrier, 0 if it has none, or a
 // negative errno.
 int entrance_carrier(void);
-// Adds each of the anycast `addresses` to the veth interface again, if the address or its local
+// Renews the anycast `addresses` on the veth interface. Adds an address again if it or its local
 // route is missing. Returns how many addresses were restored, or a negative errno.
-int entrance_restore(const struct net_address *addresses, unsigned count);
+int entrance_renew(const struct net_address *addresses, unsigned count);
+// Lets the anycast `addresses` expire as soon as a rank does. Returns 0 or a negative errno.
+int entrance_expire_soon(const struct net_address *addresses, unsigned count);
 
 // Tells the routing daemon BIRD this machine's rank. Returns 0 or a negative errno.
 //

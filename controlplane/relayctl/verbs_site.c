@@ -12,7 +12,7 @@
 
 static int withdraw(const struct relayctl_options *options)
 {
-	// A machine without entrances is no failure, because the unit runs this on every machine.
+	// A machine without entrances is no failure, because relay-upgrade runs this on each one.
 	const bool had_carrier = entrance_carrier() == 1;
 	int rc = had_carrier ? entrance_switch(false) : 0;
 	if (rc == 0)

@@ -3,6 +3,7 @@
 #include "controlplane/site/announcer.h"
 
 #include "controlplane/machine/entrance.h"
+#include "controlplane/site/grace.h"
 #include "lib/log/log.h"
 
 #include <errno.h>
@@ -44,9 +45,9 @@ static void drop_rank(struct announcer *self)
 	self->ranked = false;
 }
 
-static void restore_addresses(struct announcer *self, const struct config *config)
+static void renew_addresses(struct announcer *self, const struct config *config)
 {
-	const int added = entrance_restore(entrances(config), config->address.entrance_count);
+	const int added = entrance_renew(entrances(config), config->address.entrance_count);
 	self->error = added < 0 ? added : 0;
 	if (added <= 0)
 		return;
@@ -77,7 +78,7 @@ static void look(struct announcer *self, const struct config *config, uint64_t n
 	} else if (carrier == 1 && !self->announced) {
 		self->error = entrance_switch(false);
 	} else {
-		restore_addresses(self, config);
+		renew_addresses(self, config);
 	}
 	if (self->ranked && entrance_renew_rank(self->rank, entrances(config), count) != 0) {
 		hold_down(&self->rank_ms, config, now, WITHDRAWN_MS);
@@ -111,6 +112,25 @@ static void follow_rank(
 	self->worse_ms = self->better_ms = now;
 }
 
+void announcer_start(struct announcer *self, const struct config *config, uint64_t now_ms)
+{
+	const struct entrance_state left =
+		entrance_read(entrances(config), config->address.entrance_count);
+	self->made = left.announced || left.ranked;
+	self->announced = left.announced;
+	self->ranked = left.ranked;
+	self->rank = left.rank;
+	self->worse_ms = self->better_ms = now_ms;
+	hold_down(&self->announce_ms, config, now_ms, 0);
+	if (self->ranked) // the probes may have failed for lack of a control plane
+		self->rank_ms = now_ms + GRACE_SETTLE_MS;
+	else
+		hold_down(&self->rank_ms, config, now_ms, 0);
+	if (self->made)
+		log_say("relay-controlplane", LOG_NOTICE,
+			"the entrances are still announced from before the restart");
+}
+
 void announcer_tick(struct announcer *self, const struct config *config,
 	const struct announcer_wish *wish, uint64_t now_ms)
 {
@@ -132,10 +152,13 @@ void announcer_tick(struct announcer *self, const struct config *config,
 	}
 }
 
-void announcer_stop(struct announcer *self)
+void announcer_stop(const struct announcer *self, const struct config *config)
 {
-	if (self->announced && entrance_switch(false) == 0)
-		note(self, false, "relay-controlplane stops");
+	const unsigned count = config->address.entrance_count;
+	if (self->look_ms == 0) // a control plane that has never served prolongs nothing
+		return;
 	if (self->ranked)
-		drop_rank(self);
+		entrance_renew_rank(self->rank, entrances(config), count);
+	if (self->announced)
+		entrance_expire_soon(entrances(config), count);
 }

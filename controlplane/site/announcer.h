@@ -14,7 +14,7 @@ struct announcer {
 	int error; // of the last change, as a negative errno
 	uint64_t repairs;
 	uint64_t look_ms;
-	uint64_t announce_ms, rank_ms; // neither the carrier nor a first rank comes earlier
+	uint64_t announce_ms, rank_ms; // neither the carrier nor a new rank comes earlier
 	uint64_t worse_ms, better_ms;  // since when another rank is wanted
 };
 
@@ -24,7 +24,11 @@ struct announcer_wish {
 	unsigned rank;
 };
 
+// Takes over what an earlier control plane has left in force, and changes no interface. Call it
+// once, before the first tick.
+void announcer_start(struct announcer *self, const struct config *config, uint64_t now_ms);
+// Also renews the addresses, which expire otherwise.
 void announcer_tick(struct announcer *self, const struct config *config,
 	const struct announcer_wish *wish, uint64_t now_ms);
-// Withdraws the entrances.
-void announcer_stop(struct announcer *self);
+// Leaves the entrances announced for a few seconds, because the stop may be part of a restart.
+void announcer_stop(const struct announcer *self, const struct config *config);

@@ -113,12 +113,13 @@ static struct grace_health judge(struct site *site, const struct service_health 
 	enum grace_dataplane dataplane = GRACE_LEAVING;
 	if (!context->drains && dataplane_link_up(context->link))
 		dataplane = GRACE_CONNECTED;
-	else if (!context->drains && context->keeps_calls)
+	else if (!context->drains && (context->keeps_calls || site->grace.resumes))
 		dataplane = GRACE_AWAITED;
 	return grace_apply(&site->grace, actual, dataplane, uv_now(context->loop));
 }
 
-// Begins the grace period, also if the next dataplane connects before the next tick.
+// Begins the grace period, also if the next dataplane connects before the next tick. It replaces
+// the grace period of a new control plane.
 static void disconnected(void *self)
 {
 	struct site *site = self;
@@ -165,6 +166,18 @@ static void check_routes(struct site *site)
 	site->unrouted = routed == site->routed_families ? 0 : site->unrouted + 1;
 }
 
+// Continues the announcement of the previous control plane, if it has not expired.
+static void resume(struct site *site, uint64_t now)
+{
+	struct announcer *announcer = &site->announcer;
+	announcer_start(announcer, site->context->config, now);
+	const struct grace_health before = {
+		.unfit = announcer->announced ? NULL : "the entrances are withdrawn",
+		.is_usable = announcer->ranked,
+		.faults = announcer->ranked ? announcer->rank : SITE_UNUSABLE};
+	grace_resume(&site->grace, before, now);
+}
+
 // The first tick comes when control.sock has shown that no other control plane runs here.
 static uint64_t tick(void *self)
 {
@@ -173,6 +186,8 @@ static uint64_t tick(void *self)
 	const uint64_t now = uv_now(context->loop);
 	if (!is_in_site(context->config))
 		return UINT64_MAX;
+	if (site->ticked_ms == 0 && context->config->address.entrance_count > 0)
+		resume(site, now);
 	age_findings(site, now);
 	if (now >= site->routes_due_ms) {
 		check_routes(site);
@@ -188,7 +203,10 @@ static uint64_t tick(void *self)
 		standing_overflow(&site->findings, &context->overflow);
 	if (context->config->address.entrance_count == 0)
 		return TICK_MS;
-	announcer_tick(&site->announcer, context->config, &wish, now);
+	// A new control plane renews no address before it serves. Otherwise one that crashes at
+	// each start would keep the routes for ever.
+	if (!site->grace.resumes || !context->unfit)
+		announcer_tick(&site->announcer, context->config, &wish, now);
 	if (now >= site->bgp_due_ms) {
 		site->bgp = bgp_is_connected(&site->bgp_socket);
 		site->bgp_due_ms = now + BGP_MS;
@@ -272,7 +290,7 @@ static int open_site(struct service_context *context, void **self, char error[SE
 static void stop(void *self)
 {
 	struct site *site = self;
-	announcer_stop(&site->announcer);
+	announcer_stop(&site->announcer, site->context->config);
 }
 
 // ---- telling ----

@@ -227,7 +227,6 @@ lab_site_systemctl() {
 	[ "$1" = restart ] || { lab_alive "${3#relay-}" && return; } || return
 	for unit in "${@:2}"; do
 		lab_stop "${unit#relay-}"
-		[ "$unit" != relay-controlplane ] || lab_in "$LAB_RELAY_SPACE" "$LAB_BIN/relayctl" site withdraw # ExecStopPost=
 	done
 	lab_site_relay "$LAB_SITE_NUMBER"
 	for unit in "${@:2}"; do

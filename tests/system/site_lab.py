@@ -7,6 +7,7 @@ import os
 import pathlib
 import select
 import shutil
+import signal
 import subprocess
 import threading
 import time
@@ -47,6 +48,16 @@ class Machine:
 
     def pid(self, daemon):
         return int((self.folder / f"{daemon}.pid").read_text())
+
+    def end(self, daemon, how):
+        """Sends the signal at once, without the time that a shell takes to start. Returns when the daemon has ended."""
+        process = os.pidfd_open(self.pid(daemon))
+        try:
+            (self.folder / f"{daemon}.pid").unlink()
+            signal.pidfd_send_signal(process, how)
+            assert select.select([process], [], [], lab.patient(15))[0], f"{daemon} has not ended on {self}"
+        finally:
+            os.close(process)
 
     def has(self, address):
         return f" {address}/" in lab.run_in(self.space, "ip", "-o", "address").stdout

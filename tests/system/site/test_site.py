@@ -10,6 +10,7 @@ import contextlib
 import json
 import pathlib
 import re
+import signal
 import subprocess
 import sys
 
@@ -116,15 +117,10 @@ def _():
         expect(f"answers of {address}", len(client.inbox), int(address in (lab.HOME4, lab.HOME6)))
 
 
-@check("the unit withdraws the entrances of a killed control plane; so does a control plane whose dataplane is stopped")
+@check("a control plane withdraws the entrances when its dataplane is stopped")
 def _():
     standby = ONE if site_lab.holder().number == 2 else TWO
     others = [3 - standby.number]
-    unit = (lab.ROOT / "scripts/install.d/relay-controlplane.service").read_text()
-    standby.run("lab_stop controlplane KILL; " + re.search(r"^ExecStopPost=-@PREFIX@/bin/(.*)", unit, re.M)[1])
-    wait_for(lambda: site_lab.announced() == site_lab.announced(lab.ENTRANCE6) == others, 5, "the withdrawal")
-    standby.run("lab_controlplane_start")
-    site_lab.wait_until_whole()
     standby.run("lab_stop dataplane INT")
     wait_for(lambda: site_lab.announced() == others, 5, "the withdrawal")
     expect("relayctl site", (standby.relayctl("site").returncode, standby.told("site")["reason"]),
@@ -135,43 +131,106 @@ def _():
     site_lab.wait_until_whole()
 
 
-@check("TLS calls at the entrance and the home address go on when the dataplane restarts or crashes")
-def _():
-    site_lab.wait_until_well()
-    machine, echo, calls = site_lab.holder(), site_lab.Echo(), []
+ECHO = site_lab.Echo()
 
-    def lands_here(server):
-        client, response = site_lab.allocate_by_tls(server)
-        expect("Allocate and ChannelBind", (response.code, client.bind(0x4000, echo.place).code), (0, 0))
+
+@contextlib.contextmanager
+def calls_on(machine, *ways):
+    """Yields a call on this machine for each way, which is a function that allocates and the server's address."""
+    def lands_here(allocate, server):
+        client, response = allocate(server)
+        expect("Allocate and ChannelBind", (response.code, client.bind(0x4000, ECHO.place).code), (0, 0))
         if client.relayed[0][0] == machine.own4:
             return client
         client.refresh(0)
         return client.close()
-
-    def echoes(call, word):
-        call.send_channel(0x4000, word)
-        return call.receive(1) == ("channel", 0x4000, word)
-
+    calls = []
     try:
-        for server in lab.ENTRANCE4, lab.HOME4:
-            calls.append(wait_for(lambda: lands_here(server), 60, "a call on the holder"))
-        for how in "TERM", "KILL":
-            machine.run(f"lab_stop dataplane {how}")
-            wait_for(lambda: not machine.told("site")["fit"], 15, "the control plane to notice")
-            told = machine.told("site")
-            expect("during the gap", (told["announced"], told.get("rank"), told["usable"]), (True, 0, True))
-            expect("keepalived's check", machine.relayctl("site", "tolerate", "0").returncode, 0)
-            machine.run("lab_dataplane_start")
-            for call in calls:
-                wait_for(lambda: echoes(call, how.encode()), 30, f"a call to go on after SIG{how}")
-            site_lab.wait_until_well()
+        for way in ways:
+            calls.append(wait_for(lambda: lands_here(*way), 60, f"a call on {machine}"))
+        yield calls
     finally:
-        if not (machine.folder / "dataplane.pid").exists():
-            machine.run("lab_dataplane_start")
+        for daemon in "dataplane", "controlplane":
+            if not (machine.folder / f"{daemon}.pid").exists():
+                machine.run(f"lab_{daemon}_start")
         for call in calls:
             with contextlib.suppress(OSError, turn_client.Silence):
                 call.refresh(0)
             call.close()
+
+
+def go_on(calls, word):
+    def echoes(call):
+        call.send_channel(0x4000, word.encode())
+        return call.receive(1) == ("channel", 0x4000, word.encode())
+    for call in calls:
+        wait_for(lambda: echoes(call), 30, f"a call to go on: {word}")
+
+
+@check("TLS calls at the entrance and the home address go on when the dataplane restarts or crashes")
+def _():
+    def in_gap():
+        """Asks as keepalived does. One answer shows the gap and is judged, so no time passes between the two."""
+        done = machine.relayctl("-j", "site", "tolerate", "0")
+        told = json.loads(done.stdout or "{}")
+        return told.get("reason") == "relay-dataplane does not answer" and (done.returncode, told)
+    site_lab.wait_until_well()
+    machine = site_lab.holder()
+    with calls_on(machine, (site_lab.allocate_by_tls, lab.ENTRANCE4), (site_lab.allocate_by_tls, lab.HOME4)) as calls:
+        for how in signal.SIGTERM, signal.SIGKILL:
+            # The gap keeps the health from just before it, which a slow machine may spoil at any earlier time.
+            site_lab.wait_until_well()
+            wait_for(lambda: machine.told("site").items() >= {("fit", True), ("faults", 0), ("rank", 0)}, 30, "a fit machine")
+            machine.end("dataplane", how)
+            code, told = wait_for(in_gap, 15, "the control plane to notice")
+            machine.run("lab_dataplane_start")
+            expect("during the gap", (told["announced"], told.get("rank"), told["usable"]), (True, 0, True))
+            expect("keepalived's check", code, 0)
+            go_on(calls, f"after {how.name}")
+    site_lab.wait_until_well()
+
+
+def entrance_addresses(machine):
+    """Returns the seconds that each entrance has left, by the index and name of its interface."""
+    links = json.loads(lab.run_in(machine.space, "ip", "-j", "address").stdout)
+    return {(link["ifindex"], link["ifname"], one["local"]): one["valid_life_time"]
+            for link in links for one in link["addr_info"] if one["local"] in (lab.ENTRANCE4, lab.ENTRANCE6)}
+
+
+def prolong(machine, addresses):
+    lines = [f"address change {address} dev {name} valid_lft 600 preferred_lft 600" + " nodad" * (":" in address)
+             for _, name, address in addresses]
+    expect("ip", lab.run_in(machine.space, "ip", "-batch", "-", input="\n".join(lines)).stderr, "")
+
+
+@check("calls at the entrance go on when the control plane restarts or crashes; without one, the routes are due to expire")
+def _():
+    def lives():
+        """Returns the longest lifetime on each interface."""
+        found = entrance_addresses(machine)
+        return {key[1]: found[key] for key in sorted(found, key=found.get)}
+    site_lab.wait_until_well()
+    machine = ONE if site_lab.holder().number == 2 else TWO
+    before = entrance_addresses(machine).keys()
+    with reloaded("turn", "redirect = no"), calls_on(machine, (site_lab.allocate_by_tls, lab.ENTRANCE4),
+                                                     (site_lab.allocate_by_tls, lab.ENTRANCE6),
+                                                     (site_lab.allocate, lab.ENTRANCE4)) as calls:
+        for how, most in (signal.SIGTERM, 6), (signal.SIGKILL, 30):
+            machine.end("controlplane", how)
+            left = lives()
+            prolong(machine, before)  # so that a slow machine has time, too
+            expect("interfaces that stay", sorted(left), ["entrance-rank0", "entrance0"])
+            assert left["entrance0"] <= most and left["entrance-rank0"] <= 6, left
+            go_on(calls, f"during {how.name}")
+            # A control plane that cannot serve renews nothing.
+            with site_faults.hung(machine.pid("dataplane")):
+                machine.run("lab_controlplane_start")
+                told = wait_for(lambda: (now := machine.told("site")).get("announced") and now, 15, "the new control plane")
+                expect("before it serves", (told["fit"], told["rank"], min(lives().values()) > 30), (False, 0, True))
+            wait_for(lambda: max(lives().values()) <= 30, 15, "the renewal")
+            site_lab.wait_until_well()
+            expect("the interfaces", entrance_addresses(machine).keys(), before)
+            go_on(calls, f"after {how.name}")
 
 
 @check("a full machine sends new clients to the other one, and keeps its routes")

@@ -48,7 +48,7 @@ def _():
     expect("dataplanes", [one.pid("dataplane") for one in MACHINES], before)
 
 
-@check("a reload moves no address; after a restart of the control plane the home stays, and the entrances await their delay")
+@check("a reload or a restart of the control plane moves no address; after a stop, the entrances expire and await their delay")
 def _():
     holder = site_lab.holder()
     others = [one.number for one in MACHINES if one.number != holder.number]
@@ -56,8 +56,12 @@ def _():
     holder.reload("entrance-delay = 10", "entrance-delay = 600")
     lab.stays(lambda: len(site_lab.announced()) == 3, 2, "the announcement")
     holder.run("systemctl restart relay-controlplane")
-    wait_for(lambda: site_lab.announced() == others, 5, "the withdrawal")
-    lab.stays(lambda: holder.has(lab.HOME4) and site_lab.announced() == others, 15, "the home address without entrances")
+    lab.stays(lambda: holder.has(lab.HOME4) and len(site_lab.announced()) == 3, 20, "the home address and the entrances")
+    holder.run("lab_stop controlplane")
+    wait_for(lambda: site_lab.announced() == site_lab.announced(lab.ENTRANCE6) == others, 8, "the routes to expire")
+    wait_for(lambda: not holder.has(lab.ENTRANCE4) and not holder.has(lab.ENTRANCE6), 8, "the addresses to expire")
+    holder.run("lab_controlplane_start")
+    lab.stays(lambda: site_lab.announced() == others, 15, "the delay")
     holder.reload("entrance-delay = 600", "entrance-delay = 10")
     holder.run("systemctl restart relay-controlplane")
     site_lab.wait_until_whole()
@@ -144,6 +148,12 @@ def _():
     machine.run("relayctl drain")
     wait_for(lambda: site_lab.announced() == site_lab.announced(lab.ENTRANCE6) == [1, 2], 5, "the withdrawal")
     machine.run("relayctl undrain")
+    site_lab.wait_until_whole()
+    machine.run("systemctl restart relay-controlplane")
+    lab.stays(lambda: site_lab.announced() == site_lab.announced(lab.ENTRANCE6) == [1, 2, 3], 35, "the announcement")
+    machine.run("lab_stop controlplane KILL")
+    wait_for(lambda: site_lab.announced() == site_lab.announced(lab.ENTRANCE6) == [1, 2], 32, "the routes to expire")
+    machine.run("lab_controlplane_start")
     site_lab.wait_until_whole()
 
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What a machine of a site announces while its dataplane restarts, on a virtual clock.
+// What a machine of a site announces while one of its planes restarts, on a virtual clock.
 #include "controlplane/site/grace.h"
 #include "dataplane/api/keeper.h"
 
@@ -80,6 +80,43 @@ static void a_restart_does_not_announce_an_unfit_machine(void **state)
 	pass(1000, GRACE_CONNECTED, well, well);
 }
 
+static void a_new_control_plane_announces_as_before_until_it_is_fit(void **state)
+{
+	(void)state;
+	const struct grace_health frontless = {.unfit = "no front", .is_usable = true, .faults = 2};
+	grace_resume(&grace, well, now_ms);
+	pass(1000, GRACE_AWAITED, down, well);
+	pass(1000, GRACE_CONNECTED, frontless, well);
+	pass(TICK_MS, GRACE_CONNECTED, limping, limping);
+	pass(TICK_MS, GRACE_CONNECTED, down, down);
+}
+
+static void a_new_control_plane_gives_up_if_it_stays_unfit_or_drains(void **state)
+{
+	(void)state;
+	grace_resume(&grace, well, now_ms);
+	pass(1000, GRACE_CONNECTED, down, well);
+	pass(GRACE_SETTLE_MS - 1000, GRACE_AWAITED, down, well);
+	pass(TICK_MS, GRACE_CONNECTED, down, down);
+
+	grace_resume(&grace, well, now_ms);
+	pass(TICK_MS, GRACE_LEAVING, down, down);
+
+	grace_resume(&grace, down, now_ms);
+	pass(TICK_MS, GRACE_AWAITED, down, down);
+}
+
+// relay-upgrade --local restarts the dataplane before relay-front has found the new control plane.
+static void a_restart_of_the_dataplane_may_follow_at_once(void **state)
+{
+	(void)state;
+	grace_resume(&grace, well, now_ms);
+	pass(TICK_MS, GRACE_CONNECTED, down, well);
+	grace_apply(&grace, grace.before, GRACE_AWAITED, now_ms); // the link is down
+	pass(KEEPER_GAP_MS - 1000, GRACE_AWAITED, down, well);
+	assert_false(grace.resumes);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -88,6 +125,11 @@ int main(void)
 			a_dataplane_that_stays_away_or_broken_loses_the_addresses, reset),
 		cmocka_unit_test_setup(a_stop_or_drain_ends_the_grace_period, reset),
 		cmocka_unit_test_setup(a_restart_does_not_announce_an_unfit_machine, reset),
+		cmocka_unit_test_setup(
+			a_new_control_plane_announces_as_before_until_it_is_fit, reset),
+		cmocka_unit_test_setup(
+			a_new_control_plane_gives_up_if_it_stays_unfit_or_drains, reset),
+		cmocka_unit_test_setup(a_restart_of_the_dataplane_may_follow_at_once, reset),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
