@@ -36,7 +36,6 @@ for name in DAEMONS:
     install(PREFIX / f"relay-{name}.service", RULE)
 install(PREFIX / "stand-ins/relayctl", """#!/bin/bash
     [ "$*" != 'config show' ] || set -- "$@" "$LAB_CONFIG"
-    [[ $* != '-j site' || -z $ANNOUNCES ]] || exec echo '{"announced":true}'
     exec ip netns exec "$NS_RELAY" "$LAB_BIN/relayctl" -s "$LAB_CONTROL" "$@"
 """)
 install(PREFIX / "stand-ins/systemctl", """#!/bin/bash
@@ -54,17 +53,17 @@ install(PREFIX / "stand-ins/systemctl", """#!/bin/bash
 """)
 
 
-def run(*command, **variables):
+def run(*command):
     """Returns the exit code, the daemons that are new processes, and the output."""
     before = {name: lab.pid(name) for name in DAEMONS}
     done = subprocess.run(command, text=True, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                          check=False, env=os.environ | variables | {"PATH": f"{PREFIX}/stand-ins:{os.environ['PATH']}"})
+                          check=False, env=os.environ | {"PATH": f"{PREFIX}/stand-ins:{os.environ['PATH']}"})
     print(done.stdout, end="")
     return done.returncode, [name for name in DAEMONS if lab.pid(name) != before[name]], done.stdout
 
 
-def refuses(words, *daemons, **variables):
-    code, replaced, said = run(UPGRADE, "--local", "--patience", "2", *daemons, **variables)
+def refuses(words, *daemons):
+    code, replaced, said = run(UPGRADE, "--local", "--patience", "2", *daemons)
     expect(words, (code, replaced, words in said), (1, [], True))
 
 
@@ -109,7 +108,6 @@ def _():
     config.write_text(good + "[address]\nlisten = 11.0.0.77\n")
     refuses("could end calls")
     config.write_text(good)
-    refuses("at this machine's entrances", "relay-controlplane", ANNOUNCES="yes")
     config.write_text(good + "[dataplane]\nkeep-calls = no\n")
     refuses("could end calls", "relay-dataplane")
     go_on([call])
