@@ -182,12 +182,13 @@ bool credit_take(struct server *server, struct exchange *exchange, const uint8_t
 	return true;
 }
 
-void credit_refund(struct server *server, struct exchange *exchange,
-	const uint8_t credit[static SERVICES_CREDIT_SIZE], uint32_t kib)
+void credit_refund(
+	struct server *server, struct exchange *exchange, const uint8_t *credit, uint32_t kib)
 {
 	const uint32_t now = server_time();
 	const uint64_t source = exchange->source;
-	if (exchange->hops == 0 && budget_used(&server->credits, credit, ID_SIZE, now) >= kib)
+	if (credit && exchange->hops == 0 &&
+		budget_used(&server->credits, credit, ID_SIZE, now) >= kib)
 		budget_use(&server->credits, credit, ID_SIZE, now, now, -(int32_t)kib);
 	budget_pour(&server->sources, &source, sizeof(source), now, LEVEL_HOUR,
 		-(int32_t)exchange->cost);

@@ -131,9 +131,9 @@ void credit_set_daily_share(
 bool credit_take(struct server *server, struct exchange *exchange, const uint8_t *credit,
 	uint32_t kib, enum room room);
 // Gives back the amounts that credit_take has charged for a request. Call it if the request has
-// stored nothing new.
-void credit_refund(struct server *server, struct exchange *exchange,
-	const uint8_t credit[static SERVICES_CREDIT_SIZE], uint32_t kib);
+// stored nothing new. `credit` is the one that credit_take got, and may be NULL.
+void credit_refund(
+	struct server *server, struct exchange *exchange, const uint8_t *credit, uint32_t kib);
 // Creates a pass: a bearer token that this relay gives to another relay. The other relay shows the
 // pass in its later HTTPS requests, to authenticate itself. `source` identifies the other relay.
 // The caller must already have authenticated it.

@@ -126,8 +126,14 @@ static void on_done(void *context, CURL *curl, CURLcode result)
 		push_app_hear(job, verdict);
 	else if (!origin->app)
 		push_failure_note_web(origin, verdict.outcome);
-	verdict.outcome.is_app_paused = verdict.outcome.result == PUSH_failed && origin->app &&
-					origin->app->paused_until_ms > uv_now(&origin->push->loop);
+	if (origin->app) {
+		verdict.outcome.is_app_paused =
+			verdict.outcome.result == PUSH_failed &&
+			origin->app->paused_until_ms > uv_now(&origin->push->loop);
+	} else if (status == 503 && push_is_gateway(&job->token)) {
+		verdict.outcome.is_app_paused = true;
+		verdict.outcome.is_polled = verdict.outcome.after_s > 0;
+	}
 	if (verdict.is_foreign)
 		pass_on(origin->push, stop(job), verdict.outcome);
 	else
@@ -196,7 +202,10 @@ static void serve(struct push_origin *origin)
 			const uint32_t after_s =
 				(uint32_t)((app->paused_until_ms - now_ms) / 1000 + 1);
 			push_finish(push, dequeue(job),
-				(struct push_outcome){PUSH_paused, after_s, app->reason, true});
+				(struct push_outcome){.result = PUSH_paused,
+					.after_s = after_s,
+					.reason = app->reason,
+					.is_app_paused = true});
 		} else if (now_ms > job->queued_ms + PUSH_TIMEOUT_MS) {
 			push_finish(push, dequeue(job), paused);
 		} else if (origin->running >= origin->window ||

@@ -28,9 +28,12 @@ struct push_outcome {
 	//   drop a background push that the provider has accepted.
 	uint32_t after_s;
 	struct services_wake_reason reason;
-	// The push failed, and its whole app is paused. The token needs no pause of its own, and
-	// the push is worth another try after push_resume.
+	// The push failed, and its whole app is paused, here or at its gateway. The token needs no
+	// pause of its own, and the push is worth another try after push_resume.
 	bool is_app_paused;
+	// The gateway has said when to ask again. Its operator may end the pause at any time, and
+	// it cannot tell us, so the retries do not back off.
+	bool is_polled;
 };
 typedef void (*push_done)(void *context, struct push_outcome outcome);
 

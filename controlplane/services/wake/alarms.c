@@ -21,6 +21,7 @@ enum {
 	RETRIES = 8,
 	RETRY_LEAST_MS = 10000,
 	RETRY_MAX_MS = 900000,
+	POLLED_MAX_MS = RETRIES * 1200000, // as long as the retries after a refused key take
 	FOLLOWED_MS = 60000,
 	STORE_BUSY_MS = 1000,
 	FLUSH_MS = 2000,
@@ -41,6 +42,7 @@ struct alarm {
 	bool has_reason;            // in the store
 	uint16_t status;            // of that reason
 	unsigned failures;
+	uint32_t polled_ms; // the sum of the waits that a gateway has asked for
 	uint64_t accepted_ms;
 };
 
@@ -127,9 +129,20 @@ static uint64_t retry(struct alarm *alarm, uint32_t least_s)
 	return ms;
 }
 
+// Waits as long as a gateway has asked. Returns false if the push is not worth that any more.
+static bool poll_gateway(struct alarm *alarm, uint32_t after_s)
+{
+	const uint32_t ms = after_s * 1000 > RETRY_LEAST_MS ? after_s * 1000 : RETRY_LEAST_MS;
+	if (!is_needed(alarm) || alarm->polled_ms >= POLLED_MAX_MS)
+		return false;
+	alarm->polled_ms += ms;
+	wait_for(alarm, ms + randombytes_uniform(ms / 4));
+	return true;
+}
+
 static void note_accepted(struct wake *wake, struct alarm *alarm, uint32_t repeat_s)
 {
-	alarm->failures = 0;
+	alarm->failures = alarm->polled_ms = 0;
 	alarm->accepted_ms = uv_now(alarm->timer.loop);
 	wake->counters[WAKE_followed] += alarm->was_pulled;
 	if (alarm->has_newer) {
@@ -181,7 +194,9 @@ static void on_pushed(void *context, struct push_outcome outcome)
 		break;
 	default: {
 		alarm->is_app_paused = outcome.is_app_paused;
-		const uint64_t ms = retry(alarm, outcome.after_s);
+		const uint64_t ms = outcome.is_polled && poll_gateway(alarm, outcome.after_s)
+					    ? 0
+					    : retry(alarm, outcome.after_s);
 		rations_return(&server->wake->rations, ration,
 			outcome.is_app_paused ? 0 : uv_now(server->loop) + ms);
 		break;

@@ -18,6 +18,7 @@ enum {
 	TEXT_LENGTH = 2 * SERVICES_CODE_SIZE,
 	SENDERS = 2, // the relays of a card
 	RETRY_GAP_MS = 5000,
+	POLL_S = 60, // the longest Retry-After for a fault that a reload may end
 };
 
 // The same token gets the same path, so an app can ask at each start.
@@ -137,14 +138,16 @@ void gateway_check_push(const struct server *server, struct exchange *exchange)
 {
 	const char *path = exchange->path + strlen(GATEWAY_PATH);
 	struct services_token token;
-	if (!unseal(server, path, &token))
+	if (!unseal(server, path, &token)) {
 		exchange_answer(exchange, 404, NULL, 0);
-	else if (!is_gateway(server) || !push_serves(server->wake->push, &token))
+	} else if (!is_gateway(server) || !push_serves(server->wake->push, &token)) {
+		exchange->retry_ms = POLL_S * 1000;
 		exchange_answer(exchange, 503, NULL, 0);
-	else if (!decrypt(server, exchange, path))
+	} else if (!decrypt(server, exchange, path)) {
 		exchange_answer(exchange, 400, NULL, 0);
-	else
+	} else {
 		exchange->body[SERVICES_CODE_SIZE] = (uint8_t)kind_of(exchange, &token);
+	}
 	sodium_memzero(&token, sizeof(token));
 }
 
@@ -182,14 +185,24 @@ static struct ration_id find_limits(
 static void on_pushed(void *context, struct push_outcome outcome)
 {
 	struct exchange *exchange = context;
-	const struct server *server = exchange->server;
-	// The sender retries, and must not use up the few background pushes with that.
+	struct server *server = exchange->server;
+	// The sender retries. That must use up neither the few background pushes, nor any limit
+	// while the app is paused.
 	if (outcome.result == PUSH_failed || outcome.result == PUSH_paused) {
 		struct services_token token = {0};
 		const struct ration_id ration = find_limits(server, exchange, &token);
-		if (rations_are_background(ration))
+		if (outcome.is_app_paused)
+			rations_return(&server->wake->rations, ration, 0);
+		else if (rations_are_background(ration))
 			rations_return(&server->wake->rations, ration,
 				uv_now(server->loop) + RETRY_GAP_MS);
+	}
+	if (outcome.is_app_paused && outcome.result == PUSH_paused) {
+		credit_refund(server, exchange, NULL, 1);
+		outcome.after_s = outcome.after_s < POLL_S ? outcome.after_s : POLL_S;
+	} else if (outcome.is_app_paused && outcome.after_s == 0 &&
+		   exchange->body[SERVICES_CODE_SIZE] != PUSH_CALL) {
+		outcome.after_s = RETRY_GAP_MS / 1000; // keeps the sender from backing off
 	}
 	answer_push(exchange, outcome);
 }

@@ -159,6 +159,41 @@ def _():
     expect("after a success", one.query(), bytes([OK]))
 
 
+@check("a reload at the gateway ends an app's pause within 75 s, and one at the device's relay at once")
+def _():
+    def refused(one):
+        before = counted(HOME, "web", "throttled")
+        one.device.answers = [error("fcm", 403)]
+        one.letter().next()
+        wait_for(lambda: counted(HOME, "web", "throttled") > before, 10, "the gateway's 503")
+
+    def asks_again(act):
+        before = counted(HOME, "web", "throttled"), counted(GATEWAY, "fcm", "paused")
+        act()
+        wait_for(lambda: counted(HOME, "web", "throttled") > before[0] and counted(GATEWAY, "fcm", "paused") > before[1], 10,
+                 "another try")
+
+    def reload(relay):
+        expect("the reload", relay.relayctl("reload").returncode, 0)
+
+    def resume_gateway():
+        reload(GATEWAY)
+        wait_for(lambda: "resumes in" not in GATEWAY.relayctl("push").stdout, 10, "the end of the pause")
+
+    first, second = (asleep(by_gateway, "fcm", visible=True) for _ in range(2))
+    refused(first)
+    for _ in range(4):  # a relay that backed off would wait longer now
+        asks_again(lambda: jump(76))
+    resume_gateway()
+    jump(76)
+    first.device.next()
+    refused(second)
+    asks_again(lambda: reload(HOME))
+    resume_gateway()
+    reload(HOME)
+    second.device.next()
+
+
 @check("a push that Edge throttles comes later")
 def _():
     one = asleep(direct, "web", system="edge")
