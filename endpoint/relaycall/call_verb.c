@@ -214,11 +214,15 @@ static int begin(struct call_run *c)
 	if (c->answers)
 		sound_close(&c->sound); // it was only checked
 	c->run.questions.command = obey;
+	if (code != BR_OK)
+		return code;
 	// A script's input may be meant for its later commands, as in a "while read" loop.
 	const bool asks = c->answers ? !o->automatic : o->cover;
-	if (code == BR_OK && (asks || o->muted || isatty(STDIN_FILENO)))
+	if (asks || o->muted || isatty(STDIN_FILENO))
 		run_read_answers(&c->run);
-	return code;
+	if (!c->run.questions.open)
+		run_peek_for_mute(&c->run);
+	return BR_OK;
 }
 
 static int talk(const struct relaycall_options *options, bool answers)

@@ -141,11 +141,10 @@ static bool edit(struct questions *q, char key)
 	} else if (keyboard_is(key, VKILL)) {
 		q->typed = 0;
 	} else if (keyboard_is(key, VEOF) && q->typed == 0) {
-		end_of_input(q);
-		if (q->command != NULL)
-			fputs("The input is closed, so mute and other commands no longer work. "
-			      "Ctrl-C still does.\n",
-				stderr);
+		if (q->command == NULL) // otherwise the user would lose mute
+			end_of_input(q);
+		while (q->count > 0 && !q->has_no_default)
+			answer(q, false);
 	} else {
 		return false;
 	}

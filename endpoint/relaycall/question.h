@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Asks on the terminal, one question after the other, whether a call is to be accepted, or made. A
-// line that begins with y is a yes; the end of input is a no to everything.
+// line that begins with y is a yes; the end of input is a no to everything. If there are commands,
+// Ctrl-D is a no only to the questions that wait, and the terminal stays open.
 //
 // An answer counts only for the question that was shown before its first letter was typed. On a
 // terminal, none counts in the second after a question has gone by itself. No input is discarded.

@@ -119,6 +119,7 @@ static bool is_standard_input(const char *path)
 
 void run_read_answers(struct run *run)
 {
+	shared_input_end(&run->shared);
 	if (is_standard_input(run->options->in))
 		run->questions.over = true;
 	else if (run->questions.answered == NULL)
@@ -143,6 +144,19 @@ bool run_obey_mute(struct run *run, const char *line)
 	if (run_mute(run, mutes) == BR_OK)
 		relaycall_fail(0, "the microphone is %s", mutes ? "off" : "on");
 	return true;
+}
+
+static bool on_shared_line(void *context, const char *line)
+{
+	return run_obey_mute(context, line);
+}
+
+void run_peek_for_mute(struct run *run)
+{
+	if (is_standard_input(run->options->in))
+		return;
+	run->shared = (struct shared_input){.command = on_shared_line, .context = run};
+	shared_input_begin(&run->shared, br_loop(run->br));
 }
 
 static void on_signal(uv_signal_t *handle, int number)
@@ -176,6 +190,7 @@ int run_wait(struct run *run, int code)
 	for (size_t i = 0; i < 3; i++)
 		uv_close((uv_handle_t *)&run->signals[i], NULL);
 	questions_end(&run->questions);
+	shared_input_end(&run->shared);
 	output_end_status();
 	return code == BR_STOPPED ? RELAYCALL_INTERRUPTED : code;
 }

@@ -4,6 +4,7 @@
 
 #include "endpoint/relaycall/output.h"
 #include "endpoint/relaycall/question.h"
+#include "endpoint/relaycall/shared_input.h"
 
 struct run {
 	const struct relaycall_options *options;
@@ -14,6 +15,7 @@ struct run {
 	bool made;            // the client has made the identity
 	bool muted;           // the microphone is off
 	struct questions questions;
+	struct shared_input shared;
 	uv_signal_t signals[3];
 	// Gets the events that are not common. The verb's struct begins with its run. May be NULL.
 	void (*event)(struct run *run, const struct br_event *event);
@@ -33,6 +35,9 @@ struct run_relay run_format_relay(const struct endpoint_contact_relay *relay);
 // Begins to read answers and commands from the standard input, unless --in takes sound from it.
 // Each answer accepts or ends the id of its question.
 void run_read_answers(struct run *run);
+// Obeys mute and unmute on a standard input that is no terminal, and leaves other lines unread.
+// Does nothing if --in takes sound from it. run_read_answers ends this.
+void run_peek_for_mute(struct run *run);
 // Turns the microphone of run->id off or on. Returns an exit code.
 int run_mute(struct run *run, bool muted);
 // Obeys the commands mute and unmute. Returns false for any other line.

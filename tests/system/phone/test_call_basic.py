@@ -8,8 +8,10 @@ wrong is said, with its exit code. test_call_measured.py looks at the voice.
 """
 import os
 import pathlib
+import socket
 import subprocess
 import sys
+import wave
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import calls
@@ -65,11 +67,17 @@ def muted():
 def piped():
     calls.answer("bob", "--in", "silence", "--out", calls.path("piped.wav"))
     said = calls.speech("piped", "Four hours of steady work faced us.")
-    with subprocess.Popen(["cat", said], stdout=subprocess.PIPE) as cat:
+    # A late process may hang up with its last packets unsent, so a second of silence follows the words.
+    padded = calls.path("padded.wav")
+    with wave.open(said) as words, wave.open(padded, "wb") as file:
+        file.setparams(words.getparams())
+        file.writeframes(words.readframes(words.getnframes()) + bytes(2 * words.getframerate()))
+    with subprocess.Popen(["cat", padded], stdout=subprocess.PIPE) as cat:
         alice = calls.Run("alice", "call", calls.CARDS["bob"], "--in", "/dev/stdin", "--out", "none", "--hangup-at-end",
                           "--muted", stdin=cat.stdout)
         assert "unknown command" not in alice.ends(0), alice.said()
-    assert alice.record()["voice"]["sent"] >= 50 * calls.seconds(said), alice.record()
+    voice = alice.record()["voice"]
+    assert voice["sent"] + voice["unsent"] >= 50 * calls.seconds(said), alice.record()
 
 
 @lab.check("a call in a script leaves the script's input to its later commands")
@@ -80,6 +88,39 @@ def scripted():
                           "--hangup-at-end", stdin=script.stdout)
         assert "type mute" not in alice.ends(0), alice.said()
         lab.expect("the rest of the input", script.stdout.read(), b"next line\n")
+
+
+@lab.check("without --muted, mute works from a pipe, a socket and a file, up to the first other line")
+def shared():
+    def start(stdin):
+        return calls.Run("bob", "answer", "--auto", "--in", "tone", "--out", "none", stdin=stdin)
+    for ours, theirs in os.pipe()[::-1], [end.detach() for end in socket.socketpair()]:
+        with open(theirs, "rb") as rest, open(ours, "wb", buffering=0) as script:
+            script.write(b"mute\nunm")
+            bob = start(rest).says("the microphone is off")
+            script.write(b"ute\ncarol\nmute\n")
+            bob.says("the microphone is on").says("mute and unmute no longer work").interrupt().ends(0)
+            script.close()
+            lab.expect("the rest of the input", rest.read(), b"carol\nmute\n")
+    with open(calls.path("script"), "w+b", buffering=0) as file:
+        file.write(b"mute\ncarol\n")
+        file.seek(0)
+        start(file).says("the microphone is off").says("no longer work").close()
+        lab.expect("the rest of the file", file.read(), b"carol\n")
+    calls.answer("bob", "--in", "silence", "--out", "none")
+    alice = calls.Run("alice", "call", calls.CARDS["bob"], "--in", "tone", "--out", "none", stdin=subprocess.PIPE)
+    lab.expect("muted at first", alice.event("status")["muted"], False)
+    alice.process.stdin.write("mute")  # a last line without its newline
+    alice.process.stdin.close()
+    lab.wait_for(lambda: alice.last("status")["muted"], 30, alice.said)
+
+
+@lab.check("mute works after Ctrl-D")
+def end_of_file():
+    bob = calls.Run("bob", "answer", "--auto", "--in", "tone", "--out", "none", terminal=True)
+    bob.event("registered")
+    bob.types("\x04mute\n")
+    bob.says("the microphone is off")
 
 
 @lab.check("--auto off: asked, declined, given up by the caller, and a second caller finds it busy")
