@@ -6,8 +6,11 @@
 #include "controlplane/front/blocklist.h"
 #include "controlplane/front/tls.h"
 
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sodium.h>
 #include <sys/epoll.h>
+#include <sys/socket.h>
 
 #include <errno.h>
 #include <stdlib.h>
@@ -214,11 +217,20 @@ void clients_end(struct front *front, struct client *client, enum front_counter 
 	TAILQ_INSERT_HEAD(&front->dead, client, link);
 }
 
+// The control plane may stop too, and then cannot remove the TIME_WAIT sockets. So the kernel is
+// told to reset each connection once the client has acknowledged all data and the FIN. That may
+// discard unread data, so HTTP is exempt.
 void clients_end_all(struct front *front)
 {
-	for (uint32_t i = 0; i < front->slots_used; i++)
-		if (front->slots[i])
-			clients_end(front, front->slots[i], FRONT_COUNT_none);
+	const int never = -1;
+	for (uint32_t i = 0; i < front->slots_used; i++) {
+		struct client *client = front->slots[i];
+		if (!client)
+			continue;
+		if (client->state != CLIENT_CLOSED && client->state != CLIENT_TUNNEL)
+			setsockopt(client->fd, IPPROTO_TCP, TCP_LINGER2, &never, sizeof(never));
+		clients_end(front, client, FRONT_COUNT_none);
+	}
 }
 
 void clients_bury(struct front *front)

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What of the configuration in force does not fit the machine, or nothing at all: warnings while
-// the relay runs. Each check also empties the kernel's TCP metrics.
+// the relay runs. Each check also removes past clients from the kernel's tables.
 #include "controlplane/machine/checks.h"
+#include "controlplane/machine/client_tables.h"
 #include "controlplane/machine/tcp_metrics.h"
 #include "controlplane/service.h"
 
@@ -15,6 +16,7 @@ struct machine_seen {
 	struct service_context *context;
 	struct machine machine; // empty at first
 	enum tcp_metrics_state tcp_metrics;
+	struct client_tables client_tables;
 	uint64_t read_ms;
 };
 
@@ -27,6 +29,12 @@ static int open_state(struct service_context *context, void **self, char error[S
 	seen->context = context;
 	*self = seen;
 	return 0;
+}
+
+static void stop(void *self)
+{
+	const struct machine_seen *seen = self;
+	client_tables_end_time_wait(seen->context->config);
 }
 
 static void free_state(void *self)
@@ -47,6 +55,7 @@ static void look(void *self, uint64_t age_ms)
 	machine_read(&seen->machine,
 		seen->context->config->dataplane.ports[0].type != CONFIG_PORT_SOCKET);
 	seen->tcp_metrics = tcp_metrics_flush(seen->context->config);
+	client_tables_check(&seen->client_tables, seen->context->config);
 	seen->read_ms = now;
 }
 
@@ -67,6 +76,7 @@ static void warn(const void *self, struct warnings *warnings)
 	if (seen->machine.interface_count)
 		machine_check(&seen->machine, seen->context->config, warnings);
 	tcp_metrics_warn(seen->tcp_metrics, warnings);
+	client_tables_warn(&seen->client_tables, warnings);
 	warn_of_file(seen->context->config, warnings);
 }
 
@@ -82,6 +92,7 @@ const struct service machine_service = {
 	.name = "machine",
 	.what = "the state of the machine",
 	.open = open_state,
+	.stop = stop,
 	.free = free_state,
 	.prepare = prepare,
 	.look = look,

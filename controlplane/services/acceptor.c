@@ -5,10 +5,11 @@
 #include <uv.h>
 
 #include <errno.h>
+#include <netinet/tcp.h>
 #include <stdlib.h>
 #include <unistd.h>
 
-enum { AT_ONCE = 16, PAUSE_MS = 100 };
+enum { AT_ONCE = 16, PAUSE_MS = 100, STUCK_MS = 30000 };
 
 struct acceptor {
 	uv_poll_t poll;
@@ -46,7 +47,9 @@ static void watch(uv_timer_t *pause)
 
 static int listen_at(int fd, const struct sockaddr_storage *address)
 {
-	const int on = 1;
+	const int on = 1, stuck_ms = STUCK_MS;
+	// Accepted sockets inherit this. It also ends a closed socket whose client has vanished.
+	setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &stuck_ms, sizeof(stuck_ms));
 	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
 	if (address->ss_family == AF_INET6)
 		setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &on, sizeof(on));

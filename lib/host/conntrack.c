@@ -89,6 +89,11 @@ void conntrack_ask_translated(struct conntrack_request *out)
 	put(out, CTA_STATUS, &status, sizeof(status));
 }
 
+void conntrack_ask_all(struct conntrack_request *out)
+{
+	begin(out, AF_UNSPEC, NLM_F_DUMP);
+}
+
 // ---- answers ----
 
 struct span {
@@ -114,7 +119,30 @@ static struct span find(struct span list, uint16_t type)
 	return (struct span){0};
 }
 
-bool conntrack_parse(const struct nlmsghdr *message, struct conntrack_entry *out)
+static bool read_endpoint(struct span tuple, bool is_source, struct net_endpoint *out)
+{
+	const struct span ip = find(tuple, CTA_TUPLE_IP);
+	const struct span v4 = find(ip, is_source ? CTA_IP_V4_SRC : CTA_IP_V4_DST);
+	const struct span v6 = find(ip, is_source ? CTA_IP_V6_SRC : CTA_IP_V6_DST);
+	const struct span port = find(
+		find(tuple, CTA_TUPLE_PROTO), is_source ? CTA_PROTO_SRC_PORT : CTA_PROTO_DST_PORT);
+	if (port.size != 2 || (v4.size != 4 && v6.size != 16))
+		return false;
+	*out = (struct net_endpoint){
+		.address = v4.size == 4 ? net_address_v4(v4.bytes) : net_address_v6(v6.bytes),
+		.port = (uint16_t)(port.bytes[0] << 8 | port.bytes[1])};
+	return true;
+}
+
+struct connection {
+	struct span tuple;
+	uint32_t status; // IPS_*
+	uint8_t protocol;
+};
+
+// `direction` is CTA_TUPLE_ORIG or CTA_TUPLE_REPLY.
+static bool read_connection(
+	const struct nlmsghdr *message, uint16_t direction, struct connection *out)
 {
 	const size_t head = sizeof(*message) + sizeof(struct nfgenmsg);
 	uint32_t flags;
@@ -123,22 +151,33 @@ bool conntrack_parse(const struct nlmsghdr *message, struct conntrack_entry *out
 		message->nlmsg_type != (NFNL_SUBSYS_CTNETLINK << 8 | IPCTNL_MSG_CT_NEW))
 		return false;
 	const struct span all = {(const uint8_t *)message + head, message->nlmsg_len - head};
-	const struct span status = find(all, CTA_STATUS), reply = find(all, CTA_TUPLE_REPLY);
-	const struct span ip = find(reply, CTA_TUPLE_IP), transport = find(reply, CTA_TUPLE_PROTO);
-	const struct span v4 = find(ip, CTA_IP_V4_DST), v6 = find(ip, CTA_IP_V6_DST);
-	const struct span protocol = find(transport, CTA_PROTO_NUM);
-	const struct span port = find(transport, CTA_PROTO_DST_PORT);
-	if (status.size != sizeof(flags) || protocol.size != 1 ||
-		protocol.bytes[0] != IPPROTO_UDP || port.size != 2 ||
-		(v4.size != 4 && v6.size != 16))
+	const struct span status = find(all, CTA_STATUS), tuple = find(all, direction);
+	const struct span protocol = find(find(tuple, CTA_TUPLE_PROTO), CTA_PROTO_NUM);
+	if (status.size != sizeof(flags) || protocol.size != 1)
 		return false;
 	memcpy(&flags, status.bytes, sizeof(flags));
-	*out = (struct conntrack_entry){
-		.source_translated = ntohl(flags) & IPS_SRC_NAT,
-		.destination_translated = ntohl(flags) & IPS_DST_NAT,
-		.answers_to = {.address = v4.size == 4 ? net_address_v4(v4.bytes)
-						       : net_address_v6(v6.bytes),
-			.port = (uint16_t)(port.bytes[0] << 8 | port.bytes[1])},
-	};
+	*out = (struct connection){tuple, ntohl(flags), protocol.bytes[0]};
 	return true;
+}
+
+bool conntrack_parse(const struct nlmsghdr *message, struct conntrack_entry *out)
+{
+	struct connection found;
+
+	if (!read_connection(message, CTA_TUPLE_REPLY, &found) || found.protocol != IPPROTO_UDP)
+		return false;
+	out->source_translated = found.status & IPS_SRC_NAT;
+	out->destination_translated = found.status & IPS_DST_NAT;
+	return read_endpoint(found.tuple, false, &out->answers_to);
+}
+
+bool conntrack_parse_untranslated(const struct nlmsghdr *message, struct conntrack_flow *out)
+{
+	struct connection found;
+
+	if (!read_connection(message, CTA_TUPLE_ORIG, &found) || found.status & IPS_NAT_MASK)
+		return false;
+	out->protocol = found.protocol;
+	return read_endpoint(found.tuple, true, &out->from) &&
+	       read_endpoint(found.tuple, false, &out->to);
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Builds and parses ctnetlink messages about the UDP flows that the kernel tracks. The caller owns
-// the socket.
+// Builds and parses ctnetlink messages about the flows that the kernel tracks. The caller owns the
+// socket.
 #pragma once
 
 #include "lib/net/address.h"
@@ -17,6 +17,11 @@ struct conntrack_entry {
 	struct net_endpoint answers_to; // where reply packets go: the flow's source after NAT
 };
 
+struct conntrack_flow {
+	uint8_t protocol;             // IPPROTO_TCP, for example
+	struct net_endpoint from, to; // of its first packet
+};
+
 // Returns true if IPv4 or IPv6 forwarding is on in the kernel. A host that does NAT for containers
 // has it on.
 bool conntrack_is_forwarding(void);
@@ -30,7 +35,12 @@ void conntrack_ask_one(struct conntrack_request *out, const struct net_endpoint 
 // Builds a request that lists all connections with source NAT. A kernel before 5.15 lists the other
 // connections, too.
 void conntrack_ask_translated(struct conntrack_request *out);
+// Builds a request that lists all connections.
+void conntrack_ask_all(struct conntrack_request *out);
 
 // Parses a ctnetlink message of nlmsg_len bytes. Malformed contents are safe. Returns false unless
 // it describes a UDP connection.
 bool conntrack_parse(const struct nlmsghdr *message, struct conntrack_entry *out);
+// Parses such a message, too. Returns false unless it describes a connection with ports and without
+// NAT.
+bool conntrack_parse_untranslated(const struct nlmsghdr *message, struct conntrack_flow *out);

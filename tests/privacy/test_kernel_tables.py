@@ -11,6 +11,7 @@ import pathlib
 import re
 import shutil
 import socket
+import ssl
 import struct
 import sys
 
@@ -57,8 +58,28 @@ def as_packaged():
     shell("relay", f"sysctl -qw {SETTING}=0; sysctl -qp {lab.ROOT}/scripts/install.d/sysctl.conf")
 
 
-def warnings():
-    return [text for text in lab.status()["warnings"] if "tcp_metrics" in text]
+def warnings(word="tcp_metrics"):
+    return [text for text in lab.status()["warnings"] if word in text]
+
+
+def follow(warning):
+    shell("relay", re.search('run "(.*?)"', warning)[1])
+
+
+def be_hung_up_on():
+    """Makes relay-front and relay-services close a connection first, in each family. The clients see an orderly end."""
+    for server, address in (lab.RELAY4, CLIENT4), (lab.RELAY6, CLIENT6):
+        with lab.namespace("client"):
+            plain, web = (socket.create_connection((server, port), 20, (address, 0)) for port in (3478, 443))
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+        with plain, context.wrap_socket(web, suppress_ragged_eofs=False) as web, web.makefile("rb") as answer:
+            web.sendall(b"GET /v1/node HTTP/1.1\r\nHost: relay\r\nConnection: close\r\n\r\n")
+            head, body = answer.read().split(b"\r\n\r\n", 1)
+            expect("the answer's size", len(body), int(re.search(rb"Content-Length: (\d+)", head)[1]))
+            expect("the end of HTTP", socket.socket.recv(web, 1), b"")
+            plain.sendall(b"\xff" * 20)
+            expect("the end of TURN", plain.recv(1), b"")
 
 
 def call():
@@ -87,14 +108,15 @@ for where, prefix, via in (("client", "185.233.147.0/24", lab.CLIENT4), ("client
     shell("relay", f"ip route add {prefix} via {via}")
 
 
-@check("with the packages' settings, no table has a client that has hung up")
+@check("with the packages' settings, no table has a client whose connection has ended")
 def _():
     as_packaged()
+    be_hung_up_on()
     call()
     assert "sockets" in search(), "the search does not find clients that are connected"
     hang_up()
     expect("warnings", warnings(), [])
-    wait_for(lambda: not search(), 20, search)
+    wait_for(lambda: lab.status() and not search(), 10, search)  # ends before TIME_WAIT would
 
 
 @check("without them, status warns; after its advice, the relay deletes the earlier entries")
@@ -104,7 +126,7 @@ def _():
     hang_up()
     expect("clients in the TCP metrics", len(search()["TCP metrics"]), 2)
     warning, = wait_for(warnings, 20, "the warning")
-    shell("relay", re.search('run "(.*?)"', warning)[1])
+    follow(warning)
     wait_for(lambda: not search(), 20, search)
     expect("warnings", warnings(), [])
 
@@ -118,17 +140,44 @@ def _():
     hang_up()
     as_packaged()
     wait_for(lambda: "CAP_NET_ADMIN" in str(warnings()), 20, warnings)
-    shell("relay", re.search('run "(.*?)"', warnings()[0])[1])
+    follow(warnings()[0])
     wait_for(lambda: not warnings(), 20, warnings)
     expect("left", search(), {})
+    be_hung_up_on()
+    wait_for(lambda: all("TIME-WAIT" in line for line in search()["sockets"]), 20, search)
+    before = len(search()["sockets"])
+    follow(wait_for(lambda: warnings("ss -tan"), 20, "the warning of closed sockets")[0])
+    be_hung_up_on()
+    wait_for(lambda: len(search().get("sockets", [])) <= before, 20, search)
+    shell("relay", "sysctl -qw net.ipv4.tcp_max_tw_buckets=4096")
     restart_lab.new_keeper()
 
 
-@check("a firewall, a narrow path and a stop leave only entries that expire")
+@check("status warns of connection tracking, and the manual's ruleset ends it")
 def _():
     as_packaged()
     shell("relay", "nft 'add table inet host; add chain inet host input { type filter hook input priority 0; }; "
                    "add rule inet host input ct state invalid counter'")
+    call()
+    hang_up()
+    wait_for(lambda: warnings("notrack"), 20, "the warning")
+    rules = re.search(r"```nft\n(.*?)```", (lab.ROOT / "docs/operators/firewall.md").read_text(), re.S)[1]
+    expect("nft", lab.run_in("relay", "nft", "-f", "-", input=rules).stderr, "")
+
+    def is_remedied():
+        found = warnings("notrack")
+        for warning in found:  # one port at a time; the warning may be older than the last remedy
+            lab.run_in("relay", "sh", "-c", re.search('run "(.*?)"', warning)[1])
+        return not found
+    wait_for(is_remedied, 30, search)
+    call()
+    hang_up()
+    wait_for(lambda: not search(), 20, search)
+
+
+@check("a narrow path and a stop leave only the path's MTU, for a minute")
+def _():
+    as_packaged()
     call()
     # A router reports that a packet to the client was too big (RFC 1191).
     quoted = struct.pack("!BBHIBBH4s4sBBHI", 0x45, 0, 1500, 0x4000, 64, socket.IPPROTO_ICMP, 0, socket.inet_aton(lab.RELAY4),
@@ -143,17 +192,14 @@ def _():
     restart_lab.run("lab_stop front; lab_stop services")
     assert all(stream.ended.wait(20) for stream in streams), "a connection outlives the front"
     hang_up()
+    expect("sockets after the front's stop", search().get("sockets"), None)
     lab.status()  # on a kernel that ignores the setting, this deletes the entries at once
     restart_lab.run("lab_stop dataplane INT; lab_stop controlplane")
     left = search()
     print(*(f"        {name}: {line}" for name, lines in left.items() for line in lines), sep="\n")
-    expect("tables", sorted(left), ["connection tracking", "route exceptions", "sockets"])
-    for line in left["sockets"]:
-        assert re.search(r"timer:\(timewait,(1min|[\d.]+m?s(ec)?),", line), f"kept for more than a minute: {line}"
+    expect("tables", sorted(left), ["route exceptions"])
     for line in left["route exceptions"]:
-        assert int(re.search(r"expires (\d+)sec", line)[1]) <= 600, f"kept for more than ten minutes: {line}"
-    for line in left["connection tracking"]:
-        assert int(line.split()[2]) <= 300, f"kept for more than five minutes: {line}"
+        assert int(re.search(r"expires (\d+)sec", line)[1]) <= 60, f"kept for more than a minute: {line}"
 
 
 lab.run_checks()
