@@ -84,6 +84,8 @@ struct dataplane {
 	struct peer_review peer_review;
 	struct restart restart;     // main: rw
 	struct bandwidth bandwidth; // main: rw; its limits: workers, too
+	// Each worker's punts that found the control plane's queue full; main: rw
+	uint64_t punts_dropped[WORKERS_MAX];
 
 	struct doorbell doorbell; // workers ring it, main waits on it
 	_Atomic bool stop;        // main: rw, workers: ro

@@ -50,6 +50,8 @@ static void worker_counter(const struct dataplane *dataplane, const struct worke
 		index -= STATS_STAGE_COUNT;
 		out->kind = API_COUNTER_DROP;
 		out->value = stats->drop[index];
+		if (index == DROP_punt_ring_full)
+			out->value += dataplane->punts_dropped[worker->id];
 		name = stats_drop_names[index];
 	} else {
 		index -= STATS_STAGE_COUNT + STATS_DROP_COUNT;

@@ -177,8 +177,9 @@ static uint32_t punt_type(unsigned kind)
 					   : API_PUNT;
 }
 
-static unsigned take_punts(struct serve *serve, struct worker_machine *machine)
+static unsigned take_punts(struct serve *serve, unsigned worker)
 {
+	struct worker_machine *machine = serve->dataplane->workers[worker]->machine;
 	struct rte_mbuf *mbufs[PUNT_BATCH];
 	unsigned count =
 		rte_ring_sc_dequeue_burst(machine->punts, (void **)mbufs, PUNT_BATCH, NULL);
@@ -190,8 +191,9 @@ static unsigned take_punts(struct serve *serve, struct worker_machine *machine)
 		if (private->kind == PACKET_PUNT && way_is_front(port_way(private->port)) &&
 			!(control && control->counted))
 			unanswered_keep(&serve->unanswered, event, length);
-		else if (control)
-			connection_event(control, punt_type(private->kind), event, length);
+		else if (control &&
+			 !connection_event(control, punt_type(private->kind), event, length))
+			serve->dataplane->punts_dropped[worker]++;
 		// The headers lay where struct api_punt is now (punt_payload). Unless the pool
 		// scrubs, earlier packets may lie around them, and no worker reaches this thread's
 		// cache.
@@ -280,7 +282,7 @@ static unsigned take_all(struct serve *serve)
 	for (unsigned w = 0; w < serve->dataplane->worker_count; w++) {
 		struct worker_machine *machine = serve->dataplane->workers[w]->machine;
 		count += take_commands(serve, machine);
-		count += take_punts(serve, machine);
+		count += take_punts(serve, w);
 		count += take_events(serve, machine);
 	}
 	return count;

@@ -1,11 +1,15 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """The capacity that the relay shows is the number of clients that it takes. Its ports have one queue each."""
+import os
 import pathlib
+import signal
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
+import native_lab
+import turn_client
 from health_lab import configured
 from lab import check, expect
 
@@ -48,6 +52,22 @@ def _():
 @check("the channels")
 def _():
     fill(8, "[dataplane] allocations and mappings", peers=8)
+
+
+@check("requests that overflow the queue of a slow control plane are counted for its warning")
+def _():
+    client = lab.client()
+    request = turn_client.build(turn_client.ALLOCATE, attributes=[(turn_client.SOFTWARE, bytes(1200))])
+    with configured("[turn]", "[guard]\npunts = 1000000\npunts-total = 1000000\n[turn]"):
+        os.kill(lab.pid("controlplane"), signal.SIGSTOP)
+        try:
+            for _ in range(200):
+                for _ in range(25):
+                    client.send_raw(request)
+                client.binding()  # the worker has taken the requests before it
+        finally:
+            os.kill(lab.pid("controlplane"), signal.SIGCONT)
+        assert native_lab.counted("drops")["punt_ring_full"] > 0, "no drop is counted"
 
 
 lab.run_checks()
