@@ -6,7 +6,9 @@
 #define RELOAD  ", then run \"relayctl reload\""
 #define RESTART ", then restart relay-dataplane"
 // The dataplane gets the size of these tables from the control plane, once.
-#define RESIZE    RELOAD " and restart relay-dataplane"
+#define RESIZE RELOAD " and restart relay-dataplane"
+// With too little memory for its larger tables, the dataplane would not start again.
+#define ENLARGE   ", let \"relayctl config check\" confirm that the memory suffices" RESTART
 #define ADD_RELAY "if this continues and is not a flood, add a relay"
 
 const struct limit limits_table[] = {
@@ -43,7 +45,7 @@ const struct limit limits_table[] = {
 	{"dataplane_tables", ADMIN_COUNTER_TURN, "no_room_in_dataplane", "requests were refused",
 		"the tables of relay-dataplane were full, or an allocation had 64 permissions or "
 		"channels",
-		"raise [dataplane] mappings and allocations" RESTART},
+		"raise [dataplane] mappings and allocations" ENLARGE},
 	{"dataplane_files", ADMIN_COUNTER_TURN, "no_descriptor", "allocations were refused",
 		"relay-dataplane could open no more sockets",
 		"raise its limit of open files (ulimit -Hn, LimitNOFILE)" RESTART},
@@ -105,7 +107,7 @@ const struct limit limits_table[] = {
 	{"registration_tables", ADMIN_COUNTER_REGISTRATION, "refused_full",
 		"registrations or calls were refused",
 		"the table of leases or handles was full, here or at the callee's relay",
-		"raise [registration] leases and handles" RESTART},
+		"raise [registration] leases and handles" ENLARGE},
 	{"registration_rate", ADMIN_COUNTER_REGISTRATION, "refused_busy",
 		"registrations or calls were refused",
 		"too many requests arrived at once, here or at the called relay",
@@ -120,7 +122,8 @@ const struct limit limits_table[] = {
 		"one registered address received too much data",
 		"raise [registration] address-bytes" RELOAD},
 	{"registration_rooms", ADMIN_COUNTER_REGISTRATION, "refused_no_rooms", "rooms were refused",
-		"the relay or one network had too many rooms", "raise [registration] rooms" RELOAD},
+		"the relay or one network had too many rooms",
+		"add a relay, or raise [registration] rooms if it is below 4096" RELOAD},
 	{"registration_seats", ADMIN_COUNTER_REGISTRATION, "refused_seats", "members were refused",
 		"their lease had too many seats in rooms", "raise [registration] seats" RELOAD},
 	{"room_members", ADMIN_COUNTER_REGISTRATION, "refused_room_full", "members were refused",
@@ -130,15 +133,18 @@ const struct limit limits_table[] = {
 		"that member's client has to send less"},
 	{"tokens_spent", ADMIN_COUNTER_TOKENS, "refused_full", "tokens were refused",
 		"the store of spent tokens was full",
-		"retire an old key, or raise [tokens] spent and restart relay-controlplane"},
+		"retire an old key with \"relayctl token rotate --retire KEY\", or raise [tokens] "
+		"spent and restart relay-controlplane"},
 	{"tokens_pending", ADMIN_COUNTER_TOKENS, "refused_busy", "tokens were refused",
 		"the token store was slow or failed",
 		"check the disk under [node] state, or Ceph if [store] rados is set"},
 	{"federation_trunks", ADMIN_COUNTER_SERVICE, "mesh_trunks_full", "trunks were refused",
-		"the relay or one network had too many trunks", "raise [federation] trunks" RESIZE},
+		"the relay or one network had too many trunks",
+		"if their network has 16 trunks, list the refused relays as [federation] peer; "
+		"otherwise raise [federation] trunks" RESIZE},
 	{"federation_handshakes", ADMIN_COUNTER_SERVICE, "mesh_slots_full",
 		"handshakes of other relays were dropped", "too many handshakes arrived at once",
-		"list the relays that you need as [federation] peer" RELOAD},
+		"list the relays that you need as [federation] peer with their addresses" RELOAD},
 	{"federation_calls", ADMIN_COUNTER_SERVICE, "mesh_calls_above_rate",
 		"messages about calls were dropped", "another relay sent too many of them",
 		"if this continues, contact that relay's operator"},
@@ -146,7 +152,8 @@ const struct limit limits_table[] = {
 		"relays behind NATs were refused",
 		"this relay already forwards for too many relays behind NATs, in all or from one "
 		"network",
-		"raise [federation] reservations" RELOAD},
+		"raise [federation] reservations; if 8 of them share an address or 32 a network, "
+		"list the refused relays as [federation] peer instead" RELOAD},
 	{"federation_trunk_bytes", API_COUNTER_DROP, "trunk_budget", "packets were dropped",
 		"another relay sent too much data", "raise [federation] trunk-bytes" RELOAD},
 	{"federation_transit_bytes", API_COUNTER_DROP, "transit_budget", "packets were dropped",
@@ -155,7 +162,9 @@ const struct limit limits_table[] = {
 	{"onion_circuits", ADMIN_COUNTER_SERVICE, "onion_refused_full", "circuits were refused",
 		"the relay or one source had too many circuits", "raise [onion] circuits" RESIZE},
 	{"onion_creations", ADMIN_COUNTER_SERVICE, "onion_refused_busy", "circuits were refused",
-		"too many were requested in one second", "raise [onion] creations" RELOAD},
+		"too many were requested in one second",
+		"raise [onion] creations; if another relay requests over 20 a second, list it as "
+		"[federation] peer" RELOAD},
 	{"onion_cells", API_COUNTER_DROP, "cell_budget", "cells were dropped",
 		"a circuit exceeded its fixed rate", "the circuit's client has to send less"},
 	{"onion_boxes", ADMIN_COUNTER_SERVICE, "onion_boxes_busy", "boxes were dropped",
@@ -168,14 +177,17 @@ const struct limit limits_table[] = {
 		"their recipient's mailbox, or their network's share of it, was full",
 		"raise [letters] count and kib" RELOAD},
 	{"services_source_mib", ADMIN_COUNTER_SERVICE, "services_refused_source",
-		"letters or files were refused", "the sender's network had stored too much data",
-		"raise [services] source-mib" RELOAD},
+		"letters or files were refused",
+		"the sender's network had used up its daily share of the store",
+		"the share depends on the free space, so free some space, or raise [store] blobs "
+		"and [services] source-mib" RELOAD},
 	{"names_asks", ADMIN_COUNTER_SERVICE, "services_names_limited",
 		"lookups of names were refused", "their network had made too many lookups",
 		"raise [names] asks" RELOAD},
 	{"store_space", ADMIN_COUNTER_SERVICE, "services_refused_disk", "requests were refused",
 		"the store was full, slow or failed",
-		"check its disk, and [store] reserve and blobs"},
+		"check its disk or Ceph; if the store is full, free some space, lower [store] "
+		"reserve or raise [store] blobs" RELOAD},
 	{"push_rate", ADMIN_COUNTER_SERVICE, "services_wakes_limited", "pushes were refused",
 		"one device or network had too many pushes",
 		"the clients have to request fewer pushes"},

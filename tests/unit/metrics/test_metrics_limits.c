@@ -12,6 +12,7 @@
 #include "dataplane/server/host.h"
 #include "dataplane/stage/stats.h"
 #include "lib/config/keys.h"
+#include "lib/config/schema.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -135,8 +136,14 @@ static void assert_steps(const struct limit *limit, const char *section, const c
 	const int key = config_key_find(section, name);
 	if (key < 0)
 		fail_msg("%s: there is no key [%s] %s", limit->label, section, name);
-	if (strncmp(limit->remedy, "check ", 6) == 0) // it changes no key
+	if (strcmp(limit->label, "tokens_pending") == 0) // its keys only say where to look
 		return;
+	const struct config_key *row = config_key_row((unsigned)key);
+	const bool is_at_maximum = row->type == CONFIG_TYPE_NUMBER && row->usual &&
+				   strtoul(row->usual, NULL, 10) == row->most;
+	assert_step(limit, is_at_maximum, "add a relay");
+	assert_step(limit, strcmp(name, "mappings") == 0 || strcmp(name, "leases") == 0,
+		"relayctl config check");
 	const unsigned restart = config_key_restart((unsigned)key);
 	// The dataplane allocates these tables once, with the size that the control plane has.
 	const bool is_table = strcmp(name, "trunks") == 0 || strcmp(name, "circuits") == 0;
@@ -159,12 +166,30 @@ static void test_each_remedy_names_the_steps_that_its_keys_need(void **state)
 		}
 }
 
+// A fixed share can refuse these clients, however far the limit's own key is raised.
+static void test_a_limit_with_a_fixed_share_names_the_way_around_it(void **state)
+{
+	static const char *const ways[][2] = {{"federation_trunks", "[federation] peer"},
+		{"federation_reservations", "[federation] peer"},
+		{"federation_handshakes", "with their addresses"},
+		{"onion_creations", "[federation] peer"},
+		{"services_source_mib", "free some space"}};
+	(void)state;
+	for (size_t i = 0; i < sizeof(ways) / sizeof(*ways); i++) {
+		const struct limit *limit = limits_table;
+		while (strcmp(limit->label, ways[i][0]) != 0)
+			assert_true(++limit < limits_table + limits_table_size);
+		assert_step(limit, true, ways[i][1]);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_each_limit_has_a_row_and_each_row_a_counter),
 		cmocka_unit_test(test_a_warning_counts_five_minutes),
 		cmocka_unit_test(test_each_remedy_names_the_steps_that_its_keys_need),
+		cmocka_unit_test(test_a_limit_with_a_fixed_share_names_the_way_around_it),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
