@@ -291,8 +291,8 @@ void server_report(const struct server *server, struct desk_report *report)
 	else if (counts.full && site_store_is_ceph(server->store))
 		snprintf(report->trouble, sizeof(report->trouble),
 			"the Ceph pool has less free space than [store] reserve requires: add "
-			"OSDs, "
-			"raise the pool's quota, or lower the reserve");
+			"OSDs, raise the pool's quota, or lower the reserve and run relayctl "
+			"reload");
 	else if (counts.failed)
 		snprintf(report->trouble, sizeof(report->trouble),
 			"the disk of [store] folder fails (%s), so no letters are accepted: repair "
@@ -301,6 +301,6 @@ void server_report(const struct server *server, struct desk_report *report)
 	else if (counts.full)
 		snprintf(report->trouble, sizeof(report->trouble),
 			"the disk of [store] folder has less free space than [store] reserve "
-			"requires: free some space, lower the reserve, or give the store a larger "
-			"disk");
+			"requires: free some space, give the store a larger disk, or lower the "
+			"reserve and run relayctl reload");
 }

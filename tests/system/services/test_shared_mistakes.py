@@ -5,6 +5,7 @@
 # limit: 300
 import contextlib
 import pathlib
+import shutil
 import signal
 import subprocess
 import sys
@@ -46,6 +47,15 @@ def _():
         "key = ", "key =\u00a0")).encode())
     B = STACK.enter_context(Machine(LINES + "7", f"{conf} {POOL}", A.says("takes letters")))
     B.start().join(A).says("takes letters")
+
+
+@check("a machine with a wrong pool or key serves after the steps that it names")
+def _():
+    with Machine(LINES + "7", A.rados + "-typo").start() as machine:
+        machine.says("correct [store] rados and restart relay-controlplane").use(A.rados)
+        machine.says("node.key, or name another pool in [store] rados; then restart relay-controlplane")
+        shutil.copy(A.folder / "state/node.key", machine.folder / "state")
+        machine.use(A.rados).says("relayctl store join").join(A).says("takes letters")
 
 
 @check("a machine that restarts with its clock five minutes ahead serves nothing, and says that this may pass")

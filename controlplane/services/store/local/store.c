@@ -159,8 +159,8 @@ static int check_format(struct local_store *store, const char *path, bool *is_ne
 		return 0;
 	if (strcmp(line, STORE_FORMAT_CEPH) == 0)
 		return fail(error, -EREMOTE,
-			"the store in %s has been moved to Ceph: set [store] rados, or empty that "
-			"folder to begin a new local store",
+			"the store in %s has been moved to Ceph: set [store] rados and restart "
+			"relay-controlplane, or empty that folder to begin a new local store",
 			path);
 	// A crash may have kept it from being written whole.
 	*is_new = size >= 0 && size < (ssize_t)sizeof(format_line) &&

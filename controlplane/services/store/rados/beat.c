@@ -46,8 +46,8 @@ static int found_site(struct ceph_store *store, struct visit *site, char *troubl
 	if (member->state == MEMBER_JOINED)
 		return pool_fail(trouble, -ENOENT,
 			"the Ceph pool \"%s\" is empty, but this machine has used a store in Ceph "
-			"before: correct [store] rados; to begin with an empty store, empty %s on "
-			"all machines",
+			"before: correct [store] rados and restart relay-controlplane; to begin "
+			"with an empty store, empty %s on all machines",
 			store->name, store->folder);
 	// The clock of another machine may still be in the last epoch.
 	int result = member->chain.fd >= 0
@@ -84,8 +84,9 @@ static int check_site(struct ceph_store *store, struct visit *site, char *troubl
 	if (member->state == MEMBER_LOCAL && member_has_data(member))
 		return pool_fail(trouble, -EEXIST,
 			"both %s and the Ceph pool hold a store, and stores cannot be merged: to "
-			"keep the local store, name an empty pool and run relayctl store move; to "
-			"discard it, empty that folder and run relayctl store join",
+			"keep the local store, name an empty pool in [store] rados, restart "
+			"relay-controlplane and run relayctl store move; to discard it, empty that "
+			"folder and run relayctl store join",
 			store->folder);
 	if (member->chain.fd < 0 || !member_chain_fits(&member->chain, &store->facts))
 		return pool_fail(trouble, -ENOKEY,
@@ -273,8 +274,8 @@ static int move_chain(
 	if (chain->epoch > now + 1)
 		return pool_fail(trouble, -ERANGE,
 			"the site's clocks were far in the future, so the store has already erased "
-			"its encryption keys for today: set [store] rados to a new pool, and empty "
-			"%s on all machines",
+			"its encryption keys for today: on all machines, set [store] rados to a "
+			"new pool, empty %s and restart relay-controlplane",
 			store->folder);
 	return 0;
 }

@@ -161,7 +161,8 @@ int member_read_facts(const struct visit *site, const struct chain_keys *lasting
 		out->late_count > SITE_LATE_MAX)
 		return pool_fail(error, -EKEYREJECTED,
 			"the Ceph pool belongs to a relay with another key: give this machine the "
-			"site's node.key, or name another pool in [store] rados");
+			"site's node.key, or name another pool in [store] rados; then restart "
+			"relay-controlplane");
 	if (out->epoch_seconds != epoch_seconds)
 		return pool_fail(error, -EINVAL,
 			"the store in Ceph has epochs of %u s: set [registration] epoch = %u, then "

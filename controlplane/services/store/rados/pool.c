@@ -134,7 +134,9 @@ static int connect_to(struct pool *pool, const char *conf, const char *name, cha
 	result = librados.ioctx_create(pool->cluster, name, &io);
 	if (result == -ENOENT)
 		return pool_fail(error, result,
-			"Ceph has no pool \"%s\": create it, or correct [store] rados", name);
+			"Ceph has no pool \"%s\": create it, or correct [store] rados and restart "
+			"relay-controlplane",
+			name);
 	if (result != 0)
 		return pool_explain(error, visit_error(result));
 	librados.ioctx_set_namespace(io, POOL_NAMESPACE);
