@@ -182,8 +182,9 @@ static void check_shared_store(const struct config *config, struct warnings *war
 		(config->services.enabled || config_uses_tokens(config)))
 		status_warn(warnings,
 			"each machine of this site keeps its own letters (offline messages) and "
-			"spent tokens: to share them in Ceph, set [store] rados and restart "
-			"relay-controlplane");
+			"spent tokens: to share them in Ceph, set [store] rados and [services] "
+			"enabled = yes, restart relay-controlplane, then run relayctl store move "
+			"on the first machine");
 }
 
 static void check_present(
