@@ -212,6 +212,8 @@ def _():
     site_lab.wait_until_well()
     machine = ONE if site_lab.holder().number == 2 else TWO
     before = entrance_addresses(machine).keys()
+    unit = (lab.ROOT / "scripts/install.d/relay-controlplane.service").read_text()
+    expect("the unit withdraws the entrances", "site withdraw" in unit, False)
     with reloaded("turn", "redirect = no"), calls_on(machine, (site_lab.allocate_by_tls, lab.ENTRANCE4),
                                                      (site_lab.allocate_by_tls, lab.ENTRANCE6),
                                                      (site_lab.allocate, lab.ENTRANCE4)) as calls:
