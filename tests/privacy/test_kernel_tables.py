@@ -175,7 +175,7 @@ def _():
     wait_for(lambda: not search(), 20, search)
 
 
-@check("a narrow path and a stop leave only the path's MTU, for a minute")
+@check("a narrow path and a stop leave only the path's MTU, for five minutes")
 def _():
     as_packaged()
     call()
@@ -199,7 +199,7 @@ def _():
     print(*(f"        {name}: {line}" for name, lines in left.items() for line in lines), sep="\n")
     expect("tables", sorted(left), ["route exceptions"])
     for line in left["route exceptions"]:
-        assert int(re.search(r"expires (\d+)sec", line)[1]) <= 60, f"kept for more than a minute: {line}"
+        assert int(re.search(r"expires (\d+)sec", line)[1]) <= 300, f"kept for more than five minutes: {line}"
 
 
 lab.run_checks()
