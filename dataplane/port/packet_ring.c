@@ -108,6 +108,11 @@ void packet_ring_begin(struct packet_ring *ring)
 	ring->visited = 0;
 }
 
+bool packet_ring_is_wiping(const struct packet_ring *ring)
+{
+	return ring->receive && ring->visited < 2 * ring->frames;
+}
+
 // A length of 0 marks a wiped frame.
 static unsigned wipe(const struct packet_ring *ring, struct tpacket2_hdr *header)
 {
@@ -121,10 +126,8 @@ static unsigned wipe(const struct packet_ring *ring, struct tpacket2_hdr *header
 unsigned packet_ring_launder(struct packet_ring *ring, bool silent)
 {
 	unsigned wiped = 0;
-	if (!ring->receive)
-		return 0;
-	for (unsigned i = 0;
-		i < VISITS && wiped < PACKET_RING_BATCH && ring->visited < 2 * ring->frames; i++) {
+	for (unsigned i = 0; i < VISITS && wiped < PACKET_RING_BATCH && packet_ring_is_wiping(ring);
+		i++) {
 		uint32_t step = ring->visited++;
 		if (step >= ring->frames)
 			wiped += wipe(ring, frame(ring, ring->transmit, step));

@@ -50,6 +50,8 @@ unsigned packet_ring_prefetch(const struct packet_ring *ring, unsigned most);
 unsigned packet_ring_count_drops(int socket);
 // Starts a pass that wipes the rings.
 void packet_ring_begin(struct packet_ring *ring);
+// Returns true while that pass has frames left.
+bool packet_ring_is_wiping(const struct packet_ring *ring);
 // Wipes up to PACKET_RING_BATCH frames that hold old packets, and returns how many it has wiped.
 // Call packet_ring_begin first; each call then continues where the previous one stopped. Pass
 // `silent` = true if no packet has arrived for a second. The function then also wipes the frames

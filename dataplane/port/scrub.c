@@ -21,10 +21,11 @@ struct scrub {
 	bool paged;
 };
 
-// All zero while the buffer is free.
+// All zero while the buffer is free, except for `wiped`.
 struct note {
 	uint16_t first, end; // of the packet as it was received, in bytes from buf_addr; or 0
 	uint8_t sender;      // 1 + the worker that has given it to a card; or 0
+	bool wiped;          // scrub_finish has zeroed the whole buffer, and it was not used since
 };
 
 static int note_offset, ops_index;
@@ -86,7 +87,7 @@ static void scrub_buffer(struct rte_mbuf *mbuf)
 	struct note *note = note_of(mbuf);
 	if (note->end == 0) {
 		buffer_wipe(mbuf);
-		note->sender = 0;
+		*note = (struct note){0};
 		return;
 	}
 	uint8_t *room = mbuf->buf_addr;
@@ -100,6 +101,15 @@ static void scrub_buffer(struct rte_mbuf *mbuf)
 	memset(room + first, 0, end - first);
 	memset(rte_mbuf_to_priv(mbuf), 0, mbuf->priv_size);
 	*note = (struct note){0};
+}
+
+bool scrub_finish(struct rte_mbuf *mbuf)
+{
+	if (note_of(mbuf)->wiped)
+		return false;
+	buffer_wipe(mbuf);
+	note_of(mbuf)->wiped = true;
+	return true;
 }
 
 // ---- the pool's ops ----

@@ -35,6 +35,10 @@ struct rte_mempool *scrub_store(struct rte_mempool *pool);
 // long.
 void scrub_note(struct rte_mbuf **mbufs, unsigned count);
 
+// Zeroes the whole of a free buffer that the caller has taken from the store. Returns false and
+// does nothing if the buffer has stayed free since the last call.
+bool scrub_finish(struct rte_mbuf *mbuf);
+
 // Records in each mbuf that packet thread number `worker` is transmitting it on a PCI NIC.
 // scrub_sent uses that record to find and zero the mbuf later. Scrubbing on free is not enough
 // here: an idle driver may not free sent mbufs for a long time.

@@ -18,6 +18,11 @@
 // When the walks after the last packet begin.
 static const unsigned walk_after_ms[LAUNDER_WALKS] = {1, 100, 1001};
 
+static uint64_t interval(void)
+{
+	return tsc_hz() / 1000000 * LAUNDER_INTERVAL_US;
+}
+
 // Not inlined: its array must lie where the callees of the caller had their frames.
 __attribute__((noinline)) void launder_stack(void)
 {
@@ -43,20 +48,24 @@ static void reclaim(struct worker *worker)
 		rte_mempool_cache_flush(cache, store);
 }
 
-static void pool_batch(struct worker *worker, struct launder *launder)
+// Returns how many buffers it has wiped.
+static unsigned pool_batch(struct worker *worker, struct launder *launder)
 {
 	struct rte_mempool *store = scrub_store(worker->pool);
 	void *mbufs[LAUNDER_BATCH];
-	unsigned count = launder->left < LAUNDER_BATCH ? launder->left : LAUNDER_BATCH;
+	unsigned count = launder->left < LAUNDER_BATCH ? launder->left : LAUNDER_BATCH, wiped = 0;
 	if (rte_mempool_generic_get(store, mbufs, count, NULL) != 0) {
 		launder->left = 0;
-		return;
+		return 0;
 	}
-	for (unsigned i = 0; i < count; i++)
-		buffer_wipe(mbufs[i]);
+	for (unsigned i = 0; i < count; i++) {
+		if (store == worker->pool)
+			buffer_wipe(mbufs[i]);
+		wiped += store == worker->pool || scrub_finish(mbufs[i]);
+	}
 	rte_mempool_generic_put(store, mbufs, count, NULL);
 	launder->left -= count;
-	worker->stats.event[EVENT_laundered_buffers] += count;
+	return wiped;
 }
 
 static bool cards_keep_buffers(const struct worker_machine *machine)
@@ -67,11 +76,12 @@ static bool cards_keep_buffers(const struct worker_machine *machine)
 	return false;
 }
 
-static void begin_walk(struct worker *worker, struct launder *launder)
+static void begin_walk(struct worker *worker, struct launder *launder, uint64_t now)
 {
 	launder->walks++;
 	reclaim(worker);
 	launder->left = rte_mempool_avail_count(worker->pool);
+	launder->next_walk = now + launder->left / LAUNDER_BATCH * interval();
 	// At the first walk, a card may still be sending.
 	if (launder->walks > 1 && cards_keep_buffers(worker->machine))
 		launder->sent = scrub_sent(worker->pool, NULL, worker->id);
@@ -88,14 +98,25 @@ void launder_idle(struct worker *worker, uint64_t now)
 	bool silent = now - launder->last_packet > hz;
 	if (now < launder->next)
 		return;
-	launder->next = now + hz / 1000000 * LAUNDER_INTERVAL_US;
+	launder->next = now + interval();
 	if (launder->sent)
 		launder->sent = scrub_sent(worker->pool, launder->sent, worker->id);
 	if (launder->left == 0 && !launder->sent && launder->walks < LAUNDER_WALKS &&
+		now >= launder->next_walk &&
 		now - launder->last_packet >= hz / 1000 * walk_after_ms[launder->walks])
-		begin_walk(worker, launder);
+		begin_walk(worker, launder, now);
 	for (unsigned i = 0; launder->walks && i < machine->queue_count; i++)
 		*count += packet_ring_launder(&machine->queues[i].packet_ring, silent);
-	if (launder->left)
-		pool_batch(worker, launder);
+	unsigned wiped = 0;
+	for (unsigned i = 0; i < LAUNDER_BATCHES && launder->left && wiped < LAUNDER_BATCH / 2; i++)
+		wiped += pool_batch(worker, launder);
+	*count += wiped;
+}
+
+bool launder_is_walking(const struct worker_machine *machine)
+{
+	for (unsigned i = 0; machine->launder.walks && i < machine->queue_count; i++)
+		if (packet_ring_is_wiping(&machine->queues[i].packet_ring))
+			return true;
+	return machine->launder.left || machine->launder.sent;
 }

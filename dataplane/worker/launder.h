@@ -15,8 +15,10 @@
 // The worker's stack below its loop carries addresses too (parsed headers, keys); it is zeroed when
 // a walk begins.
 //
-// Bounded: LAUNDER_BATCH buffers per LAUNDER_INTERVAL_US, so about 1 % of a core at worst, and 0.5
-// s for the 16256 buffers of two AF_XDP ports. Worker's lcore.
+// Bounded: about LAUNDER_BATCH buffers are wiped per LAUNDER_INTERVAL_US, so a walk takes 0.5 s at
+// most for the 16256 buffers of two AF_XDP ports. A scrubbing pool knows which buffers were not
+// used since the last walk, and the walk passes them quickly. The next walk begins no sooner for
+// that, so a worker with little traffic sleeps in between. Worker's lcore.
 #pragma once
 
 #include <stdbool.h>
@@ -24,9 +26,11 @@
 #include <stdint.h>
 
 struct worker;
+struct worker_machine;
 
 enum {
 	LAUNDER_BATCH = 32,
+	LAUNDER_BATCHES = 16, // in an interval, if their buffers need no wipe
 	LAUNDER_INTERVAL_US = 1000,
 	LAUNDER_WALKS = 3,
 	// Deeper than any call chain here or in the drivers reaches: the deepest frame is the
@@ -37,6 +41,7 @@ enum {
 struct launder {
 	uint64_t last_packet; // TSC
 	uint64_t next;        // TSC of the next batch
+	uint64_t next_walk;   // TSC before which no walk begins
 	uint32_t left;        // buffers that remain in this walk
 	const void *sent;     // position of the search for buffers that NICs hold; NULL: no search
 	uint8_t walks;        // since the last packet
@@ -50,11 +55,8 @@ static inline void launder_dirty(struct launder *launder, uint64_t now)
 	launder->sent = NULL;
 }
 
-// Returns true if all walks after the last packet are done.
-static inline bool launder_done(const struct launder *launder)
-{
-	return launder->left == 0 && !launder->sent && launder->walks == LAUNDER_WALKS;
-}
+// Returns true while a walk goes on. launder_idle should then be called in each interval.
+bool launder_is_walking(const struct worker_machine *machine);
 
 // Scrubs the next batch of buffers if it is due. Call it in a loop turn without packets.
 void launder_idle(struct worker *worker, uint64_t now);

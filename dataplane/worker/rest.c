@@ -161,7 +161,7 @@ static void sleep_until_woken(struct worker_machine *machine)
 {
 	struct rest *rest = &machine->rest;
 	if (!rest->timer_set)
-		set_timer(rest, launder_done(&machine->launder) ? REST_SLEEP_MS : REST_LAUNDER_MS);
+		set_timer(rest, launder_is_walking(machine) ? REST_LAUNDER_MS : REST_SLEEP_MS);
 	rest->descriptors[SOCKETS].fd = machine->sockets ? machine->sockets->wake.fd : -1;
 	rest->descriptors[TAPS].fd = machine->taps ? machine->taps->epoll : -1;
 	uint64_t since = tsc_now();

@@ -5,6 +5,7 @@
 //   Its cleanup frees every pointer there, as iavf's does in DPDK 22.11.
 // - The AF_XDP driver frees what it has sent at its next call.
 // wrap: rte_eth_tx_done_cleanup
+#include "dataplane/port/scrub.h"
 #include "dataplane/server/pool.h"
 #include "dataplane/stage/burst.h"
 #include "dataplane/table/tsc.h"
@@ -69,6 +70,22 @@ static void expect_clean(struct rte_mempool *pool, void *context, void *object, 
 	assert_true(sodium_is_zero(mbuf->buf_addr, mbuf->buf_len));
 }
 
+// Lets two seconds without a packet pass. The worker wakes as rest.c would wake it. Returns how
+// often.
+static unsigned pause_from(uint64_t begin_ms)
+{
+	unsigned wakes = 0;
+	launder_dirty(&machine.launder, begin_ms * (tsc_hz() / 1000));
+	for (uint64_t ms = 0; ms < 2000; wakes++) {
+		launder_idle(&worker, (begin_ms + ms) * (tsc_hz() / 1000));
+		ms += launder_is_walking(&machine) ? REST_LAUNDER_MS : REST_SLEEP_MS;
+	}
+	assert_int_equal(machine.launder.walks, LAUNDER_WALKS);
+	assert_false(launder_is_walking(&machine));
+	rte_mempool_obj_iter(worker.pool, expect_clean, NULL);
+	return wakes;
+}
+
 static void send_and_pause(bool pci)
 {
 	static void *queues[1], *callbacks[1];
@@ -86,10 +103,7 @@ static void send_and_pause(bool pci)
 		machine_flush_port(&worker, 0);
 	}
 	assert_int_equal(driver.sent, PACKETS);
-	for (uint64_t ms = 0; ms < 2000; ms++)
-		launder_idle(&worker, ms * (tsc_hz() / 1000));
-	assert_true(launder_done(&machine.launder));
-	rte_mempool_obj_iter(worker.pool, expect_clean, NULL);
+	pause_from(0);
 	unsigned free_buffers = 0;
 	while (rte_pktmbuf_alloc(worker.pool) != NULL)
 		free_buffers++;
@@ -110,6 +124,34 @@ static void the_af_xdp_driver_gives_its_buffers_back(void **state)
 	assert_int_equal(driver.freed, PACKETS);
 }
 
+// The byte lies so far behind the packet that freeing the buffer does not zero it.
+static void use_a_buffer(void)
+{
+	struct rte_mbuf *mbuf = rte_pktmbuf_alloc(worker.pool);
+	memset(rte_pktmbuf_append(mbuf, SIZE), 0xEE, SIZE);
+	scrub_note(&mbuf, 1);
+	uint8_t *last = (uint8_t *)mbuf->buf_addr + mbuf->buf_len - 1;
+	*last = 0xEE;
+	rte_pktmbuf_free(mbuf);
+	assert_int_equal(*last, 0xEE);
+}
+
+static void only_used_buffers_are_wiped_again(void **state)
+{
+	const uint64_t *wiped = &worker.stats.event[EVENT_laundered_buffers];
+	(void)state;
+	machine.port_count = 0;
+	machine.launder = (struct launder){0};
+	assert_int_equal(pool_create(BUFFERS, ROOM, POOL_SCRUBBED, &worker.pool), 0);
+	pause_from(0);
+	for (uint64_t round = 1; round <= 3; round++) {
+		const uint64_t before = *wiped;
+		use_a_buffer();
+		assert_in_range(pause_from(round * 2000), 2000 / REST_SLEEP_MS, 250);
+		assert_int_equal(*wiped - before, 1);
+	}
+}
+
 static int free_pool(void **state)
 {
 	(void)state;
@@ -122,6 +164,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_teardown(buffers_are_wiped_in_the_ring_of_a_pci_driver, free_pool),
 		cmocka_unit_test_teardown(the_af_xdp_driver_gives_its_buffers_back, free_pool),
+		cmocka_unit_test_teardown(only_used_buffers_are_wiped_again, free_pool),
 	};
 	dpdk_env_start();
 	return sodium_init() < 0 ? 1 : cmocka_run_group_tests(tests, NULL, NULL);
