@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // One front replaces the other, and no connection ends. `relay-front --replace` starts the new one.
-// When that has its settings and rings, it gets the listening sockets:
+// When that has its settings and rings and knows the relay's health, it gets the listening sockets:
 //
 //     new                          relay-controlplane                          old
 //      | struct front_replace, an end of a socket pair | the same               |
@@ -30,6 +30,7 @@
 enum {
 	PATIENCE_MS = 10000,
 	REFUSED_MS = 1000, // the dataplane may still be ending a front that has gone
+	HEALTH_MS = 3000,  // for the first result of the probe; a broken relay gives none
 };
 
 // The caller's process waits, and tells by its exit status whether the new front serves.
@@ -80,6 +81,7 @@ static void serve(struct front *front)
 	end_talk(front);
 	turn_to(front, HANDOVER_NONE, 0);
 	accept_tick(front);
+	metrics_take_port(front->metrics);
 	sd_notifyf(0, "READY=1\nMAINPID=%d", (int)getpid());
 	front_say(LOG_INFO, "this process now accepts new connections; any earlier connections "
 			    "stay with their process until they end");
@@ -143,9 +145,15 @@ static void wait_for_all(struct front *front)
 	const bool refused = front->dataplane.error == EACCES;
 	if (front->handover.until_ms == 0)
 		turn_to(front, HANDOVER_COMES, PATIENCE_MS);
-	if (front->desk.whole && links_complete(front))
-		ask(front);
-	else if (refused && front->now_ms + PATIENCE_MS >= front->handover.until_ms + REFUSED_MS)
+	const uint64_t waited_ms = front->now_ms + PATIENCE_MS - front->handover.until_ms;
+	if (front->desk.whole && links_complete(front)) {
+		// Before that, this front would answer /ready with 503 for a healthy relay.
+		if (metrics_knows_health(front->metrics) || waited_ms >= HEALTH_MS ||
+			front->handover.alone_ms != 0)
+			ask(front);
+		return;
+	}
+	if (refused && waited_ms >= REFUSED_MS)
 		fail(front,
 			"an older relay-front process still has connections; try again when they "
 			"have ended, or end them all with \"systemctl restart relay-front\"");

@@ -376,6 +376,17 @@ void metrics_close(struct metrics *metrics)
 	free(metrics);
 }
 
+bool metrics_knows_health(const struct metrics *metrics)
+{
+	return is_informed(metrics) && !probes_pending(&metrics->probes);
+}
+
+void metrics_take_port(struct metrics *metrics)
+{
+	if (!metrics->http && metrics->serve.port)
+		start_http(metrics);
+}
+
 int metrics_descriptor(const struct metrics *metrics)
 {
 	return metrics->epoll;
@@ -401,8 +412,8 @@ void metrics_tick(struct metrics *metrics, const char *refusal)
 	metrics->refusal = refusal;
 	if (metrics->desk < 0 && now >= metrics->desk_again_ms)
 		connect_desk(metrics);
-	if (!metrics->http && metrics->serve.port && now >= metrics->http_again_ms)
-		start_http(metrics);
+	if (now >= metrics->http_again_ms)
+		metrics_take_port(metrics);
 	probes_tick(&metrics->probes);
 	// The control plane's messages come as often.
 	if (now - metrics->page_ms >= METRICS_EVERY_MS + AGAIN_MS ||

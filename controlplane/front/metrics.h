@@ -16,6 +16,10 @@ struct metrics *metrics_open(const char *run);
 // Serves no longer, and gives the probe's allocations back: at the end, or when a front that
 // follows takes over. NULL is fine.
 void metrics_close(struct metrics *metrics);
+// Returns whether the control plane has reported and the probe has a result.
+bool metrics_knows_health(const struct metrics *metrics);
+// Tries now to open the HTTP port, unless it is open. Otherwise that is tried once a second.
+void metrics_take_port(struct metrics *metrics);
 // To be watched for reading; then metrics_ready.
 int metrics_descriptor(const struct metrics *metrics);
 // `refusal` is a static text that says why the front serves no new client now, or NULL.

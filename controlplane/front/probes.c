@@ -226,14 +226,18 @@ void probes_ready(struct probes *probes)
 	}
 }
 
+bool probes_pending(const struct probes *probes)
+{
+	return probes->self.wanted && probe_loss(&probes->self) < 0;
+}
+
 const char *probes_trouble(const struct probes *probes)
 {
-	if (!probes->self.wanted)
-		return NULL;
-	int loss = probe_loss(&probes->self);
-	if (loss < 0)
+	if (probes_pending(probes))
 		return "the relay's own probe has not passed yet";
-	return loss >= BAD_LOSS ? "the relay loses 1 % or more of its own probe packets" : NULL;
+	if (probes->self.wanted && probe_loss(&probes->self) >= BAD_LOSS)
+		return "the relay loses 1 % or more of its own probe packets";
+	return NULL;
 }
 
 // ---- telling ----

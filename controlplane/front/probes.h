@@ -39,6 +39,8 @@ void probes_ready(struct probes *probes);
 void probes_write(const struct probes *probes, FILE *out);
 // Why the relay is not ready. NULL: it is, or it is not probed.
 const char *probes_trouble(const struct probes *probes);
+// Returns whether the relay's own probe runs, but has no result yet.
+bool probes_pending(const struct probes *probes);
 // Forgets the recent loss of the relay's own probe, and checks its allocations.
 void probes_restart(struct probes *probes);
 // Converts an endpoint for connect and sendto. Returns its size.

@@ -18,6 +18,7 @@ from concurrent.futures import ThreadPoolExecutor, wait
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import front_lab
+import health_lab
 import lab
 import native
 import restart_lab
@@ -25,7 +26,7 @@ from lab import check, expect, wait_for
 from native_lab import registered
 from steady_traffic import Traffic
 
-lab.enter(workers=2, front_lines="enabled = yes\nthreads = 2")
+lab.enter(workers=2, front_lines="enabled = yes\nthreads = 2\nmetrics = 127.0.0.1:9478")
 if lab.coturn():
     lab.skip("relay-front is not coturn's")
 RUN, LOG = os.path.join(lab.LAB_DIR, "run"), pathlib.Path(lab.LAB_DIR, "front.log")
@@ -65,6 +66,17 @@ def turn(**how):
     expect("ChannelBind", client.bind(0x4000, lab.endpoint(peer)).code, 0)
     peer.setblocking(False)
     return client, peer
+
+
+@check("a load balancer's readiness check passes as soon as the new front has taken over")
+def _():
+    old = lab.pid("front")
+    health_lab.wait_for_ready()
+    expect("exit status", replace()[0], 0)
+    status, text = health_lab.get("/ready")
+    # A stalled machine may really lose a packet of the probe.
+    assert status == 200 or "loses 1 %" in text, f"/ready: {status} {text}"
+    wait_for(lambda: not lives(old), 10, "the old front to end")
 
 
 @check("as in an upgrade, the dataplane restarts under both fronts, and then under the new one alone: their calls go on")
