@@ -106,7 +106,7 @@ static int show(const struct br_event *identity, const struct relaycall_options 
 	if (options->fingerprint && !options->json) { // no relay is needed for it
 		puts(br_event_text(identity, "fingerprint"));
 		// Scripts read the fingerprint from stdout, so it stays alone there.
-		fflush(stdout);
+		output_flush();
 		fprintf(stderr,
 			"safety number %s\n"
 			"Compare the safety number: it covers every key of your card.\n"

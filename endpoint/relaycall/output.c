@@ -8,6 +8,7 @@
 
 #include "lib/log/log.h"
 
+#include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -104,6 +105,17 @@ void output_input(const char *prompt, const char *typed)
 		keyboard_release();
 }
 
+int output_flush(void)
+{
+	static int error; // stdio keeps only a flag, and later calls overwrite errno
+
+	if (fflush(stdout) == 0 && !ferror(stdout))
+		error = 0;
+	else if (error == 0)
+		error = errno != 0 ? errno : EIO;
+	return error;
+}
+
 void output_line(const char *format, ...)
 {
 	va_list list;
@@ -113,7 +125,7 @@ void output_line(const char *format, ...)
 	vprintf(format, list);
 	va_end(list);
 	putchar('\n');
-	fflush(stdout);
+	output_flush();
 	output_redraw();
 }
 
@@ -158,7 +170,7 @@ void output_json(struct json_t *object)
 	free(text);
 	json_decref(object);
 	fputc('\n', stdout);
-	fflush(stdout);
+	output_flush();
 	output_redraw();
 }
 

@@ -10,6 +10,8 @@
 
 enum { OUTPUT_STATUS_SIZE = 8192 };
 
+// Flushes stdout. Returns 0, or the errno of the write that failed first.
+int output_flush(void);
 // Prints a line of JSON at once, and releases the object.
 void output_json(json_t *object);
 // Returns a new object with the fields of an event, or NULL without memory.

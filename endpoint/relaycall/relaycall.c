@@ -5,10 +5,10 @@
 #include "endpoint/relaycall/relaycall.h"
 
 #include "endpoint/relaycall/descriptors.h"
+#include "endpoint/relaycall/output.h"
 
 #include <sodium.h>
 
-#include <errno.h>
 #include <getopt.h>
 #include <stdio.h>
 #include <string.h>
@@ -63,9 +63,11 @@ static const struct verb verbs[] = {
 // The answer must have reached stdout, or nothing was done.
 static int finish(int code)
 {
-	if (fflush(stdout) == 0 && !ferror(stdout))
+	const int error = output_flush();
+
+	if (error == 0)
 		return code;
-	return relaycall_fail(RELAYCALL_FAILED, "cannot write the answer: %s", strerror(errno));
+	return relaycall_fail(RELAYCALL_FAILED, "cannot write the answer: %s", strerror(error));
 }
 
 static const struct verb *find_verb(const char *name)

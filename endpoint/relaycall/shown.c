@@ -6,7 +6,6 @@
 #include "endpoint/relaycall/rows.h"
 #include "endpoint/transfer.h"
 
-#include <errno.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <string.h>
@@ -65,11 +64,11 @@ static void print_rows(const struct br_event *event)
 	rows_print(stdout, first, text,
 		ioctl(STDOUT_FILENO, TIOCGWINSZ, &window) == 0 ? window.ws_col : 0);
 	output_redraw();
-	if (br_event_text(event, "proven_name") != NULL && fflush(stdout) == 0)
+	if (br_event_text(event, "proven_name") != NULL && output_flush() == 0)
 		relaycall_fail(0, "the sender has proven the name %s",
 			br_event_text(event, "proven_name"));
 	if (br_event_type(event) != BR_CARD && br_event_text(event, "card") != NULL &&
-		fflush(stdout) == 0)
+		output_flush() == 0)
 		relaycall_fail(0, "to answer, store the sender: relaycall contacts add NAME %s",
 			br_event_text(event, "card"));
 	sodium_memzero(text, sizeof(text));
@@ -85,9 +84,10 @@ bool shown_message(const struct br_event *event, bool json)
 		return false;
 	else
 		print_rows(event);
-	if (fflush(stdout) == 0 && !ferror(stdout))
+	const int error = output_flush();
+	if (error == 0)
 		return true;
-	relaycall_fail(0, "cannot print the received message: %s", strerror(errno));
+	relaycall_fail(0, "cannot print the received message: %s", strerror(error));
 	clearerr(stdout); // a full disk may have free space again
 	return false;
 }

@@ -172,4 +172,6 @@ expect 1 "is not a token file" token count "$dir/answer"
 
 "$program" id >/dev/full 2>"$dir/log"
 [ $? = 1 ] && grep -q "cannot write the answer" "$dir/log" || wrong "a full disk: $(cat "$dir/log")"
+"$program" -j id >/dev/full 2>"$dir/log"
+grep -q "No space left on device" "$dir/log" || wrong "the reason of a full disk: $(cat "$dir/log")"
 exit $failed
