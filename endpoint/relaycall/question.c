@@ -200,6 +200,8 @@ static void on_readable(uv_poll_t *handle, int status, int events)
 		if (q->typed > 0 && q->command != NULL && !q->is_terminal && !is_answer(q->line))
 			end_of_line(q);
 		end_of_input(q);
+		if (got == 0 && !q->is_terminal && q->closed != NULL)
+			q->closed(q->context);
 		return;
 	}
 	const uint64_t at = q->read_at;

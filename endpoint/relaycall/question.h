@@ -36,6 +36,7 @@ struct questions {
 	// Gets each line but y, yes, n and no, trimmed. Returns false to leave the line to the
 	// question that waits. May be NULL.
 	bool (*command)(void *context, const char *line);
+	void (*closed)(void *context); // an input that is no terminal has ended; may be NULL
 	// No is not the default, so the end of input answers nothing. Also shows a prompt for
 	// commands.
 	bool has_no_default;

@@ -117,13 +117,24 @@ static bool is_standard_input(const char *path)
 	       file.st_dev == input.st_dev && file.st_ino == input.st_ino;
 }
 
+// A named pipe may get another writer, as with "echo mute >pipe".
+static void on_pipe_closed(void *context)
+{
+	struct run *run = context;
+
+	if (run->questions.command != NULL)
+		run_peek_for_mute(run);
+}
+
 void run_read_answers(struct run *run)
 {
-	shared_input_end(&run->shared);
-	if (is_standard_input(run->options->in))
+	if (is_standard_input(run->options->in)) {
 		run->questions.over = true;
-	else if (run->questions.answered == NULL)
+	} else if (run->questions.answered == NULL) {
+		shared_input_end(&run->shared);
+		run->questions.closed = on_pipe_closed;
 		questions_begin(&run->questions, br_loop(run->br), on_answer, run);
+	}
 }
 
 int run_mute(struct run *run, bool muted)

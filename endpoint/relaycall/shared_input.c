@@ -30,11 +30,12 @@ static ssize_t peek_pipe(char *bytes, size_t size)
 		got = -errno;
 	close(copy[0]);
 	close(copy[1]);
-	return got;
+	return got == 0 ? -EAGAIN : got;
 }
 
 // Copies the input's next bytes, and never waits. Returns their count, 0 at the end, or a negative
-// errno. A device such as /dev/null counts as ended.
+// errno. A device such as /dev/null counts as ended. A pipe never does, because a named one may get
+// another writer.
 static ssize_t peek(char *bytes, size_t size)
 {
 	struct stat input;

@@ -115,6 +115,19 @@ def shared():
     lab.wait_for(lambda: alice.last("status")["muted"], 30, alice.said)
 
 
+@lab.check("a named pipe takes commands from one writer after another")
+def named_pipe():
+    pipe = pathlib.Path(calls.path("commands"))
+    os.mkfifo(pipe)
+    for options in [], ["--muted"]:
+        with open(os.open(pipe, os.O_RDONLY | os.O_NONBLOCK), "rb") as commands:
+            pipe.write_text("unmute\n")
+            bob = calls.Run("bob", "answer", "--auto", "--in", "tone", "--out", "none", *options, stdin=commands)
+        bob.says("the microphone is on").event("registered")
+        pipe.write_text("mute\n")
+        bob.says("the microphone is off").interrupt().ends(0)
+
+
 @lab.check("mute works after Ctrl-D")
 def end_of_file():
     bob = calls.Run("bob", "answer", "--auto", "--in", "tone", "--out", "none", terminal=True)
