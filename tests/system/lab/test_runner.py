@@ -5,7 +5,9 @@
 """tests/run and .ci/run: the verdict, the closing lines, choosing tests, and what a test is kept from.
 A copy of the runner has made-up tests in a folder of its own."""
 import collections
+import concurrent.futures
 import contextlib
+import fcntl
 import json
 import os
 import pathlib
@@ -207,7 +209,7 @@ def run_ci(make, *parts, lint="true", **environment):
 
 @lab.check("CI runs both suites, and fails if one does, or its build")
 def _():
-    for failing in "test T=quick", "test T=rest", "test-build T=quick", "test-build T=rest", "build":
+    for failing in "test T=quick", "test T=rest", "test-build T=quick", "test-build T=rest", "lint":
         code, _, made = run_ci(f'[ "$*" != "-s {failing}" ]')
         left_out = {"test-build T=quick": "test T=quick", "test-build T=rest": "test T=rest"}.get(failing)
         expect(f"if {failing} fails", (code, [goal for goal in made if goal.startswith("test ")]),
@@ -218,9 +220,9 @@ def _():
 def _():
     code, lines, _ = run_ci("true")
     phases = [found[1] for line in lines if (found := re.fullmatch(r"(.*?) +\d+:\d\d +\d+ s CPU", line))]
-    expect("phases", (code, phases), (0, ["apt, cppcheck", "build programs", "lint", "build quick", "test quick", "build rest",
-                                          "test rest", "all"]))
-    expect("lint", run_ci("true", "lint")[2], ["test-dependencies", "build", "lint"])
+    expect("phases", (code, phases), (0, ["apt, cppcheck", "build programs", "build quick", "build rest", "test quick",
+                                          "test rest", "lint, beside", "all"]))
+    expect("lint", [goal.split()[-1] for goal in run_ci("true", "lint")[2]], ["test-dependencies", "perf-programs", "lint"])
     expect("rest", run_ci("true", "rest", lint="false")[::2], (0, ["test-dependencies", "test-build T=rest", "test T=rest"]))
     expect("a wrong name", run_ci("true", "all")[::2], (2, []))
     expect("without the packages", run_ci("false")[::2], (1, ["test-dependencies"]))
@@ -239,6 +241,21 @@ def _():
 def _():
     code, lines, _ = run_ci("true", lint='echo "$1 FAILED"; exit 1')
     expect("the end", (code, lines[-2:]), (1, ["make lint has failed:", "cppcheck FAILED"]))
+
+
+@lab.check("a quiet test waits until lint has ended")
+def _():
+    with checkout({"scripts/lint": "", "tests/system/test_calm": "# quiet\n[ -e linted ]"}) as folder:
+        with open(folder / "scripts/lint", "rb") as lock, concurrent.futures.ThreadPoolExecutor() as pool:
+            fcntl.flock(lock, fcntl.LOCK_SH)
+            running = pool.submit(run_in, folder, "tests/run")
+            waiter = rf"-> FLOCK .*:{os.stat(lock.name).st_ino} "
+            try:
+                lab.wait_for(lambda: running.done() or re.search(waiter, pathlib.Path("/proc/locks").read_text()), 30)
+                (folder / "linted").touch()
+            finally:
+                fcntl.flock(lock, fcntl.LOCK_UN)
+    expect("result", running.result()[1][-1], "2 passed, 0 failed, 0 skipped")
 
 
 @lab.check("a long run lists its 20 costliest tests")
