@@ -58,6 +58,16 @@ def _():
         machine.use(A.rados).says("relayctl store join").join(A).says("takes letters")
 
 
+@check("a machine that gets Ceph's library while it runs begins to serve")
+def _():
+    with Machine(LINES + "7", A.rados, A.says("takes letters")).join(A) as machine:
+        obstacle = machine.folder / "librados.so.2"
+        obstacle.touch()
+        machine.start(LD_LIBRARY_PATH=str(machine.folder)).says("apt install librados2")
+        obstacle.unlink()
+        machine.says("takes letters")
+
+
 @check("a machine that restarts with its clock five minutes ahead serves nothing, and says that this may pass")
 def _():
     B.kill("services", signal.SIGTERM)
