@@ -328,7 +328,8 @@ static void check_memory(
 			"MiB are needed: reserve more with \"" ARCHITECTURE_RESERVE_HUGEPAGES
 			"\", or set "
 			"hugepages = auto",
-			machine->hugepages * HUGEPAGE_MIB, memory, memory / HUGEPAGE_MIB);
+			machine->hugepages * HUGEPAGE_MIB, memory,
+			machine->hugepages_used + (memory + HUGEPAGE_MIB - 1) / HUGEPAGE_MIB);
 	else if (machine->hugepages * HUGEPAGE_MIB < memory && machine->memory_mib < memory)
 		status_warn_priority(warnings, LOG_ERR,
 			"the configured memory is %u MiB, but only %llu MiB are free on this "

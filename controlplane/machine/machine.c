@@ -179,6 +179,9 @@ static void read_host(struct machine *out)
 	out->memory_mib = read_available_mib();
 	out->hugepages = (unsigned)read_number(
 		"/sys/kernel/mm/hugepages/hugepages-2048kB/free_hugepages", 0);
+	const unsigned reserved =
+		(unsigned)read_number("/sys/kernel/mm/hugepages/hugepages-2048kB/nr_hugepages", 0);
+	out->hugepages_used = reserved > out->hugepages ? reserved - out->hugepages : 0;
 	out->lacks_clmul = !cpu_has_clmul();
 	out->numa = has_several_nodes();
 	out->iommu = has_entries("/sys/kernel/iommu_groups");

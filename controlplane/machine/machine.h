@@ -66,6 +66,7 @@ struct machine {
 	char online_cpus[4096];    // such as "0-15,32-47"; empty if it is not known
 	uint64_t memory_mib;       // available memory; 0 if it is not known
 	unsigned hugepages;        // free pages of 2 MiB
+	unsigned hugepages_used;   // pages of 2 MiB that programs have taken
 	// The host may be doing NAT: IP forwarding is on, and conntrack is in use.
 	bool masquerades;
 	bool lacks_clmul; // the CPU has no PCLMULQDQ

@@ -33,14 +33,28 @@ static long read_number(const char *path)
 	return number;
 }
 
-// Returns the MiB in free hugepages of a node, or of the machine if node is -1.
+// Reads a count of hugepages of a node, or of the machine if node is -1.
+static long read_pages(int node, const char *name)
+{
+	char path[PATH_SIZE];
+	if (node >= 0)
+		snprintf(path, sizeof(path), NODE PAGES "/%s", node, name);
+	else
+		snprintf(path, sizeof(path), "/sys/kernel/mm" PAGES "/%s", name);
+	const long pages = read_number(path);
+	return pages < 0 ? 0 : pages;
+}
+
 static long free_mib(int node)
 {
-	char path[PATH_SIZE] = "/sys/kernel/mm" PAGES "/free_hugepages";
-	if (node >= 0)
-		snprintf(path, sizeof(path), NODE PAGES "/free_hugepages", node);
-	const long pages = read_number(path);
-	return pages < 0 ? 0 : pages * HUGEPAGE_MIB;
+	return read_pages(node, "free_hugepages") * HUGEPAGE_MIB;
+}
+
+// Returns the nr_hugepages that leaves `mib` free. It includes the pages of other programs.
+static long pages_to_reserve(int node, long mib)
+{
+	return read_pages(node, "nr_hugepages") - read_pages(node, "free_hugepages") +
+	       (mib + HUGEPAGE_MIB - 1) / HUGEPAGE_MIB;
 }
 
 // Returns -1 if the kernel shows no nodes.
@@ -77,7 +91,6 @@ int hugepages_choose(
 	const struct config *config, struct eal *eal, char error[static EAL_ERROR_SIZE])
 {
 	const long memory = config->dataplane.memory, all = free_mib(-1);
-	const long pages = (memory + HUGEPAGE_MIB - 1) / HUGEPAGE_MIB;
 	const bool demanded = config->dataplane.hugepages == CONFIG_YES;
 	eal->node = -1;
 	if (demanded && all < memory) {
@@ -86,7 +99,7 @@ int hugepages_choose(
 			"%ld; reserve them with \"" ARCHITECTURE_RESERVE_HUGEPAGES
 			"\", or set hugepages = "
 			"auto",
-			all, memory, (unsigned)pages);
+			all, memory, (unsigned)pages_to_reserve(-1, memory));
 		return -ENOMEM;
 	}
 	if (config->dataplane.hugepages == CONFIG_NO || all < memory)
@@ -106,7 +119,7 @@ int hugepages_choose(
 			"NUMA node %d has only %ld MiB of free hugepages, so the relay uses %s; "
 			"reserve more with \"echo %ld >" NODE PAGES "/nr_hugepages\"",
 			lacking, free_mib(lacking),
-			eal->hugepages ? "hugepages of other nodes" : "ordinary memory", pages,
-			lacking);
+			eal->hugepages ? "hugepages of other nodes" : "ordinary memory",
+			pages_to_reserve(lacking, memory), lacking);
 	return 0;
 }

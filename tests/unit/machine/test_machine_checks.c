@@ -201,6 +201,10 @@ static void memory_and_cpus_that_are_not_there(void **state)
 	snprintf(command, sizeof(command), ARCHITECTURE_RESERVE_HUGEPAGES, 256);
 	expect(say("port = af_xdp:eth0\nhugepages = yes\n", "listen = 185.1.1.1\n"), '3',
 		"6 MiB of them are free", command);
+	machine.hugepages_used = 1000;
+	snprintf(command, sizeof(command), ARCHITECTURE_RESERVE_HUGEPAGES, 1257);
+	expect(say("port = af_xdp:eth0\nhugepages = yes\nmemory = 513\n", "listen = 185.1.1.1\n"),
+		'3', "6 MiB of them are free", command);
 	expect(say("port = af_xdp:eth0\nworkers = 4\n", "listen = 185.1.1.1\n"), '4',
 		"4 CPUs are too few for 4 workers", "idle = sleep");
 	assert_string_equal(

@@ -14,7 +14,9 @@
 
 #include <cmocka.h>
 
-static const unsigned *pages;
+enum { USED = 1000 }; // pages that other programs have taken on each node
+
+static const unsigned *pages; // free ones
 
 FILE *__wrap_fopen(const char *path, const char *mode);
 FILE *__wrap_fopen(const char *path, const char *mode)
@@ -23,6 +25,8 @@ FILE *__wrap_fopen(const char *path, const char *mode)
 	unsigned node, number = strstr(path, "/numa_node") ? 1 : pages[0] + pages[1];
 	if (sscanf(path, "/sys/devices/system/node/node%u/", &node) == 1)
 		number = pages[node];
+	if (strstr(path, "/nr_hugepages"))
+		number += strstr(path, "/node/") ? USED : 2 * USED;
 	return fmemopen(text, (size_t)sprintf(text, "%u\n", number), mode);
 }
 
@@ -47,7 +51,7 @@ static void pages_count_where_they_are_needed(void **state)
 		{CONFIG_PORT_AF_XDP, 0, {256, 0}, false, true, 0, ""},
 		{CONFIG_PORT_AF_XDP, 1, {256, 256}, false, true, 1, ""},
 		{CONFIG_PORT_AF_XDP, 1, {128, 128}, false, false, -1, "node1/hugepages"},
-		{CONFIG_PORT_AF_XDP, 0, {128, 128}, true, true, -1, "echo 256 >"},
+		{CONFIG_PORT_AF_XDP, 0, {128, 128}, true, true, -1, "echo 1256 >"},
 		{CONFIG_PORT_PCI, 1, {0, 256}, false, true, 1, ""},
 		{CONFIG_PORT_PCI, 1, {128, 128}, false, true, -1, "other nodes"},
 		{CONFIG_PORT_PCI, 0, {256, 0}, false, false, -1, "node1/hugepages"},
