@@ -302,7 +302,7 @@ static void warn(const void *self, struct warnings *warnings)
 		status_warn(warnings, "relay-controlplane cannot hold all sockets of "
 				      "relay-dataplane, so a restart "
 				      "may draw \"port unreachable\": raise its limit of open "
-				      "files (ulimit -Hn)");
+				      "files (ulimit -Hn), then restart it");
 	if (keeper->lock_error)
 		status_warn(warnings,
 			"the ledger of calls is not locked in memory (%s), so the kernel may swap "
