@@ -29,11 +29,27 @@ static uint32_t epoch_of(const struct world_client *c)
 }
 
 // Whether the relay knows the client, where it is, under its address of an epoch.
+// Deriving an address takes longer than a second of the world, so the last two are kept.
+static const uint8_t *address_of(const struct world_client *c, uint32_t epoch)
+{
+	static struct derived {
+		struct endpoint_peer peer;
+		uint32_t epoch;
+		uint8_t address[32];
+	} cache[2];
+	struct derived *last = &cache[epoch % 2];
+
+	if (last->epoch != epoch || memcmp(&last->peer, &c->peer, sizeof(c->peer)) != 0) {
+		assert_int_equal(endpoint_peer_address(&c->peer, epoch, last->address), 0);
+		last->peer = c->peer;
+		last->epoch = epoch;
+	}
+	return last->address;
+}
+
 static bool found(const struct world_client *c, uint32_t epoch)
 {
-	uint8_t address[32];
-	assert_int_equal(endpoint_peer_address(&c->peer, epoch, address), 0);
-	return relay_holds(&w.relay, address, &c->outside);
+	return relay_holds(&w.relay, address_of(c, epoch), &c->outside);
 }
 
 static struct world_client *registered(unsigned number)
