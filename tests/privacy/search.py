@@ -13,6 +13,7 @@ import numpy
 
 COOKIE = 0x2112A442
 CHUNK = 1 << 22
+BLOCK = 1 << 14  # pairs of bytes that are looked up at once; their indices then stay in the cache
 LINE = 64  # most lines of memory are zero, and hold no pattern
 PAGE = os.sysconf("SC_PAGE_SIZE")
 MOST = 8  # places of a pattern that are told for each piece of data
@@ -58,7 +59,10 @@ class Search:
         octets, seen = numpy.frombuffer(data, numpy.uint8), collections.Counter()
         for odd in 0, 1:
             pairs = octets[odd:odd + (len(octets) - odd) // 2 * 2].view(numpy.uint16)
-            likely = numpy.flatnonzero(self.first[pairs[:-1]])
+            begins = numpy.zeros(len(pairs), bool)
+            for at in range(0, len(pairs), BLOCK):
+                begins[at:at + BLOCK] = self.first.take(pairs[at:at + BLOCK])
+            likely = numpy.flatnonzero(begins[:-1])
             likely = likely[self.second[pairs[likely + 1]]]
             for at in (2 * likely + odd).tolist():
                 for pattern in self.by_start.get(data[at:at + 4], ()):
@@ -151,12 +155,12 @@ def written(data):
     """(bytes, the number of each line of them): the lines that are not zero, and those beside them, which keep apart what is
     not together. data: whole lines."""
     lines = data.view(numpy.uint64).reshape(-1, LINE // 8)
-    used = numpy.bitwise_or.reduce([lines[:, column] for column in range(LINE // 8)]) != 0
+    used = (lines != 0).view(numpy.uint64).ravel() != 0  # a line's eight truth values make one word
     kept = used.copy()
     kept[1:] |= used[:-1]
     kept[:-1] |= used[1:]
     numbers = numpy.flatnonzero(kept)
-    return lines[numbers].tobytes(), numbers
+    return lines.take(numbers, axis=0).tobytes(), numbers
 
 
 def place_of(offset, lines):
