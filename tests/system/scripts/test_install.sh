@@ -127,6 +127,7 @@ done
 
 if command -v groff >/dev/null; then
 	for page in "$dir"/usr/share/man/man?/*; do
+		[ ! -L "$page" ] || { [ -f "$page" ] || wrong "${page##*/} links to no page"; continue; }
 		text=$(groff -mandoc -ww -Tutf8 -P-cbou "$page" 2>"$dir/log")
 		[ ! -s "$dir/log" ] || wrong "$(basename "$page"): $(cat "$dir/log")"
 		[[ $text == *NAME*DESCRIPTION*"SEE ALSO"* ]] || wrong "$(basename "$page") lacks a section"
