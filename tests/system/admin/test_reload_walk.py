@@ -42,6 +42,8 @@ ON = {"front enabled": "yes", "services enabled": "yes", "federation mode": "ope
       "front metrics": "127.0.0.1:9478", "services listen": "11.0.0.1:8443", "front certificate": None, "turn enabled": "yes"}
 OFF = {"front enabled": "no", "services enabled": "no", "federation mode": "off", "registration enabled": "no",
        "front metrics": "no"}
+# Workers that poll take all cores. Only the random rounds let them poll for longer than one reload.
+RESTING = {"dataplane idle": "sleep", "dataplane latency": None}
 # These obstacles are there from the relay's start, and the fresh relay has them too.
 CPU, KEY, REPAIR = "no PCLMULQDQ", "a damaged key", "which is repaired before the last reload"
 # These go away after the last reload, and the relay has to recover by itself.
@@ -211,6 +213,8 @@ def walk(walker, fresh):
         with obstructed(walker, obstacles):
             for keys in every_key[number::len(ROUNDS)] + pairs_of(live)[:3 if ending else None]:
                 config = step(walker, calls, config, config_walk.switch(config, keys, RANDOM))
+                if ending and (config["dataplane idle"] == "poll" or config.get("dataplane latency") == "0"):
+                    config = step(walker, calls, config, RESTING)
             for keys in pairs_of(list(ending)):
                 config = step(walker, calls, config, {key: ending[key] for key in keys})
             if REPAIR in obstacles:
