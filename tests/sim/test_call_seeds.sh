@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The simulation of calls from a few fixed seeds, with changing links from others, and from every seed that ever failed
-# (call_seeds.txt), two at a time, and one seed twice: it must repeat itself exactly.
+# The simulation of calls from every seed that ever failed (call_seeds.txt), and with changing links from three others, two
+# at a time. One seed runs twice: it must repeat itself exactly. `make test-long T=seeds` has more seeds.
 # limit: 120
 # topic: phone
 # needs: build/tests/sim-calls
@@ -14,13 +14,11 @@ trap 'rm -rf "$out"' EXIT
 [[ -x $sim ]] || { echo "$sim is not built"; exit 1; }
 runs() {
 	local seed
-	for seed in {1..5}; do
-		echo "$seed 4"
-	done
 	for seed in {1..3}; do # each has another kind of liar
 		echo "$seed 3 --links"
 	done
-	echo "1 4 again"
+	echo "21 4"
+	echo "21 4 again"
 	grep -vE '^(#|$)' tests/sim/call_seeds.txt | awk '{print $1, $2}'
 }
 run() {
@@ -36,7 +34,7 @@ runs | sort -u | xargs -P 2 -L 1 bash -c 'run "$@"' run
 digest() {
 	grep -o 'digest .*' "$1"
 }
-if [[ "$(digest "$out/1.4")" != "$(digest "$out/1.4.again")" ]]; then
-	echo "seed 1 did not repeat itself"
+if [[ "$(digest "$out/21.4")" != "$(digest "$out/21.4.again")" ]]; then
+	echo "seed 21 did not repeat itself"
 	exit 1
 fi

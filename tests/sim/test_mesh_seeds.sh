@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: BSD-3-Clause
-# Meshes of relays from two fixed seeds and from every seed that ever failed (mesh_seeds.txt), and one of them twice: it
-# must repeat itself exactly.
+# Meshes of relays from every seed that ever failed (mesh_seeds.txt), and one of them twice: it must repeat itself
+# exactly. `make test-long T=seeds` has more seeds.
 # limit: 120
 # topic: mesh
 # needs: build/tests/sim-mesh
@@ -13,9 +13,8 @@ trap 'rm -rf "$out"' EXIT
 
 [[ -x $sim ]] || { echo "$sim is not built"; exit 1; }
 runs() {
-	echo "1 100"
-	echo "2 100"
-	echo "2 100 again"
+	echo "8 100"
+	echo "8 100 again"
 	grep -vE '^(#|$)' tests/sim/mesh_seeds.txt | awk '{print $1, $2}'
 }
 run() {
@@ -26,7 +25,7 @@ export -f run
 export sim out
 runs | sort -u | xargs -P 2 -L 1 bash -c 'run "$@"' run
 [[ ! -e $out/failed ]] || exit 1
-if ! cmp -s "$out/2.100" "$out/2.100.again"; then
-	echo "seed 2 did not repeat itself"
+if ! cmp -s "$out/8.100" "$out/8.100.again"; then
+	echo "seed 8 did not repeat itself"
 	exit 1
 fi

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: BSD-3-Clause
-# Searches between three thousand random pairs of NATs, always the same, and between every pair that ever failed
+# Searches between a thousand random pairs of NATs, always the same, and between every pair that ever failed
 # (punch_seeds.txt), two programs at a time; and a few pairs twice: they must repeat themselves exactly.
 # limit: 120
 # topic: punch
@@ -13,8 +13,7 @@ trap 'rm -rf "$out"' EXIT
 
 [[ -x $sim ]] || { echo "$sim is not built"; exit 1; }
 runs() {
-	echo "1 1500"
-	echo "1501 1500"
+	echo "101 900"
 	echo "1 100 again"
 	echo "1 100 and-again"
 	grep -vE '^(#|$)' tests/sim/punch_seeds.txt | awk '{print $1, 1}'

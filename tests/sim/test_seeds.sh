@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The simulation from a few fixed seeds and from every seed that ever failed (seeds.txt), two at a time, and one seed
-# twice: it must repeat itself exactly.
+# The simulation from every seed that ever failed (seeds.txt), two at a time, and from one seed twice: it must repeat
+# itself exactly. `make test-long T=seeds` has more seeds.
 # limit: 300
 # topic: registration
 # needs: build/tests/sim
@@ -21,10 +21,6 @@ for wrong in "--seed x" "--seed -1" "--clients 0" "--follow 3x"; do
 	fi
 done
 runs() {
-	local seed
-	for seed in 1 2 3 4; do
-		echo "$seed 60"
-	done
 	echo "5 24 again"
 	echo "5 24"
 	grep -vE '^(#|$)' tests/sim/seeds.txt | awk '{print $1, $2}'

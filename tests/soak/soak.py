@@ -57,7 +57,7 @@ def soak(seconds, seed):
     events.CONFIGURATION.append(events.Configuration())
     tally, first, end, number = lives.Tally(), {}, time.monotonic() + seconds, 0
     coming = events.draw(random.Random(seed))
-    while time.monotonic() < end:
+    while number < 2 or time.monotonic() < end:  # the second round is compared with the first
         happen(coming, tally, f"{seed} {number}")
         events.restore()
         serves()

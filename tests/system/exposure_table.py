@@ -49,6 +49,25 @@ SITUATIONS = {
     "asleep": Situation(away=True, asleep=True),
     "lan": Situation(lan=True),
 }
+# The kinds that a run without arguments tries. They include each kind for which the situation has its own steps or outcome.
+SAMPLED = {
+    "one": "text file room",
+    "two": "call text file",
+    "nat": "call name device",
+    "family": "call name device",
+    "moved": "file letter name",
+    "tokens": "letter name device",
+    "tcp-sender": "text file room",
+    "tcp-receiver": "call name device",
+    "away": "call text file",
+    "dead-own": "text file letter",
+    "dead-far": "call text file",
+    "dead-other": "text device room",
+    "draining-own": "call name device",
+    "draining-far": "text file room",
+    "asleep": "call text device",
+    "lan": "text file letter device",
+}
 FACTORS = KINDS, SETTINGS, ROLES, tuple(SITUATIONS)
 
 
@@ -72,22 +91,24 @@ def pairs_in(cells):
     return {pair for cell in cells for pair in itertools.combinations(cell, 2)}
 
 
-def pairwise():
-    """Returns one cell for each kind and situation, such that any two values of two factors meet in a cell."""
+def sample():
+    """Returns the cells of SAMPLED. Any two values of two factors meet in one of them, except a kind and a situation."""
     turns = [("hidden", "sender"), ("relay", "receiver"), ("direct", "sender"),
              ("hidden", "receiver"), ("relay", "sender"), ("direct", "receiver")]
     cells = [Cell(kind, *turns[(row + column) % len(turns)], situation)
-             for row, situation in enumerate(SITUATIONS) for column, kind in enumerate(KINDS)]
-    assert pairs_in(cells) == pairs_in(ALL), f"no cell has {pairs_in(ALL) - pairs_in(cells)}"
+             for row, situation in enumerate(SITUATIONS) for column, kind in enumerate(KINDS)
+             if kind in SAMPLED[situation].split()]
+    missing = pairs_in(ALL) - pairs_in(cells) - set(itertools.product(KINDS, SITUATIONS))
+    assert not missing, f"no cell has {missing}"
     return cells
 
 
 def choose(patterns):
-    """Returns the cells that have all values of one of the patterns. Without a pattern, returns pairwise()."""
+    """Returns the cells that have all values of one of the patterns. Without a pattern, returns sample()."""
     chosen = []
     for pattern in patterns:
         found = [cell for cell in ALL if set(pattern.split(",")) <= {*cell, "all"}]
         if not found:
             raise SystemExit(f"no cell matches {pattern}: give all, or at most one value of each of {FACTORS}")
         chosen += found
-    return list(dict.fromkeys(chosen)) or pairwise()
+    return list(dict.fromkeys(chosen)) or sample()

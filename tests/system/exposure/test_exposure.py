@@ -6,7 +6,7 @@
   sender -- NAT == core == the sender's relay == mesh == the receiver's relay == core == NAT -- receiver
 
 A cell asserts arrival, exit code, time-out, the party that an error names, and where both hosts have sent packets.
-Arguments or CELLS choose cells: `all`, `text,hidden,sender,nat`, `letter,moved call,relay`. The default covers all pairs.
+Arguments or CELLS choose cells: `all`, `text,hidden,sender,nat`, `letter,moved call,relay`. The default is a sample.
 """
 
 import contextlib

@@ -4,12 +4,13 @@
 """Calls between every kind of network and every other get to a direct path wherever mathematics allows it, and stay on the
 relay elsewhere. No frame is lost, whatever is searched meanwhile. `make matrix` judges how soon, and how often at the first call.
 
-Each pair of classes that has a direct path is tried in one direction at 25 ms a wire. Of the pairs that stay on the relay,
-and of those that need no search at 0 and 75 ms, each class is tried.
+At 25 ms a wire, each class is tried with each way that it can take. `make test-long T=calls` sets LONG=1, which tries each pair
+of classes that has a direct path, in one direction. It also tries each class that needs no search at 0 and 75 ms.
 
 A search promises to succeed in 95 of 100 calls, so a pair whose search finds nothing dials again. With seven calls each, one
 of a hundred pairs fails by chance in less than one run of ten million.
 """
+import os
 import pathlib
 import sys
 
@@ -22,6 +23,7 @@ from call_matrix import Cell
 call_matrix.enter()
 AT_ONCE = 9  # More calls overload two slow cores, and then paths never settle.
 REPETITIONS = []
+LONG = bool(os.environ.get("LONG"))
 
 
 def hold(cells):
@@ -36,13 +38,18 @@ def pairs_by(*ways):
     return [pair for pair in call_matrix.class_pairs() if call_matrix.theory(*pair) in ways]
 
 
-@lab.check("each pair of classes at 25 ms a wire")
+@lab.check("all classes at 25 ms a wire")
 def all_classes():
-    chosen = pairs_by("checks", "walk", "search", "checks or search", "tls") + call_matrix.each_class(pairs_by("relay"))
+    chosen = call_matrix.each_class(pairs_by("relay"))
+    for way in "checks", "walk", "search", "checks or search", "tls":
+        # A search has other plans if neither NAT keeps its port, so these pairs have their own sample.
+        for is_hard in False, True:
+            found = [pair for pair in pairs_by(way) if all(kind.ports != 1 for kind in pair) == is_hard]
+            chosen += found if LONG else call_matrix.each_class(found)
     hold([Cell(caller, callee, 25) for caller, callee in chosen])
 
 
-for delay in 0, 75:
+for delay in (0, 75) if LONG else ():
     @lab.check(f"those that need no search at {delay} ms a wire")
     def without_search(delay=delay):
         hold([Cell(caller, callee, delay) for caller, callee in call_matrix.each_class(pairs_by("checks", "walk"))])

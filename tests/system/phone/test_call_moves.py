@@ -8,7 +8,8 @@ No frame is lost when it takes a better path, or when the relay's control plane 
 between two hosts of its own.
 
 The gaps are printed for `make bench B=real-time`. It allows 20 ms where nothing may be lost, 1 s for the relay's death, and
-else what `found_out` says. MOVE_DELAYS names the milliseconds of a wire; the benchmark has four.
+else what `found_out` says. MOVE_DELAYS names the milliseconds of a wire. `make test-long T=calls` has two, and
+the benchmark four.
 """
 import os
 import pathlib
@@ -154,7 +155,7 @@ def relays():
     call_moves.run_group(DEATH, die)
 
 
-for each in map(float, os.environ.get("MOVE_DELAYS", "0 75").split()):
+for each in map(float, os.environ.get("MOVE_DELAYS", "75").split()):
     @lab.check(f"{each:g} ms a wire, {2 * each:g} from end to end")
     def moves(delay=each):
         DELAY[0] = delay

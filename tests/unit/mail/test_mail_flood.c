@@ -2,6 +2,7 @@
 // A flooded queue does not keep a contact's letters out, and loses no letter of a stranger.
 #include "endpoint/mail/private.h"
 #include "tests/unit/fixtures/mail_world.h"
+#include "tests/unit/fixtures/sized.h"
 
 static struct mail_state no_state;
 
@@ -64,7 +65,8 @@ static void test_crash_after_each_request(void **state)
 {
 	(void)state;
 	// Requests 8 to 29 only repeat the probe of request 7.
-	for (unsigned steps = 1, texts = 1; steps <= 33; steps += steps == 7 ? 23 : 1, texts++) {
+	for (unsigned steps = sized(7, 1), texts = 1; steps <= 33;
+		steps += steps == 7 ? 23 : sized(3, 1), texts++) {
 		say_diverted("hello");
 		visit(&w.bob, MAIL_OWN, NULL, steps);
 		begin_core(&w.bob);
@@ -193,7 +195,7 @@ static void test_pull_hides_the_number_of_contacts(void **state)
 
 	(void)state;
 	w.bob.mail->calls.contact = on_book;
-	for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
+	for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i += sized(2, 1)) {
 		book_size = sizes[i];
 		flood(128);
 		w.relay->queues_pulled = 0;

@@ -3,6 +3,7 @@
 #define MEMORY_RECORDS 400
 #include "tests/unit/fixtures/memory_storage.h"
 #include "tests/unit/fixtures/outbox_load.h"
+#include "tests/unit/fixtures/sized.h"
 
 enum { DAY = 86400, TEXTS = 7 }; // two pages of two, and three in the state
 
@@ -123,13 +124,14 @@ static double bytes_so_far(void)
 static void test_cost_does_not_grow(void **state)
 {
 	// Both sizes leave as many messages outside the pages.
-	enum { FEW = 1000, MANY = FEW + 282 * MAIL_PAGE_SIZE, SAMPLES = 4 };
+	enum { FEW = 1000, SAMPLES = 4 };
+	const unsigned more = sized(30, 282) * MAIL_PAGE_SIZE;
 	double few[LOAD_OPERATIONS] = {0}, many[LOAD_OPERATIONS] = {0};
 
 	(void)state;
 	load_measure(&storage, FEW, SAMPLES, bytes_so_far, few);
 	memory_clear(&memory);
-	load_measure(&storage, MANY, SAMPLES, bytes_so_far, many);
+	load_measure(&storage, FEW + more, SAMPLES, bytes_so_far, many);
 	memory_clear(&memory);
 	for (unsigned i = 0; i < LOAD_OPERATIONS; i++) {
 		print_message("%s: %.0f and %.0f bytes\n", load_names[i], few[i] / SAMPLES,

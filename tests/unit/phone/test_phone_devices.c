@@ -4,6 +4,7 @@
 #include "endpoint/phone/forking.h"
 #include "endpoint/phone/ringing.h"
 #include "tests/unit/fixtures/phone_pair.h"
+#include "tests/unit/fixtures/sized.h"
 
 enum { SEEDS = 48 };
 
@@ -83,7 +84,7 @@ static void assert_talks(struct town_user *device)
 
 static void one_rings_and_can_be_answered(void **state)
 {
-	for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+	for (uint64_t seed = 1; seed <= sized(8, SEEDS); seed++) {
 		call_both(seed, false);
 		struct town_user *device = the_only_one();
 		assert_int_equal(phone_answer(device->phone, device->call, town_time(&t)), 0);
@@ -94,7 +95,7 @@ static void one_rings_and_can_be_answered(void **state)
 
 static void one_of_two_that_answer_at_once_talks(void **state)
 {
-	for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+	for (uint64_t seed = 1; seed <= sized(8, SEEDS); seed++) {
 		call_both(SEEDS + seed, true);
 		assert_talks(the_only_one());
 		end(state);
@@ -135,7 +136,7 @@ static void assert_ends(struct town_user *user, enum phone_end why, unsigned ms)
 
 static void both_ring_and_either_can_answer_late(void **state)
 {
-	for (uint64_t seed = 1; seed <= SEEDS / 2; seed++) {
+	for (uint64_t seed = 1; seed <= sized(8, SEEDS / 2); seed++) {
 		call_devices(seed, false, true);
 		town_run(&t, seed % 3 * 25000);
 		assert_true(has_call(bob) && has_call(twin));
@@ -149,7 +150,7 @@ static void both_ring_and_either_can_answer_late(void **state)
 
 static void one_talks_if_both_answer_or_the_caller_cannot_fork(void **state)
 {
-	for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+	for (uint64_t seed = 1; seed <= sized(8, SEEDS); seed++) {
 		call_devices(seed, true, seed % 3 != 0);
 		assert_talks(the_only_one());
 		end(state);

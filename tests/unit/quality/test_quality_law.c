@@ -5,6 +5,7 @@
 #include "endpoint/quality/law.h"
 #include "endpoint/quality/meter.h"
 #include "endpoint/quality/report.h"
+#include "tests/unit/fixtures/sized.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -270,7 +271,7 @@ static void show(const struct link *l)
 static void test_every_rate(void **state)
 {
 	(void)state;
-	for (unsigned rate = 20; rate <= 100; rate++) {
+	for (unsigned rate = 20; rate <= 100; rate += sized(10, 1)) {
 		struct link l = open_link(rate);
 		run(&l, 30000);
 		forget(&l);

@@ -2,6 +2,7 @@
 // A file beside a call on a modem that queues for a second, on a virtual clock: the voice waits
 // hardly longer than without it, and the file still gets most of the line.
 #include "endpoint/transfer/shape.h"
+#include "tests/unit/fixtures/sized.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -129,7 +130,7 @@ static void the_voice_waits_30_ms_at_most(void **state)
 {
 	static const unsigned rates[] = {1000, 2000, 5000}, round_trips[] = {10, 40, 100, 200};
 	(void)state;
-	for (unsigned i = 0; i < 12; i++) {
+	for (unsigned i = 0; i < 12; i += sized(9, 1)) {
 		const double share = run(rates[i % 3], round_trips[i / 3], true);
 		print_message("%u kbit/s, %u ms: median %u, p99 %u, most %u ms; %.2f of the line\n",
 			rates[i % 3], round_trips[i / 3], waits[FRAMES / 2],
