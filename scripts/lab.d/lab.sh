@@ -113,7 +113,7 @@ lab_spawn() {
 	LAB_PID=$(<"$LAB_DIR/$name.pid")
 }
 
-lab_alive() { [ -e "$LAB_DIR/$1.pid" ] && kill -0 "$(cat "$LAB_DIR/$1.pid")" 2>/dev/null; }
+lab_alive() { [ -e "$LAB_DIR/$1.pid" ] && kill -0 "$(<"$LAB_DIR/$1.pid")" 2>/dev/null; }
 
 lab_gone() { ! lab_running "$1"; }
 
@@ -132,7 +132,7 @@ lab_running() {
 lab_stop() {
 	local pid
 	[ -e "$LAB_DIR/$1.pid" ] || return 0
-	pid=$(cat "$LAB_DIR/$1.pid")
+	pid=$(<"$LAB_DIR/$1.pid")
 	rm -f "$LAB_DIR/$1.pid"
 	kill -"${2:-TERM}" "$pid" 2>/dev/null || return 0
 	if ! lab_wait 5 "$1 to end" lab_gone "$pid"; then
@@ -427,7 +427,7 @@ lab_relay_key() { lab_ctl -j status | sed -n 's/.*"relay_key": *"\([^"]*\)".*/\1
 
 lab_answers() { # one Binding through the network to each address
 	# shellcheck disable=SC2046  # one word each
-	lab_in "$LAB_PROBE" /usr/bin/python3 "$LAB_ROOT/tests/system/turn_client.py" bindings $(lab_listen)
+	lab_in "$LAB_PROBE" /usr/bin/python3 -S "$LAB_ROOT/scripts/lab.d/bindings.py" $(lab_listen)
 }
 
 lab_ready() {
@@ -598,7 +598,7 @@ lab_inhabitants() {
 lab_daemons_well() {
 	local name logs
 	for name in dataplane controlplane front services turnserver wire routes relay{2..9}/{dataplane,controlplane,front,services}; do
-		if [ -e "$LAB_DIR/$name.pid" ] && ! lab_running "$(cat "$LAB_DIR/$name.pid")"; then
+		if [ -e "$LAB_DIR/$name.pid" ] && ! lab_running "$(<"$LAB_DIR/$name.pid")"; then
 			lab_say "$name ended by itself"
 			return 1
 		fi

@@ -3,8 +3,7 @@
 """A small STUN/TURN client for exact tests: RFC 8489, RFC 8656, RFC 5780, standard library only.
 
 It shares no code with the relay, so that a misreading of the RFC on one side shows. Messages can be
-built wrong on purpose. `turn_client.py binding ADDRESS [PORT]` asks for one Binding and prints it;
-`turn_client.py bindings ADDRESS...` asks each address on port 3478.
+built wrong on purpose. `turn_client.py binding ADDRESS [PORT]` asks for one Binding and prints it.
 """
 import hashlib
 import hmac
@@ -452,8 +451,6 @@ def ask(address, port=3478):
 
 
 def main(arguments):
-    if arguments[:1] == ["bindings"] and len(arguments) > 1:
-        return 0 if all(ask(address) for address in arguments[1:]) else 1
     if len(arguments) not in (2, 3) or arguments[0] != "binding":
         print(__doc__, file=sys.stderr)
         return 2
