@@ -4,7 +4,7 @@
 unit_c := $(wildcard tests/unit/*/test_*.c)
 unit_names := $(basename $(notdir $(unit_c)))
 # They count over thousands of runs, which takes the sanitizer build many times as long: only as shipped. Other tests have the sanitizers look at the same code.
-counted := $(addprefix test_,behaviour mesh_months onion_cover paths_silence punch routes_full_table rss_plan trunk_chaff)
+counted := $(addprefix test_,behaviour main_cost mesh_months onion_cover paths_silence punch routes_full_table rss_plan trunk_chaff)
 fuzz_c := $(wildcard tests/fuzz/fuzz_*.c)
 secrets_c := $(wildcard tests/secrets/*.c)
 calls_c := $(wildcard tests/sim/calls_*.c)
