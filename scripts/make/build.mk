@@ -152,7 +152,10 @@ $(OUT)/obj/%.o: SHELL := /bin/sh
 $(OUT)/obj/lib/crypto/blake3_wide.o: CFLAGS += -Wno-psabi
 # With sanitizers, optimising these takes longer than `make test-all` gains by it.
 ifdef SANITIZE
-$(patsubst %,$(OUT)/obj/%.o,controlplane/% dataplane/server/% dataplane/port/% dataplane/steering/% endpoint/relaycall/% endpoint/client/% lib/config/% tests/fuzz/% lib/crypto/blake3_wide): CFLAGS += -O0
+$(patsubst %,$(OUT)/obj/%.o,controlplane/% dataplane/server/% dataplane/port/% dataplane/steering/% endpoint/relaycall/% endpoint/client/% lib/config/% tests/fuzz/%): CFLAGS += -O0
+# BLAKE3 branches only on lengths, so tracing it guides no fuzzer. With UBSan, optimising its vector code takes 25 s.
+$(OUT)/obj/lib/crypto/blake3.o: CFLAGS += -O2 -fno-sanitize=fuzzer-no-link
+$(OUT)/obj/lib/crypto/blake3_wide.o: CFLAGS += -fno-sanitize=fuzzer-no-link,undefined
 # No fuzz target reaches the echo canceller, and tracing its comparisons is slow.
 $(OUT)/obj/endpoint/voice/echo%o $(OUT)/obj/endpoint/voice/spectrum.o: CFLAGS += -O2 -fno-sanitize=fuzzer-no-link
 endif
