@@ -65,7 +65,7 @@ else ifdef TSAN
 programs := build/tsan/lab
 test_programs := $(OUT)/tests/clients_on_threads
 else
-test_programs := $(unit_programs) $(addprefix $(OUT)/tests/,sim sim-calls sim-punch sim-mesh sim-messages sim-rooms wire sound-device scarce-memory.so) $(peers) $(secrets_programs) $(OUT)/config-schema $(npm_tarball)
+test_programs := $(unit_programs) $(addprefix $(OUT)/tests/,sim sim-calls sim-punch sim-mesh sim-messages sim-rooms wire sound-device scarce-memory.so distinct-draws.so) $(peers) $(secrets_programs) $(OUT)/config-schema $(npm_tarball)
 endif
 
 # What `make test` builds: NEEDS has files and patterns. The runner also takes what `make unit` has left, so that is kept up to date.
@@ -250,8 +250,10 @@ $(OUT)/obj/tests/interop/nice_peer.o: CFLAGS += $(subst -I/,-isystem /,$(call pk
 $(OUT)/tests/nice_peer: PEER_LIBS = $(call pkg,libs,nice,nice)
 $(OUT)/tests/memory_peer $(OUT)/tests/scenario_peer: PEER_LIBS = -lcurl -lopus -lm
 
-# In the place of libc's malloc, in a program that a test runs.
+# Each replaces a function of a library, in a program that a test runs.
 $(OUT)/tests/scarce-memory.so: tests/interop/scarce_memory.c
+$(OUT)/tests/distinct-draws.so: tests/interop/distinct_draws.c
+$(OUT)/tests/scarce-memory.so $(OUT)/tests/distinct-draws.so:
 	@mkdir -p $(@D)
 	$(call show,LD)$(CC) $(CFLAGS) -fPIC -fno-builtin -shared -o $@ $<
 
@@ -295,7 +297,7 @@ build/perf/letters build/perf/letters_ceph build/perf/names: build/perf/%: build
 
 # ---- fuzzing ----
 
-build/fuzz/fuzz_%: $(OUT)/obj/tests/fuzz/fuzz_%.o $(archives)
+build/fuzz/fuzz_%: $(OUT)/obj/tests/fuzz/fuzz_%.o $(call object,tests/unit/fixtures/seed.c) $(archives)
 	@mkdir -p $(@D)
-	$(call show,LD)$(CC) $(LDFLAGS) -fsanitize=fuzzer $(call wraps,tests/fuzz/fuzz_$*.c) -o $@ $< -Wl,--start-group $(archives) -Wl,--end-group \
+	$(call show,LD)$(CC) $(LDFLAGS) -fsanitize=fuzzer $(call wraps,tests/fuzz/fuzz_$*.c) -o $@ $(filter %.o,$^) -Wl,--start-group $(archives) -Wl,--end-group \
 		-Wl,--as-needed -lcmocka $(TEST_LIBS)

@@ -16,7 +16,8 @@ PATIENCE = 20  # times its limit, for a test that runs on what the others leave
 BESIDE = "computes"  # the kind of such a test
 TSAN_LAB = "build/tsan/lab"
 TSAN_OPTIONS = f"halt_on_error=1 suppressions='{ROOT}/tests/runner/tsan-suppressions'"
-LAB_NEEDS = "build/bin/%", "build/lib/%", "build/tests/wire"  # what any system test may start
+# What any system test may start.
+LAB_NEEDS = "build/bin/%", "build/lib/%", "build/tests/wire", "build/tests/distinct-draws.so"
 
 
 @dataclasses.dataclass

@@ -72,6 +72,7 @@ class Process:
     def __init__(self, test, nice):
         environment = dict(os.environ, UBSAN_OPTIONS="print_stacktrace=1", PYTHONPYCACHEPREFIX=str(ROOT / "build/python"),
                            PYTHONHASHSEED=str(zlib.crc32(SEED.encode())), **test.environment)
+        environment["PATH"] = f"{ROOT}/tests/interop/bin:{environment['PATH']}"
         environment.pop("PYTHONDONTWRITEBYTECODE", None)  # some hundred times Python would compile the same modules
         self.begin, self.limit = time.monotonic(), test.limit
         self.account = Account()
