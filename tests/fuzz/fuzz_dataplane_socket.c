@@ -23,6 +23,9 @@
 // wrap: next_hops_route_delete
 // wrap: next_hops_neighbour_set
 // wrap: next_hops_neighbour_delete
+// wrap: dataplane_now_ms
+// wrap: dataplane_now_tsc
+// wrap: getrandom
 // inputs: 100
 
 #include "dataplane/server/connection.h"
@@ -35,6 +38,8 @@
 #include "dataplane/table/relay_ports.h"
 #include "dataplane/table/trunks.h"
 #include "tests/fuzz/demand.h"
+
+#include <sodium.h>
 
 #include <errno.h>
 #include <stdio.h>
@@ -153,6 +158,27 @@ uint64_t __wrap_rte_get_tsc_hz(void);
 uint64_t __wrap_rte_get_tsc_hz(void)
 {
 	return 2000000000;
+}
+
+// The clocks stand still and the keys follow the seed, so that a run does the same each time.
+uint64_t __wrap_dataplane_now_ms(void);
+uint64_t __wrap_dataplane_now_ms(void)
+{
+	return 1000000;
+}
+
+uint64_t __wrap_dataplane_now_tsc(void);
+uint64_t __wrap_dataplane_now_tsc(void)
+{
+	return __wrap_dataplane_now_ms() / 1000 * __wrap_rte_get_tsc_hz();
+}
+
+ssize_t __wrap_getrandom(void *out, size_t size, unsigned flags);
+ssize_t __wrap_getrandom(void *out, size_t size, unsigned flags)
+{
+	(void)flags;
+	randombytes_buf(out, size);
+	return (ssize_t)size;
 }
 
 unsigned __wrap_mappings_snapshot(const struct mappings *mappings, uint32_t *position,

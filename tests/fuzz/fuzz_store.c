@@ -6,14 +6,23 @@
 //
 // topic: services
 // inputs: 100
+// wrap: time
+// wrap: clock_gettime
+// wrap: uv_now
+// wrap: uv_hrtime
+// wrap: uv_queue_work
+// wrap: uv_run
+// wrap: fstatvfs
 #include "tests/fuzz/demand.h"
 #include "tests/fuzz/reproducible.h"
+#include "tests/fuzz/still_clock.h"
 #include "tests/unit/fixtures/file_world.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <ftw.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 
 enum { FILES_MAX = 16, CHANGE = 4, NEW = 99 };
 
@@ -152,6 +161,59 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
 	write_store();
 	nftw(world.folder, keep, 16, FTW_PHYS);
 	qsort(files, file_count, sizeof(*files), by_path); // the same ones for each input
+	return 0;
+}
+
+// ---- the same run each time: jobs go in order on this thread, and the disk's space is fixed ----
+
+enum { JOBS = 16 };
+
+static struct queued {
+	uv_work_t *request;
+	uv_work_cb work;
+	uv_after_work_cb after;
+} queue[JOBS];
+static unsigned queued, begun;
+
+int __wrap_uv_queue_work(
+	uv_loop_t *loop, uv_work_t *request, uv_work_cb work, uv_after_work_cb after);
+int __wrap_uv_queue_work(
+	uv_loop_t *loop, uv_work_t *request, uv_work_cb work, uv_after_work_cb after)
+{
+	DEMAND(queued - begun < JOBS);
+	request->loop = loop;
+	queue[queued++ % JOBS] = (struct queued){request, work, after};
+	return 0;
+}
+
+int __real_uv_run(uv_loop_t *loop, uv_run_mode mode);
+int __wrap_uv_run(uv_loop_t *loop, uv_run_mode mode);
+int __wrap_uv_run(uv_loop_t *loop, uv_run_mode mode)
+{
+	int alive;
+	do {
+		if (begun < queued) {
+			const struct queued job = queue[begun++ % JOBS];
+			job.work(job.request);
+			job.after(job.request, 0);
+		}
+		alive = __real_uv_run(loop, UV_RUN_NOWAIT) || begun < queued;
+	} while (alive && mode == UV_RUN_DEFAULT);
+	return alive;
+}
+
+int __wrap_fstatvfs(int fd, struct statvfs *out);
+int __wrap_fstatvfs(int fd, struct statvfs *out)
+{
+	(void)fd;
+	*out = (struct statvfs){.f_bsize = 4096,
+		.f_frsize = 4096,
+		.f_blocks = 1 << 24,
+		.f_bfree = 1 << 23,
+		.f_bavail = 1 << 23,
+		.f_files = 1 << 24,
+		.f_ffree = 1 << 23,
+		.f_favail = 1 << 23};
 	return 0;
 }
 

@@ -6,10 +6,15 @@
 // topic: services
 // inputs: 300
 // wrap: pool_open
+// wrap: time
+// wrap: clock_gettime
+// wrap: uv_now
+// wrap: uv_hrtime
 #include "controlplane/services/store/rados/private.h"
 #include "lib/wire/services.h"
 #include "tests/fuzz/demand.h"
 #include "tests/fuzz/lying_pool.h"
+#include "tests/fuzz/still_clock.h"
 
 #include <sodium.h>
 
