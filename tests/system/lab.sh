@@ -28,18 +28,12 @@ peer_echo_listens() { [ "$(lab_in peer ss -Hlun "sport = :3480" | wc -l)" -ge 2 
 # uclient EXPECTED ARGUMENTS...: runs turnutils_uclient in the client namespace (credentials are
 # added), and fails unless exactly EXPECTED messages were sent and all came back.
 uclient() {
-	local expected=$1 log=$LAB_DIR/uclient.log attempt code
+	local expected=$1 log=$LAB_DIR/uclient.log
 	shift
 	local credentials=(-u "$LAB_USER" -w "$LAB_PASSWORD")
 	[ "$LAB_AUTH" = static ] || credentials=()
-	for attempt in 1 2; do
-		timeout --foreground 60 ip netns exec "$NS_CLIENT" turnutils_uclient "${credentials[@]}" "$@" >"$log" 2>&1 && break
-		code=$?
-		# Each client draws channel numbers for two peers, and one in 16,384 draws the same twice. RFC 8656 demands a 400 then.
-		[[ $attempt = 1 && $(tail -n 1 "$log") = *"channel bind: error 400"* ]] ||
-			fail "turnutils_uclient $* ended with $code: $(tail -n 1 "$log")"
-		echo "turnutils_uclient may have drawn a channel number twice; it runs once more"
-	done
+	timeout --foreground 60 ip netns exec "$NS_CLIENT" turnutils_uclient "${credentials[@]}" "$@" >"$log" 2>&1 ||
+		fail "turnutils_uclient $* ended with $?: $(tail -n 1 "$log")"
 	uclient_report "$log" "$expected"
 }
 

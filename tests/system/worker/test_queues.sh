@@ -8,7 +8,6 @@
 . "$(dirname "$0")/../lab.sh"
 [ "$RELAY" != coturn ] || skip "turnserver has no ports"
 export LAB_PORT=tap LAB_WORKERS=2
-LAB_TURN_LINES+=$'\nquota = 128' # a repeated run of turnutils_uclient finds the allocations of the first
 lab_up
 peer_echo
 uclient 1000 -c -n 50 -m 20 -l 172 -z 10 -e "$PEER4" "$RELAY4"
