@@ -56,6 +56,7 @@ ECHOES = [pairs.echo(number, port) for number, port in DESTINATIONS]
 ECHOES6 = [pairs.echo(number, port, 6) for number, port in DESTINATIONS]
 IP_RECVTTL = 12  # which Python's socket module does not have
 PORT = iter(range(5000, 9000))
+SOCKETS = 3  # with so many, random ports of a block of 512 show a pattern in less than one run of ten million
 SILENT = 0.15  # what was sent before something that has arrived would have come by then, too
 
 
@@ -96,17 +97,24 @@ def arrives(sock, source, *senders, control):
     return seen
 
 
-def looked_at(host, echoes=None):
-    """(mapping, filtering, inside port, outside ports) as five destinations see them."""
-    echoes, family = echoes or ECHOES, 6 if echoes is ECHOES6 else 4
+def ports_of(host, echoes, family=4):
+    """(inside port, the outside port that each destination sees) of a new socket."""
     with contextlib.closing(fresh(host, family)) as sock:
         ports = []
         for echo in echoes:
             source = sent(sock, echo)
             assert source, f"nothing came from {host} to {lab.endpoint(echo)}"
             ports.append(source[1])
-    # Of random ports two may be the same, as long as they are not those of one address.
-    mapping = EI if len(set(ports)) == 1 else AD if ports[0] == ports[1] else APD if len(set(ports)) > 3 else ports
+        return sock.getsockname()[1], ports
+
+
+def looked_at(host, echoes=None, sockets=1):
+    """(mapping, filtering, inside port, outside ports) as five destinations see them."""
+    echoes, family = echoes or ECHOES, 6 if echoes is ECHOES6 else 4
+    rows = [ports_of(host, echoes, family)[1] for _ in range(sockets)]
+    ports = [port for row in rows for port in row]
+    views = list(zip(*rows))  # of each destination
+    mapping = EI if len(set(views)) == 1 else AD if views[0] == views[1] else APD if len(set(views)) == len(views) else rows
     with contextlib.closing(fresh(host, family)) as sock:
         source = sent(sock, echoes[0])
         seen = arrives(sock, source, echoes[1], echoes[2], control=echoes[0])
@@ -118,25 +126,25 @@ def looked_at(host, echoes=None):
 for (name, network), wanted in EXPECTED.items():
     @check(f"{network} is what it says")
     def _(name=name, wanted=wanted):
-        mapping, filtering, (inside, outside), ports = looked_at(name)
-        if mapping != wanted[0]:  # by chance, once in 512 for a block
-            mapping = looked_at(name)[0]
+        mapping, filtering, (inside, outside), ports = looked_at(name, sockets=SOCKETS)
         expect("mapping", mapping, wanted[0])
         expect("filtering", filtering, wanted[1])
         if wanted[2] == PRESERVED:
             expect("port", outside, inside)
         elif wanted[2] == OTHER:
-            assert outside != inside, "the port was preserved"
+            firsts = [ports_of(name, ECHOES[:1]) for _ in range(SOCKETS)]
+            # One random port may be the inside port.
+            assert (outside == inside) + sum([own] == seen for own, seen in firsts) <= 1, "the ports were preserved"
         else:
             assert all(port in wanted[2] for port in ports), f"outside {wanted[2]}: {ports}"
 
 
 @check("sequential ports follow each other, random ones do not")
 def _():
-    for name, follow in ("symseq", 4), ("sym", 0), ("symblock", 0), ("symbig", 0):
-        ports = looked_at(name)[3]
-        steps = [b - a for a, b in zip(ports, ports[1:])]
-        assert steps.count(1) == follow or (not follow and steps.count(1) < 2), f"{name}: {ports}"
+    for name, follow in ("symseq", True), ("sym", False), ("symblock", False), ("symbig", False):
+        rows = [ports_of(name, ECHOES)[1] for _ in range(SOCKETS)]
+        steps = [b - a for ports in rows for a, b in zip(ports, ports[1:])]
+        assert steps.count(1) == len(steps) if follow else steps.count(1) <= len(steps) // 4, f"{name}: {rows}"
 
 
 @check("two endpoints never have one port towards the same place")
