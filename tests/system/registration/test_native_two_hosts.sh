@@ -144,6 +144,7 @@ echo "declined, and gone: said so"
 # ---- asked ----
 
 mkfifo "$LAB_DIR/answers"
+: >"$LAB_DIR/bob.log" # the child empties it only after it has opened the pipe
 call bob listen --ask --once <"$LAB_DIR/answers" >"$LAB_DIR/bob.log" 2>&1 &
 BOB=$!
 exec 5>"$LAB_DIR/answers"
