@@ -121,8 +121,8 @@ def _():
         expect("what runs", sorted(names(run_in(folder, "tests/run", "a")[1])),
                ["fuzz/fuzz_x", "sim/test_w", "system/test_s", "unit/test_u"])
         expect("what a topic needs", run_in(folder, "tests/run", "--needs", "a")[1][0].replace("build/", "").split(),
-               ["asan/bin/%", "asan/tests/test_u", "asan/tests/test_unbuilt", "bin/%", "fuzz/fuzz_x", "lib/%", "tests/peer",
-                "tests/sim", "tests/test_u", "tests/test_unbuilt", "tests/wire"])
+               ["asan/bin/%", "asan/tests/test_u", "asan/tests/test_unbuilt", "bin/%", "fuzz/fuzz_x", "lib/%",
+                "tests/distinct-draws.so", "tests/peer", "tests/sim", "tests/test_u", "tests/test_unbuilt", "tests/wire"])
         expect("what one test needs", run_in(folder, "tests/run", "--needs", "asan/test_v"), (0, ["build/asan/tests/test_v"]))
         expect("a wrong name", run_in(folder, "tests/run", "--needs", "c")[0], 1)
 
