@@ -233,7 +233,7 @@ static int renew_all(const char *name, const struct net_address *addresses, unsi
 	return result;
 }
 
-struct entrance_state entrance_read(const struct net_address *addresses, unsigned count)
+struct entrance_state entrance_read_state(const struct net_address *addresses, unsigned count)
 {
 	struct entrance_state state = {0};
 	if (!has_exactly(ENTRANCE_LINK, addresses, count))

@@ -32,7 +32,7 @@ struct entrance_state {
 
 // Returns what an earlier control plane has left in force. Returns all zeros if its addresses have
 // expired, or if they differ from `addresses`.
-struct entrance_state entrance_read(const struct net_address *addresses, unsigned count);
+struct entrance_state entrance_read_state(const struct net_address *addresses, unsigned count);
 
 // Creates the veth pair, and puts the anycast `addresses` on its end ENTRANCE_LINK. The carrier
 // starts off. Replaces an earlier pair. Returns 0 or a negative errno.

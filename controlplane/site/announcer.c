@@ -115,7 +115,7 @@ static void follow_rank(
 void announcer_start(struct announcer *self, const struct config *config, uint64_t now_ms)
 {
 	const struct entrance_state left =
-		entrance_read(entrances(config), config->address.entrance_count);
+		entrance_read_state(entrances(config), config->address.entrance_count);
 	self->made = left.announced || left.ranked;
 	self->announced = left.announced;
 	self->ranked = left.ranked;
