@@ -402,6 +402,9 @@ void metrics_ready(struct metrics *metrics, const char *refusal)
 	probes_ready(&metrics->probes);
 	if (metrics->site)
 		site_probes_run(metrics->site, now_ms());
+	// The page must agree with /ready.
+	if (metrics->page_is_healthy != (trouble(metrics) == NULL))
+		make_page(metrics);
 	if (metrics->http)
 		MHD_run(metrics->http);
 }
@@ -416,8 +419,7 @@ void metrics_tick(struct metrics *metrics, const char *refusal)
 		metrics_take_port(metrics);
 	probes_tick(&metrics->probes);
 	// The control plane's messages come as often.
-	if (now - metrics->page_ms >= METRICS_EVERY_MS + AGAIN_MS ||
-		metrics->page_is_healthy != (trouble(metrics) == NULL))
+	if (now - metrics->page_ms >= METRICS_EVERY_MS + AGAIN_MS)
 		make_page(metrics);
 	metrics_ready(metrics, refusal); // connections that have been silent for too long end
 	tick_site(metrics, now);
