@@ -34,11 +34,17 @@ class Test:
     def is_system(self):
         return self.path.is_relative_to(ROOT / "tests/system")
 
+    def folder(self):
+        return self.name.partition("/")[0]
+
     def suite(self):
         """Returns "quick" for a test of `make test`, and "rest" for one that `make test-all` adds."""
-        folder = self.name.partition("/")[0]
-        listed = folder in ("system", "privacy") and self.path.stem in quick.names(*quick.LOOPBACK.values(), *quick.LAB.values())
-        return "quick" if folder == "unit" or listed else "rest"
+        listed = self.path.stem in quick.names(*quick.LOOPBACK.values(), *quick.LAB.values())
+        return "quick" if self.folder() == "unit" or listed and self.folder() in ("system", "privacy") else "rest"
+
+    def groups(self):
+        """Returns the words that choose this test with others, to run side by side."""
+        return self.topic, self.suite(), self.folder()
 
     def needs_privileges(self):
         if self.is_system() or self.path.is_relative_to(ROOT / "tests/privacy"):
@@ -46,9 +52,9 @@ class Test:
         return self.path.stem in quick.names(quick.PRIVILEGED_UNITS)
 
     def answers_to(self, pattern):
-        """Tells if a word means this test: its suite, topic, file, or name or a pattern of it, with or without its folder."""
+        """Tells if a word means this test: one of its groups, its file, or its name or a pattern of it, with or without its folder."""
         names = self.name, self.path.stem, self.path.name
-        if pattern in (self.topic, self.suite()) or any(fnmatch.fnmatchcase(name, pattern) for name in names):
+        if pattern in self.groups() or any(fnmatch.fnmatchcase(name, pattern) for name in names):
             return True
         return not self.name.startswith(("asan/", "tsan/")) and pathlib.Path(pattern).resolve() == self.path
 
