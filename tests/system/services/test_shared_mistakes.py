@@ -82,7 +82,8 @@ def _():
     global OWNER, OWNS
     (OWNER, OWNS), (sender, pays) = paying_user(), paying_user()
     OWNER.run("mail", *OWNS)
-    A.use(f"{CEPH.client_conf()} {POOL}").says("takes letters")  # with the default time-out
+    A.kill("services", signal.SIGTERM)  # or the next "takes letters" may be of the store with the long time-out
+    A.use(f"{CEPH.client_conf()} {POOL}").start("services").says("takes letters")  # with the default time-out
     CEPH.pause("osd.0")
     try:
         A.says("Ceph does not answer")
