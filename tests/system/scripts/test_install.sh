@@ -16,7 +16,8 @@ wrong() {
 	failed=1
 }
 
-env -u MAKEFLAGS make -s install DESTDIR="$dir" PREFIX=/usr >"$dir/log" 2>&1 || {
+# -o: after a commit make would link the programs again, while other tests run them.
+env -u MAKEFLAGS make -s -o programs install DESTDIR="$dir" PREFIX=/usr >"$dir/log" 2>&1 || {
 	cat "$dir/log"
 	exit 1
 }
