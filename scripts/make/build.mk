@@ -20,6 +20,8 @@ $(OUT)/obj/lib/crypto/%.o: CFLAGS += -Og
 else
 OUT := build
 MODE_FLAGS := -O3 -g -D_FORTIFY_SOURCE=2 -fstack-protector-strong
+# gcc spends a fifth of its time on following variables through optimised code, for a debugger. The code stays the same.
+MODE_FLAGS += $(if $(findstring clang,$(CC)),,-fno-var-tracking-assignments)
 endif
 
 # A warning stops the build only with the compilers that CI has, those of Debian 12. WERROR=1 or WERROR=0 overrides that.
@@ -152,7 +154,11 @@ $(OUT)/obj/%.o: SHELL := /bin/sh
 $(OUT)/obj/lib/crypto/blake3_wide.o: CFLAGS += -Wno-psabi
 # With sanitizers, optimising these takes longer than `make test-all` gains by it.
 ifdef SANITIZE
-$(patsubst %,$(OUT)/obj/%.o,controlplane/% dataplane/server/% dataplane/port/% dataplane/steering/% endpoint/relaycall/% endpoint/client/% lib/config/% tests/fuzz/%): CFLAGS += -O0
+unoptimised := controlplane tests/fuzz $(addprefix dataplane/,port server stage steering worker) $(addprefix lib/,config file host sandbox) \
+	$(addprefix endpoint/,account client contact engine group io lan messages netcheck portmap quic relaycall relaymap stream transfer)
+$(foreach place,$(unoptimised),$(OUT)/obj/$(place)/%.o): CFLAGS += -O0
+# The fast path inlines each check many times, and the sanitizers would instrument each copy.
+$(OUT)/obj/dataplane/%.o: CFLAGS += -Dalways_inline=unused
 # BLAKE3 branches only on lengths, so tracing it guides no fuzzer. With UBSan, optimising its vector code takes 25 s.
 $(OUT)/obj/lib/crypto/blake3.o: CFLAGS += -O2 -fno-sanitize=fuzzer-no-link
 $(OUT)/obj/lib/crypto/blake3_wide.o: CFLAGS += -fno-sanitize=fuzzer-no-link,undefined

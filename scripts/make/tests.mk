@@ -150,11 +150,11 @@ lint: build test-dependencies ## check sources, scripts and documentation: some 
 	@$(MAKE) --no-print-directory $(jobs) perf-programs
 	@scripts/lint
 
-# make prints the commands for all objects without running them, and sed turns them into JSON.
+# make prints the commands for all objects without running them, and sed turns them into JSON. clang knows no -fno-var-tracking-assignments.
 .PHONY: compile_commands.json
 compile_commands.json: ## the compiler's command for each C file, for clangd and other tools
 	@$(MAKE) -nB V=1 $(call object,$(shell find controlplane/ dataplane/ ebpf/ endpoint/ lib/ perf/ scripts/ tests/ -name '*.c')) | \
-		sed -nE 's/["\\]/\\&/g; s|.* -c -o \S+ (\S+\.c)$$|{"directory": "$(CURDIR)", "file": "\1", "command": "&"},|p' | \
+		sed -nE 's/ -fno-var-tracking-assignments//; s/["\\]/\\&/g; s|.* -c -o \S+ (\S+\.c)$$|{"directory": "$(CURDIR)", "file": "\1", "command": "&"},|p' | \
 		sed '1s/^/[/; $$s/,$$/]/' >$@
 
 # ---- tests: a line "// wrap: symbol" in a test replaces that neighbour ----
