@@ -52,7 +52,7 @@ class Test:
         return self.path.stem in quick.names(quick.PRIVILEGED_UNITS)
 
     def answers_to(self, pattern):
-        """Tells if a word means this test: one of its groups, its file, or its name or a pattern of it, with or without its folder."""
+        """Tells if a word means this test: a group, its file, or its name or a pattern of it, with or without its folder."""
         names = self.name, self.path.stem, self.path.name
         if pattern in self.groups() or any(fnmatch.fnmatchcase(name, pattern) for name in names):
             return True
