@@ -37,6 +37,7 @@ static void take_addresses(struct node_addresses *out, const struct config *conf
 {
 	out->listen_count = config->address.listen_count;
 	out->shared_count = (uint16_t)(out->listen_count - config_own_count(config));
+	out->entrance_count = (uint16_t)config->address.entrance_count;
 	for (unsigned i = 0; i < out->listen_count; i++) {
 		out->listen[i] = config->address.listen[i];
 		if (!config_is_native(config, i))

@@ -20,6 +20,7 @@ struct node_addresses {
 	struct net_address listen[16];
 	unsigned listen_count;
 	uint16_t shared_count;         // the last ones are a site's: home addresses and entrances
+	uint16_t entrance_count;       // the very last ones
 	uint16_t turn_only;            // bit i: listen[i] serves no native protocol and no trunks
 	uint16_t port, alternate_port; // host order
 	uint16_t stun_ports;           // how many: lib/wire/stun_ports.h

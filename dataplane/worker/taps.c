@@ -2,9 +2,12 @@
 // See taps.h.
 #include "dataplane/worker/taps.h"
 
+#include "dataplane/port/buffer.h"
 #include "dataplane/port/tap_queue.h"
+#include "dataplane/table/own_addresses.h"
 #include "dataplane/table/tsc.h"
 #include "dataplane/worker/worker_machine.h"
+#include "lib/wire/headers.h"
 
 #include <rte_mbuf.h>
 #include <rte_ring.h>
@@ -76,6 +79,21 @@ static unsigned write_waiting(struct worker *worker, const struct worker_taps *t
 	return count;
 }
 
+// Tells if the kernel resets a connection that another machine of the site has. A machine with a
+// TAP is silent while its dataplane restarts, so the router moves its flows here for some seconds.
+// Without the reset, the client retransmits until the route is back.
+static bool resets_at_entrance(const struct node_addresses *addresses, const struct rte_mbuf *mbuf)
+{
+	struct net_address source;
+	if (addresses->entrance_count == 0 ||
+		!headers_is_bare_reset(
+			rte_pktmbuf_mtod(mbuf, const uint8_t *), mbuf->data_len, &source))
+		return false;
+	const unsigned own = own_address_find(addresses, source.family, source.bytes);
+	return own != OWN_ADDRESS_NONE &&
+	       own >= addresses->listen_count - addresses->entrance_count;
+}
+
 static unsigned read_queue(struct worker *worker, int fd, uint16_t port)
 {
 	unsigned count = 0;
@@ -83,7 +101,13 @@ static unsigned read_queue(struct worker *worker, int fd, uint16_t port)
 		struct rte_mbuf *mbuf = tap_queue_receive(fd, worker->pool);
 		if (!mbuf)
 			break;
-		worker_transmit(worker, &mbuf, 1, port);
+		if (resets_at_entrance(worker->addresses, mbuf)) {
+			worker->stats.event[EVENT_resets_withheld]++;
+			buffer_wipe(mbuf);
+			rte_pktmbuf_free(mbuf);
+		} else {
+			worker_transmit(worker, &mbuf, 1, port);
+		}
 	}
 	return count;
 }

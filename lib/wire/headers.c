@@ -7,9 +7,12 @@
 
 #include "lib/wire/checksum.h"
 
+#include <string.h>
+
 enum {
 	PROTOCOL_HOP_BY_HOP = 0,
 	PROTOCOL_ICMP = 1,
+	PROTOCOL_TCP = 6,
 	PROTOCOL_UDP = 17,
 	PROTOCOL_ROUTING = 43,
 	PROTOCOL_FRAGMENT = 44,
@@ -22,6 +25,9 @@ enum {
 	ICMP_HEADER_LENGTH = 8,
 	IPV4_FRAGMENT_MASK = 0x3FFF, // MF and the offset
 	IPV4_DONT_FRAGMENT = 0x4000,
+	TCP_HEADER_LENGTH = 20,
+	TCP_FLAGS_OFFSET = 13,
+	TCP_FLAG_RESET = 0x04,
 };
 
 static unsigned read_u16(const uint8_t *p)
@@ -215,4 +221,22 @@ enum headers_verdict headers_parse(const uint8_t *frame, size_t length, struct h
 	if (ethertype == HEADERS_ETHERTYPE_IPV6)
 		return ipv6_parse(out, frame + offset, length - offset);
 	return HEADERS_NOT_IP;
+}
+
+bool headers_is_bare_reset(const uint8_t *frame, size_t length, struct net_address *source)
+{
+	struct headers headers;
+	if (headers_parse(frame, length, &headers) != HEADERS_NOT_UDP)
+		return false;
+	const uint8_t *ip = frame + headers.l3_offset;
+	const bool v4 = ip[0] >> 4 == 4;
+	const size_t header = v4 ? (ip[0] & 15u) * 4u : HEADERS_IPV6_LENGTH;
+	const size_t total = v4 ? read_u16(ip + 2) : header + read_u16(ip + 4);
+	if (ip[v4 ? 9 : 6] != PROTOCOL_TCP || (v4 && read_u16(ip + 6) & IPV4_FRAGMENT_MASK) ||
+		total < header + TCP_HEADER_LENGTH ||
+		ip[header + TCP_FLAGS_OFFSET] != TCP_FLAG_RESET)
+		return false;
+	*source = (struct net_address){.family = v4 ? NET_IPV4 : NET_IPV6};
+	memcpy(source->bytes, ip + (v4 ? 12 : 8), v4 ? 4 : 16);
+	return true;
 }

@@ -8,6 +8,7 @@
 
 #include "lib/net/address.h"
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -60,3 +61,8 @@ struct headers {
 // frame: contiguous bytes of one frame, length: bytes there (Ethernet padding behind the IP packet
 // is fine).
 enum headers_verdict headers_parse(const uint8_t *frame, size_t length, struct headers *out);
+
+// Tells if the frame is a TCP reset without ACK, and then returns its source address. A host sends
+// that in answer to a segment of a connection that it does not have (RFC 9293 3.5.2). A refused SYN
+// and an aborted connection get a reset with ACK from Linux.
+bool headers_is_bare_reset(const uint8_t *frame, size_t length, struct net_address *source);

@@ -290,7 +290,10 @@ lab_ports() {
 		! lab_is_carrier || echo "port = $LAB_PORT:r2"
 		;;
 	socket) echo 'port = socket' ;;
-	tap) printf 'port = tap:t%s,kernel=relay%s\n' 0 0 1 1 ;;
+	tap)
+		echo 'port = tap:t0,kernel=relay0'
+		[ -n "$LAB_ONE_SEGMENT" ] || echo 'port = tap:t1,kernel=relay1'
+		;;
 	memif)
 		printf "port = memif:$LAB_DIR/memif%s.sock,id=0,role=server,queues=$LAB_WORKERS,kernel=relay%s\n" 0 0 1 1
 		;;
@@ -465,19 +468,25 @@ lab_relay_start() {
 }
 
 # Tells if the TAPs of an earlier dataplane are still there, with their addresses.
-lab_taps_kept() { [ -n "$(ip -n "$NS_RELAY" -4 address show relay0)" ]; }
+lab_taps_kept() { [ -n "$(ip -n "$LAB_NAME-$LAB_RELAY_SPACE" -4 address show relay0)" ]; }
 
 # The far end of a TAP port's wire is a Linux interface: bridge it to the veth that leads away. The
 # relay's addresses sit on the exception TAP.
 lab_tap_wires() {
-	local i
 	# A bridge stands for a wire, so the relay's firewall must not see its frames. Without br_netfilter it never does.
-	lab_in relay sysctl -qew net.bridge.bridge-nf-call-ip{,6}tables=0
-	for i in 0 1; do
-		lab_ip relay "link add b$i type bridge" "link set r$i master b$i" "link set t$i master b$i" \
-			"link set b$i up" "link set t$i up" "link set relay$i up"
-	done
-	lab_relay_addresses relay0 relay1
+	lab_in "$LAB_RELAY_SPACE" sysctl -qew net.bridge.bridge-nf-call-ip{,6}tables=0
+	lab_tap_wire 0
+	if [ -n "${LAB_SITE:-}" ]; then
+		lab_site_address relay0
+	else
+		lab_tap_wire 1
+		lab_relay_addresses relay0 relay1
+	fi
+}
+
+lab_tap_wire() { # NUMBER
+	lab_ip "$LAB_RELAY_SPACE" "link add b$1 type bridge" "link set r$1 master b$1" "link set t$1 master b$1" \
+		"link set b$1 up" "link set t$1 up" "link set relay$1 up"
 }
 
 # memif leads to another process: testpmd carries the frames between it and the veth.

@@ -20,6 +20,7 @@
 #   LAB_SITE_DELAY=1          [address] entrance-delay
 #   LAB_SITE_KEEPALIVED=no    no machine gets the home addresses
 #   LAB_SITE_BFD=300          ms between BFD packets
+#   LAB_PORT=tap              BGP, BFD and TCP pass through the dataplane, as with a pci port; needs LAB_SITE_KEEPALIVED=no
 
 ENTRANCE4=11.0.9.1 ENTRANCE6=2a00:b10c:9::1 HOME4=11.0.8.100 HOME6=2a00:b10c:8::100
 ROUTER4=11.0.8.254 ROUTER6=2a00:b10c:8::254
@@ -49,14 +50,22 @@ lab_site_host() { # NS INTERFACE NUMBER-OF-NETWORK
 	lab_ip "$1" "route add default via 11.0.$3.1" "route add default via 2a00:b10c:$(($3 + 1))::1"
 }
 
+lab_site_address() { # INTERFACE
+	lab_address "$LAB_RELAY_SPACE" "$1" "$RELAY4/24" "$RELAY6/64"
+	lab_ip "$LAB_RELAY_SPACE" "route add default via $ROUTER4" "route add default via $ROUTER6"
+}
+
 lab_site_plug() {
 	local space=$LAB_RELAY_SPACE
 	lab_namespace "$space"
 	lab_in "$space" sysctl -qw "net.ipv4.ip_local_reserved_ports=$LAB_RELAY_PORTS" net.ipv4.ip_forward=0
 	lab_wire "$space" r0 router "to-$space"
 	lab_ip router "link set to-$space master b0"
-	lab_address "$space" r0 "$RELAY4/24" "$RELAY6/64"
-	lab_ip "$space" "route add default via $ROUTER4" "route add default via $ROUTER6"
+	if [ "$LAB_PORT" = tap ]; then
+		lab_in "$space" sysctl -qw net.ipv4.conf.all.arp_ignore=1 # only the TAP answers for its address
+	else
+		lab_site_address r0
+	fi
 	lab_site_attach "$space" r1 "10.0.7.$LAB_SITE_NUMBER/24"
 }
 

@@ -63,6 +63,10 @@ static enum headers_verdict parse_copy(const uint8_t *frame, size_t length, stru
 			memcmp(&plain, h, offsetof(struct headers, reserved)) == 0 &&
 			plain.flow_label == h->flow_label && plain.source == h->source &&
 			plain.destination == h->destination);
+	struct net_address source;
+	if (headers_is_bare_reset(copy, length, &source))
+		require(verdict == HEADERS_NOT_UDP && length >= h->l3_offset + 40u &&
+			source.family == copy[h->l3_offset] >> 4);
 	free(copy);
 	return verdict;
 }

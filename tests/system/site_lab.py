@@ -2,6 +2,7 @@
 """The site of scripts/lab.d/site.sh for Python: its machines, TURN clients that follow 300, calls as load, and the times
 after a failure. Call lab.enter(site=3) first. `make site`, the tests and the benchmark use it."""
 import collections
+import contextlib
 import json
 import os
 import pathlib
@@ -152,6 +153,40 @@ class Echo(threading.Thread):
     def run(self):
         while True:
             self.sock.sendto(*self.sock.recvfrom(2048))
+
+
+@contextlib.contextmanager
+def calls_on(machine, echo, ways):
+    """Yields a call on this machine for each way, which is a function that allocates and the server's address."""
+    def lands_here(allocate, server):
+        client, response = allocate(server)
+        lab.expect("Allocate and ChannelBind", (response.code, client.bind(CHANNEL, echo.place).code), (0, 0))
+        if client.relayed[0][0] == machine.own4:
+            return client
+        client.refresh(0)
+        return client.close()
+    calls = []
+    try:
+        for way in ways:
+            calls.append(lab.wait_for(lambda: lands_here(*way), 60, f"a call on {machine}"))
+        yield calls
+    finally:
+        for daemon in "dataplane", "controlplane":
+            if not (machine.folder / f"{daemon}.pid").exists():
+                machine.run(f"lab_{daemon}_start")
+        for call in calls:
+            with contextlib.suppress(OSError, turn_client.Silence):
+                call.refresh(0)
+            call.close()
+
+
+def go_on(calls, word):
+    """Waits until each call carries the word to its echo and back."""
+    def echoes(call):
+        call.send_channel(CHANNEL, word.encode())
+        return call.receive(1) == ("channel", CHANNEL, word.encode())
+    for call in calls:
+        lab.wait_for(lambda: echoes(call), 30, f"a call to go on: {word}")
 
 
 class Load:

@@ -134,39 +134,6 @@ def _():
 ECHO = site_lab.Echo()
 
 
-@contextlib.contextmanager
-def calls_on(machine, *ways):
-    """Yields a call on this machine for each way, which is a function that allocates and the server's address."""
-    def lands_here(allocate, server):
-        client, response = allocate(server)
-        expect("Allocate and ChannelBind", (response.code, client.bind(0x4000, ECHO.place).code), (0, 0))
-        if client.relayed[0][0] == machine.own4:
-            return client
-        client.refresh(0)
-        return client.close()
-    calls = []
-    try:
-        for way in ways:
-            calls.append(wait_for(lambda: lands_here(*way), 60, f"a call on {machine}"))
-        yield calls
-    finally:
-        for daemon in "dataplane", "controlplane":
-            if not (machine.folder / f"{daemon}.pid").exists():
-                machine.run(f"lab_{daemon}_start")
-        for call in calls:
-            with contextlib.suppress(OSError, turn_client.Silence):
-                call.refresh(0)
-            call.close()
-
-
-def go_on(calls, word):
-    def echoes(call):
-        call.send_channel(0x4000, word.encode())
-        return call.receive(1) == ("channel", 0x4000, word.encode())
-    for call in calls:
-        wait_for(lambda: echoes(call), 30, f"a call to go on: {word}")
-
-
 @check("TLS calls at the entrance and the home address go on when the dataplane restarts or crashes")
 def _():
     def in_gap():
@@ -176,7 +143,8 @@ def _():
         return told.get("reason") == "relay-dataplane does not answer" and (done.returncode, told)
     site_lab.wait_until_well()
     machine = site_lab.holder()
-    with calls_on(machine, (site_lab.allocate_by_tls, lab.ENTRANCE4), (site_lab.allocate_by_tls, lab.HOME4)) as calls:
+    ways = (site_lab.allocate_by_tls, lab.ENTRANCE4), (site_lab.allocate_by_tls, lab.HOME4)
+    with site_lab.calls_on(machine, ECHO, ways) as calls:
         for how in signal.SIGTERM, signal.SIGKILL:
             # The gap keeps the health from just before it, which a slow machine may spoil at any earlier time.
             site_lab.wait_until_well()
@@ -186,7 +154,7 @@ def _():
             machine.run("lab_dataplane_start")
             expect("during the gap", (told["announced"], told.get("rank"), told["usable"]), (True, 0, True))
             expect("keepalived's check", code, 0)
-            go_on(calls, f"after {how.name}")
+            site_lab.go_on(calls, f"after {how.name}")
     site_lab.wait_until_well()
 
 
@@ -214,16 +182,16 @@ def _():
     before = entrance_addresses(machine).keys()
     unit = (lab.ROOT / "scripts/install.d/relay-controlplane.service").read_text()
     expect("the unit withdraws the entrances", "site withdraw" in unit, False)
-    with reloaded("turn", "redirect = no"), calls_on(machine, (site_lab.allocate_by_tls, lab.ENTRANCE4),
-                                                     (site_lab.allocate_by_tls, lab.ENTRANCE6),
-                                                     (site_lab.allocate, lab.ENTRANCE4)) as calls:
+    ways = ((site_lab.allocate_by_tls, lab.ENTRANCE4), (site_lab.allocate_by_tls, lab.ENTRANCE6),
+            (site_lab.allocate, lab.ENTRANCE4))
+    with reloaded("turn", "redirect = no"), site_lab.calls_on(machine, ECHO, ways) as calls:
         for how, most in (signal.SIGTERM, 6), (signal.SIGKILL, 30):
             machine.end("controlplane", how)
             left = lives()
             prolong(machine, before)  # so that a slow machine has time, too
             expect("interfaces that stay", sorted(left), ["entrance-rank0", "entrance0"])
             assert left["entrance0"] <= most and left["entrance-rank0"] <= 6, left
-            go_on(calls, f"during {how.name}")
+            site_lab.go_on(calls, f"during {how.name}")
             # A control plane that cannot serve renews nothing.
             with site_faults.hung(machine.pid("dataplane")):
                 machine.run("lab_controlplane_start")
@@ -232,7 +200,7 @@ def _():
             wait_for(lambda: max(lives().values()) <= 30, 15, "the renewal")
             site_lab.wait_until_well()
             expect("the interfaces", entrance_addresses(machine).keys(), before)
-            go_on(calls, f"after {how.name}")
+            site_lab.go_on(calls, f"after {how.name}")
 
 
 @check("a full machine sends new clients to the other one, and keeps its routes")

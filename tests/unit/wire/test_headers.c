@@ -553,6 +553,37 @@ static void test_icmp_fragments_are_not_errors_to_relay(void **state)
 	assert_verdict(&f, HEADERS_NOT_UDP);
 }
 
+static struct frame as_tcp(struct frame f, uint8_t flags)
+{
+	const bool v4 = f.bytes[f.l3] >> 4 == 4;
+	f.bytes[f.l3 + (v4 ? 9 : 6)] = 6;
+	f.bytes[f.l4 + 13] = flags;
+	if (v4)
+		ipv4_checksum_set(&f);
+	return f;
+}
+
+static void test_bare_resets(void **state)
+{
+	(void)state;
+	const uint32_t tag = 0x81000007;
+	const struct frame frames[] = {ipv4(), ipv4_tagged(&tag, 1), ipv6(), ipv6_tagged(&tag, 1)};
+	for (unsigned i = 0; i < 4; i++) {
+		struct net_address source;
+		for (unsigned flags = 0; flags < 256; flags++) {
+			const struct frame f = as_tcp(frames[i], (uint8_t)flags);
+			assert_int_equal(
+				headers_is_bare_reset(f.bytes, f.length, &source), flags == 4);
+		}
+		assert_int_equal(source.family, i < 2 ? NET_IPV4 : NET_IPV6);
+		assert_memory_equal(source.bytes, frames[i].bytes + frames[i].l3 + (i < 2 ? 12 : 8),
+			i < 2 ? 4 : 16);
+		struct frame udp = frames[i];
+		udp.bytes[udp.l4 + 13] = 4;
+		assert_false(headers_is_bare_reset(udp.bytes, udp.length, &source));
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -576,6 +607,7 @@ int main(void)
 		cmocka_unit_test(test_icmp_errors),
 		cmocka_unit_test(test_short_icmp_errors),
 		cmocka_unit_test(test_icmp_fragments_are_not_errors_to_relay),
+		cmocka_unit_test(test_bare_resets),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
