@@ -80,9 +80,8 @@ static void set_entry(struct rte_eth_rss_reta_entry64 *table, unsigned index, ui
 	group->reta[index % RTE_ETH_RETA_GROUP_SIZE] = queue;
 }
 
-// Replaces whatever the device has taken of a plan by plain RSS. `info` is from before the plan's
-// table was written. The device may refuse either step, and the other one still helps.
-static void undo(uint16_t port, const struct rte_eth_dev_info *info)
+// The device may refuse either step, and the other one still helps.
+void rss_make_plain(uint16_t port, const struct rte_eth_dev_info *info)
 {
 	// The driver's own key is lost, because the port was configured with the plan's. This is
 	// the usual default. No input reaches beyond its 40 bytes.
@@ -121,6 +120,6 @@ int rss_program(uint16_t port, struct rss_plan *plan, const struct rte_eth_dev_i
 	if (result == 0)
 		result = check_table(port, table, size);
 	if (result != 0)
-		undo(port, info);
+		rss_make_plain(port, info);
 	return result;
 }

@@ -34,3 +34,6 @@ void rss_configure(struct rte_eth_conf *configuration, struct rss_plan *plan,
 int rss_program(uint16_t port, struct rss_plan *plan, const struct rte_eth_dev_info *info,
 	uint16_t (*queue_of)(const void *context, unsigned worker, unsigned n),
 	const void *context);
+
+// Replaces whatever the device has taken of a plan by plain RSS. The table gets the size in `info`.
+void rss_make_plain(uint16_t port, const struct rte_eth_dev_info *info);
