@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What an operator is told of the dataplane itself: whether it is there, of which version, whether
-// the kernel serves it (dataplane/port), and which port had to be opened again.
+// the kernel serves it (dataplane/port), which port had to be opened again, and how the ports
+// spread packets over the workers.
 #include "controlplane/admin/dataplane_service.h"
 
 #include "controlplane/admin/admin.h"
@@ -10,6 +11,7 @@
 #include "lib/log/advice.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -22,6 +24,8 @@ struct dataplane {
 	int host_error; // errno: the kernel refused what the dataplane needs; 0: it did not
 	struct api_port stalled;  // the port that stopped sending most often; stalls 0: none
 	struct api_port fallback; // a pci port that runs on a kernel interface; name "": none
+	struct api_port ports[CONFIG_PORTS_MAX]; // by id; name "": not known
+	uint64_t received[CONFIG_CORES_MAX];     // each worker's packets
 };
 
 static uint64_t now_ms(void)
@@ -90,6 +94,8 @@ static void connected(void *self, const struct api_hello_answer *hello, bool res
 	(void)restarted;
 	dataplane->host_error = 0;
 	dataplane->fallback.name[0] = '\0';
+	memset(dataplane->ports, 0, sizeof(dataplane->ports));
+	memset(dataplane->received, 0, sizeof(dataplane->received));
 	dataplane->looked_ms = 0;
 	dataplane_link_request(
 		dataplane->context->link, API_GAUGES, NULL, 0, gauges_answered, dataplane);
@@ -102,6 +108,8 @@ static void ports_answered(void *context, const struct dataplane_answer *answer)
 	if (answer->last || answer->size != sizeof(port))
 		return;
 	memcpy(&port, answer->payload, sizeof(port));
+	if (port.port < CONFIG_PORTS_MAX)
+		dataplane->ports[port.port] = port;
 	if (strncmp(port.name, "pci:", 4) == 0 && !port.has_exception)
 		dataplane->fallback = port;
 	// The same port again may have fewer: the dataplane was restarted.
@@ -120,6 +128,74 @@ static void look(void *self, uint64_t age_ms)
 	dataplane->looked_ms = now;
 	dataplane_link_request(
 		dataplane->context->link, API_PORTS, NULL, 0, ports_answered, dataplane);
+}
+
+static void workers_answered(void *context, const struct dataplane_answer *answer)
+{
+	struct dataplane *dataplane = context;
+	struct api_worker worker;
+	if (answer->last || answer->size != sizeof(worker))
+		return;
+	memcpy(&worker, answer->payload, sizeof(worker));
+	if (worker.worker < CONFIG_CORES_MAX)
+		dataplane->received[worker.worker] = worker.rx_packets;
+}
+
+static bool has_workers_to_steer(const struct dataplane *dataplane)
+{
+	const struct service_context *context = dataplane->context;
+	return context->link && dataplane_link_up(context->link) && context->hello.workers > 1;
+}
+
+static void before_status(void *self)
+{
+	struct dataplane *dataplane = self;
+	if (!has_workers_to_steer(dataplane))
+		return;
+	look(dataplane, 0);
+	dataplane_link_request(
+		dataplane->context->link, API_WORKERS, NULL, 0, workers_answered, dataplane);
+}
+
+static void tell_shares(const struct dataplane *dataplane, struct admin_reply *reply)
+{
+	char shares[CONFIG_CORES_MAX * sizeof("100 ")] = "";
+	double all = 0;
+	size_t length = 0;
+	for (unsigned w = 0; w < CONFIG_CORES_MAX; w++)
+		all += (double)dataplane->received[w];
+	if (all == 0)
+		return;
+	for (unsigned w = 0; w < dataplane->context->hello.workers && w < CONFIG_CORES_MAX; w++)
+		length += (size_t)snprintf(shares + length, sizeof(shares) - length, "%.0f ",
+			100 * (double)dataplane->received[w] / all);
+	admin_reply_line(reply, "shares", "%s%% of the received packets", shares);
+}
+
+static void lines(const void *self, struct admin_reply *reply)
+{
+	const struct dataplane *dataplane = self;
+	if (!has_workers_to_steer(dataplane))
+		return;
+	for (unsigned p = 0; p < CONFIG_PORTS_MAX; p++) {
+		const struct api_port *port = &dataplane->ports[p];
+		if (port->name[0])
+			admin_reply_line(reply, "steering", "%.63s: IPv4 %s, IPv6 %s", port->name,
+				api_steering_name(port->steering[0]),
+				api_steering_name(port->steering[1]));
+	}
+	tell_shares(dataplane, reply);
+}
+
+static void warn_of_steering(const struct api_port *port, struct warnings *warnings)
+{
+	if (port->steering[0] == API_STEERING_FAILED || port->steering[1] == API_STEERING_FAILED)
+		// told: the name of a driver
+		status_warn(warnings,
+			"port %.63s puts packets on other queues than its driver %.31s has "
+			"confirmed, so it now runs with plain RSS and hand-off, which is slower: "
+			"update the NIC's firmware; a restart of relay-dataplane tries again",
+			port->name, port->driver);
 }
 
 static void counters(const void *self, struct admin_reply *reply)
@@ -169,6 +245,8 @@ static void warn(const void *self, struct warnings *warnings)
 			"[dataplane] port; a restart of relay-dataplane applies that, and ends "
 			"this warning",
 			dataplane->stalled.name, dataplane->stalled.stalls);
+	for (unsigned p = 0; p < CONFIG_PORTS_MAX; p++)
+		warn_of_steering(&dataplane->ports[p], warnings);
 }
 
 // Those that the node, the status or several services ask for.
@@ -190,6 +268,8 @@ const struct service dataplane_service = {
 	.connected = connected,
 	.answers = answers,
 	.look = look,
+	.before_status = before_status,
+	.lines = lines,
 	.counters = counters,
 	.warn = warn,
 };

@@ -181,8 +181,8 @@ json_t *relayctl_json_versions(const char *own, const struct admin_versions *ver
 
 static void set_steering(json_t *object, const struct api_port *port)
 {
-	set_text(object, "steering_ipv4", relayctl_text_steering(port->steering[0]));
-	set_text(object, "steering_ipv6", relayctl_text_steering(port->steering[1]));
+	set_text(object, "steering_ipv4", api_steering_name(port->steering[0]));
+	set_text(object, "steering_ipv6", api_steering_name(port->steering[1]));
 }
 
 json_t *relayctl_json_ports(const struct api_port *ports, size_t count)

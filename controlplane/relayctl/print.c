@@ -192,12 +192,11 @@ void relayctl_print_ports(const struct api_port *ports, size_t count, FILE *out)
 		relayctl_table_cell(table, "%s", BYTES(p->tx_bytes));
 		relayctl_table_cell(table, "%s", COUNT(p->tx_errors));
 		if (p->steering[0] != 0 && p->steering[1] != 0 && p->steering[0] != p->steering[1])
-			relayctl_table_cell(table, "%s, IPv6 %s",
-				relayctl_text_steering(p->steering[0]),
-				relayctl_text_steering(p->steering[1]));
+			relayctl_table_cell(table, "%s, IPv6 %s", api_steering_name(p->steering[0]),
+				api_steering_name(p->steering[1]));
 		else
-			relayctl_table_cell(table, "%s",
-				relayctl_text_steering(p->steering[p->steering[0] == 0]));
+			relayctl_table_cell(
+				table, "%s", api_steering_name(p->steering[p->steering[0] == 0]));
 	}
 	relayctl_table_print(table, out);
 }
@@ -212,8 +211,8 @@ static void print_steering(const struct api_port *ports, size_t count, FILE *out
 		relayctl_table_cell(table, "%u", p->port);
 		relayctl_table_cell(table, "%s", p->name);
 		relayctl_table_cell(table, "%u", p->queues);
-		relayctl_table_cell(table, "%s", relayctl_text_steering(p->steering[0]));
-		relayctl_table_cell(table, "%s", relayctl_text_steering(p->steering[1]));
+		relayctl_table_cell(table, "%s", api_steering_name(p->steering[0]));
+		relayctl_table_cell(table, "%s", api_steering_name(p->steering[1]));
 	}
 	relayctl_table_print(table, out);
 }

@@ -23,8 +23,6 @@ const char *relayctl_text_admission(uint32_t admission);
 const char *relayctl_text_key(
 	const uint8_t key[static 32], char text[static RELAYCTL_KEY_TEXT_SIZE]);
 const char *relayctl_text_state(uint32_t state);
-// enum api_steering_way
-const char *relayctl_text_steering(unsigned way);
 // "applied", "needs restart of relay-dataplane"
 const char *relayctl_text_outcome(uint32_t outcome);
 // "3" or, for what belongs to no worker, "-"

@@ -30,7 +30,23 @@ enum api_steering_way {
 	API_STEERING_RULES,      // rte_flow rules of the device
 	API_STEERING_NTUPLE,     // the kernel's n-tuple filters of the card (ethtool)
 	API_STEERING_HANDOFF,    // the worker that receives it hands it over
+	API_STEERING_FAILED,     // the same, because the device did not steer as it had confirmed
 };
+
+// Returns the word that operators see for an enum api_steering_way.
+static inline const char *api_steering_name(unsigned way)
+{
+	static const char *const names[] = {
+		[API_STEERING_NONE] = "none",
+		[API_STEERING_ONE_WORKER] = "one worker",
+		[API_STEERING_RSS] = "rss",
+		[API_STEERING_RULES] = "rules",
+		[API_STEERING_NTUPLE] = "ntuple",
+		[API_STEERING_HANDOFF] = "hand-off",
+		[API_STEERING_FAILED] = "hand-off",
+	};
+	return way < sizeof(names) / sizeof(names[0]) ? names[way] : "unknown";
+}
 
 struct api_port {
 	uint16_t port;

@@ -17,7 +17,7 @@
 #include <errno.h>
 #include <string.h>
 
-static int add_queue(struct worker_machine *machine, const struct port *port, uint16_t queue)
+static int add_queue(struct worker_machine *machine, struct port *port, uint16_t queue)
 {
 	if (port->config->type == CONFIG_PORT_SOCKET)
 		return 0;
@@ -29,6 +29,8 @@ static int add_queue(struct worker_machine *machine, const struct port *port, ui
 	entry->vlan_reported = port->vlan_reported;
 	entry->memif = port->memif;
 	entry->sends_to = port->id;
+	entry->audit = port->queues > 1 ? &port->ways.audit : NULL;
+	entry->audit_round = 0;
 	entry->packet_ring = port->packet_ring[queue];
 	entry->wake = port->wake[queue];
 	struct machine_transmit *transmit = &machine->transmit[port->id];

@@ -8,6 +8,7 @@
 #include "dataplane/port/interface.h"
 #include "dataplane/port/port_pci.h"
 #include "dataplane/server/dataplane.h"
+#include "dataplane/server/ports.h"
 #include "dataplane/server/reopen.h"
 #include "dataplane/server/say.h"
 #include "lib/sandbox/watchdog.h"
@@ -177,11 +178,37 @@ static void watch_groups(struct dataplane *dataplane)
 	}
 }
 
+// ---- steering ----
+
+// Returns false if the workers could not be started again.
+static bool watch_steering(struct dataplane *dataplane)
+{
+	for (unsigned p = 0; p < dataplane->port_count; p++) {
+		const struct port *port = &dataplane->ports[p];
+		char error[DATAPLANE_ERROR_SIZE];
+		if (!steering_has_failed(&port->ways) || port_pci_health(port) != PORT_HEALTHY)
+			continue;
+		dataplane_say(LOG_WARNING,
+			"port %s: the NIC puts packets on other queues than its driver has "
+			"confirmed; returning to plain RSS",
+			port->name);
+		const struct steering_relay relay = ports_steering(dataplane);
+		dataplane_stop(dataplane);
+		steering_give_up(&relay, p);
+		if (dataplane_launch(dataplane, error) != 0) {
+			dataplane_say(LOG_ERR, "%s", error);
+			return false;
+		}
+	}
+	return true;
+}
+
 bool watch_tick(struct watch *watch, struct dataplane *dataplane, uint64_t now_ms)
 {
 	if (now_ms - watch->sockets_ms >= STALL_LOOK_MS) {
 		watch->sockets_ms = now_ms;
-		if (!watch_sockets(watch, dataplane, now_ms) || !watch_resets(dataplane))
+		if (!watch_sockets(watch, dataplane, now_ms) || !watch_resets(dataplane) ||
+			!watch_steering(dataplane))
 			return false;
 	}
 	if (now_ms - watch->looked_ms < WATCH_INTERVAL_MS)

@@ -7,6 +7,7 @@
 #include "dataplane/table/relay_ports.h"
 #include "lib/config/config.h"
 
+#include <assert.h>
 #include <string.h>
 
 static const enum net_family families[2] = {NET_IPV4, NET_IPV6};
@@ -148,6 +149,61 @@ static bool try_rules(
 		       (unsigned)count, queues) == 0;
 }
 
+// ---- the audit ----
+
+static_assert((int)AUDIT_KEY_SIZE == RSS_KEY_MAX && (int)AUDIT_TABLE_MAX == RSS_TABLE_MAX &&
+		      (int)AUDIT_ANY_WORKER == STEERING_NOBODY,
+	"a promise holds a plan");
+
+static void write_promise(
+	struct port_steering *steering, unsigned slot, const struct steering_homes *homes)
+{
+	struct audit_promise *promise = &steering->audit.promises[slot];
+	const struct rss_plan *plan = &steering->plan;
+	const uint8_t way = steering->way[slot];
+	const bool steers =
+		way == API_STEERING_RSS || way == API_STEERING_RULES || way == API_STEERING_NTUPLE;
+	promise->homes = steers ? homes->worker : NULL;
+	promise->entries =
+		way == API_STEERING_RSS ? 1u << (plan->class_bits + plan->spread_bits) : 0;
+	memcpy(promise->key, plan->key, sizeof(promise->key));
+	for (unsigned i = 0; i < promise->entries; i++)
+		promise->table[i] = (uint8_t)rss_plan_entry(plan, i);
+}
+
+static void begin_audits(const struct steering_relay *relay)
+{
+	for (unsigned p = 0; p < relay->port_count; p++) {
+		struct port_steering *steering = relay->ports[p].ways;
+		for (unsigned slot = 0; slot < 2; slot++)
+			write_promise(steering, slot, &relay->homes[slot]);
+		steering_audit_begin(&steering->audit);
+	}
+}
+
+bool steering_has_failed(const struct port_steering *steering)
+{
+	return steering_audit_has_failed(&steering->audit, 0) ||
+	       steering_audit_has_failed(&steering->audit, 1);
+}
+
+void steering_give_up(const struct steering_relay *relay, unsigned port)
+{
+	struct port_steering *steering = relay->ports[port].ways;
+	struct rte_eth_dev_info info;
+	// The other family's rules would not outlive a restart of the device, so all are made anew.
+	steering_leave(steering);
+	for (unsigned slot = 0; slot < 2; slot++) {
+		if (!steering_audit_has_failed(&steering->audit, slot))
+			continue;
+		if (steering->way[slot] == API_STEERING_RSS &&
+			rte_eth_dev_info_get(relay->ports[port].id, &info) == 0)
+			rss_make_plain(relay->ports[port].id, &info);
+		steering->way[slot] = API_STEERING_FAILED;
+	}
+	steering_range_changed(relay);
+}
+
 // ---- all ports ----
 
 static bool is_candidate(const struct steering_relay *relay, const struct steering_port *port)
@@ -196,30 +252,34 @@ void steering_apply(const struct steering_relay *relay)
 {
 	apply_family(relay, 0);
 	apply_family(relay, 1);
+	begin_audits(relay);
 }
 
 void steering_range_changed(const struct steering_relay *relay)
 {
-	bool rss[2] = {false, false};
+	bool keeps_homes[2] = {false, false};
 	for (unsigned p = 0; p < relay->port_count; p++) {
 		struct port_steering *steering = relay->ports[p].ways;
 		steering_leave(steering);
 		for (unsigned slot = 0; slot < 2; slot++) {
-			rss[slot] |= steering->way[slot] == API_STEERING_RSS;
+			keeps_homes[slot] |= steering->way[slot] == API_STEERING_RSS ||
+					     steering->way[slot] == API_STEERING_FAILED;
 			if (steering->way[slot] == API_STEERING_RULES ||
 				steering->way[slot] == API_STEERING_NTUPLE)
 				steering->way[slot] = API_STEERING_HANDOFF;
 		}
 	}
 	for (unsigned slot = 0; slot < 2; slot++) {
-		relay->homes[slot].known = rss[slot];
+		relay->homes[slot].known = keeps_homes[slot];
 		if (count_addresses(relay, families[slot]) && relay->workers > 1)
 			apply_rules(relay, slot);
 	}
+	begin_audits(relay);
 }
 
 void steering_leave(struct port_steering *steering)
 {
+	steering_audit_end(&steering->audit);
 	flow_rules_destroy(&steering->flows[0]);
 	flow_rules_destroy(&steering->flows[1]);
 	ntuple_remove(&steering->ntuple);

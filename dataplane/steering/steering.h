@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Which way each port brings what peers send to a relayed port to the worker that owns the mapping;
-// see README.md here. Main lcore, before the workers start and at the end.
+// see README.md here. Main lcore.
 #pragma once
 
 #include "dataplane/api/messages.h"
@@ -8,6 +8,7 @@
 #include "dataplane/steering/ntuple.h"
 #include "dataplane/steering/rss_plan.h"
 #include "dataplane/table/limits.h"
+#include "dataplane/table/steering_audit.h"
 
 struct config_port;
 struct node_addresses; // table/own_addresses.h
@@ -20,6 +21,7 @@ struct port_steering {
 	struct rss_plan plan;
 	struct flow_rules flows[2];
 	struct ntuple_rules ntuple;
+	struct steering_audit audit; // workers: rw
 };
 
 // What of a port decides its way.
@@ -51,5 +53,10 @@ void steering_apply(const struct steering_relay *relay);
 // The range of relayed ports is another one: rules are made anew. Control planes should ask for the
 // homes again.
 void steering_range_changed(const struct steering_relay *relay);
+// Tells if received packets show that the port does not steer a family as it has promised.
+bool steering_has_failed(const struct port_steering *steering);
+// Gives up the methods of this port that have failed, and returns to plain RSS with hand-off. The
+// homes stay. No worker may run, because mlx5 restarts the device for a new table.
+void steering_give_up(const struct steering_relay *relay, unsigned port);
 // Takes rules out that were made for this port.
 void steering_leave(struct port_steering *steering);

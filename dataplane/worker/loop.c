@@ -14,6 +14,7 @@
 #include "dataplane/stage/worker.h"
 #include "dataplane/table/cached_channels.h"
 #include "dataplane/table/mappings.h"
+#include "dataplane/table/steering_audit.h"
 #include "dataplane/table/tsc.h"
 #include "dataplane/worker/front.h"
 #include "dataplane/worker/sockets.h"
@@ -64,6 +65,19 @@ static void fetch_ahead(
 		memif_ring_fetch_free(queue->sends_to, transmit->queue, count);
 }
 
+// Checks that the NIC has steered the first frame of a burst to the right worker. `first` is NULL
+// if the queue is empty.
+static void audit(
+	const struct worker *worker, struct machine_queue *queue, const struct rte_mbuf *first)
+{
+	const uint32_t round = atomic_load_explicit(&queue->audit->round, memory_order_acquire);
+	if (!first)
+		queue->audit_round = round;
+	else if (round != 0 && round == queue->audit_round)
+		steering_audit_frame(queue->audit, worker->addresses, worker->relay_ports,
+			worker->id, rte_pktmbuf_mtod(first, const uint8_t *), first->data_len);
+}
+
 static unsigned receive(struct worker *worker, struct machine_queue *queue, uint64_t *now)
 {
 	struct rte_mbuf *mbufs[BURST_MAX];
@@ -79,6 +93,8 @@ static unsigned receive(struct worker *worker, struct machine_queue *queue, uint
 		queue->full_bursts = 0;
 	else if (queue->full_bursts < BACKLOG_BURSTS)
 		queue->full_bursts++;
+	if (queue->audit)
+		audit(worker, queue, count ? mbufs[0] : NULL);
 	if (count == 0)
 		return 0;
 	unsigned received = count;

@@ -35,6 +35,8 @@ enum {
 	MACHINE_FROM_MAIN_RING = 256,
 };
 
+struct steering_audit; // table/steering_audit.h
+
 struct machine_queue {
 	uint16_t port;
 	uint16_t queue;
@@ -42,8 +44,10 @@ struct machine_queue {
 	// This is a queue of DPDK's memif driver, and the worker prefetches its packets into the
 	// CPU cache (port/memif_ring.h).
 	bool memif;
-	uint8_t full_bursts; // consecutive polls that returned a full burst, up to BACKLOG_BURSTS
-	uint16_t sends_to;   // the egress port of the last packets from this queue
+	uint8_t full_bursts;  // consecutive polls that returned a full burst, up to BACKLOG_BURSTS
+	uint16_t sends_to;    // the egress port of the last packets from this queue
+	uint32_t audit_round; // the round of `audit` in which the queue was last found empty
+	struct steering_audit *audit; // the port's; NULL: there is nothing to steer
 	struct wake wake;
 	struct packet_ring packet_ring; // the rings of an AF_PACKET socket; unused otherwise
 };

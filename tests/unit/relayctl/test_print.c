@@ -419,9 +419,9 @@ static void test_ports_and_workers(void **state)
 	assert_shows("     2     5       1  25.0 %");
 	assert_shows("PORT  NAME         QUEUES  IPV4 STEERED BY  IPV6 STEERED BY");
 	assert_shows("   0  af_xdp:eth0       1  none             hand-off");
-	assert_string_equal(relayctl_text_steering(API_STEERING_ONE_WORKER), "one worker");
-	assert_string_equal(relayctl_text_steering(API_STEERING_NTUPLE), "ntuple");
-	assert_string_equal(relayctl_text_steering(200), "unknown");
+	assert_string_equal(api_steering_name(API_STEERING_ONE_WORKER), "one worker");
+	assert_string_equal(api_steering_name(API_STEERING_NTUPLE), "ntuple");
+	assert_string_equal(api_steering_name(200), "unknown");
 
 	json_t *list = relayctl_json_ports(&port, 1);
 	json_int_t packets;

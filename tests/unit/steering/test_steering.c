@@ -11,6 +11,7 @@
 #include "dataplane/steering/rss.h"
 #include "dataplane/steering/steering.h"
 #include "dataplane/table/relay_ports.h"
+#include "lib/wire/checksum.h"
 #include "tests/unit/fixtures/dpdk_env.h"
 
 #include <rte_dev.h>
@@ -350,6 +351,114 @@ static void test_nothing_to_steer(void **state)
 	close_plane();
 }
 
+// ---- the audit ----
+
+// Gives port 0's audit a datagram to the listen address, as if `worker` had received it.
+static void arrives(unsigned slot, uint16_t from, uint16_t to, unsigned worker)
+{
+	uint8_t frame[62] = {[12] = slot ? 0x86 : 0x08, slot ? 0xDD : 0x00, slot ? 0x60 : 0x45};
+	uint8_t *ip = frame + 14;
+	const uint16_t udp[3] = {rte_cpu_to_be_16(from), rte_cpu_to_be_16(to), RTE_BE16(8)};
+	ip[slot ? 5 : 3] = slot ? 8 : 28;
+	ip[slot ? 6 : 9] = 17;
+	memcpy(ip + (slot ? 40 : 20), udp, sizeof(udp));
+	const uint16_t sum = (uint16_t)~checksum_fold(checksum_sum(ip, 20));
+	if (!slot)
+		memcpy(ip + 10, &sum, sizeof(sum));
+	steering_audit_frame(&dataplane->ports[0].ways.audit,
+		&dataplane->publish.slots[0].addresses, dataplane->relay_ports, worker, frame,
+		sizeof(frame));
+}
+
+// Starts two workers with RSS for IPv4 and rules for IPv6. Returns a relayed port that both
+// families have allocated, and whose home is worker 0.
+static uint16_t open_audited(void)
+{
+	memset(&can, 0, sizeof(can));
+	can.rss = can.flow = true;
+	open_plane(2, true, true);
+	add_port(2);
+	start_ports();
+	uint16_t port = 49152;
+	while (dataplane->homes[0].worker[port / 2] != 0 ||
+		dataplane->homes[1].worker[port / 2] != 0)
+		port += 2;
+	for (unsigned own = 0; own < 2; own++)
+		assert_int_equal(relay_ports_claim(dataplane->relay_ports, own, port,
+					 &(struct relay_port_owner){.generation = 1}),
+			0);
+	return port;
+}
+
+static bool has_failed(void)
+{
+	return steering_has_failed(&dataplane->ports[0].ways);
+}
+
+static void give_up(void)
+{
+	const struct steering_relay relay = ports_steering(dataplane);
+	assert_true(has_failed());
+	steering_give_up(&relay, 0);
+	assert_false(has_failed());
+}
+
+static void test_one_flow_or_a_scan_fails_no_audit(void **state)
+{
+	(void)state;
+	const uint16_t relayed = open_audited();
+	for (uint16_t i = 0; i < 1000; i++) {
+		arrives(0, 5000, relayed, 1);
+		arrives(0, 5000 + i, relayed + 1, 1); // has no allocation
+		arrives(1, 5000 + i, 3478, 1);        // rules promise nothing about clients
+	}
+	assert_false(has_failed());
+	close_plane();
+}
+
+static void test_a_passed_audit_is_final(void **state)
+{
+	(void)state;
+	const uint16_t relayed = open_audited();
+	for (unsigned worker = 0; worker < 2; worker++)
+		for (uint16_t i = 0; i < 1000; i++)
+			arrives(0, 5000 + i, relayed, worker);
+	assert_false(has_failed());
+	close_plane();
+}
+
+static void test_clients_on_one_worker_end_rss(void **state)
+{
+	(void)state;
+	struct rte_eth_rss_reta_entry64 table[2] = {{.mask = UINT64_MAX}, {.mask = UINT64_MAX}};
+	const uint16_t relayed = open_audited();
+	for (uint16_t i = 0; i < 1000; i++) {
+		arrives(0, 5000 + i, relayed, 0);
+		arrives(0, 5000 + i, 3478, 0);
+	}
+	give_up();
+	assert_way(0, API_STEERING_FAILED, API_STEERING_RULES);
+	assert_int_equal(can.flows, 2);
+	assert_int_equal(rte_eth_dev_rss_reta_query(0, table, 128), 0);
+	for (unsigned i = 0; i < 128; i++)
+		assert_int_equal(table[i / 64].reta[i % 64], i % 2);
+	close_plane();
+}
+
+static void test_peers_on_wrong_workers_end_rules(void **state)
+{
+	(void)state;
+	const uint16_t relayed = open_audited();
+	for (uint16_t i = 0; i < 64; i++)
+		arrives(1, 5000 + i, relayed, i % 2);
+	give_up();
+	steer(steering_range_changed);
+	assert_way(0, API_STEERING_RSS, API_STEERING_FAILED);
+	assert_int_equal(can.flows, 0);
+	assert_homes_are_true(0, 0);
+	close_plane();
+}
+
 static int setup(void **state)
 {
 	(void)state;
@@ -368,6 +477,10 @@ int main(void)
 		cmocka_unit_test(test_device_that_lies),
 		cmocka_unit_test(test_ports_agree),
 		cmocka_unit_test(test_nothing_to_steer),
+		cmocka_unit_test(test_one_flow_or_a_scan_fails_no_audit),
+		cmocka_unit_test(test_a_passed_audit_is_final),
+		cmocka_unit_test(test_clients_on_one_worker_end_rss),
+		cmocka_unit_test(test_peers_on_wrong_workers_end_rules),
 	};
 	return cmocka_run_group_tests(tests, setup, NULL);
 }
