@@ -19,7 +19,9 @@ MODE_FLAGS := -O0 -g1 -fsanitize=thread -w
 $(OUT)/obj/lib/crypto/%.o: CFLAGS += -Og
 else
 OUT := build
-MODE_FLAGS := -O3 -g -D_FORTIFY_SOURCE=2 -fstack-protector-strong
+# DEBUG_INFO=-g1 leaves out types and variables, and saves a twelfth of the time. The code stays the same.
+DEBUG_INFO ?= -g
+MODE_FLAGS := -O3 $(DEBUG_INFO) -D_FORTIFY_SOURCE=2 -fstack-protector-strong
 # gcc spends a fifth of its time on following variables through optimised code, for a debugger. The code stays the same.
 MODE_FLAGS += $(if $(findstring clang,$(CC)),,-fno-var-tracking-assignments)
 endif
