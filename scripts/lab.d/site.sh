@@ -98,7 +98,9 @@ lab_site_network() {
 	export LAB_SITE LAB_SITE_DIR LAB_SITE_BFD ENTRANCE4 ENTRANCE6 HOME4 HOME6 LAB_SERVICES_LINES LAB_FRONT_LINES
 	lab_namespace router
 	lab_namespace back
-	lab_in router sysctl -qw net.ipv4.ip_forward=1 net.ipv6.conf.all.forwarding=1 net.ipv{4,6}.fib_multipath_hash_policy=1
+	lab_in router sysctl -qw net.ipv4.ip_forward=1 net.ipv6.conf.all.forwarding=1
+	# Hashes addresses, protocol and ports. Policy 1 would take the sender's own hash, which TCP changes at each timeout.
+	lab_in router sysctl -qw net.ipv{4,6}.fib_multipath_hash_fields=0x37 net.ipv{4,6}.fib_multipath_hash_policy=3
 	lab_in router sysctl -qew net.bridge.bridge-nf-call-ip{,6}tables=0
 	# A bridge without an address of its own would take that of a port, and lose it with the port.
 	lab_ip router "link add b0 address 02:00:00:00:08:fe type bridge mcast_snooping 0" "link set b0 up"
