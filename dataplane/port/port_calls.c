@@ -14,11 +14,15 @@
 // ioctl: the driver counts combined queues only. Where a card has as many receive as transmit
 // queues instead, they are the same to a socket, which has one of each. The AF_PACKET driver
 // writes the interface's flags back at its start, which takes CAP_NET_ADMIN even if none changes.
+// DPDK 24.11 asks vfio for too many mappings (dma_map.h).
 
 #include "dataplane/port/port_calls.h"
 
+#include "dataplane/port/dma_map.h"
+
 #include <linux/ethtool.h>
 #include <linux/sockios.h>
+#include <linux/vfio.h>
 #include <net/if.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
@@ -88,6 +92,8 @@ int ioctl(int fd, unsigned long request, ...)
 	va_start(arguments, request);
 	void *argument = va_arg(arguments, void *);
 	va_end(arguments);
+	if (request == VFIO_IOMMU_MAP_DMA)
+		dma_map_widen(argument);
 	int result = (int)syscall(SYS_ioctl, fd, request, argument);
 	if (request == SIOCSIFFLAGS && result < 0 && errno == EPERM && has_flags(fd, argument))
 		return 0;

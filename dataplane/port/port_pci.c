@@ -56,9 +56,15 @@ int port_pci_probe(struct port *port, char error[static PORT_ERROR_SIZE])
 	eal_clear_log();
 	if (rte_eal_hotplug_add("pci", port->device, "") == 0)
 		return 0;
-	return port_fail_device(error, port, -ENODEV,
-		"DPDK cannot drive this NIC. Bind its whole IOMMU group to vfio-pci "
-		"(dpdk-devbind.py -s) and install its librte-net package, or use af_xdp. Probing");
+	char words[640];
+	eal_read_log_tail(words, sizeof(words));
+	return port_fail(error, port, -ENODEV, "DPDK cannot drive this NIC. %s, or use af_xdp%s%s",
+		strstr(words, "DMA")
+			? "The IOMMU did not map the relay's memory. Reserve hugepages and grant "
+			  "CAP_IPC_LOCK"
+			: "Bind its whole IOMMU group to vfio-pci (dpdk-devbind.py -s) and install "
+			  "its librte-net package",
+		words[0] ? "; DPDK says: " : "", words);
 }
 
 // Replaces the device by a fresh one, because drivers do not undo a failed start. It gets the
