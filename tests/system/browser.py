@@ -17,10 +17,12 @@ import time
 
 import lab
 
+# Chromium draws the popups of its address bar as web pages, also without a screen. They take most of its start.
+UNUSED_FEATURES = "WebUIOmniboxPopup,WebUIOmniboxAimPopup,PreloadTopChromeWebUI"
 OPTIONS = ("--headless=new --no-sandbox --disable-gpu --disable-dev-shm-usage --no-first-run --disable-background-networking "
            "--disable-sync --disable-extensions --disable-component-update --disable-background-timer-throttling "
            "--disable-renderer-backgrounding --disable-backgrounding-occluded-windows --renderer-process-limit=1 "
-           "--remote-debugging-pipe").split()
+           f"--remote-debugging-pipe --disable-features={UNUSED_FEATURES}").split()
 CALL = pathlib.Path(lab.ROOT, "tests/system/browser_call.js").read_text(encoding="utf-8")
 ANSWER = """new Promise(resolve => {
     const look = () => document.querySelector("#answer.wait") ? setTimeout(look, 50)

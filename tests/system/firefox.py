@@ -18,6 +18,20 @@ PREFERENCES = {
     "network.proxy.type": 0,
     "fission.autostart": False,  # fewer processes start faster
     "dom.ipc.processPrelaunch.enabled": False,
+    "browser.tabs.remote.separatePrivilegedContentProcess": False,
+    "extensions.webextensions.remote": False,
+    # Firefox's own pages, extensions and services would take half of its start.
+    "browser.startup.page": 0,
+    "browser.newtabpage.enabled": False,
+    "browser.newtab.preload": False,
+    "browser.aboutwelcome.enabled": False,
+    "browser.urlbar.quicksuggest.enabled": False,
+    "browser.translations.enable": False,
+    "browser.backup.enabled": False,
+    "browser.ml.enable": False,
+    "extensions.enabledScopes": 1,
+    "app.normandy.enabled": False,
+    "nimbus.rollouts.enabled": False,
 }
 
 
