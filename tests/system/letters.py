@@ -2,6 +2,7 @@
 """A client of docs/protocol/services.md, written from that page alone, and the two programs that it needs, on loopback."""
 import base64
 import ctypes
+import functools
 import hashlib
 import http.client
 import itertools
@@ -52,6 +53,15 @@ def unchecked():
     return context
 
 
+CONTEXT = unchecked()  # of all clients
+
+
+@functools.cache
+def key_hash_of(certificate):
+    key = x509.load_der_x509_certificate(certificate).public_key()
+    return hashlib.sha256(key.public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)).digest()
+
+
 def proof_of(request, relay_key, body):
     return b"Blindrelay services 1\0" + request.encode() + b"\0" + relay_key + blake3(body)
 
@@ -64,7 +74,7 @@ class Client:
         self.connection, self.node = None, None
 
     def connect(self):
-        self.connection = http.client.HTTPSConnection(*self.place, timeout=self.timeout, context=unchecked(),
+        self.connection = http.client.HTTPSConnection(*self.place, timeout=self.timeout, context=CONTEXT,
                                                       source_address=self.source)
         self.connection.connect()
         self.read_node(self.exchange("GET", "/v1/node"))
@@ -80,14 +90,12 @@ class Client:
         self.time, self.epoch_seconds, self.epochs, zero = struct.unpack("!IIHH", node[4:16])
         self.cookie, self.credit, signer, tls_key = node[16:32], node[32:64], node[64:96], node[96:128]
         valid_until, signature = struct.unpack("!I", node[128:132])[0], node[144:208]
-        der = self.connection.sock.getpeercert(True)
-        ours = x509.load_der_x509_certificate(der).public_key().public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)
         signed = b"Blindrelay services key 1\0" + node[96:132]
         if len(node) != 256 or version != 1 or zero or any(node[132:144]) or any(node[208:]):
             raise AssertionError("the node body is malformed")
         if sodium("crypto_sign_ed25519_pk_to_curve25519", 32, signer) != self.relay_key:
             raise AssertionError("this is another relay")
-        if hashlib.sha256(ours).digest() != tls_key or valid_until < time.time():
+        if key_hash_of(self.connection.sock.getpeercert(True)) != tls_key or valid_until < time.time():
             raise AssertionError("the signature is for another TLS key, or too old")
         if SODIUM.crypto_sign_verify_detached(signature, signed, ctypes.c_ulonglong(len(signed)), signer):
             raise AssertionError("the TLS key is not signed by the relay")

@@ -2,11 +2,12 @@
 """What a client of the native protocol computes: BLAKE3, blinded keys, addresses, signatures, proofs, puzzles.
 
 Written from lib/crypto/epoch.h and docs/protocol/native.md and sharing no code with the relay, so that a misreading on
-one side shows. Curve arithmetic, SHA-512 and SipHash are libsodium's; BLAKE3 is plain Python, and takes some ms for 1,024
-bytes.
+one side shows. Curve arithmetic, SHA-512 and SipHash are libsodium's; BLAKE3 is plain Python, and takes a millisecond for
+1,024 bytes.
 """
 import ctypes
 import functools
+import operator
 import os
 import struct
 
@@ -28,26 +29,41 @@ IV = (0x6A09E667, 0xBB67AE85, 0x3C6EF372, 0xA54FF53A, 0x510E527F, 0x9B05688C, 0x
 PERMUTATION = (2, 6, 3, 10, 7, 0, 4, 13, 1, 11, 12, 5, 9, 14, 15, 8)
 CHUNK_START, CHUNK_END, PARENT, ROOT = 1, 2, 4, 8
 KEYED, DERIVE_CONTEXT, DERIVE_MATERIAL = 16, 32, 64
-MIXES = ((0, 4, 8, 12), (1, 5, 9, 13), (2, 6, 10, 14), (3, 7, 11, 15), (0, 5, 10, 15), (1, 6, 11, 12), (2, 7, 8, 13),
-         (3, 4, 9, 14))
-MASK = 0xFFFFFFFF
+# A row of the state is one integer with a word in each 64 bits, so that one operation serves four columns.
+ROW = struct.Struct("<4Q")
+LANES = int.from_bytes(ROW.pack(*[0xFFFFFFFF] * 4), "little")
+
+
+def word_order():
+    """Yields the places of a block's words, as the rows take them in seven rounds."""
+    places = range(16)
+    for _ in range(7):
+        yield from (*places[0:8:2], *places[1:8:2], *places[8::2], *places[9::2])
+        places = [places[n] for n in PERMUTATION]
+
+
+IN_ORDER = operator.itemgetter(*word_order())
+
+
+def row(*words):
+    return int.from_bytes(ROW.pack(*words), "little")
 
 
 def compress(chain, block, counter, flags):
     """The first half of the output: a chaining value, or 32 bytes of hash."""
-    words = struct.unpack("<16I", block.ljust(64, b"\0"))
-    v = [*chain, *IV[:4], counter & MASK, counter >> 32, len(block), flags]
-    for _ in range(7):
-        for n, (a, b, c, d) in enumerate(MIXES):
-            for word, first, second in ((words[2 * n], 16, 12), (words[2 * n + 1], 8, 7)):
-                v[a] = (v[a] + v[b] + word) & MASK
-                x = v[d] ^ v[a]
-                v[d] = x >> first | x << (32 - first) & MASK
-                v[c] = (v[c] + v[d]) & MASK
-                x = v[b] ^ v[c]
-                v[b] = x >> second | x << (32 - second) & MASK
-        words = [words[n] for n in PERMUTATION]
-    return [v[n] ^ v[n + 8] for n in range(8)]
+    message = struct.pack("<112Q", *IN_ORDER(struct.unpack("<16I", block.ljust(64, b"\0"))))
+    a, b, c, d = row(*chain[:4]), row(*chain[4:]), row(*IV[:4]), row(counter & 0xFFFFFFFF, counter >> 32, len(block), flags)
+    for at in range(0, len(message), 64):
+        for words, first, second in (message[at:at + 32], 16, 12), (message[at + 32:at + 64], 8, 7):
+            a = (a + b + int.from_bytes(words, "little")) & LANES
+            d ^= a
+            d = (d >> first | d << 32 - first) & LANES
+            c = (c + d) & LANES
+            b ^= c
+            b = (b >> second | b << 32 - second) & LANES
+        turn = 192 if at & 64 else 64  # from columns to diagonals, and back
+        b, c, d = (b >> turn | b << 256 - turn) & LANES, (c >> 128 | c << 128) & LANES, (d << turn | d >> 256 - turn) & LANES
+    return [*ROW.unpack((a ^ c).to_bytes(32, "little")), *ROW.unpack((b ^ d).to_bytes(32, "little"))]
 
 
 def blake3_chunk(key, chunk, counter, flags):

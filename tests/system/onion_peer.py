@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """A circuit's handshake, cells and boxes, written from docs/protocol/native.md and RFC 9180, sharing no code with lib/wire.
-Curves and AES-GCM are python3-cryptography's.
+X25519 for HPKE is libsodium's, and AES-GCM is python3-cryptography's.
 
 `tests/system/onion_peer.py >tests/vectors/onion.h` writes what tests/unit/onion/test_onion_peer.c holds lib/wire to, both ways;
 test_onion_peer.py sees that it is still what this makes."""
@@ -10,9 +10,8 @@ import hmac
 import struct
 
 from cryptography.exceptions import InvalidTag
-from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey, X25519PublicKey
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
-from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
+from native_keys import sodium
 from noise_hfs import Handshake, KeyPair
 
 HOPS = 5
@@ -102,12 +101,12 @@ def expand(suite, key, label, info, size):
 
 
 def public(secret):
-    return X25519PrivateKey.from_private_bytes(secret).public_key().public_bytes(Encoding.Raw, PublicFormat.Raw)
+    return sodium("crypto_scalarmult_base", 32, secret)
 
 
 def key_schedule(secret, their_public, encapsulated, receiver, info):
     """Returns the secret and the context of section 5.1."""
-    shared = X25519PrivateKey.from_private_bytes(secret).exchange(X25519PublicKey.from_public_bytes(their_public))
+    shared = sodium("crypto_scalarmult", 32, secret, their_public)
     shared = expand(KEM, extract(KEM, b"", b"eae_prk", shared), b"shared_secret", encapsulated + receiver, 32)
     context = b"\0" + extract(SUITE, b"", b"psk_id_hash", b"") + extract(SUITE, b"", b"info_hash", info)
     return extract(SUITE, shared, b"secret", b""), context
