@@ -4,6 +4,7 @@
 //
 // wrap: stage_parse
 #include "tests/unit/fixtures/native_world.h"
+#include "tests/unit/fixtures/sized.h"
 
 #include "dataplane/stage/pass.h"
 #include "dataplane/api/guard_table.h"
@@ -11,7 +12,7 @@
 
 #include <zlib.h>
 
-enum { ROUNDS = 20000, BURST = 6, VLAN = 100, CHANNEL = 0x4000, PEER_PORT = 5000, DATA_MAX = 40 };
+enum { BURST = 6, VLAN = 100, CHANNEL = 0x4000, PEER_PORT = 5000, DATA_MAX = 40 };
 enum kind { CHANNEL_DATA, FROM_PEER, SEND, UNBOUND, HAIRPIN, BY_HANDLE, BY_ADDRESS, KINDS };
 // Ids of allocations; the client's family is added. The last ones are the second worker's.
 enum { WITH_CHANNELS = 1, WITH_PERMISSIONS = 3, ELSEWHERE = 5, IDS_END = 7 };
@@ -241,14 +242,15 @@ static struct outcome outcome_of(unsigned worker, struct rte_mbuf **mbufs, bool 
 static void both_parsers_agree_on_every_frame(void **state)
 {
 	(void)state;
+	const unsigned rounds = sized(4000, 20000);
 	unsigned sent = 0;
-	for (unsigned round = 0; round < ROUNDS; round++) {
+	for (unsigned round = 0; round < rounds; round++) {
 		struct rte_mbuf *mbufs[BURST], *copies[BURST];
 		const unsigned worker = below(4) == 0;
 		limits.on = below(2);
-		if (round == ROUNDS / 2)
+		if (round == rounds / 2)
 			world_link(VLAN, 1500, true);
-		world.now += seconds(50) / ROUNDS; // refills the budgets of replies
+		world.now += seconds(50) / rounds; // refills the budgets of replies
 		world.workers[0].blocked = world.workers[1].blocked =
 			below(2) ? rules[below(2)] : NULL;
 		for (unsigned i = 0; i < BURST; i++) {
@@ -260,7 +262,7 @@ static void both_parsers_agree_on_every_frame(void **state)
 		assert_memory_equal(&fast, &general, sizeof(fast));
 		sent += world.frame_count;
 	}
-	assert_in_range(sent, ROUNDS * BURST / 2, ROUNDS * BURST * 3 / 4);
+	assert_in_range(sent, rounds * BURST / 2, rounds * BURST * 3 / 4);
 }
 
 // Each kind of data, of both families, with and without a tag, at its own worker and at the other.

@@ -3,6 +3,7 @@
 // source, integrity, SHA-256 negotiation and bid-down, and the size of every reply that an
 // unauthenticated request can draw.
 #include "tests/unit/fixtures/turn_login.h"
+#include "tests/unit/fixtures/sized.h"
 
 static void test_missing_attributes(void **state)
 {
@@ -312,7 +313,7 @@ static void test_amplification(void **state)
 	static const uint16_t methods[] = {
 		STUN_ALLOCATE, STUN_REFRESH, STUN_CREATE_PERMISSION, STUN_CHANNEL_BIND};
 	unsigned answered = 0, with_algorithms = 0, without = 0, refused = 0;
-	for (unsigned length = 1; length < 128; length++) {
+	for (unsigned length = 1; length < 128; length += sized(7, 1)) {
 		char realm[128];
 		memset(realm, 'r', sizeof(realm));
 		realm[length] = 0;
