@@ -7,6 +7,7 @@ import pathlib
 import re
 
 import quick
+import twins
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 SEED = os.environ.get("SEED", "1")  # the tests read it themselves
@@ -16,6 +17,7 @@ PATIENCE = 20  # times its limit, for a test that runs on what the others leave
 BESIDE = "computes"  # the kind of such a test
 TSAN_LAB = "build/tsan/lab"
 TSAN_OPTIONS = f"halt_on_error=1 suppressions='{ROOT}/tests/runner/tsan-suppressions'"
+TWINS = {"system": quick.names(*twins.SHIPPED.values()), "asan": quick.names(*twins.SANITIZED.values())}
 # What any system test may start.
 LAB_NEEDS = "build/bin/%", "build/lib/%", "build/tests/wire", "build/tests/distinct-draws.so"
 
@@ -38,7 +40,9 @@ class Test:
         return self.name.partition("/")[0]
 
     def suite(self):
-        """Returns "quick" for a test of `make test`, and "rest" for one that `make test-all` adds."""
+        """Returns "quick" for a test of `make test`, "rest" for one that `make test-all` adds, and "twins" for the others."""
+        if self.path.stem in TWINS.get(self.folder(), ()):
+            return "twins"
         listed = self.path.stem in quick.names(*quick.LOOPBACK.values(), *quick.LAB.values())
         return "quick" if self.folder() == "unit" or listed and self.folder() in ("system", "privacy") else "rest"
 

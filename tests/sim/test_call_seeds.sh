@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The simulation of calls from every seed that ever failed (call_seeds.txt), and with changing links from three others, two
-# at a time. One seed runs twice: it must repeat itself exactly. `make test-long T=seeds` has more seeds.
+# The simulation of calls from the first seed that ever failed (call_seeds.txt), and with changing links from three others,
+# two at a time. One seed runs twice: it must repeat itself exactly. LONG=1 takes every seed of that file.
 # limit: 120
 # topic: phone
 # needs: build/tests/sim-calls
@@ -12,6 +12,8 @@ out=$(mktemp -d)
 trap 'rm -rf "$out"' EXIT
 
 [[ -x $sim ]] || { echo "$sim is not built"; exit 1; }
+first=(--max-count 1)
+[[ -z ${LONG:-} ]] || first=()
 runs() {
 	local seed
 	for seed in {1..3}; do # each has another kind of liar
@@ -19,7 +21,7 @@ runs() {
 	done
 	echo "21 4"
 	echo "21 4 again"
-	grep -vE '^(#|$)' tests/sim/call_seeds.txt | awk '{print $1, $2}'
+	grep -vE '^(#|$)' "${first[@]}" tests/sim/call_seeds.txt | awk '{print $1, $2}'
 }
 run() {
 	local links=()

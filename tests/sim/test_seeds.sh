@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The simulation from every seed that ever failed (seeds.txt), two at a time, and from one seed twice: it must repeat
-# itself exactly. `make test-long T=seeds` has more seeds.
+# The simulation from the first seed that ever failed (seeds.txt), two at a time, and from one seed twice: it must
+# repeat itself exactly. LONG=1 takes every seed of that file.
 # limit: 300
 # topic: registration
 # needs: build/tests/sim
@@ -20,10 +20,12 @@ for wrong in "--seed x" "--seed -1" "--clients 0" "--follow 3x"; do
 		exit 1
 	fi
 done
+first=(--max-count 1)
+[[ -z ${LONG:-} ]] || first=()
 runs() {
 	echo "5 24 again"
 	echo "5 24"
-	grep -vE '^(#|$)' tests/sim/seeds.txt | awk '{print $1, $2}'
+	grep -vE '^(#|$)' "${first[@]}" tests/sim/seeds.txt | awk '{print $1, $2}'
 }
 run() {
 	"$sim" --quiet --seed "$1" --clients "$2" >"$out/$1.$2${3:+.$3}" 2>&1 || touch "$out/failed"

@@ -186,12 +186,17 @@ def _():
     expect("reasons", [line.partition(":")[0] for line in lines if line.startswith("skip")], ["skip  2 of the tests"])
 
 
-@lab.check("each test is in one of the two suites, and each name in their lists is a test")
+@lab.check("each test is in one suite, each name in their lists is a test, and CI runs each test with some build")
 def _():
     import catalogue
     import quick
     tests = catalogue.everything(built=False)
-    expect("in none or both", [test.name for test in tests if test.answers_to("quick") == test.answers_to("rest")], [])
+    expect("in none or several",
+           [test.name for test in tests if sum(map(test.answers_to, ("quick", "rest", "twins"))) != 1], [])
+    twins, in_ci = ({(test.is_system(), test.path.stem) for test in tests if test.suite() in suites}
+                    for suites in (["twins"], ["quick", "rest"]))
+    expect("twins that CI lacks", sorted(twins - in_ci), [])
+    expect("unknown twins", sorted(set().union(*catalogue.TWINS.values()) - {name for _, name in twins}), [])
     listed = quick.names(*quick.LOOPBACK.values(), *quick.LAB.values(), quick.PRIVILEGED_UNITS)
     expect("unknown", sorted(listed - {test.path.stem for test in tests if test.answers_to("quick")}), [])
     needs = {need for test in tests if test.answers_to("quick") for need in test.needs}

@@ -2,9 +2,12 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """compare_speech.py finds what was done to a recording, and no more: gaps of 20, 60 and 300 ms cut out, silence put in, parts taken away, another delay,
-another speaker; and what Opus alone does to speech, with frames lost and without. espeak-ng speaks, libopus codes by way of ctypes. No network."""
+another speaker; and what Opus alone does to speech, with frames lost and without. espeak-ng speaks, libopus codes by way of ctypes. No network.
+
+Without LONG=1 it tries one case of each kind."""
 import ctypes
 import json
+import os
 import pathlib
 import subprocess
 import sys
@@ -22,6 +25,10 @@ WORDS = ("it is easy to tell the depth of a well these days a chicken leg is a r
 OTHER = "sunday is the best part of the week add the sum to the product of these three a gray mare walked before the colt"
 BITRATE = 32000
 failed = []
+
+
+def cases(*every):
+    return every if os.environ.get("LONG") else every[:1]
 
 
 def check(what, passed, result=""):
@@ -88,7 +95,7 @@ def artificial(sent, coded):
     seconds = loud_place(sent)
     at = round(seconds * c.RATE)
     delay = c.compare(sent, coded)["delay_ms"]
-    for ms in (20, 60, 300):
+    for ms in cases(60, 20, 300):
         part = c.RATE * ms // 1000
         cut = coded.copy()
         cut[at:at + part] = 0
@@ -129,14 +136,14 @@ def codec(sent, coded, name, losses, holes):
 
 
 def replaced(sent, coded, folder):
-    for what, sound in (("another voice's other words", c.read_wav(speak(folder, "other", "en+f3", OTHER))),
-                        ("other words", c.read_wav(speak(folder, "words", "en", OTHER))),
-                        ("the same backwards", coded[::-1].copy()),
-                        ("noise", numpy.random.default_rng(2).normal(size=len(sent)) * 0.1),
-                        ("silence", numpy.zeros(len(sent))),
-                        ("a tone", numpy.sin(numpy.arange(len(sent)) * 0.1)),
-                        ("nothing", numpy.zeros(0)),
-                        ("the first second only, then others", numpy.concatenate([coded[:c.RATE], coded[::-1]]))):
+    for what, sound in cases(("another voice's other words", c.read_wav(speak(folder, "other", "en+f3", OTHER))),
+                             ("other words", c.read_wav(speak(folder, "words", "en", OTHER))),
+                             ("the same backwards", coded[::-1].copy()),
+                             ("noise", numpy.random.default_rng(2).normal(size=len(sent)) * 0.1),
+                             ("silence", numpy.zeros(len(sent))),
+                             ("a tone", numpy.sin(numpy.arange(len(sent)) * 0.1)),
+                             ("nothing", numpy.zeros(0)),
+                             ("the first second only, then others", numpy.concatenate([coded[:c.RATE], coded[::-1]]))):
         result = compared(what, sent, sound)
         check(f"{what} passes for the recording", not result["same"], result)
 
@@ -173,9 +180,10 @@ with tempfile.TemporaryDirectory() as name:
     received_sound = through_opus(spoken)
     same = compared("itself", spoken, spoken)
     check("itself", same["similarity"] == 1 and same["longest_gap_ms"] == 0 and same["lost_ms"] == 0 and same["delay_ms"] == 0, same)
-    codec(spoken, received_sound, "en", (5, 20), (3, 8, 15))
-    german = c.read_wav(speak(where, "german", "de", WORDS))
-    codec(german, through_opus(german), "de", (), (15,))
+    codec(spoken, received_sound, "en", cases(5, 20), cases(3, 8, 15))
+    if os.environ.get("LONG"):
+        german = c.read_wav(speak(where, "german", "de", WORDS))
+        codec(german, through_opus(german), "de", (), (15,))
     artificial(spoken, received_sound)
     replaced(spoken, received_sound, where)
     command(where, spoken_path, spoken)
