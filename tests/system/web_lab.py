@@ -30,12 +30,13 @@ for await (const line of readline.createInterface({input: process.stdin}))
 """
 
 
-def enter(more_lines=""):
-    """Returns the options of `open`, and bob's card."""
+def enter(more_lines="", by_npm=False):
+    """Returns the options of `open`, and bob's card. npm takes seconds, so tar unpacks the package unless by_npm is set."""
     own, _ = Lab("a=none b=none", relays=2, services=more_lines).relays
     (people.folder("app") / "package.json").write_text("{}")
-    subprocess.run(["npm", "install", "--offline", "--silent", "--cache", people.place("cache"),
-                    pathlib.Path(lab.ROOT, "build/npm/blindrelay.tgz")], cwd=people.place("app"), check=True)
+    install = (["npm", "install", "--offline", "--silent", "--cache", people.place("cache")] if by_npm else
+               ["tar", "--transform", "s|^package|node_modules/blindrelay|", "-xf"])
+    subprocess.run([*install, pathlib.Path(lab.ROOT, "build/npm/blindrelay.tgz")], cwd=people.place("app"), check=True)
     people.folder("files")
     return {"relay": own.address4, "key": own.key(), "app": APP}, person("bob", "--app", APP)
 

@@ -30,7 +30,7 @@ import web_lab
 from lab import check, expect
 from web_lab import TEXT, Node, bob, bobs_mail
 
-OPTIONS, BOB = web_lab.enter()
+OPTIONS, BOB = web_lab.enter(by_npm=True)
 OPTIONS["timeout"] = 30
 
 
