@@ -17,6 +17,8 @@ CC := gcc
 OUT := build/tsan
 MODE_FLAGS := -O0 -g1 -fsanitize=thread -w
 $(OUT)/obj/lib/crypto/%.o: CFLAGS += -Og
+# BLAKE3 keeps no shared state, and with ThreadSanitizer it takes half of the time of relay-services.
+$(OUT)/obj/lib/crypto/blake3%o: CFLAGS += -fno-sanitize=thread
 else
 OUT := build
 # DEBUG_INFO=-g1 leaves out types and variables, and saves a twelfth of the time. The code stays the same.
@@ -164,6 +166,9 @@ $(OUT)/obj/dataplane/%.o: CFLAGS += -Dalways_inline=unused
 # BLAKE3 branches only on lengths, so tracing it guides no fuzzer. With UBSan, optimising its vector code takes 25 s.
 $(OUT)/obj/lib/crypto/blake3.o: CFLAGS += -O2 -fno-sanitize=fuzzer-no-link
 $(OUT)/obj/lib/crypto/blake3_wide.o: CFLAGS += -fno-sanitize=fuzzer-no-link,undefined
+# An idle relay spends its time in these loops. Without optimisation they take up to a quarter of a test's CPU time.
+$(patsubst %,$(OUT)/obj/%.o,dataplane/stage/expiry dataplane/port/scrub dataplane/worker/launder controlplane/metrics/series): \
+	CFLAGS += -O2 -fno-sanitize=fuzzer-no-link
 # No fuzz target reaches the echo canceller, and tracing its comparisons is slow.
 $(OUT)/obj/endpoint/voice/echo%o $(OUT)/obj/endpoint/voice/spectrum.o: CFLAGS += -O2 -fno-sanitize=fuzzer-no-link
 endif
