@@ -9,6 +9,7 @@ import concurrent.futures
 import json
 import os
 import pathlib
+import random
 import select
 import sys
 import threading
@@ -83,6 +84,21 @@ def netcheck(network, *arguments, code=0):
     return json.loads(relaycall(network, "-j", "netcheck", *arguments, code=code))
 
 
+def seed_ports(network, low, high):
+    """Makes the outermost router give the same random ports at each run.
+
+    With the kernel's draws, netcheck would miss each end of a range once in a hundred runs (endpoint/behaviour/range.c).
+    With this seed, the first 17 mappings show each range. The later ones depend on timing."""
+    host, drawn = pairs.host(HOSTS[network]), random.Random(2).sample(range(low, high + 1), 256)
+    ports = ", ".join(f"{n} : {port}" for n, port in enumerate(drawn))
+    rule = f'oifname "wan" meta l4proto udp snat to {host.outside4} : numgen inc mod {len(drawn)} map {{ {ports} }}'
+    done = lab.run_in(host.routers[0], "nft", "-f", "-", input=f"insert rule ip nat post {rule}\n")
+    expect(f"nft in {network}: {done.stderr}", done.returncode, 0)
+
+
+for name, (_, _, (allocation, _, *ends), *_) in EXPECTED.items():
+    if allocation in ("random", "block"):
+        seed_ports(name, *ends)
 # Both of the relay's families; that it has two addresses of each it says itself.
 relaycall("none", "id", "--relay", RELAY.address4, "--relay", f"[{RELAY.address6}]")
 with concurrent.futures.ThreadPoolExecutor(4) as pool:
@@ -90,23 +106,13 @@ with concurrent.futures.ThreadPoolExecutor(4) as pool:
     SEEN = dict(zip(NETWORKS, pool.map(netcheck, NETWORKS)))
 
 
-def ports_of(seen):
-    return tuple(seen["ipv4"][key] for key in ("allocation", "step", "low", "high"))
-
-
 def check_round_trip(network, relay):
-    """The wire's 20 ms, and what a busy machine adds: if that is much, it is measured again."""
+    """The wire takes 20 ms, and a busy machine adds to that."""
     assert relay["rtt_ms"] >= 20, relay
-    if relay["rtt_ms"] >= 200:
-        lab.wait_for(lambda: 20 <= netcheck(network)["relay"]["rtt_ms"] < 200, 60, f"a round trip of 20 ms in {network}")
+    lab.timed("netcheck-round-trip", relay["rtt_ms"], 200, case=network)
 
 
 for name, row in EXPECTED.items():
-    # Of ranges drawn by chance each end is further away than estimated once in a hundred times (endpoint/behaviour/range.c).
-    for _ in range(2):
-        if row[2][0] in ("random", "block") and ports_of(SEEN[name]) != row[2]:
-            SEEN[name] = netcheck(name)
-
     @check(f"{name}: every field")
     def _(name=name, row=row):
         seen, (mapping, filtering, ports, calls), others = SEEN[name], row[:4], {**HOUSEHOLD, **(row[4] if len(row) > 4 else {})}
@@ -115,7 +121,7 @@ for name, row in EXPECTED.items():
         expect("mapped", v4["mapped"].split(":")[0], host.outside4)
         expect("mapping", v4["mapping"], mapping)
         expect("filtering", v4["filtering"], filtering)
-        expect("ports", ports_of(seen), ports)
+        expect("ports", tuple(v4[key] for key in ("allocation", "step", "low", "high")), ports)
         expect("calls", seen["calls"], calls)
         router = seen["port_mapping"]
         if router:
