@@ -26,7 +26,7 @@ TEXT = ("it is easy to tell the depth of a well these days a chicken leg is a ra
         "bowls the juice of lemons makes fine punch sunday is the best part of the week add the sum to the product of these "
         "three a gray mare walked before the colt read just what the meter says the boss ran the show with a watchful eye")
 FRAMES_AFTER = 25  # that each end must hear after what happens
-AT_ONCE, TRIES = 3, 4
+AT_ONCE = 3
 CARDS = {}
 # Forked by enter(), before there are threads.
 LISTENERS = concurrent.futures.ProcessPoolExecutor(2, multiprocessing.get_context("fork"))
@@ -46,9 +46,9 @@ class Move:
     after: str = ""  # the path at the end, if not the same; "any"
     card: str = "first"  # the relays on it: of CARDS
     prepare: object = None  # called with both hosts before the call
+    settled: object = None  # when the call is on its path
     undo: object = None  # and after it, however it went
     delay: float = 0
-    tries: int = 0
     failure: str = "it was not made"
     took: float = 0  # seconds from what happened to the planned switch
     ends: tuple = ()  # of the caller and of the callee: what each has heard
@@ -63,7 +63,7 @@ class Move:
 
     @property
     def people(self):
-        return [f"{self.letter}{end}at{self.delay:g}try{self.tries}" for end in "12"]
+        return [f"{self.letter}{end}at{self.delay:g}" for end in "12"]
 
 
 @dataclasses.dataclass
@@ -137,18 +137,10 @@ class Call:
         return found
 
     def settle(self, path, seconds):
-        """Until both are on that path, and have been for up to a second. False if they stay on another one: each direction
-        takes the relay that seems better when the call begins, and keeps it as long as it is as good as the other."""
-        def settled():
-            paths = self.paths()
-            if all(since >= 1 for _, since in paths):
-                if all(calls.on(path, now) for now, _ in paths):
-                    return "there"
-                if path == "relay" and all(now in ("relay", "second relay") for now, _ in paths):
-                    return "elsewhere"
-            return None
+        """Until both are on that path, and have been for up to a second."""
         with self.told():
-            return lab.wait_for(settled, seconds, f"{path} at both ends") == "there"
+            lab.wait_for(lambda: all(since >= 1 and calls.on(path, now) for now, since in self.paths()), seconds,
+                         f"{path} at both ends")
 
     def let_copies_end(self, seconds):
         """Waits, at most so long, until each end sends on one path. An end that does not know a long round trip yet sends copies
@@ -200,21 +192,18 @@ class Call:
 
 def begin(move):
     """A call that has been on its path for some time."""
-    for _ in range(TRIES):
-        move.tries += 1
-        call = Call(move)
-        try:
-            if call.settle(move.path, 20):
-                if move.planned:
-                    call.let_copies_end(2)
-                return call
-            call.hang_up()
-        except BaseException:
-            call.close()
-            raise
+    call = Call(move)
+    try:
+        call.settle(move.path, 20)
+        if move.settled:
+            move.settled(*move.hosts)
+            call.calling.hears(FRAMES_AFTER)
+        if move.planned:
+            call.let_copies_end(2)
+    except BaseException:
         call.close()
-        print(f"dialled again, because one end was on the other relay: {move.name}", flush=True)
-    raise AssertionError(f"not once in {TRIES} calls were both ends on {move.path}")
+        raise
+    return call
 
 
 def go_on(move, call):

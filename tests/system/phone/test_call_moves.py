@@ -62,13 +62,22 @@ def block(one, other):
     nft(one.routers[0], f"insert rule ip fw forward_f {RELAYS_ALONE}\n")
 
 
+def drop(one, rules):
+    """Drops in the core, until `mend`."""
+    nft("core", f"table ip cut{one.name} {{ chain f {{ type filter hook forward priority filter;\n{rules}}}\n}}\n")
+
+
 def cut(*ways):
     """Nothing gets from the one to the other by the direct path, without a word of the network."""
     def happens(one, other):
         ends = {">": (one, other), "<": (other, one)}
-        rules = "".join(f"ip saddr {ends[way][0].outside4} ip daddr {ends[way][1].outside4} drop\n" for way in ways)
-        nft("core", f"table ip cut{one.name} {{ chain f {{ type filter hook forward priority filter;\n{rules}}}\n}}\n")
+        drop(one, "".join(f"ip saddr {ends[way][0].outside4} ip daddr {ends[way][1].outside4} drop\n" for way in ways))
     return happens
+
+
+def mute_spare_relay(one, other):
+    """Each end would take the relay that answers first. With no data by handle through the spare, both take the one that dies."""
+    drop(one, f"ip saddr {{ {one.outside4}, {other.outside4} }} ip daddr {lab.RELAY4} meta l4proto udp @th,64,8 6 drop\n")
 
 
 def mend(one, _):
@@ -126,7 +135,8 @@ KILLED = [Move("l", "the relay's control plane is killed, on the relay", SYMMETR
                card="second"),
           Move("m", "the relay's control plane is killed, direct", ("cone", "cone"), "direct", None, planned, lost=0,
                card="second")]
-DEATH = [Move("n", "the relay dies, on the relay", SYMMETRIC, "relay", None, dead, after="second relay", card="second and first"),
+DEATH = [Move("n", "the relay dies, on the relay", SYMMETRIC, "relay", None, dead, after="second relay", card="second and first",
+              prepare=mute_spare_relay, settled=mend, undo=mend),
          Move("o", "the relay dies, direct", ("cone", "cone"), "direct", None, planned, lost=0, card="second and first")]
 ALL = MOVES + KILLED + DEATH
 DELAY = [0]
@@ -161,7 +171,7 @@ for each in map(float, os.environ.get("MOVE_DELAYS", "75").split()):
         DELAY[0] = delay
         pairs.delay(delay)
         for move in ALL:
-            move.delay, move.tries, move.failure, move.ends = delay, 0, "it was not made", ()
+            move.delay, move.failure, move.ends = delay, "it was not made", ()
         at_once(relays, lambda: call_moves.run(MOVES))
         call_moves.listen(ALL)
         bury()
