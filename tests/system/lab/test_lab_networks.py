@@ -297,14 +297,15 @@ def _():
             assert 1 <= int(line.split()[2]) <= 5, line
 
 
-def rebound(name, sock, *before):
-    """The place it is seen from after a rebinding."""
-    for _ in range(3 if name in ("sym", "symblock", "doublesym", "eim") else 1):  # chance may give the same port again
-        pairs.host(name).rebind()
-        after = sent(sock, ECHOES[0])
-        if after not in before:
-            return after
-    raise AssertionError(f"{name}: from {before} to {after}")
+def rebound(name, socks, *before):
+    """The places that they are seen from after a rebinding. before: their places after earlier ones."""
+    pairs.host(name).rebind()
+    after = [sent(sock, ECHOES[0]) for sock in socks]
+    moved = [place not in earlier for place, *earlier in zip(after, *before)]
+    # A NAT with random ports may give a socket the same port again.
+    enough = any if name in ("sym", "symblock", "symbig", "mapsym", "doublesym", "eim") else all
+    assert all(after) and enough(moved), f"{name}: from {before} to {after}"
+    return after
 
 
 @check("a rebinding changes the port of every NAT, and the old one is dead")
@@ -312,12 +313,15 @@ def _():
     for name in [host for host, network in EXPECTED if network not in ("none", "open-router")] + ["dual", "model"]:
         if name == "model":
             pairs.wire().order(f"nat model0 outside={pairs.host('model').outside4}")
-        with contextlib.closing(fresh(name)) as sock:
-            before = sent(sock, ECHOES[0])
-            after = rebound(name, sock, before)
-            ECHOES[0].sendto(b"dead", before)
-            expect(f"{name}: at the old place", arrives(sock, after, control=ECHOES[0]), [])
-            rebound(name, sock, before, after)
+        with contextlib.ExitStack() as stack:
+            socks = [stack.enter_context(contextlib.closing(fresh(name))) for _ in range(SOCKETS)]
+            before = [sent(sock, ECHOES[0]) for sock in socks]
+            after = rebound(name, socks, before)
+            for place in set(before) - set(after):
+                ECHOES[0].sendto(b"dead", place)
+            for sock, place in zip(socks, after):
+                expect(f"{name}: at the old place", arrives(sock, place, control=ECHOES[0]), [])
+            rebound(name, socks, before, after)
 
 
 @check("a host with two uplinks goes from one to the other and back")
