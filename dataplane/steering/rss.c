@@ -7,9 +7,18 @@
 
 enum { TABLE_GROUPS = RSS_TABLE_MAX / RTE_ETH_RETA_GROUP_SIZE };
 
+// Returns the entries that the table will have. A BCM575xx reports none until it is configured, and
+// then 64 for up to 64 queues (bnxt_rss_hash_tbl_size).
+static unsigned entries_of(const struct rte_eth_dev_info *info)
+{
+	if (info->reta_size == 0 && info->driver_name && strcmp(info->driver_name, "net_bnxt") == 0)
+		return 64;
+	return info->reta_size;
+}
+
 unsigned rss_table_size(const struct rte_eth_dev_info *info, enum net_family family)
 {
-	unsigned size = info->reta_size;
+	const unsigned size = entries_of(info);
 	if (!(info->flow_type_rss_offloads & rss_udp_type(family)) ||
 		info->hash_key_size < RSS_KEY_MIN || info->hash_key_size > RSS_KEY_MAX ||
 		size < RTE_ETH_RETA_GROUP_SIZE || size > RSS_TABLE_MAX || (size & (size - 1)))
@@ -34,14 +43,19 @@ void rss_configure(struct rte_eth_conf *configuration, struct rss_plan *plan,
 	configuration->rx_adv_conf.rss_conf = hash_of(plan, info);
 }
 
-static int check_hash(uint16_t port, const struct rte_eth_rss_conf *want)
+// Sets key and hash types, and reads them back. A driver may lack one of the two calls: some take
+// the key only with the configuration, and some cannot tell it. An ENA with a fixed key refuses
+// both, and has silently ignored the configuration's key (ena_rss_hash_set).
+static int set_hash(uint16_t port, struct rte_eth_rss_conf *want)
 {
+	const int updated = rte_eth_dev_rss_hash_update(port, want);
+	if (updated != 0 && updated != -ENOTSUP)
+		return updated;
 	uint8_t key[RSS_KEY_MAX] = {0};
 	struct rte_eth_rss_conf have = {.rss_key = key, .rss_key_len = want->rss_key_len};
 	int result = rte_eth_dev_rss_hash_conf_get(port, &have);
-	// A driver that cannot tell has taken what it was given.
 	if (result == -ENOTSUP)
-		return 0;
+		return updated;
 	if (result < 0)
 		return result;
 	return (have.rss_hf & want->rss_hf) == want->rss_hf &&
@@ -111,10 +125,7 @@ int rss_program(uint16_t port, struct rss_plan *plan, const struct rte_eth_dev_i
 	const uint16_t size = (uint16_t)(1u << (plan->class_bits + plan->spread_bits));
 	for (unsigned i = 0; i < size; i++)
 		set_entry(table, i, queue_of(context, rss_plan_entry(plan, i), i));
-	// Some drivers took the key with the configuration and take it at no other time.
-	int result = rte_eth_dev_rss_hash_update(port, &hash);
-	if (result == 0 || result == -ENOTSUP)
-		result = check_hash(port, &hash);
+	int result = set_hash(port, &hash);
 	if (result == 0)
 		result = rte_eth_dev_rss_reta_update(port, table, size);
 	if (result == 0)
