@@ -20,6 +20,7 @@ calls_c += $(patsubst %,tests/sim/%.c,account clock control dice frame map numbe
 lab_c := $(filter-out tests/lab/wire_main.c,$(wildcard tests/lab/*.c)) $(patsubst %,tests/sim/%.c,dice reach) $(punch_world_c)
 # What only tests use: a TURN client, candidates as text, a relay's plain functions for cells.
 fixtures_c := $(wildcard tests/interop/turn/*.c) tests/interop/candidate_text.c tests/unit/fixtures/cell_relay.c
+fixtures_c += $(wildcard tests/nic/nic_*.c)
 peers := $(patsubst tests/interop/%.c,$(OUT)/tests/%,$(wildcard tests/interop/*_peer.c))
 perf_c := $(wildcard perf/*.c)
 
@@ -65,7 +66,7 @@ else ifdef TSAN
 programs := build/tsan/lab
 test_programs := $(OUT)/tests/clients_on_threads
 else
-test_programs := $(unit_programs) $(addprefix $(OUT)/tests/,sim sim-calls sim-punch sim-mesh sim-messages sim-rooms wire sound-device scarce-memory.so distinct-draws.so) $(peers) $(secrets_programs) $(OUT)/config-schema $(npm_tarball)
+test_programs := $(unit_programs) $(addprefix $(OUT)/tests/,sim sim-calls sim-punch sim-mesh sim-messages sim-rooms wire sound-device scarce-memory.so distinct-draws.so nic.so) $(peers) $(secrets_programs) $(OUT)/config-schema $(npm_tarball)
 endif
 
 # What `make test` builds: NEEDS has files and patterns. The runner also takes what `make unit` has left, so that is kept up to date.
@@ -256,6 +257,10 @@ $(OUT)/tests/distinct-draws.so: tests/interop/distinct_draws.c
 $(OUT)/tests/scarce-memory.so $(OUT)/tests/distinct-draws.so:
 	@mkdir -p $(@D)
 	$(call show,LD)$(CC) $(CFLAGS) -fPIC -fno-builtin -shared -o $@ $<
+
+$(OUT)/tests/nic.so: $(wildcard tests/nic/*.[ch])
+	@mkdir -p $(@D)
+	$(call show,LD)$(CC) $(CFLAGS) $(DATAPLANE_CPU) $(DPDK_CFLAGS) -fPIC -shared -o $@ $(filter %.c,$^)
 
 build/tests/report-reset.so: tests/kernel/report_reset.c
 	@mkdir -p $(@D)

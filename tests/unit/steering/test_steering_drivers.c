@@ -36,7 +36,7 @@ static struct steering_relay relay;
 static struct relay_ports *relay_ports;
 
 // Starts a relay with one pci port, on which worker n serves queue n.
-static void start(enum nic_driver driver, enum nic_fault fault, unsigned workers, unsigned families)
+static void start(const char *driver, enum nic_fault fault, unsigned workers, unsigned families)
 {
 	static const struct config_port config = {.type = CONFIG_PORT_PCI};
 	static uint16_t owners[WORKERS_MAX];
@@ -59,8 +59,9 @@ static void start(enum nic_driver driver, enum nic_fault fault, unsigned workers
 			.config = &config,
 			.ways = &ways}}};
 	srandom(1);
-	nic_probe(driver);
-	nic.fault = fault;
+	nic_probe(&nic, nic_profile_find(driver));
+	nic_next_fault = fault;
+	nic_drops_all = false;
 	steering_plan(&relay);
 
 	struct rte_eth_conf configuration = {
@@ -69,7 +70,8 @@ static void start(enum nic_driver driver, enum nic_fault fault, unsigned workers
 	assert_int_equal(rte_eth_dev_info_get(0, &info), 0);
 	if (ways.planned)
 		rss_configure(&configuration, &ways.plan, &info);
-	nic_start((uint16_t)workers, &configuration);
+	assert_int_equal(nic_configure(&nic, (uint16_t)workers, &configuration), 0);
+	nic_start(&nic);
 	relay.ports[0].started = true;
 	steering_apply(&relay);
 }
@@ -81,19 +83,18 @@ static int worker_of(bool ipv6, uint16_t from, uint16_t to)
 	for (unsigned w = 0; w < (ipv6 ? 4u : 1u); w++)
 		words[w] = (uint32_t)random() << 1 ^ (uint32_t)random();
 	words[ipv6 ? 8 : 2] = (from ? from : (uint32_t)random()) << 16 | to;
-	const int queue = nic_queue(ipv6, words);
-	assert_int_not_equal(queue, NIC_DROPPED);
-	return queue;
+	assert_false(nic_drops_all);
+	return nic_queue(&nic, ipv6, words);
 }
 
-// No worker gets over 1.5 times its share of the clients.
+// No worker gets over 1.3 times its share of the clients.
 static void assert_clients_spread(bool ipv6, uint16_t from)
 {
 	unsigned clients[WORKERS_MAX] = {0};
 	for (unsigned i = 0; i < CLIENTS_EACH * relay.workers; i++)
 		clients[worker_of(ipv6, from, LISTEN_PORT)]++;
 	for (unsigned w = 0; w < relay.workers; w++)
-		assert_in_range(clients[w], 1, CLIENTS_EACH * 3 / 2);
+		assert_in_range(clients[w], 1, CLIENTS_EACH * 13 / 10);
 }
 
 // The clients spread, the family has this method, and peers reach the homes that it promises.
@@ -110,7 +111,7 @@ static void assert_steered(bool ipv6, enum api_steering_way way)
 }
 
 // RSS steers the first family with up to 16 workers. `otherwise` is the method for the rest.
-static void assert_all_setups(enum nic_driver driver, enum api_steering_way otherwise)
+static void assert_all_setups(const char *driver, enum api_steering_way otherwise)
 {
 	for (size_t i = 0; i < RTE_DIM(worker_counts); i++)
 		for (unsigned families = IPV4; families <= (IPV4 | IPV6); families++) {
@@ -125,32 +126,70 @@ static void assert_all_setups(enum nic_driver driver, enum api_steering_way othe
 static void connectx_gets_the_whole_table(void **state)
 {
 	(void)state;
-	assert_all_setups(NIC_MLX5, API_STEERING_RULES);
+	assert_all_setups("mlx5", API_STEERING_RULES);
 }
 
 static void x710_gets_no_rule_with_a_port_mask(void **state)
 {
 	(void)state;
-	assert_all_setups(NIC_I40E, API_STEERING_HANDOFF);
+	assert_all_setups("i40e", API_STEERING_HANDOFF);
 	steering_range_changed(&relay);
 	assert_steered(false, API_STEERING_HANDOFF);
 	assert_steered(true, API_STEERING_HANDOFF);
+}
+
+static void e810_takes_rss_and_rules(void **state)
+{
+	(void)state;
+	assert_all_setups("ice", API_STEERING_RULES);
+}
+
+// Its table has 64 entries, and it refuses a rule that leads to queue 0.
+static void bcm575xx_is_planned_before_it_has_a_table(void **state)
+{
+	(void)state;
+	for (unsigned workers = 2; workers <= 32; workers *= 2) {
+		start("bnxt", NIC_SOUND, workers, IPV4 | IPV6);
+		assert_steered(false, workers <= 7 ? API_STEERING_RSS : API_STEERING_HANDOFF);
+		assert_steered(true, API_STEERING_HANDOFF);
+	}
+}
+
+static void ena_with_a_fixed_key_is_not_steered(void **state)
+{
+	(void)state;
+	start("ena", NIC_SOUND, 4, IPV4);
+	assert_steered(false, API_STEERING_HANDOFF);
+}
+
+static void ipv6_clients_spread_under_the_key_for_ipv4(void **state)
+{
+	(void)state;
+	for (unsigned workers = 2; workers <= 16; workers++) {
+		start("i40e", NIC_SOUND, workers, IPV4 | IPV6);
+		assert_clients_spread(true, 0);
+		unsigned pairs[UINT8_MAX + 1] = {0};
+		for (unsigned pair = RELAY_FIRST / 2; pair < STEERING_PAIRS; pair++)
+			pairs[homes[0].worker[pair]]++;
+		for (unsigned w = 0; w < workers; w++)
+			assert_true(pairs[w] >= RELAY_PORTS / 2 / (2 * workers));
+	}
 }
 
 static void a_failed_plan_is_undone(void **state)
 {
 	(void)state;
 	static const struct {
-		enum nic_driver driver;
+		const char *driver;
 		enum nic_fault fault;
 		enum api_steering_way way;
 	} rows[] = {
-		{NIC_I40E, NIC_CLEARS_TABLE, API_STEERING_HANDOFF},
-		{NIC_I40E, NIC_REFUSES_TABLE, API_STEERING_HANDOFF},
-		{NIC_MLX5, NIC_CLEARS_TABLE, API_STEERING_RULES},
-		{NIC_MLX5, NIC_REFUSES_TABLE, API_STEERING_RULES},
-		{NIC_MLX5, NIC_FAILS_RESTART, API_STEERING_RULES},
-		{NIC_MLX5, NIC_KEEPS_SIZE, API_STEERING_RULES},
+		{"i40e", NIC_CLEARS_TABLE, API_STEERING_HANDOFF},
+		{"i40e", NIC_REFUSES_TABLE, API_STEERING_HANDOFF},
+		{"mlx5", NIC_CLEARS_TABLE, API_STEERING_RULES},
+		{"mlx5", NIC_REFUSES_TABLE, API_STEERING_RULES},
+		{"mlx5", NIC_FAILS_RESTART, API_STEERING_RULES},
+		{"mlx5", NIC_KEEPS_SIZE, API_STEERING_RULES},
 	};
 	for (size_t i = 0; i < RTE_DIM(rows); i++)
 		for (unsigned workers = 3; workers <= 4; workers++) {
@@ -186,6 +225,10 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(connectx_gets_the_whole_table),
 		cmocka_unit_test(x710_gets_no_rule_with_a_port_mask),
+		cmocka_unit_test(e810_takes_rss_and_rules),
+		cmocka_unit_test(bcm575xx_is_planned_before_it_has_a_table),
+		cmocka_unit_test(ena_with_a_fixed_key_is_not_steered),
+		cmocka_unit_test(ipv6_clients_spread_under_the_key_for_ipv4),
 		cmocka_unit_test(a_failed_plan_is_undone),
 	};
 	return cmocka_run_group_tests(tests, setup, teardown);

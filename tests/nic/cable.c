@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// See cable.h.
+#include "tests/nic/cable.h"
+
+#include <rte_ip.h>
+#include <rte_mbuf.h>
+
+#include <errno.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+// Only whole UDP datagrams without IP options are hashed. All other frames go to queue 0.
+static uint16_t queue_of(const struct nic *nic, const struct cable_frame *frame)
+{
+	const uint8_t *ip = frame->bytes + RTE_ETHER_HDR_LEN;
+	const unsigned type = (unsigned)frame->bytes[12] << 8 | frame->bytes[13];
+	const bool ipv4 = frame->length >= RTE_ETHER_HDR_LEN + 28 && type == RTE_ETHER_TYPE_IPV4 &&
+			  ip[0] == 0x45 && ip[9] == IPPROTO_UDP && !(ip[6] & 0x3F) && !ip[7];
+	const bool ipv6 = frame->length >= RTE_ETHER_HDR_LEN + 48 && type == RTE_ETHER_TYPE_IPV6 &&
+			  ip[6] == IPPROTO_UDP;
+	if (!ipv4 && !ipv6)
+		return 0;
+	uint32_t words[9] = {0};
+	memcpy(words, ip + (ipv6 ? 8 : 12), ipv6 ? 36 : 12);
+	for (size_t i = 0; i < RTE_DIM(words); i++)
+		words[i] = rte_be_to_cpu_32(words[i]);
+	return nic_queue(nic, ipv6, words);
+}
+
+static void deliver(struct cable_queue *queue, const struct cable_frame *frame)
+{
+	if (queue->written - queue->taken == CABLE_SLOTS)
+		return;
+	queue->frames[queue->written % CABLE_SLOTS] = *frame;
+	queue->written++;
+	eventfd_write(queue->interrupt, 1);
+}
+
+static void *read_frames(void *argument)
+{
+	struct cable *cable = argument;
+	struct cable_frame frame = {0};
+	for (;;) {
+		const ssize_t length = read(cable->tap, frame.bytes, sizeof(frame.bytes));
+		if (length < 0 && errno == EINTR)
+			continue;
+		if (length < 0)
+			return NULL;
+		frame.length = (uint16_t)length;
+		pthread_mutex_lock(&cable->lock);
+		if (cable->started)
+			deliver(&cable->queues[queue_of(&cable->nic, &frame)], &frame);
+		pthread_mutex_unlock(&cable->lock);
+	}
+}
+
+int cable_plug(struct cable *cable, int tap)
+{
+	cable->tap = tap;
+	pthread_mutex_init(&cable->lock, NULL);
+	for (unsigned q = 0; q < CABLE_QUEUES; q++) {
+		struct cable_queue *queue = &cable->queues[q];
+		cable->handles[q] = queue;
+		queue->tap = tap;
+		queue->interrupt = eventfd(0, EFD_NONBLOCK);
+		if (queue->interrupt < 0)
+			return -errno;
+	}
+	// The thread must not take the signals that stop the dataplane. The sandbox needs the
+	// others.
+	sigset_t stops, before;
+	pthread_t thread;
+	sigemptyset(&stops);
+	sigaddset(&stops, SIGINT);
+	sigaddset(&stops, SIGTERM);
+	sigaddset(&stops, SIGHUP);
+	pthread_sigmask(SIG_BLOCK, &stops, &before);
+	const int error = pthread_create(&thread, NULL, read_frames, cable);
+	pthread_sigmask(SIG_SETMASK, &before, NULL);
+	return -error;
+}
+
+uint16_t cable_receive(void *handle, struct rte_mbuf **buffers, uint16_t most)
+{
+	struct cable_queue *queue = handle;
+	uint16_t count = 0;
+	for (; count < most && queue->taken != queue->written; queue->taken++) {
+		const struct cable_frame *frame = &queue->frames[queue->taken % CABLE_SLOTS];
+		struct rte_mbuf *buffer = rte_pktmbuf_alloc(queue->pool);
+		if (!buffer)
+			break;
+		memcpy(rte_pktmbuf_mtod(buffer, void *), frame->bytes, frame->length);
+		buffer->pkt_len = buffer->data_len = frame->length;
+		buffers[count++] = buffer;
+	}
+	return count;
+}
+
+uint16_t cable_transmit(void *handle, struct rte_mbuf **buffers, uint16_t count)
+{
+	const struct cable_queue *queue = handle;
+	uint16_t sent = 0;
+	for (; sent < count; sent++) {
+		struct rte_mbuf *buffer = buffers[sent];
+		if (write(queue->tap, rte_pktmbuf_mtod(buffer, void *), buffer->data_len) < 0)
+			break;
+		rte_pktmbuf_free(buffer);
+	}
+	return sent;
+}

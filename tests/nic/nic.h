@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// A model of a NIC and its DPDK driver: the settings that it takes, and the queue that it chooses
+// for a UDP datagram. See README.md. The caller serialises the calls on one NIC. Functions that
+// can fail return 0 or a negative errno.
+#pragma once
+
+#include <rte_ethdev.h>
+#include <rte_flow.h>
+
+#include <stdbool.h>
+#include <stdint.h>
+
+enum { NIC_TABLE_MAX = 2048, NIC_KEY_MAX = 52, NIC_RULES_MAX = 256 };
+
+// How many entries the redirection table has.
+enum nic_sizing {
+	NIC_TABLE_FIXED,
+	NIC_TABLE_SHRINKS, // at the start, to the number of queues if that is a power of two
+	NIC_TABLE_GROWS,   // none until configured; then the queues, rounded up to a multiple of 64
+};
+
+// Which sizes an update of the table may have. The table gets the size of the update.
+enum nic_resizing { NIC_SIZE_SAME, NIC_SIZE_UP_TO_FIRST, NIC_SIZE_128_512_2048 };
+
+// When a new key takes effect.
+enum nic_keying {
+	NIC_KEY_AT_ONCE,
+	NIC_KEY_WITH_TABLE, // with the next update of the table
+	NIC_KEY_NEVER,      // silently ignored in the configuration; later calls return -ENOTSUP
+};
+
+// What becomes of a flow rule with a partial mask on the UDP port.
+enum nic_masking {
+	NIC_MASK_WORKS,
+	NIC_MASK_MATCHES_ALL,
+	NIC_MASK_REFUSED,
+	NIC_NO_FLOW_API,
+};
+
+struct nic_profile {
+	const char *name, *driver;
+	uint16_t reported_queues;
+	uint16_t granted_queues; // the configuration refuses more; 0: all that it reports
+	uint8_t key_size;
+	uint16_t entries; // of the table, before the configuration
+	enum nic_sizing sizing;
+	enum nic_resizing resizing;
+	enum nic_keying keying;
+	enum nic_masking masking;
+	bool no_rule_to_queue_0;
+	bool deaf; // no setting has an effect
+};
+
+struct nic_hash {
+	_Alignas(4) uint8_t key[NIC_KEY_MAX];
+	uint64_t types;
+};
+
+struct nic_rule {
+	bool used, ipv6;
+	uint16_t value, mask, queue;
+};
+
+struct nic {
+	const struct nic_profile *profile;
+	uint16_t queues, entries, table[NIC_TABLE_MAX];
+	struct nic_hash stored, active; // in the driver; in the NIC
+	struct nic_rule rules[NIC_RULES_MAX];
+};
+
+// nic_profiles.c. Returns NULL if no profile has this name.
+const struct nic_profile *nic_profile_find(const char *name);
+
+// nic_rss.c. The calls mirror those of rte_ethdev.h.
+void nic_probe(struct nic *nic, const struct nic_profile *profile);
+void nic_describe(const struct nic *nic, struct rte_eth_dev_info *info);
+int nic_configure(struct nic *nic, uint16_t queues, const struct rte_eth_conf *configuration);
+void nic_start(struct nic *nic);
+int nic_hash_update(struct nic *nic, const struct rte_eth_rss_conf *hash);
+int nic_hash_query(const struct nic *nic, struct rte_eth_rss_conf *hash);
+int nic_table_update(struct nic *nic, const struct rte_eth_rss_reta_entry64 *table, uint16_t size);
+int nic_table_query(const struct nic *nic, struct rte_eth_rss_reta_entry64 *table, uint16_t size);
+
+// Returns the queue of a datagram. `words` has its addresses and ports, as for rte_softrss.
+uint16_t nic_queue(const struct nic *nic, bool ipv6, uint32_t *words);
+
+// nic_rules.c. The calls mirror those of rte_flow.h, for eth / ipv4 or ipv6 / udp to a queue.
+int nic_rule_validate(const struct nic *nic, const struct rte_flow_item *pattern,
+	const struct rte_flow_action *actions);
+struct rte_flow *nic_rule_create(struct nic *nic, const struct rte_flow_item *pattern,
+	const struct rte_flow_action *actions);
+void nic_rule_destroy(struct rte_flow *flow);
+
+// Returns the first rule that matches a destination port, or NULL.
+const struct nic_rule *nic_rule_match(const struct nic *nic, bool ipv6, uint16_t port);

@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The modelled NICs. Each comment names the function of DPDK 22.11 that shows the behaviour.
+// "Assumed" marks a figure that the driver gets from the firmware or the host.
+#include "tests/nic/nic.h"
+
+#include <string.h>
+
+static const struct nic_profile profiles[] = {
+	{
+		.name = "mlx5", // ConnectX-4 and newer
+		.driver = "mlx5_pci",
+		// mlx5_dev_infos_get reports the largest table until there is one. Assumed: 1,024
+		// queues and 512 entries.
+		.reported_queues = 1024,
+		.key_size = 40,
+		.entries = 512,
+		.sizing = NIC_TABLE_SHRINKS,      // mlx5_dev_configure_rss_reta
+		.resizing = NIC_SIZE_UP_TO_FIRST, // mlx5_dev_rss_reta_update
+		// mlx5_rss_hash_update only stores the key. mlx5_dev_rss_reta_update restarts the
+		// traffic, which applies it.
+		.keying = NIC_KEY_WITH_TABLE,
+		.masking = NIC_MASK_WORKS, // mlx5_flow_validate_item_udp
+	},
+	{
+		.name = "ice", // E810, with its DDP package
+		.driver = "net_ice",
+		.reported_queues = 256, // ice_dev_info_get; assumed: the limit of a traffic class
+		.key_size = 52,         // ice_set_rss_key
+		.entries = 512,         // ice_pf_sw_init takes no more
+		.resizing = NIC_SIZE_128_512_2048, // ice_rss_reta_update
+		// The flow director refuses a partial mask, but ice_register_parser puts the switch
+		// first, and ice_switch_parse_pattern keeps the mask.
+		.masking = NIC_MASK_WORKS,
+	},
+	{
+		.name = "i40e", // X710
+		.driver = "net_i40e",
+		.reported_queues = 64,     // i40e_pf_parameter_init, without VMDq
+		.key_size = 52,            // i40e_set_rss_key
+		.entries = 512,            // i40e_dev_info_get; assumed
+		.resizing = NIC_SIZE_SAME, // i40e_dev_rss_reta_update
+		// i40e_flow_parse_fdir_pattern adds the port to the input set only for a full mask,
+		// and i40e_validate_input_set accepts an empty set.
+		.masking = NIC_MASK_MATCHES_ALL,
+	},
+	{
+		.name = "iavf", // a virtual function of an X710 or E810
+		.driver = "net_iavf",
+		.reported_queues = 256,    // iavf_dev_info_get, whatever the host grants
+		.granted_queues = 16,      // iavf_dev_configure, if the host offers no "large VF"
+		.key_size = 52,            // iavf_set_rss_key; assumed
+		.entries = 64,             // iavf_dev_info_get; assumed
+		.resizing = NIC_SIZE_SAME, // iavf_dev_rss_reta_update
+		// iavf_fdir_parse_pattern refuses a partial mask. iavf_fsub_check_action refuses a
+		// rule that names only a queue.
+		.masking = NIC_MASK_REFUSED,
+	},
+	{
+		.name = "bnxt", // BCM575xx, without TruFlow
+		.driver = "net_bnxt",
+		.reported_queues = 128, // bnxt_dev_info_get_op; assumed
+		.key_size = 40,         // bnxt_rss_hash_update_op
+		// bnxt_rss_hash_tbl_size counts the rings, which bnxt_dev_configure_op sets.
+		.entries = 0,
+		.sizing = NIC_TABLE_GROWS,
+		.resizing = NIC_SIZE_SAME,  // bnxt_reta_update_op
+		.masking = NIC_MASK_WORKS,  // bnxt_validate_and_parse_flow_type
+		.no_rule_to_queue_0 = true, // bnxt_validate_and_parse_flow
+	},
+	{
+		.name = "ena", // an Elastic Network Adapter whose key is fixed
+		.driver = "net_ena",
+		.reported_queues = 32, // ena_infos_get; assumed
+		.key_size = 40,        // ena_infos_get
+		.entries = 128,        // ena_infos_get
+		// ena_rss_reta_update also takes a part of the table. The model does not.
+		.resizing = NIC_SIZE_SAME,
+		// ena_rss_hash_set hides the refusal at the start, and returns it for an update.
+		// ena_get_rss_hash_key cannot read the device's own key.
+		.keying = NIC_KEY_NEVER,
+		.masking = NIC_NO_FLOW_API, // ena_dev_ops has no flow_ops_get
+	},
+	{
+		.name = "deaf", // stands for a driver that has not been read
+		.driver = "net_deaf",
+		.reported_queues = 64,
+		.key_size = 40,
+		.entries = 512,
+		.deaf = true,
+	},
+};
+
+const struct nic_profile *nic_profile_find(const char *name)
+{
+	for (size_t i = 0; i < RTE_DIM(profiles); i++)
+		if (strcmp(profiles[i].name, name) == 0)
+			return &profiles[i];
+	return NULL;
+}

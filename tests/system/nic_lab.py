@@ -1,0 +1,115 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""The relay on a modelled NIC (tests/nic). The test's process moves to a new network namespace and plays all other hosts.
+
+    clients, peers -- TAP "cable" == modelled NIC -- dataplane -- TAP "relay0" -- the relay's kernel
+"""
+import contextlib
+import fcntl
+import ipaddress
+import json
+import os
+import pathlib
+import socket
+import struct
+import subprocess
+import tempfile
+
+import lab
+
+BIN = lab.ROOT / "build/bin"
+LISTEN = {4: "11.0.0.1", 6: "2a00:b10c::1"}
+HOSTS = {4: ipaddress.ip_network("12.0.0.0/8"), 6: ipaddress.ip_network("2a00:b10c:8::/48")}
+TUNSETIFF, IFF_TAP_NO_PI, IP_FREEBIND = 0x400454CA, 0x1002, 15
+
+
+def ip(*commands):
+    subprocess.run(["ip", "-batch", "-"], input="\n".join(commands), text=True, check=True)
+
+
+def new_namespace():
+    """Moves this thread to a new network namespace, and returns a file that refers to it."""
+    assert lab.LIBC.unshare(lab.CLONE_NEWNET) == 0, "network namespaces need root"
+    ip("link set lo up")
+    return open("/proc/thread-self/ns/net", "rb")
+
+
+def host(family, draw):
+    """Returns a UDP socket whose address and port come from the random generator `draw`."""
+    sock = socket.socket(socket.AF_INET if family == 4 else socket.AF_INET6, socket.SOCK_DGRAM)
+    sock.setsockopt(socket.SOL_IP, IP_FREEBIND, 1)
+    sock.bind((str(HOSTS[family][draw.randrange(1, HOSTS[family].num_addresses - 1)]), draw.randrange(1024, 65536)))
+    return sock
+
+
+class Relay(contextlib.ExitStack):
+    """Both daemons, with one pci port. They serve within the `with` block."""
+
+    def __init__(self, profile, workers, families):
+        super().__init__()
+        self.profile, self.workers, self.families = profile, workers, families
+        self.folder = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory(prefix="nic.")))
+
+    def __enter__(self):
+        try:
+            outside = self.enter_context(new_namespace())
+            cable = self.lay_cable()
+            self.enter_context(new_namespace())
+            self.start(cable)
+            ip(f"address add {LISTEN[4]}/24 dev relay0", "route add default via 11.0.0.2",
+               f"address add {LISTEN[6]}/64 dev relay0 nodad", "route add default via 2a00:b10c::2")
+            assert lab.LIBC.setns(outside.fileno(), lab.CLONE_NEWNET) == 0
+        except BaseException:
+            self.close()
+            raise
+        return self
+
+    def lay_cable(self):
+        cable = os.open("/dev/net/tun", os.O_RDWR)
+        self.callback(os.close, cable)
+        fcntl.ioctl(cable, TUNSETIFF, struct.pack("16sH22x", b"cable", IFF_TAP_NO_PI))
+        ip("link set cable up", "address add 11.0.0.2/24 dev cable", "address add 2a00:b10c::2/64 dev cable nodad",
+           *(f"route add local {network} dev lo" for network in HOSTS.values()))
+        return cable
+
+    def start(self, cable):
+        for name in "run", "state":
+            (self.folder / name).mkdir()
+        config = self.folder / "relay.conf"
+        config.touch(0o600)
+        config.write_text("\n".join([
+            "[node]", f"run = {self.folder}/run", f"state = {self.folder}/state",
+            "[dataplane]", "port = pci:0000:01:00.0", f"workers = {self.workers}", f"memory = {256 + 56 * self.workers}",
+            "hugepages = no", "mappings = 32768", "keep-calls = no", "idle = sleep",
+            "[address]", *(f"listen = {LISTEN[family]}" for family in self.families),
+            "[turn]", "auth = open", "quota = 0", ""]))
+        model = {"LD_PRELOAD": str(lab.ROOT / "build/tests/nic.so"), "NIC_PROFILE": self.profile, "NIC_CABLE": str(cable),
+                 "RUNTIME_DIRECTORY": str(self.folder)}
+        daemons = [self.spawn("dataplane", config, env=os.environ | model, pass_fds=[cable]), self.spawn("controlplane", config)]
+
+        def serves():
+            assert all(daemon.poll() is None for daemon in daemons), f"a daemon has ended: {self.log()}"
+            return (self.ask("status") or {}).get("state") == "serving"
+        lab.wait_for(serves, 60, lambda: f"the relay to serve: {self.log()}")
+
+    def spawn(self, name, config, **how):
+        with open(self.folder / "log", "ab") as log:
+            daemon = subprocess.Popen([BIN / f"relay-{name}", "-c", config], stderr=log, **how)
+        self.callback(daemon.wait)
+        self.callback(daemon.kill)
+        return daemon
+
+    def log(self):
+        return (self.folder / "log").read_text()
+
+    def ask(self, command):
+        """Returns the answer of `relayctl -j`, or None."""
+        done = subprocess.run([BIN / "relayctl", "-j", "-s", self.folder / "run/control.sock", command],
+                              capture_output=True, check=False, timeout=60)
+        return json.loads(done.stdout or "null")
+
+    def method(self, family):
+        return self.ask("ports")[0][f"steering_ipv{family}"]
+
+    def counters(self, name):
+        """Returns one figure of `relayctl workers` for each worker."""
+        return [worker[name] for worker in self.ask("workers")]
