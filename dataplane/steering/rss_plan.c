@@ -116,6 +116,24 @@ void rss_plan_make(struct rss_plan *plan, enum net_family family, unsigned table
 	deal_rows(plan, listen, listen_count);
 }
 
+void rss_plan_level(struct rss_plan *plan)
+{
+	const unsigned rows = 1u << plan->class_bits;
+	unsigned homes = 0;
+	for (unsigned row = 0; row < rows; row++)
+		homes += plan->home[row] != RSS_NOBODY;
+	unsigned surplus = homes % plan->workers;
+	// The busiest worker has (rows - surplus + workers) / rows of the mean share.
+	if ((plan->workers - surplus) * 10 <= rows)
+		return;
+	// deal_rows goes round the workers, so the last rows are the surplus.
+	for (unsigned row = rows; surplus > 0 && row-- > 0;)
+		if (plan->home[row] != RSS_NOBODY) {
+			plan->home[row] = RSS_NOBODY;
+			surplus--;
+		}
+}
+
 // Returns the fewest ports of a range that any worker has.
 static unsigned fewest_ports(const struct rss_plan *plan, uint16_t first, uint16_t last)
 {

@@ -74,6 +74,11 @@ unsigned rss_class_bits(
 void rss_plan_make(struct rss_plan *plan, enum net_family family, unsigned table,
 	unsigned class_bits, unsigned workers, const uint16_t *listen, unsigned listen_count);
 
+// For a relay with both families. The other family's clients fall into all rows, so a worker with
+// one row more gets more of them. If that is over 1.1 of the mean share, the surplus rows lose
+// their home and spread. The poorest worker keeps all its ports. Call it before rss_plan_fit.
+void rss_plan_level(struct rss_plan *plan);
+
 // Changes to a plan in blocks if that gives the poorest worker over 1.5 times as many of the
 // relayed ports. A worker's ports are then side by side, and may all be ephemeral ports of the
 // kernel. So the plan stays unless the family has so many addresses that ports seem scarce.

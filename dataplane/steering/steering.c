@@ -70,6 +70,8 @@ void steering_plan(const struct steering_relay *relay)
 		port->ways->planned = true;
 		rss_plan_make(&port->ways->plan, family, table, class_bits, workers, listen.ports,
 			listen.count);
+		if (family == NET_IPV4 && count_addresses(relay, NET_IPV6))
+			rss_plan_level(&port->ways->plan);
 		rss_plan_fit(&port->ways->plan, count_addresses(relay, family),
 			relay->addresses->relay_first, relay->addresses->relay_last, listen.ports,
 			listen.count);
