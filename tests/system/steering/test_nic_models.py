@@ -11,7 +11,9 @@ import itertools
 import os
 import pathlib
 import random
+import select
 import sys
+import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
 import lab  # noqa: E402
@@ -39,12 +41,16 @@ def allocate(family, draw):
     clients = [turn.Client(nic_lab.host(family, draw), (nic_lab.LISTEN[family], 3478)) for _ in range(BATCH)]
     request = turn.build(turn.ALLOCATE, attributes=[(turn.REQUESTED_TRANSPORT, turn.transport()),
                                                     (turn.REQUESTED_ADDRESS_FAMILY, turn.u8x4(FAMILY_CODES[family]))])
-    for client in clients:
-        client.send_raw(request)
-    for client in clients:
-        response = client.wait(lambda data, _: turn.parse(data), lab.patient(7), repeat=request)
-        lab.expect("Allocate", response and response.code, 0)
-        client.relayed = response.addresses(turn.XOR_RELAYED_ADDRESS)
+    deadline = time.monotonic() + lab.patient(7)
+    while waiting := {client.sock: client for client in clients if not client.relayed}:
+        assert time.monotonic() < deadline, f"{len(waiting)} clients got no answer to Allocate"
+        for client in waiting.values():  # also the retransmissions of RFC 8489, section 6.2.1
+            client.send_raw(request)
+        while waiting and (ready := select.select(waiting, [], [], 0.5)[0]):
+            for sock in ready:
+                response = turn.parse(sock.recv(2048))
+                lab.expect("Allocate", response.code, 0)
+                waiting.pop(sock).relayed = response.addresses(turn.XOR_RELAYED_ADDRESS)
     return clients
 
 
@@ -61,7 +67,7 @@ def clients_spread(relay, family, draw):
             client.close()
         if count in (CLIENTS, CLIENTS_FOR_32):
             share = busiest_share(relay, before)
-            print(f"        IPv{family}, {relay.method(family)}: the busiest worker has {share:.2f} of the mean of {count} clients")
+            print(f"        IPv{family}, {relay.method(family)}: the busiest has {share:.2f} of the mean of {count} clients")
     assert share <= SHARE_MAX, f"IPv{family}: one worker has {share:.2f} of the mean share"
 
 
@@ -93,6 +99,18 @@ def expected_method(relay, family):
     return "rss" if family == relay.families[0] and relay.workers <= most else otherwise
 
 
+def mismatch_is_noticed(relay, family, calls):
+    def noticed():
+        for call in calls:  # one at a time, because a worker checks only the first frame of a burst
+            talk([call])
+        return relay.method(family) == "hand-off"
+    lab.wait_for(noticed, 15, f"IPv{family} to fall back to hand-off")
+
+
+def warns(relay):
+    return any("puts packets on other queues" in warning for warning in relay.ask("status")["warnings"])
+
+
 def steers(relay, family):
     draw = random.Random(f"{os.environ.get('SEED', 1)} {family}")
     before = sum(relay.counters("handoffs_out"))
@@ -102,10 +120,13 @@ def steers(relay, family):
     method = expected_method(relay, family)
     if method != "hand-off":
         lab.expect(f"IPv{family} hand-offs", handed, 0)
+    mismatch = relay.profile == "deaf" and relay.workers > 1
+    if mismatch:
+        mismatch_is_noticed(relay, family, calls)
     clients_spread(relay, family, draw)
     talk(calls)
-    if relay.profile != "deaf":
-        lab.expect(f"IPv{family} method", relay.method(family), method)
+    lab.expect(f"IPv{family} method", relay.method(family), method)
+    lab.expect("the warning of a mismatch", warns(relay), mismatch)
 
 
 def add_check(profile, workers, families):
