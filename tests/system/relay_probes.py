@@ -184,6 +184,8 @@ def status(_config, _key):
     seen = {}
     for verb in "status", "guard", "circuits":
         seen.update(fields(json.loads(lab.relayctl("-j", verb).stdout.replace(lab.LAB_DIR, "@")), verb))
+    # The workers' shares of all packets tell the past, too.
+    seen["status services"] = [line for line in seen["status services"] if line["name"] != "shares"]
     seen.update(dict.fromkeys((text for text in seen.pop("status warnings") if not PASSING.search(text)), "a warning"))
     return seen
 

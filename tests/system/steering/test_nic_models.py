@@ -111,6 +111,14 @@ def warns(relay):
     return any("puts packets on other queues" in warning for warning in relay.ask("status")["warnings"])
 
 
+def status_shows(relay, family, method):
+    lines = {line["name"]: line["text"] for line in relay.ask("status")["services"] if line["service"] == "dataplane"}
+    assert f"IPv{family} {method}" in lines["steering"], lines
+    received, shown = relay.counters("rx_packets"), lines["shares"].partition("%")[0].split()
+    lab.expect("shares", len(shown), relay.workers)
+    assert all(abs(int(share) - 100 * count / sum(received)) < 1 for share, count in zip(shown, received)), (shown, received)
+
+
 def steers(relay, family):
     draw = random.Random(f"{os.environ.get('SEED', 1)} {family}")
     before = sum(relay.counters("handoffs_out"))
@@ -127,6 +135,8 @@ def steers(relay, family):
     talk(calls)
     lab.expect(f"IPv{family} method", relay.method(family), method)
     lab.expect("the warning of a mismatch", warns(relay), mismatch)
+    if relay.workers > 1:
+        status_shows(relay, family, method)
 
 
 def add_check(profile, workers, families):
