@@ -198,6 +198,31 @@ static void warn_of_steering(const struct api_port *port, struct warnings *warni
 			port->name, port->driver);
 }
 
+static void warn_of_tap(const struct api_port *port, struct warnings *warnings)
+{
+	if (port->has_exception & API_TAP_MTU_MEMORY)
+		status_warn(warnings,
+			"port %.63s has set the MTU of %.15s back, because larger buffers do not "
+			"fit: raise [dataplane] memory to the figure in the log of "
+			"relay-dataplane, "
+			"restart it, and set the MTU again",
+			port->name, port->kernel_interface);
+	if (port->has_exception & API_TAP_MTU_PORT)
+		status_warn(warnings,
+			"port %.63s has set the MTU of %.15s back, because it cannot carry such "
+			"frames: see the log of relay-dataplane, and configure a lower MTU; a "
+			"restart of relay-dataplane ends this warning",
+			port->name, port->kernel_interface);
+	if (port->has_exception & (API_TAP_MACS | API_TAP_VLANS))
+		status_warn(warnings,
+			"the NIC of port %.63s has refused a %s of %.15s, which is unreachable "
+			"now: "
+			"if it is a virtual function, run \"ip link set PF vf N trust on\" on its "
+			"host; otherwise remove that setting",
+			port->name, port->has_exception & API_TAP_MACS ? "MAC address" : "VLAN",
+			port->kernel_interface);
+}
+
 static void counters(const void *self, struct admin_reply *reply)
 {
 	const struct dataplane *dataplane = self;
@@ -245,8 +270,10 @@ static void warn(const void *self, struct warnings *warnings)
 			"[dataplane] port; a restart of relay-dataplane applies that, and ends "
 			"this warning",
 			dataplane->stalled.name, dataplane->stalled.stalls);
-	for (unsigned p = 0; p < CONFIG_PORTS_MAX; p++)
+	for (unsigned p = 0; p < CONFIG_PORTS_MAX; p++) {
 		warn_of_steering(&dataplane->ports[p], warnings);
+		warn_of_tap(&dataplane->ports[p], warnings);
+	}
 }
 
 // Those that the node, the status or several services ask for.

@@ -48,12 +48,22 @@ static inline const char *api_steering_name(unsigned way)
 	return way < sizeof(names) / sizeof(names[0]) ? names[way] : "unknown";
 }
 
+// Bits of api_port.has_exception. Each one after the first is a setting of the TAP that the port
+// could not follow.
+enum api_tap {
+	API_TAP = 1,            // packets for the kernel go through a TAP
+	API_TAP_MTU_PORT = 2,   // the MTU was set back, because of the NIC or a port's type
+	API_TAP_MTU_MEMORY = 4, // the MTU was set back, because larger buffers do not fit
+	API_TAP_MACS = 8,       // the NIC has refused a MAC address
+	API_TAP_VLANS = 16,     // the NIC has refused a VLAN
+};
+
 struct api_port {
 	uint16_t port;
 	uint16_t queues;
 	uint8_t mac[6];
 	uint8_t up;
-	uint8_t has_exception; // packets for the kernel go through a TAP
+	uint8_t has_exception; // enum api_tap; 0 for a port without a TAP
 	uint32_t speed_mbps;   // 0: unknown
 	char name[64];         // as configured
 	char driver[32];

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// RTM_GETLINK; see interface_link.h. The answer is the kernel's, and is read with bounds all the
-// same.
+// RTM_GETLINK and RTM_GETNEIGH; see interface_link.h. The answers are the kernel's, and are read
+// with bounds all the same.
 
 #include "dataplane/port/interface_link.h"
 
@@ -15,6 +15,8 @@
 
 enum { ANSWER_SIZE = 32768 }; // the kernel's own largest part of an answer
 enum { TX_DROPPED = offsetof(struct rtnl_link_stats64, tx_dropped) };
+
+static uint8_t answer[ANSWER_SIZE];
 
 struct attribute {
 	uint16_t type;
@@ -61,15 +63,22 @@ static uint32_t read_number(const struct attribute *attribute)
 	return number;
 }
 
-static void read_kind(const struct attribute *info, struct interface_facts *out)
+// Returns the attribute of this type in a list, or an empty one.
+static struct attribute find(struct attribute list, uint16_t type)
 {
-	const uint8_t *position = info->data;
-	size_t left = info->length;
 	struct attribute attribute;
 
-	while (next_attribute(&position, &left, &attribute))
-		if (attribute.type == IFLA_INFO_KIND)
-			read_name(&attribute, out->kind);
+	while (next_attribute(&list.data, &list.length, &attribute))
+		if (attribute.type == type)
+			return attribute;
+	return (struct attribute){.data = list.data};
+}
+
+static void read_kind(struct attribute info, char out[static INTERFACE_NAME_SIZE])
+{
+	const struct attribute kind = find(info, IFLA_INFO_KIND);
+
+	read_name(&kind, out);
 }
 
 static void read_attribute(
@@ -95,7 +104,7 @@ static void read_attribute(
 		*master = read_number(attribute);
 		break;
 	case IFLA_LINKINFO:
-		read_kind(attribute, out);
+		read_kind(*attribute, out->kind);
 		break;
 	}
 }
@@ -149,7 +158,6 @@ int interface_link_ask(
 		.attribute = {.rta_len = sizeof(request.attribute) + IFNAMSIZ,
 			.rta_type = IFLA_IFNAME},
 	};
-	static uint8_t answer[ANSWER_SIZE];
 
 	if (name[0])
 		strncpy(request.name, name, sizeof(request.name) - 1);
@@ -162,6 +170,147 @@ int interface_link_ask(
 	if (length >= 0)
 		length = recv(fd, answer, sizeof(answer), 0);
 	int result = length < 0 ? -errno : interface_link_read(answer, (size_t)length, out, master);
+	close(fd);
+	return result;
+}
+
+// ---- filters ----
+
+static void add_mac(struct attribute address, struct interface_filters *out)
+{
+	if (address.length != sizeof(out->macs[0]) || address.data[0] & 1)
+		return;
+	for (uint32_t i = 0; i < out->mac_count && i < INTERFACE_MACS_MAX; i++)
+		if (memcmp(out->macs[i], address.data, address.length) == 0)
+			return;
+	if (out->mac_count < INTERFACE_MACS_MAX)
+		memcpy(out->macs[out->mac_count], address.data, address.length);
+	out->mac_count++;
+}
+
+// Copies the fixed header of a message's body to `header`, and leaves its attributes in *body.
+static bool take_header(struct attribute *body, void *header, size_t size)
+{
+	if (body->length < size)
+		return false;
+	memcpy(header, body->data, size);
+	body->data += size;
+	body->length -= size;
+	return true;
+}
+
+static void filter_link(struct attribute body, uint32_t index, struct interface_filters *out)
+{
+	struct ifinfomsg link;
+	char kind[INTERFACE_NAME_SIZE];
+	uint16_t vlan;
+
+	if (!take_header(&body, &link, sizeof(link)))
+		return;
+	if ((uint32_t)link.ifi_index == index) {
+		const struct attribute users = find(body, IFLA_PROMISCUITY);
+		out->promiscuous = read_number(&users) > 0;
+		add_mac(find(body, IFLA_ADDRESS), out);
+		return;
+	}
+	const struct attribute parent = find(body, IFLA_LINK), info = find(body, IFLA_LINKINFO);
+	struct attribute id = find(find(info, IFLA_INFO_DATA), IFLA_VLAN_ID);
+	read_kind(info, kind);
+	// With IFLA_LINK_NETNSID, the parent's index is one of another network namespace.
+	if (strcmp(kind, "vlan") == 0 && read_number(&parent) == index &&
+		find(body, IFLA_LINK_NETNSID).length == 0 &&
+		take_header(&id, &vlan, sizeof(vlan)) && vlan < INTERFACE_VLANS)
+		out->vlans[vlan] = true;
+}
+
+// An interface's address list appears as its own entries of the bridge family (`bridge fdb`).
+static void filter_neighbour(struct attribute body, uint32_t index, struct interface_filters *out)
+{
+	struct ndmsg entry;
+
+	if (take_header(&body, &entry, sizeof(entry)) && (uint32_t)entry.ndm_ifindex == index &&
+		entry.ndm_flags & NTF_SELF)
+		add_mac(find(body, NDA_LLADDR), out);
+}
+
+int interface_filters_read(
+	const void *datagram, size_t length, uint32_t index, struct interface_filters *out)
+{
+	for (size_t at = 0; at < length;) {
+		struct attribute body = {
+			.data = (const uint8_t *)datagram + at, .length = length - at};
+		struct nlmsghdr header;
+		int error;
+
+		if (!take_header(&body, &header, sizeof(header)) ||
+			header.nlmsg_len < sizeof(header) || header.nlmsg_len > length - at)
+			return -EBADMSG;
+		body.length = header.nlmsg_len - sizeof(header);
+		if (header.nlmsg_flags & NLM_F_DUMP_INTR)
+			return -EINTR; // the list has changed meanwhile, and may lack an entry
+		if (header.nlmsg_type == NLMSG_DONE || header.nlmsg_type == NLMSG_ERROR)
+			return take_header(&body, &error, sizeof(error)) && error <= 0 ? error
+										       : -EBADMSG;
+		if (header.nlmsg_type == RTM_NEWLINK)
+			filter_link(body, index, out);
+		else if (header.nlmsg_type == RTM_NEWNEIGH)
+			filter_neighbour(body, index, out);
+		if (!(header.nlmsg_flags & NLM_F_MULTI))
+			return 0;
+		at += NLMSG_ALIGN(header.nlmsg_len);
+	}
+	return length > 0 ? 1 : -EBADMSG;
+}
+
+static int ask_filters(
+	int fd, const void *request, size_t size, uint32_t index, struct interface_filters *out)
+{
+	int result = write(fd, request, size) < 0 ? -errno : 1;
+
+	while (result == 1) {
+		const ssize_t length = recv(fd, answer, sizeof(answer), 0);
+		result = length < 0 ? -errno
+				    : interface_filters_read(answer, (size_t)length, index, out);
+	}
+	return result;
+}
+
+int interface_filters_ask(uint32_t index, bool with_vlans, struct interface_filters *out)
+{
+	enum { DUMP = NLM_F_REQUEST | NLM_F_DUMP };
+	const struct {
+		struct nlmsghdr header;
+		struct ifinfomsg link;
+	} own = {{.nlmsg_len = sizeof(own),
+			 .nlmsg_type = RTM_GETLINK,
+			 .nlmsg_flags = NLM_F_REQUEST},
+		{.ifi_index = (int)index}},
+	  addresses = {{.nlmsg_len = sizeof(own), .nlmsg_type = RTM_GETNEIGH, .nlmsg_flags = DUMP},
+		  {.ifi_family = AF_BRIDGE, .ifi_index = (int)index}};
+	// The kernel leaves out the interfaces of other kinds.
+	static const struct {
+		struct nlmsghdr header;
+		struct ifinfomsg link;
+		struct rtattr info, kind;
+		char name[8];
+	} vlans = {
+		.header = {.nlmsg_len = sizeof(vlans),
+			.nlmsg_type = RTM_GETLINK,
+			.nlmsg_flags = DUMP},
+		.info = {RTA_LENGTH(RTA_LENGTH(sizeof(vlans.name))), IFLA_LINKINFO},
+		.kind = {RTA_LENGTH(sizeof(vlans.name)), IFLA_INFO_KIND},
+		.name = "vlan",
+	};
+
+	memset(out, 0, sizeof(*out));
+	const int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
+	if (fd < 0)
+		return -errno;
+	int result = ask_filters(fd, &own, sizeof(own), index, out);
+	if (result == 0)
+		result = ask_filters(fd, &addresses, sizeof(addresses), index, out);
+	if (result == 0 && with_vlans)
+		result = ask_filters(fd, &vlans, sizeof(vlans), index, out);
 	close(fd);
 	return result;
 }

@@ -163,7 +163,7 @@ int port_make(struct port *port, const struct config_port *config, unsigned inde
 {
 	port->config = config;
 	port->queues = config->queues;
-	port->mtu = 1500;
+	port->mtu = RTE_ETHER_MTU;
 	port->program_file = -1;
 	for (unsigned q = 0; q < PORT_QUEUES_MAX; q++)
 		wake_by(&port->wake[q], -1);
@@ -212,7 +212,7 @@ int port_make(struct port *port, const struct config_port *config, unsigned inde
 		(config->type == CONFIG_PORT_PCI && strstr(port->driver, "virtio") == NULL &&
 			strstr(port->driver, "vmxnet") == NULL);
 	if (config->type == CONFIG_PORT_PCI)
-		port_pci_limit_queues(port, &info);
+		port_pci_take_limits(port, &info);
 	if (port->queues > info.max_rx_queues || port->queues > info.max_tx_queues)
 		return port_fail(error, port, -EINVAL, "queues=%u, but the device has %u",
 			port->queues, RTE_MIN(info.max_rx_queues, info.max_tx_queues));
@@ -386,5 +386,7 @@ void port_inherit(struct port *port, struct port *before)
 	port->guard = before->guard;
 	port->kept = before->kept;
 	port->stalls = before->stalls;
+	port->mtu_tried = before->mtu_tried;
+	port->mtu_fault = before->mtu_fault;
 	forget_program(before);
 }

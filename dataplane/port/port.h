@@ -9,6 +9,7 @@
 
 #include "dataplane/port/descriptors.h"
 #include "dataplane/port/multicast.h"
+#include "dataplane/port/nic_filters.h"
 #include "dataplane/port/packet_ring.h"
 #include "dataplane/port/stall.h"
 #include "dataplane/port/wake.h"
@@ -64,11 +65,16 @@ struct port {
 	bool card;
 	bool memif; // a memif port whose ring layout memif_ring.c knows
 	uint8_t mac[6];
-	uint16_t mtu;
+	uint16_t mtu;     // for which the device and the buffers are set up
+	uint16_t mtu_max; // the highest that a pci port's driver reports
+	// The highest MTU with which a pci port was to be opened. If `mtu` is lower, that failed.
+	uint16_t mtu_tried;
+	uint8_t mtu_fault;   // why the TAP's MTU was set back: one of enum api_tap, or 0
 	uint32_t frame_size; // bytes of one frame in the AF_PACKET rings
 	bool made, started;
 	char warning[INTERFACE_TEXT_SIZE]; // a warning about the interface or NIC; "": none
 	struct multicast multicast;        // the multicast groups that a pci port's NIC receives
+	struct nic_filters filters;        // its further MAC addresses and VLANs
 	struct steer_handles steering;
 	// The NIC's RSS settings and flow rules. They deliver each packet for a TURN allocation's
 	// relayed address to a queue of the worker that owns that allocation.

@@ -14,6 +14,8 @@
 #include <stdio.h>
 #include <string.h>
 
+enum { MTU_MAX = 10000 }; // mlx5 reports 65,535, which no buffer holds
+
 // ---- resets ----
 
 static _Atomic enum port_health health[RTE_MAX_ETHPORTS]; // drivers' threads: w, main: rw
@@ -85,11 +87,13 @@ static bool is_e1000(const struct port *port)
 	return strcmp(port->driver, "net_e1000_em") == 0;
 }
 
-void port_pci_limit_queues(struct port *port, const struct rte_eth_dev_info *info)
+void port_pci_take_limits(struct port *port, const struct rte_eth_dev_info *info)
 {
 	uint16_t most = (uint16_t)RTE_MIN(info->max_rx_queues, info->max_tx_queues);
 	if (is_e1000(port))
 		most = 1;
+	// The buffers of e1000 are powers of two, so it would split a jumbo frame.
+	port->mtu_max = is_e1000(port) ? RTE_ETHER_MTU : (uint16_t)RTE_MIN(info->max_mtu, MTU_MAX);
 	if (port->config->queues == 0 && most > 0 && port->queues > most)
 		port->queues = most;
 }
@@ -97,7 +101,7 @@ void port_pci_limit_queues(struct port *port, const struct rte_eth_dev_info *inf
 // ---- settings ----
 
 struct settings {
-	uint16_t queues;
+	uint16_t queues, mtu;
 	bool interrupts;
 	bool planned; // with the RSS key of the steering plan
 };
@@ -105,13 +109,15 @@ struct settings {
 static int configure(
 	struct port *port, const struct settings *settings, char error[static PORT_ERROR_SIZE])
 {
-	struct rte_eth_conf configuration = {.intr_conf.rxq = settings->interrupts};
+	struct rte_eth_conf configuration = {
+		.rxmode.mtu = settings->mtu, .intr_conf.rxq = settings->interrupts};
 	struct rte_eth_dev_info info;
 	eal_clear_log();
 	int result = rte_eth_dev_info_get(port->id, &info);
 	if (result)
 		return port_fail_device(error, port, result, "querying the device");
 	port->queues = settings->queues;
+	port->mtu = settings->mtu;
 	port->ways.planned = settings->planned;
 	// virtio without RSS refuses that mode. Its host spreads the packets.
 	const uint64_t hashes = rss_plain_types(&info);
@@ -140,10 +146,16 @@ static bool lower(struct settings *settings, const struct settings *wanted, bool
 		settings->planned = false;
 		return true;
 	}
-	if (fixed_queues || settings->queues == 1)
+	if (!fixed_queues && settings->queues > 1) {
+		// ixgbevf and vmxnet3 accept only powers of two.
+		settings->queues = (uint16_t)rte_align32prevpow2(settings->queues - 1u);
+		return true;
+	}
+	if (settings->mtu == RTE_ETHER_MTU)
 		return false;
-	// ixgbevf and vmxnet3 accept only powers of two.
-	settings->queues = (uint16_t)rte_align32prevpow2(settings->queues - 1u);
+	// ixgbevf reports jumbo frames, and does not start if its host has none.
+	*settings = *wanted;
+	settings->mtu = RTE_ETHER_MTU;
 	return true;
 }
 
@@ -187,7 +199,7 @@ int port_pci_start(struct port *port, struct rte_mempool *pool,
 	char error[static PORT_ERROR_SIZE])
 {
 	const struct settings wanted = {
-		port->queues, port->sleeps && !is_e1000(port), port->ways.planned};
+		port->queues, port->mtu, port->sleeps && !is_e1000(port), port->ways.planned};
 	struct settings settings = wanted;
 	char refusal[PORT_ERROR_SIZE] = "";
 	for (;;) {

@@ -18,12 +18,12 @@ enum port_health {
 
 // Makes DPDK probe (attach) the PCI device, unless DPDK has already done so.
 int port_pci_probe(struct port *port, char error[static PORT_ERROR_SIZE]);
-// Lowers port->queues to the device's maximum. Does nothing if the configuration sets the number of
-// queues explicitly.
-void port_pci_limit_queues(struct port *port, const struct rte_eth_dev_info *info);
+// Sets port->mtu_max. Lowers port->queues to the device's maximum, unless the configuration sets
+// the number of queues.
+void port_pci_take_limits(struct port *port, const struct rte_eth_dev_info *info);
 // Configures the device, and then starts it through the callback `start`. If that fails, retries
-// with fewer features: no interrupts, no custom RSS key, or fewer queues. port->warning then names
-// the missing features.
+// with fewer features: no interrupts, no custom RSS key, fewer queues, and at last no jumbo frames.
+// port->warning then names the missing features, and port->mtu is the MTU that the NIC took.
 int port_pci_start(struct port *port, struct rte_mempool *pool,
 	int (*start)(struct port *, struct rte_mempool *, char[static PORT_ERROR_SIZE]),
 	char error[static PORT_ERROR_SIZE]);

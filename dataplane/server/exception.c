@@ -36,6 +36,17 @@ static int add_queue(struct worker_machine *machine, const struct port *port)
 	return result;
 }
 
+// Tells if the TAP of an earlier dataplane keeps its MAC. It may be one that the operator has set.
+static bool keeps_mac(const struct port *port, const struct interface_facts *tap)
+{
+	struct rte_ether_addr mac;
+	memcpy(mac.addr_bytes, tap->mac, sizeof(mac.addr_bytes));
+	// Setting even the same MAC would flush the kernel's neighbours.
+	return memcmp(tap->mac, port->mac, sizeof(port->mac)) == 0 ||
+	       (port->config->type == CONFIG_PORT_PCI &&
+		       rte_eth_dev_mac_addr_add(port->id, &mac, 0) == 0);
+}
+
 int exception_open(const struct dataplane *dataplane, const struct port *port)
 {
 	struct interface_facts facts;
@@ -47,11 +58,8 @@ int exception_open(const struct dataplane *dataplane, const struct port *port)
 	if (result)
 		return result;
 	lasting_add(dataplane->workers[0]->machine->taps->queues[port->id]);
-	// Setting even the same MAC would flush the kernel's neighbours.
-	if (!exists || memcmp(facts.mac, port->mac, sizeof(port->mac)) != 0)
+	if (!exists || !keeps_mac(port, &facts))
 		result = interface_set_mac(port->kernel_interface, port->mac);
-	if (result == 0)
-		result = interface_set_mtu(port->kernel_interface, port->mtu);
 	if (result == 0)
 		result = interface_set_up(port->kernel_interface);
 	return result;

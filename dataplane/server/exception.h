@@ -11,7 +11,7 @@ struct dataplane;
 struct port;
 
 // Creates the TAP called port->kernel_interface, gives each worker a queue, and brings it up.
-// Joins the previous dataplane's TAP if the keeper holds it, so its addresses and routes stay.
+// Joins the previous dataplane's TAP if the keeper holds it, so its MTU, addresses and routes stay.
 // Returns 0 or a negative errno: -EEXIST another interface has that name.
 int exception_open(const struct dataplane *dataplane, const struct port *port);
 

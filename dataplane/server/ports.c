@@ -9,6 +9,7 @@
 #include "dataplane/server/privileges.h"
 #include "dataplane/server/progress.h"
 #include "dataplane/server/queues.h"
+#include "dataplane/server/tap_settings.h"
 #include "dataplane/steering/steering.h"
 #include "dataplane/table/next_hops.h"
 #include "dataplane/worker/handoff.h"
@@ -164,7 +165,10 @@ int ports_make(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_SI
 		return result;
 	const struct steering_relay relay = ports_steering(dataplane);
 	steering_plan(&relay);
-	return make_pool(dataplane, error);
+	tap_settings_choose_mtus(dataplane);
+	result = make_pool(dataplane, error);
+	return result && tap_settings_give_up_mtus(dataplane) ? make_pool(dataplane, error)
+							      : result;
 }
 
 // What workers know of ports and buffers.

@@ -11,6 +11,7 @@
 #include "dataplane/server/guard_requests.h"
 #include "dataplane/server/host.h"
 #include "dataplane/server/socket_port.h"
+#include "dataplane/server/tap_settings.h"
 #include "dataplane/table/handles.h"
 #include "dataplane/table/leases.h"
 #include "ebpf/load.h"
@@ -155,7 +156,7 @@ static bool port_item(struct dataplane *dataplane, uint32_t position, struct api
 	struct rte_eth_stats stats = {0};
 	out->port = port->id;
 	out->queues = port->queues;
-	out->has_exception = !port->has_kernel;
+	out->has_exception = port->has_kernel ? 0 : API_TAP | tap_settings_faults(port);
 	out->stalls = port->stalls;
 	memcpy(out->steering, port->ways.way, sizeof(out->steering));
 	memcpy(out->mac, port->mac, sizeof(out->mac));

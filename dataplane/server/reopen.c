@@ -54,14 +54,14 @@ static void let_go(struct dataplane *dataplane, struct port earlier[static PORTS
 	ports_free_buffers(dataplane);
 }
 
-// Gives each TAP its NIC's MAC address. A host resets a virtual function to change that address.
+// Gives a TAP its NIC's MAC address, if that has changed. A host resets a virtual function to
+// change it. Otherwise the TAP keeps its address, which the operator may have set.
 static int renew_macs(const struct dataplane *dataplane, char error[static DATAPLANE_ERROR_SIZE])
 {
 	for (unsigned p = 0; p < dataplane->port_count; p++) {
 		const struct port *port = &dataplane->ports[p];
-		struct interface_facts tap;
-		if (port->has_kernel || interface_facts(port->kernel_interface, &tap) != 0 ||
-			memcmp(tap.mac, port->mac, sizeof(tap.mac)) == 0)
+		if (port->has_kernel || interface_index(port->kernel_interface) <= 0 ||
+			memcmp(dataplane->earlier[p].mac, port->mac, sizeof(port->mac)) == 0)
 			continue;
 		const int result = interface_set_mac(port->kernel_interface, port->mac);
 		if (result)
@@ -93,6 +93,8 @@ int dataplane_reopen(struct dataplane *dataplane, char error[static DATAPLANE_ER
 					: 0;
 	int result = -EAGAIN;
 	memset(earlier, 0, sizeof(earlier));
+	for (unsigned p = 0; p < dataplane->port_count; p++)
+		memcpy(earlier[p].mac, dataplane->ports[p].mac, sizeof(earlier[p].mac));
 	error[0] = '\0';
 	dataplane_stop(dataplane);
 	dataplane->earlier = earlier;

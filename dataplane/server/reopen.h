@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Opens the ports a second time while allocations live: an interface was deleted and made again,
-// the kernel no longer takes a port's packets, or a NIC was reset. Ports share their buffers, and
-// what a broken one holds of them is lost. So all ports get new buffers, and the workers stop
-// meanwhile.
+// the kernel no longer takes a port's packets, a NIC was reset, or an MTU has risen. Ports share
+// their buffers, and what a broken one holds of them is lost. So all ports get new buffers, and the
+// workers stop meanwhile.
 #pragma once
 
 #include "dataplane/server/dataplane.h"

@@ -11,12 +11,12 @@
 #include "dataplane/server/ports.h"
 #include "dataplane/server/reopen.h"
 #include "dataplane/server/say.h"
+#include "dataplane/server/tap_settings.h"
 #include "lib/sandbox/watchdog.h"
 
 #include <systemd/sd-daemon.h>
 
 #include <assert.h>
-#include <string.h>
 
 static_assert(sizeof(((struct watch *)0)->cycles) / sizeof(uint64_t) == WORKERS_MAX, "one each");
 
@@ -81,6 +81,7 @@ static bool open_again(struct dataplane *dataplane)
 		dataplane_say(LOG_ERR, "opening the ports again: %s", error);
 		return false;
 	}
+	tap_settings_follow_filters(dataplane);
 	dataplane_say(LOG_NOTICE, "the ports are open again, after %u ms",
 		(unsigned)(dataplane_now_ms() - begin));
 	for (unsigned p = 0; p < dataplane->port_count; p++) {
@@ -161,21 +162,14 @@ static bool watch_resets(struct dataplane *dataplane)
 	return true;
 }
 
-static void watch_groups(struct dataplane *dataplane)
+static bool watch_mtus(struct dataplane *dataplane)
 {
-	for (unsigned p = 0; p < dataplane->port_count; p++) {
-		struct port *port = &dataplane->ports[p];
-		if (port->config->type != CONFIG_PORT_PCI || port_pci_health(port) != PORT_HEALTHY)
-			continue;
-		const int result =
-			multicast_follow(&port->multicast, port->id, port->kernel_interface);
-		if (result)
-			dataplane_say(LOG_WARNING,
-				"port %s: the NIC did not take all multicast groups (%s), so IPv6 "
-				"may be unreachable. If it is a virtual function, set \"trust on\" "
-				"for it on the host",
-				port->name, strerror(-result));
-	}
+	const struct port *port = tap_settings_watch_mtus(dataplane);
+	if (!port || !all_can_open(dataplane))
+		return true;
+	dataplane_say(LOG_NOTICE, "port %s: %s has a higher MTU; opening the ports again",
+		port->name, port->kernel_interface);
+	return open_again(dataplane);
 }
 
 // ---- steering ----
@@ -215,7 +209,7 @@ bool watch_tick(struct watch *watch, struct dataplane *dataplane, uint64_t now_m
 		return true;
 	watch->looked_ms = now_ms;
 	watch_workers(watch, dataplane);
-	watch_groups(dataplane);
+	tap_settings_follow_filters(dataplane);
 	eal_clear_log(); // or a talkative driver would fill the memory
-	return watch_interfaces(watch, dataplane);
+	return watch_mtus(dataplane) && watch_interfaces(watch, dataplane);
 }

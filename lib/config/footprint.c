@@ -14,6 +14,9 @@ enum {
 	PACKET_OVERHEAD = 128,
 	FRAME_MIN = 2048,
 	FRAME_STEP = 128, // Intel's cards use whole steps of a buffer only
+	// ixgbe and igb use whole KiB of a buffer only, and count the CRC and two more VLAN tags.
+	PCI_STEP = 1024,
+	PCI_HEADERS = FRAME_HEADERS + 12,
 	LINE = 64,
 
 	// Bytes of the tables, without their indexes.
@@ -58,6 +61,8 @@ static unsigned room_of(const struct footprint_port *port)
 	// The AF_PACKET driver copies whole frames of its ring.
 	if (port->type == CONFIG_PORT_AF_PACKET)
 		return HEADROOM + footprint_packet_frame(port->mtu);
+	if (port->type == CONFIG_PORT_PCI)
+		return HEADROOM + (port->mtu + PCI_HEADERS + PCI_STEP - 1) / PCI_STEP * PCI_STEP;
 	return HEADROOM + (port->type == CONFIG_PORT_AF_XDP ? XDP_HEADROOM : 0u) +
 	       in_steps(port->mtu + FRAME_HEADERS);
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Any bytes as rtnetlink's description of an interface, and whatever comes out of it as facts to
-// judge. Held: names end, and a refusal has a text.
+// judge. Held: names end, a refusal has a text, and the filters list no group address.
 //
 // topic: port
 #include "dataplane/port/interface_link.h"
@@ -21,6 +21,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	uint32_t master;
 	int result = interface_link_read(data, size, &facts, &master);
 
+	struct interface_filters filters = {0};
+	require(interface_filters_read(data, size, 12, &filters) <= 1);
+	for (uint32_t i = 0; i < filters.mac_count && i < INTERFACE_MACS_MAX; i++)
+		require(!(filters.macs[i][0] & 1));
 	require(result <= 0);
 	require(strnlen(facts.name, sizeof(facts.name)) < sizeof(facts.name));
 	require(strnlen(facts.kind, sizeof(facts.kind)) < sizeof(facts.kind));

@@ -10,6 +10,7 @@ Runs in the machines of tests/kernel/matrix. CHECKS has words:
     small-pages     hugepages = no
     second-port     an af_xdp port stands before the NIC in the configuration
     shared-group    another device is in the NIC's IOMMU group, and vm.nr_hugepages reserves the pages
+    jumbo           the port can have an MTU of 9,000
     no-driver       at the end, DPDK loses its driver for the NIC
 """
 import os
@@ -17,7 +18,7 @@ import pathlib
 import re
 import signal
 
-from guest import CONFIG, DAEMONS, RELAY6, ROUTER6, WORDS, check_calls_survive
+from guest import CONFIG, DAEMONS, RELAY, RELAY6, ROUTER6, WORDS, check_calls_survive
 from guest import check_tls_and_a_letter, give_addresses, lay_network, open_channel, shell, start, wait_until_it_serves
 import lab
 from lab import check, expect
@@ -90,6 +91,8 @@ def _():
     if "second-port" in WORDS:
         shell("ip link add near up type veth peer name far; ip link set far up")
         text = text.replace("[dataplane]", "[dataplane]\nport = af_xdp:near")
+    if "jumbo" in WORDS:
+        text = re.sub(r"^memory = \d+", "memory = 512", text, flags=re.M)
     CONFIG.touch(mode=0o600)
     CONFIG.write_text(text)
     said = cards("take")
@@ -128,7 +131,7 @@ def _():
         with open(f"/sys/bus/pci/devices/{ADDRESS}/config", "r+b", buffering=0) as space:
             os.pwrite(space.fileno(), bytes([os.pread(space.fileno(), 1, 4)[0] & ~4]), 4)
         if count == 2:
-            shell("ip link set eth0 address 02:00:00:00:00:99")  # as if the host had changed the NIC's
+            shell("ip link set eth0 address 02:00:00:00:00:99")  # the NIC must take the operator's address
         DAEMONS["dataplane"].send_signal(signal.SIGUSR1)
         lab.wait_for(lambda: LOG.read_text().count("are open again") == count or DAEMONS["dataplane"].poll(), 120, "the port")
         shell("ip -n card-world neighbour flush all")
@@ -136,6 +139,35 @@ def _():
         if "ipv6" in WORDS:
             expect("ping by IPv6", lab.run_in("world", "ping", "-c1", "-w30", RELAY6).returncode, 0)
         talk()
+
+
+def answers(address, size=56):
+    lab.wait_for(lambda: lab.run_in("world", "ping", "-c1", "-W2", "-Mdo", f"-s{size}", address).returncode == 0, 15,
+                 f"{address} to answer a ping of {size} bytes")
+
+
+@check_if(WHOLE, "a VLAN and the MAC address of VRRP are reachable, and the port follows an MTU of 9,000 or sets it back")
+def _():
+    world = "ip -n card-world"
+    shell(f"""ip link add link eth0 name tagged up type vlan id 100; ip address add 11.0.100.1/24 dev tagged
+              {world} link add link wire name tagged up type vlan id 100; {world} address add 11.0.100.2/24 dev tagged""")
+    try:
+        answers("11.0.100.1")  # before the macvlan, whose promiscuous mode lets in each VLAN
+        shell("ip link set eth0 mtu 9000")
+        if "jumbo" in WORDS:
+            lab.wait_for(lambda: LOG.read_text().count("are open again") == 3, 120, "the port")
+            shell(f"{world} link set wire mtu 9000")
+            answers(RELAY, 8972)
+        else:
+            lab.wait_for(lambda: "is back at 1500" in LOG.read_text(), 60, "the MTU to go back")
+            says(shell("ip link show eth0"), "mtu 1500")
+        answers("11.0.100.1", 1472)
+        shell(f"""ip link add link eth0 name vrrp address 00:00:5e:00:01:01 up type macvlan; ip address add 11.0.0.9/32 dev vrrp
+                  {world} neighbour replace 11.0.0.9 lladdr 00:00:5e:00:01:01 dev wire""")
+        answers("11.0.0.9")
+        talk()
+    finally:
+        shell(f"ip link delete tagged; ip link delete vrrp || true; {world} link set wire mtu 1500")
 
 
 @check("the dataplane stops cleanly; after its second start it relays by UDP and TLS, and a letter arrives")

@@ -7,6 +7,7 @@
 
 #include <errno.h>
 #include <signal.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
@@ -33,7 +34,8 @@ static void deliver(struct cable_queue *queue, const struct cable_frame *frame)
 {
 	if (queue->written - queue->taken == CABLE_SLOTS)
 		return;
-	queue->frames[queue->written % CABLE_SLOTS] = *frame;
+	memcpy(&queue->frames[queue->written % CABLE_SLOTS], frame,
+		offsetof(struct cable_frame, bytes) + frame->length);
 	queue->written++;
 	eventfd_write(queue->interrupt, 1);
 }
@@ -50,7 +52,7 @@ static void *read_frames(void *argument)
 			return NULL;
 		frame.length = (uint16_t)length;
 		pthread_mutex_lock(&cable->lock);
-		if (cable->started)
+		if (cable->started && nic_accepts(&cable->nic, frame.bytes, frame.length))
 			deliver(&cable->queues[queue_of(&cable->nic, &frame)], &frame);
 		pthread_mutex_unlock(&cable->lock);
 	}
@@ -63,6 +65,7 @@ int cable_plug(struct cable *cable, int tap)
 	for (unsigned q = 0; q < CABLE_QUEUES; q++) {
 		struct cable_queue *queue = &cable->queues[q];
 		cable->handles[q] = queue;
+		queue->nic = &cable->nic;
 		queue->tap = tap;
 		queue->interrupt = eventfd(0, EFD_NONBLOCK);
 		if (queue->interrupt < 0)
@@ -91,6 +94,8 @@ uint16_t cable_receive(void *handle, struct rte_mbuf **buffers, uint16_t most)
 		struct rte_mbuf *buffer = rte_pktmbuf_alloc(queue->pool);
 		if (!buffer)
 			break;
+		if (frame->length > rte_pktmbuf_tailroom(buffer))
+			abort(); // a NIC would overwrite memory, or chain buffers
 		memcpy(rte_pktmbuf_mtod(buffer, void *), frame->bytes, frame->length);
 		buffer->pkt_len = buffer->data_len = frame->length;
 		buffers[count++] = buffer;
@@ -104,7 +109,8 @@ uint16_t cable_transmit(void *handle, struct rte_mbuf **buffers, uint16_t count)
 	uint16_t sent = 0;
 	for (; sent < count; sent++) {
 		struct rte_mbuf *buffer = buffers[sent];
-		if (write(queue->tap, rte_pktmbuf_mtod(buffer, void *), buffer->data_len) < 0)
+		if (nic_carries(queue->nic, buffer->data_len) &&
+			write(queue->tap, rte_pktmbuf_mtod(buffer, void *), buffer->data_len) < 0)
 			break;
 		rte_pktmbuf_free(buffer);
 	}

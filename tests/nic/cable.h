@@ -8,9 +8,10 @@
 
 #include <pthread.h>
 
-enum { CABLE_QUEUES = 64, CABLE_SLOTS = 256, CABLE_FRAME_MAX = 1518 };
+enum { CABLE_QUEUES = 64, CABLE_SLOTS = 256, CABLE_FRAME_MAX = 10240 };
 
 struct cable_queue {
+	const struct nic *nic;
 	int tap, interrupt;
 	struct rte_mempool *pool;
 	_Atomic unsigned written; // cable thread: rw, worker: ro

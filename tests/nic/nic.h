@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A model of a NIC and its DPDK driver: the settings that it takes, and the queue that it chooses
-// for a UDP datagram. See README.md. The caller serialises the calls on one NIC. Functions that
-// can fail return 0 or a negative errno.
+// A model of a NIC and its DPDK driver: the settings that it takes, the frames that it accepts, and
+// the queue that it chooses for a UDP datagram. See README.md. The caller serialises the calls on
+// one NIC. Functions that can fail return 0 or a negative errno.
 #pragma once
 
 #include <rte_ethdev.h>
@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum { NIC_TABLE_MAX = 2048, NIC_KEY_MAX = 52, NIC_RULES_MAX = 256 };
+enum { NIC_TABLE_MAX = 2048, NIC_KEY_MAX = 52, NIC_RULES_MAX = 256, NIC_MACS_MAX = 16 };
 
 // How many entries the redirection table has.
 enum nic_sizing {
@@ -37,6 +37,14 @@ enum nic_masking {
 	NIC_NO_FLOW_API,
 };
 
+// What becomes of frames for other MAC addresses than the NIC's own.
+enum nic_unicast {
+	NIC_UNICAST_OPEN,      // it takes further addresses and promiscuous mode
+	NIC_UNICAST_UNTRUSTED, // promiscuous mode is confirmed and ignored; the host limits
+			       // addresses
+	NIC_UNICAST_FIXED,     // it takes neither
+};
+
 struct nic_profile {
 	const char *name, *driver;
 	uint16_t reported_queues;
@@ -48,7 +56,11 @@ struct nic_profile {
 	enum nic_keying keying;
 	enum nic_masking masking;
 	bool no_rule_to_queue_0;
-	bool deaf; // no setting has an effect
+	uint16_t mtu_max;     // as reported
+	uint16_t mtu_granted; // the configuration refuses more; 0: all that it reports
+	enum nic_unicast unicast;
+	uint16_t vlans_max; // it passes only the VLANs that were added; 0: it passes all
+	bool deaf;          // no RSS setting has an effect
 };
 
 struct nic_hash {
@@ -66,6 +78,12 @@ struct nic {
 	uint16_t queues, entries, table[NIC_TABLE_MAX];
 	struct nic_hash stored, active; // in the driver; in the NIC
 	struct nic_rule rules[NIC_RULES_MAX];
+	uint16_t mtu;
+	struct rte_ether_addr macs[NIC_MACS_MAX]; // its own is the first; zero: unused
+	bool promiscuous;
+	int vlan_offloads;
+	uint16_t vlan_count;
+	bool vlans[RTE_ETHER_MAX_VLAN_ID + 1];
 };
 
 // nic_profiles.c. Returns NULL if no profile has this name.
@@ -83,6 +101,16 @@ int nic_table_query(const struct nic *nic, struct rte_eth_rss_reta_entry64 *tabl
 
 // Returns the queue of a datagram. `words` has its addresses and ports, as for rte_softrss.
 uint16_t nic_queue(const struct nic *nic, bool ipv6, uint32_t *words);
+
+// nic_frames.c. The calls mirror those of rte_ethdev.h.
+int nic_mac_add(struct nic *nic, const struct rte_ether_addr *mac);
+int nic_mac_remove(struct nic *nic, const struct rte_ether_addr *mac);
+int nic_set_promiscuous(struct nic *nic, bool on);
+int nic_vlan_filter(struct nic *nic, uint16_t vlan, bool on);
+
+// Return whether the MTU lets a frame pass, and whether a frame also passes the receive filters.
+bool nic_carries(const struct nic *nic, size_t length);
+bool nic_accepts(const struct nic *nic, const uint8_t *frame, size_t length);
 
 // nic_rules.c. The calls mirror those of rte_flow.h, for eth / ipv4 or ipv6 / udp to a queue.
 int nic_rule_validate(const struct nic *nic, const struct rte_flow_item *pattern,

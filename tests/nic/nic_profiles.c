@@ -20,6 +20,7 @@ static const struct nic_profile profiles[] = {
 		// traffic, which applies it.
 		.keying = NIC_KEY_WITH_TABLE,
 		.masking = NIC_MASK_WORKS, // mlx5_flow_validate_item_udp
+		.mtu_max = UINT16_MAX,     // mlx5_dev_infos_get leaves the default
 	},
 	{
 		.name = "ice", // E810, with its DDP package
@@ -31,6 +32,7 @@ static const struct nic_profile profiles[] = {
 		// The flow director refuses a partial mask, but ice_register_parser puts the switch
 		// first, and ice_switch_parse_pattern keeps the mask.
 		.masking = NIC_MASK_WORKS,
+		.mtu_max = 9702, // ice_dev_info_get
 	},
 	{
 		.name = "i40e", // X710
@@ -42,6 +44,7 @@ static const struct nic_profile profiles[] = {
 		// i40e_flow_parse_fdir_pattern adds the port to the input set only for a full mask,
 		// and i40e_validate_input_set accepts an empty set.
 		.masking = NIC_MASK_MATCHES_ALL,
+		.mtu_max = 9702, // i40e_dev_info_get
 	},
 	{
 		.name = "iavf", // a virtual function of an X710 or E810
@@ -54,6 +57,12 @@ static const struct nic_profile profiles[] = {
 		// iavf_fdir_parse_pattern refuses a partial mask. iavf_fsub_check_action refuses a
 		// rule that names only a queue.
 		.masking = NIC_MASK_REFUSED,
+		.mtu_max = 9702,     // iavf_dev_info_get
+		.mtu_granted = 9000, // assumed: the MTU of the host's port
+		// iavf_config_promisc, iavf_dev_add_mac_addr and iavf_dev_vlan_filter_set ask the
+		// host. Assumed: it does not trust the function, and grants 8 VLANs.
+		.unicast = NIC_UNICAST_UNTRUSTED,
+		.vlans_max = 8,
 	},
 	{
 		.name = "bnxt", // BCM575xx, without TruFlow
@@ -66,6 +75,7 @@ static const struct nic_profile profiles[] = {
 		.resizing = NIC_SIZE_SAME,  // bnxt_reta_update_op
 		.masking = NIC_MASK_WORKS,  // bnxt_validate_and_parse_flow_type
 		.no_rule_to_queue_0 = true, // bnxt_validate_and_parse_flow
+		.mtu_max = 9574,            // bnxt_dev_info_get_op
 	},
 	{
 		.name = "ena", // an Elastic Network Adapter whose key is fixed
@@ -78,7 +88,9 @@ static const struct nic_profile profiles[] = {
 		// ena_rss_hash_set hides the refusal at the start, and returns it for an update.
 		// ena_get_rss_hash_key cannot read the device's own key.
 		.keying = NIC_KEY_NEVER,
-		.masking = NIC_NO_FLOW_API, // ena_dev_ops has no flow_ops_get
+		.masking = NIC_NO_FLOW_API,   // ena_dev_ops has no flow_ops_get
+		.mtu_max = 9216,              // ena_infos_get; assumed
+		.unicast = NIC_UNICAST_FIXED, // nor mac_addr_add or promiscuous_enable
 	},
 	{
 		.name = "deaf", // stands for a driver that has not been read
@@ -86,6 +98,7 @@ static const struct nic_profile profiles[] = {
 		.reported_queues = 64,
 		.key_size = 40,
 		.entries = 512,
+		.mtu_max = RTE_ETHER_MTU,
 		.deaf = true,
 	},
 };

@@ -13,8 +13,10 @@ enum { GROUP = RTE_ETH_RETA_GROUP_SIZE };
 
 void nic_probe(struct nic *nic, const struct nic_profile *profile)
 {
-	*nic = (struct nic){
-		.profile = profile, .entries = profile->entries, .stored.types = HASH_TYPES};
+	*nic = (struct nic){.profile = profile,
+		.entries = profile->entries,
+		.stored.types = HASH_TYPES,
+		.macs = {{{2, 0, 0, 0, 0, 1}}}};
 	// The NIC's own key is noise, and the same in each run.
 	uint32_t noise = 1;
 	for (unsigned i = 0; i < NIC_KEY_MAX; i++) {
@@ -32,6 +34,9 @@ void nic_describe(const struct nic *nic, struct rte_eth_dev_info *info)
 	info->hash_key_size = nic->profile->key_size;
 	info->reta_size = nic->entries;
 	info->flow_type_rss_offloads = HASH_TYPES;
+	info->max_mtu = nic->profile->mtu_max;
+	if (nic->profile->unicast != NIC_UNICAST_FIXED)
+		info->rx_offload_capa = RTE_ETH_RX_OFFLOAD_VLAN_FILTER;
 }
 
 static void store_hash(struct nic *nic, const struct rte_eth_rss_conf *hash)
@@ -60,6 +65,11 @@ int nic_configure(struct nic *nic, uint16_t queues, const struct rte_eth_conf *c
 		return -EINVAL;
 	if (profile->granted_queues && queues > profile->granted_queues)
 		return -EPERM; // iavf_dev_configure returns -1
+	const uint16_t granted = profile->mtu_granted ? profile->mtu_granted : profile->mtu_max;
+	if (configuration->rxmode.mtu > granted)
+		return -EINVAL;
+	nic->mtu =
+		(uint16_t)(configuration->rxmode.mtu ? configuration->rxmode.mtu : RTE_ETHER_MTU);
 	nic->queues = queues;
 	if (profile->sizing == NIC_TABLE_GROWS)
 		nic->entries = (uint16_t)((queues + GROUP - 1) / GROUP * GROUP);

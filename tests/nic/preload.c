@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Replaces calls of DPDK, so that the dataplane's one pci port is a modelled NIC. DPDK's null
 // device lies below it and answers all other calls. NIC_PROFILE names the profile, and NIC_CABLE
-// is the number of an inherited TAP descriptor.
+// is the number of an inherited TAP descriptor. After SIGUSR1, the next probe finds another MAC
+// address, as if the host of a virtual function had changed it.
 #include "tests/nic/cable.h"
 
 #include <rte_dev.h>
@@ -9,6 +10,7 @@
 
 #include <dlfcn.h>
 #include <errno.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -31,6 +33,12 @@ enum { ARGUMENTS_MAX = 128 };
 
 static struct cable cable;
 static const struct nic_profile *profile;
+static volatile sig_atomic_t renamed;
+
+static void rename_nic(int number)
+{
+	renamed = 1;
+}
 
 // ---- the bus ----
 
@@ -46,6 +54,7 @@ int rte_eal_init(int argc, char **argv)
 		fputs("the modelled NIC cannot start; check NIC_PROFILE and NIC_CABLE\n", stderr);
 		abort();
 	}
+	signal(SIGUSR1, rename_nic);
 	int count = 0;
 	for (int i = 0; i < argc; i++)
 		if (strncmp(argv[i], "-a", 2) != 0)
@@ -58,6 +67,7 @@ int rte_eal_init(int argc, char **argv)
 int rte_eal_hotplug_add(const char *busname, const char *devname, const char *drvargs)
 {
 	nic_probe(&cable.nic, profile);
+	cable.nic.macs[0].addr_bytes[4] = (uint8_t)renamed;
 	return REAL(rte_eal_hotplug_add)("vdev", NULL_DEVICE, "");
 }
 
@@ -129,6 +139,50 @@ int rte_eth_dev_rx_intr_enable(uint16_t port_id, uint16_t queue_id)
 int rte_eth_dev_rx_intr_disable(uint16_t port_id, uint16_t queue_id)
 {
 	return 0;
+}
+
+// ---- filters ----
+
+int rte_eth_macaddr_get(uint16_t port_id, struct rte_ether_addr *mac_addr)
+{
+	*mac_addr = cable.nic.macs[0];
+	return 0;
+}
+
+int rte_eth_dev_mac_addr_add(uint16_t port_id, struct rte_ether_addr *mac_addr, uint32_t pool)
+{
+	return LOCKED(nic_mac_add(&cable.nic, mac_addr));
+}
+
+int rte_eth_dev_mac_addr_remove(uint16_t port_id, struct rte_ether_addr *mac_addr)
+{
+	return LOCKED(nic_mac_remove(&cable.nic, mac_addr));
+}
+
+int rte_eth_promiscuous_enable(uint16_t port_id)
+{
+	return LOCKED(nic_set_promiscuous(&cable.nic, true));
+}
+
+int rte_eth_promiscuous_disable(uint16_t port_id)
+{
+	return LOCKED(nic_set_promiscuous(&cable.nic, false));
+}
+
+int rte_eth_dev_get_vlan_offload(uint16_t port_id)
+{
+	return cable.nic.vlan_offloads;
+}
+
+int rte_eth_dev_set_vlan_offload(uint16_t port_id, int offload_mask)
+{
+	LOCKED(cable.nic.vlan_offloads = offload_mask);
+	return 0;
+}
+
+int rte_eth_dev_vlan_filter(uint16_t port_id, uint16_t vlan_id, int on)
+{
+	return LOCKED(nic_vlan_filter(&cable.nic, vlan_id, on));
 }
 
 // ---- RSS and flow rules ----

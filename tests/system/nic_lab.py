@@ -33,6 +33,10 @@ def new_namespace():
     return open("/proc/thread-self/ns/net", "rb")
 
 
+def enter(namespace):
+    assert lab.LIBC.setns(namespace.fileno(), lab.CLONE_NEWNET) == 0
+
+
 def host(family, draw):
     """Returns a UDP socket whose address and port come from the random generator `draw`."""
     sock = socket.socket(socket.AF_INET if family == 4 else socket.AF_INET6, socket.SOCK_DGRAM)
@@ -44,24 +48,34 @@ def host(family, draw):
 class Relay(contextlib.ExitStack):
     """Both daemons, with one pci port. They serve within the `with` block."""
 
-    def __init__(self, profile, workers, families):
+    def __init__(self, profile, workers, families, memory=0, keep_calls="no"):
         super().__init__()
+        self.memory, self.keep_calls = memory or 256 + 56 * workers, keep_calls
         self.profile, self.workers, self.families = profile, workers, families
         self.folder = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory(prefix="nic.")))
 
     def __enter__(self):
         try:
-            outside = self.enter_context(new_namespace())
-            cable = self.lay_cable()
-            self.enter_context(new_namespace())
-            self.start(cable)
+            self.outside = self.enter_context(new_namespace())
+            self.cable = self.lay_cable()
+            self.own = self.enter_context(new_namespace())
+            self.start()
             ip(f"address add {LISTEN[4]}/24 dev relay0", "route add default via 11.0.0.2",
                f"address add {LISTEN[6]}/64 dev relay0 nodad", "route add default via 2a00:b10c::2")
-            assert lab.LIBC.setns(outside.fileno(), lab.CLONE_NEWNET) == 0
+            enter(self.outside)
         except BaseException:
             self.close()
             raise
         return self
+
+    @contextlib.contextmanager
+    def inside(self):
+        """Moves this thread to the relay's network namespace for a `with` block."""
+        enter(self.own)
+        try:
+            yield
+        finally:
+            enter(self.outside)
 
     def lay_cable(self):
         cable = os.open("/dev/net/tun", os.O_RDWR)
@@ -71,29 +85,47 @@ class Relay(contextlib.ExitStack):
            *(f"route add local {network} dev lo" for network in HOSTS.values()))
         return cable
 
-    def start(self, cable):
+    def start(self):
         for name in "run", "state":
             (self.folder / name).mkdir()
+        self.start_dataplane()
+        self.controlplane = self.spawn("controlplane")
+        self.wait_until_it_serves()
+
+    def start_dataplane(self):
         config = self.folder / "relay.conf"
         config.touch(0o600)
         config.write_text("\n".join([
             "[node]", f"run = {self.folder}/run", f"state = {self.folder}/state",
-            "[dataplane]", "port = pci:0000:01:00.0", f"workers = {self.workers}", f"memory = {256 + 56 * self.workers}",
-            "hugepages = no", "mappings = 32768", "keep-calls = no", "idle = sleep",
+            "[dataplane]", "port = pci:0000:01:00.0", f"workers = {self.workers}", f"memory = {self.memory}",
+            "hugepages = no", "mappings = 32768", f"keep-calls = {self.keep_calls}", "idle = sleep",
             "[address]", *(f"listen = {LISTEN[family]}" for family in self.families),
             "[turn]", "auth = open", "quota = 0", ""]))
-        model = {"LD_PRELOAD": str(lab.ROOT / "build/tests/nic.so"), "NIC_PROFILE": self.profile, "NIC_CABLE": str(cable),
+        model = {"LD_PRELOAD": str(lab.ROOT / "build/tests/nic.so"), "NIC_PROFILE": self.profile, "NIC_CABLE": str(self.cable),
                  "RUNTIME_DIRECTORY": str(self.folder)}
-        daemons = [self.spawn("dataplane", config, env=os.environ | model, pass_fds=[cable]), self.spawn("controlplane", config)]
+        self.dataplane = self.spawn("dataplane", env=os.environ | model, pass_fds=[self.cable])
 
+    def restart_dataplane(self):
+        """Kills the dataplane and starts it again. With keep_calls, the new one joins the TAP."""
+        self.dataplane.kill()
+        self.dataplane.wait()
+        lab.wait_for(lambda: not self.serves(), 15, "the control plane to miss the dataplane")
+        with self.inside():
+            self.start_dataplane()
+        self.wait_until_it_serves()
+
+    def serves(self):
+        return (self.ask("status") or {}).get("state") == "serving"
+
+    def wait_until_it_serves(self):
         def serves():
-            assert all(daemon.poll() is None for daemon in daemons), f"a daemon has ended: {self.log()}"
-            return (self.ask("status") or {}).get("state") == "serving"
+            assert self.dataplane.poll() is None and self.controlplane.poll() is None, f"a daemon has ended: {self.log()}"
+            return self.serves()
         lab.wait_for(serves, 60, lambda: f"the relay to serve: {self.log()}")
 
-    def spawn(self, name, config, **how):
+    def spawn(self, name, **how):
         with open(self.folder / "log", "ab") as log:
-            daemon = subprocess.Popen([BIN / f"relay-{name}", "-c", config], stderr=log, **how)
+            daemon = subprocess.Popen([BIN / f"relay-{name}", "-c", self.folder / "relay.conf"], stderr=log, **how)
         self.callback(daemon.wait)
         self.callback(daemon.kill)
         return daemon

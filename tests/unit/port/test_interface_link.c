@@ -104,12 +104,53 @@ static void the_kernels_error_is_passed_on(void **state)
 	assert_int_equal(interface_link_read(&answer, sizeof(answer), &facts, &master), -ENODEV);
 }
 
+// One message of a dump: a VLAN interface on the interface `parent`.
+static struct message a_vlan(const char *kind, uint32_t parent, uint16_t id, bool elsewhere)
+{
+	struct message out = {0}, info = {0}, data = {0};
+	struct nlmsghdr header = {.nlmsg_type = RTM_NEWLINK, .nlmsg_flags = NLM_F_MULTI};
+	const struct ifinfomsg link = {.ifi_type = ARPHRD_ETHER, .ifi_index = 40};
+	const uint32_t space = 1;
+
+	add(&out, &header, sizeof(header));
+	add(&out, &link, sizeof(link));
+	add_attribute(&out, IFLA_LINK, &parent, 4);
+	if (elsewhere)
+		add_attribute(&out, IFLA_LINK_NETNSID, &space, 4);
+	add_attribute(&data, IFLA_VLAN_ID, &id, 2);
+	add_attribute(&info, IFLA_INFO_KIND, kind, strlen(kind) + 1);
+	add_attribute(&info, IFLA_INFO_DATA | NLA_F_NESTED, data.bytes, data.length);
+	add_attribute(&out, IFLA_LINKINFO | NLA_F_NESTED, info.bytes, info.length);
+	header.nlmsg_len = (uint32_t)out.length;
+	memcpy(out.bytes, &header, sizeof(header));
+	return out;
+}
+
+static void only_the_vlans_of_the_interface_count(void **state)
+{
+	(void)state;
+	const struct message links[] = {a_vlan("vlan", 12, 100, false),
+		a_vlan("vlan", 13, 200, false), a_vlan("vlan", 12, 300, true),
+		a_vlan("macvlan", 12, 4, false), a_vlan("vlan", 12, 4094, false)};
+	struct interface_filters filters = {0};
+
+	for (size_t i = 0; i < sizeof(links) / sizeof(*links); i++)
+		assert_int_equal(
+			interface_filters_read(links[i].bytes, links[i].length, 12, &filters), 1);
+	for (unsigned id = 0; id < INTERFACE_VLANS; id++)
+		assert_int_equal(filters.vlans[id], id == 100 || id == 4094);
+	for (size_t length = 0; length < links[0].length; length++)
+		assert_int_equal(
+			interface_filters_read(links[0].bytes, length, 12, &filters), -EBADMSG);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(all_facts_are_read),
 		cmocka_unit_test(a_message_cut_short_is_refused),
 		cmocka_unit_test(the_kernels_error_is_passed_on),
+		cmocka_unit_test(only_the_vlans_of_the_interface_count),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,168 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// See tap_settings.h.
+
+#include "dataplane/server/tap_settings.h"
+
+#include "dataplane/api/messages.h"
+#include "dataplane/port/interface.h"
+#include "dataplane/port/port_pci.h"
+#include "dataplane/server/dataplane.h"
+#include "dataplane/server/ports.h"
+#include "dataplane/server/reopen.h"
+#include "dataplane/server/say.h"
+
+#include <rte_ether.h>
+
+#include <stdio.h>
+#include <string.h>
+
+enum {
+	SMALL_BUFFER_MTU = 2026, // the smallest buffer holds 2,048 bytes, with two VLAN tags
+	REASON_SIZE = 160,
+};
+
+// ---- the MTU ----
+
+// Returns 0 if the port has no TAP, or has none yet.
+static uint16_t mtu_of_tap(const struct port *port)
+{
+	struct interface_facts tap;
+	uint32_t master;
+	if (port->has_kernel || interface_link_ask(port->kernel_interface, 0, &tap, &master) != 0)
+		return 0;
+	return (uint16_t)RTE_MIN(tap.mtu, (uint32_t)UINT16_MAX);
+}
+
+static unsigned memory_for(struct dataplane *dataplane, struct port *port, uint16_t mtu)
+{
+	const uint16_t before = port->mtu;
+	port->mtu = mtu;
+	const unsigned mib = ports_footprint(dataplane).ample_mib;
+	port->mtu = before;
+	return mib;
+}
+
+// Returns 0 if the port can have this MTU. Otherwise returns the bit of enum api_tap, and a reason.
+static uint8_t find_obstacle(struct dataplane *dataplane, struct port *port, uint16_t mtu,
+	char reason[static REASON_SIZE])
+{
+	// All ports share their buffers, and one of AF_XDP must fit into a page.
+	if (!dataplane_may_reopen(dataplane) || ports_include(dataplane, CONFIG_PORT_AF_XDP)) {
+		snprintf(reason, REASON_SIZE, "it needs all ports to be pci or af_packet");
+		return API_TAP_MTU_PORT;
+	}
+	if (mtu > port->mtu_max) {
+		snprintf(reason, REASON_SIZE, "the NIC takes %u at most", port->mtu_max);
+		return API_TAP_MTU_PORT;
+	}
+	const unsigned mib = memory_for(dataplane, port, mtu);
+	if (mib <= dataplane->config->dataplane.memory)
+		return 0;
+	snprintf(reason, REASON_SIZE, "it needs [dataplane] memory = %u or more", mib);
+	return API_TAP_MTU_MEMORY;
+}
+
+void tap_settings_choose_mtus(struct dataplane *dataplane)
+{
+	for (unsigned p = 0; p < dataplane->port_count; p++) {
+		struct port *port = &dataplane->ports[p];
+		const uint16_t mtu = mtu_of_tap(port);
+		char reason[REASON_SIZE];
+		if (mtu <= port->mtu || find_obstacle(dataplane, port, mtu, reason) != 0)
+			continue;
+		port->mtu = port->mtu_tried = mtu;
+		port->mtu_fault = 0;
+	}
+}
+
+bool tap_settings_give_up_mtus(struct dataplane *dataplane)
+{
+	bool any = false;
+	for (unsigned p = 0; p < dataplane->port_count; p++) {
+		struct port *port = &dataplane->ports[p];
+		if (port->has_kernel || port->mtu == RTE_ETHER_MTU)
+			continue;
+		port->mtu = RTE_ETHER_MTU;
+		port->mtu_fault = API_TAP_MTU_MEMORY;
+		any = true;
+	}
+	return any;
+}
+
+// Explains why a port is open without an MTU that had no obstacle.
+static uint8_t explain_failure(const struct port *port, char reason[static REASON_SIZE])
+{
+	const bool memory = port->mtu_fault == API_TAP_MTU_MEMORY;
+	snprintf(reason, REASON_SIZE, "%s",
+		memory ? "the larger buffers did not fit into [dataplane] memory"
+		       : "the NIC did not start with it");
+	return memory ? API_TAP_MTU_MEMORY : API_TAP_MTU_PORT;
+}
+
+const struct port *tap_settings_watch_mtus(struct dataplane *dataplane)
+{
+	const struct port *growing = NULL;
+	for (unsigned p = 0; p < dataplane->port_count; p++) {
+		struct port *port = &dataplane->ports[p];
+		const uint16_t mtu = mtu_of_tap(port);
+		char reason[REASON_SIZE];
+		if (mtu <= (port->config->type == CONFIG_PORT_PCI ? port->mtu : SMALL_BUFFER_MTU))
+			continue;
+		uint8_t fault = find_obstacle(dataplane, port, mtu, reason);
+		// Each attempt interrupts the calls, and a network manager may repeat its setting.
+		if (fault == 0 && mtu == port->mtu_tried)
+			fault = explain_failure(port, reason);
+		if (fault == 0) {
+			growing = port;
+			continue;
+		}
+		port->mtu_fault = fault;
+		interface_set_mtu(port->kernel_interface, port->mtu);
+		dataplane_say(LOG_WARNING, "port %s: the MTU of %s is back at %u instead of %u: %s",
+			port->name, port->kernel_interface, port->mtu, mtu, reason);
+	}
+	return growing;
+}
+
+// ---- filters ----
+
+static void warn_of_filter(const struct port *port, const char *what, const char *effect)
+{
+	dataplane_say(LOG_WARNING,
+		"port %s: the NIC did not take %s of %s, so %s. If it is a virtual function, set "
+		"\"trust on\" for it on the host",
+		port->name, what, port->kernel_interface, effect);
+}
+
+static void follow_filters(struct port *port)
+{
+	struct nic_filters *filters = &port->filters;
+	const bool lacked_macs = filters->lacks_macs, lacked_vlans = filters->lacks_vlans;
+	const int index = interface_index(port->kernel_interface);
+	struct interface_filters wanted;
+	if (multicast_follow(&port->multicast, port->id, port->kernel_interface) != 0)
+		warn_of_filter(port, "all multicast groups", "IPv6 may be unreachable");
+	if (index <= 0 || interface_filters_ask((uint32_t)index,
+				  nic_filters_need_vlans(port->driver), &wanted) != 0)
+		return;
+	nic_filters_follow(filters, port->id, port->mac, &wanted);
+	if (filters->lacks_macs && !lacked_macs)
+		warn_of_filter(port, "all MAC addresses", "some are unreachable");
+	if (filters->lacks_vlans && !lacked_vlans)
+		warn_of_filter(port, "all VLANs", "some are unreachable");
+}
+
+void tap_settings_follow_filters(struct dataplane *dataplane)
+{
+	for (unsigned p = 0; p < dataplane->port_count; p++) {
+		struct port *port = &dataplane->ports[p];
+		if (port->config->type == CONFIG_PORT_PCI && port_pci_health(port) == PORT_HEALTHY)
+			follow_filters(port);
+	}
+}
+
+uint8_t tap_settings_faults(const struct port *port)
+{
+	return (uint8_t)(port->mtu_fault | (port->filters.lacks_macs ? API_TAP_MACS : 0) |
+			 (port->filters.lacks_vlans ? API_TAP_VLANS : 0));
+}
