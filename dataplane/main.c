@@ -129,6 +129,8 @@ static void say_what_is_served(const struct program *program)
 	const struct dataplane *dataplane = program->dataplane;
 	for (unsigned p = 0; p < dataplane->port_count; p++) {
 		const struct port *port = &dataplane->ports[p];
+		if (port->away)
+			continue;
 		dataplane_say(LOG_INFO, "port %s: %u queue%s%s%s", port->name, port->queues,
 			port->queues == 1 ? "" : "s",
 			port->kernel_interface[0] ? ", kernel interface " : "",
@@ -334,10 +336,16 @@ static int run(struct program *program)
 									 : RESTART_PLANNED);
 	if (result < 0)
 		restart_report_failure(program->config);
+	const int code = result < 0 ? EXIT_FAILED : EXIT_CLEAN;
+	if (!recovery_end(&program->dataplane->recovery)) {
+		dataplane_say(
+			LOG_WARNING, "the driver of a NIC does not answer; ending without it");
+		_exit(code);
+	}
 	serve_close(&program->serve);
 	dataplane_close(program->dataplane);
 	eal_stop();
-	return result < 0 ? EXIT_FAILED : EXIT_CLEAN;
+	return code;
 }
 
 int main(int argc, char **argv)

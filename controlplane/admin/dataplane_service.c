@@ -200,6 +200,14 @@ static void warn_of_steering(const struct api_port *port, struct warnings *warni
 
 static void warn_of_tap(const struct api_port *port, struct warnings *warnings)
 {
+	if (port->has_exception & API_TAP_AWAY)
+		status_warn(warnings,
+			"port %.63s carries nothing, because its NIC was reset or is missing: the "
+			"relay "
+			"takes it when it is back; if it stays away, see the log of "
+			"relay-dataplane, "
+			"and check with \"dpdk-devbind.py -s\" that it is bound to vfio-pci",
+			port->name);
 	if (port->has_exception & API_TAP_MTU_MEMORY)
 		status_warn(warnings,
 			"port %.63s has set the MTU of %.15s back, because larger buffers do not "

@@ -48,14 +48,14 @@ static inline const char *api_steering_name(unsigned way)
 	return way < sizeof(names) / sizeof(names[0]) ? names[way] : "unknown";
 }
 
-// Bits of api_port.has_exception. Each one after the first is a setting of the TAP that the port
-// could not follow.
+// Bits of api_port.has_exception. Each one after the first is a fault of a port with a TAP.
 enum api_tap {
 	API_TAP = 1,            // packets for the kernel go through a TAP
 	API_TAP_MTU_PORT = 2,   // the MTU was set back, because of the NIC or a port's type
 	API_TAP_MTU_MEMORY = 4, // the MTU was set back, because larger buffers do not fit
 	API_TAP_MACS = 8,       // the NIC has refused a MAC address
 	API_TAP_VLANS = 16,     // the NIC has refused a VLAN
+	API_TAP_AWAY = 32,      // the NIC is reset or missing
 };
 
 struct api_port {

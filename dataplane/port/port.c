@@ -162,8 +162,10 @@ int port_make(struct port *port, const struct config_port *config, unsigned inde
 	char error[static PORT_ERROR_SIZE])
 {
 	port->config = config;
+	port->index = (uint16_t)index;
 	port->queues = config->queues;
 	port->mtu = RTE_ETHER_MTU;
+	port->mtu_max = PORT_MTU_MAX;
 	port->program_file = -1;
 	for (unsigned q = 0; q < PORT_QUEUES_MAX; q++)
 		wake_by(&port->wake[q], -1);
@@ -185,6 +187,8 @@ int port_make(struct port *port, const struct config_port *config, unsigned inde
 			snprintf(port->kernel_interface, sizeof(port->kernel_interface), "relay%u",
 				index);
 	}
+	if (port->away)
+		return 0;
 	int result = make_device(port, index, error);
 	if (result)
 		return result;

@@ -3,8 +3,8 @@
 // buffer pool. Closing a port undoes its changes to the kernel's interface. On a kernel interface,
 // a BPF "steering program" (XDP or tc) separates the relay's packets from all other traffic.
 //
-// Only DPDK's main lcore calls these functions. The workers (packet threads) read only `id` and
-// `queue_owner` of struct port. These two do not change while workers run.
+// DPDK's main lcore calls these functions. The thread of server/recovery.h calls them for its own
+// copy of a pci port.
 #pragma once
 
 #include "dataplane/port/descriptors.h"
@@ -28,17 +28,20 @@ enum {
 	PORT_NAME_SIZE = 64,
 	PORT_QUEUES_MAX = INTERFACE_XDP_QUEUES_MAX,
 	PORT_DESCRIPTORS = 1024,
+	PORT_MTU_MAX = 10000, // of a pci port. mlx5 reports 65,535, which no buffer holds
 };
 
 struct rte_mempool;
 
 struct port {
-	uint16_t id; // DPDK's port id
+	uint16_t index; // its place in the configuration, by which all tables know it
+	uint16_t id;    // DPDK's port id, which may be another one after each port_make
 	const struct config_port *config;
 	char name[PORT_NAME_SIZE]; // as configured: "af_xdp:eth0"
 	char device[32];           // DPDK's device name
 	char driver[32];
 	uint16_t queues;
+	uint16_t pooled_queues; // for how many the pool has buffers
 	// For each queue, the id of the worker that owns it. server/queues.c assigns them.
 	uint16_t queue_owner[PORT_QUEUES_MAX];
 	struct wake wake[PORT_QUEUES_MAX];
@@ -72,6 +75,8 @@ struct port {
 	uint8_t mtu_fault;   // why the TAP's MTU was set back: one of enum api_tap, or 0
 	uint32_t frame_size; // bytes of one frame in the AF_PACKET rings
 	bool made, started;
+	// True while a pci port's NIC is reset or missing. Only server/recovery.h uses its device.
+	bool away;
 	char warning[INTERFACE_TEXT_SIZE]; // a warning about the interface or NIC; "": none
 	struct multicast multicast;        // the multicast groups that a pci port's NIC receives
 	struct nic_filters filters;        // its further MAC addresses and VLANs
@@ -102,6 +107,7 @@ int port_check(const struct config_port *config, char error[static PORT_ERROR_SI
 // the call:
 // - Zero *port, and then set `sleeps`, `may_lock` and `without_program`.
 // - If the port replaces an old one, call port_inherit.
+// - If `away` is set, the port gets its names and defaults, but no ethdev.
 int port_make(struct port *port, const struct config_port *config, unsigned index, unsigned workers,
 	char error[static PORT_ERROR_SIZE]);
 // Sets up the queues and starts the port. On a kernel interface, also configures the BPF steering

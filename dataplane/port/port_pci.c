@@ -13,8 +13,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
-
-enum { MTU_MAX = 10000 }; // mlx5 reports 65,535, which no buffer holds
+#include <unistd.h>
 
 // ---- resets ----
 
@@ -44,6 +43,8 @@ static int follow_events(uint16_t id)
 
 enum port_health port_pci_health(const struct port *port)
 {
+	if (port->away)
+		return PORT_AWAY;
 	return port->config->type == CONFIG_PORT_PCI ? health[port->id] : PORT_HEALTHY;
 }
 
@@ -69,13 +70,21 @@ int port_pci_probe(struct port *port, char error[static PORT_ERROR_SIZE])
 		words[0] ? "; DPDK says: " : "", words);
 }
 
-// Replaces the device by a fresh one, because drivers do not undo a failed start. It gets the
-// lowest free id, which is the one that it had.
+bool port_pci_is_missing(const struct port *port)
+{
+	char path[64];
+	snprintf(path, sizeof(path), "/sys/bus/pci/devices/%.31s", port->config->target);
+	return access(path, F_OK) != 0;
+}
+
+// Replaces the device by a fresh one, because drivers do not undo a failed start.
 static int probe_again(struct port *port, char error[static PORT_ERROR_SIZE])
 {
 	rte_eth_dev_close(port->id);
 	rte_eal_hotplug_remove("pci", port->device);
-	const int result = port_pci_probe(port, error);
+	int result = port_pci_probe(port, error);
+	if (result == 0)
+		result = rte_eth_dev_get_port_by_name(port->device, &port->id);
 	port->made = result == 0;
 	return result;
 }
@@ -93,7 +102,8 @@ void port_pci_take_limits(struct port *port, const struct rte_eth_dev_info *info
 	if (is_e1000(port))
 		most = 1;
 	// The buffers of e1000 are powers of two, so it would split a jumbo frame.
-	port->mtu_max = is_e1000(port) ? RTE_ETHER_MTU : (uint16_t)RTE_MIN(info->max_mtu, MTU_MAX);
+	port->mtu_max =
+		is_e1000(port) ? RTE_ETHER_MTU : (uint16_t)RTE_MIN(info->max_mtu, PORT_MTU_MAX);
 	if (port->config->queues == 0 && most > 0 && port->queues > most)
 		port->queues = most;
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Sets up a port on a PCI NIC that DPDK drives. This code probes the NIC, finds settings that it
 // accepts, and tracks whether its driver reports a reset. README.md in this folder compares the NIC
-// drivers. Only the main thread calls these functions. Functions that take `error` return 0, or a
+// drivers. The threads of port.h call these functions. Functions that take `error` return 0, or a
 // negative errno and a message.
 #pragma once
 
@@ -14,10 +14,13 @@ enum port_health {
 	PORT_RECOVERING, // the driver is recovering from an error: do not stop the device
 	// The driver has reported a reset or the end of a recovery: close and reopen the port.
 	PORT_RESET,
+	PORT_AWAY, // port->away is set
 };
 
 // Makes DPDK probe (attach) the PCI device, unless DPDK has already done so.
 int port_pci_probe(struct port *port, char error[static PORT_ERROR_SIZE]);
+// Returns true if the machine has no PCI device at the port's address.
+bool port_pci_is_missing(const struct port *port);
 // Sets port->mtu_max. Lowers port->queues to the device's maximum, unless the configuration sets
 // the number of queues.
 void port_pci_take_limits(struct port *port, const struct rte_eth_dev_info *info);

@@ -10,6 +10,7 @@
 #include "dataplane/server/native_requests.h"
 #include "dataplane/server/peer_review.h"
 #include "dataplane/server/publish.h"
+#include "dataplane/server/recovery.h"
 #include "dataplane/server/restart.h"
 #include "dataplane/server/circuit_requests.h"
 #include "dataplane/server/trunk_requests.h"
@@ -67,9 +68,10 @@ struct dataplane {
 	struct host *host;            // server/host.h; NULL: no door
 	struct front_server front;    // main: rw
 	struct xdp_cache xdp_cache;   // main: rw; its table: workers, too
-	struct port ports[PORTS_MAX]; // index: DPDK port id
+	struct port ports[PORTS_MAX]; // in the order of the configuration
 	struct port *earlier;         // the old ports while they are reopened; else NULL
 	unsigned port_count;
+	struct recovery recovery;
 	struct worker *workers[WORKERS_MAX];
 	unsigned worker_count;
 	unsigned lcores[WORKERS_MAX]; // EAL's lcore id of each worker

@@ -6,6 +6,7 @@
 #include "dataplane/port/interface.h"
 #include "dataplane/port/interface_link.h"
 #include "dataplane/port/lasting.h"
+#include "dataplane/port/port_error.h"
 #include "dataplane/port/port_pci.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/worker/taps.h"
@@ -30,7 +31,7 @@ static int add_queue(struct worker_machine *machine, const struct port *port)
 		return -errno;
 	snprintf(request.ifr_name, sizeof(request.ifr_name), "%s", port->kernel_interface);
 	if (ioctl(fd, TUNSETIFF, &request) == 0)
-		return taps_add(machine, port->id, fd);
+		return taps_add(machine, port->index, fd);
 	const int result = -errno;
 	close(fd);
 	return result;
@@ -57,12 +58,24 @@ int exception_open(const struct dataplane *dataplane, const struct port *port)
 		result = add_queue(dataplane->workers[w]->machine, port);
 	if (result)
 		return result;
-	lasting_add(dataplane->workers[0]->machine->taps->queues[port->id]);
-	if (!exists || !keeps_mac(port, &facts))
+	lasting_add(dataplane->workers[0]->machine->taps->queues[port->index]);
+	if (!port->away && (!exists || !keeps_mac(port, &facts)))
 		result = interface_set_mac(port->kernel_interface, port->mac);
 	if (result == 0)
 		result = interface_set_up(port->kernel_interface);
 	return result;
+}
+
+int exception_renew_mac(
+	const struct port *port, const uint8_t before[static 6], char error[static PORT_ERROR_SIZE])
+{
+	if (port->has_kernel || interface_index(port->kernel_interface) <= 0 ||
+		memcmp(before, port->mac, sizeof(port->mac)) == 0)
+		return 0;
+	const int result = interface_set_mac(port->kernel_interface, port->mac);
+	return result ? port_fail(error, port, result, "setting the MAC of %s: %s",
+				port->kernel_interface, strerror(-result))
+		      : 0;
 }
 
 static int query_tap(const struct port *port, struct interface_facts *out)
@@ -83,22 +96,23 @@ uint64_t exception_drops(const struct dataplane *dataplane)
 	return sum;
 }
 
-// Tells if the driver knows the state of a cable. That of tap cannot see an interface that has
-// moved to another network namespace.
-static bool knows_link(const struct port *port)
+static bool has_link(const struct port *port)
 {
-	if (port->config->type == CONFIG_PORT_TAP)
-		return interface_index(port->config->target) != 0;
-	return port->config->type == CONFIG_PORT_PCI && port_pci_health(port) == PORT_HEALTHY;
+	struct rte_eth_link link;
+	// The driver of tap cannot see an interface that has moved to another network namespace.
+	const bool knows = port->config->type == CONFIG_PORT_PCI ||
+			   (port->config->type == CONFIG_PORT_TAP &&
+				   interface_index(port->config->target) != 0);
+	return port_pci_health(port) == PORT_HEALTHY &&
+	       (!knows || rte_eth_link_get_nowait(port->id, &link) != 0 ||
+		       link.link_status == RTE_ETH_LINK_UP);
 }
 
 void exception_follow_link(const struct dataplane *dataplane, const struct port *port)
 {
-	struct rte_eth_link link;
-	int carrier = !knows_link(port) || rte_eth_link_get_nowait(port->id, &link) != 0 ||
-		      link.link_status == RTE_ETH_LINK_UP;
+	int carrier = has_link(port);
 	// The kernel ignores a state that it has already.
-	ioctl(dataplane->workers[0]->machine->taps->queues[port->id], TUNSETCARRIER, &carrier);
+	ioctl(dataplane->workers[0]->machine->taps->queues[port->index], TUNSETCARRIER, &carrier);
 	// After any other link's event, the kernel delays ours by up to 1 s, and TCP backs off
 	// meanwhile. Since Linux 6.8, a query of the link ends that delay.
 	struct interface_facts tap;

@@ -5,19 +5,26 @@
 // moves the frames of its own queue (worker/taps.h). Main lcore.
 #pragma once
 
+#include "dataplane/port/port.h"
+
 #include <stdint.h>
 
 struct dataplane;
-struct port;
 
 // Creates the TAP called port->kernel_interface, gives each worker a queue, and brings it up.
 // Joins the previous dataplane's TAP if the keeper holds it, so its MTU, addresses and routes stay.
 // Returns 0 or a negative errno: -EEXIST another interface has that name.
 int exception_open(const struct dataplane *dataplane, const struct port *port);
 
+// Gives the TAP the MAC address of a port that was opened again, if that differs from `before`. A
+// host resets a virtual function to change it. Otherwise the TAP keeps its address, which the
+// operator may have set. Returns 0, or a negative errno and a message.
+int exception_renew_mac(const struct port *port, const uint8_t before[static 6],
+	char error[static PORT_ERROR_SIZE]);
+
 // Returns how many of its own frames the kernel has dropped at all TAPs, mostly at a full queue.
 uint64_t exception_drops(const struct dataplane *dataplane);
 
 // Gives the TAP a carrier while the port has a link. So the kernel, routing daemons and the
-// relay's own next hops notice a pulled cable.
+// relay's own next hops notice a pulled cable, or a NIC that is away.
 void exception_follow_link(const struct dataplane *dataplane, const struct port *port);

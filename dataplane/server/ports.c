@@ -3,12 +3,17 @@
 
 #include "dataplane/server/ports.h"
 
+#include "dataplane/port/interface.h"
+#include "dataplane/port/lasting.h"
+#include "dataplane/port/port_error.h"
+#include "dataplane/port/port_pci.h"
 #include "dataplane/port/scrub.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/pool.h"
 #include "dataplane/server/privileges.h"
 #include "dataplane/server/progress.h"
 #include "dataplane/server/queues.h"
+#include "dataplane/server/say.h"
 #include "dataplane/server/tap_settings.h"
 #include "dataplane/steering/steering.h"
 #include "dataplane/table/next_hops.h"
@@ -37,41 +42,73 @@ static void tell(const char *doing, const struct config_port *config)
 	progress_step(step);
 }
 
+struct port ports_blank(const struct dataplane *dataplane)
+{
+	return (struct port){
+		.sleeps = dataplane->config->dataplane.idle == CONFIG_IDLE_SLEEP,
+		.may_lock = sandbox_has_capability(CAP_IPC_LOCK),
+		.without_program = privileges_without_programs(),
+	};
+}
+
+// Tells if a port that has failed may be away until its NIC is back. At the start, that is a NIC
+// that is missing, or one that the previous dataplane had. Any other failure is for the operator.
+static bool may_be_away(const struct dataplane *dataplane, const struct port *port)
+{
+	if (port->config->type != CONFIG_PORT_PCI)
+		return false;
+	if (dataplane->earlier)
+		return true;
+	unsigned others = dataplane->config->dataplane.port_count - 1;
+	for (unsigned p = 0; p < dataplane->port_count; p++)
+		others -= dataplane->ports[p].away;
+	return others > 0 &&
+	       (port_pci_is_missing(port) ||
+		       (lasting_inherited() && interface_index(port->kernel_interface) > 0));
+}
+
+// Returns `result`, or 0 if the relay goes on without the port.
+static int go_on_without(const struct dataplane *dataplane, struct port *port, int result,
+	char error[static DATAPLANE_ERROR_SIZE])
+{
+	if (result == 0 || !may_be_away(dataplane, port))
+		return result;
+	if (port_pci_is_missing(port))
+		port_fail(
+			error, port, result, "this machine has no such PCI device (\"lspci -D\")");
+	dataplane_say(LOG_WARNING, "%s. Serving without this port until its NIC is there", error);
+	error[0] = '\0';
+	port_close(port);
+	port->away = true;
+	return 0;
+}
+
 static int make_ports(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_SIZE])
 {
 	const struct config *config = dataplane->config;
 	for (unsigned i = 0; i < config->dataplane.port_count; i++) {
-		struct port port = {
-			.sleeps = config->dataplane.idle == CONFIG_IDLE_SLEEP,
-			.may_lock = sandbox_has_capability(CAP_IPC_LOCK),
-			.without_program = privileges_without_programs(),
-		};
-		// DPDK gives out the lowest free id. In their earlier order, ports keep theirs.
+		struct port port = ports_blank(dataplane);
 		struct port *earlier = dataplane->earlier ? &dataplane->earlier[i] : NULL;
-		const struct config_port *wanted =
-			earlier ? earlier->config : &config->dataplane.ports[i];
-		if (earlier)
+		const struct config_port *wanted = &config->dataplane.ports[i];
+		if (earlier) {
 			port_inherit(&port, earlier);
+			port.away = earlier->away;
+		}
 		tell("making the port of", wanted);
-		int result = port_make(&port, wanted, (unsigned)(wanted - config->dataplane.ports),
-			config->dataplane.workers, error);
+		int result = port_make(&port, wanted, i, config->dataplane.workers, error);
+		result = go_on_without(dataplane, &port, result, error);
 		if (result) {
 			if (earlier)
 				port_inherit(earlier, &port); // for the next attempt
 			port_close(&port);
 			return result;
 		}
-		// DPDK numbers PCI devices before ours; everybody here goes by its numbers.
-		if (port.id >= PORTS_MAX || dataplane->ports[port.id].made) {
-			port_close(&port);
-			snprintf(error, DATAPLANE_ERROR_SIZE,
-				"port %s: DPDK has created more devices than are configured",
-				port.name);
-			return -EINVAL;
+		if (earlier && port.away) {
+			memcpy(port.mac, earlier->mac, sizeof(port.mac));
+			steering_copy_plan(&port.ways, &earlier->ways);
 		}
-		dataplane->ports[port.id] = port;
-		if (port.id >= dataplane->port_count)
-			dataplane->port_count = port.id + 1u;
+		port.pooled_queues = port.queues;
+		dataplane->ports[dataplane->port_count++] = port;
 	}
 	return 0;
 }
@@ -148,8 +185,8 @@ struct steering_relay ports_steering(struct dataplane *dataplane)
 		out.ports[p] = (struct steering_port){
 			.id = port->id,
 			.queues = port->queues,
-			.made = port->made,
-			.started = port->started,
+			.made = port->made && !port->away,
+			.started = port->started && !port->away,
 			.queue_owner = port->queue_owner,
 			.config = port->config,
 			.ways = &port->ways,
@@ -190,10 +227,11 @@ int ports_start(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_S
 	for (unsigned p = 0; p < dataplane->port_count; p++) {
 		struct port *port = &dataplane->ports[p];
 		tell("opening the port of", port->config);
-		int result = port_start(port, dataplane->pool, &steer, error);
+		int result = port->away ? 0 : port_start(port, dataplane->pool, &steer, error);
+		result = go_on_without(dataplane, port, result, error);
 		if (result == 0)
 			result = next_hops_port(
-				dataplane->next_hops, port->id, port->kernel_interface);
+				dataplane->next_hops, port->index, port->kernel_interface);
 		if (result)
 			return result;
 	}

@@ -25,3 +25,5 @@ void ports_close(struct dataplane *dataplane);
 void ports_free_buffers(struct dataplane *dataplane);
 // Returns true if a port of this type is open.
 bool ports_include(const struct dataplane *dataplane, enum config_port_type type);
+// Returns a port that is ready for port_make.
+struct port ports_blank(const struct dataplane *dataplane);

@@ -19,23 +19,26 @@
 
 static int add_queue(struct worker_machine *machine, struct port *port, uint16_t queue)
 {
-	if (port->config->type == CONFIG_PORT_SOCKET)
+	if (port->config->type == CONFIG_PORT_SOCKET || port->away)
 		return 0;
 	if (machine->queue_count == MACHINE_QUEUES_MAX)
 		return -ENOSPC;
 	struct machine_queue *entry = &machine->queues[machine->queue_count++];
-	entry->port = port->id;
+	entry->port = port->index;
+	entry->device = port->id;
 	entry->queue = queue;
 	entry->vlan_reported = port->vlan_reported;
 	entry->memif = port->memif;
-	entry->sends_to = port->id;
+	entry->sends_to = port->index;
 	entry->audit = port->queues > 1 ? &port->ways.audit : NULL;
 	entry->audit_round = 0;
+	entry->full_bursts = 0;
 	entry->packet_ring = port->packet_ring[queue];
 	entry->wake = port->wake[queue];
-	struct machine_transmit *transmit = &machine->transmit[port->id];
+	struct machine_transmit *transmit = &machine->transmit[port->index];
 	if (!transmit->own) {
 		transmit->own = true;
+		transmit->device = port->id;
 		transmit->queue = queue;
 		transmit->memif = port->memif;
 		transmit->xdp = port->config->type == CONFIG_PORT_AF_XDP;
@@ -75,8 +78,9 @@ static void lend_queues(struct dataplane *dataplane)
 		machine->worker_count = dataplane->worker_count;
 		for (unsigned p = 0; p < dataplane->port_count; p++) {
 			const struct port *port = &dataplane->ports[p];
-			struct machine_transmit *transmit = &machine->transmit[port->id];
+			struct machine_transmit *transmit = &machine->transmit[port->index];
 			assert(port->queues > 0);
+			transmit->away = port->away;
 			if (!transmit->own)
 				transmit->owner = port->queue_owner[w % port->queues];
 		}

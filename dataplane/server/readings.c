@@ -154,7 +154,7 @@ static bool port_item(struct dataplane *dataplane, uint32_t position, struct api
 	struct port *port = &dataplane->ports[position];
 	struct rte_eth_link link = {0};
 	struct rte_eth_stats stats = {0};
-	out->port = port->id;
+	out->port = port->index;
 	out->queues = port->queues;
 	out->has_exception = port->has_kernel ? 0 : API_TAP | tap_settings_faults(port);
 	out->stalls = port->stalls;
@@ -172,6 +172,10 @@ static bool port_item(struct dataplane *dataplane, uint32_t position, struct api
 	if (port->config->type == CONFIG_PORT_SOCKET) {
 		out->up = true;
 		socket_port_count(dataplane, out);
+		return true;
+	}
+	if (port->away) {
+		out->has_exception |= API_TAP_AWAY;
 		return true;
 	}
 	if (rte_eth_link_get_nowait(port->id, &link) == 0) {

@@ -4,9 +4,8 @@
 
 #include "dataplane/server/reopen.h"
 
-#include "dataplane/port/interface.h"
-#include "dataplane/port/port_error.h"
 #include "dataplane/port/port_kernel.h"
+#include "dataplane/server/exception.h"
 #include "dataplane/server/host.h"
 #include "dataplane/server/ports.h"
 #include "lib/sandbox/watchdog.h"
@@ -20,7 +19,6 @@
 enum {
 	ATTEMPTS = 5,
 	PAUSE_MS = 100,
-	PCI_PATIENCE_MS = 30000, // a virtual function is away while its host resets the NIC
 };
 
 bool dataplane_may_reopen(const struct dataplane *dataplane)
@@ -42,33 +40,12 @@ static void let_go(struct dataplane *dataplane, struct port earlier[static PORTS
 		held_drop(worker->mappings->held);
 		memset(&worker->machine->launder, 0, sizeof(worker->machine->launder));
 	}
-	for (unsigned p = 0; p < dataplane->port_count; p++) {
-		if (!dataplane->ports[p].config)
-			continue; // the last attempt did not get so far
-		earlier[p].config = dataplane->ports[p].config;
+	for (unsigned p = 0; p < dataplane->port_count; p++)
 		port_inherit(&earlier[p], &dataplane->ports[p]);
-	}
 	ports_close(dataplane);
 	memset(dataplane->ports, 0, sizeof(dataplane->ports));
 	dataplane->port_count = 0;
 	ports_free_buffers(dataplane);
-}
-
-// Gives a TAP its NIC's MAC address, if that has changed. A host resets a virtual function to
-// change it. Otherwise the TAP keeps its address, which the operator may have set.
-static int renew_macs(const struct dataplane *dataplane, char error[static DATAPLANE_ERROR_SIZE])
-{
-	for (unsigned p = 0; p < dataplane->port_count; p++) {
-		const struct port *port = &dataplane->ports[p];
-		if (port->has_kernel || interface_index(port->kernel_interface) <= 0 ||
-			memcmp(dataplane->earlier[p].mac, port->mac, sizeof(port->mac)) == 0)
-			continue;
-		const int result = interface_set_mac(port->kernel_interface, port->mac);
-		if (result)
-			return port_fail(error, port, result, "setting the MAC of %s: %s",
-				port->kernel_interface, strerror(-result));
-	}
-	return 0;
 }
 
 static int open_all(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_SIZE])
@@ -76,8 +53,9 @@ static int open_all(struct dataplane *dataplane, char error[static DATAPLANE_ERR
 	int result = ports_make(dataplane, error);
 	if (result == 0)
 		result = ports_start(dataplane, error);
-	if (result == 0)
-		result = renew_macs(dataplane, error);
+	for (unsigned p = 0; result == 0 && p < dataplane->port_count; p++)
+		result =
+			exception_renew_mac(&dataplane->ports[p], dataplane->earlier[p].mac, error);
 	if (result == 0 && dataplane->host)
 		result = host_filter(dataplane->host);
 	if (result == 0)
@@ -88,20 +66,14 @@ static int open_all(struct dataplane *dataplane, char error[static DATAPLANE_ERR
 int dataplane_reopen(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_SIZE])
 {
 	static struct port earlier[PORTS_MAX];
-	const uint64_t end_ms = ports_include(dataplane, CONFIG_PORT_PCI)
-					? dataplane_now_ms() + PCI_PATIENCE_MS
-					: 0;
 	int result = -EAGAIN;
-	memset(earlier, 0, sizeof(earlier));
-	for (unsigned p = 0; p < dataplane->port_count; p++)
-		memcpy(earlier[p].mac, dataplane->ports[p].mac, sizeof(earlier[p].mac));
 	error[0] = '\0';
 	dataplane_stop(dataplane);
+	memcpy(earlier, dataplane->ports, sizeof(earlier));
 	dataplane->earlier = earlier;
 	// Live mappings are worth more than one attempt: memory may be short for a moment only, and
 	// an interface that was just made may still change.
-	for (unsigned attempt = 0;
-		result != 0 && (attempt < ATTEMPTS || dataplane_now_ms() < end_ms); attempt++) {
+	for (unsigned attempt = 0; result != 0 && attempt < ATTEMPTS; attempt++) {
 		watchdog_feed();
 		if (attempt > 0)
 			usleep(PAUSE_MS * 1000);

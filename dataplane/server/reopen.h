@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Opens the ports a second time while allocations live: an interface was deleted and made again,
-// the kernel no longer takes a port's packets, a NIC was reset, or an MTU has risen. Ports share
+// the kernel no longer takes a port's packets, or an MTU has risen. Ports share
 // their buffers, and what a broken one holds of them is lost. So all ports get new buffers, and the
 // workers stop meanwhile.
 #pragma once
@@ -10,5 +10,6 @@
 // Returns true if all ports are kernel interfaces or NICs. Others have a far end that would see
 // them go.
 bool dataplane_may_reopen(const struct dataplane *dataplane);
-// Main lcore, while the workers run. 0, or -errno and a message: then no port is open.
+// Main lcore, while the workers run and recovery_is_busy is false. A pci port that fails is left
+// away. 0, or -errno and a message: then no port is open.
 int dataplane_reopen(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_SIZE]);

@@ -65,6 +65,8 @@ static const struct port *find_changed(const struct dataplane *dataplane)
 static bool all_can_open(const struct dataplane *dataplane)
 {
 	char error[PORT_ERROR_SIZE];
+	if (recovery_is_busy(&dataplane->recovery))
+		return false;
 	for (unsigned p = 0; p < dataplane->port_count; p++)
 		if (port_check(dataplane->ports[p].config, error) != 0 ||
 			port_pci_health(&dataplane->ports[p]) == PORT_RECOVERING)
@@ -148,18 +150,16 @@ static bool watch_sockets(struct watch *watch, struct dataplane *dataplane, uint
 
 // ---- NICs of pci ports ----
 
-static bool watch_resets(struct dataplane *dataplane)
+static bool watch_resets(struct dataplane *dataplane, uint64_t now_ms)
 {
-	for (unsigned p = 0; p < dataplane->port_count; p++) {
-		const struct port *port = &dataplane->ports[p];
-		if (port_pci_health(port) != PORT_RESET || !all_can_open(dataplane))
-			continue;
-		const bool may_reopen = dataplane_may_reopen(dataplane);
-		dataplane_say(LOG_WARNING, "port %s: the NIC was reset; %s", port->name,
-			may_reopen ? "opening it again" : "start relay-dataplane again");
-		return may_reopen && open_again(dataplane);
+	const enum recovery_need need = recovery_tick(dataplane, now_ms);
+	if (need != RECOVERY_NEEDS_BUFFERS)
+		return need == RECOVERY_FINE;
+	if (!dataplane_may_reopen(dataplane)) {
+		dataplane_say(LOG_ERR, "packet buffers are lost; start relay-dataplane again");
+		return false;
 	}
-	return true;
+	return !all_can_open(dataplane) || open_again(dataplane);
 }
 
 static bool watch_mtus(struct dataplane *dataplane)
@@ -199,10 +199,11 @@ static bool watch_steering(struct dataplane *dataplane)
 
 bool watch_tick(struct watch *watch, struct dataplane *dataplane, uint64_t now_ms)
 {
+	if (!watch_resets(dataplane, now_ms))
+		return false;
 	if (now_ms - watch->sockets_ms >= STALL_LOOK_MS) {
 		watch->sockets_ms = now_ms;
-		if (!watch_sockets(watch, dataplane, now_ms) || !watch_resets(dataplane) ||
-			!watch_steering(dataplane))
+		if (!watch_sockets(watch, dataplane, now_ms) || !watch_steering(dataplane))
 			return false;
 	}
 	if (now_ms - watch->looked_ms < WATCH_INTERVAL_MS)
@@ -210,6 +211,7 @@ bool watch_tick(struct watch *watch, struct dataplane *dataplane, uint64_t now_m
 	watch->looked_ms = now_ms;
 	watch_workers(watch, dataplane);
 	tap_settings_follow_filters(dataplane);
-	eal_clear_log(); // or a talkative driver would fill the memory
+	if (!recovery_is_busy(&dataplane->recovery))
+		eal_clear_log(); // or a talkative driver would fill the memory
 	return watch_mtus(dataplane) && watch_interfaces(watch, dataplane);
 }

@@ -9,7 +9,8 @@
 // AF_XDP sockets: one whose packets the kernel no longer takes (stall.h) is noticed within a
 // second, and opened again.
 //
-// NICs of pci ports: they follow their TAPs (tap_settings.h), and are opened again after a reset.
+// NICs of pci ports: they follow their TAPs (tap_settings.h), and are opened again after a reset
+// (recovery.h).
 //
 // Main lcore.
 #pragma once

@@ -78,6 +78,12 @@ void steering_plan(const struct steering_relay *relay)
 	}
 }
 
+void steering_copy_plan(struct port_steering *to, const struct port_steering *from)
+{
+	to->planned = from->planned;
+	to->plan = from->plan;
+}
+
 // The n-th of the port's queues that the worker serves, counted round and round.
 static uint16_t queue_of(const void *context, unsigned worker, unsigned n)
 {
@@ -231,23 +237,34 @@ static void apply_rules(const struct steering_relay *relay, unsigned slot)
 	homes->known = any;
 }
 
+static void apply_rss(
+	const struct steering_relay *relay, const struct steering_port *port, unsigned slot)
+{
+	uint8_t *way = &port->ways->way[slot];
+	if (port->queues == 1 || relay->workers == 1)
+		*way = API_STEERING_ONE_WORKER;
+	else if (is_candidate(relay, port) && try_rss(relay, port, slot))
+		*way = API_STEERING_RSS;
+	else
+		*way = API_STEERING_HANDOFF;
+}
+
 static void apply_family(const struct steering_relay *relay, unsigned slot)
 {
 	relay->homes[slot].known = false;
 	if (!count_addresses(relay, families[slot]))
 		return;
-	for (unsigned p = 0; p < relay->port_count; p++) {
-		const struct steering_port *port = &relay->ports[p];
-		uint8_t *way = &port->ways->way[slot];
-		if (port->queues == 1 || relay->workers == 1)
-			*way = API_STEERING_ONE_WORKER;
-		else if (is_candidate(relay, port) && try_rss(relay, port, slot))
-			*way = API_STEERING_RSS;
-		else
-			*way = API_STEERING_HANDOFF;
-	}
+	for (unsigned p = 0; p < relay->port_count; p++)
+		apply_rss(relay, &relay->ports[p], slot);
 	if (relay->workers > 1)
 		apply_rules(relay, slot);
+}
+
+void steering_apply_rss(const struct steering_relay *relay, unsigned port)
+{
+	for (unsigned slot = 0; slot < 2; slot++)
+		if (count_addresses(relay, families[slot]))
+			apply_rss(relay, &relay->ports[port], slot);
 }
 
 void steering_apply(const struct steering_relay *relay)

@@ -46,10 +46,15 @@ struct steering_relay {
 
 // Ports are made, not yet configured: which of them get a key and table of ours.
 void steering_plan(const struct steering_relay *relay);
+// Gives a port the plan of another one, or of its predecessor, so that the homes stay.
+void steering_copy_plan(struct port_steering *to, const struct port_steering *from);
 // Ports are started and every queue has its worker: sets tables and rules, and with them the homes
 // of relayed ports. What a device does not do, another way does; the last one, handing packets from
 // worker to worker, always works.
 void steering_apply(const struct steering_relay *relay);
+// Sets the table of one port that has started after the others. No worker may poll it yet. Call
+// steering_range_changed afterwards, for its rules and its audit.
+void steering_apply_rss(const struct steering_relay *relay, unsigned port);
 // The range of relayed ports is another one: rules are made anew. Control planes should ask for the
 // homes again.
 void steering_range_changed(const struct steering_relay *relay);

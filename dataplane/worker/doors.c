@@ -93,11 +93,14 @@ void machine_flush_port(struct worker *worker, uint16_t port)
 			scrub_note_sent(transmit->mbufs, count, worker->id);
 		// A driver may take fewer than it has room for, while it frees what it has sent.
 		for (unsigned i = 0; i < TRANSMIT_TRIES && sent < count; i++)
-			sent = (uint16_t)(sent + rte_eth_tx_burst(port, transmit->queue,
+			sent = (uint16_t)(sent + rte_eth_tx_burst(transmit->device, transmit->queue,
 							 transmit->mbufs + sent,
 							 (uint16_t)(count - sent)));
 		worker->stats.stage[STAGE_transmit].packets += sent;
 		machine->transmitted += sent;
+	} else if (transmit->away) {
+		drop_all(worker, transmit->mbufs, count, DROP_link_down);
+		return;
 	} else {
 		for (uint16_t i = 0; i < count; i++) {
 			struct packet_private *private = rte_mbuf_to_priv(transmit->mbufs[i]);

@@ -41,7 +41,8 @@ static void reclaim(struct worker *worker)
 	// i40e, ice and ixgbe refuse it, and most other drivers lack it.
 	for (uint16_t port = 0; port < machine->port_count; port++)
 		if (machine->transmit[port].own && machine->transmit[port].xdp)
-			(void)rte_eth_tx_burst(port, machine->transmit[port].queue, NULL, 0);
+			(void)rte_eth_tx_burst(machine->transmit[port].device,
+				machine->transmit[port].queue, NULL, 0);
 	struct rte_mempool *store = scrub_store(worker->pool);
 	struct rte_mempool_cache *cache = rte_mempool_default_cache(store, rte_lcore_id());
 	if (cache)

@@ -60,9 +60,9 @@ static void fetch_ahead(
 {
 	const struct machine_transmit *transmit = &machine->transmit[queue->sends_to];
 	if (queue->memif)
-		memif_ring_fetch_next(queue->port, queue->queue, BURST_MAX);
+		memif_ring_fetch_next(queue->device, queue->queue, BURST_MAX);
 	if (transmit->memif)
-		memif_ring_fetch_free(queue->sends_to, transmit->queue, count);
+		memif_ring_fetch_free(transmit->device, transmit->queue, count);
 }
 
 // Checks that the NIC has steered the first frame of a burst to the right worker. `first` is NULL
@@ -88,7 +88,7 @@ static unsigned receive(struct worker *worker, struct machine_queue *queue, uint
 		if (waiting < most && ARCHITECTURE_REORDERS)
 			most = (uint16_t)waiting;
 	}
-	uint16_t count = rte_eth_rx_burst(queue->port, queue->queue, mbufs, most);
+	uint16_t count = rte_eth_rx_burst(queue->device, queue->queue, mbufs, most);
 	if (count < BURST_MAX)
 		queue->full_bursts = 0;
 	else if (queue->full_bursts < BACKLOG_BURSTS)

@@ -115,7 +115,7 @@ static void announce(struct worker_machine *machine)
 		struct machine_queue *queue = &machine->queues[i];
 		rest->descriptors[FIRST_QUEUE + i].revents = 0;
 		rest->descriptors[FIRST_QUEUE + i].fd =
-			wake_arm(&queue->wake, queue->port, queue->queue);
+			wake_arm(&queue->wake, queue->device, queue->queue);
 	}
 	for (unsigned i = 0; i < FRONTS_MAX; i++) {
 		struct worker_front *front = machine->fronts[i];
@@ -136,7 +136,7 @@ void rest_wake(struct worker_machine *machine)
 		const struct machine_queue *queue = &machine->queues[i];
 		if (rest->descriptors[FIRST_QUEUE + i].revents & POLLERR)
 			wake_clear_error(&queue->wake);
-		wake_disarm(&queue->wake, queue->port, queue->queue,
+		wake_disarm(&queue->wake, queue->device, queue->queue,
 			rest->descriptors[FIRST_QUEUE + i].revents & POLLIN);
 	}
 	for (unsigned i = 0; i < FRONTS_MAX; i++) {

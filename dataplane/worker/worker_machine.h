@@ -38,7 +38,8 @@ enum {
 struct steering_audit; // table/steering_audit.h
 
 struct machine_queue {
-	uint16_t port;
+	uint16_t port;   // the port's index
+	uint16_t device; // its id in DPDK
 	uint16_t queue;
 	bool vlan_reported; // the driver strips VLAN tags: put them back into the frame
 	// This is a queue of DPDK's memif driver, and the worker prefetches its packets into the
@@ -59,6 +60,8 @@ struct machine_transmit {
 	bool memif, xdp;
 	// True for a PCI device, whose driver holds on to mbufs for a while after sending them.
 	bool keeps;
+	bool away;       // no worker has a queue, because the port's NIC is reset or missing
+	uint16_t device; // the port's id in DPDK
 	uint16_t queue;
 	uint16_t owner;
 	uint16_t count;

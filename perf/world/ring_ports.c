@@ -57,6 +57,7 @@ static struct worker_machine *open_machine(unsigned worker, unsigned workers)
 	machine->worker_count = workers;
 	for (unsigned port = 0; port < WORLD_PORTS; port++) {
 		machine->transmit[port].own = true;
+		machine->transmit[port].device = (uint16_t)port;
 		machine->transmit[port].queue = queue;
 	}
 	return machine;

@@ -69,6 +69,11 @@ def talk():
             expect("at the client", (client.receive(30) or [None] * 3)[2], data)
 
 
+def answers(address, size=56):
+    lab.wait_for(lambda: lab.run_in("world", "ping", "-c1", "-W2", "-Mdo", f"-s{size}", address).returncode == 0, 15,
+                 f"{address} to answer a ping of {size} bytes")
+
+
 def expect_fallback():
     says(LOG.read_text(), f"port pci:{ADDRESS}: .* falling back to af_xdp:eth0")
     lab.wait_for(lambda: "has fallen back to net_af_xdp" in str(lab.status()["warnings"]), 60, "a warning in status")
@@ -127,23 +132,20 @@ def _():
 def _():
     assert CALLS, "no call is open"
     for count in (1, 2):
+        if count == 2:
+            shell("ip link set eth0 address 02:00:00:00:00:99; ip -n card-world neighbour flush all")
+            answers(RELAY)  # the NIC takes the operator's address, also after the reset
         # Without the bit for bus mastering the NIC is dead, as after a function level reset.
         with open(f"/sys/bus/pci/devices/{ADDRESS}/config", "r+b", buffering=0) as space:
             os.pwrite(space.fileno(), bytes([os.pread(space.fileno(), 1, 4)[0] & ~4]), 4)
-        if count == 2:
-            shell("ip link set eth0 address 02:00:00:00:00:99")  # the NIC must take the operator's address
         DAEMONS["dataplane"].send_signal(signal.SIGUSR1)
-        lab.wait_for(lambda: LOG.read_text().count("are open again") == count or DAEMONS["dataplane"].poll(), 120, "the port")
+        lab.wait_for(lambda: LOG.read_text().count("is open again") == count or DAEMONS["dataplane"].poll(), 120, "the port")
         shell("ip -n card-world neighbour flush all")
         wait_until_it_serves()
         if "ipv6" in WORDS:
             expect("ping by IPv6", lab.run_in("world", "ping", "-c1", "-w30", RELAY6).returncode, 0)
         talk()
-
-
-def answers(address, size=56):
-    lab.wait_for(lambda: lab.run_in("world", "ping", "-c1", "-W2", "-Mdo", f"-s{size}", address).returncode == 0, 15,
-                 f"{address} to answer a ping of {size} bytes")
+    assert "ports are open again" not in LOG.read_text(), "a reset has closed all ports"
 
 
 @check_if(WHOLE, "a VLAN and the MAC address of VRRP are reachable, and the port follows an MTU of 9,000 or sets it back")
@@ -155,7 +157,7 @@ def _():
         answers("11.0.100.1")  # before the macvlan, whose promiscuous mode lets in each VLAN
         shell("ip link set eth0 mtu 9000")
         if "jumbo" in WORDS:
-            lab.wait_for(lambda: LOG.read_text().count("are open again") == 3, 120, "the port")
+            lab.wait_for(lambda: LOG.read_text().count("are open again") == 1, 120, "the port")
             shell(f"{world} link set wire mtu 9000")
             answers(RELAY, 8972)
         else:

@@ -24,9 +24,9 @@ struct cable_queue {
 
 struct cable {
 	int tap;
-	pthread_mutex_t lock; // of `nic` and `started`
+	pthread_mutex_t lock; // of `nic`
 	struct nic nic;
-	bool started;
+	_Atomic bool started;
 	struct cable_queue queues[CABLE_QUEUES];
 	void *handles[CABLE_QUEUES]; // the queues, as DPDK passes them to the burst functions
 };

@@ -2,6 +2,8 @@
 """The relay on a modelled NIC (tests/nic). The test's process moves to a new network namespace and plays all other hosts.
 
     clients, peers -- TAP "cable" == modelled NIC -- dataplane -- TAP "relay0" -- the relay's kernel
+
+A second uplink has "cable1", "relay1" and the network of SECOND.
 """
 import contextlib
 import fcntl
@@ -18,6 +20,7 @@ import lab
 
 BIN = lab.ROOT / "build/bin"
 LISTEN = {4: "11.0.0.1", 6: "2a00:b10c::1"}
+SECOND = "11.0.1.1"
 HOSTS = {4: ipaddress.ip_network("12.0.0.0/8"), 6: ipaddress.ip_network("2a00:b10c:8::/48")}
 TUNSETIFF, IFF_TAP_NO_PI, IP_FREEBIND = 0x400454CA, 0x1002, 15
 
@@ -46,22 +49,30 @@ def host(family, draw):
 
 
 class Relay(contextlib.ExitStack):
-    """Both daemons, with one pci port. They serve within the `with` block."""
+    """Both daemons, with a pci port for each uplink. `states` are files of tests/nic/bus.h.
 
-    def __init__(self, profile, workers, families, memory=0, keep_calls="no"):
+    They serve within the `with` block.
+    """
+
+    def __init__(self, profile, workers, families, memory=0, keep_calls="no", uplinks=1, states=()):
         super().__init__()
         self.memory, self.keep_calls = memory or 256 + 56 * workers, keep_calls
         self.profile, self.workers, self.families = profile, workers, families
         self.folder = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory(prefix="nic.")))
+        self.uplinks = uplinks
+        for state in states:
+            (self.folder / state).touch()
 
     def __enter__(self):
         try:
             self.outside = self.enter_context(new_namespace())
-            self.cable = self.lay_cable()
+            self.cables = self.lay_cables()
             self.own = self.enter_context(new_namespace())
             self.start()
             ip(f"address add {LISTEN[4]}/24 dev relay0", "route add default via 11.0.0.2",
                f"address add {LISTEN[6]}/64 dev relay0 nodad", "route add default via 2a00:b10c::2")
+            if self.uplinks == 2:
+                ip(f"address add {SECOND}/24 dev relay1")
             enter(self.outside)
         except BaseException:
             self.close()
@@ -77,13 +88,16 @@ class Relay(contextlib.ExitStack):
         finally:
             enter(self.outside)
 
-    def lay_cable(self):
-        cable = os.open("/dev/net/tun", os.O_RDWR)
-        self.callback(os.close, cable)
-        fcntl.ioctl(cable, TUNSETIFF, struct.pack("16sH22x", b"cable", IFF_TAP_NO_PI))
+    def lay_cables(self):
+        cables = [os.open("/dev/net/tun", os.O_RDWR) for _ in range(self.uplinks)]
+        for cable, name in zip(cables, (b"cable", b"cable1")):
+            self.callback(os.close, cable)
+            fcntl.ioctl(cable, TUNSETIFF, struct.pack("16sH22x", name, IFF_TAP_NO_PI))
+        if self.uplinks == 2:
+            ip("link set cable1 up", "address add 11.0.1.2/24 dev cable1")
         ip("link set cable up", "address add 11.0.0.2/24 dev cable", "address add 2a00:b10c::2/64 dev cable nodad",
            *(f"route add local {network} dev lo" for network in HOSTS.values()))
-        return cable
+        return cables
 
     def start(self):
         for name in "run", "state":
@@ -97,13 +111,15 @@ class Relay(contextlib.ExitStack):
         config.touch(0o600)
         config.write_text("\n".join([
             "[node]", f"run = {self.folder}/run", f"state = {self.folder}/state",
-            "[dataplane]", "port = pci:0000:01:00.0", f"workers = {self.workers}", f"memory = {self.memory}",
+            "[dataplane]", *(f"port = pci:0000:ee:00.{nic}" for nic in range(self.uplinks)),
+            f"workers = {self.workers}", f"memory = {self.memory}",
             "hugepages = no", "mappings = 32768", f"keep-calls = {self.keep_calls}", "idle = sleep",
             "[address]", *(f"listen = {LISTEN[family]}" for family in self.families),
+            *[f"listen = {SECOND}"] * (self.uplinks - 1),
             "[turn]", "auth = open", "quota = 0", ""]))
-        model = {"LD_PRELOAD": str(lab.ROOT / "build/tests/nic.so"), "NIC_PROFILE": self.profile, "NIC_CABLE": str(self.cable),
-                 "RUNTIME_DIRECTORY": str(self.folder)}
-        self.dataplane = self.spawn("dataplane", env=os.environ | model, pass_fds=[self.cable])
+        model = {"LD_PRELOAD": str(lab.ROOT / "build/tests/nic.so"), "NIC_PROFILE": self.profile,
+                 "NIC_CABLES": " ".join(map(str, self.cables)), "RUNTIME_DIRECTORY": str(self.folder)}
+        self.dataplane = self.spawn("dataplane", env=os.environ | model, pass_fds=self.cables)
 
     def restart_dataplane(self):
         """Kills the dataplane and starts it again. With keep_calls, the new one joins the TAP."""
@@ -138,6 +154,14 @@ class Relay(contextlib.ExitStack):
         done = subprocess.run([BIN / "relayctl", "-j", "-s", self.folder / "run/control.sock", command],
                               capture_output=True, check=False, timeout=60)
         return json.loads(done.stdout or "null")
+
+    def warnings(self):
+        return " ".join(self.ask("status")["warnings"])
+
+    def link(self, name):
+        """Returns what `ip -j link` tells of an interface of the relay."""
+        with self.inside():
+            return json.loads(subprocess.check_output(["ip", "-j", "link", "show", name]))[0]
 
     def method(self, family):
         return self.ask("ports")[0][f"steering_ipv{family}"]

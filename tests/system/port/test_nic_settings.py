@@ -7,12 +7,10 @@
 
 tests/kernel/whole_nic.py shows that, and VLANs, with real drivers.
 """
-import json
 import os
 import pathlib
 import random
 import re
-import signal
 import socket
 import subprocess
 import sys
@@ -35,12 +33,7 @@ def configure(relay, *commands):
 
 
 def tap(relay):
-    with relay.inside():
-        return json.loads(subprocess.check_output("ip -j link show relay0".split()))[0]
-
-
-def warnings(relay):
-    return " ".join(relay.ask("status")["warnings"])
+    return relay.link("relay0")
 
 
 def reopenings(relay):
@@ -59,7 +52,7 @@ def is_set_back(relay, wanted, mtu, reason):
     configure(relay, f"link set relay0 mtu {wanted}")
     lab.wait_for(lambda: relay.log().count(reason) > before, 15, relay.log)
     expect("the MTU", tap(relay)["mtu"], mtu)
-    lab.wait_for(lambda: "has set the MTU of relay0 back" in warnings(relay), 15, "a warning")
+    lab.wait_for(lambda: "has set the MTU of relay0 back" in relay.warnings(), 15, "a warning")
 
 
 def begin_call(relay):
@@ -132,20 +125,20 @@ def _():
     with nic_lab.Relay("mlx5", 4, (4,), memory=256, keep_calls="yes") as relay:
         ip("link set cable mtu 9000")
         is_set_back(relay, 9000, 1500, "it needs [dataplane] memory")
-        assert "raise [dataplane] memory" in warnings(relay), warnings(relay)
+        assert "raise [dataplane] memory" in relay.warnings(), relay.warnings()
         carries(relay, begin_call(relay), 1400)
         relay.memory = int(re.search(r"memory = (\d+) or more", relay.log())[1])
         relay.restart_dataplane()
         raise_mtu(relay, 9000)
         carries(relay, begin_call(relay), 8960)
-        lab.wait_for(lambda: "has set the MTU" not in warnings(relay), 15, "the warning to end")
+        lab.wait_for(lambda: "has set the MTU" not in relay.warnings(), 15, "the warning to end")
 
 
 @check("an MTU that the NIC reports and refuses is tried once; a MAC address that the host has changed reaches the TAP")
 def _():
     with nic_lab.Relay("iavf", 1, (4,)) as relay:
         call = begin_call(relay)
-        relay.dataplane.send_signal(signal.SIGUSR1)
+        (relay.folder / "nic0.renamed").touch()
         for _ in range(2):
             is_set_back(relay, 9500, 1500, "the NIC did not start with it")
         expect("MAC address, reopenings", (tap(relay)["address"], reopenings(relay)), ("02:00:00:00:01:01", 1))
@@ -164,9 +157,9 @@ def _():
         lab.wait_for(lambda: answers_at(VRRP_MAC), 5, "an answer at the MAC address of VRRP")
         for number in range(2, 6):
             add_macvlan(relay, f"more{number}", f"00:00:5e:00:01:0{number}")
-        lab.wait_for(lambda: "has refused a MAC address" in warnings(relay), 15, "a warning")
+        lab.wait_for(lambda: "has refused a MAC address" in relay.warnings(), 15, "a warning")
         configure(relay, "link delete vrrp", *(f"link delete more{number}" for number in range(2, 6)))
-        lab.wait_for(lambda: "has refused" not in warnings(relay) and not answers_at(VRRP_MAC), 15, "the filter to close")
+        lab.wait_for(lambda: "has refused" not in relay.warnings() and not answers_at(VRRP_MAC), 15, "the filter to close")
 
 
 lab.run_checks()

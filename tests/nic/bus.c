@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// See bus.h.
+#include "tests/nic/bus.h"
+
+#include <rte_dev.h>
+#include <rte_eal.h>
+
+#include <errno.h>
+#include <limits.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#pragma GCC diagnostic ignored "-Wunused-parameter"
+
+enum { NICS = 2, ARGUMENTS_MAX = 128, PAUSE_US = 20000 };
+
+static const char *const null_devices[NICS] = {"net_null0", "net_null1"};
+static const struct nic_profile *profile;
+static struct cable cables[NICS];
+static _Atomic unsigned nic_of[RTE_MAX_ETHPORTS];
+static struct {
+	rte_eth_dev_cb_fn function;
+	uint16_t port_id;
+} listeners[NICS];
+
+struct cable *bus_cable(uint16_t port_id)
+{
+	return &cables[nic_of[port_id]];
+}
+
+static int find(const char *address)
+{
+	return strcmp(address, "0000:ee:00.1") == 0;
+}
+
+static bool is(int nic, const char *state)
+{
+	char path[PATH_MAX];
+	snprintf(path, sizeof(path), "%s/nic%d.%s", getenv("RUNTIME_DIRECTORY"), nic, state);
+	return access(path, F_OK) == 0;
+}
+
+static void reset(int number)
+{
+	const int nic = number == SIGUSR2;
+	cables[nic].started = false;
+	if (listeners[nic].function)
+		listeners[nic].function(
+			listeners[nic].port_id, RTE_ETH_EVENT_INTR_RESET, NULL, NULL);
+}
+
+static bool plug_cables(const char *list)
+{
+	for (int nic = 0; nic < NICS && *list; nic++) {
+		char *end;
+		if (cable_plug(&cables[nic], (int)strtol(list, &end, 10)) != 0)
+			return false;
+		list = end;
+	}
+	return true;
+}
+
+// Keeps DPDK away from the machine's PCI devices.
+int rte_eal_init(int argc, char **argv)
+{
+	static char no_pci[] = "--no-pci", virtual_addresses[] = "--iova-mode=va";
+	static char *kept[ARGUMENTS_MAX];
+	const char *name = getenv("NIC_PROFILE"), *taps = getenv("NIC_CABLES");
+	profile = name ? nic_profile_find(name) : NULL;
+	if (!profile || !taps || argc + 3 > ARGUMENTS_MAX || !plug_cables(taps)) {
+		fputs("the modelled NIC cannot start; check NIC_PROFILE and NIC_CABLES\n", stderr);
+		abort();
+	}
+	signal(SIGUSR1, reset);
+	signal(SIGUSR2, reset);
+	int count = 0;
+	for (int i = 0; i < argc; i++)
+		if (strncmp(argv[i], "-a", 2) != 0)
+			kept[count++] = argv[i];
+	kept[count++] = no_pci;
+	kept[count++] = virtual_addresses;
+	return REAL(rte_eal_init)(count, kept);
+}
+
+int rte_eal_hotplug_add(const char *busname, const char *devname, const char *drvargs)
+{
+	const int nic = find(devname);
+	while (is(nic, "blocks"))
+		usleep(PAUSE_US);
+	if (is(nic, "away"))
+		return -EIO;
+	nic_probe(&cables[nic].nic, profile);
+	cables[nic].nic.macs[0].addr_bytes[3] = (uint8_t)nic;
+	cables[nic].nic.macs[0].addr_bytes[4] = is(nic, "renamed");
+	return REAL(rte_eal_hotplug_add)("vdev", null_devices[nic], "");
+}
+
+int rte_eal_hotplug_remove(const char *busname, const char *devname)
+{
+	const int nic = find(devname);
+	pthread_mutex_lock(&cables[nic].lock);
+	cables[nic].started = false;
+	pthread_mutex_unlock(&cables[nic].lock);
+	listeners[nic].function = NULL;
+	for (bool leaks = is(nic, "leaks"); leaks;)
+		leaks = rte_pktmbuf_alloc(cables[nic].queues[0].pool) != NULL;
+	return REAL(rte_eal_hotplug_remove)("vdev", null_devices[nic]);
+}
+
+int rte_eth_dev_get_port_by_name(const char *name, uint16_t *port_id)
+{
+	const int nic = find(name);
+	const int result = REAL(rte_eth_dev_get_port_by_name)(null_devices[nic], port_id);
+	if (result == 0)
+		nic_of[*port_id] = (unsigned)nic;
+	return result;
+}
+
+int rte_eth_dev_callback_register(
+	uint16_t port_id, enum rte_eth_event_type event, rte_eth_dev_cb_fn cb_fn, void *cb_arg)
+{
+	if (event == RTE_ETH_EVENT_INTR_RESET) {
+		listeners[nic_of[port_id]].port_id = port_id;
+		listeners[nic_of[port_id]].function = cb_fn;
+	}
+	return 0;
+}

@@ -1,0 +1,149 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: BSD-3-Clause
+# needs: build/tests/nic.so
+# light
+# limit: 300
+"""One of two uplinks is reset or missing, and the other goes on. The NICs are models; nic_lab.py has the topology."""
+import os
+import pathlib
+import random
+import signal
+import socket
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
+import lab  # noqa: E402
+import nic_lab  # noqa: E402
+import turn_client as turn  # noqa: E402
+from lab import check, expect  # noqa: E402
+
+NETWORKS = "11.0.0", "11.0.1"
+PORTS = iter(random.Random(os.environ.get("SEED", "1")).sample(range(1024, 65536), 2000))
+
+
+def neighbour(nic):
+    sock = socket.socket(type=socket.SOCK_DGRAM)
+    sock.bind((f"{NETWORKS[nic]}.2", next(PORTS)))
+    return sock
+
+
+def begin_call(relay, nic):
+    """The client and the peer are both behind this NIC."""
+    client, peer = turn.Client(neighbour(nic), (f"{NETWORKS[nic]}.1", 3478)), neighbour(nic)
+    relay.callback(client.close)
+    relay.callback(peer.close)
+    expect("Allocate", client.allocate().code, 0)
+    expect("ChannelBind", client.bind(0x4000, lab.endpoint(peer)).code, 0)
+    return client, peer
+
+
+def passes(call, seconds):
+    client, peer = call
+    client.send_channel(0x4000, b"ping")
+    if lab.receive(peer, seconds)[0] != b"ping":
+        return False
+    peer.sendto(b"pong", client.relayed[0])
+    return client.receive(seconds) == ("channel", 0x4000, b"pong")
+
+
+def resumes(call):
+    lab.wait_for(lambda: passes(call, 1), 10, "the call to go on")
+
+
+def meanwhile(call, condition, what):
+    """Waits for a condition, while no packet of the call may get lost."""
+    def look():
+        assert passes(call, lab.patient(3)), f"the healthy uplink has lost a packet while waiting for {what}"
+        return condition()
+    lab.wait_for(look, 15, what)
+
+
+def reset(relay, nic, *states):
+    for state in states:
+        (relay.folder / f"nic{nic}.{state}").touch()
+    relay.dataplane.send_signal((signal.SIGUSR1, signal.SIGUSR2)[nic])
+
+
+def end(relay, nic, state):
+    (relay.folder / f"nic{nic}.{state}").unlink()
+
+
+def is_away(relay, nic):
+    warns = f"pci:0000:ee:00.{nic} carries nothing" in relay.warnings()
+    return warns and "NO-CARRIER" in relay.link(f"relay{nic}")["flags"] and not relay.ask("ports")[nic]["up"]
+
+
+def is_back(relay, nic):
+    return f"pci:0000:ee:00.{nic} carries" not in relay.warnings() and "LOWER_UP" in relay.link(f"relay{nic}")["flags"]
+
+
+def steers(relay, nic):
+    """New calls spread over the workers, and no packet goes to a worker that does not own its call."""
+    lab.wait_for(lambda: relay.ask("ports")[nic]["steering_ipv4"] == "rss", 5, "RSS")
+    handed, before = sum(relay.counters("handoffs_out")), relay.counters("allocations")
+    for call in [begin_call(relay, nic) for _ in range(30)]:
+        assert passes(call, lab.patient(3)), "a new call is silent"
+    expect("hand-offs", sum(relay.counters("handoffs_out")) - handed, 0)
+    assert all(now > then for now, then in zip(relay.counters("allocations"), before)), "a worker got no client"
+
+
+@check("while one NIC's driver blocks, the other uplink loses nothing and takes new calls; then both serve and steer")
+def _():
+    with nic_lab.Relay("iavf", 2, (4,), uplinks=2) as relay:
+        calls = [begin_call(relay, nic) for nic in (0, 1)]
+        reset(relay, 0, "blocks", "renamed")
+        meanwhile(calls[1], lambda: is_away(relay, 0), "the first port to be away")
+        assert passes(begin_call(relay, 1), lab.patient(3)), "a new call is silent"
+        end(relay, 0, "blocks")
+        meanwhile(calls[1], lambda: is_back(relay, 0), "the first port to be back")
+        expect("the TAP's MAC address", relay.link("relay0")["address"], "02:00:00:00:01:01")
+        nic_lab.ip("neighbour flush dev cable")
+        resumes(calls[0])
+        steers(relay, 0)
+        assert "the ports are open again" not in relay.log(), relay.log()
+
+
+@check("two NICs that are reset together come back in the other order; a blocked driver does not hold up a stop")
+def _():
+    with nic_lab.Relay("iavf", 2, (4,), uplinks=2) as relay:
+        calls = [begin_call(relay, nic) for nic in (0, 1)]
+        for nic in 0, 1:
+            reset(relay, nic, "away")
+        lab.wait_for(lambda: is_away(relay, 0) and is_away(relay, 1), 15, "both ports to be away")
+        for nic in 1, 0:
+            end(relay, nic, "away")
+            resumes(calls[nic])
+        assert passes(calls[1], lab.patient(3)), "the call of the second uplink is silent"
+        reset(relay, 1, "blocks")
+        meanwhile(calls[0], lambda: is_away(relay, 1), "the second port to be away")
+        relay.dataplane.terminate()
+        expect("exit code", relay.dataplane.wait(lab.patient(10)), 0)
+
+
+@check("the relay starts without a missing NIC, follows a higher MTU meanwhile, and takes the NIC when it comes")
+def _():
+    with nic_lab.Relay("ice", 2, (4,), memory=512, uplinks=2, states=["nic0.away"]) as relay:
+        call = begin_call(relay, 1)
+        lab.wait_for(lambda: is_away(relay, 0), 15, "the first port to be away")
+        assert "no such PCI device" in relay.log(), relay.log()
+        with relay.inside():
+            nic_lab.ip("link set relay1 mtu 9000")
+        lab.wait_for(lambda: "the ports are open again" in relay.log(), 15, relay.log)
+        resumes(call)
+        end(relay, 0, "away")
+        meanwhile(call, lambda: is_back(relay, 0), "the first port to come")
+        steers(relay, 0)
+
+
+@check("if a driver loses the packet buffers in a reset, all ports get new ones")
+def _():
+    with nic_lab.Relay("iavf", 1, (4,), uplinks=2) as relay:
+        calls = [begin_call(relay, nic) for nic in (0, 1)]
+        reset(relay, 1, "leaks")
+        lab.wait_for(lambda: "port pci:0000:ee:00.1 is open again" in relay.log(), 15, relay.log)
+        assert "has not returned all packet buffers" in relay.log(), relay.log()
+        for call in calls:
+            resumes(call)
+
+
+lab.run_checks()
