@@ -368,6 +368,17 @@ static void write_line(const struct draft_line *line, FILE *out)
 		fprintf(out, "%s\n", line->text);
 }
 
+// A vacancy without a comment writes nothing, so it needs no header.
+static bool writes_into(const struct draft *draft, const char *section)
+{
+	for (size_t i = 0; i < draft->count; i++) {
+		const struct draft_line *line = &draft->lines[i];
+		if (is_about(line, section, NULL) && (line->text != NULL || line->comment[0] != 0))
+			return true;
+	}
+	return false;
+}
+
 void draft_write(const struct draft *base, const struct draft *over, FILE *out)
 {
 	for (size_t i = 0; i < base->count && base->lines[i].section == NULL; i++)
@@ -378,7 +389,7 @@ void draft_write(const struct draft *base, const struct draft *over, FILE *out)
 			write_line(&over->lines[i], out);
 	for (unsigned s = 0; s < config_sections(); s++) {
 		const char *section = config_section_at(s)->name;
-		if (draft_has(base, section, NULL) || draft_has(over, section, NULL))
+		if (writes_into(base, section) || writes_into(over, section))
 			fprintf(out, "\n[%s]\n", section);
 		for (size_t i = 0; i < base->count; i++)
 			if (is_about(&base->lines[i], section, NULL) &&
