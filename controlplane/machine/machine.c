@@ -70,21 +70,11 @@ static long read_number(const char *path, long otherwise)
 	return end == text ? otherwise : number;
 }
 
-static bool has_several_nodes(void)
-{
-	return access("/sys/devices/system/node/node1", F_OK) == 0;
-}
-
-static void read_node(struct machine_interface *interface)
+int machine_read_pci_node(const char *bus)
 {
 	char path[96];
-	snprintf(path, sizeof(path), "/sys/bus/pci/devices/%s/numa_node", interface->bus);
-	int node = (int)read_number(path, -1);
-	if (node < 0 || !has_several_nodes())
-		return;
-	interface->numa_node = node;
-	snprintf(path, sizeof(path), "/sys/devices/system/node/node%d/cpulist", node);
-	read_text(path, interface->cpus, sizeof(interface->cpus));
+	snprintf(path, sizeof(path), "/sys/bus/pci/devices/%.32s/numa_node", bus);
+	return (int)read_number(path, -1);
 }
 
 // Returns true if the kernel drives another device of the NIC's IOMMU group. vfio gives out only
@@ -142,7 +132,8 @@ static void read_driver(struct machine_interface *interface)
 		info.bus_info);
 	interface->not_whole = why_not_whole(interface);
 	interface->whole = !interface->not_whole;
-	read_node(interface);
+	// virtio_net reports the address of its parent PCI device, which has the node.
+	interface->numa_node = machine_read_pci_node(interface->bus);
 }
 
 // ---- the host ----
@@ -173,8 +164,10 @@ static bool has_entries(const char *folder)
 static void read_host(struct machine *out)
 {
 	cpu_set_t cpus;
-	if (sched_getaffinity(0, sizeof(cpus), &cpus) == 0)
-		out->cpus = (unsigned)CPU_COUNT(&cpus);
+	if (sched_getaffinity(0, sizeof(cpus), &cpus) != 0)
+		CPU_ZERO(&cpus);
+	out->cpus = (unsigned)CPU_COUNT(&cpus);
+	topology_read(&out->topology, &cpus, read_text);
 	read_text("/sys/devices/system/cpu/online", out->online_cpus, sizeof(out->online_cpus));
 	out->memory_mib = read_available_mib();
 	out->hugepages = (unsigned)read_number(
@@ -183,7 +176,6 @@ static void read_host(struct machine *out)
 		(unsigned)read_number("/sys/kernel/mm/hugepages/hugepages-2048kB/nr_hugepages", 0);
 	out->hugepages_used = reserved > out->hugepages ? reserved - out->hugepages : 0;
 	out->lacks_clmul = !cpu_has_clmul();
-	out->numa = has_several_nodes();
 	out->iommu = has_entries("/sys/kernel/iommu_groups");
 	out->vfio = access("/sys/bus/pci/drivers/vfio-pci", F_OK) == 0;
 }

@@ -3,6 +3,7 @@
 // privileges and runs no other program. checks.h and proposal.h judge the facts.
 #pragma once
 
+#include "controlplane/machine/topology.h"
 #include "lib/net/address.h"
 #include "lib/net/interface_verdict.h"
 
@@ -10,7 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum { MACHINE_DRIVER_SIZE = 32, MACHINE_CPUS_SIZE = 128 };
+enum { MACHINE_DRIVER_SIZE = 32 };
 
 enum machine_xdp {
 	MACHINE_XDP_UNKNOWN,
@@ -31,10 +32,8 @@ struct machine_interface {
 	struct interface_facts facts;
 	enum machine_xdp xdp;
 	char bus[MACHINE_DRIVER_SIZE]; // PCI address, such as "0000:01:00.0"; empty if it is no NIC
-	int numa_node; // the NIC's NUMA node; -1 if it is unknown, or there is only one
-	// The CPUs of the NIC's NUMA node, such as "0-15,32-47".
-	char cpus[MACHINE_CPUS_SIZE];
-	bool whole; // DPDK can drive the NIC once it is bound to vfio-pci
+	int numa_node;                 // the NIC's NUMA node; -1 if it is unknown
+	bool whole;                    // DPDK can drive the NIC once it is bound to vfio-pci
 	// A text that says why DPDK cannot drive the NIC. NULL if DPDK can drive it, or if the
 	// interface is not a NIC.
 	const char *not_whole;
@@ -64,13 +63,13 @@ struct machine {
 	char reserved_ports[4096]; // sysctl net.ipv4.ip_local_reserved_ports
 	unsigned cpus;             // number of CPUs that this process may use
 	char online_cpus[4096];    // such as "0-15,32-47"; empty if it is not known
-	uint64_t memory_mib;       // available memory; 0 if it is not known
-	unsigned hugepages;        // free pages of 2 MiB
-	unsigned hugepages_used;   // pages of 2 MiB that programs have taken
+	struct topology topology;
+	uint64_t memory_mib;     // available memory; 0 if it is not known
+	unsigned hugepages;      // free pages of 2 MiB
+	unsigned hugepages_used; // pages of 2 MiB that programs have taken
 	// The host may be doing NAT: IP forwarding is on, and conntrack is in use.
 	bool masquerades;
 	bool lacks_clmul; // the CPU has no PCLMULQDQ
-	bool numa;        // the host has several NUMA nodes
 	bool iommu;
 	bool vfio;     // the kernel module vfio-pci is available
 	bool filtered; // a packet filter checks incoming packets
@@ -90,6 +89,8 @@ int machine_read_whole(struct machine *out);
 // machine->dataplane_runs. If this user may not enter the folder, assumes that a dataplane runs.
 void machine_read_dataplane(struct machine *machine, const char *run);
 void machine_forget(struct machine *machine);
+// Returns the NUMA node of the PCI device at `bus`, such as "0000:01:00.0", or -1 if it is unknown.
+int machine_read_pci_node(const char *bus);
 
 // Returns the interface with this name, or NULL if the machine has none. machine_find_index and
 // machine_find_address do the same for an interface index and for an IP address.

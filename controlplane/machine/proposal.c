@@ -4,15 +4,14 @@
 #include "controlplane/machine/proposal.h"
 
 #include "controlplane/machine/checks.h"
+#include "controlplane/machine/placement_text.h"
 #include "lib/crypto/cpu.h"
 #include "lib/host/architecture.h"
 #include "lib/net/address_text.h"
 #include "lib/net/special_ranges.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <net/if_arp.h>
-#include <sched.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
@@ -43,14 +42,16 @@ struct chosen_port {
 
 struct choice {
 	enum machine_rights rights;
-	bool keeps_type;  // the operator has chosen a slower port type
-	unsigned workers; // that the operator has chosen, or 0
-	bool loopback;    // the wish names that interface
-	bool sockets;     // one socket port serves all chosen interfaces
+	bool keeps_type; // the operator has chosen a slower port type
+	bool loopback;   // the wish names that interface
+	bool sockets;    // one socket port serves all chosen interfaces
 	struct chosen_port ports[CONFIG_PORTS_MAX];
 	unsigned port_count;
 	const struct machine_address *listen[CHOSEN_MAX];
 	unsigned listen_count;
+	unsigned workers;
+	unsigned uneven_workers; // a higher number that would fit, but carry no more; or 0
+	struct placement placement;
 	unsigned threads_max;              // of the front; 0: it is off
 	char refusal[PROPOSAL_ERROR_SIZE]; // of the last interface that cannot be served on
 };
@@ -230,7 +231,6 @@ static void choose(
 		wish->interface_count == 1 ? machine_find(machine, wish->interfaces[0]) : NULL;
 	choice->rights = MAX(machine->rights, wish->fastest);
 	choice->keeps_type = wish->fastest != MACHINE_MAY_XDP;
-	choice->workers = wish->workers;
 	choice->loopback = only && only->facts.hardware == ARPHRD_LOOPBACK;
 	choice->sockets = choice->loopback || choice->rights == MACHINE_MAY_SOCKET;
 	choice->threads_max = most_threads(machine, wish);
@@ -370,14 +370,10 @@ static unsigned evenly_loaded(unsigned workers)
 	return (shares + most - 1) / most;
 }
 
+// Returns how many workers the queues, the memory and the front leave room for.
 static unsigned count_workers(const struct machine *machine, const struct choice *choice)
 {
 	unsigned queues = 1, cpus = machine->cpus > 1 ? machine->cpus - 1 : 1;
-	bool whole = false;
-	if (choice->workers)
-		return choice->workers;
-	if (choice->loopback)
-		return 1;
 	// If a fifth of the clients use TLS, the front needs about as much time as the workers.
 	cpus -= MIN(cpus / 2, choice->threads_max);
 	for (unsigned i = 0; i < choice->port_count; i++) {
@@ -390,74 +386,83 @@ static unsigned count_workers(const struct machine *machine, const struct choice
 			cpus > IXGBE_INTERRUPTS)
 			cpus = IXGBE_INTERRUPTS;
 		queues = has > queues ? has : queues;
-		whole |= port->whole;
 	}
 	unsigned workers = queues < cpus ? queues : cpus;
 	const unsigned most =
 		machine->memory_mib < LARGE_MEMORY_MIB ? WORKERS_PLANNED : WORKERS_MAX;
-	workers = workers < most ? workers : most;
-	return whole || workers > WORKERS_PLANNED ? evenly_loaded(workers) : workers;
+	return workers < most ? workers : most;
 }
 
-// Writes the first `wanted` CPUs of the kernel's list, "0-15,32-47", as "0,1,2". False: there are
-// fewer.
-static bool take_cpus(const char *list, unsigned wanted, char *out, size_t size)
+static void fit_workers(const struct machine *machine, struct choice *choice)
 {
-	unsigned long next = 0; // a list is in order
-	size_t length = 0;
-	while (wanted && isdigit((unsigned char)*list)) {
-		char *end;
-		unsigned long first = strtoul(list, &end, 10), last = first;
-		if (*end == '-')
-			last = strtoul(end + 1, &end, 10);
-		if (first < next || last < first || last >= CPU_SETSIZE)
-			return false;
-		next = last + 1;
-		for (; first <= last && wanted; first++, wanted--)
-			length += (size_t)snprintf(
-				out + length, size - length, "%s%lu", length ? "," : "", first);
-		list = *end == ',' ? end + 1 : end;
+	bool whole = false;
+	for (unsigned i = 0; i < choice->port_count; i++)
+		whole |= choice->ports[i].whole;
+	choice->workers = count_workers(machine, choice);
+	// After rounding down, a second NUMA node may no longer be worth using.
+	for (unsigned before = 0; choice->workers != before;) {
+		before = choice->workers;
+		const unsigned fitting = placement_limit(&choice->placement, before);
+		choice->workers =
+			whole || fitting > WORKERS_PLANNED ? evenly_loaded(fitting) : fitting;
+		if (choice->workers != before)
+			choice->uneven_workers = choice->workers < fitting ? fitting : 0;
 	}
-	return !wanted;
 }
 
-// Returns the NUMA node of the main thread.
-static int write_workers(const struct machine *machine, const struct choice *choice, FILE *out)
+static void choose_workers(
+	const struct machine *machine, const struct proposal_wish *wish, struct choice *choice)
 {
-	unsigned workers = count_workers(machine, choice);
-	int node = 0;
-	char cores[CPU_SETSIZE * sizeof("1023,")];
+	struct placement *placement = &choice->placement;
+	placement->topology = &machine->topology;
+	choice->workers = wish->workers ? wish->workers : 1;
+	if (choice->loopback)
+		return;
+	for (unsigned i = 0; i < wish->kept_nic_count; i++)
+		placement_add_nic(placement, wish->kept_nics[i]);
+	// If only pci ports stay, the chosen interfaces do not become ports.
+	for (unsigned i = 0;
+		i < choice->port_count && (!wish->kept_nic_count || wish->interface_count); i++)
+		placement_add_interface(
+			placement, machine, choice->ports[i].interface, choice->ports[i].whole);
+	if (!wish->workers)
+		fit_workers(machine, choice);
+	if (wish->kept && wish->kept->dataplane.core_count)
+		placement_keep(placement, wish->kept);
+	else
+		placement_choose(placement, choice->workers);
+}
+
+static void write_workers(const struct machine *machine, const struct choice *choice, FILE *out)
+{
 	because(out,
 		"This machine has %u CPU%s. The number of workers is also limited by the ports' "
 		"queues.",
 		machine->cpus, machine->cpus == 1 ? "" : "s");
-	fprintf(out, "workers = %u\n", workers);
-	for (unsigned i = 0; i < choice->port_count; i++) {
-		const struct machine_interface *card = choice->ports[i].interface;
-		if (card->numa_node < 0 ||
-			!take_cpus(card->cpus, workers + 1, cores, sizeof(cores)))
-			continue;
-		because(out,
-			"CPUs of NUMA node %d, to which %s is attached: one for the main thread, "
-			"then one for each worker.",
-			card->numa_node, card->facts.name);
-		fprintf(out, "cores = %s\n", cores);
-		node = card->numa_node;
-		break;
-	}
+	if (!choice->loopback)
+		placement_text_limit(&choice->placement, out);
+	if (choice->uneven_workers)
+		because(out, "%u workers would carry no more, because their load would be uneven.",
+			choice->uneven_workers);
+	fprintf(out, "workers = %u\n", choice->workers);
+	placement_text_cores(&choice->placement, out);
 	if (machine->lacks_clmul)
 		because(out, "The relay cannot connect to other relays: %s.", CPU_LACKS_CLMUL);
-	return node;
 }
 
 static void write_threads(const struct machine *machine, const struct choice *choice, FILE *out)
 {
-	const unsigned taken = 1 + count_workers(machine, choice);
+	const unsigned taken = 1 + choice->workers;
 	if (choice->loopback || choice->threads_max <= 1 || machine->cpus <= taken + 1)
 		return;
+	unsigned threads = machine->cpus - taken;
+	// A thread on the SMT sibling of a worker slows that worker down. The front counts on such
+	// CPUs only until it has as many threads as there are workers.
+	if (choice->placement.core_count)
+		threads = MIN(threads, MAX(choice->placement.spare_cpus, choice->workers));
 	fputs("\n[front]\n", out);
 	because(out, "Clients by TCP and TLS get the CPUs that the dataplane leaves.");
-	fprintf(out, "threads = %u\n", MIN(machine->cpus - taken, choice->threads_max));
+	fprintf(out, "threads = %u\n", MIN(threads, choice->threads_max));
 }
 
 // Chooses [dataplane] memory for the ports, workers and tables. 0: out of memory.
@@ -473,7 +478,7 @@ static unsigned choose_memory(const struct machine *machine, const struct propos
 		config->federation = wish->kept->federation;
 		config->onion = wish->kept->onion;
 	}
-	config->dataplane.workers = count_workers(machine, choice);
+	config->dataplane.workers = choice->workers;
 	config->dataplane.port_count = choice->port_count;
 	for (unsigned i = 0; i < choice->port_count; i++) {
 		const struct chosen_port *chosen = &choice->ports[i];
@@ -506,30 +511,34 @@ static unsigned choose_memory(const struct machine *machine, const struct propos
 	return mib > usual ? mib : usual;
 }
 
-static int write_memory(const struct machine *machine, const struct proposal_wish *wish,
-	const struct choice *choice, int node, FILE *out)
+static void write_hugepages(
+	const struct machine *machine, const struct choice *choice, unsigned mib, FILE *out)
 {
-	struct footprint need;
-	const unsigned mib = choose_memory(machine, wish, choice, &need),
-		       pages = mib / HUGEPAGE_MIB;
-	if (mib == 0)
-		return -ENOMEM;
-	because(out, "%u packet buffers and the tables take %u MiB.", need.buffers, need.ample_mib);
-	fprintf(out, "memory = %u\n", mib);
-	if (machine->numa)
-		because(out,
-			"The relay uses hugepages, which are faster, if %u pages are free on NUMA "
-			"node %d. \"echo %u "
-			">/sys/devices/system/node/node%d/hugepages/hugepages-2048kB/"
-			"nr_hugepages\" reserves them.",
-			pages, node, pages, node);
+	const unsigned pages = (mib + HUGEPAGE_MIB - 1) / HUGEPAGE_MIB;
+	if (choice->sockets)
+		because(out, PROPOSAL_NO_HUGEPAGES);
+	else if (machine->topology.numa)
+		placement_text_hugepages(&choice->placement, pages, out);
 	else
 		because(out,
 			"The relay uses hugepages, which are faster, if %u pages are free when it "
 			"starts. %u are free now; \"" ARCHITECTURE_RESERVE_HUGEPAGES
 			"\" reserves enough.",
-			pages, machine->hugepages, pages);
+			pages, machine->hugepages, machine->hugepages_used + pages);
 	fputs("hugepages = auto\n", out);
+}
+
+static int write_memory(const struct machine *machine, const struct proposal_wish *wish,
+	const struct choice *choice, FILE *out)
+{
+	struct footprint need;
+	const unsigned mib = choose_memory(machine, wish, choice, &need);
+	if (mib == 0)
+		return -ENOMEM;
+	because(out, "%u packet buffers and the tables take %u MiB.", need.buffers, need.ample_mib);
+	fprintf(out, "memory = %u\n", mib);
+	write_hugepages(
+		machine, choice, wish->keeps_memory ? wish->kept->dataplane.memory : mib, out);
 	return 0;
 }
 
@@ -584,7 +593,9 @@ bool proposal_is_reason(const char *comment, size_t length)
 		" packet buffers and the tables take ",
 		", and the public address that clients on the",
 		"Only programs on this machine reach this address.",
-		" is private: only clients of this network", "# A public address of "};
+		" is private: only clients of this network", "# A public address of ",
+		"because their load would be uneven.", PROPOSAL_NO_HUGEPAGES,
+		"get the CPUs that the dataplane leaves.", PLACEMENT_TEXT_MARKS};
 	for (size_t i = 0; i < sizeof(marks) / sizeof(*marks); i++)
 		if (memmem(comment, length, marks[i], strlen(marks[i])))
 			return true;
@@ -620,8 +631,9 @@ int proposal_write(const struct machine *machine, const struct proposal_wish *wi
 	write_ports(&choice, wish->cards, out);
 	if (!choice.sockets)
 		write_free_cards(machine, &choice, out);
-	const int node = write_workers(machine, &choice, out);
-	if (write_memory(machine, wish, &choice, node, out) != 0) {
+	choose_workers(machine, wish, &choice);
+	write_workers(machine, &choice, out);
+	if (write_memory(machine, wish, &choice, out) != 0) {
 		snprintf(error, PROPOSAL_ERROR_SIZE, "out of memory");
 		return -ENOMEM;
 	}

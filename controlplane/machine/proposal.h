@@ -4,6 +4,7 @@
 #pragma once
 
 #include "controlplane/machine/machine.h"
+#include "controlplane/machine/placement.h"
 #include "lib/config/config.h"
 
 #include <stdio.h>
@@ -16,6 +17,8 @@ enum { PROPOSAL_ERROR_SIZE = 512 };
 // Part of the comment that proposal_write puts into the configuration file if it falls back from
 // AF_XDP to AF_PACKET. The interface's name precedes this text, and the cause follows it.
 #define PROPOSAL_NO_XDP " leads to the clients. AF_XDP would be faster, but: "
+// The comment above `hugepages` if the port is of the type socket.
+#define PROPOSAL_NO_HUGEPAGES "UDP sockets gain nothing from hugepages, so the relay takes none."
 
 struct proposal_wish {
 	// The existing configuration. The proposed memory must be enough for the table sizes that
@@ -24,6 +27,11 @@ struct proposal_wish {
 	// If true, the TCP and TLS daemon (relay-front) keeps the thread count that the existing
 	// configuration (`kept`) gives it.
 	bool keeps_threads;
+	bool keeps_memory; // the same for [dataplane] memory
+	// The NICs of the existing configuration's pci ports, if those ports stay. The kernel has
+	// no interface for such a NIC while DPDK drives it.
+	struct placement_nic kept_nics[CONFIG_PORTS_MAX];
+	unsigned kept_nic_count;
 	// The names of the interfaces to serve on. If the list is empty, the proposal takes the
 	// interfaces that lead to the Internet.
 	const char *const *interfaces;

@@ -177,6 +177,28 @@ static bool is_size(const struct draft_line *line)
 	       is_key(line, "dataplane", "memory");
 }
 
+// Tells if a line that setup has written depends on the sizes, and so is rewritten with them.
+static bool follows_sizes(const struct setup *setup, const struct draft_line *line)
+{
+	if (is_key(line, "dataplane", "hugepages")) // its comment depends on `cores` and `port`
+		return setup->old->dataplane.hugepages == CONFIG_AUTO &&
+		       (setup->machine.topology.numa ||
+			       strstr(line->comment, PROPOSAL_NO_HUGEPAGES) != NULL);
+	return is_key(line, "front", "threads");
+}
+
+static void keep_nics(struct setup *setup)
+{
+	struct proposal_wish *wish = &setup->wish;
+
+	for (unsigned i = 0; i < setup->old->dataplane.port_count; i++) {
+		const struct config_port *port = &setup->old->dataplane.ports[i];
+		if (port->type == CONFIG_PORT_PCI)
+			wish->kept_nics[wish->kept_nic_count++] = (struct placement_nic){
+				port->target, machine_read_pci_node(port->target), true};
+	}
+}
+
 static void renew_dataplane(struct setup *setup, bool has_moved)
 {
 	const bool keeps_ports = follow_ports(setup, has_moved);
@@ -191,7 +213,11 @@ static void renew_dataplane(struct setup *setup, bool has_moved)
 						 : has_moved && !keeps_ports)
 				  : is_key(line, "dataplane", "port") && !keeps_ports)
 			vacate(line);
+		if (is_proposed && follows_sizes(setup, line))
+			vacate(line);
 	}
+	if (keeps_ports)
+		keep_nics(setup);
 	if (draft_has(&setup->kept, "dataplane", "workers") ||
 		draft_has(&setup->kept, "dataplane", "cores"))
 		setup->wish.workers = setup->old->dataplane.workers;

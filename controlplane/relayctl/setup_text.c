@@ -194,6 +194,7 @@ static int propose(struct setup *setup, const struct config *kept, struct draft 
 		return relayctl_complain("setup: %s", strerror(errno));
 	setup->wish.kept = kept;
 	setup->wish.keeps_threads = draft_has(&setup->kept, "front", "threads");
+	setup->wish.keeps_memory = draft_has(&setup->kept, "dataplane", "memory");
 	const int rc = proposal_write(&setup->machine, &setup->wish, stream, error);
 	setup->wish.kept = NULL;
 	out->failed = fclose(stream) == EOF;

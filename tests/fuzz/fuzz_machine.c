@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What the kernel tells about a machine as text: a line of /proc/net/udp, a list of CPUs. Held: a
-// socket that is found has a port and a family; and whatever the CPUs are called, the proposal for
-// such a machine is a configuration that the programs take.
+// What the kernel tells about a machine as text: a line of /proc/net/udp, the files of sysfs about
+// CPUs and nodes. Held: a socket that is found has a port and a family; and whatever those files
+// say, the proposal is a configuration that the programs take, and names only allowed CPUs.
 //
 // topic: machine
 #include "controlplane/machine/proposal.h"
@@ -18,8 +18,22 @@ static void require(bool condition)
 		abort();
 }
 
-static void propose(const char *cpus)
+static const char *unread;
+
+// Each file that is read gets the next line of the input.
+static void read_line(const char *path, char *text, int size)
 {
+	const size_t length = strcspn(unread, "\n");
+
+	(void)path;
+	snprintf(text, (size_t)size, "%.*s", (int)length, unread);
+	unread += length + (unread[length] != 0);
+}
+
+// The first byte is the affinity mask, and the second one the operator's number of workers.
+static void propose(const char *input)
+{
+	cpu_set_t allowed;
 	struct machine_interface card = {.numa_node = 1,
 		.facts = {.name = "eth0",
 			.index = 1,
@@ -34,8 +48,7 @@ static void propose(const char *cpus)
 	struct machine machine = {.interfaces = &card,
 		.interface_count = 1,
 		.addresses = &address,
-		.address_count = 1,
-		.cpus = 8};
+		.address_count = 1};
 	struct proposal_wish wish = {0};
 	char error[PROPOSAL_ERROR_SIZE > CONFIG_ERROR_SIZE ? PROPOSAL_ERROR_SIZE
 							   : CONFIG_ERROR_SIZE];
@@ -43,12 +56,23 @@ static void propose(const char *cpus)
 	char *text;
 	size_t length;
 
-	strncpy(card.cpus, cpus, sizeof(card.cpus) - 1);
+	if (strlen(input) < 2)
+		return;
+	CPU_ZERO(&allowed);
+	for (unsigned cpu = 0; cpu < 8; cpu++)
+		if ((uint8_t)input[0] >> cpu & 1)
+			CPU_SET(cpu, &allowed);
+	machine.cpus = (unsigned)CPU_COUNT(&allowed);
+	wish.workers = (uint8_t)input[1] % 16;
+	unread = input + 2;
+	topology_read(&machine.topology, &allowed, read_line);
 	FILE *out = open_memstream(&text, &length);
 	require(out && proposal_write(&machine, &wish, out, error) == 0);
 	fputs("[turn]\nauth = open\n", out);
 	fclose(out);
 	require(config_parse(text, "proposal", &config, error) == 0);
+	for (unsigned i = 0; i < config->dataplane.core_count; i++)
+		require(CPU_ISSET(config->dataplane.cores[i], &allowed));
 	config_free(config);
 	free(text);
 }

@@ -2,11 +2,13 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """What `relayctl setup` writes starts, with many queues and with a large MTU. So does a dataplane with just the memory that
-`config check` asks for. A driver that refuses XDP is answered with the port that works.
+`config check` asks for. A driver that refuses XDP is answered with the port that works. A machine with two NUMA nodes
+gets the cores and hugepages of the right one.
 
     eth0 == wire, both in a namespace that each case makes anew
 """
 import contextlib
+import os
 import pathlib
 import re
 import subprocess
@@ -36,7 +38,28 @@ class Machine:
         text = self.relayctl("setup")
         for key, value in {"hugepages": "no", **keys}.items():
             text = re.sub(f"^{key} = .*", f"{key} = {value}", text, flags=re.M)
+        if "workers" in keys:
+            text = re.sub("^cores = .*", "", text, flags=re.M)
         self.file.write_text(text)
+        return text
+
+    def fake(self, folder, files):
+        """Replaces a folder of sysfs by one with these files, until unfake."""
+        script = f"mount -t tmpfs none {folder}; cd {folder}"
+        for name, text in files.items():
+            script += f"; mkdir -p $(dirname {name}); echo {text} >{name}"
+        subprocess.run([*self.enter, "sh", "-ec", script], check=True)
+
+    def unfake(self, *folders):
+        subprocess.run([*self.enter, "umount", *folders], check=True)
+
+    def replace(self, text):
+        """Returns what setup makes of a file. A second run must change nothing."""
+        self.file.write_text(text)
+        self.relayctl("setup", "--replace", "--file", self.file)
+        text = self.file.read_text()
+        self.relayctl("setup", "--replace", "--file", self.file)
+        expect("a second time", self.file.read_text(), text)
         return text
 
     def start(self):
@@ -101,6 +124,63 @@ def _():
         assert "set port = af_packet:eth0" in said, said
         one.configure(port="af_packet:eth0")
         assert_starts(one)
+
+
+RELEASED = """[dataplane]
+port = af_xdp:eth0
+# This machine has 64 CPUs. The number of workers is also limited by the ports' queues.
+workers = 32
+# The relay uses hugepages, which are faster, if 256 pages are free on NUMA node 0.
+hugepages = auto
+[address]
+listen = 11.0.0.1
+[front]
+# Clients by TCP and TLS get the CPUs that the dataplane leaves.
+threads = 31
+"""
+CPUS = sorted(os.sched_getaffinity(0))[:2]
+SYSTEM, PCI = "/sys/devices/system", "/sys/bus"
+
+
+def check_with_two_cpus(title):
+    return check(title) if len(CPUS) == 2 else lambda function: None
+
+
+@contextlib.contextmanager
+def two_nodes(with_memory):
+    """Each node has one of CPUS. The PCI device 0000:81:00.0 is on node 1, which has 7 free hugepages."""
+    with machine() as one:
+        one.enter += "taskset", "-c", "{},{}".format(*CPUS)
+        one.fake(SYSTEM, {"cpu/online": "{},{}".format(*CPUS), "node/online": "0-1", "node/has_memory": with_memory,
+                          "node/node0/cpulist": CPUS[0], "node/node1/cpulist": CPUS[1],
+                          "node/node1/hugepages/hugepages-2048kB/free_hugepages": 7})
+        one.fake(PCI, {"pci/devices/0000:81:00.0/numa_node": 1})
+        yield one
+
+
+def expect_node_1(text):
+    expect("the sizes", sorted(re.findall("^(?:workers|cores|threads) = .*", text, re.M)),
+           [f"cores = {CPUS[1]},{CPUS[0]}", "workers = 1"])
+    expect("the advice", re.findall(r"free on NUMA node (\d+)\.(?: (\d+) are free.*/node(\d+)/)?", text), [("1", "7", "1")])
+
+
+@check_with_two_cpus("two NUMA nodes: a file of a released version moves to the node with memory, and starts")
+def _():
+    with two_nodes(with_memory="1") as one:
+        text = one.replace(RELEASED)
+        expect_node_1(text)
+        assert "does not tell the NUMA node of eth0" in text, text
+        assert "error" not in one.relayctl("config", "check", one.file)
+        one.unfake(SYSTEM, PCI)
+        one.file.write_text(text.replace("hugepages = auto", "hugepages = no"))
+        assert_starts(one)
+
+
+@check_with_two_cpus("two NUMA nodes: a pci port that stays gets the node of its NIC")
+def _():
+    with two_nodes(with_memory="0-1") as one:
+        text = RELEASED.replace("af_xdp:eth0", "pci:0000:81:00.0,kernel=eth0").replace("workers = 32", "workers = 1")
+        expect_node_1(one.replace(text))
 
 
 lab.run_checks()

@@ -290,25 +290,6 @@ static void a_range_beside_other_servers(void **state)
 	assert_int_equal(config->address.relay_last, 65535);
 }
 
-static void cpus_beside_the_card(void **state)
-{
-	(void)state;
-	struct machine_interface *card = machine_add("eth0", "");
-	machine_add_address("185.1.1.1", "eth0", "eth0");
-	card->facts.combined_queues = 4;
-	card->numa_node = 1;
-	machine.numa = true;
-	strcpy(card->cpus, "8-9,24-31");
-	machine.cpus = 32;
-	propose();
-	assert_no_warning();
-	assert_int_equal(config->dataplane.workers, 4);
-	const unsigned cores[] = {8, 9, 24, 25, 26};
-	assert_int_equal(config->dataplane.core_count, 5);
-	assert_memory_equal(config->dataplane.cores, cores, sizeof(cores));
-	assert_non_null(strstr(text, "/node1/hugepages/"));
-}
-
 static void a_small_machine(void **state)
 {
 	(void)state;
@@ -474,7 +455,6 @@ int main(void)
 		ON_A_MACHINE(what_nothing_can_serve_is_said),
 		ON_A_MACHINE(the_interface_that_was_named),
 		ON_A_MACHINE(a_range_beside_other_servers),
-		ON_A_MACHINE(cpus_beside_the_card),
 		ON_A_MACHINE(a_small_machine),
 		ON_A_MACHINE(a_card_to_spare),
 		ON_A_MACHINE(whole_cards),
