@@ -286,10 +286,30 @@ __attribute__((format(printf, 2, 3))) static void because(FILE *out, const char 
 	fputc('\n', out);
 }
 
-static void write_ports(const struct choice *choice, bool cards, FILE *out)
+static const char *why_sockets(const struct machine *machine, const struct choice *choice)
+{
+	if (choice->loopback)
+		return "they cannot serve the loopback interface";
+	if (machine->rights == MACHINE_MAY_SOCKET)
+		return "capabilities are missing; they need at least NET_RAW and CHOWN, outside a "
+		       "user namespace";
+	return "this port type is your choice";
+}
+
+static const char *why_not_whole(const struct machine_interface *interface)
+{
+	if (interface->not_whole)
+		return interface->not_whole;
+	return interface->whole ? "it is a member of another interface" : "it is not a PCI device";
+}
+
+static void write_ports(
+	const struct machine *machine, const struct choice *choice, bool cards, FILE *out)
 {
 	if (choice->sockets) {
 		because(out, PROPOSAL_SOCKETS);
+		because(out, "The other port types are faster, but %s.",
+			why_sockets(machine, choice));
 		fputs("port = socket\n", out);
 		return;
 	}
@@ -314,10 +334,9 @@ static void write_ports(const struct choice *choice, bool cards, FILE *out)
 				facts->name);
 			continue;
 		}
-		const char *why = choice->ports[i].interface->not_whole;
-		if (cards && why)
+		if (cards)
 			because(out, "The relay does not take over the whole NIC %s: %s.",
-				facts->name, why);
+				facts->name, why_not_whole(choice->ports[i].interface));
 		if (xdp)
 			because(out,
 				"%s (%s%s) leads to the clients. The kernel keeps the interface; "
@@ -329,8 +348,10 @@ static void write_ports(const struct choice *choice, bool cards, FILE *out)
 				facts->name);
 		else
 			because(out, "%s" PROPOSAL_NO_XDP "%s.", facts->name,
-				choice->rights == MACHINE_MAY_XDP ? verdict.text
-								  : "capabilities are missing");
+				choice->rights == MACHINE_MAY_XDP
+					? verdict.text
+					: "capabilities are missing; it needs NET_ADMIN, BPF, "
+					  "SYS_ADMIN and IPC_LOCK");
 		fprintf(out, "port = %s:%s\n", xdp ? "af_xdp" : "af_packet", facts->name);
 	}
 }
@@ -587,7 +608,8 @@ static void write_relay_ports(const struct machine *machine, FILE *out)
 bool proposal_is_reason(const char *comment, size_t length)
 {
 	static const char *const marks[] = {PROPOSAL_SOCKETS, PROPOSAL_NO_XDP,
-		" leads to the clients. The ", "The relay does not take over the whole NIC ",
+		" leads to the clients. The ", "The other port types are faster, but ",
+		"The relay does not take over the whole NIC ",
 		"The number of workers is also limited by", "is attached: one for the main thread",
 		"The relay cannot connect to other relays: ",
 		" packet buffers and the tables take ",
@@ -628,7 +650,7 @@ int proposal_write(const struct machine *machine, const struct proposal_wish *wi
 	      "blindrelay.conf.\n",
 		out);
 	fputs("\n[dataplane]\n", out);
-	write_ports(&choice, wish->cards, out);
+	write_ports(machine, &choice, wish->cards, out);
 	if (!choice.sockets)
 		write_free_cards(machine, &choice, out);
 	choose_workers(machine, wish, &choice);

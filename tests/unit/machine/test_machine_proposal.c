@@ -429,6 +429,48 @@ static void a_large_server_gets_more_than_16_workers(void **state)
 	}
 }
 
+// Checks that the comment above the port has the reason, and that a later setup recognises it.
+static void assert_falls_back(const char *port, const char *reason)
+{
+	propose();
+	const char *line = strstr(text, reason), *setting = strstr(text, port);
+	if (!line || !setting || line > setting)
+		fail_msg("expected \"%s\" above \"%s\" in:\n%s", reason, port, text);
+	while (line[-1] != '\n')
+		line--;
+	assert_true(proposal_is_reason(line, strcspn(line, "\n")));
+}
+
+static void each_slower_port_type_has_its_reason(void **state)
+{
+	(void)state;
+	struct machine_interface *nic = machine_add("eth0", "");
+	machine_add_address("185.1.1.1", "eth0", "eth0");
+	wish.cards = true;
+	assert_falls_back("\nport = af_xdp:", "not a PCI device");
+	nic->not_whole = "no IOMMU covers the NIC";
+	assert_falls_back("\nport = af_xdp:", "no IOMMU");
+	nic->not_whole = NULL;
+	nic->whole = true;
+	nic->master = machine_add("blue", "vrf")->facts.index;
+	assert_falls_back("\nport = af_xdp:", "a member of another interface");
+	wish.cards = false;
+	nic->facts.mtu = 9000;
+	assert_falls_back("\nport = af_packet:", "its MTU 9000");
+	machine.rights = MACHINE_MAY_PACKET;
+	assert_falls_back("\nport = af_packet:", "it needs NET_ADMIN");
+	wish.fastest = MACHINE_MAY_SOCKET;
+	assert_falls_back("\nport = socket", "your choice");
+	machine.rights = MACHINE_MAY_SOCKET;
+	assert_falls_back("\nport = socket", "NET_RAW");
+	assert_null(strstr(text, "reserves enough")); // the dataplane would not take the hugepages
+	machine_add("lo", "")->facts.hardware = ARPHRD_LOOPBACK;
+	machine_add_address("127.0.0.1", "lo", "none");
+	wish.interfaces = (const char *const[]){"lo"};
+	wish.interface_count = 1;
+	assert_falls_back("\nport = socket", "the loopback interface");
+}
+
 static void cards_of_a_running_relay(void **state)
 {
 	(void)state;
@@ -462,6 +504,7 @@ int main(void)
 		ON_A_MACHINE(a_whole_ixgbe_keeps_interrupts_and_can_fall_back),
 		ON_A_MACHINE(a_large_server_gets_more_than_16_workers),
 		ON_A_MACHINE(the_rss_plan_loads_the_workers_of_a_whole_nic_evenly),
+		ON_A_MACHINE(each_slower_port_type_has_its_reason),
 		ON_A_MACHINE(cards_of_a_running_relay),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
