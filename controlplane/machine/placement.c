@@ -117,11 +117,14 @@ static unsigned distance_to_nics(const struct placement *placement, unsigned nod
 }
 
 // Prefers a node with memory, then the one nearest to the NICs, then the one with the most cores.
+// Returns 0 if the kernel shows no nodes.
 static unsigned choose_buffer_node(const struct placement *placement)
 {
 	unsigned best = 0, best_distance = UINT_MAX, best_cores = 0;
 
 	for (unsigned node = 0; node < TOPOLOGY_NODES_MAX; node++) {
+		if (!placement->topology->nodes[node].online)
+			continue;
 		const unsigned cores = placement_count_cores(placement, bit(node));
 		const unsigned distance = distance_to_nics(placement, node) +
 					  (placement->topology->nodes[node].has_memory
