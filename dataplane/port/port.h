@@ -70,7 +70,7 @@ struct port {
 	uint8_t mac[6];
 	uint16_t mtu;     // for which the device and the buffers are set up
 	uint16_t mtu_max; // the highest that a pci port's driver reports
-	// The highest MTU with which a pci port was to be opened. If `mtu` is lower, that failed.
+	// The MTU with which a pci port was to be opened, or 0. If `mtu` is lower, that failed.
 	uint16_t mtu_tried;
 	uint8_t mtu_fault;   // why the TAP's MTU was set back: one of enum api_tap, or 0
 	uint32_t frame_size; // bytes of one frame in the AF_PACKET rings

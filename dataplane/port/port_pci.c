@@ -116,6 +116,13 @@ struct settings {
 	bool planned; // with the RSS key of the steering plan
 };
 
+// Recognises the drivers that do not pass the configuration's MTU to the NIC: ena, and mlx5 before
+// DPDK 24.11. The others do not get the call, because vmxnet3 starts the device in it.
+static bool needs_mtu_call(const struct port *port)
+{
+	return strncmp(port->driver, "mlx5", 4) == 0 || strcmp(port->driver, "net_ena") == 0;
+}
+
 static int configure(
 	struct port *port, const struct settings *settings, char error[static PORT_ERROR_SIZE])
 {
@@ -138,6 +145,8 @@ static int configure(
 		configuration.rx_adv_conf.rss_conf.rss_hf = hashes;
 	}
 	result = rte_eth_dev_configure(port->id, port->queues, port->queues, &configuration);
+	if (result == 0 && port->mtu != RTE_ETHER_MTU && needs_mtu_call(port))
+		result = rte_eth_dev_set_mtu(port->id, port->mtu);
 	// Earlier events do not count: iavf gets more queues by a reset, and reports that too.
 	if (result == 0)
 		result = follow_events(port->id);
@@ -221,8 +230,10 @@ int port_pci_start(struct port *port, struct rte_mempool *pool,
 		if (!refusal[0])
 			snprintf(refusal, sizeof(refusal), "%s", error);
 		if (!lower(&settings, &wanted, port->config->queues != 0) ||
-			probe_again(port, error) != 0)
+			probe_again(port, error) != 0) {
+			port->mtu = wanted.mtu; // for a later attempt
 			return result;
+		}
 	}
 	error[0] = '\0';
 	if (settings.interrupts)

@@ -24,8 +24,9 @@ struct scrub {
 // All zero while the buffer is free, except for `wiped`.
 struct note {
 	uint16_t first, end; // of the packet as it was received, in bytes from buf_addr; or 0
-	uint8_t sender;      // 1 + the worker that has given it to a card; or 0
-	bool wiped;          // scrub_finish has zeroed the whole buffer, and it was not used since
+	// The port in the high byte, and 1 + the worker that has given it to that NIC; or 0.
+	uint16_t sender;
+	bool wiped; // scrub_finish has zeroed the whole buffer, and it was not used since
 };
 
 static int note_offset, ops_index;
@@ -49,19 +50,21 @@ void scrub_note(struct rte_mbuf **mbufs, unsigned count)
 	}
 }
 
-void scrub_note_sent(struct rte_mbuf **mbufs, unsigned count, unsigned worker)
+void scrub_note_sent(struct rte_mbuf **mbufs, unsigned count, unsigned worker, unsigned port)
 {
 	for (unsigned i = 0; i < count; i++)
-		note_of(mbufs[i])->sender = (uint8_t)(1 + worker);
+		note_of(mbufs[i])->sender = (uint16_t)(port << 8 | (1 + worker));
 }
 
-// Only a worker's own calls of its driver free such a buffer, so no other thread has it.
-const void *scrub_sent(struct rte_mempool *pool, const void *from, unsigned worker)
+// On a port that the worker serves, only its own calls of the driver free such a buffer. So no
+// other thread has it.
+const void *scrub_sent(struct rte_mempool *pool, const void *from, unsigned worker, unsigned ports)
 {
 	const struct rte_mempool_objhdr *header = from ? from : STAILQ_FIRST(&pool->elt_list);
 	for (unsigned i = 0; header && i < SENT_BATCH; i++, header = STAILQ_NEXT(header, next)) {
 		struct rte_mbuf *mbuf = RTE_PTR_ADD(header, sizeof(*header));
-		if (__atomic_load_n(&note_of(mbuf)->sender, __ATOMIC_RELAXED) == 1 + worker) {
+		const unsigned sender = __atomic_load_n(&note_of(mbuf)->sender, __ATOMIC_RELAXED);
+		if ((sender & 0xFF) == 1 + worker && ports >> (sender >> 8) & 1) {
 			buffer_wipe(mbuf);
 			note_of(mbuf)->sender = 0;
 		}

@@ -42,10 +42,11 @@ bool scrub_finish(struct rte_mbuf *mbuf);
 // Records in each mbuf that packet thread number `worker` is transmitting it on a PCI NIC.
 // scrub_sent uses that record to find and zero the mbuf later. Scrubbing on free is not enough
 // here: an idle driver may not free sent mbufs for a long time.
-void scrub_note_sent(struct rte_mbuf **mbufs, unsigned count, unsigned worker);
+void scrub_note_sent(struct rte_mbuf **mbufs, unsigned count, unsigned worker, unsigned port);
 // Zeroes mbufs that `worker` has transmitted, but that the driver has not freed yet (see
-// scrub_note_sent). Call it only when the NIC has certainly finished sending them.
+// scrub_note_sent). Call it only when the NIC has certainly finished sending them. `ports` has a
+// bit for each port that the worker serves now.
 //
 // Each call scans a part of the pool. Pass NULL as `from` at first, and then the previous call's
 // result. Returns NULL when the whole pool is scanned.
-const void *scrub_sent(struct rte_mempool *pool, const void *from, unsigned worker);
+const void *scrub_sent(struct rte_mempool *pool, const void *from, unsigned worker, unsigned ports);

@@ -37,7 +37,7 @@ static int add_queue(struct worker_machine *machine, const struct port *port)
 	return result;
 }
 
-// Tells if the TAP of an earlier dataplane keeps its MAC. It may be one that the operator has set.
+// Tells if a TAP keeps its MAC, which the operator may have set. The NIC must take it for that.
 static bool keeps_mac(const struct port *port, const struct interface_facts *tap)
 {
 	struct rte_ether_addr mac;
@@ -59,7 +59,7 @@ int exception_open(const struct dataplane *dataplane, const struct port *port)
 	if (result)
 		return result;
 	lasting_add(dataplane->workers[0]->machine->taps->queues[port->index]);
-	if (!port->away && (!exists || !keeps_mac(port, &facts)))
+	if (!exists || (!port->away && !keeps_mac(port, &facts)))
 		result = interface_set_mac(port->kernel_interface, port->mac);
 	if (result == 0)
 		result = interface_set_up(port->kernel_interface);
@@ -69,8 +69,10 @@ int exception_open(const struct dataplane *dataplane, const struct port *port)
 int exception_renew_mac(
 	const struct port *port, const uint8_t before[static 6], char error[static PORT_ERROR_SIZE])
 {
-	if (port->has_kernel || interface_index(port->kernel_interface) <= 0 ||
-		memcmp(before, port->mac, sizeof(port->mac)) == 0)
+	struct interface_facts tap;
+	if (port->has_kernel || memcmp(before, port->mac, sizeof(port->mac)) == 0 ||
+		interface_facts(port->kernel_interface, &tap) != 0 ||
+		(memcmp(tap.mac, before, sizeof(tap.mac)) != 0 && keeps_mac(port, &tap)))
 		return 0;
 	const int result = interface_set_mac(port->kernel_interface, port->mac);
 	return result ? port_fail(error, port, result, "setting the MAC of %s: %s",

@@ -17,8 +17,8 @@ struct dataplane;
 int exception_open(const struct dataplane *dataplane, const struct port *port);
 
 // Gives the TAP the MAC address of a port that was opened again, if that differs from `before`. A
-// host resets a virtual function to change it. Otherwise the TAP keeps its address, which the
-// operator may have set. Returns 0, or a negative errno and a message.
+// host resets a virtual function to change it. An address that the operator has set stays, if the
+// NIC takes it. Returns 0, or a negative errno and a message.
 int exception_renew_mac(const struct port *port, const uint8_t before[static 6],
 	char error[static PORT_ERROR_SIZE]);
 

@@ -83,6 +83,18 @@ static int go_on_without(const struct dataplane *dataplane, struct port *port, i
 	return 0;
 }
 
+// Fills in what only the NIC can tell. Without an earlier port, the TAP gets a random MAC for now.
+static void assume_nic(struct port *port, const struct port *earlier)
+{
+	if (!earlier) {
+		rte_eth_random_addr(port->mac);
+		return;
+	}
+	memcpy(port->mac, earlier->mac, sizeof(port->mac));
+	memcpy(port->driver, earlier->driver, sizeof(port->driver));
+	port->queues = earlier->pooled_queues;
+}
+
 static int make_ports(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_SIZE])
 {
 	const struct config *config = dataplane->config;
@@ -103,10 +115,8 @@ static int make_ports(struct dataplane *dataplane, char error[static DATAPLANE_E
 			port_close(&port);
 			return result;
 		}
-		if (earlier && port.away) {
-			memcpy(port.mac, earlier->mac, sizeof(port.mac));
-			steering_copy_plan(&port.ways, &earlier->ways);
-		}
+		if (port.away)
+			assume_nic(&port, earlier);
 		port.pooled_queues = port.queues;
 		dataplane->ports[dataplane->port_count++] = port;
 	}
@@ -127,7 +137,7 @@ struct footprint ports_footprint(const struct dataplane *dataplane)
 	for (unsigned p = 0; p < dataplane->port_count; p++) {
 		const struct port *port = &dataplane->ports[p];
 		ports[p] = (struct footprint_port){
-			port->config->type, port->queues, port->mtu, port->card};
+			port->config->type, port->pooled_queues, port->mtu, port->card};
 	}
 	return footprint_of(dataplane->config, ports);
 }
@@ -195,13 +205,25 @@ struct steering_relay ports_steering(struct dataplane *dataplane)
 	return out;
 }
 
+// All plans must give the same homes, and a NIC that is away cannot be asked. So they stay then.
+static void plan_steering(struct dataplane *dataplane)
+{
+	const struct steering_relay relay = ports_steering(dataplane);
+	bool stay = false;
+	for (unsigned p = 0; dataplane->earlier && p < dataplane->port_count; p++)
+		stay |= dataplane->ports[p].away;
+	if (!stay)
+		steering_plan(&relay);
+	for (unsigned p = 0; stay && p < dataplane->port_count; p++)
+		steering_copy_plan(&dataplane->ports[p].ways, &dataplane->earlier[p].ways);
+}
+
 int ports_make(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_SIZE])
 {
 	int result = make_ports(dataplane, error);
 	if (result)
 		return result;
-	const struct steering_relay relay = ports_steering(dataplane);
-	steering_plan(&relay);
+	plan_steering(dataplane);
 	tap_settings_choose_mtus(dataplane);
 	result = make_pool(dataplane, error);
 	return result && tap_settings_give_up_mtus(dataplane) ? make_pool(dataplane, error)

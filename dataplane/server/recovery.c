@@ -11,7 +11,6 @@
 #include "dataplane/server/say.h"
 #include "dataplane/server/tap_settings.h"
 
-#include <rte_ether.h>
 #include <rte_mempool.h>
 
 #include <errno.h>
@@ -45,7 +44,8 @@ static int open_again(
 		return result;
 	port->pooled_queues = before.pooled_queues;
 	port->queues = (uint16_t)RTE_MIN(port->queues, port->pooled_queues);
-	port->mtu = before.mtu;
+	if (before.mtu <= port->mtu_max)
+		port->mtu = before.mtu;
 	if (port->queues >= workers)
 		steering_copy_plan(&port->ways, &before.ways);
 	return port_start(port, dataplane->pool, NULL, error);
@@ -110,6 +110,7 @@ static enum recovery_need take_back(struct dataplane *dataplane, struct port *po
 		return RECOVERY_FAILED;
 	tap_settings_follow_filters(dataplane);
 	recovery->failures[port->index] = 0;
+	recovery->told[port->index] = false;
 	dataplane_say(LOG_NOTICE, "port %s is open again", port->name);
 	if (port->warning[0])
 		dataplane_say(LOG_WARNING, "port %s: %s", port->name, port->warning);
@@ -121,8 +122,7 @@ static enum recovery_need take_back(struct dataplane *dataplane, struct port *po
 // A NIC that was never open gets the plan of another port, because uplinks are mostly alike.
 static void borrow_plan(const struct dataplane *dataplane, struct port *port)
 {
-	static const uint8_t none[RTE_ETHER_ADDR_LEN];
-	if (memcmp(port->mac, none, sizeof(none)) != 0)
+	if (port->driver[0] != '\0')
 		return;
 	for (unsigned p = 0; p < dataplane->port_count && !port->ways.planned; p++)
 		steering_copy_plan(&port->ways, &dataplane->ports[p].ways);
@@ -160,8 +160,11 @@ static enum recovery_need end_attempt(struct dataplane *dataplane, uint64_t now_
 		return RECOVERY_NEEDS_BUFFERS;
 	}
 	const unsigned failures = ++recovery->failures[port->index];
-	if (failures == QUICK_ATTEMPTS && !port_pci_is_missing(port))
+	if (failures >= QUICK_ATTEMPTS && !recovery->told[port->index] &&
+		!port_pci_is_missing(port)) {
 		dataplane_say(LOG_WARNING, "%s. Trying again each second", recovery->error);
+		recovery->told[port->index] = true;
+	}
 	recovery->next_ms = now_ms + (failures < QUICK_ATTEMPTS ? QUICK_PAUSE_MS : SLOW_PAUSE_MS);
 	return RECOVERY_FINE;
 }

@@ -25,6 +25,7 @@ struct recovery {
 
 	unsigned last;                // the port of the latest attempt
 	unsigned failures[PORTS_MAX]; // since each port went away
+	bool told[PORTS_MAX];         // one of those failures was logged
 	uint64_t next_ms;             // no attempt begins earlier
 };
 

@@ -99,23 +99,27 @@ static uint8_t explain_failure(const struct port *port, char reason[static REASO
 	return memory ? API_TAP_MTU_MEMORY : API_TAP_MTU_PORT;
 }
 
-const struct port *tap_settings_watch_mtus(struct dataplane *dataplane)
+const struct port *tap_settings_watch_mtus(struct dataplane *dataplane, bool can_open)
 {
 	const struct port *growing = NULL;
 	for (unsigned p = 0; p < dataplane->port_count; p++) {
 		struct port *port = &dataplane->ports[p];
 		const uint16_t mtu = mtu_of_tap(port);
 		char reason[REASON_SIZE];
+		if (port->mtu >= port->mtu_tried)
+			port->mtu_tried = 0;
 		if (mtu <= (port->config->type == CONFIG_PORT_PCI ? port->mtu : SMALL_BUFFER_MTU))
 			continue;
 		uint8_t fault = find_obstacle(dataplane, port, mtu, reason);
 		// Each attempt interrupts the calls, and a network manager may repeat its setting.
 		if (fault == 0 && mtu == port->mtu_tried)
 			fault = explain_failure(port, reason);
-		if (fault == 0) {
+		if (fault == 0 && can_open) {
+			port->mtu_tried = mtu;
 			growing = port;
-			continue;
 		}
+		if (fault == 0)
+			continue;
 		port->mtu_fault = fault;
 		interface_set_mtu(port->kernel_interface, port->mtu);
 		dataplane_say(LOG_WARNING, "port %s: the MTU of %s is back at %u instead of %u: %s",

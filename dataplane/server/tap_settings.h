@@ -16,8 +16,8 @@ void tap_settings_choose_mtus(struct dataplane *dataplane);
 // Undoes that, because the buffers did not fit. Returns false if no port had a higher MTU.
 bool tap_settings_give_up_mtus(struct dataplane *dataplane);
 // Sets back each TAP's MTU that its port cannot have. Returns a port that has to be opened again
-// for its TAP's MTU, or NULL.
-const struct port *tap_settings_watch_mtus(struct dataplane *dataplane);
+// for its TAP's MTU, or NULL. Without `can_open`, such a port waits for a later call.
+const struct port *tap_settings_watch_mtus(struct dataplane *dataplane, bool can_open);
 
 // Updates the filters of each healthy NIC, and logs what a NIC begins to refuse.
 void tap_settings_follow_filters(struct dataplane *dataplane);

@@ -164,8 +164,9 @@ static bool watch_resets(struct dataplane *dataplane, uint64_t now_ms)
 
 static bool watch_mtus(struct dataplane *dataplane)
 {
-	const struct port *port = tap_settings_watch_mtus(dataplane);
-	if (!port || !all_can_open(dataplane))
+	const struct port *port = tap_settings_watch_mtus(
+		dataplane, ports_include(dataplane, CONFIG_PORT_PCI) && all_can_open(dataplane));
+	if (!port)
 		return true;
 	dataplane_say(LOG_NOTICE, "port %s: %s has a higher MTU; opening the ports again",
 		port->name, port->kernel_interface);

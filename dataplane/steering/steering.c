@@ -80,7 +80,7 @@ void steering_plan(const struct steering_relay *relay)
 
 void steering_copy_plan(struct port_steering *to, const struct port_steering *from)
 {
-	to->planned = from->planned;
+	to->planned = from->plan.class_bits != 0; // also if the NIC has refused it the last time
 	to->plan = from->plan;
 }
 

@@ -90,7 +90,7 @@ void machine_flush_port(struct worker *worker, uint16_t port)
 	transmit->count = 0;
 	if (transmit->own) {
 		if (transmit->keeps)
-			scrub_note_sent(transmit->mbufs, count, worker->id);
+			scrub_note_sent(transmit->mbufs, count, worker->id, port);
 		// A driver may take fewer than it has room for, while it frees what it has sent.
 		for (unsigned i = 0; i < TRANSMIT_TRIES && sent < count; i++)
 			sent = (uint16_t)(sent + rte_eth_tx_burst(transmit->device, transmit->queue,

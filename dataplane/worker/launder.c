@@ -69,12 +69,14 @@ static unsigned pool_batch(struct worker *worker, struct launder *launder)
 	return wiped;
 }
 
-static bool cards_keep_buffers(const struct worker_machine *machine)
+// Returns a bit for each port whose driver keeps buffers that this worker has sent.
+static unsigned keeping_ports(const struct worker_machine *machine)
 {
+	unsigned ports = 0;
 	for (uint16_t port = 0; port < machine->port_count; port++)
 		if (machine->transmit[port].own && machine->transmit[port].keeps)
-			return true;
-	return false;
+			ports |= 1u << port;
+	return ports;
 }
 
 static void begin_walk(struct worker *worker, struct launder *launder, uint64_t now)
@@ -84,8 +86,9 @@ static void begin_walk(struct worker *worker, struct launder *launder, uint64_t 
 	launder->left = rte_mempool_avail_count(worker->pool);
 	launder->next_walk = now + launder->left / LAUNDER_BATCH * interval();
 	// At the first walk, a card may still be sending.
-	if (launder->walks > 1 && cards_keep_buffers(worker->machine))
-		launder->sent = scrub_sent(worker->pool, NULL, worker->id);
+	const unsigned ports = keeping_ports(worker->machine);
+	if (launder->walks > 1 && ports)
+		launder->sent = scrub_sent(worker->pool, NULL, worker->id, ports);
 	launder_stack();
 	for (unsigned i = 0; i < worker->machine->queue_count; i++)
 		packet_ring_begin(&worker->machine->queues[i].packet_ring);
@@ -101,7 +104,8 @@ void launder_idle(struct worker *worker, uint64_t now)
 		return;
 	launder->next = now + interval();
 	if (launder->sent)
-		launder->sent = scrub_sent(worker->pool, launder->sent, worker->id);
+		launder->sent =
+			scrub_sent(worker->pool, launder->sent, worker->id, keeping_ports(machine));
 	if (launder->left == 0 && !launder->sent && launder->walks < LAUNDER_WALKS &&
 		now >= launder->next_walk &&
 		now - launder->last_packet >= hz / 1000 * walk_after_ms[launder->walks])

@@ -58,6 +58,7 @@ struct nic_profile {
 	bool no_rule_to_queue_0;
 	uint16_t mtu_max;     // as reported
 	uint16_t mtu_granted; // the configuration refuses more; 0: all that it reports
+	bool mtu_by_call;     // the configuration's MTU does not reach the NIC
 	enum nic_unicast unicast;
 	uint16_t vlans_max; // it passes only the VLANs that were added; 0: it passes all
 	bool deaf;          // no RSS setting has an effect

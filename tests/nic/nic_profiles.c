@@ -21,6 +21,7 @@ static const struct nic_profile profiles[] = {
 		.keying = NIC_KEY_WITH_TABLE,
 		.masking = NIC_MASK_WORKS, // mlx5_flow_validate_item_udp
 		.mtu_max = UINT16_MAX,     // mlx5_dev_infos_get leaves the default
+		.mtu_by_call = true,       // only mlx5_dev_set_mtu sets it
 	},
 	{
 		.name = "ice", // E810, with its DDP package
@@ -90,7 +91,18 @@ static const struct nic_profile profiles[] = {
 		.keying = NIC_KEY_NEVER,
 		.masking = NIC_NO_FLOW_API,   // ena_dev_ops has no flow_ops_get
 		.mtu_max = 9216,              // ena_infos_get; assumed
-		.unicast = NIC_UNICAST_FIXED, // nor mac_addr_add or promiscuous_enable
+		.mtu_by_call = true,          // only ena_mtu_set sets it
+		.unicast = NIC_UNICAST_FIXED, // ena_dev_ops has no mac_addr_add
+	},
+	{
+		.name = "iavf-2", // a virtual function whose host has only two queues left
+		.driver = "net_iavf",
+		.reported_queues = 256,
+		.granted_queues = 2,
+		.key_size = 52,
+		.entries = 64,
+		.masking = NIC_MASK_REFUSED,
+		.mtu_max = 9702,
 	},
 	{
 		.name = "deaf", // stands for a driver that has not been read

@@ -68,8 +68,9 @@ int nic_configure(struct nic *nic, uint16_t queues, const struct rte_eth_conf *c
 	const uint16_t granted = profile->mtu_granted ? profile->mtu_granted : profile->mtu_max;
 	if (configuration->rxmode.mtu > granted)
 		return -EINVAL;
-	nic->mtu =
-		(uint16_t)(configuration->rxmode.mtu ? configuration->rxmode.mtu : RTE_ETHER_MTU);
+	nic->mtu = RTE_ETHER_MTU;
+	if (configuration->rxmode.mtu && !profile->mtu_by_call)
+		nic->mtu = (uint16_t)configuration->rxmode.mtu;
 	nic->queues = queues;
 	if (profile->sizing == NIC_TABLE_GROWS)
 		nic->entries = (uint16_t)((queues + GROUP - 1) / GROUP * GROUP);

@@ -86,6 +86,12 @@ int rte_eth_macaddr_get(uint16_t port_id, struct rte_ether_addr *mac_addr)
 	return 0;
 }
 
+int rte_eth_dev_set_mtu(uint16_t port_id, uint16_t mtu)
+{
+	LOCKED(CABLE.nic.mtu = mtu);
+	return 0;
+}
+
 int rte_eth_dev_mac_addr_add(uint16_t port_id, struct rte_ether_addr *mac_addr, uint32_t pool)
 {
 	return LOCKED(nic_mac_add(&CABLE.nic, mac_addr));

@@ -132,7 +132,23 @@ def _():
         resumes(call)
         end(relay, 0, "away")
         meanwhile(call, lambda: is_back(relay, 0), "the first port to come")
+        expect("the TAP's MAC address", relay.link("relay0")["address"], "02:00:00:00:00:01")
+        nic_lab.ip("neighbour flush dev cable")
         steers(relay, 0)
+
+
+@check("after a crash during a reset, the relay starts without that NIC, and its TAP keeps the operator's MAC address")
+def _():
+    with nic_lab.Relay("i40e", 1, (4,), keep_calls="yes", uplinks=2) as relay:
+        with relay.inside():
+            nic_lab.ip("link set relay1 address 02:00:00:00:07:07")
+        calls = [begin_call(relay, nic) for nic in (0, 1)]
+        reset(relay, 1, "away")
+        relay.restart_dataplane()
+        resumes(calls[0])
+        end(relay, 1, "away")
+        resumes(calls[1])
+        expect("the TAP's MAC address", relay.link("relay1")["address"], "02:00:00:00:07:07")
 
 
 @check("if a driver loses the packet buffers in a reset, all ports get new ones")

@@ -134,6 +134,17 @@ def _():
         lab.wait_for(lambda: "has set the MTU" not in relay.warnings(), 15, "the warning to end")
 
 
+@check("the advised memory is also enough if the NIC grants fewer queues than there are workers")
+def _():
+    with nic_lab.Relay("iavf-2", 4, (4,), memory=256, keep_calls="yes") as relay:
+        is_set_back(relay, 9000, 1500, "it needs [dataplane] memory")
+        relay.memory = int(re.search(r"memory = (\d+) or more", relay.log())[1])
+        relay.restart_dataplane()
+        raise_mtu(relay, 9000)
+        carries(relay, begin_call(relay), 8960)
+        expect("reopenings", reopenings(relay), 1)
+
+
 @check("an MTU that the NIC reports and refuses is tried once; a MAC address that the host has changed reaches the TAP")
 def _():
     with nic_lab.Relay("iavf", 1, (4,)) as relay:

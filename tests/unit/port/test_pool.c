@@ -161,21 +161,23 @@ static void a_worker_scrubs_what_its_card_keeps(void **state)
 {
 	(void)state;
 	struct rte_mempool *pool;
-	struct rte_mbuf *sent[3]; // by worker 0, by worker 1, and freed since
+	struct rte_mbuf
+		*sent[4]; // by worker 0, by worker 1, freed since, and on a port that is away
 	assert_int_equal(pool_create(COUNT, rooms[0], POOL_PHYSICAL | POOL_SCRUBBED, &pool), 0);
-	assert_int_equal(rte_pktmbuf_alloc_bulk(pool, sent, 3), 0);
-	for (unsigned i = 0; i < 3; i++) {
+	assert_int_equal(rte_pktmbuf_alloc_bulk(pool, sent, 4), 0);
+	for (unsigned i = 0; i < 4; i++) {
 		receive_into(sent[i]);
-		scrub_note_sent(&sent[i], 1, i % 2);
+		scrub_note_sent(&sent[i], 1, i == 1, i == 3 ? 0 : 15);
 	}
 	rte_pktmbuf_free(sent[2]);
 	assert_ptr_equal(rte_pktmbuf_alloc(pool), sent[2]);
 	memset(sent[2]->buf_addr, 0xEE, sent[2]->buf_len); // a card receives into it
-	for (const void *at = scrub_sent(pool, NULL, 0); at;)
-		at = scrub_sent(pool, at, 0);
+	for (const void *at = scrub_sent(pool, NULL, 0, 1 << 15); at;)
+		at = scrub_sent(pool, at, 0, 1 << 15);
 	assert_true(is_clean(sent[0]));
 	assert_false(is_clean(sent[1]));
 	assert_false(is_clean(sent[2]));
+	assert_false(is_clean(sent[3]));
 	rte_mempool_free(pool);
 }
 
