@@ -14,7 +14,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { LINE = RTE_CACHE_LINE_SIZE, PAGE = 4096, SENT_BATCH = 256, FIRST_LINES = 10 };
+enum {
+	LINE = RTE_CACHE_LINE_SIZE,
+	PAGE = 4096,
+	HUGEPAGE = 2 << 20,
+	SENT_BATCH = 256,
+	FIRST_LINES = 10
+};
 
 struct scrub {
 	struct rte_mempool *store;
@@ -180,13 +186,21 @@ static size_t stride_of(const struct rte_mempool *pool)
 	return scrub_of(pool)->paged ? PAGE : size_of(pool) | LINE;
 }
 
+// Tells if a NIC uses the buffers by their addresses, so that none may cross a hugepage. DPDK's own
+// pools keep that rule. QEMU's vmxnet3 drops a frame that lies in two hugepages.
+static bool keeps_to_hugepages(const struct rte_mempool *pool)
+{
+	return !(pool->flags & RTE_MEMPOOL_F_NO_IOVA_CONTIG) && !scrub_of(pool)->paged;
+}
+
 static ssize_t measure(const struct rte_mempool *pool, uint32_t count, uint32_t page_shift,
 	size_t *least, size_t *alignment)
 {
 	(void)page_shift;
 	*least = stride_of(pool);
 	*alignment = PAGE;
-	return (ssize_t)(count * stride_of(pool));
+	const size_t gaps = keeps_to_hugepages(pool) ? count / (HUGEPAGE / stride_of(pool)) + 1 : 0;
+	return (ssize_t)((count + gaps) * stride_of(pool));
 }
 
 static int place(struct rte_mempool *pool, unsigned most, void *memory, rte_iova_t iova,
@@ -197,7 +211,12 @@ static int place(struct rte_mempool *pool, unsigned most, void *memory, rte_iova
 	const size_t colours = scrub_of(pool)->paged ? (PAGE - size_of(pool)) / LINE + 1 : 1;
 	size_t at = (size_t)((uint8_t *)RTE_PTR_ALIGN_CEIL(memory, PAGE) - (uint8_t *)memory);
 	unsigned count = 0;
-	for (; count < most && at + stride <= length; count++, at += stride) {
+	for (; count < most; count++, at += stride) {
+		const size_t left = HUGEPAGE - ((uintptr_t)memory + at) % HUGEPAGE;
+		if (left < stride && keeps_to_hugepages(pool))
+			at += left;
+		if (at + stride > length)
+			break;
 		const size_t offset = at + count % colours * LINE + pool->header_size;
 		void *mbuf = (uint8_t *)memory + offset;
 		// An earlier pool may have had this memory.

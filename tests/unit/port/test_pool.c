@@ -157,6 +157,26 @@ static void a_buffer_without_a_note_is_scrubbed_whole(void **state)
 	rte_mempool_free(pool);
 }
 
+static void lies_in_one_hugepage(struct rte_mempool *pool, void *context, void *object, unsigned n)
+{
+	(void)pool;
+	(void)context;
+	(void)n;
+	const struct rte_mbuf *mbuf = object;
+	const uintptr_t first = (uintptr_t)mbuf->buf_addr;
+	assert_int_equal(first >> 21, (first + mbuf->buf_len - 1) >> 21);
+}
+
+static void no_buffer_of_a_nic_crosses_a_hugepage(void **state)
+{
+	(void)state;
+	struct rte_mempool *pool;
+	assert_int_equal(pool_create(1023, 9344, POOL_PHYSICAL | POOL_SCRUBBED, &pool), 0);
+	assert_int_equal(rte_mempool_obj_iter(pool, lies_in_one_hugepage, NULL), 1023);
+	assert_int_equal(pool->nb_mem_chunks, 1);
+	rte_mempool_free(pool);
+}
+
 static void a_worker_scrubs_what_its_card_keeps(void **state)
 {
 	(void)state;
@@ -187,6 +207,7 @@ int main(void)
 		cmocka_unit_test(plain_buffers_lie_side_by_side),
 		cmocka_unit_test(the_kernel_takes_every_paged_buffer),
 		cmocka_unit_test(a_driver_gets_only_clean_buffers),
+		cmocka_unit_test(no_buffer_of_a_nic_crosses_a_hugepage),
 		cmocka_unit_test(a_worker_scrubs_what_its_card_keeps),
 		cmocka_unit_test(a_buffer_without_a_note_is_scrubbed_whole),
 	};
