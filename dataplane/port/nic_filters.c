@@ -87,7 +87,7 @@ static void follow_vlans(
 	struct nic_filters *filters, uint16_t port, const struct interface_filters *wanted)
 {
 	filters->lacks_vlans = false;
-	for (uint16_t vlan = 1; vlan < INTERFACE_VLANS; vlan++) {
+	for (uint16_t vlan = 1; vlan < (uint16_t)INTERFACE_VLANS; vlan++) {
 		bool *refused = &filters->vlans_refused[vlan];
 		if (wanted->vlans[vlan] && !filters->offered.vlans[vlan])
 			*refused = add_vlan(port, vlan) != 0;
