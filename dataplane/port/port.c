@@ -237,8 +237,7 @@ static void find_descriptor(struct port *port, uint16_t queue, const struct desc
 	stall_find(&port->stall[queue], socket);
 }
 
-static int set_up_queues(
-	struct port *port, struct rte_mempool *pool, char error[static PORT_ERROR_SIZE])
+static int set_up_queues(struct port *port, char error[static PORT_ERROR_SIZE])
 {
 	const bool af_xdp = port->config->type == CONFIG_PORT_AF_XDP;
 	uint16_t receive = af_xdp ? PORT_FRAMES_DRIVER : PORT_DESCRIPTORS;
@@ -251,6 +250,7 @@ static int set_up_queues(
 	int socket = rte_eth_dev_socket_id(port->id);
 	unsigned node = socket < 0 ? rte_socket_id() : (unsigned)socket;
 	for (uint16_t q = 0; q < port->queues; q++) {
+		struct rte_mempool *pool = port->pools[q];
 		struct descriptors before;
 		descriptors_note(&before);
 		port_frames_add(af_xdp ? pool : NULL);
@@ -280,11 +280,10 @@ static int part_tap_mac(const struct port *port)
 }
 
 // Sets up the queues of a configured device, and starts it.
-static int start_device(
-	struct port *port, struct rte_mempool *pool, char error[static PORT_ERROR_SIZE])
+static int start_device(struct port *port, char error[static PORT_ERROR_SIZE])
 {
 	descriptors_note(&port->before);
-	int result = set_up_queues(port, pool, error);
+	int result = set_up_queues(port, error);
 	descriptors_note(&port->after);
 	if (port->program_file >= 0) {
 		close(port->program_file);
@@ -299,23 +298,23 @@ static int start_device(
 	return 0;
 }
 
-int port_start(struct port *port, struct rte_mempool *pool, const struct steer_config *config,
-	char error[static PORT_ERROR_SIZE])
+int port_start(
+	struct port *port, const struct steer_config *config, char error[static PORT_ERROR_SIZE])
 {
 	static const struct rte_eth_conf plain;
 	if (port->config->type == CONFIG_PORT_SOCKET)
 		return 0;
 	if (port->config->type == CONFIG_PORT_PCI)
-		return port_pci_start(port, pool, start_device, error);
+		return port_pci_start(port, start_device, error);
 	int result = rte_eth_dev_configure(port->id, port->queues, port->queues, &plain);
 	if (result)
 		return port_fail_device(error, port, result, "configuring its queues");
-	result = start_device(port, pool, error);
+	result = start_device(port, error);
 	if (result)
 		return result;
 	port->memif = port->config->type == CONFIG_PORT_MEMIF;
 	for (uint16_t q = 0; port->memif && q < port->queues; q++)
-		port->memif = memif_ring_known(port->id, q, pool);
+		port->memif = memif_ring_known(port->id, q, port->pools[q]);
 	for (uint16_t q = 0; port->memif && port->sleeps && q < port->queues; q++)
 		port->wake[q] = (struct wake){.kind = WAKE_MEMIF, .fd = -1};
 	if (port->config->type == CONFIG_PORT_TAP) {

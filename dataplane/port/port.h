@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Creates, starts and closes the configured ports. A port is a DPDK ethdev, and all ports share one
-// buffer pool. Closing a port undoes its changes to the kernel's interface. On a kernel interface,
+// Creates, starts and closes the configured ports. A port is a DPDK ethdev.
+// Closing a port undoes its changes to the kernel's interface. On a kernel interface,
 // a BPF "steering program" (XDP or tc) separates the relay's packets from all other traffic.
 //
 // DPDK's main lcore calls these functions. The thread of server/recovery.h calls them for its own
@@ -41,7 +41,8 @@ struct port {
 	char device[32];           // DPDK's device name
 	char driver[32];
 	uint16_t queues;
-	uint16_t pooled_queues; // for how many the pool has buffers
+	uint16_t pooled_queues;                     // for how many the pools have buffers
+	struct rte_mempool *pools[PORT_QUEUES_MAX]; // into which each queue receives
 	// For each queue, the id of the worker that owns it. server/queues.c assigns them.
 	uint16_t queue_owner[PORT_QUEUES_MAX];
 	struct wake wake[PORT_QUEUES_MAX];
@@ -110,10 +111,10 @@ int port_check(const struct config_port *config, char error[static PORT_ERROR_SI
 // - If `away` is set, the port gets its names and defaults, but no ethdev.
 int port_make(struct port *port, const struct config_port *config, unsigned index, unsigned workers,
 	char error[static PORT_ERROR_SIZE]);
-// Sets up the queues and starts the port. On a kernel interface, also configures the BPF steering
-// program from `steer`. Returns 0, or a negative errno and a message.
-int port_start(struct port *port, struct rte_mempool *pool, const struct steer_config *steer,
-	char error[static PORT_ERROR_SIZE]);
+// Sets up the queues with `pools`, and starts the port. On a kernel interface, also configures the
+// BPF steering program from `steer`. Returns 0, or a negative errno and a message.
+int port_start(
+	struct port *port, const struct steer_config *steer, char error[static PORT_ERROR_SIZE]);
 // Returns how many packets an af_packet port has lost so far because a receive ring was full.
 // DPDK's statistics omit these packets.
 uint64_t port_ring_drops(struct port *port);

@@ -56,8 +56,8 @@ int xsk_umem__create(struct xsk_umem **umem, void *area, __u64 size, struct xsk_
 	return result;
 }
 
-// The driver gives both rings one size. What waits to be sent stays as it was, because all ports
-// share the pool.
+// The driver gives both rings one size. What waits to be sent stays as it was, because ports
+// share pools.
 int xsk_socket__create(struct xsk_socket **socket, const char *interface, __u32 queue,
 	struct xsk_umem *umem, struct xsk_ring_cons *receive, struct xsk_ring_prod *transmit,
 	const struct xsk_socket_config *config)

@@ -213,8 +213,7 @@ static void warn(struct port *port, const char *refusal)
 			reason ? ". It refused better settings" : "", reason ? reason : "");
 }
 
-int port_pci_start(struct port *port, struct rte_mempool *pool,
-	int (*start)(struct port *, struct rte_mempool *, char[static PORT_ERROR_SIZE]),
+int port_pci_start(struct port *port, int (*start)(struct port *, char[static PORT_ERROR_SIZE]),
 	char error[static PORT_ERROR_SIZE])
 {
 	const struct settings wanted = {
@@ -224,7 +223,7 @@ int port_pci_start(struct port *port, struct rte_mempool *pool,
 	for (;;) {
 		int result = configure(port, &settings, error);
 		if (result == 0)
-			result = start(port, pool, error);
+			result = start(port, error);
 		if (result == 0)
 			break;
 		if (!refusal[0])

@@ -173,6 +173,64 @@ static unsigned count_free(const struct rte_mempool *pool)
 	return rte_mempool_avail_count(scrub_of(pool)->store);
 }
 
+// ---- from pool to pool ----
+
+// Copies the packet as it came and as it is now, because a later stage may read either.
+static void copy_buffer(struct rte_mbuf *to, struct rte_mbuf *from)
+{
+	const struct note *came = note_of(from);
+	struct note note = {
+		.first = from->data_off, .end = (uint16_t)(from->data_off + from->data_len)};
+	if (came->end != 0) {
+		note.first = (uint16_t)RTE_MIN(note.first, came->first);
+		note.end = (uint16_t)RTE_MAX(note.end, came->end);
+	}
+	memcpy(RTE_PTR_ADD(to->buf_addr, note.first), RTE_PTR_ADD(from->buf_addr, note.first),
+		(size_t)note.end - note.first);
+	memcpy(rte_mbuf_to_priv(to), rte_mbuf_to_priv(from), from->priv_size);
+	to->data_off = from->data_off;
+	to->data_len = from->data_len;
+	to->pkt_len = from->pkt_len;
+	to->port = from->port;
+	to->ol_flags = from->ol_flags;
+	to->hash = from->hash;
+	*note_of(to) = note;
+}
+
+// Frees scrubbed buffers of one pool past this lcore's cache, from which it would never take them.
+static void send_home(struct rte_mbuf **mbufs, unsigned count)
+{
+	if (count > 0)
+		rte_mempool_generic_put(
+			scrub_of(mbufs[0]->pool)->store, (void **)mbufs, count, NULL);
+}
+
+unsigned scrub_move(struct rte_mempool *pool, struct rte_mbuf **mbufs, unsigned count)
+{
+	struct rte_mbuf *originals[SCRUB_MOVE_MAX];
+	unsigned kept = 0, moved = 0;
+	for (unsigned i = 0; i < count; i++) {
+		struct rte_mbuf *mbuf = mbufs[i];
+		if (mbuf->pool == pool || !scrub_is_attached(mbuf->pool) || mbuf->next) {
+			mbufs[kept++] = mbuf;
+			continue;
+		}
+		struct rte_mbuf *copy = rte_pktmbuf_alloc(pool);
+		if (copy) {
+			copy_buffer(copy, mbuf);
+			mbufs[kept++] = copy;
+		}
+		if (moved > 0 && originals[0]->pool != mbuf->pool) {
+			send_home(originals, moved);
+			moved = 0;
+		}
+		scrub_buffer(mbuf);
+		originals[moved++] = mbuf;
+	}
+	send_home(originals, moved);
+	return kept;
+}
+
 // ---- where buffers lie ----
 
 static size_t size_of(const struct rte_mempool *pool)

@@ -14,6 +14,8 @@
 struct rte_mbuf;
 struct rte_mempool;
 
+enum { SCRUB_MOVE_MAX = 64 };
+
 // Makes `pool` scrub each freed buffer. Returns 0 or a negative errno.
 // - `pool` must be empty and have no cache.
 // - `store` will hold the free buffers, and `pool` takes ownership of it. It must be empty, have
@@ -34,6 +36,12 @@ struct rte_mempool *scrub_store(struct rte_mempool *pool);
 // Without this call the whole buffer is zeroed. For a small (voice) packet, that takes ten times as
 // long.
 void scrub_note(struct rte_mbuf **mbufs, unsigned count);
+
+// Replaces each mbuf of another scrubbing pool by a copy in `pool`, and frees the original. The
+// pools' buffers must have one size. Returns how many mbufs are left at the start of the array,
+// in their order. The others were freed, because `pool` was empty. `count` is SCRUB_MOVE_MAX at
+// most.
+unsigned scrub_move(struct rte_mempool *pool, struct rte_mbuf **mbufs, unsigned count);
 
 // Zeroes the whole of a free buffer that the caller has taken from the store. Returns false and
 // does nothing if the buffer has stayed free since the last call.

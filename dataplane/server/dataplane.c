@@ -83,7 +83,6 @@ static int make_worker(struct dataplane *dataplane, const struct eal *eal, uint1
 	memset(worker, 0, sizeof(*worker));
 	dataplane->workers[id] = worker;
 	dataplane->worker_count = id + 1u;
-	dataplane->lcores[id] = eal->worker_lcores[id];
 	int socket = (int)rte_lcore_to_socket_id(eal->worker_lcores[id]);
 	worker->id = id;
 	worker->core = (uint16_t)eal->worker_cores[id];
@@ -163,6 +162,8 @@ int dataplane_open(struct dataplane *dataplane, const struct config *config, con
 {
 	dataplane->config = config;
 	dataplane->hugepages = eal->hugepages;
+	for (unsigned w = 0; w < config->dataplane.workers; w++)
+		dataplane->lcores[w] = eal->worker_lcores[w];
 	dataplane->started_ms = dataplane_now_ms();
 	take_addresses(&dataplane->publish.slots[0].addresses, config);
 	dataplane->publish.slots[0].may_rest = config->dataplane.idle == CONFIG_IDLE_SLEEP;
@@ -240,7 +241,7 @@ void dataplane_close(struct dataplane *dataplane)
 	client_index_free(dataplane->client_index);
 	guard_rules_free(dataplane->guard_rules);
 	native_tables_close(dataplane);
-	ports_free_buffers(dataplane);
+	buffers_free(&dataplane->buffers);
 	explicit_bzero(dataplane->tag_key, sizeof(dataplane->tag_key));
 	explicit_bzero(dataplane->secret, sizeof(dataplane->secret));
 }

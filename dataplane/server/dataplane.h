@@ -6,6 +6,7 @@
 #pragma once
 
 #include "dataplane/port/port.h"
+#include "dataplane/server/buffers.h"
 #include "dataplane/server/front_server.h"
 #include "dataplane/server/native_requests.h"
 #include "dataplane/server/peer_review.h"
@@ -51,7 +52,7 @@ struct dataplane {
 	const struct config *configured; // before port/fallback.h has replaced ports
 	struct publish publish;          // main: rw
 	struct settings settings;
-	struct rte_mempool *pool;
+	struct buffers buffers;
 	struct relay_ports *relay_ports;
 	struct next_hops *next_hops;          // main: rw, workers: ro
 	struct client_index *client_index;    // workers: rw; NULL: one worker

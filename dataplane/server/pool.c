@@ -9,11 +9,14 @@
 #include <rte_mempool.h>
 
 #include <errno.h>
+#include <stdio.h>
 
 static int attach_store(struct rte_mempool *pool, bool paged)
 {
-	struct rte_mempool *store = rte_mempool_create_empty(
-		"packets_store", pool->size, 0, POOL_CACHE, 0, SOCKET_ID_ANY, 0);
+	char name[RTE_MEMPOOL_NAMESIZE];
+	snprintf(name, sizeof(name), "%.16s_store", pool->name);
+	struct rte_mempool *store =
+		rte_mempool_create_empty(name, pool->size, 0, POOL_CACHE, 0, SOCKET_ID_ANY, 0);
 	if (!store)
 		return -ENOMEM;
 	int result = rte_mempool_set_ops_byname(store, POOL_RING, NULL);
@@ -26,13 +29,16 @@ static int attach_store(struct rte_mempool *pool, bool paged)
 
 int pool_create(unsigned count, uint16_t room, unsigned flags, struct rte_mempool **out)
 {
+	static uint16_t made; // DPDK wants another name for each
 	const bool scrubbed = flags & POOL_SCRUBBED;
+	char name[RTE_MEMPOOL_NAMESIZE];
+	snprintf(name, sizeof(name), "packets%u", made++);
 	struct rte_pktmbuf_pool_private sizes = {
 		.mbuf_data_room_size = room,
 		.mbuf_priv_size = PACKET_PRIVATE_SIZE,
 	};
 	// The AF_XDP driver lets the kernel write up to a buffer's end, with any padding.
-	struct rte_mempool *pool = rte_mempool_create_empty("packets", count,
+	struct rte_mempool *pool = rte_mempool_create_empty(name, count,
 		(unsigned)sizeof(struct rte_mbuf) + PACKET_PRIVATE_SIZE + room,
 		scrubbed ? 0 : POOL_CACHE, sizeof(sizes), SOCKET_ID_ANY,
 		(flags & POOL_PHYSICAL ? 0 : RTE_MEMPOOL_F_NO_IOVA_CONTIG) |

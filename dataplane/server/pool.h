@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The pool of packet buffers. Main lcore, at start.
+// A pool of packet buffers. One lcore at a time, while no worker runs.
 #pragma once
 
 #include <stdint.h>
@@ -22,5 +22,6 @@ enum pool_flags {
 };
 
 // Makes `count` buffers of `room` bytes, headroom included, which are used first in, first out.
+// They lie on the caller's NUMA node if it has memory.
 // 0 and *out, or -errno.
 int pool_create(unsigned count, uint16_t room, unsigned flags, struct rte_mempool **out);

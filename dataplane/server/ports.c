@@ -142,45 +142,6 @@ struct footprint ports_footprint(const struct dataplane *dataplane)
 	return footprint_of(dataplane->config, ports);
 }
 
-static void warn_of_copies(struct dataplane *dataplane, unsigned ample_mib)
-{
-	for (unsigned p = 0; p < dataplane->port_count; p++)
-		if (dataplane->ports[p].card)
-			snprintf(dataplane->ports[p].warning, sizeof(dataplane->ports[p].warning),
-				"the driver has to copy each packet, because there is too little "
-				"memory for one page per buffer; set [dataplane] memory = %u or "
-				"more",
-				ample_mib);
-}
-
-static int make_pool(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_SIZE])
-{
-	const struct footprint need = ports_footprint(dataplane);
-	const unsigned memory = dataplane->config->dataplane.memory;
-	const unsigned flags =
-		(ports_include(dataplane, CONFIG_PORT_PCI) ? POOL_PHYSICAL | POOL_SCRUBBED : 0) |
-		(ports_include(dataplane, CONFIG_PORT_AF_XDP) ? POOL_ONE_PIECE | POOL_SCRUBBED : 0);
-	// Pages must not take what the tables need.
-	if (need.cards && memory >= need.ample_mib &&
-		pool_create(need.buffers, (uint16_t)need.room, flags | POOL_PAGED,
-			&dataplane->pool) == 0)
-		return 0;
-	if (pool_create(need.buffers, (uint16_t)need.room, flags, &dataplane->pool) == 0) {
-		warn_of_copies(dataplane, need.ample_mib);
-		return 0;
-	}
-	if (memory >= need.least_mib && flags & POOL_PHYSICAL && flags & POOL_ONE_PIECE)
-		snprintf(error, DATAPLANE_ERROR_SIZE,
-			"af_xdp and pci ports cannot share packet buffers in this memory; run two "
-			"relays, or use hugepages of 1 GiB");
-	else
-		snprintf(error, DATAPLANE_ERROR_SIZE,
-			"%u packet buffers do not fit into memory = %u; raise [dataplane] memory "
-			"to %u or more",
-			need.buffers, memory, need.ample_mib);
-	return -ENOMEM;
-}
-
 struct steering_relay ports_steering(struct dataplane *dataplane)
 {
 	struct steering_relay out = {
@@ -225,16 +186,17 @@ int ports_make(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_SI
 		return result;
 	plan_steering(dataplane);
 	tap_settings_choose_mtus(dataplane);
-	result = make_pool(dataplane, error);
-	return result && tap_settings_give_up_mtus(dataplane) ? make_pool(dataplane, error)
+	result = buffers_make(dataplane, error);
+	return result && tap_settings_give_up_mtus(dataplane) ? buffers_make(dataplane, error)
 							      : result;
 }
 
 // What workers know of ports and buffers.
 static void equip(const struct dataplane *dataplane, struct worker *worker)
 {
-	worker->pool = dataplane->pool;
-	worker->machine->scrubs = scrub_is_attached(dataplane->pool);
+	worker->pool = dataplane->buffers.pools[dataplane->buffers.pool_of[worker->id]];
+	worker->machine->scrubs = scrub_is_attached(worker->pool);
+	worker->machine->several_pools = dataplane->buffers.count > 1;
 	for (unsigned p = 0; p < dataplane->port_count; p++) {
 		worker->port_has_kernel[p] = dataplane->ports[p].has_kernel;
 		worker->port_checksums_whole[p] = dataplane->ports[p].checksums_whole;
@@ -249,7 +211,7 @@ int ports_start(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_S
 	for (unsigned p = 0; p < dataplane->port_count; p++) {
 		struct port *port = &dataplane->ports[p];
 		tell("opening the port of", port->config);
-		int result = port->away ? 0 : port_start(port, dataplane->pool, &steer, error);
+		int result = port->away ? 0 : port_start(port, &steer, error);
 		result = go_on_without(dataplane, port, result, error);
 		if (result == 0)
 			result = next_hops_port(
@@ -280,10 +242,4 @@ void ports_close(struct dataplane *dataplane)
 {
 	for (unsigned p = 0; p < PORTS_MAX; p++)
 		port_close(&dataplane->ports[p]);
-}
-
-void ports_free_buffers(struct dataplane *dataplane)
-{
-	rte_mempool_free(dataplane->pool);
-	dataplane->pool = NULL;
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// All ports of the dataplane together, with the packet buffers that they share. The functions are
+// All ports of the dataplane together. The functions are
 // called in the order in which they stand here, and again when ports are opened a second time
 // (reopen.h). Main lcore, while no worker runs. 0, or -errno and a message.
 #pragma once
@@ -21,8 +21,6 @@ struct steering_relay ports_steering(struct dataplane *dataplane);
 
 // Takes all ports down.
 void ports_close(struct dataplane *dataplane);
-// Behind the last one that frees a buffer.
-void ports_free_buffers(struct dataplane *dataplane);
 // Returns true if a port of this type is open.
 bool ports_include(const struct dataplane *dataplane, enum config_port_type type);
 // Returns a port that is ready for port_make.

@@ -47,10 +47,23 @@ static int add_queue(struct worker_machine *machine, struct port *port, uint16_t
 	return 0;
 }
 
-static int deal_queues(struct dataplane *dataplane)
+void queues_deal(struct dataplane *dataplane)
 {
+	const unsigned workers = dataplane->config->dataplane.workers;
 	unsigned next = 0;
-	assert(dataplane->worker_count > 0); // the configuration's least is 1
+	assert(workers > 0); // the configuration's least is 1
+	for (unsigned p = 0; p < dataplane->port_count; p++) {
+		struct port *port = &dataplane->ports[p];
+		// A queue receives into the pool of its first owner, so it cannot move to another.
+		const unsigned count =
+			dataplane->buffers.count > 1 ? port->pooled_queues : port->queues;
+		for (uint16_t q = 0; q < count; q++)
+			port->queue_owner[q] = (uint16_t)(count == workers ? q : next++ % workers);
+	}
+}
+
+static int give_queues(struct dataplane *dataplane)
+{
 	for (unsigned w = 0; w < dataplane->worker_count; w++) {
 		struct worker_machine *machine = dataplane->workers[w]->machine;
 		machine->queue_count = 0;
@@ -58,14 +71,9 @@ static int deal_queues(struct dataplane *dataplane)
 	}
 	for (unsigned p = 0; p < dataplane->port_count; p++) {
 		struct port *port = &dataplane->ports[p];
-		bool each_one = port->queues == dataplane->worker_count;
-		for (uint16_t q = 0; q < port->queues; q++) {
-			uint16_t owner =
-				(uint16_t)(each_one ? q : next++ % dataplane->worker_count);
-			port->queue_owner[q] = owner;
-			if (add_queue(dataplane->workers[owner]->machine, port, q) != 0)
+		for (uint16_t q = 0; q < port->queues; q++)
+			if (add_queue(dataplane->workers[port->queue_owner[q]]->machine, port, q))
 				return -ENOSPC;
-		}
 	}
 	return 0;
 }
@@ -107,7 +115,8 @@ static int make_rings(struct dataplane *dataplane)
 int queues_arrange(struct dataplane *dataplane)
 {
 	const struct worker_settings *settings = publish_current(dataplane);
-	int result = deal_queues(dataplane);
+	queues_deal(dataplane);
+	int result = give_queues(dataplane);
 	if (result == 0)
 		lend_queues(dataplane);
 	if (result == 0)

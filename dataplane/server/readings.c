@@ -376,9 +376,9 @@ void reading_gauges(struct connection *connection, uint32_t id)
 		for (unsigned d = 0; d < STATS_DROP_COUNT; d++)
 			out.drops += stats->drop[d];
 	}
-	if (dataplane->pool) {
-		out.mbufs_total = dataplane->pool->populated_size;
-		out.mbufs_free = rte_mempool_avail_count(dataplane->pool);
+	for (unsigned i = 0; i < dataplane->buffers.count; i++) {
+		out.mbufs_total += dataplane->buffers.pools[i]->populated_size;
+		out.mbufs_free += rte_mempool_avail_count(dataplane->buffers.pools[i]);
 	}
 	connection_append(connection, id, API_GAUGES, &out, sizeof(out), NULL, 0);
 }

@@ -11,7 +11,7 @@
 #include "dataplane/server/say.h"
 #include "dataplane/server/tap_settings.h"
 
-#include <rte_mempool.h>
+#include <rte_common.h>
 
 #include <errno.h>
 #include <string.h>
@@ -36,19 +36,19 @@ static int open_again(
 	struct port before = *port;
 	port_close(&before);
 	*port = ports_blank(dataplane);
-	if (rte_mempool_avail_count(dataplane->pool) <
-		before.pooled_queues * (unsigned)FOOTPRINT_OTHER_QUEUE)
+	if (!buffers_suffice(&before))
 		return BUFFERS_LOST;
 	const int result = port_make(port, before.config, before.index, workers, error);
 	if (result)
 		return result;
 	port->pooled_queues = before.pooled_queues;
+	memcpy(port->pools, before.pools, sizeof(port->pools));
 	port->queues = (uint16_t)RTE_MIN(port->queues, port->pooled_queues);
 	if (before.mtu <= port->mtu_max)
 		port->mtu = before.mtu;
 	if (port->queues >= workers)
 		steering_copy_plan(&port->ways, &before.ways);
-	return port_start(port, dataplane->pool, NULL, error);
+	return port_start(port, NULL, error);
 }
 
 static void *attempt(void *argument)

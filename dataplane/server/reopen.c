@@ -45,7 +45,7 @@ static void let_go(struct dataplane *dataplane, struct port earlier[static PORTS
 	ports_close(dataplane);
 	memset(dataplane->ports, 0, sizeof(dataplane->ports));
 	dataplane->port_count = 0;
-	ports_free_buffers(dataplane);
+	buffers_free(&dataplane->buffers);
 }
 
 static int open_all(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_SIZE])

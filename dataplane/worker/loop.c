@@ -26,6 +26,7 @@
 #include <rte_mbuf.h>
 #include <rte_ring.h>
 
+#include <assert.h>
 #include <string.h>
 #include <sys/prctl.h>
 
@@ -134,6 +135,16 @@ static void take_in(struct worker *worker, struct rte_mbuf **mbufs, unsigned cou
 		pipeline_handed(worker, handed, handed_count, now);
 }
 
+static_assert((int)BURST_MAX <= SCRUB_MOVE_MAX, "a burst can move");
+
+// A worker keeps only buffers of its own pool (server/buffers.h). Returns how many are left.
+static unsigned move_in(struct worker *worker, struct rte_mbuf **mbufs, unsigned count)
+{
+	const unsigned kept = scrub_move(worker->pool, mbufs, count);
+	worker->stats.drop[DROP_no_mbuf] += count - kept;
+	return kept;
+}
+
 // Takes up to a burst from each ring. The packets of all rings share bursts, because with many
 // workers each ring holds only a few.
 static unsigned inbound(struct worker *worker, uint64_t now)
@@ -152,7 +163,7 @@ static unsigned inbound(struct worker *worker, uint64_t now)
 			continue;
 		machine->handed_in_count += is_main ? 0 : count;
 		all += count;
-		waiting += count;
+		waiting += machine->several_pools ? move_in(worker, mbufs + waiting, count) : count;
 		if (waiting >= BURST_MAX) {
 			take_in(worker, mbufs, BURST_MAX, now);
 			waiting -= BURST_MAX;

@@ -73,6 +73,7 @@ struct worker_machine {
 	const _Atomic bool *stop; // main sets it to end worker_run
 	// The mbuf pool zeroes each freed buffer (port/scrub.h). Set before the worker runs.
 	bool scrubs;
+	bool several_pools;    // other workers may have another pool
 	unsigned worker_count; // number of all workers; set before the worker runs
 	unsigned queue_count;
 	struct machine_queue queues[MACHINE_QUEUES_MAX];

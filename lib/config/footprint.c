@@ -22,6 +22,7 @@ enum {
 	// Bytes of the tables, without their indexes.
 	FIXED = 11 * MIB, // next hops, DPDK's own, and buffers of the host's traffic
 	WORKER = 2 * MIB + MIB / 8,
+	POOL = MIB + MIB / 4, // a further pool: DPDK gives it a cache for each of 128 lcores
 	MAPPING = 120,
 	ALLOCATION = 136,
 	SHARED_ALLOCATION = 24, // in the index of all workers' clients
@@ -96,25 +97,42 @@ static unsigned in_mib(uint64_t bytes)
 	return (unsigned)((bytes + MIB - 1) / MIB);
 }
 
+unsigned footprint_worker_buffers(unsigned workers)
+{
+	const unsigned rings =
+		workers > FOOTPRINT_HANDOFFS_MAX ? FOOTPRINT_HANDOFFS_MAX : workers - 1;
+	return FOOTPRINT_WORKER + rings * FOOTPRINT_HANDOFF + FOOTPRINT_CACHE;
+}
+
+unsigned footprint_queue_buffers(enum config_port_type type)
+{
+	return type == CONFIG_PORT_AF_XDP ? FOOTPRINT_XDP_QUEUE : FOOTPRINT_OTHER_QUEUE;
+}
+
 struct footprint footprint_of(const struct config *config, const struct footprint_port *ports)
 {
 	const unsigned workers = config->dataplane.workers;
 	struct footprint out = {.room = HEADROOM + FRAME_MIN,
-		.buffers = workers * (FOOTPRINT_WORKER + (workers - 1) * FOOTPRINT_HANDOFF) +
-			   (workers + 1) * FOOTPRINT_CACHE};
+		.buffers = workers * footprint_worker_buffers(workers)};
+	unsigned xdp_queues = 0;
 	for (unsigned i = 0; i < config->dataplane.port_count; i++) {
-		const bool xdp = ports[i].type == CONFIG_PORT_AF_XDP;
 		const unsigned room = room_of(&ports[i]);
-		out.buffers +=
-			ports[i].queues * (xdp ? FOOTPRINT_XDP_QUEUE : FOOTPRINT_OTHER_QUEUE);
+		out.buffers += ports[i].queues * footprint_queue_buffers(ports[i].type);
+		xdp_queues += ports[i].type == CONFIG_PORT_AF_XDP ? ports[i].queues : 0;
 		out.room = room > out.room ? room : out.room;
 		out.cards |= ports[i].card;
 	}
+	out.pool_for_each_worker = xdp_queues > FOOTPRINT_XDP_QUEUES_SHARED;
+	const unsigned pools = out.pool_for_each_worker ? workers : 1;
+	const uint64_t further_pools = (uint64_t)(pools - 1) * POOL;
+	out.buffers += pools * FOOTPRINT_CACHE;
 	// A line lies between two buffers, and the pool's ring has up to two places for each.
 	const uint64_t place = 2 * sizeof(void *),
 		       dense = FOOTPRINT_BUFFER_HEAD + out.room + ARCHITECTURE_LINE;
 	const uint64_t roomy = out.cards && dense < FOOTPRINT_PAGE ? FOOTPRINT_PAGE : dense;
-	out.least_mib = in_mib(tables_of(config, 1) + out.buffers * (dense + place));
-	out.ample_mib = in_mib(tables_of(config, LEASES_OF_CLIENT) + out.buffers * (roomy + place));
+	out.least_mib =
+		in_mib(tables_of(config, 1) + further_pools + out.buffers * (dense + place));
+	out.ample_mib = in_mib(tables_of(config, LEASES_OF_CLIENT) + further_pools +
+			       out.buffers * (roomy + place));
 	return out;
 }

@@ -20,10 +20,14 @@ enum {
 	// Packet buffers per worker, for packets that wait for ARP or ND, or that are queued to or
 	// from the main thread or the kernel.
 	FOOTPRINT_WORKER = 2432,
-	FOOTPRINT_HANDOFF = 256, // packet buffers per ring from one worker to another
-	FOOTPRINT_CACHE = 512,   // packet buffers in each lcore's mempool cache
+	FOOTPRINT_HANDOFF = 256,    // packet buffers per ring from one worker to another
+	FOOTPRINT_HANDOFFS_MAX = 8, // so many rings of one worker may be backed up at a time
+	FOOTPRINT_CACHE = 512,      // packet buffers in each lcore's mempool cache
 	FOOTPRINT_BUFFER_HEAD = 128 + 2 * ARCHITECTURE_LINE, // bytes before a buffer's data area
 	FOOTPRINT_PAGE = 4096,
+	// With more AF_XDP queues than this, each worker has its own pool. For each queue, the
+	// kernel keeps a record of every buffer in that queue's pool.
+	FOOTPRINT_XDP_QUEUES_SHARED = 4,
 };
 
 struct footprint_port {
@@ -37,6 +41,7 @@ struct footprint_port {
 
 struct footprint {
 	unsigned buffers;
+	bool pool_for_each_worker;
 	unsigned room; // bytes of each buffer's data area, including its headroom
 	// True if at least one port uses AF_XDP on a NIC, where zero copy may be possible.
 	bool cards;
@@ -57,6 +62,11 @@ struct footprint_port footprint_port_of(
 // Computes the packet buffers and memory that a configuration needs. `ports` has an element for
 // each configured port.
 struct footprint footprint_of(const struct config *config, const struct footprint_port *ports);
+
+// Return the packet buffers that one of `workers` workers may hold, and those of one queue. A pool
+// also needs FOOTPRINT_CACHE buffers for the main lcore.
+unsigned footprint_worker_buffers(unsigned workers);
+unsigned footprint_queue_buffers(enum config_port_type type);
 
 // Returns the size in bytes of one packet slot (tp_frame_size) in an AF_PACKET ring with this MTU.
 unsigned footprint_packet_frame(unsigned mtu);

@@ -146,7 +146,7 @@ void relay_start(void)
 	require(dataplane != NULL);
 	relay.dataplane = dataplane;
 	dataplane->config = dataplane->configured = relay.config;
-	dataplane->pool = relay.pool;
+	dataplane->buffers = (struct buffers){.pools = {relay.pool}, .count = 1};
 	struct node_addresses *node = &dataplane->publish.slots[0].addresses;
 	*node = (struct node_addresses){.listen = {address_of(network_relay(NET_IPV4)),
 						address_of(network_relay(NET_IPV6))},

@@ -93,10 +93,32 @@ static void only_cards_get_a_page_for_each_buffer(void **state)
 	config_free(config);
 }
 
+// Two uplinks with a queue for each worker.
+static struct footprint of_workers(unsigned workers)
+{
+	struct config *config = config_usual();
+	const struct footprint_port port = {CONFIG_PORT_AF_XDP, workers, 1500, true};
+	const struct footprint_port ports[] = {port, port};
+	config->dataplane.port_count = 2;
+	config->dataplane.workers = workers;
+	const struct footprint need = footprint_of(config, ports);
+	config_free(config);
+	return need;
+}
+
+static void buffers_grow_with_the_queues_and_not_with_their_square(void **state)
+{
+	(void)state;
+	assert_false(of_workers(2).pool_for_each_worker);
+	assert_true(of_workers(3).pool_for_each_worker);
+	assert_int_equal(of_workers(32).buffers, 2 * of_workers(16).buffers);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(the_tables_take_what_the_formula_says),
+		cmocka_unit_test(buffers_grow_with_the_queues_and_not_with_their_square),
 		cmocka_unit_test(only_cards_get_a_page_for_each_buffer),
 	};
 	dpdk_env_start();

@@ -201,6 +201,45 @@ static void a_worker_scrubs_what_its_card_keeps(void **state)
 	rte_mempool_free(pool);
 }
 
+static void a_packet_moves_to_another_pool(void **state)
+{
+	(void)state;
+	enum { MOVED = 3, FIRST = RTE_PKTMBUF_HEADROOM, HEADERS = 42, LENGTH = 300 };
+	struct rte_mempool *pools[3];
+	struct rte_mbuf *mbufs[MOVED], *before[MOVED];
+	uint8_t packet[LENGTH];
+	for (unsigned i = 0; i < LENGTH; i++)
+		packet[i] = (uint8_t)(i | 1);
+	for (unsigned i = 0; i < MOVED; i++) {
+		assert_int_equal(pool_create(COUNT, rooms[0], POOL_SCRUBBED, &pools[i]), 0);
+		before[i] = mbufs[i] = rte_pktmbuf_alloc(pools[i]);
+		memcpy(rte_pktmbuf_append(mbufs[i], LENGTH), packet, LENGTH);
+		scrub_note(&mbufs[i], 1);
+		rte_pktmbuf_adj(mbufs[i], HEADERS);
+		((struct packet_private *)rte_mbuf_to_priv(mbufs[i]))->flow = 7 + i;
+	}
+	assert_int_equal(scrub_move(pools[1], mbufs, MOVED), MOVED);
+	assert_ptr_equal(mbufs[1], before[1]);
+	for (unsigned i = 0; i < MOVED; i++) {
+		assert_ptr_equal(mbufs[i]->pool, pools[1]);
+		assert_int_equal(mbufs[i]->data_off, FIRST + HEADERS);
+		assert_int_equal(mbufs[i]->pkt_len, LENGTH - HEADERS);
+		assert_memory_equal((uint8_t *)mbufs[i]->buf_addr + FIRST, packet, LENGTH);
+		assert_int_equal(
+			((struct packet_private *)rte_mbuf_to_priv(mbufs[i]))->flow, 7 + i);
+		rte_pktmbuf_free(mbufs[i]);
+		assert_true(is_clean(mbufs[i]) && is_clean(before[i]));
+	}
+	// An empty pool takes no packet, and the original is freed all the same.
+	while (rte_pktmbuf_alloc(pools[1]) != NULL)
+		;
+	mbufs[0] = rte_pktmbuf_alloc(pools[0]);
+	assert_int_equal(scrub_move(pools[1], mbufs, 1), 0);
+	assert_true(rte_mempool_full(pools[0]) && rte_mempool_full(pools[2]));
+	for (unsigned i = 0; i < MOVED; i++)
+		rte_mempool_free(pools[i]);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -209,6 +248,7 @@ int main(void)
 		cmocka_unit_test(a_driver_gets_only_clean_buffers),
 		cmocka_unit_test(no_buffer_of_a_nic_crosses_a_hugepage),
 		cmocka_unit_test(a_worker_scrubs_what_its_card_keeps),
+		cmocka_unit_test(a_packet_moves_to_another_pool),
 		cmocka_unit_test(a_buffer_without_a_note_is_scrubbed_whole),
 	};
 	dpdk_env_start();

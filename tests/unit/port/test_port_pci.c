@@ -91,7 +91,7 @@ static int open_port(const struct nic_model *model, unsigned workers, uint16_t q
 	port = (struct port){.sleeps = true};
 	const int result = port_make(&port, &config, 0, workers, error);
 	port.ways.planned = !model->no_rss && workers > 1 && port.queues >= workers;
-	return result ? result : port_start(&port, NULL, NULL, error);
+	return result ? result : port_start(&port, NULL, error);
 }
 
 static void each_nic_starts_with_what_it_can_do(void **state)

@@ -1,0 +1,152 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// See buffers.h.
+
+#include "dataplane/server/buffers.h"
+
+#include "dataplane/server/dataplane.h"
+#include "dataplane/server/pool.h"
+#include "dataplane/server/ports.h"
+#include "dataplane/server/queues.h"
+
+#include <rte_launch.h>
+#include <rte_lcore.h>
+#include <rte_mempool.h>
+
+#include <errno.h>
+#include <stdio.h>
+
+static bool share_node(const struct dataplane *dataplane, unsigned a, unsigned b)
+{
+	return rte_lcore_to_socket_id(dataplane->lcores[a]) ==
+	       rte_lcore_to_socket_id(dataplane->lcores[b]);
+}
+
+// Sets `pool_of` and `count`. Only pools that scrub can be several.
+static void group_workers(struct dataplane *dataplane, bool each, bool scrubbed)
+{
+	struct buffers *buffers = &dataplane->buffers;
+	buffers->count = 0;
+	for (unsigned w = 0; w < dataplane->config->dataplane.workers; w++) {
+		unsigned first = each ? w : 0;
+		while (scrubbed && !share_node(dataplane, first, w))
+			first++;
+		buffers->pool_of[w] =
+			first < w ? buffers->pool_of[first] : (uint8_t)buffers->count++;
+	}
+}
+
+// What an lcore is to make.
+struct order {
+	unsigned lcore, count, flags;
+	uint16_t room;
+	struct rte_mempool **pool;
+};
+
+static void write_orders(
+	struct dataplane *dataplane, unsigned room, unsigned flags, struct order *orders)
+{
+	struct buffers *buffers = &dataplane->buffers;
+	const unsigned workers = dataplane->config->dataplane.workers;
+	for (unsigned i = 0; i < buffers->count; i++)
+		orders[i] = (struct order){.count = FOOTPRINT_CACHE,
+			.flags = flags,
+			.room = (uint16_t)room,
+			.pool = &buffers->pools[i]};
+	for (unsigned w = 0; w < workers; w++) {
+		orders[buffers->pool_of[w]].lcore = dataplane->lcores[w];
+		orders[buffers->pool_of[w]].count += footprint_worker_buffers(workers);
+	}
+	for (unsigned p = 0; p < dataplane->port_count; p++) {
+		const struct port *port = &dataplane->ports[p];
+		for (uint16_t q = 0; q < port->pooled_queues; q++)
+			orders[buffers->pool_of[port->queue_owner[q]]].count +=
+				footprint_queue_buffers(port->config->type);
+	}
+}
+
+static int make_one(void *argument)
+{
+	const struct order *order = argument;
+	return pool_create(order->count, order->room, order->flags, order->pool);
+}
+
+// A worker's lcore makes each pool. DPDK then prefers hugepages of that worker's node, and the
+// kernel takes ordinary pages from the node that touches them first.
+static bool make_all(struct dataplane *dataplane, const struct footprint *need, unsigned flags)
+{
+	struct buffers *buffers = &dataplane->buffers;
+	struct order orders[WORKERS_MAX];
+	group_workers(dataplane, need->pool_for_each_worker, flags & POOL_SCRUBBED);
+	queues_deal(dataplane);
+	write_orders(dataplane, need->room, flags, orders);
+	for (unsigned i = 0; i < buffers->count; i++)
+		if (rte_eal_remote_launch(make_one, &orders[i], orders[i].lcore) != 0 ||
+			rte_eal_wait_lcore(orders[i].lcore) != 0) {
+			buffers_free(buffers);
+			return false;
+		}
+	for (unsigned p = 0; p < dataplane->port_count; p++) {
+		struct port *port = &dataplane->ports[p];
+		for (uint16_t q = 0; q < port->pooled_queues; q++)
+			port->pools[q] = buffers->pools[buffers->pool_of[port->queue_owner[q]]];
+	}
+	return true;
+}
+
+static void warn_of_copies(struct dataplane *dataplane, unsigned ample_mib)
+{
+	for (unsigned p = 0; p < dataplane->port_count; p++)
+		if (dataplane->ports[p].card)
+			snprintf(dataplane->ports[p].warning, sizeof(dataplane->ports[p].warning),
+				"the driver has to copy each packet, because there is too little "
+				"memory for one page per buffer; set [dataplane] memory = %u or "
+				"more",
+				ample_mib);
+}
+
+int buffers_make(struct dataplane *dataplane, char error[static PORT_ERROR_SIZE])
+{
+	const struct footprint need = ports_footprint(dataplane);
+	const unsigned memory = dataplane->config->dataplane.memory;
+	const unsigned flags =
+		(ports_include(dataplane, CONFIG_PORT_PCI) ? POOL_PHYSICAL | POOL_SCRUBBED : 0) |
+		(ports_include(dataplane, CONFIG_PORT_AF_XDP) ? POOL_ONE_PIECE | POOL_SCRUBBED : 0);
+	// Pages must not take what the tables need.
+	if (need.cards && memory >= need.ample_mib &&
+		make_all(dataplane, &need, flags | POOL_PAGED))
+		return 0;
+	if (make_all(dataplane, &need, flags)) {
+		warn_of_copies(dataplane, need.ample_mib);
+		return 0;
+	}
+	if (memory >= need.least_mib && flags & POOL_PHYSICAL && flags & POOL_ONE_PIECE)
+		snprintf(error, PORT_ERROR_SIZE,
+			"af_xdp and pci ports cannot share packet buffers in this memory; run two "
+			"relays, or use hugepages of 1 GiB");
+	else
+		snprintf(error, PORT_ERROR_SIZE,
+			"%u packet buffers do not fit into memory = %u; raise [dataplane] memory "
+			"to %u or more",
+			need.buffers, memory, need.ample_mib);
+	return -ENOMEM;
+}
+
+bool buffers_suffice(const struct port *port)
+{
+	for (uint16_t q = 0; q < port->pooled_queues; q++) {
+		unsigned queues = 0;
+		for (uint16_t other = 0; other < port->pooled_queues; other++)
+			queues += port->pools[other] == port->pools[q];
+		if (rte_mempool_avail_count(port->pools[q]) <
+			queues * footprint_queue_buffers(port->config->type))
+			return false;
+	}
+	return true;
+}
+
+void buffers_free(struct buffers *buffers)
+{
+	for (unsigned i = 0; i < buffers->count; i++)
+		rte_mempool_free(buffers->pools[i]);
+	*buffers = (struct buffers){0};
+}
