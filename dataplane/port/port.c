@@ -163,7 +163,7 @@ int port_make(struct port *port, const struct config_port *config, unsigned inde
 {
 	port->config = config;
 	port->index = (uint16_t)index;
-	port->queues = config->queues;
+	port->queues = (uint16_t)(config->queues ? config->queues : workers);
 	port->mtu = RTE_ETHER_MTU;
 	port->mtu_max = PORT_MTU_MAX;
 	port->program_file = -1;
@@ -172,8 +172,6 @@ int port_make(struct port *port, const struct config_port *config, unsigned inde
 	if (!port->inherits)
 		forget_program(port);
 	name_port(port);
-	if (port->queues == 0 && config->type != CONFIG_PORT_AF_XDP)
-		port->queues = (uint16_t)workers;
 	if (config->type == CONFIG_PORT_SOCKET) { // no device: server/socket_port.h
 		port->has_kernel = true;
 		strcpy(port->driver, "socket");

@@ -4,6 +4,7 @@
 #include "dataplane/port/port_kernel.h"
 
 #include "dataplane/port/interface.h"
+#include "dataplane/port/nic_queues.h"
 #include "dataplane/port/port_cause.h"
 #include "dataplane/port/port_error.h"
 #include "ebpf/load.h"
@@ -80,16 +81,34 @@ static int fail_steer(char error[static PORT_ERROR_SIZE], const struct port *por
 	return port_fail(error, port, result, "steering program: %s", strerror(-result));
 }
 
-// One receive queue per queue of the interface: what comes in on a queue without an AF_XDP socket
-// would go to the kernel.
-static int af_xdp_arguments(struct port *port, const struct interface_facts *facts,
-	char arguments[static PORT_ARGUMENTS_SIZE], char error[static PORT_ERROR_SIZE])
+// The port serves each queue that the interface receives on. What comes in on a queue without an
+// AF_XDP socket would go to the kernel.
+static int choose_queues(struct port *port, char error[static PORT_ERROR_SIZE])
+{
+	// Read anew, because virtio_net counts the queues of a stale XDP program as channels.
+	struct interface_facts facts;
+	const int result = sit_on(port, &facts, error);
+	if (result)
+		return result;
+	const unsigned queues = nic_queues_arrange(&facts, port->queues, port->warning);
+	if (queues > PORT_QUEUES_MAX)
+		return port_fail(error, port, -EINVAL,
+			"%s. af_xdp serves up to %d queues; set port = af_packet:%s", port->warning,
+			PORT_QUEUES_MAX, facts.name);
+	port->queues = (uint16_t)queues;
+	return 0;
+}
+
+static int af_xdp_arguments(struct port *port, char arguments[static PORT_ARGUMENTS_SIZE],
+	char error[static PORT_ERROR_SIZE])
 {
 	char foreign[STEER_NAME_SIZE] = "";
-	port->queues = (uint16_t)interface_receive_queues(facts);
 	int result = steer_detach_stale(port->config->target, foreign);
 	if (result < 0)
 		return fail_steer(error, port, result, foreign);
+	result = choose_queues(port, error);
+	if (result)
+		return result;
 	// The program file is opened by the driver when queues are set up; /proc/self/fd names it.
 	result =
 		port->inherits ? steer_pass_file(port->program) : steer_program_file(port->program);
@@ -138,7 +157,7 @@ int port_kernel_arguments(struct port *port, char arguments[static PORT_ARGUMENT
 	if (result)
 		return result;
 	if (port->config->type == CONFIG_PORT_AF_XDP)
-		return af_xdp_arguments(port, &facts, arguments, error);
+		return af_xdp_arguments(port, arguments, error);
 	return af_packet_arguments(port, arguments, error);
 }
 

@@ -4,6 +4,7 @@
 #include "dataplane/server/dataplane.h"
 
 #include "dataplane/port/eal.h"
+#include "dataplane/port/nic_queues.h"
 #include "dataplane/server/guard_requests.h"
 #include "dataplane/server/ports.h"
 #include "dataplane/table/client_index.h"
@@ -175,7 +176,9 @@ int dataplane_open(struct dataplane *dataplane, const struct config *config, con
 		getrandom(dataplane->secret, sizeof(dataplane->secret), 0) !=
 			sizeof(dataplane->secret))
 		return -EIO;
+	nic_queues_begin(config->node.run);
 	int result = ports_make(dataplane, error);
+	nic_queues_restore_unused();
 	if (result == 0)
 		result = make_tables(dataplane, eal, error);
 	if (result == 0)
@@ -228,6 +231,7 @@ void dataplane_close(struct dataplane *dataplane)
 {
 	xdp_cache_close(dataplane);
 	ports_close(dataplane);
+	nic_queues_restore_all();
 	for (unsigned w = 0; w < dataplane->worker_count; w++) {
 		struct worker *worker = dataplane->workers[w];
 		machine_free(worker->machine);

@@ -5,6 +5,7 @@
 
 #include "dataplane/port/interface.h"
 #include "dataplane/port/lasting.h"
+#include "dataplane/port/nic_queues.h"
 #include "dataplane/port/port_error.h"
 #include "dataplane/port/port_pci.h"
 #include "dataplane/port/scrub.h"
@@ -145,6 +146,7 @@ struct footprint ports_footprint(const struct dataplane *dataplane)
 struct steering_relay ports_steering(struct dataplane *dataplane)
 {
 	struct steering_relay out = {
+		.config = dataplane->config,
 		.addresses = &publish_current(dataplane)->addresses,
 		.relay_ports = dataplane->relay_ports,
 		.homes = dataplane->homes,
@@ -234,8 +236,31 @@ int ports_share(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_S
 	if (result == 0) {
 		const struct steering_relay relay = ports_steering(dataplane);
 		steering_apply(&relay);
+		ports_keep_tables(dataplane);
 	}
 	return result;
+}
+
+void ports_keep_tables(struct dataplane *dataplane)
+{
+	for (unsigned p = 0; p < dataplane->port_count; p++) {
+		struct port *port = &dataplane->ports[p];
+		const int result =
+			port->card ? nic_queues_keep(port->config->target, port->queues) : 0;
+		if (result > 0)
+			dataplane_say(LOG_NOTICE,
+				"port %s: the NIC's RSS table was changed, and led to queues that "
+				"the relay "
+				"does not serve; it is corrected. To use more queues, set queues=",
+				port->name);
+		if (result < 0 && !port->warning[0]) {
+			snprintf(port->warning, sizeof(port->warning),
+				"the NIC's RSS table leads to queues that the relay does not "
+				"serve, so "
+				"packets take the slow path; restart relay-dataplane");
+			dataplane_say(LOG_WARNING, "port %s: %s", port->name, port->warning);
+		}
+	}
 }
 
 void ports_close(struct dataplane *dataplane)

@@ -14,6 +14,9 @@ int ports_start(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_S
 // Deals out queues to workers, and peers' packets to queues.
 int ports_share(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_SIZE]);
 
+// Corrects each af_xdp NIC whose RSS table leads to a queue without a socket. Workers may run.
+void ports_keep_tables(struct dataplane *dataplane);
+
 // Computes what the configuration needs of memory, with the ports as they were made.
 struct footprint ports_footprint(const struct dataplane *dataplane);
 // They as the steering room sees them.

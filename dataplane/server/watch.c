@@ -212,6 +212,8 @@ bool watch_tick(struct watch *watch, struct dataplane *dataplane, uint64_t now_m
 	watch->looked_ms = now_ms;
 	watch_workers(watch, dataplane);
 	tap_settings_follow_filters(dataplane);
+	if (++watch->looks % WATCH_TABLES_LOOKS == 0)
+		ports_keep_tables(dataplane);
 	if (!recovery_is_busy(&dataplane->recovery))
 		eal_clear_log(); // or a talkative driver would fill the memory
 	return watch_mtus(dataplane) && watch_interfaces(watch, dataplane);

@@ -7,7 +7,7 @@
 // Interfaces: one that was deleted and made again has another index. Its port is opened again.
 //
 // AF_XDP sockets: one whose packets the kernel no longer takes (stall.h) is noticed within a
-// second, and opened again.
+// second, and opened again. The NIC's RSS table must lead to queues that have a socket.
 //
 // NICs of pci ports: they follow their TAPs (tap_settings.h), and are opened again after a reset
 // (recovery.h).
@@ -24,10 +24,13 @@ enum {
 	WATCH_INTERVAL_MS = 1000, // between checks of workers and interfaces
 	// Least time between reopenings of a dead socket, which may not help.
 	WATCH_REOPEN_MS = 10000,
+	// Intervals between checks of RSS tables. A driver may have to ask its firmware for them.
+	WATCH_TABLES_LOOKS = 10,
 };
 
 struct watch {
 	uint64_t looked_ms;
+	unsigned looks;
 	uint64_t cycles[64];  // each worker's cycle count at the last check
 	bool hung;            // a hang was reported to the service manager
 	bool told;            // a deleted interface was logged

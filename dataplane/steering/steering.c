@@ -3,6 +3,7 @@
 #include "dataplane/steering/steering.h"
 
 #include "dataplane/steering/rss.h"
+#include "dataplane/steering/rss_kernel.h"
 #include "dataplane/table/own_addresses.h"
 #include "dataplane/table/relay_ports.h"
 #include "lib/config/config.h"
@@ -13,7 +14,7 @@
 static const enum net_family families[2] = {NET_IPV4, NET_IPV6};
 
 struct listen_ports {
-	uint16_t ports[2];
+	uint16_t ports[2 + CONFIG_FRONT_PORTS_MAX + CONFIG_FRONT_LISTEN_MAX];
 	unsigned count;
 };
 
@@ -36,27 +37,50 @@ static unsigned count_addresses(const struct steering_relay *relay, enum net_fam
 
 // ---- RSS ----
 
-static unsigned table_of(const struct steering_relay *relay, const struct steering_port *port,
-	enum net_family family, struct rte_eth_dev_info *info)
+static bool is_xdp(const struct steering_port *port)
 {
-	if (!port->made || port->queues < relay->workers ||
-		rte_eth_dev_info_get(port->id, info) != 0)
+	return port->config->type == CONFIG_PORT_AF_XDP;
+}
+
+// The kernel's NIC hashes TCP by the plan's key, too. Without a row that spreads, all clients of a
+// TCP port would come to one queue, and so to one core.
+static void add_tcp_ports(const struct config *config, struct listen_ports *listen)
+{
+	if (!config->front.enabled)
+		return;
+	for (unsigned i = 0; i < CONFIG_FRONT_PORTS_MAX && config->front.ports[i]; i++)
+		listen->ports[listen->count++] = (uint16_t)config->front.ports[i];
+	for (unsigned i = 0; i < config->front.listen_count; i++)
+		listen->ports[listen->count++] = config->front.listen[i].port;
+}
+
+static unsigned table_of(const struct steering_relay *relay, const struct steering_port *port,
+	enum net_family family)
+{
+	struct rte_eth_dev_info info;
+	if (!port->made || port->queues < relay->workers)
 		return 0;
-	return rss_table_size(info, family);
+	if (is_xdp(port))
+		return rss_kernel_table_size(port->config->target);
+	return rte_eth_dev_info_get(port->id, &info) == 0 ? rss_table_size(&info, family) : 0;
 }
 
 void steering_plan(const struct steering_relay *relay)
 {
 	struct listen_ports listen = listen_of(relay);
+	unsigned tables[PORTS_MAX];
+	bool has_tcp = false;
 	unsigned workers = relay->workers, smallest = UINT32_MAX;
 	// One key, one family (rss_plan.h): most of the world's peers are where IPv4 is.
 	enum net_family family = count_addresses(relay, NET_IPV4) ? NET_IPV4 : NET_IPV6;
-	struct rte_eth_dev_info info;
 	for (unsigned p = 0; p < relay->port_count; p++) {
-		unsigned table = table_of(relay, &relay->ports[p], family, &info);
-		if (table != 0 && table < smallest)
-			smallest = table;
+		tables[p] = table_of(relay, &relay->ports[p], family);
+		if (tables[p] != 0 && tables[p] < smallest)
+			smallest = tables[p];
+		has_tcp |= tables[p] != 0 && is_xdp(&relay->ports[p]);
 	}
+	if (has_tcp)
+		add_tcp_ports(relay->config, &listen);
 	unsigned class_bits = smallest == UINT32_MAX ? 0
 						     : rss_class_bits(smallest, workers,
 							       listen.ports, listen.count);
@@ -64,7 +88,7 @@ void steering_plan(const struct steering_relay *relay)
 		return;
 	for (unsigned p = 0; p < relay->port_count; p++) {
 		const struct steering_port *port = &relay->ports[p];
-		unsigned table = table_of(relay, port, family, &info);
+		const unsigned table = tables[p];
 		if (table == 0)
 			continue;
 		port->ways->planned = true;
@@ -111,14 +135,29 @@ static bool every_worker_has_queue(
 	return true;
 }
 
+static int program_rss(const struct steering_port *port)
+{
+	struct rte_eth_dev_info info;
+	if (is_xdp(port))
+		return rss_kernel_program(port->config->target, &port->ways->plan, queue_of, port);
+	const int result = rte_eth_dev_info_get(port->id, &info);
+	return result ? result : rss_program(port->id, &port->ways->plan, &info, queue_of, port);
+}
+
+static void make_plain(const struct steering_port *port)
+{
+	struct rte_eth_dev_info info;
+	if (is_xdp(port))
+		rss_kernel_make_plain(port->config->target, port->queues);
+	else if (rte_eth_dev_info_get(port->id, &info) == 0)
+		rss_make_plain(port->id, &info);
+}
+
 static bool try_rss(
 	const struct steering_relay *relay, const struct steering_port *port, unsigned slot)
 {
 	struct port_steering *steering = port->ways;
-	struct rte_eth_dev_info info;
-	if (!steering->planned || steering->plan.family != families[slot] ||
-		rte_eth_dev_info_get(port->id, &info) != 0 ||
-		rss_program(port->id, &steering->plan, &info, queue_of, port) != 0)
+	if (!steering->planned || steering->plan.family != families[slot] || program_rss(port) != 0)
 		return false;
 	struct steering_homes *homes = &relay->homes[slot];
 	homes->known = true;
@@ -147,7 +186,7 @@ static bool try_rules(
 		return false;
 	if (port->config->type == CONFIG_PORT_AF_PACKET)
 		return false;
-	if (port->config->type == CONFIG_PORT_AF_XDP) {
+	if (is_xdp(port)) {
 		port->ways->way[slot] = API_STEERING_NTUPLE;
 		return ntuple_add(&port->ways->ntuple, port->config->target, families[slot], rules,
 			       (unsigned)count, queues) == 0;
@@ -198,15 +237,13 @@ bool steering_has_failed(const struct port_steering *steering)
 void steering_give_up(const struct steering_relay *relay, unsigned port)
 {
 	struct port_steering *steering = relay->ports[port].ways;
-	struct rte_eth_dev_info info;
 	// The other family's rules would not outlive a restart of the device, so all are made anew.
 	steering_leave(steering);
 	for (unsigned slot = 0; slot < 2; slot++) {
 		if (!steering_audit_has_failed(&steering->audit, slot))
 			continue;
-		if (steering->way[slot] == API_STEERING_RSS &&
-			rte_eth_dev_info_get(relay->ports[port].id, &info) == 0)
-			rss_make_plain(relay->ports[port].id, &info);
+		if (steering->way[slot] == API_STEERING_RSS)
+			make_plain(&relay->ports[port]);
 		steering->way[slot] = API_STEERING_FAILED;
 	}
 	steering_range_changed(relay);

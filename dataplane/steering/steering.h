@@ -10,6 +10,7 @@
 #include "dataplane/table/limits.h"
 #include "dataplane/table/steering_audit.h"
 
+struct config;
 struct config_port;
 struct node_addresses; // table/own_addresses.h
 struct relay_ports;    // table/relay_ports.h
@@ -36,6 +37,7 @@ struct steering_port {
 
 // The relay, as its main lcore describes it for each of the calls below.
 struct steering_relay {
+	const struct config *config;
 	const struct node_addresses *addresses;
 	const struct relay_ports *relay_ports;
 	struct steering_homes *homes; // [0] IPv4, [1] IPv6

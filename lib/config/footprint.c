@@ -3,6 +3,8 @@
 // take.
 #include "lib/config/footprint.h"
 
+#include "lib/net/interface_queues.h"
+
 #include <stdint.h>
 
 enum {
@@ -51,7 +53,7 @@ struct footprint_port footprint_port_of(
 		.queues = port->queues ? port->queues : config->dataplane.workers,
 		.mtu = facts ? facts->mtu : 1500};
 	if (port->type == CONFIG_PORT_AF_XDP) {
-		out.queues = facts ? interface_receive_queues(facts) : 1;
+		out.queues = facts ? interface_queues_plan(facts, out.queues).served : 1;
 		out.card = facts && interface_is_nic(facts);
 	}
 	return out;

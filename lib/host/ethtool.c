@@ -3,6 +3,8 @@
 
 #include "lib/host/ethtool.h"
 
+#include "lib/host/ethtool_rss.h"
+
 #include <linux/ethtool.h>
 #include <linux/sockios.h>
 #include <net/if.h>
@@ -37,7 +39,9 @@ static void read_queues(struct interface_facts *out)
 	out->tx_queues = answer.tx_count;
 	out->combined_queues = answer.combined_count;
 	out->combined_queues_max = answer.max_combined;
+	out->rx_queues_max = answer.max_rx;
 	out->tx_queues_max = answer.max_tx;
+	out->rss_entries = ethtool_rss_entries(out->name);
 }
 
 // ---- features: the kernel has names for them, whose places in the list differ by kernel ----

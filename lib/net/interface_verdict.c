@@ -6,6 +6,8 @@
 
 #include "lib/net/interface_verdict.h"
 
+#include "lib/net/interface_queues.h"
+
 #include <linux/if_arp.h>
 
 #include <stdarg.h>
@@ -148,7 +150,8 @@ static void command_queues(
 static void judge_queues(
 	const struct interface_facts *facts, unsigned wanted, struct interface_verdict *verdict)
 {
-	unsigned there = interface_receive_queues(facts);
+	const unsigned there = interface_receive_queues(facts), most = interface_queues_most(facts);
+	const bool fixed = !interface_queues_adjustable(facts);
 
 	// A TAP has as many as its program has opened.
 	if (facts->combined_queues_max > 0 && facts->combined_queues + facts->rx_queues == 0)
@@ -156,11 +159,11 @@ static void judge_queues(
 			"it has no queue yet; start the program at its other end (a virtual "
 			"machine, a "
 			"VPN) first");
-	if (wanted > there)
+	if (wanted > most)
 		judge(verdict, INTERFACE_REFUSED,
-			"queues=%u, but the interface has %u; see \"ethtool -l %s\"", wanted, there,
+			"queues=%u, but the interface has %u; see \"ethtool -l %s\"", wanted, most,
 			facts->name);
-	if (there > INTERFACE_XDP_QUEUES_MAX) {
+	if (fixed && there > INTERFACE_XDP_QUEUES_MAX) {
 		command_queues(facts, INTERFACE_XDP_QUEUES_MAX, verdict);
 		judge(verdict, INTERFACE_REFUSED,
 			"it has %u queues, and af_xdp serves up to %d; run \"%s\"", there,
@@ -178,7 +181,7 @@ static void judge_queues(
 			facts->combined_queues ? facts->rx_queues
 					       : facts->rx_queues - facts->tx_queues,
 			verdict->command, facts->name);
-	if (wanted > 0 && wanted < there) {
+	if (fixed && wanted > 0 && wanted < there) {
 		command_queues(facts, wanted, verdict);
 		judge(verdict, INTERFACE_REFUSED,
 			"queues=%u, but the interface spreads packets over %u queues; make the "

@@ -46,7 +46,9 @@ struct interface_facts {
 	char master_driver[INTERFACE_DRIVER_SIZE];
 	// The current and maximum queue counts, from ETHTOOL_GCHANNELS. All are 0 if the driver
 	// does not report them. The interface then counts as having one queue.
-	unsigned rx_queues, tx_queues, combined_queues, combined_queues_max, tx_queues_max;
+	unsigned rx_queues, tx_queues, combined_queues, combined_queues_max;
+	unsigned rx_queues_max, tx_queues_max;
+	unsigned rss_entries; // of the RSS indirection table; 0: the driver shows none
 	// The ethtool features rx-udp-gro-forwarding and rx-gro-list; both false if GRO is off.
 	// With either one, the kernel merges UDP datagrams before an AF_PACKET socket sees them.
 	bool rx_udp_gro_forwarding, rx_gro_list;
@@ -73,7 +75,7 @@ struct interface_verdict {
 
 // Checks whether a port of the type `use` can work on the interface, and returns the first finding
 // of its rules. The rules are ordered gravest first. `queues` is the port's configured number of
-// queues, or 0 for all queues.
+// queues, or 0.
 struct interface_verdict interface_verdict(
 	const struct interface_facts *facts, enum interface_use use, unsigned queues);
 

@@ -28,6 +28,7 @@
 #   LAB_SECOND=1              a second listen address of each family (RFC 5780), of each relay
 #   LAB_ONE_SEGMENT=1         client and peer on one L2 segment, the relay has r0 only
 #   LAB_VLAN=100              the client segment is a VLAN with that tag
+#   LAB_QUEUES=1              of each veth interface
 #   LAB_OFFLOAD=off           checksum offload off on all veth interfaces
 #   LAB_CACHE=1               the XDP programs relay channels (channel-cache = yes)
 #   LAB_TABLES=small|usual    rows of the dataplane's tables: filling large ones takes longer than many tests
@@ -184,7 +185,8 @@ lab_ip() {
 
 # lab_wire NS IF NS IF: a veth pair, both ends up.
 lab_wire() {
-	lab_ip "$1" "link add $2 type veth peer name $4 netns $LAB_NAME-$3" "link set $2 up"
+	local queues=${LAB_QUEUES:+numrxqueues $LAB_QUEUES numtxqueues $LAB_QUEUES}
+	lab_ip "$1" "link add $2 $queues type veth peer name $4 $queues netns $LAB_NAME-$3" "link set $2 up"
 	ip -n "$LAB_NAME-$3" link set "$4" up
 	if [ -n "${LAB_CACHE:-}" ]; then
 		# A veth takes the frames of an XDP program only if it has NAPI, which GRO gives it.

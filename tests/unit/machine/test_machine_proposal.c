@@ -210,8 +210,8 @@ static void memory_fits_any_cpus_queues_and_mtu(void **state)
 				assert_true(config->dataplane.memory >=
 					    machine_footprint(&machine, config).ample_mib);
 				assert_int_equal(config->dataplane.ports[0].type,
-					counts[q] <= 64 && mtus[m] <= 3400 ? CONFIG_PORT_AF_XDP
-									   : CONFIG_PORT_AF_PACKET);
+					mtus[m] <= 3400 ? CONFIG_PORT_AF_XDP
+							: CONFIG_PORT_AF_PACKET);
 			}
 }
 

@@ -131,7 +131,8 @@ static void a_tap_without_its_program_is_waited_for(void **state)
 static void configured_queues_must_be_those_of_the_interface(void **state)
 {
 	(void)state;
-	struct interface_facts facts = {CARD, .combined_queues = 4, .combined_queues_max = 8};
+	struct interface_facts facts = {
+		CARD, .kind = "tun", .combined_queues = 4, .combined_queues_max = 8};
 
 	expect(&facts, INTERFACE_AF_XDP, 0, INTERFACE_FINE, "", "");
 	expect(&facts, INTERFACE_AF_XDP, 4, INTERFACE_FINE, "", "");
@@ -139,6 +140,17 @@ static void configured_queues_must_be_those_of_the_interface(void **state)
 		"ethtool -L eth0 combined 2");
 	expect(&facts, INTERFACE_AF_XDP, 5, INTERFACE_REFUSED, "the interface has 4", "");
 	expect(&facts, INTERFACE_AF_PACKET, 2, INTERFACE_FINE, "", "");
+}
+
+static void a_nic_takes_any_number_of_queues_that_it_can_have(void **state)
+{
+	(void)state;
+	struct interface_facts facts = {CARD, .combined_queues = 128, .combined_queues_max = 128};
+	expect(&facts, INTERFACE_AF_XDP, 0, INTERFACE_FINE, "", "");
+	expect(&facts, INTERFACE_AF_XDP, 2, INTERFACE_FINE, "", "");
+	facts = (struct interface_facts){CARD, .combined_queues = 4, .combined_queues_max = 8};
+	expect(&facts, INTERFACE_AF_XDP, 8, INTERFACE_FINE, "", "");
+	expect(&facts, INTERFACE_AF_XDP, 9, INTERFACE_REFUSED, "the interface has 8", "");
 }
 
 static void a_large_mtu_is_af_packets(void **state)
@@ -237,6 +249,7 @@ int main(void)
 		cmocka_unit_test(queues_that_cannot_answer_are_refused_with_the_command),
 		cmocka_unit_test(a_tap_without_its_program_is_waited_for),
 		cmocka_unit_test(configured_queues_must_be_those_of_the_interface),
+		cmocka_unit_test(a_nic_takes_any_number_of_queues_that_it_can_have),
 		cmocka_unit_test(a_large_mtu_is_af_packets),
 		cmocka_unit_test(merged_datagrams_are_warned_of_with_the_command),
 		cmocka_unit_test(an_interface_that_is_down_is_named_only_when_it_would_serve),

@@ -1,0 +1,129 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: BSD-3-Clause
+"""An af_xdp port on a NIC with more queues than workers, under the kernel's own driver. guest.py has the topology.
+
+CHECKS: the method that the NIC allows (rss or hand-off), and "no-table" if it has no RSS table.
+"""
+import json
+import random
+import re
+import signal
+
+import guest
+import lab
+from guest import CLIENT, CONFIG, DAEMONS, PEER, RELAY, WORDS, shell
+from turn_client import Client
+
+CALLS = 60
+SETTINGS = "ethtool -l eth0; ethtool -x eth0 2>&1 || true; ethtool -n eth0 rx-flow-hash udp4 2>&1 || true"
+
+
+def start(workers):
+    CONFIG.touch(0o600)
+    CONFIG.write_text(f"""[dataplane]\nport = af_xdp:eth0\nworkers = {workers}\nmemory = 512\nhugepages = no\nmappings = 4096
+                          channel-cache = no\n[address]\nlisten = {RELAY}\n[turn]\nauth = open\nquota = 0\n""")
+    guest.start("dataplane")
+    if "controlplane" not in DAEMONS:
+        guest.start("controlplane")
+    guest.wait_until_it_serves()
+
+
+def stop(number=signal.SIGINT):
+    DAEMONS["dataplane"].send_signal(number)
+    DAEMONS["dataplane"].wait(120)
+    lab.wait_for(lambda: json.loads(lab.relayctl("-j", "status").stdout)["state"] != "serving", 60, "the relay to stop")
+
+
+def set_channels(count):
+    """A configured table would forbid fewer. virtio_net does not adapt its table by itself."""
+    shell(f"ethtool -L eth0 combined {count}" + ("" if "no-table" in WORDS else "; ethtool -X eth0 default"))
+
+
+def ask(command):
+    return json.loads(lab.relayctl("-j", command).stdout)
+
+
+def counts(name):
+    return [worker[name] for worker in ask("workers")]
+
+
+def table():
+    return [int(queue) for row in re.findall(r"^ *\d+: +(.*)", shell("ethtool -x eth0"), re.M) for queue in row.split()]
+
+
+def make_calls():
+    """Returns how many of the calls' packets each worker has received, and how many they have handed over."""
+    draw = random.Random(1)
+    received, handed = counts("rx_packets"), sum(counts("handoffs_out"))
+    for port in draw.sample(range(10000, 30000), CALLS):
+        client, peer = Client(lab.udp("world", CLIENT, port), (RELAY, 3478)), lab.udp("world", PEER, port)
+        lab.expect("Allocate", client.allocate().code, 0)
+        lab.expect("ChannelBind", client.bind(0x4000, lab.endpoint(peer)).code, 0)
+        client.send_channel(0x4000, b"ping")
+        lab.expect("at the peer", lab.receive(peer, 30)[0], b"ping")
+        peer.sendto(b"pong", client.relayed[0])
+        lab.expect("at the client", client.receive(30), ("channel", 0x4000, b"pong"))
+        client.refresh(0)
+        client.close()
+        peer.close()
+    return [now - then for now, then in zip(counts("rx_packets"), received)], sum(counts("handoffs_out")) - handed
+
+
+def expect_served(workers):
+    received, handed = make_calls()
+    port = ask("ports")[0]
+    print(f"        {port['queues']} queues, {port['steering_ipv4']}: received {received}, handed over {handed}")
+    lab.expect("queues", port["queues"], workers)
+    lab.expect("method", port["steering_ipv4"], WORDS[0])
+    assert sum(received) >= 5 * CALLS, "packets came by a queue without a socket"
+    assert "no-table" in WORDS or min(received) >= CALLS / 2, "the workers' shares are uneven"
+    assert handed == 0 or WORDS[0] != "rss", "peers' packets came to other workers"
+
+
+guest.lay_network()
+OWN = shell(SETTINGS)
+
+
+@lab.check("the NIC receives on one queue for each worker, and gets its settings back")
+def _():
+    start(2)
+    assert shell(SETTINGS) != OWN
+    expect_served(2)
+    stop()
+    lab.expect("settings", shell(SETTINGS), OWN)
+    set_channels(1)
+    set_channels(4)
+
+
+@lab.check("the settings also come back after a crash")
+def _():
+    start(3)
+    stop(signal.SIGKILL)
+    start(2)
+    expect_served(2)
+    stop()
+    lab.expect("settings", shell(SETTINGS), OWN)
+
+
+@lab.check("a NIC with too few channels gets more")
+def _():
+    set_channels(1)
+    few = shell(SETTINGS)
+    start(2)
+    expect_served(2)
+    stop()
+    lab.expect("settings", shell(SETTINGS), few)
+    set_channels(4)
+
+
+if "no-table" not in WORDS:
+    @lab.check("a table that leads to queues without a socket is corrected")
+    def _():
+        start(2)
+        before = table()
+        shell("ethtool -X eth0 equal 4")
+        lab.wait_for(lambda: table() == before, 60, "the table to return")
+        expect_served(2)
+        stop()
+
+lab.run_checks()

@@ -1,0 +1,279 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// An af_xdp port on large NICs: its queues, its steering, and the NIC's settings afterwards.
+// wrap: ioctl
+#include "dataplane/port/nic_queues.h"
+#include "dataplane/steering/homes.h"
+#include "dataplane/steering/steering.h"
+#include "dataplane/table/own_addresses.h"
+#include "dataplane/table/relay_ports.h"
+#include "lib/config/config.h"
+#include "lib/host/ethtool.h"
+#include "tests/unit/fixtures/dpdk_env.h"
+#include "tests/unit/fixtures/kernel_nic.h"
+
+#include <rte_thash.h>
+
+#include <setjmp.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#define USUAL(count) .now = {{NIC_PORTS, NIC_PORTS}, count, .function = NIC_TOEPLITZ}
+
+static const struct kernel_nic e810 = {"ice", 128, 2048, 52, .channels_busy = true, USUAL(128)};
+static const struct kernel_nic connectx = {"mlx5_core", 63, 256, 40, USUAL(63)};
+static const struct kernel_nic broadcom = {"bnxt_en", 74, 128, 40, .fixed_key = true, USUAL(8)};
+static const struct kernel_nic x550 = {"ixgbe", 63, 512, 40, .no_function = true,
+	.now = {{NIC_ADDRESSES, NIC_ADDRESSES}, 32, .function = NIC_TOEPLITZ}};
+static const struct kernel_nic virtio = {"virtio_net", 8, .now = {.channels = 8}};
+
+static char folder[] = "/tmp/nic-queues.XXXXXX", file[64], warning[INTERFACE_TEXT_SIZE];
+static struct nic_settings own;
+static struct port_steering ways;
+static struct steering_homes homes[2];
+
+static void plug(const struct kernel_nic *model)
+{
+	nic = *model;
+	nic.index = 2;
+	srandom(1);
+	for (unsigned i = 0; i < nic.key_size; i++)
+		nic.now.key[i] = (uint8_t)random();
+	nic_default_table();
+	own = nic.now;
+	nic_queues_begin(folder);
+}
+
+// Does what the dataplane does at its start. Returns the port's queues.
+static unsigned start(unsigned workers)
+{
+	static const struct config_port port = {.type = CONFIG_PORT_AF_XDP, .target = "eth0"};
+	static const struct config config = {.front = {.enabled = 1, .ports = {443, 5349, 3478}}};
+	static const struct node_addresses addresses = {.listen = {{.family = NET_IPV4}},
+		.listen_count = 1,
+		.port = 3478,
+		.relay_first = 49152,
+		.relay_last = 65535};
+	uint16_t owners[128];
+	struct interface_facts facts = {.name = "eth0", .index = nic.index};
+	ethtool_read(&facts);
+	warning[0] = '\0';
+	const uint16_t queues = (uint16_t)nic_queues_arrange(&facts, workers, warning);
+	nic_queues_restore_unused();
+	for (uint16_t q = 0; q < queues; q++)
+		owners[q] = (uint16_t)(q % workers);
+	struct relay_ports *relay_ports = relay_ports_create(&addresses);
+	const struct steering_relay relay = {&config, &addresses, relay_ports, homes, workers, 1,
+		.ports = {{.queues = queues,
+			.made = true,
+			.started = true,
+			.queue_owner = owners,
+			.config = &port,
+			.ways = &ways}}};
+	ways = (struct port_steering){0};
+	steering_plan(&relay);
+	steering_apply(&relay);
+	relay_ports_free(relay_ports);
+	assert_int_equal(nic_queues_keep("eth0", queues), 0);
+	return queues;
+}
+
+static void stop(void)
+{
+	nic_queues_restore_all();
+	assert_memory_equal(&nic.now, &own, sizeof(own));
+	assert_int_equal(access(file, F_OK), -1);
+}
+
+// Returns the queue of a packet from a random host.
+static unsigned queue_of(uint16_t port)
+{
+	_Alignas(4) uint8_t key[sizeof(nic.now.key)];
+	uint32_t words[] = {(uint32_t)random(), 0x0B000001, (uint32_t)random() << 16 | port};
+	memcpy(key, nic.now.key, sizeof(key));
+	const unsigned count = nic.now.udp_fields[0] == NIC_PORTS ? 3 : 2;
+	return nic.now.table[rte_softrss(words, count, key) % nic.entries];
+}
+
+static void expect_spread(uint16_t port, unsigned workers)
+{
+	enum { EACH = 500 };
+	unsigned clients[128] = {0};
+	for (unsigned i = 0; i < EACH * workers; i++)
+		clients[queue_of(port)]++;
+	for (unsigned q = 0; q < 128; q++)
+		assert_in_range(clients[q], q < workers, q < workers ? EACH * 13 / 10 : 0);
+}
+
+static void expect_steered(unsigned workers)
+{
+	assert_int_equal(ways.way[0], API_STEERING_RSS);
+	for (unsigned port = 49152; port <= 65535; port++)
+		if (homes[0].worker[port / 2] != STEERING_NOBODY)
+			assert_int_equal(queue_of((uint16_t)port), homes[0].worker[port / 2]);
+	expect_spread(3478, workers);
+	expect_spread(443, workers);
+	expect_spread(5349, workers);
+}
+
+static void an_e810_is_steered_and_its_link_stays_up(void **state)
+{
+	(void)state;
+	static const unsigned counts[] = {4, 11, 16, 32};
+	for (unsigned i = 0; i < sizeof(counts) / sizeof(*counts); i++) {
+		plug(&e810);
+		assert_int_equal(start(counts[i]), counts[i]);
+		assert_string_equal(warning, "");
+		expect_steered(counts[i]);
+		stop();
+		assert_int_equal(nic.link_drops, 0);
+	}
+}
+
+static void a_nic_that_hashed_addresses_hashes_ports(void **state)
+{
+	(void)state;
+	plug(&x550);
+	assert_int_equal(start(8), 8);
+	expect_steered(8);
+	stop();
+}
+
+static void a_symmetric_hash_is_switched_off_or_gets_no_plan(void **state)
+{
+	(void)state;
+	plug(&connectx);
+	assert_int_equal(start(4), 4);
+	assert_int_equal(ways.way[0], API_STEERING_HANDOFF);
+	assert_memory_equal(nic.now.key, own.key, sizeof(own.key));
+	expect_spread(3478, 4);
+	stop();
+	nic.has_transform = true;
+	nic.now.transform = own.transform = 2;
+	nic.now.function = own.function = NIC_XOR;
+	assert_int_equal(start(4), 4);
+	assert_true(nic.now.transform == 0 && nic.now.function == NIC_TOEPLITZ);
+	expect_steered(4);
+	stop();
+}
+
+static void a_nic_with_few_channels_and_a_fixed_key_gets_more_and_plain_rss(void **state)
+{
+	(void)state;
+	plug(&broadcom);
+	nic.now.channels = own.channels = 2;
+	nic_default_table();
+	own = nic.now;
+	assert_int_equal(start(4), 4);
+	assert_int_equal(ways.way[0], API_STEERING_HANDOFF);
+	expect_spread(3478, 4);
+	stop();
+}
+
+static void without_a_table_the_channels_change(void **state)
+{
+	(void)state;
+	struct kernel_nic deaf = x550;
+	deaf.ignores_table = true;
+	const struct kernel_nic *const models[] = {&virtio, &deaf};
+	for (unsigned i = 0; i < 2; i++) {
+		plug(models[i]);
+		assert_int_equal(start(3), 3);
+		assert_int_equal(nic.now.channels, 3);
+		assert_int_equal(ways.way[0], API_STEERING_HANDOFF);
+		stop();
+	}
+}
+
+static void a_nic_that_refuses_all_is_served_on_all_queues(void **state)
+{
+	(void)state;
+	plug(&virtio);
+	nic.channels_busy = true;
+	assert_int_equal(start(3), 8);
+	assert_non_null(strstr(warning, "keeps 8 queues"));
+	stop();
+}
+
+static void the_operators_table_comes_back_also_after_a_crash(void **state)
+{
+	(void)state;
+	plug(&e810);
+	nic.now.table[5] = 0;
+	nic.now.table_configured = true;
+	own = nic.now;
+	start(16);
+	nic_queues_begin(folder);
+	start(1);
+	assert_memory_equal(nic.now.key, own.key, sizeof(own.key));
+	stop();
+	// The next configuration lacks the port.
+	start(16);
+	nic_queues_begin(folder);
+	nic_queues_restore_unused();
+	assert_memory_equal(&nic.now, &own, sizeof(own));
+	assert_int_equal(access(file, F_OK), -1);
+}
+
+static void a_table_that_a_script_has_changed_is_corrected(void **state)
+{
+	(void)state;
+	plug(&e810);
+	start(16);
+	nic_default_table();
+	assert_int_equal(nic_queues_keep("eth0", 16), 1);
+	expect_steered(16);
+	stop();
+}
+
+static void a_damaged_file_changes_no_nic(void **state)
+{
+	(void)state;
+	for (unsigned round = 0; round < 50; round++) {
+		plug(&e810);
+		start(4);
+		const struct nic_settings left = nic.now;
+		FILE *out = fopen(file, "r+e");
+		srandom(round);
+		for (long i = random() % 20000; i >= 0; i--)
+			fputc((int)random() & 0xFF, out);
+		fclose(out);
+		nic_queues_begin(folder);
+		nic_queues_restore_all();
+		assert_memory_equal(&nic.now, &left, sizeof(left));
+		unlink(file);
+	}
+}
+
+static int make_folder(void **state)
+{
+	(void)state;
+	const bool made = mkdtemp(folder) != NULL;
+	snprintf(file, sizeof(file), "%s/relay-dataplane.nics", folder);
+	return made ? 0 : -1;
+}
+
+static int remove_folder(void **state)
+{
+	(void)state;
+	unlink(file);
+	return rmdir(folder);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(an_e810_is_steered_and_its_link_stays_up),
+		cmocka_unit_test(a_nic_that_hashed_addresses_hashes_ports),
+		cmocka_unit_test(a_symmetric_hash_is_switched_off_or_gets_no_plan),
+		cmocka_unit_test(a_nic_with_few_channels_and_a_fixed_key_gets_more_and_plain_rss),
+		cmocka_unit_test(without_a_table_the_channels_change),
+		cmocka_unit_test(a_nic_that_refuses_all_is_served_on_all_queues),
+		cmocka_unit_test(the_operators_table_comes_back_also_after_a_crash),
+		cmocka_unit_test(a_table_that_a_script_has_changed_is_corrected),
+		cmocka_unit_test(a_damaged_file_changes_no_nic),
+	};
+	dpdk_env_start();
+	return cmocka_run_group_tests(tests, make_folder, remove_folder);
+}
