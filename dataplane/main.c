@@ -267,6 +267,7 @@ static int start(struct program *program)
 		return INTERRUPTED;
 	restart_prepare(program->config);
 	dataplane->configured = program->config;
+	dataplane->fallback = &program->fallback;
 	result =
 		dataplane_open(dataplane, &program->fallback.config, &program->eal, program->error);
 	if (result == 0)

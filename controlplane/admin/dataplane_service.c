@@ -110,7 +110,7 @@ static void ports_answered(void *context, const struct dataplane_answer *answer)
 	memcpy(&port, answer->payload, sizeof(port));
 	if (port.port < CONFIG_PORTS_MAX)
 		dataplane->ports[port.port] = port;
-	if (strncmp(port.name, "pci:", 4) == 0 && !port.has_exception)
+	if (strncmp(port.name, "pci:", 4) == 0 && strncmp(port.driver, "net_af_", 7) == 0)
 		dataplane->fallback = port;
 	// The same port again may have fewer: the dataplane was restarted.
 	if (port.port != dataplane->stalled.port && port.stalls <= dataplane->stalled.stalls)
@@ -231,6 +231,20 @@ static void warn_of_tap(const struct api_port *port, struct warnings *warnings)
 			port->kernel_interface);
 }
 
+static const char *fallback_reason(const struct api_port *port)
+{
+	switch (port->has_exception & API_FALLBACK) {
+	case API_FALLBACK_FAILED:
+		return "DPDK could not drive the NIC";
+	case API_FALLBACK_STEERING:
+		return "the NIC put packets on other queues than its flow rules say";
+	case API_FALLBACK_SHARING:
+		return "[guard] unallocated leaves relayed ports to the kernel";
+	default:
+		return "the NIC is not bound to vfio-pci";
+	}
+}
+
 static void counters(const void *self, struct admin_reply *reply)
 {
 	const struct dataplane *dataplane = self;
@@ -267,9 +281,9 @@ static void warn(const void *self, struct warnings *warnings)
 		// told: the name of a driver
 		status_warn(warnings,
 			"port %.63s has fallen back to %.31s on %.15s, which is slower, because "
-			"the NIC is not bound to vfio-pci: %s",
+			"%s: %s",
 			dataplane->fallback.name, dataplane->fallback.driver,
-			dataplane->fallback.kernel_interface,
+			dataplane->fallback.kernel_interface, fallback_reason(&dataplane->fallback),
 			ADVICE_OR_LOG("see \"journalctl -u relay-dataplane\""));
 	if (dataplane->stalled.stalls)
 		status_warn(warnings,

@@ -196,7 +196,8 @@ json_t *relayctl_json_ports(const struct api_port *ports, size_t count)
 		set_text(object, "name", p->name);
 		set_text(object, "driver", p->driver);
 		set_text(object, "kernel_interface", p->kernel_interface);
-		json_object_set_new(object, "exception_tap", json_boolean(p->has_exception));
+		json_object_set_new(
+			object, "exception_tap", json_boolean(p->has_exception & API_TAP));
 		json_object_set_new(object, "up", json_boolean(p->up));
 		set_number(object, "speed_mbps", p->speed_mbps);
 		set_number(object, "queues", p->queues);

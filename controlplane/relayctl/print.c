@@ -177,8 +177,8 @@ void relayctl_print_ports(const struct api_port *ports, size_t count, FILE *out)
 		relayctl_table_cell(table, "%u", p->port);
 		relayctl_table_cell(table, "%s", p->name);
 		relayctl_table_cell(table, "%s", p->driver);
-		relayctl_table_cell(
-			table, "%s%s", p->kernel_interface, p->has_exception ? " (TAP)" : "");
+		relayctl_table_cell(table, "%s%s", p->kernel_interface,
+			p->has_exception & API_TAP ? " (TAP)" : "");
 		if (p->up && p->speed_mbps != 0)
 			relayctl_table_cell(table, "%u Mbit/s", p->speed_mbps);
 		else

@@ -48,7 +48,7 @@ static inline const char *api_steering_name(unsigned way)
 	return way < sizeof(names) / sizeof(names[0]) ? names[way] : "unknown";
 }
 
-// Bits of api_port.has_exception. Each one after the first is a fault of a port with a TAP.
+// Bits of api_port.has_exception. Each one after the first is a fault of a port.
 enum api_tap {
 	API_TAP = 1,            // packets for the kernel go through a TAP
 	API_TAP_MTU_PORT = 2,   // the MTU was set back, because of the NIC or a port's type
@@ -56,6 +56,11 @@ enum api_tap {
 	API_TAP_MACS = 8,       // the NIC has refused a MAC address
 	API_TAP_VLANS = 16,     // the NIC has refused a VLAN
 	API_TAP_AWAY = 32,      // the NIC is reset or missing
+	// Two bits that tell why a bifurcated pci port runs on its kernel interface instead:
+	API_FALLBACK = 192,
+	API_FALLBACK_FAILED = 64,    // DPDK could not open it, or the NIC refused a flow rule
+	API_FALLBACK_STEERING = 128, // it has failed the steering audit
+	API_FALLBACK_SHARING = 192,  // the kernel needs the unallocated relayed ports
 };
 
 struct api_port {
@@ -63,7 +68,7 @@ struct api_port {
 	uint16_t queues;
 	uint8_t mac[6];
 	uint8_t up;
-	uint8_t has_exception; // enum api_tap; 0 for a port without a TAP
+	uint8_t has_exception; // enum api_tap
 	uint32_t speed_mbps;   // 0: unknown
 	char name[64];         // as configured
 	char driver[32];

@@ -24,9 +24,14 @@ static bool find_interface(const char *address, struct interface_facts *out)
 }
 
 // Returns true if DPDK drives this NIC through the kernel's driver, without vfio.
-static bool is_bifurcated(const struct interface_facts *facts)
+static bool is_bifurcated(const char *address)
 {
-	return strncmp(facts->driver, "mlx", 3) == 0 || strcmp(facts->driver, "mana") == 0;
+	char pattern[96];
+	glob_t paths = {0};
+	snprintf(pattern, sizeof(pattern), "/sys/bus/pci/drivers/{mlx?_core,mana}/%.32s", address);
+	const bool found = glob(pattern, GLOB_BRACE, NULL, &paths) == 0;
+	globfree(&paths);
+	return found;
 }
 
 // Writes why af_xdp would not start on a port. Leaves `out` alone if it would.
@@ -49,6 +54,29 @@ static void judge_xdp(const struct config *config, const struct interface_facts 
 			need.ample_mib);
 }
 
+// Replaces the pci ports that have an interface and are not marked as bifurcated.
+static void replace(struct config *config, const struct interface_facts *facts,
+	char no_xdp[][INTERFACE_TEXT_SIZE])
+{
+	struct config_port *ports = config->dataplane.ports;
+	bool replaced[CONFIG_PORTS_MAX] = {0};
+	for (unsigned i = 0; i < config->dataplane.port_count; i++) {
+		replaced[i] =
+			ports[i].type == CONFIG_PORT_PCI && facts[i].index && !ports[i].bifurcated;
+		if (!replaced[i])
+			continue;
+		ports[i] = (struct config_port){.type = CONFIG_PORT_AF_XDP};
+		memcpy(ports[i].target, facts[i].name, sizeof(facts[i].name));
+	}
+	for (unsigned i = 0; i < config->dataplane.port_count; i++) {
+		if (!replaced[i])
+			continue;
+		judge_xdp(config, facts, i, no_xdp[i]);
+		if (no_xdp[i][0])
+			ports[i].type = CONFIG_PORT_AF_PACKET;
+	}
+}
+
 void fallback_choose(const struct config *configured, struct fallback *out)
 {
 	struct interface_facts facts[CONFIG_PORTS_MAX] = {0};
@@ -60,16 +88,14 @@ void fallback_choose(const struct config *configured, struct fallback *out)
 			interface_facts(ports[i].target, &facts[i]); // port_check reports a failure
 		} else if (ports[i].type == CONFIG_PORT_PCI &&
 			   find_interface(ports[i].target, &facts[i]) &&
-			   !is_bifurcated(&facts[i])) {
-			ports[i] = (struct config_port){.type = CONFIG_PORT_AF_XDP};
-			memcpy(ports[i].target, facts[i].name, sizeof(facts[i].name));
+			   is_bifurcated(ports[i].target)) {
+			ports[i].bifurcated = true;
+			memcpy(ports[i].kernel, facts[i].name, sizeof(ports[i].kernel));
 		}
 	}
-	for (unsigned i = 0; i < configured->dataplane.port_count; i++) {
-		if (ports[i].type == configured->dataplane.ports[i].type)
-			continue;
-		judge_xdp(&out->config, facts, i, out->no_xdp[i]);
-		if (out->no_xdp[i][0])
-			ports[i].type = CONFIG_PORT_AF_PACKET;
-	}
+	replace(&out->config, facts, out->no_xdp);
+	out->spare = out->config;
+	for (unsigned i = 0; i < configured->dataplane.port_count; i++)
+		out->spare.dataplane.ports[i].bifurcated = false;
+	replace(&out->spare, facts, out->no_xdp);
 }

@@ -11,6 +11,7 @@
 #include "dataplane/port/lasting.h"
 #include "dataplane/port/memif_ring.h"
 #include "dataplane/port/fanout.h"
+#include "dataplane/port/port_bifurcated.h"
 #include "dataplane/port/port_calls.h"
 #include "dataplane/port/port_error.h"
 #include "dataplane/port/port_frames.h"
@@ -138,10 +139,12 @@ int port_check(const struct config_port *config, char error[static PORT_ERROR_SI
 {
 	struct port port = {.config = config};
 	name_port(&port);
+	if (config->bifurcated)
+		return port_bifurcated_check(&port, error);
 	return port_sits_on_interface(config) ? port_kernel_check(&port, error) : 0;
 }
 
-static void forget_program(struct port *port)
+void port_forget_program(struct port *port)
 {
 	port->steering = STEER_HANDLES_NONE;
 	port->guard = steer_guard_none();
@@ -170,7 +173,7 @@ int port_make(struct port *port, const struct config_port *config, unsigned inde
 	for (unsigned q = 0; q < PORT_QUEUES_MAX; q++)
 		wake_by(&port->wake[q], -1);
 	if (!port->inherits)
-		forget_program(port);
+		port_forget_program(port);
 	name_port(port);
 	if (config->type == CONFIG_PORT_SOCKET) { // no device: server/socket_port.h
 		port->has_kernel = true;
@@ -185,9 +188,10 @@ int port_make(struct port *port, const struct config_port *config, unsigned inde
 			snprintf(port->kernel_interface, sizeof(port->kernel_interface), "relay%u",
 				index);
 	}
-	if (port->away)
-		return 0;
-	int result = make_device(port, index, error);
+	int result = config->bifurcated ? port_bifurcated_check(port, error) : 0;
+	if (result || port->away)
+		return result;
+	result = make_device(port, index, error);
 	if (result)
 		return result;
 	result = rte_eth_dev_get_port_by_name(port->device, &port->id);
@@ -358,6 +362,7 @@ void port_close(struct port *port)
 	if (!port->config)
 		return;
 	steering_leave(&port->ways);
+	isolated_rules_destroy(&port->ways.isolated);
 	if (port->config->type == CONFIG_PORT_AF_PACKET && port->steering.settings >= 0)
 		steer_tc_detach(port->config->target);
 	steer_handles_close(&port->steering);
@@ -389,5 +394,5 @@ void port_inherit(struct port *port, struct port *before)
 	port->stalls = before->stalls;
 	port->mtu_tried = before->mtu_tried;
 	port->mtu_fault = before->mtu_fault;
-	forget_program(before);
+	port_forget_program(before);
 }

@@ -124,3 +124,5 @@ void port_close(struct port *port);
 // Moves the BPF steering program and its maps from the old port `before` to its replacement `port`.
 // Call it before closing the old port.
 void port_inherit(struct port *port, struct port *before);
+// Drops the descriptors of the BPF steering program from a copy of a port, without closing them.
+void port_forget_program(struct port *port);

@@ -4,6 +4,7 @@
 #include "dataplane/port/port_pci.h"
 
 #include "dataplane/port/eal.h"
+#include "dataplane/port/port_bifurcated.h"
 #include "dataplane/port/port_error.h"
 #include "dataplane/steering/rss.h"
 
@@ -33,7 +34,7 @@ static int follow_events(uint16_t id)
 {
 	static const enum rte_eth_event_type events[] = {RTE_ETH_EVENT_INTR_RESET,
 		RTE_ETH_EVENT_ERR_RECOVERING, RTE_ETH_EVENT_RECOVERY_SUCCESS,
-		RTE_ETH_EVENT_RECOVERY_FAILED};
+		RTE_ETH_EVENT_RECOVERY_FAILED, RTE_ETH_EVENT_INTR_RMV};
 	int result = 0;
 	health[id] = PORT_HEALTHY;
 	for (size_t i = 0; result == 0 && i < RTE_DIM(events); i++)
@@ -50,6 +51,22 @@ enum port_health port_pci_health(const struct port *port)
 
 // ---- the device ----
 
+// Chooses the advice for a failed probe. `words` is DPDK's log.
+static const char *advise(const struct port *port, const char *words)
+{
+	if (port->config->bifurcated)
+		return "Install librte-net-mlx5, load the module mlx5_ib, and allow the devices in "
+		       "/dev/infiniband";
+	if (strstr(words, "DDP"))
+		return "Put its DDP package, uncompressed, at "
+		       "/lib/firmware/updates/intel/ice/ddp/ice.pkg";
+	if (strstr(words, "DMA"))
+		return "The IOMMU did not map the relay's memory. Reserve hugepages and grant "
+		       "CAP_IPC_LOCK";
+	return "Bind its whole IOMMU group to vfio-pci (dpdk-devbind.py -s) and install its "
+	       "librte-net package";
+}
+
 int port_pci_probe(struct port *port, char error[static PORT_ERROR_SIZE])
 {
 	uint16_t id;
@@ -62,12 +79,7 @@ int port_pci_probe(struct port *port, char error[static PORT_ERROR_SIZE])
 	char words[640];
 	eal_read_log_tail(words, sizeof(words));
 	return port_fail(error, port, -ENODEV, "DPDK cannot drive this NIC. %s, or use af_xdp%s%s",
-		strstr(words, "DMA")
-			? "The IOMMU did not map the relay's memory. Reserve hugepages and grant "
-			  "CAP_IPC_LOCK"
-			: "Bind its whole IOMMU group to vfio-pci (dpdk-devbind.py -s) and install "
-			  "its librte-net package",
-		words[0] ? "; DPDK says: " : "", words);
+		advise(port, words), words[0] ? "; DPDK says: " : "", words);
 }
 
 bool port_pci_is_missing(const struct port *port)
@@ -116,23 +128,31 @@ struct settings {
 	bool planned; // with the RSS key of the steering plan
 };
 
-// Recognises the drivers that do not pass the configuration's MTU to the NIC: ena, and mlx5 before
-// DPDK 24.11. The others do not get the call, because vmxnet3 starts the device in it.
+// Recognises the driver that does not pass the configuration's MTU to the NIC. The others do not
+// get the call, because vmxnet3 starts the device in it.
 static bool needs_mtu_call(const struct port *port)
 {
-	return strncmp(port->driver, "mlx5", 4) == 0 || strcmp(port->driver, "net_ena") == 0;
+	return strcmp(port->driver, "net_ena") == 0;
 }
 
 static int configure(
 	struct port *port, const struct settings *settings, char error[static PORT_ERROR_SIZE])
 {
-	struct rte_eth_conf configuration = {
-		.rxmode.mtu = settings->mtu, .intr_conf.rxq = settings->interrupts};
+	struct rte_eth_conf configuration = {.rxmode.mtu = settings->mtu,
+		.intr_conf = {.rxq = settings->interrupts, .rmv = port->config->bifurcated}};
 	struct rte_eth_dev_info info;
 	eal_clear_log();
 	int result = rte_eth_dev_info_get(port->id, &info);
 	if (result)
 		return port_fail_device(error, port, result, "querying the device");
+	// Without isolated mode, the start would take all of the interface's traffic, also SSH.
+	if (info.if_index && !port->config->bifurcated)
+		return port_fail(error, port, -EBUSY,
+			"the NIC has got a kernel interface since the start; restart "
+			"relay-dataplane");
+	result = port->config->bifurcated ? port_bifurcated_isolate(port, error) : 0;
+	if (result)
+		return result;
 	port->queues = settings->queues;
 	port->mtu = settings->mtu;
 	port->ways.planned = settings->planned;
@@ -154,7 +174,8 @@ static int configure(
 }
 
 // Steps to the next best settings. Returns false if none are left.
-static bool lower(struct settings *settings, const struct settings *wanted, bool fixed_queues)
+static bool lower(
+	struct settings *settings, const struct settings *wanted, const struct config_port *config)
 {
 	if (settings->interrupts) {
 		settings->interrupts = false;
@@ -165,12 +186,13 @@ static bool lower(struct settings *settings, const struct settings *wanted, bool
 		settings->planned = false;
 		return true;
 	}
-	if (!fixed_queues && settings->queues > 1) {
+	if (config->queues == 0 && settings->queues > 1) {
 		// ixgbevf and vmxnet3 accept only powers of two.
 		settings->queues = (uint16_t)rte_align32prevpow2(settings->queues - 1u);
 		return true;
 	}
-	if (settings->mtu == RTE_ETHER_MTU)
+	// mlx5 of DPDK 24.11 would give the lower MTU to the kernel's interface.
+	if (settings->mtu == RTE_ETHER_MTU || config->bifurcated)
 		return false;
 	// ixgbevf reports jumbo frames, and does not start if its host has none.
 	*settings = *wanted;
@@ -228,8 +250,7 @@ int port_pci_start(struct port *port, int (*start)(struct port *, char[static PO
 			break;
 		if (!refusal[0])
 			snprintf(refusal, sizeof(refusal), "%s", error);
-		if (!lower(&settings, &wanted, port->config->queues != 0) ||
-			probe_again(port, error) != 0) {
+		if (!lower(&settings, &wanted, port->config) || probe_again(port, error) != 0) {
 			port->mtu = wanted.mtu; // for a later attempt
 			return result;
 		}
@@ -238,6 +259,7 @@ int port_pci_start(struct port *port, int (*start)(struct port *, char[static PO
 	if (settings.interrupts)
 		find_interrupts(port);
 	warn(port, refusal);
-	multicast_begin(&port->multicast, port->id);
+	if (!port->config->bifurcated)
+		multicast_begin(&port->multicast, port->id);
 	return 0;
 }

@@ -6,6 +6,7 @@
 #include "dataplane/port/eal.h"
 #include "dataplane/port/nic_queues.h"
 #include "dataplane/server/guard_requests.h"
+#include "dataplane/server/port_fallback.h"
 #include "dataplane/server/ports.h"
 #include "dataplane/table/client_index.h"
 #include "dataplane/table/guard_rules.h"
@@ -158,6 +159,41 @@ static int make_native_tables(struct dataplane *dataplane, char error[static DAT
 	return result;
 }
 
+enum tables { TABLES_NONE, TABLES_MADE, TABLES_FAILED };
+
+// Opens the ports. The tables are made once, after the first buffers.
+static int open_ports(struct dataplane *dataplane, const struct eal *eal, enum tables *tables,
+	char error[static DATAPLANE_ERROR_SIZE])
+{
+	int result = ports_make(dataplane, error);
+	if (result == 0 && *tables == TABLES_NONE) {
+		result = make_tables(dataplane, eal, error);
+		*tables = result ? TABLES_FAILED : TABLES_MADE;
+	}
+	if (result == 0)
+		result = ports_start(dataplane, error);
+	return result ? result : ports_share(dataplane, error);
+}
+
+static int open_ports_or_fall_back(
+	struct dataplane *dataplane, const struct eal *eal, char error[static DATAPLANE_ERROR_SIZE])
+{
+	enum tables tables = TABLES_NONE;
+	port_fallback_if_due(dataplane);
+	const int result = open_ports(dataplane, eal, &tables, error);
+	if (tables == TABLES_FAILED)
+		return result;
+	if (result ? !port_fallback_after_failure(dataplane, error)
+		   : !port_fallback_if_due(dataplane))
+		return result;
+	error[0] = '\0';
+	ports_close(dataplane);
+	memset(dataplane->ports, 0, sizeof(dataplane->ports));
+	dataplane->port_count = 0;
+	ports_free_buffers(dataplane);
+	return open_ports(dataplane, eal, &tables, error);
+}
+
 int dataplane_open(struct dataplane *dataplane, const struct config *config, const struct eal *eal,
 	char error[static DATAPLANE_ERROR_SIZE])
 {
@@ -177,17 +213,11 @@ int dataplane_open(struct dataplane *dataplane, const struct config *config, con
 			sizeof(dataplane->secret))
 		return -EIO;
 	nic_queues_begin(config->node.run);
-	int result = ports_make(dataplane, error);
+	int result = open_ports_or_fall_back(dataplane, eal, error);
 	nic_queues_restore_unused();
-	if (result == 0)
-		result = make_tables(dataplane, eal, error);
-	if (result == 0)
-		result = ports_start(dataplane, error);
 	if (result == 0 && (result = guard_start(dataplane, config)))
 		snprintf(error, DATAPLANE_ERROR_SIZE, "setting the rules of [guard]: %s",
 			strerror(-result));
-	if (result == 0)
-		result = ports_share(dataplane, error);
 	if (result == 0)
 		result = make_native_tables(dataplane, error);
 	if (result == 0)

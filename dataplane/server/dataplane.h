@@ -28,6 +28,7 @@
 #include <stdint.h>
 
 struct eal;
+struct fallback;
 struct host;
 struct steer_config;
 
@@ -48,9 +49,11 @@ struct settings {
 };
 
 struct dataplane {
-	const struct config *config;     // as at start
+	const struct config *config;     // as at start; port_fallback.h may replace its ports
 	const struct config *configured; // before port/fallback.h has replaced ports
-	struct publish publish;          // main: rw
+	const struct fallback *fallback; // NULL only if no port is bifurcated
+	uint8_t fallback_reason; // why the bifurcated ports have fallen back; 0: they have not
+	struct publish publish;  // main: rw
 	struct settings settings;
 	struct buffers buffers;
 	struct relay_ports *relay_ports;
@@ -95,8 +98,8 @@ struct dataplane {
 };
 
 // Makes ports, packet buffers, tables and workers, and starts the ports. The caller zeroes
-// *dataplane, except for the doorbell and `configured`. Returns 0, or a negative errno and a
-// message. Call dataplane_close in both cases.
+// *dataplane, except for the doorbell, `configured` and `fallback`. Returns 0, or a negative errno
+// and a message. Call dataplane_close in both cases.
 int dataplane_open(struct dataplane *dataplane, const struct config *config, const struct eal *eal,
 	char error[static DATAPLANE_ERROR_SIZE]);
 // Returns the initial configuration of the steering programs.

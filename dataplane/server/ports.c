@@ -11,6 +11,7 @@
 #include "dataplane/port/scrub.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/pool.h"
+#include "dataplane/server/port_fallback.h"
 #include "dataplane/server/privileges.h"
 #include "dataplane/server/progress.h"
 #include "dataplane/server/queues.h"
@@ -56,7 +57,7 @@ struct port ports_blank(const struct dataplane *dataplane)
 // that is missing, or one that the previous dataplane had. Any other failure is for the operator.
 static bool may_be_away(const struct dataplane *dataplane, const struct port *port)
 {
-	if (port->config->type != CONFIG_PORT_PCI)
+	if (port->config->type != CONFIG_PORT_PCI || port->config->bifurcated)
 		return false;
 	if (dataplane->earlier)
 		return true;
@@ -105,7 +106,7 @@ static int make_ports(struct dataplane *dataplane, char error[static DATAPLANE_E
 		const struct config_port *wanted = &config->dataplane.ports[i];
 		if (earlier) {
 			port_inherit(&port, earlier);
-			port.away = earlier->away;
+			port.away = earlier->away && wanted->type == CONFIG_PORT_PCI;
 		}
 		tell("making the port of", wanted);
 		int result = port_make(&port, wanted, i, config->dataplane.workers, error);
@@ -220,6 +221,7 @@ int ports_start(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_S
 				dataplane->next_hops, port->index, port->kernel_interface);
 		if (result)
 			return result;
+		port_fallback_prepare(dataplane, port, &steer);
 	}
 	return xdp_cache_arrange(dataplane, error, DATAPLANE_ERROR_SIZE);
 }

@@ -3,6 +3,7 @@
 // identity. Lists are told from a position on, as far as there is room, and go on later. Main
 // lcore, which reads the workers' counters as they are.
 
+#include "dataplane/server/port_fallback.h"
 #include "dataplane/server/private.h"
 
 #include "dataplane/port/interface.h"
@@ -156,7 +157,9 @@ static bool port_item(struct dataplane *dataplane, uint32_t position, struct api
 	struct rte_eth_stats stats = {0};
 	out->port = port->index;
 	out->queues = port->queues;
-	out->has_exception = port->has_kernel ? 0 : API_TAP | tap_settings_faults(port);
+	out->has_exception =
+		(uint8_t)((port->has_kernel ? 0 : API_TAP) | tap_settings_faults(port) |
+			  port_fallback_reason(dataplane, port));
 	out->stalls = port->stalls;
 	memcpy(out->steering, port->ways.way, sizeof(out->steering));
 	memcpy(out->mac, port->mac, sizeof(out->mac));

@@ -3,11 +3,14 @@
 
 #include "dataplane/server/recovery.h"
 
+#include "dataplane/port/interface.h"
 #include "dataplane/port/port_pci.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/exception.h"
+#include "dataplane/server/port_fallback.h"
 #include "dataplane/server/ports.h"
 #include "dataplane/server/queues.h"
+#include "dataplane/server/reopen.h"
 #include "dataplane/server/say.h"
 #include "dataplane/server/tap_settings.h"
 
@@ -23,6 +26,7 @@ enum {
 	QUICK_PAUSE_MS = 100,
 	// Exceeds WATCH_INTERVAL_MS, so that the checks which reopen all ports get their turn.
 	SLOW_PAUSE_MS = 1100,
+	FALLBACK_LOOK_MS = 500,
 };
 
 // ---- the thread ----
@@ -93,7 +97,8 @@ static enum recovery_need send_away(struct dataplane *dataplane, struct port *po
 	port->away = true;
 	dataplane->recovery.next_ms = 0;
 	const enum recovery_need need = resume(dataplane, NULL);
-	exception_follow_link(dataplane, port);
+	if (!port->has_kernel)
+		exception_follow_link(dataplane, port);
 	steering_audit_end(&port->ways.audit);
 	return need;
 }
@@ -109,7 +114,7 @@ static enum recovery_need take_back(struct dataplane *dataplane, struct port *po
 	if (resume(dataplane, port) != RECOVERY_FINE)
 		return RECOVERY_FAILED;
 	tap_settings_follow_filters(dataplane);
-	recovery->failures[port->index] = 0;
+	recovery->failures[port->index] = recovery->refusals[port->index] = 0;
 	recovery->told[port->index] = false;
 	dataplane_say(LOG_NOTICE, "port %s is open again", port->name);
 	if (port->warning[0])
@@ -133,6 +138,7 @@ static void begin_attempt(struct dataplane *dataplane, struct port *port, uint64
 	struct recovery *recovery = &dataplane->recovery;
 	recovery->last = port->index;
 	recovery->port = *port;
+	port_forget_program(&recovery->port); // take_back moves it
 	recovery->done = false;
 	borrow_plan(dataplane, &recovery->port);
 	recovery->busy = pthread_create(&recovery->thread, NULL, attempt, dataplane) == 0;
@@ -143,6 +149,7 @@ static void begin_attempt(struct dataplane *dataplane, struct port *port, uint64
 	// The device and its flow rules are the thread's now.
 	port->made = port->started = false;
 	memset(port->ways.flows, 0, sizeof(port->ways.flows));
+	memset(&port->ways.isolated, 0, sizeof(port->ways.isolated));
 }
 
 static enum recovery_need end_attempt(struct dataplane *dataplane, uint64_t now_ms)
@@ -159,6 +166,10 @@ static enum recovery_need end_attempt(struct dataplane *dataplane, uint64_t now_
 		recovery->next_ms = now_ms + SLOW_PAUSE_MS;
 		return RECOVERY_NEEDS_BUFFERS;
 	}
+	if (port->has_kernel && interface_has_carrier(port->config->kernel))
+		recovery->refusals[port->index]++;
+	else
+		recovery->refusals[port->index] = 0;
 	const unsigned failures = ++recovery->failures[port->index];
 	if (failures >= QUICK_ATTEMPTS && !recovery->told[port->index] &&
 		!port_pci_is_missing(port)) {
@@ -178,6 +189,11 @@ enum recovery_need recovery_tick(struct dataplane *dataplane, uint64_t now_ms)
 			return RECOVERY_FAILED;
 	if (recovery->busy)
 		return recovery->done ? end_attempt(dataplane, now_ms) : RECOVERY_FINE;
+	if (now_ms >= recovery->fallback_ms) {
+		recovery->fallback_ms = now_ms + FALLBACK_LOOK_MS;
+		if (port_fallback_is_due(dataplane) && dataplane_may_reopen(dataplane))
+			return RECOVERY_NEEDS_BUFFERS;
+	}
 	for (unsigned i = 1; now_ms >= recovery->next_ms && i <= dataplane->port_count; i++) {
 		struct port *port = &dataplane->ports[(recovery->last + i) % dataplane->port_count];
 		if (port->away) {

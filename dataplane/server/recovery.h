@@ -26,13 +26,16 @@ struct recovery {
 	unsigned last;                // the port of the latest attempt
 	unsigned failures[PORTS_MAX]; // since each port went away
 	bool told[PORTS_MAX];         // one of those failures was logged
+	unsigned refusals[PORTS_MAX]; // failures in a row while the kernel's interface had a link
+	uint64_t fallback_ms;         // when to ask port_fallback_is_due next
 	uint64_t next_ms;             // no attempt begins earlier
 };
 
 enum recovery_need {
 	RECOVERY_FINE,
-	RECOVERY_NEEDS_BUFFERS, // a driver has not returned its buffers: call dataplane_reopen
-	RECOVERY_FAILED,        // the workers do not run, and the log says why
+	// A driver has not returned its buffers, or ports must fall back: call dataplane_reopen.
+	RECOVERY_NEEDS_BUFFERS,
+	RECOVERY_FAILED, // the workers do not run, and the log says why
 };
 
 // Takes each NIC that was reset from the workers, ends an attempt that is done, and begins the

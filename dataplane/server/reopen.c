@@ -7,6 +7,7 @@
 #include "dataplane/port/port_kernel.h"
 #include "dataplane/server/exception.h"
 #include "dataplane/server/host.h"
+#include "dataplane/server/port_fallback.h"
 #include "dataplane/server/ports.h"
 #include "lib/sandbox/watchdog.h"
 #include "dataplane/table/held.h"
@@ -69,6 +70,7 @@ int dataplane_reopen(struct dataplane *dataplane, char error[static DATAPLANE_ER
 	int result = -EAGAIN;
 	error[0] = '\0';
 	dataplane_stop(dataplane);
+	port_fallback_if_due(dataplane);
 	memcpy(earlier, dataplane->ports, sizeof(earlier));
 	dataplane->earlier = earlier;
 	// Live mappings are worth more than one attempt: memory may be short for a moment only, and
@@ -77,6 +79,8 @@ int dataplane_reopen(struct dataplane *dataplane, char error[static DATAPLANE_ER
 		watchdog_feed();
 		if (attempt > 0)
 			usleep(PAUSE_MS * 1000);
+		if (attempt == ATTEMPTS / 2)
+			port_fallback_after_failure(dataplane, error);
 		let_go(dataplane, earlier);
 		result = open_all(dataplane, error);
 	}

@@ -14,13 +14,18 @@
 #include <errno.h>
 #include <unistd.h>
 
+enum steer_unallocated sharing_wanted(const struct config *config)
+{
+	if (config->guard.unallocated == CONFIG_UNALLOCATED_DROP)
+		return STEER_UNALLOCATED_DROP;
+	if (config->guard.unallocated == CONFIG_UNALLOCATED_KERNEL)
+		return STEER_UNALLOCATED_KERNEL;
+	return conntrack_is_forwarding() ? STEER_UNALLOCATED_NAT : STEER_UNALLOCATED_SOCKETS;
+}
+
 static void apply(struct dataplane *dataplane)
 {
-	const enum steer_unallocated wanted =
-		dataplane->config->guard.unallocated == CONFIG_UNALLOCATED_KERNEL
-			? STEER_UNALLOCATED_KERNEL
-		: conntrack_is_forwarding() ? STEER_UNALLOCATED_NAT
-					    : STEER_UNALLOCATED_SOCKETS;
+	const enum steer_unallocated wanted = sharing_wanted(dataplane->config);
 	for (unsigned i = 0; i <= dataplane->port_count; i++)
 		if (settings_steering(dataplane, i)->settings >= 0)
 			steer_unallocated(settings_steering(dataplane, i), wanted);

@@ -9,6 +9,7 @@
 
 #include <stdint.h>
 
+struct config;
 struct dataplane;
 
 struct sharing {
@@ -17,6 +18,8 @@ struct sharing {
 	unsigned mapped_count;
 };
 
+// Returns where datagrams to unallocated relayed ports should go now.
+enum steer_unallocated sharing_wanted(const struct config *config);
 // Configures the BPF programs. Call it after all are attached and before the workers start. Returns
 // 0 or -errno.
 int sharing_open(struct sharing *sharing, struct dataplane *dataplane);

@@ -5,6 +5,7 @@
 
 #include "dataplane/api/messages.h"
 #include "dataplane/port/interface.h"
+#include "dataplane/port/port_bifurcated.h"
 #include "dataplane/port/port_pci.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/ports.h"
@@ -23,12 +24,13 @@ enum {
 
 // ---- the MTU ----
 
-// Returns 0 if the port has no TAP, or has none yet.
+// Returns 0 if the port has no TAP, or has none yet. A bifurcated port's interface counts as one.
 static uint16_t mtu_of_tap(const struct port *port)
 {
 	struct interface_facts tap;
 	uint32_t master;
-	if (port->has_kernel || interface_link_ask(port->kernel_interface, 0, &tap, &master) != 0)
+	if ((port->has_kernel && !port->config->bifurcated) ||
+		interface_link_ask(port->kernel_interface, 0, &tap, &master) != 0)
 		return 0;
 	return (uint16_t)RTE_MIN(tap.mtu, (uint32_t)UINT16_MAX);
 }
@@ -160,8 +162,14 @@ void tap_settings_follow_filters(struct dataplane *dataplane)
 {
 	for (unsigned p = 0; p < dataplane->port_count; p++) {
 		struct port *port = &dataplane->ports[p];
-		if (port->config->type == CONFIG_PORT_PCI && port_pci_health(port) == PORT_HEALTHY)
+		if (port->config->type != CONFIG_PORT_PCI || port_pci_health(port) != PORT_HEALTHY)
+			continue;
+		if (!port->config->bifurcated) {
 			follow_filters(port);
+		} else if (port_bifurcated_follow_macs(port)) {
+			const struct steering_relay relay = ports_steering(dataplane);
+			steering_update_isolated(&relay, p);
+		}
 	}
 }
 

@@ -58,7 +58,7 @@ static unsigned table_of(const struct steering_relay *relay, const struct steeri
 	enum net_family family)
 {
 	struct rte_eth_dev_info info;
-	if (!port->made || port->queues < relay->workers)
+	if (!port->made || port->ways->isolated.on || port->queues < relay->workers)
 		return 0;
 	if (is_xdp(port))
 		return rss_kernel_table_size(port->config->target);
@@ -175,6 +175,10 @@ static bool try_rules(
 	struct listen_ports listen = listen_of(relay);
 	struct port_rule rules[PORT_RULES_MAX];
 	uint16_t queues[WORKERS_MAX];
+	if (port->ways->isolated.on) { // steering_update_isolated makes its rules
+		port->ways->way[slot] = API_STEERING_RULES;
+		return true;
+	}
 	for (unsigned w = 0; w < relay->workers; w++)
 		queues[w] = queue_of(port, w, 0);
 	relay_ports_ranges(relay->relay_ports, &now, &earlier);
@@ -194,6 +198,25 @@ static bool try_rules(
 	port->ways->way[slot] = API_STEERING_RULES;
 	return flow_rules_create(&port->ways->flows[slot], port->id, families[slot], rules,
 		       (unsigned)count, queues) == 0;
+}
+
+void steering_update_isolated(const struct steering_relay *relay, unsigned port)
+{
+	const struct steering_port *own = &relay->ports[port];
+	uint16_t queues[WORKERS_MAX];
+	struct isolated_wish wish = {.port = own->id,
+		.queues = own->queues,
+		.addresses = relay->addresses,
+		.relay_ports = relay->relay_ports,
+		.queue_of_worker = queues};
+	if (!own->started || !own->ways->isolated.on)
+		return;
+	for (unsigned w = 0; w < relay->workers; w++)
+		queues[w] = queue_of(own, w, 0);
+	for (unsigned slot = 0; slot < 2; slot++)
+		if (own->ways->way[slot] == API_STEERING_RULES)
+			wish.homes[slot] = &relay->homes[slot];
+	isolated_rules_update(&own->ways->isolated, &wish);
 }
 
 // ---- the audit ----
@@ -308,6 +331,8 @@ void steering_apply(const struct steering_relay *relay)
 {
 	apply_family(relay, 0);
 	apply_family(relay, 1);
+	for (unsigned p = 0; p < relay->port_count; p++)
+		steering_update_isolated(relay, p);
 	begin_audits(relay);
 }
 
@@ -330,6 +355,8 @@ void steering_range_changed(const struct steering_relay *relay)
 		if (count_addresses(relay, families[slot]) && relay->workers > 1)
 			apply_rules(relay, slot);
 	}
+	for (unsigned p = 0; p < relay->port_count; p++)
+		steering_update_isolated(relay, p);
 	begin_audits(relay);
 }
 

@@ -5,6 +5,7 @@
 
 #include "dataplane/api/messages.h"
 #include "dataplane/steering/flow_rules.h"
+#include "dataplane/steering/isolated_rules.h"
 #include "dataplane/steering/ntuple.h"
 #include "dataplane/steering/rss_plan.h"
 #include "dataplane/table/limits.h"
@@ -22,6 +23,7 @@ struct port_steering {
 	struct rss_plan plan;
 	struct flow_rules flows[2];
 	struct ntuple_rules ntuple;
+	struct isolated_rules isolated;
 	struct steering_audit audit; // workers: rw
 };
 
@@ -60,10 +62,12 @@ void steering_apply_rss(const struct steering_relay *relay, unsigned port);
 // The range of relayed ports is another one: rules are made anew. Control planes should ask for the
 // homes again.
 void steering_range_changed(const struct steering_relay *relay);
+// Updates the rules of a port in isolated mode, whose MAC addresses have changed.
+void steering_update_isolated(const struct steering_relay *relay, unsigned port);
 // Tells if received packets show that the port does not steer a family as it has promised.
 bool steering_has_failed(const struct port_steering *steering);
 // Gives up the methods of this port that have failed, and returns to plain RSS with hand-off. The
 // homes stay. No worker may run, because mlx5 restarts the device for a new table.
 void steering_give_up(const struct steering_relay *relay, unsigned port);
-// Takes rules out that were made for this port.
+// Takes out the rules that were made for this port, except those of isolated mode.
 void steering_leave(struct port_steering *steering);

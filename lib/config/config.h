@@ -80,6 +80,9 @@ struct config_port {
 	bool memif_server; // role=server (default is client)
 	char kernel[16];   // name of the exception TAP; empty: "relayN" for ports without a kernel
 			   // interface of their own
+	// A pci port whose NIC stays with the kernel, as the interface `kernel`. No file sets this;
+	// dataplane/port/fallback.h does.
+	bool bifurcated;
 };
 
 // Whether a feature is used. With CONFIG_AUTO the relay decides by the machine.

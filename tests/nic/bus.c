@@ -6,6 +6,7 @@
 #include <rte_eal.h>
 
 #include <errno.h>
+#include <glob.h>
 #include <limits.h>
 #include <signal.h>
 #include <stdio.h>
@@ -20,7 +21,7 @@ enum { NICS = 2, ARGUMENTS_MAX = 128, PAUSE_US = 20000 };
 static const char *const null_devices[NICS] = {"net_null0", "net_null1"};
 static const struct nic_profile *profile;
 static struct cable cables[NICS];
-static _Atomic unsigned nic_of[RTE_MAX_ETHPORTS];
+static _Atomic int nic_of[RTE_MAX_ETHPORTS]; // -1: another device
 static struct {
 	rte_eth_dev_cb_fn function;
 	uint16_t port_id;
@@ -28,7 +29,27 @@ static struct {
 
 struct cable *bus_cable(uint16_t port_id)
 {
-	return &cables[nic_of[port_id]];
+	return nic_of[port_id] < 0 ? NULL : &cables[nic_of[port_id]];
+}
+
+void bus_interface(const struct cable *cable, char name[static IF_NAMESIZE])
+{
+	snprintf(name, IF_NAMESIZE, "eth%d", cable != cables);
+}
+
+int glob(const char *pattern, int flags, int (*errfunc)(const char *, int), glob_t *pglob)
+{
+	char moved[PATH_MAX];
+	snprintf(moved, sizeof(moved), "%s%s",
+		strncmp(pattern, "/sys/bus/pci/", 13) == 0 ? getenv("RUNTIME_DIRECTORY") : "",
+		pattern);
+	return REAL(glob)(moved, flags, errfunc, pglob);
+}
+
+// mlx5_dev_interrupt_device_fatal reports a reset as a removal.
+static enum rte_eth_event_type reset_event(void)
+{
+	return profile->bifurcated ? RTE_ETH_EVENT_INTR_RMV : RTE_ETH_EVENT_INTR_RESET;
 }
 
 static int find(const char *address)
@@ -43,20 +64,25 @@ static bool is(int nic, const char *state)
 	return access(path, F_OK) == 0;
 }
 
+bool bus_is(const struct cable *cable, const char *state)
+{
+	return is(cable != cables, state);
+}
+
 static void reset(int number)
 {
 	const int nic = number == SIGUSR2;
 	cables[nic].started = false;
-	if (listeners[nic].function)
-		listeners[nic].function(
-			listeners[nic].port_id, RTE_ETH_EVENT_INTR_RESET, NULL, NULL);
+	if (listeners[nic].function && (!profile->bifurcated || cables[nic].reports_removal))
+		listeners[nic].function(listeners[nic].port_id, reset_event(), NULL, NULL);
 }
 
-static bool plug_cables(const char *list)
+static bool plug_cables(const char *list, char *kernels)
 {
 	for (int nic = 0; nic < NICS && *list; nic++) {
 		char *end;
-		if (cable_plug(&cables[nic], (int)strtol(list, &end, 10)) != 0)
+		const int kernel = kernels && *kernels ? (int)strtol(kernels, &kernels, 10) : -1;
+		if (cable_plug(&cables[nic], (int)strtol(list, &end, 10), kernel) != 0)
 			return false;
 		list = end;
 	}
@@ -70,7 +96,8 @@ int rte_eal_init(int argc, char **argv)
 	static char *kept[ARGUMENTS_MAX];
 	const char *name = getenv("NIC_PROFILE"), *taps = getenv("NIC_CABLES");
 	profile = name ? nic_profile_find(name) : NULL;
-	if (!profile || !taps || argc + 3 > ARGUMENTS_MAX || !plug_cables(taps)) {
+	if (!profile || !taps || argc + 3 > ARGUMENTS_MAX ||
+		!plug_cables(taps, getenv("NIC_KERNELS"))) {
 		fputs("the modelled NIC cannot start; check NIC_PROFILE and NIC_CABLES\n", stderr);
 		abort();
 	}
@@ -88,6 +115,8 @@ int rte_eal_init(int argc, char **argv)
 int rte_eal_hotplug_add(const char *busname, const char *devname, const char *drvargs)
 {
 	const int nic = find(devname);
+	if (strcmp(busname, "pci") != 0)
+		return REAL(rte_eal_hotplug_add)(busname, devname, drvargs);
 	while (is(nic, "blocks"))
 		usleep(PAUSE_US);
 	if (is(nic, "away"))
@@ -101,6 +130,8 @@ int rte_eal_hotplug_add(const char *busname, const char *devname, const char *dr
 int rte_eal_hotplug_remove(const char *busname, const char *devname)
 {
 	const int nic = find(devname);
+	if (strcmp(busname, "pci") != 0)
+		return REAL(rte_eal_hotplug_remove)(busname, devname);
 	pthread_mutex_lock(&cables[nic].lock);
 	cables[nic].started = false;
 	pthread_mutex_unlock(&cables[nic].lock);
@@ -112,17 +143,18 @@ int rte_eal_hotplug_remove(const char *busname, const char *devname)
 
 int rte_eth_dev_get_port_by_name(const char *name, uint16_t *port_id)
 {
-	const int nic = find(name);
-	const int result = REAL(rte_eth_dev_get_port_by_name)(null_devices[nic], port_id);
+	const int nic = strncmp(name, "0000:", 5) == 0 ? find(name) : -1;
+	const int result =
+		REAL(rte_eth_dev_get_port_by_name)(nic < 0 ? name : null_devices[nic], port_id);
 	if (result == 0)
-		nic_of[*port_id] = (unsigned)nic;
+		nic_of[*port_id] = nic;
 	return result;
 }
 
 int rte_eth_dev_callback_register(
 	uint16_t port_id, enum rte_eth_event_type event, rte_eth_dev_cb_fn cb_fn, void *cb_arg)
 {
-	if (event == RTE_ETH_EVENT_INTR_RESET) {
+	if (event == reset_event()) {
 		listeners[nic_of[port_id]].port_id = port_id;
 		listeners[nic_of[port_id]].function = cb_fn;
 	}

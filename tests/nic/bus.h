@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The PCI bus of the modelled NICs, which have the addresses 0000:ee:00.0 and 0000:ee:00.1. DPDK's
 // null device lies below each. NIC_PROFILE names their profile, and NIC_CABLES has the number of an
-// inherited TAP descriptor for each.
+// inherited TAP descriptor for each. NIC_KERNELS has those of bifurcated NICs' interfaces, which
+// are called ethN. The folder sys in RUNTIME_DIRECTORY stands in for /sys.
 //
 // The test plays the host of two virtual functions. SIGUSR1 resets the first, and SIGUSR2 the
 // second. These files in RUNTIME_DIRECTORY change a NIC N while they exist:
@@ -9,14 +10,20 @@
 //    nicN.away      the probe fails, as iavf_init_vf does
 //    nicN.blocks    the probe waits, as iavf_check_vf_reset_done does
 //    nicN.renamed   the probe finds another MAC address
+//    nicN.refuses   the NIC takes no further flow rule
 //    nicN.leaks     the driver loses all free packet buffers when it is removed
 #pragma once
 
 #include "tests/nic/cable.h"
 
 #include <dlfcn.h>
+#include <net/if.h>
 
 #define REAL(function) ((__typeof__(&(function)))dlsym(RTLD_NEXT, #function))
 
-// Returns the NIC that has this port id now.
+// Returns the NIC that has this port id now, or NULL for another device.
 struct cable *bus_cable(uint16_t port_id);
+// Returns true while the file of this state exists for a NIC.
+bool bus_is(const struct cable *cable, const char *state);
+// Writes the name of a bifurcated NIC's interface.
+void bus_interface(const struct cable *cable, char name[static IF_NAMESIZE]);

@@ -40,6 +40,32 @@ static void deliver(struct cable_queue *queue, const struct cable_frame *frame)
 	eventfd_write(queue->interrupt, 1);
 }
 
+// Returns the frame's queue, or -1 if the port does not take it. The caller holds the lock.
+static int choose_queue(const struct cable *cable, const struct cable_frame *frame)
+{
+	const struct nic *nic = &cable->nic;
+	if (!cable->started || frame->length < RTE_ETHER_HDR_LEN ||
+		!nic_carries(nic, frame->length))
+		return -1;
+	const int queue = nic_rss_rule_queue(nic, frame->bytes, frame->length);
+	if (queue >= 0 || nic->isolated || !nic_accepts(nic, frame->bytes, frame->length))
+		return queue;
+	return queue_of(nic, frame);
+}
+
+static void *send_for_kernel(void *argument)
+{
+	const struct cable *cable = argument;
+	uint8_t frame[CABLE_FRAME_MAX];
+	for (;;) {
+		const ssize_t length = read(cable->kernel, frame, sizeof(frame));
+		if (length < 0 && errno != EINTR)
+			return NULL;
+		if (length > 0 && write(cable->tap, frame, (size_t)length) < 0)
+			continue; // the cable is down
+	}
+}
+
 static void *read_frames(void *argument)
 {
 	struct cable *cable = argument;
@@ -52,15 +78,20 @@ static void *read_frames(void *argument)
 			return NULL;
 		frame.length = (uint16_t)length;
 		pthread_mutex_lock(&cable->lock);
-		if (cable->started && nic_accepts(&cable->nic, frame.bytes, frame.length))
-			deliver(&cable->queues[queue_of(&cable->nic, &frame)], &frame);
+		const int queue = choose_queue(cable, &frame);
+		if (queue >= 0)
+			deliver(&cable->queues[queue], &frame);
 		pthread_mutex_unlock(&cable->lock);
+		if (queue < 0 && cable->kernel >= 0 &&
+			write(cable->kernel, frame.bytes, frame.length) < 0)
+			continue; // the interface is down
 	}
 }
 
-int cable_plug(struct cable *cable, int tap)
+int cable_plug(struct cable *cable, int tap, int kernel)
 {
 	cable->tap = tap;
+	cable->kernel = kernel;
 	pthread_mutex_init(&cable->lock, NULL);
 	for (unsigned q = 0; q < CABLE_QUEUES; q++) {
 		struct cable_queue *queue = &cable->queues[q];
@@ -80,7 +111,9 @@ int cable_plug(struct cable *cable, int tap)
 	sigaddset(&stops, SIGTERM);
 	sigaddset(&stops, SIGHUP);
 	pthread_sigmask(SIG_BLOCK, &stops, &before);
-	const int error = pthread_create(&thread, NULL, read_frames, cable);
+	int error = pthread_create(&thread, NULL, read_frames, cable);
+	if (error == 0 && kernel >= 0)
+		error = pthread_create(&thread, NULL, send_for_kernel, cable);
 	pthread_sigmask(SIG_SETMASK, &before, NULL);
 	return -error;
 }

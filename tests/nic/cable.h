@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The frames of a modelled NIC. Its cable is a TAP descriptor, whose interface belongs to the test.
 // A thread reads the cable, puts each frame into a receive queue, and raises that queue's
-// interrupt.
+// interrupt. A bifurcated NIC has a second TAP, which is the interface of its kernel driver.
 #pragma once
 
 #include "tests/nic/nic.h"
@@ -23,16 +23,17 @@ struct cable_queue {
 };
 
 struct cable {
-	int tap;
+	int tap, kernel;      // kernel: -1 unless the NIC is bifurcated
 	pthread_mutex_t lock; // of `nic`
 	struct nic nic;
 	_Atomic bool started;
+	_Atomic bool reports_removal; // the configuration has asked for that event
 	struct cable_queue queues[CABLE_QUEUES];
 	void *handles[CABLE_QUEUES]; // the queues, as DPDK passes them to the burst functions
 };
 
-// Starts the thread, which runs until the process ends. Returns 0 or a negative errno.
-int cable_plug(struct cable *cable, int tap);
+// Starts the threads, which run until the process ends. Returns 0 or a negative errno.
+int cable_plug(struct cable *cable, int tap, int kernel);
 
 // DPDK's burst functions. `handle` is one of cable.handles.
 uint16_t cable_receive(void *handle, struct rte_mbuf **buffers, uint16_t most);

@@ -61,6 +61,7 @@ struct nic_profile {
 	bool mtu_by_call;     // the configuration's MTU does not reach the NIC
 	enum nic_unicast unicast;
 	uint16_t vlans_max; // it passes only the VLANs that were added; 0: it passes all
+	bool bifurcated;    // the kernel keeps an interface, which gets what the port does not take
 	bool deaf;          // no RSS setting has an effect
 };
 
@@ -74,11 +75,27 @@ struct nic_rule {
 	uint16_t value, mask, queue;
 };
 
+// The fields of a frame that a rule with an RSS action can compare.
+struct nic_fields {
+	uint8_t mac[6], address[16], port[2], fragment;
+};
+
+struct nic_rss_rule {
+	bool used, ipv6; // nic_rule_destroy needs `used` first
+	struct nic_fields spec, mask;
+	struct nic_hash hash;
+	uint32_t entries;
+	uint16_t table[512];
+};
+
 struct nic {
 	const struct nic_profile *profile;
 	uint16_t queues, entries, table[NIC_TABLE_MAX];
 	struct nic_hash stored, active; // in the driver; in the NIC
 	struct nic_rule rules[NIC_RULES_MAX];
+	struct nic_rss_rule rss_rules[NIC_RULES_MAX];
+	uint8_t default_key[NIC_KEY_MAX];
+	bool isolated;
 	uint16_t mtu;
 	struct rte_ether_addr macs[NIC_MACS_MAX]; // its own is the first; zero: unused
 	bool promiscuous;
@@ -122,3 +139,11 @@ void nic_rule_destroy(struct rte_flow *flow);
 
 // Returns the first rule that matches a destination port, or NULL.
 const struct nic_rule *nic_rule_match(const struct nic *nic, bool ipv6, uint16_t port);
+
+// nic_isolated.c. The calls mirror those of rte_flow.h, for a bifurcated NIC and an RSS action.
+int nic_isolate(struct nic *nic, bool started, bool on);
+struct rte_flow *nic_rss_rule_create(struct nic *nic, const struct rte_flow_item *pattern,
+	const struct rte_flow_action *actions);
+
+// Returns the queue to which such a rule sends a frame of at least 14 bytes, or -1.
+int nic_rss_rule_queue(const struct nic *nic, const uint8_t *frame, size_t length);

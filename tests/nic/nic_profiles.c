@@ -21,7 +21,8 @@ static const struct nic_profile profiles[] = {
 		.keying = NIC_KEY_WITH_TABLE,
 		.masking = NIC_MASK_WORKS, // mlx5_flow_validate_item_udp
 		.mtu_max = UINT16_MAX,     // mlx5_dev_infos_get leaves the default
-		.mtu_by_call = true,       // only mlx5_dev_set_mtu sets it
+		// mlx5_traffic_enable takes the interface's traffic, unless the port is isolated.
+		.bifurcated = true,
 	},
 	{
 		.name = "ice", // E810, with its DDP package
@@ -103,6 +104,16 @@ static const struct nic_profile profiles[] = {
 		.entries = 64,
 		.masking = NIC_MASK_REFUSED,
 		.mtu_max = 9702,
+	},
+	{
+		.name = "mlx5-deaf", // a ConnectX that ignores the key of a flow rule
+		.driver = "mlx5_pci",
+		.reported_queues = 1024,
+		.key_size = 40,
+		.entries = 512,
+		.mtu_max = UINT16_MAX,
+		.bifurcated = true,
+		.deaf = true,
 	},
 	{
 		.name = "deaf", // stands for a driver that has not been read

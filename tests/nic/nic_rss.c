@@ -24,6 +24,7 @@ void nic_probe(struct nic *nic, const struct nic_profile *profile)
 		nic->stored.key[i] = (uint8_t)(noise >> 24);
 	}
 	nic->active = nic->stored;
+	memcpy(nic->default_key, nic->stored.key, NIC_KEY_MAX);
 }
 
 void nic_describe(const struct nic *nic, struct rte_eth_dev_info *info)
@@ -92,7 +93,8 @@ int nic_hash_update(struct nic *nic, const struct rte_eth_rss_conf *hash)
 {
 	if (has_wrong_key_size(nic, hash))
 		return -EINVAL;
-	if (nic->profile->keying == NIC_KEY_NEVER)
+	// mlx5_dev_ops_isolate has no call for the port's key and table.
+	if (nic->profile->keying == NIC_KEY_NEVER || nic->isolated)
 		return -ENOTSUP;
 	store_hash(nic, hash);
 	if (nic->profile->keying == NIC_KEY_AT_ONCE)
@@ -126,6 +128,8 @@ static bool is_selected(const struct rte_eth_rss_reta_entry64 *table, unsigned i
 
 int nic_table_update(struct nic *nic, const struct rte_eth_rss_reta_entry64 *table, uint16_t size)
 {
+	if (nic->isolated)
+		return -ENOTSUP;
 	if (!takes_size(nic, size))
 		return -EINVAL;
 	for (unsigned i = 0; i < size; i++) // eth_check_reta_entry

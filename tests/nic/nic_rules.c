@@ -60,7 +60,7 @@ struct rte_flow *nic_rule_create(
 
 void nic_rule_destroy(struct rte_flow *flow)
 {
-	((struct nic_rule *)(void *)flow)->used = false;
+	*(bool *)(void *)flow = false; // `used`, in both kinds of rule
 }
 
 const struct nic_rule *nic_rule_match(const struct nic *nic, bool ipv6, uint16_t port)

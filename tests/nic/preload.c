@@ -3,7 +3,12 @@
 // device answers all other calls.
 #include "tests/nic/bus.h"
 
+#include <rte_errno.h>
+
+#include <sys/ioctl.h>
+
 #include <errno.h>
+#include <unistd.h>
 
 #pragma GCC diagnostic ignored "-Wunused-parameter"
 
@@ -21,30 +26,50 @@
 
 // ---- the device and its queues ----
 
+// mlx5_dev_configure of DPDK 24.11 gives its MTU to the kernel's interface.
+static void set_kernel_mtu(const struct cable *cable)
+{
+	struct ifreq request = {.ifr_mtu = cable->nic.mtu};
+	const int fd = socket(AF_INET, SOCK_DGRAM, 0);
+	bus_interface(cable, request.ifr_name);
+	ioctl(fd, SIOCSIFMTU, &request);
+	close(fd);
+}
+
 int rte_eth_dev_info_get(uint16_t port_id, struct rte_eth_dev_info *dev_info)
 {
 	const int result = REAL(rte_eth_dev_info_get)(port_id, dev_info);
-	if (result == 0)
-		nic_describe(&CABLE.nic, dev_info);
-	return result;
+	char name[IF_NAMESIZE];
+	if (result != 0 || !bus_cable(port_id))
+		return result;
+	nic_describe(&CABLE.nic, dev_info);
+	bus_interface(&CABLE, name);
+	dev_info->if_index = CABLE.kernel < 0 ? 0 : if_nametoindex(name); // mlx5_dev_infos_get
+	return 0;
 }
 
 int rte_eth_dev_configure(uint16_t port_id, uint16_t nb_rx_queue, uint16_t nb_tx_queue,
 	const struct rte_eth_conf *eth_conf)
 {
 	static const struct rte_eth_conf plain;
+	if (!bus_cable(port_id))
+		return REAL(rte_eth_dev_configure)(port_id, nb_rx_queue, nb_tx_queue, eth_conf);
 	if (nb_rx_queue > CABLE_QUEUES || nb_tx_queue > CABLE_QUEUES)
 		return -EINVAL;
 	const int result = LOCKED(nic_configure(&CABLE.nic, nb_rx_queue, eth_conf));
 	if (result != 0)
 		return result;
+	CABLE.reports_removal = eth_conf->intr_conf.rmv;
+	if (CABLE.kernel >= 0)
+		set_kernel_mtu(&CABLE);
 	return REAL(rte_eth_dev_configure)(port_id, nb_rx_queue, nb_tx_queue, &plain);
 }
 
 int rte_eth_rx_queue_setup(uint16_t port_id, uint16_t rx_queue_id, uint16_t nb_rx_desc,
 	unsigned socket_id, const struct rte_eth_rxconf *rx_conf, struct rte_mempool *mb_pool)
 {
-	CABLE.queues[rx_queue_id].pool = mb_pool;
+	if (bus_cable(port_id))
+		CABLE.queues[rx_queue_id].pool = mb_pool;
 	return REAL(rte_eth_rx_queue_setup)(
 		port_id, rx_queue_id, nb_rx_desc, socket_id, rx_conf, mb_pool);
 }
@@ -52,7 +77,7 @@ int rte_eth_rx_queue_setup(uint16_t port_id, uint16_t rx_queue_id, uint16_t nb_r
 int rte_eth_dev_start(uint16_t port_id)
 {
 	const int result = REAL(rte_eth_dev_start)(port_id);
-	if (result != 0)
+	if (result != 0 || !bus_cable(port_id))
 		return result;
 	struct rte_eth_fp_ops *bursts = &rte_eth_fp_ops[port_id];
 	bursts->rx_pkt_burst = cable_receive;
@@ -82,6 +107,8 @@ int rte_eth_dev_rx_intr_disable(uint16_t port_id, uint16_t queue_id)
 
 int rte_eth_macaddr_get(uint16_t port_id, struct rte_ether_addr *mac_addr)
 {
+	if (!bus_cable(port_id))
+		return REAL(rte_eth_macaddr_get)(port_id, mac_addr);
 	*mac_addr = CABLE.nic.macs[0];
 	return 0;
 }
@@ -156,6 +183,8 @@ int rte_flow_validate(uint16_t port_id, const struct rte_flow_attr *attr,
 	const struct rte_flow_item pattern[], const struct rte_flow_action actions[],
 	struct rte_flow_error *error)
 {
+	if (!bus_cable(port_id))
+		return -ENOSYS;
 	return nic_rule_validate(&CABLE.nic, pattern, actions);
 }
 
@@ -163,7 +192,18 @@ struct rte_flow *rte_flow_create(uint16_t port_id, const struct rte_flow_attr *a
 	const struct rte_flow_item pattern[], const struct rte_flow_action actions[],
 	struct rte_flow_error *error)
 {
+	if (bus_is(&CABLE, "refuses")) {
+		rte_errno = ENOMEM;
+		return NULL;
+	}
+	if (CABLE.nic.profile->bifurcated && actions[0].type == RTE_FLOW_ACTION_TYPE_RSS)
+		return LOCKED(nic_rss_rule_create(&CABLE.nic, pattern, actions));
 	return LOCKED(nic_rule_create(&CABLE.nic, pattern, actions));
+}
+
+int rte_flow_isolate(uint16_t port_id, int set, struct rte_flow_error *error)
+{
+	return LOCKED(nic_isolate(&CABLE.nic, CABLE.started, set));
 }
 
 int rte_flow_destroy(uint16_t port_id, struct rte_flow *flow, struct rte_flow_error *error)

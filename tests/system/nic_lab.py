@@ -3,7 +3,8 @@
 
     clients, peers -- TAP "cable" == modelled NIC -- dataplane -- TAP "relay0" -- the relay's kernel
 
-A second uplink has "cable1", "relay1" and the network of SECOND.
+A second uplink has "cable1", "relay1" and the network of SECOND. A bifurcated NIC has the interface "eth0" from the
+start, and the dataplane makes no TAP for it.
 """
 import contextlib
 import fcntl
@@ -54,12 +55,13 @@ class Relay(contextlib.ExitStack):
     They serve within the `with` block.
     """
 
-    def __init__(self, profile, workers, families, memory=0, keep_calls="no", uplinks=1, states=()):
+    def __init__(self, profile, workers, families, memory=0, keep_calls="no", uplinks=1, states=(), mtu=1500, settings=()):
         super().__init__()
         self.memory, self.keep_calls = memory or 256 + 56 * workers, keep_calls
         self.profile, self.workers, self.families = profile, workers, families
         self.folder = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory(prefix="nic.")))
-        self.uplinks = uplinks
+        self.uplinks, self.mtu, self.settings = uplinks, mtu, list(settings)
+        self.bifurcated = profile.startswith("mlx5")
         for state in states:
             (self.folder / state).touch()
 
@@ -68,11 +70,13 @@ class Relay(contextlib.ExitStack):
             self.outside = self.enter_context(new_namespace())
             self.cables = self.lay_cables()
             self.own = self.enter_context(new_namespace())
+            self.kernels = [self.add_interface(nic) for nic in range(self.uplinks)] if self.bifurcated else []
             self.start()
-            ip(f"address add {LISTEN[4]}/24 dev relay0", "route add default via 11.0.0.2",
-               f"address add {LISTEN[6]}/64 dev relay0 nodad", "route add default via 2a00:b10c::2")
+            stem = "eth" if self.bifurcated else "relay"
+            ip(f"address add {LISTEN[4]}/24 dev {stem}0", "route add default via 11.0.0.2",
+               f"address add {LISTEN[6]}/64 dev {stem}0 nodad", "route add default via 2a00:b10c::2")
             if self.uplinks == 2:
-                ip(f"address add {SECOND}/24 dev relay1")
+                ip(f"address add {SECOND}/24 dev {stem}1")
             enter(self.outside)
         except BaseException:
             self.close()
@@ -88,11 +92,23 @@ class Relay(contextlib.ExitStack):
         finally:
             enter(self.outside)
 
+    def open_tap(self, name):
+        tap = os.open("/dev/net/tun", os.O_RDWR)
+        self.callback(os.close, tap)
+        fcntl.ioctl(tap, TUNSETIFF, struct.pack("16sH22x", name.encode(), IFF_TAP_NO_PI))
+        ip(f"link set {name} mtu {self.mtu}")
+        return tap
+
+    def add_interface(self, nic):
+        """Plays the kernel's driver of a bifurcated NIC."""
+        tap = self.open_tap(f"eth{nic}")
+        ip(f"link set eth{nic} address 02:00:00:0{nic}:00:01 up")
+        for path in f"devices/0000:ee:00.{nic}/net/eth{nic}", f"drivers/mlx5_core/0000:ee:00.{nic}":
+            (self.folder / "sys/bus/pci" / path).mkdir(parents=True)
+        return tap
+
     def lay_cables(self):
-        cables = [os.open("/dev/net/tun", os.O_RDWR) for _ in range(self.uplinks)]
-        for cable, name in zip(cables, (b"cable", b"cable1")):
-            self.callback(os.close, cable)
-            fcntl.ioctl(cable, TUNSETIFF, struct.pack("16sH22x", name, IFF_TAP_NO_PI))
+        cables = [self.open_tap(name) for name in ("cable", "cable1")[:self.uplinks]]
         if self.uplinks == 2:
             ip("link set cable1 up", "address add 11.0.1.2/24 dev cable1")
         ip("link set cable up", "address add 11.0.0.2/24 dev cable", "address add 2a00:b10c::2/64 dev cable nodad",
@@ -106,7 +122,7 @@ class Relay(contextlib.ExitStack):
         self.controlplane = self.spawn("controlplane")
         self.wait_until_it_serves()
 
-    def start_dataplane(self):
+    def write_config(self):
         config = self.folder / "relay.conf"
         config.touch(0o600)
         config.write_text("\n".join([
@@ -116,10 +132,14 @@ class Relay(contextlib.ExitStack):
             "hugepages = no", "mappings = 32768", f"keep-calls = {self.keep_calls}", "idle = sleep",
             "[address]", *(f"listen = {LISTEN[family]}" for family in self.families),
             *[f"listen = {SECOND}"] * (self.uplinks - 1),
-            "[turn]", "auth = open", "quota = 0", ""]))
+            "[turn]", "auth = open", "quota = 0", *self.settings, ""]))
+
+    def start_dataplane(self):
+        self.write_config()
         model = {"LD_PRELOAD": str(lab.ROOT / "build/tests/nic.so"), "NIC_PROFILE": self.profile,
-                 "NIC_CABLES": " ".join(map(str, self.cables)), "RUNTIME_DIRECTORY": str(self.folder)}
-        self.dataplane = self.spawn("dataplane", env=os.environ | model, pass_fds=self.cables)
+                 "NIC_CABLES": " ".join(map(str, self.cables)), "NIC_KERNELS": " ".join(map(str, self.kernels)),
+                 "RUNTIME_DIRECTORY": str(self.folder)}
+        self.dataplane = self.spawn("dataplane", env=os.environ | model, pass_fds=self.cables + self.kernels)
 
     def restart_dataplane(self):
         """Kills the dataplane and starts it again. With keep_calls, the new one joins the TAP."""

@@ -122,7 +122,7 @@ def _():
 
 @check("with too little memory the MTU goes back, and the advised memory is enough")
 def _():
-    with nic_lab.Relay("mlx5", 4, (4,), memory=256, keep_calls="yes") as relay:
+    with nic_lab.Relay("ena", 4, (4,), memory=256, keep_calls="yes") as relay:
         ip("link set cable mtu 9000")
         is_set_back(relay, 9000, 1500, "it needs [dataplane] memory")
         assert "raise [dataplane] memory" in relay.warnings(), relay.warnings()

@@ -27,7 +27,7 @@ CLIENTS, BATCH, SHARE_MAX = 2000, 100, 1.3
 CLIENTS_FOR_32 = 8000
 
 # The most workers that RSS steers, and the method where it does not.
-PROFILES = {"mlx5": (16, "rules"), "ice": (16, "rules"), "i40e": (16, "hand-off"), "iavf": (7, "hand-off"),
+PROFILES = {"mlx5": (0, "rules"), "ice": (16, "rules"), "i40e": (16, "hand-off"), "iavf": (7, "hand-off"),
             "bnxt": (7, "hand-off"), "ena": (0, "hand-off")}
 QUEUES_MAX = {"iavf": 16}
 BOTH = 4, 6

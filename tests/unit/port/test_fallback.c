@@ -23,8 +23,9 @@ int __real_glob(const char *pattern, int flags, int (*failed)(const char *, int)
 int __wrap_glob(const char *pattern, int flags, int (*failed)(const char *, int), glob_t *out);
 int __wrap_glob(const char *pattern, int flags, int (*failed)(const char *, int), glob_t *out)
 {
-	assert_non_null(strstr(pattern, "/0000:01:00.0/"));
-	if (strcmp(nic.driver, "vfio-pci") == 0)
+	assert_non_null(strstr(pattern, "/0000:01:00.0"));
+	if (strcmp(nic.driver, "vfio-pci") == 0 ||
+		(strstr(pattern, "/drivers/") && strcmp(nic.driver, "mlx5_core") != 0))
 		return GLOB_NOMATCH;
 	return __real_glob("net/eth7", flags | GLOB_NOCHECK, failed, out);
 }
@@ -58,7 +59,12 @@ static void a_nic_that_dpdk_can_have_stays(void **state)
 {
 	(void)state;
 	assert_int_equal(choose("vfio-pci", 4, 1500), CONFIG_PORT_PCI);
+	assert_false(fallback.config.dataplane.ports[0].bifurcated);
 	assert_int_equal(choose("mlx5_core", 4, 1500), CONFIG_PORT_PCI);
+	assert_true(fallback.config.dataplane.ports[0].bifurcated);
+	assert_int_equal(fallback.spare.dataplane.ports[0].type, CONFIG_PORT_AF_XDP);
+	assert_int_equal(choose("mlx5_core", 4, 9000), CONFIG_PORT_PCI);
+	assert_int_equal(fallback.spare.dataplane.ports[0].type, CONFIG_PORT_AF_PACKET);
 }
 
 static void another_gets_the_fastest_port_that_starts(void **state)

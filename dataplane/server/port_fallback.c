@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// See port_fallback.h.
+
+#include "dataplane/server/port_fallback.h"
+
+#include "dataplane/port/fallback.h"
+#include "dataplane/port/port_bifurcated.h"
+#include "dataplane/server/say.h"
+#include "dataplane/server/sharing.h"
+
+#include <stdio.h>
+#include <string.h>
+
+// A NIC's RDMA device comes back a little later than its link.
+enum { REFUSALS_MAX = 5 };
+
+struct reason {
+	uint8_t code; // of enum api_tap; 0: none
+	char text[DATAPLANE_ERROR_SIZE];
+};
+
+void port_fallback_prepare(
+	const struct dataplane *dataplane, struct port *port, const struct steer_config *config)
+{
+	if (!port->config->bifurcated || port->inherits)
+		return;
+	const int result = port_bifurcated_prepare(
+		port, dataplane->fallback->spare.dataplane.ports[port->index].type, config);
+	if (result)
+		dataplane_say(LOG_WARNING,
+			"port %s: loading the steering program: %s; the port cannot fall back to "
+			"af_xdp while the relay runs",
+			port->name, strerror(-result));
+}
+
+static bool has_spare(const struct dataplane *dataplane)
+{
+	for (unsigned p = 0; p < dataplane->config->dataplane.port_count; p++)
+		if (dataplane->config->dataplane.ports[p].bifurcated)
+			return true;
+	return false;
+}
+
+// The interface may have changed since the start, and its MTU may be too high for af_xdp now.
+static bool spare_can_open(const struct dataplane *dataplane)
+{
+	char error[PORT_ERROR_SIZE];
+	for (unsigned p = 0; p < dataplane->port_count; p++) {
+		const struct port *port = &dataplane->ports[p];
+		if (port->config->bifurcated &&
+			(port->kept.program < 0 ||
+				port_check(&dataplane->fallback->spare.dataplane.ports[p], error)))
+			return false;
+	}
+	return true;
+}
+
+static void judge_port(
+	const struct dataplane *dataplane, const struct port *port, struct reason *out)
+{
+	const struct port_steering *ways = &port->ways;
+	if (ways->way[0] == API_STEERING_FAILED || ways->way[1] == API_STEERING_FAILED) {
+		out->code = API_FALLBACK_STEERING;
+		snprintf(out->text, sizeof(out->text),
+			"port %s: the NIC does not steer as its flow rules say", port->name);
+	} else if (ways->isolated.refusal[0]) {
+		out->code = API_FALLBACK_FAILED;
+		snprintf(out->text, sizeof(out->text), "port %s: the NIC refused a flow rule: %s",
+			port->name, ways->isolated.refusal);
+	} else if (dataplane->recovery.refusals[port->index] >= REFUSALS_MAX) {
+		out->code = API_FALLBACK_FAILED;
+		snprintf(out->text, sizeof(out->text),
+			"port %s: DPDK cannot open the NIC since its reset", port->name);
+	}
+}
+
+static bool find_reason(const struct dataplane *dataplane, struct reason *out)
+{
+	out->code = 0;
+	if (!has_spare(dataplane))
+		return false;
+	// A datagram that a flow rule has taken has no way back to the kernel.
+	if (sharing_wanted(dataplane->config) >= STEER_UNALLOCATED_NAT) {
+		out->code = API_FALLBACK_SHARING;
+		snprintf(out->text, sizeof(out->text),
+			"the kernel needs the unallocated relayed ports, and a bifurcated port "
+			"takes "
+			"them all. If no container or NAT needs them, set [guard] unallocated = "
+			"drop");
+	}
+	for (unsigned p = 0; out->code == 0 && p < dataplane->port_count; p++)
+		if (dataplane->ports[p].config->bifurcated)
+			judge_port(dataplane, &dataplane->ports[p], out);
+	return out->code != 0 && spare_can_open(dataplane);
+}
+
+static void take_spare(struct dataplane *dataplane, uint8_t code, const char *text)
+{
+	const struct fallback *fallback = dataplane->fallback;
+	dataplane_say(LOG_WARNING, "%s", text);
+	for (unsigned p = 0; p < fallback->config.dataplane.port_count; p++) {
+		const struct config_port *wanted = &fallback->config.dataplane.ports[p];
+		const bool xdp = fallback->spare.dataplane.ports[p].type == CONFIG_PORT_AF_XDP;
+		if (wanted->bifurcated)
+			// told: the relay's own port
+			dataplane_say(LOG_WARNING, "port pci:%s: falling back to %s:%s%s%s",
+				wanted->target, xdp ? "af_xdp" : "af_packet", wanted->kernel,
+				xdp ? "" : ". af_xdp would be faster, but: ", fallback->no_xdp[p]);
+	}
+	dataplane->config = &fallback->spare;
+	dataplane->fallback_reason = code;
+}
+
+bool port_fallback_is_due(const struct dataplane *dataplane)
+{
+	struct reason reason;
+	return find_reason(dataplane, &reason);
+}
+
+bool port_fallback_if_due(struct dataplane *dataplane)
+{
+	struct reason reason;
+	if (!find_reason(dataplane, &reason))
+		return false;
+	take_spare(dataplane, reason.code, reason.text);
+	return true;
+}
+
+bool port_fallback_after_failure(struct dataplane *dataplane, const char *error)
+{
+	if (!has_spare(dataplane))
+		return false;
+	take_spare(dataplane, API_FALLBACK_FAILED, error);
+	return true;
+}
+
+uint8_t port_fallback_reason(const struct dataplane *dataplane, const struct port *port)
+{
+	return dataplane->fallback_reason &&
+			       dataplane->fallback->config.dataplane.ports[port->index].bifurcated
+		       ? dataplane->fallback_reason
+		       : 0;
+}

@@ -1,0 +1,194 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: BSD-3-Clause
+# needs: build/tests/nic.so
+# light
+# limit: 300
+"""A ConnectX serves the relay and the kernel at once, or falls back. The NIC is a model; nic_lab.py has the topology."""
+import os
+import pathlib
+import random
+import signal
+import socket
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
+import lab  # noqa: E402
+import nic_lab  # noqa: E402
+import turn_client as turn  # noqa: E402
+from lab import check, expect  # noqa: E402
+from nic_lab import LISTEN, ip  # noqa: E402
+
+DRAW = random.Random(os.environ.get("SEED", "1"))
+FAMILIES = {4: socket.AF_INET, 6: socket.AF_INET6}
+CODES = {4: turn.IPV4, 6: turn.IPV6}
+VRRP_MAC = "00:00:5e:00:01:01"
+
+
+def begin_call(relay, family=4):
+    client, peer = turn.Client(nic_lab.host(family, DRAW), (LISTEN[family], 3478)), nic_lab.host(family, DRAW)
+    relay.callback(client.close)
+    relay.callback(peer.close)
+    expect("Allocate", client.allocate((turn.REQUESTED_ADDRESS_FAMILY, turn.u8x4(CODES[family]))).code, 0)
+    expect("ChannelBind", client.bind(0x4000, lab.endpoint(peer)).code, 0)
+    return client, peer
+
+
+def passes(call, size=100, seconds=None):
+    (client, peer), data, seconds = call, DRAW.randbytes(size), seconds or lab.patient(3)
+    client.send_channel(0x4000, data)
+    if lab.receive(peer, seconds)[0] != data:
+        return False
+    peer.sendto(data, client.relayed[0])
+    return client.receive(seconds) == ("channel", 0x4000, data)
+
+
+def resumes(call, size=100):
+    lab.wait_for(lambda: passes(call, size, 0.5), 15, "the call to go on")
+
+
+def port(relay):
+    return relay.ask("ports")[0]
+
+
+def by_dpdk(relay, call, size=100):
+    """Returns how many of a round trip's two datagrams the workers took from the port. The kernel brought the others."""
+    before = kernel_datagrams(relay)
+    assert passes(call, size), "the call is silent"
+    return 2 - (kernel_datagrams(relay) - before)
+
+
+def kernel_datagrams(relay):
+    with relay.inside():
+        v4, v6 = (pathlib.Path("/proc/thread-self/net", name).read_text().splitlines() for name in ("snmp", "snmp6"))
+    return int([line for line in v4 if line.startswith("Udp:")][1].split()[1]) + \
+        int(next(line for line in v6 if line.startswith("Udp6InDatagrams")).split()[1])
+
+
+def open_ssh(relay, family=4):
+    """Returns a function that proves that a TCP connection to the relay's kernel lives."""
+    with relay.inside():
+        server = relay.enter_context(socket.create_server((LISTEN[family], 22), family=FAMILIES[family]))
+    near = relay.enter_context(socket.create_connection((LISTEN[family], 22), lab.patient(5)))
+    far = relay.enter_context(server.accept()[0])
+    far.settimeout(lab.patient(5))
+
+    def lives():
+        for sender, receiver in (near, far), (far, near):
+            sender.sendall(b"x")
+            expect("by TCP", receiver.recv(1), b"x")
+    return lives
+
+
+def kernel_gets(relay, address, number):
+    with relay.inside():
+        server = socket.socket(type=socket.SOCK_DGRAM)
+    with server, nic_lab.host(4, DRAW) as sender:
+        server.bind((address, number))
+        sender.sendto(b"hello", (address, number))
+        return lab.receive(server, lab.patient(3))[0] == b"hello"
+
+
+def reload(relay, *settings):
+    relay.settings = settings
+    relay.write_config()
+    relay.controlplane.send_signal(signal.SIGHUP)
+
+
+def has_fallen_back(relay, logged, shown, driver="af_xdp"):
+    lab.wait_for(lambda: f"has fallen back to net_{driver} on eth0" in relay.warnings(), 15, relay.log)
+    assert shown in relay.warnings(), relay.warnings()
+    assert logged in relay.log() and f"falling back to {driver}:eth0" in relay.log(), relay.log()
+    assert not port(relay)["exception_tap"]
+
+
+@check("the port takes only the relay's whole datagrams; the kernel keeps TCP, other UDP and fragments")
+def _():
+    with nic_lab.Relay("mlx5", 2, (4, 6), settings=["[address]", "relay-ports = 50001-50998"]) as relay:
+        expect("the port", [port(relay)[key] for key in ("driver", "kernel_interface", "exception_tap")],
+               ["mlx5_pci", "eth0", False])
+        for family in 4, 6:
+            ssh, call = open_ssh(relay, family), begin_call(relay, family)
+            expect("whole datagrams by DPDK", by_dpdk(relay, call), 2)
+            expect("datagrams in fragments by DPDK", by_dpdk(relay, call, 1800), 0)
+            ssh()
+        with relay.inside():
+            ip("address add 11.0.0.7/24 dev eth0")
+        for address, number in (LISTEN[4], 50000), (LISTEN[4], 50999), (LISTEN[4], 3477), ("11.0.0.7", 3478):
+            assert kernel_gets(relay, address, number), f"the kernel does not get {address}:{number}"
+        assert "fallen back" not in relay.warnings(), relay.warnings()
+
+        # A new range of relayed ports, beside a call in the old one.
+        reload(relay, "[address]", "relay-ports = 60000-60999")
+        lab.wait_for(lambda: begin_call(relay)[0].relayed[0][1] >= 60000, 15, "the new range")
+        expect("the old and a new call by DPDK", (by_dpdk(relay, call), by_dpdk(relay, begin_call(relay))), (2, 2))
+
+        # A frame for another machine's MAC address is not the relay's, until the kernel has that address.
+        client, _ = begin_call(relay)
+        ip(f"neighbour replace {LISTEN[4]} lladdr {VRRP_MAC} dev cable")
+        client.send_raw(turn.build(turn.BINDING))
+        expect("the answer to another MAC address", lab.receive(client.sock, 0.3)[0], None)
+        with relay.inside():
+            ip(f"link add link eth0 name vrrp0 address {VRRP_MAC} up type macvlan")
+        call = begin_call(relay)
+        lab.wait_for(lambda: by_dpdk(relay, call) == 2, 15, "rules for the further MAC address")
+
+
+@check("the port keeps and follows the kernel's MTU, outlives a reset, and falls back if it stays away")
+def _():
+    with nic_lab.Relay("mlx5", 2, (4,), memory=512, mtu=2000) as relay:
+        ssh, call = open_ssh(relay), begin_call(relay)
+        expect("the MTU, and datagrams by DPDK", (relay.link("eth0")["mtu"], by_dpdk(relay, call, 1900)), (2000, 2))
+        with relay.inside():
+            ip("link set eth0 mtu 3000")
+        ip("link set cable mtu 3000")
+        lab.wait_for(lambda: "the ports are open again" in relay.log(), 15, relay.log)
+        expect("larger datagrams by DPDK", by_dpdk(relay, call, 2900), 2)
+        relay.dataplane.send_signal(signal.SIGUSR1)
+        lab.wait_for(lambda: "00.0 is open again" in relay.log(), 15, relay.log)
+        expect("after the reset by DPDK", by_dpdk(relay, call), 2)
+        (relay.folder / "nic0.away").touch()
+        relay.dataplane.send_signal(signal.SIGUSR1)
+        has_fallen_back(relay, "cannot open the NIC since its reset", "DPDK could not drive the NIC")
+        resumes(call)
+        ssh()
+
+
+@check("a NIC that DPDK cannot open, or that refuses the rules, serves by af_xdp, or by af_packet with jumbo frames")
+def _():
+    for state, mtu, logged, driver in (("away", 1500, "DPDK cannot drive this NIC. Install librte-net-mlx5", "af_xdp"),
+                                       ("refuses", 9000, "refused a flow rule", "af_packet")):
+        with nic_lab.Relay("mlx5", 2, (4,), memory=512, mtu=mtu, states=[f"nic0.{state}"]) as relay:
+            has_fallen_back(relay, logged, "DPDK could not drive the NIC", driver)
+            expect("datagrams by the fallback", by_dpdk(relay, begin_call(relay), mtu - 100), 2)
+            open_ssh(relay)()
+
+
+@check("a NIC that fails the audit falls back to af_xdp; calls and TCP go on")
+def _():
+    with nic_lab.Relay("mlx5-deaf", 4, (4,)) as relay:
+        ssh, calls = open_ssh(relay), []
+        while "does not steer" not in relay.log() and "other queues" not in relay.log():
+            assert len(calls) < 200, "the audit has not noticed"
+            calls.append(begin_call(relay))
+            resumes(calls[-1])
+        has_fallen_back(relay, "does not steer as its flow rules say", "other queues than its flow rules say")
+        for call in calls:
+            resumes(call)
+        expect("a new call by af_xdp", by_dpdk(relay, begin_call(relay)), 2)
+        ssh()
+
+
+@check("when the machine begins to forward, both NICs fall back, so that the kernel's NAT gets its ports")
+def _():
+    with nic_lab.Relay("mlx5", 2, (4,), memory=768, mtu=9000, uplinks=2) as relay:
+        call = begin_call(relay)
+        with relay.inside():
+            pathlib.Path("/proc/sys/net/ipv4/ip_forward").write_text("1")
+        lab.wait_for(lambda: "leaves relayed ports to the kernel" in relay.warnings(), 15, relay.log)
+        expect("drivers", [each["driver"] for each in relay.ask("ports")], ["net_af_packet"] * 2)
+        resumes(call)
+        expect("by af_packet", by_dpdk(relay, call), 2)
+        assert kernel_gets(relay, LISTEN[4], call[0].relayed[0][1] ^ 2), "the kernel does not get an unallocated port"
+
+
+lab.run_checks()
