@@ -48,27 +48,37 @@ static int decode_vlan(const struct nlattr *data, struct routes_link *link)
 	return 0;
 }
 
-static int decode_link_kind(const struct nlattr *info, struct routes_link *link)
+// What a link's attributes say beyond struct routes_link.
+struct link_notes {
+	uint32_t master;
+	bool bonded, other_namespace;
+};
+
+static bool is_kind(const struct nlattr *attribute, const char *kind)
+{
+	const char *text = mnl_attr_get_payload(attribute);
+	const size_t length = strnlen(text, mnl_attr_get_payload_len(attribute));
+	return length == strlen(kind) && memcmp(text, kind, length) == 0;
+}
+
+static int decode_link_kind(
+	const struct nlattr *info, struct routes_link *link, struct link_notes *notes)
 {
 	const struct nlattr *attribute;
 	const struct nlattr *data = NULL;
 	bool vlan = false;
 	struct attributes cursor = attributes_within(info);
 	while ((attribute = attribute_next(&cursor))) {
-		uint16_t size = mnl_attr_get_payload_len(attribute);
 		switch (mnl_attr_get_type(attribute)) {
 		case IFLA_INFO_KIND:
-			vlan = size >= 4 &&
-			       memcmp(mnl_attr_get_payload(attribute), "vlan", 4) == 0 &&
-			       (size == 4 ||
-				       ((const char *)mnl_attr_get_payload(attribute))[4] == 0);
+			vlan = is_kind(attribute, "vlan");
 			break;
 		case IFLA_INFO_DATA:
 			data = attribute;
 			break;
 		case IFLA_INFO_SLAVE_KIND:
-			link->vrf =
-				size >= 3 && memcmp(mnl_attr_get_payload(attribute), "vrf", 3) == 0;
+			link->vrf = is_kind(attribute, "vrf");
+			notes->bonded = is_kind(attribute, "bond");
 			break;
 		default:
 			break;
@@ -78,7 +88,7 @@ static int decode_link_kind(const struct nlattr *info, struct routes_link *link)
 }
 
 static int decode_link_attribute(
-	const struct nlattr *attribute, struct routes_link *link, bool *other_namespace)
+	const struct nlattr *attribute, struct routes_link *link, struct link_notes *notes)
 {
 	uint16_t size = mnl_attr_get_payload_len(attribute);
 	uint32_t mtu;
@@ -100,11 +110,14 @@ static int decode_link_attribute(
 		return 0;
 	case IFLA_LINK:
 		return attribute_copy(attribute, &link->lower, sizeof(link->lower)) ? 0 : -EBADMSG;
+	case IFLA_MASTER:
+		return attribute_copy(attribute, &notes->master, sizeof(notes->master)) ? 0
+											: -EBADMSG;
 	case IFLA_LINK_NETNSID:
-		*other_namespace = true;
+		notes->other_namespace = true;
 		return 0;
 	case IFLA_LINKINFO:
-		return decode_link_kind(attribute, link);
+		return decode_link_kind(attribute, link, notes);
 	default:
 		return 0;
 	}
@@ -124,14 +137,15 @@ static int decode_link(const struct nlmsghdr *message, struct routes_event *out)
 	link->ethernet = info->ifi_type == ARPHRD_ETHER;
 	link->enabled = info->ifi_flags & IFF_UP;
 	link->up = (info->ifi_flags & IFF_UP) && (info->ifi_flags & IFF_RUNNING);
-	bool other_namespace = false;
+	struct link_notes notes = {0};
 	const struct nlattr *attribute;
 	while ((attribute = attribute_next(&cursor))) {
-		int rc = decode_link_attribute(attribute, link, &other_namespace);
+		int rc = decode_link_attribute(attribute, link, &notes);
 		if (rc)
 			return rc;
 	}
-	if (!link->vlan || other_namespace) {
+	link->bond = notes.bonded ? notes.master : 0;
+	if (!link->vlan || notes.other_namespace) {
 		link->vlan = 0;
 		link->lower = 0;
 	}

@@ -28,6 +28,7 @@ enum routes_event_kind {
 struct routes_link {
 	uint32_t ifindex;
 	uint32_t lower; // ifindex of a VLAN interface's parent; else 0
+	uint32_t bond;  // ifindex of the bond whose member it is; else 0
 	uint16_t vlan;  // 0: not an (802.1Q) VLAN interface
 	uint16_t mtu;   // larger ones are cut to 65535
 	uint8_t mac[6];

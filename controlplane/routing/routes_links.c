@@ -30,6 +30,7 @@ struct routes_links {
 	size_t sent, refused;
 	char ports[CONFIG_PORTS_MAX][ROUTES_NAME_SIZE];
 	size_t port_count;
+	uint32_t bonds[CONFIG_PORTS_MAX]; // ifindex of each port's bond, or 0; as judged last
 };
 
 struct routes_links *routes_links_create(void)
@@ -60,12 +61,14 @@ static struct link_entry *link_find(const struct routes_links *links, uint32_t i
 	return (struct link_entry *)keyed_set_find(&links->set, &ifindex);
 }
 
+// Tells if the link is a port's interface, or a bond with a port as a member.
 static bool is_port(const struct routes_links *links, const struct link_entry *entry)
 {
 	if (entry->gone || !entry->link.ethernet)
 		return false;
 	for (size_t i = 0; i < links->port_count; i++)
-		if (strncmp(links->ports[i], entry->link.name, ROUTES_NAME_SIZE) == 0)
+		if (strncmp(links->ports[i], entry->link.name, ROUTES_NAME_SIZE) == 0 ||
+			links->bonds[i] == entry->ifindex)
 			return true;
 	return false;
 }
@@ -146,11 +149,23 @@ static void judge_link(void *context, struct keyed_node *node)
 	}
 }
 
+static void note_bond(void *context, struct keyed_node *node)
+{
+	struct routes_links *links = context;
+	const struct link_entry *entry = (struct link_entry *)node;
+	for (size_t i = 0; !entry->gone && entry->link.bond && i < links->port_count; i++)
+		if (strncmp(links->ports[i], entry->link.name, ROUTES_NAME_SIZE) == 0)
+			links->bonds[i] = entry->link.bond;
+}
+
 bool routes_links_judge(struct routes_links *links)
 {
 	struct judgement judgement = {.links = links};
-	if (links->changed)
-		keyed_set_visit(&links->set, judge_link, &judgement);
+	if (!links->changed)
+		return false;
+	memset(links->bonds, 0, sizeof(links->bonds));
+	keyed_set_visit(&links->set, note_bond, links);
+	keyed_set_visit(&links->set, judge_link, &judgement);
 	links->changed = false;
 	return judgement.matters_changed;
 }

@@ -21,7 +21,8 @@ void routes_links_dump_end(struct routes_links *links);
 // Names of the interfaces that are the dataplane's ports.
 void routes_links_ports(
 	struct routes_links *links, const char (*names)[ROUTES_NAME_SIZE], size_t count);
-// Decides anew which links matter: ports, and 802.1Q interfaces on them. True: others than before.
+// Decides anew which links matter: ports, their bonds, and 802.1Q interfaces on either. True:
+// others than before.
 bool routes_links_judge(struct routes_links *links);
 // Whether one does; context: the links, as struct routes_output has it.
 bool routes_links_matter(void *context, uint32_t ifindex);

@@ -40,6 +40,33 @@ static void test_links_of_ports_only(void **state)
 	assert_false(routes_mirror_port_up(bench->mirror, "r1"));
 }
 
+static void test_bond_of_a_port(void **state)
+{
+	enum { BOND = 20, ON_BOND, OTHER_BOND };
+	struct bench *bench = *state;
+	struct routes_event member = link_event(PORT, "r0"), other = link_event(OTHER, "mgmt0");
+	member.link.bond = BOND;
+	other.link.bond = OTHER_BOND;
+	apply(bench, link_event(BOND, "bond0"));
+	apply(bench, vlan_event(ON_BOND, "bond0.9", BOND, 9));
+	apply(bench, link_event(OTHER_BOND, "bond1"));
+	apply(bench, other);
+	apply(bench, route_event("10.0.0.0/8", 0, "192.0.2.1@21"));
+	apply(bench, member);
+	flush(bench);
+	assert_string_equal(told_link(&bench->told, BOND)->port_interface, "bond0");
+	assert_string_equal(told_link(&bench->told, ON_BOND)->port_interface, "bond0");
+	assert_int_equal(told_link(&bench->told, ON_BOND)->vlan, 9);
+	assert_null(told_link(&bench->told, OTHER_BOND));
+	expect_route(bench, "10.0.0.0/8", "192.0.2.1@21");
+	// Without a port among its members, the bond is the kernel's.
+	apply(bench, link_event(PORT, "r0"));
+	flush(bench);
+	assert_null(told_link(&bench->told, BOND));
+	assert_null(told_link(&bench->told, ON_BOND));
+	assert_int_equal(route_told(bench, "10.0.0.0/8")->count, 0);
+}
+
 static void test_link_changes(void **state)
 {
 	struct bench *bench = *state;
@@ -476,6 +503,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 		TEST(test_links_of_ports_only),
+		TEST(test_bond_of_a_port),
 		TEST(test_link_changes),
 		TEST(test_vlan_before_its_port),
 		TEST(test_lowest_metric_wins),

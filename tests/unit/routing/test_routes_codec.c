@@ -138,6 +138,22 @@ static void test_vlan_link(void **state)
 	assert_int_equal(event.link.lower, 0);
 }
 
+static void test_member_of_bond(void **state)
+{
+	(void)state;
+	static const char *const kinds[] = {"bond", "bridge", "bonded", "bon"};
+	for (size_t i = 0; i < sizeof(kinds) / sizeof(*kinds); i++) {
+		struct routes_event event;
+		struct nlmsghdr *out = link_message(RTM_NEWLINK, IFF_UP, "eth0");
+		mnl_attr_put_u32(out, IFLA_MASTER, 9);
+		struct nlattr *info = mnl_attr_nest_start(out, IFLA_LINKINFO);
+		mnl_attr_put_strz(out, IFLA_INFO_SLAVE_KIND, kinds[i]);
+		mnl_attr_nest_end(out, info);
+		assert_int_equal(decode(out, &event), 1);
+		assert_int_equal(event.link.bond, i == 0 ? 9 : 0);
+	}
+}
+
 static void test_bridge_port_is_no_link(void **state)
 {
 	(void)state;
@@ -461,6 +477,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_link),
 		cmocka_unit_test(test_vlan_link),
+		cmocka_unit_test(test_member_of_bond),
 		cmocka_unit_test(test_bridge_port_is_no_link),
 		cmocka_unit_test(test_address),
 		cmocka_unit_test(test_route),
