@@ -194,14 +194,17 @@ static __always_inline enum steer_counter guard_client(
 	return STEER_DROP_FIRST_BYTE;
 }
 
-// counter: one of STEER_TAKE_. The same, or one of STEER_DROP_. Rules are about datagrams: an ICMP
-// error comes from a router on the way, and reaches a client under its permissions only.
+// counter: one of STEER_TAKE_. The same, STEER_PASS_STANDBY, or one of STEER_DROP_. Rules are about
+// datagrams: an ICMP error comes from a router on the way, and reaches a client under its
+// permissions only.
 static __always_inline enum steer_counter guard_judge(
 	enum steer_counter counter, struct steer_datagram *datagram)
 {
 	__u32 key = 0;
 	const struct steer_guard_settings *guard = bpf_map_lookup_elem(&steer_guard, &key);
 
+	if (guard && guard->standby)
+		return STEER_PASS_STANDBY;
 	if (!guard || !guard->enabled)
 		return counter;
 	if (counter != STEER_TAKE_ICMP_ERROR) {

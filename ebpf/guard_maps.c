@@ -104,6 +104,14 @@ void steer_guard_enable(struct steer_guard *guard, uint32_t requests, uint16_t c
 	settings->enabled = 1;
 }
 
+void steer_guard_standby(struct steer_guard *guard, bool standby)
+{
+	volatile struct steer_guard_settings *settings = guard->settings;
+
+	if (settings->standby != standby) // a write would take the cache line from all CPUs
+		settings->standby = standby;
+}
+
 int steer_guard_rule(struct steer_guard *guard, const struct net_prefix *prefix,
 	enum steer_rule before, enum steer_rule rule)
 {

@@ -12,6 +12,7 @@
 #include "lib/net/address.h"
 
 #include <stdatomic.h>
+#include <stdbool.h>
 #include <stdint.h>
 
 struct steer_guard {
@@ -37,6 +38,8 @@ void steer_guard_close(struct steer_guard *guard);
 // requests: STUN requests a second of one source prefix and CPU. channel_last: highest channel
 // number served. May be called again.
 void steer_guard_enable(struct steer_guard *guard, uint32_t requests, uint16_t channel_last);
+// With `standby`, the program leaves the relay's frames to the kernel too.
+void steer_guard_standby(struct steer_guard *guard, bool standby);
 // Sets the rule of a prefix; STEER_RULE_NONE removes it. before: the rule it has had (the kernel
 // cannot be asked: a look-up in a trie may find a shorter prefix, and before Linux 6.13 a trie
 // ignores BPF_NOEXIST). 0; -ENOSPC: STEER_RULES_MAX of the family; other negative errno.

@@ -53,6 +53,7 @@ enum steer_counter {
 	STEER_PASS_ICMP,           // echo, ND, MLD, errors about what the kernel sent
 	STEER_PASS_MERGED,         // several datagrams in one frame: the kernel takes them apart
 	STEER_PASS_UNALLOCATED,    // a relayed port that is left to the kernel's NAT or to a socket
+	STEER_PASS_STANDBY,        // arrived on a bond's member that does not send
 	// Back to the wire.
 	STEER_CACHED, // relayed by the channel cache (cache.h)
 	// To nobody: to an address and port of the relay, but ...
@@ -118,7 +119,8 @@ struct steer_guard_settings {
 	__u32 enabled;        // 0: nothing is dropped but for its length
 	__u32 channel_last;   // highest first byte of ChannelData
 	__u32 rules4, rules6; // in the tries; 0: need not be asked
-	__u64 reserved[3];
+	__u32 standby;        // 1: the interface is a bond's member that does not send
+	__u32 reserved[5];
 };
 _Static_assert(sizeof(struct steer_guard_settings) == 64, "value of a map");
 

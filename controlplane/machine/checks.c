@@ -13,6 +13,7 @@
 #include "lib/log/advice.h"
 
 #include <linux/if_arp.h>
+#include <linux/if_bonding.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -79,12 +80,9 @@ static void check_ports(const struct machine *machine, const struct config *conf
 	}
 }
 
-// Whether what the kernel would send by this interface leaves by a port of the relay: the port's
-// kernel interface, or a VLAN on it.
-static bool is_port(const struct machine *machine, const struct config *config,
-	const struct machine_interface *interface)
+// Tells if the configuration has a port on the interface.
+static bool has_port(const struct config *config, const struct machine_interface *interface)
 {
-	const struct machine_interface *lower = machine_find_index(machine, interface->lower);
 	for (unsigned i = 0; i < config->dataplane.port_count; i++) {
 		const struct config_port *port = &config->dataplane.ports[i];
 		char name[CONFIG_PATH_SIZE];
@@ -93,30 +91,82 @@ static bool is_port(const struct machine *machine, const struct config *config,
 				sits_on_interface(port) ? port->target : port->kernel);
 		else
 			snprintf(name, sizeof(name), "relay%u", i);
-		// The dataplane falls back to the interface of a NIC that the kernel drives.
-		if (port->type == CONFIG_PORT_PCI &&
-			strcmp(port->target, (lower ? lower : interface)->bus) == 0)
+		// The NIC is bifurcated, or the dataplane falls back to its interface.
+		if (port->type == CONFIG_PORT_PCI && strcmp(port->target, interface->bus) == 0)
 			return true;
-		if (strcmp(name, interface->facts.name) == 0 ||
-			(lower && strcmp(name, lower->facts.name) == 0))
+		if (strcmp(name, interface->facts.name) == 0)
 			return true;
 	}
 	return false;
 }
 
-// ---- addresses ----
+// Returns a member of the interface that has a port, or NULL.
+static const struct machine_interface *member_with_port(const struct machine *machine,
+	const struct config *config, const struct machine_interface *interface)
+{
+	for (size_t i = 0; i < machine->interface_count; i++) {
+		const struct machine_interface *member = &machine->interfaces[i];
+		if (member->master == interface->facts.index && has_port(config, member))
+			return member;
+	}
+	return NULL;
+}
 
-// A port that is a member of this interface is refused, and that says what to do.
-static bool has_port_as_member(const struct machine *machine, const struct config *config,
+// Tells if the interface needs no further port: it has one, or is a VLAN on an interface with one.
+// A port on a member counts too. It serves for a bond, and any other is refused with a remedy.
+static bool is_covered(const struct machine *machine, const struct config *config,
 	const struct machine_interface *interface)
 {
-	for (unsigned i = 0; i < config->dataplane.port_count; i++) {
-		const struct machine_interface *port =
-			machine_find(machine, config->dataplane.ports[i].target);
-		if (port && port->master == interface->facts.index)
-			return true;
+	const struct machine_interface *lower = machine_find_index(machine, interface->lower);
+	return has_port(config, interface) || member_with_port(machine, config, interface) ||
+	       (lower && (has_port(config, lower) || member_with_port(machine, config, lower)));
+}
+
+// ---- bonds ----
+
+// Tells if LACP keeps a member with a link from sending.
+static bool is_left_out(const struct interface_facts *facts)
+{
+	return facts->bond.mode == BOND_MODE_8023AD && facts->carrier &&
+	       !interface_bond_sends(facts);
+}
+
+static void check_bonds(
+	const struct machine *machine, const struct config *config, struct warnings *warnings)
+{
+	for (size_t i = 0; i < machine->interface_count; i++) {
+		const struct machine_interface *member = &machine->interfaces[i];
+		const struct interface_facts *facts = &member->facts;
+		const struct machine_interface *bond = machine_find_index(machine, member->master);
+		if (!bond || !interface_is_bonded(facts) || has_port(config, bond) ||
+			!member_with_port(machine, config, bond))
+			continue;
+		if (!has_port(config, member))
+			status_warn(warnings,
+				"%s is a member of the bond %s, but not a dataplane port, so its "
+				"packets take the kernel's slow path: add \"port = af_xdp:%s\" and "
+				"restart relay-dataplane",
+				facts->name, facts->master, facts->name);
+		else if (is_left_out(facts))
+			status_warn(warnings,
+				"%s has a link, but LACP keeps the bond %s from sending by it: see "
+				"/proc/net/bonding/%s, and check the switch's port",
+				facts->name, facts->master, facts->master);
 	}
-	return false;
+}
+
+// ---- addresses ----
+
+// Returns the name of the interface on which a port would serve for this one.
+static const char *place_for_port(
+	const struct machine *machine, const struct machine_interface *interface)
+{
+	const int below = interface->lower ? interface->lower : interface->facts.index;
+	for (size_t i = 0; i < machine->interface_count; i++)
+		if (machine->interfaces[i].master == below &&
+			interface_is_bonded(&machine->interfaces[i].facts))
+			return machine->interfaces[i].facts.name;
+	return interface->facts.name;
 }
 
 static void check_ways(const struct machine *machine, const struct config *config,
@@ -129,26 +179,24 @@ static void check_ways(const struct machine *machine, const struct config *confi
 	const struct machine_interface *out = machine_find_index(machine, address->way_out);
 	const struct machine_interface *in = machine_find_index(machine, address->interface);
 	net_address_format(listen, text);
-	if (out && !is_port(machine, config, out)) {
-		if (!has_port_as_member(machine, config, out))
-			// told: a listen address
-			status_warn(warnings,
-				"replies from %s to the Internet leave by %s, which is not a "
-				"dataplane port, so they take the kernel's slow path: add \"port = "
-				"af_xdp:%s\" and restart relay-dataplane, or change the route (ip "
-				"route, ip rule)",
-				text, out->facts.name, out->facts.name);
+	if (out && !is_covered(machine, config, out)) {
+		// told: a listen address
+		status_warn(warnings,
+			"replies from %s to the Internet leave by %s, which is not a "
+			"dataplane port, so they take the kernel's slow path: add \"port = "
+			"af_xdp:%s\" and restart relay-dataplane, or change the route (ip "
+			"route, ip rule)",
+			text, out->facts.name, place_for_port(machine, out));
 		return;
 	}
 	// An address on a loopback or dummy interface is reached by any port. So is an entrance.
 	if (in && in->facts.hardware == ARPHRD_ETHER && strcmp(in->facts.kind, "dummy") != 0 &&
-		strcmp(in->facts.name, ENTRANCE_LINK) != 0 && !is_port(machine, config, in) &&
-		!has_port_as_member(machine, config, in))
+		strcmp(in->facts.name, ENTRANCE_LINK) != 0 && !is_covered(machine, config, in))
 		status_warn(warnings,
 			"[address] listen %s is on %s, which is not a dataplane port: add \"port = "
 			"af_xdp:%s\" and restart relay-dataplane, or listen on an address of a "
 			"dataplane port",
-			text, in->facts.name, in->facts.name);
+			text, in->facts.name, place_for_port(machine, in));
 }
 
 // Clients on the Internet cannot reach an address of a private network.
@@ -381,6 +429,7 @@ void machine_check(
 	const struct machine *machine, const struct config *config, struct warnings *warnings)
 {
 	check_ports(machine, config, false, warnings);
+	check_bonds(machine, config, warnings);
 	for (unsigned i = 0; i < config->address.listen_count; i++)
 		check_ways(machine, config, &config->address.listen[i], warnings);
 	check_external(config, warnings);

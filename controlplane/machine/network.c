@@ -3,12 +3,13 @@
 #include "controlplane/machine/network.h"
 
 #include "controlplane/machine/netlink.h"
+#include "lib/net/link_info.h"
 
 #include <errno.h>
+#include <linux/if.h>
 #include <linux/if_addr.h>
 #include <linux/if_link.h>
 #include <linux/rtnetlink.h>
-#include <net/if.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -31,14 +32,6 @@ static void copy_text(const struct nlattr *attribute, char *out, size_t size)
 {
 	snprintf(out, size, "%.*s", (int)mnl_attr_get_payload_len(attribute),
 		(const char *)mnl_attr_get_payload(attribute));
-}
-
-static int take_kind(const struct nlattr *attribute, void *context)
-{
-	struct interface_facts *facts = context;
-	if (mnl_attr_get_type(attribute) == IFLA_INFO_KIND)
-		copy_text(attribute, facts->kind, sizeof(facts->kind));
-	return MNL_CB_OK;
 }
 
 struct link {
@@ -72,7 +65,7 @@ static int take_link_attribute(const struct nlattr *attribute, void *context)
 			memcpy(facts->mac, mnl_attr_get_payload(attribute), length);
 		break;
 	case IFLA_LINKINFO:
-		mnl_attr_parse_nested(attribute, take_kind, facts);
+		link_info_read(mnl_attr_get_payload(attribute), length, facts);
 		break;
 	}
 	return MNL_CB_OK;
@@ -91,6 +84,7 @@ static int take_link(const struct nlmsghdr *message, void *context)
 		return MNL_CB_ERROR;
 	interface->facts.index = head->ifi_index;
 	interface->facts.up = head->ifi_flags & IFF_UP;
+	interface->facts.carrier = head->ifi_flags & IFF_LOWER_UP;
 	interface->facts.hardware = head->ifi_type;
 	interface->numa_node = -1;
 	struct link link = {.facts = &interface->facts};
@@ -113,9 +107,8 @@ int network_read_interfaces(struct machine *out)
 		const struct machine_interface *master = machine_find_index(out, member->master);
 		if (!master)
 			continue;
-		memcpy(member->facts.master, master->facts.name, sizeof(member->facts.master));
-		memcpy(member->facts.master_kind, master->facts.kind,
-			sizeof(member->facts.master_kind));
+		const struct machine_interface *above = machine_find_index(out, master->master);
+		interface_set_master(&member->facts, &master->facts, above ? &above->facts : NULL);
 	}
 	return result;
 }

@@ -6,6 +6,7 @@
 #include "dataplane/port/interface_link.h"
 #include "lib/host/ethtool.h"
 
+#include <linux/ethtool.h>
 #include <net/if.h>
 #include <net/if_arp.h>
 #include <sys/ioctl.h>
@@ -28,19 +29,27 @@ static int ask(const char *name, unsigned long code, struct ifreq *request)
 	return result;
 }
 
-int interface_facts(const char *name, struct interface_facts *out)
+int interface_link_facts(const char *name, struct interface_facts *out)
 {
-	struct interface_facts above;
-	uint32_t master, none;
-	int result = interface_link_ask(name, 0, out, &master);
+	struct interface_facts master, above;
+	uint32_t index;
+	int result = interface_link_ask(name, 0, out, &index);
+	if (result || !index)
+		return result;
+	result = interface_link_ask("", index, &master, &index);
 	if (result)
 		return result;
-	if (master && interface_link_ask("", master, &above, &none) == 0) {
-		memcpy(out->master, above.name, sizeof(out->master));
-		memcpy(out->master_kind, above.kind, sizeof(out->master_kind));
-	}
-	ethtool_read(out);
+	const bool stacked = index && interface_link_ask("", index, &above, &index) == 0;
+	interface_set_master(out, &master, stacked ? &above : NULL);
 	return 0;
+}
+
+int interface_facts(const char *name, struct interface_facts *out)
+{
+	const int result = interface_link_facts(name, out);
+	if (result == 0)
+		ethtool_read(out);
+	return result;
 }
 
 int interface_index(const char *name)
@@ -78,4 +87,14 @@ int interface_set_up(const char *name)
 		return result;
 	request.ifr_flags = (short)(request.ifr_flags | IFF_UP);
 	return ask(name, SIOCSIFFLAGS, &request);
+}
+
+int interface_keep_vlan_tags(const char *name)
+{
+	struct ethtool_value flags = {.cmd = ETHTOOL_GFLAGS};
+	const int result = ethtool_ask(name, &flags);
+	if (result || !(flags.data & ETH_FLAG_RXVLAN))
+		return result;
+	flags = (struct ethtool_value){ETHTOOL_SFLAGS, flags.data & ~(uint32_t)ETH_FLAG_RXVLAN};
+	return ethtool_ask(name, &flags);
 }

@@ -10,6 +10,8 @@
 
 // Fills *out with the interface's properties. A property that the driver does not report stays 0.
 int interface_facts(const char *name, struct interface_facts *out);
+// Works like interface_facts, but leaves out what only the driver knows, and so is quicker.
+int interface_link_facts(const char *name, struct interface_facts *out);
 // Returns the interface's index. The index changes if the interface is deleted and created again.
 int interface_index(const char *name);
 // Returns true if the link has a carrier.
@@ -17,3 +19,5 @@ bool interface_has_carrier(const char *name);
 int interface_set_mac(const char *name, const uint8_t mac[static 6]);
 int interface_set_mtu(const char *name, uint16_t mtu);
 int interface_set_up(const char *name);
+// Makes the NIC leave VLAN tags in received frames, as "ethtool -K NAME rxvlan off" does.
+int interface_keep_vlan_tags(const char *name);

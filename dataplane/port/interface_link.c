@@ -4,8 +4,11 @@
 
 #include "dataplane/port/interface_link.h"
 
+#include "lib/net/attribute.h"
+#include "lib/net/link_info.h"
+
+#include <linux/if.h>
 #include <linux/rtnetlink.h>
-#include <net/if.h>
 #include <sys/socket.h>
 
 #include <errno.h>
@@ -18,78 +21,15 @@ enum { TX_DROPPED = offsetof(struct rtnl_link_stats64, tx_dropped) };
 
 static uint8_t answer[ANSWER_SIZE];
 
-struct attribute {
-	uint16_t type;
-	const uint8_t *data;
-	size_t length;
-};
-
-// Takes the next attribute off *position. false: there is none.
-static bool next_attribute(const uint8_t **position, size_t *left, struct attribute *out)
-{
-	struct rtattr header;
-
-	if (*left < sizeof(header))
-		return false;
-	memcpy(&header, *position, sizeof(header));
-	if (header.rta_len < sizeof(header) || header.rta_len > *left)
-		return false;
-	out->type = header.rta_type & (uint16_t)NLA_TYPE_MASK;
-	out->data = *position + RTA_LENGTH(0);
-	out->length = header.rta_len - RTA_LENGTH(0);
-	size_t step = RTA_ALIGN(header.rta_len);
-	step = step > *left ? *left : step;
-	*position += step;
-	*left -= step;
-	return true;
-}
-
-static void read_name(const struct attribute *attribute, char out[static INTERFACE_NAME_SIZE])
-{
-	size_t length = strnlen((const char *)attribute->data, attribute->length);
-
-	if (length >= INTERFACE_NAME_SIZE)
-		length = INTERFACE_NAME_SIZE - 1;
-	memcpy(out, attribute->data, length);
-	out[length] = '\0';
-}
-
-static uint32_t read_number(const struct attribute *attribute)
-{
-	uint32_t number = 0;
-
-	if (attribute->length >= sizeof(number))
-		memcpy(&number, attribute->data, sizeof(number));
-	return number;
-}
-
-// Returns the attribute of this type in a list, or an empty one.
-static struct attribute find(struct attribute list, uint16_t type)
-{
-	struct attribute attribute;
-
-	while (next_attribute(&list.data, &list.length, &attribute))
-		if (attribute.type == type)
-			return attribute;
-	return (struct attribute){.data = list.data};
-}
-
-static void read_kind(struct attribute info, char out[static INTERFACE_NAME_SIZE])
-{
-	const struct attribute kind = find(info, IFLA_INFO_KIND);
-
-	read_name(&kind, out);
-}
-
 static void read_attribute(
 	const struct attribute *attribute, struct interface_facts *out, uint32_t *master)
 {
 	switch (attribute->type) {
 	case IFLA_IFNAME:
-		read_name(attribute, out->name);
+		attribute_name(attribute, out->name);
 		break;
 	case IFLA_MTU:
-		out->mtu = read_number(attribute);
+		out->mtu = attribute_number(attribute);
 		break;
 	case IFLA_ADDRESS:
 		if (attribute->length == sizeof(out->mac))
@@ -101,10 +41,10 @@ static void read_attribute(
 				sizeof(out->tx_dropped));
 		break;
 	case IFLA_MASTER:
-		*master = read_number(attribute);
+		*master = attribute_number(attribute);
 		break;
 	case IFLA_LINKINFO:
-		read_kind(*attribute, out->kind);
+		link_info_read(attribute->data, attribute->length, out);
 		break;
 	}
 }
@@ -134,10 +74,11 @@ int interface_link_read(
 	memcpy(&link, position, sizeof(link));
 	out->index = link.ifi_index;
 	out->up = link.ifi_flags & IFF_UP;
+	out->carrier = link.ifi_flags & IFF_LOWER_UP;
 	out->hardware = link.ifi_type;
 	size_t left = header.nlmsg_len - NLMSG_LENGTH(sizeof(link));
 	position += NLMSG_ALIGN(sizeof(link));
-	while (next_attribute(&position, &left, &attribute))
+	while (attribute_take(&position, &left, &attribute))
 		read_attribute(&attribute, out, master);
 	return 0;
 }
@@ -208,17 +149,19 @@ static void filter_link(struct attribute body, uint32_t index, struct interface_
 	if (!take_header(&body, &link, sizeof(link)))
 		return;
 	if ((uint32_t)link.ifi_index == index) {
-		const struct attribute users = find(body, IFLA_PROMISCUITY);
-		out->promiscuous = read_number(&users) > 0;
-		add_mac(find(body, IFLA_ADDRESS), out);
+		const struct attribute users = attribute_find(body, IFLA_PROMISCUITY);
+		out->promiscuous = attribute_number(&users) > 0;
+		add_mac(attribute_find(body, IFLA_ADDRESS), out);
 		return;
 	}
-	const struct attribute parent = find(body, IFLA_LINK), info = find(body, IFLA_LINKINFO);
-	struct attribute id = find(find(info, IFLA_INFO_DATA), IFLA_VLAN_ID);
-	read_kind(info, kind);
+	const struct attribute parent = attribute_find(body, IFLA_LINK),
+			       info = attribute_find(body, IFLA_LINKINFO);
+	struct attribute id = attribute_find(attribute_find(info, IFLA_INFO_DATA), IFLA_VLAN_ID);
+	const struct attribute kind_attribute = attribute_find(info, IFLA_INFO_KIND);
+	attribute_name(&kind_attribute, kind);
 	// With IFLA_LINK_NETNSID, the parent's index is one of another network namespace.
-	if (strcmp(kind, "vlan") == 0 && read_number(&parent) == index &&
-		find(body, IFLA_LINK_NETNSID).length == 0 &&
+	if (strcmp(kind, "vlan") == 0 && attribute_number(&parent) == index &&
+		attribute_find(body, IFLA_LINK_NETNSID).length == 0 &&
 		take_header(&id, &vlan, sizeof(vlan)) && vlan < INTERFACE_VLANS)
 		out->vlans[vlan] = true;
 }
@@ -230,7 +173,7 @@ static void filter_neighbour(struct attribute body, uint32_t index, struct inter
 
 	if (take_header(&body, &entry, sizeof(entry)) && (uint32_t)entry.ndm_ifindex == index &&
 		entry.ndm_flags & NTF_SELF)
-		add_mac(find(body, NDA_LLADDR), out);
+		add_mac(attribute_find(body, NDA_LLADDR), out);
 }
 
 int interface_filters_read(

@@ -16,9 +16,10 @@ struct interface_filters {
 	bool vlans[INTERFACE_VLANS]; // true for the id of each VLAN interface on it
 };
 
-// Parses the kernel's answer to RTM_GETLINK. Fills the members name, index, up, mtu, tx_dropped,
-// mac, hardware and kind of *out. Sets *master to the index of the interface's master, such as a
-// bridge, or to 0. Returns 0, the kernel's negative errno, or -EBADMSG for any other message.
+// Parses the kernel's answer to RTM_GETLINK. Fills the members name, index, up, carrier, mtu,
+// tx_dropped, mac, hardware, kind, master_kind, bond and member of *out. Sets *master to the index
+// of the interface's master, such as a bridge, or to 0. Returns 0, the kernel's negative errno, or
+// -EBADMSG for any other message.
 int interface_link_read(
 	const void *message, size_t length, struct interface_facts *out, uint32_t *master);
 // Queries the kernel for an interface by name, or by index if name is "". The outputs and the

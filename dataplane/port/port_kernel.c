@@ -4,6 +4,7 @@
 #include "dataplane/port/port_kernel.h"
 
 #include "dataplane/port/interface.h"
+#include "dataplane/port/interface_link.h"
 #include "dataplane/port/nic_queues.h"
 #include "dataplane/port/port_cause.h"
 #include "dataplane/port/port_error.h"
@@ -149,6 +150,27 @@ static int af_packet_arguments(struct port *port, char arguments[static PORT_ARG
 	return 0;
 }
 
+// Tells if VLAN interfaces get frames from the interface. Those on a bond may come later.
+static bool carries_vlans(const struct interface_facts *facts)
+{
+	struct interface_filters filters;
+	return interface_is_bonded(facts) ||
+	       (interface_filters_ask((uint32_t)facts->index, true, &filters) == 0 &&
+		       memchr(filters.vlans, true, sizeof(filters.vlans)));
+}
+
+// XDP does not see a tag that the NIC has removed. So an answer in its request's buffer would leave
+// without one.
+static void keep_tags(struct port *port, const struct interface_facts *facts)
+{
+	const int result = carries_vlans(facts) ? interface_keep_vlan_tags(facts->name) : 0;
+	if (result)
+		snprintf(port->warning, sizeof(port->warning),
+			"the NIC removes VLAN tags, and switching that off has failed: %s; if "
+			"clients come by a VLAN, name that VLAN's interface as the port",
+			strerror(-result));
+}
+
 int port_kernel_arguments(struct port *port, char arguments[static PORT_ARGUMENTS_SIZE],
 	char error[static PORT_ERROR_SIZE])
 {
@@ -156,9 +178,10 @@ int port_kernel_arguments(struct port *port, char arguments[static PORT_ARGUMENT
 	int result = sit_on(port, &facts, error);
 	if (result)
 		return result;
-	if (port->config->type == CONFIG_PORT_AF_XDP)
-		return af_xdp_arguments(port, arguments, error);
-	return af_packet_arguments(port, arguments, error);
+	if (port->config->type != CONFIG_PORT_AF_XDP)
+		return af_packet_arguments(port, arguments, error);
+	keep_tags(port, &facts);
+	return af_xdp_arguments(port, arguments, error);
 }
 
 static int steer_again(const struct port *port)

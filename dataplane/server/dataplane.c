@@ -190,7 +190,7 @@ static int open_ports_or_fall_back(
 	ports_close(dataplane);
 	memset(dataplane->ports, 0, sizeof(dataplane->ports));
 	dataplane->port_count = 0;
-	ports_free_buffers(dataplane);
+	buffers_free(&dataplane->buffers);
 	return open_ports(dataplane, eal, &tables, error);
 }
 

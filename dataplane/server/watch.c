@@ -200,6 +200,7 @@ static bool watch_steering(struct dataplane *dataplane)
 
 bool watch_tick(struct watch *watch, struct dataplane *dataplane, uint64_t now_ms)
 {
+	bonds_tick(&watch->bonds, dataplane, now_ms);
 	if (!watch_resets(dataplane, now_ms))
 		return false;
 	if (now_ms - watch->sockets_ms >= STALL_LOOK_MS) {

@@ -12,8 +12,12 @@
 // NICs of pci ports: they follow their TAPs (tap_settings.h), and are opened again after a reset
 // (recovery.h).
 //
+// Bonds: ports follow the state of their members (bonds.h).
+//
 // Main lcore.
 #pragma once
+
+#include "dataplane/server/bonds.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -36,6 +40,7 @@ struct watch {
 	bool told;            // a deleted interface was logged
 	uint64_t sockets_ms;  // when the AF_XDP sockets were last checked
 	uint64_t reopened_ms; // when a dead socket was last reopened; 0: never
+	struct bonds bonds;
 };
 
 // Runs the checks that are due. Call it at least every STALL_LOOK_MS. now_ms: dataplane_now_ms

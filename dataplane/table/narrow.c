@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Copies of neighbours with a smaller MTU, see narrow.h.
+// Copies of neighbours with a smaller MTU or another port, see narrow.h.
 #include "dataplane/table/narrow.h"
 
 #include "dataplane/table/next_hops_write.h"
@@ -80,23 +80,30 @@ static unsigned limit_of(const struct fib_group *route, unsigned *learnt)
 	return limit;
 }
 
-static uint32_t copy_find(const struct next_hops *n, uint32_t hop, unsigned limit, unsigned learnt)
+static uint32_t copy_find(
+	const struct next_hops *n, struct narrow_path path, unsigned limit, unsigned learnt)
 {
-	uint32_t at = n->hops[hop].narrower;
-	while (at != 0 && (n->hops[at].limit != limit || n->hops[at].learnt != learnt))
+	uint32_t at = n->hops[path.hop].narrower;
+	while (at != 0 && (n->hops[at].limit != limit || n->hops[at].learnt != learnt ||
+				  n->hops[at].member != path.member))
 		at = n->hops[at].narrower;
 	return at;
 }
 
-// As limit_of, but coarse if the neighbour has many copies and none that fits.
-static unsigned limit_for(
-	const struct next_hops *n, const struct fib_group *route, uint32_t hop, unsigned *learnt)
+// As limit_of, but coarse if the neighbour has many copies and none that fits. Returns UINT16_MAX
+// if the link's MTU is the limit.
+static unsigned limit_for(const struct next_hops *n, const struct fib_group *route,
+	struct narrow_path path, unsigned *learnt)
 {
 	const unsigned limit = limit_of(route, learnt);
 	unsigned copies = 0, size = COARSE_SIZES - 1;
-	if (*learnt == 0 || limit >= n->hops[hop].mtu || copy_find(n, hop, limit, *learnt) != 0)
+	if (limit >= n->hops[path.hop].mtu) {
+		*learnt = 0;
+		return UINT16_MAX;
+	}
+	if (*learnt == 0 || copy_find(n, path, limit, *learnt) != 0)
 		return limit;
-	for (uint32_t at = n->hops[hop].narrower; at != 0; at = n->hops[at].narrower)
+	for (uint32_t at = n->hops[path.hop].narrower; at != 0; at = n->hops[at].narrower)
 		copies += n->hops[at].learnt != 0;
 	if (copies < NARROW_EXACT)
 		return limit;
@@ -106,14 +113,14 @@ static unsigned limit_for(
 	return coarse[size];
 }
 
-bool narrow_find(const struct next_hops *n, const struct fib_group *route, uint32_t hop,
+bool narrow_find(const struct next_hops *n, const struct fib_group *route, struct narrow_path path,
 	unsigned learnt, uint32_t *line)
 {
-	unsigned limit = limit_for(n, route, hop, &learnt);
-	*line = hop;
-	if (limit >= n->hops[hop].mtu)
+	unsigned limit = limit_for(n, route, path, &learnt);
+	*line = path.hop;
+	if (limit == UINT16_MAX && path.member == API_NO_PORT)
 		return true;
-	uint32_t copy = copy_find(n, hop, limit, learnt);
+	uint32_t copy = copy_find(n, path, limit, learnt);
 	if (copy == 0)
 		return false;
 	*line = copy;
@@ -133,19 +140,20 @@ static uint32_t copy_take(struct next_hops *n)
 // All that a packet reads.
 static void copy_fill(struct next_hop *copy, const struct next_hop *hop)
 {
-	copy->port = hop->port;
+	copy->port = copy->member != API_NO_PORT ? copy->member : hop->port;
 	copy->mtu = hop->mtu < copy->limit ? hop->mtu : copy->limit;
 	copy->header_length = hop->header_length;
 	copy->up = hop->up;
 	memcpy(copy->header, hop->header, sizeof(copy->header));
 }
 
-void narrow_make(struct next_hops *n, const struct fib_group *route, uint32_t hop, unsigned learnt,
-	uint32_t *line)
+void narrow_make(struct next_hops *n, const struct fib_group *route, struct narrow_path path,
+	unsigned learnt, uint32_t *line)
 {
-	if (narrow_find(n, route, hop, learnt, line))
+	const uint32_t hop = path.hop;
+	if (narrow_find(n, route, path, learnt, line))
 		return;
-	unsigned limit = limit_for(n, route, hop, &learnt);
+	unsigned limit = limit_for(n, route, path, &learnt);
 	uint32_t at = copy_take(n);
 	if (at == 0)
 		return;
@@ -155,6 +163,7 @@ void narrow_make(struct next_hops *n, const struct fib_group *route, uint32_t ho
 	copy->created = epoch;
 	copy->limit = (uint16_t)limit;
 	copy->learnt = (uint16_t)learnt;
+	copy->member = path.member;
 	copy->narrower = n->hops[hop].narrower;
 	copy_fill(copy, &n->hops[hop]);
 	copy->live = 1;

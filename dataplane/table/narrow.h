@@ -7,6 +7,9 @@
 // permission that needs the smaller MTU points to the copy, so forwarding costs nothing extra. The
 // copy holds no client's address.
 //
+// A next hop on a bond has the port of the first member. Flows of the other members use copies too,
+// which have their own port.
+//
 // Learnt MTUs expire after 5 to 10 minutes (RFC 1191 section 6.3). For that, time is divided into
 // "rounds" of 5 minutes. An MTU that is learnt in round n expires when round n + 2 begins.
 //
@@ -54,23 +57,29 @@ static inline uint16_t narrow_make_placeholder(unsigned learnt)
 
 // ---- the caller holds the lock of next_hops ----
 
-// Finds the entry of next hop `hop` that has the right MTU, and writes the entry's index to *line.
+// A next hop, and the port by which a flow reaches it.
+struct narrow_path {
+	uint32_t hop;
+	uint16_t member; // API_NO_PORT: the next hop's own port
+};
+
+// Finds the entry that has the path's port and the right MTU, and writes its index to *line.
 // The right MTU is the smaller of the route's MTU and the path MTU in the MTU code `learnt`. If the
 // route's MTU is locked, `learnt` is ignored.
 //
-// If that MTU is below the link's, the result is a lower-MTU copy of `hop`, otherwise `hop` itself.
+// If that MTU is below the link's, or the path has a member, the result is a copy of the next hop.
 // Returns false if that copy does not exist yet; call narrow_make then.
-bool narrow_find(const struct next_hops *next_hops, const struct fib_group *route, uint32_t hop,
-	unsigned learnt, uint32_t *line);
-// Finds or creates the copy of next hop `hop` with the MTU that `route` and the MTU code `learnt`
-// allow. Writes the copy's index to *line. Writes `hop` instead if no copy is needed, or if the
-// table is full. The caller must hold next_hops->lock for writing.
-void narrow_make(struct next_hops *next_hops, const struct fib_group *route, uint32_t hop,
-	unsigned learnt, uint32_t *line);
+bool narrow_find(const struct next_hops *next_hops, const struct fib_group *route,
+	struct narrow_path path, unsigned learnt, uint32_t *line);
+// Finds or creates the copy with the path's port, and with the MTU that `route` and the MTU code
+// `learnt` allow. Writes the copy's index to *line. Writes path.hop instead if no copy is needed,
+// or if the table is full. The caller must hold next_hops->lock for writing.
+void narrow_make(struct next_hops *next_hops, const struct fib_group *route,
+	struct narrow_path path, unsigned learnt, uint32_t *line);
 
-// Updates the lower-MTU copies of the next hop `hop`. Call it after that next hop has changed.
+// Updates the copies of the next hop `hop`. Call it after that next hop has changed.
 void narrow_follow(struct next_hops *next_hops, uint32_t hop);
-// Frees the lower-MTU copies of the next hop `hop`. Call it before that next hop is removed.
+// Frees the copies of the next hop `hop`. Call it before that next hop is removed.
 void narrow_end(struct next_hops *next_hops, uint32_t hop);
 
 // ---- main ----

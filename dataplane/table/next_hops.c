@@ -152,10 +152,10 @@ static const struct link *link_find(const struct next_hops *n, uint32_t ifindex)
 // Everything of the link goes into the neighbour's line, so that a packet reads only that one.
 static void hop_take_link(struct next_hop *hop, const struct link *link)
 {
-	hop->up = link != NULL && link->up && link->port != API_NO_PORT;
+	hop->up = link != NULL && link->up && link->ports != 0;
 	if (!hop->up)
 		return;
-	hop->port = link->port;
+	hop->port = (uint16_t)__builtin_ctz(link->ports);
 	hop->mtu = link->mtu;
 	memcpy(hop->header + 6, link->mac, 6);
 	hop->header_length = 12;
@@ -257,13 +257,17 @@ int next_hops_port(struct next_hops *n, uint16_t port, const char *kernel_interf
 	return 0;
 }
 
-static uint16_t port_of(const struct next_hops *n, const char name[static 16])
+// Returns a bit for the port on this interface, or for each port that sends for this bond.
+static uint16_t ports_of(const struct next_hops *n, const char name[static 16])
 {
-	for (unsigned i = 0; i < PORTS_MAX; i++)
-		if (n->ports[i].kernel_interface[0] &&
-			strncmp(n->ports[i].kernel_interface, name, 16) == 0)
-			return (uint16_t)i;
-	return API_NO_PORT;
+	uint16_t members = 0;
+	for (unsigned i = 0; name[0] && i < PORTS_MAX; i++) {
+		if (strncmp(n->ports[i].kernel_interface, name, 16) == 0)
+			return (uint16_t)(1u << i);
+		if (strncmp(n->ports[i].bond, name, 16) == 0)
+			members |= (uint16_t)(1u << i);
+	}
+	return members;
 }
 
 static void link_tell_neighbours(struct next_hops *n, uint32_t ifindex, const struct link *link)
@@ -277,6 +281,24 @@ static void link_tell_neighbours(struct next_hops *n, uint32_t ifindex, const st
 		hop_write_end(hop);
 		narrow_follow(n, i);
 	}
+}
+
+void next_hops_port_bond(struct next_hops *n, uint16_t port, const char *bond)
+{
+	if (strcmp(n->ports[port].bond, bond) == 0)
+		return;
+	rte_rwlock_write_lock(&n->lock);
+	strncpy(n->ports[port].bond, bond, sizeof(n->ports[port].bond) - 1);
+	for (unsigned i = 0; i < NEXT_HOPS_LINKS_MAX; i++) {
+		struct link *link = &n->links[i];
+		const uint16_t ports = ports_of(n, link->port_interface);
+		if (!link->used || link->ports == ports)
+			continue;
+		link->ports = ports;
+		link_tell_neighbours(n, link->ifindex, link);
+	}
+	routes_changed(n);
+	rte_rwlock_write_unlock(&n->lock);
 }
 
 int next_hops_link_set(struct next_hops *n, const struct api_link_set *set)
@@ -302,17 +324,18 @@ int next_hops_link_set(struct next_hops *n, const struct api_link_set *set)
 		.used = true,
 		.up = set->up,
 		.ifindex = set->ifindex,
-		.port = port_of(n, set->port_interface),
+		.ports = ports_of(n, set->port_interface),
 		.vlan = set->vlan,
 		.mtu = set->mtu,
 	};
 	memcpy(now.mac, set->mac, 6);
 	memcpy(now.port_interface, set->port_interface, sizeof(now.port_interface));
-	bool changed = !link->used || link->up != now.up || link->port != now.port ||
+	bool changed = !link->used || link->up != now.up || link->ports != now.ports ||
 		       link->vlan != now.vlan || link->mtu != now.mtu ||
 		       memcmp(link->mac, now.mac, 6) != 0;
 	*link = now;
 	if (changed) {
+		n->link_changes++;
 		link_tell_neighbours(n, set->ifindex, link);
 		routes_changed(n);
 	}
@@ -398,35 +421,70 @@ void next_hops_sweep(struct next_hops *n)
 
 // ---- workers ----
 
+// Picks one of several ports by rendezvous hashing. If a port leaves or joins, the flows of the
+// other ports stay where they are. The result does not depend on the choice among equal-cost hops.
+static uint16_t pick_member(unsigned ports, uint32_t flow)
+{
+	const uint64_t golden = 0x9E3779B97F4A7C15u;
+	uint64_t highest = 0;
+	uint16_t picked = 0;
+	for (; ports != 0; ports &= ports - 1) {
+		const uint16_t port = (uint16_t)__builtin_ctz(ports);
+		uint64_t score = ((uint64_t)flow * PORTS_MAX + port) * golden;
+		score = (score ^ score >> 32) * golden;
+		score = (score ^ score >> 32) * golden;
+		if (score >= highest) {
+			highest = score;
+			picked = port;
+		}
+	}
+	return picked;
+}
+
+// Returns the flow's port, or API_NO_PORT if that is the link's first, which its neighbours have.
+static uint16_t member_of(const struct link *link, uint32_t flow)
+{
+	if ((link->ports & (link->ports - 1)) == 0)
+		return API_NO_PORT;
+	const uint16_t port = pick_member(link->ports, flow);
+	return port == __builtin_ctz(link->ports) ? API_NO_PORT : port;
+}
+
 // Where a packet to the destination goes, before its MTU is looked at.
 static enum next_hop_verdict choose(const struct next_hops *n, const struct fib_group *group,
-	const struct net_address *destination, uint32_t flow, uint32_t *neighbour,
+	const struct net_address *destination, uint32_t flow, struct narrow_path *path,
 	struct api_neighbour_wanted *wanted)
 {
 	// Beginning at the flow's own. One whose link is down is passed over, and one whose
 	// neighbour is not known, unless none is.
 	unsigned choice = fib_group_pick(group, flow);
+	enum next_hop_verdict without_port = NEXT_HOP_LINK_DOWN;
 	for (unsigned i = 0; i < group->count; i++) {
 		const struct api_next_hop *hop = &group->hops[(choice + i) % group->count];
 		const struct link *link = link_find(n, hop->ifindex);
-		if (link == NULL || !link->up || link->port == API_NO_PORT)
+		if (link == NULL || !link->up)
 			continue;
+		if (link->ports == 0) {
+			without_port = NEXT_HOP_LOCAL; // a bond sends by members that are no ports
+			continue;
+		}
 		struct neighbour_key key = {hop->ifindex,
 			hop->gateway.family == NET_UNSPECIFIED ? destination : &hop->gateway};
-		*neighbour = neighbour_find(n, &key);
-		if (*neighbour != FLOW_TABLE_NONE)
+		*path = (struct narrow_path){neighbour_find(n, &key), member_of(link, flow)};
+		if (path->hop != FLOW_TABLE_NONE)
 			return NEXT_HOP_FOUND;
 		if (wanted->ifindex == 0)
 			*wanted = (struct api_neighbour_wanted){key.ifindex, *key.address};
 	}
-	return wanted->ifindex != 0 ? NEXT_HOP_UNRESOLVED : NEXT_HOP_LINK_DOWN;
+	return wanted->ifindex != 0 ? NEXT_HOP_UNRESOLVED : without_port;
 }
 
 enum next_hop_verdict next_hops_resolve_path(struct next_hops *n, unsigned from,
 	const struct net_address *destination, uint32_t flow, unsigned learnt, uint16_t *index,
 	uint32_t *epoch, struct api_neighbour_wanted *wanted)
 {
-	uint32_t neighbour, line;
+	struct narrow_path path;
+	uint32_t line;
 	bool writing = false;
 	for (;;) {
 		wanted->ifindex = 0;
@@ -436,14 +494,13 @@ enum next_hop_verdict next_hops_resolve_path(struct next_hops *n, unsigned from,
 		const struct fib_group *group =
 			fib_find(&n->fib, from < API_TABLES_EACH ? from + 1 : 0, destination);
 		enum next_hop_verdict verdict =
-			group == NULL ? NEXT_HOP_NO_ROUTE
-			: group->count == 0
-				? (group->kernel ? NEXT_HOP_LOCAL : NEXT_HOP_BLACKHOLE)
-				: choose(n, group, destination, flow, &neighbour, wanted);
-		bool missing = verdict == NEXT_HOP_FOUND &&
-			       !narrow_find(n, group, neighbour, learnt, &line);
+			group == NULL       ? NEXT_HOP_NO_ROUTE
+			: group->count == 0 ? (group->kernel ? NEXT_HOP_LOCAL : NEXT_HOP_BLACKHOLE)
+					    : choose(n, group, destination, flow, &path, wanted);
+		bool missing =
+			verdict == NEXT_HOP_FOUND && !narrow_find(n, group, path, learnt, &line);
 		if (missing && writing)
-			narrow_make(n, group, neighbour, learnt, &line);
+			narrow_make(n, group, path, learnt, &line);
 		if (verdict == NEXT_HOP_FOUND && (writing || !missing)) {
 			*index = (uint16_t)line;
 			*epoch = atomic_load_explicit(&n->epoch, memory_order_relaxed);

@@ -12,6 +12,9 @@
 // A cached index is usable while the routes to its destination have not changed (route_changes.h),
 // and the neighbour's slot has not been given to another one (created).
 //
+// A link on a bond has several ports. The look-up gives each flow one of them, as a copy of the
+// neighbour's line (narrow.h). So a packet costs the same with and without a bond.
+//
 // Epochs count changes, and are compared as signed differences: right up to 2^31 changes. So no
 // epoch that counts gets older than 2^30: main makes those of lines and routes younger, and a
 // mapping forgets an older next hop when it is refreshed (transmit_refreshed).
@@ -46,8 +49,8 @@ enum {
 	NEXT_HOPS_EPOCHS_OLD = 1 << 30,
 };
 
-// One neighbour, or a copy of one with a smaller MTU. main: rw, workers: ro between two equal even
-// readings of sequence; workers make copies.
+// One neighbour, or a copy of one with a smaller MTU or another port. main: rw, workers: ro between
+// two equal even readings of sequence; workers make copies.
 struct next_hop {
 	_Atomic uint32_t sequence;
 	uint32_t created; // epoch; meaningless while not live
@@ -61,17 +64,19 @@ struct next_hop {
 	uint16_t narrower; // the neighbour's next copy; 0: the last
 	uint16_t limit;    // of a copy: its MTU, unless the link's is smaller
 	uint16_t learnt;   // of a copy: the code of a path's MTU (narrow.h); 0: a route's
+	uint16_t member;   // of a copy: its own port, or API_NO_PORT for the neighbour's
 } __attribute__((aligned(64)));
 static_assert(sizeof(struct next_hop) == 64, "one cache line");
 
 struct link {
 	bool used, up, marked;
 	uint32_t ifindex;
-	uint16_t port; // API_NO_PORT: none of ours
+	uint16_t ports; // a bit for each port that sends its packets; only a bond has several
 	uint16_t vlan, mtu;
 	uint8_t mac[6];
 	char port_interface[16];
 };
+static_assert(PORTS_MAX <= 16, "bits of link.ports");
 
 struct next_hops {
 	// main: rw, workers: ro
@@ -91,7 +96,9 @@ struct next_hops {
 	struct link links[NEXT_HOPS_LINKS_MAX];
 	struct {
 		char kernel_interface[16];
+		char bond[16]; // the bond that sends by this port now, or ""
 	} ports[PORTS_MAX];
+	uint32_t link_changes; // main: rw; counts new and changed links
 	uint32_t *free_hops;
 	uint32_t free_count;
 	struct flow_table by_neighbour;
@@ -108,6 +115,8 @@ struct next_hops *next_hops_create_for(uint32_t routes);
 void next_hops_free(struct next_hops *next_hops);
 // What a port is called in the kernel, its DPDK id, MTU. Before workers start.
 int next_hops_port(struct next_hops *next_hops, uint16_t port, const char *kernel_interface);
+// Has the port send for the links of a bond. With "", it sends for no bond.
+void next_hops_port_bond(struct next_hops *next_hops, uint16_t port, const char *bond);
 int next_hops_link_set(struct next_hops *next_hops, const struct api_link_set *link);
 int next_hops_link_delete(struct next_hops *next_hops, uint32_t ifindex);
 int next_hops_route_set(struct next_hops *next_hops, const struct api_route *route);
@@ -136,10 +145,11 @@ enum next_hop_verdict {
 };
 
 // from: index of the own address that the packet leaves from, as own_address_find tells; its own
-// table of routes is asked first. flow: a hash of the flow, chooses among equal-cost hops; one
-// whose neighbour is missing is passed over while another has its own. learnt: what is known of the
-// path's MTU (narrow.h); 0: nothing. *index and *epoch are set when found. wanted->ifindex: 0, or
-// the interface of a neighbour that is missing, also when another hop was found.
+// table of routes is asked first. flow: a hash of the flow, chooses a bond's member, and among
+// equal-cost hops; one whose neighbour is missing is passed over while another has its own. learnt:
+// what is known of the path's MTU (narrow.h); 0: nothing. *index and *epoch are set when found.
+// wanted->ifindex: 0, or the interface of a neighbour that is missing, also when another hop was
+// found.
 enum next_hop_verdict next_hops_resolve_path(struct next_hops *next_hops, unsigned from,
 	const struct net_address *destination, uint32_t flow, unsigned learnt, uint16_t *index,
 	uint32_t *epoch, struct api_neighbour_wanted *wanted);

@@ -2,13 +2,15 @@
 // The rules, gravest first; see interface_verdict.h.
 //
 // The relay reads and writes Ethernet frames. It answers by the interface that the kernel's routes
-// name, so the port has to be the interface that has the addresses, and not one below it.
+// name, so the port has to be the interface that has the addresses, and not one below it. Only the
+// members of a bond are an exception.
 
 #include "lib/net/interface_verdict.h"
 
 #include "lib/net/interface_queues.h"
 
 #include <linux/if_arp.h>
+#include <linux/if_bonding.h>
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -46,14 +48,6 @@ static void command(struct interface_verdict *verdict, const char *format, ...)
 	va_end(arguments);
 }
 
-static bool is_one_of(const char *kind, const char *const *kinds)
-{
-	for (; *kinds != NULL; kinds++)
-		if (strcmp(kind, *kinds) == 0)
-			return true;
-	return false;
-}
-
 static void judge_frames(const struct interface_facts *facts, struct interface_verdict *verdict)
 {
 	if (facts->hardware == ARPHRD_LOOPBACK)
@@ -66,19 +60,65 @@ static void judge_frames(const struct interface_facts *facts, struct interface_v
 			"so neither af_xdp nor af_packet can use it; name an Ethernet interface");
 }
 
+// Returns why the relay cannot send by the members of a bond in this mode, or NULL.
+static const char *why_not_mode(uint8_t mode)
+{
+	switch (mode) {
+	case BOND_MODE_ROUNDROBIN:
+	case BOND_MODE_ACTIVEBACKUP:
+	case BOND_MODE_XOR:
+	case BOND_MODE_8023AD:
+		return NULL;
+	case BOND_MODE_BROADCAST:
+		return "whose mode broadcast sends each frame by all members";
+	case BOND_MODE_TLB:
+		return "whose mode balance-tlb rewrites MAC addresses";
+	case BOND_MODE_ALB:
+		return "whose mode balance-alb rewrites MAC addresses";
+	default:
+		return "whose mode the relay does not know";
+	}
+}
+
 // An XDP program on a bond runs on its members, and an AF_XDP socket takes packets of its own
 // interface only. A packet socket sits above the members.
 static void judge_master(const struct interface_facts *facts, enum interface_use use,
 	struct interface_verdict *verdict)
 {
-	static const char *const bonds[] = {"bond", "team", NULL};
-
-	if (use == INTERFACE_AF_XDP && is_one_of(facts->kind, bonds))
+	if (use != INTERFACE_AF_XDP)
+		return;
+	if (strcmp(facts->kind, "bond") == 0 && !why_not_mode(facts->bond.mode))
+		judge(verdict, INTERFACE_REFUSED,
+			"it is a bond, whose members receive the packets; write one line \"port = "
+			"af_xdp:MEMBER\" for each member, or set port = af_packet:%s",
+			facts->name);
+	else if (strcmp(facts->kind, "bond") == 0 || strcmp(facts->kind, "team") == 0)
 		judge(verdict, INTERFACE_REFUSED,
 			"it is a %s, whose members receive the packets, so af_xdp would get none; "
-			"set "
-			"port = af_packet:%s",
+			"set port = af_packet:%s",
 			facts->kind, facts->name);
+}
+
+static void judge_bond(const struct interface_facts *facts, enum interface_use use,
+	struct interface_verdict *verdict)
+{
+	const char *why = why_not_mode(facts->bond.mode);
+
+	if (facts->master_bridge[0])
+		judge(verdict, INTERFACE_REFUSED,
+			"its bond %s is a port of the bridge %s, which has the addresses and "
+			"routes; name the bridge's interface",
+			facts->master, facts->master_bridge);
+	else if (why)
+		judge(verdict, INTERFACE_REFUSED,
+			"it is a member of the bond %s, %s; set port = af_packet:%s, or give the "
+			"bond the mode 802.3ad or active-backup",
+			facts->master, why, facts->master);
+	else if (use == INTERFACE_AF_PACKET && facts->bond.mode == BOND_MODE_ACTIVEBACKUP)
+		judge(verdict, INTERFACE_REFUSED,
+			"it is a member of the bond %s, and af_packet would also take the frames "
+			"of a backup member; set port = af_packet:%s",
+			facts->master, facts->master);
 }
 
 // The kernel gives what a member receives to its master, which has the addresses and routes. The
@@ -86,16 +126,14 @@ static void judge_master(const struct interface_facts *facts, enum interface_use
 static void judge_member(const struct interface_facts *facts, enum interface_use use,
 	struct interface_verdict *verdict)
 {
-	static const char *const bonds[] = {"bond", "team", NULL};
-	static const char *const bridges[] = {"bridge", NULL};
-
-	if (is_one_of(facts->master_kind, bonds))
+	if (interface_is_bonded(facts))
+		judge_bond(facts, use, verdict);
+	else if (strcmp(facts->master_kind, "team") == 0)
 		judge(verdict, INTERFACE_REFUSED,
-			"it is a member of the %s %s, which has the addresses and routes; set port "
-			"= "
-			"af_packet:%s",
-			facts->master_kind, facts->master, facts->master);
-	else if (is_one_of(facts->master_kind, bridges))
+			"it is a member of the team %s, which has the addresses and routes; set "
+			"port = af_packet:%s",
+			facts->master, facts->master);
+	else if (strcmp(facts->master_kind, "bridge") == 0)
 		judge(verdict, INTERFACE_REFUSED,
 			"it is a port of the bridge %s, which has the addresses and routes; set "
 			"port = "
@@ -121,12 +159,14 @@ static void judge_mtu(const struct interface_facts *facts, enum interface_use us
 
 	if (facts->mtu <= most)
 		return;
-	command(verdict, "ip link set %s mtu 1500", facts->name);
+	// A bond sets the MTU of its members.
+	const char *name = interface_is_bonded(facts) ? facts->master : facts->name;
+	command(verdict, "ip link set %s mtu 1500", name);
 	judge(verdict, INTERFACE_REFUSED,
 		"its MTU %u is more than %s's %u; lower it with \"%s\"%s%s", facts->mtu,
 		use == INTERFACE_AF_XDP ? "AF_XDP" : "AF_PACKET", most, verdict->command,
 		use == INTERFACE_AF_XDP ? ", or set port = af_packet:" : "",
-		use == INTERFACE_AF_XDP ? facts->name : "");
+		use == INTERFACE_AF_XDP ? name : "");
 }
 
 unsigned interface_receive_queues(const struct interface_facts *facts)
@@ -225,6 +265,34 @@ struct interface_verdict interface_verdict(
 bool interface_is_nic(const struct interface_facts *facts)
 {
 	return facts->kind[0] == 0;
+}
+
+// ---- bonds ----
+
+void interface_set_master(struct interface_facts *facts, const struct interface_facts *master,
+	const struct interface_facts *above)
+{
+	memcpy(facts->master, master->name, sizeof(facts->master));
+	memcpy(facts->master_kind, master->kind, sizeof(facts->master_kind));
+	if (interface_is_bonded(facts))
+		facts->bond = master->bond;
+	if (above &&
+		(strcmp(above->kind, "bridge") == 0 || strcmp(above->kind, "openvswitch") == 0))
+		memcpy(facts->master_bridge, above->name, sizeof(facts->master_bridge));
+}
+
+bool interface_is_bonded(const struct interface_facts *facts)
+{
+	return strcmp(facts->master_kind, "bond") == 0;
+}
+
+// The conditions of Linux's bond_update_slave_arr and bond_slave_can_tx. LACP makes a member active
+// while it distributes. Outside 802.3ad, both aggregators are 0.
+bool interface_bond_sends(const struct interface_facts *facts)
+{
+	return interface_is_bonded(facts) && !why_not_mode(facts->bond.mode) && facts->up &&
+	       facts->carrier && facts->member.link_up && facts->member.active &&
+	       facts->member.aggregator == facts->bond.aggregator;
 }
 
 // ---- what drivers ask of XDP ----

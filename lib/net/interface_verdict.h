@@ -30,11 +30,25 @@ enum interface_use {
 	INTERFACE_AF_PACKET,
 };
 
+// The settings and the state of a bond, from its IFLA_INFO_DATA.
+struct interface_bond {
+	uint8_t mode;        // BOND_MODE_* of <linux/if_bonding.h>
+	uint16_t aggregator; // 802.3ad: the id of the active aggregator; 0: none
+};
+
+// The state of a bond's member, from its IFLA_INFO_SLAVE_DATA.
+struct interface_member {
+	bool active;         // not a backup, and not disabled by LACP
+	bool link_up;        // as the bond's monitor sees it, after updelay
+	uint16_t aggregator; // 802.3ad: the id of its aggregator; 0: none
+};
+
 // What the kernel reports about an interface. The caller leaves unknown facts zero or "".
 struct interface_facts {
 	char name[INTERFACE_NAME_SIZE];
 	int index;
 	bool up;
+	bool carrier; // IFF_LOWER_UP
 	uint32_t mtu;
 	uint64_t tx_dropped; // the counter from IFLA_STATS64
 	uint8_t mac[6];
@@ -44,6 +58,10 @@ struct interface_facts {
 	char master[INTERFACE_NAME_SIZE];      // name of the master interface (IFLA_MASTER), or ""
 	char master_kind[INTERFACE_NAME_SIZE]; // the master's IFLA_INFO_KIND
 	char master_driver[INTERFACE_DRIVER_SIZE];
+	// The bridge above the master, or "".
+	char master_bridge[INTERFACE_NAME_SIZE];
+	struct interface_bond bond; // of the interface if it is a bond, otherwise of its master
+	struct interface_member member;
 	// The current and maximum queue counts, from ETHTOOL_GCHANNELS. All are 0 if the driver
 	// does not report them. The interface then counts as having one queue.
 	unsigned rx_queues, tx_queues, combined_queues, combined_queues_max;
@@ -88,6 +106,16 @@ struct interface_verdict interface_predict_xdp(const struct interface_facts *fac
 
 // Tells if the interface is a NIC, real or emulated.
 bool interface_is_nic(const struct interface_facts *facts);
+
+// Copies the facts about an interface's master into *facts. `above` is the master's own master, or
+// NULL.
+void interface_set_master(struct interface_facts *facts, const struct interface_facts *master,
+	const struct interface_facts *above);
+// Tells if the interface is a member of a bond.
+bool interface_is_bonded(const struct interface_facts *facts);
+// Tells if the interface is a member of a bond that would send by it now. Returns false in the
+// modes that the relay cannot follow.
+bool interface_bond_sends(const struct interface_facts *facts);
 
 // Returns the number of receive queues, which is at least 1.
 unsigned interface_receive_queues(const struct interface_facts *facts);

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Any bytes as rtnetlink's description of an interface, and whatever comes out of it as facts to
-// judge. Held: names end, a refusal has a text, and the filters list no group address.
+// judge. Held: names end, a refusal has a text, only bonds and their members have such a state, and
+// the filters list no group address.
 //
 // topic: port
 #include "dataplane/port/interface_link.h"
+#include "lib/net/link_info.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -28,6 +30,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	require(result <= 0);
 	require(strnlen(facts.name, sizeof(facts.name)) < sizeof(facts.name));
 	require(strnlen(facts.kind, sizeof(facts.kind)) < sizeof(facts.kind));
+	require(strnlen(facts.master_kind, sizeof(facts.master_kind)) < sizeof(facts.master_kind));
+	require(!facts.member.active || interface_is_bonded(&facts));
+
+	// The same bytes as IFLA_LINKINFO, which chance would hardly nest deeply enough.
+	struct interface_facts nested = {0};
+	link_info_read(data, size, &nested);
+	require(!nested.member.active || interface_is_bonded(&nested));
+	require(!nested.bond.aggregator || strcmp(nested.kind, "bond") == 0);
 	if (result)
 		return 0;
 	for (enum interface_use use = INTERFACE_AF_XDP; use <= INTERFACE_AF_PACKET; use++) {

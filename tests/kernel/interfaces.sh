@@ -33,14 +33,22 @@ unmaster() {
 
 bond() {
 	local mode
-	for mode in active-backup 802.3ad; do
+	for mode in active-backup 802.3ad balance-alb; do
 		master bond bond0 mode $mode miimon 100
 		refuses 'it is a bond.*port = af_packet:bond0' af_xdp:bond0
-		refuses 'member of the bond bond0.*port = af_packet:bond0' af_xdp:r0
-		refuses 'member of the bond bond0.*port = af_packet:bond0' af_packet:r0
+		case $mode in
+		active-backup) refuses 'frames of a backup member.*port = af_packet:bond0' af_packet:r0 ;;
+		802.3ad) serves af_packet:r0 ;;
+		balance-alb) refuses 'balance-alb rewrites MAC addresses.*port = af_packet:bond0' af_xdp:r0 ;;
+		esac
 		serves af_packet:bond0
 		unmaster bond0
 	done
+}
+
+bond_members() {
+	ip -n "$LAB_NAME-relay" link del r0 2>/dev/null || true
+	LAB_NAME=$LAB_NAME LAB_DIR=$LAB_DIR LAB_BIN=$LAB_BIN /usr/bin/python3 tests/kernel/bond.py
 }
 
 vlan() {
@@ -95,4 +103,4 @@ tunnels() {
 	done
 }
 
-try "${CHECKS:-bond vlan vlan_made_again dummy tunnels}"
+try "${CHECKS:-bond bond_members vlan vlan_made_again dummy tunnels}"

@@ -54,6 +54,18 @@ static void ports_nobody_has(void **state)
 	close_both();
 }
 
+static void a_standby_member_leaves_all_to_the_kernel(void **state)
+{
+	(void)state;
+	open_both();
+	struct frame f = from_peer(0, WORLD_RELAY_PORT + 2);
+	steer_guard_standby(&guard, true);
+	expect_frame(&f, STEER_PASS_STANDBY, STATS_DROP_COUNT);
+	steer_guard_standby(&guard, false);
+	expect_frame(&f, STEER_TAKE_PEER, STATS_DROP_COUNT);
+	close_both();
+}
+
 // Random claims and releases of two workers leave the bits as the words are; a stale owner clears
 // nothing.
 static void bits_follow_the_owners(void **state)
@@ -275,6 +287,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(ports_nobody_has),
+		cmocka_unit_test(a_standby_member_leaves_all_to_the_kernel),
 		cmocka_unit_test(bits_follow_the_owners),
 		cmocka_unit_test(blocked_prefixes),
 		cmocka_unit_test(as_many_rules_as_there_may_be),

@@ -65,6 +65,23 @@ static void a_machine_that_serves_gets_no_warning(void **state)
 		say("port = af_xdp:eth0\nport = pci:0000:01:00.0\n", "listen = 185.1.1.2\n"), "");
 }
 
+static void each_member_of_a_bond_needs_a_port_and_a_partner(void **state)
+{
+	(void)state;
+	static const char *const both = "port = af_xdp:eth0\nport = af_xdp:eth1\n",
+				 *const listen = "listen = 185.1.1.9\n";
+	struct machine_interface *members = machine_add_bond(BOND_MODE_8023AD);
+	machine_add_address("185.1.1.9", "bond0.7", "bond0.7");
+	assert_string_equal(say(both, listen), "");
+	assert_string_equal(say("port = af_packet:bond0\n", listen), "");
+	expect(say("port = af_xdp:eth0\n", listen), '4', "eth1 is a member of the bond bond0",
+		"port = af_xdp:eth1");
+	machine_add("eth2", "");
+	expect(say("port = af_xdp:eth2\n", listen), '4', "leave by bond0.7", "port = af_xdp:eth0");
+	members[1].facts.member.active = false;
+	expect(say(both, listen), '4', "eth1 has a link, but LACP", "/proc/net/bonding/bond0");
+}
+
 static void an_interface_that_cannot_serve_is_named_with_its_command(void **state)
 {
 	(void)state;
@@ -270,6 +287,7 @@ int main(void)
 #define ON_A_MACHINE(test) cmocka_unit_test_setup(test, machine_begin)
 	const struct CMUnitTest tests[] = {
 		ON_A_MACHINE(a_machine_that_serves_gets_no_warning),
+		ON_A_MACHINE(each_member_of_a_bond_needs_a_port_and_a_partner),
 		ON_A_MACHINE(an_interface_that_cannot_serve_is_named_with_its_command),
 		ON_A_MACHINE(replies_that_leave_by_no_port),
 		ON_A_MACHINE(an_address_on_another_interface_than_the_ports),

@@ -3,6 +3,7 @@
 #include "lib/net/interface_verdict.h"
 
 #include <linux/if_arp.h>
+#include <linux/if_bonding.h>
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -78,12 +79,37 @@ static void a_bond_is_served_by_af_packet_only(void **state)
 	expect(&team, INTERFACE_AF_PACKET, 0, INTERFACE_FINE, "", "");
 }
 
+static void the_members_of_a_bond_are_ports_in_the_modes_that_the_relay_follows(void **state)
+{
+	(void)state;
+	struct interface_facts bond = {CARD, .kind = "bond", .bond.mode = BOND_MODE_8023AD};
+	struct interface_facts member = {
+		CARD, .master = "bond7", .master_kind = "bond", .bond = bond.bond};
+
+	expect(&bond, INTERFACE_AF_XDP, 0, INTERFACE_REFUSED, "port = af_xdp:MEMBER", "");
+	expect_both(&member, INTERFACE_FINE, "", "");
+	member.bond.mode = BOND_MODE_ACTIVEBACKUP;
+	expect(&member, INTERFACE_AF_XDP, 0, INTERFACE_FINE, "", "");
+	expect(&member, INTERFACE_AF_PACKET, 0, INTERFACE_REFUSED, "port = af_packet:bond7", "");
+	member.mtu = 9000;
+	expect(&member, INTERFACE_AF_XDP, 0, INTERFACE_REFUSED, "port = af_packet:bond7",
+		"ip link set bond7 mtu 1500");
+	member.bond.mode = BOND_MODE_TLB;
+	expect_both(&member, INTERFACE_REFUSED,
+		"rewrites MAC addresses; set port = af_packet:bond7", "");
+	member.bond.mode = BOND_MODE_BROADCAST;
+	expect_both(&member, INTERFACE_REFUSED, "by all members", "");
+	interface_set_master(
+		&member, &bond, &(struct interface_facts){.name = "br3", .kind = "bridge"});
+	expect_both(&member, INTERFACE_REFUSED, "a port of the bridge br3", "");
+}
+
 static void a_member_is_refused_and_its_master_named(void **state)
 {
 	(void)state;
-	struct interface_facts facts = {CARD, .master = "bond7", .master_kind = "bond"};
+	struct interface_facts facts = {CARD, .master = "team7", .master_kind = "team"};
 
-	expect_both(&facts, INTERFACE_REFUSED, "port = af_packet:bond7", "");
+	expect_both(&facts, INTERFACE_REFUSED, "port = af_packet:team7", "");
 	facts = (struct interface_facts){CARD, .master = "br3", .master_kind = "bridge"};
 	expect(&facts, INTERFACE_AF_XDP, 0, INTERFACE_REFUSED, "port = af_xdp:br3", "");
 	expect(&facts, INTERFACE_AF_PACKET, 0, INTERFACE_REFUSED, "port = af_packet:br3", "");
@@ -245,6 +271,8 @@ int main(void)
 		cmocka_unit_test(drivers_of_clouds),
 		cmocka_unit_test(an_interface_without_ethernet_frames_is_refused),
 		cmocka_unit_test(a_bond_is_served_by_af_packet_only),
+		cmocka_unit_test(
+			the_members_of_a_bond_are_ports_in_the_modes_that_the_relay_follows),
 		cmocka_unit_test(a_member_is_refused_and_its_master_named),
 		cmocka_unit_test(queues_that_cannot_answer_are_refused_with_the_command),
 		cmocka_unit_test(a_tap_without_its_program_is_waited_for),

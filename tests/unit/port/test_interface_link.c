@@ -3,9 +3,9 @@
 // have it, and cut off at every length.
 #include "dataplane/port/interface_link.h"
 
+#include <linux/if_arp.h>
+#include <linux/if_bonding.h>
 #include <linux/rtnetlink.h>
-#include <net/if.h>
-#include <net/if_arp.h>
 
 #include <errno.h>
 #include <setjmp.h>
@@ -104,6 +104,95 @@ static void the_kernels_error_is_passed_on(void **state)
 	assert_int_equal(interface_link_read(&answer, sizeof(answer), &facts, &master), -ENODEV);
 }
 
+// Parses the answer about an interface with a link and this IFLA_LINKINFO.
+static struct interface_facts facts_of(const struct message *info, unsigned flags)
+{
+	struct message out = {0};
+	struct nlmsghdr header = {.nlmsg_type = RTM_NEWLINK};
+	const struct ifinfomsg link = {.ifi_type = ARPHRD_ETHER, .ifi_flags = flags};
+	struct interface_facts facts;
+	uint32_t master;
+
+	add(&out, &header, sizeof(header));
+	add(&out, &link, sizeof(link));
+	add_attribute(&out, IFLA_LINKINFO, info->bytes, info->length);
+	header.nlmsg_len = (uint32_t)out.length;
+	memcpy(out.bytes, &header, sizeof(header));
+	assert_int_equal(interface_link_read(out.bytes, out.length, &facts, &master), 0);
+	return facts;
+}
+
+// As Linux's bond_fill_info writes it.
+static struct interface_facts a_bond(uint8_t mode, uint16_t aggregator)
+{
+	struct message info = {0}, data = {0}, lacp = {0};
+
+	add_attribute(&data, IFLA_BOND_MODE, &mode, 1);
+	add_attribute(&lacp, IFLA_BOND_AD_INFO_AGGREGATOR, &aggregator, 2);
+	if (aggregator)
+		add_attribute(&data, IFLA_BOND_AD_INFO, lacp.bytes, lacp.length);
+	add_attribute(&info, IFLA_INFO_KIND, "bond", 5);
+	add_attribute(&info, IFLA_INFO_DATA, data.bytes, data.length);
+	return facts_of(&info, IFF_UP);
+}
+
+// As Linux's bond_fill_slave_info writes it.
+static struct interface_facts a_member(
+	uint8_t state, uint8_t link, uint16_t aggregator, unsigned flags)
+{
+	struct message info = {0}, data = {0};
+
+	add_attribute(&data, IFLA_BOND_SLAVE_STATE, &state, 1);
+	add_attribute(&data, IFLA_BOND_SLAVE_MII_STATUS, &link, 1);
+	if (aggregator)
+		add_attribute(&data, IFLA_BOND_SLAVE_AD_AGGREGATOR_ID, &aggregator, 2);
+	add_attribute(&info, IFLA_INFO_SLAVE_KIND, "bond", 5);
+	add_attribute(&info, IFLA_INFO_SLAVE_DATA, data.bytes, data.length);
+	return facts_of(&info, flags);
+}
+
+static void a_member_sends_only_if_its_bond_would(void **state)
+{
+	(void)state;
+	enum {
+		LIVE = IFF_UP | IFF_LOWER_UP,
+		LACP = BOND_MODE_8023AD,
+		ACTIVE = BOND_STATE_ACTIVE,
+		BACKUP = BOND_STATE_BACKUP,
+		UP = BOND_LINK_UP,
+	};
+	static const struct {
+		uint8_t mode;
+		uint16_t active_aggregator;
+		uint8_t state, link;
+		uint16_t aggregator;
+		unsigned flags;
+		bool sends;
+	} rows[] = {
+		{LACP, 258, ACTIVE, UP, 258, LIVE, true},
+		{LACP, 258, BACKUP, UP, 258, LIVE, false}, // its partner is silent
+		{LACP, 258, ACTIVE, UP, 2, LIVE, false},
+		{LACP, 0, ACTIVE, UP, 258, LIVE, false},
+		{LACP, 258, ACTIVE, UP, 258, IFF_UP,
+			false}, // pulled, before the monitor has looked
+		{LACP, 258, ACTIVE, BOND_LINK_BACK, 258, LIVE, false}, // during updelay
+		{BOND_MODE_ACTIVEBACKUP, 0, ACTIVE, UP, 0, LIVE, true},
+		{BOND_MODE_ACTIVEBACKUP, 0, BACKUP, UP, 0, LIVE, false},
+		{BOND_MODE_XOR, 0, ACTIVE, UP, 0, LIVE, true},
+		{BOND_MODE_XOR, 0, ACTIVE, BOND_LINK_DOWN, 0, LIVE, false},
+		{BOND_MODE_ALB, 0, ACTIVE, UP, 0, LIVE, false},
+	};
+
+	for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++) {
+		const struct interface_facts bond = a_bond(rows[i].mode, rows[i].active_aggregator);
+		struct interface_facts member =
+			a_member(rows[i].state, rows[i].link, rows[i].aggregator, rows[i].flags);
+		interface_set_master(&member, &bond, NULL);
+		if (interface_bond_sends(&member) != rows[i].sends)
+			fail_msg("row %zu", i);
+	}
+}
+
 // One message of a dump: a VLAN interface on the interface `parent`.
 static struct message a_vlan(const char *kind, uint32_t parent, uint16_t id, bool elsewhere)
 {
@@ -150,6 +239,7 @@ int main(void)
 		cmocka_unit_test(all_facts_are_read),
 		cmocka_unit_test(a_message_cut_short_is_refused),
 		cmocka_unit_test(the_kernels_error_is_passed_on),
+		cmocka_unit_test(a_member_sends_only_if_its_bond_would),
 		cmocka_unit_test(only_the_vlans_of_the_interface_count),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -144,11 +144,100 @@ static void links(void **state)
 	assert_int_equal(next_hops_link_delete(world.next_hops, WORLD_IFINDEX), 0);
 	assert_int_equal(next_hops_link_delete(world.next_hops, WORLD_IFINDEX), -ENOENT);
 	assert_int_equal(ask("203.0.113.1", 0).verdict, NEXT_HOP_LINK_DOWN);
-	// A link of an interface that is no port of ours.
+	// A link that is up and has no port is the kernel's.
 	struct api_link_set other = {.ifindex = WORLD_IFINDEX, .mtu = 1500, .up = 1};
 	strcpy(other.port_interface, "eth-other");
 	assert_int_equal(next_hops_link_set(world.next_hops, &other), 0);
-	assert_int_equal(ask("203.0.113.1", 0).verdict, NEXT_HOP_LINK_DOWN);
+	assert_int_equal(ask("203.0.113.1", 0).verdict, NEXT_HOP_LOCAL);
+	world_close();
+}
+
+enum { BOND_FLOWS = 4000 };
+
+// Makes the world's link a VLAN on a bond. The ports in `members`, a bit for each, send for it.
+static void bond_sends_by(unsigned members)
+{
+	struct api_link_set link = {.ifindex = WORLD_IFINDEX,
+		.port_interface = "bond0",
+		.vlan = 7,
+		.mtu = 1500,
+		.up = 1};
+	memcpy(link.mac, world_mac, 6);
+	assert_int_equal(next_hops_link_set(world.next_hops, &link), 0);
+	for (uint16_t port = 0; port < PORTS_MAX; port++)
+		next_hops_port_bond(world.next_hops, port, members >> port & 1 ? "bond0" : "");
+}
+
+// Asks for each flow's port, and checks that just the members have flows, in equal shares. Flows
+// differ in their low bits only, as do those of one equal-cost hop.
+static void spread_over(unsigned members, uint16_t ports[static BOND_FLOWS])
+{
+	const unsigned mean = BOND_FLOWS / (unsigned)__builtin_popcount(members);
+	unsigned counts[PORTS_MAX] = {0};
+	bond_sends_by(members);
+	for (uint32_t flow = 0; flow < BOND_FLOWS; flow++) {
+		const struct answer a = ask("203.0.113.1", flow);
+		assert_int_equal(a.verdict, NEXT_HOP_FOUND);
+		assert_true(a.view.up);
+		assert_memory_equal(a.view.header, world_gateway_mac, 6);
+		assert_memory_equal((const uint8_t *)a.view.header + 6, world_mac, 6);
+		assert_int_equal(((const uint8_t *)a.view.header)[15], 7);
+		counts[ports[flow] = a.view.port]++;
+	}
+	for (unsigned port = 0; port < PORTS_MAX; port++) {
+		const unsigned share = members >> port & 1 ? mean : 0;
+		assert_in_range(counts[port], share * 9 / 10, share * 11 / 10);
+	}
+}
+
+static void only_the_flows_of_a_lost_member_move(void **state)
+{
+	(void)state;
+	static const unsigned all = 0x8007;
+	static uint16_t before[BOND_FLOWS], after[BOND_FLOWS];
+	world_open();
+	spread_over(all, before);
+	for (unsigned lost = 0; lost < 3; lost++) {
+		const uint32_t epoch = ask("203.0.113.1", 0).epoch;
+		spread_over(all & ~(1u << lost), after);
+		assert_false(is_fresh("203.0.113.1", epoch));
+		for (unsigned flow = 0; flow < BOND_FLOWS; flow++)
+			assert_true(after[flow] == before[flow] || before[flow] == lost);
+		spread_over(all, after);
+		assert_memory_equal(after, before, sizeof(after));
+	}
+	const uint32_t epoch = ask("203.0.113.1", 0).epoch;
+	bond_sends_by(all); // as at each poll
+	assert_true(is_fresh("203.0.113.1", epoch));
+	spread_over(0x4, after);
+	bond_sends_by(0);
+	assert_int_equal(ask("203.0.113.1", 0).verdict, NEXT_HOP_LOCAL);
+	world_close();
+}
+
+static void each_member_follows_the_neighbour_and_the_routes_mtu(void **state)
+{
+	(void)state;
+	struct answer cached[32];
+	struct api_route route = world_route("198.51.100.0", 24, "192.0.2.254");
+	route.reserved[API_ROUTE_MTU] = 1300;
+	world_open();
+	set(route);
+	bond_sends_by(0x3);
+	for (uint32_t flow = 0; flow < RTE_DIM(cached); flow++) {
+		const struct answer narrow = ask("198.51.100.1", flow);
+		cached[flow] = ask("203.0.113.1", flow);
+		assert_int_equal(narrow.view.port, cached[flow].view.port);
+		assert_int_equal(narrow.view.mtu, 1300);
+		assert_int_equal(cached[flow].view.mtu, 1500);
+	}
+	world_neighbour("192.0.2.254", mac_a);
+	for (const struct answer *a = cached; a < cached + RTE_DIM(cached); a++) {
+		struct next_hop_view view;
+		assert_true(next_hop_read(world.next_hops, a->index, a->epoch, &view));
+		assert_memory_equal(view.header, mac_a, 6);
+		assert_int_equal(view.port, a->view.port);
+	}
 	world_close();
 }
 
@@ -318,6 +407,8 @@ int main(void)
 		cmocka_unit_test(on_link),
 		cmocka_unit_test(equal_cost),
 		cmocka_unit_test(links),
+		cmocka_unit_test(only_the_flows_of_a_lost_member_move),
+		cmocka_unit_test(each_member_follows_the_neighbour_and_the_routes_mtu),
 		cmocka_unit_test(a_slot_changes_hands),
 		cmocka_unit_test(mark_and_sweep),
 		cmocka_unit_test(busy_is_an_answer),
