@@ -99,12 +99,22 @@ static bool shares_group(const char *bus)
 	return driven > 1;
 }
 
+// Looks where DPDK's ice_load_pkg does. rte_firmware_read also takes a compressed file.
+static bool has_ice_package(void)
+{
+	glob_t paths = {0};
+	const bool found = glob("/lib/firmware/{updates/,}intel/ice/ddp/ice.pkg{,.xz,.zst}",
+				   GLOB_BRACE, NULL, &paths) == 0;
+	globfree(&paths);
+	return found;
+}
+
 // Returns why the NIC should not be bound to vfio-pci, or NULL. DPDK has a counterpart of each
-// listed driver, and that needs no firmware file.
+// listed driver.
 static const char *why_not_whole(const struct machine_interface *interface)
 {
 	static const char *const drivers[] = {"virtio_net", "e1000", "e1000e", "igb", "igc",
-		"ixgbe", "ixgbevf", "i40e", "iavf", "bnxt_en"};
+		"ixgbe", "ixgbevf", "i40e", "ice", "iavf", "bnxt_en"};
 	enum { IOMMU_FEATURE = 33 }; // VIRTIO_F_ACCESS_PLATFORM
 	char path[96], features[80];
 	snprintf(path, sizeof(path), "/sys/bus/pci/devices/%s/iommu_group", interface->bus);
@@ -116,6 +126,8 @@ static const char *why_not_whole(const struct machine_interface *interface)
 	read_text(path, features, sizeof(features));
 	if (features[0] && (strlen(features) <= IOMMU_FEATURE || features[IOMMU_FEATURE] != '1'))
 		return "the NIC bypasses the IOMMU; set iommu_platform=on in the hypervisor";
+	if (strcmp(interface->facts.driver, "ice") == 0 && !has_ice_package())
+		return "DPDK needs the DDP package; install /lib/firmware/intel/ice/ddp/ice.pkg";
 	for (size_t i = 0; i < sizeof(drivers) / sizeof(*drivers); i++)
 		if (strcmp(interface->facts.driver, drivers[i]) == 0)
 			return NULL;
@@ -130,7 +142,8 @@ static void read_driver(struct machine_interface *interface)
 		return;
 	snprintf(interface->bus, sizeof(interface->bus), "%.*s", MACHINE_DRIVER_SIZE - 1,
 		info.bus_info);
-	interface->not_whole = why_not_whole(interface);
+	interface->bifurcated = strcmp(interface->facts.driver, "mlx5_core") == 0;
+	interface->not_whole = interface->bifurcated ? NULL : why_not_whole(interface);
 	interface->whole = !interface->not_whole;
 	// virtio_net reports the address of its parent PCI device, which has the node.
 	interface->numa_node = machine_read_pci_node(interface->bus);

@@ -33,7 +33,9 @@ struct machine_interface {
 	enum machine_xdp xdp;
 	char bus[MACHINE_DRIVER_SIZE]; // PCI address, such as "0000:01:00.0"; empty if it is no NIC
 	int numa_node;                 // the NIC's NUMA node; -1 if it is unknown
-	bool whole;                    // DPDK can drive the NIC once it is bound to vfio-pci
+	bool whole;                    // DPDK can drive the NIC
+	// DPDK works through the kernel's driver. Any other NIC has to be bound to vfio-pci.
+	bool bifurcated;
 	// A text that says why DPDK cannot drive the NIC. NULL if DPDK can drive it, or if the
 	// interface is not a NIC.
 	const char *not_whole;

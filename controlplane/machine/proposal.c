@@ -11,6 +11,7 @@
 #include "lib/net/special_ranges.h"
 
 #include <errno.h>
+#include <linux/if_bonding.h>
 #include <net/if_arp.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -24,6 +25,7 @@ enum {
 	LISTEN_MAX = 2,        // of a family: two switch NAT behaviour discovery on
 	// Each family may also have one private address behind 1:1 NAT.
 	CHOSEN_MAX = 2 * (LISTEN_MAX + 1),
+	SERVED_MAX = 4 * CONFIG_PORTS_MAX,
 	RELAY_LAST = 65535,
 	CONTAINERS_END = 61000,
 	LARGE_MEMORY_MIB = 49152, // more workers need it: buffers may take 850 MiB each
@@ -34,19 +36,34 @@ enum {
 	HUGEPAGE_MIB = 2,
 };
 
+#define SPARE_NIC  " has no address, so the relay could take over the whole NIC, which is faster."
+#define NO_MEMBERS "Ports on the members of the bond would be faster, but "
+
 struct chosen_port {
 	const struct machine_interface *interface;
 	enum interface_use use;
-	bool whole; // by vfio
+	bool whole; // a pci port
+	// Why the members of the bond at or below the interface are not the ports, or "".
+	char no_members[PROPOSAL_ERROR_SIZE];
+};
+
+// An interface with addresses and routes, for which a port was chosen on it or below it.
+struct served {
+	int index;
+	bool with_vlans;
 };
 
 struct choice {
+	const struct machine *machine;
+	bool cards;
 	enum machine_rights rights;
 	bool keeps_type; // the operator has chosen a slower port type
 	bool loopback;   // the wish names that interface
 	bool sockets;    // one socket port serves all chosen interfaces
 	struct chosen_port ports[CONFIG_PORTS_MAX];
 	unsigned port_count;
+	struct served served[SERVED_MAX];
+	unsigned served_count;
 	const struct machine_address *listen[CHOSEN_MAX];
 	unsigned listen_count;
 	unsigned workers;
@@ -58,10 +75,21 @@ struct choice {
 
 // ---- ports ----
 
-static bool is_chosen(const struct choice *choice, int index)
+static bool has_port(const struct choice *choice, int index)
 {
 	for (unsigned i = 0; i < choice->port_count; i++)
 		if (choice->ports[i].interface->facts.index == index)
+			return true;
+	return false;
+}
+
+static bool is_chosen(const struct choice *choice, int index)
+{
+	const struct machine_interface *interface = machine_find_index(choice->machine, index);
+	for (unsigned i = 0; interface && i < choice->served_count; i++)
+		if (choice->served[i].index == index ||
+			(choice->served[i].with_vlans &&
+				choice->served[i].index == interface->lower))
 			return true;
 	return false;
 }
@@ -79,41 +107,123 @@ static struct interface_verdict verdict_on(const struct interface_facts *facts, 
 	return doubt;
 }
 
-static void choose_port(
-	struct choice *choice, const struct machine_interface *interface, bool cards)
+// Returns why the interface gets no pci port, or NULL.
+static const char *why_not_whole(const struct machine_interface *interface)
 {
-	if (!interface || is_chosen(choice, interface->facts.index) ||
-		choice->port_count == CONFIG_PORTS_MAX)
-		return;
-	if (choice->sockets) {
-		choice->ports[choice->port_count++] = (struct chosen_port){.interface = interface};
-		return;
-	}
-	if (cards && interface->whole && !interface->master) {
-		choice->ports[choice->port_count++] =
-			(struct chosen_port){.interface = interface, .whole = true};
-		return;
-	}
-	if (cards && strcmp(interface->facts.kind, "tun") == 0) {
+	const struct interface_facts *facts = &interface->facts;
+	if (interface->not_whole)
+		return interface->not_whole;
+	if (!interface->whole)
+		return "it is not a PCI device";
+	if (!interface->master)
+		return NULL;
+	if (!interface_is_bonded(facts))
+		return "it is a member of another interface";
+	if (!interface->bifurcated)
+		return "the kernel needs it for the bond";
+	if (facts->bond.mode == BOND_MODE_ACTIVEBACKUP)
+		return "a pci port would also take the frames of a backup member";
+	// A bifurcated port shares the interface with the kernel, as a packet socket does.
+	return verdict_on(facts, INTERFACE_AF_PACKET).judgement == INTERFACE_REFUSED
+		       ? "the relay cannot follow its bond"
+		       : NULL;
+}
+
+static bool takes_whole(const struct choice *choice, const struct machine_interface *interface)
+{
+	return choice->cards && !why_not_whole(interface);
+}
+
+static bool refuse(
+	struct choice *choice, const struct machine_interface *interface, const char *why)
+{
+	snprintf(choice->refusal, sizeof(choice->refusal), "%s: %s", interface->facts.name, why);
+	return false;
+}
+
+// Gives the interface the fastest port that works, down to `slowest`. Returns false if none does.
+static bool choose_port(struct choice *choice, const struct machine_interface *interface,
+	enum interface_use slowest)
+{
+	struct chosen_port port = {.interface = interface,
+		.whole = takes_whole(choice, interface) && !choice->sockets};
+	bool works = choice->sockets || port.whole;
+	if (has_port(choice, interface->facts.index))
+		return true;
+	if (choice->port_count == CONFIG_PORTS_MAX)
+		return refuse(choice, interface, "the relay has no room for another port");
+	if (!works && choice->cards && strcmp(interface->facts.kind, "tun") == 0) {
 		snprintf(choice->refusal, sizeof(choice->refusal),
 			"%s is the TAP interface of a NIC that a running relay controls: stop the "
 			"relay first (systemctl stop relay-dataplane)",
 			interface->facts.name);
-		return;
+		return false;
 	}
 	// AF_XDP first: it is faster.
 	const int fastest =
 		choice->rights == MACHINE_MAY_XDP ? INTERFACE_AF_XDP : INTERFACE_AF_PACKET;
-	for (int use = fastest; use <= INTERFACE_AF_PACKET; use++) {
-		struct interface_verdict verdict = verdict_on(&interface->facts, use);
-		if (verdict.judgement != INTERFACE_REFUSED) {
-			choice->ports[choice->port_count++] =
-				(struct chosen_port){interface, (enum interface_use)use, false};
-			return;
-		}
-		snprintf(choice->refusal, sizeof(choice->refusal), "%s: %s", interface->facts.name,
-			verdict.text);
+	for (int use = fastest; !works && use <= (int)slowest; use++) {
+		const struct interface_verdict verdict = verdict_on(&interface->facts, use);
+		port.use = (enum interface_use)use;
+		works = verdict.judgement != INTERFACE_REFUSED ||
+			refuse(choice, interface, verdict.text);
 	}
+	if (works)
+		choice->ports[choice->port_count++] = port;
+	return works;
+}
+
+// Gives each member of the bond a port. If one member can have none, none gets one.
+static bool choose_members(struct choice *choice, const struct machine_interface *bond)
+{
+	const unsigned before = choice->port_count;
+	bool any = false;
+	for (size_t i = 0; i < choice->machine->interface_count; i++) {
+		const struct machine_interface *member = &choice->machine->interfaces[i];
+		if (member->master != bond->facts.index)
+			continue;
+		any = true;
+		if (!choose_port(choice, member, INTERFACE_AF_XDP)) {
+			choice->port_count = before;
+			return false;
+		}
+	}
+	return any || refuse(choice, bond, "it has no member");
+}
+
+// Chooses the ports that carry the interface's packets. Returns false if there are none.
+static bool choose_ports_for(struct choice *choice, const struct machine_interface *interface)
+{
+	const struct machine_interface *lower =
+		machine_find_index(choice->machine, interface->lower);
+	const struct machine_interface *base = lower ? lower : interface;
+	char no_members[PROPOSAL_ERROR_SIZE] = "";
+	if (!choice->sockets && choice->rights == MACHINE_MAY_XDP) {
+		if (base->bifurcated && takes_whole(choice, base))
+			return choose_port(choice, base, INTERFACE_AF_XDP);
+		if (strcmp(base->facts.kind, "bond") == 0) {
+			if (choose_members(choice, base))
+				return true;
+			memcpy(no_members, choice->refusal, sizeof(no_members));
+		}
+	}
+	struct chosen_port *next = &choice->ports[choice->port_count];
+	const bool works = choose_port(choice, interface, INTERFACE_AF_PACKET);
+	if (next < &choice->ports[choice->port_count])
+		memcpy(next->no_members, no_members, sizeof(no_members));
+	return works;
+}
+
+// A member stands for its bond, and for the VLANs on that.
+static void serve(struct choice *choice, const struct machine_interface *interface)
+{
+	const bool is_member = interface && interface_is_bonded(&interface->facts);
+	if (is_member)
+		interface = machine_find_index(choice->machine, interface->master);
+	if (interface && !is_chosen(choice, interface->facts.index) &&
+		choice->served_count < SERVED_MAX && choose_ports_for(choice, interface))
+		choice->served[choice->served_count++] =
+			(struct served){interface->facts.index, is_member};
 }
 
 static void choose_ports(
@@ -123,15 +233,13 @@ static void choose_ports(
 	for (size_t i = 0; i < machine->address_count; i++)
 		has_way_out |= machine->addresses[i].way_out != 0;
 	for (size_t i = 0; i < wish->interface_count; i++)
-		choose_port(choice, machine_find(machine, wish->interfaces[i]), wish->cards);
+		serve(choice, machine_find(machine, wish->interfaces[i]));
 	for (size_t i = 0; !wish->interface_count && i < machine->address_count; i++) {
 		const struct machine_address *address = &machine->addresses[i];
 		// Without a way to the Internet it is a network of its own, all of it.
 		if (address->lasting)
-			choose_port(choice,
-				machine_find_index(machine,
-					has_way_out ? address->way_out : address->interface),
-				wish->cards);
+			serve(choice, machine_find_index(machine,
+					      has_way_out ? address->way_out : address->interface));
 	}
 }
 
@@ -229,6 +337,8 @@ static void choose(
 	memset(choice, 0, sizeof(*choice));
 	const struct machine_interface *only =
 		wish->interface_count == 1 ? machine_find(machine, wish->interfaces[0]) : NULL;
+	choice->machine = machine;
+	choice->cards = wish->cards;
 	choice->rights = MAX(machine->rights, wish->fastest);
 	choice->keeps_type = wish->fastest != MACHINE_MAY_XDP;
 	choice->loopback = only && only->facts.hardware == ARPHRD_LOOPBACK;
@@ -296,15 +406,72 @@ static const char *why_sockets(const struct machine *machine, const struct choic
 	return "this port type is your choice";
 }
 
-static const char *why_not_whole(const struct machine_interface *interface)
+// Writes the start of a port's reason: the interface, and what it has to do with the clients.
+static void name_port(const struct chosen_port *port, char *out, size_t size)
 {
-	if (interface->not_whole)
-		return interface->not_whole;
-	return interface->whole ? "it is a member of another interface" : "it is not a PCI device";
+	static const char *const ways[] = {
+		[MACHINE_XDP_UNKNOWN] = "",
+		[MACHINE_XDP_GENERIC] = ", generic XDP",
+		[MACHINE_XDP_DRIVER] = ", native XDP",
+		[MACHINE_XDP_ZERO_COPY] = ", native XDP with zero copy",
+	};
+	const struct interface_facts *facts = &port->interface->facts;
+	const bool bonded = interface_is_bonded(facts);
+	snprintf(out, size, "%s (%s%s)%s%s%s leads to the clients.", facts->name,
+		facts->driver[0] ? facts->driver : "unknown driver",
+		port->whole ? "" : ways[port->interface->xdp], bonded ? " is a member of " : "",
+		bonded ? facts->master : "", bonded ? ", which" : "");
 }
 
-static void write_ports(
-	const struct machine *machine, const struct choice *choice, bool cards, FILE *out)
+static void write_pci_port(const struct chosen_port *port, FILE *out)
+{
+	const struct machine_interface *nic = port->interface;
+	char name[INTERFACE_TEXT_SIZE];
+	name_port(port, name, sizeof(name));
+	if (nic->bifurcated) {
+		because(out,
+			"%s The kernel keeps the interface and its driver; the NIC gives only the "
+			"relay's UDP packets to DPDK.",
+			name);
+		fprintf(out, "port = pci:%s\n", nic->bus);
+		return;
+	}
+	because(out,
+		"%s The relay drives the whole NIC. The kernel receives its own packets through a "
+		"TAP interface of the same name.",
+		name);
+	fprintf(out, "port = pci:%s,kernel=%s\n", nic->bus, nic->facts.name);
+}
+
+static void write_xdp_port(const struct chosen_port *port, FILE *out)
+{
+	char name[INTERFACE_TEXT_SIZE];
+	name_port(port, name, sizeof(name));
+	if (port->no_members[0])
+		because(out, NO_MEMBERS "%s.", port->no_members);
+	because(out,
+		"%s The kernel keeps the interface; only the relay's UDP packets bypass the "
+		"kernel.",
+		name);
+	fprintf(out, "port = af_xdp:%s\n", port->interface->facts.name);
+}
+
+static void write_packet_port(
+	const struct choice *choice, const struct chosen_port *port, FILE *out)
+{
+	const struct interface_facts *facts = &port->interface->facts;
+	const struct interface_verdict verdict = verdict_on(facts, INTERFACE_AF_XDP);
+	const char *why = port->no_members[0] ? port->no_members : verdict.text;
+	if (choice->rights != MACHINE_MAY_XDP)
+		why = "capabilities are missing; it needs NET_ADMIN, BPF, SYS_ADMIN and IPC_LOCK";
+	if (choice->keeps_type)
+		because(out, "%s leads to the clients. The port type is your choice.", facts->name);
+	else
+		because(out, "%s" PROPOSAL_NO_XDP "%s.", facts->name, why);
+	fprintf(out, "port = af_packet:%s\n", facts->name);
+}
+
+static void write_ports(const struct machine *machine, const struct choice *choice, FILE *out)
 {
 	if (choice->sockets) {
 		because(out, PROPOSAL_SOCKETS);
@@ -314,45 +481,16 @@ static void write_ports(
 		return;
 	}
 	for (unsigned i = 0; i < choice->port_count; i++) {
-		const struct interface_facts *facts = &choice->ports[i].interface->facts;
-		static const char *const ways[] = {
-			[MACHINE_XDP_UNKNOWN] = "",
-			[MACHINE_XDP_GENERIC] = ", generic XDP",
-			[MACHINE_XDP_DRIVER] = ", native XDP",
-			[MACHINE_XDP_ZERO_COPY] = ", native XDP with zero copy",
-		};
-		const char *driver = facts->driver;
-		bool xdp = choice->ports[i].use == INTERFACE_AF_XDP;
-		struct interface_verdict verdict = verdict_on(facts, INTERFACE_AF_XDP);
-		if (choice->ports[i].whole) {
-			because(out,
-				"%s (%s) leads to the clients. The relay drives the whole NIC. The "
-				"kernel receives its own packets through a TAP interface of the "
-				"same name.",
-				facts->name, driver);
-			fprintf(out, "port = pci:%s,kernel=%s\n", choice->ports[i].interface->bus,
-				facts->name);
-			continue;
-		}
-		if (cards)
+		const struct chosen_port *port = &choice->ports[i];
+		if (choice->cards && !port->whole)
 			because(out, "The relay does not take over the whole NIC %s: %s.",
-				facts->name, why_not_whole(choice->ports[i].interface));
-		if (xdp)
-			because(out,
-				"%s (%s%s) leads to the clients. The kernel keeps the interface; "
-				"only the relay's UDP packets bypass the kernel.",
-				facts->name, driver[0] ? driver : "unknown driver",
-				ways[choice->ports[i].interface->xdp]);
-		else if (choice->keeps_type)
-			because(out, "%s leads to the clients. The port type is your choice.",
-				facts->name);
+				port->interface->facts.name, why_not_whole(port->interface));
+		if (port->whole)
+			write_pci_port(port, out);
+		else if (port->use == INTERFACE_AF_XDP)
+			write_xdp_port(port, out);
 		else
-			because(out, "%s" PROPOSAL_NO_XDP "%s.", facts->name,
-				choice->rights == MACHINE_MAY_XDP
-					? verdict.text
-					: "capabilities are missing; it needs NET_ADMIN, BPF, "
-					  "SYS_ADMIN and IPC_LOCK");
-		fprintf(out, "port = %s:%s\n", xdp ? "af_xdp" : "af_packet", facts->name);
+			write_packet_port(choice, port, out);
 	}
 }
 
@@ -362,16 +500,15 @@ static void write_free_cards(const struct machine *machine, const struct choice 
 {
 	for (size_t i = 0; machine->iommu && i < machine->interface_count; i++) {
 		const struct machine_interface *card = &machine->interfaces[i];
-		bool used = !card->bus[0] || card->master || is_chosen(choice, card->facts.index);
+		bool used = !card->bus[0] || card->master || has_port(choice, card->facts.index);
+		for (size_t v = 0; !used && v < machine->interface_count; v++)
+			used = machine->interfaces[v].lower == card->facts.index;
 		for (size_t a = 0; !used && a < machine->address_count; a++)
 			used = machine->addresses[a].lasting &&
 			       machine->addresses[a].interface == card->facts.index;
-		if (used || card->not_whole)
+		if (used || card->not_whole || card->bifurcated)
 			continue;
-		because(out,
-			"%s has no address, so the relay could take over the whole NIC, which is "
-			"faster.",
-			card->facts.name);
+		because(out, "%s" SPARE_NIC, card->facts.name);
 		because(out,
 			"Bind it to vfio-pci first%s (dpdk-devbind.py -b vfio-pci %s), and see "
 			"relay-dataplane(8).",
@@ -609,7 +746,7 @@ bool proposal_is_reason(const char *comment, size_t length)
 {
 	static const char *const marks[] = {PROPOSAL_SOCKETS, PROPOSAL_NO_XDP,
 		" leads to the clients. The ", "The other port types are faster, but ",
-		"The relay does not take over the whole NIC ",
+		"The relay does not take over the whole NIC ", NO_MEMBERS,
 		"The number of workers is also limited by", "is attached: one for the main thread",
 		"The relay cannot connect to other relays: ",
 		" packet buffers and the tables take ",
@@ -622,6 +759,19 @@ bool proposal_is_reason(const char *comment, size_t length)
 		if (memmem(comment, length, marks[i], strlen(marks[i])))
 			return true;
 	return false;
+}
+
+size_t proposal_hint_length(const char *comment)
+{
+	const char *const starts[] = {"# ", "# Bind it to vfio-pci first", "#port = pci:"};
+	const char *at = comment;
+	if (!memmem(comment, strcspn(comment, "\n"), SPARE_NIC, strlen(SPARE_NIC)))
+		return 0;
+	for (size_t i = 0; i < 3 && strncmp(at, starts[i], strlen(starts[i])) == 0; i++) {
+		at += strcspn(at, "\n");
+		at += *at == '\n';
+	}
+	return (size_t)(at - comment);
 }
 
 int proposal_write(const struct machine *machine, const struct proposal_wish *wish, FILE *out,
@@ -650,7 +800,7 @@ int proposal_write(const struct machine *machine, const struct proposal_wish *wi
 	      "blindrelay.conf.\n",
 		out);
 	fputs("\n[dataplane]\n", out);
-	write_ports(machine, &choice, wish->cards, out);
+	write_ports(machine, &choice, out);
 	if (!choice.sockets)
 		write_free_cards(machine, &choice, out);
 	choose_workers(machine, wish, &choice);

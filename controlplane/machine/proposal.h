@@ -66,6 +66,10 @@ const char *proposal_lacks_rights(const struct machine *machine, const struct pr
 // Only the comments on packet I/O, addresses, threads and memory are recognised.
 bool proposal_is_reason(const char *comment, size_t length);
 
+// If `comment` starts with the hint about a spare NIC, returns the length of all its lines.
+// Otherwise returns 0. The hint stands above another key, and is no reason for that.
+size_t proposal_hint_length(const char *comment);
+
 // Writes the proposed configuration to `out`. Returns 0, or a negative errno and a one-line message
 // in `error`. -ENODEV means that the relay cannot serve on this machine.
 int proposal_write(const struct machine *machine, const struct proposal_wish *wish, FILE *out,

@@ -471,6 +471,93 @@ static void each_slower_port_type_has_its_reason(void **state)
 	assert_falls_back("\nport = socket", "the loopback interface");
 }
 
+// Checks all port lines, which `expected` has with a space behind each.
+static void assert_ports(const char *expected)
+{
+	char ports[256] = "";
+	size_t length = 0;
+	propose();
+	assert_no_warning();
+	for (const char *at = text; (at = strstr(at, "\nport = ")) != NULL;) {
+		at += strlen("\nport = ");
+		length += (size_t)snprintf(ports + length, sizeof(ports) - length, "%.*s ",
+			(int)strcspn(at, "\n"), at);
+	}
+	assert_string_equal(ports, expected);
+}
+
+static void the_members_of_a_bond_become_ports(void **state)
+{
+	(void)state;
+	struct machine_interface *members = machine_add_bond(BOND_MODE_8023AD);
+	members[0].facts.combined_queues = members[1].facts.combined_queues = 2;
+	machine_add_address("185.1.1.1", "bond0.7", "bond0.7");
+	machine_add_address("2a00:b10c::1", "bond0", "bond0");
+	assert_ports("af_xdp:eth0 af_xdp:eth1 ");
+	assert_listens("185.1.1.1", "2a00:b10c::1");
+	assert_int_equal(config->dataplane.workers, 2);
+	assert_falls_back("\nport = af_xdp:eth1", "eth1 (unknown driver) is a member of bond0");
+	// `setup --replace` names the old ports.
+	wish.interfaces = (const char *const[]){"eth0", "eth1"};
+	wish.interface_count = 2;
+	assert_ports("af_xdp:eth0 af_xdp:eth1 ");
+	assert_listens("185.1.1.1", "2a00:b10c::1");
+	machine.rights = MACHINE_MAY_PACKET;
+	assert_ports("af_packet:bond0 ");
+	assert_listens("185.1.1.1", "2a00:b10c::1");
+}
+
+static void a_bond_whose_members_cannot_serve_says_why(void **state)
+{
+	(void)state;
+	struct machine_interface *members = machine_add_bond(BOND_MODE_8023AD);
+	machine_add_address("185.1.1.1", "bond0", "bond0");
+	members[1].facts.mtu = 9000;
+	assert_ports("af_packet:bond0 ");
+	assert_falls_back("\nport = af_packet:bond0", "eth1: its MTU 9000");
+	members[0].facts.bond.mode = BOND_MODE_ALB;
+	assert_falls_back("\nport = af_packet:bond0", "balance-alb");
+	machine.address_count = 0;
+	machine_add_address("185.1.1.1", "bond0.7", "bond0.7");
+	assert_ports("af_xdp:bond0.7 ");
+	assert_falls_back("\nport = af_xdp:bond0.7", "balance-alb");
+}
+
+static void be_connectx(struct machine_interface *nic, const char *bus)
+{
+	snprintf(nic->bus, sizeof(nic->bus), "%s", bus);
+	strcpy(nic->facts.driver, "mlx5_core");
+	nic->whole = nic->bifurcated = true;
+}
+
+static void a_connectx_keeps_its_interface_and_vlans(void **state)
+{
+	(void)state;
+	be_connectx(machine_add("eth0", ""), "0000:01:00.0");
+	be_connectx(machine_add("eth1", ""), "0000:01:00.1");
+	machine_add("eth0.7", "vlan")->lower = 1;
+	machine_add_address("185.1.1.1", "eth0.7", "eth0.7");
+	machine_add_address("2a00:b10c::1", "eth0", "eth0");
+	machine.iommu = wish.cards = true;
+	assert_ports("pci:0000:01:00.0 ");
+	assert_listens("185.1.1.1", "2a00:b10c::1");
+	assert_null(strstr(text, "vfio"));
+}
+
+static void only_a_connectx_is_a_pci_port_in_a_bond(void **state)
+{
+	(void)state;
+	struct machine_interface *members = machine_add_bond(BOND_MODE_8023AD);
+	machine_add_address("185.1.1.1", "bond0.7", "bond0.7");
+	be_connectx(&members[0], "0000:01:00.0");
+	members[1].whole = wish.cards = true;
+	assert_ports("pci:0000:01:00.0 af_xdp:eth1 ");
+	assert_falls_back("\nport = af_xdp:eth1", "the kernel needs it for the bond");
+	members[0].facts.bond.mode = members[1].facts.bond.mode = BOND_MODE_ACTIVEBACKUP;
+	assert_ports("af_xdp:eth0 af_xdp:eth1 ");
+	assert_falls_back("\nport = af_xdp:eth0", "the frames of a backup member");
+}
+
 static void cards_of_a_running_relay(void **state)
 {
 	(void)state;
@@ -505,6 +592,10 @@ int main(void)
 		ON_A_MACHINE(a_large_server_gets_more_than_16_workers),
 		ON_A_MACHINE(the_rss_plan_loads_the_workers_of_a_whole_nic_evenly),
 		ON_A_MACHINE(each_slower_port_type_has_its_reason),
+		ON_A_MACHINE(the_members_of_a_bond_become_ports),
+		ON_A_MACHINE(a_bond_whose_members_cannot_serve_says_why),
+		ON_A_MACHINE(a_connectx_keeps_its_interface_and_vlans),
+		ON_A_MACHINE(only_a_connectx_is_a_pci_port_in_a_bond),
 		ON_A_MACHINE(cards_of_a_running_relay),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
