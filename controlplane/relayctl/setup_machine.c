@@ -20,8 +20,9 @@ static bool is_key(const struct draft_line *line, const char *section, const cha
 static void vacate(struct draft_line *line)
 {
 	for (char *at = line->comment; *at != 0;) {
-		const size_t length = strcspn(at, "\n") + 1;
-		if (proposal_is_reason(at, length))
+		const size_t hint = proposal_hint_length(at);
+		const size_t length = hint ? hint : strcspn(at, "\n") + 1;
+		if (hint || proposal_is_reason(at, length))
 			memmove(at, at + length, strlen(at + length) + 1);
 		else
 			at += length;
