@@ -5,6 +5,7 @@
 #include "lib/net/address_text.h"
 #include "perf/generator/socket_endpoint.h"
 #include "perf/load/server_name.h"
+#include "perf/load/xdp.h"
 
 #include <err.h>
 #include <errno.h>
@@ -37,6 +38,8 @@ static const char usage[] =
 	"  --loss PERCENT         loss that a trial may have (0)\n"
 	"  --json FILE            write the result as JSON; - is standard output\n"
 	"  --plot FILE            draw loss and delay as SVG\n"
+	"  --relayctl COMMAND     runs relayctl on the server, for its workers' shares and its\n"
+	"                         NIC's drops; for example 'ssh root@HOST relayctl'\n"
 	"\n"
 	"  --video PERCENT        calls with video (25)\n"
 	"  --paired PERCENT       calls between two clients of the server (50)\n"
@@ -44,6 +47,7 @@ static const char usage[] =
 	"  --ipv6 PERCENT         calls by IPv6, if both families reach the server (20)\n"
 	"  --call-seconds S       length of a call, after which a new one begins (180)\n"
 	"\n"
+	"  --af-xdp INTERFACE     send and receive by AF_XDP on this NIC, for line rate; needs root\n"
 	"  --setup-rate N         new calls a second, at most (400)\n"
 	"  --threads N            threads that send and receive (one for each CPU)\n"
 	"  --from ADDRESS         an address of this machine to send from; repeatable\n"
@@ -59,7 +63,8 @@ static const struct option options[] = {{"secret-file", 1, NULL, 'S'}, {"user", 
 	{"json", 1, NULL, 'j'}, {"plot", 1, NULL, 'p'}, {"video", 1, NULL, 'v'},
 	{"paired", 1, NULL, '2'}, {"indications", 1, NULL, 'i'}, {"ipv6", 1, NULL, '6'},
 	{"call-seconds", 1, NULL, 'C'}, {"setup-rate", 1, NULL, 'r'}, {"threads", 1, NULL, 't'},
-	{"from", 1, NULL, 'f'}, {"help", 0, NULL, 'h'}, {"version", 0, NULL, 'V'}, {0}};
+	{"from", 1, NULL, 'f'}, {"af-xdp", 1, NULL, 'x'}, {"relayctl", 1, NULL, 'R'},
+	{"help", 0, NULL, 'h'}, {"version", 0, NULL, 'V'}, {0}};
 
 // Reads optarg as the value of an option.
 static double number(const char *name, double least, double most)
@@ -122,6 +127,9 @@ static void add_source(struct arguments *a)
 	if (net_address_parse(optarg, &address))
 		errx(USAGE, "--from %s: expected an IP address of this machine", optarg);
 	struct sockets_sources *sources = &a->sources[address.family == NET_IPV6];
+	for (unsigned i = 0; i < sources->count; i++)
+		if (net_address_equal(&address, &sources->addresses[i]))
+			return;
 	if (sources->count == SOCKETS_SOURCES_MAX)
 		errx(USAGE, "--from: expected at most %d addresses of a family",
 			SOCKETS_SOURCES_MAX);
@@ -151,6 +159,8 @@ static void take_option(struct arguments *a, int letter, const char *name)
 	case 'r': plan->setup_rate = whole(name, 10, 100000); break;
 	case 't': plan->engines = whole(name, 1, ARGUMENTS_THREADS_MAX); break;
 	case 'f': add_source(a); break;
+	case 'x': a->af_xdp = optarg; break;
+	case 'R': a->relayctl = optarg; break;
 	case 'V': a->version = true; break;
 	case 'h': fputs(usage, stdout); exit(0);
 	default: errx(USAGE, "relayload --help lists the options");
@@ -212,7 +222,49 @@ static unsigned default_threads(unsigned calls)
 {
 	cpu_set_t set;
 	const int cpus = sched_getaffinity(0, sizeof(set), &set) == 0 ? CPU_COUNT(&set) : 1;
-	return MIN((unsigned)MIN(cpus, ARGUMENTS_THREADS_MAX), howmany(calls, CALLS_PER_THREAD));
+	return MIN((unsigned)cpus, howmany(calls, CALLS_PER_THREAD));
+}
+
+// Kernel sockets need no uplink: only the result then lacks its figures.
+static void find_uplink(struct arguments *a)
+{
+	const struct uplink *uplink = &a->uplink;
+	const int error = uplink_find(a->plan.server, a->sources, &a->uplink);
+	for (unsigned i = 0; i < 2; i++)
+		a->plan.tagged[i] = uplink->routes[i].vlan != 0;
+	if (!a->af_xdp)
+		return;
+	if (error == -EXDEV)
+		errx(1, "--af-xdp: IPv4 and IPv6 reach the server by different NICs; name only one "
+			"of its addresses");
+	if (error)
+		errx(1, "--af-xdp: cannot read the route to the server: %s", strerror(-error));
+	if (!uplink->plain_ethernet)
+		errx(1,
+			"--af-xdp: the route to the server leaves by %s, which is no single "
+			"Ethernet "
+			"NIC; give one NIC an address and a route, or leave --af-xdp out",
+			uplink->name);
+	const unsigned named = if_nametoindex(a->af_xdp);
+	if (!named || (named != uplink->index && named != uplink->routes[0].index &&
+			      named != uplink->routes[1].index))
+		errx(1,
+			"--af-xdp %s: the route to the server leaves by %s; name that interface, "
+			"or "
+			"change the route",
+			a->af_xdp, uplink->name);
+}
+
+// With AF_XDP, each thread sends on a queue of its own.
+static void choose_threads(struct arguments *a)
+{
+	const unsigned queues = MIN(a->uplink.rx_queues, a->uplink.tx_queues),
+		       most = a->af_xdp ? MIN(queues, XDP_THREADS_MAX) : ARGUMENTS_THREADS_MAX;
+	if (a->plan.engines > most)
+		errx(USAGE, "--threads: expected at most %u with --af-xdp %s%s", most, a->af_xdp,
+			most == queues ? "; ethtool -L gives it more queues" : "");
+	if (!a->plan.engines)
+		a->plan.engines = MIN(most, default_threads(a->calls));
 }
 
 void arguments_parse(int argc, char **argv, struct arguments *a)
@@ -246,10 +298,10 @@ void arguments_parse(int argc, char **argv, struct arguments *a)
 		a->start = MIN(50, a->calls);
 	if (!plan->user)
 		plan->user = "relayload";
-	if (!plan->engines)
-		plan->engines = default_threads(a->calls);
 	plan->expiry = time(NULL) + a->time_limit + 3600;
 	while (optind < argc)
 		resolve(plan, argv[optind++]);
 	choose_families(a);
+	find_uplink(a);
+	choose_threads(a);
 }

@@ -15,6 +15,7 @@ static struct capacity_step summarise(
 		.dropped_here = trial->dropped_here,
 		.rate = (double)trial->sent / search->seconds,
 		.mbits = (double)trial->bytes * 8e-6 / search->seconds,
+		.wire_mbits = (double)trial->wire_bytes * 8e-6 / search->seconds,
 		.loss = 100 * (double)verdict_lost(trial) / (double)MAX(trial->sent, 1),
 		.p50_ms = (double)histogram_quantile(&trial->latency, 0.5) / ENGINE_MS,
 		.p99_ms = (double)histogram_quantile(&trial->latency, 0.99) / ENGINE_MS,

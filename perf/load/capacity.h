@@ -13,6 +13,7 @@ struct capacity_step {
 	unsigned calls, allocations, replaced;
 	uint64_t due, sent, lost, dropped_here; // packets
 	double rate, mbits;                     // packets and payload a second
+	double wire_mbits;                      // with all headers and Ethernet's gaps
 	double loss;                            // percent
 	double p50_ms, p99_ms;
 	enum verdict verdict;

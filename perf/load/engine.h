@@ -2,8 +2,8 @@
 // Keeps a number of calls up on a TURN server, and sends their packets at an exact rate.
 //
 // A call has two ends, each with a UDP port of its own. End 2n is a client of the server. End 2n +
-// 1 is another client, or a plain peer. A transport moves the datagrams: kernel sockets in
-// relayload, AF_XDP in the benchmark. One thread at a time uses an engine.
+// 1 is another client, or a plain peer. A transport moves the datagrams: kernel sockets
+// (sockets.h), AF_XDP (xdp.h), or DPDK in the benchmark. One thread at a time uses an engine.
 #pragma once
 
 #include "lib/net/address.h"
@@ -44,6 +44,7 @@ struct engine_plan {
 	unsigned tenants;     // that share the calls; tN has the secret SECRET-N. 0: none
 	struct mix mix;
 	bool only_uploads; // all packets are video from clients, at the rate of the whole calls
+	bool tagged[2];    // the frames of IPv4 and of IPv6 have a VLAN tag
 	unsigned engines;
 	unsigned setup_rate;   // calls/s, of all engines together
 	unsigned call_seconds; // in a trial, a call is replaced after so long
@@ -65,8 +66,9 @@ struct engine_trial {
 	uint64_t natural_rate;                      // packets/s of these calls in real life
 	uint64_t due, sent, received, dropped_here; // packets
 	uint64_t bytes;                             // of the payloads that were sent
-	struct engine_failure failure;              // the first
-	struct histogram latency;                   // ns
+	uint64_t wire_bytes;           // of their Ethernet frames, with preamble and gap
+	struct engine_failure failure; // the first
+	struct histogram latency;      // ns
 };
 
 // Makes engine `index` of the plan, for up to `room` calls. Ends the program without memory.

@@ -66,13 +66,50 @@ static void close_output(FILE *file, const char *path)
 		err(1, "cannot write %s", path);
 }
 
+static void read_relay(struct relay_counters *counters)
+{
+	if (!arguments.relayctl || arguments.plan.stop)
+		return;
+	const char *trouble = relay_counters_read(arguments.relayctl, counters);
+	if (trouble && !arguments.plan.stop)
+		warnx("--relayctl: the command %s; this trial lacks the relay's counters", trouble);
+}
+
+// Tries the command before the search, so that a wrong one costs no time.
+static void check_relayctl(void)
+{
+	struct relay_counters counters;
+	const char *trouble = relay_counters_read(arguments.relayctl, &counters);
+	if (trouble)
+		errx(1, "--relayctl: the command %s; check that \"%s -j workers\" works", trouble,
+			arguments.relayctl);
+}
+
+// Runs a trial between two readings of both machines' counters.
+static void measure(
+	struct shards *shards, struct engine_trial *trial, struct results_counters *counters)
+{
+	struct relay_counters relay = {0};
+	read_relay(&relay);
+	const uint64_t before = uplink_drops(&arguments.uplink);
+	shards_measure(shards, trial);
+	const uint64_t after = uplink_drops(&arguments.uplink);
+	read_relay(&counters->relay);
+	relay_counters_subtract(&counters->relay, &relay);
+	counters->nic_drops = after > before ? after - before : 0;
+	verdict_blame_nic(trial, counters->nic_drops, arguments.seconds);
+}
+
 static void search(struct results *results)
 {
-	struct shard *shards = shards_open(&arguments);
+	struct shards *shards = shards_open(&arguments);
 	struct engine_trial trial;
+	results->xdp_mode = shards_xdp_mode(shards);
 	results_print_head(stderr, &arguments);
 	while (results->search.next) {
-		shards_trial(shards, results->search.next, &trial);
+		shards_settle(shards, results->search.next, &trial);
+		if (!trial.failure.kind)
+			measure(shards, &trial, &results->counters[results->search.count]);
 		if (arguments.plan.stop)
 			break;
 		results_print_step(stderr, capacity_add(&results->search, &trial));
@@ -95,6 +132,8 @@ int main(int argc, char **argv)
 			.most = arguments.calls,
 			.seconds = arguments.seconds,
 			.tolerated = arguments.loss}};
+	if (arguments.relayctl)
+		check_relayctl();
 	allow_many_sockets();
 	catch_signals();
 	search(&results);

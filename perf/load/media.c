@@ -1,7 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Sends the packets of calls as browsers frame them, and counts those that arrive.
 #include "lib/wire/channel_data.h"
+#include "lib/wire/headers.h"
 #include "perf/load/private.h"
+
+// What Ethernet needs beside a frame's header: preamble, checksum and the gap to the next frame.
+enum { ETHERNET_OVERHEAD = 8 + 4 + 12 };
 
 // The first bytes of a payload. The rest is zero.
 struct stamp {
@@ -21,7 +25,18 @@ static uint64_t draw(struct engine *engine)
 	return engine->random * 0x2545F4914F6CDD1D;
 }
 
-static void send_indication(struct engine *engine, unsigned end, const struct net_endpoint *peer,
+// Sends a datagram, and returns the bytes that it takes on the wire.
+static size_t send_datagram(struct engine *engine, unsigned end, const struct net_endpoint *to,
+	const uint8_t *data, size_t length)
+{
+	const bool ipv6 = to->address.family == NET_IPV6;
+	engine->transport.send(engine->transport.context, end, to, data, length);
+	return length + HEADERS_UDP_LENGTH + (ipv6 ? HEADERS_IPV6_LENGTH : HEADERS_IPV4_LENGTH) +
+	       (engine->plan->tagged[ipv6] ? HEADERS_VLAN_LENGTH : 0) + HEADERS_ETHERNET_LENGTH +
+	       ETHERNET_OVERHEAD;
+}
+
+static size_t send_indication(struct engine *engine, unsigned end, const struct net_endpoint *peer,
 	const uint8_t *payload, size_t length)
 {
 	const uint64_t transaction[2] = {draw(engine), draw(engine)};
@@ -31,30 +46,25 @@ static void send_indication(struct engine *engine, unsigned end, const struct ne
 	stun_add_xor_address(&b, STUN_XOR_PEER_ADDRESS, peer);
 	stun_add(&b, STUN_DATA_ATTRIBUTE, payload, length);
 	stun_add_fingerprint(&b);
-	engine->transport.send(
-		engine->transport.context, end, end_server(engine, end), datagram, stun_finish(&b));
+	return send_datagram(engine, end, end_server(engine, end), datagram, stun_finish(&b));
 }
 
-static void send_stamped(struct engine *engine, unsigned end, struct stamp stamp)
+static size_t send_stamped(struct engine *engine, unsigned end, struct stamp stamp)
 {
 	static _Thread_local uint8_t datagram[CHANNEL_DATA_HEADER_LENGTH + MIX_PAYLOAD_MAX];
 	uint8_t *payload = datagram + CHANNEL_DATA_HEADER_LENGTH;
-	const struct engine_transport *transport = &engine->transport;
 	const struct call *call = &engine->calls[end / 2];
 	const unsigned other = 1 - end % 2;
 	stamp.rtp[0] = 0x80;
 	stamp.tag = call->tag[other];
 	memcpy(payload, &stamp, sizeof(stamp));
-	if (!end_is_client(engine, end)) {
-		transport->send(
-			transport->context, end, &call->address[other], payload, stamp.length);
-	} else if (call->kind.firefox[end % 2]) {
-		send_indication(engine, end, &call->address[other], payload, stamp.length);
-	} else {
-		channel_data_write_header(datagram, CALL_CHANNEL, stamp.length);
-		transport->send(transport->context, end, end_server(engine, end), datagram,
-			CHANNEL_DATA_HEADER_LENGTH + (size_t)stamp.length);
-	}
+	if (!end_is_client(engine, end))
+		return send_datagram(engine, end, &call->address[other], payload, stamp.length);
+	if (call->kind.firefox[end % 2])
+		return send_indication(engine, end, &call->address[other], payload, stamp.length);
+	channel_data_write_header(datagram, CALL_CHANNEL, stamp.length);
+	return send_datagram(engine, end, end_server(engine, end), datagram,
+		CHANNEL_DATA_HEADER_LENGTH + (size_t)stamp.length);
 }
 
 void media_send_probe(struct engine *engine, unsigned end)
@@ -84,7 +94,7 @@ void media_send(struct engine *engine, uint64_t now)
 	call->in_flight++;
 	engine->trial.sent++;
 	engine->trial.bytes += length;
-	send_stamped(engine, end,
+	engine->trial.wire_bytes += send_stamped(engine, end,
 		(struct stamp){.trial = engine->trial_number, .length = length, .time = now});
 }
 

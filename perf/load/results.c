@@ -5,6 +5,9 @@
 
 #include <inttypes.h>
 #include <jansson.h>
+#include <sys/param.h>
+
+enum { LINK_FULL_PERCENT = 99 };
 
 static const struct {
 	const char *name, *words;
@@ -19,6 +22,30 @@ static const struct {
 const char *results_verdict(enum verdict verdict)
 {
 	return verdicts[verdict].words;
+}
+
+// Returns a trial's rate as a part of the link's speed, in percent; 0 if that is not known.
+static double link_percent(const struct results *results, const struct capacity_step *step)
+{
+	const unsigned mbits = results->arguments->uplink.mbits;
+	return mbits ? 100 * step->wire_mbits / mbits : 0;
+}
+
+// Tells if a trial has filled the link, and needed more. A virtual NIC can exceed its stated speed,
+// so the best trial must lie within it.
+static bool is_link_full(const struct results *results, const struct capacity_step *step)
+{
+	const struct capacity_step *best = results->search.best;
+	const double needed =
+		link_percent(results, step) * (double)step->due / (double)MAX(step->sent, 1);
+	return best && link_percent(results, best) <= 101 && link_percent(results, best) >= 90 &&
+	       needed >= LINK_FULL_PERCENT;
+}
+
+static const struct results_counters *counters_of(
+	const struct results *results, const struct capacity_step *step)
+{
+	return &results->counters[step - results->search.steps];
 }
 
 // What has ended the search.
@@ -39,6 +66,12 @@ static struct limit limit_of(const struct results *results, char text[static VER
 			"calls", "The server carried all calls. Raise --calls to find its limit."};
 	if (step->failure.kind)
 		verdict_explain(&step->failure, text);
+	else if (is_link_full(results, step))
+		snprintf(text, VERDICT_TEXT_SIZE,
+			"This is line rate: %u calls fill this machine's link. The server may "
+			"carry "
+			"more on a faster link.",
+			step->calls);
 	else if (step->verdict == VERDICT_LOSS)
 		snprintf(text, VERDICT_TEXT_SIZE,
 			"The server or the network lost %.3g %% of the packets in the trial of %u.",
@@ -46,8 +79,9 @@ static struct limit limit_of(const struct results *results, char text[static VER
 	else
 		snprintf(text, VERDICT_TEXT_SIZE,
 			"relayload itself was the limit: this machine %s. The server may carry "
-			"more. Use a faster machine or link, or several machines at once.",
-			step->dropped_here ? "dropped packets" : "could not send in time");
+			"more. Use %s, or several machines at once.",
+			step->dropped_here ? "dropped packets" : "could not send in time",
+			results->xdp_mode ? "more queues and CPUs" : "--af-xdp, a faster machine");
 	return (struct limit){verdicts[step->verdict].name, text};
 }
 
@@ -73,10 +107,60 @@ void results_print_step(FILE *out, const struct capacity_step *step)
 		step->mbits, step->lost, step->p99_ms, results_verdict(step->verdict));
 }
 
+static void print_setup(FILE *out, const struct results *results)
+{
+	const struct arguments *arguments = results->arguments;
+	const struct engine_plan *plan = &arguments->plan;
+	fprintf(out, "\nrelayload %s, %u thread%s, ", results->version, plan->engines,
+		plan->engines == 1 ? "" : "s");
+	if (results->xdp_mode)
+		fprintf(out, "AF_XDP (%s)", results->xdp_mode);
+	else
+		fputs("kernel sockets", out);
+	if (arguments->uplink.driver[0])
+		fprintf(out, ", driver %s", arguments->uplink.driver);
+	fprintf(out, "\nTrials of %g s; %u %% video, %u %% paired, %u %% indications, %u %% IPv6\n",
+		arguments->seconds, plan->mix.video, plan->mix.paired, plan->mix.indications,
+		plan->mix.ipv6);
+}
+
+static void print_trial(FILE *out, const struct results *results, const char *title,
+	const struct capacity_step *step)
+{
+	const struct results_counters *counters = counters_of(results, step);
+	const struct uplink *uplink = &results->arguments->uplink;
+	fprintf(out, "\n%s: %u call%s\n", title, step->calls, step->calls == 1 ? "" : "s");
+	fprintf(out, "  rate          %.0f packets/s, %.1f Mbit/s on the wire", step->rate,
+		step->wire_mbits);
+	if (uplink->mbits)
+		fprintf(out, ", %.1f %% of %u Mbit/s", link_percent(results, step), uplink->mbits);
+	fprintf(out, "\n  lost          %" PRIu64 " of %" PRIu64 " packets\n", step->lost,
+		step->sent);
+	fprintf(out, "  delay         median %.2f ms, 99th percentile %.2f ms\n", step->p50_ms,
+		step->p99_ms);
+	fprintf(out, "  this machine  sent %.1f %% in time, dropped %" PRIu64,
+		100 * (double)step->sent / (double)MAX(step->due, 1), step->dropped_here);
+	if (uplink->index)
+		fprintf(out, "; its NIC dropped %" PRIu64, counters->nic_drops);
+	fputc('\n', out);
+	if (!counters->relay.workers)
+		return;
+	fprintf(out, "  relay's NICs  dropped %" PRIu64 "\n  its workers  ",
+		counters->relay.nic_drops);
+	for (unsigned i = 0; i < counters->relay.workers; i++)
+		fprintf(out, " %.1f", relay_counters_share(&counters->relay, i));
+	fputs(" % of the received packets\n", out);
+}
+
 void results_print_summary(FILE *out, const struct results *results)
 {
-	const struct capacity_step *best = results->search.best;
+	const struct capacity_step *best = results->search.best, *limit = results->search.limit;
 	char text[VERDICT_TEXT_SIZE];
+	print_setup(out, results);
+	if (best)
+		print_trial(out, results, "Highest trial that held", best);
+	if (limit && limit->sent)
+		print_trial(out, results, "Lowest trial that failed", limit);
 	if (best)
 		fprintf(out, "\n%u call%s %s: %.0f packets/s, %.1f Mbit/s.\n", best->calls,
 			best->calls == 1 ? "" : "s",
@@ -94,14 +178,40 @@ void results_print_summary(FILE *out, const struct results *results)
 
 // ---- JSON ----
 
-static json_t *pack_step(const struct capacity_step *step)
+static json_t *pack_relay(const struct relay_counters *relay)
 {
-	return json_pack("{si si si sI sI sI sI sf sf sf sf ss}", "calls", step->calls,
+	if (!relay->workers)
+		return json_null();
+	json_t *shares = json_array();
+	for (unsigned i = 0; i < relay->workers; i++)
+		json_array_append_new(shares, json_real(relay_counters_share(relay, i)));
+	return json_pack(
+		"{so sI}", "worker_shares", shares, "nic_drops", (json_int_t)relay->nic_drops);
+}
+
+static json_t *pack_step(const struct results *results, const struct capacity_step *step)
+{
+	const struct results_counters *counters = counters_of(results, step);
+	const struct uplink *uplink = &results->arguments->uplink;
+	return json_pack("{si si si sI sI sI sI sf sf sf sf ss sf so so so}", "calls", step->calls,
 		"allocations", step->allocations, "replaced_calls", step->replaced, "due",
 		(json_int_t)step->due, "sent", (json_int_t)step->sent, "lost",
 		(json_int_t)step->lost, "dropped_here", (json_int_t)step->dropped_here,
 		"packets_per_second", step->rate, "mbit_per_second", step->mbits, "p50_ms",
-		step->p50_ms, "p99_ms", step->p99_ms, "verdict", verdicts[step->verdict].name);
+		step->p50_ms, "p99_ms", step->p99_ms, "verdict", verdicts[step->verdict].name,
+		"wire_mbit_per_second", step->wire_mbits, "link_percent",
+		uplink->mbits ? json_real(link_percent(results, step)) : json_null(),
+		"nic_drops_here",
+		uplink->index ? json_integer((json_int_t)counters->nic_drops) : json_null(),
+		"relay", pack_relay(&counters->relay));
+}
+
+static json_t *pack_generator(const struct results *results)
+{
+	const struct uplink *uplink = &results->arguments->uplink;
+	return json_pack("{ss? ss? so}", "af_xdp", results->xdp_mode, "driver",
+		uplink->driver[0] ? uplink->driver : NULL, "link_mbit_per_second",
+		uplink->mbits ? json_integer(uplink->mbits) : json_null());
 }
 
 static json_t *pack_settings(const struct arguments *arguments)
@@ -124,12 +234,13 @@ void results_write_json(FILE *out, const struct results *results)
 			json_array_append_new(
 				addresses, json_string(net_endpoint_format(&server[i], text)));
 	for (unsigned i = 0; i < search->count; i++)
-		json_array_append_new(trials, pack_step(&search->steps[i]));
+		json_array_append_new(trials, pack_step(results, &search->steps[i]));
 	const struct limit limit = limit_of(results, text);
-	json_t *all = json_pack("{ss so so si ss ss si so}", "version", results->version, "server",
-		addresses, "settings", pack_settings(results->arguments), "calls",
-		search->best ? search->best->calls : 0, "limit", limit.name, "message",
-		limit.message, "allocations_left", results->left, "trials", trials);
+	json_t *all = json_pack("{ss so so so si ss ss si so}", "version", results->version,
+		"server", addresses, "settings", pack_settings(results->arguments), "generator",
+		pack_generator(results), "calls", search->best ? search->best->calls : 0, "limit",
+		limit.name, "message", limit.message, "allocations_left", results->left, "trials",
+		trials);
 	json_dumpf(all, out, JSON_INDENT(1) | JSON_REAL_PRECISION(9));
 	fputc('\n', out);
 	json_decref(all);

@@ -21,11 +21,11 @@ struct sockets {
 
 // Opens a socket at an address, and connects it unless `to` is NULL. Returns it, or -errno.
 static int open_socket(
-	const struct net_address *at, const struct net_endpoint *to, struct net_endpoint *local)
+	const struct net_endpoint *at, const struct net_endpoint *to, struct net_endpoint *local)
 {
 	struct sockaddr_storage storage;
 	struct sockaddr *address = (struct sockaddr *)&storage;
-	socklen_t length = socket_endpoint_write(&(struct net_endpoint){.address = *at}, &storage);
+	socklen_t length = socket_endpoint_write(at, &storage);
 	const int fd = socket(storage.ss_family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	if (fd < 0)
 		return -errno;
@@ -40,14 +40,19 @@ static int open_socket(
 	return fd;
 }
 
+int sockets_bind(const struct net_endpoint *at, struct net_endpoint *local)
+{
+	return open_socket(at, NULL, local);
+}
+
 int sockets_route(struct sockets_sources *sources, const struct net_endpoint *server)
 {
 	if (sources->count == 0)
 		sources->addresses[sources->count++] =
 			(struct net_address){.family = server->address.family};
 	for (unsigned i = 0; i < sources->count; i++) {
-		struct net_endpoint local = {0};
-		const int fd = open_socket(&sources->addresses[i], server, &local);
+		struct net_endpoint at = {.address = sources->addresses[i]}, local = {0};
+		const int fd = open_socket(&at, server, &local);
 		if (fd < 0)
 			return fd;
 		close(fd);
@@ -61,8 +66,8 @@ static int open_port(void *context, unsigned end, bool ipv6, struct net_endpoint
 	struct sockets *sockets = context;
 	const struct sockets_sources *sources = &sockets->sources[ipv6];
 	struct epoll_event event = {.events = EPOLLIN, .data.u32 = end};
-	const int on = 1,
-		  fd = open_socket(&sources->addresses[end / 2 % sources->count], NULL, local);
+	const struct net_endpoint at = {.address = sources->addresses[end / 2 % sources->count]};
+	const int on = 1, fd = sockets_bind(&at, local);
 	if (fd < 0)
 		return fd;
 	// Without RECVERR, the kernel hides that the queue of this machine's NIC has dropped a

@@ -16,6 +16,9 @@ struct sockets_sources {
 // Sends nothing. Returns 0 or -errno.
 int sockets_route(struct sockets_sources *sources, const struct net_endpoint *server);
 
+// Binds a UDP socket, and writes its address to *local. Returns the socket, or -errno.
+int sockets_bind(const struct net_endpoint *at, struct net_endpoint *local);
+
 // Makes a transport for `room` calls. It keeps `sources`: those of IPv4, then those of IPv6.
 struct engine_transport sockets_open(const struct sockets_sources sources[static 2], unsigned room);
 void sockets_close(struct engine_transport *transport);

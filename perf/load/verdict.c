@@ -3,11 +3,21 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <sys/param.h>
+
+// The kernel counts frames of protocols that it does not know as dropped, such as a switch's STP.
+enum { STRAY_DROPS_PER_SECOND = 10 };
 
 uint64_t verdict_lost(const struct engine_trial *trial)
 {
 	const uint64_t missing = trial->sent - trial->received;
 	return missing > trial->dropped_here ? missing - trial->dropped_here : 0;
+}
+
+void verdict_blame_nic(struct engine_trial *trial, uint64_t drops, double seconds)
+{
+	if ((double)drops > STRAY_DROPS_PER_SECOND * MAX(seconds, 1))
+		trial->dropped_here += MIN(drops, verdict_lost(trial));
 }
 
 enum verdict verdict_of(const struct engine_trial *trial, double tolerated)

@@ -17,6 +17,10 @@ enum verdict {
 // Counts the packets that were lost outside this machine.
 uint64_t verdict_lost(const struct engine_trial *trial);
 
+// Counts missing packets as dropped by this machine, as far as the `drops` of its NIC in a trial of
+// so many seconds explain them.
+void verdict_blame_nic(struct engine_trial *trial, uint64_t drops, double seconds);
+
 // Judges a trial that may lose `tolerated` percent of its packets.
 enum verdict verdict_of(const struct engine_trial *trial, double tolerated);
 

@@ -105,7 +105,8 @@ controlplane_c := $(filter-out controlplane/main.c controlplane/relayctl/% contr
 endpoint_c := $(wildcard $(patsubst %,endpoint/%/*.c,core io lan contact session behaviour agent punch paths portmap quality group phone relaymap netcheck transfer mesh stream mail quic account engine messages client)) \
 	$(patsubst %,endpoint/voice/%.c,arrivals echo echo_filter echo_search encode playout receiver spectrum timescale) endpoint/reasons.c
 relaycall_c := $(filter-out endpoint/relaycall/relaycall.c $(endpoint_c),$(wildcard endpoint/relaycall/*.c endpoint/voice/*.c))
-relayload_c := $(filter-out perf/load/main.c,$(wildcard perf/load/*.c)) $(patsubst %,perf/generator/%.c,socket_endpoint turn_request)
+relayload_c := $(filter-out perf/load/main.c %.bpf.c,$(wildcard perf/load/*.c)) controlplane/machine/netlink.c \
+	$(patsubst %,perf/generator/%.c,flow_frames socket_endpoint turn_request)
 bpf_c := $(wildcard ebpf/*.bpf.c)
 
 # Prints one short line in place of the command that follows. V=1 prints the command, and make -s prints neither.
@@ -125,6 +126,7 @@ client: $(OUT)/bin/relaycall $(OUT)/lib/$(libendpoint)
 $(OUT)/obj/dataplane/%.o $(OUT)/obj/ebpf/%.o: CFLAGS += $(DATAPLANE_CPU) $(DPDK_CFLAGS)
 # ebpf/embed.c takes them in with .incbin, which no compiler lists as a dependency.
 $(OUT)/obj/ebpf/embed.o: $(bpf_objects)
+$(OUT)/obj/perf/load/xdp_program.o: build/obj/perf/load/xdp_program.bpf.o
 $(OUT)/obj/controlplane/front/page.o: build/obj/controlplane/front/page.http
 
 # Objects made with one BLAKE3 do not fit those made with the other: this file changes when a choice does.
@@ -239,7 +241,7 @@ $(OUT)/bin/relaycall: $(OUT)/obj/endpoint/relaycall/relaycall.o $(OUT)/relaycall
 
 $(OUT)/bin/relayload: $(OUT)/obj/perf/load/main.o $(OUT)/relayload.a $(OUT)/client.a
 	@mkdir -p $(@D)
-	$(call show,LD)$(CC) $(LDFLAGS) -o $@ $^ -ljansson -lm $(CLIENT_LIBS)
+	$(call show,LD)$(CC) $(LDFLAGS) -o $@ $^ $(BPF_LIBS) -lmnl -ljansson -lm $(CLIENT_LIBS)
 
 # The table of configuration keys as JSON, for scripts/config-pages. It is not installed.
 $(OUT)/config-schema: $(OUT)/obj/scripts/config-pages.d/schema.o $(OUT)/lib.a
