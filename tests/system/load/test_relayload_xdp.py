@@ -106,8 +106,9 @@ def _():
     expect("datagrams of the kernel", kernel_datagrams(), datagrams)
     expect("generator", result["generator"], {"af_xdp": "copy", "driver": "veth", "link_mbit_per_second": 10000})
 
-    # The interface also counts the requests: 45 allocations have 8 of 200 bytes at most.
-    seen = now["bytes"] - wire["bytes"] + 24 * (now["packets"] - wire["packets"])
+    # If its other end has XDP, a veth counts IP packets, and Ethernet adds 38 bytes to each.
+    # It also counts the requests: each of the 45 allocations has 8 of 200 bytes at most.
+    seen = now["bytes"] - wire["bytes"] + 38 * (now["packets"] - wire["packets"])
     told = sum(trial["wire_mbit_per_second"] for trial in result["trials"]) * 1e6 / 8
     assert 0 < told <= seen <= told + 45 * 8 * 200 * len(result["trials"]), (told, seen)
     assert abs(first["link_percent"] - first["wire_mbit_per_second"] / 100) < 1e-6, first
