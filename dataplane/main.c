@@ -5,10 +5,12 @@
 
 #include "dataplane/port/eal.h"
 #include "dataplane/port/fallback.h"
+#include "dataplane/port/port_kernel.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/sink_sockets.h"
 #include "dataplane/server/progress.h"
 #include "dataplane/server/privileges.h"
+#include "dataplane/server/reopen.h"
 #include "dataplane/server/say.h"
 #include "dataplane/server/serve.h"
 #include "lib/sandbox/watchdog.h"
@@ -185,15 +187,31 @@ static void warn_of_fallbacks(const struct program *program)
 	}
 }
 
-// 0, or the first port that cannot be made now.
+// Returns 0, or the failure of a port that keeps the relay from starting now. A missing interface
+// does not, if another port can open.
 static int check_ports(struct program *program)
 {
 	const struct config *config = &program->fallback.config;
-	int result = 0;
+	char error[PORT_ERROR_SIZE];
+	int first = 0;
+	bool any = false;
 	fallback_choose(program->config, &program->fallback);
-	for (unsigned i = 0; result == 0 && i < config->dataplane.port_count; i++)
-		result = port_check(&config->dataplane.ports[i], program->error);
-	return result;
+	for (unsigned i = 0; i < config->dataplane.port_count; i++) {
+		const int result = port_check(&config->dataplane.ports[i], error);
+		const bool fatal =
+			result != 0 && !(port_may_come(result) && reopen_is_possible(config) &&
+					       port_sits_on_interface(&config->dataplane.ports[i]));
+		any |= result == 0;
+		if (fatal || (result != 0 && first == 0)) {
+			snprintf(program->error, sizeof(program->error), "%s", error);
+			first = result;
+		}
+		if (fatal)
+			return result;
+	}
+	if (any)
+		program->error[0] = '\0';
+	return any ? 0 : first;
 }
 
 // An interface may come late: a card that is slow, a VLAN or tunnel that another service makes. A
@@ -207,8 +225,7 @@ static int wait_for_interfaces(struct program *program)
 	for (;;) {
 		program->error[0] = '\0';
 		int result = check_ports(program);
-		bool may_change = result == -ENODEV || result == -ENETDOWN;
-		if (!may_change || dataplane_now_ms() >= end)
+		if (!port_may_come(result) || dataplane_now_ms() >= end)
 			return result;
 		if (strcmp(said, program->error) != 0) {
 			dataplane_say(LOG_WARNING, "%s. Waiting for it", program->error);

@@ -203,11 +203,12 @@ static void warn_of_tap(const struct api_port *port, struct warnings *warnings)
 	if (port->has_exception & API_TAP_AWAY)
 		status_warn(warnings,
 			"port %.63s carries nothing, because its NIC was reset or is missing: the "
-			"relay "
-			"takes it when it is back; if it stays away, see the log of "
-			"relay-dataplane, "
-			"and check with \"dpdk-devbind.py -s\" that it is bound to vfio-pci",
-			port->name);
+			"relay takes it when it is back; if it stays away, see the log of "
+			"relay-dataplane, and check %s",
+			port->name,
+			port->has_exception & API_TAP
+				? "with \"dpdk-devbind.py -s\" that it is bound to vfio-pci"
+				: "with \"ip link\" that it is up");
 	if (port->has_exception & API_TAP_MTU_MEMORY)
 		status_warn(warnings,
 			"port %.63s has set the MTU of %.15s back, because larger buffers do not "

@@ -144,6 +144,11 @@ int port_check(const struct config_port *config, char error[static PORT_ERROR_SI
 	return port_sits_on_interface(config) ? port_kernel_check(&port, error) : 0;
 }
 
+bool port_may_come(int result)
+{
+	return result == -ENODEV || result == -ENETDOWN;
+}
+
 void port_forget_program(struct port *port)
 {
 	port->steering = STEER_HANDLES_NONE;
@@ -383,6 +388,31 @@ void port_close(struct port *port)
 	if (port->config->type == CONFIG_PORT_RING)
 		port_rings_free(port->device);
 	port->device[0] = '\0';
+}
+
+void port_put_away(struct port *port)
+{
+	const struct steer_handles steering = port->steering;
+	const struct steer_guard guard = port->guard;
+	const struct steer_kept kept = port->kept;
+	port_forget_program(port);
+	port_close(port);
+	port->steering = steering;
+	port->guard = guard;
+	port->kept = kept;
+	port->away = true;
+	if (!port_sits_on_interface(port->config))
+		return;
+	for (unsigned q = 0; q < PORT_QUEUES_MAX; q++) {
+		wake_by(&port->wake[q], -1);
+		port->stall[q] = (struct stall){0};
+		port->packet_ring[q] = (struct packet_ring){0};
+	}
+	port->has_kernel = true;
+	port->interface_index = 0;
+	if (!port->kernel_interface[0])
+		snprintf(port->kernel_interface, sizeof(port->kernel_interface), "%.15s",
+			port->config->target);
 }
 
 void port_inherit(struct port *port, struct port *before)

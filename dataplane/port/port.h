@@ -76,7 +76,8 @@ struct port {
 	uint8_t mtu_fault;   // why the TAP's MTU was set back: one of enum api_tap, or 0
 	uint32_t frame_size; // bytes of one frame in the AF_PACKET rings
 	bool made, started;
-	// True while a pci port's NIC is reset or missing. Only server/recovery.h uses its device.
+	// True while the NIC is reset or missing. Only server/recovery.h uses a pci port's device
+	// then.
 	bool away;
 	char warning[INTERFACE_TEXT_SIZE]; // a warning about the interface or NIC; "": none
 	struct multicast multicast;        // the multicast groups that a pci port's NIC receives
@@ -102,8 +103,10 @@ struct port {
 };
 
 // Checks that the port's interface exists and is usable, before DPDK starts. Returns 0, or a
-// negative errno and a message. -ENODEV and -ENETDOWN may be temporary.
+// negative errno and a message.
 int port_check(const struct config_port *config, char error[static PORT_ERROR_SIZE]);
+// Tells if port_check has failed only because the interface is missing or down.
+bool port_may_come(int result);
 // Creates the ethdev of one configured port. Returns 0, or a negative errno and a message. Before
 // the call:
 // - Zero *port, and then set `sleeps`, `may_lock` and `without_program`.
@@ -121,6 +124,8 @@ uint64_t port_ring_drops(struct port *port);
 
 // Closes the port. Also accepts a port that is already closed or was never created.
 void port_close(struct port *port);
+// Closes the port and marks it as away. It keeps its steering program.
+void port_put_away(struct port *port);
 // Moves the BPF steering program and its maps from the old port `before` to its replacement `port`.
 // Call it before closing the old port.
 void port_inherit(struct port *port, struct port *before);

@@ -67,15 +67,9 @@ bool port_bifurcated_follow_macs(struct port *port)
 int port_bifurcated_prepare(
 	struct port *port, enum config_port_type type, const struct steer_config *config)
 {
-	const bool xdp = type == CONFIG_PORT_AF_XDP;
 	char foreign[STEER_NAME_SIZE];
 	// A dataplane that was killed after a fallback has left its program on the interface.
 	steer_detach_stale(port->config->kernel, foreign);
 	steer_tc_detach(port->config->kernel);
-	int result = steer_load_spare(xdp, config, &port->steering, &port->kept);
-	if (result == 0 && xdp)
-		result = steer_guard_open_program(port->kept.program, &port->guard);
-	if (result)
-		steer_kept_close(&port->kept);
-	return result;
+	return port_load_spare(port, type, config);
 }

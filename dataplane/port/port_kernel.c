@@ -218,6 +218,27 @@ int port_kernel_steer(
 	return result < 0 ? fail_steer(error, port, result, foreign) : 0;
 }
 
+int port_kernel_prepare(
+	struct port *port, const struct steer_config *config, char error[static PORT_ERROR_SIZE])
+{
+	if (port->without_program || port->inherits)
+		return 0;
+	const int result = port_load_spare(port, port->config->type, config);
+	return result ? fail_steer(error, port, result, "") : 0;
+}
+
+int port_load_spare(
+	struct port *port, enum config_port_type type, const struct steer_config *config)
+{
+	const bool xdp = type == CONFIG_PORT_AF_XDP;
+	int result = steer_load_spare(xdp, config, &port->steering, &port->kept);
+	if (result == 0 && xdp)
+		result = steer_guard_open_program(port->kept.program, &port->guard);
+	if (result)
+		steer_kept_close(&port->kept);
+	return result;
+}
+
 int port_kernel_explain(const struct port *port, const struct rte_mempool *pool, int result,
 	char error[static PORT_ERROR_SIZE])
 {

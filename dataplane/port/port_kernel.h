@@ -23,3 +23,10 @@ int port_kernel_steer(
 // `result` is the driver's error, and is returned.
 int port_kernel_explain(const struct port *port, const struct rte_mempool *pool, int result,
 	char error[static PORT_ERROR_SIZE]);
+// For a port that is away at the start: loads its steering program, while the process still may.
+int port_kernel_prepare(
+	struct port *port, const struct steer_config *config, char error[static PORT_ERROR_SIZE]);
+// Loads the steering program of a port of `type` into *port, and attaches it nowhere. Returns 0 or
+// a negative errno.
+int port_load_spare(
+	struct port *port, enum config_port_type type, const struct steer_config *config);

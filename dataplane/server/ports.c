@@ -7,6 +7,7 @@
 #include "dataplane/port/lasting.h"
 #include "dataplane/port/nic_queues.h"
 #include "dataplane/port/port_error.h"
+#include "dataplane/port/port_kernel.h"
 #include "dataplane/port/port_pci.h"
 #include "dataplane/port/scrub.h"
 #include "dataplane/server/dataplane.h"
@@ -15,6 +16,7 @@
 #include "dataplane/server/privileges.h"
 #include "dataplane/server/progress.h"
 #include "dataplane/server/queues.h"
+#include "dataplane/server/reopen.h"
 #include "dataplane/server/say.h"
 #include "dataplane/server/tap_settings.h"
 #include "dataplane/steering/steering.h"
@@ -57,13 +59,17 @@ struct port ports_blank(const struct dataplane *dataplane)
 // that is missing, or one that the previous dataplane had. Any other failure is for the operator.
 static bool may_be_away(const struct dataplane *dataplane, const struct port *port)
 {
+	char error[PORT_ERROR_SIZE];
+	unsigned others = dataplane->config->dataplane.port_count - 1;
+	for (unsigned p = 0; p < dataplane->port_count; p++)
+		others -= dataplane->ports[p].away;
+	if (port_sits_on_interface(port->config))
+		return others > 0 && reopen_is_possible(dataplane->config) &&
+		       (dataplane->earlier || port_may_come(port_check(port->config, error)));
 	if (port->config->type != CONFIG_PORT_PCI || port->config->bifurcated)
 		return false;
 	if (dataplane->earlier)
 		return true;
-	unsigned others = dataplane->config->dataplane.port_count - 1;
-	for (unsigned p = 0; p < dataplane->port_count; p++)
-		others -= dataplane->ports[p].away;
 	return others > 0 &&
 	       (port_pci_is_missing(port) ||
 		       (lasting_inherited() && interface_index(port->kernel_interface) > 0));
@@ -75,13 +81,12 @@ static int go_on_without(const struct dataplane *dataplane, struct port *port, i
 {
 	if (result == 0 || !may_be_away(dataplane, port))
 		return result;
-	if (port_pci_is_missing(port))
+	if (port->config->type == CONFIG_PORT_PCI && port_pci_is_missing(port))
 		port_fail(
 			error, port, result, "this machine has no such PCI device (\"lspci -D\")");
 	dataplane_say(LOG_WARNING, "%s. Serving without this port until its NIC is there", error);
 	error[0] = '\0';
-	port_close(port);
-	port->away = true;
+	port_put_away(port);
 	return 0;
 }
 
@@ -90,6 +95,8 @@ static void assume_nic(struct port *port, const struct port *earlier)
 {
 	if (!earlier) {
 		rte_eth_random_addr(port->mac);
+		if (port_sits_on_interface(port->config))
+			port->queues = 1; // all buffers are made anew when it comes
 		return;
 	}
 	memcpy(port->mac, earlier->mac, sizeof(port->mac));
@@ -216,6 +223,8 @@ int ports_start(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_S
 		tell("opening the port of", port->config);
 		int result = port->away ? 0 : port_start(port, &steer, error);
 		result = go_on_without(dataplane, port, result, error);
+		if (result == 0 && port->away && port_sits_on_interface(port->config))
+			result = port_kernel_prepare(port, &steer, error);
 		if (result == 0)
 			result = next_hops_port(
 				dataplane->next_hops, port->index, port->kernel_interface);
@@ -247,8 +256,9 @@ void ports_keep_tables(struct dataplane *dataplane)
 {
 	for (unsigned p = 0; p < dataplane->port_count; p++) {
 		struct port *port = &dataplane->ports[p];
-		const int result =
-			port->card ? nic_queues_keep(port->config->target, port->queues) : 0;
+		const int result = port->card && !port->away
+					   ? nic_queues_keep(port->kernel_interface, port->queues)
+					   : 0;
 		if (result > 0)
 			dataplane_say(LOG_NOTICE,
 				"port %s: the NIC's RSS table was changed, and led to queues that "

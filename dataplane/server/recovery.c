@@ -191,12 +191,12 @@ enum recovery_need recovery_tick(struct dataplane *dataplane, uint64_t now_ms)
 		return recovery->done ? end_attempt(dataplane, now_ms) : RECOVERY_FINE;
 	if (now_ms >= recovery->fallback_ms) {
 		recovery->fallback_ms = now_ms + FALLBACK_LOOK_MS;
-		if (port_fallback_is_due(dataplane) && dataplane_may_reopen(dataplane))
+		if (port_fallback_is_due(dataplane) && reopen_is_possible(dataplane->config))
 			return RECOVERY_NEEDS_BUFFERS;
 	}
 	for (unsigned i = 1; now_ms >= recovery->next_ms && i <= dataplane->port_count; i++) {
 		struct port *port = &dataplane->ports[(recovery->last + i) % dataplane->port_count];
-		if (port->away) {
+		if (port->away && port->config->type == CONFIG_PORT_PCI) {
 			begin_attempt(dataplane, port, now_ms);
 			break;
 		}

@@ -22,11 +22,11 @@ enum {
 	PAUSE_MS = 100,
 };
 
-bool dataplane_may_reopen(const struct dataplane *dataplane)
+bool reopen_is_possible(const struct config *config)
 {
-	for (unsigned p = 0; p < dataplane->port_count; p++)
-		if (!port_sits_on_interface(dataplane->ports[p].config) &&
-			dataplane->ports[p].config->type != CONFIG_PORT_PCI)
+	for (unsigned p = 0; p < config->dataplane.port_count; p++)
+		if (!port_sits_on_interface(&config->dataplane.ports[p]) &&
+			config->dataplane.ports[p].type != CONFIG_PORT_PCI)
 			return false;
 	return true;
 }

@@ -9,7 +9,8 @@
 
 // Returns true if all ports are kernel interfaces or NICs. Others have a far end that would see
 // them go.
-bool dataplane_may_reopen(const struct dataplane *dataplane);
-// Main lcore, while the workers run and recovery_is_busy is false. A pci port that fails is left
-// away. 0, or -errno and a message: then no port is open.
+bool reopen_is_possible(const struct config *config);
+// Main lcore, while the workers run and recovery_is_busy is false. A port that fails is left
+// away, unless it is the last one on a kernel interface. 0, or -errno and a message: then no port
+// is open.
 int dataplane_reopen(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_SIZE]);

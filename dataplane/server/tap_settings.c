@@ -49,7 +49,8 @@ static uint8_t find_obstacle(struct dataplane *dataplane, struct port *port, uin
 	char reason[static REASON_SIZE])
 {
 	// All ports share their buffers, and one of AF_XDP must fit into a page.
-	if (!dataplane_may_reopen(dataplane) || ports_include(dataplane, CONFIG_PORT_AF_XDP)) {
+	if (!reopen_is_possible(dataplane->config) ||
+		ports_include(dataplane, CONFIG_PORT_AF_XDP)) {
 		snprintf(reason, REASON_SIZE, "it needs all ports to be pci or af_packet");
 		return API_TAP_MTU_PORT;
 	}

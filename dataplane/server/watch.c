@@ -6,6 +6,7 @@
 
 #include "dataplane/port/eal.h"
 #include "dataplane/port/interface.h"
+#include "dataplane/port/port_kernel.h"
 #include "dataplane/port/port_pci.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/ports.h"
@@ -49,29 +50,30 @@ static void watch_workers(struct watch *watch, const struct dataplane *dataplane
 
 // ---- interfaces ----
 
-// The first port whose interface is another one than when it was opened; NULL: none.
-static const struct port *find_changed(const struct dataplane *dataplane)
+// Tells if the port's interface is another one than when it was opened, or is gone.
+static bool has_changed(const struct port *port)
 {
-	for (unsigned p = 0; p < dataplane->port_count; p++) {
-		const struct port *port = &dataplane->ports[p];
-		if (port->interface_index &&
-			interface_index(port->kernel_interface) != port->interface_index)
-			return port;
-	}
-	return NULL;
+	return port->interface_index &&
+	       interface_index(port->kernel_interface) != port->interface_index;
 }
 
-// Ports share their buffers and are opened together, so all interfaces have to be there.
+// All ports are opened together. One whose interface is missing or down is away afterwards.
 static bool all_can_open(const struct dataplane *dataplane)
 {
 	char error[PORT_ERROR_SIZE];
+	bool any = false;
 	if (recovery_is_busy(&dataplane->recovery))
 		return false;
-	for (unsigned p = 0; p < dataplane->port_count; p++)
-		if (port_check(dataplane->ports[p].config, error) != 0 ||
-			port_pci_health(&dataplane->ports[p]) == PORT_RECOVERING)
+	for (unsigned p = 0; p < dataplane->port_count; p++) {
+		const struct port *port = &dataplane->ports[p];
+		const int result = port_check(port->config, error);
+		const bool may_lack = port_sits_on_interface(port->config) &&
+				      (port_may_come(result) || port->away);
+		if ((result != 0 && !may_lack) || port_pci_health(port) == PORT_RECOVERING)
 			return false;
-	return true;
+		any |= result == 0;
+	}
+	return any;
 }
 
 // false: the ports were closed and could not be opened again.
@@ -94,35 +96,53 @@ static bool open_again(struct dataplane *dataplane)
 	return true;
 }
 
-static bool watch_interfaces(struct watch *watch, struct dataplane *dataplane)
+static bool watch_interface(struct watch *watch, struct dataplane *dataplane, unsigned p)
 {
-	const struct port *port = find_changed(dataplane);
-	bool may_reopen = dataplane_may_reopen(dataplane);
-	if (!port) {
-		watch->told = false;
+	char error[PORT_ERROR_SIZE];
+	const struct port *port = &dataplane->ports[p];
+	struct watch_interface *own = &watch->interfaces[p];
+	const bool changed = has_changed(port), may_reopen = reopen_is_possible(dataplane->config);
+	if (!changed && !(port->away && port_sits_on_interface(port->config))) {
+		*own = (struct watch_interface){0};
 		return true;
 	}
-	if (!watch->told)
+	if (changed && !own->told)
 		dataplane_say(LOG_WARNING, "port %s: its interface was deleted; %s", port->name,
 			may_reopen ? "waiting until the interface exists again"
 				   : "restart relay-dataplane when the interface exists again");
-	watch->told = true;
-	if (!may_reopen || !all_can_open(dataplane))
+	own->told = true;
+	if (port_check(port->config, error) != 0) {
+		own->pause = 0;
 		return true;
-	watch->told = false;
+	}
+	if (!may_reopen || watch->looks - own->tried < own->pause || !all_can_open(dataplane))
+		return true;
+	// Each attempt stops the other ports for a moment.
+	own->tried = watch->looks;
+	own->pause = RTE_MIN(4 * own->pause + 1, (unsigned)WATCH_PAUSE_LOOKS_MAX);
+	own->told = false;
 	return open_again(dataplane);
+}
+
+static bool watch_interfaces(struct watch *watch, struct dataplane *dataplane)
+{
+	for (unsigned p = 0; p < dataplane->port_count; p++)
+		if (!watch_interface(watch, dataplane, p))
+			return false;
+	return true;
 }
 
 // ---- AF_XDP sockets ----
 
-// A port with a dead socket; NULL: none. Each socket is looked at.
+// A port with a dead socket; NULL: none. Each socket is looked at. A deleted interface is for
+// watch_interfaces.
 static struct port *find_dead(struct dataplane *dataplane)
 {
 	struct port *found = NULL;
 	for (unsigned p = 0; p < dataplane->port_count; p++) {
 		struct port *port = &dataplane->ports[p];
 		for (uint16_t q = 0; q < port->queues; q++)
-			if (stall_look(&port->stall[q]))
+			if (stall_look(&port->stall[q]) && !has_changed(port))
 				found = port;
 	}
 	return found;
@@ -132,12 +152,10 @@ static bool watch_sockets(struct watch *watch, struct dataplane *dataplane, uint
 {
 	struct port *port = find_dead(dataplane);
 	bool soon = watch->reopened_ms && now_ms - watch->reopened_ms < WATCH_REOPEN_MS;
-	if (!port || soon || !dataplane_may_reopen(dataplane))
+	if (!port || soon || !reopen_is_possible(dataplane->config))
 		return true;
-	// Nothing can be sent through an interface that was deleted: watch_interfaces does what is
-	// to be done. Without a cable opening does not help.
-	if (find_changed(dataplane) || !interface_has_carrier(port->kernel_interface) ||
-		!all_can_open(dataplane))
+	// Without a cable, opening does not help.
+	if (!interface_has_carrier(port->kernel_interface) || !all_can_open(dataplane))
 		return true;
 	dataplane_say(LOG_ERR,
 		"port %s: the kernel no longer accepts packets from this port; opening it again",
@@ -155,7 +173,7 @@ static bool watch_resets(struct dataplane *dataplane, uint64_t now_ms)
 	const enum recovery_need need = recovery_tick(dataplane, now_ms);
 	if (need != RECOVERY_NEEDS_BUFFERS)
 		return need == RECOVERY_FINE;
-	if (!dataplane_may_reopen(dataplane)) {
+	if (!reopen_is_possible(dataplane->config)) {
 		dataplane_say(LOG_ERR, "packet buffers are lost; start relay-dataplane again");
 		return false;
 	}

@@ -7,6 +7,7 @@ it by themselves. The relay opens the port again, and the calls go on.
     client ---- r0 relay r1 ---- peer: this wire is taken away, with its interfaces, and laid anew
 """
 import itertools
+import json
 import os
 import pathlib
 import subprocess
@@ -86,6 +87,26 @@ def again():
     expect("warnings", lab.status()["warnings"], [])
     buffers = lab.status()
     expect("packet buffers are back", buffers["buffers_free"] > buffers["buffers_total"] / 4, True)
+
+
+@check("the relay starts without an interface, and takes it when it comes", coturn="has no ports")
+def late():
+    def received():
+        return json.loads(lab.relayctl("-j", "ports").stdout)[1]["rx_packets"]
+
+    def warns():
+        return "r1 carries nothing" in lab.relayctl("-j", "status").stdout
+    ip("relay", "link", "del", "r1")
+    lab.shell("lab_controlplane_stop TERM; lab_stop dataplane INT; lab_dataplane_start; lab_controlplane_start")
+    lab.wait_for(warns, 15, lab.status)
+    one = lab.client()
+    expect("Allocate by the other port", one.allocate().code, 0)
+    lay_peer_wire()
+    lab.wait_for(lambda: not warns(), 15, lab.status)
+    peer = lab.udp("peer", lab.PEER4)
+    expect("ChannelBind", one.bind(0x4000, endpoint(peer)).code, 0)
+    expect("the call", works(one, peer, 15), True)
+    assert received() > 0, "the peer's packets came through the kernel"
 
 
 lab.run_checks()
