@@ -2,7 +2,8 @@
 // Chooses the CPUs of the dataplane's threads, for proposal.c. It does no I/O.
 //
 // The choice follows from three properties of the dataplane:
-// - All packet buffers lie on the NUMA node of the main thread, called the buffer node here.
+// - The shared tables lie on the NUMA node of the main thread, and so do the packet buffers of the
+//   workers there. That is called the buffer node here.
 // - Each worker serves all ports, and gets an equal share of the packets.
 // - The main thread mostly sleeps, so it can run on the SMT sibling of a worker.
 //

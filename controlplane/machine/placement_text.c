@@ -76,7 +76,7 @@ static void write_buffers(const struct placement *placement, FILE *out)
 	const uint64_t nics = placement_nic_nodes(placement);
 	const bool has_several = (nics & (nics - 1)) != 0;
 
-	fprintf(out, "# All packet buffers are on node %u, with the main thread.", placement->node);
+	fprintf(out, "# The shared tables are on node %u, with the main thread.", placement->node);
 	if (has_several)
 		fputs(" Each worker serves all NICs, so the packets of a NIC on another node cross "
 		      "between nodes. NICs on one node would be faster.",
@@ -142,10 +142,34 @@ static void write_reserve(
 	fputs(".\n", out);
 }
 
+static unsigned workers_on(const struct placement *placement, unsigned node)
+{
+	unsigned count = 0;
+	for (unsigned i = 1; i < placement->core_count; i++)
+		count += placement->topology->cpus[placement->cores[i]].node == node;
+	return count;
+}
+
+// Workers on another node take their buffers and tables from that node, if it has pages.
+static void write_worker_pages(
+	const struct placement *placement, unsigned node, unsigned pages, FILE *out)
+{
+	const unsigned workers = workers_on(placement, node);
+	if (node == placement->node || workers == 0 || !placement->topology->nodes[node].has_memory)
+		return;
+	const unsigned share = pages * workers / (placement->core_count - 1) + DRIVER_PAGES;
+	fprintf(out,
+		"# The workers on NUMA node %u keep their packets there if it has %u free pages.",
+		node, share);
+	write_reserve(placement, node, share, out);
+}
+
 static void write_driver_pages(
 	const struct placement *placement, const struct placement_nic *nic, FILE *out)
 {
-	if (!nic->whole || nic->node < 0 || (unsigned)nic->node == placement->node)
+	if (!nic->whole || nic->node < 0 || (unsigned)nic->node == placement->node ||
+		(workers_on(placement, (unsigned)nic->node) > 0 &&
+			placement->topology->nodes[nic->node].has_memory))
 		return;
 	fprintf(out, "# The DPDK driver of %s also needs %d free pages on NUMA node %d.", nic->name,
 		DRIVER_PAGES, nic->node);
@@ -171,6 +195,8 @@ void placement_text_hugepages(const struct placement *placement, unsigned pages,
 		"%u.",
 		pages, placement->node);
 	write_reserve(placement, placement->node, pages, out);
+	for (unsigned node = 0; node < TOPOLOGY_NODES_MAX; node++)
+		write_worker_pages(placement, node, pages, out);
 	for (unsigned i = 0; i < placement->nic_count; i++)
 		write_driver_pages(placement, &placement->nics[i], out);
 }

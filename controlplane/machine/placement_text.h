@@ -14,7 +14,8 @@
 		"The kernel does not tell the NUMA node of ", "All packet buffers are on node ",   \
 		"One CPU for the main thread, then one for each worker",                           \
 		"The relay uses hugepages, which are faster, if ", "The DPDK driver of ",          \
-		"has no memory, so the relay gets no hugepages"
+		"has no memory, so the relay gets no hugepages", "The shared tables are on node ", \
+		" keep their packets there if "
 
 // Writes the comments that explain how the cores limit the number of workers.
 void placement_text_limit(const struct placement *placement, FILE *out);

@@ -8,6 +8,7 @@
 #include "lib/crypto/cpu.h"
 #include "lib/host/architecture.h"
 #include "lib/net/address_text.h"
+#include "lib/net/interface_queues.h"
 #include "lib/net/special_ranges.h"
 
 #include <errno.h>
@@ -537,9 +538,11 @@ static unsigned count_workers(const struct machine *machine, const struct choice
 	for (unsigned i = 0; i < choice->port_count; i++) {
 		const struct chosen_port *port = &choice->ports[i];
 		// Packet sockets and UDP sockets are spread over as many workers as there are.
-		unsigned has = !choice->sockets && (port->whole || port->use == INTERFACE_AF_XDP)
-				       ? interface_receive_queues(&port->interface->facts)
-				       : cpus;
+		unsigned has = cpus;
+		if (!choice->sockets && port->whole)
+			has = interface_receive_queues(&port->interface->facts);
+		else if (!choice->sockets && port->use == INTERFACE_AF_XDP)
+			has = interface_queues_most(&port->interface->facts);
 		if (port->whole && strcmp(port->interface->facts.driver, "ixgbe") == 0 &&
 			cpus > IXGBE_INTERRUPTS)
 			cpus = IXGBE_INTERRUPTS;

@@ -146,6 +146,7 @@ static void eight_small_nodes(void **state)
 	wish.workers = 6; // the other two stay in the NIC's socket
 	assert_places(24, "16-17,25-27,56");
 	assert_says("Node 6 has too few cores, so other nodes run 2 slower workers.");
+	assert_advises(4, config->dataplane.memory / 2 * 2 / 6 + 8);
 }
 
 static void node_numbers_with_gaps(void **state)
@@ -196,7 +197,7 @@ static void nics_on_two_nodes(void **state)
 	machine_add_address("185.2.2.2", "eth1", "eth1");
 	assert_places(0, "1-32");
 	assert_says("the packets of a NIC on another node cross between nodes");
-	assert_null(strstr(text, "/node1/"));
+	assert_advises(1, config->dataplane.memory / 2 / 2 + 8);
 	// Two more workers would not make up for the distance.
 	machine_be((struct server){.nodes = 2, .cores = 8, .threads = 2});
 	eth0->facts.combined_queues = eth1->facts.combined_queues = 10;
