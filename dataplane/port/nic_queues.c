@@ -14,6 +14,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -232,18 +233,32 @@ static bool has_own_table(const struct saved *nic)
 		       memcmp(now.table, nic->rss.table, now.entries * sizeof(*now.table)) == 0);
 }
 
-// A default table must not become a configured one, which would hinder a later "ethtool -L". So
-// the table is reset first, and written only if it still differs.
+// Tells if two tables of one size give each queue the same share, give or take an entry.
+static bool spread_alike(const struct ethtool_rss *a, const struct ethtool_rss *b)
+{
+	int surplus[ETHTOOL_RSS_TABLE_MAX] = {0};
+	for (unsigned i = 0; i < a->entries; i++) {
+		surplus[a->table[i] % ETHTOOL_RSS_TABLE_MAX]++;
+		surplus[b->table[i] % ETHTOOL_RSS_TABLE_MAX]--;
+	}
+	for (unsigned queue = 0; queue < ETHTOOL_RSS_TABLE_MAX; queue++)
+		if (abs(surplus[queue]) > 1)
+			return false;
+	return count_in_table(a) == count_in_table(b);
+}
+
+// A table that is written counts as configured, and then hinders "ethtool -L". So the kernel's
+// default table stays if it spreads like the NIC's own. That of igb has only another order.
 static void restore(struct saved *nic)
 {
-	if (interface_index(nic->name) == nic->index) {
-		if (count_channels(&nic->channels) != read_channels(nic->name))
-			write_channels(nic->name, nic->channels);
-		else if (!has_own_table(nic))
-			ethtool_rss_reset_table(nic->name);
-		ethtool_rss_write(nic->name, &nic->rss);
-	}
-	nic->name[0] = '\0';
+	struct ethtool_rss now;
+	if (count_channels(&nic->channels) != read_channels(nic->name))
+		write_channels(nic->name, nic->channels);
+	else if (!has_own_table(nic))
+		ethtool_rss_reset_table(nic->name);
+	if (ethtool_rss_read(nic->name, &now) == 0 && spread_alike(&now, &nic->rss))
+		memcpy(nic->rss.table, now.table, sizeof(now.table));
+	ethtool_rss_write(nic->name, &nic->rss);
 }
 
 static void restore_some(bool all)
@@ -251,7 +266,9 @@ static void restore_some(bool all)
 	bool any = false;
 	for (unsigned i = 0; i < SAVED_MAX; i++)
 		if (saved[i].name[0] && (all || !in_use[i])) {
-			restore(&saved[i]);
+			if (interface_index(saved[i].name) == saved[i].index)
+				restore(&saved[i]);
+			saved[i].name[0] = '\0';
 			any = true;
 		}
 	if (any)

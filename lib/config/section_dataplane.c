@@ -127,7 +127,7 @@ static const struct config_key keys[] = {
 			"Options follow, separated by commas, as in "
 			"`memif:/run/other.sock,id=1,role=server,queues=2`:\n\n"
 			"- `queues=`: 1 to 64 queues. By default, a port uses one queue for each "
-			"worker, or the number of queues that its interface has.\n"
+			"worker. With `af_xdp`, a veth or TAP keeps the number that it has.\n"
 			"- `kernel=`: name of the TAP by which the kernel gets its own packets, "
 			"for `pci`, `tap`, `memif` and `ring`. The default is `relayN`.\n"
 			"- `id=`: number of a `memif` connection. The default is 0.\n"

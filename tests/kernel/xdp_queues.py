@@ -4,6 +4,7 @@
 
 CHECKS: the method that the NIC allows (rss or hand-off), and "no-table" if it has no RSS table.
 """
+import collections
 import json
 import random
 import re
@@ -15,7 +16,7 @@ from guest import CLIENT, CONFIG, DAEMONS, PEER, RELAY, WORDS, shell
 from turn_client import Client
 
 CALLS = 60
-SETTINGS = "ethtool -l eth0; ethtool -x eth0 2>&1 || true; ethtool -n eth0 rx-flow-hash udp4 2>&1 || true"
+ROW = re.compile(r"^ *\d+: +(.*)\n", re.M)
 
 
 def start(workers):
@@ -48,7 +49,13 @@ def counts(name):
 
 
 def table():
-    return [int(queue) for row in re.findall(r"^ *\d+: +(.*)", shell("ethtool -x eth0"), re.M) for queue in row.split()]
+    return [int(queue) for row in ROW.findall(shell("ethtool -x eth0 2>&1 || true")) for queue in row.split()]
+
+
+def settings():
+    """Of the table, only the queues' shares count: the kernel's default has another order than igb's."""
+    text = shell("ethtool -l eth0; ethtool -x eth0 2>&1 || true; ethtool -n eth0 rx-flow-hash udp4 2>&1 || true")
+    return ROW.sub("", text), collections.Counter(table())
 
 
 def make_calls():
@@ -81,16 +88,16 @@ def expect_served(workers):
 
 
 guest.lay_network()
-OWN = shell(SETTINGS)
+OWN = settings()
 
 
 @lab.check("the NIC receives on one queue for each worker, and gets its settings back")
 def _():
     start(2)
-    assert shell(SETTINGS) != OWN
+    assert settings() != OWN
     expect_served(2)
     stop()
-    lab.expect("settings", shell(SETTINGS), OWN)
+    lab.expect("settings", settings(), OWN)
     set_channels(1)
     set_channels(4)
 
@@ -102,17 +109,17 @@ def _():
     start(2)
     expect_served(2)
     stop()
-    lab.expect("settings", shell(SETTINGS), OWN)
+    lab.expect("settings", settings(), OWN)
 
 
 @lab.check("a NIC with too few channels gets more")
 def _():
     set_channels(1)
-    few = shell(SETTINGS)
+    few = settings()
     start(2)
     expect_served(2)
     stop()
-    lab.expect("settings", shell(SETTINGS), few)
+    lab.expect("settings", settings(), few)
     set_channels(4)
 
 

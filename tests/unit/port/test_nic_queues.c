@@ -200,7 +200,7 @@ static void the_operators_table_comes_back_also_after_a_crash(void **state)
 {
 	(void)state;
 	plug(&e810);
-	nic.now.table[5] = 0;
+	nic.now.table[5] = nic.now.table[6] = 0;
 	nic.now.table_configured = true;
 	own = nic.now;
 	start(16);
@@ -214,6 +214,17 @@ static void the_operators_table_comes_back_also_after_a_crash(void **state)
 	nic_queues_restore_unused();
 	assert_memory_equal(&nic.now, &own, sizeof(own));
 	assert_int_equal(access(file, F_OK), -1);
+}
+
+// igb_setup_mrqc gives each queue a run of entries, and the kernel's default goes round them.
+static void a_drivers_own_table_does_not_become_a_configured_one(void **state)
+{
+	(void)state;
+	plug(&x550);
+	for (unsigned i = 0; i < nic.entries; i++)
+		nic.now.table[i] = i * nic.now.channels / nic.entries;
+	start(4);
+	stop();
 }
 
 static void a_table_that_a_script_has_changed_is_corrected(void **state)
@@ -271,6 +282,7 @@ int main(void)
 		cmocka_unit_test(without_a_table_the_channels_change),
 		cmocka_unit_test(a_nic_that_refuses_all_is_served_on_all_queues),
 		cmocka_unit_test(the_operators_table_comes_back_also_after_a_crash),
+		cmocka_unit_test(a_drivers_own_table_does_not_become_a_configured_one),
 		cmocka_unit_test(a_table_that_a_script_has_changed_is_corrected),
 		cmocka_unit_test(a_damaged_file_changes_no_nic),
 	};
