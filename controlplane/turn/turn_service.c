@@ -213,6 +213,8 @@ static void take_resync(void *self, const void *message, const uint8_t *packet)
 	struct turn_service *turn = self;
 	(void)message, (void)packet;
 	turn->resyncs++;
+	turn_core_steering_begin(turn->core);
+	ask(turn, API_STEERING, steering_answered);
 	turn_service_snapshot(turn);
 }
 

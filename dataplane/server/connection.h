@@ -48,7 +48,7 @@ struct connection {
 	uint32_t role;    // enum api_role, 0 before hello
 	uint32_t version; // of messages.h, as hello asked for
 	bool may_control, may_observe;
-	bool resync;          // an API_EXPIRED was dropped, so API_RESYNC is due
+	bool resync;          // API_RESYNC is due, as after a dropped API_EXPIRED
 	bool closing;         // answer what is queued, then close
 	bool want_write;      // socket.c's: the kernel's buffer is full
 	uint32_t armed;       // socket.c's: epoll events asked for

@@ -275,6 +275,16 @@ static void add_flow(struct dataplane *dataplane, const struct net_endpoint *fro
 		host->age_ms = now + 1000;
 }
 
+static enum host_counter enqueue(struct worker *worker, struct rte_mbuf *mbuf)
+{
+	if (rte_ring_sp_enqueue(worker->machine->from_main, mbuf) != 0) {
+		rte_pktmbuf_free(mbuf);
+		return HOST_ring_full;
+	}
+	doorbell_ring(&worker->machine->rest.bell);
+	return HOST_datagrams;
+}
+
 static enum host_counter hand_over(
 	struct dataplane *dataplane, const struct udp_arrival *arrival, uint64_t now)
 {
@@ -291,12 +301,7 @@ static enum host_counter hand_over(
 	}
 	struct worker *worker = dataplane->workers[worker_for(dataplane, &arrival->source, &to)];
 	add_flow(dataplane, &arrival->source, &to, worker->id, now);
-	if (rte_ring_sp_enqueue(worker->machine->from_main, mbuf) != 0) {
-		rte_pktmbuf_free(mbuf);
-		return HOST_ring_full;
-	}
-	doorbell_ring(&worker->machine->rest.bell);
-	return HOST_datagrams;
+	return enqueue(worker, mbuf);
 }
 
 static enum host_counter ration(struct host *host, const struct net_address *source, uint64_t now)
@@ -327,6 +332,21 @@ static void take(void *context, const struct udp_arrival *arrival)
 		result = hand_over(dataplane, arrival, now);
 	dataplane->host->counters[result]++;
 	host_used(dataplane->host, now);
+}
+
+void host_hand_frame(
+	struct dataplane *dataplane, const struct net_address *source, struct rte_mbuf *mbuf)
+{
+	struct host *host = dataplane->host;
+	struct packet_private *private = rte_mbuf_to_priv(mbuf);
+	enum host_counter result = ration(host, source, dataplane_now_ms());
+	private->kind = PACKET_FROM_HOST;
+	private->port = API_NO_PORT;
+	if (result == HOST_datagrams) // the worker hands it to its owner
+		result = enqueue(dataplane->workers[host->taken % dataplane->worker_count], mbuf);
+	else
+		rte_pktmbuf_free(mbuf);
+	host->counters[result]++;
 }
 
 unsigned host_receive(struct dataplane *dataplane)

@@ -17,6 +17,7 @@
 
 struct dataplane;
 struct host;
+struct rte_mbuf;
 struct rte_mempool;
 
 enum {
@@ -55,6 +56,9 @@ uint64_t host_count(const struct dataplane *dataplane, enum host_counter counter
 
 // Takes in one batch of datagrams. Returns how many there were.
 unsigned host_receive(struct dataplane *dataplane);
+// Gives a worker a frame from host_buffers, within the limits for its source. Owns the frame.
+void host_hand_frame(
+	struct dataplane *dataplane, const struct net_address *source, struct rte_mbuf *mbuf);
 // The buffers, for workers that get large datagrams from elsewhere. They say so by host_used.
 struct rte_mempool *host_buffers(const struct host *host);
 void host_used(struct host *host, uint64_t now_ms);

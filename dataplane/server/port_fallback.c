@@ -33,7 +33,7 @@ void port_fallback_prepare(
 			port->name, strerror(-result));
 }
 
-static bool has_spare(const struct dataplane *dataplane)
+bool port_fallback_has_spare(const struct dataplane *dataplane)
 {
 	for (unsigned p = 0; p < dataplane->config->dataplane.port_count; p++)
 		if (dataplane->config->dataplane.ports[p].bifurcated)
@@ -77,7 +77,7 @@ static void judge_port(
 static bool find_reason(const struct dataplane *dataplane, struct reason *out)
 {
 	out->code = 0;
-	if (!has_spare(dataplane))
+	if (!port_fallback_has_spare(dataplane))
 		return false;
 	// A datagram that a flow rule has taken has no way back to the kernel.
 	if (sharing_wanted(dataplane->config) >= STEER_UNALLOCATED_NAT) {
@@ -128,7 +128,7 @@ bool port_fallback_if_due(struct dataplane *dataplane)
 
 bool port_fallback_after_failure(struct dataplane *dataplane, const char *error)
 {
-	if (!has_spare(dataplane))
+	if (!port_fallback_has_spare(dataplane))
 		return false;
 	take_spare(dataplane, API_FALLBACK_FAILED, error);
 	return true;

@@ -9,6 +9,8 @@
 // Loads the program that a bifurcated port needs to fall back after the privileges are dropped.
 void port_fallback_prepare(
 	const struct dataplane *dataplane, struct port *port, const struct steer_config *config);
+// Returns true if a port is bifurcated, and has not fallen back.
+bool port_fallback_has_spare(const struct dataplane *dataplane);
 // Returns true if the ports have a reason to fall back, and can. Call it only while
 // recovery_is_busy is false.
 bool port_fallback_is_due(const struct dataplane *dataplane);

@@ -10,6 +10,8 @@
 #include "dataplane/server/exception.h"
 #include "dataplane/server/guard_requests.h"
 #include "dataplane/server/host.h"
+#include "dataplane/server/icmp_copies.h"
+#include "dataplane/server/port_fallback.h"
 #include "dataplane/server/ports.h"
 #include "dataplane/server/say.h"
 #include "dataplane/server/settings.h"
@@ -23,6 +25,7 @@
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/signalfd.h>
+#include <sys/socket.h>
 
 #include <errno.h>
 #include <signal.h>
@@ -45,6 +48,8 @@ enum {
 #define READY_HOST     (3ull << 62)
 #define READY_KIND     (3ull << 62)
 #define READY_SHARING  (READY_HOST + 1)
+#define READY_ICMP4    (READY_HOST + 2)
+#define READY_ICMP6    (READY_HOST + 3)
 
 static int watch(struct serve *serve, int fd, uint64_t tag)
 {
@@ -56,6 +61,7 @@ int serve_open(struct serve *serve, struct dataplane *dataplane)
 {
 	memset(serve, 0, sizeof(*serve));
 	serve->dataplane = dataplane;
+	serve->icmp[0] = serve->icmp[1] = -1;
 	serve->sharing.events = -1;
 	socket_init(&serve->api, dataplane);
 	sigset_t set;
@@ -102,6 +108,21 @@ static void follow_links(struct serve *serve, uint64_t now_ms)
 			exception_follow_link(serve->dataplane, &serve->dataplane->ports[p]);
 }
 
+// After a fallback, the sockets get no more of the relay's errors: the steering program takes them.
+static int watch_icmp(struct serve *serve, char error[static SOCKET_ERROR_SIZE])
+{
+	for (unsigned v6 = 0; v6 < 2; v6++) {
+		const int fd = serve->icmp[v6] = icmp_copies_open(v6 ? AF_INET6 : AF_INET);
+		const int result = fd < 0 ? fd : watch(serve, fd, v6 ? READY_ICMP6 : READY_ICMP4);
+		if (result == 0 || result == -EAFNOSUPPORT)
+			continue;
+		snprintf(error, SOCKET_ERROR_SIZE,
+			"ICMP errors are not relayed: opening a raw socket: %s", strerror(-result));
+		return result;
+	}
+	return 0;
+}
+
 int serve_host(struct serve *serve, char error[static SOCKET_ERROR_SIZE])
 {
 	struct dataplane *dataplane = serve->dataplane;
@@ -114,7 +135,9 @@ int serve_host(struct serve *serve, char error[static SOCKET_ERROR_SIZE])
 	}
 	if (by_sockets)
 		return socket_port_open(dataplane, error);
-	return watch(serve, host_socket(dataplane->host), READY_HOST);
+	const int result = watch(serve, host_socket(dataplane->host), READY_HOST);
+	return result == 0 && port_fallback_has_spare(dataplane) ? watch_icmp(serve, error)
+								 : result;
 }
 
 int serve_sharing(struct serve *serve, char error[static SOCKET_ERROR_SIZE])
@@ -138,6 +161,9 @@ void serve_close(struct serve *serve)
 	host_close(serve->dataplane);
 	socket_close(&serve->api);
 	unanswered_free(&serve->unanswered);
+	for (unsigned v6 = 0; v6 < 2; v6++)
+		if (serve->icmp[v6] >= 0)
+			close(serve->icmp[v6]);
 	close(serve->signals);
 	close(serve->epoll);
 	close(serve->dataplane->doorbell.fd);
@@ -353,6 +379,12 @@ static bool dispatch(struct serve *serve, const struct epoll_event *event, unsig
 			sharing_follow(&serve->sharing, serve->dataplane);
 			return true;
 		}
+		if (tag == READY_ICMP4 || tag == READY_ICMP6) {
+			*work += icmp_copies_receive(serve->dataplane,
+				serve->icmp[tag - READY_ICMP4],
+				tag == READY_ICMP4 ? AF_INET : AF_INET6);
+			return true;
+		}
 		*work += host_receive(serve->dataplane);
 		return true;
 	default:
@@ -405,7 +437,11 @@ bool serve_run(struct serve *serve)
 		guard_publish_stale(dataplane);
 		keep_sockets(serve, dataplane_now_ms());
 		follow_links(serve, dataplane_now_ms());
+		const struct config *before = dataplane->config;
 		if (!watch_tick(&serve->watch, dataplane, dataplane_now_ms()))
 			return false;
+		// Ports that have fallen back steer by other homes.
+		if (dataplane->config != before && serve->api.server.control)
+			serve->api.server.control->resync = true;
 	}
 }

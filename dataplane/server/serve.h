@@ -16,6 +16,7 @@ struct serve {
 	struct api_socket api;
 	int epoll;
 	int signals; // signalfd
+	int icmp[2]; // the sockets of icmp_copies.h: IPv4, IPv6; negative: none
 	struct watch watch;
 	struct sharing sharing;
 	// Time (CLOCK_MONOTONIC) of the next check that the files of the dataplane's Unix sockets

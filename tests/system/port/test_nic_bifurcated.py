@@ -101,7 +101,7 @@ def has_fallen_back(relay, logged, shown, driver="af_xdp"):
     assert not port(relay)["exception_tap"]
 
 
-@check("the port takes only the relay's whole datagrams; the kernel keeps TCP, other UDP and fragments")
+@check("the port takes only the relay's whole datagrams; the kernel keeps TCP, other UDP, fragments and ICMP")
 def _():
     with nic_lab.Relay("mlx5", 2, (4, 6), settings=["[address]", "relay-ports = 50001-50998"]) as relay:
         expect("the port", [port(relay)[key] for key in ("driver", "kernel_interface", "exception_tap")],
@@ -111,6 +111,11 @@ def _():
             expect("whole datagrams by DPDK", by_dpdk(relay, call), 2)
             expect("datagrams in fragments by DPDK", by_dpdk(relay, call, 1800), 0)
             ssh()
+            client, peer = begin_call(relay, family)
+            gone = lab.endpoint(peer)
+            peer.close()
+            client.send_channel(0x4000, b"to a closed port")
+            expect("the ICMP error", (client.receive(lab.patient(3)) or ())[:2], ("icmp", gone))
         with relay.inside():
             ip("address add 11.0.0.7/24 dev eth0")
         for address, number in (LISTEN[4], 50000), (LISTEN[4], 50999), (LISTEN[4], 3477), ("11.0.0.7", 3478):
@@ -175,6 +180,8 @@ def _():
         for call in calls:
             resumes(call)
         expect("a new call by af_xdp", by_dpdk(relay, begin_call(relay)), 2)
+        # One queue is left. By the old homes, its worker would draw only every fourth pair of ports.
+        assert len({begin_call(relay)[0].relayed[0][1] // 2 % 4 for _ in range(20)}) > 1, "the old homes still hold"
         ssh()
 
 
