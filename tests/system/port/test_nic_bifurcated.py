@@ -7,6 +7,7 @@
 import os
 import pathlib
 import random
+import shutil
 import signal
 import socket
 import sys
@@ -183,6 +184,30 @@ def _():
         # One queue is left. By the old homes, its worker would draw only every fourth pair of ports.
         assert len({begin_call(relay)[0].relayed[0][1] // 2 % 4 for _ in range(20)}) > 1, "the old homes still hold"
         ssh()
+
+
+@check("a rule that is refused at a reload causes a fallback, a restart ends it, and no port starts without isolation")
+def _():
+    with nic_lab.Relay("mlx5", 2, (4,), keep_calls="yes") as relay:
+        call = begin_call(relay)
+        (relay.folder / "nic0.refuses").touch()
+        reload(relay, "[address]", "relay-ports = 40000-65535")
+        has_fallen_back(relay, "refused a flow rule", "DPDK could not drive the NIC")
+        resumes(call)
+        (relay.folder / "nic0.refuses").unlink()
+        relay.restart_dataplane()
+        resumes(call)
+        expect("driver, XDP program, datagrams by DPDK", (port(relay)["driver"], relay.link("eth0").get("xdp"),
+                                                          by_dpdk(relay, call)), ("mlx5_pci", None, 2))
+
+        # The interface comes after the dataplane has looked for it.
+        shutil.rmtree(relay.folder / "sys")
+        relay.dataplane.kill()
+        relay.dataplane.wait()
+        with relay.inside():
+            relay.start_dataplane()
+        expect("exit code", relay.dataplane.wait(lab.patient(10)), 1)
+        assert "has got a kernel interface since the start" in relay.log(), relay.log()
 
 
 @check("when the machine begins to forward, both NICs fall back, so that the kernel's NAT gets its ports")
