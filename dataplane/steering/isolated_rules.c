@@ -110,9 +110,9 @@ static void cover(struct list *list, const struct match *to, uint32_t base, uint
 	match.value = (uint16_t)base;
 	match.mask = (uint16_t) ~(size - 1);
 	const bool uniform = memcmp(list->use + base, list->use + base + 1, size - 1) == 0;
-	if (!uniform ||
-		(match.use == USE_HOME && !fill_table(list->wish, list->wish->homes[to->ipv6], base,
-						  size, match.table))) {
+	const struct steering_homes *homes =
+		match.use == USE_HOME ? list->wish->homes[to->ipv6] : NULL;
+	if (!uniform || (homes && !fill_table(list->wish, homes, base, size, match.table))) {
 		cover(list, to, base, size / 2);
 		cover(list, to, base + size / 2, size / 2);
 	} else if (match.use != USE_NONE && list->count < RULES_MAX) {
@@ -193,8 +193,8 @@ static struct rte_flow *create(
 		.queue = queues,
 	};
 	make_key(match->ipv6, key);
-	for (uint16_t i = 0; i < TABLE_SIZE; i++)
-		queues[i] = to_home ? match->table[i] : i;
+	for (unsigned i = 0; i < TABLE_SIZE; i++)
+		queues[i] = to_home ? match->table[i] : (uint16_t)i;
 	return create_with(wish->port, match, &rss, error);
 }
 
