@@ -437,11 +437,10 @@ bool serve_run(struct serve *serve)
 		guard_publish_stale(dataplane);
 		keep_sockets(serve, dataplane_now_ms());
 		follow_links(serve, dataplane_now_ms());
-		const struct config *before = dataplane->config;
 		if (!watch_tick(&serve->watch, dataplane, dataplane_now_ms()))
 			return false;
-		// Ports that have fallen back steer by other homes.
-		if (dataplane->config != before && serve->api.server.control)
+		if (serve->watch.homes_changed && serve->api.server.control)
 			serve->api.server.control->resync = true;
+		serve->watch.homes_changed = false;
 	}
 }

@@ -18,6 +18,7 @@
 #include <systemd/sd-daemon.h>
 
 #include <assert.h>
+#include <string.h>
 
 static_assert(sizeof(((struct watch *)0)->cycles) / sizeof(uint64_t) == WORKERS_MAX, "one each");
 
@@ -77,14 +78,17 @@ static bool all_can_open(const struct dataplane *dataplane)
 }
 
 // false: the ports were closed and could not be opened again.
-static bool open_again(struct dataplane *dataplane)
+static bool open_again(struct watch *watch, struct dataplane *dataplane)
 {
 	char error[DATAPLANE_ERROR_SIZE];
+	static struct steering_homes homes[2];
 	uint64_t begin = dataplane_now_ms();
+	memcpy(homes, dataplane->homes, sizeof(homes));
 	if (dataplane_reopen(dataplane, error)) {
 		dataplane_say(LOG_ERR, "opening the ports again: %s", error);
 		return false;
 	}
+	watch->homes_changed |= memcmp(homes, dataplane->homes, sizeof(homes)) != 0;
 	tap_settings_follow_filters(dataplane);
 	dataplane_say(LOG_NOTICE, "the ports are open again, after %u ms",
 		(unsigned)(dataplane_now_ms() - begin));
@@ -121,7 +125,7 @@ static bool watch_interface(struct watch *watch, struct dataplane *dataplane, un
 	own->tried = watch->looks;
 	own->pause = RTE_MIN(4 * own->pause + 1, (unsigned)WATCH_PAUSE_LOOKS_MAX);
 	own->told = false;
-	return open_again(dataplane);
+	return open_again(watch, dataplane);
 }
 
 static bool watch_interfaces(struct watch *watch, struct dataplane *dataplane)
@@ -163,12 +167,12 @@ static bool watch_sockets(struct watch *watch, struct dataplane *dataplane, uint
 	watch->reopened_ms = now_ms;
 	if (port->stalls < UINT16_MAX)
 		port->stalls++;
-	return open_again(dataplane);
+	return open_again(watch, dataplane);
 }
 
 // ---- NICs of pci ports ----
 
-static bool watch_resets(struct dataplane *dataplane, uint64_t now_ms)
+static bool watch_resets(struct watch *watch, struct dataplane *dataplane, uint64_t now_ms)
 {
 	const enum recovery_need need = recovery_tick(dataplane, now_ms);
 	if (need != RECOVERY_NEEDS_BUFFERS)
@@ -177,10 +181,10 @@ static bool watch_resets(struct dataplane *dataplane, uint64_t now_ms)
 		dataplane_say(LOG_ERR, "packet buffers are lost; start relay-dataplane again");
 		return false;
 	}
-	return !all_can_open(dataplane) || open_again(dataplane);
+	return !all_can_open(dataplane) || open_again(watch, dataplane);
 }
 
-static bool watch_mtus(struct dataplane *dataplane)
+static bool watch_mtus(struct watch *watch, struct dataplane *dataplane)
 {
 	const struct port *port = tap_settings_watch_mtus(
 		dataplane, ports_include(dataplane, CONFIG_PORT_PCI) && all_can_open(dataplane));
@@ -188,7 +192,7 @@ static bool watch_mtus(struct dataplane *dataplane)
 		return true;
 	dataplane_say(LOG_NOTICE, "port %s: %s has a higher MTU; opening the ports again",
 		port->name, port->kernel_interface);
-	return open_again(dataplane);
+	return open_again(watch, dataplane);
 }
 
 // ---- steering ----
@@ -219,7 +223,7 @@ static bool watch_steering(struct dataplane *dataplane)
 bool watch_tick(struct watch *watch, struct dataplane *dataplane, uint64_t now_ms)
 {
 	bonds_tick(&watch->bonds, dataplane, now_ms);
-	if (!watch_resets(dataplane, now_ms))
+	if (!watch_resets(watch, dataplane, now_ms))
 		return false;
 	if (now_ms - watch->sockets_ms >= STALL_LOOK_MS) {
 		watch->sockets_ms = now_ms;
@@ -235,5 +239,5 @@ bool watch_tick(struct watch *watch, struct dataplane *dataplane, uint64_t now_m
 		ports_keep_tables(dataplane);
 	if (!recovery_is_busy(&dataplane->recovery))
 		eal_clear_log(); // or a talkative driver would fill the memory
-	return watch_mtus(dataplane) && watch_interfaces(watch, dataplane);
+	return watch_mtus(watch, dataplane) && watch_interfaces(watch, dataplane);
 }
