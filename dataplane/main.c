@@ -187,9 +187,17 @@ static void warn_of_fallbacks(const struct program *program)
 	}
 }
 
-// Returns 0, or the failure of a port that keeps the relay from starting now. A missing interface
-// does not, if another port can open.
-static int check_ports(struct program *program)
+// Tells if the relay can start without a port whose check has failed, beside another port. A
+// bifurcated port would then fall back for good, so it is waited for until the `last` check.
+static bool may_lack(const struct config *config, unsigned index, int result, bool last)
+{
+	const struct config_port *port = &config->dataplane.ports[index];
+	return port_may_come(result) && reopen_is_possible(config) &&
+	       (port_sits_on_interface(port) || last);
+}
+
+// Returns 0, or the failure of a port that keeps the relay from starting now.
+static int check_ports(struct program *program, bool last)
 {
 	const struct config *config = &program->fallback.config;
 	char error[PORT_ERROR_SIZE];
@@ -198,9 +206,7 @@ static int check_ports(struct program *program)
 	fallback_choose(program->config, &program->fallback);
 	for (unsigned i = 0; i < config->dataplane.port_count; i++) {
 		const int result = port_check(&config->dataplane.ports[i], error);
-		const bool fatal =
-			result != 0 && !(port_may_come(result) && reopen_is_possible(config) &&
-					       port_sits_on_interface(&config->dataplane.ports[i]));
+		const bool fatal = result != 0 && !may_lack(config, i, result, last);
 		any |= result == 0;
 		if (fatal || (result != 0 && first == 0)) {
 			snprintf(program->error, sizeof(program->error), "%s", error);
@@ -224,8 +230,9 @@ static int wait_for_interfaces(struct program *program)
 	char said[DATAPLANE_ERROR_SIZE] = "";
 	for (;;) {
 		program->error[0] = '\0';
-		int result = check_ports(program);
-		if (!port_may_come(result) || dataplane_now_ms() >= end)
+		const bool last = dataplane_now_ms() >= end;
+		int result = check_ports(program, last);
+		if (!port_may_come(result) || last)
 			return result;
 		if (strcmp(said, program->error) != 0) {
 			dataplane_say(LOG_WARNING, "%s. Waiting for it", program->error);
