@@ -23,6 +23,7 @@
 #include "dataplane/table/next_hops.h"
 #include "dataplane/worker/handoff.h"
 #include "lib/sandbox/sandbox.h"
+#include "lib/sandbox/watchdog.h"
 
 #include <rte_ethdev.h>
 #include <rte_mbuf.h>
@@ -39,9 +40,13 @@ static_assert(FOOTPRINT_WORKER == MACHINE_PUNT_RING + MACHINE_KERNEL_RING + MACH
 		      FOOTPRINT_HANDOFF == HANDOFF_RING / 4 && FOOTPRINT_CACHE == 2 * POOL_CACHE,
 	"the pool has the buffers that workers hold");
 
-static void tell(const char *doing, const struct config_port *config)
+// With many queues, reopening all ports may take longer than the watchdog allows.
+static void tell(
+	const struct dataplane *dataplane, const char *doing, const struct config_port *config)
 {
 	char step[96];
+	if (dataplane->earlier)
+		watchdog_feed();
 	snprintf(step, sizeof(step), "%s %.60s", doing, config->target);
 	progress_step(step);
 }
@@ -115,7 +120,7 @@ static int make_ports(struct dataplane *dataplane, char error[static DATAPLANE_E
 			port_inherit(&port, earlier);
 			port.away = earlier->away && wanted->type == CONFIG_PORT_PCI;
 		}
-		tell("making the port of", wanted);
+		tell(dataplane, "making the port of", wanted);
 		int result = port_make(&port, wanted, i, config->dataplane.workers, error);
 		result = go_on_without(dataplane, &port, result, error);
 		if (result) {
@@ -220,7 +225,7 @@ int ports_start(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_S
 		equip(dataplane, dataplane->workers[w]);
 	for (unsigned p = 0; p < dataplane->port_count; p++) {
 		struct port *port = &dataplane->ports[p];
-		tell("opening the port of", port->config);
+		tell(dataplane, "opening the port of", port->config);
 		int result = port->away ? 0 : port_start(port, &steer, error);
 		result = go_on_without(dataplane, port, result, error);
 		if (result == 0 && port->away && port_sits_on_interface(port->config))
