@@ -30,6 +30,7 @@ struct saved {
 	char name[INTERFACE_NAME_SIZE]; // "": the entry is free
 	int index;                      // another one: the driver was loaded anew
 	struct ethtool_channels channels;
+	struct ethtool_value flags; // for rxvlan, which port_kernel.c may switch off
 	struct ethtool_rss rss;
 };
 
@@ -107,6 +108,8 @@ static const struct saved *save(const struct interface_facts *facts)
 	nic->index = facts->index;
 	nic->channels = (struct ethtool_channels){.cmd = ETHTOOL_GCHANNELS};
 	ethtool_ask(nic->name, &nic->channels);
+	nic->flags = (struct ethtool_value){.cmd = ETHTOOL_GFLAGS};
+	ethtool_ask(nic->name, &nic->flags);
 	ethtool_rss_read(nic->name, &nic->rss);
 	write_file();
 	return nic;
@@ -184,8 +187,8 @@ unsigned nic_queues_arrange(const struct interface_facts *facts, unsigned wanted
 	char warning[static INTERFACE_TEXT_SIZE])
 {
 	const struct interface_queues plan = interface_queues_plan(facts, wanted);
-	const struct saved *nic = interface_queues_adjustable(facts) ? save(facts) : NULL;
-	if (!nic)
+	const struct saved *nic = interface_is_nic(facts) ? save(facts) : NULL;
+	if (!nic || !interface_queues_adjustable(facts))
 		return interface_receive_queues(facts);
 	int refusal = plan.channels ? set_channels(nic, plan.channels) : 0;
 	unsigned there = read_channels(nic->name);
@@ -247,12 +250,24 @@ static bool spread_alike(const struct ethtool_rss *a, const struct ethtool_rss *
 	return count_in_table(a) == count_in_table(b);
 }
 
+static void restore_rxvlan(const struct saved *nic)
+{
+	struct ethtool_value flags = {.cmd = ETHTOOL_GFLAGS};
+	if (!(nic->flags.data & ETH_FLAG_RXVLAN) || ethtool_ask(nic->name, &flags) != 0 ||
+		flags.data & ETH_FLAG_RXVLAN)
+		return;
+	flags = (struct ethtool_value){ETHTOOL_SFLAGS, flags.data | ETH_FLAG_RXVLAN};
+	ethtool_ask(nic->name, &flags);
+}
+
 // A table that is written counts as configured, and then hinders "ethtool -L". So the kernel's
 // default table stays if it spreads like the NIC's own. That of igb has only another order.
 static void restore(struct saved *nic)
 {
 	struct ethtool_rss now;
-	if (count_channels(&nic->channels) != read_channels(nic->name))
+	const unsigned channels = count_channels(&nic->channels);
+	restore_rxvlan(nic);
+	if (channels != 0 && channels != read_channels(nic->name))
 		write_channels(nic->name, nic->channels);
 	else if (!has_own_table(nic))
 		ethtool_rss_reset_table(nic->name);

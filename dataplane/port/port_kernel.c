@@ -180,8 +180,10 @@ int port_kernel_arguments(struct port *port, char arguments[static PORT_ARGUMENT
 		return result;
 	if (port->config->type != CONFIG_PORT_AF_XDP)
 		return af_packet_arguments(port, arguments, error);
-	keep_tags(port, &facts);
-	return af_xdp_arguments(port, arguments, error);
+	result = af_xdp_arguments(port, arguments, error);
+	if (result == 0)
+		keep_tags(port, &facts); // after the NIC's own settings were saved
+	return result;
 }
 
 static int steer_again(const struct port *port)

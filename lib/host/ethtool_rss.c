@@ -114,7 +114,8 @@ int ethtool_rss_write(const char *name, const struct ethtool_rss *rss)
 			ethtool_ask(name, &fields);
 	}
 	const bool has_hash = same_hash(&now, rss) || write_hash(name, rss, now.function) == 0;
-	if (!same_table(&now, rss))
+	// ice refills its table when it gets a key alone.
+	if (ethtool_rss_read(name, &now) != 0 || !same_table(&now, rss))
 		write_table(
 			name, rss->table, rss->entries, has_hash ? rss->transform : now.transform);
 	result = ethtool_rss_read(name, &now);

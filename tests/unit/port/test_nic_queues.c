@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // An af_xdp port on large NICs: its queues, its steering, and the NIC's settings afterwards.
 // wrap: ioctl
+#include "dataplane/port/interface.h"
 #include "dataplane/port/nic_queues.h"
 #include "dataplane/steering/homes.h"
+#include "dataplane/steering/rss_kernel.h"
 #include "dataplane/steering/steering.h"
 #include "dataplane/table/own_addresses.h"
 #include "dataplane/table/relay_ports.h"
@@ -21,7 +23,8 @@
 
 #define USUAL(count) .now = {{NIC_PORTS, NIC_PORTS}, count, .function = NIC_TOEPLITZ}
 
-static const struct kernel_nic e810 = {"ice", 128, 2048, 52, .channels_busy = true, USUAL(128)};
+static const struct kernel_nic e810 = {
+	"ice", 128, 2048, 52, .channels_busy = true, .key_refills = true, USUAL(128)};
 static const struct kernel_nic connectx = {"mlx5_core", 63, 256, 40, USUAL(63)};
 static const struct kernel_nic broadcom = {"bnxt_en", 74, 128, 40, .fixed_key = true, USUAL(8)};
 static const struct kernel_nic x550 = {"ixgbe", 63, 512, 40, .no_function = true,
@@ -227,6 +230,29 @@ static void a_drivers_own_table_does_not_become_a_configured_one(void **state)
 	stop();
 }
 
+static void a_port_opens_again_after_a_failed_audit(void **state)
+{
+	(void)state;
+	plug(&e810);
+	start(16);
+	rss_kernel_make_plain("eth0", 16);
+	assert_int_equal(start(16), 16);
+	stop();
+}
+
+static void the_nic_removes_vlan_tags_again(void **state)
+{
+	(void)state;
+	plug(&virtio);
+	nic.channels_max = 0; // as e1000e
+	nic.now.channels = own.channels = 0;
+	nic.now.flags = own.flags = ETH_FLAG_RXVLAN | ETH_FLAG_TXVLAN;
+	assert_int_equal(start(2), 1);
+	assert_int_equal(interface_keep_vlan_tags("eth0"), 0);
+	assert_int_equal(nic.now.flags, ETH_FLAG_TXVLAN);
+	stop();
+}
+
 static void a_table_that_a_script_has_changed_is_corrected(void **state)
 {
 	(void)state;
@@ -283,6 +309,8 @@ int main(void)
 		cmocka_unit_test(a_nic_that_refuses_all_is_served_on_all_queues),
 		cmocka_unit_test(the_operators_table_comes_back_also_after_a_crash),
 		cmocka_unit_test(a_drivers_own_table_does_not_become_a_configured_one),
+		cmocka_unit_test(a_port_opens_again_after_a_failed_audit),
+		cmocka_unit_test(the_nic_removes_vlan_tags_again),
 		cmocka_unit_test(a_table_that_a_script_has_changed_is_corrected),
 		cmocka_unit_test(a_damaged_file_changes_no_nic),
 	};
