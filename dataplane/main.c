@@ -38,6 +38,7 @@ enum { INTERRUPTED = 1 };
 
 enum {
 	INTERFACES_WAIT_MS = 30000, // well within the unit's TimeoutStartSec
+	BIFURCATED_WAIT_MS = 3000,  // beside a port that can open, whose calls wait too
 	INTERFACES_LOOK_MS = 200,
 };
 
@@ -188,16 +189,16 @@ static void warn_of_fallbacks(const struct program *program)
 }
 
 // Tells if the relay can start without a port whose check has failed, beside another port. A
-// bifurcated port would then fall back for good, so it is waited for until the `last` check.
-static bool may_lack(const struct config *config, unsigned index, int result, bool last)
+// bifurcated port would then fall back for good, so it is first waited for.
+static bool may_lack(const struct config *config, unsigned index, int result, bool waited)
 {
 	const struct config_port *port = &config->dataplane.ports[index];
 	return port_may_come(result) && reopen_is_possible(config) &&
-	       (port_sits_on_interface(port) || last);
+	       (port_sits_on_interface(port) || waited);
 }
 
 // Returns 0, or the failure of a port that keeps the relay from starting now.
-static int check_ports(struct program *program, bool last)
+static int check_ports(struct program *program, bool waited)
 {
 	const struct config *config = &program->fallback.config;
 	char error[PORT_ERROR_SIZE];
@@ -206,7 +207,7 @@ static int check_ports(struct program *program, bool last)
 	fallback_choose(program->config, &program->fallback);
 	for (unsigned i = 0; i < config->dataplane.port_count; i++) {
 		const int result = port_check(&config->dataplane.ports[i], error);
-		const bool fatal = result != 0 && !may_lack(config, i, result, last);
+		const bool fatal = result != 0 && !may_lack(config, i, result, waited);
 		any |= result == 0;
 		if (fatal || (result != 0 && first == 0)) {
 			snprintf(program->error, sizeof(program->error), "%s", error);
@@ -230,9 +231,10 @@ static int wait_for_interfaces(struct program *program)
 	char said[DATAPLANE_ERROR_SIZE] = "";
 	for (;;) {
 		program->error[0] = '\0';
-		const bool last = dataplane_now_ms() >= end;
-		int result = check_ports(program, last);
-		if (!port_may_come(result) || last)
+		const uint64_t now = dataplane_now_ms();
+		int result =
+			check_ports(program, now + INTERFACES_WAIT_MS - BIFURCATED_WAIT_MS >= end);
+		if (!port_may_come(result) || now >= end)
 			return result;
 		if (strcmp(said, program->error) != 0) {
 			dataplane_say(LOG_WARNING, "%s. Waiting for it", program->error);

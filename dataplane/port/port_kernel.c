@@ -225,6 +225,10 @@ int port_kernel_prepare(
 {
 	if (port->without_program || port->inherits)
 		return 0;
+	char foreign[STEER_NAME_SIZE];
+	// Later, the process may not look at a program that a crash has left.
+	if (port->config->type == CONFIG_PORT_AF_XDP)
+		steer_detach_stale(port->config->target, foreign);
 	const int result = port_load_spare(port, port->config->type, config);
 	return result ? fail_steer(error, port, result, "") : 0;
 }

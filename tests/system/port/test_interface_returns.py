@@ -59,6 +59,10 @@ def works(one, peer, seconds):
     return out and back
 
 
+def warns():
+    return "r1 carries nothing" in lab.relayctl("-j", "status").stdout
+
+
 @check("calls go on behind an interface that was made again", coturn="has sockets of the kernel")
 def again():
     one, peer = lab.client(), lab.udp("peer", lab.PEER4)
@@ -93,9 +97,6 @@ def again():
 def late():
     def received():
         return json.loads(lab.relayctl("-j", "ports").stdout)[1]["rx_packets"]
-
-    def warns():
-        return "r1 carries nothing" in lab.relayctl("-j", "status").stdout
     ip("relay", "link", "del", "r1")
     lab.shell("lab_controlplane_stop TERM; lab_stop dataplane INT; lab_dataplane_start; lab_controlplane_start")
     lab.wait_for(warns, 15, lab.status)
@@ -107,6 +108,15 @@ def late():
     expect("ChannelBind", one.bind(0x4000, endpoint(peer)).code, 0)
     expect("the call", works(one, peer, 15), True)
     assert received() > 0, "the peer's packets came through the kernel"
+
+
+@check("an interface that was down at a crash returns too", coturn="has no ports")
+def down():
+    ip("relay", "link", "set", "r1", "down")
+    lab.shell("lab_stop dataplane KILL; lab_controlplane_stop TERM; lab_dataplane_start; lab_controlplane_start")
+    lab.wait_for(warns, 15, lab.status)
+    ip("relay", "link", "set", "r1", "up")
+    lab.wait_for(lambda: not warns(), 15, lab.status)
 
 
 lab.run_checks()
