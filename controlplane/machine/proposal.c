@@ -657,7 +657,7 @@ static unsigned choose_memory(const struct machine *machine, const struct propos
 	for (unsigned i = 0; i < choice->port_count; i++)
 		if (choice->ports[i].whole)
 			config->dataplane.ports[i].type = CONFIG_PORT_AF_XDP;
-	const unsigned fallback_mib = machine_footprint(machine, config).least_mib;
+	const unsigned fallback_mib = machine_footprint(machine, config).ample_mib;
 	const bool known = machine->memory_mib != 0;
 	const unsigned usual = known && machine->memory_mib < SMALL_MEMORY_MIB
 				       ? SMALL_MIB

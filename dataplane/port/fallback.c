@@ -34,9 +34,10 @@ static bool is_bifurcated(const char *address)
 	return found;
 }
 
-// Writes why af_xdp would not start on a port. Leaves `out` alone if it would.
+// Writes why af_xdp would not start on a port. Leaves `out` alone if it would. If it starts
+// `later`, the tables have taken all that they can use by then.
 static void judge_xdp(const struct config *config, const struct interface_facts *facts,
-	unsigned index, char out[static INTERFACE_TEXT_SIZE])
+	unsigned index, bool later, char out[static INTERFACE_TEXT_SIZE])
 {
 	struct footprint_port ports[CONFIG_PORTS_MAX] = {0};
 	for (unsigned i = 0; i < config->dataplane.port_count; i++)
@@ -49,13 +50,13 @@ static void judge_xdp(const struct config *config, const struct interface_facts 
 		memcpy(out, verdict.text, INTERFACE_TEXT_SIZE);
 	else if (doubt.judgement != INTERFACE_FINE)
 		memcpy(out, doubt.text, INTERFACE_TEXT_SIZE);
-	else if (config->dataplane.memory < need.least_mib)
+	else if (config->dataplane.memory < (later ? need.ample_mib : need.least_mib))
 		snprintf(out, INTERFACE_TEXT_SIZE, "it needs [dataplane] memory = %u",
 			need.ample_mib);
 }
 
 // Replaces the pci ports that have an interface and are not marked as bifurcated.
-static void replace(struct config *config, const struct interface_facts *facts,
+static void replace(struct config *config, const struct interface_facts *facts, bool later,
 	char no_xdp[][INTERFACE_TEXT_SIZE])
 {
 	struct config_port *ports = config->dataplane.ports;
@@ -71,7 +72,7 @@ static void replace(struct config *config, const struct interface_facts *facts,
 	for (unsigned i = 0; i < config->dataplane.port_count; i++) {
 		if (!replaced[i])
 			continue;
-		judge_xdp(config, facts, i, no_xdp[i]);
+		judge_xdp(config, facts, i, later, no_xdp[i]);
 		if (no_xdp[i][0])
 			ports[i].type = CONFIG_PORT_AF_PACKET;
 	}
@@ -93,9 +94,9 @@ void fallback_choose(const struct config *configured, struct fallback *out)
 			memcpy(ports[i].kernel, facts[i].name, sizeof(ports[i].kernel));
 		}
 	}
-	replace(&out->config, facts, out->no_xdp);
+	replace(&out->config, facts, false, out->no_xdp);
 	out->spare = out->config;
 	for (unsigned i = 0; i < configured->dataplane.port_count; i++)
 		out->spare.dataplane.ports[i].bifurcated = false;
-	replace(&out->spare, facts, out->no_xdp);
+	replace(&out->spare, facts, true, out->no_xdp);
 }

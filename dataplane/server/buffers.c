@@ -3,6 +3,7 @@
 
 #include "dataplane/server/buffers.h"
 
+#include "dataplane/port/fallback.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/pool.h"
 #include "dataplane/server/ports.h"
@@ -10,6 +11,7 @@
 
 #include <rte_launch.h>
 #include <rte_lcore.h>
+#include <rte_malloc.h>
 #include <rte_mempool.h>
 
 #include <errno.h>
@@ -104,6 +106,30 @@ static void warn_of_copies(struct dataplane *dataplane, unsigned ample_mib)
 				ample_mib);
 }
 
+// The pools grow when an af_xdp port comes, or a bifurcated port falls back. Each must be one
+// piece, so the tables must not lie between them and the memory that is still free.
+static void keep_room(struct dataplane *dataplane, const struct footprint *need)
+{
+	const struct config *config = dataplane->config;
+	struct footprint_port ports[PORTS_MAX] = {0};
+	for (unsigned p = 0; p < dataplane->port_count; p++) {
+		const struct port *port = &dataplane->ports[p];
+		const struct config_port *later =
+			port->config->bifurcated ? &dataplane->fallback->spare.dataplane.ports[p]
+						 : port->config;
+		ports[p] = (struct footprint_port){
+			later->type, port->pooled_queues, port->mtu, port->card};
+		if (later->type == CONFIG_PORT_AF_XDP && (port->away || port->config->bifurcated)) {
+			ports[p].queues = later->queues ? later->queues : config->dataplane.workers;
+			ports[p].card = true;
+		}
+	}
+	const unsigned mib = footprint_of(config, ports).ample_mib;
+	if (mib > need->ample_mib && mib <= config->dataplane.memory)
+		dataplane->buffers.room =
+			rte_malloc("room", (size_t)(mib - need->ample_mib) << 20, 0);
+}
+
 int buffers_make(struct dataplane *dataplane, char error[static PORT_ERROR_SIZE])
 {
 	const struct footprint need = ports_footprint(dataplane);
@@ -112,11 +138,12 @@ int buffers_make(struct dataplane *dataplane, char error[static PORT_ERROR_SIZE]
 		(ports_include(dataplane, CONFIG_PORT_PCI) ? POOL_PHYSICAL | POOL_SCRUBBED : 0) |
 		(ports_include(dataplane, CONFIG_PORT_AF_XDP) ? POOL_ONE_PIECE | POOL_SCRUBBED : 0);
 	// Pages must not take what the tables need.
-	if (need.cards && memory >= need.ample_mib &&
-		make_all(dataplane, &need, flags | POOL_PAGED))
-		return 0;
-	if (make_all(dataplane, &need, flags)) {
-		warn_of_copies(dataplane, need.ample_mib);
+	const bool paged = need.cards && memory >= need.ample_mib &&
+			   make_all(dataplane, &need, flags | POOL_PAGED);
+	if (paged || make_all(dataplane, &need, flags)) {
+		if (!paged)
+			warn_of_copies(dataplane, need.ample_mib);
+		keep_room(dataplane, &need);
 		return 0;
 	}
 	if (memory >= need.least_mib && flags & POOL_PHYSICAL && flags & POOL_ONE_PIECE)
@@ -148,5 +175,6 @@ void buffers_free(struct buffers *buffers)
 {
 	for (unsigned i = 0; i < buffers->count; i++)
 		rte_mempool_free(buffers->pools[i]);
+	rte_free(buffers->room);
 	*buffers = (struct buffers){0};
 }

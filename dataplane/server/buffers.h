@@ -22,6 +22,7 @@ struct dataplane;
 struct buffers {
 	struct rte_mempool *pools[WORKERS_MAX];
 	unsigned count;
+	void *room; // memory beside the pools, into which they can grow; NULL: none
 	uint8_t pool_of[WORKERS_MAX]; // each worker's index into `pools`
 };
 
