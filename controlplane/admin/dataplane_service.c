@@ -209,6 +209,14 @@ static void warn_of_tap(const struct api_port *port, struct warnings *warnings)
 			port->has_exception & API_TAP
 				? "with \"dpdk-devbind.py -s\" that it is bound to vfio-pci"
 				: "with \"ip link\" that it is up");
+	if (!(port->has_exception & API_TAP) &&
+		port->has_exception & (API_TAP_MTU_MEMORY | API_TAP_MTU_PORT)) {
+		status_warn(warnings,
+			"port %.63s loses the largest datagrams, because it cannot follow the MTU "
+			"of %.15s: see the log of relay-dataplane",
+			port->name, port->kernel_interface);
+		return;
+	}
 	if (port->has_exception & API_TAP_MTU_MEMORY)
 		status_warn(warnings,
 			"port %.63s has set the MTU of %.15s back, because larger buffers do not "

@@ -4,6 +4,7 @@
 #include "dataplane/port/eal.h"
 
 #include "dataplane/port/hugepages.h"
+#include "dataplane/port/port_pci.h"
 
 #include <rte_cpuflags.h>
 #include <rte_eal.h>
@@ -178,7 +179,9 @@ static void arguments_build(
 	for (unsigned i = 0; i < config->dataplane.port_count; i++)
 		if (config->dataplane.ports[i].type == CONFIG_PORT_PCI) {
 			pci = true;
-			argument(arguments, "-a%.32s", config->dataplane.ports[i].target);
+			const char *more = port_pci_arguments(&config->dataplane.ports[i]);
+			argument(arguments, "-a%.32s%s%s", config->dataplane.ports[i].target,
+				more[0] ? "," : "", more);
 		}
 	// Virtual addresses keep the packet pool in one piece, which AF_XDP needs of its memory. A
 	// NIC behind UIO needs physical ones, so with one of those DPDK chooses.

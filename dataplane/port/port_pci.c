@@ -12,6 +12,7 @@
 #include <rte_ethdev.h>
 
 #include <errno.h>
+#include <glob.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -67,6 +68,17 @@ static const char *advise(const struct port *port, const char *words)
 	       "librte-net package";
 }
 
+const char *port_pci_arguments(const struct config_port *config)
+{
+	char path[80];
+	snprintf(path, sizeof(path), "/sys/bus/pci/drivers/mlx5_core/%.31s", config->target);
+	glob_t paths = {0};
+	const bool mlx5 = glob(path, 0, NULL, &paths) == 0;
+	globfree(&paths);
+	// From 8 queues on, mlx5 copies small packets into its send ring, which nothing wipes.
+	return mlx5 ? "txq_inline_max=0" : "";
+}
+
 int port_pci_probe(struct port *port, char error[static PORT_ERROR_SIZE])
 {
 	uint16_t id;
@@ -74,7 +86,7 @@ int port_pci_probe(struct port *port, char error[static PORT_ERROR_SIZE])
 	if (rte_eth_dev_get_port_by_name(port->device, &id) == 0)
 		return 0;
 	eal_clear_log();
-	if (rte_eal_hotplug_add("pci", port->device, "") == 0)
+	if (rte_eal_hotplug_add("pci", port->device, port_pci_arguments(port->config)) == 0)
 		return 0;
 	char words[640];
 	eal_read_log_tail(words, sizeof(words));

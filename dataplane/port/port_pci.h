@@ -32,3 +32,5 @@ int port_pci_start(struct port *port, int (*start)(struct port *, char[static PO
 // Returns the NIC's state, according to its driver's latest reset or recovery event. Returns
 // PORT_HEALTHY if there was no such event since the port started, or if the port is not a PCI NIC.
 enum port_health port_pci_health(const struct port *port);
+// Returns the arguments for the device's DPDK driver, or "".
+const char *port_pci_arguments(const struct config_port *config);

@@ -102,6 +102,20 @@ static uint8_t explain_failure(const struct port *port, char reason[static REASO
 	return memory ? API_TAP_MTU_MEMORY : API_TAP_MTU_PORT;
 }
 
+// A bifurcated port's interface keeps its MTU, because the kernel's traffic and a bond rely on it.
+static void refuse_mtu(struct port *port, uint16_t mtu, uint8_t fault, const char *reason)
+{
+	if (!port->has_kernel) {
+		interface_set_mtu(port->kernel_interface, port->mtu);
+		dataplane_say(LOG_WARNING, "port %s: the MTU of %s is back at %u instead of %u: %s",
+			port->name, port->kernel_interface, port->mtu, mtu, reason);
+	} else if (port->mtu_fault != fault) {
+		dataplane_say(LOG_WARNING, "port %s: it keeps the MTU %u, although %s has %u: %s",
+			port->name, port->mtu, port->kernel_interface, mtu, reason);
+	}
+	port->mtu_fault = fault;
+}
+
 const struct port *tap_settings_watch_mtus(struct dataplane *dataplane, bool can_open)
 {
 	const struct port *growing = NULL;
@@ -111,6 +125,8 @@ const struct port *tap_settings_watch_mtus(struct dataplane *dataplane, bool can
 		char reason[REASON_SIZE];
 		if (port->mtu >= port->mtu_tried)
 			port->mtu_tried = 0;
+		if (port->has_kernel && mtu <= port->mtu)
+			port->mtu_fault = 0;
 		if (mtu <= (port->config->type == CONFIG_PORT_PCI ? port->mtu : SMALL_BUFFER_MTU))
 			continue;
 		uint8_t fault = find_obstacle(dataplane, port, mtu, reason);
@@ -121,12 +137,8 @@ const struct port *tap_settings_watch_mtus(struct dataplane *dataplane, bool can
 			port->mtu_tried = mtu;
 			growing = port;
 		}
-		if (fault == 0)
-			continue;
-		port->mtu_fault = fault;
-		interface_set_mtu(port->kernel_interface, port->mtu);
-		dataplane_say(LOG_WARNING, "port %s: the MTU of %s is back at %u instead of %u: %s",
-			port->name, port->kernel_interface, port->mtu, mtu, reason);
+		if (fault != 0)
+			refuse_mtu(port, mtu, fault, reason);
 	}
 	return growing;
 }

@@ -152,6 +152,14 @@ def _():
         relay.dataplane.send_signal(signal.SIGUSR1)
         lab.wait_for(lambda: "00.0 is open again" in relay.log(), 15, relay.log)
         expect("after the reset by DPDK", by_dpdk(relay, call), 2)
+        assert "keeps sent packets" not in relay.log(), "the driver inlines packets, and nothing wipes them"
+        with relay.inside():
+            ip("link set eth0 mtu 10001")
+        lab.wait_for(lambda: "cannot follow the MTU" in relay.warnings(), 15, relay.log)
+        expect("the kernel's MTU", relay.link("eth0")["mtu"], 10001)
+        with relay.inside():
+            ip("link set eth0 mtu 3000")
+        lab.wait_for(lambda: "cannot follow the MTU" not in relay.warnings(), 15, relay.warnings)
         (relay.folder / "nic0.away").touch()
         relay.dataplane.send_signal(signal.SIGUSR1)
         has_fallen_back(relay, "cannot open the NIC since its reset", "DPDK could not drive the NIC")
