@@ -4,6 +4,7 @@
 #include "dataplane/server/buffers.h"
 
 #include "dataplane/port/fallback.h"
+#include "dataplane/port/interface.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/pool.h"
 #include "dataplane/server/ports.h"
@@ -106,24 +107,30 @@ static void warn_of_copies(struct dataplane *dataplane, unsigned ample_mib)
 				ample_mib);
 }
 
+// Returns what a port will be once it has come or fallen back.
+static struct footprint_port foresee(const struct dataplane *dataplane, const struct port *port)
+{
+	const struct config *config =
+		port->config->bifurcated ? &dataplane->fallback->spare : dataplane->config;
+	const struct config_port *later = &config->dataplane.ports[port->index];
+	struct interface_facts facts;
+	if (later->type != CONFIG_PORT_AF_XDP || !(port->away || port->config->bifurcated))
+		return (struct footprint_port){
+			port->config->type, port->pooled_queues, port->mtu, port->card};
+	if (interface_facts(later->target, &facts) == 0)
+		return footprint_port_of(config, port->index, &facts);
+	return (struct footprint_port){CONFIG_PORT_AF_XDP,
+		later->queues ? later->queues : config->dataplane.workers, port->mtu, true};
+}
+
 // The pools grow when an af_xdp port comes, or a bifurcated port falls back. Each must be one
 // piece, so the tables must not lie between them and the memory that is still free.
 static void keep_room(struct dataplane *dataplane, const struct footprint *need)
 {
 	const struct config *config = dataplane->config;
 	struct footprint_port ports[PORTS_MAX] = {0};
-	for (unsigned p = 0; p < dataplane->port_count; p++) {
-		const struct port *port = &dataplane->ports[p];
-		const struct config_port *later =
-			port->config->bifurcated ? &dataplane->fallback->spare.dataplane.ports[p]
-						 : port->config;
-		ports[p] = (struct footprint_port){
-			later->type, port->pooled_queues, port->mtu, port->card};
-		if (later->type == CONFIG_PORT_AF_XDP && (port->away || port->config->bifurcated)) {
-			ports[p].queues = later->queues ? later->queues : config->dataplane.workers;
-			ports[p].card = true;
-		}
-	}
+	for (unsigned p = 0; p < dataplane->port_count; p++)
+		ports[p] = foresee(dataplane, &dataplane->ports[p]);
 	const unsigned mib = footprint_of(config, ports).ample_mib;
 	if (mib > need->ample_mib && mib <= config->dataplane.memory)
 		dataplane->buffers.room =

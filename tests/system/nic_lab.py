@@ -23,7 +23,7 @@ BIN = lab.ROOT / "build/bin"
 LISTEN = {4: "11.0.0.1", 6: "2a00:b10c::1"}
 SECOND = "11.0.1.1"
 HOSTS = {4: ipaddress.ip_network("12.0.0.0/8"), 6: ipaddress.ip_network("2a00:b10c:8::/48")}
-TUNSETIFF, IFF_TAP_NO_PI, IP_FREEBIND = 0x400454CA, 0x1002, 15
+TUNSETIFF, IFF_TAP_NO_PI, IFF_MULTI_QUEUE, IP_FREEBIND = 0x400454CA, 0x1002, 0x100, 15
 
 
 def ip(*commands):
@@ -55,8 +55,10 @@ class Relay(contextlib.ExitStack):
     They serve within the `with` block.
     """
 
-    def __init__(self, profile, workers, families, memory=0, keep_calls="no", uplinks=1, states=(), mtu=1500, settings=()):
+    def __init__(self, profile, workers, families, memory=0, keep_calls="no", uplinks=1, states=(), mtu=1500, settings=(),
+                 kernel_queues=1):
         super().__init__()
+        self.kernel_queues = kernel_queues
         self.memory, self.keep_calls = memory or 256 + 56 * workers, keep_calls
         self.profile, self.workers, self.families = profile, workers, families
         self.folder = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory(prefix="nic.")))
@@ -92,16 +94,18 @@ class Relay(contextlib.ExitStack):
         finally:
             enter(self.outside)
 
-    def open_tap(self, name):
-        tap = os.open("/dev/net/tun", os.O_RDWR)
-        self.callback(os.close, tap)
-        fcntl.ioctl(tap, TUNSETIFF, struct.pack("16sH22x", name.encode(), IFF_TAP_NO_PI))
+    def open_tap(self, name, queues=1):
+        """Returns the last queue. The model reads no other."""
+        for _ in range(queues):
+            tap = os.open("/dev/net/tun", os.O_RDWR)
+            self.callback(os.close, tap)
+            fcntl.ioctl(tap, TUNSETIFF, struct.pack("16sH22x", name.encode(), IFF_TAP_NO_PI | IFF_MULTI_QUEUE * (queues > 1)))
         ip(f"link set {name} mtu {self.mtu}")
         return tap
 
     def add_interface(self, nic):
         """Plays the kernel's driver of a bifurcated NIC."""
-        tap = self.open_tap(f"eth{nic}")
+        tap = self.open_tap(f"eth{nic}", self.kernel_queues)
         ip(f"link set eth{nic} address 02:00:00:0{nic}:00:01 up")
         for path in f"devices/0000:ee:00.{nic}/net/eth{nic}", f"drivers/mlx5_core/0000:ee:00.{nic}":
             (self.folder / "sys/bus/pci" / path).mkdir(parents=True)

@@ -7,6 +7,7 @@
 import os
 import pathlib
 import random
+import re
 import shutil
 import signal
 import socket
@@ -229,6 +230,22 @@ def _():
         resumes(call)
         expect("by af_packet", by_dpdk(relay, call), 2)
         assert kernel_gets(relay, LISTEN[4], call[0].relayed[0][1] ^ 2), "the kernel does not get an unallocated port"
+
+
+def falls_back_with(memory):
+    with nic_lab.Relay("mlx5", 16, (4,), memory=memory, uplinks=2, kernel_queues=16) as relay:
+        with relay.inside():
+            pathlib.Path("/proc/sys/net/ipv4/ip_forward").write_text("1")
+        lab.wait_for(lambda: "the ports are open again" in relay.log(), 60, relay.log)
+        return relay.log(), [each["driver"] for each in relay.ask("ports")]
+
+
+if os.environ.get("LONG"):
+    @check("two NICs with 16 workers fall back to af_xdp with just the memory that the log asks for")
+    def _():
+        log, drivers = falls_back_with(640)
+        expect("drivers", drivers, ["net_af_packet"] * 2)
+        expect("drivers", falls_back_with(max(map(int, re.findall(r"memory = (\d+)", log))))[1], ["net_af_xdp"] * 2)
 
 
 lab.run_checks()
