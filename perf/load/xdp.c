@@ -230,7 +230,7 @@ static bool poll_queues(void *context, struct engine *engine, bool idle)
 static _Noreturn void refuse(const char *what, const struct uplink *uplink, int error)
 {
 	const char *advice = "leave --af-xdp out to use kernel sockets";
-	if (error == -EPERM || error == -EACCES)
+	if (error == -EPERM)
 		advice = "--af-xdp needs root";
 	else if (error == -EBUSY)
 		advice = "another program uses XDP there; end it, or use another NIC";

@@ -68,7 +68,11 @@ int relayload(struct xdp_md *context)
 	const struct udphdr *udp = find_udp((const void *)(long)context->data, end, &to);
 	if (!udp || (const void *)(udp + 1) > end)
 		return XDP_PASS;
-	const __u32 port = bpf_ntohs(udp->dest) & (XDP_MAPS_PORTS - 1);
+	// The verifier of Linux 6.1 knows no bounds after a byte swap, and clang would omit the
+	// mask.
+	__u32 port = bpf_ntohs(udp->dest);
+	barrier_var(port);
+	port &= XDP_MAPS_PORTS - 1;
 	const __u32 *index = bpf_map_lookup_elem(&addresses, &to);
 	const struct xdp_maps_ports *its = index ? bpf_map_lookup_elem(&ports, index) : NULL;
 	if (!its || !its->owner[port])

@@ -55,7 +55,7 @@ test-long: ## proofs at full size, in containers and in emulated machines: hours
 test-kernel: test-dependencies ## bonds, VLANs and cards with Debian's kernels, in emulated machines: half an hour
 	@scripts/install kernel
 	@$(MAKE) --no-print-directory $(jobs) programs build/tests/report-reset.so
-	@tests/kernel/run; first=$$?; tests/kernel/run tests/system/load/test_relayload_xdp.py || first=$$?; \
+	@tests/kernel/run; first=$$?; CHECKS=VLAN tests/kernel/run tests/system/load/test_relayload_xdp.py || first=$$?; \
 		tests/kernel/matrix && exit $$first
 
 unit_programs := $(unit_names:%=$(OUT)/tests/%)

@@ -48,6 +48,7 @@ def running(arguments, relayctl=RELAYCTL, wrapper=(), interface="c0"):
                "--relayctl", relayctl, "--secret-file", DIR / "secret", "--json", DIR / "result.json", *arguments.split()]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
         try:
+            (DIR / "relayload").write_text(str(process.pid))
             yield process
         finally:
             process.kill()
@@ -81,14 +82,24 @@ def kernel_datagrams():
     return sum(int(row[1]) for row in rows)
 
 
+def pinned(process):
+    """Counts the threads beside the first one that may use one CPU only."""
+    with contextlib.suppress(ProcessLookupError):
+        return sum(len(os.sched_getaffinity(int(task))) == 1 for task in os.listdir(f"/proc/{process}/task") if int(task) != process)
+
+
 def relay_counter(verb, name):
     return [one[name] for one in json.loads(lab.relayctl("-j", verb).stdout)]
 
 
-def around_trial(before, after):
-    """Returns a command for --relayctl that also runs a line of shell before the first trial, and one after it."""
+def around_trial(before=":", after=":"):
+    """Returns a command for --relayctl that runs a line of shell before the first trial and one after it.
+
+    It ends the search there, because a slow machine would go on for long. Each reading runs the command twice.
+    """
     (DIR / "asked").write_text("")
     (DIR / "hook").write_text(f"""echo >>{DIR}/asked; n=$(wc -l <{DIR}/asked)
+        if [ $n = 7 ]; then kill -INT $(cat {DIR}/relayload); fi
         if [ $n = 5 ]; then {after}; fi; {RELAYCTL} "$@"; if [ $n = 4 ]; then {before}; fi""")
     return f"sh {DIR}/hook"
 
@@ -109,8 +120,8 @@ def _():
     # If its other end has XDP, a veth counts IP packets, and Ethernet adds 38 bytes to each.
     # It also counts the requests: each of the 45 allocations has 8 of 200 bytes at most.
     seen = now["bytes"] - wire["bytes"] + 38 * (now["packets"] - wire["packets"])
-    told = sum(trial["wire_mbit_per_second"] for trial in result["trials"]) * 1e6 / 8
-    assert 0 < told <= seen <= told + 45 * 8 * 200 * len(result["trials"]), (told, seen)
+    told = first["wire_mbit_per_second"] * 1e6 / 8
+    assert 0 < told <= seen <= told + 45 * 8 * 200, (told, seen)
     assert abs(first["link_percent"] - first["wire_mbit_per_second"] / 100) < 1e-6, first
 
     before, after = ([one["rx_packets"] for one in json.loads((DIR / name).read_text())] for name in ("before", "after"))
@@ -118,7 +129,7 @@ def _():
     assert sum(received) >= first["sent"] > 0, (received, first)
     expect("shares", [round(share) for share in first["relay"]["worker_shares"]],
            [round(100 * count / sum(received)) for count in received])
-    if any(trial["verdict"] == "held" for trial in result["trials"]):
+    if first["verdict"] == "held":
         assert re.search(r"Mbit/s on the wire.*lost +0 of.*NICs +dropped 0\n  its workers +[\d.]+ [\d.]+ %", text, re.S), text
     for private in "11.0.0", "2a00:", lab.LAB_SECRET, lab.LAB_REALM, "relayctl", " c0":
         assert private not in text, text
@@ -139,7 +150,7 @@ def _():
 
 @check("frames that relayload has no room for are its own limit, and no loss of the relay")
 def _():
-    with running(f"--calls 1 --seconds 1.5 {lab.RELAY4}", around_trial(f"touch {DIR}/begun", ":")) as process:
+    with running(f"--calls 1 --seconds 1.5 {lab.RELAY4}", around_trial(f"touch {DIR}/begun")) as process:
         lab.wait_for(lambda: (DIR / "begun").exists() and len(os.listdir(f"/proc/{process.pid}/task")) > 1, 10, "the trial")
         process.send_signal(signal.SIGSTOP)
         port = int(re.search(r":(\d+) ", lab.run_in("client", "ss", "-Hlun").stdout)[1])
@@ -159,6 +170,7 @@ def _():
         with running(f"--threads 2 --calls 4 --paired 100 --seconds 500 {lab.RELAY4} {lab.RELAY6}") as process:
             lab.wait_for(lambda: lab.status()["allocations"] == 8, 10, "the calls")
             assert "xdp" in link(), link()
+            lab.wait_for(lambda: pinned(process.pid) == 2, 10, "two pinned threads")
             ip("relay", "neighbour flush dev r0")
             taken = int(re.search(r":(\d+) ", lab.run_in("client", "ss", "-4Hlun").stdout)[1])
             for here, there, port in (lab.CLIENT4, lab.RELAY4, 0), (lab.CLIENT6, lab.RELAY6, 0), (lab.CLIENT4B, lab.RELAY4, taken):
@@ -212,9 +224,9 @@ def _():
        f"address add {lab.RELAY4}/24 dev r0.300", f"address add {lab.RELAY6}/64 dev r0.300")
     lab.run_in("client", "ethtool", "-K", "c0", "txvlan", "off")
     expect_requests([lab.RELAY4, lab.RELAY6], "c0.300")
-    with running(f"--threads 2 --calls 4 --ipv6 50 --video 0 --seconds 1 {lab.RELAY4} {lab.RELAY6}") as process:
+    with running(f"--threads 2 --calls 4 --ipv6 50 --video 0 --seconds 1 {lab.RELAY4} {lab.RELAY6}", around_trial()) as process:
         first = finish(process)[0]["trials"][0]
     assert first["sent"] > 0 and first["lost"] == 0, first
 
 
-lab.run_checks()
+lab.run_checks(os.environ.get("CHECKS", ""))
