@@ -18,6 +18,7 @@
 
 enum { ANSWER_SIZE = 32768 }; // the kernel's own largest part of an answer
 enum { TX_DROPPED = offsetof(struct rtnl_link_stats64, tx_dropped) };
+enum { RX_MISSED = offsetof(struct rtnl_link_stats64, rx_missed_errors) };
 
 static uint8_t answer[ANSWER_SIZE];
 
@@ -39,6 +40,9 @@ static void read_attribute(
 		if (attribute->length >= TX_DROPPED + sizeof(out->tx_dropped))
 			memcpy(&out->tx_dropped, attribute->data + TX_DROPPED,
 				sizeof(out->tx_dropped));
+		if (attribute->length >= RX_MISSED + sizeof(out->rx_missed))
+			memcpy(&out->rx_missed, attribute->data + RX_MISSED,
+				sizeof(out->rx_missed));
 		break;
 	case IFLA_MASTER:
 		*master = attribute_number(attribute);

@@ -17,9 +17,9 @@ struct interface_filters {
 };
 
 // Parses the kernel's answer to RTM_GETLINK. Fills the members name, index, up, carrier, mtu,
-// tx_dropped, mac, hardware, kind, master_kind, bond and member of *out. Sets *master to the index
-// of the interface's master, such as a bridge, or to 0. Returns 0, the kernel's negative errno, or
-// -EBADMSG for any other message.
+// tx_dropped, rx_missed, mac, hardware, kind, master_kind, bond and member of *out. Sets *master to
+// the index of the interface's master, such as a bridge, or to 0. Returns 0, the kernel's negative
+// errno, or -EBADMSG for any other message.
 int interface_link_read(
 	const void *message, size_t length, struct interface_facts *out, uint32_t *master);
 // Queries the kernel for an interface by name, or by index if name is "". The outputs and the

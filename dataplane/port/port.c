@@ -8,6 +8,7 @@
 
 #include "dataplane/port/descriptors.h"
 #include "dataplane/port/interface.h"
+#include "dataplane/port/interface_link.h"
 #include "dataplane/port/lasting.h"
 #include "dataplane/port/memif_ring.h"
 #include "dataplane/port/fanout.h"
@@ -286,6 +287,20 @@ static int part_tap_mac(const struct port *port)
 	return interface_set_mac(port->config->target, mac);
 }
 
+// Returns how many frames the NIC of a kernel interface has missed since the last call. Some
+// drivers set their counter back when they reset the NIC.
+static uint64_t count_nic_missed(struct port *port)
+{
+	struct interface_facts facts = {0};
+	uint32_t master;
+	if (!port_sits_on_interface(port->config) ||
+		interface_link_ask(port->config->target, 0, &facts, &master))
+		return 0;
+	const uint64_t before = facts.rx_missed < port->nic_missed ? 0 : port->nic_missed;
+	port->nic_missed = facts.rx_missed;
+	return facts.rx_missed - before;
+}
+
 // Sets up the queues of a configured device, and starts it.
 static int start_device(struct port *port, char error[static PORT_ERROR_SIZE])
 {
@@ -302,6 +317,7 @@ static int start_device(struct port *port, char error[static PORT_ERROR_SIZE])
 	if (result)
 		return port_fail_device(error, port, result, "starting it");
 	port->started = true;
+	count_nic_missed(port);
 	return 0;
 }
 
@@ -339,6 +355,8 @@ uint64_t port_ring_drops(struct port *port)
 	for (uint16_t q = 0; port->started && q < port->queues; q++)
 		if (port->packet_ring[q].receive)
 			port->ring_drops += packet_ring_count_drops(port->wake[q].fd);
+	if (port->started)
+		port->ring_drops += count_nic_missed(port);
 	return port->ring_drops;
 }
 

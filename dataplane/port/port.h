@@ -49,9 +49,10 @@ struct port {
 	struct stall stall[PORT_QUEUES_MAX];
 	uint16_t stalls; // how often the port was reopened because a transmit queue hung
 	struct packet_ring packet_ring[PORT_QUEUES_MAX];
-	// Packets that were lost because an AF_PACKET receive ring was full. port_ring_drops
-	// updates this total.
+	// Packets that were lost because a receive ring of AF_PACKET or of the kernel's NIC was
+	// full. port_ring_drops updates this total.
 	uint64_t ring_drops;
+	uint64_t nic_missed;       // the last reading of that NIC's own counter
 	char kernel_interface[16]; // the kernel interface whose addresses and routes the port uses
 	int interface_index;       // ifindex of kernel_interface when the port was made; 0: none
 	bool sleeps;               // the port's workers may sleep, so its queues need interrupts
@@ -118,8 +119,8 @@ int port_make(struct port *port, const struct config_port *config, unsigned inde
 // BPF steering program from `steer`. Returns 0, or a negative errno and a message.
 int port_start(
 	struct port *port, const struct steer_config *steer, char error[static PORT_ERROR_SIZE]);
-// Returns how many packets an af_packet port has lost so far because a receive ring was full.
-// DPDK's statistics omit these packets.
+// Returns how many packets an af_packet or af_xdp port has lost so far because a receive ring of
+// AF_PACKET or of the NIC was full. DPDK's statistics omit these packets.
 uint64_t port_ring_drops(struct port *port);
 
 // Closes the port. Also accepts a port that is already closed or was never created.

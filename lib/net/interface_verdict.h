@@ -51,6 +51,7 @@ struct interface_facts {
 	bool carrier; // IFF_LOWER_UP
 	uint32_t mtu;
 	uint64_t tx_dropped; // the counter from IFLA_STATS64
+	uint64_t rx_missed;  // the same: frames for which the NIC had no buffer
 	uint8_t mac[6];
 	// Link type (ARPHRD_* of <linux/if_arp.h>), from ifi_type or SIOCGIFHWADDR.
 	uint16_t hardware;
