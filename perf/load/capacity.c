@@ -19,6 +19,7 @@ static struct capacity_step summarise(
 		.loss = 100 * (double)verdict_lost(trial) / (double)MAX(trial->sent, 1),
 		.p50_ms = (double)histogram_quantile(&trial->latency, 0.5) / ENGINE_MS,
 		.p99_ms = (double)histogram_quantile(&trial->latency, 0.99) / ENGINE_MS,
+		.strained = engine_was_limit(trial),
 		.verdict = verdict_of(trial, search->tolerated),
 		.failure = trial->failure};
 }

@@ -16,6 +16,7 @@ struct capacity_step {
 	double wire_mbits;                      // with all headers and Ethernet's gaps
 	double loss;                            // percent
 	double p50_ms, p99_ms;
+	bool strained; // this machine sent too few packets, or dropped some
 	enum verdict verdict;
 	struct engine_failure failure;
 };

@@ -74,8 +74,12 @@ static struct limit limit_of(const struct results *results, char text[static VER
 			step->calls);
 	else if (step->verdict == VERDICT_LOSS)
 		snprintf(text, VERDICT_TEXT_SIZE,
-			"The server or the network lost %.3g %% of the packets in the trial of %u.",
-			step->loss, step->calls);
+			"The server or the network lost %.3g %% of the packets in the trial of "
+			"%u.%s",
+			step->loss, step->calls,
+			step->strained ? " relayload was at its own limit too, so the server may "
+					 "carry more."
+				       : "");
 	else
 		snprintf(text, VERDICT_TEXT_SIZE,
 			"relayload itself was the limit: this machine %s. The server may carry "

@@ -43,6 +43,8 @@ static void line_rate_is_claimed_only_if_the_link_was_the_limit(void **state)
 	assert_true(summary_has(10000, 50000, "on the wire, 100.0 % of 10000 Mbit/s"));
 	assert_true(summary_has(9300, 50000, "relayload itself was the limit"));
 	assert_true(summary_has(10000, 9300, "The server or the network lost"));
+	assert_false(summary_has(10000, 9300, "its own limit"));
+	assert_true(summary_has(4010, 4000, "relayload was at its own limit too"));
 	assert_true(summary_has(30000, 20000, "The server or the network lost"));
 }
 
