@@ -4,7 +4,7 @@
 
     relayload [c0] ====== [r0] relay with two workers
 
-A veth delivers a frame on the queue on which the other end has sent it. So most answers reach another thread's queue.
+A veth delivers a frame on the queue on which the other end has sent it. So some answers reach another thread's queue.
 """
 import contextlib
 import json
@@ -85,7 +85,8 @@ def kernel_datagrams():
 def pinned(process):
     """Counts the threads beside the first one that may use one CPU only."""
     with contextlib.suppress(ProcessLookupError):
-        return sum(len(os.sched_getaffinity(int(task))) == 1 for task in os.listdir(f"/proc/{process}/task") if int(task) != process)
+        threads = {int(task) for task in os.listdir(f"/proc/{process}/task")} - {process}
+        return sum(len(os.sched_getaffinity(thread)) == 1 for thread in threads)
 
 
 def relay_counter(verb, name):
@@ -173,7 +174,8 @@ def _():
             lab.wait_for(lambda: pinned(process.pid) == 2, 10, "two pinned threads")
             ip("relay", "neighbour flush dev r0")
             taken = int(re.search(r":(\d+) ", lab.run_in("client", "ss", "-4Hlun").stdout)[1])
-            for here, there, port in (lab.CLIENT4, lab.RELAY4, 0), (lab.CLIENT6, lab.RELAY6, 0), (lab.CLIENT4B, lab.RELAY4, taken):
+            for here, port in (lab.CLIENT4, 0), (lab.CLIENT6, 0), (lab.CLIENT4B, taken):
+                there = lab.RELAY6 if ":" in here else lab.RELAY4
                 with lab.udp("client", here, port) as ours, lab.udp("relay", there) as theirs:
                     theirs.sendto(b"other", lab.endpoint(ours))
                     expect(here, lab.receive(ours, 10)[0], b"other")
@@ -201,6 +203,21 @@ def _():
     ip("client", f"route add 11.0.9.1 via {lab.RELAY4}", f"route add 11.0.9.2 via inet6 {GATEWAY6} dev c0",
        f"route add 2a00:b10c:9::1 via {GATEWAY6} dev c0", "neighbour flush dev c0")
     expect_requests(["11.0.9.1", "11.0.9.2", "2a00:b10c:9::1"], "c0")
+
+
+@check("a thread without calls hands over the answers that come to its queue")
+def _():
+    all_cpus = re.search(r"Cpus_allowed:\s+(\S+)", pathlib.Path("/proc/self/status").read_text())[1]
+    on_last_queue = f"echo {all_cpus} >/sys/class/net/r0/queues/tx-3/xps_cpus"
+    expect("XPS", lab.run_in("relay", "sh", "-c", on_last_queue).stderr, "")
+    arguments = f"--threads 4 --calls 1 --paired 100 {lab.RELAY4}:5000"
+    with lab.udp("relay", lab.RELAY4, 5000) as server, running(arguments) as process:
+        # The third request is a repetition, so the other threads have long finished their own set-up.
+        requests = [lab.receive(server, 60) for _ in range(4)]
+        for request, source in requests[2:]:
+            server.sendto(b"\x01\x13\x00\x08" + request[4:20] + b"\x00\x09\x00\x04\x00\x00\x04\x03", source)
+        message = finish(process)[0]["message"]
+    assert "refused Allocate with error 403" in message, message
 
 
 @check("a wrong interface, too many threads, no privilege and a wrong command are explained")
