@@ -54,8 +54,9 @@ test-long: ## proofs at full size, in containers and in emulated machines: hours
 .PHONY: test-kernel
 test-kernel: test-dependencies ## bonds, VLANs and cards with Debian's kernels, in emulated machines: half an hour
 	@scripts/install kernel
-	@$(MAKE) --no-print-directory $(jobs) programs build/tests/report-reset.so
-	@tests/kernel/run; first=$$?; CHECKS=VLAN tests/kernel/run tests/system/load/test_relayload_xdp.py || first=$$?; \
+	@$(MAKE) --no-print-directory $(jobs) programs build/tests/report-reset.so build/tests/test_xdp_queue
+	@tests/kernel/run; first=$$?; \
+		for test in tests/system/load/test_relayload_xdp.py build/tests/test_xdp_queue; do tests/kernel/run $$test || first=$$?; done; \
 		tests/kernel/matrix && exit $$first
 
 unit_programs := $(unit_names:%=$(OUT)/tests/%)

@@ -205,6 +205,13 @@ def _():
     expect_requests(["11.0.9.1", "11.0.9.2", "2a00:b10c:9::1"], "c0")
 
 
+def refuse_allocations(server):
+    """Answers the requests of a call's two clients with error 403."""
+    for _ in range(2):
+        request, source = lab.receive(server, 60)
+        server.sendto(b"\x01\x13\x00\x08" + request[4:20] + b"\x00\x09\x00\x04\x00\x00\x04\x03", source)
+
+
 @check("a thread without calls hands over the answers that come to its queue")
 def _():
     all_cpus = re.search(r"Cpus_allowed:\s+(\S+)", pathlib.Path("/proc/self/status").read_text())[1]
@@ -213,9 +220,9 @@ def _():
     arguments = f"--threads 4 --calls 1 --paired 100 {lab.RELAY4}:5000"
     with lab.udp("relay", lab.RELAY4, 5000) as server, running(arguments) as process:
         # The third request is a repetition, so the other threads have long finished their own set-up.
-        requests = [lab.receive(server, 60) for _ in range(4)]
-        for request, source in requests[2:]:
-            server.sendto(b"\x01\x13\x00\x08" + request[4:20] + b"\x00\x09\x00\x04\x00\x00\x04\x03", source)
+        for _ in range(2):
+            lab.receive(server, 60)
+        refuse_allocations(server)
         message = finish(process)[0]["message"]
     assert "refused Allocate with error 403" in message, message
 
@@ -228,6 +235,18 @@ def _():
     assert "needs root" in refusal(lab.RELAY4, relayctl=RELAYCTL, wrapper=("setpriv", "--bounding-set=-all"))
     assert "the command failed" in refusal(lab.RELAY4, relayctl="false")
     assert "other than relayctl's JSON" in refusal(lab.RELAY4, relayctl="echo")
+
+
+@check("if the driver refuses XDP, the kernel runs the program")
+def _():
+    # A veth refuses XDP if its other end has a jumbo MTU.
+    ip("client", "link add j0 type veth peer name j1 mtu 9000 netns " + lab.NS_RELAY, "link set j0 up",
+       "address add 11.0.8.2/24 dev j0")
+    ip("relay", "link set j1 up", "address add 11.0.8.1/24 dev j1")
+    with lab.udp("relay", "11.0.8.1", 5000) as server, running("--calls 1 --paired 100 11.0.8.1:5000", interface="j0") as process:
+        refuse_allocations(server)
+        result = finish(process)[0]
+    assert result["generator"]["af_xdp"] == "generic" and "error 403" in result["message"], result
 
 
 @check("calls go through a VLAN")
@@ -246,4 +265,4 @@ def _():
     assert first["sent"] > 0 and first["lost"] == 0, first
 
 
-lab.run_checks(os.environ.get("CHECKS", ""))
+lab.run_checks()
