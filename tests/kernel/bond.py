@@ -81,6 +81,7 @@ class Relay(contextlib.ExitStack):
                            ip link set {end}2 up; ip link set {master} up
                            [ {top} = {master} ] || ip link add {top} up link {master} type vlan id 7
                            ip address add {own[4]}/24 dev {top}; ip address add {own[6]}/64 dev {top} nodad""")
+        run("world", "sysctl -qw net.ipv4.conf.switch.rp_filter=1")  # or it would accept a frame that lacks its VLAN tag
         self.taps = {n: self.enter_context(self.tap(f"w{n}")) for n in range(3)}
         for address in RELAY.values():
             lab.wait_for(lambda: lab.run_in("world", "ping", "-c1", "-W1", address).returncode == 0, 60, "the bond")
