@@ -99,12 +99,13 @@ static bool shares_group(const char *bus)
 	return driven > 1;
 }
 
-// Looks where DPDK's ice_load_pkg does. rte_firmware_read also takes a compressed file.
+// Looks where DPDK's ice_load_pkg does. Debian's DPDK lacks libarchive, and reads no compressed
+// file.
 static bool has_ice_package(void)
 {
 	glob_t paths = {0};
-	const bool found = glob("/lib/firmware/{updates/,}intel/ice/ddp/ice.pkg{,.xz,.zst}",
-				   GLOB_BRACE, NULL, &paths) == 0;
+	const bool found = glob("/lib/firmware/{updates/,}intel/ice/ddp/ice.pkg", GLOB_BRACE, NULL,
+				   &paths) == 0;
 	globfree(&paths);
 	return found;
 }
@@ -127,7 +128,8 @@ static const char *why_not_whole(const struct machine_interface *interface)
 	if (features[0] && (strlen(features) <= IOMMU_FEATURE || features[IOMMU_FEATURE] != '1'))
 		return "the NIC bypasses the IOMMU; set iommu_platform=on in the hypervisor";
 	if (strcmp(interface->facts.driver, "ice") == 0 && !has_ice_package())
-		return "DPDK needs the DDP package; install /lib/firmware/intel/ice/ddp/ice.pkg";
+		return "DPDK needs the DDP package; install /lib/firmware/intel/ice/ddp/ice.pkg, "
+		       "uncompressed";
 	for (size_t i = 0; i < sizeof(drivers) / sizeof(*drivers); i++)
 		if (strcmp(interface->facts.driver, drivers[i]) == 0)
 			return NULL;

@@ -10,6 +10,8 @@
 
 #include <rte_flow.h>
 
+#include <linux/if_bonding.h>
+
 #include <errno.h>
 #include <string.h>
 
@@ -27,12 +29,19 @@ static int check_as(
 
 int port_bifurcated_check(struct port *port, char error[static PORT_ERROR_SIZE])
 {
+	struct interface_facts facts;
 	// The limits of only one of these two, such as AF_XDP's MTU, do not hold for this port.
 	int result = check_as(port, CONFIG_PORT_AF_XDP, error);
 	if (result == -EINVAL)
 		result = check_as(port, CONFIG_PORT_AF_PACKET, error);
 	if (result)
 		return result;
+	if (interface_link_facts(port->config->kernel, &facts) == 0 &&
+		interface_is_bonded(&facts) && facts.bond.mode == BOND_MODE_ACTIVEBACKUP)
+		return port_fail(error, port, -EINVAL,
+			"it is a member of the bond %s, and would also take the frames of a backup "
+			"member; set port = af_xdp:%s",
+			facts.master, facts.name);
 	error[0] = port->warning[0] = '\0';
 	port->card = false;
 	port->ways.isolated.on = true;

@@ -38,7 +38,11 @@ bond() {
 		refuses 'it is a bond.*port = af_packet:bond0' af_xdp:bond0
 		case $mode in
 		active-backup) refuses 'frames of a backup member.*port = af_packet:bond0' af_packet:r0 ;;
-		802.3ad) serves af_packet:r0 ;;
+		802.3ad)
+			serves af_packet:r0
+			serves af_xdp:r0
+			[[ $(lab_in relay ethtool -k r0) = *'rx-vlan-offload: on'* ]] || fail "rxvlan is still off"
+			;;
 		balance-alb) refuses 'balance-alb rewrites MAC addresses.*port = af_packet:bond0' af_xdp:r0 ;;
 		esac
 		serves af_packet:bond0
