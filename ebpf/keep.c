@@ -8,6 +8,7 @@
 #include <bpf/bpf.h>
 #include <bpf/libbpf.h>
 #include <errno.h>
+#include <linux/if_link.h>
 #include <net/if.h>
 #include <unistd.h>
 
@@ -54,4 +55,24 @@ int steer_attach_kept(
 		result = bpf_xdp_attach(ifindex, kept->program, 0, NULL);
 	steer_prints_restore(prints);
 	return result;
+}
+
+bool steer_is_missing(const char *ifname)
+{
+	LIBBPF_OPTS(bpf_xdp_query_opts, opts);
+	const int ifindex = (int)if_nametoindex(ifname);
+	return ifindex && bpf_xdp_query(ifindex, 0, &opts) == 0 &&
+	       opts.attach_mode == XDP_ATTACHED_NONE;
+}
+
+void steer_detach_kept(const char *ifname, const struct steer_kept *kept)
+{
+	static const uint32_t modes[] = {XDP_FLAGS_DRV_MODE, XDP_FLAGS_SKB_MODE};
+	const struct steer_prints prints = steer_prints_silence();
+	const int ifindex = (int)if_nametoindex(ifname);
+	// The kernel refuses if another program is there.
+	LIBBPF_OPTS(bpf_xdp_attach_opts, opts, .old_prog_fd = kept->program);
+	for (unsigned i = 0; ifindex && kept->program >= 0 && i < 2; i++)
+		bpf_xdp_detach(ifindex, modes[i], &opts);
+	steer_prints_restore(prints);
 }

@@ -43,3 +43,9 @@ int steer_attach_kept(
 	const char *ifname, const struct steer_kept *kept, const int *sockets, unsigned count);
 // Attaches the kept tc program. Needs CAP_NET_ADMIN.
 int steer_tc_attach_kept(const char *ifname, const struct steer_kept *kept);
+
+// These two tell if the interface has no XDP program, or no tc filter in the place of ours.
+bool steer_is_missing(const char *ifname);
+bool steer_tc_is_missing(const char *ifname);
+// Removes the kept XDP program from the interface, if it is attached there.
+void steer_detach_kept(const char *ifname, const struct steer_kept *kept);

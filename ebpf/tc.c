@@ -175,3 +175,14 @@ int steer_tc_attach_kept(const char *ifname, const struct steer_kept *kept)
 	steer_prints_restore(prints);
 	return result;
 }
+
+bool steer_tc_is_missing(const char *ifname)
+{
+	LIBBPF_OPTS(bpf_tc_hook, hook, .ifindex = (int)if_nametoindex(ifname),
+		.attach_point = BPF_TC_INGRESS);
+	char foreign[STEER_NAME_SIZE];
+	const struct steer_prints prints = steer_prints_silence();
+	const bool missing = hook.ifindex && filter_query(&hook, foreign) == 0;
+	steer_prints_restore(prints);
+	return missing;
+}

@@ -80,6 +80,7 @@ struct port {
 	// True while the NIC is reset or missing. Only server/recovery.h uses a pci port's device
 	// then.
 	bool away;
+	bool left_out;                     // away, because the ports could not be reopened with it
 	char warning[INTERFACE_TEXT_SIZE]; // a warning about the interface or NIC; "": none
 	struct multicast multicast;        // the multicast groups that a pci port's NIC receives
 	struct nic_filters filters;        // its further MAC addresses and VLANs

@@ -70,10 +70,12 @@ static int fail_steer(char error[static PORT_ERROR_SIZE], const struct port *por
 			"another relay-dataplane serves this interface; stop it first");
 	if (result == -EBUSY)
 		return port_fail(error, port, result,
-			"the program \"%.15s\" is attached to the interface, and does not belong "
-			"to the relay; remove it (\"ip link set %s xdp off\", or \"tc qdisc del "
+			"%s%.15s%s is attached to the interface, and does not belong "
+			"to the relay; remove it (\"ip link set %s xdp off\", the same with "
+			"xdpgeneric, or \"tc qdisc del "
 			"dev %s clsact\") or choose another port type",
-			foreign, port->config->target, port->config->target);
+			foreign[0] ? "the program \"" : "a program", foreign,
+			foreign[0] ? "\"" : "", port->config->target, port->config->target);
 	if (result == -EPERM || result == -EACCES)
 		return port_fail(error, port, result,
 			"the kernel refused to load the steering program: %s; run as root "
@@ -104,7 +106,10 @@ static int af_xdp_arguments(struct port *port, char arguments[static PORT_ARGUME
 	char error[static PORT_ERROR_SIZE])
 {
 	char foreign[STEER_NAME_SIZE] = "";
+	steer_detach_kept(port->config->target, &port->kept);
 	int result = steer_detach_stale(port->config->target, foreign);
+	if (result == -EPERM && port->inherits) // the process may no longer ask for its name
+		result = -EBUSY;
 	if (result < 0)
 		return fail_steer(error, port, result, foreign);
 	result = choose_queues(port, error);
@@ -156,7 +161,7 @@ static bool carries_vlans(const struct interface_facts *facts)
 	struct interface_filters filters;
 	return interface_is_bonded(facts) ||
 	       (interface_filters_ask((uint32_t)facts->index, true, &filters) == 0 &&
-		       memchr(filters.vlans, true, sizeof(filters.vlans)));
+		       memchr(filters.vlans, 1, sizeof(filters.vlans)));
 }
 
 // XDP does not see a tag that the NIC has removed. So an answer in its request's buffer would leave
@@ -218,6 +223,29 @@ int port_kernel_steer(
 				 ? steer_keep(port->config->target, &port->kept)
 				 : steer_tc_keep(port->config->target, &port->kept);
 	return result < 0 ? fail_steer(error, port, result, foreign) : 0;
+}
+
+bool port_kernel_has_changed(const struct port *port, bool queues)
+{
+	struct interface_facts facts;
+	if (!port->interface_index)
+		return false;
+	if (interface_index(port->kernel_interface) != port->interface_index)
+		return true;
+	// A NIC's RSS table keeps packets from further queues (nic_queues.h).
+	return queues && port->config->type == CONFIG_PORT_AF_XDP && !port->card &&
+	       interface_facts(port->kernel_interface, &facts) == 0 &&
+	       interface_receive_queues(&facts) > port->queues;
+}
+
+int port_kernel_keep_program(const struct port *port)
+{
+	const bool xdp = port->config->type == CONFIG_PORT_AF_XDP;
+	if (port->kept.program < 0 ||
+		!(xdp ? steer_is_missing : steer_tc_is_missing)(port->config->target))
+		return 0;
+	const int result = steer_again(port);
+	return result ? result : 1;
 }
 
 int port_kernel_prepare(

@@ -30,3 +30,9 @@ int port_kernel_prepare(
 // a negative errno.
 int port_load_spare(
 	struct port *port, enum config_port_type type, const struct steer_config *config);
+// Attaches an open port's steering program again, if something has removed it. Returns 1 after
+// that, 0 if a program is there, or a negative errno.
+int port_kernel_keep_program(const struct port *port);
+// Tells if the port's interface is gone, or is another one than when the port was opened. With
+// `queues`, it also counts if a veth or TAP has got more queues.
+bool port_kernel_has_changed(const struct port *port, bool queues);

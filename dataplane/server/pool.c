@@ -32,7 +32,7 @@ int pool_create(unsigned count, uint16_t room, unsigned flags, struct rte_mempoo
 	static uint16_t made; // DPDK wants another name for each
 	const bool scrubbed = flags & POOL_SCRUBBED;
 	char name[RTE_MEMPOOL_NAMESIZE];
-	snprintf(name, sizeof(name), "packets%u", made++);
+	snprintf(name, sizeof(name), "packets%u", (unsigned)made++);
 	struct rte_pktmbuf_pool_private sizes = {
 		.mbuf_data_room_size = room,
 		.mbuf_priv_size = PACKET_PRIVATE_SIZE,

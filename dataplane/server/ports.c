@@ -118,10 +118,14 @@ static int make_ports(struct dataplane *dataplane, char error[static DATAPLANE_E
 		const struct config_port *wanted = &config->dataplane.ports[i];
 		if (earlier) {
 			port_inherit(&port, earlier);
-			port.away = earlier->away && wanted->type == CONFIG_PORT_PCI;
+			port.left_out = earlier->left_out;
+			port.away = earlier->left_out ||
+				    (earlier->away && wanted->type == CONFIG_PORT_PCI);
 		}
 		tell(dataplane, "making the port of", wanted);
 		int result = port_make(&port, wanted, i, config->dataplane.workers, error);
+		if (port.left_out)
+			port_put_away(&port);
 		result = go_on_without(dataplane, &port, result, error);
 		if (result) {
 			if (earlier)
@@ -267,14 +271,13 @@ void ports_keep_tables(struct dataplane *dataplane)
 		if (result > 0)
 			dataplane_say(LOG_NOTICE,
 				"port %s: the NIC's RSS table was changed, and led to queues that "
-				"the relay "
-				"does not serve; it is corrected. To use more queues, set queues=",
+				"the relay does not serve; it is corrected. To use more queues, "
+				"set queues=",
 				port->name);
 		if (result < 0 && !port->warning[0]) {
 			snprintf(port->warning, sizeof(port->warning),
 				"the NIC's RSS table leads to queues that the relay does not "
-				"serve, so "
-				"packets take the slow path; restart relay-dataplane");
+				"serve, so packets take the slow path; restart relay-dataplane");
 			dataplane_say(LOG_WARNING, "port %s: %s", port->name, port->warning);
 		}
 	}

@@ -9,6 +9,7 @@
 #include "dataplane/server/host.h"
 #include "dataplane/server/port_fallback.h"
 #include "dataplane/server/ports.h"
+#include "dataplane/server/say.h"
 #include "lib/sandbox/watchdog.h"
 #include "dataplane/table/held.h"
 #include "dataplane/table/mappings.h"
@@ -64,6 +65,26 @@ static int open_all(struct dataplane *dataplane, char error[static DATAPLANE_ERR
 	return result;
 }
 
+// A port that comes or has changed may need more buffers than fit. The others then go on without
+// it.
+static void leave_out_newcomers(
+	const struct dataplane *dataplane, struct port *earlier, const char *error)
+{
+	const unsigned count = dataplane->config->dataplane.port_count;
+	bool is_new[PORTS_MAX], others = false;
+	for (unsigned p = 0; p < count; p++) {
+		is_new[p] = port_sits_on_interface(earlier[p].config) &&
+			    (earlier[p].away || port_kernel_has_changed(&earlier[p], true));
+		others |= !is_new[p];
+	}
+	for (unsigned p = 0; others && p < count; p++) {
+		earlier[p].left_out = is_new[p];
+		if (is_new[p])
+			dataplane_say(LOG_WARNING, "port %s: %s. Serving without this port",
+				earlier[p].name, error);
+	}
+}
+
 int dataplane_reopen(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_SIZE])
 {
 	static struct port earlier[PORTS_MAX];
@@ -72,6 +93,8 @@ int dataplane_reopen(struct dataplane *dataplane, char error[static DATAPLANE_ER
 	dataplane_stop(dataplane);
 	port_fallback_if_due(dataplane);
 	memcpy(earlier, dataplane->ports, sizeof(earlier));
+	for (unsigned p = 0; p < PORTS_MAX; p++)
+		earlier[p].left_out = false;
 	dataplane->earlier = earlier;
 	// Live mappings are worth more than one attempt: memory may be short for a moment only, and
 	// an interface that was just made may still change.
@@ -81,6 +104,8 @@ int dataplane_reopen(struct dataplane *dataplane, char error[static DATAPLANE_ER
 			usleep(PAUSE_MS * 1000);
 		if (attempt == ATTEMPTS / 2)
 			port_fallback_after_failure(dataplane, error);
+		if (attempt == ATTEMPTS / 2 + 1)
+			leave_out_newcomers(dataplane, earlier, error);
 		let_go(dataplane, earlier);
 		result = open_all(dataplane, error);
 	}

@@ -18,6 +18,7 @@
 #include <systemd/sd-daemon.h>
 
 #include <assert.h>
+#include <limits.h>
 #include <string.h>
 
 static_assert(sizeof(((struct watch *)0)->cycles) / sizeof(uint64_t) == WORKERS_MAX, "one each");
@@ -51,11 +52,21 @@ static void watch_workers(struct watch *watch, const struct dataplane *dataplane
 
 // ---- interfaces ----
 
-// Tells if the port's interface is another one than when it was opened, or is gone.
-static bool has_changed(const struct port *port)
+static bool was_deleted(const struct port *port)
 {
-	return port->interface_index &&
-	       interface_index(port->kernel_interface) != port->interface_index;
+	return port_kernel_has_changed(port, false);
+}
+
+static void keep_program(const struct port *port)
+{
+	const int result = port->away || !port_sits_on_interface(port->config)
+				   ? 0
+				   : port_kernel_keep_program(port);
+	if (result != 0)
+		dataplane_say(LOG_WARNING,
+			"port %s: its steering program was removed from the interface; %s%s",
+			port->name, result > 0 ? "it is attached again" : "attaching it again: ",
+			result > 0 ? "" : strerror(-result));
 }
 
 // All ports are opened together. One whose interface is missing or down is away afterwards.
@@ -69,7 +80,7 @@ static bool all_can_open(const struct dataplane *dataplane)
 		const struct port *port = &dataplane->ports[p];
 		const int result = port_check(port->config, error);
 		const bool may_lack = port_sits_on_interface(port->config) &&
-				      (port_may_come(result) || port->away);
+				      (port_may_come(result) || port->away || was_deleted(port));
 		if ((result != 0 && !may_lack) || port_pci_health(port) == PORT_RECOVERING)
 			return false;
 		any |= result == 0;
@@ -105,12 +116,19 @@ static bool watch_interface(struct watch *watch, struct dataplane *dataplane, un
 	char error[PORT_ERROR_SIZE];
 	const struct port *port = &dataplane->ports[p];
 	struct watch_interface *own = &watch->interfaces[p];
-	const bool changed = has_changed(port), may_reopen = reopen_is_possible(dataplane->config);
+	const bool thorough = watch->looks % WATCH_SETTINGS_LOOKS == 0;
+	const bool changed = port_kernel_has_changed(port, thorough),
+		   may_reopen = reopen_is_possible(dataplane->config);
 	if (!changed && !(port->away && port_sits_on_interface(port->config))) {
 		*own = (struct watch_interface){0};
+		if (thorough)
+			keep_program(port);
 		return true;
 	}
-	if (changed && !own->told)
+	if (changed && !own->told && !was_deleted(port))
+		dataplane_say(
+			LOG_WARNING, "port %s: its interface has got more queues", port->name);
+	else if (changed && !own->told)
 		dataplane_say(LOG_WARNING, "port %s: its interface was deleted; %s", port->name,
 			may_reopen ? "waiting until the interface exists again"
 				   : "restart relay-dataplane when the interface exists again");
@@ -125,7 +143,11 @@ static bool watch_interface(struct watch *watch, struct dataplane *dataplane, un
 	own->tried = watch->looks;
 	own->pause = RTE_MIN(4 * own->pause + 1, (unsigned)WATCH_PAUSE_LOOKS_MAX);
 	own->told = false;
-	return open_again(watch, dataplane);
+	if (!open_again(watch, dataplane))
+		return false;
+	if (port->left_out) // it would fail again, until the interface goes down
+		own->pause = UINT_MAX;
+	return true;
 }
 
 static bool watch_interfaces(struct watch *watch, struct dataplane *dataplane)
@@ -146,7 +168,7 @@ static struct port *find_dead(struct dataplane *dataplane)
 	for (unsigned p = 0; p < dataplane->port_count; p++) {
 		struct port *port = &dataplane->ports[p];
 		for (uint16_t q = 0; q < port->queues; q++)
-			if (stall_look(&port->stall[q]) && !has_changed(port))
+			if (stall_look(&port->stall[q]) && !was_deleted(port))
 				found = port;
 	}
 	return found;
@@ -235,7 +257,7 @@ bool watch_tick(struct watch *watch, struct dataplane *dataplane, uint64_t now_m
 	watch->looked_ms = now_ms;
 	watch_workers(watch, dataplane);
 	tap_settings_follow_filters(dataplane);
-	if (++watch->looks % WATCH_TABLES_LOOKS == 0)
+	if (++watch->looks % WATCH_SETTINGS_LOOKS == 0)
 		ports_keep_tables(dataplane);
 	if (!recovery_is_busy(&dataplane->recovery))
 		eal_clear_log(); // or a talkative driver would fill the memory

@@ -29,8 +29,9 @@ enum {
 	WATCH_INTERVAL_MS = 1000, // between checks of workers and interfaces
 	// Least time between reopenings of a dead socket, which may not help.
 	WATCH_REOPEN_MS = 10000,
-	// Intervals between checks of RSS tables. A driver may have to ask its firmware for them.
-	WATCH_TABLES_LOOKS = 10,
+	// Intervals between checks of RSS tables, queues and steering programs. These take the
+	// kernel's RTNL lock, and a driver may have to ask its firmware.
+	WATCH_SETTINGS_LOOKS = 5,
 	WATCH_PAUSE_LOOKS_MAX = 600, // between attempts to open an interface that refuses
 };
 

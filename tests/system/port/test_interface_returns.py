@@ -31,8 +31,8 @@ def ip(space, *words):
     subprocess.run(["ip", "-n", f"{lab.LAB_NAME}-{space}", *words], check=True)
 
 
-def lay_peer_wire():
-    ip("relay", "link", "add", "r1", "type", "veth", "peer", "name", "p0", "netns", f"{lab.LAB_NAME}-peer")
+def lay_peer_wire(*options):
+    ip("relay", "link", "add", "r1", *options, "type", "veth", "peer", "name", "p0", "netns", f"{lab.LAB_NAME}-peer")
     ip("peer", "link", "set", "p0", "up")
     ip("peer", "address", "add", f"{lab.PEER4}/24", "dev", "p0")
     ip("relay", "address", "add", "11.0.1.1/24", "dev", "r1")
@@ -118,5 +118,32 @@ def down():
     ip("relay", "link", "set", "r1", "up")
     lab.wait_for(lambda: not warns(), 15, lab.status)
 
+
+@check("a steering program that was removed is attached again", coturn="has none")
+def removed():
+    xdp = lab.LAB_PORT == "af_xdp"
+    lab.run_in("relay", *("ip link set r0 xdp off" if xdp else "tc qdisc del dev r0 clsact").split())
+    logged("it is attached again", 1)
+    shown = lab.run_in("relay", *("ip link show r0" if xdp else "tc filter show dev r0 ingress").split()).stdout
+    assert ("prog/xdp" if xdp else "blindrelay") in shown, shown
+    expect("Allocate", lab.client().allocate().code, 0)
+
+
+if lab.LAB_PORT == "af_xdp":
+    @check("an interface opens after a stay in another namespace, and one with too many queues is left out", coturn="has none")
+    def elsewhere():
+        log = pathlib.Path(lab.LAB_DIR, "dataplane.log")
+        deleted, opened = (log.read_text().count(words) for words in ("was deleted", "are open again"))
+        ip("relay", "link", "set", "r1", "netns", f"{lab.LAB_NAME}-client")
+        logged("was deleted", deleted + 1)
+        ip("client", "link", "set", "r1", "netns", f"{lab.LAB_NAME}-relay", "index", "99")
+        ip("relay", "link", "set", "r1", "up")
+        logged("are open again", opened + 1)
+        assert not warns(), log.read_text()
+        ip("relay", "link", "del", "r1")
+        lay_peer_wire("numrxqueues", "48", "numtxqueues", "48")
+        logged("do not fit into memory", 1)
+        lab.wait_for(warns, 15, lab.status)
+        expect("Allocate by the other port", lab.client().allocate().code, 0)
 
 lab.run_checks()
