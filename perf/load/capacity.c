@@ -13,6 +13,7 @@ static struct capacity_step summarise(
 		.sent = trial->sent,
 		.lost = verdict_lost(trial),
 		.dropped_here = trial->dropped_here,
+		.duplicates = trial->duplicates,
 		.rate = (double)trial->sent / search->seconds,
 		.mbits = (double)trial->bytes * 8e-6 / search->seconds,
 		.wire_mbits = (double)trial->wire_bytes * 8e-6 / search->seconds,

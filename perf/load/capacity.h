@@ -11,10 +11,10 @@ enum { CAPACITY_STEPS_MAX = 64 };
 // What is kept of a trial.
 struct capacity_step {
 	unsigned calls, allocations, replaced;
-	uint64_t due, sent, lost, dropped_here; // packets
-	double rate, mbits;                     // packets and payload a second
-	double wire_mbits;                      // with all headers and Ethernet's gaps
-	double loss;                            // percent
+	uint64_t due, sent, lost, dropped_here, duplicates; // packets
+	double rate, mbits;                                 // packets and payload a second
+	double wire_mbits;                                  // with all headers and Ethernet's gaps
+	double loss;                                        // percent
 	double p50_ms, p99_ms;
 	bool strained; // this machine sent too few packets, or dropped some
 	enum verdict verdict;

@@ -34,6 +34,7 @@ struct engine *engine_open(struct engine_plan *plan, unsigned index, unsigned ro
 	engine->calls = take(room, sizeof(*engine->calls));
 	engine->ends = take(2 * room, sizeof(*engine->ends));
 	engine->rates = take(2 * room, sizeof(*engine->rates));
+	engine->awaited = take(AWAITED_BITS / 64, sizeof(*engine->awaited));
 	engine->lifetime = TURN_LIFETIME;
 	engine->random = 0x9E3779B97F4A7C15 + index;
 	for (unsigned i = 0; i < room; i++)
@@ -190,6 +191,7 @@ unsigned engine_close(struct engine *engine)
 			engine->transport.close(engine->transport.context, end);
 	}
 	sodium_memzero(engine->ends, 2 * engine->used * sizeof(*engine->ends));
+	free(engine->awaited);
 	free(engine->rates);
 	free(engine->ends);
 	free(engine->calls);

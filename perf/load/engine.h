@@ -65,6 +65,7 @@ struct engine_trial {
 	unsigned replaced;                          // calls that ended and began again
 	uint64_t natural_rate;                      // packets/s of these calls in real life
 	uint64_t due, sent, received, dropped_here; // packets
+	uint64_t duplicates;                        // further copies of received packets
 	uint64_t bytes;                             // of the payloads that were sent
 	uint64_t wire_bytes;           // of their Ethernet frames, with preamble and gap
 	struct engine_failure failure; // the first

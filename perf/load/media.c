@@ -14,6 +14,7 @@ struct stamp {
 	uint16_t trial, length;
 	uint32_t probe;
 	uint64_t time;
+	uint64_t number; // counts the engine's packets in the trial
 };
 
 // Returns the next number of xorshift64*.
@@ -78,6 +79,11 @@ static bool is_upload(const struct engine *engine, unsigned end, unsigned packet
 	       mix_size(engine->calls[end / 2].kind.firefox[end % 2], packet) >= MIX_VIDEO_MIN;
 }
 
+static uint64_t *awaited_word(const struct engine *engine, uint64_t number)
+{
+	return &engine->awaited[number % AWAITED_BITS / 64];
+}
+
 // A fixed order would let the server's caches predict the next call. Rejection sampling gives each
 // end its share of the packets.
 void media_send(struct engine *engine, uint64_t now)
@@ -92,10 +98,32 @@ void media_send(struct engine *engine, uint64_t now)
 	struct call *call = &engine->calls[end / 2];
 	const uint16_t length = mix_size(call->kind.firefox[end % 2], packet);
 	call->in_flight++;
-	engine->trial.sent++;
+	const uint64_t number = engine->trial.sent++;
+	*awaited_word(engine, number) |= UINT64_C(1) << number % 64;
 	engine->trial.bytes += length;
 	engine->trial.wire_bytes += send_stamped(engine, end,
-		(struct stamp){.trial = engine->trial_number, .length = length, .time = now});
+		(struct stamp){.trial = engine->trial_number,
+			.length = length,
+			.time = now,
+			.number = number});
+}
+
+static void count_arrival(
+	struct engine *engine, struct call *call, const struct stamp *stamp, uint64_t now)
+{
+	struct engine_trial *trial = &engine->trial;
+	uint64_t *word = awaited_word(engine, stamp->number);
+	const uint64_t bit = UINT64_C(1) << stamp->number % 64;
+	if (stamp->number >= trial->sent || trial->sent - stamp->number > AWAITED_BITS)
+		return;
+	if (!(*word & bit)) {
+		trial->duplicates++;
+	} else if (call->in_flight) {
+		*word &= ~bit;
+		call->in_flight--;
+		trial->received++;
+		histogram_add(&trial->latency, now - stamp->time);
+	}
 }
 
 bool media_take(
@@ -108,10 +136,7 @@ bool media_take(
 	memcpy(&stamp, payload, sizeof(stamp));
 	if (stamp.tag != call->tag[end % 2] || stamp.length != length)
 		return false;
-	if (!stamp.probe && stamp.trial == engine->trial_number && call->in_flight) {
-		call->in_flight--;
-		engine->trial.received++;
-		histogram_add(&engine->trial.latency, now - stamp.time);
-	}
+	if (!stamp.probe && stamp.trial == engine->trial_number)
+		count_arrival(engine, call, &stamp, now);
 	return stamp.probe;
 }

@@ -8,6 +8,10 @@
 
 enum { DATAGRAM_MAX = 1400, CALL_CHANNEL = 0x4000 };
 
+// A packet that arrives after so many later ones were sent counts as lost. At ten million packets a
+// second and thread, that takes over six seconds.
+enum { AWAITED_BITS = 1 << 26 };
+
 // Both ends of a call go through a phase together.
 enum phase {
 	PHASE_IDLE,
@@ -46,7 +50,8 @@ struct engine {
 	unsigned index;
 	struct call *calls;
 	struct end *ends;
-	uint16_t *rates;       // packets/s of each end; 0: it sends no media
+	uint16_t *rates;   // packets/s of each end; 0: it sends no media
+	uint64_t *awaited; // a ring with a bit for each packet: it was sent, and has not arrived
 	unsigned wanted, used; // calls now, and the most so far
 	unsigned active;       // calls that are not idle
 	unsigned live;         // calls that send media

@@ -53,17 +53,20 @@ struct limit {
 	const char *name, *message;
 };
 
-static struct limit limit_of(const struct results *results, char text[static VERDICT_TEXT_SIZE])
+// Says how this machine has spoiled a trial, and begins the advice.
+static const char *own_trouble(const struct results *results, const struct capacity_step *step)
 {
-	const struct capacity_step *step = results->search.limit;
-	if (results->search.next && results->interrupted)
-		return (struct limit){"interrupted", "The search was interrupted."};
-	if (results->search.next)
-		return (struct limit){
-			"time", "The search ran out of time. Raise --time-limit to finish it."};
-	if (!step)
-		return (struct limit){
-			"calls", "The server carried all calls. Raise --calls to find its limit."};
+	if (!step->dropped_here)
+		return "this machine could not send in time. Use";
+	if (counters_of(results, step)->nic_drops >= step->dropped_here)
+		return "this machine's NIC dropped frames. Check its MTU. If that is 1500 or more, "
+		       "use";
+	return "this machine dropped packets. Check its qdisc and firewall. If they drop none, use";
+}
+
+static void explain_step(const struct results *results, const struct capacity_step *step,
+	char text[static VERDICT_TEXT_SIZE])
+{
 	if (step->failure.kind)
 		verdict_explain(&step->failure, text);
 	else if (is_link_full(results, step))
@@ -82,11 +85,34 @@ static struct limit limit_of(const struct results *results, char text[static VER
 				       : "");
 	else
 		snprintf(text, VERDICT_TEXT_SIZE,
-			"relayload itself was the limit: this machine %s. The server may carry "
-			"more. Use %s, or several machines at once.",
-			step->dropped_here ? "dropped packets" : "could not send in time",
+			"relayload itself was the limit: %s %s, or several machines at once. The "
+			"server may carry more.",
+			own_trouble(results, step),
 			results->xdp_mode ? "more queues and CPUs" : "--af-xdp, a faster machine");
-	return (struct limit){verdicts[step->verdict].name, text};
+}
+
+static struct limit limit_of(const struct results *results, char text[static VERDICT_TEXT_SIZE])
+{
+	const struct capacity *search = &results->search;
+	const struct capacity_step *step = search->limit;
+	if (search->next && results->interrupted)
+		return (struct limit){"interrupted", "The search was interrupted."};
+	// The time may have run out before a failed trial was repeated.
+	if (!step && search->count && search->steps[search->count - 1].verdict != VERDICT_HELD)
+		step = &search->steps[search->count - 1];
+	if (!step && search->next)
+		return (struct limit){
+			"time", "The search ran out of time. Raise --time-limit to finish it."};
+	if (!step)
+		return (struct limit){
+			"calls", "The server carried all calls. Raise --calls to find its limit."};
+	explain_step(results, step, text);
+	if (!search->next)
+		return (struct limit){verdicts[step->verdict].name, text};
+	const size_t length = strlen(text);
+	snprintf(text + length, VERDICT_TEXT_SIZE - length,
+		" The search also ran out of time (--time-limit).");
+	return (struct limit){"time", text};
 }
 
 // ---- text ----
@@ -107,8 +133,11 @@ void results_print_head(FILE *out, const struct arguments *arguments)
 
 void results_print_step(FILE *out, const struct capacity_step *step)
 {
-	fprintf(out, "%7u %10.0f %8.1f %9" PRIu64 " %8.2f  %s\n", step->calls, step->rate,
+	fprintf(out, "%7u %10.0f %8.1f %9" PRIu64 " %8.2f  %s", step->calls, step->rate,
 		step->mbits, step->lost, step->p99_ms, results_verdict(step->verdict));
+	if (step->duplicates)
+		fprintf(out, "; duplicates: %" PRIu64, step->duplicates);
+	fputc('\n', out);
 }
 
 static void print_setup(FILE *out, const struct results *results)
@@ -140,6 +169,8 @@ static void print_trial(FILE *out, const struct results *results, const char *ti
 		fprintf(out, ", %.1f %% of %u Mbit/s", link_percent(results, step), uplink->mbits);
 	fprintf(out, "\n  lost          %" PRIu64 " of %" PRIu64 " packets\n", step->lost,
 		step->sent);
+	if (step->duplicates)
+		fprintf(out, "  duplicates    %" PRIu64 "\n", step->duplicates);
 	fprintf(out, "  delay         median %.2f ms, 99th percentile %.2f ms\n", step->p50_ms,
 		step->p99_ms);
 	fprintf(out, "  this machine  sent %.1f %% in time, dropped %" PRIu64,
@@ -197,9 +228,9 @@ static json_t *pack_step(const struct results *results, const struct capacity_st
 {
 	const struct results_counters *counters = counters_of(results, step);
 	const struct uplink *uplink = &results->arguments->uplink;
-	return json_pack("{si si si sI sI sI sI sf sf sf sf ss sf so so so}", "calls", step->calls,
-		"allocations", step->allocations, "replaced_calls", step->replaced, "due",
-		(json_int_t)step->due, "sent", (json_int_t)step->sent, "lost",
+	return json_pack("{si si si sI sI sI sI sf sf sf sf ss sf so so so sI}", "calls",
+		step->calls, "allocations", step->allocations, "replaced_calls", step->replaced,
+		"due", (json_int_t)step->due, "sent", (json_int_t)step->sent, "lost",
 		(json_int_t)step->lost, "dropped_here", (json_int_t)step->dropped_here,
 		"packets_per_second", step->rate, "mbit_per_second", step->mbits, "p50_ms",
 		step->p50_ms, "p99_ms", step->p99_ms, "verdict", verdicts[step->verdict].name,
@@ -207,7 +238,7 @@ static json_t *pack_step(const struct results *results, const struct capacity_st
 		uplink->mbits ? json_real(link_percent(results, step)) : json_null(),
 		"nic_drops_here",
 		uplink->index ? json_integer((json_int_t)counters->nic_drops) : json_null(),
-		"relay", pack_relay(&counters->relay));
+		"relay", pack_relay(&counters->relay), "duplicates", (json_int_t)step->duplicates);
 }
 
 static json_t *pack_generator(const struct results *results)

@@ -163,6 +163,7 @@ static void add_up(const struct shards *shards, struct engine_trial *sum)
 		sum->sent += trial->sent;
 		sum->received += trial->received;
 		sum->dropped_here += trial->dropped_here;
+		sum->duplicates += trial->duplicates;
 		sum->bytes += trial->bytes;
 		sum->wire_bytes += trial->wire_bytes;
 		if (!sum->failure.kind)

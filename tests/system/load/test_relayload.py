@@ -91,6 +91,22 @@ def _():
         expect(hook, (trial["lost"], trial["dropped_here"], trial["verdict"]), wanted)
 
 
+@check("duplicates are counted, and make up for no lost packet")
+def _():
+    # The client's firewall sends five packets of video twice, and drops three of voice that come back.
+    rules = ("add table ip twice; add chain ip twice c { type filter hook output priority 0; };"
+             "add rule ip twice c udp length > 500 meta mark 0 numgen inc mod 100000 < 5 "
+             f"meta mark set 1 dup to {lab.RELAY4} device c0")
+    expect("nft", lab.run_in("client", "nft", rules).stderr, "")
+    try:
+        arguments = f"{REST} --calls 1 --video 100 --paired 100 --indications 0 --seconds 0.5"
+        trial = with_drops("input", arguments, {"@th,64,16 0x4000 udp length 100-500": 3})["trials"][0]
+    finally:
+        lab.run_in("client", "nft", "delete table ip twice")
+    expect("lost, verdict", (trial["lost"], trial["verdict"]), (3, "loss"))
+    expect("duplicates", trial["duplicates"], 5)
+
+
 @check("a user's quota is told apart from a lack of sockets")
 def _():
     result = finish(start(f"{USER} --paired 100 --calls 3 {lab.RELAY4}"))

@@ -9,14 +9,24 @@
 
 #include <cmocka.h>
 
+static bool says(const struct results *results, const char *words)
+{
+	char *text;
+	size_t length;
+	FILE *out = open_memstream(&text, &length);
+	results_print_summary(out, results);
+	fclose(out);
+	const bool found = strstr(text, words);
+	free(text);
+	return found;
+}
+
 // Searches with calls of 1 Mbit/s, on a link that says 10 Gbit/s. This machine can send `sendable`
 // calls, and the server carries `carried`. Tells if the summary has the words.
 static bool summary_has(unsigned sendable, unsigned carried, const char *words)
 {
 	static const struct arguments arguments = {.uplink = {.index = 1, .mbits = 10000}};
 	static struct results results;
-	char *text;
-	size_t length;
 	results = (struct results){.arguments = &arguments,
 		.version = "",
 		.search = {.next = 1000, .most = 100000, .seconds = 1}};
@@ -28,12 +38,7 @@ static bool summary_has(unsigned sendable, unsigned carried, const char *words)
 						      .received = 100 * MIN(sent, carried),
 						      .wire_bytes = 125000 * sent});
 	}
-	FILE *out = open_memstream(&text, &length);
-	results_print_summary(out, &results);
-	fclose(out);
-	const bool found = strstr(text, words);
-	free(text);
-	return found;
+	return says(&results, words);
 }
 
 static void line_rate_is_claimed_only_if_the_link_was_the_limit(void **state)
@@ -46,6 +51,26 @@ static void line_rate_is_claimed_only_if_the_link_was_the_limit(void **state)
 	assert_false(summary_has(10000, 9300, "its own limit"));
 	assert_true(summary_has(4010, 4000, "relayload was at its own limit too"));
 	assert_true(summary_has(30000, 20000, "The server or the network lost"));
+}
+
+static void the_time_limit_does_not_hide_why_trials_failed(void **state)
+{
+	static const struct arguments arguments;
+	static struct results results = {.arguments = &arguments,
+		.version = "",
+		.search = {.next = 10, .most = 10, .seconds = 1}};
+	const struct engine_trial trial = {
+		.calls = 10, .due = 100, .sent = 100, .received = 60, .dropped_here = 40};
+	(void)state;
+	assert_true(says(&results, "Raise --time-limit"));
+	for (unsigned i = 0; i < 2; i++) {
+		capacity_add(&results.search, &trial);
+		assert_false(says(&results, "Raise --time-limit"));
+		assert_true(says(&results, "ran out of time"));
+		assert_true(says(&results, "qdisc"));
+		results.counters[i].nic_drops = 40;
+		assert_true(says(&results, "MTU"));
+	}
 }
 
 static void the_nic_is_blamed_for_its_drops_but_not_for_stray_frames(void **state)
@@ -76,6 +101,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(line_rate_is_claimed_only_if_the_link_was_the_limit),
+		cmocka_unit_test(the_time_limit_does_not_hide_why_trials_failed),
 		cmocka_unit_test(the_nic_is_blamed_for_its_drops_but_not_for_stray_frames),
 		cmocka_unit_test(a_restart_of_the_relay_gives_no_counters_instead_of_wrong_ones),
 	};
