@@ -12,18 +12,13 @@ import re
 import time
 
 from guest import CLIENT, CONFIG, DAEMONS, PEER, RELAY, ROUTER, WORDS, check_calls_survive
-from guest import check_tls_and_a_letter, lay_network, open_channel, serves, shell, start, wait_until_it_serves
+from guest import check_tls_and_a_letter, give_to_vfio, lay_network, open_channel, serves, shell, start, wait_until_it_serves
 import lab
 import relay_peer
 from lab import check, expect
 from search import Search
 
 BURST, BURSTS = 50, 40  # a call's packets both ways go once through all frames of a queue
-
-
-def give_card_to_vfio(address):
-    shell(f"""cd /sys/bus/pci; echo vfio-pci >devices/{address}/driver_override
-              echo {address} >devices/{address}/driver/unbind; echo {address} >drivers_probe""")
 
 
 def cached():
@@ -74,7 +69,7 @@ def _():
     port = re.search(r"^port = (\w+):([^,\n]+)", text, re.M)
     expect("the port", port[1], "pci" if "pci" in WORDS else "af_xdp")
     if "pci" in WORDS:
-        give_card_to_vfio(port[2])
+        give_to_vfio(port[2])
     start("dataplane")
     start("controlplane")
     wait_until_it_serves()

@@ -6,6 +6,8 @@
 import json
 import os
 import pathlib
+import re
+import signal
 import subprocess
 import sys
 
@@ -19,12 +21,34 @@ WORDS = os.environ["CHECKS"].split()
 RELAY, ROUTER, CLIENT, PEER = "11.0.0.1", "11.0.0.2", "185.233.147.211", "91.199.173.137"
 RELAY6, ROUTER6 = "2a00:b10c:1::1", "2a00:b10c:1::2"
 CONFIG = pathlib.Path("/run/blindrelay.conf")
+LOG = pathlib.Path("/run/dataplane.log")
 DAEMONS = {}
 os.environ.update(LAB_NAME="card", LAB_BIN=str(lab.ROOT / "build/bin"), LAB_CONTROL="/run/blindrelay/control.sock")
 
 
 def shell(commands):
     return subprocess.run(["bash", "-ec", commands], check=True, text=True, stdout=subprocess.PIPE).stdout
+
+
+def check_if(condition, title):
+    return lab.check(title) if condition else lambda function: None
+
+
+def pci_address(interface):
+    return re.findall(r"0000:\w\w:\w\w\.\d", os.path.realpath(f"/sys/class/net/{interface}"))[-1]
+
+
+def give_to_vfio(address):
+    shell(f"""cd /sys/bus/pci; echo vfio-pci >devices/{address}/driver_override
+              echo {address} >devices/{address}/driver/unbind; echo {address} >drivers_probe""")
+
+
+def find_nic(number):
+    """Returns the interface whose MAC address is 02:00:00:00:00:NUMBER, or None."""
+    for path in pathlib.Path("/sys/class/net").glob("*/address"):
+        if path.read_text() == f"02:00:00:00:00:{number:02x}\n":
+            return path.parent.name
+    return None
 
 
 def give_addresses():
@@ -34,8 +58,8 @@ def give_addresses():
 
 
 def lay_network():
-    names = {path.read_text().strip()[-1]: path.parent.name for path in pathlib.Path("/sys/class/net").glob("eth*/address")}
-    shell(f"""ip netns add card-world; ip link set {names["2"]} netns card-world name wire; ip link set {names["1"]} name eth0
+    print("DPDK", shell("pkg-config --modversion libdpdk"), end="", flush=True)
+    shell(f"""ip netns add card-world; ip link set {find_nic(2)} netns card-world name wire; ip link set {find_nic(1)} name eth0
               world="ip -n card-world"; $world link set lo up; $world link set wire up; $world address add {ROUTER}/24 dev wire
               $world address add {CLIENT}/32 dev lo; $world address add {PEER}/32 dev lo
               $world address add {ROUTER6}/64 dev wire nodad
@@ -51,6 +75,33 @@ def lay_network():
 def start(name, **how):
     options = ("-c", CONFIG) if name.endswith("plane") else ()
     DAEMONS[name] = subprocess.Popen([lab.ROOT / f"build/bin/relay-{name}", *options], stdin=subprocess.DEVNULL, **how)
+
+
+def start_dataplane():
+    with LOG.open("a") as log:
+        start("dataplane", stderr=log, env={**os.environ, "LD_PRELOAD": str(lab.ROOT / "build/tests/report-reset.so")})
+
+
+def stop_dataplane():
+    DAEMONS["dataplane"].send_signal(signal.SIGINT)
+    lab.expect("exit code", DAEMONS["dataplane"].wait(120), 0)
+
+
+def says(text, pattern):
+    assert re.search(pattern, text), f"{pattern!r} is not in: {text}"
+
+
+def report_reset(address):
+    """Kills the NIC of the first port, and lets its driver report a reset."""
+    # Without the bit for bus mastering the NIC is dead, as after a function level reset.
+    with open(f"/sys/bus/pci/devices/{address}/config", "r+b", buffering=0) as space:
+        os.pwrite(space.fileno(), bytes([os.pread(space.fileno(), 1, 4)[0] & ~4]), 4)
+    DAEMONS["dataplane"].send_signal(signal.SIGUSR1)
+
+
+def answers(address, size=56):
+    lab.wait_for(lambda: lab.run_in("world", "ping", "-c1", "-W2", "-Mdo", f"-s{size}", address).returncode == 0, 15,
+                 f"{address} to answer a ping of {size} bytes")
 
 
 def serves():
@@ -72,18 +123,18 @@ def open_channel(relay=RELAY, source=CLIENT, target=PEER, tls=False):
     client = Client(transport, (relay, 3478), credential["username"], credential["credential"])
     peer = lab.udp("world", target)
 
-    def answers():
+    def is_answered():
         try:
             return client.binding()
         except Silence:
             return None
-    lab.wait_for(answers, 60, "an answer")
+    lab.wait_for(is_answered, 60, "an answer")
     lab.expect("Allocate", client.allocate((REQUESTED_ADDRESS_FAMILY, u8x4(2 if ":" in relay else 1))).code, 0)
     lab.expect("ChannelBind", client.bind(0x4000, lab.endpoint(peer)).code, 0)
     return client, peer
 
 
-def check_calls_survive(start_dataplane):
+def check_calls_survive(start_again):
     """Needs the front of check_tls_and_a_letter. No network manager gives a TAP its addresses again."""
     def relayctl(command):
         return lab.relayctl(*command.split()[1:], *["--file", str(CONFIG)] * ("credential" in command)).stdout
@@ -91,7 +142,7 @@ def check_calls_survive(start_dataplane):
     def crash():
         DAEMONS["dataplane"].kill()
         DAEMONS["dataplane"].wait()
-        start_dataplane()
+        start_again()
         lab.wait_for(serves, 240, "the relay to serve")
     Calls(relayctl, RELAY, CLIENT, "world").survive("kill -9", crash)
 

@@ -13,42 +13,22 @@ Runs in the machines of tests/kernel/matrix. CHECKS has words:
     jumbo           the port can have an MTU of 9,000
     no-driver       at the end, DPDK loses its driver for the NIC
 """
-import os
 import pathlib
 import re
-import signal
 
-from guest import CONFIG, DAEMONS, RELAY, RELAY6, ROUTER6, WORDS, check_calls_survive
-from guest import check_tls_and_a_letter, give_addresses, lay_network, open_channel, shell, start, wait_until_it_serves
+from guest import CONFIG, DAEMONS, LOG, RELAY, RELAY6, ROUTER6, WORDS, answers, check_calls_survive, check_if
+from guest import check_tls_and_a_letter, give_addresses, lay_network, open_channel, pci_address, report_reset, says, shell
+from guest import start, start_dataplane, stop_dataplane, wait_until_it_serves
 import lab
 from lab import check, expect
 
-LOG = pathlib.Path("/run/dataplane.log")
 WHOLE = "shared-group" not in WORDS
 CALLS = []
-
-
-def check_if(condition, title):
-    return check(title) if condition else lambda function: None
 
 
 def cards(verb, variables=""):
     script = lab.ROOT / "scripts/packaging/image.d/root/usr/lib/blindrelay-image/cards"
     return shell(f"PATH=$LAB_BIN:$PATH {variables} bash <(sed s,/etc/blindrelay/,/run/, {script}) {verb}")
-
-
-def start_dataplane():
-    with LOG.open("a") as log:
-        start("dataplane", stderr=log, env={**os.environ, "LD_PRELOAD": str(lab.ROOT / "build/tests/report-reset.so")})
-
-
-def stop_dataplane():
-    DAEMONS["dataplane"].send_signal(signal.SIGINT)
-    expect("exit code", DAEMONS["dataplane"].wait(120), 0)
-
-
-def says(text, pattern):
-    assert re.search(pattern, text), f"{pattern!r} is not in: {text}"
 
 
 def open_calls():
@@ -69,11 +49,6 @@ def talk():
             expect("at the client", (client.receive(30) or [None] * 3)[2], data)
 
 
-def answers(address, size=56):
-    lab.wait_for(lambda: lab.run_in("world", "ping", "-c1", "-W2", "-Mdo", f"-s{size}", address).returncode == 0, 15,
-                 f"{address} to answer a ping of {size} bytes")
-
-
 def expect_fallback():
     says(LOG.read_text(), f"port pci:{ADDRESS}: .* falling back to af_xdp:eth0")
     lab.wait_for(lambda: "has fallen back to net_af_xdp" in str(lab.status()["warnings"]), 60, "a warning in status")
@@ -82,7 +57,7 @@ def expect_fallback():
 
 
 lay_network()
-ADDRESS = re.findall(r"0000:\w\w:\w\w\.\d", os.path.realpath("/sys/class/net/eth0"))[-1]
+ADDRESS = pci_address("eth0")
 
 
 @check("the configuration of setup starts")
@@ -135,10 +110,7 @@ def _():
         if count == 2:
             shell("ip link set eth0 address 02:00:00:00:00:99; ip -n card-world neighbour flush all")
             answers(RELAY)  # the NIC takes the operator's address, also after the reset
-        # Without the bit for bus mastering the NIC is dead, as after a function level reset.
-        with open(f"/sys/bus/pci/devices/{ADDRESS}/config", "r+b", buffering=0) as space:
-            os.pwrite(space.fileno(), bytes([os.pread(space.fileno(), 1, 4)[0] & ~4]), 4)
-        DAEMONS["dataplane"].send_signal(signal.SIGUSR1)
+        report_reset(ADDRESS)
         lab.wait_for(lambda: LOG.read_text().count("is open again") == count or DAEMONS["dataplane"].poll(), 120, "the port")
         shell("ip -n card-world neighbour flush all")
         wait_until_it_serves()
