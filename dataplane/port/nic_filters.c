@@ -11,7 +11,7 @@
 bool nic_filters_need_vlans(const char *driver)
 {
 	return strcmp(driver, "net_virtio") == 0 || strcmp(driver, "net_iavf") == 0 ||
-	       strcmp(driver, "net_ixgbe_vf") == 0;
+	       strcmp(driver, "net_ixgbe_vf") == 0 || strcmp(driver, "net_e1000_igb_vf") == 0;
 }
 
 // ---- MAC addresses ----

@@ -168,6 +168,12 @@ static int configure(
 	port->queues = settings->queues;
 	port->mtu = settings->mtu;
 	port->ways.planned = settings->planned;
+	// This driver cannot switch its VLAN filter on later, and DPDK adds no VLAN without that.
+	// With the first VLAN, its host begins to strip tags (igb_set_vf_vlan_msg in Linux).
+	if (strcmp(port->driver, "net_e1000_igb_vf") == 0) {
+		configuration.rxmode.offloads |= RTE_ETH_RX_OFFLOAD_VLAN_FILTER;
+		port->vlan_reported = true;
+	}
 	// virtio without RSS refuses that mode. Its host spreads the packets.
 	const uint64_t hashes = rss_plain_types(&info);
 	if (settings->planned) {
