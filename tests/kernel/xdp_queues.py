@@ -2,10 +2,12 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """An af_xdp port on a NIC with more queues than workers, under the kernel's own driver. guest.py has the topology.
 
-CHECKS: the method that the NIC allows (rss or hand-off), and "no-table" if it has no RSS table.
+CHECKS: the method that the NIC allows (rss or hand-off), and "no-table" if it has no RSS table. The two workers run on
+different NUMA nodes.
 """
 import collections
 import json
+import pathlib
 import random
 import re
 import signal
@@ -15,7 +17,7 @@ import lab
 from guest import CLIENT, CONFIG, DAEMONS, PEER, RELAY, WORDS, shell
 from turn_client import Client
 
-CALLS = 60
+CALLS, QUEUE_BUFFERS = 60, 6400
 ROW = re.compile(r"^ *\d+: +(.*)\n", re.M)
 
 
@@ -58,6 +60,12 @@ def settings():
     return ROW.sub("", text), collections.Counter(table())
 
 
+def pages_on_nodes():
+    """Returns the pages of DPDK's memory on the nodes 0 and 1. It is the mapping with the most pages."""
+    lines = pathlib.Path(f"/proc/{DAEMONS['dataplane'].pid}/numa_maps").read_text().splitlines()
+    return max(([sum(map(int, re.findall(rf" N{node}=(\d+)", line))) for node in (0, 1)] for line in lines), key=sum)
+
+
 def make_calls():
     """Returns how many of the calls' packets each worker has received, and how many they have handed over."""
     draw = random.Random(1)
@@ -95,6 +103,7 @@ OWN = settings()
 def _():
     start(2)
     assert settings() != OWN
+    assert min(pages_on_nodes()) > QUEUE_BUFFERS, f"each worker's buffers should lie on its node: {pages_on_nodes()}"
     expect_served(2)
     stop()
     lab.expect("settings", settings(), OWN)
