@@ -52,7 +52,7 @@ test-long: ## proofs at full size, in containers and in emulated machines: hours
 	@MAKEFLAGS= T= tests/long $(T)
 
 .PHONY: test-kernel
-test-kernel: test-dependencies ## bonds, VLANs and cards with Debian's kernels, in emulated machines: half an hour
+test-kernel: test-dependencies ## bonds, VLANs and cards with Debian's kernels, in emulated machines: an hour
 	@scripts/install kernel
 	@$(MAKE) --no-print-directory $(jobs) programs build/tests/report-reset.so build/tests/test_xdp_queue
 	@tests/kernel/run; first=$$?; \
