@@ -11,6 +11,9 @@
 #include <rte_errno.h>
 #include <rte_log.h>
 
+#include <linux/mempolicy.h>
+#include <sys/syscall.h>
+
 #include <ctype.h>
 #include <errno.h>
 #include <sched.h>
@@ -192,6 +195,15 @@ static void arguments_build(
 	arguments->argv[arguments->count] = NULL;
 }
 
+// An explicit policy exempts the process from NUMA balancing, which would move the workers' buffers
+// to the main thread's node while that thread registers them. A policy of numactl stays.
+static void keep_pages_in_place(void)
+{
+	int policy;
+	if (syscall(SYS_get_mempolicy, &policy, NULL, 0, NULL, 0) == 0 && policy == MPOL_DEFAULT)
+		syscall(SYS_set_mempolicy, MPOL_LOCAL, NULL, 0);
+}
+
 int eal_start(const struct config *config, struct eal *eal, char error[static EAL_ERROR_SIZE])
 {
 	memset(eal, 0, sizeof(*eal));
@@ -213,6 +225,7 @@ int eal_start(const struct config *config, struct eal *eal, char error[static EA
 	static struct arguments storage;
 	struct arguments *arguments = &storage;
 	arguments_build(arguments, config, eal);
+	keep_pages_in_place();
 	words_open();
 	if (!words)
 		return -ENOMEM;

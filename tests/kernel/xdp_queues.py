@@ -96,6 +96,9 @@ def expect_served(workers):
 
 
 guest.lay_network()
+# NUMA balancing would move the buffers to the main thread's node, if it scans them during a slow start.
+shell("""mount -t debugfs none /sys/kernel/debug; cd /sys/kernel/debug/sched/numa_balancing
+         echo 1 >scan_delay_ms; echo 10 >scan_period_min_ms; echo 10 >scan_period_max_ms; echo 4096 >scan_size_mb""")
 OWN = settings()
 
 
