@@ -115,6 +115,11 @@ static const struct saved *save(const struct interface_facts *facts)
 	return nic;
 }
 
+void nic_queues_save(const struct interface_facts *facts)
+{
+	save(facts);
+}
+
 // ---- changing a NIC ----
 
 static unsigned count_channels(const struct ethtool_channels *channels)
@@ -187,8 +192,8 @@ unsigned nic_queues_arrange(const struct interface_facts *facts, unsigned wanted
 	char warning[static INTERFACE_TEXT_SIZE])
 {
 	const struct interface_queues plan = interface_queues_plan(facts, wanted);
-	const struct saved *nic = interface_is_nic(facts) ? save(facts) : NULL;
-	if (!nic || !interface_queues_adjustable(facts))
+	const struct saved *nic = interface_queues_adjustable(facts) ? save(facts) : NULL;
+	if (!nic)
 		return interface_receive_queues(facts);
 	int refusal = plan.channels ? set_channels(nic, plan.channels) : 0;
 	unsigned there = read_channels(nic->name);

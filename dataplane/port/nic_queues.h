@@ -15,6 +15,9 @@ void nic_queues_begin(const char *folder);
 unsigned nic_queues_arrange(const struct interface_facts *facts, unsigned wanted,
 	char warning[static INTERFACE_TEXT_SIZE]);
 
+// Saves the interface's settings, if that has not been done. Call it before you change `rxvlan`.
+void nic_queues_save(const struct interface_facts *facts);
+
 // Checks that the NIC's table still leads to the first `queues` queues only. A tuning script or the
 // driver may have changed it. Returns 0 if so, 1 after it has corrected the table, or a negative
 // errno if it could not.

@@ -168,7 +168,10 @@ static bool carries_vlans(const struct interface_facts *facts)
 // without one.
 static void keep_tags(struct port *port, const struct interface_facts *facts)
 {
-	const int result = carries_vlans(facts) ? interface_keep_vlan_tags(facts->name) : 0;
+	if (!carries_vlans(facts))
+		return;
+	nic_queues_save(facts);
+	const int result = interface_keep_vlan_tags(facts->name);
 	if (result)
 		snprintf(port->warning, sizeof(port->warning),
 			"the NIC removes VLAN tags, and switching that off has failed: %s; if "
@@ -187,7 +190,7 @@ int port_kernel_arguments(struct port *port, char arguments[static PORT_ARGUMENT
 		return af_packet_arguments(port, arguments, error);
 	result = af_xdp_arguments(port, arguments, error);
 	if (result == 0)
-		keep_tags(port, &facts); // after the NIC's own settings were saved
+		keep_tags(port, &facts);
 	return result;
 }
 

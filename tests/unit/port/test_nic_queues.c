@@ -248,6 +248,7 @@ static void the_nic_removes_vlan_tags_again(void **state)
 	nic.now.channels = own.channels = 0;
 	nic.now.flags = own.flags = ETH_FLAG_RXVLAN | ETH_FLAG_TXVLAN;
 	assert_int_equal(start(2), 1);
+	nic_queues_save(&(struct interface_facts){.name = "eth0", .index = nic.index});
 	assert_int_equal(interface_keep_vlan_tags("eth0"), 0);
 	assert_int_equal(nic.now.flags, ETH_FLAG_TXVLAN);
 	stop();
