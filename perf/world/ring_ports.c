@@ -108,16 +108,22 @@ void ring_ports_offer(const struct worker *worker, struct rte_mbuf **mbufs, unsi
 		fail("the port's ring is full", NULL);
 }
 
+unsigned ring_ports_collect(const struct worker *worker, struct rte_mbuf **mbufs, unsigned most)
+{
+	unsigned sent = 0;
+	for (unsigned port = 0; port < WORLD_PORTS; port++)
+		sent += rte_ring_sc_dequeue_burst(out[port][worker->machine->queues[0].queue],
+			(void **)mbufs + sent, most - sent, NULL);
+	return sent;
+}
+
 unsigned ring_ports_drain(const struct worker *worker)
 {
 	struct rte_mbuf *mbufs[RING];
-	unsigned sent = 0;
 	for (unsigned reason = 0; reason < RTE_DIM(worker->stats.drop); reason++)
 		if (worker->stats.drop[reason] != 0)
 			fail("a packet was dropped", stats_drop_names[reason]);
-	for (unsigned port = 0; port < WORLD_PORTS; port++)
-		sent += rte_ring_sc_dequeue_burst(out[port][worker->machine->queues[0].queue],
-			(void **)mbufs + sent, RING - sent, NULL);
+	const unsigned sent = ring_ports_collect(worker, mbufs, RING);
 	rte_pktmbuf_free_bulk(mbufs, sent);
 	return sent;
 }

@@ -14,6 +14,8 @@ void ring_ports_close(struct mapping_world *world);
 
 // Puts frames into the worker's queue of the first port.
 void ring_ports_offer(const struct worker *worker, struct rte_mbuf **mbufs, unsigned count);
+// Takes up to `most` frames that the worker has sent, and returns their number.
+unsigned ring_ports_collect(const struct worker *worker, struct rte_mbuf **mbufs, unsigned most);
 // Frees the frames that the worker has sent, and returns their number. Ends the program if the
 // worker has dropped a packet.
 unsigned ring_ports_drain(const struct worker *worker);
