@@ -5,6 +5,7 @@
 // instructions.
 #include "dataplane/stage/pipeline.h"
 #include "dataplane/table/ciphers.h"
+#include "perf/world/browser_world.h"
 #include "perf/world/carrier.h"
 #include "perf/world/ring_ports.h"
 #include "perf/generator/fail.h"
@@ -28,6 +29,9 @@ struct subject {
 	bool from_kernel; // as on af_xdp, where a checksum may be left to an offload
 	bool is_turn;     // the whole turn of the loop, with the port and the rings of all other
 			  // workers
+	// Browsers' calls instead, over so many workers. The turns of all of them count.
+	unsigned browser_workers;
+	bool only_pairs; // calls between two clients
 };
 
 static const struct subject subjects[] = {
@@ -52,6 +56,9 @@ static const struct subject subjects[] = {
 		.kind = WORLD_PERMISSIONS,
 		.way = WORLD_PEER_TO_CLIENT,
 		.is_handed = true},
+	{.name = "browsers", .kind = WORLD_EMPTY, .browser_workers = 1},
+	{.name = "pairs", .kind = WORLD_EMPTY, .browser_workers = 1, .only_pairs = true},
+	{.name = "pairs-32", .kind = WORLD_EMPTY, .browser_workers = 32, .only_pairs = true},
 };
 
 static struct mapping_world world;
@@ -145,6 +152,60 @@ static double count(const struct subject *subject)
 	return instructions / bursts / burst_size;
 }
 
+// ---- browsers' calls ----
+
+enum { CALLS = 2048, WARM_PACKETS = 1 << 18, COUNTED_PACKETS = 2048 };
+
+static struct browser_senders senders[WORLD_WORKERS_MAX];
+
+static void turn_all(void)
+{
+	world.now = rte_rdtsc(); // a worker reads the clock itself when it has received a burst
+	for (unsigned w = 0; w < world.worker_count; w++)
+		turn(world.workers[w]);
+}
+
+// Gives each worker a burst, and returns how many packets that are. A packet that changes worker
+// may stay in its ring until the next round.
+static unsigned offer_calls(uint64_t *random)
+{
+	for (unsigned w = 0; w < world.worker_count; w++) {
+		ring_ports_drain(world.workers[w]);
+		if (rte_pktmbuf_alloc_bulk(world.workers[w]->pool, burst, BURST_MAX))
+			fail("no packet buffers", NULL);
+		for (unsigned i = 0; i < BURST_MAX;) {
+			*random = *random * 6364136223846793005u + 1442695040888963407u;
+			i += browser_world_frame(&world, &senders[w], *random >> 20, burst[i]);
+		}
+		ring_ports_offer(world.workers[w], burst, BURST_MAX);
+	}
+	return world.worker_count * BURST_MAX;
+}
+
+static double count_calls(const struct subject *subject)
+{
+	uint64_t random = SEED;
+	double instructions = 0;
+	unsigned packets = 0;
+	browser_world_install(&world, CALLS, senders);
+	for (unsigned w = 0; w < world.worker_count && subject->only_pairs; w++)
+		browser_world_keep_pairs(&senders[w]);
+	if (!carrier_change_route(world.carrier, world.next_hops))
+		fail("routes refused", NULL);
+	for (unsigned warm = 0; warm < WARM_PACKETS; turn_all())
+		warm += offer_calls(&random);
+	while (packets < COUNTED_PACKETS) {
+		packets += offer_calls(&random);
+		instructions += step_through(turn_all, NULL, 0);
+	}
+	turn_all();
+	for (unsigned w = 0; w < world.worker_count; w++) {
+		ring_ports_drain(world.workers[w]);
+		free(senders[w].all);
+	}
+	return instructions / packets;
+}
+
 static int usage(void)
 {
 	fprintf(stderr, "usage: counts [EAL OPTIONS] -- lab|ipv4[-tenth]|ipv6[-tenth] SUBJECT\n"
@@ -166,23 +227,27 @@ int main(int argc, char **argv)
 		if (strcmp(subjects[i].name, argv[used + 2]) == 0)
 			subject = &subjects[i];
 	const bool is_lab = strcmp(server, "lab") == 0, is_ipv6 = strncmp(server, "ipv6", 4) == 0;
-	if (subject == NULL || !(is_lab || is_ipv6 || strncmp(server, "ipv4", 4) == 0))
+	if (subject == NULL || (is_lab && subject->browser_workers) ||
+		!(is_lab || is_ipv6 || strncmp(server, "ipv4", 4) == 0))
 		return usage();
 	struct rte_mempool *pool = rte_pktmbuf_pool_create(
-		"packets", 255, 0, PACKET_PRIVATE_SIZE, RTE_MBUF_DEFAULT_BUF_SIZE, SOCKET_ID_ANY);
+		"packets", 8191, 0, PACKET_PRIVATE_SIZE, RTE_MBUF_DEFAULT_BUF_SIZE, SOCKET_ID_ANY);
 	if (pool == NULL)
 		fail("no packet buffers", NULL);
-	ciphers_open(CARRIER_WORKERS);
+	ciphers_open(WORLD_WORKERS_MAX);
 	struct carrier carrier = {.seed = SEED,
 		.family = is_ipv6 ? NET_IPV6 : NET_IPV4,
 		.divisor = strstr(server, "-tenth") ? 10 : 1};
 	if (is_lab)
 		world_open_kind(&world, subject->kind, 1, MAPPINGS, pool);
+	else if (subject->browser_workers)
+		world_open_carrier(
+			&world, subject->kind, &carrier, subject->browser_workers, 2 * CALLS, pool);
 	else
 		world_open_carrier(&world, subject->kind, &carrier, CARRIER_WORKERS,
 			MAPPINGS / carrier.divisor, pool);
 	ring_ports_open(&world, pool);
-	printf("%.1f\n", count(subject));
+	printf("%.1f\n", subject->browser_workers ? count_calls(subject) : count(subject));
 	ring_ports_close(&world);
 	world_close(&world);
 	rte_mempool_free(pool);

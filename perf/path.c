@@ -7,8 +7,7 @@
 // The sides of a ratio alternate in slices of about a millisecond. The speed of a virtual core
 // changes with the other work of its host, and such a change must hit all sides alike.
 //
-// wrap: mappings_fetch
-// wrap: mappings_compare
+// wrap: flow_cache_fetch
 // wrap: leases_burst_find
 // wrap: leases_burst_read
 #include "dataplane/stage/pipeline.h"
@@ -171,7 +170,7 @@ static void measure(struct run *run, struct subject *subjects, unsigned count)
 	}
 }
 
-// Every mapping once each way: the first packet of a direction finds its next hop, by another path
+// Every mapping once each way: the first packet of a direction makes its entry, by another path
 // than the packets after it.
 static void warm_up(
 	struct mapping_world *world, struct rte_mempool *pool, unsigned first, unsigned last)

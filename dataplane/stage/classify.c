@@ -200,35 +200,12 @@ static void classify_hairpin(struct pass *pass, unsigned at, const struct header
 		pass_drop(pass, at, DROP_not_ours);
 }
 
-// The worker has written these frames itself, so they are plain, and their checksums are complete.
+// The worker has written these frames itself, so they are plain.
 void stage_classify_hairpins(struct pass *pass, struct rte_mbuf *const *mbufs, unsigned count)
 {
 	pass->burst.count = (uint16_t)count;
-	pass->checksums_whole = true;
 	memcpy(pass->burst.mbufs, mbufs, count * sizeof(void *));
-	const struct worker *worker = pass->burst.worker;
-	const struct node_addresses *addresses = worker->addresses;
-	struct relay_range now, earlier;
-	relay_ports_ranges(worker->relay_ports, &now, &earlier);
-	const unsigned first = now.first, span = now.last - first;
 	for (unsigned at = 0; at < count; at++) {
-		const uint8_t *frame = rte_pktmbuf_mtod(mbufs[at], const uint8_t *);
-		struct headers h;
-		pass->plain_offset[at] = HEADERS_PLAIN_IPV4;
-		headers_plain_fields(frame, HEADERS_PLAIN_IPV4, NET_IPV4, &h);
-		const unsigned own = own_address_find(addresses, NET_IPV4, h.destination);
-		if (frame[HEADERS_ETHERNET_LENGTH - 1] != (HEADERS_ETHERTYPE_IPV4 & 0xFF) ||
-			own == OWN_ADDRESS_NONE || h.destination_port - first > span)
-			pass_list_add(&pass->later, at);
-		else if (mappings_port_is_bound(worker->mappings, h.destination_port))
-			pass_key_peer(&pass->flow[PASS_PEER], at, &h, own);
-		else
-			pass_key_peer(&pass->unbound, at, &h, own);
-	}
-	pass->plain_unbound = pass->unbound.count;
-	pass->plain[PASS_PEER] = pass->flow[PASS_PEER].count;
-	for (unsigned n = 0; n < pass->later.count; n++) {
-		const unsigned at = pass->later.at[n];
 		pass->burst.verdict[at] = HEADERS_UDP;
 		if (headers_parse_plain(
 			    pass_frame(pass, at), mbufs[at]->data_len, &pass->burst.headers[at]))

@@ -2,7 +2,8 @@
 // The bounded scan that gives memory back: each call looks at `budget` deadlines, a third in each
 // pool, and goes on where the last one stopped. Deadlines lie in arrays of their own, sixteen to a
 // cache line, so that the scan does not push live mappings out of the cache. What has expired but
-// was not yet scanned is refused by the fast path all the same. Owner worker.
+// was not yet scanned is refused by the fast path all the same. It also sweeps the flow cache.
+// Owner worker.
 #include "dataplane/stage/expiry.h"
 
 #include "dataplane/stage/end.h"
@@ -55,6 +56,10 @@ unsigned expiry_scan(struct worker *worker, uint64_t now, unsigned budget)
 		worker->stats.event[EVENT_allocations_expired]++;
 		ended++;
 	}
+	left = budget;
+	while ((index = flow_cache_sweep(&m->flows, now, m->hz, &left)) != FLOW_NONE)
+		flow_cache_remove(
+			&m->flows, &m->allocations[flow_slot(&m->flows.flows[index])].flows, index);
 	worker->stats.stage[STAGE_expiry].packets += ended;
 	return ended;
 }

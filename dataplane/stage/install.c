@@ -36,6 +36,7 @@ static uint32_t deadline_of(const struct mappings *m, uint64_t now, uint32_t lif
 void install_addresses(struct worker *worker, const struct node_addresses *addresses)
 {
 	worker->addresses = addresses;
+	worker->mappings->flows.generation++;
 	if (worker->mappings->addresses != NULL)
 		worker->mappings->addresses = addresses;
 }
@@ -74,6 +75,9 @@ static int ports_claim(struct worker *worker, struct allocation *a, uint32_t slo
 {
 	const struct relay_port_owner owner = {worker->id, slot, a->generation};
 	int result = 0;
+	// Only once, because packets read that cache line.
+	if (worker->relay_ports->mappings[worker->id] != worker->mappings)
+		worker->relay_ports->mappings[worker->id] = worker->mappings;
 	for (unsigned i = 0; i < 2; i++) {
 		if (result == 0 && a->relayed_port[i] != 0)
 			result =

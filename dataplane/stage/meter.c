@@ -131,14 +131,16 @@ static bool refuse(struct pass *pass, unsigned at, uint32_t tenant, enum stats_d
 }
 
 // Judges a packet by its allocation's load, because a shared bucket is low.
-static bool judge_shared(
-	struct pass *pass, unsigned at, uint32_t slot, enum api_direction direction)
+static bool judge_shared(struct pass *pass, unsigned at, const struct meters *owner, uint32_t slot,
+	enum api_direction direction)
 {
 	const struct worker *worker = pass->burst.worker;
-	const uint32_t tenant = pass->meters->allocations[slot].tenant;
+	const uint32_t tenant = owner->allocations[slot].tenant;
 	const uint64_t now = pass->burst.now;
-	struct flow_load *load =
-		load_of(worker, &(struct flow_name){FLOW_ALLOCATION, slot, {direction}}, now);
+	// Slots repeat from worker to worker, so another worker's allocation has a name of its own.
+	const uint64_t other = owner == pass->meters ? 0 : (uintptr_t)owner;
+	struct flow_load *load = load_of(
+		worker, &(struct flow_name){FLOW_ALLOCATION, slot, {direction, other}}, now);
 	const uint64_t depth = flow_load_depth(load, worker->mappings->hz);
 
 	if (!holds(&worker->limits->tenants[tenant], direction, 0, now, depth))
@@ -150,21 +152,25 @@ static bool judge_shared(
 	       refuse(pass, at, tenant, DROP_node_bandwidth);
 }
 
-bool meter_judge(struct pass *pass, unsigned at, uint32_t slot, enum api_direction direction)
+static uint64_t full_at(const struct allocation_meter *meter, enum api_direction direction)
+{
+	return __atomic_load_n(&meter->bucket[direction].full_at, __ATOMIC_RELAXED);
+}
+
+bool meter_judge(struct pass *pass, unsigned at, struct meters *owner, uint32_t slot,
+	enum api_direction direction)
 {
 	struct meter_limits *limits = pass->burst.worker->limits;
-	struct meters *meters = pass->meters;
-	const struct allocation_meter *own = &meters->allocations[slot];
+	const struct allocation_meter *own = &owner->allocations[slot];
 
-	if (own->bucket[direction].full_at > empty_at(pass))
+	if (full_at(own, direction) > empty_at(pass))
 		return refuse(pass, at, own->tenant, DROP_allocation_bandwidth);
 	if (!both_have_room(pass, &limits->tenants[own->tenant]) ||
 		!both_have_room(pass, &limits->relay) || meter_wants_flows(pass))
-		return judge_shared(pass, at, slot, direction);
+		return judge_shared(pass, at, owner, slot, direction);
 	const uint64_t latest = roomy_at(pass, &limits->allocation);
-	if (own->bucket[API_TO_CLIENT].full_at < latest &&
-		own->bucket[API_TO_PEER].full_at < latest)
-		meters_note_room(meters, slot, true);
+	if (full_at(own, API_TO_CLIENT) < latest && full_at(own, API_TO_PEER) < latest)
+		meters_note_room(owner, slot, true);
 	return true;
 }
 
@@ -178,26 +184,31 @@ void meter_charge_all(const struct pass *pass, const struct meter_charge *charge
 	int64_t relay_credit = meters->relay_credit[direction];
 
 	for (const struct meter_charge *charge = charges; charge < charges + count; charge++) {
-		struct allocation_meter *own = &meters->allocations[charge->slot];
+		struct allocation_meter *own = &charge->meters->allocations[charge->slot];
 		struct tenant_meter *tenant = &meters->tenants[own->tenant][direction];
 		const unsigned cost = charge->bytes + METER_HEADERS;
 
 		relay_credit -= cost;
 		tenant->bytes += charge->bytes;
 		tenant->credit -= cost;
-		token_bucket_charge(&own->bucket[direction], now, cost * pace >> METER_PACE_SHIFT);
-		if (__builtin_expect(own->bucket[direction].full_at >= latest, 0) ||
+		const uint64_t after = token_bucket_after(
+			full_at(own, direction), now, cost * pace >> METER_PACE_SHIFT);
+		// Without a limit, the cache line stays unwritten, and other workers keep their
+		// copy.
+		if (pace != 0)
+			__atomic_store_n(&own->bucket[direction].full_at, after, __ATOMIC_RELAXED);
+		if (__builtin_expect(after >= latest, 0) ||
 			(__builtin_expect(tenant->credit < 0, 0) &&
 				!renew_credit(pass, &limits->tenants[own->tenant], direction,
 					&tenant->credit)))
-			meters_note_room(meters, charge->slot, false);
+			meters_note_room(charge->meters, charge->slot, false);
 	}
 	meters->relay_credit[direction] = relay_credit;
 	if ((relay_credit < 0 && !renew_credit(pass, &limits->relay, direction,
 					 &meters->relay_credit[direction])) ||
 		meter_wants_flows(pass))
 		for (size_t i = 0; i < count; i++)
-			meters_note_room(meters, charges[i].slot, false);
+			meters_note_room(charges[i].meters, charges[i].slot, false);
 }
 
 // ---- the exit ----

@@ -19,38 +19,25 @@
 
 // A relayed packet.
 struct meter_charge {
-	uint32_t slot;  // of its allocation
+	struct meters *meters; // of the worker that owns its allocation
+	uint32_t slot;
 	uint32_t bytes; // of its payload
 };
 
-// Returns true if the packet may be relayed. Otherwise drops it. Needs pass->meters.
-bool meter_judge(struct pass *pass, unsigned at, uint32_t slot, enum api_direction direction);
+// Returns true if the packet may be relayed. Otherwise drops it. Needs pass->meters. owner: the
+// meters of the allocation's worker.
+bool meter_judge(struct pass *pass, unsigned at, struct meters *owner, uint32_t slot,
+	enum api_direction direction);
 // Charges packets. Needs pass->meters.
 void meter_charge_all(const struct pass *pass, const struct meter_charge *charges, size_t count,
 	enum api_direction direction);
-
-// Tells if the session's allocation is far from all limits. Prepares its charge.
-static inline bool meter_prepare(
-	const struct meters *meters, const struct session *session, struct meter_charge *charge)
-{
-	const uint32_t slot = mappings_slot(session->handle);
-
-	charge->slot = slot;
-	__builtin_prefetch(&meters->allocations[slot]);
-	return meters_are_far_below_limits(meters, slot);
-}
-
-// Tells if a packet of the allocation needs no meter_judge.
-static inline bool meter_is_roomy(const struct pass *pass, uint32_t slot)
-{
-	return !pass->meters || meters_are_far_below_limits(pass->meters, slot);
-}
 
 // Does what meter_judge does, if anything is metered.
 static inline bool meter_admit_one(
 	struct pass *pass, unsigned at, uint32_t slot, enum api_direction direction)
 {
-	return meter_is_roomy(pass, slot) || meter_judge(pass, at, slot, direction);
+	return !pass->meters || meters_are_far_below_limits(pass->meters, slot) ||
+	       meter_judge(pass, at, pass->meters, slot, direction);
 }
 
 // Charges one packet, if anything is metered.
@@ -58,7 +45,8 @@ static inline void meter_charge_one(
 	const struct pass *pass, uint32_t slot, enum api_direction direction, unsigned bytes)
 {
 	if (pass->meters)
-		meter_charge_all(pass, &(struct meter_charge){slot, bytes}, 1, direction);
+		meter_charge_all(
+			pass, &(struct meter_charge){pass->meters, slot, bytes}, 1, direction);
 }
 
 // Tells if the node's bucket lacks room for a burst. Needs the node's limit.

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "dataplane/stage/burst.h"
+#include "dataplane/stage/flow_packet.h"
 #include "dataplane/stage/worker.h"
 #include "dataplane/table/handles.h"
 #include "dataplane/table/leases.h"
@@ -35,18 +36,15 @@ struct pass {
 	uint8_t own[BURST_MAX];    // index of the listen address it was sent to
 	uint8_t server[BURST_MAX]; // client side: struct allocation's `server`
 	struct pass_list later;    // not told apart by parse: classify's
+	struct flow_packets flows; // what may be TURN's data, for the flow cache
 	// What has a mapping of its own: ChannelData from clients, datagrams from peers; with their
 	// keys and sessions.
 	struct mappings_wanted flow[PASS_FLOWS];
-	// So many of each list come first that are plain (lib/wire/headers_plain.h). The stages
-	// read their headers from the frame (pass_plain). pass_describe fills in the rest for a
-	// packet that leaves the fast path. Those of the native lists are all IPv4.
-	unsigned plain[PASS_FLOWS];
-	unsigned plain_handles;   // the same of native[PASS_BY_HANDLE], but for own and server
-	unsigned plain_addresses; // and of native[PASS_BY_ADDRESS]
-	unsigned plain_sends, plain_unbound; // and of send and unbound
-	uint8_t plain_offset[BURST_MAX];     // of a plain frame's payload
-	bool handed;                         // by another worker: what is not ours now is nobody's
+	// So many of these native lists come first that are plain IPv4 (lib/wire/headers_plain.h).
+	// The stages read their headers from the frame (pass_plain).
+	unsigned plain_handles, plain_addresses;
+	uint8_t plain_offset[BURST_MAX]; // of a plain frame's payload
+	bool handed;                     // by another worker: what is not ours now is nobody's
 	bool from_host; // by the kernel's door or a front: programs on this machine are among the
 			// senders
 	uint8_t way;    // of a front, as in `server`; 0: none
@@ -85,11 +83,6 @@ static inline void pass_list_add(struct pass_list *list, unsigned at)
 static inline uint8_t *pass_frame(const struct pass *pass, unsigned at)
 {
 	return rte_pktmbuf_mtod(pass->burst.mbufs[at], uint8_t *);
-}
-
-static inline unsigned pass_plain_family(const struct pass *pass, unsigned at)
-{
-	return headers_plain_family(pass->plain_offset[at]);
 }
 
 // Reads the headers of a plain frame of that family. Returns its payload.
@@ -173,6 +166,14 @@ static inline void pass_drop(struct pass *pass, unsigned at, enum stats_drop rea
 	worker_drop(pass->burst.worker, pass->burst.mbufs[at], reason);
 }
 
+// Tells if served channels are to be offered to the XDP programs, which apply no bandwidth limit.
+static inline bool pass_offers_channels(const struct pass *pass)
+{
+	const struct worker *worker = pass->burst.worker;
+	return worker->mappings->cached != NULL && pass->meters == NULL &&
+	       !meter_limits_node(worker->limits);
+}
+
 // Counts what a stage did since `start` and returns the new start.
 static inline uint64_t pass_count(
 	struct worker *worker, enum stats_stage stage, unsigned packets, uint64_t start)
@@ -185,11 +186,13 @@ static inline uint64_t pass_count(
 
 // ---- the stages, in their order ----
 
-// Fills in headers, own and server of the n-th packet of a flow, which is a plain one.
-void pass_describe(struct pass *pass, const struct mappings_wanted *flow, unsigned n);
-// early: what is plainly a channel's or a peer's is put into its list at once; the rest, or without
-// it everything, is left to classify.
+// early: plain data is put into pass->flows or its native list at once. The rest, or without it
+// everything, is left to classify.
 void stage_parse(struct pass *pass, bool early);
+// Leaves a plain frame of pass->flows to classify, unless its source is blocked.
+void parse_leave(struct pass *pass, unsigned at, unsigned family);
+// Relays pass->flows by the flow cache, and counts as pass_count does.
+uint64_t stage_flows(struct pass *pass, uint64_t start);
 // Tells if a datagram is for the relay, and from a blocked source. Needs worker->blocked.
 bool blocked_datagram(const struct worker *worker, const struct headers *h);
 void stage_classify(struct pass *pass);

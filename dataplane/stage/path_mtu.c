@@ -21,6 +21,7 @@ static void allocation_learn(struct worker *worker, uint32_t slot, const struct 
 	struct mappings *m = worker->mappings;
 	struct allocation *a = &m->allocations[slot];
 	struct hop_cache cache = {&a->to_client, NULL, &a->hop_epoch};
+	allocation_change_begin(m, slot);
 	transmit_learn(worker, &cache, path->family, path->mtu);
 	for (uint32_t i = a->first_session; i != MAPPINGS_NONE; i = m->session_chains[i].next) {
 		struct session *s = &m->sessions[i];
@@ -28,6 +29,7 @@ static void allocation_learn(struct worker *worker, uint32_t slot, const struct 
 		transmit_learn(worker, &cache, path->family, path->mtu);
 		cached_channels_changed(m->cached, i);
 	}
+	allocation_change_end(m, slot);
 }
 
 static bool by_allocation(struct pass *pass, unsigned at, const struct path_mtu *path)
@@ -136,6 +138,7 @@ void path_mtu_of_peer(struct pass *pass, uint32_t slot, unsigned family, const s
 		return;
 	struct permission *p = &m->permissions[index];
 	struct hop_cache cache = {&p->to_peer, NULL, &p->hop_epoch};
+	allocation_change_begin(m, slot);
 	transmit_learn(worker, &cache, family, mtu);
 	for (uint32_t i = a->first_session; i != MAPPINGS_NONE; i = m->session_chains[i].next) {
 		struct session *s = &m->sessions[i];
@@ -146,4 +149,5 @@ void path_mtu_of_peer(struct pass *pass, uint32_t slot, unsigned family, const s
 		transmit_learn(worker, &cache, family, mtu);
 		cached_channels_changed(m->cached, i);
 	}
+	allocation_change_end(m, slot);
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The order of the stages: parse, classify, one of nine ways, transmit; one way, no turning back.
+// The order of the stages: parse, the flow cache, classify, one of nine ways, transmit.
 // Only a hairpinned packet goes through the peer's side in a second, shorter pass, which cannot
 // make another. Owner worker; nothing here blocks, allocates or logs.
 #include "dataplane/stage/pipeline.h"
@@ -35,11 +35,10 @@ void pass_begin(struct pass *pass, struct worker *worker, uint16_t port, uint64_
 	pass->tick = ticks_of(now);
 	pass->routes_epoch =
 		atomic_load_explicit(&worker->next_hops->routes_epoch, memory_order_acquire);
-	for (unsigned i = 0; i < PASS_FLOWS; i++) {
+	pass->flows.search.count = 0;
+	pass->flows.sends = pass->flows.left = pass->flows.completed = 0;
+	for (unsigned i = 0; i < PASS_FLOWS; i++)
 		pass->flow[i].count = 0;
-		pass->plain[i] = 0;
-	}
-	pass->plain_sends = pass->plain_unbound = 0;
 	pass->plain_handles = pass->plain_addresses = 0;
 	pass->binding.count = pass->send.count = pass->punt.count = pass->icmp.count = 0;
 	for (unsigned i = 0; i < PASS_NATIVES; i++)
@@ -62,6 +61,15 @@ static void pass_take(struct pass *pass, struct rte_mbuf **mbufs, unsigned count
 	pass->burst.count = (uint16_t)count;
 }
 
+// Parses a burst, and relays what the flow cache knows.
+static inline uint64_t parse_and_relay(struct pass *pass, unsigned counted)
+{
+	uint64_t start = tsc_now();
+	stage_parse(pass, true);
+	start = pass_count(pass->burst.worker, STAGE_parse, counted, start);
+	return pass->flows.search.count != 0 ? stage_flows(pass, start) : start;
+}
+
 static uint64_t look_up(struct pass *pass, uint64_t start)
 {
 	unsigned count = pass->flow[PASS_CHANNEL_DATA].count + pass->flow[PASS_PEER].count;
@@ -74,11 +82,9 @@ static uint64_t look_up(struct pass *pass, uint64_t start)
 // Offers the sessions that a stage has just served to the channel cache, if there is one.
 static void offer(const struct pass *pass, enum pass_flow flow, enum cache_direction direction)
 {
-	struct cached_channels *cached = pass->burst.worker->mappings->cached;
-	if (cached != NULL && pass->meters == NULL &&
-		!meter_limits_node(pass->burst.worker->limits))
-		cached_channels_offer(
-			cached, direction, pass->flow[flow].session, pass->flow[flow].count);
+	if (pass_offers_channels(pass))
+		cached_channels_offer(pass->burst.worker->mappings->cached, direction,
+			pass->flow[flow].session, pass->flow[flow].count);
 }
 
 static uint64_t peers_and_transmit(struct pass *pass, bool hand_off, uint64_t start)
@@ -289,9 +295,7 @@ static void burst_run(
 	struct pass pass;
 	pass_begin(&pass, worker, port, now);
 	pass_take(&pass, mbufs, count);
-	uint64_t start = tsc_now();
-	stage_parse(&pass, true);
-	start = pass_count(worker, STAGE_parse, count, start);
+	uint64_t start = parse_and_relay(&pass, count);
 	stage_classify(&pass);
 	start = pass_count(worker, STAGE_classify, pass.burst.count, start);
 	start = clients_side(&pass, look_up(&pass, start));
@@ -319,8 +323,7 @@ static __attribute__((noinline)) void aside_run(
 	pass_take(&pass, mbufs, count);
 	pass.from_host = true;
 	pass.way = (uint8_t)(port_way(port) << SERVER_WAY_SHIFT);
-	uint64_t start = tsc_now();
-	stage_parse(&pass, false);
+	uint64_t start = parse_and_relay(&pass, 0);
 	stage_classify(&pass);
 	start = pass_count(worker, STAGE_classify, pass.burst.count, start);
 	start = clients_side(&pass, look_up(&pass, start));
@@ -390,8 +393,7 @@ static void handed_run(struct worker *worker, struct rte_mbuf **mbufs, unsigned 
 		return;
 	// A packet is handed over once at most. If this worker does not own it either, it drops it.
 	pass.handed = true;
-	uint64_t start = tsc_now();
-	stage_parse(&pass, true);
+	uint64_t start = parse_and_relay(&pass, 0);
 	stage_classify_handed(&pass);
 	start = pass_count(worker, STAGE_classify, pass.burst.count, start);
 	peers_and_transmit(&pass, false, clients_side(&pass, look_up(&pass, start)));

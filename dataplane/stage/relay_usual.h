@@ -21,17 +21,6 @@ struct relay_usual {
 	uint64_t goes, comes; // sums of what differs under the UDP checksum
 };
 
-// Makes the compiler compute these members now. Otherwise gcc spills the narrow fields that they
-// come from and reloads whole words, and such a load waits for the store.
-static inline __attribute__((always_inline)) void relay_usual_widen(struct relay_usual *u)
-{
-	const uint8_t *source = u->source;
-	unsigned port = u->source_port;
-	__asm__ volatile("" : "+r"(source), "+r"(port));
-	u->source = source;
-	u->source_port = port;
-}
-
 // Hides that a number has only 8 or 16 bits. Otherwise gcc keeps a narrow copy on the stack.
 static inline __attribute__((always_inline)) unsigned relay_wide(unsigned number)
 {
@@ -269,46 +258,4 @@ static inline __attribute__((always_inline)) bool relay_usual(
 	struct relay_received received;
 	return relay_received_other(pass, at, family, u->length, &received) &&
 	       relay_usual_write(pass, at, family, u, &received);
-}
-
-// Does what relay_usual_write does, for a peer at a relayed port of this relay. The frame goes
-// through the peer's side next. ours: PEER_*.
-static inline __attribute__((always_inline)) bool relay_usual_hairpin(struct pass *pass,
-	unsigned at, unsigned family, const struct relay_usual *u, const struct relay_received *r,
-	unsigned ours)
-{
-	const struct worker *worker = pass->burst.worker;
-	struct rte_mbuf *mbuf = pass->burst.mbufs[at];
-	const unsigned ip = family == NET_IPV4 ? HEADERS_IPV4_LENGTH : HEADERS_IPV6_LENGTH;
-	const unsigned headers = ip + HEADERS_UDP_LENGTH;
-	if (ours != PEER_OURS &&
-		(ours == PEER_HOST ||
-			!own_port_relays(worker->addresses, worker->relay_ports,
-				own_address_find(worker->addresses, family, u->destination),
-				(uint16_t)u->destination_port)))
-		return false;
-	if (r->ttl <= 1 || (family == NET_IPV6 && r->checksum == 0) || mbuf->pool != worker->pool ||
-		mbuf->data_off + u->offset < HEADERS_ETHERNET_LENGTH + headers)
-		return false;
-	uint8_t *p = relay_usual_udp(mbuf, HEADERS_ETHERNET_LENGTH, ip, u, r);
-	relay_store64(p - HEADERS_ETHERNET_LENGTH, 0);
-	relay_store64(p - 8, (uint64_t)(family == NET_IPV4 ? 0x0008 : 0xDD86) << 48);
-	if (family == NET_IPV4)
-		relay_usual_ipv4(p, 0, u, r, headers + u->length);
-	else
-		relay_usual_ipv6(p, worker->mappings, u, r, headers + u->length);
-	pass->hairpin[pass->hairpin_count++] = mbuf;
-	return true;
-}
-
-// Tells what a packet of TURN brings along. False: not usual. plain: a constant, true for a plain
-// frame that keeps its family.
-static inline __attribute__((always_inline)) bool relay_received_turn(const struct pass *pass,
-	unsigned at, bool plain, unsigned family, unsigned length, struct relay_received *r)
-{
-	if (plain)
-		return relay_received_plain(
-			pass, pass_frame(pass, at) + pass->plain_offset[at], family, r);
-	return !header_fields_cut(family, &pass->burst.headers[at], length) &&
-	       relay_received_other(pass, at, family, length, r);
 }

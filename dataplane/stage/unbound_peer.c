@@ -3,12 +3,13 @@
 // relayed port leads to the allocation. The permissions of a burst are then looked up together.
 // Owner worker.
 #include "dataplane/stage/data_indication.h"
+#include "dataplane/stage/flow_learn.h"
+#include "dataplane/stage/header_fields.h"
 #include "dataplane/stage/peer_side.h"
-#include "dataplane/stage/relay_usual.h"
 
 // Writes the start of the indication before `data`, and returns its sum. key: the peer's.
-static inline __attribute__((always_inline)) uint64_t prefix_write(const struct worker *worker,
-	const struct client_key *key, unsigned family, uint8_t *data, unsigned length)
+static uint64_t prefix_write(const struct worker *worker, const struct client_key *key,
+	unsigned family, uint8_t *data, unsigned length)
 {
 	const uint8_t *source = (const uint8_t *)key->words;
 	uint64_t random[2], peer[2];
@@ -23,48 +24,7 @@ static inline __attribute__((always_inline)) uint64_t prefix_write(const struct 
 		(uint16_t)key->words[2], length);
 }
 
-// Relays a packet by the fast path. False: its headers are unchanged. plain and the client's family
-// are constants.
-static inline __attribute__((always_inline)) bool forward_usual(struct pass *pass, unsigned n,
-	const struct headers *h, const struct allocation *a, bool plain, unsigned family)
-{
-	const unsigned at = pass->unbound.at[n];
-	const struct worker *worker = pass->burst.worker;
-	const struct rte_mbuf *mbuf = pass->burst.mbufs[at];
-	const unsigned length = h->payload_length, before = data_indication_size(h->family);
-	uint8_t *data = pass_frame(pass, at) + h->payload_offset;
-	struct relay_usual u = {
-		.source = worker->addresses->listen[a->server & SERVER_INDEX_MASK].bytes,
-		.destination = a->client,
-		.source_port = own_server_port(worker->addresses, a->server),
-		.destination_port = a->client_port,
-		.hop = a->to_client,
-		.epoch = a->hop_epoch,
-		.offset = h->payload_offset - before,
-		.length = before + ((length + 3) & ~3u),
-		.goes = relay_received_sum(h),
-	};
-	struct relay_received as;
-	if (length + 4 + mbuf->data_off + h->payload_offset > mbuf->buf_len ||
-		!relay_received_turn(pass, at, plain, family, u.length, &as))
-		return false;
-	u.comes = relay_side_sum(
-		u.source, u.destination, family, u.source_port + u.destination_port, u.length);
-	if (!relay_usual_write(pass, at, family, &u, &as))
-		return false;
-	// The indication comes last, and mends the checksum. Made first, it would not stay in
-	// registers.
-	const uint64_t sum = prefix_write(worker, &pass->unbound.key[n], h->family, data, length);
-	uint16_t checksum;
-	memcpy(&checksum, data - before - 2, 2);
-	if (checksum != 0)
-		checksum = (uint16_t)relay_checksum_update(checksum, 0, sum);
-	memcpy(data - before - 2, &checksum, 2);
-	relay_store32(data + length, 0);
-	return true;
-}
-
-static void forward_unusual(struct pass *pass, unsigned n, struct allocation *a, uint32_t slot)
+static void rewrite(struct pass *pass, unsigned n, struct allocation *a, uint32_t slot)
 {
 	const unsigned at = pass->unbound.at[n];
 	const struct worker *worker = pass->burst.worker;
@@ -110,50 +70,19 @@ static inline bool permits(
 		       relay_ports_contains(worker->relay_ports, 0, port));
 }
 
-// Relays or drops a packet whose headers are written down. Returns the application's bytes if it
-// took the fast path, else -1.
-static __attribute__((noinline)) int forward(
-	struct pass *pass, unsigned n, uint32_t handle, uint32_t permission)
+static void forward(struct pass *pass, unsigned n, uint32_t handle, uint32_t permission)
 {
 	const unsigned at = pass->unbound.at[n];
-	const struct headers *h = &pass->burst.headers[at];
+	const uint16_t port = pass->burst.headers[at].source_port;
 	const uint32_t slot = mappings_slot(handle);
 	struct allocation *a = peer_side_allocation(pass, at, slot, handle);
 	if (a == NULL)
-		return -1;
-	if (!permits(pass, a, permission, h->source_port)) {
-		peer_side_refuse(pass, at, h->source_port, DROP_no_permission);
-		return -1;
-	}
-	if (!meter_admit_one(pass, at, slot, API_TO_CLIENT))
-		return -1;
-	if (a->client_family == NET_IPV4 ? forward_usual(pass, n, h, a, false, NET_IPV4)
-					 : forward_usual(pass, n, h, a, false, NET_IPV6))
-		return h->payload_length;
-	forward_unusual(pass, n, a, slot);
-	return -1;
-}
-
-// Relays a plain frame to a client of the same family, a constant. Returns the application's bytes,
-// or -1: not usual. A permission is only found while its allocation has the same generation.
-static inline __attribute__((always_inline)) int forward_plain(
-	struct pass *pass, unsigned n, uint32_t slot, uint32_t permission, unsigned family)
-{
-	const unsigned at = pass->unbound.at[n];
-	const struct allocation *a = &pass->burst.worker->mappings->allocations[slot];
-	struct headers h;
-	pass_plain(pass, at, family, &h);
-	if (!permits(pass, a, permission, h.source_port) || ticks_passed(a->deadline, pass->tick) ||
-		a->client_family != family || !meter_is_roomy(pass, slot))
-		return -1;
-	return forward_usual(pass, n, &h, a, true, family) ? h.payload_length : -1;
-}
-
-// noinline: IPv4 keeps the loop's registers.
-static __attribute__((noinline)) int forward_plain_ipv6(
-	struct pass *pass, unsigned n, uint32_t slot, uint32_t permission)
-{
-	return forward_plain(pass, n, slot, permission, NET_IPV6);
+		return;
+	if (!permits(pass, a, permission, port))
+		peer_side_refuse(pass, at, port, DROP_no_permission);
+	else if (!flow_learn_unbound(pass, at, permission) &&
+		 meter_admit_one(pass, at, slot, API_TO_CLIENT))
+		rewrite(pass, n, a, slot);
 }
 
 // Makes the permission's key of each packet for this worker, and passes the others on. `at` gets
@@ -181,37 +110,10 @@ static void want_permissions(
 
 void stage_data_indication(struct pass *pass, bool hand_off)
 {
-	struct worker *worker = pass->burst.worker;
-	const struct mappings_wanted *flow = &pass->unbound;
 	struct mappings_wanted wanted;
-	struct relay_tally tally = {0};
-	struct meter_charge charges[BURST_MAX], *charge = charges;
 	want_permissions(pass, hand_off, &wanted);
-	mappings_find_permissions(worker->mappings, &wanted);
-	for (unsigned i = 0; i < wanted.count; i++) {
-		const unsigned n = wanted.at[i];
-		const uint32_t handle = (uint32_t)wanted.permission[i].words[2];
-		const bool plain = n < pass->plain_unbound;
-		const uint32_t slot = mappings_slot(handle), permission = wanted.session[i];
-		int length = -1;
-		if (__builtin_expect(plain && pass_plain_family(pass, flow->at[n]) == NET_IPV4, 1))
-			length = forward_plain(pass, n, slot, permission, NET_IPV4);
-		else if (plain)
-			length = forward_plain_ipv6(pass, n, slot, permission);
-		if (__builtin_expect(length >= 0, 1)) {
-			*charge++ = (struct meter_charge){slot, (unsigned)length};
-		} else {
-			if (plain)
-				pass_describe(pass, flow, n);
-			length = forward(pass, n, handle, permission);
-			if (length < 0)
-				continue;
-			meter_charge_one(pass, slot, API_TO_CLIENT, (unsigned)length);
-		}
-		tally.packets++;
-		tally.bytes += (unsigned)length;
-	}
-	if (pass->meters)
-		meter_charge_all(pass, charges, (size_t)(charge - charges), API_TO_CLIENT);
-	relay_count(worker, &tally, EVENT_relayed_to_client_packets, EVENT_relayed_to_client_bytes);
+	mappings_find_permissions(pass->burst.worker->mappings, &wanted);
+	for (unsigned i = 0; i < wanted.count; i++)
+		forward(pass, wanted.at[i], (uint32_t)wanted.permission[i].words[2],
+			wanted.session[i]);
 }

@@ -32,6 +32,19 @@ static void count(_Atomic uint64_t *counter, int64_t change)
 	atomic_store_explicit(counter, now + (uint64_t)change, memory_order_relaxed);
 }
 
+void allocation_change_begin(struct mappings *m, uint32_t slot)
+{
+	flow_cache_forget(&m->flows, &m->allocations[slot].flows);
+	atomic_store_explicit(&m->meters->allocations[slot].stamp, 0, memory_order_relaxed);
+	atomic_thread_fence(memory_order_release);
+}
+
+void allocation_change_end(struct mappings *m, uint32_t slot)
+{
+	m->stamps += m->stamps == UINT32_MAX ? 2 : 1;
+	atomic_store_explicit(&m->meters->allocations[slot].stamp, m->stamps, memory_order_release);
+}
+
 int allocation_add(struct mappings *m, const struct allocation *from, uint32_t *slot)
 {
 	struct client_key key;
@@ -54,6 +67,7 @@ int allocation_add(struct mappings *m, const struct allocation *from, uint32_t *
 	a->to_client = NEXT_HOP_NONE;
 	a->permissions = a->channels = 0;
 	a->first_permission = a->first_session = MAPPINGS_NONE;
+	a->flows = (struct flow_chain){0};
 	m->meters->allocations[index].tenant = a->api_flags >> API_TENANT_SHIFT;
 	count(&m->used_allocations, 1);
 	*slot = index;
@@ -69,11 +83,13 @@ give:
 void allocation_set_deadline(struct mappings *m, uint32_t slot, uint32_t deadline)
 {
 	struct allocation *a = &m->allocations[slot];
+	allocation_change_begin(m, slot);
 	a->deadline = m->allocation_pool.due[slot] = deadline;
 	for (uint32_t i = a->first_session; i != MAPPINGS_NONE; i = m->session_chains[i].next) {
 		m->sessions[i].deadline = ticks_earlier(m->session_pool.due[i], deadline);
 		cached_channels_changed(m->cached, i);
 	}
+	allocation_change_end(m, slot);
 }
 
 void allocation_remove(struct mappings *m, uint32_t slot)
@@ -158,7 +174,9 @@ int permission_add(struct mappings *m, uint32_t allocation, const struct net_add
 		pool_give(&m->permission_pool, i);
 		return -ENOSPC;
 	}
+	allocation_change_begin(m, allocation);
 	a->first_permission = i;
+	allocation_change_end(m, allocation);
 	a->permissions++;
 	note_earliest(m, a);
 	count(&m->used_permissions, 1);
@@ -183,15 +201,20 @@ static void permission_tell_sessions(
 
 void permission_set_deadline(struct mappings *m, uint32_t index, uint32_t deadline)
 {
+	const uint32_t slot = mappings_slot(m->permissions[index].handle);
+	allocation_change_begin(m, slot);
 	m->permission_pool.due[index] = deadline;
-	note_earliest(m, &m->allocations[mappings_slot(m->permissions[index].handle)]);
+	note_earliest(m, &m->allocations[slot]);
 	permission_tell_sessions(m, &m->permissions[index], deadline);
+	allocation_change_end(m, slot);
 }
 
 void permission_end(struct mappings *m, uint32_t index)
 {
 	struct permission *p = &m->permissions[index];
-	struct allocation *a = &m->allocations[mappings_slot(p->handle)];
+	const uint32_t slot = mappings_slot(p->handle);
+	struct allocation *a = &m->allocations[slot];
+	allocation_change_begin(m, slot);
 	ledger_erase(&m->ledger, LEDGER_PERMISSIONS, index);
 	flow_table_remove(&m->by_permission, permission_hash(m, p), index);
 	// At most MAPPINGS_PERMISSIONS_MAX steps, and one where the whole allocation ends.
@@ -203,6 +226,7 @@ void permission_end(struct mappings *m, uint32_t index)
 	table_memory_wipe(p, sizeof(*p));
 	pool_give(&m->permission_pool, index);
 	count(&m->used_permissions, -1);
+	allocation_change_end(m, slot);
 }
 
 void session_keys(const struct session *s, struct client_key *channel, struct peer_key *peer)
@@ -270,7 +294,9 @@ int session_add(struct mappings *m, uint32_t allocation, const struct session_pa
 	m->session_chains[i] = (struct session_chain){a->first_session, MAPPINGS_NONE};
 	if (a->first_session != MAPPINGS_NONE)
 		m->session_chains[a->first_session].previous = i;
+	allocation_change_begin(m, allocation);
 	a->first_session = i;
+	allocation_change_end(m, allocation);
 	a->channels++;
 	m->port_channels[s->relayed_port]++;
 	m->bound_ports[s->relayed_port / 64] |= 1ull << s->relayed_port % 64;
@@ -288,8 +314,11 @@ give:
 void session_set_deadline(struct mappings *m, uint32_t index, uint32_t deadline)
 {
 	struct session *s = &m->sessions[index];
+	const uint32_t slot = mappings_slot(s->handle);
+	allocation_change_begin(m, slot);
 	m->session_pool.due[index] = deadline;
-	s->deadline = ticks_earlier(deadline, m->allocations[mappings_slot(s->handle)].deadline);
+	s->deadline = ticks_earlier(deadline, m->allocations[slot].deadline);
+	allocation_change_end(m, slot);
 	cached_channels_changed(m->cached, index);
 }
 
@@ -297,9 +326,11 @@ void session_end(struct mappings *m, uint32_t index)
 {
 	struct session *s = &m->sessions[index];
 	struct session_chain *chain = &m->session_chains[index];
-	struct allocation *a = &m->allocations[mappings_slot(s->handle)];
+	const uint32_t slot = mappings_slot(s->handle);
+	struct allocation *a = &m->allocations[slot];
 	struct client_key channel;
 	struct peer_key peer;
+	allocation_change_begin(m, slot);
 	ledger_erase(&m->ledger, LEDGER_CHANNELS, index);
 	cached_channels_end(m->cached, index);
 	session_keys(s, &channel, &peer);
@@ -320,4 +351,5 @@ void session_end(struct mappings *m, uint32_t index)
 	table_memory_wipe(&peer, sizeof(peer));
 	pool_give(&m->session_pool, index);
 	count(&m->used_channels, -1);
+	allocation_change_end(m, slot);
 }

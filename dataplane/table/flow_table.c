@@ -7,13 +7,19 @@
 #include <errno.h>
 #include <string.h>
 
+uint32_t flow_table_buckets(uint32_t capacity)
+{
+	uint32_t buckets = 2;
+	while ((uint64_t)buckets * FLOW_TABLE_SLOTS * 31 / 32 < capacity)
+		buckets *= 2;
+	return buckets;
+}
+
 int flow_table_open(struct flow_table *table, uint32_t capacity, int socket)
 {
 	if (capacity > 1u << 28)
 		return -ENOMEM;
-	uint32_t buckets = 2;
-	while ((uint64_t)buckets * FLOW_TABLE_SLOTS * 31 / 32 < capacity)
-		buckets *= 2;
+	const uint32_t buckets = flow_table_buckets(capacity);
 	*table = (struct flow_table){
 		.buckets = table_memory_take(buckets, sizeof(struct flow_bucket), socket),
 		.mask = buckets - 1,

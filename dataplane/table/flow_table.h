@@ -50,6 +50,8 @@ struct flow_table {
 	uint32_t used, capacity;
 };
 
+// Returns how many buckets a table of that capacity has.
+uint32_t flow_table_buckets(uint32_t capacity);
 // Room for `capacity` entries (at most 2^28). 0 or -ENOMEM.
 int flow_table_open(struct flow_table *table, uint32_t capacity, int socket);
 void flow_table_close(struct flow_table *table);

@@ -38,6 +38,17 @@ static size_t meters_size(unsigned allocations)
 	return sizeof(struct meters) + allocations * sizeof(struct allocation_meter);
 }
 
+// Any worker may send to a client, and its flow label must not depend on which one does.
+static const struct keyed_hash_key *label_key(void)
+{
+	static struct keyed_hash_key key;
+	static bool is_drawn;
+	if (!is_drawn)
+		randombytes_buf(&key, sizeof(key));
+	is_drawn = true;
+	return &key;
+}
+
 struct mappings *mappings_create(unsigned allocations, unsigned entries, int socket)
 {
 	if (allocations == 0 || allocations >= 1u << MAPPINGS_HANDLE_SLOT_BITS || entries == 0)
@@ -51,7 +62,7 @@ struct mappings *mappings_create(unsigned allocations, unsigned entries, int soc
 	randombytes_buf(key, sizeof(key));
 	cookie_mac_expand_key(&m->transaction_key, key);
 	table_memory_wipe(key, sizeof(key));
-	randombytes_buf(&m->label_key, sizeof(m->label_key));
+	m->label_key = *label_key();
 	m->ipv4_identification = randombytes_random();
 	m->allocations = table_memory_take(allocations, sizeof(*m->allocations), socket);
 	m->sessions = table_memory_take(entries, sizeof(*m->sessions), socket);
@@ -67,7 +78,8 @@ struct mappings *mappings_create(unsigned allocations, unsigned entries, int soc
 		flow_table_open(&m->by_id, allocations, socket) < 0 ||
 		flow_table_open(&m->by_channel, entries, socket) < 0 ||
 		flow_table_open(&m->by_peer, entries, socket) < 0 ||
-		flow_table_open(&m->by_permission, entries, socket) < 0) {
+		flow_table_open(&m->by_permission, entries, socket) < 0 ||
+		flow_cache_open(&m->flows, 2 * entries) < 0) {
 		mappings_free(m);
 		return NULL;
 	}
@@ -85,6 +97,7 @@ void mappings_free(struct mappings *m)
 {
 	if (m == NULL)
 		return;
+	flow_cache_close(&m->flows);
 	flow_table_close(&m->by_client);
 	flow_table_close(&m->by_id);
 	flow_table_close(&m->by_channel);

@@ -21,10 +21,11 @@
 // ended entry is overwritten with zeros at once, table slots included.
 //
 // Thread: the owner worker, but for mappings_create, mappings_free (main, no worker running) and
-// mappings_usage (any).
+// mappings_usage (any). Other workers read an allocation by receiver.h.
 #pragma once
 
 #include "dataplane/api/messages.h"
+#include "dataplane/table/flow_cache.h"
 #include "dataplane/table/flow_table.h"
 #include "dataplane/table/keyed_hash.h"
 #include "dataplane/table/ledger.h"
@@ -83,6 +84,7 @@ struct allocation {
 	uint64_t credential_tag, prefix_tag;
 	uint8_t transaction[12];
 	uint32_t first_session; // chain
+	struct flow_chain flows;
 } __attribute__((aligned(64)));
 static_assert(sizeof(struct allocation) == 128, "two cache lines, the first for packets");
 
@@ -149,10 +151,12 @@ struct mappings {
 	struct mappings_pool allocation_pool, session_pool, permission_pool;
 	struct flow_table by_client, by_id, by_channel, by_peer, by_permission;
 	struct keyed_hash_key key;
+	struct flow_cache flows;
+	uint32_t stamps; // the last one that an allocation has got
 	uint64_t hz;
 	uint32_t ipv4_identification;
 	struct cookie_mac transaction_key; // of relay_unguessable
-	struct keyed_hash_key label_key;   // of IPv6 flow labels; guards nothing else
+	struct keyed_hash_key label_key;   // of IPv6 flow labels; all workers have the same
 	uint64_t transactions;
 	struct held_packets *held;      // packets that wait for a neighbour
 	struct cached_channels *cached; // NULL: no port has the channel cache
@@ -380,6 +384,12 @@ unsigned mappings_snapshot(const struct mappings *mappings, uint32_t *position,
 	struct api_snapshot_item *items, unsigned max, uint64_t now);
 
 // ---- changes. All or nothing: on an error nothing has changed. ----
+
+// Brackets a change of an allocation, or of its permissions or channels. That ends all entries of
+// the flow cache that were made of them, also in other workers. The functions below do it
+// themselves.
+void allocation_change_begin(struct mappings *m, uint32_t slot);
+void allocation_change_end(struct mappings *m, uint32_t slot);
 
 // Takes an entry whose key, deadline, tags and ports the caller has prepared in *from (id not 0),
 // enters it into the tables. Returns 0 and the slot, -EEXIST (5-tuple or id known) or -ENOSPC.

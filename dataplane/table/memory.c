@@ -51,6 +51,14 @@ void *table_pages_take(size_t count, size_t size)
 	return memory == MAP_FAILED ? NULL : memory;
 }
 
+void *table_huge_pages_take(size_t count, size_t size)
+{
+	void *memory = table_pages_take(count, size);
+	if (memory != NULL)
+		madvise(memory, count * size, MADV_HUGEPAGE);
+	return memory;
+}
+
 void table_pages_give(void *memory, size_t count, size_t size)
 {
 	if (memory == NULL)

@@ -21,6 +21,8 @@ void table_memory_give(void *memory, size_t count, size_t size);
 // The same for tables that the configuration may ask for while packets flow, when the heap is given
 // away: whole pages of the system's. They are locked as all memory is.
 void *table_pages_take(size_t count, size_t size);
+// Does the same, and asks for transparent hugepages, which spare a large table its TLB misses.
+void *table_huge_pages_take(size_t count, size_t size);
 void table_pages_give(void *memory, size_t count, size_t size);
 // Does not wipe, and so takes no pages for what was never written.
 void table_pages_drop(void *memory, size_t count, size_t size);

@@ -6,9 +6,11 @@
 // There are limits for each allocation, for each tenant, for all TURN traffic, and for all outgoing
 // traffic. The last one is called the "node limit".
 //
-// An allocation's buckets belong to one worker. The buckets of a tenant and of the whole relay are
-// shared by all workers. A worker takes about a millisecond's worth of bytes from a shared bucket
-// at once, and keeps them as "credit". So most packets touch no shared cache line.
+// An allocation's buckets belong to its worker. But another client's worker also charges them, for
+// what it sends to this client (flow_cache.h). If two charges meet, one may be lost. The buckets of
+// a tenant and of the whole relay are shared by all workers. A worker takes about a millisecond's
+// worth of bytes from a shared bucket at once, and keeps them as "credit". So most packets touch no
+// shared cache line.
 //
 // All buckets use the TSC as their clock, and allow a burst of one second. Once a shared bucket is
 // half empty, flows with little traffic get priority (flow_loads.h).
@@ -66,6 +68,9 @@ struct meter_limits {
 struct allocation_meter {
 	struct token_bucket bucket[API_DIRECTIONS];
 	uint32_t tenant;
+	// Differs after each change of the allocation's mappings, and is 0 during one. It lies here
+	// because a pair's packet needs this cache line anyway. Owner worker: rw, others: ro.
+	_Atomic uint32_t stamp;
 } __attribute__((aligned(32)));
 
 struct tenant_meter {
@@ -87,20 +92,26 @@ struct meters {
 	uint64_t pending, pending_at;
 	struct flow_loads loads;
 	// One bit for each allocation. If it is set, the allocation is so far below all its limits
-	// that its packets need no check.
-	uint64_t has_room[METER_SLOTS / 64];
+	// that its packets need no check. All workers write it, but seldom.
+	_Atomic uint64_t has_room[METER_SLOTS / 64];
 	struct allocation_meter allocations[]; // indexed by the allocation's slot
 };
 
 static inline bool meters_are_far_below_limits(const struct meters *meters, uint32_t slot)
 {
-	return meters->has_room[slot / 64] >> slot % 64 & 1;
+	return atomic_load_explicit(&meters->has_room[slot / 64], memory_order_relaxed) >>
+		       slot % 64 &
+	       1;
 }
 
 static inline void meters_note_room(struct meters *meters, uint32_t slot, bool has_room)
 {
-	if (meters_are_far_below_limits(meters, slot) != has_room)
-		meters->has_room[slot / 64] ^= UINT64_C(1) << slot % 64;
+	if (meters_are_far_below_limits(meters, slot) == has_room)
+		return;
+	if (has_room)
+		meters->has_room[slot / 64] |= UINT64_C(1) << slot % 64;
+	else
+		meters->has_room[slot / 64] &= ~(UINT64_C(1) << slot % 64);
 }
 
 // Returns true if workers must charge TURN packets to token buckets, because there are tenants or a

@@ -17,6 +17,7 @@ enum {
 	RELAY_PORTS_SLOT_BITS = 24, // allocations per worker: fewer than 2^24
 };
 
+struct mappings;       // mappings.h
 struct node_addresses; // own_addresses.h
 
 struct relay_port_owner {
@@ -41,6 +42,8 @@ struct relay_ports {
 	_Atomic uint64_t *guards[PORTS_MAX + 1]; // the door's, too
 	unsigned guard_count;
 	_Atomic uint8_t unallocated; // enum steer_unallocated; main: rw, workers: ro
+	// Each worker's tables, for receiver.h. A worker sets its own before it claims a port.
+	const struct mappings *mappings[WORKERS_MAX];
 };
 
 struct relay_range {

@@ -67,6 +67,15 @@ void browser_world_install(
 		carrier_equip(world->carrier, world->workers[w]);
 }
 
+void browser_world_keep_pairs(struct browser_senders *senders)
+{
+	unsigned kept = 0;
+	for (unsigned i = 0; i < senders->count; i++)
+		if (mix_call(&MIX_BROWSERS, senders->all[i].end / 2).paired)
+			senders->all[kept++] = senders->all[i];
+	senders->count = kept;
+}
+
 bool browser_world_frame(const struct mapping_world *world, const struct browser_senders *senders,
 	uint64_t random, struct rte_mbuf *mbuf)
 {

@@ -20,3 +20,6 @@ void browser_world_install(
 // each sender its share.
 bool browser_world_frame(const struct mapping_world *world, const struct browser_senders *senders,
 	uint64_t random, struct rte_mbuf *mbuf);
+
+// Leaves only the ends of calls between two clients.
+void browser_world_keep_pairs(struct browser_senders *senders);

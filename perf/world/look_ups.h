@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Look-ups that perf/path.c puts in the place of the worker's own. A program that uses them wraps
-// mappings_fetch, mappings_compare, leases_burst_find and leases_burst_read.
+// flow_cache_fetch, leases_burst_find and leases_burst_read.
 #pragma once
 
 #include "perf/world/mapping_world.h"
 
 enum look_up {
 	LOOK_UP_OURS,
-	LOOK_UP_HASH, // rte_hash: lock-free readers, bulk look-up, the same keys and session lines
-	LOOK_UP_NONE, // the session is known beforehand and warm: parsing and rewriting alone
-	// The session or the lease is known beforehand, but cold. The worker hashes the key and
-	// fetches both cache lines. It searches no bucket, compares no key and asks no seqlock.
+	LOOK_UP_HASH, // rte_hash: lock-free readers, bulk look-up, the same keys and entries
+	LOOK_UP_NONE, // the entry is known beforehand and warm: parsing and rewriting alone
+	// The flow's entry or the lease is known beforehand, but cold. The worker hashes the key
+	// and fetches both cache lines. It searches no bucket and asks no seqlock.
 	LOOK_UP_BARE,
 	LOOK_UPS,
 };

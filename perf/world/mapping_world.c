@@ -260,7 +260,7 @@ void world_close(struct mapping_world *world)
 	client_index_free(world->client_index);
 	relay_ports_free(world->relay_ports);
 	next_hops_free(world->next_hops);
-	free(world->session);
+	free(world->flow);
 }
 
 void world_ends(const struct mapping_world *world, unsigned worker, uint32_t i,

@@ -23,7 +23,7 @@ enum {
 	WORLD_LISTEN = 16,
 	WORLD_RELAY_FIRST = 49152,
 	WORLD_RELAY_COUNT = 16384,
-	WORLD_WORKERS_MAX = 16,
+	WORLD_WORKERS_MAX = 32,
 	WORLD_PORTS = 2, // the lab has one for each worker
 };
 
@@ -64,10 +64,10 @@ struct mapping_world {
 	struct worker *workers[WORLD_WORKERS_MAX];
 	unsigned worker_count;
 	enum world_kind kind;
-	uint32_t mappings; // per worker
-	unsigned channels; // per allocation
-	uint64_t now;      // TSC of the last install
-	uint32_t *session; // worker 0: mapping -> index of its session line
+	uint32_t mappings;   // per worker
+	unsigned channels;   // per allocation
+	uint64_t now;        // TSC of the last install
+	uint32_t (*flow)[2]; // worker 0: mapping and way -> index in the flow cache
 	const struct native_world *native;
 	struct carrier *carrier; // NULL: the lab
 };

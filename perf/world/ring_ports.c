@@ -10,9 +10,10 @@
 #include <rte_eth_ring.h>
 #include <rte_ethdev.h>
 
-enum { QUEUES = WORLD_WORKERS_MAX, RING = 1024 };
+// The driver has 16 queues at most, so further workers get devices of their own.
+enum { QUEUES = 16, DEVICES = WORLD_PORTS * WORLD_WORKERS_MAX / QUEUES, RING = 1024 };
 
-static struct rte_ring *in[WORLD_PORTS][QUEUES], *out[WORLD_PORTS][QUEUES];
+static struct rte_ring *in[DEVICES][QUEUES], *out[DEVICES][QUEUES];
 
 // A world installs its mappings before its workers have machines, and needs no sockets.
 int __wrap_worker_open_port(struct worker *worker, unsigned own, uint16_t port);
@@ -47,17 +48,20 @@ static struct worker_machine *open_machine(unsigned worker, unsigned workers)
 	static struct doorbell main_bell = {.fd = -1};
 	static const _Atomic bool stop;
 	// The driver counts the packets of neighbouring queues in one cache line.
-	const uint16_t queue = (uint16_t)(worker * (QUEUES / workers));
+	const uint16_t queue =
+		(uint16_t)(workers < QUEUES ? worker * (QUEUES / workers) : worker % QUEUES);
+	const uint16_t first = (uint16_t)(worker / QUEUES * WORLD_PORTS);
 	struct worker_machine *machine = machine_create(&main_bell, &stop);
 	if (machine == NULL)
 		fail("no memory for a worker", NULL);
 	machine->queue_count = 1;
+	machine->queues[0].device = first;
 	machine->queues[0].queue = queue;
 	machine->port_count = WORLD_PORTS;
 	machine->worker_count = workers;
 	for (unsigned port = 0; port < WORLD_PORTS; port++) {
 		machine->transmit[port].own = true;
-		machine->transmit[port].device = (uint16_t)port;
+		machine->transmit[port].device = (uint16_t)(first + port);
 		machine->transmit[port].queue = queue;
 	}
 	return machine;
@@ -75,7 +79,7 @@ static void connect_workers(struct worker *from, struct worker *to)
 
 void ring_ports_open(struct mapping_world *world, struct rte_mempool *pool)
 {
-	for (unsigned port = 0; port < WORLD_PORTS; port++)
+	for (unsigned port = 0; port < DEVICES; port++)
 		open_port((uint16_t)port, pool);
 	for (unsigned w = 0; w < world->worker_count; w++) {
 		world->workers[w]->machine = open_machine(w, world->worker_count);
@@ -92,7 +96,7 @@ void ring_ports_close(struct mapping_world *world)
 		machine_free(world->workers[w]->machine);
 		world->workers[w]->machine = NULL;
 	}
-	for (unsigned port = 0; port < WORLD_PORTS; port++) {
+	for (unsigned port = 0; port < DEVICES; port++) {
 		rte_eth_dev_stop((uint16_t)port);
 		for (unsigned q = 0; q < QUEUES; q++) {
 			machine_ring_free(in[port][q]);
@@ -104,7 +108,8 @@ void ring_ports_close(struct mapping_world *world)
 void ring_ports_offer(const struct worker *worker, struct rte_mbuf **mbufs, unsigned count)
 {
 	if (rte_ring_sp_enqueue_bulk(
-		    in[0][worker->machine->queues[0].queue], (void **)mbufs, count, NULL) != count)
+		    in[worker->machine->queues[0].device][worker->machine->queues[0].queue],
+		    (void **)mbufs, count, NULL) != count)
 		fail("the port's ring is full", NULL);
 }
 
@@ -112,7 +117,8 @@ unsigned ring_ports_collect(const struct worker *worker, struct rte_mbuf **mbufs
 {
 	unsigned sent = 0;
 	for (unsigned port = 0; port < WORLD_PORTS; port++)
-		sent += rte_ring_sc_dequeue_burst(out[port][worker->machine->queues[0].queue],
+		sent += rte_ring_sc_dequeue_burst(out[worker->machine->transmit[port].device]
+						     [worker->machine->queues[0].queue],
 			(void **)mbufs + sent, most - sent, NULL);
 	return sent;
 }

@@ -279,7 +279,7 @@ generator_o := $(patsubst %.c,build/obj/%.o,$(filter-out %/look_ups.c %/ring_por
 build/perf/path: build/obj/perf/world/look_ups.o
 build/perf/counts build/perf/loop build/perf/nic: build/obj/perf/world/ring_ports.o
 build/perf/counts build/perf/loop build/perf/nic: private LDFLAGS += $(call wraps,perf/world/ring_ports.c)
-build/perf/loop build/perf/nic: build/obj/perf/world/browser_world.o build/obj/perf/load/mix.o
+build/perf/counts build/perf/loop build/perf/nic: build/obj/perf/world/browser_world.o build/obj/perf/load/mix.o
 build/perf/%: build/obj/perf/%.o $(generator_o) build/dataplane.a build/lib.a
 	@mkdir -p $(@D)
 	$(call show,LD)$(CC) $(LDFLAGS) $(call wraps,perf/$*.c) -o $@ $(filter %.o,$^) -Wl,--start-group $(perf_archives) build/dataplane.a build/lib.a -Wl,--end-group -Wl,--as-needed $(DATAPLANE_LIBS) $(LIB_LIBS) -lm

@@ -5,12 +5,11 @@
 // wrap: stage_parse
 #include "tests/unit/fixtures/native_world.h"
 #include "tests/unit/fixtures/sized.h"
+#include "tests/unit/fixtures/turn_traffic.h"
 
 #include "dataplane/stage/pass.h"
 #include "dataplane/api/guard_table.h"
 #include "dataplane/table/meters.h"
-
-#include <zlib.h>
 
 enum { BURST = 6, VLAN = 100, CHANNEL = 0x4000, PEER_PORT = 5000, DATA_MAX = 40 };
 enum kind { CHANNEL_DATA, FROM_PEER, SEND, UNBOUND, HAIRPIN, BY_HANDLE, BY_ADDRESS, KINDS };
@@ -30,17 +29,24 @@ void __wrap_stage_parse(struct pass *pass, bool early)
 	left_to_classify += pass->later.count;
 }
 
-static unsigned below(unsigned bound)
-{
-	return randombytes_uniform(bound);
-}
-
 static struct guard_table *block(const char *ipv4, const char *ipv6)
 {
 	const struct api_guard_rule both[] = {
 		{.prefix = {.address = address(ipv4), .length = 32}, .action = API_GUARD_BLOCK},
 		{.prefix = {.address = address(ipv6), .length = 128}, .action = API_GUARD_BLOCK}};
 	return guard_table_create(both, 2);
+}
+
+// Does what a reload does.
+static void apply(const struct guard_table *blocked)
+{
+	if (world.workers[0].blocked == blocked)
+		return;
+	for (unsigned w = 0; w < WORLD_WORKERS; w++) {
+		world.workers[w].blocked = blocked;
+		install_addresses(&world.workers[w], &world.addresses);
+	}
+	next_hops_invalidate(world.next_hops);
 }
 
 static struct net_endpoint client_of(unsigned id)
@@ -72,7 +78,7 @@ static int open_relay(void **state)
 {
 	(void)state;
 	native_open();
-	world.workers[0].limits = &limits;
+	world.workers[0].limits = world.workers[1].limits = &limits;
 	own_addresses_index(&world.addresses);
 	for (unsigned id = WITH_CHANNELS; id < IDS_END; id++)
 		install_client(id);
@@ -184,58 +190,31 @@ static void run_burst(unsigned worker, struct rte_mbuf **mbufs, uint16_t count)
 	world_clear();
 	left_to_classify = 0;
 	pipeline_run(&world.workers[worker], 0, mbufs, count, world.now);
-	for (unsigned done = 0; done < world.handed_count; done += count) {
-		count = (uint16_t)(world.handed_count - done);
-		pipeline_handed(
-			&world.workers[world.handed_to], world.handed + done, count, world.now);
-	}
-}
-
-// Hashes a sent frame, without the fields that the relay draws anew for each.
-static uint64_t digest_of(unsigned index)
-{
-	struct world_frame f = world.frames[index];
-	struct headers h;
-	const enum headers_verdict verdict = headers_parse(f.bytes, f.length, &h);
-	assert_in_range(verdict, HEADERS_UDP, HEADERS_ICMP_ERROR);
-	if (h.family == NET_IPV4) {
-		memset(f.bytes + h.l3_offset + 4, 0, 2);
-		memset(f.bytes + h.l3_offset + 10, 0, 2);
-	}
-	if (verdict == HEADERS_ICMP_ERROR) // it may quote a hairpinned packet's identification
-		return crc32(0, f.bytes, h.l4_offset + 2u);
-	if (headers_number(f.bytes + h.payload_offset) == (STUN_DATA | 0x10) &&
-		h.payload_length >= STUN_HEADER_LENGTH) {
-		uint8_t *id = f.bytes + h.payload_offset + 8, *peer = id + 12;
-		for (unsigned i = 0; i < 12 && peer[5] == STUN_FAMILY_IPV6; i++)
-			peer[12 + i] ^= id[i];
-		memset(id, 0, 12);
-		memset(f.bytes + h.l4_offset + 6, (int)seen_at(index).checksum, 2);
-	}
-	return crc32(0, f.bytes, f.length);
+	run_handed();
 }
 
 struct outcome {
 	uint64_t frames; // sum of digests, because different flows may change places
 	uint64_t billed[API_DIRECTIONS];
-	uint64_t punted, handed, drops[WORLD_WORKERS][STATS_DROP_COUNT];
+	uint64_t punted, drops[STATS_DROP_COUNT];
 };
 
 static struct outcome outcome_of(unsigned worker, struct rte_mbuf **mbufs, bool fast)
 {
 	is_fast = fast;
 	run_burst(worker, mbufs, BURST);
-	struct outcome out = {
-		.punted = world.punt_count + world.native_punt_count, .handed = world.handed_count};
+	struct outcome out = {.punted = world.punt_count + world.native_punt_count};
 	for (unsigned i = 0; i < world.frame_count; i++)
 		out.frames += digest_of(i);
-	struct meters *meters = world.workers[0].mappings->meters;
-	for (unsigned d = 0; d < API_DIRECTIONS; d++) {
-		out.billed[d] = meters->tenants[0][d].bytes;
-		meters->tenants[0][d].bytes = 0;
+	for (unsigned w = 0; w < WORLD_WORKERS; w++) {
+		struct meters *meters = world.workers[w].mappings->meters;
+		for (unsigned d = 0; d < API_DIRECTIONS; d++) {
+			out.billed[d] += meters->tenants[0][d].bytes;
+			meters->tenants[0][d].bytes = 0;
+		}
+		for (unsigned reason = 0; reason < STATS_DROP_COUNT; reason++)
+			out.drops[reason] += world.workers[w].stats.drop[reason];
 	}
-	for (unsigned w = 0; w < WORLD_WORKERS; w++)
-		memcpy(out.drops[w], world.workers[w].stats.drop, sizeof(out.drops[w]));
 	return out;
 }
 
@@ -251,8 +230,8 @@ static void both_parsers_agree_on_every_frame(void **state)
 		if (round == rounds / 2)
 			world_link(VLAN, 1500, true);
 		world.now += seconds(50) / rounds; // refills the budgets of replies
-		world.workers[0].blocked = world.workers[1].blocked =
-			below(2) ? rules[below(2)] : NULL;
+		if (round % 50 == 0)
+			apply(below(2) ? rules[below(2)] : NULL);
 		for (unsigned i = 0; i < BURST; i++) {
 			mbufs[i] = random_frame();
 			copies[i] = rte_pktmbuf_copy(mbufs[i], world.pool, 0, UINT32_MAX);
@@ -277,8 +256,7 @@ static void data_takes_the_fast_parser_unless_it_is_blocked(void **state)
 			!near_miss && ipv6 == (kind == FROM_PEER || kind == UNBOUND);
 		struct frame f = good_frame(kind, ipv6, ipv6, 20);
 		f.vlan = n & 8 ? VLAN : 0;
-		world.workers[0].blocked = world.workers[1].blocked = rules[near_miss];
-		next_hops_invalidate(world.workers[0].next_hops);
+		apply(rules[near_miss]);
 		run_burst(worker, &(struct rte_mbuf *){frame_make(&f)}, 1);
 		assert_int_equal(world.workers[worker].stats.drop[DROP_blocked], is_blocked);
 		const uint64_t to_blocked = world.workers[0].stats.drop[DROP_to_blocked] +

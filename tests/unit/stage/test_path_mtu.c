@@ -4,50 +4,13 @@
 // the floor. And the MTU that a route has of its own.
 #include "dataplane/table/narrow.h"
 #include "tests/unit/fixtures/native_world.h"
+#include "tests/unit/fixtures/too_big.h"
 
 static uint8_t data[1480];
-static const uint8_t router_mac[6] = {2, 0, 0, 0, 0, 0x99};
 
-static unsigned ip_of(unsigned family)
-{
-	return family ? 40 : 20;
-}
-
-// The first `quoted` bytes of the IP packet that left as frame `index`, in a router's "too big".
 static void too_big(unsigned index, unsigned mtu, unsigned quoted)
 {
-	const uint8_t *sent = world.frames[index].bytes + 14;
-	unsigned length = world.frames[index].length - 14, family = sent[0] >> 4 == 6;
-	uint8_t frame[2048] = {0}, *ip = frame + 14, *icmp = ip + ip_of(family);
-	quoted = quoted < length ? quoted : length;
-	memcpy(frame, world_mac, 6);
-	memcpy(frame + 6, router_mac, 6);
-	memcpy(frame + 12, world.frames[index].bytes + 12, 2);
-	ip[0] = family ? 0x60 : 0x45;
-	struct net_address router = address(family ? "2001:db8:e::1" : "198.51.100.254");
-	uint16_t total = htons((uint16_t)(8 + quoted + (family ? 0 : 20)));
-	memcpy(ip + (family ? 4 : 2), &total, 2);
-	ip[family ? 6 : 9] = family ? 58 : 1;
-	ip[family ? 7 : 8] = 60;
-	memcpy(ip + (family ? 8 : 12), router.bytes, family ? 16 : 4);
-	memcpy(ip + (family ? 24 : 16), sent + (family ? 8 : 12), family ? 16 : 4);
-	if (!family) {
-		uint16_t sum = (uint16_t)~checksum_fold(checksum_sum(ip, 20));
-		memcpy(ip + 10, &sum, 2);
-	}
-	icmp[0] = family ? 2 : 3;
-	icmp[1] = family ? 0 : 4;
-	icmp[6] = (uint8_t)(mtu >> 8);
-	icmp[7] = (uint8_t)mtu;
-	memcpy(icmp + 8, sent, quoted);
-	uint64_t sum = checksum_sum(icmp, 8 + quoted);
-	if (family)
-		sum += checksum_sum(ip + 8, 32) + htons(58) + htons((uint16_t)(8 + quoted));
-	uint16_t checksum = (uint16_t)~checksum_fold(sum);
-	memcpy(icmp + 2, &checksum, 2);
-	unsigned all = 14 + ip_of(family) + 8 + quoted;
-	struct rte_mbuf *mbuf = rte_pktmbuf_alloc(world.pool);
-	memcpy(rte_pktmbuf_append(mbuf, (uint16_t)all), frame, all);
+	struct rte_mbuf *mbuf = too_big_make(&world.frames[index], mtu, quoted);
 	world_clear();
 	run_on(0, mbuf);
 }
