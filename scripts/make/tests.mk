@@ -193,6 +193,11 @@ $(unit_programs): $(call object,tests/unit/fixtures/seed.c) $(archives)
 	$(call show,LD)$(link_unit) $(call wraps,$(call unit_source,$@)) -o $@ $(call object,$(call unit_source,$@)) $< -Wl,--start-group $(archives) -Wl,--end-group \
 		-Wl,--as-needed -lcmocka $(TEST_LIBS)
 
+# The unit test JUDGE with one altered source file, which tests/unit/stage/flow_mutants writes.
+$(OUT)/flow-mutants/%: $(OUT)/flow-mutants/%.c $(OUT)/tests/$(JUDGE)
+	$(call show,LD)$(link_unit) $(CFLAGS) $(DATAPLANE_CPU) $(DPDK_CFLAGS) -O1 -w $(call wraps,$(call unit_source,$(JUDGE))) -o $@ $< \
+		$(call object,$(call unit_source,$(JUDGE)) tests/unit/fixtures/seed.c) -Wl,--start-group $(archives) -Wl,--end-group -Wl,--as-needed -lcmocka $(TEST_LIBS)
+
 $(OUT)/tests/controlplane-without-clmul: $(call object,controlplane/main.c tests/system/without_clmul.c) $(OUT)/controlplane.a $(OUT)/lib.a
 	@mkdir -p $(@D)
 	$(call show,LD)$(CC) $(LDFLAGS) $(call wraps,tests/system/without_clmul.c) -o $@ $^ $(CONTROLPLANE_LIBS)

@@ -207,11 +207,11 @@ static void pass_time(unsigned s)
 	narrow_tick(world.next_hops, world.now / (tsc_hz() / 1000));
 }
 
-// The allocations' limit of 100 kbit/s has no room for a burst, so each packet is judged.
+// The allocations' limit of 8 kbit/s has no room for a burst, so each packet is judged.
 static void change_limits(void)
 {
 	limits.on = below(2);
-	meter_limit_set(&limits.allocation, below(2) ? 0 : 100000, tsc_hz());
+	meter_limit_set(&limits.allocation, below(2) ? 0 : 8000, tsc_hz());
 }
 
 static void change_something(void)

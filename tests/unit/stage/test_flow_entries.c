@@ -36,7 +36,7 @@ static void end_allocation(unsigned worker, uint64_t id)
 static int open_call(void **state)
 {
 	(void)state;
-	world_open_with(false, 4);
+	world_open_with(false, 16);
 	assert_int_equal(install_allocation_for(0, 0, ALICE), 0);
 	assert_int_equal(
 		install_channel(0, ALICE, CHANNEL, world_server[0], relayed_of_id(0, BOB).port), 0);
@@ -144,7 +144,7 @@ static void a_client_that_names_many_ports_takes_few_entries(void **state)
 	for (uint16_t port = 1; port <= 200; port++) {
 		run_on(0, send_to(world_peer[0], port, 20));
 		assert_goes_to(port - 1u, world_peer[0], port);
-		assert_in_range(cache_of(0)->table.used, 1, 14);
+		assert_in_range(cache_of(0)->table.used, 1, 38);
 	}
 }
 
@@ -152,13 +152,13 @@ static void a_full_cache_still_relays(void **state)
 {
 	(void)state;
 	char text[32];
-	for (unsigned i = 0; i < 12; i++) {
+	for (unsigned i = 0; i < 48; i++) {
 		snprintf(text, sizeof(text), "203.0.113.%u", i + 1);
 		assert_int_equal(install_permission(0, ALICE, text), 0);
 	}
-	for (uint16_t n = 0; n < 2 * 34; n++) {
-		run_on(0, send_to(text, (uint16_t)(1 + n % 34), 20));
-		assert_goes_to(n, text, (uint16_t)(1 + n % 34));
+	for (uint16_t n = 0; n < 2 * 130; n++) {
+		run_on(0, send_to(text, (uint16_t)(1 + n % 130), 20));
+		assert_goes_to(n, text, (uint16_t)(1 + n % 130));
 	}
 	assert_int_equal(cache_of(0)->table.used, cache_of(0)->table.capacity);
 }
@@ -196,6 +196,29 @@ static void no_packet_overtakes_one_that_is_fragmented(void **state)
 	assert_int_equal(seen_at(0).h.payload_length, 20);
 	assert_int_equal(seen_at(3).h.payload_length, 30);
 	assert_int_equal(seen_at(4).h.payload_length, 40);
+}
+
+// Her address and port by TLS are another client's than by UDP.
+static void an_entry_serves_only_the_way_that_made_it(void **state)
+{
+	(void)state;
+	alice_speaks();
+	world_clear();
+	pipeline_front(
+		&world.workers[0], 1, &(struct rte_mbuf *){from_alice(data, 104)}, 1, world.now);
+	assert_dropped(no_allocation);
+}
+
+static void a_receiver_that_is_changing_gets_packets_by_its_own_worker(void **state)
+{
+	(void)state;
+	allocation_change_begin(world.workers[1].mappings, 0);
+	alice_speaks();
+	allocation_change_end(world.workers[1].mappings, 0);
+	assert_int_equal(cache_of(0)->table.used, 0);
+	assert_int_equal(world.handed_count, 1);
+	pipeline_handed(&world.workers[1], world.handed, 1, world.now);
+	assert_goes_to(0, bob, 40000);
 }
 
 #ifdef SINGLE_STEP
@@ -254,6 +277,8 @@ int main(void)
 		WITH_A_CALL(a_full_cache_still_relays),
 		WITH_A_CALL(peers_with_one_hash_stay_apart),
 		WITH_A_CALL(no_packet_overtakes_one_that_is_fragmented),
+		WITH_A_CALL(an_entry_serves_only_the_way_that_made_it),
+		WITH_A_CALL(a_receiver_that_is_changing_gets_packets_by_its_own_worker),
 #ifdef SINGLE_STEP
 		WITH_A_CALL(a_reader_never_mixes_two_clients),
 #endif
