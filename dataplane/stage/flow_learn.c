@@ -10,7 +10,7 @@
 
 // An allocation may have two entries for each channel and permission, and so many more. A client
 // that goes on to name other ports then replaces its own entries, and leaves the others' room.
-enum { SPARE_ENTRIES = 8 };
+enum { SPARE_ENTRIES = 32 };
 
 // How a packet leaves the allocation that takes it first.
 struct leg {

@@ -191,6 +191,9 @@ static const struct config_key keys[] = {
 		.restart = CONFIG_RESTART_DATAPLANE,
 		.help = "How many channels each worker can hold, and as many permissions. Each "
 			"takes about 150 bytes of `memory`.",
+		.details =
+			"A channel or permission that carries packets takes about 250 bytes more. "
+			"Those are ordinary memory, and no part of `memory`.",
 	},
 	{
 		.name = "allocations",
