@@ -15,6 +15,7 @@
 #include "dataplane/server/tap_settings.h"
 #include "lib/sandbox/watchdog.h"
 
+#include <rte_timer.h>
 #include <systemd/sd-daemon.h>
 
 #include <assert.h>
@@ -194,6 +195,21 @@ static bool watch_sockets(struct watch *watch, struct dataplane *dataplane, uint
 
 // ---- NICs of pci ports ----
 
+// The watchdog of ena is an rte_timer. It belongs to the main lcore, also if the thread of
+// recovery.h has armed it: DPDK gives the timers of other threads to lcore 0. Other drivers have
+// none.
+//
+// That watchdog reports a reset after 3 s without a keep-alive message. So after a freeze, DPDK's
+// interrupt thread first gets time to read the messages that wait.
+static void run_timers(struct watch *watch, uint64_t now_ms)
+{
+	if (now_ms - watch->ticked_ms >= WATCH_INTERVAL_MS)
+		watch->timers_ms = now_ms + WATCH_INTERVAL_MS;
+	watch->ticked_ms = now_ms;
+	if (now_ms >= watch->timers_ms)
+		rte_timer_manage();
+}
+
 static bool watch_resets(struct watch *watch, struct dataplane *dataplane, uint64_t now_ms)
 {
 	const enum recovery_need need = recovery_tick(dataplane, now_ms);
@@ -244,6 +260,7 @@ static bool watch_steering(struct dataplane *dataplane)
 
 bool watch_tick(struct watch *watch, struct dataplane *dataplane, uint64_t now_ms)
 {
+	run_timers(watch, now_ms);
 	bonds_tick(&watch->bonds, dataplane, now_ms);
 	if (!watch_resets(watch, dataplane, now_ms))
 		return false;

@@ -50,6 +50,8 @@ struct watch {
 	struct watch_interface interfaces[PORTS_MAX];
 	uint64_t sockets_ms;  // when the AF_XDP sockets were last checked
 	uint64_t reopened_ms; // when a dead socket was last reopened; 0: never
+	uint64_t ticked_ms;   // the last call of watch_tick
+	uint64_t timers_ms;   // the drivers' timers do not run earlier
 	struct bonds bonds;
 };
 
