@@ -395,8 +395,10 @@ void port_close(struct port *port)
 	if (port->program_file >= 0)
 		close(port->program_file);
 	port->program_file = -1;
-	if (port->started)
+	if (port->started) {
+		nic_stall_end(&port->nic_stall, port->id);
 		rte_eth_dev_stop(port->id);
+	}
 	port->started = false;
 	if (port->made)
 		close_device(port);
@@ -440,6 +442,7 @@ void port_inherit(struct port *port, struct port *before)
 	port->guard = before->guard;
 	port->kept = before->kept;
 	port->stalls = before->stalls;
+	port->nic_stall.history = before->nic_stall.history;
 	port->mtu_tried = before->mtu_tried;
 	port->mtu_fault = before->mtu_fault;
 	port_forget_program(before);

@@ -10,6 +10,7 @@
 #include "dataplane/port/descriptors.h"
 #include "dataplane/port/multicast.h"
 #include "dataplane/port/nic_filters.h"
+#include "dataplane/port/nic_stall.h"
 #include "dataplane/port/packet_ring.h"
 #include "dataplane/port/stall.h"
 #include "dataplane/port/wake.h"
@@ -48,6 +49,7 @@ struct port {
 	struct wake wake[PORT_QUEUES_MAX];
 	struct stall stall[PORT_QUEUES_MAX];
 	uint16_t stalls; // how often the port was reopened because a transmit queue hung
+	struct nic_stall nic_stall;
 	struct packet_ring packet_ring[PORT_QUEUES_MAX];
 	// Packets that were lost because a receive ring of AF_PACKET or of the kernel's NIC was
 	// full. port_ring_drops updates this total.

@@ -90,9 +90,25 @@ static enum recovery_need resume(struct dataplane *dataplane, const struct port 
 	return RECOVERY_FINE;
 }
 
-static enum recovery_need send_away(struct dataplane *dataplane, struct port *port)
+// Returns why a port has to be opened again, or NULL. With `look`, it also asks the NIC.
+static const char *find_fault(struct port *port, bool look)
 {
-	dataplane_say(LOG_WARNING, "port %s: the NIC was reset; opening it again", port->name);
+	static const char *const faults[] = {
+		[NIC_STALL_SENDS_NOTHING] = "the NIC sends nothing although its link is up",
+		[NIC_STALL_NO_FIRMWARE] = "the NIC's firmware does not answer",
+	};
+	const enum port_health health = port_pci_health(port);
+	if (health == PORT_RESET)
+		return "the NIC was reset";
+	return look && health == PORT_HEALTHY && port->config->type == CONFIG_PORT_PCI
+		       ? faults[nic_stall_look(&port->nic_stall, port->id, port->driver)]
+		       : NULL;
+}
+
+static enum recovery_need send_away(
+	struct dataplane *dataplane, struct port *port, const char *fault)
+{
+	dataplane_say(LOG_WARNING, "port %s: %s; opening it again", port->name, fault);
 	dataplane_stop(dataplane);
 	port->away = true;
 	dataplane->recovery.next_ms = 0;
@@ -183,10 +199,14 @@ static enum recovery_need end_attempt(struct dataplane *dataplane, uint64_t now_
 enum recovery_need recovery_tick(struct dataplane *dataplane, uint64_t now_ms)
 {
 	struct recovery *recovery = &dataplane->recovery;
-	for (unsigned p = 0; p < dataplane->port_count; p++)
-		if (port_pci_health(&dataplane->ports[p]) == PORT_RESET &&
-			send_away(dataplane, &dataplane->ports[p]) != RECOVERY_FINE)
+	const bool look = now_ms >= recovery->stall_ms;
+	if (look)
+		recovery->stall_ms = now_ms + NIC_STALL_LOOK_MS;
+	for (unsigned p = 0; p < dataplane->port_count; p++) {
+		const char *fault = find_fault(&dataplane->ports[p], look);
+		if (fault && send_away(dataplane, &dataplane->ports[p], fault) != RECOVERY_FINE)
 			return RECOVERY_FAILED;
+	}
 	if (recovery->busy)
 		return recovery->done ? end_attempt(dataplane, now_ms) : RECOVERY_FINE;
 	if (now_ms >= recovery->fallback_ms) {

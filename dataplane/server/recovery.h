@@ -28,6 +28,7 @@ struct recovery {
 	bool told[PORTS_MAX];         // one of those failures was logged
 	unsigned refusals[PORTS_MAX]; // failures in a row while the kernel's interface had a link
 	uint64_t fallback_ms;         // when to ask port_fallback_is_due next
+	uint64_t stall_ms;            // when to call nic_stall_look next
 	uint64_t next_ms;             // no attempt begins earlier
 };
 
@@ -38,8 +39,8 @@ enum recovery_need {
 	RECOVERY_FAILED, // the workers do not run, and the log says why
 };
 
-// Takes each NIC that was reset from the workers, ends an attempt that is done, and begins the
-// next. now_ms: dataplane_now_ms clock.
+// Takes each NIC that was reset or has stalled (port/nic_stall.h) from the workers, ends an attempt
+// that is done, and begins the next. now_ms: dataplane_now_ms clock.
 enum recovery_need recovery_tick(struct dataplane *dataplane, uint64_t now_ms);
 
 // Returns true while an attempt runs. Meanwhile, no port may be made or closed.
