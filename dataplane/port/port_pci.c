@@ -147,6 +147,20 @@ static bool needs_mtu_call(const struct port *port)
 	return strcmp(port->driver, "net_ena") == 0;
 }
 
+static bool is_igbvf(const struct port *port)
+{
+	return strcmp(port->driver, "net_e1000_igb_vf") == 0;
+}
+
+// If its host does not answer at the probe, igbvf draws a MAC address and reports a link. Only its
+// VLAN call reveals the dead mailbox. Linux confirms the removal of VLAN 0, and ignores it. -EINVAL
+// is the host's refusal, and so an answer too.
+static bool lacks_host(const struct port *port)
+{
+	const int result = is_igbvf(port) ? rte_eth_dev_vlan_filter(port->id, 0, 0) : 0;
+	return result != 0 && result != -EINVAL;
+}
+
 static int configure(
 	struct port *port, const struct settings *settings, char error[static PORT_ERROR_SIZE])
 {
@@ -170,7 +184,7 @@ static int configure(
 	port->ways.planned = settings->planned;
 	// This driver cannot switch its VLAN filter on later, and DPDK adds no VLAN without that.
 	// With the first VLAN, its host begins to strip tags (igb_set_vf_vlan_msg in Linux).
-	if (strcmp(port->driver, "net_e1000_igb_vf") == 0) {
+	if (is_igbvf(port)) {
 		configuration.rxmode.offloads |= RTE_ETH_RX_OFFLOAD_VLAN_FILTER;
 		port->vlan_reported = true;
 	}
@@ -185,6 +199,10 @@ static int configure(
 	result = rte_eth_dev_configure(port->id, port->queues, port->queues, &configuration);
 	if (result == 0 && port->mtu != RTE_ETHER_MTU && needs_mtu_call(port))
 		result = rte_eth_dev_set_mtu(port->id, port->mtu);
+	if (result == 0 && lacks_host(port))
+		return port_fail(error, port, -EHOSTDOWN,
+			"the virtual function's host does not answer; set the physical function "
+			"up");
 	// Earlier events do not count: iavf gets more queues by a reset, and reports that too.
 	if (result == 0)
 		result = follow_events(port->id);
@@ -268,7 +286,8 @@ int port_pci_start(struct port *port, int (*start)(struct port *, char[static PO
 			break;
 		if (!refusal[0])
 			snprintf(refusal, sizeof(refusal), "%s", error);
-		if (!lower(&settings, &wanted, port->config) || probe_again(port, error) != 0) {
+		if (result == -EHOSTDOWN || !lower(&settings, &wanted, port->config) ||
+			probe_again(port, error) != 0) {
 			port->mtu = wanted.mtu; // for a later attempt
 			return result;
 		}

@@ -27,6 +27,7 @@ void port_pci_take_limits(struct port *port, const struct rte_eth_dev_info *info
 // Configures the device, and then starts it through the callback `start`. If that fails, retries
 // with fewer features: no interrupts, no custom RSS key, fewer queues, and at last no jumbo frames.
 // port->warning then names the missing features, and port->mtu is the MTU that the NIC took.
+// -EHOSTDOWN: the host of a virtual function does not answer, and port->mac is not the NIC's.
 int port_pci_start(struct port *port, int (*start)(struct port *, char[static PORT_ERROR_SIZE]),
 	char error[static PORT_ERROR_SIZE]);
 // Returns the NIC's state, according to its driver's latest reset or recovery event. Returns

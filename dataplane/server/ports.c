@@ -61,8 +61,9 @@ struct port ports_blank(const struct dataplane *dataplane)
 }
 
 // Tells if a port that has failed may be away until its NIC is back. At the start, that is a NIC
-// that is missing, or one that the previous dataplane had. Any other failure is for the operator.
-static bool may_be_away(const struct dataplane *dataplane, const struct port *port)
+// that is missing or whose host is down, or one that the previous dataplane had. Any other failure
+// is for the operator.
+static bool may_be_away(const struct dataplane *dataplane, const struct port *port, int result)
 {
 	char error[PORT_ERROR_SIZE];
 	unsigned others = dataplane->config->dataplane.port_count - 1;
@@ -76,7 +77,7 @@ static bool may_be_away(const struct dataplane *dataplane, const struct port *po
 	if (dataplane->earlier)
 		return true;
 	return others > 0 &&
-	       (port_pci_is_missing(port) ||
+	       (port_pci_is_missing(port) || result == -EHOSTDOWN ||
 		       (lasting_inherited() && interface_index(port->kernel_interface) > 0));
 }
 
@@ -84,7 +85,7 @@ static bool may_be_away(const struct dataplane *dataplane, const struct port *po
 static int go_on_without(const struct dataplane *dataplane, struct port *port, int result,
 	char error[static DATAPLANE_ERROR_SIZE])
 {
-	if (result == 0 || !may_be_away(dataplane, port))
+	if (result == 0 || !may_be_away(dataplane, port, result))
 		return result;
 	if (port->config->type == CONFIG_PORT_PCI && port_pci_is_missing(port))
 		port_fail(
@@ -232,6 +233,8 @@ int ports_start(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_S
 		tell(dataplane, "opening the port of", port->config);
 		int result = port->away ? 0 : port_start(port, &steer, error);
 		result = go_on_without(dataplane, port, result, error);
+		if (port->away && dataplane->earlier) // its TAP keeps the MAC address
+			memcpy(port->mac, dataplane->earlier[p].mac, sizeof(port->mac));
 		if (result == 0 && port->away && port_sits_on_interface(port->config))
 			result = port_kernel_prepare(port, &steer, error);
 		if (result == 0)
