@@ -282,6 +282,12 @@ void routes_attach(struct routes *routes, const char (*names)[ROUTES_NAME_SIZE],
 	routes_continue(routes);
 }
 
+void routes_follow_ports(struct routes *routes, const char (*names)[ROUTES_NAME_SIZE], size_t count)
+{
+	routes_mirror_ports(routes->mirror, names, count);
+	routes_continue(routes);
+}
+
 void routes_listen(struct routes *routes, const struct net_address *listen, unsigned count)
 {
 	dumps_want(routes, routes_mirror_listen(routes->mirror, listen, count), 0);

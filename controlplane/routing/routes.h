@@ -58,6 +58,9 @@ void routes_close(struct routes *routes);
 // A dataplane with these ports (kernel names of their interfaces) is there and knows nothing: once
 // the kernel's state has been read, all of it is emitted, then owner.synced called.
 void routes_attach(struct routes *routes, const char (*names)[ROUTES_NAME_SIZE], size_t count);
+// The attached dataplane's ports have these interfaces now. Emits what that changes.
+void routes_follow_ports(
+	struct routes *routes, const char (*names)[ROUTES_NAME_SIZE], size_t count);
 // The relay's listen addresses: rules (`ip rule`) for packets from them are followed. Before
 // routes_attach. None: the dataplane does not know how.
 void routes_listen(struct routes *routes, const struct net_address *listen, unsigned count);

@@ -18,6 +18,8 @@ struct routing {
 	struct routes *routes;
 	char ports[CONFIG_PORTS_MAX][ROUTES_NAME_SIZE];
 	size_t port_count;
+	char listed[CONFIG_PORTS_MAX][ROUTES_NAME_SIZE]; // of an answer that is not complete yet
+	size_t listed_count;
 	bool synced;      // the dataplane has all of the kernel's
 	uint64_t refused; // by this dataplane: it is full, or does not have the interface
 	bool addresses_known;
@@ -81,24 +83,39 @@ static void attach(struct routing *routing)
 	routes_attach(routing->routes, routing->ports, routing->port_count);
 }
 
-static void ports_answered(void *context, const struct dataplane_answer *answer)
+// Takes one part of the answer to API_PORTS. Returns true when routing->ports has all of it.
+static bool take_port(struct routing *routing, const struct dataplane_answer *answer)
 {
-	struct routing *routing = context;
 	if (!answer->last) {
 		const struct api_port *port = (const struct api_port *)answer->payload;
-		if (routing->port_count < CONFIG_PORTS_MAX && port->kernel_interface[0]) {
-			char *name = routing->ports[routing->port_count++];
+		if (routing->listed_count < CONFIG_PORTS_MAX && port->kernel_interface[0]) {
+			char *name = routing->listed[routing->listed_count++];
 			memcpy(name, port->kernel_interface, ROUTES_NAME_SIZE);
 			name[ROUTES_NAME_SIZE - 1] = '\0';
 		}
-		return;
+		return false;
 	}
-	if (answer->result == -ENOTCONN)
-		return;
-	if (answer->result < 0)
+	if (answer->result >= 0) {
+		memcpy(routing->ports, routing->listed, sizeof(routing->ports));
+		routing->port_count = routing->listed_count;
+	} else if (answer->result != -ENOTCONN) {
 		dataplane_link_restart(routing->context->link);
-	else
-		attach(routing);
+	}
+	routing->listed_count = 0;
+	return answer->result >= 0;
+}
+
+static void ports_answered(void *context, const struct dataplane_answer *answer)
+{
+	if (take_port(context, answer))
+		attach(context);
+}
+
+static void ports_answered_again(void *context, const struct dataplane_answer *answer)
+{
+	struct routing *routing = context;
+	if (take_port(routing, answer))
+		routes_follow_ports(routing->routes, routing->ports, routing->port_count);
 }
 
 static void connected(void *self, const struct api_hello_answer *hello, bool restarted)
@@ -134,7 +151,19 @@ static void take_neighbour_wanted(void *self, const void *message, const uint8_t
 	routes_neighbour_wanted(routing->routes, message);
 }
 
+// A port may have another interface now.
+static void take_resync(void *self, const void *message, const uint8_t *packet)
+{
+	struct routing *routing = self;
+	(void)message;
+	(void)packet;
+	if (!dataplane_link_request(
+		    routing->context->link, API_PORTS, NULL, 0, ports_answered_again, routing))
+		dataplane_link_restart(routing->context->link);
+}
+
 static const struct dataplane_event events[] = {
+	DATAPLANE_EMPTY_EVENT(API_RESYNC, take_resync),
 	DATAPLANE_EVENT(API_NEIGHBOUR_WANTED, struct api_neighbour_wanted, take_neighbour_wanted),
 	{0},
 };

@@ -69,7 +69,8 @@ enum api_type {
 	API_PUNT = 64,
 	API_EXPIRED,
 	API_NEIGHBOUR_WANTED,
-	API_RESYNC, // events were lost, or ports were replaced: take a snapshot, ask for the homes
+	API_RESYNC, // events were lost, or ports have changed: take a snapshot, ask for homes and
+		    // ports
 	// configuration; control role only
 	API_SETTINGS = 96,  // answered once all workers go by it
 	API_CONFIG_KEYS,    // stream of api_config_key

@@ -186,7 +186,7 @@ int port_make(struct port *port, const struct config_port *config, unsigned inde
 		strcpy(port->driver, "socket");
 		return 0;
 	}
-	if (!port_sits_on_interface(config)) {
+	if (!port_sits_on_interface(config) && !port->tap_index) {
 		if (config->kernel[0])
 			memcpy(port->kernel_interface, config->kernel,
 				sizeof(port->kernel_interface));
@@ -445,5 +445,9 @@ void port_inherit(struct port *port, struct port *before)
 	port->nic_stall.history = before->nic_stall.history;
 	port->mtu_tried = before->mtu_tried;
 	port->mtu_fault = before->mtu_fault;
+	port->tap_index = before->tap_index;
+	if (port->tap_index)
+		memcpy(port->kernel_interface, before->kernel_interface,
+			sizeof(port->kernel_interface));
 	port_forget_program(before);
 }

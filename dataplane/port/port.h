@@ -57,6 +57,7 @@ struct port {
 	uint64_t nic_missed;       // the last reading of that NIC's own counter
 	char kernel_interface[16]; // the kernel interface whose addresses and routes the port uses
 	int interface_index;       // ifindex of kernel_interface when the port was made; 0: none
+	int tap_index;             // ifindex of the port's TAP, whose name may change; 0: none
 	bool sleeps;               // the port's workers may sleep, so its queues need interrupts
 	bool may_lock;             // the process has CAP_IPC_LOCK
 	// True if the process lacks the capabilities to attach the BPF steering program to tc.
@@ -130,8 +131,8 @@ uint64_t port_ring_drops(struct port *port);
 void port_close(struct port *port);
 // Closes the port and marks it as away. It keeps its steering program.
 void port_put_away(struct port *port);
-// Moves the BPF steering program and its maps from the old port `before` to its replacement `port`.
-// Call it before closing the old port.
+// Moves the BPF steering program and its maps from the old port `before` to its replacement `port`,
+// which also gets its TAP. Call it before closing the old port.
 void port_inherit(struct port *port, struct port *before);
 // Drops the descriptors of the BPF steering program from a copy of a port, without closing them.
 void port_forget_program(struct port *port);

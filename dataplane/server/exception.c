@@ -9,6 +9,8 @@
 #include "dataplane/port/port_error.h"
 #include "dataplane/port/port_pci.h"
 #include "dataplane/server/dataplane.h"
+#include "dataplane/server/say.h"
+#include "dataplane/table/next_hops.h"
 #include "dataplane/worker/taps.h"
 
 #include <rte_ethdev.h>
@@ -48,7 +50,7 @@ static bool keeps_mac(const struct port *port, const struct interface_facts *tap
 		       rte_eth_dev_mac_addr_add(port->id, &mac, 0) == 0);
 }
 
-int exception_open(const struct dataplane *dataplane, const struct port *port)
+int exception_open(const struct dataplane *dataplane, struct port *port)
 {
 	struct interface_facts facts;
 	// Opening a TAP by name joins one that exists. Only the previous dataplane's may be joined.
@@ -58,6 +60,7 @@ int exception_open(const struct dataplane *dataplane, const struct port *port)
 		result = add_queue(dataplane->workers[w]->machine, port);
 	if (result)
 		return result;
+	port->tap_index = RTE_MAX(interface_index(port->kernel_interface), 0);
 	lasting_add(dataplane->workers[0]->machine->taps->queues[port->index]);
 	if (!exists || (!port->away && !keeps_mac(port, &facts)))
 		result = interface_set_mac(port->kernel_interface, port->mac);
@@ -66,24 +69,39 @@ int exception_open(const struct dataplane *dataplane, const struct port *port)
 	return result;
 }
 
+// Asks by index, because the TAP may have been renamed a moment ago.
+static int query_tap(const struct port *port, struct interface_facts *out)
+{
+	uint32_t master;
+	return port->tap_index ? interface_link_ask("", (uint32_t)port->tap_index, out, &master)
+			       : -ENODEV;
+}
+
+bool exception_follow_name(const struct dataplane *dataplane, struct port *port)
+{
+	struct interface_facts tap;
+	if (query_tap(port, &tap) != 0 || strcmp(tap.name, port->kernel_interface) == 0)
+		return false;
+	dataplane_say(LOG_NOTICE,
+		"port %s: %s is now called %s; give the port kernel=%s before the next restart",
+		port->name, port->kernel_interface, tap.name, tap.name);
+	memcpy(port->kernel_interface, tap.name, sizeof(port->kernel_interface));
+	next_hops_port(dataplane->next_hops, port->index, port->kernel_interface);
+	return true;
+}
+
 int exception_renew_mac(
 	const struct port *port, const uint8_t before[static 6], char error[static PORT_ERROR_SIZE])
 {
 	struct interface_facts tap;
 	if (port->has_kernel || memcmp(before, port->mac, sizeof(port->mac)) == 0 ||
-		interface_facts(port->kernel_interface, &tap) != 0 ||
+		query_tap(port, &tap) != 0 ||
 		(memcmp(tap.mac, before, sizeof(tap.mac)) != 0 && keeps_mac(port, &tap)))
 		return 0;
-	const int result = interface_set_mac(port->kernel_interface, port->mac);
-	return result ? port_fail(error, port, result, "setting the MAC of %s: %s",
-				port->kernel_interface, strerror(-result))
+	const int result = interface_set_mac(tap.name, port->mac);
+	return result ? port_fail(error, port, result, "setting the MAC of %s: %s", tap.name,
+				strerror(-result))
 		      : 0;
-}
-
-static int query_tap(const struct port *port, struct interface_facts *out)
-{
-	uint32_t master;
-	return interface_link_ask(port->kernel_interface, 0, out, &master);
 }
 
 uint64_t exception_drops(const struct dataplane *dataplane)

@@ -14,7 +14,11 @@ struct dataplane;
 // Creates the TAP called port->kernel_interface, gives each worker a queue, and brings it up.
 // Joins the previous dataplane's TAP if the keeper holds it, so its MTU, addresses and routes stay.
 // Returns 0 or a negative errno: -EEXIST another interface has that name.
-int exception_open(const struct dataplane *dataplane, const struct port *port);
+int exception_open(const struct dataplane *dataplane, struct port *port);
+
+// Gives the port and the next hops the TAP's new name, if the operator has renamed it. Returns true
+// then: the control plane has to ask for the ports again.
+bool exception_follow_name(const struct dataplane *dataplane, struct port *port);
 
 // Gives the TAP the MAC address of a port that was opened again, if that differs from `before`. A
 // host resets a virtual function to change it. An address that the operator has set stays, if the

@@ -122,9 +122,9 @@ static enum recovery_need send_away(
 static enum recovery_need take_back(struct dataplane *dataplane, struct port *port)
 {
 	struct recovery *recovery = &dataplane->recovery;
+	port_inherit(&recovery->port, port);
 	if (exception_renew_mac(&recovery->port, port->mac, recovery->error) != 0)
 		dataplane_say(LOG_WARNING, "%s", recovery->error);
-	port_inherit(&recovery->port, port);
 	dataplane_stop(dataplane);
 	*port = recovery->port;
 	if (resume(dataplane, port) != RECOVERY_FINE)

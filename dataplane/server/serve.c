@@ -83,7 +83,7 @@ int serve_open(struct serve *serve, struct dataplane *dataplane)
 int serve_exceptions(struct serve *serve, char error[static SOCKET_ERROR_SIZE])
 {
 	for (unsigned p = 0; p < serve->dataplane->port_count; p++) {
-		const struct port *port = &serve->dataplane->ports[p];
+		struct port *port = &serve->dataplane->ports[p];
 		if (port->has_kernel)
 			continue;
 		const int result = exception_open(serve->dataplane, port);
@@ -439,8 +439,8 @@ bool serve_run(struct serve *serve)
 		follow_links(serve, dataplane_now_ms());
 		if (!watch_tick(&serve->watch, dataplane, dataplane_now_ms()))
 			return false;
-		if (serve->watch.homes_changed && serve->api.server.control)
+		if (serve->watch.ports_changed && serve->api.server.control)
 			serve->api.server.control->resync = true;
-		serve->watch.homes_changed = false;
+		serve->watch.ports_changed = false;
 	}
 }

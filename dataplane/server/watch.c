@@ -9,6 +9,7 @@
 #include "dataplane/port/port_kernel.h"
 #include "dataplane/port/port_pci.h"
 #include "dataplane/server/dataplane.h"
+#include "dataplane/server/exception.h"
 #include "dataplane/server/ports.h"
 #include "dataplane/server/reopen.h"
 #include "dataplane/server/say.h"
@@ -100,7 +101,7 @@ static bool open_again(struct watch *watch, struct dataplane *dataplane)
 		dataplane_say(LOG_ERR, "opening the ports again: %s", error);
 		return false;
 	}
-	watch->homes_changed |= memcmp(homes, dataplane->homes, sizeof(homes)) != 0;
+	watch->ports_changed |= memcmp(homes, dataplane->homes, sizeof(homes)) != 0;
 	tap_settings_follow_filters(dataplane);
 	dataplane_say(LOG_NOTICE, "the ports are open again, after %u ms",
 		(unsigned)(dataplane_now_ms() - begin));
@@ -273,6 +274,8 @@ bool watch_tick(struct watch *watch, struct dataplane *dataplane, uint64_t now_m
 		return true;
 	watch->looked_ms = now_ms;
 	watch_workers(watch, dataplane);
+	for (unsigned p = 0; p < dataplane->port_count; p++)
+		watch->ports_changed |= exception_follow_name(dataplane, &dataplane->ports[p]);
 	tap_settings_follow_filters(dataplane);
 	if (++watch->looks % WATCH_SETTINGS_LOOKS == 0)
 		ports_keep_tables(dataplane);

@@ -44,7 +44,7 @@ struct watch_interface {
 struct watch {
 	uint64_t looked_ms;
 	unsigned looks;
-	bool homes_changed;  // ports were reopened, and steer differently; the caller clears it
+	bool ports_changed; // they steer differently or have other interfaces; the caller clears it
 	uint64_t cycles[64]; // each worker's cycle count at the last check
 	bool hung;           // a hang was reported to the service manager
 	struct watch_interface interfaces[PORTS_MAX];
