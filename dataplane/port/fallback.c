@@ -23,8 +23,7 @@ static bool find_interface(const char *address, struct interface_facts *out)
 	return found;
 }
 
-// Returns true if DPDK drives this NIC through the kernel's driver, without vfio.
-static bool is_bifurcated(const char *address)
+bool fallback_is_bifurcated(const char *address)
 {
 	char pattern[96];
 	glob_t paths = {0};
@@ -89,7 +88,7 @@ void fallback_choose(const struct config *configured, struct fallback *out)
 			interface_facts(ports[i].target, &facts[i]); // port_check reports a failure
 		} else if (ports[i].type == CONFIG_PORT_PCI &&
 			   find_interface(ports[i].target, &facts[i]) &&
-			   is_bifurcated(ports[i].target)) {
+			   fallback_is_bifurcated(ports[i].target)) {
 			ports[i].bifurcated = true;
 			memcpy(ports[i].kernel, facts[i].name, sizeof(ports[i].kernel));
 		}
@@ -99,4 +98,41 @@ void fallback_choose(const struct config *configured, struct fallback *out)
 	for (unsigned i = 0; i < configured->dataplane.port_count; i++)
 		out->spare.dataplane.ports[i].bifurcated = false;
 	replace(&out->spare, facts, true, out->no_xdp);
+}
+
+bool fallback_find_late(const struct config_port *port, struct config_port *out)
+{
+	struct interface_facts facts;
+	if (!find_interface(port->target, &facts))
+		return false;
+	*out = *port;
+	out->bifurcated = true;
+	memcpy(out->kernel, facts.name, sizeof(out->kernel));
+	return true;
+}
+
+enum config_port_type fallback_late_type(const struct fallback *fallback)
+{
+	for (unsigned i = 0; i < fallback->spare.dataplane.port_count; i++)
+		if (fallback->spare.dataplane.ports[i].type == CONFIG_PORT_AF_PACKET)
+			return CONFIG_PORT_AF_PACKET;
+	return CONFIG_PORT_AF_XDP;
+}
+
+struct config_port fallback_late_spare(
+	const struct fallback *fallback, const struct config_port *late)
+{
+	struct config_port spare = {.type = fallback_late_type(fallback)};
+	memcpy(spare.target, late->kernel, sizeof(late->kernel));
+	return spare;
+}
+
+void fallback_add_late(struct fallback *fallback, unsigned index, const struct config_port *late)
+{
+	const struct config_port spare = fallback_late_spare(fallback, late);
+	fallback->config.dataplane.ports[index] = *late;
+	fallback->spare.dataplane.ports[index] = spare;
+	if (spare.type == CONFIG_PORT_AF_PACKET)
+		snprintf(fallback->no_xdp[index], INTERFACE_TEXT_SIZE,
+			"the NIC was missing at the start, and another port needs af_packet");
 }

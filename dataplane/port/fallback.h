@@ -22,3 +22,20 @@ struct fallback {
 // or af_packet port. Marks the bifurcated ports. The copy is shallow, so *configured must outlive
 // *out.
 void fallback_choose(const struct config *configured, struct fallback *out);
+
+// Returns true if DPDK drives the NIC at this PCI address through the kernel's driver, without
+// vfio.
+bool fallback_is_bifurcated(const char *address);
+
+// The rest is for a bifurcated NIC that comes after the start (server/late_nics.h).
+
+// Writes the bifurcated form of its port. Returns false while the NIC has no interface.
+bool fallback_find_late(const struct config_port *port, struct config_port *out);
+// Returns the type of its fallback. That is chosen without the NIC, because the steering program
+// must be loaded at the start. Uplinks are mostly alike, so it is af_packet if another port's is.
+enum config_port_type fallback_late_type(const struct fallback *fallback);
+// Returns the fallback of a port from fallback_find_late.
+struct config_port fallback_late_spare(
+	const struct fallback *fallback, const struct config_port *late);
+// Enters that port into both configurations.
+void fallback_add_late(struct fallback *fallback, unsigned index, const struct config_port *late);

@@ -51,7 +51,7 @@ struct settings {
 struct dataplane {
 	const struct config *config;     // as at start; port_fallback.h may replace its ports
 	const struct config *configured; // before port/fallback.h has replaced ports
-	const struct fallback *fallback; // NULL only if no port is bifurcated
+	struct fallback *fallback;       // NULL only without pci ports; late_nics.h changes it
 	uint8_t fallback_reason; // why the bifurcated ports have fallen back; 0: they have not
 	struct publish publish;  // main: rw
 	struct settings settings;

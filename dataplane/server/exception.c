@@ -17,6 +17,7 @@
 
 #include <linux/if_tun.h>
 #include <net/if.h>
+#include <sys/epoll.h>
 #include <sys/ioctl.h>
 
 #include <errno.h>
@@ -67,6 +68,19 @@ int exception_open(const struct dataplane *dataplane, struct port *port)
 	if (result == 0)
 		result = interface_set_up(port->kernel_interface);
 	return result;
+}
+
+void exception_close(const struct dataplane *dataplane, struct port *port)
+{
+	lasting_remove(dataplane->workers[0]->machine->taps->queues[port->index]);
+	for (unsigned w = 0; w < dataplane->worker_count; w++) {
+		struct worker_taps *taps = dataplane->workers[w]->machine->taps;
+		// The keeper's duplicate would keep the queue in the set.
+		epoll_ctl(taps->epoll, EPOLL_CTL_DEL, taps->queues[port->index], NULL);
+		close(taps->queues[port->index]);
+		taps->queues[port->index] = -1;
+	}
+	port->tap_index = 0;
 }
 
 // Asks by index, because the TAP may have been renamed a moment ago.

@@ -16,6 +16,9 @@ struct dataplane;
 // Returns 0 or a negative errno: -EEXIST another interface has that name.
 int exception_open(const struct dataplane *dataplane, struct port *port);
 
+// Deletes the TAP of a port that no longer needs one. The workers must be stopped.
+void exception_close(const struct dataplane *dataplane, struct port *port);
+
 // Gives the port and the next hops the TAP's new name, if the operator has renamed it. Returns true
 // then: the control plane has to ask for the ports again.
 bool exception_follow_name(const struct dataplane *dataplane, struct port *port);

@@ -5,6 +5,8 @@
 
 #include "dataplane/port/fallback.h"
 #include "dataplane/port/port_bifurcated.h"
+#include "dataplane/port/port_kernel.h"
+#include "dataplane/server/late_nics.h"
 #include "dataplane/server/say.h"
 #include "dataplane/server/sharing.h"
 
@@ -22,10 +24,14 @@ struct reason {
 void port_fallback_prepare(
 	const struct dataplane *dataplane, struct port *port, const struct steer_config *config)
 {
-	if (!port->config->bifurcated || port->inherits)
+	const struct fallback *fallback = dataplane->fallback;
+	if (port->inherits || !(port->config->bifurcated || late_nics_awaits(port)))
 		return;
-	const int result = port_bifurcated_prepare(
-		port, dataplane->fallback->spare.dataplane.ports[port->index].type, config);
+	const int result =
+		port->config->bifurcated
+			? port_bifurcated_prepare(
+				  port, fallback->spare.dataplane.ports[port->index].type, config)
+			: port_load_spare(port, fallback_late_type(fallback), config);
 	if (result)
 		dataplane_say(LOG_WARNING,
 			"port %s: loading the steering program: %s; the port cannot fall back to "
@@ -70,7 +76,8 @@ static void judge_port(
 	} else if (dataplane->recovery.refusals[port->index] >= REFUSALS_MAX) {
 		out->code = API_FALLBACK_FAILED;
 		snprintf(out->text, sizeof(out->text),
-			"port %s: DPDK cannot open the NIC since its reset", port->name);
+			"port %s: DPDK cannot open the NIC since its %s", port->name,
+			port->driver[0] ? "reset" : "arrival");
 	}
 }
 
@@ -94,19 +101,23 @@ static bool find_reason(const struct dataplane *dataplane, struct reason *out)
 	return out->code != 0 && spare_can_open(dataplane);
 }
 
+void port_fallback_tell(const struct fallback *fallback, unsigned index)
+{
+	const struct config_port *wanted = &fallback->config.dataplane.ports[index];
+	const bool xdp = fallback->spare.dataplane.ports[index].type == CONFIG_PORT_AF_XDP;
+	// told: the relay's own port
+	dataplane_say(LOG_WARNING, "port pci:%s: falling back to %s:%s%s%s", wanted->target,
+		xdp ? "af_xdp" : "af_packet", wanted->kernel,
+		xdp ? "" : ". af_xdp would be faster, but: ", fallback->no_xdp[index]);
+}
+
 static void take_spare(struct dataplane *dataplane, uint8_t code, const char *text)
 {
 	const struct fallback *fallback = dataplane->fallback;
 	dataplane_say(LOG_WARNING, "%s", text);
-	for (unsigned p = 0; p < fallback->config.dataplane.port_count; p++) {
-		const struct config_port *wanted = &fallback->config.dataplane.ports[p];
-		const bool xdp = fallback->spare.dataplane.ports[p].type == CONFIG_PORT_AF_XDP;
-		if (wanted->bifurcated)
-			// told: the relay's own port
-			dataplane_say(LOG_WARNING, "port pci:%s: falling back to %s:%s%s%s",
-				wanted->target, xdp ? "af_xdp" : "af_packet", wanted->kernel,
-				xdp ? "" : ". af_xdp would be faster, but: ", fallback->no_xdp[p]);
-	}
+	for (unsigned p = 0; p < fallback->config.dataplane.port_count; p++)
+		if (fallback->config.dataplane.ports[p].bifurcated)
+			port_fallback_tell(fallback, p);
 	dataplane->config = &fallback->spare;
 	dataplane->fallback_reason = code;
 }

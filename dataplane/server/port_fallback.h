@@ -6,7 +6,8 @@
 
 #include "dataplane/server/dataplane.h"
 
-// Loads the program that a bifurcated port needs to fall back after the privileges are dropped.
+// Loads the program that a bifurcated port needs to fall back after the privileges are dropped. A
+// pci port that is away gets one too, because its NIC may turn out to be bifurcated.
 void port_fallback_prepare(
 	const struct dataplane *dataplane, struct port *port, const struct steer_config *config);
 // Returns true if a port is bifurcated, and has not fallen back.
@@ -20,5 +21,7 @@ bool port_fallback_is_due(const struct dataplane *dataplane);
 bool port_fallback_if_due(struct dataplane *dataplane);
 bool port_fallback_after_failure(struct dataplane *dataplane, const char *error);
 
+// Logs what a bifurcated port falls back to.
+void port_fallback_tell(const struct fallback *fallback, unsigned index);
 // Returns the bits of enum api_tap that tell why a port has fallen back, or 0.
 uint8_t port_fallback_reason(const struct dataplane *dataplane, const struct port *port);

@@ -7,6 +7,7 @@
 #include "dataplane/port/port_pci.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/exception.h"
+#include "dataplane/server/late_nics.h"
 #include "dataplane/server/port_fallback.h"
 #include "dataplane/server/ports.h"
 #include "dataplane/server/queues.h"
@@ -211,15 +212,21 @@ enum recovery_need recovery_tick(struct dataplane *dataplane, uint64_t now_ms)
 		return recovery->done ? end_attempt(dataplane, now_ms) : RECOVERY_FINE;
 	if (now_ms >= recovery->fallback_ms) {
 		recovery->fallback_ms = now_ms + FALLBACK_LOOK_MS;
-		if (port_fallback_is_due(dataplane) && reopen_is_possible(dataplane->config))
+		if (late_nics_are_due(dataplane) ||
+			(port_fallback_is_due(dataplane) && reopen_is_possible(dataplane->config)))
 			return RECOVERY_NEEDS_BUFFERS;
 	}
 	for (unsigned i = 1; now_ms >= recovery->next_ms && i <= dataplane->port_count; i++) {
 		struct port *port = &dataplane->ports[(recovery->last + i) % dataplane->port_count];
-		if (port->away && port->config->type == CONFIG_PORT_PCI) {
+		if (!port->away || port->config->type != CONFIG_PORT_PCI)
+			continue;
+		if (late_nics_has_come(port)) {
+			recovery->last = port->index;
+			recovery->next_ms = now_ms + QUICK_PAUSE_MS;
+		} else {
 			begin_attempt(dataplane, port, now_ms);
-			break;
 		}
+		break;
 	}
 	return RECOVERY_FINE;
 }

@@ -27,14 +27,16 @@ struct recovery {
 	unsigned failures[PORTS_MAX]; // since each port went away
 	bool told[PORTS_MAX];         // one of those failures was logged
 	unsigned refusals[PORTS_MAX]; // failures in a row while the kernel's interface had a link
-	uint64_t fallback_ms;         // when to ask port_fallback_is_due next
+	int late_results[PORTS_MAX];  // why late_nics.h could not take each NIC, as last logged
+	uint64_t fallback_ms;         // when to ask port_fallback_is_due and late_nics_are_due next
 	uint64_t stall_ms;            // when to call nic_stall_look next
 	uint64_t next_ms;             // no attempt begins earlier
 };
 
 enum recovery_need {
 	RECOVERY_FINE,
-	// A driver has not returned its buffers, or ports must fall back: call dataplane_reopen.
+	// A driver has not returned its buffers, ports must fall back, or a bifurcated NIC has
+	// come: call dataplane_reopen.
 	RECOVERY_NEEDS_BUFFERS,
 	RECOVERY_FAILED, // the workers do not run, and the log says why
 };

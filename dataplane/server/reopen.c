@@ -7,6 +7,7 @@
 #include "dataplane/port/port_kernel.h"
 #include "dataplane/server/exception.h"
 #include "dataplane/server/host.h"
+#include "dataplane/server/late_nics.h"
 #include "dataplane/server/port_fallback.h"
 #include "dataplane/server/ports.h"
 #include "dataplane/server/say.h"
@@ -73,7 +74,7 @@ static void leave_out_newcomers(
 	const unsigned count = dataplane->config->dataplane.port_count;
 	bool is_new[PORTS_MAX], others = false;
 	for (unsigned p = 0; p < count; p++) {
-		is_new[p] = port_sits_on_interface(earlier[p].config) &&
+		is_new[p] = port_sits_on_interface(&dataplane->config->dataplane.ports[p]) &&
 			    (earlier[p].away || port_kernel_has_changed(&earlier[p], true));
 		others |= !is_new[p];
 	}
@@ -91,6 +92,7 @@ int dataplane_reopen(struct dataplane *dataplane, char error[static DATAPLANE_ER
 	int result = -EAGAIN;
 	error[0] = '\0';
 	dataplane_stop(dataplane);
+	late_nics_take(dataplane);
 	port_fallback_if_due(dataplane);
 	memcpy(earlier, dataplane->ports, sizeof(earlier));
 	for (unsigned p = 0; p < PORTS_MAX; p++)

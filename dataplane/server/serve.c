@@ -11,6 +11,7 @@
 #include "dataplane/server/guard_requests.h"
 #include "dataplane/server/host.h"
 #include "dataplane/server/icmp_copies.h"
+#include "dataplane/server/late_nics.h"
 #include "dataplane/server/port_fallback.h"
 #include "dataplane/server/ports.h"
 #include "dataplane/server/say.h"
@@ -136,8 +137,10 @@ int serve_host(struct serve *serve, char error[static SOCKET_ERROR_SIZE])
 	if (by_sockets)
 		return socket_port_open(dataplane, error);
 	const int result = watch(serve, host_socket(dataplane->host), READY_HOST);
-	return result == 0 && port_fallback_has_spare(dataplane) ? watch_icmp(serve, error)
-								 : result;
+	bool bifurcated = port_fallback_has_spare(dataplane); // now, or perhaps later
+	for (unsigned p = 0; p < dataplane->port_count; p++)
+		bifurcated |= late_nics_awaits(&dataplane->ports[p]);
+	return result == 0 && bifurcated ? watch_icmp(serve, error) : result;
 }
 
 int serve_sharing(struct serve *serve, char error[static SOCKET_ERROR_SIZE])

@@ -19,7 +19,6 @@
 
 enum {
 	SMALL_BUFFER_MTU = 2026, // the smallest buffer holds 2,048 bytes, with two VLAN tags
-	REASON_SIZE = 160,
 };
 
 // ---- the MTU ----
@@ -44,24 +43,23 @@ static unsigned memory_for(struct dataplane *dataplane, struct port *port, uint1
 	return mib;
 }
 
-// Returns 0 if the port can have this MTU. Otherwise returns the bit of enum api_tap, and a reason.
-static uint8_t find_obstacle(struct dataplane *dataplane, struct port *port, uint16_t mtu,
-	char reason[static REASON_SIZE])
+uint8_t tap_settings_find_obstacle(struct dataplane *dataplane, struct port *port, uint16_t mtu,
+	char reason[static TAP_REASON_SIZE])
 {
 	// All ports share their buffers, and one of AF_XDP must fit into a page.
 	if (!reopen_is_possible(dataplane->config) ||
 		ports_include(dataplane, CONFIG_PORT_AF_XDP)) {
-		snprintf(reason, REASON_SIZE, "it needs all ports to be pci or af_packet");
+		snprintf(reason, TAP_REASON_SIZE, "it needs all ports to be pci or af_packet");
 		return API_TAP_MTU_PORT;
 	}
 	if (mtu > port->mtu_max) {
-		snprintf(reason, REASON_SIZE, "the NIC takes %u at most", port->mtu_max);
+		snprintf(reason, TAP_REASON_SIZE, "the NIC takes %u at most", port->mtu_max);
 		return API_TAP_MTU_PORT;
 	}
 	const unsigned mib = memory_for(dataplane, port, mtu);
 	if (mib <= dataplane->config->dataplane.memory)
 		return 0;
-	snprintf(reason, REASON_SIZE, "it needs [dataplane] memory = %u or more", mib);
+	snprintf(reason, TAP_REASON_SIZE, "it needs [dataplane] memory = %u or more", mib);
 	return API_TAP_MTU_MEMORY;
 }
 
@@ -70,8 +68,9 @@ void tap_settings_choose_mtus(struct dataplane *dataplane)
 	for (unsigned p = 0; p < dataplane->port_count; p++) {
 		struct port *port = &dataplane->ports[p];
 		const uint16_t mtu = mtu_of_tap(port);
-		char reason[REASON_SIZE];
-		if (mtu <= port->mtu || find_obstacle(dataplane, port, mtu, reason) != 0)
+		char reason[TAP_REASON_SIZE];
+		if (mtu <= port->mtu ||
+			tap_settings_find_obstacle(dataplane, port, mtu, reason) != 0)
 			continue;
 		port->mtu = port->mtu_tried = mtu;
 		port->mtu_fault = 0;
@@ -93,10 +92,10 @@ bool tap_settings_give_up_mtus(struct dataplane *dataplane)
 }
 
 // Explains why a port is open without an MTU that had no obstacle.
-static uint8_t explain_failure(const struct port *port, char reason[static REASON_SIZE])
+static uint8_t explain_failure(const struct port *port, char reason[static TAP_REASON_SIZE])
 {
 	const bool memory = port->mtu_fault == API_TAP_MTU_MEMORY;
-	snprintf(reason, REASON_SIZE, "%s",
+	snprintf(reason, TAP_REASON_SIZE, "%s",
 		memory ? "the larger buffers did not fit into [dataplane] memory"
 		       : "the NIC did not start with it");
 	return memory ? API_TAP_MTU_MEMORY : API_TAP_MTU_PORT;
@@ -122,14 +121,14 @@ const struct port *tap_settings_watch_mtus(struct dataplane *dataplane, bool can
 	for (unsigned p = 0; p < dataplane->port_count; p++) {
 		struct port *port = &dataplane->ports[p];
 		const uint16_t mtu = mtu_of_tap(port);
-		char reason[REASON_SIZE];
+		char reason[TAP_REASON_SIZE];
 		if (port->mtu >= port->mtu_tried)
 			port->mtu_tried = 0;
 		if (port->has_kernel && mtu <= port->mtu)
 			port->mtu_fault = 0;
 		if (mtu <= (port->config->type == CONFIG_PORT_PCI ? port->mtu : SMALL_BUFFER_MTU))
 			continue;
-		uint8_t fault = find_obstacle(dataplane, port, mtu, reason);
+		uint8_t fault = tap_settings_find_obstacle(dataplane, port, mtu, reason);
 		// Each attempt interrupts the calls, and a network manager may repeat its setting.
 		if (fault == 0 && mtu == port->mtu_tried)
 			fault = explain_failure(port, reason);

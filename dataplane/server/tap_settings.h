@@ -10,6 +10,12 @@
 struct dataplane;
 struct port;
 
+enum { TAP_REASON_SIZE = 160 };
+
+// Returns 0 if the port can have this MTU. Otherwise returns the bit of enum api_tap, and a reason.
+uint8_t tap_settings_find_obstacle(struct dataplane *dataplane, struct port *port, uint16_t mtu,
+	char reason[static TAP_REASON_SIZE]);
+
 // Gives each pci port the MTU of its TAP, if the TAP exists and the port can have that MTU. Call it
 // after the ports are made, and before their buffers.
 void tap_settings_choose_mtus(struct dataplane *dataplane);

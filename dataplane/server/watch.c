@@ -90,18 +90,28 @@ static bool all_can_open(const struct dataplane *dataplane)
 	return any;
 }
 
+static unsigned count_taps(const struct dataplane *dataplane)
+{
+	unsigned count = 0;
+	for (unsigned p = 0; p < dataplane->port_count; p++)
+		count += dataplane->ports[p].tap_index != 0;
+	return count;
+}
+
 // false: the ports were closed and could not be opened again.
 static bool open_again(struct watch *watch, struct dataplane *dataplane)
 {
 	char error[DATAPLANE_ERROR_SIZE];
 	static struct steering_homes homes[2];
 	uint64_t begin = dataplane_now_ms();
+	const unsigned taps = count_taps(dataplane);
 	memcpy(homes, dataplane->homes, sizeof(homes));
 	if (dataplane_reopen(dataplane, error)) {
 		dataplane_say(LOG_ERR, "opening the ports again: %s", error);
 		return false;
 	}
-	watch->ports_changed |= memcmp(homes, dataplane->homes, sizeof(homes)) != 0;
+	watch->ports_changed |= memcmp(homes, dataplane->homes, sizeof(homes)) != 0 ||
+				count_taps(dataplane) != taps;
 	tap_settings_follow_filters(dataplane);
 	dataplane_say(LOG_NOTICE, "the ports are open again, after %u ms",
 		(unsigned)(dataplane_now_ms() - begin));
