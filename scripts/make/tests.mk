@@ -267,7 +267,7 @@ $(OUT)/tests/scarce-memory.so $(OUT)/tests/distinct-draws.so:
 
 $(OUT)/tests/nic.so: $(wildcard tests/nic/*.[ch])
 	@mkdir -p $(@D)
-	$(call show,LD)$(CC) $(CFLAGS) $(DATAPLANE_CPU) $(DPDK_CFLAGS) -fPIC -shared -o $@ $(filter %.c,$^)
+	$(call show,LD)$(CC) $(CFLAGS) $(DATAPLANE_CPU) $(DPDK_CFLAGS) -fPIC -shared -o $@ $(filter %.c,$^) -lrte_timer
 
 build/tests/report-reset.so: tests/kernel/report_reset.c
 	@mkdir -p $(@D)

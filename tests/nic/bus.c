@@ -61,7 +61,16 @@ static bool is(int nic, const char *state)
 {
 	char path[PATH_MAX];
 	snprintf(path, sizeof(path), "%s/nic%d.%s", getenv("RUNTIME_DIRECTORY"), nic, state);
-	return access(path, F_OK) == 0;
+	return REAL(access)(path, F_OK) == 0;
+}
+
+int access(const char *name, int type)
+{
+	static const char devices[] = "/sys/bus/pci/devices/";
+	if (strncmp(name, devices, strlen(devices)) != 0)
+		return REAL(access)(name, type);
+	errno = ENOENT;
+	return is(find(name + strlen(devices)), "away") ? -1 : 0;
 }
 
 bool bus_is(const struct cable *cable, const char *state)
@@ -69,12 +78,19 @@ bool bus_is(const struct cable *cable, const char *state)
 	return is(cable != cables, state);
 }
 
-static void reset(int number)
+void bus_report_reset(const struct cable *cable)
 {
-	const int nic = number == SIGUSR2;
-	cables[nic].started = false;
+	const int nic = cable != cables;
 	if (listeners[nic].function && (!profile->bifurcated || cables[nic].reports_removal))
 		listeners[nic].function(listeners[nic].port_id, reset_event(), NULL, NULL);
+}
+
+static void reset(int number)
+{
+	struct cable *cable = &cables[number == SIGUSR2];
+	cable->started = false;
+	if (profile->resetting == NIC_RESET_EVENT)
+		bus_report_reset(cable);
 }
 
 static bool plug_cables(const char *list, char *kernels)
@@ -126,6 +142,9 @@ int rte_eal_hotplug_add(const char *busname, const char *devname, const char *dr
 	nic_probe(&cables[nic].nic, profile);
 	cables[nic].nic.macs[0].addr_bytes[3] = (uint8_t)nic;
 	cables[nic].nic.macs[0].addr_bytes[4] = is(nic, "renamed");
+	cables[nic].nic.mailbox_dead = is(nic, "hostless");
+	if (cables[nic].nic.mailbox_dead)
+		cables[nic].nic.macs[0].addr_bytes[1] = 0xEE;
 	return REAL(rte_eal_hotplug_add)("vdev", null_devices[nic], "");
 }
 
@@ -134,6 +153,7 @@ int rte_eal_hotplug_remove(const char *busname, const char *devname)
 	const int nic = find(devname);
 	if (strcmp(busname, "pci") != 0)
 		return REAL(rte_eal_hotplug_remove)(busname, devname);
+	keep_alive_stop(&cables[nic].keep_alive);
 	pthread_mutex_lock(&cables[nic].lock);
 	cables[nic].started = false;
 	pthread_mutex_unlock(&cables[nic].lock);

@@ -7,11 +7,15 @@
 // The test plays the host of two virtual functions. SIGUSR1 resets the first, and SIGUSR2 the
 // second. These files in RUNTIME_DIRECTORY change a NIC N while they exist:
 //
-//    nicN.away      the probe fails, as iavf_init_vf does
+//    nicN.away      /sys lacks the device, and the probe fails, as iavf_init_vf does
 //    nicN.blocks    the probe waits, as iavf_check_vf_reset_done does
 //    nicN.renamed   the probe finds another MAC address
 //    nicN.refuses   the NIC takes no further flow rule
 //    nicN.leaks     the driver loses all free packet buffers when it is removed
+//    nicN.hostless  the probe gets no answer and draws a MAC address, as eth_igbvf_dev_init does
+//    nicN.paused    pause frames hold the transmit queues, from the next query of the link on
+//    nicN.unplugged the same, but the link is down
+//    nicN.uncounted the driver does not count the packets that it sends
 #pragma once
 
 #include "tests/nic/cable.h"
@@ -25,5 +29,7 @@
 struct cable *bus_cable(uint16_t port_id);
 // Returns true while the file of this state exists for a NIC.
 bool bus_is(const struct cable *cable, const char *state);
+// Raises the driver's event for a reset.
+void bus_report_reset(const struct cable *cable);
 // Writes the name of a bifurcated NIC's interface.
 void bus_interface(const struct cable *cable, char name[static IF_NAMESIZE]);

@@ -96,8 +96,7 @@ int cable_plug(struct cable *cable, int tap, int kernel)
 	for (unsigned q = 0; q < CABLE_QUEUES; q++) {
 		struct cable_queue *queue = &cable->queues[q];
 		cable->handles[q] = queue;
-		queue->nic = &cable->nic;
-		queue->tap = tap;
+		queue->cable = cable;
 		queue->interrupt = eventfd(0, EFD_NONBLOCK);
 		if (queue->interrupt < 0)
 			return -errno;
@@ -138,13 +137,17 @@ uint16_t cable_receive(void *handle, struct rte_mbuf **buffers, uint16_t most)
 
 uint16_t cable_transmit(void *handle, struct rte_mbuf **buffers, uint16_t count)
 {
-	const struct cable_queue *queue = handle;
+	struct cable_queue *queue = handle;
+	const struct cable *cable = queue->cable;
 	uint16_t sent = 0;
-	for (; sent < count; sent++) {
+	for (; sent < count && !cable->held; sent++) {
 		struct rte_mbuf *buffer = buffers[sent];
-		if (nic_carries(queue->nic, buffer->data_len) &&
-			write(queue->tap, rte_pktmbuf_mtod(buffer, void *), buffer->data_len) < 0)
+		// After a reset, the ring still has room for the few frames of a test.
+		const bool leaves = cable->started && nic_carries(&cable->nic, buffer->data_len);
+		if (leaves &&
+			write(cable->tap, rte_pktmbuf_mtod(buffer, void *), buffer->data_len) < 0)
 			break;
+		queue->sent += leaves;
 		rte_pktmbuf_free(buffer);
 	}
 	return sent;

@@ -4,6 +4,7 @@
 // interrupt. A bifurcated NIC has a second TAP, which is the interface of its kernel driver.
 #pragma once
 
+#include "tests/nic/keep_alive.h"
 #include "tests/nic/nic.h"
 
 #include <pthread.h>
@@ -11,8 +12,9 @@
 enum { CABLE_QUEUES = 64, CABLE_SLOTS = 256, CABLE_FRAME_MAX = 10240 };
 
 struct cable_queue {
-	const struct nic *nic;
-	int tap, interrupt;
+	struct cable *cable;
+	int interrupt;
+	_Atomic uint64_t sent; // worker: rw, others: ro
 	struct rte_mempool *pool;
 	_Atomic unsigned written; // cable thread: rw, worker: ro
 	_Atomic unsigned taken;   // cable thread: ro, worker: rw
@@ -26,7 +28,9 @@ struct cable {
 	int tap, kernel;      // kernel: -1 unless the NIC is bifurcated
 	pthread_mutex_t lock; // of `nic`
 	struct nic nic;
+	struct keep_alive keep_alive;
 	_Atomic bool started;
+	_Atomic bool held;            // the transmit queues take nothing
 	_Atomic bool reports_removal; // the configuration has asked for that event
 	struct cable_queue queues[CABLE_QUEUES];
 	void *handles[CABLE_QUEUES]; // the queues, as DPDK passes them to the burst functions

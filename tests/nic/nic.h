@@ -45,6 +45,14 @@ enum nic_unicast {
 	NIC_UNICAST_FIXED,     // it takes neither
 };
 
+// How the driver tells of a reset. In each case, the NIC receives and sends nothing afterwards.
+enum nic_resetting {
+	NIC_RESET_EVENT,
+	NIC_RESET_BY_TIMER, // an rte_timer raises the event, once the keep-alive messages stop
+	NIC_RESET_UNTOLD,   // no event, and the link stays up
+	NIC_RESET_NO_LINK,  // no event, and each query of the link fails
+};
+
 struct nic_profile {
 	const char *name, *driver;
 	uint16_t reported_queues;
@@ -60,6 +68,7 @@ struct nic_profile {
 	uint16_t mtu_granted; // the configuration refuses more; 0: all that it reports
 	bool mtu_by_call;     // the configuration's MTU does not reach the NIC
 	enum nic_unicast unicast;
+	enum nic_resetting resetting;
 	uint16_t vlans_max; // it passes only the VLANs that were added; 0: it passes all
 	bool bifurcated;    // the kernel keeps an interface, which gets what the port does not take
 	bool deaf;          // no RSS setting has an effect
@@ -99,6 +108,7 @@ struct nic {
 	uint16_t mtu;
 	struct rte_ether_addr macs[NIC_MACS_MAX]; // its own is the first; zero: unused
 	bool promiscuous;
+	bool mailbox_dead; // the host did not answer at the probe
 	int vlan_offloads;
 	uint16_t vlan_count;
 	bool vlans[RTE_ETHER_MAX_VLAN_ID + 1];

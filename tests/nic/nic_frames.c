@@ -56,6 +56,8 @@ int nic_vlan_filter(struct nic *nic, uint16_t vlan, bool on)
 {
 	if (!(nic->vlan_offloads & RTE_ETH_VLAN_FILTER_OFFLOAD))
 		return -ENOSYS;
+	if (nic->mailbox_dead)
+		return -15; // igbvf_set_vfta passes on -E1000_ERR_MBX
 	if (nic->vlans[vlan] == on)
 		return 0;
 	if (on && nic->profile->vlans_max && nic->vlan_count == nic->profile->vlans_max)

@@ -35,6 +35,9 @@ static const struct nic_profile profiles[] = {
 		// first, and ice_switch_parse_pattern keeps the mask.
 		.masking = NIC_MASK_WORKS,
 		.mtu_max = 9702, // ice_dev_info_get
+		// ice_interrupt_handler ignores a reset. ice_link_update asks through the admin
+		// queue. Assumed: the reset disables that queue.
+		.resetting = NIC_RESET_NO_LINK,
 	},
 	{
 		.name = "i40e", // X710
@@ -47,6 +50,8 @@ static const struct nic_profile profiles[] = {
 		// and i40e_validate_input_set accepts an empty set.
 		.masking = NIC_MASK_MATCHES_ALL,
 		.mtu_max = 9702, // i40e_dev_info_get
+		// i40e_dev_interrupt_handler only logs a reset. update_link_reg reads a register.
+		.resetting = NIC_RESET_UNTOLD,
 	},
 	{
 		.name = "iavf", // a virtual function of an X710 or E810
@@ -90,10 +95,19 @@ static const struct nic_profile profiles[] = {
 		// ena_rss_hash_set hides the refusal at the start, and returns it for an update.
 		// ena_get_rss_hash_key cannot read the device's own key.
 		.keying = NIC_KEY_NEVER,
-		.masking = NIC_NO_FLOW_API,   // ena_dev_ops has no flow_ops_get
-		.mtu_max = 9216,              // ena_infos_get; assumed
-		.mtu_by_call = true,          // only ena_mtu_set sets it
-		.unicast = NIC_UNICAST_FIXED, // ena_dev_ops has no mac_addr_add
+		.masking = NIC_NO_FLOW_API,      // ena_dev_ops has no flow_ops_get
+		.mtu_max = 9216,                 // ena_infos_get; assumed
+		.mtu_by_call = true,             // only ena_mtu_set sets it
+		.unicast = NIC_UNICAST_FIXED,    // ena_dev_ops has no mac_addr_add
+		.resetting = NIC_RESET_BY_TIMER, // ena_timer_wd_callback
+	},
+	{
+		.name = "igbvf", // a virtual function of an 82576; only for its mailbox, with one
+				 // queue
+		.driver = "net_e1000_igb_vf",
+		.reported_queues = 1,
+		.entries = 1,
+		.mtu_max = UINT16_MAX, // eth_igbvf_infos_get leaves the default
 	},
 	{
 		.name = "iavf-2", // a virtual function whose host has only two queues left

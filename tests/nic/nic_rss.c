@@ -72,6 +72,8 @@ int nic_configure(struct nic *nic, uint16_t queues, const struct rte_eth_conf *c
 	nic->mtu = RTE_ETHER_MTU;
 	if (configuration->rxmode.mtu && !profile->mtu_by_call)
 		nic->mtu = (uint16_t)configuration->rxmode.mtu;
+	if (configuration->rxmode.offloads & RTE_ETH_RX_OFFLOAD_VLAN_FILTER)
+		nic->vlan_offloads = RTE_ETH_VLAN_FILTER_OFFLOAD;
 	nic->queues = queues;
 	if (profile->sizing == NIC_TABLE_GROWS)
 		nic->entries = (uint16_t)((queues + GROUP - 1) / GROUP * GROUP);

@@ -85,6 +85,33 @@ int rte_eth_dev_start(uint16_t port_id)
 	bursts->rxq.data = bursts->txq.data = CABLE.handles;
 	nic_start(&CABLE.nic);
 	LOCKED(CABLE.started = true);
+	if (CABLE.nic.profile->resetting == NIC_RESET_BY_TIMER)
+		keep_alive_start(&CABLE.keep_alive, &CABLE);
+	return 0;
+}
+
+int rte_eth_link_get_nowait(uint16_t port_id, struct rte_eth_link *link)
+{
+	const int result = REAL(rte_eth_link_get_nowait)(port_id, link);
+	if (result != 0 || !bus_cable(port_id))
+		return result;
+	const bool unplugged = bus_is(&CABLE, "unplugged");
+	CABLE.held = unplugged || bus_is(&CABLE, "paused");
+	if (unplugged)
+		*link = (struct rte_eth_link){0};
+	if (!CABLE.started && CABLE.nic.profile->resetting == NIC_RESET_NO_LINK) // ice_link_update
+		*link = (struct rte_eth_link){.link_duplex = RTE_ETH_LINK_FULL_DUPLEX};
+	return 0;
+}
+
+// i40e_dev_stats_get and ice_stats_get report what the MAC has sent.
+int rte_eth_stats_get(uint16_t port_id, struct rte_eth_stats *stats)
+{
+	const int result = REAL(rte_eth_stats_get)(port_id, stats);
+	if (result != 0 || !bus_cable(port_id) || bus_is(&CABLE, "uncounted"))
+		return result;
+	for (unsigned q = 0; q < CABLE_QUEUES; q++)
+		stats->opackets += CABLE.queues[q].sent;
 	return 0;
 }
 

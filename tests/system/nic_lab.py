@@ -52,13 +52,13 @@ def host(family, draw):
 class Relay(contextlib.ExitStack):
     """Both daemons, with a pci port for each uplink. `states` are files of tests/nic/bus.h.
 
-    They serve within the `with` block.
+    They serve within the `with` block. If `late`, a second bifurcated NIC is missing until `plug_in`.
     """
 
     def __init__(self, profile, workers, families, memory=0, keep_calls="no", uplinks=1, states=(), mtu=1500, settings=(),
-                 kernel_queues=1):
+                 kernel_queues=1, late=False):
         super().__init__()
-        self.kernel_queues = kernel_queues
+        self.kernel_queues, self.late = kernel_queues, late
         self.memory, self.keep_calls = memory or 256 + 56 * workers, keep_calls
         self.profile, self.workers, self.families = profile, workers, families
         self.folder = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory(prefix="nic.")))
@@ -77,7 +77,7 @@ class Relay(contextlib.ExitStack):
             stem = "eth" if self.bifurcated else "relay"
             ip(f"address add {LISTEN[4]}/24 dev {stem}0", "route add default via 11.0.0.2",
                f"address add {LISTEN[6]}/64 dev {stem}0 nodad", "route add default via 2a00:b10c::2")
-            if self.uplinks == 2:
+            if self.uplinks == 2 and not self.late:
                 ip(f"address add {SECOND}/24 dev {stem}1")
             enter(self.outside)
         except BaseException:
@@ -106,10 +106,18 @@ class Relay(contextlib.ExitStack):
     def add_interface(self, nic):
         """Plays the kernel's driver of a bifurcated NIC."""
         tap = self.open_tap(f"eth{nic}", self.kernel_queues)
-        ip(f"link set eth{nic} address 02:00:00:0{nic}:00:01 up")
+        ip(f"link set eth{nic} address 02:00:00:0{nic}:00:01")
+        if self.late and nic == 1:
+            (self.folder / "nic1.away").touch()
+        else:
+            self.plug_in(nic)
+            ip(f"link set eth{nic} up")
+        return tap
+
+    def plug_in(self, nic):
+        """Shows a bifurcated NIC and its interface in /sys."""
         for path in f"devices/0000:ee:00.{nic}/net/eth{nic}", f"drivers/mlx5_core/0000:ee:00.{nic}":
             (self.folder / "sys/bus/pci" / path).mkdir(parents=True)
-        return tap
 
     def lay_cables(self):
         cables = [self.open_tap(name) for name in ("cable", "cable1")[:self.uplinks]]
@@ -182,10 +190,10 @@ class Relay(contextlib.ExitStack):
     def warnings(self):
         return " ".join(self.ask("status")["warnings"])
 
-    def link(self, name):
+    def link(self, name, *options):
         """Returns what `ip -j link` tells of an interface of the relay."""
         with self.inside():
-            return json.loads(subprocess.check_output(["ip", "-j", "link", "show", name]))[0]
+            return json.loads(subprocess.check_output(["ip", "-j", *options, "link", "show", name]))[0]
 
     def method(self, family):
         return self.ask("ports")[0][f"steering_ipv{family}"]

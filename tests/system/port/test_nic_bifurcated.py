@@ -232,6 +232,81 @@ def _():
         assert kernel_gets(relay, LISTEN[4], call[0].relayed[0][1] ^ 2), "the kernel does not get an unallocated port"
 
 
+def set_up_second(relay):
+    with relay.inside():
+        ip("link set eth1 up", f"address add {nic_lab.SECOND}/24 dev eth1")
+
+
+def second_serves(relay, driver, size=100):
+    """The second port has this driver and no TAP, and both receives and sends the packets of new calls."""
+    def is_open():
+        second = (relay.ask("ports") or [{}, {}])[1]
+        return [second.get(key) for key in ("driver", "kernel_interface", "exception_tap", "up")] == [driver, "eth1", False, True]
+
+    def sent_by_kernel():
+        return relay.link("eth1", "-s")["stats64"]["tx"]["packets"]
+    lab.wait_for(is_open, 20, relay.log)
+    lab.wait_for(lambda: "is down or gone" not in relay.warnings(), 5, relay.warnings)
+    ends = [relay.enter_context(socket.socket(type=socket.SOCK_DGRAM)) for _ in range(2)]
+    for end, number in zip(ends, DRAW.sample(range(1024, 65536), 2)):
+        end.bind(("11.0.1.2", number))
+    call = turn.Client(ends[0], (nic_lab.SECOND, 3478)), ends[1]
+    expect("Allocate", call[0].allocate().code, 0)
+    expect("ChannelBind", call[0].bind(0x4000, lab.endpoint(call[1])).code, 0)
+    before = sent_by_kernel()
+    expect("datagrams by the second port", sum(by_dpdk(relay, call, size) for _ in range(20)), 40)
+    assert driver != "mlx5_pci" or sent_by_kernel() - before < 20, "the kernel sends the call's packets"
+    with relay.inside():
+        lab.wait_for(lambda: "relay1" not in dict(socket.if_nameindex()).values(), 5, "the TAP to go")
+    return call
+
+
+@check("a NIC that is missing at the start becomes a DPDK port when its interface is up, with its MTU and ICMP errors")
+def _():
+    with nic_lab.Relay("mlx5", 2, (4,), memory=768, mtu=3000, uplinks=2, late=True, keep_calls="yes") as relay:
+        call = begin_call(relay)
+        relay.plug_in(1)
+        (relay.folder / "nic1.away").unlink()
+        lab.wait_for(lambda: "has come as eth1" in relay.log(), 15, relay.log)
+        set_up_second(relay)
+        client, peer = second_serves(relay, "mlx5_pci", 2900)
+        expect("the MTU, the method", (relay.link("eth1")["mtu"], relay.ask("ports")[1]["steering_ipv4"]), (3000, "rules"))
+        expect("the first port's call by DPDK", by_dpdk(relay, call), 2)
+        gone = lab.endpoint(peer)
+        peer.close()
+        client.send_channel(0x4000, b"to a closed port")
+        expect("the ICMP error", (client.receive(lab.patient(3)) or ())[:2], ("icmp", gone))
+
+
+@check("a late NIC that DPDK cannot open falls back to af_xdp; one that comes after a fallback joins it")
+def _():
+    for states, mtu, logged, driver in (([], 1500, "port pci:0000:ee:00.1: DPDK cannot open the NIC", "af_xdp"),
+                                        (["nic0.refuses"], 9000, "as the other ports have", "af_packet")):
+        with nic_lab.Relay("mlx5", 2, (4,), memory=768, mtu=mtu, uplinks=2, late=True, states=states) as relay:
+            call = begin_call(relay)
+            relay.plug_in(1)
+            set_up_second(relay)
+            second_serves(relay, f"net_{driver}")
+            assert logged in relay.log() and f"falling back to {driver}:eth1" in relay.log(), relay.log()
+            resumes(call)
+
+
+@check("a late NIC whose MTU needs too much memory waits for a lower one, and the other port goes on")
+def _():
+    with nic_lab.Relay("mlx5", 4, (4,), memory=256, uplinks=2, late=True) as relay:
+        call = begin_call(relay)
+        with relay.inside():
+            ip("link set eth1 mtu 9000")
+        relay.plug_in(1)
+        (relay.folder / "nic1.away").unlink()
+        set_up_second(relay)
+        lab.wait_for(lambda: "it needs [dataplane] memory" in relay.log(), 15, relay.log)
+        expect("the MTU, and datagrams by DPDK", (relay.link("eth1")["mtu"], by_dpdk(relay, call)), (9000, 2))
+        with relay.inside():
+            ip("link set eth1 mtu 1500")
+        second_serves(relay, "mlx5_pci")
+
+
 def falls_back_with(memory):
     with nic_lab.Relay("mlx5", 16, (4,), memory=memory, uplinks=2, kernel_queues=16) as relay:
         with relay.inside():

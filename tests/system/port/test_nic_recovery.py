@@ -7,9 +7,11 @@
 import os
 import pathlib
 import random
+import re
 import signal
 import socket
 import sys
+import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
 import lab  # noqa: E402
@@ -159,6 +161,109 @@ def _():
         lab.wait_for(lambda: "port pci:0000:ee:00.1 is open again" in relay.log(), 15, relay.log)
         assert "has not returned all packet buffers" in relay.log(), relay.log()
         for call in calls:
+            resumes(call)
+
+
+@check("an igb virtual function stays away while its host does not answer, and its TAP keeps the MAC address")
+def _():
+    with nic_lab.Relay("igbvf", 1, (4,), memory=512, uplinks=2, states=["nic1.hostless"]) as relay:
+        assert "host does not answer; set the physical function up. Serving without" in relay.log(), relay.log()
+        end(relay, 1, "hostless")
+        lab.wait_for(lambda: is_back(relay, 1), 15, "the second port to come")
+        calls = [begin_call(relay, nic) for nic in (0, 1)]
+        reset(relay, 0, "hostless")
+        meanwhile(calls[1], lambda: re.search("00.0(: .* host does not answer| is open again)", relay.log()), "some attempts")
+        expect("away, MAC address", (is_away(relay, 0), relay.link("relay0")["address"]), (True, "02:00:00:00:00:01"))
+        end(relay, 0, "hostless")
+        resumes(calls[0])
+
+        # The host is down while all ports are reopened for another reason.
+        (relay.folder / "nic0.hostless").touch()
+        with relay.inside():
+            nic_lab.ip("link set relay1 mtu 2000")
+        lab.wait_for(lambda: "the ports are open again" in relay.log() and is_away(relay, 0), 15, relay.log)
+        expect("the MAC address", relay.link("relay0")["address"], "02:00:00:00:00:01")
+        end(relay, 0, "hostless")
+        resumes(calls[0])
+
+
+def send_from_kernel(relay, nic):
+    """Gives a port something to send, as SSH or a routing daemon would."""
+    with relay.inside(), socket.socket(type=socket.SOCK_DGRAM) as sock:
+        sock.sendto(b"hello", (f"{NETWORKS[nic]}.2", 9))
+
+
+def reopenings(relay):
+    return relay.log().count("opening it again")
+
+
+def is_left_alone(relay, seconds, nics=()):
+    def look():
+        for nic in nics:
+            send_from_kernel(relay, nic)
+        return reopenings(relay) == 0
+    lab.stays(look, seconds, "a healthy port stays open")
+
+
+def freeze(relay, seconds):
+    relay.dataplane.send_signal(signal.SIGSTOP)
+    time.sleep(seconds)
+    relay.dataplane.send_signal(signal.SIGCONT)
+
+
+@check("ena's watchdog reports each reset of an idle NIC, also after a reopening")
+def _():
+    with nic_lab.Relay("ena", 1, (4,)) as relay:
+        call = begin_call(relay, 0)
+        for count in 1, 2:
+            reset(relay, 0)
+            lab.wait_for(lambda count=count: relay.log().count("is open again") == count, 10, relay.log)
+            expect("resets in the log", relay.log().count("the NIC was reset"), count)
+            resumes(call)
+
+
+@check("a reset of i40e or ice, which raise no event, is noticed by its effect; the other uplink loses nothing")
+def _():
+    for profile, logged in ("i40e", "sends nothing although its link is up"), ("ice", "firmware does not answer"):
+        with nic_lab.Relay(profile, 2, (4,), uplinks=2) as relay:
+            calls = [begin_call(relay, nic) for nic in (0, 1)]
+            is_left_alone(relay, 1.5, [0])
+            reset(relay, 0)
+            meanwhile(calls[1], lambda relay=relay: send_from_kernel(relay, 0) or "is open again" in relay.log(), "the port")
+            assert logged in relay.log() and reopenings(relay) == 1, relay.log()
+            resumes(calls[0])
+
+
+if os.environ.get("LONG"):
+    @check("ena's watchdog does not take a freeze for a reset")
+    def _():
+        with nic_lab.Relay("ena", 1, (4,)) as relay:
+            freeze(relay, 4)
+            is_left_alone(relay, 2)
+
+    @check("neither a link that is down nor a driver without a counter causes a reopening")
+    def _():
+        with nic_lab.Relay("ice", 1, (4,), uplinks=2, states=["nic1.uncounted"]) as relay:
+            calls = [begin_call(relay, nic) for nic in (0, 1)]
+            is_left_alone(relay, 1.5, [0])
+            (relay.folder / "nic0.unplugged").touch()
+            is_left_alone(relay, 7, [0, 1])
+            end(relay, 0, "unplugged")
+            resumes(calls[0])
+
+    @check("an idle port, pause frames and a freeze cause no reopening")
+    def _():
+        with nic_lab.Relay("i40e", 1, (4,)) as relay:
+            with relay.inside():  # or the kernel would ask for routers
+                pathlib.Path("/proc/sys/net/ipv6/conf/relay0/disable_ipv6").write_text("1")
+            call = begin_call(relay, 0)
+            is_left_alone(relay, 12)
+            (relay.folder / "nic0.paused").touch()
+            is_left_alone(relay, 2, [0])
+            freeze(relay, 7)
+            is_left_alone(relay, 0.5, [0])
+            end(relay, 0, "paused")
+            is_left_alone(relay, 3, [0])
             resumes(call)
 
 

@@ -11,6 +11,7 @@ import os
 import pathlib
 import random
 import re
+import signal
 import socket
 import subprocess
 import sys
@@ -171,6 +172,29 @@ def _():
         lab.wait_for(lambda: "has refused a MAC address" in relay.warnings(), 15, "a warning")
         configure(relay, "link delete vrrp", *(f"link delete more{number}" for number in range(2, 6)))
         lab.wait_for(lambda: "has refused" not in relay.warnings() and not answers_at(VRRP_MAC), 15, "the filter to close")
+
+
+@check("a TAP that was renamed stays the port's: calls pass the NIC, which follows its MAC address and MTU, also after a reset")
+def _():
+    with nic_lab.Relay("iavf", 1, (4,), memory=400) as relay:
+        call = begin_call(relay)
+        configure(relay, "link set relay0 down", "link set relay0 name wan", f"link set wan address {OWN_MAC} up",
+                  "route add default via 11.0.0.2")
+        lab.wait_for(lambda: answers_at(OWN_MAC), 5, "an answer at the new MAC address")
+        carries(relay, call, 1400)
+        lab.wait_for(lambda: "is down or gone" not in relay.warnings(), 5, relay.warnings)
+        relay.dataplane.send_signal(signal.SIGUSR1)
+        lab.wait_for(lambda: "is open again" in relay.log(), 15, relay.log)
+        ip("link set cable mtu 9000")
+        configure(relay, "link set wan mtu 9000")
+        lab.wait_for(lambda: reopenings(relay), 15, relay.log)
+        carries(relay, call, 8960)
+        expect("the port's interface", relay.ask("ports")[0]["kernel_interface"], "wan")
+        before = relay.link("wan", "-s")["stats64"]["tx"]["packets"]
+        for _ in range(50):
+            call[0].send_channel(0x4000, b"ping")
+            expect("at the peer", lab.receive(call[1], lab.patient(3))[0], b"ping")
+        assert relay.link("wan", "-s")["stats64"]["tx"]["packets"] - before < 50, "the kernel sends the call's packets"
 
 
 lab.run_checks()

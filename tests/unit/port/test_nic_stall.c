@@ -1,0 +1,149 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// When a pci port counts as dead, look by look. system/port/test_nic_recovery.py runs the daemons.
+// wrap: rte_eth_add_tx_callback
+// wrap: rte_eth_stats_get
+// wrap: rte_eth_link_get_nowait
+#include "dataplane/port/nic_stall.h"
+
+#include <rte_ethdev.h>
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+enum { ID = 3, LONG = 2000 };
+
+static struct nic_stall stall;
+static rte_tx_callback_fn before_burst;
+static uint64_t sent;
+static struct rte_eth_link nic_link;
+static const char *driver;
+
+__typeof__(rte_eth_add_tx_callback) __wrap_rte_eth_add_tx_callback;
+const struct rte_eth_rxtx_callback *__wrap_rte_eth_add_tx_callback(
+	uint16_t id, uint16_t queue, rte_tx_callback_fn function, void *context)
+{
+	(void)id, (void)queue, (void)context;
+	before_burst = function;
+	return NULL;
+}
+
+__typeof__(rte_eth_stats_get) __wrap_rte_eth_stats_get;
+int __wrap_rte_eth_stats_get(uint16_t id, struct rte_eth_stats *out)
+{
+	assert_int_equal(id, ID);
+	*out = (struct rte_eth_stats){.opackets = sent};
+	return 0;
+}
+
+__typeof__(rte_eth_link_get_nowait) __wrap_rte_eth_link_get_nowait;
+int __wrap_rte_eth_link_get_nowait(uint16_t id, struct rte_eth_link *out)
+{
+	assert_int_equal(id, ID);
+	*out = nic_link;
+	return 0;
+}
+
+enum traffic { IDLE, STUCK, SENT };
+
+// Returns the number of the look that gives a verdict, or 0.
+static unsigned look(unsigned count, enum traffic traffic)
+{
+	for (unsigned i = 1; i <= count; i++) {
+		if (traffic != IDLE)
+			assert_int_equal(before_burst(ID, 0, NULL, 7, NULL), 7);
+		sent += traffic == SENT;
+		if (nic_stall_look(&stall, ID, driver) != NIC_STALL_NONE)
+			return i;
+	}
+	return 0;
+}
+
+static void reopen(void)
+{
+	stall = (struct nic_stall){.history = stall.history};
+	nic_stall_begin(&stall, ID, 1);
+}
+
+static int open_port(void **state)
+{
+	(void)state;
+	stall.history = (struct nic_stall_history){0};
+	driver = "net_i40e";
+	sent = 1000;
+	nic_link = (struct rte_eth_link){
+		.link_status = RTE_ETH_LINK_UP, .link_duplex = RTE_ETH_LINK_FULL_DUPLEX};
+	reopen();
+	return 0;
+}
+
+static void a_few_stuck_packets_are_enough_but_one_is_not(void **state)
+{
+	(void)state;
+	assert_int_equal(
+		look(LONG, SENT) + look(LONG, IDLE) + look(1, STUCK) + look(LONG, IDLE), 0);
+	assert_int_equal(look(1, STUCK), 0);
+	assert_int_equal(look(LONG, IDLE), 4);
+}
+
+static void short_pauses_do_not_add_up(void **state)
+{
+	(void)state;
+	for (unsigned i = 0; i < LONG; i++)
+		assert_int_equal(look(1, SENT) + look(5, STUCK), 0);
+}
+
+static void a_link_that_is_down_is_no_stall(void **state)
+{
+	(void)state;
+	look(1, SENT);
+	nic_link.link_status = RTE_ETH_LINK_DOWN;
+	assert_int_equal(look(LONG, STUCK), 0);
+	nic_link.link_status = RTE_ETH_LINK_UP;
+	assert_int_equal(look(LONG, IDLE), 0);
+}
+
+static void a_driver_that_never_counts_is_left_alone(void **state)
+{
+	(void)state;
+	assert_int_equal(look(LONG, STUCK), 0);
+}
+
+static void a_reopening_that_does_not_help_doubles_the_wait(void **state)
+{
+	(void)state;
+	static const unsigned looks[] = {6, 11, 21, 41, 81, 161, 321, 641, 641};
+	look(1, SENT);
+	for (size_t i = 0; i < RTE_DIM(looks); i++) {
+		assert_int_equal(look(LONG, STUCK), looks[i]);
+		reopen();
+	}
+	look(1, SENT);
+	assert_int_equal(look(LONG, STUCK), looks[0]);
+}
+
+static void ice_without_firmware_differs_from_ice_without_a_cable(void **state)
+{
+	(void)state;
+	driver = "net_ice";
+	nic_link = (struct rte_eth_link){0};
+	assert_int_equal(look(LONG, IDLE), 0);
+	nic_link.link_duplex = RTE_ETH_LINK_FULL_DUPLEX;
+	assert_int_equal(look(LONG, IDLE), 5);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup(a_few_stuck_packets_are_enough_but_one_is_not, open_port),
+		cmocka_unit_test_setup(short_pauses_do_not_add_up, open_port),
+		cmocka_unit_test_setup(a_link_that_is_down_is_no_stall, open_port),
+		cmocka_unit_test_setup(a_driver_that_never_counts_is_left_alone, open_port),
+		cmocka_unit_test_setup(a_reopening_that_does_not_help_doubles_the_wait, open_port),
+		cmocka_unit_test_setup(
+			ice_without_firmware_differs_from_ice_without_a_cable, open_port),
+	};
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
