@@ -11,7 +11,7 @@
 // second, and opened again. The NIC's RSS table must lead to queues that have a socket.
 //
 // NICs of pci ports: they follow their TAPs (tap_settings.h), and are opened again after a reset
-// (recovery.h).
+// (recovery.h). Their drivers' timers run here.
 //
 // Bonds: ports follow the state of their members (bonds.h).
 //
