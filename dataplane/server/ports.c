@@ -107,7 +107,7 @@ static void assume_nic(struct port *port, const struct port *earlier)
 	}
 	memcpy(port->mac, earlier->mac, sizeof(port->mac));
 	memcpy(port->driver, earlier->driver, sizeof(port->driver));
-	port->queues = earlier->pooled_queues;
+	port->queues = earlier->pooled_queues ? earlier->pooled_queues : 1;
 }
 
 static int make_ports(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_SIZE])
@@ -136,7 +136,8 @@ static int make_ports(struct dataplane *dataplane, char error[static DATAPLANE_E
 		}
 		if (port.away)
 			assume_nic(&port, earlier);
-		port.pooled_queues = port.queues;
+		// A port that was left out gets no buffers, because they may be what did not fit.
+		port.pooled_queues = port.left_out ? 0 : port.queues;
 		dataplane->ports[dataplane->port_count++] = port;
 	}
 	return 0;

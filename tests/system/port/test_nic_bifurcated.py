@@ -45,7 +45,12 @@ def passes(call, size=100, seconds=None):
 
 
 def resumes(call, size=100):
-    lab.wait_for(lambda: passes(call, size, 0.5), 15, "the call to go on")
+    def tries():
+        for sock in call[0].sock, call[1]:  # a reopening may have delayed the datagram of an earlier try
+            while lab.receive(sock, 0.001)[0] is not None:
+                pass
+        return passes(call, size, 0.5)
+    lab.wait_for(tries, 15, "the call to go on")
 
 
 def port(relay):
@@ -305,6 +310,16 @@ def _():
         with relay.inside():
             ip("link set eth1 mtu 1500")
         second_serves(relay, "mlx5_pci")
+
+
+@check("if the buffers for a late NIC's fallback do not fit, the other port goes on without it")
+def _():
+    with nic_lab.Relay("mlx5", 2, (4,), memory=116, uplinks=2, late=True) as relay:
+        call = begin_call(relay)
+        relay.plug_in(1)
+        set_up_second(relay)
+        lab.wait_for(lambda: re.search("00.1: .* do not fit .* Serving without this port", relay.log()), 20, relay.log)
+        resumes(call)
 
 
 def falls_back_with(memory):
