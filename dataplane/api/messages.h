@@ -69,8 +69,7 @@ enum api_type {
 	API_PUNT = 64,
 	API_EXPIRED,
 	API_NEIGHBOUR_WANTED,
-	API_RESYNC, // events were lost, or ports have changed: take a snapshot, ask for homes and
-		    // ports
+	API_RESYNC, // events were lost, or ports have changed: ask for a snapshot, homes and ports
 	// configuration; control role only
 	API_SETTINGS = 96,  // answered once all workers go by it
 	API_CONFIG_KEYS,    // stream of api_config_key

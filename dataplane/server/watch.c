@@ -207,8 +207,7 @@ static bool watch_sockets(struct watch *watch, struct dataplane *dataplane, uint
 // ---- NICs of pci ports ----
 
 // The watchdog of ena is an rte_timer. It belongs to the main lcore, also if the thread of
-// recovery.h has armed it: DPDK gives the timers of other threads to lcore 0. Other drivers have
-// none.
+// recovery.h has armed it: DPDK gives the timers of other threads to lcore 0.
 //
 // That watchdog reports a reset after 3 s without a keep-alive message. So after a freeze, DPDK's
 // interrupt thread first gets time to read the messages that wait.

@@ -102,8 +102,7 @@ static const struct nic_profile profiles[] = {
 		.resetting = NIC_RESET_BY_TIMER, // ena_timer_wd_callback
 	},
 	{
-		.name = "igbvf", // a virtual function of an 82576; only for its mailbox, with one
-				 // queue
+		.name = "igbvf", // a virtual function of an 82576; only its mailbox is modelled
 		.driver = "net_e1000_igb_vf",
 		.reported_queues = 1,
 		.entries = 1,
