@@ -31,6 +31,7 @@ WRONG = {
     "`lib/{wire,gone}/stun.h`": "there is no file lib/gone/stun.h",
     "    lib/wire/gone --help": "there is no file lib/wire/gone",
     "[a link](gone.md)": "the link to gone.md is dead",
+    '<img src="gone.png" alt="a picture">': "the link to gone.png is dead",
     "[a link](configuration.md#gone)": "configuration.md has no heading gone",
     "prose " * 20 + "end.": "124 characters; a line of prose has at most 120",
 }
@@ -63,6 +64,11 @@ def main():
                (1, [f"docs/page.md:{2 * n + 1}: {trouble}" for n, trouble in enumerate(WRONG.values())]))
         expect(lint(folder, **{"docs/page.md": "# Page\n", "docs/README.md": "# Blindrelay\n\n[page](page.md)\n"}),
                (1, ["docs/README.md: no link to docs/configuration.md"]))
+        others = {"SECURITY.md": "[changes](CHANGELOG.md)\n", "perf/results/TABLE.md": "![plot](plot.svg) `gone.c`\n"}
+        expect(lint(folder, **others, **{"docs/page.md": "# Page\n"}),
+               (1, ["SECURITY.md:1: the link to CHANGELOG.md is dead", "perf/results/TABLE.md:1: the link to plot.svg is dead"]))
+        for name in others:
+            (folder / name).unlink()
         expect(lint(folder, **{"main.c": "// docs/page.md#page, docs/page.md#gone\n// See docs/gone.md.\n"}),
                (1, ["main.c:1: docs/page.md has no heading gone", "main.c:2: the link to docs/gone.md is dead"]))
 
