@@ -6,10 +6,11 @@
 //
 // PAIRED percent of the calls are between two clients. The calls share one or two uplinks.
 // Each line of input, "CALLS SECONDS", runs so many calls at their true rate and prints a line of
-// JSON. End n has the address 11.64.x.y or 2a00:b10c:64:x00::y, with x = n % 256, y = n / 256 + 1.
+// JSON. generator/call_ends.h has the addresses.
 // With UPLOADS=firefox or chromium, all packets are that browser's video to peers, over IPv4.
 #include "lib/net/address_text.h"
 #include "perf/generator/af_xdp_port.h"
+#include "perf/generator/call_ends.h"
 #include "perf/generator/fail.h"
 #include "perf/load/engine.h"
 #include "perf/load/verdict.h"
@@ -18,7 +19,7 @@
 #include <sodium.h>
 #include <time.h>
 
-enum { BURST = 64, CALLS_MAX = 30000, PORT_FIRST = 10000, PORTS = 30000, UPLINKS_MAX = 2 };
+enum { BURST = 64, UPLINKS_MAX = 2 };
 
 struct uplink {
 	uint16_t port, queued;
@@ -32,37 +33,21 @@ struct uplink {
 struct wire {
 	struct rte_mempool *pool;
 	struct uplink uplinks[UPLINKS_MAX];
-	unsigned uplink_count, opened;
-	uint16_t ports[2 * CALLS_MAX]; // of each end; 0: closed
+	unsigned uplink_count;
+	struct call_ends ends;
 };
-
-static struct net_endpoint address_of(const struct wire *wire, unsigned end, bool ipv6)
-{
-	const uint8_t x = (uint8_t)end, y = (uint8_t)(end / 256 + 1);
-	const uint8_t four[4] = {11, 64, x, y},
-		      six[16] = {0x2a, 0, 0xb1, 0x0c, 0, 0x64, x, [15] = y};
-	return (struct net_endpoint){.address = ipv6 ? net_address_v6(six) : net_address_v4(four),
-		.port = wire->ports[end]};
-}
-
-static unsigned end_of(const struct headers *h)
-{
-	const uint8_t *to = h->destination;
-	return h->family == NET_IPV6 ? to[6] + (to[15] - 1u) * 256 : to[2] + (to[3] - 1u) * 256;
-}
 
 static int open_port(void *context, unsigned end, bool ipv6, struct net_endpoint *local)
 {
 	struct wire *wire = context;
-	wire->ports[end] = (uint16_t)(PORT_FIRST + wire->opened++ % PORTS);
-	*local = address_of(wire, end, ipv6);
+	*local = call_ends_open(&wire->ends, end, ipv6);
 	return 0;
 }
 
 static void close_port(void *context, unsigned end)
 {
 	struct wire *wire = context;
-	wire->ports[end] = 0;
+	call_ends_close(&wire->ends, end);
 }
 
 static void flush(struct uplink *uplink)
@@ -91,7 +76,8 @@ static void send_datagram(void *context, unsigned end, const struct net_endpoint
 {
 	struct wire *wire = context;
 	struct uplink *uplink = &wire->uplinks[end / 2 % wire->uplink_count];
-	const struct net_endpoint from = address_of(wire, end, to->address.family == NET_IPV6);
+	const struct net_endpoint from =
+		call_ends_address(&wire->ends, end, to->address.family == NET_IPV6);
 	struct rte_mbuf *mbuf = take_buffer(uplink, wire->pool);
 	if (mbuf == NULL) {
 		uplink->unsent++;
@@ -120,10 +106,10 @@ static bool poll_uplink(const struct wire *wire, struct uplink *uplink, struct e
 		struct headers h;
 		if (headers_parse(frame, mbufs[i]->data_len, &h) != HEADERS_UDP)
 			continue;
-		const unsigned end = end_of(&h);
-		if (end < 2 * CALLS_MAX && wire->ports[end] == h.destination_port)
-			engine_receive(
-				engine, end, frame + h.payload_offset, h.payload_length, now);
+		const int end = call_ends_find(&wire->ends, &h);
+		if (end >= 0)
+			engine_receive(engine, (unsigned)end, frame + h.payload_offset,
+				h.payload_length, now);
 	}
 	rte_pktmbuf_free_bulk(mbufs, count);
 	return count == BURST;
@@ -208,9 +194,10 @@ int main(int argc, char **argv)
 
 	const struct engine_transport transport = {
 		&wire, open_port, close_port, send_datagram, poll_port, count_dropped};
-	struct engine *engine = engine_open(&plan, 0, CALLS_MAX, &transport);
+	struct engine *engine = engine_open(&plan, 0, CALL_ENDS_CALLS_MAX, &transport);
 	unsigned calls;
-	for (double seconds; scanf("%u %lf", &calls, &seconds) == 2 && calls <= CALLS_MAX;)
+	for (double seconds;
+		scanf("%u %lf", &calls, &seconds) == 2 && calls <= CALL_ENDS_CALLS_MAX;)
 		run_trial(engine, calls, seconds);
 	engine_close(engine);
 	for (unsigned i = 0; i < wire.uplink_count; i++)

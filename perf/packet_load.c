@@ -24,6 +24,7 @@
 #include "perf/generator/load.h"
 
 #include <rte_cycles.h>
+#include <rte_ethdev.h>
 #include <rte_ether.h>
 
 #include <assert.h>
@@ -384,12 +385,34 @@ static void parse_options(int argc, char **argv, struct options *o)
 
 // ---- main ----
 
+static void send_request(void *context, unsigned call, const uint8_t *frame, uint16_t length)
+{
+	struct generator *g = context;
+	memif_port_send(&g->port, (uint16_t)(call % g->port.queues), frame, length);
+}
+
+static unsigned receive_answers(void *context)
+{
+	struct generator *g = context;
+	struct rte_mbuf *mbufs[MEMIF_PORT_BURST];
+	unsigned total = 0;
+	for (uint16_t q = 0; q < g->port.queues; q++) {
+		const uint16_t n = rte_eth_rx_burst(g->port.id, q, mbufs, MEMIF_PORT_BURST);
+		for (uint16_t i = 0; i < n; i++)
+			turn_calls_take(&g->calls, rte_pktmbuf_mtod(mbufs[i], const uint8_t *),
+				mbufs[i]->data_len);
+		rte_pktmbuf_free_bulk(mbufs, n);
+		total += n;
+	}
+	return total;
+}
+
 static void set_up_calls(struct generator *g)
 {
 	const struct options *o = &g->options;
 	char error[256];
 	const unsigned flows = o->flows;
-	g->calls = (struct turn_calls){.port = &g->port,
+	g->calls = (struct turn_calls){.port = {g, send_request, receive_answers},
 		.path = g->path,
 		.server = o->server,
 		.user = o->user,

@@ -8,23 +8,25 @@
 #include <arpa/inet.h>
 #include <netinet/in.h>
 
-static bool checksum_right(const uint8_t *frame, const struct headers *h)
+bool flow_check_datagram(const uint8_t *frame, size_t length, struct headers *h)
 {
 	uint16_t stored;
+	if (headers_parse(frame, length, h) != HEADERS_UDP)
+		return false;
 	memcpy(&stored, frame + h->l4_offset + 6, 2);
 	if (stored == 0)
-		return true;
-	uint64_t sum = checksum_sum(h->source, 4) + checksum_sum(h->destination, 4) +
+		return h->family == NET_IPV4;
+	const size_t address = h->family == NET_IPV4 ? 4 : 16;
+	uint64_t sum = checksum_sum(h->source, address) + checksum_sum(h->destination, address) +
 		       htons(IPPROTO_UDP) + htons(h->l4_length) +
 		       checksum_sum(frame + h->l4_offset, h->l4_length);
 	return checksum_fold(sum) == 0xFFFF;
 }
 
-static bool parse(const uint8_t *frame, size_t length, struct headers *h,
+bool flow_check_ipv4(const uint8_t *frame, size_t length, struct headers *h,
 	struct net_endpoint *source, struct net_endpoint *destination)
 {
-	if (headers_parse(frame, length, h) != HEADERS_UDP || h->family != NET_IPV4 ||
-		!checksum_right(frame, h))
+	if (!flow_check_datagram(frame, length, h) || h->family != NET_IPV4)
 		return false;
 	*source =
 		(struct net_endpoint){.address = net_address_v4(h->source), .port = h->source_port};
@@ -51,7 +53,7 @@ bool flow_check_relayed(const struct turn_calls *calls, const uint8_t *frame, si
 	struct net_endpoint source, destination;
 	struct channel_data data;
 	unsigned channel;
-	if (!parse(frame, length, &h, &source, &destination) ||
+	if (!flow_check_ipv4(frame, length, &h, &source, &destination) ||
 		memcmp(frame, calls->path.own_mac, 6) != 0)
 		return false;
 	const uint8_t *payload = frame + h.payload_offset;
@@ -73,7 +75,7 @@ bool flow_check_binding(const struct net_endpoint *server, const uint8_t *frame,
 	struct net_endpoint source, destination, mapped;
 	struct stun_message m;
 	struct stun_attribute a;
-	return parse(frame, length, &h, &source, &destination) &&
+	return flow_check_ipv4(frame, length, &h, &source, &destination) &&
 	       net_endpoint_equal(&source, server) &&
 	       stun_parse(frame + h.payload_offset, h.payload_length, &m) == 0 &&
 	       m.method == STUN_BINDING && m.class == STUN_SUCCESS &&

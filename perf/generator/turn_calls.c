@@ -2,19 +2,19 @@
 #include "perf/generator/turn_calls.h"
 
 #include "lib/wire/stun.h"
-
-#include <rte_cycles.h>
-#include <rte_ethdev.h>
+#include "perf/generator/clock.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 enum {
 	WINDOW = 512, // calls at work at once
 	WAIT_MS = 200,
 	TRIES = 30,
 	NAP_US = 20,
+	LOOK_NS = 50000,
 	CHALLENGES_MAX = 5,
 	CLIENT_PORT = 10000,
 	CLIENT_NET = 11,
@@ -93,9 +93,9 @@ static void send_request(struct setting_up *s, unsigned i, uint64_t now)
 	calls->login.nonce_length = call->nonce_length;
 	if (turn_frame_make(&frame, call->step, &path, &calls->login, &peer,
 		    (uint16_t)(TURN_CALLS_CHANNEL + call->bound), transaction) == 0)
-		memif_port_send(calls->port, turn_calls_queue(calls, i), frame.bytes, frame.length);
+		calls->port.send(calls->port.context, i, frame.bytes, frame.length);
 	calls->requests++;
-	call->due = now + rte_get_tsc_hz() * WAIT_MS / 1000;
+	call->due = now + WAIT_MS * CLOCK_MS;
 }
 
 static void begin_step(struct setting_up *s, unsigned i, enum turn_step step, uint64_t now)
@@ -168,38 +168,22 @@ static void answered(struct setting_up *s, unsigned i, const struct stun_message
 	s->done++;
 }
 
-static void take_frame(struct setting_up *s, const uint8_t *frame, size_t length, uint64_t now)
+void turn_calls_take(struct turn_calls *calls, const uint8_t *frame, size_t length)
 {
+	struct setting_up *s = calls->setting_up;
 	struct headers h;
 	struct stun_message m;
 	uint32_t call, attempt;
-	if (headers_parse(frame, length, &h) != HEADERS_UDP ||
+	if (s->result || headers_parse(frame, length, &h) != HEADERS_UDP ||
 		stun_parse(frame + h.payload_offset, h.payload_length, &m) != 0)
 		return;
 	memcpy(&call, stun_transaction(&m), 4);
 	memcpy(&attempt, stun_transaction(&m) + 4, 4);
 	if (call < s->calls->count && attempt == s->calls->calls[call].attempt &&
 		s->calls->calls[call].due != UINT64_MAX)
-		answered(s, call, &m, now);
+		answered(s, call, &m, clock_ns());
 	else
 		s->calls->stray++;
-}
-
-static unsigned receive(struct setting_up *s, uint64_t now)
-{
-	unsigned total = 0;
-	struct rte_mbuf *mbufs[MEMIF_PORT_BURST];
-	struct memif_port *port = s->calls->port;
-	for (uint16_t q = 0; q < port->queues; q++) {
-		uint16_t n = rte_eth_rx_burst(port->id, q, mbufs, MEMIF_PORT_BURST);
-		for (uint16_t i = 0; i < n && s->result == 0; i++)
-			take_frame(s, rte_pktmbuf_mtod(mbufs[i], const uint8_t *),
-				mbufs[i]->data_len, now);
-		if (n)
-			rte_pktmbuf_free_bulk(mbufs, n);
-		total += n;
-	}
-	return total;
 }
 
 static void look_after(struct setting_up *s, uint64_t now)
@@ -238,20 +222,22 @@ int turn_calls_open(struct turn_calls *calls, char *error, size_t error_size)
 		return -ENOMEM;
 	}
 	s->calls = calls;
+	calls->setting_up = s;
 	s->error = error;
 	s->error_size = error_size;
 	uint64_t look = 0;
 	while (s->done < calls->count && s->result == 0) {
-		uint64_t now = rte_rdtsc();
+		uint64_t now = clock_ns();
 		// The control plane may have to work on this very core.
-		if (receive(s, now) == 0)
-			rte_delay_us_sleep(NAP_US);
+		if (calls->port.receive(calls->port.context) == 0)
+			usleep(NAP_US);
 		if (now >= look && s->result == 0) {
 			look_after(s, now);
-			look = now + rte_get_tsc_hz() / 20000;
+			look = now + LOOK_NS;
 		}
 	}
 	int result = s->result;
+	calls->setting_up = NULL;
 	free(s);
 	return result;
 }

@@ -7,7 +7,6 @@
 #pragma once
 
 #include "perf/generator/flow_frames.h"
-#include "perf/generator/memif_port.h"
 #include "perf/generator/turn_frames.h"
 
 enum {
@@ -25,11 +24,18 @@ struct turn_call {
 	uint8_t step, tries, challenges; // of the request under way
 	uint16_t bound;                  // channels
 	uint32_t attempt;
-	uint64_t due; // TSC
+	uint64_t due; // ns
+};
+
+struct turn_calls_port {
+	void *context;
+	void (*send)(void *context, unsigned call, const uint8_t *frame, uint16_t length);
+	// Passes the frames that have arrived to turn_calls_take(). Returns their number.
+	unsigned (*receive)(void *context);
 };
 
 struct turn_calls {
-	struct memif_port *port;
+	struct turn_calls_port port;
 	struct flow_path path;
 	struct net_endpoint server;
 	const char *user, *password;
@@ -38,19 +44,17 @@ struct turn_calls {
 	char realm[128];
 	struct turn_credentials login;
 	uint64_t requests, sent_again, stray;
+	struct setting_up *setting_up; // during turn_calls_open()
 };
 
 // Sets up `count` calls of `channels` channels; members from port to channels are the caller's. 0,
 // or -errno with why in `error`.
 int turn_calls_open(struct turn_calls *calls, char *error, size_t error_size);
+void turn_calls_take(struct turn_calls *calls, const uint8_t *frame, size_t length);
 void turn_calls_close(struct turn_calls *calls);
 
 struct net_endpoint turn_calls_client(unsigned call);
 struct net_endpoint turn_calls_peer(unsigned call, unsigned channel);
-static inline uint16_t turn_calls_queue(const struct turn_calls *calls, unsigned call)
-{
-	return (uint16_t)(call % calls->port->queues);
-}
 // The client with that address, or -1.
 int turn_calls_find_client(const struct turn_calls *calls, const struct net_endpoint *client);
 int turn_calls_find_peer(
