@@ -126,6 +126,15 @@ static void count_arrival(
 	}
 }
 
+long media_number(const uint8_t *payload, size_t length)
+{
+	struct stamp stamp;
+	if (length < sizeof(stamp))
+		return -1;
+	memcpy(&stamp, payload, sizeof(stamp));
+	return (long)stamp.number;
+}
+
 bool media_take(
 	struct engine *engine, unsigned end, const uint8_t *payload, size_t length, uint64_t now)
 {

@@ -288,8 +288,8 @@ build/perf/counts build/perf/loop build/perf/nic: build/obj/perf/world/browser_w
 build/perf/%: build/obj/perf/%.o $(generator_o) build/dataplane.a build/lib.a
 	@mkdir -p $(@D)
 	$(call show,LD)$(CC) $(LDFLAGS) $(call wraps,perf/$*.c) -o $@ $(filter %.o,$^) -Wl,--start-group $(perf_archives) build/dataplane.a build/lib.a -Wl,--end-group -Wl,--as-needed $(DATAPLANE_LIBS) $(LIB_LIBS) -lm
-build/perf/browser_load: perf_archives = build/relayload.a
-build/perf/browser_load: build/relayload.a
+build/perf/browser_load build/perf/call_replay: perf_archives = build/relayload.a
+build/perf/browser_load build/perf/call_replay: build/relayload.a
 build/perf/box: perf_archives = build/controlplane.a
 build/perf/box: build/controlplane.a
 build/perf/cell_load: perf_archives = build/endpoint.a
