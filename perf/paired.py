@@ -4,7 +4,8 @@
 The host of a virtual machine moves its cores, and the time of a cache line between them changes from second to second.
 So the trials of the devices alternate. All devices stay set up, but only the device of the current trial runs; the others
 are stopped by a signal. Its forwarding thread and its generator have real-time priority, because any other thread would
-keep their core for a whole tick of the kernel.
+keep their core for a whole tick of the kernel. If other threads of the device must work during a trial, they interrupt
+the generator.
 
 A side is one thing that is measured: a device, and a setting of its generator. Several sides may share a device.
 """
@@ -20,7 +21,6 @@ import typing
 
 import rig
 
-CAPACITY_SECONDS = 0.04
 FIRST_TRIALS, LATER_TRIALS = 4, 2  # of the capacity: before the search, and after each of its halvings
 SECONDS = 0.2  # of a trial at a fixed rate
 HALVINGS = 6  # leave bounds that are 1.6 % of the capacity apart
@@ -51,9 +51,11 @@ class Driver:
             process.send_signal(number)
 
     def schedule(self, policy: int) -> None:
-        for thread in (self.generator.pid, *self.device.workers):
+        lowest, highest = os.sched_get_priority_min(policy), os.sched_get_priority_max(policy)
+        priorities = dict.fromkeys(self.device.threads_beside(), min(lowest + 1, highest))
+        for thread, priority in (priorities | dict.fromkeys((self.generator.pid, *self.device.workers), lowest)).items():
             with contextlib.suppress(ProcessLookupError):
-                os.sched_setscheduler(thread, policy, os.sched_param(os.sched_get_priority_min(policy)))
+                os.sched_setscheduler(thread, policy, os.sched_param(priority))
 
     def trial(self, setting: str, step: str) -> rig.Figure:
         """Lets the device run for one trial."""
@@ -93,7 +95,7 @@ def bench() -> collections.abc.Iterator[rig.Rig]:
 def driver(device: rig.Device, *options: str) -> collections.abc.Iterator[Driver]:
     """Starts the device and its generator, verifies the flows, and stops the device until its first trial."""
     with device:
-        words = [*rig.WITH_US, *device.generator_words(*options, "--seconds", str(CAPACITY_SECONDS / 2), "-")]
+        words = [*rig.WITH_US, *device.driven_words(*options)]
         with subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as generator:
             made = Driver(device, generator)
             try:

@@ -11,6 +11,7 @@ that are missing are reserved, and given back at the end.
 import collections.abc
 import contextlib
 import glob
+import itertools
 import json
 import os
 import shutil
@@ -33,7 +34,9 @@ RELAY_MAC = "02:00:00:00:00:01"  # what testpmd is told; the relay has its own
 ADDRESS, REALM, USER, PASSWORD = "11.0.0.1", "bench.blindrelay", "alice", "wonderland"
 RELAY_MEMORY, GENERATOR_MEMORY, TESTPMD_MEMORY = 512, 256, 256  # MiB
 START_SECONDS = 30
+CAPACITY_SECONDS = 0.04  # of packet_load's step `capacity`
 PRIORITY = -20
+SKIPPED = 77  # a scenario's exit code, as in tests/run
 Process = subprocess.Popen[typing.Any]
 Floats = collections.abc.Sequence[float]
 Figure = dict[str, typing.Any]  # a JSON line of a program
@@ -48,6 +51,11 @@ def say(text: str) -> None:
 
 def fail(text: str) -> typing.NoReturn:
     raise SystemExit(f"{os.path.basename(sys.argv[0])}: {text}")
+
+
+def skip(reason: str) -> typing.NoReturn:
+    say(f"skipped: {reason}")
+    raise SystemExit(SKIPPED)
 
 
 def wait_for(what: str, condition: collections.abc.Callable[[], object], seconds: float = START_SECONDS,
@@ -141,10 +149,11 @@ def sweep() -> None:
 
 class Rig:
     """The namespace and the directory. A context manager; devices are made by relay() and testpmd()."""
+    numbers = itertools.count()
 
     def __init__(self, memory: int = RELAY_MEMORY) -> None:
         self.memory = memory
-        self.namespace = f"brperf{os.getpid()}"
+        self.namespace = f"brperf{os.getpid()}.{next(self.numbers)}"
         self.stack = contextlib.ExitStack()
 
     def __enter__(self) -> typing.Self:
@@ -189,13 +198,17 @@ class Device:
     """What is measured. A context manager: started on entry, ended on exit."""
     name = ""
     mac = RELAY_MAC
+    ports = 1
+    worker_name = "-worker"  # a part of the names of its forwarding threads
 
     def __init__(self, rig: Rig, queues: int = 1) -> None:
         self.rig = rig
         self.queues = queues
         self.processes: dict[str, Process] = {}
         self.workers: list[int] = []  # ids of the forwarding threads
-        self.socket = rig.path(f"{self.name}-memif.sock")
+
+    def sockets(self) -> list[str]:
+        return [self.rig.path(f"{self.name}-memif{n}.sock") for n in range(self.ports)]
 
     def spawn(self, name: str, *words: str) -> Process:
         with open(self.rig.path(f"{name}.log"), "ab") as log:
@@ -206,12 +219,16 @@ class Device:
         """Whatever else the machine does, the forwarding thread goes first, as the generator does on its core."""
         def workers() -> list[str]:
             tasks = os.listdir(f"/proc/{process.pid}/task")
-            return [task for task in tasks if "-worker" in read_text(f"/proc/{process.pid}/task/{task}/comm")]
+            return [task for task in tasks if self.worker_name in read_text(f"/proc/{process.pid}/task/{task}/comm")]
         wait_for("forwarding threads", workers, process=process)
         prefer(process.pid)
         self.workers = [int(task) for task in workers()]
         for task in self.workers:
             os.setpriority(os.PRIO_PROCESS, task, PRIORITY)
+
+    def threads_beside(self) -> list[int]:
+        """Returns the threads that must run during a trial, although they share the generator's core."""
+        return []
 
     def last_words(self) -> str:
         text = ""
@@ -221,8 +238,9 @@ class Device:
         return text
 
     def __enter__(self) -> typing.Self:
-        with contextlib.suppress(FileNotFoundError):
-            os.unlink(self.socket)
+        for socket in self.sockets():
+            with contextlib.suppress(FileNotFoundError):
+                os.unlink(socket)
         try:
             self.start()
         except BaseException:
@@ -247,9 +265,13 @@ class Device:
     def generator_options(self) -> list[str]:
         return []
 
+    def driven_words(self, *options: str) -> list[str]:
+        """Returns the command of a generator that reads its steps from standard input."""
+        return self.generator_words(*options, "--seconds", str(CAPACITY_SECONDS / 2), "-")
+
     def generator_words(self, *arguments: str) -> list[str]:
-        return [PACKET_LOAD, "--socket", self.socket, "--relay-mac", self.mac, "--server", f"{ADDRESS}:3478", "--core", "0",
-                "--queues", str(self.queues), "--memory", str(GENERATOR_MEMORY), "--login", f"{USER}:{PASSWORD}",
+        return [PACKET_LOAD, "--socket", self.sockets()[0], "--relay-mac", self.mac, "--server", f"{ADDRESS}:3478",
+                "--core", "0", "--queues", str(self.queues), "--memory", str(GENERATOR_MEMORY), "--login", f"{USER}:{PASSWORD}",
                 *self.generator_options(), *arguments]
 
     def load(self, *arguments: str) -> list[Figure]:
@@ -280,20 +302,22 @@ class Device:
 class Relay(Device):
     """relay-dataplane and relay-controlplane. Further lines of sections: dataplane=, address=, turn=, guard=."""
     name = "relay"
+    programs = BIN
+    login: tuple[str, ...] = ("auth = static", f"user = {USER}:{PASSWORD}", "quota = 0", "prefix-quota = 0")
 
     def __init__(self, rig: Rig, queues: int = 1, idle: str = "poll", **lines: list[str]) -> None:
         super().__init__(rig, queues)
         self.idle, self.lines = idle, lines
-        self.control = rig.path("run/control.sock")
 
     def configure(self) -> str:
         sections = {
             "node": ["name = bench", f"state = {self.rig.path('state')}", f"run = {self.rig.path('run')}"],
-            "dataplane": [f"port = memif:{self.socket},id=0,role=server,queues={self.queues},kernel=relay0",
+            "dataplane": [*(f"port = memif:{socket},id=0,role=server,queues={self.queues},kernel=relay{n}"
+                            for n, socket in enumerate(self.sockets())),
                           f"workers = {self.queues}", "cores = 0,1", f"idle = {self.idle}", "hugepages = yes",
                           f"memory = {self.rig.memory}"],
             "address": [f"listen = {ADDRESS}"],
-            "turn": [f"realm = {REALM}", "auth = static", f"user = {USER}:{PASSWORD}", "quota = 0", "prefix-quota = 0"],
+            "turn": [f"realm = {REALM}", *self.login],
         }
         for section, more in self.lines.items():
             sections.setdefault(section, []).extend(more)
@@ -305,28 +329,34 @@ class Relay(Device):
                 f.write(f"[{section}]\n" + "".join(line + "\n" for line in lines))
         return path
 
-    def start(self) -> None:
-        config = self.configure()
-        for name in ("dataplane.sock", "control.sock"):
-            with contextlib.suppress(FileNotFoundError):
-                os.unlink(self.rig.path(f"run/{name}"))
-        dataplane = self.spawn("dataplane", os.path.join(BIN, "relay-dataplane"), "-c", config)
-        wait_for("the dataplane's socket", lambda: os.path.exists(self.rig.path("run/dataplane.sock")), process=dataplane)
-        # Behind the port are two routers, one towards the peers, one towards all others; both are the generator.
+    def route(self) -> None:
+        """Behind the port are two routers, one towards the peers, one towards all others; both are the generator."""
         self.rig.ip("address", "add", f"{ADDRESS}/24", "dev", "relay0")
         self.rig.ip("link", "set", "relay0", "up")
         for host in ("11.0.0.2", "11.0.0.3"):
             self.rig.ip("neighbour", "replace", host, "lladdr", GENERATOR_MAC, "dev", "relay0", "nud", "permanent")
         self.rig.ip("route", "replace", "default", "via", "11.0.0.2")
         self.rig.ip("route", "replace", "12.0.0.0/8", "via", "11.0.0.3")
-        controlplane = self.spawn("controlplane", "taskset", "-c", "0", os.path.join(BIN, "relay-controlplane"), "-c", config)
+
+    def mac_of(self, interface: str) -> str:
+        return command("ip", "-n", self.rig.namespace, "-o", "link", "show", interface).split("link/ether ")[1].split()[0]
+
+    def start(self) -> None:
+        config = self.configure()
+        for name in ("dataplane.sock", "control.sock"):
+            with contextlib.suppress(FileNotFoundError):
+                os.unlink(self.rig.path(f"run/{name}"))
+        dataplane = self.spawn("dataplane", os.path.join(self.programs, "relay-dataplane"), "-c", config)
+        wait_for("the dataplane's socket", lambda: os.path.exists(self.rig.path("run/dataplane.sock")), process=dataplane)
+        self.route()
+        controlplane = self.spawn("controlplane", "taskset", "-c", "0", os.path.join(self.programs, "relay-controlplane"),
+                                  "-c", config)
         wait_for("the control plane", self.serving, process=controlplane)
-        link = command("ip", "-n", self.rig.namespace, "-o", "link", "show", "relay0")
-        self.mac = link.split("link/ether ")[1].split()[0]
+        self.mac = self.mac_of("relay0")
         self.prefer_workers(dataplane)
 
     def ctl(self, *words: str) -> str:
-        return command(os.path.join(BIN, "relayctl"), "-s", self.control, *words, check=False)
+        return command(os.path.join(self.programs, "relayctl"), "-s", self.rig.path("run/control.sock"), *words, check=False)
 
     def serving(self) -> bool:
         return '"serving"' in self.ctl("-j", "status")
@@ -354,11 +384,13 @@ class Testpmd(Device):
             fail("dpdk-testpmd is missing: apt-get install dpdk-dev")
         process = self.spawn("testpmd", "dpdk-testpmd", "--no-pci", "--in-memory", "--no-telemetry", "-m", str(TESTPMD_MEMORY),
                              "-l", "0,1", "--main-lcore", "0",
-                             f"--vdev=net_memif0,role=server,id=0,socket={self.socket},socket-abstract=no,bsize=2048,rsize=10",
-                             "--", f"--forward-mode={self.mode}", "--port-topology=loop", "--nb-cores=1",
+                             *(f"--vdev=net_memif{n},role=server,id=0,socket={socket},socket-abstract=no,bsize=2048,rsize=10"
+                               for n, socket in enumerate(self.sockets())),
+                             "--", f"--forward-mode={self.mode}", "--nb-cores=1",
+                             f"--port-topology={'loop' if self.ports == 1 else 'paired'}",
                              f"--burst={self.burst}", "--auto-start", f"--rxq={self.queues}", f"--txq={self.queues}",
                              "--total-num-mbufs=16384")
-        wait_for("testpmd's socket", lambda: os.path.exists(self.socket), process=process)
+        wait_for("testpmd's socket", lambda: os.path.exists(self.sockets()[-1]), process=process)
         self.prefer_workers(process)
 
     def generator_options(self) -> list[str]:
