@@ -76,9 +76,9 @@ def only_valid_figures_meet_targets():
     assert judge("trunk-above", 0.1, -0.2, 0.1) == slow_floor
     assert judge("hops", -0.1, -0.2, -0.05) == slow_floor
 
-    assert judge("path-1M", 0.35, 0.32, 0.4) == met
-    assert judge("path-1M", 0.35, 0.32, 0.41) == scattered
-    assert judge("path-1M", 0.35, 0, 0.35) == scattered
+    assert judge("path-1M-floor", 0.35, 0.32, 0.4) == met
+    assert judge("path-1M-floor", 0.35, 0.32, 0.41) == scattered
+    assert judge("path-1M-floor", 0.35, 0, 0.35) == scattered
     assert judge("without-target", 1, 0.33, 2.5) == scattered
     assert judge("idle-cpu-memif", 0.004, 0.003, 0.004) == met  # the last decimal alone is no spread
 
