@@ -3,11 +3,14 @@
 
 perf/figures.json says what they show. A row is left out if its figure is not valid or not measured.
 
-    "headline", "table": [{"figure", "question", "baseline", "only"}]
+    "headline", "table": [{"figure", "question", "baseline", "only", "begins"}]
 
 "baseline" is optional, and says in words what the baseline is. "only": "ratio" leaves the absolute figures out.
 A baseline may have {value}, {baseline}, {ratio} and {program}. The program is the figure's "baseline_is" up
-to its first comma, such as "coturn 4.17.1".
+to its first comma, such as "coturn 4.17.1". A row with "begins" starts a new table, below that paragraph.
+
+A ratio is the quotient of the two figures beside it, so that a reader can check it. It always lies between the lowest
+and the highest ratio of a round, which follow it.
 """
 import pathlib
 import textwrap
@@ -19,6 +22,7 @@ from .reading import Figure, Malformed, Result, Results, Row, Rows, figures_of
 BEGIN, END = "<!-- perf/run writes this part from perf/results and perf/figures.json -->", "<!-- end -->"
 SIZING = "<!-- perf/run calculates this part from perf/results -->"
 WIDTH = 120
+HEAD = ["| question | relay | baseline | ratio (range of the rounds) | run |", "|---|--:|---|--:|--:|"]
 
 
 def rounded(value: float | None) -> str:
@@ -41,9 +45,10 @@ def numbers(figure: Figure) -> dict[str, str]:
     """Returns what a row may name. A rate is a lower bound if the server lost nothing, and only the generator limited it."""
     ours, theirs = (figure.get(key) in ("generator", ["generator"]) for key in ("limit", "baseline_limit"))
     bound = "" if ours == theirs or figure["ratio"] is None else "at least " if ours else "at most "
+    ratio = figure["value"] / figure["baseline"] if figure.get("baseline") else figure["ratio"]
     return {"value": "at least " * ours + rounded(figure["value"]),
             "baseline": "at least " * theirs + rounded(figure.get("baseline")),
-            "ratio": bound + rounded(figure["ratio"]), "program": figure.get("baseline_is", "").split(",")[0]}
+            "ratio": bound + rounded(ratio), "program": figure.get("baseline_is", "").split(",")[0]}
 
 
 def filled(text: str, figure: Figure) -> str:
@@ -59,18 +64,25 @@ def cells(row: Row, figure: Figure) -> tuple[str, str, str]:
     if not its["baseline"] or "baseline" not in row:
         return its["value"], "", ""
     baseline = filled(row["baseline"], figure)
+    low, high = rounded(figure["min"]), rounded(figure["max"])
+    ratio = its["ratio"] + (f" ({low} to {high})" if low != high else "")
     if row.get("only") == "ratio":
-        return "", baseline, its["ratio"]
-    return its["value"], f"{its['baseline']}, {baseline}", its["ratio"]
+        return "", baseline, ratio
+    return its["value"], f"{its['baseline']}, {baseline}", ratio
 
 
 def grid(results: Results, rows: list[Row]) -> str:
     """Returns the rows that are valid. Each refers to its run in a list of machines and commits below."""
     valid = {figure["name"]: (figure, result) for result in results.values() for figure in result["figures"] if not flaw(figure)}
     runs: dict[str, list[Result]] = {}
-    lines = ["| question | relay | baseline | ratio | run |", "|---|--:|---|--:|--:|"]
+    lines: list[str] = []
+    head = HEAD  # stands before the next valid row
     for row in rows:
+        if "begins" in row:
+            paragraph = textwrap.fill(row["begins"], WIDTH, break_on_hyphens=False, break_long_words=False)
+            head = [*([""] if lines else []), paragraph, "", *HEAD]
         if row["figure"] in valid:
+            lines, head = lines + head, []
             figure, result = valid[row["figure"]]
             run = origin.words(result["machine"])
             runs.setdefault(run, []).append(result)

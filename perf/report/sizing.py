@@ -1,29 +1,61 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Calculates the calls to plan for each core, if a fifth of the clients use TLS. docs/operators/performance.md explains it."""
+"""Calculates the calls to plan for each core, and the cores that fill a link. docs/operators/performance.md explains both."""
+import math
+
 from . import origin
 from .judging import flaw
-from .reading import Figure, Results, figures_of
+from .reading import Results, figures_of
 
 TLS_SHARE, LOAD = 0.2, 0.5
 CLIENTS = {"browsers": 1.5, "media": 1.0}  # of an average call of each scenario; each of its packets passes them all
-PORTS = "af_xdp", "af_packet"
+WHOLE_NIC = "a whole NIC, without its driver's cost"
+PORTS = WHOLE_NIC, "`af_xdp`", "`af_packet`"
+LINKS = 25, 100  # Gbit/s
+NOT_MEASURED = "not measured"
+
+
+def values(results: Results, *names: str) -> list[float] | None:
+    """Returns the values of these figures, if all are valid and of one machine."""
+    used = {scenario: its for scenario, its in results.items() if set(names) & set(figures_of({scenario: its}))}
+    valid = {name: its["value"] for name, its in figures_of(used).items() if not flaw(its)}
+    return [valid[name] for name in names] if set(names) <= set(valid) and origin.one_machine(used.values()) else None
+
+
+def sources(mix: str, port: str) -> tuple[str, str] | None:
+    """Returns the names of the figures with the most calls, and with their packet rate."""
+    if port == WHOLE_NIC:
+        return ("calls", "calls-rate") if mix == "browsers" else None
+    rate = f"{mix}-{port.strip('`')}"
+    return f"{rate}-calls", rate
 
 
 def calls(results: Results, mix: str, port: str, tls_share: float) -> str:
-    """Returns the calls, rounded down to tens. The figures must be valid, and of one machine."""
-    used = {name: results[name] for name in ((mix, "tls") if tls_share else (mix,)) if name in results}
-    valid: dict[str, Figure] = {name: its for name, its in figures_of(used).items() if not flaw(its)}
-    names = f"{mix}-{port}-calls", f"{mix}-{port}", "tls" if tls_share else f"{mix}-{port}"
-    if not set(names) <= set(valid) or not origin.one_machine(used.values()):
-        return "not measured"
-    most, udp_rate, tls_rate = (valid[name]["value"] for name in names)
+    """Returns the calls, rounded down to tens."""
+    names = sources(mix, port)
+    found = values(results, *names, "tls" if tls_share else names[1]) if names else None
+    if not found:
+        return NOT_MEASURED
+    most, udp_rate, tls_rate = found
     slower = 1 + tls_share * CLIENTS[mix] * (udp_rate / tls_rate - 1)
     return f"{LOAD * most / slower // 10 * 10:,.0f}"
+
+
+def link(results: Results, gbit: int) -> list[str]:
+    """Returns the calls that fill a link, rounded down to hundreds, and their cores at full and at half load."""
+    found = values(results, "calls", "calls-bits")
+    if not found:
+        return [NOT_MEASURED] * 3
+    most, bits = found
+    cores = gbit * 1e9 / bits
+    return [f"{cores * most // 100 * 100:,.0f}", str(math.ceil(cores)), str(math.ceil(cores / LOAD))]
 
 
 def table(results: Results) -> str:
     lines = ["| one core on | clients by TLS | browsers' calls, calculated | calls to a media server, calculated |",
              "|---|--:|--:|--:|"]
-    lines += [f"| `{port}` | {100 * share:.0f} % | {' | '.join(calls(results, mix, port, share) for mix in CLIENTS)} |"
+    lines += [f"| {port} | {100 * share:.0f} % | {' | '.join(calls(results, mix, port, share) for mix in CLIENTS)} |"
               for share in (TLS_SHARE, 0) for port in PORTS]
+    lines += ["", "| to fill a whole NIC of | browsers' calls by UDP, calculated | cores at full load, calculated "
+              "| cores at half load, calculated |", "|---|--:|--:|--:|"]
+    lines += [f"| {gbit} Gbit/s | {' | '.join(link(results, gbit))} |" for gbit in LINKS]
     return "\n".join(lines)

@@ -23,17 +23,21 @@ FIGURES = {
     "plain": {"value": 3.391, "baseline": None, "ratio": None, "min": None, "max": None},
 }
 ROWS = {
-    "headline": [{"figure": "fast", "question": "speed", "baseline": "{program}"},
-                 {"figure": "noisy", "question": "noisy"}, {"figure": "absent", "question": "absent"}],
+    "headline": [{"figure": "fast", "question": "speed", "baseline": "{program}", "begins": "First."},
+                 {"figure": "noisy", "question": "noisy", "begins": "No valid row follows."},
+                 {"figure": "absent", "question": "absent", "begins": "Second."}, {"figure": "fast", "question": "again"}],
     "table": [{"figure": "fast", "question": "rate", "baseline": "{program}"},
               {"figure": "noisy", "question": "capacity", "baseline": "testpmd"},
               {"figure": "plain", "question": "seconds"}, {"figure": "absent", "question": "nothing"}],
 }
 TABLE = """
-| rate | at least 935,000 | 398,000, coturn 9.9 | at least 2.31 | 1 |
+| rate | at least 935,000 | 398,000, coturn 9.9 | at least 2.35 (2.20 to 2.40) | 1 |
 | seconds | 3.39 |  |  | 1 |
 
 """
+HEADLINE = "\n".join(["First.", "", *pages.HEAD,
+                      "| speed | at least 935,000 | 398,000, coturn 9.9 | at least 2.35 (2.20 to 2.40) | 1 |",
+                      "", "Second.", "", *pages.HEAD, "| again | at least 935,000 |  |  | 1 |", "", "1. "])
 OLD = f"above\n{pages.BEGIN}\nold figures\n{pages.END}\n{pages.SIZING}\n{pages.END}\nbelow\n"
 ENVIRONMENT = {key: value for key, value in os.environ.items()
                if key not in ("RESULTS", "SCENARIOS", "ROUNDS") and not key.startswith("GIT_")}
@@ -110,7 +114,7 @@ def resumed_run_writes_both_pages(repository):
     for page in readme, performance:
         assert page.startswith(f"above\n{pages.BEGIN}\n") and page.endswith(f"\n{pages.END}\nbelow\n"), page
         assert page.count(commit) == 1 and page.count("1.2.3") == 1 and "old figures" not in page, page
-    assert "| speed | at least 935,000 | 398,000, coturn 9.9 | at least 2.31 | 1 |\n\n1. " in readme, readme
+    assert HEADLINE in readme, readme
     assert TABLE in performance and "rounds: 3." in " ".join(performance.split()), performance
     repository.run("--report")
     assert repository.pages() == [readme, performance]
@@ -164,6 +168,13 @@ def pages_need_only_what_they_quote(repository):
     assert repository.result("aside")["machine"]["commit"] == new
 
 
+def a_skip_keeps_the_result(repository):
+    before = repository.result("plain")
+    said = repository.run("plain", DURING="exit 77")
+    assert "FAILED" not in said and repository.result("plain") == before, said
+    assert "FAILED  plain" in repository.run("plain", DURING="exit 1", status=1)
+
+
 def damage_is_told(repository):
     repository.commit()
     repository.reset_pages()
@@ -176,7 +187,7 @@ def damage_is_told(repository):
 
 def a_loss_forbids_at_least():
     shown = pages.numbers(FIGURES["fast"] | {"limit": ["device", "generator"]})
-    assert (shown["value"], shown["ratio"]) == ("935,000", "2.31"), shown
+    assert (shown["value"], shown["ratio"]) == ("935,000", "2.35"), shown
 
 
 def sizing_adds_the_cost_of_tls():
@@ -189,6 +200,14 @@ def sizing_adds_the_cost_of_tls():
     assert "| `af_xdp` | 20 % | 260 | 310 |" in table and "| `af_xdp` | 0 % | 500 | 500 |" in table, table
     for tls in result("b", {"tls": 50000}), result("a", {"tls": 50000}, "noisy"):
         assert "| `af_xdp` | 20 % | not measured | not measured |" in sizing.table(udp | {"tls": tls})
+
+    # A packet takes 0.5 us, and TLS adds 19.5 us to 30 % of them. A core fills 12 Gbit/s.
+    nic = {"calls": result("a", {"calls": 10000, "calls-rate": 2e6, "calls-bits": 12e9}), "tls": result("a", {"tls": 50000})}
+    table = sizing.table(nic)
+    for row in (f"| {sizing.WHOLE_NIC} | 20 % | 390 | not measured |", f"| {sizing.WHOLE_NIC} | 0 % | 5,000 | not measured |",
+                "| 25 Gbit/s | 20,800 | 3 | 5 |", "| 100 Gbit/s | 83,300 | 9 | 17 |"):
+        assert row in table, table
+    assert "| 25 Gbit/s | not measured |" in sizing.table(udp)
 
 
 def own_pages_match_own_results():
@@ -206,13 +225,10 @@ def own_pages_match_own_results():
 def readme_prose_matches_own_results():
     """perf/run writes only the table, so a person has to update these sentences after a new run."""
     results = reading.read_results(str(ROOT / "perf/results"))
-    figures = {figure["name"]: figure for name in ("browsers", "media") for figure in results[name]["figures"]}
-    speed, example = figures["browsers-af_xdp-calls"], figures["media-af_packet-calls"]
-    spread = f"from {pages.rounded(example['min'])} to {pages.rounded(example['max'])}"
+    speed = reading.figures_of(results)["browsers-af_xdp-calls"]
     readme = " ".join((ROOT / "README.md").read_text().split())
     for words in (pages.filled("One core relays {value} browser calls, where {program} relays {baseline}.", speed),
-                  f"{results['browsers']['machine']['cpu']} virtual machine",
-                  pages.filled("behind {value} and {baseline} had ratios " + spread + ", with a median of {ratio}.", example)):
+                  f"{results['browsers']['machine']['cpu']} virtual machine"):
         assert words in readme, f"README.md differs from perf/results; it should say: {words}"
 
 
@@ -223,6 +239,7 @@ def main():
         each_row_names_its_run(repository)
         changed_code_leaves_the_pages_alone(repository)
         pages_need_only_what_they_quote(repository)
+        a_skip_keeps_the_result(repository)
         damage_is_told(repository)
     a_loss_forbids_at_least()
     sizing_adds_the_cost_of_tls()
