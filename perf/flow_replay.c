@@ -161,9 +161,14 @@ static void open_flows(struct generator *g)
 	for (unsigned flow = 0; g->device == REFLECTOR && flow < g->flows; flow++)
 		g->outside[flow] = g->calls.server;
 	srandom(SEED);
-	record(g, TO_PEER, g->replay.room);
-	if (g->device == NAT)
+	// The trials get another order. Else they would walk through a NAT's sessions as these lie
+	// in its memory.
+	if (g->device == NAT) {
+		record(g, TO_PEER, g->replay.room);
 		replay_verify(&g->replay, check_frame, &g->right); // makes the sessions
+		replay_erase(&g->replay);
+	}
+	record(g, TO_PEER, g->replay.room);
 	record(g, TO_CLIENT, g->replay.room);
 }
 

@@ -99,16 +99,21 @@ def write_number(path: str, number: int) -> None:
         f.write(str(number))
 
 
+def available_hugepages() -> int:
+    """Returns the free pages that no mapping has reserved. VPP reserves more than it touches."""
+    return read_number(f"{HUGEPAGES}/free_hugepages") - read_number(f"{HUGEPAGES}/resv_hugepages")
+
+
 @contextlib.contextmanager
 def hugepages(mib: int) -> collections.abc.Iterator[None]:
     """Free 2 MiB pages for that much; what had to be added is given back, also after SIGTERM, which unwinds like Ctrl-C."""
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
-    missing = (mib + 1) // 2 - read_number(f"{HUGEPAGES}/free_hugepages")
+    missing = (mib + 1) // 2 - available_hugepages()
     before = read_number(f"{HUGEPAGES}/nr_hugepages")
     try:
         if missing > 0:
             write_number(f"{HUGEPAGES}/nr_hugepages", before + missing)
-            got = read_number(f"{HUGEPAGES}/free_hugepages") * 2
+            got = available_hugepages() * 2
             if got < mib:
                 fail(f"{mib} MiB of 2 MiB hugepages are needed, {got} are free and the kernel gives no more; free memory, "
                      f"or reserve them early: sysctl vm.nr_hugepages={before + missing}")

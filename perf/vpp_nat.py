@@ -3,7 +3,7 @@
 
 The configuration favours VPP. It has one polling worker, so no packet changes thread. Port 0 is inside and port 1
 outside, so a packet takes one look-up. The heap and the counters are on hugepages, the tables are made for the number of
-flows, and only the plugins for memif and the NAT are loaded.
+flows, and only the plugins that it needs are loaded.
 """
 import os
 import pathlib
@@ -36,7 +36,7 @@ def plugin_folder() -> pathlib.Path:
 class Nat(rig.Device):
     ports = len(two_ports.PORTS)
     worker_name = "vpp_wk"
-    plugin = ""
+    plugins: tuple[str, ...] = ()
 
     def __init__(self, sessions: int) -> None:
         """sessions: a power of two."""
@@ -54,8 +54,8 @@ class Nat(rig.Device):
                 f"statseg {{ socket-name {path('stats.sock')} size {self.counters}M page-size 2M }}",
                 "cpu { main-core 0 corelist-workers 1 }",
                 f"memory {{ main-heap-size {self.heap}M main-heap-page-size 2M }}",
-                f"plugins {{ path {plugin_folder()} plugin default {{ disable }} plugin memif_plugin.so {{ enable }}",
-                f"          plugin {self.plugin} {{ enable }} }}"]
+                f"plugins {{ path {plugin_folder()} plugin default {{ disable }}",
+                *(f"plugin {name}_plugin.so {{ enable }}" for name in ("memif", *self.plugins)), "}"]
 
     def port_commands(self, port: int) -> list[str]:
         name, network = INTERFACES[port], two_ports.NETWORKS4[port]
@@ -83,7 +83,7 @@ class Nat(rig.Device):
 
 
 class Nat44Ed(Nat):
-    name, plugin = "NAT44-ED", "nat_plugin.so"
+    name, plugins = "NAT44-ED", ("nat",)
 
     def nat_commands(self) -> list[str]:
         return [f"nat44 plugin enable sessions {self.sessions}", f"set nat timeout udp {SESSION_SECONDS}",
@@ -91,7 +91,7 @@ class Nat44Ed(Nat):
 
 
 class Sfdp(Nat):
-    name, plugin = "SFDP NAT", "sfdp_services_plugin.so"
+    name, plugins = "SFDP-NAT", ("sfdp_services", "acl")  # it does not start without acl, but no packet passes that
 
     def sections(self) -> list[str]:
         return [*super().sections(),
@@ -109,8 +109,9 @@ class Sfdp(Nat):
 
 def sfdp_lack() -> str | None:
     """Returns why this VPP cannot run the SFDP NAT between two plain interfaces, or None."""
-    if not (plugin_folder() / Sfdp.plugin).exists():
-        return f"this VPP has no {Sfdp.plugin}"
+    for name in Sfdp.plugins:
+        if not (plugin_folder() / f"{name}_plugin.so").exists():
+            return f"this VPP lacks the plugin {name}"
     probe = Sfdp(1024)
     with probe.rig, probe:
         services = probe.ctl("show", "sfdp", "services")
