@@ -50,6 +50,12 @@ class Driver:
         for process in self.device.processes.values():
             process.send_signal(number)
 
+    def await_stop(self) -> None:
+        """A worker runs on until its main thread has taken the signal, and would keep the next device from its core."""
+        def stopped() -> bool:
+            return all(rig.read_text(f"/proc/{thread}/stat").rpartition(") ")[2][0] == "T" for thread in self.device.workers)
+        rig.wait_for(f"{self.device.name} to stop", stopped)
+
     def schedule(self, policy: int) -> None:
         lowest, highest = os.sched_get_priority_min(policy), os.sched_get_priority_max(policy)
         priorities = dict.fromkeys(self.device.threads_beside(), min(lowest + 1, highest))
@@ -70,6 +76,7 @@ class Driver:
         self.send(signal.SIGSTOP)
         os.sched_setaffinity(0, cores)
         time.sleep(REST * (time.monotonic() - begin))
+        self.await_stop()
         return figure
 
 
@@ -101,6 +108,7 @@ def driver(device: rig.Device, *options: str) -> collections.abc.Iterator[Driver
             try:
                 made.step("verify")
                 made.send(signal.SIGSTOP)
+                made.await_stop()
                 made.schedule(os.SCHED_FIFO)
                 yield made
             finally:

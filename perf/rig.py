@@ -394,7 +394,7 @@ class Testpmd(Device):
                              "--", f"--forward-mode={self.mode}", "--nb-cores=1",
                              f"--port-topology={'loop' if self.ports == 1 else 'paired'}",
                              f"--burst={self.burst}", "--auto-start", f"--rxq={self.queues}", f"--txq={self.queues}",
-                             "--total-num-mbufs=16384")
+                             "--total-num-mbufs=16384", "--no-flush-rx")  # it may begin later than its generator
         wait_for("testpmd's socket", lambda: os.path.exists(self.sockets()[-1]), process=process)
         self.prefer_workers(process)
 
