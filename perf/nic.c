@@ -38,6 +38,7 @@ struct nic {
 	struct rte_mbuf *posted[POSTED], *kept[KEPT];
 	unsigned at; // the current burst's place in `posted`
 	uint64_t random, frames;
+	uint64_t clock;           // of the wiping, in cycles; it runs only in the worker's turns
 	uint64_t packets, cycles; // of this measurement
 };
 
@@ -88,6 +89,7 @@ static void pass(struct nic *nic)
 		const uint64_t start = rte_rdtsc();
 		ring_ports_offer(worker, nic->posted + nic->at, BURST_MAX);
 		worker_turn(worker, nic->world.now, &next_expiry);
+		launder_turn(worker, &worker->machine->launder, nic->clock, true);
 		const unsigned sent =
 			ring_ports_collect(worker, nic->kept + nic->at % KEPT, BURST_MAX);
 		const uint64_t cycles = rte_rdtsc_precise() - start;
@@ -98,6 +100,7 @@ static void pass(struct nic *nic)
 		if (cycles <= PAUSE) {
 			nic->packets += BURST_MAX;
 			nic->cycles += cycles;
+			nic->clock += cycles;
 		}
 	}
 }

@@ -143,6 +143,7 @@ int main(int argc, char **argv)
 	struct rte_mempool *pool;
 	if (pool_create(POOL, BUFFER_ROOM, POOL_ONE_PIECE | POOL_SCRUBBED | POOL_PAGED, &pool) != 0)
 		return 1;
+	scrub_set_period(0); // as a worker does; scenario nic counts the scrubbing
 	measure(pool, 8, strtoul(argv[used + 1], NULL, 10));
 	measure(pool, ROOM_MEMBERS, strtoul(argv[used + 1], NULL, 10));
 	rte_mempool_free(pool);

@@ -11,9 +11,3 @@ void buffer_wipe(struct rte_mbuf *mbuf)
 	memset(rte_mbuf_to_priv(mbuf), 0, rte_pktmbuf_priv_size(mbuf->pool));
 	memset(mbuf->buf_addr, 0, mbuf->buf_len);
 }
-
-void buffer_wipe_data(struct rte_mbuf *mbuf)
-{
-	memset(rte_mbuf_to_priv(mbuf), 0, rte_pktmbuf_priv_size(mbuf->pool));
-	memset(rte_pktmbuf_mtod(mbuf, void *), 0, rte_pktmbuf_data_len(mbuf));
-}

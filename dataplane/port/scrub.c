@@ -11,122 +11,155 @@
 #include <rte_prefetch.h>
 
 #include <errno.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
+enum { LINE = RTE_CACHE_LINE_SIZE, PAGE = 4096, HUGEPAGE = 2 << 20, SWEEP_AHEAD = 8 };
+
+// Values of a period. Those of workers follow, and wrap around.
+enum { CLEAN = 0, NO_WORKER = 1, PERIOD_FIRST = 2 };
+
+// A ring's number has 1 + the worker in its low byte, then the port, then these flags.
 enum {
-	LINE = RTE_CACHE_LINE_SIZE,
-	PAGE = 4096,
-	HUGEPAGE = 2 << 20,
-	SENT_BATCH = 256,
-	FIRST_LINES = 10
+	RING_WORKER = 0xFF,
+	RING_PORT_SHIFT = 8,
+	RING_PORT = 0x1F,
+	RING_RECEIVES = 1 << 14,
+	RING_MET = 1 << 15, // a sweep has met the buffer in that ring
 };
 
 struct scrub {
 	struct rte_mempool *store;
 	bool paged;
+	unsigned count;
+	struct rte_mbuf *buffers[]; // all of the pool
 };
 
-// All zero while the buffer is free, except for `wiped`.
 struct note {
 	uint16_t first, end; // of the packet as it was received, in bytes from buf_addr; or 0
-	// The port in the high byte, and 1 + the worker that has given it to that NIC; or 0.
-	uint16_t sender;
-	bool wiped; // scrub_finish has zeroed the whole buffer, and it was not used since
+	// The NIC's ring in which the buffer lies dirty, or 0. The buffer's owner writes it, and
+	// each worker's sweep reads it.
+	uint16_t ring;
+	uint16_t period; // since which the buffer is dirty
 };
 
 static int note_offset, ops_index;
+
+static _Thread_local struct {
+	uint16_t period;
+	uint16_t spared; // buffers that are dirty since this period are given out as they are
+	uint16_t ring;   // for which a driver takes buffers now, or 0
+} thread = {.period = NO_WORKER};
 
 static struct note *note_of(struct rte_mbuf *mbuf)
 {
 	return RTE_MBUF_DYNFIELD(mbuf, (size_t)note_offset, struct note *);
 }
 
+static struct scrub *scrub_of(const struct rte_mempool *pool)
+{
+	return pool->pool_config;
+}
+
+static uint16_t ring_of(unsigned worker, unsigned port)
+{
+	return (uint16_t)(port << RING_PORT_SHIFT | (1 + worker));
+}
+
+void scrub_set_period(uint64_t period)
+{
+	thread.period = (uint16_t)(PERIOD_FIRST + period % (UINT16_MAX + 1 - PERIOD_FIRST));
+	thread.spared = thread.period;
+}
+
+void scrub_poll_begin(unsigned worker, unsigned port, bool busy)
+{
+	thread.ring = ring_of(worker, port) | RING_RECEIVES;
+	if (!busy)
+		thread.spared = CLEAN;
+}
+
+void scrub_poll_end(void)
+{
+	thread.ring = 0;
+	thread.spared = thread.period == NO_WORKER ? CLEAN : thread.period;
+}
+
 void scrub_note(struct rte_mbuf **mbufs, unsigned count)
 {
 	for (unsigned i = 0; i < count; i++) {
-		const uint8_t *packet = rte_pktmbuf_mtod(mbufs[i], const uint8_t *);
-		*note_of(mbufs[i]) = (struct note){.first = mbufs[i]->data_off,
-			.end = (uint16_t)(mbufs[i]->data_off + mbufs[i]->data_len)};
-		// scrub_buffer needs these lines, and nothing else brings them into the cache.
-		// Drivers free buffers one by one, so it cannot prefetch them for a burst itself.
-		rte_prefetch1(packet - LINE);
-		rte_prefetch1(packet + mbufs[i]->data_len + LINE - 1);
-		rte_prefetch1(rte_mbuf_to_priv(mbufs[i]));
+		struct note *note = note_of(mbufs[i]);
+		note->first = mbufs[i]->data_off;
+		note->end = (uint16_t)(mbufs[i]->data_off + mbufs[i]->data_len);
+		note->ring = 0;
 	}
 }
 
 void scrub_note_sent(struct rte_mbuf **mbufs, unsigned count, unsigned worker, unsigned port)
 {
 	for (unsigned i = 0; i < count; i++)
-		note_of(mbufs[i])->sender = (uint16_t)(port << 8 | (1 + worker));
+		note_of(mbufs[i])->ring = ring_of(worker, port);
 }
 
-// On a port that the worker serves, only its own calls of the driver free such a buffer. So no
-// other thread has it.
-const void *scrub_sent(struct rte_mempool *pool, const void *from, unsigned worker, unsigned ports)
-{
-	const struct rte_mempool_objhdr *header = from ? from : STAILQ_FIRST(&pool->elt_list);
-	for (unsigned i = 0; header && i < SENT_BATCH; i++, header = STAILQ_NEXT(header, next)) {
-		struct rte_mbuf *mbuf = RTE_PTR_ADD(header, sizeof(*header));
-		const unsigned sender = __atomic_load_n(&note_of(mbuf)->sender, __ATOMIC_RELAXED);
-		if ((sender & 0xFF) == 1 + worker && ports >> (sender >> 8) & 1) {
-			buffer_wipe(mbuf);
-			note_of(mbuf)->sender = 0;
-		}
-	}
-	return header;
-}
-
-// ---- one buffer ----
-
-static bool is_clean(const uint8_t *line)
-{
-	uint64_t words[LINE / 8], any = 0;
-	memcpy(words, line, LINE);
-	for (unsigned i = 0; i < LINE / 8; i++)
-		any |= words[i];
-	return any == 0;
-}
-
-// Zeroes the lines of the packet as it came and as it is now. Goes on to both sides as far as
-// anything is written: a stage may have put a header on and taken it off again.
-static void scrub_buffer(struct rte_mbuf *mbuf)
-{
-	struct note *note = note_of(mbuf);
-	if (note->end == 0) {
-		buffer_wipe(mbuf);
-		*note = (struct note){0};
-		return;
-	}
-	uint8_t *room = mbuf->buf_addr;
-	unsigned first = (unsigned)RTE_MIN(note->first, mbuf->data_off) / LINE * LINE;
-	unsigned end = RTE_MAX((unsigned)note->end, (unsigned)mbuf->data_off + mbuf->data_len);
-	end = RTE_MIN((end + LINE - 1) / LINE * LINE, (unsigned)mbuf->buf_len);
-	while (first > 0 && !is_clean(room + first - LINE))
-		first -= LINE;
-	while (end < mbuf->buf_len && !is_clean(room + end))
-		end += LINE;
-	memset(room + first, 0, end - first);
-	memset(rte_mbuf_to_priv(mbuf), 0, mbuf->priv_size);
-	*note = (struct note){0};
-}
+// ---- buffers that rest ----
 
 bool scrub_finish(struct rte_mbuf *mbuf)
 {
-	if (note_of(mbuf)->wiped)
+	if (note_of(mbuf)->period == CLEAN)
 		return false;
 	buffer_wipe(mbuf);
-	note_of(mbuf)->wiped = true;
+	note_of(mbuf)->period = CLEAN;
 	return true;
 }
 
-// ---- the pool's ops ----
-
-static struct scrub *scrub_of(const struct rte_mempool *pool)
+// A NIC writes a packet from its start, and this goes the other way. So if both meet, the packet
+// also loses its headers, and the worker drops it.
+static void wipe_backwards(struct rte_mbuf *mbuf)
 {
-	return pool->pool_config;
+	for (size_t end = mbuf->buf_len; end > 0;) {
+		const size_t first = (end - 1) / LINE * LINE;
+		memset(RTE_PTR_ADD(mbuf->buf_addr, first), 0, end - first);
+		atomic_thread_fence(memory_order_release);
+		end = first;
+	}
+	memset(rte_mbuf_to_priv(mbuf), 0, mbuf->priv_size);
 }
+
+// Only the worker's own calls of the driver take a buffer out of its ring. So no other thread has a
+// buffer that this function writes to.
+static bool sweep_buffer(struct rte_mbuf *mbuf, const struct scrub_sweep *sweep)
+{
+	struct note *note = note_of(mbuf);
+	const uint16_t ring = __atomic_load_n(&note->ring, __ATOMIC_RELAXED);
+	const unsigned ports = ring & RING_RECEIVES ? sweep->receive_ports : sweep->transmit_ports;
+	if ((ring & RING_WORKER) != 1 + sweep->worker ||
+		!(ports >> (ring >> RING_PORT_SHIFT & RING_PORT) & 1))
+		return false;
+	if (!(ring & RING_MET)) {
+		note->ring = ring | RING_MET;
+		return false;
+	}
+	wipe_backwards(mbuf);
+	note->ring = 0;
+	return true;
+}
+
+unsigned scrub_sweep(
+	struct rte_mempool *pool, struct scrub_sweep *sweep, unsigned visits, unsigned most)
+{
+	struct rte_mbuf *const *buffers = scrub_of(pool)->buffers;
+	unsigned wiped = 0;
+	for (; sweep->left > 0 && visits > 0 && wiped < most; visits--) {
+		const uint32_t at = --sweep->left;
+		if (at >= SWEEP_AHEAD)
+			rte_prefetch1(note_of(buffers[at - SWEEP_AHEAD]));
+		wiped += sweep_buffer(buffers[at], sweep);
+	}
+	return wiped;
+}
+
+// ---- the pool's ops ----
 
 static int open_pool(struct rte_mempool *pool)
 {
@@ -140,32 +173,43 @@ static void close_pool(struct rte_mempool *pool)
 	free(scrub_of(pool));
 }
 
-static int put(struct rte_mempool *pool, void *const *mbufs, unsigned count)
+// Only a worker empties its cache from time to time, so other threads use none.
+static struct rte_mempool_cache *cache_of(struct rte_mempool *store)
 {
-	for (unsigned i = 0; i < count; i++)
-		scrub_buffer(mbufs[i]);
-	rte_mempool_put_bulk(scrub_of(pool)->store, mbufs, count);
-	return 0;
+	return thread.period == NO_WORKER ? NULL : rte_mempool_default_cache(store, rte_lcore_id());
 }
 
-// Prefetches the buffer that this lcore takes next: its header, and the room of a small packet.
-// The store's ring gives out the buffers that have been free for the longest time.
-static void prefetch_next(struct rte_mempool *store)
+static int put(struct rte_mempool *pool, void *const *mbufs, unsigned count)
 {
-	const struct rte_mempool_cache *cache = rte_mempool_default_cache(store, rte_lcore_id());
-	if (cache == NULL || cache->len == 0)
-		return;
-	for (size_t i = 0; i < FIRST_LINES; i++)
-		rte_prefetch1((const uint8_t *)cache->objs[cache->len - 1] + i * LINE);
+	struct rte_mempool *store = scrub_of(pool)->store;
+	struct rte_mempool_cache *cache = cache_of(store);
+	for (unsigned i = 0; i < count; i++)
+		note_of(mbufs[i])->ring = 0;
+	for (unsigned i = 0; cache == NULL && i < count; i++)
+		scrub_finish(mbufs[i]);
+	rte_mempool_generic_put(store, mbufs, count, cache);
+	return 0;
 }
 
 static int take(struct rte_mempool *pool, void **mbufs, unsigned count)
 {
-	const int result = rte_mempool_get_bulk(scrub_of(pool)->store, mbufs, count);
-	// Drivers take buffers in bulk, and do not write packets into them.
-	if (count == 1)
-		prefetch_next(scrub_of(pool)->store);
-	return result;
+	struct rte_mempool *store = scrub_of(pool)->store;
+	const int result = rte_mempool_generic_get(store, mbufs, count, cache_of(store));
+	if (result != 0)
+		return result;
+	const struct note clean = {.period = thread.period},
+			  dirty = {.period = thread.period, .ring = thread.ring};
+	const uint16_t spared = thread.spared;
+	for (unsigned i = 0; i < count; i++) {
+		struct note *note = note_of(mbufs[i]);
+		if (spared != CLEAN && note->period == spared) {
+			*note = dirty;
+		} else {
+			scrub_finish(mbufs[i]);
+			*note = clean;
+		}
+	}
+	return 0;
 }
 
 static unsigned count_free(const struct rte_mempool *pool)
@@ -194,10 +238,11 @@ static void copy_buffer(struct rte_mbuf *to, struct rte_mbuf *from)
 	to->port = from->port;
 	to->ol_flags = from->ol_flags;
 	to->hash = from->hash;
-	*note_of(to) = note;
+	note_of(to)->first = note.first;
+	note_of(to)->end = note.end;
 }
 
-// Frees scrubbed buffers of one pool past this lcore's cache, from which it would never take them.
+// Frees buffers of one pool past this lcore's cache, from which it would never take them.
 static void send_home(struct rte_mbuf **mbufs, unsigned count)
 {
 	if (count > 0)
@@ -224,7 +269,6 @@ unsigned scrub_move(struct rte_mempool *pool, struct rte_mbuf **mbufs, unsigned 
 			send_home(originals, moved);
 			moved = 0;
 		}
-		scrub_buffer(mbuf);
 		originals[moved++] = mbuf;
 	}
 	send_home(originals, moved);
@@ -280,6 +324,7 @@ static int place(struct rte_mempool *pool, unsigned most, void *memory, rte_iova
 		// An earlier pool may have had this memory.
 		memset(mbuf, 0, pool->elt_size);
 		tell(pool, context, mbuf, iova == RTE_BAD_IOVA ? iova : iova + offset);
+		scrub_of(pool)->buffers[scrub_of(pool)->count++] = mbuf;
 		rte_mempool_generic_put(scrub_of(pool)->store, &mbuf, 1, NULL);
 	}
 	return (int)count;
@@ -312,10 +357,10 @@ int scrub_attach(struct rte_mempool *pool, struct rte_mempool *store, bool paged
 	if (offset < 0)
 		return -rte_errno;
 	note_offset = offset;
-	struct scrub *scrub = malloc(sizeof(*scrub));
+	struct scrub *scrub = malloc(sizeof(*scrub) + pool->size * sizeof(void *));
 	if (scrub == NULL)
 		return -ENOMEM;
-	*scrub = (struct scrub){store, paged};
+	*scrub = (struct scrub){.store = store, .paged = paged};
 	// DPDK makes the ring of a pool when the pool gets memory, and the store gets none.
 	int result = rte_mempool_get_ops(store->ops_index)->alloc(store);
 	if (result == 0)

@@ -1,22 +1,33 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A DPDK mempool that zeroes ("scrubs") each buffer when it is freed, so that old packets do not
-// stay in memory. The af_xdp and pci ports need it. Their drivers pass free buffers to the kernel
-// or the NIC, and after that it is too late to zero them safely.
+// A DPDK mempool that zeroes ("scrubs") its buffers, so that old packets do not stay in memory. A
+// buffer is "dirty" from its first use until it is scrubbed. Scrubbing after each packet would take
+// 40 % of a worker, so the pool does it less often:
 //
-// The scrubbing pool has no per-core cache, because cached buffers would skip the scrubbing. It
-// keeps its scrubbed, free buffers in the "store": a second, ordinary mempool with caches.
+//    a dirty buffer that is            is scrubbed
+//    used again and again              when it is first taken in a new period
+//    taken by a slow receive queue     at once, because it would rest in the NIC's ring
+//    freed by another thread           at once; only workers have periods
+//    free                              by scrub_finish
+//    resting in a NIC's ring           by scrub_sweep
+//
+// worker/launder.h sets the periods, and calls these two functions. A worker may get a dirty
+// buffer, so it must write each byte that it sends.
+//
+// The scrubbing pool has no per-core cache, because it must see each buffer come and go. It keeps
+// its free buffers in the "store": a second, ordinary mempool, whose caches only workers use.
 //
 // DPDK's main lcore sets up the pool. Any thread may allocate and free buffers.
 #pragma once
 
 #include <stdbool.h>
+#include <stdint.h>
 
 struct rte_mbuf;
 struct rte_mempool;
 
 enum { SCRUB_MOVE_MAX = 64 };
 
-// Makes `pool` scrub each freed buffer. Returns 0 or a negative errno.
+// Makes `pool` scrub its buffers. Returns 0 or a negative errno.
 // - `pool` must be empty and have no cache.
 // - `store` will hold the free buffers, and `pool` takes ownership of it. It must be empty, have
 //   the same size as `pool`, and have its mempool ops set.
@@ -30,12 +41,20 @@ bool scrub_is_paged(const struct rte_mempool *pool);
 // scrub_attach, or `pool` itself if it does not scrub.
 struct rte_mempool *scrub_store(struct rte_mempool *pool);
 
-// Records in each mbuf where its packet starts and ends, so that freeing it zeroes only those
-// bytes. Call it right after packets were received or copied into a scrubbing pool's buffers.
-//
-// Without this call the whole buffer is zeroed. For a small (voice) packet, that takes ten times as
-// long.
+// Makes the calling thread a worker, and tells it the current period. All workers of a pool must
+// count periods alike.
+void scrub_set_period(uint64_t period);
+
+// Call these around each rte_eth_rx_burst. The buffers that the driver takes in between go into the
+// receive ring of `port`. They may be dirty only if `busy` is true.
+void scrub_poll_begin(unsigned worker, unsigned port, bool busy);
+void scrub_poll_end(void);
+
+// Records that the mbufs hold new packets, and where each packet starts and ends. Call it right
+// after packets were received or copied into a scrubbing pool's buffers.
 void scrub_note(struct rte_mbuf **mbufs, unsigned count);
+// Records that `worker` transmits the mbufs on a PCI NIC, whose driver may keep them for long.
+void scrub_note_sent(struct rte_mbuf **mbufs, unsigned count, unsigned worker, unsigned port);
 
 // Replaces each mbuf of another scrubbing pool by a copy in `pool`, and frees the original. The
 // pools' buffers must have one size. Returns how many mbufs are left at the start of the array,
@@ -43,18 +62,21 @@ void scrub_note(struct rte_mbuf **mbufs, unsigned count);
 // most.
 unsigned scrub_move(struct rte_mempool *pool, struct rte_mbuf **mbufs, unsigned count);
 
-// Zeroes the whole of a free buffer that the caller has taken from the store. Returns false and
-// does nothing if the buffer has stayed free since the last call.
+// Scrubs a free buffer that the caller has taken from the store. Returns false if it was clean.
 bool scrub_finish(struct rte_mbuf *mbuf);
 
-// Records in each mbuf that packet thread number `worker` is transmitting it on a PCI NIC.
-// scrub_sent uses that record to find and zero the mbuf later. Scrubbing on free is not enough
-// here: an idle driver may not free sent mbufs for a long time.
-void scrub_note_sent(struct rte_mbuf **mbufs, unsigned count, unsigned worker, unsigned port);
-// Zeroes mbufs that `worker` has transmitted, but that the driver has not freed yet (see
-// scrub_note_sent). Call it only when the NIC has certainly finished sending them. `ports` has a
-// bit for each port that the worker serves now.
+struct scrub_sweep {
+	unsigned worker;
+	// A bit for each port whose rings may be written to. The worker must own those queues, and
+	// it must just have emptied the receive queues.
+	unsigned transmit_ports, receive_ports;
+	uint32_t left; // buffers that remain; the pool's size at first
+};
+
+// Continues a search for dirty buffers in the worker's rings. It scrubs those that an earlier
+// search has met in the same place, so a NIC must have sent a packet between two searches. Looks at
+// `visits` buffers and scrubs `most` at most. Returns how many it has scrubbed.
 //
-// Each call scans a part of the pool. Pass NULL as `from` at first, and then the previous call's
-// result. Returns NULL when the whole pool is scanned.
-const void *scrub_sent(struct rte_mempool *pool, const void *from, unsigned worker, unsigned ports);
+// If a NIC fills a receive buffer at the moment of its scrubbing, that packet is lost.
+unsigned scrub_sweep(
+	struct rte_mempool *pool, struct scrub_sweep *sweep, unsigned visits, unsigned most);

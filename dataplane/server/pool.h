@@ -15,7 +15,7 @@ enum { POOL_CACHE = 256 }; // buffers that an lcore may keep for itself
 enum pool_flags {
 	POOL_PHYSICAL = 1,  // a buffer is contiguous for a card, and knows its address there: pci
 	POOL_ONE_PIECE = 2, // all of them can be registered with the kernel at once: af_xdp
-	POOL_SCRUBBED = 4,  // when they are freed (port/scrub.h)
+	POOL_SCRUBBED = 4,  // port/scrub.h
 	// With POOL_SCRUBBED: none crosses a page. The kernel drops such a buffer of a driver
 	// without copies, unless the card sees the two pages side by side.
 	POOL_PAGED = 8,

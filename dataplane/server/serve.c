@@ -223,12 +223,8 @@ static unsigned take_punts(struct serve *serve, unsigned worker)
 		else if (control &&
 			 !connection_event(control, punt_type(private->kind), event, length))
 			serve->dataplane->punts_dropped[worker]++;
-		// The headers lay where struct api_punt is now (punt_payload). Unless the pool
-		// scrubs, earlier packets may lie around them, and no worker reaches this thread's
-		// cache.
-		if (scrub_is_attached(mbufs[i]->pool))
-			buffer_wipe_data(mbufs[i]);
-		else
+		// No worker reaches this thread's cache. A scrubbing pool needs no help with that.
+		if (!scrub_is_attached(mbufs[i]->pool))
 			buffer_wipe(mbufs[i]);
 	}
 	if (count)

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Zeroing free packet buffers; see launder.h.
+// See launder.h.
 
 #include "dataplane/worker/launder.h"
 
 #include "dataplane/port/buffer.h"
-#include "dataplane/port/scrub.h"
 #include "dataplane/table/tsc.h"
 #include "dataplane/worker/worker_machine.h"
 
@@ -15,12 +14,14 @@
 
 #include <string.h>
 
-// When the walks after the last packet begin.
-static const unsigned walk_after_ms[LAUNDER_WALKS] = {1, 100, 1001};
-
 static uint64_t interval(void)
 {
 	return tsc_hz() / 1000000 * LAUNDER_INTERVAL_US;
+}
+
+static uint64_t period(void)
+{
+	return tsc_hz() / 1000 * LAUNDER_PERIOD_MS;
 }
 
 // Not inlined: its array must lie where the callees of the caller had their frames.
@@ -36,7 +37,7 @@ static void reclaim(struct worker *worker)
 	// Sending nothing makes the AF_XDP driver collect what the kernel has finished with. Other
 	// drivers may read the first buffer even of an empty burst, as memif does in DPDK 24.11.
 	//
-	// A PCI driver is not asked: scrub_sent wipes the buffers in its ring. In DPDK 22.11,
+	// A PCI driver is not asked: the sweep wipes the buffers in its ring. In DPDK 22.11,
 	// rte_eth_tx_done_cleanup frees buffers twice on iavf's vector path. The vector paths of
 	// i40e, ice and ixgbe refuse it, and most other drivers lack it.
 	for (uint16_t port = 0; port < machine->port_count; port++)
@@ -69,59 +70,104 @@ static unsigned pool_batch(struct worker *worker, struct launder *launder)
 	return wiped;
 }
 
-// Returns a bit for each port whose driver keeps buffers that this worker has sent.
-static unsigned keeping_ports(const struct worker_machine *machine)
+// Returns how many buffers it has wiped.
+static unsigned walk(struct worker *worker, struct launder *launder)
 {
-	unsigned ports = 0;
+	unsigned wiped = 0;
+	for (unsigned seen = 0; seen < LAUNDER_VISITS && launder->left && wiped < LAUNDER_BATCH / 2;
+		seen += LAUNDER_BATCH)
+		wiped += pool_batch(worker, launder);
+	return wiped;
+}
+
+// Closes an interval for the rates of the queues. Returns a bit for each port that has had more
+// than a few packets in it.
+static unsigned measure_queues(struct worker_machine *machine, bool new_period)
+{
+	unsigned active = 0;
+	for (unsigned i = 0; i < machine->queue_count; i++) {
+		struct launder_queue *rate = &machine->queues[i].rate;
+		if (rate->in_interval >= LAUNDER_QUIET)
+			active |= 1u << machine->queues[i].port;
+		rate->in_period += rate->in_interval;
+		rate->in_interval = 0;
+		rate->busy = rate->in_period >= LAUNDER_BUSY || (rate->busy && !new_period);
+		if (new_period)
+			rate->in_period = 0;
+	}
+	return active;
+}
+
+// Returns how many buffers it has wiped. The receive rings of `active` ports may hold new packets.
+static unsigned sweep(struct worker *worker, struct launder *launder, unsigned active)
+{
+	const struct worker_machine *machine = worker->machine;
+	unsigned own = 0;
 	for (uint16_t port = 0; port < machine->port_count; port++)
-		if (machine->transmit[port].own && machine->transmit[port].keeps)
-			ports |= 1u << port;
-	return ports;
+		own |= (unsigned)machine->transmit[port].own << port;
+	launder->sweep.worker = worker->id;
+	launder->sweep.transmit_ports = own;
+	launder->sweep.receive_ports = own & ~active;
+	// If the worker has lost its core since its last poll, any ring may hold new packets. Later
+	// rounds make up for the buffers that are passed now.
+	if (tsc_now() >= launder->next) {
+		launder->sweep.receive_ports = 0;
+		launder->rounds_due = LAUNDER_ROUNDS;
+	}
+	return scrub_sweep(worker->pool, &launder->sweep, LAUNDER_VISITS, LAUNDER_BATCH);
 }
 
-static void begin_walk(struct worker *worker, struct launder *launder, uint64_t now)
+// Returns how many frames it has wiped. silence: TSC since the last packet.
+static unsigned wipe_packet_rings(struct worker_machine *machine, uint64_t silence)
 {
-	launder->walks++;
-	reclaim(worker);
-	launder->left = rte_mempool_avail_count(worker->pool);
-	launder->next_walk = now + launder->left / LAUNDER_BATCH * interval();
-	// At the first walk, a card may still be sending.
-	const unsigned ports = keeping_ports(worker->machine);
-	if (launder->walks > 1 && ports)
-		launder->sent = scrub_sent(worker->pool, NULL, worker->id, ports);
-	launder_stack();
-	for (unsigned i = 0; i < worker->machine->queue_count; i++)
-		packet_ring_begin(&worker->machine->queues[i].packet_ring);
+	unsigned wiped = 0;
+	for (unsigned i = 0; i < machine->queue_count; i++) {
+		struct packet_ring *ring = &machine->queues[i].packet_ring;
+		if (machine->launder.packet_rings_due)
+			packet_ring_begin(ring);
+		wiped += packet_ring_launder(ring, silence > tsc_hz());
+	}
+	machine->launder.packet_rings_due = false;
+	return wiped;
 }
 
-void launder_idle(struct worker *worker, uint64_t now)
+static void begin_round(struct worker *worker, struct launder *launder)
+{
+	launder->rounds_due--;
+	reclaim(worker);
+	launder_stack();
+	launder->left = rte_mempool_avail_count(worker->pool);
+	launder->sweep.left = scrub_is_attached(worker->pool) ? worker->pool->size : 0;
+	launder->packet_rings_due = true;
+}
+
+void launder_step(struct worker *worker, uint64_t now)
 {
 	struct worker_machine *machine = worker->machine;
 	struct launder *launder = &machine->launder;
-	uint64_t hz = tsc_hz(), *count = &worker->stats.event[EVENT_laundered_buffers];
-	bool silent = now - launder->last_packet > hz;
-	if (now < launder->next)
-		return;
+	uint64_t *count = &worker->stats.event[EVENT_laundered_buffers];
+	const unsigned active = measure_queues(machine, now / period() != launder->period);
+	const bool is_under_way = launder->left || launder->sweep.left;
+	const bool begins = !is_under_way && launder->rounds_due && now >= launder->next_round;
 	launder->next = now + interval();
-	if (launder->sent)
-		launder->sent =
-			scrub_sent(worker->pool, launder->sent, worker->id, keeping_ports(machine));
-	if (launder->left == 0 && !launder->sent && launder->walks < LAUNDER_WALKS &&
-		now >= launder->next_walk &&
-		now - launder->last_packet >= hz / 1000 * walk_after_ms[launder->walks])
-		begin_walk(worker, launder, now);
-	for (unsigned i = 0; launder->walks && i < machine->queue_count; i++)
-		*count += packet_ring_launder(&machine->queues[i].packet_ring, silent);
-	unsigned wiped = 0;
-	for (unsigned i = 0; i < LAUNDER_BATCHES && launder->left && wiped < LAUNDER_BATCH / 2; i++)
-		wiped += pool_batch(worker, launder);
-	*count += wiped;
+	launder->period = now / period();
+	scrub_set_period(launder->period);
+	// Rings come first, while the last poll is recent.
+	if (launder->sweep.left)
+		*count += sweep(worker, launder, active);
+	if (now - launder->last_packet >= interval())
+		*count += wipe_packet_rings(machine, now - launder->last_packet);
+	*count += walk(worker, launder);
+	if (begins)
+		begin_round(worker, launder);
+	if (begins || is_under_way)
+		launder->next_round = now + period();
 }
 
 bool launder_is_walking(const struct worker_machine *machine)
 {
-	for (unsigned i = 0; machine->launder.walks && i < machine->queue_count; i++)
+	for (unsigned i = 0; i < machine->queue_count; i++)
 		if (packet_ring_is_wiping(&machine->queues[i].packet_ring))
 			return true;
-	return machine->launder.left || machine->launder.sent;
+	return machine->launder.left || machine->launder.sweep.left;
 }

@@ -1,25 +1,26 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Scrubs packet data from free buffers. A freed mbuf keeps its headers until they are overwritten.
-// A pool reuses a few warm buffers, so cold ones would keep their data for hours. An idle worker
-// therefore takes buffers from the cold end of the pool, zeroes their data and private area, and
-// returns them at the warm end.
+// Scrubs old packets from a worker's buffers and stack, under load as well as in silence. The pool
+// scrubs the buffers that are in use once in each period (port/scrub.h). This file finds those that
+// rest. It works in rounds, with a pause of LAUNDER_PERIOD_MS between two:
 //
-// This reaches every buffer, because the pool is a FIFO ring behind per-lcore caches. An idle
-// worker first reclaims sent buffers from its drivers, and flushes its cache into the ring. One
-// walk over the ring's length then meets all buffers. Buffers that drivers hold back were scrubbed
-// when freed (port/scrub.h). Three walks follow the last packet at growing delays, so later walks
-// catch frames that were still being sent.
+// 1. The worker reclaims sent buffers from AF_XDP, and flushes its cache into the pool's ring.
+// 2. It zeroes its stack below the loop, where parsed headers and keys have been.
+// 3. It walks once over the length of that ring. The ring is a FIFO, so the walk meets all free
+//    buffers.
+// 4. It sweeps the rings of its NICs. A buffer that two rounds meet there is scrubbed in place.
+// 5. In milliseconds without packets, it wipes its AF_PACKET rings (port/packet_ring.h).
 //
-// A PCI driver keeps what it has sent. The later walks wipe those buffers in its ring.
+// LAUNDER_ROUNDS rounds follow the last packet. Then the worker has nothing left to wipe.
 //
-// The worker's stack below its loop carries addresses too (parsed headers, keys); it is zeroed when
-// a walk begins.
+// A receive ring gets dirty buffers only while its queue is busy, and then uses them up within a
+// period. So the sweep writes to a receive ring only after the queue's traffic has collapsed.
 //
-// Bounded: about LAUNDER_BATCH buffers are wiped per LAUNDER_INTERVAL_US, so a walk takes 0.5 s at
-// most for the 16256 buffers of two AF_XDP ports. A scrubbing pool knows which buffers were not
-// used since the last walk, and the walk passes them quickly. The next walk begins no sooner for
-// that, so a worker with little traffic sleeps in between. Worker's lcore.
+// Bounded: in each LAUNDER_INTERVAL_US, the walk and the sweep each look at LAUNDER_VISITS buffers
+// and scrub about LAUNDER_BATCH. A walk takes 0.5 s at most for the 16256 buffers of two AF_XDP
+// ports. Worker's lcore.
 #pragma once
+
+#include "dataplane/port/scrub.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -29,37 +30,52 @@ struct worker;
 struct worker_machine;
 
 enum {
-	LAUNDER_BATCH = 32,
-	LAUNDER_BATCHES = 16, // in an interval, if their buffers need no wipe
+	LAUNDER_PERIOD_MS = 500,
+	LAUNDER_ROUNDS = 3, // the last one begins after a second of silence, which AF_PACKET needs
 	LAUNDER_INTERVAL_US = 1000,
-	LAUNDER_WALKS = 3,
+	LAUNDER_BATCH = 32,
+	LAUNDER_VISITS = 512,
+	LAUNDER_BUSY = 8192, // packets of a queue in a period: twice the largest receive ring
+	LAUNDER_QUIET = 16,  // packets of a queue in an interval: less than any driver's burst
 	// Deeper than any call chain here or in the drivers reaches: the deepest frame is the
 	// AF_XDP driver's receive function with 16 KiB.
 	LAUNDER_STACK = 128 * 1024,
 };
 
-struct launder {
-	uint64_t last_packet; // TSC
-	uint64_t next;        // TSC of the next batch
-	uint64_t next_walk;   // TSC before which no walk begins
-	uint32_t left;        // buffers that remain in this walk
-	const void *sent;     // position of the search for buffers that NICs hold; NULL: no search
-	uint8_t walks;        // since the last packet
+// The rate of a receive queue.
+struct launder_queue {
+	uint32_t in_interval, in_period; // packets
+	bool busy;
 };
 
-// Records that this turn of the worker's loop had packets, so all walks are due again.
-static inline void launder_dirty(struct launder *launder, uint64_t now)
+struct launder {
+	uint64_t last_packet; // TSC
+	uint64_t next;        // TSC of the next interval
+	uint64_t next_round;  // TSC before which no round begins
+	uint64_t period;
+	uint32_t left; // buffers that remain in this walk
+	struct scrub_sweep sweep;
+	uint8_t rounds_due;
+	bool packet_rings_due;
+};
+
+// Does the work of one interval. Use launder_turn.
+void launder_step(struct worker *worker, uint64_t now);
+
+// Call it right after each turn of the worker's loop. now: TSC at the start of that turn.
+static inline void launder_turn(
+	struct worker *worker, struct launder *launder, uint64_t now, bool had_packets)
 {
-	launder->last_packet = now;
-	launder->walks = 0;
-	launder->sent = NULL;
+	if (had_packets) {
+		launder->last_packet = now;
+		launder->rounds_due = LAUNDER_ROUNDS;
+	}
+	if (now >= launder->next)
+		launder_step(worker, now);
 }
 
-// Returns true while a walk goes on. launder_idle should then be called in each interval.
+// Returns true while a round goes on. The worker should then take a turn in each interval.
 bool launder_is_walking(const struct worker_machine *machine);
-
-// Scrubs the next batch of buffers if it is due. Call it in a loop turn without packets.
-void launder_idle(struct worker *worker, uint64_t now);
 
 // Zeroes the part of the calling thread's stack that returned functions have used.
 void launder_stack(void);

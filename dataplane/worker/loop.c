@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A worker lcore's loop: receive, run the stages, take in what others handed over, execute main's
-// commands, expire, transmit; and when there was nothing to do, launder and rest.
+// commands, expire, transmit, launder; and when there was nothing to do, rest.
 //
 // One turn costs no system call of ours as long as packets come (drivers, sockets.h and taps.h
 // aside), takes no lock, and reads the TSC once, plus once per received burst. Nothing here waits
@@ -79,6 +79,18 @@ static void audit(
 			worker->id, rte_pktmbuf_mtod(first, const uint8_t *), first->data_len);
 }
 
+static uint16_t poll_queue(const struct worker *worker, struct machine_queue *queue,
+	struct rte_mbuf **mbufs, uint16_t most)
+{
+	if (!worker->machine->scrubs)
+		return rte_eth_rx_burst(queue->device, queue->queue, mbufs, most);
+	scrub_poll_begin(worker->id, queue->port, queue->rate.busy);
+	const uint16_t count = rte_eth_rx_burst(queue->device, queue->queue, mbufs, most);
+	scrub_poll_end();
+	scrub_note(mbufs, count);
+	return count;
+}
+
 static unsigned receive(struct worker *worker, struct machine_queue *queue, uint64_t *now)
 {
 	struct rte_mbuf *mbufs[BURST_MAX];
@@ -89,7 +101,7 @@ static unsigned receive(struct worker *worker, struct machine_queue *queue, uint
 		if (waiting < most && ARCHITECTURE_REORDERS)
 			most = (uint16_t)waiting;
 	}
-	uint16_t count = rte_eth_rx_burst(queue->device, queue->queue, mbufs, most);
+	uint16_t count = poll_queue(worker, queue, mbufs, most);
 	if (count < BURST_MAX)
 		queue->full_bursts = 0;
 	else if (queue->full_bursts < BACKLOG_BURSTS)
@@ -101,8 +113,7 @@ static unsigned receive(struct worker *worker, struct machine_queue *queue, uint
 	unsigned received = count;
 	queue->packet_ring.taken += count;
 	worker->machine->received += count;
-	if (worker->machine->scrubs)
-		scrub_note(mbufs, count);
+	queue->rate.in_interval += count;
 	if (queue->vlan_reported)
 		count = restore_tags(worker, mbufs, count);
 	uint64_t after = tsc_now();
@@ -243,9 +254,9 @@ int worker_run(void *argument)
 		last = now;
 		real_time_poll(&machine->rest.real_time, now);
 		unsigned packets = worker_turn(worker, now, &next_expiry);
+		launder_turn(worker, &machine->launder, now, packets > 0);
 		if (packets) {
 			machine_keep_awake(machine);
-			launder_dirty(&machine->launder, now);
 			// After less than a burst the queues are empty but for what has come since,
 			// which may gather as well.
 			uint64_t after = tsc_now();
@@ -255,7 +266,6 @@ int worker_run(void *argument)
 			}
 			continue;
 		}
-		launder_idle(worker, now);
 		rest_take(worker, now);
 	}
 	machine_flush(worker);

@@ -189,9 +189,6 @@ bool rest_gather(struct worker *worker, uint64_t now, uint64_t waited)
 		gather_sleep_time(&rest->gather, now, machine->received + machine->handed_in_count);
 	if (length <= 2 * waited)
 		return false;
-	// More packets a nap would overwrite buffers faster than they are wiped.
-	if (length <= LAUNDER_BATCH * rest->gather.gap)
-		launder_idle(worker, now);
 	let_gather(machine, now, length - waited);
 	rest->empty_turns = 1;
 	return true;

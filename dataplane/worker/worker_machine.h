@@ -49,6 +49,7 @@ struct machine_queue {
 	uint16_t sends_to;    // the egress port of the last packets from this queue
 	uint32_t audit_round; // the round of `audit` in which the queue was last found empty
 	struct steering_audit *audit; // the port's; NULL: there is nothing to steer
+	struct launder_queue rate;
 	struct wake wake;
 	struct packet_ring packet_ring; // the rings of an AF_PACKET socket; unused otherwise
 };
@@ -71,7 +72,7 @@ struct machine_transmit {
 struct worker_machine {
 	struct doorbell *main;    // wakes the main lcore after the worker has queued something
 	const _Atomic bool *stop; // main sets it to end worker_run
-	// The mbuf pool zeroes each freed buffer (port/scrub.h). Set before the worker runs.
+	// The mbuf pool scrubs its buffers (port/scrub.h). Set before the worker runs.
 	bool scrubs;
 	bool several_pools;    // other workers may have another pool
 	unsigned worker_count; // number of all workers; set before the worker runs

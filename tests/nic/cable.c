@@ -2,6 +2,8 @@
 // See cable.h.
 #include "tests/nic/cable.h"
 
+#include "tests/nic/rings.h"
+
 #include <rte_ip.h>
 #include <rte_mbuf.h>
 
@@ -82,6 +84,8 @@ static void *read_frames(void *argument)
 		if (queue >= 0)
 			deliver(&cable->queues[queue], &frame);
 		pthread_mutex_unlock(&cable->lock);
+		if (queue >= 0) // tests search the process for old packets
+			explicit_bzero(frame.bytes, frame.length);
 		if (queue < 0 && cable->kernel >= 0 &&
 			write(cable->kernel, frame.bytes, frame.length) < 0)
 			continue; // the interface is down
@@ -122,13 +126,14 @@ uint16_t cable_receive(void *handle, struct rte_mbuf **buffers, uint16_t most)
 	struct cable_queue *queue = handle;
 	uint16_t count = 0;
 	for (; count < most && queue->taken != queue->written; queue->taken++) {
-		const struct cable_frame *frame = &queue->frames[queue->taken % CABLE_SLOTS];
-		struct rte_mbuf *buffer = rte_pktmbuf_alloc(queue->pool);
+		struct cable_frame *frame = &queue->frames[queue->taken % CABLE_SLOTS];
+		struct rte_mbuf *buffer = rings_next(queue);
 		if (!buffer)
 			break;
 		if (frame->length > rte_pktmbuf_tailroom(buffer))
 			abort(); // a NIC would overwrite memory, or chain buffers
 		memcpy(rte_pktmbuf_mtod(buffer, void *), frame->bytes, frame->length);
+		explicit_bzero(frame->bytes, frame->length);
 		buffer->pkt_len = buffer->data_len = frame->length;
 		buffers[count++] = buffer;
 	}

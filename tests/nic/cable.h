@@ -22,6 +22,7 @@ struct cable_queue {
 		uint16_t length;
 		uint8_t bytes[CABLE_FRAME_MAX];
 	} frames[CABLE_SLOTS];
+	struct rings *rings; // rings.h; NULL: the queue holds no buffers
 };
 
 struct cable {

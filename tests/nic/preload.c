@@ -2,6 +2,7 @@
 // Replaces calls of DPDK, so that the dataplane's pci ports are modelled NICs (bus.h). DPDK's null
 // device answers all other calls.
 #include "tests/nic/bus.h"
+#include "tests/nic/rings.h"
 
 #include <rte_errno.h>
 
@@ -68,8 +69,10 @@ int rte_eth_dev_configure(uint16_t port_id, uint16_t nb_rx_queue, uint16_t nb_tx
 int rte_eth_rx_queue_setup(uint16_t port_id, uint16_t rx_queue_id, uint16_t nb_rx_desc,
 	unsigned socket_id, const struct rte_eth_rxconf *rx_conf, struct rte_mempool *mb_pool)
 {
-	if (bus_cable(port_id))
+	if (bus_cable(port_id)) {
 		CABLE.queues[rx_queue_id].pool = mb_pool;
+		rings_set_up(&CABLE.queues[rx_queue_id], nb_rx_desc);
+	}
 	return REAL(rte_eth_rx_queue_setup)(
 		port_id, rx_queue_id, nb_rx_desc, socket_id, rx_conf, mb_pool);
 }
@@ -81,7 +84,7 @@ int rte_eth_dev_start(uint16_t port_id)
 		return result;
 	struct rte_eth_fp_ops *bursts = &rte_eth_fp_ops[port_id];
 	bursts->rx_pkt_burst = cable_receive;
-	bursts->tx_pkt_burst = cable_transmit;
+	bursts->tx_pkt_burst = rings_transmit;
 	bursts->rxq.data = bursts->txq.data = CABLE.handles;
 	nic_start(&CABLE.nic);
 	LOCKED(CABLE.started = true);

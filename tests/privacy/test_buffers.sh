@@ -3,7 +3,7 @@
 # topic: port
 # Packet buffers after a burst that went round all of them many times: a driver's ring holds thousands of
 # frames that were freed while they were warm, and each still carries its packet. While packets come, the
-# search finds them; two seconds of silence later there is none, with either kind of kernel port.
+# search finds them; two seconds of silence later there is none. test_old_packets_*.py have the other ports.
 #
 #    far f0 == numbered datagrams ==> r0 relay
 set -euo pipefail
@@ -67,7 +67,6 @@ print(count)
 PY
 }
 
-# An AF_XDP port scrubs each buffer when it is freed, so one search may meet none that is in use.
 some_found() { living=$(found "$PID") && [ "$living" -gt 0 ]; }
 none_left() { [ "$(found "$PID")" = 0 ]; }
 # Datagrams that have come to r0.
@@ -75,24 +74,21 @@ received() { ip netns exec "$NAME-relay" cat /sys/class/net/r0/statistics/rx_pac
 came() { [ "$(received)" -ge "$1" ]; }
 serves() { grep -q "serving UDP" "$LAB_DIR/dataplane.log"; }
 
-for port in af_xdp af_packet; do
-	printf '[node]\nname = buffers\nrun = %s/run\n[dataplane]\nport = %s:r0\nidle = sleep\nmemory = 256\n[address]\nlisten = 11.0.0.1\n[turn]\nauth = open\n' \
-		"$LAB_DIR" $port >"$LAB_DIR/relay.conf"
-	rm -f "$LAB_DIR/dataplane.log"
-	lab_spawn dataplane relay "$LAB_BIN/relay-dataplane" -c "$LAB_DIR/relay.conf"
-	PID=$LAB_PID
-	lab_wait 20 "relay-dataplane to serve" serves
-	lab_spawn sender far /usr/bin/python3 "$LAB_DIR/send.py"
-	SENDER=$LAB_PID
-	lab_wait 60 "traffic, many times the 9856 buffers" came $(($(received) + 8 * 9856)) || fail "$port: no traffic"
-	lab_wait 60 "a search that finds datagrams" some_found ||
-		fail "$port: the search finds nothing while packets come, so it proves nothing"
-	kill -KILL "$SENDER"
-	wait "$SENDER" 2>/dev/null || true
-	SENDER=
-	lab_wait 15 "the buffers to be wiped" none_left || fail "$port: $(found "$PID") datagrams are left in buffers"
-	echo "$port: $living datagrams in memory while they came, none afterwards"
-	kill -TERM "$PID"
-	lab_wait 10 "relay-dataplane to end" lab_gone "$PID"
-	PID=
-done
+printf '[node]\nname = buffers\nrun = %s/run\n[dataplane]\nport = af_packet:r0\nidle = sleep\nmemory = 256\n[address]\nlisten = 11.0.0.1\n[turn]\nauth = open\n' \
+	"$LAB_DIR" >"$LAB_DIR/relay.conf"
+lab_spawn dataplane relay "$LAB_BIN/relay-dataplane" -c "$LAB_DIR/relay.conf"
+PID=$LAB_PID
+lab_wait 20 "relay-dataplane to serve" serves
+lab_spawn sender far /usr/bin/python3 "$LAB_DIR/send.py"
+SENDER=$LAB_PID
+lab_wait 60 "traffic, many times the 9856 buffers" came $(($(received) + 8 * 9856)) || fail "no traffic"
+lab_wait 60 "a search that finds datagrams" some_found ||
+	fail "the search finds nothing while packets come, so it proves nothing"
+kill -KILL "$SENDER"
+wait "$SENDER" 2>/dev/null || true
+SENDER=
+lab_wait 15 "the buffers to be wiped" none_left || fail "$(found "$PID") datagrams are left in buffers"
+echo "$living datagrams in memory while they came, none afterwards"
+kill -TERM "$PID"
+lab_wait 10 "relay-dataplane to end" lab_gone "$PID"
+PID=

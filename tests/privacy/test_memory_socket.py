@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 # topic: port
-"""test_memory_native.py on the socket port, whose buffers are not scrubbed when they are freed."""
+"""test_memory_native.py on the socket port, whose pool does not scrub."""
 # limit: 240
 import os
 import pathlib

@@ -161,7 +161,7 @@ static unsigned take_punts(struct worker_machine *machine)
 			connection_event(relay.server.control,
 				private->kind == PACKET_PUNT_NATIVE ? API_NATIVE_PUNT : API_PUNT,
 				rte_pktmbuf_mtod(mbuf, void *), rte_pktmbuf_data_len(mbuf));
-		buffer_wipe_data(mbuf);
+		buffer_wipe(mbuf);
 		rte_pktmbuf_free(mbuf);
 		count++;
 	}

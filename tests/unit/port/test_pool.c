@@ -10,6 +10,7 @@
 
 #include <sodium.h>
 
+#include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
 
@@ -86,6 +87,15 @@ static void receive_into(struct rte_mbuf *mbuf)
 	scrub_note(&mbuf, 1);
 }
 
+// Takes a buffer as a driver does when it refills its receive ring.
+static struct rte_mbuf *post(struct rte_mempool *pool, unsigned worker, unsigned port, bool busy)
+{
+	scrub_poll_begin(worker, port, busy);
+	struct rte_mbuf *mbuf = rte_pktmbuf_alloc(pool);
+	scrub_poll_end();
+	return mbuf;
+}
+
 // Changes a packet as stages do: headers and trailers come and go, and answers are shorter.
 static void relay(struct rte_mbuf *mbuf)
 {
@@ -110,7 +120,7 @@ static void relay(struct rte_mbuf *mbuf)
 
 // Traffic ends without an idle moment before. The frames that the kernel has then are clean, and
 // nothing has written to them.
-static void a_driver_gets_only_clean_buffers(void **state)
+static void a_slow_queue_gets_only_clean_buffers(void **state)
 {
 	(void)state;
 	static struct rte_mbuf *frames[FRAMES]; // the card's ring, then the fill ring
@@ -119,11 +129,12 @@ static void a_driver_gets_only_clean_buffers(void **state)
 		struct rte_mempool *pool;
 		assert_int_equal(pool_create(COUNT, rooms[0], layouts[l], &pool), 0);
 		assert_int_equal(rte_pktmbuf_alloc_bulk(pool, frames, FRAMES), 0);
+		scrub_set_period(0);
 		for (unsigned n = 0; n < 5 * FRAMES; n++) {
 			struct rte_mbuf *mbuf = frames[n % FRAMES];
 			assert_true(is_clean(mbuf));
 			receive_into(mbuf);
-			frames[n % FRAMES] = rte_pktmbuf_alloc(pool);
+			frames[n % FRAMES] = post(pool, 0, 0, false);
 			relay(mbuf);
 			rte_pktmbuf_free(mbuf);
 		}
@@ -136,24 +147,57 @@ static void a_driver_gets_only_clean_buffers(void **state)
 		const unsigned free = rte_mempool_avail_count(pool);
 		assert_int_equal(free, COUNT - FRAMES);
 		assert_int_equal(rte_mempool_get_bulk(scrub_store(pool), buffers, free), 0);
-		for (unsigned i = 0; i < free; i++)
+		for (unsigned i = 0; i < free; i++) {
+			scrub_finish(buffers[i]);
 			assert_true(is_clean(buffers[i]));
+		}
 		rte_mempool_free(pool);
 	}
 }
 
-static void a_buffer_without_a_note_is_scrubbed_whole(void **state)
+static void a_buffer_in_use_is_scrubbed_once_in_a_period(void **state)
 {
 	(void)state;
 	struct rte_mempool *pool;
 	assert_int_equal(pool_create(COUNT, rooms[0], POOL_SCRUBBED, &pool), 0);
+	scrub_set_period(7);
 	struct rte_mbuf *mbuf = rte_pktmbuf_alloc(pool);
-	receive_into(mbuf);
+	memset(mbuf->buf_addr, 0xEE, mbuf->buf_len);
 	rte_pktmbuf_free(mbuf);
-	assert_ptr_equal(rte_pktmbuf_alloc(pool), mbuf);
-	((uint8_t *)mbuf->buf_addr)[0] = ((uint8_t *)mbuf->buf_addr)[mbuf->buf_len - 1] = 1;
+	assert_ptr_equal(post(pool, 0, 0, true), mbuf);
+	assert_false(is_clean(mbuf));
 	rte_pktmbuf_free(mbuf);
+	scrub_set_period(8);
+	assert_ptr_equal(post(pool, 0, 0, true), mbuf);
 	assert_true(is_clean(mbuf));
+	rte_mempool_free(pool);
+}
+
+static void *free_and_take(void *argument)
+{
+	struct rte_mbuf **mbufs = argument;
+	struct rte_mempool *pool = mbufs[0]->pool;
+	rte_pktmbuf_free(mbufs[0]);
+	mbufs[1] = rte_pktmbuf_alloc(pool);
+	return NULL;
+}
+
+static void another_thread_leaves_and_gets_clean_buffers(void **state)
+{
+	(void)state;
+	struct rte_mempool *pool;
+	pthread_t thread;
+	assert_int_equal(pool_create(COUNT, rooms[0], POOL_SCRUBBED, &pool), 0);
+	scrub_set_period(0);
+	assert_int_equal(rte_pktmbuf_alloc_bulk(pool, (struct rte_mbuf **)buffers, COUNT), 0);
+	for (unsigned i = 0; i < COUNT; i++)
+		receive_into(buffers[i]);
+	rte_mempool_put_bulk(pool, buffers + 1, COUNT - 1);
+	struct rte_mbuf *mbufs[2] = {buffers[0]};
+	assert_int_equal(pthread_create(&thread, NULL, free_and_take, mbufs), 0);
+	assert_int_equal(pthread_join(thread, NULL), 0);
+	assert_ptr_not_equal(mbufs[0], mbufs[1]);
+	assert_true(is_clean(mbufs[0]) && is_clean(mbufs[1]));
 	rte_mempool_free(pool);
 }
 
@@ -177,27 +221,42 @@ static void no_buffer_of_a_nic_crosses_a_hugepage(void **state)
 	rte_mempool_free(pool);
 }
 
-static void a_worker_scrubs_what_its_card_keeps(void **state)
+static unsigned sweep_all(struct rte_mempool *pool)
+{
+	struct scrub_sweep sweep = {
+		.transmit_ports = 1 << 15, .receive_ports = 1 << 15, .left = COUNT};
+	return scrub_sweep(pool, &sweep, COUNT, COUNT);
+}
+
+static void a_worker_scrubs_only_what_rests_in_its_rings(void **state)
 {
 	(void)state;
+	enum { OWN, FOREIGN, AWAY, LEFT, ALL }; // LEFT: it leaves the ring between two sweeps
 	struct rte_mempool *pool;
-	struct rte_mbuf
-		*sent[4]; // by worker 0, by worker 1, freed since, and on a port that is away
+	struct rte_mbuf *sent[ALL], *posted[ALL];
 	assert_int_equal(pool_create(COUNT, rooms[0], POOL_PHYSICAL | POOL_SCRUBBED, &pool), 0);
-	assert_int_equal(rte_pktmbuf_alloc_bulk(pool, sent, 4), 0);
-	for (unsigned i = 0; i < 4; i++) {
+	scrub_set_period(0);
+	for (unsigned i = 0; i < ALL; i++) {
+		const unsigned worker = i == FOREIGN, port = i == AWAY ? 0 : 15;
+		sent[i] = rte_pktmbuf_alloc(pool);
 		receive_into(sent[i]);
-		scrub_note_sent(&sent[i], 1, i == 1, i == 3 ? 0 : 15);
+		scrub_note_sent(&sent[i], 1, worker, port);
+		posted[i] = rte_pktmbuf_alloc(pool);
+		receive_into(posted[i]);
+		rte_pktmbuf_free(posted[i]);
+		assert_ptr_equal(post(pool, worker, port, true), posted[i]);
 	}
-	rte_pktmbuf_free(sent[2]);
-	assert_ptr_equal(rte_pktmbuf_alloc(pool), sent[2]);
-	memset(sent[2]->buf_addr, 0xEE, sent[2]->buf_len); // a card receives into it
-	for (const void *at = scrub_sent(pool, NULL, 0, 1 << 15); at;)
-		at = scrub_sent(pool, at, 0, 1 << 15);
-	assert_true(is_clean(sent[0]));
-	assert_false(is_clean(sent[1]));
-	assert_false(is_clean(sent[2]));
-	assert_false(is_clean(sent[3]));
+	assert_int_equal(sweep_all(pool), 0); // the NIC may still be sending
+	rte_pktmbuf_free(sent[LEFT]);
+	receive_into(posted[LEFT]);
+	assert_int_equal(sweep_all(pool), 2);
+	for (unsigned i = 0; i < ALL; i++) {
+		assert_int_equal(is_clean(sent[i]), i == OWN);
+		assert_int_equal(is_clean(posted[i]), i == OWN);
+	}
+	// A clean buffer in a ring is never written to again.
+	memset(posted[OWN]->buf_addr, 0xEE, posted[OWN]->buf_len);
+	assert_int_equal(sweep_all(pool) + sweep_all(pool), 0);
 	rte_mempool_free(pool);
 }
 
@@ -208,6 +267,7 @@ static void a_packet_moves_to_another_pool(void **state)
 	struct rte_mempool *pools[3];
 	struct rte_mbuf *mbufs[MOVED], *before[MOVED];
 	uint8_t packet[LENGTH];
+	scrub_set_period(0);
 	for (unsigned i = 0; i < LENGTH; i++)
 		packet[i] = (uint8_t)(i | 1);
 	for (unsigned i = 0; i < MOVED; i++) {
@@ -228,6 +288,7 @@ static void a_packet_moves_to_another_pool(void **state)
 		assert_int_equal(
 			((struct packet_private *)rte_mbuf_to_priv(mbufs[i]))->flow, 7 + i);
 		rte_pktmbuf_free(mbufs[i]);
+		assert_true(scrub_finish(mbufs[i]) && (i == 1 || scrub_finish(before[i])));
 		assert_true(is_clean(mbufs[i]) && is_clean(before[i]));
 	}
 	// An empty pool takes no packet, and the original is freed all the same.
@@ -245,11 +306,12 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(plain_buffers_lie_side_by_side),
 		cmocka_unit_test(the_kernel_takes_every_paged_buffer),
-		cmocka_unit_test(a_driver_gets_only_clean_buffers),
+		cmocka_unit_test(a_slow_queue_gets_only_clean_buffers),
 		cmocka_unit_test(no_buffer_of_a_nic_crosses_a_hugepage),
-		cmocka_unit_test(a_worker_scrubs_what_its_card_keeps),
+		cmocka_unit_test(a_worker_scrubs_only_what_rests_in_its_rings),
 		cmocka_unit_test(a_packet_moves_to_another_pool),
-		cmocka_unit_test(a_buffer_without_a_note_is_scrubbed_whole),
+		cmocka_unit_test(a_buffer_in_use_is_scrubbed_once_in_a_period),
+		cmocka_unit_test(another_thread_leaves_and_gets_clean_buffers),
 	};
 	dpdk_env_start();
 	return sodium_init() < 0 ? 1 : cmocka_run_group_tests(tests, NULL, NULL);

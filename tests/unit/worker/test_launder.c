@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// An idle worker wipes the buffers that it has sent, and frees none of them twice. Two drivers are
-// modelled:
+// A worker wipes the buffers that rest, and frees none of them twice. Two drivers are modelled:
 // - A PCI driver's vector path frees old buffers in batches, and leaves their pointers in its ring.
 //   Its cleanup frees every pointer there, as iavf's does in DPDK 22.11.
 // - The AF_XDP driver frees what it has sent at its next call.
@@ -25,6 +24,7 @@ enum { BUFFERS = 4000, ROOM = 2176, RING = 1024, BATCH = 32, PACKETS = 1500, SIZ
 
 static struct worker_machine machine;
 static struct worker worker = {.machine = &machine};
+static uint64_t clock_ms;
 static struct driver {
 	struct rte_mbuf *ring[RING];
 	unsigned sent, freed, empty_bursts;
@@ -63,24 +63,33 @@ int __wrap_rte_eth_tx_done_cleanup(uint16_t port, uint16_t queue, uint32_t most)
 	return 0;
 }
 
+static bool is_clean(const struct rte_mbuf *mbuf)
+{
+	return sodium_is_zero(mbuf->buf_addr, mbuf->buf_len);
+}
+
 static void expect_clean(struct rte_mempool *pool, void *context, void *object, unsigned index)
 {
-	const struct rte_mbuf *mbuf = object;
 	(void)pool, (void)context, (void)index;
-	assert_true(sodium_is_zero(mbuf->buf_addr, mbuf->buf_len));
+	assert_true(is_clean(object));
+}
+
+static void turn(bool had_packets)
+{
+	launder_turn(&worker, &machine.launder, clock_ms * (tsc_hz() / 1000), had_packets);
 }
 
 // Lets two seconds without a packet pass. The worker wakes as rest.c would wake it. Returns how
 // often.
-static unsigned pause_from(uint64_t begin_ms)
+static unsigned keep_silent(void)
 {
 	unsigned wakes = 0;
-	launder_dirty(&machine.launder, begin_ms * (tsc_hz() / 1000));
-	for (uint64_t ms = 0; ms < 2000; wakes++) {
-		launder_idle(&worker, (begin_ms + ms) * (tsc_hz() / 1000));
-		ms += launder_is_walking(&machine) ? REST_LAUNDER_MS : REST_SLEEP_MS;
+	turn(true);
+	for (const uint64_t end = clock_ms + 2000; clock_ms < end; wakes++) {
+		clock_ms += launder_is_walking(&machine) ? REST_LAUNDER_MS : REST_SLEEP_MS;
+		turn(false);
 	}
-	assert_int_equal(machine.launder.walks, LAUNDER_WALKS);
+	assert_int_equal(machine.launder.rounds_due, 0);
 	assert_false(launder_is_walking(&machine));
 	rte_mempool_obj_iter(worker.pool, expect_clean, NULL);
 	return wakes;
@@ -92,10 +101,7 @@ static void send_and_pause(bool pci)
 	rte_eth_fp_ops[0].tx_pkt_burst = transmit;
 	rte_eth_fp_ops[0].txq = (struct rte_ethdev_qdata){queues, callbacks};
 	driver = (struct driver){0};
-	machine.port_count = 1;
 	machine.transmit[0] = (struct machine_transmit){.own = true, .keeps = pci, .xdp = !pci};
-	machine.launder = (struct launder){0};
-	assert_int_equal(pool_create(BUFFERS, ROOM, POOL_SCRUBBED, &worker.pool), 0);
 	for (unsigned i = 0; i < PACKETS; i++) {
 		struct rte_mbuf *mbuf = rte_pktmbuf_alloc(worker.pool);
 		memset(rte_pktmbuf_append(mbuf, SIZE), 0xEE, SIZE);
@@ -103,7 +109,7 @@ static void send_and_pause(bool pci)
 		machine_flush_port(&worker, 0);
 	}
 	assert_int_equal(driver.sent, PACKETS);
-	pause_from(0);
+	keep_silent();
 	unsigned free_buffers = 0;
 	while (rte_pktmbuf_alloc(worker.pool) != NULL)
 		free_buffers++;
@@ -124,32 +130,87 @@ static void the_af_xdp_driver_gives_its_buffers_back(void **state)
 	assert_int_equal(driver.freed, PACKETS);
 }
 
-// The byte lies so far behind the packet that freeing the buffer does not zero it.
-static void use_a_buffer(void)
+static struct rte_mbuf *use_a_buffer(void)
 {
 	struct rte_mbuf *mbuf = rte_pktmbuf_alloc(worker.pool);
-	memset(rte_pktmbuf_append(mbuf, SIZE), 0xEE, SIZE);
-	scrub_note(&mbuf, 1);
-	uint8_t *last = (uint8_t *)mbuf->buf_addr + mbuf->buf_len - 1;
-	*last = 0xEE;
+	memset(mbuf->buf_addr, 0xEE, mbuf->buf_len);
 	rte_pktmbuf_free(mbuf);
-	assert_int_equal(*last, 0xEE);
+	assert_false(is_clean(mbuf));
+	return mbuf;
 }
 
 static void only_used_buffers_are_wiped_again(void **state)
 {
 	const uint64_t *wiped = &worker.stats.event[EVENT_laundered_buffers];
 	(void)state;
-	machine.port_count = 0;
-	machine.launder = (struct launder){0};
-	assert_int_equal(pool_create(BUFFERS, ROOM, POOL_SCRUBBED, &worker.pool), 0);
-	pause_from(0);
-	for (uint64_t round = 1; round <= 3; round++) {
+	for (unsigned i = 0; i < 3; i++) {
 		const uint64_t before = *wiped;
 		use_a_buffer();
-		assert_in_range(pause_from(round * 2000), 2000 / REST_SLEEP_MS, 250);
+		assert_in_range(keep_silent(), 2000 / REST_SLEEP_MS, 250);
 		assert_int_equal(*wiped - before, 1);
 	}
+}
+
+// Each millisecond has a turn, in which the queue receives so many packets.
+static void receive_for(unsigned ms, unsigned packets)
+{
+	while (ms--) {
+		clock_ms++;
+		machine.queues[0].rate.in_interval += packets;
+		turn(true);
+	}
+}
+
+static void free_buffers_are_wiped_under_load(void **state)
+{
+	(void)state;
+	struct rte_mbuf *mbuf = use_a_buffer();
+	receive_for(2 * LAUNDER_PERIOD_MS, 1000);
+	assert_true(is_clean(mbuf));
+}
+
+static void a_queue_is_busy_while_its_ring_turns_within_a_period(void **state)
+{
+	(void)state;
+	receive_for(3 * LAUNDER_PERIOD_MS, 16);
+	assert_false(machine.queues[0].rate.busy);
+	receive_for(9, 1000);
+	for (unsigned ms = 0; ms < 3 * LAUNDER_PERIOD_MS; ms++) {
+		assert_true(machine.queues[0].rate.busy);
+		receive_for(1, 17);
+	}
+	receive_for(2 * LAUNDER_PERIOD_MS, 1);
+	assert_false(machine.queues[0].rate.busy);
+}
+
+static void a_ring_that_may_hold_new_packets_is_left_alone(void **state)
+{
+	(void)state;
+	struct rte_mbuf *mbuf = use_a_buffer();
+	scrub_poll_begin(worker.id, 0, true);
+	assert_ptr_equal(rte_pktmbuf_alloc(worker.pool), mbuf);
+	scrub_poll_end();
+	receive_for(4 * LAUNDER_PERIOD_MS, LAUNDER_QUIET);
+	assert_false(is_clean(mbuf));
+	// Behind the TSC, each turn seems to have been interrupted.
+	const uint64_t ahead = clock_ms;
+	clock_ms = machine.launder.next = machine.launder.next_round = 0;
+	receive_for(4 * LAUNDER_PERIOD_MS, 0);
+	assert_false(is_clean(mbuf));
+	clock_ms = ahead;
+	receive_for(4 * LAUNDER_PERIOD_MS, 1);
+	assert_true(is_clean(mbuf));
+}
+
+static int make_pool(void **state)
+{
+	(void)state;
+	machine = (struct worker_machine){.queue_count = 1, .port_count = 1};
+	machine.transmit[0].own = true;
+	clock_ms = (tsc_now() / tsc_hz() + 3600) * 1000; // an hour ahead of the TSC
+	const int result = pool_create(BUFFERS, ROOM, POOL_SCRUBBED, &worker.pool);
+	turn(false);
+	return result;
 }
 
 static int free_pool(void **state)
@@ -162,9 +223,18 @@ static int free_pool(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_teardown(buffers_are_wiped_in_the_ring_of_a_pci_driver, free_pool),
-		cmocka_unit_test_teardown(the_af_xdp_driver_gives_its_buffers_back, free_pool),
-		cmocka_unit_test_teardown(only_used_buffers_are_wiped_again, free_pool),
+		cmocka_unit_test_setup_teardown(
+			buffers_are_wiped_in_the_ring_of_a_pci_driver, make_pool, free_pool),
+		cmocka_unit_test_setup_teardown(
+			the_af_xdp_driver_gives_its_buffers_back, make_pool, free_pool),
+		cmocka_unit_test_setup_teardown(
+			only_used_buffers_are_wiped_again, make_pool, free_pool),
+		cmocka_unit_test_setup_teardown(
+			free_buffers_are_wiped_under_load, make_pool, free_pool),
+		cmocka_unit_test_setup_teardown(
+			a_queue_is_busy_while_its_ring_turns_within_a_period, make_pool, free_pool),
+		cmocka_unit_test_setup_teardown(
+			a_ring_that_may_hold_new_packets_is_left_alone, make_pool, free_pool),
 	};
 	dpdk_env_start();
 	return sodium_init() < 0 ? 1 : cmocka_run_group_tests(tests, NULL, NULL);

@@ -88,7 +88,6 @@ static void begin(enum wake_kind kind, bool may_rest)
 	memset(&machine, 0, sizeof(machine));
 	const struct worker_settings settings = {.may_rest = may_rest, .latency_us = LATENCY_US};
 	now = HZ;
-	machine.launder.walks = LAUNDER_WALKS; // there are no buffers
 	slept = gathered = napped = armed = disarmed = disarmed_readable = 0;
 	nap_longest = 0;
 	rung = false;

@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// See rings.h.
+#include "tests/nic/rings.h"
+
+#include <rte_mbuf.h>
+
+#include <stdlib.h>
+
+enum { KEPT = 1024 };
+
+struct rings {
+	unsigned received, sent, size;
+	struct rte_mbuf *kept[KEPT], *posted[];
+};
+
+void rings_set_up(struct cable_queue *queue, uint16_t descriptors)
+{
+	if (!getenv("NIC_RINGS"))
+		return;
+	queue->rings = calloc(1, sizeof(struct rings) + descriptors * sizeof(void *));
+	if (!queue->rings || rte_pktmbuf_alloc_bulk(queue->pool, queue->rings->posted, descriptors))
+		abort();
+	queue->rings->size = descriptors;
+	fprintf(stderr, "model: a receive ring of %u buffers\n", descriptors);
+}
+
+static struct rte_mbuf *exchange(struct rte_mbuf **place, struct rte_mbuf *buffer)
+{
+	struct rte_mbuf *before = *place;
+	*place = buffer;
+	return before;
+}
+
+struct rte_mbuf *rings_next(struct cable_queue *queue)
+{
+	struct rings *rings = queue->rings;
+	struct rte_mbuf *fresh = rte_pktmbuf_alloc(queue->pool);
+	if (!rings || !fresh)
+		return fresh;
+	return exchange(&rings->posted[rings->received++ % rings->size], fresh);
+}
+
+uint16_t rings_transmit(void *handle, struct rte_mbuf **buffers, uint16_t count)
+{
+	struct rings *rings = ((struct cable_queue *)handle)->rings;
+	if (!rings)
+		return cable_transmit(handle, buffers, count);
+	for (uint16_t i = 0; i < count; i++) {
+		rte_mbuf_refcnt_update(buffers[i], 1); // the ring's own reference
+		if (cable_transmit(handle, &buffers[i], 1) == 0) {
+			rte_mbuf_refcnt_update(buffers[i], -1);
+			return i;
+		}
+		rte_pktmbuf_free(exchange(&rings->kept[rings->sent++ % KEPT], buffers[i]));
+	}
+	return count;
+}

@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The buffers that a driver holds. With NIC_RINGS=1, a receive queue keeps a buffer for each of its
+// descriptors, as all drivers do. A transmit queue frees a buffer only when it needs that
+// descriptor again, as i40e_xmit_pkts does. Such a NIC cannot be stopped or reset.
+#pragma once
+
+#include "tests/nic/cable.h"
+
+// Fills a receive queue's ring from its pool. Main lcore.
+void rings_set_up(struct cable_queue *queue, uint16_t descriptors);
+// Returns the buffer that gets the next frame, and replaces it. NULL: the pool is empty.
+struct rte_mbuf *rings_next(struct cable_queue *queue);
+// DPDK's burst function: cable_transmit, and the ring behind it.
+uint16_t rings_transmit(void *handle, struct rte_mbuf **buffers, uint16_t count);

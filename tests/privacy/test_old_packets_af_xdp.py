@@ -1,0 +1,30 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: BSD-3-Clause
+# topic: port
+"""old_packets.py on af_xdp. The calls have no channel, so the channel cache relays none of their packets."""
+import json
+import pathlib
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "system"))
+import lab  # noqa: E402
+import old_packets  # noqa: E402
+
+lab.enter(port="af_xdp", workers=1)
+
+
+def begin_call():
+    client, peer = lab.client(), lab.udp("peer", lab.PEER4)
+    lab.expect("Allocate", client.allocate().code, 0)
+    lab.expect("CreatePermission", client.permit(lab.endpoint(peer)).code, 0)
+    return peer, client.relayed[0]
+
+
+def relayed():
+    return sum(worker["tx_packets"] for worker in json.loads(lab.relayctl("-j", "workers").stdout))
+
+
+for name, gap in old_packets.FOLLOWING.items():
+    lab.check(f"then {name}")(lambda gap=gap: old_packets.check(
+        lab.pid("dataplane"), relayed, (begin_call(), begin_call()), gap))
+lab.run_checks()

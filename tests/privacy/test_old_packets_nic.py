@@ -1,0 +1,34 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: BSD-3-Clause
+# needs: build/tests/nic.so
+# topic: port
+"""old_packets.py on a modelled NIC that holds buffers in its rings (tests/nic/rings.h)."""
+import os
+import pathlib
+import random
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "system"))
+import lab  # noqa: E402
+import nic_lab  # noqa: E402
+import old_packets  # noqa: E402
+import turn_client  # noqa: E402
+
+os.environ["NIC_RINGS"] = "1"
+DRAW = random.Random(1)
+
+
+def begin_call():
+    client, peer = turn_client.Client(nic_lab.host(4, DRAW), (nic_lab.LISTEN[4], 3478)), nic_lab.host(4, DRAW)
+    relay.callback(client.close)
+    lab.expect("Allocate", client.allocate().code, 0)
+    lab.expect("CreatePermission", client.permit(lab.endpoint(peer)).code, 0)
+    return peer, client.relayed[0]
+
+
+with nic_lab.Relay("ice", 1, (4,), memory=128) as relay:
+    calls = begin_call(), begin_call()
+    for name, gap in old_packets.FOLLOWING.items():
+        lab.check(f"then {name}")(lambda gap=gap: old_packets.check(
+            relay.dataplane.pid, lambda: sum(relay.counters("tx_packets")), calls, gap))
+    lab.run_checks()
