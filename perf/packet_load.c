@@ -269,6 +269,7 @@ static void usage(FILE *out)
 	      "  --role client|server --id N --queues N --core N\n"
 	      "  --memory MIB          of hugepages (256; 0: ordinary memory)\n"
 	      "  --copy                no zero-copy memif\n"
+	      "  --deep-rings          memif rings of 4,096 packets, not 1,024\n"
 	      "  --nap US              sleep when idle instead of polling\n",
 		out);
 }
@@ -340,6 +341,9 @@ static bool parse_option(struct options *o, int c, char *value)
 	case 'p':
 		o->port.zero_copy = false;
 		return true;
+	case 'D':
+		o->port.deep_rings = true;
+		return true;
 	case 'n':
 		o->nap_us = (unsigned)strtoul(value, NULL, 10);
 		return o->nap_us < 1000000;
@@ -354,9 +358,9 @@ static void parse_options(int argc, char **argv, struct options *o)
 		{"server", 1, NULL, 'e'}, {"flows", 1, NULL, 'f'}, {"frames", 1, NULL, 'z'},
 		{"channels", 1, NULL, 'c'}, {"direction", 1, NULL, 'd'}, {"bindings", 1, NULL, 'b'},
 		{"reflector", 0, NULL, 'R'}, {"login", 1, NULL, 'l'}, {"seconds", 1, NULL, 't'},
-		{"role", 1, NULL, 'o'}, {"id", 1, NULL, 'i'}, {"queues", 1, NULL, 'q'},
-		{"core", 1, NULL, 'k'}, {"memory", 1, NULL, 'y'}, {"copy", 0, NULL, 'p'},
-		{"nap", 1, NULL, 'n'}, {"help", 0, NULL, 'h'}, {0}};
+		{"deep-rings", 0, NULL, 'D'}, {"role", 1, NULL, 'o'}, {"id", 1, NULL, 'i'},
+		{"queues", 1, NULL, 'q'}, {"core", 1, NULL, 'k'}, {"memory", 1, NULL, 'y'},
+		{"copy", 0, NULL, 'p'}, {"nap", 1, NULL, 'n'}, {"help", 0, NULL, 'h'}, {0}};
 	*o = (struct options){.port = {.queues = 1, .memory = 256, .zero_copy = true},
 		.flows = 100,
 		.frames = {1, {200}},

@@ -696,7 +696,8 @@ static int write_memory(const struct machine *machine, const struct proposal_wis
 	const unsigned mib = choose_memory(machine, wish, choice, &need);
 	if (mib == 0)
 		return -ENOMEM;
-	because(out, "%u packet buffers and the tables take %u MiB.", need.buffers, need.ample_mib);
+	because(out, "%u packet buffers and the tables take %u MiB.",
+		need.buffers + need.deep_buffers, need.ample_mib);
 	fprintf(out, "memory = %u\n", mib);
 	write_hugepages(
 		machine, choice, wish->keeps_memory ? wish->kept->dataplane.memory : mib, out);

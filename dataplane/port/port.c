@@ -35,7 +35,8 @@
 #include <unistd.h>
 
 static_assert(FOOTPRINT_XDP_QUEUE == PORT_FRAMES + PORT_FRAMES_DRIVER + 512 &&
-		      FOOTPRINT_OTHER_QUEUE == 2 * PORT_DESCRIPTORS + 256,
+		      FOOTPRINT_OTHER_QUEUE == 2 * PORT_DESCRIPTORS + 256 &&
+		      FOOTPRINT_DEEP_RING == PORT_DESCRIPTORS_DEEP - PORT_DESCRIPTORS,
 	"the pool has the buffers that a queue holds");
 
 static const char *const type_names[] = {
@@ -66,7 +67,7 @@ static void make_memif(struct port *port, char arguments[static PORT_ARGUMENTS_S
 	if (port->config->memif_server && listener_is_stale(port->config->target))
 		unlink(port->config->target);
 	snprintf(arguments, PORT_ARGUMENTS_SIZE,
-		"role=%s,id=%u,socket=%s,socket-abstract=no,bsize=2048,rsize=10",
+		"role=%s,id=%u,socket=%s,socket-abstract=no,bsize=2048,rsize=12",
 		port->config->memif_server ? "server" : "client", port->config->memif_id,
 		port->config->target);
 }
@@ -250,6 +251,8 @@ static int set_up_queues(struct port *port, char error[static PORT_ERROR_SIZE])
 	const bool af_xdp = port->config->type == CONFIG_PORT_AF_XDP;
 	uint16_t receive = af_xdp ? PORT_FRAMES_DRIVER : PORT_DESCRIPTORS;
 	uint16_t transmit = PORT_DESCRIPTORS;
+	if (port->deep_rings)
+		receive = PORT_DESCRIPTORS_DEEP;
 	if (strcmp(port->driver, "net_vmxnet3") == 0)
 		receive /= 2; // it fills two rings of this size
 	int result = rte_eth_dev_adjust_nb_rx_tx_desc(port->id, &receive, &transmit);

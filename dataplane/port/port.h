@@ -29,6 +29,8 @@ enum {
 	PORT_NAME_SIZE = 64,
 	PORT_QUEUES_MAX = INTERFACE_XDP_QUEUES_MAX,
 	PORT_DESCRIPTORS = 1024,
+	// A deep receive ring lasts 3 ms at 1.2 M packets/s, while the worker is interrupted.
+	PORT_DESCRIPTORS_DEEP = 4096,
 	PORT_MTU_MAX = 10000, // of a pci port. mlx5 reports 65,535, which no buffer holds
 };
 
@@ -59,6 +61,7 @@ struct port {
 	int interface_index;       // ifindex of kernel_interface when the port was made; 0: none
 	int tap_index;             // ifindex of the port's TAP, whose name may change; 0: none
 	bool sleeps;               // the port's workers may sleep, so its queues need interrupts
+	bool deep_rings;           // the pools have buffers for PORT_DESCRIPTORS_DEEP
 	bool may_lock;             // the process has CAP_IPC_LOCK
 	// True if the process lacks the capabilities to attach the BPF steering program to tc.
 	bool without_program;

@@ -38,6 +38,12 @@ static void group_workers(struct dataplane *dataplane, bool each, bool scrubbed)
 	}
 }
 
+static unsigned queue_buffers(const struct port *port)
+{
+	return footprint_queue_buffers(port->config->type) +
+	       (port->deep_rings ? FOOTPRINT_DEEP_RING : 0u);
+}
+
 // What an lcore is to make.
 struct order {
 	unsigned lcore, count, flags;
@@ -62,8 +68,7 @@ static void write_orders(
 	for (unsigned p = 0; p < dataplane->port_count; p++) {
 		const struct port *port = &dataplane->ports[p];
 		for (uint16_t q = 0; q < port->pooled_queues; q++)
-			orders[buffers->pool_of[port->queue_owner[q]]].count +=
-				footprint_queue_buffers(port->config->type);
+			orders[buffers->pool_of[port->queue_owner[q]]].count += queue_buffers(port);
 	}
 }
 
@@ -94,6 +99,13 @@ static bool make_all(struct dataplane *dataplane, const struct footprint *need, 
 			port->pools[q] = buffers->pools[buffers->pool_of[port->queue_owner[q]]];
 	}
 	return true;
+}
+
+static void choose_rings(struct dataplane *dataplane, bool deep)
+{
+	for (unsigned p = 0; p < dataplane->port_count; p++)
+		dataplane->ports[p].deep_rings =
+			deep && dataplane->ports[p].config->type == CONFIG_PORT_PCI;
 }
 
 static void warn_of_copies(struct dataplane *dataplane, unsigned ample_mib)
@@ -144,7 +156,8 @@ int buffers_make(struct dataplane *dataplane, char error[static PORT_ERROR_SIZE]
 	const unsigned flags =
 		(ports_include(dataplane, CONFIG_PORT_PCI) ? POOL_PHYSICAL | POOL_SCRUBBED : 0) |
 		(ports_include(dataplane, CONFIG_PORT_AF_XDP) ? POOL_ONE_PIECE | POOL_SCRUBBED : 0);
-	// Pages must not take what the tables need.
+	// Deep rings and pages must not take what the tables need.
+	choose_rings(dataplane, need.deep_buffers > 0 && memory >= need.ample_mib);
 	const bool paged = need.cards && memory >= need.ample_mib &&
 			   make_all(dataplane, &need, flags | POOL_PAGED);
 	if (paged || make_all(dataplane, &need, flags)) {
@@ -171,8 +184,7 @@ bool buffers_suffice(const struct port *port)
 		unsigned queues = 0;
 		for (uint16_t other = 0; other < port->pooled_queues; other++)
 			queues += port->pools[other] == port->pools[q];
-		if (rte_mempool_avail_count(port->pools[q]) <
-			queues * footprint_queue_buffers(port->config->type))
+		if (rte_mempool_avail_count(port->pools[q]) < queues * queue_buffers(port))
 			return false;
 	}
 	return true;

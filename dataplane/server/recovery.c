@@ -47,6 +47,7 @@ static int open_again(
 	if (result)
 		return result;
 	port->pooled_queues = before.pooled_queues;
+	port->deep_rings = before.deep_rings;
 	memcpy(port->pools, before.pools, sizeof(port->pools));
 	port->queues = (uint16_t)RTE_MIN(port->queues, port->pooled_queues);
 	if (before.mtu <= port->mtu_max)

@@ -116,14 +116,17 @@ struct footprint footprint_of(const struct config *config, const struct footprin
 	const unsigned workers = config->dataplane.workers;
 	struct footprint out = {.room = HEADROOM + FRAME_MIN,
 		.buffers = workers * footprint_worker_buffers(workers)};
-	unsigned xdp_queues = 0;
+	unsigned xdp_queues = 0, pci_queues = 0;
 	for (unsigned i = 0; i < config->dataplane.port_count; i++) {
 		const unsigned room = room_of(&ports[i]);
 		out.buffers += ports[i].queues * footprint_queue_buffers(ports[i].type);
 		xdp_queues += ports[i].type == CONFIG_PORT_AF_XDP ? ports[i].queues : 0;
+		pci_queues += ports[i].type == CONFIG_PORT_PCI ? ports[i].queues : 0;
 		out.room = room > out.room ? room : out.room;
 		out.cards |= ports[i].card;
 	}
+	if (xdp_queues == 0 && out.room == HEADROOM + FRAME_MIN)
+		out.deep_buffers = pci_queues * FOOTPRINT_DEEP_RING;
 	out.pool_for_each_worker = xdp_queues > FOOTPRINT_XDP_QUEUES_SHARED;
 	const unsigned pools = out.pool_for_each_worker ? workers : 1;
 	const uint64_t further_pools = (uint64_t)(pools - 1) * POOL;
@@ -135,6 +138,6 @@ struct footprint footprint_of(const struct config *config, const struct footprin
 	out.least_mib =
 		in_mib(tables_of(config, 1) + further_pools + out.buffers * (dense + place));
 	out.ample_mib = in_mib(tables_of(config, LEASES_OF_CLIENT) + further_pools +
-			       out.buffers * (roomy + place));
+			       (out.buffers + out.deep_buffers) * (roomy + place));
 	return out;
 }

@@ -17,6 +17,7 @@
 enum {
 	FOOTPRINT_XDP_QUEUE = 6400,   // packet buffers per AF_XDP queue, for RX and TX together
 	FOOTPRINT_OTHER_QUEUE = 2304, // packet buffers per queue of a port that is not AF_XDP
+	FOOTPRINT_DEEP_RING = 3072,   // further buffers of a pci queue with a deep receive ring
 	// Packet buffers per worker, for packets that wait for ARP or ND, or that are queued to or
 	// from the main thread or the kernel.
 	FOOTPRINT_WORKER = 2432,
@@ -40,16 +41,18 @@ struct footprint_port {
 };
 
 struct footprint {
-	unsigned buffers;
+	unsigned buffers;      // the least
+	unsigned deep_buffers; // further ones, for deep receive rings
 	bool pool_for_each_worker;
 	unsigned room; // bytes of each buffer's data area, including its headroom
 	// True if at least one port uses AF_XDP on a NIC, where zero copy may be possible.
 	bool cards;
 	unsigned least_mib; // the least memory that works, in MiB
-	// The recommended memory in MiB. It exceeds the minimum in two ways:
+	// The recommended memory in MiB. It exceeds the minimum in three ways:
 	//
 	// - Each registered client gets three leases (records of where to reach it), not one.
 	// - With AF_XDP on a NIC, each packet buffer gets a whole page, as zero copy needs.
+	// - Without AF_XDP and jumbo frames, each queue of a pci port gets a deep receive ring.
 	unsigned ample_mib;
 };
 

@@ -71,9 +71,14 @@ static int wait_for_peer(const struct memif_port *port)
 	return -ETIMEDOUT;
 }
 
-static struct rte_mempool *make_pool(const char *name, unsigned queues)
+static unsigned ring_of(const struct memif_port_options *o)
 {
-	return rte_pktmbuf_pool_create(name, BUFFERS + (queues - 1) * 4 * MEMIF_PORT_RING, CACHE, 0,
+	return o->deep_rings ? MEMIF_PORT_DEEP_RING : MEMIF_PORT_RING;
+}
+
+static struct rte_mempool *make_pool(const char *name, const struct memif_port_options *o)
+{
+	return rte_pktmbuf_pool_create(name, BUFFERS + (o->queues - 1) * 4 * ring_of(o), CACHE, 0,
 		RTE_MBUF_DEFAULT_BUF_SIZE, SOCKET_ID_ANY);
 }
 
@@ -86,15 +91,15 @@ int memif_port_open(struct memif_port *port, const struct memif_port_options *o,
 		return error;
 	*port = (struct memif_port){.queues = (uint16_t)o->queues};
 	*what = "packet buffers";
-	port->transmit_pool = make_pool("transmit", o->queues);
-	port->receive_pool = make_pool("receive", o->queues);
+	port->transmit_pool = make_pool("transmit", o);
+	port->receive_pool = make_pool("receive", o);
 	if (port->transmit_pool == NULL || port->receive_pool == NULL)
 		return -rte_errno;
 	rte_mempool_obj_iter(port->transmit_pool, blank, NULL);
 	*what = "making the memif port";
 	snprintf(arguments, sizeof(arguments),
-		"role=%s,id=%u,socket=%s,socket-abstract=no,bsize=2048,rsize=10%s",
-		o->server ? "server" : "client", o->id, o->socket,
+		"role=%s,id=%u,socket=%s,socket-abstract=no,bsize=2048,rsize=%u%s",
+		o->server ? "server" : "client", o->id, o->socket, rte_log2_u32(ring_of(o)),
 		o->zero_copy && !o->server ? ",zero-copy=yes" : "");
 	error = rte_eal_hotplug_add("vdev", "net_memif0", arguments);
 	if (error == 0)

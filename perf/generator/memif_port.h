@@ -16,7 +16,8 @@
 enum {
 	MEMIF_PORT_BURST = 64,
 	MEMIF_PORT_WRITTEN = 64,
-	MEMIF_PORT_RING = 1024, // what the relay's memif ports have
+	MEMIF_PORT_RING = 1024,
+	MEMIF_PORT_DEEP_RING = 4096, // as deep as the relay makes a NIC's receive ring
 	MEMIF_PORT_QUEUES_MAX = 16,
 };
 
@@ -24,6 +25,7 @@ struct memif_port_options {
 	const char *socket; // path
 	unsigned id, queues, core;
 	bool server;
+	bool deep_rings; // client only: a client chooses the size of both ends' rings
 	bool zero_copy;  // client only: the peer reads and writes our buffers
 	unsigned memory; // MiB of hugepages; 0: ordinary memory
 };

@@ -27,6 +27,7 @@ def begin_call():
 
 
 with nic_lab.Relay("ice", 1, (4,), memory=128) as relay:
+    assert "a receive ring of 4096 buffers" in relay.log(), relay.log()
     calls = begin_call(), begin_call()
     for name, gap in old_packets.FOLLOWING.items():
         lab.check(f"then {name}")(lambda gap=gap: old_packets.check(

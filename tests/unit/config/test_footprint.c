@@ -93,6 +93,22 @@ static void only_cards_get_a_page_for_each_buffer(void **state)
 	config_free(config);
 }
 
+static void deep_rings_do_not_raise_the_least_memory(void **state)
+{
+	(void)state;
+	struct config *config = config_usual();
+	config->dataplane.port_count = 1;
+	struct footprint_port port = {.type = CONFIG_PORT_TAP, .queues = 10, .mtu = 1500};
+	const struct footprint shallow = footprint_of(config, &port);
+	port.type = CONFIG_PORT_PCI;
+	const struct footprint deep = footprint_of(config, &port);
+	assert_int_equal(deep.least_mib, shallow.least_mib);
+	assert_in_range(deep.ample_mib - shallow.ample_mib, 70, 80);
+	port.mtu = 9000;
+	assert_int_equal(footprint_of(config, &port).deep_buffers, 0);
+	config_free(config);
+}
+
 // Two uplinks with a queue for each worker.
 static struct footprint of_workers(unsigned workers)
 {
@@ -120,6 +136,7 @@ int main(void)
 		cmocka_unit_test(the_tables_take_what_the_formula_says),
 		cmocka_unit_test(buffers_grow_with_the_queues_and_not_with_their_square),
 		cmocka_unit_test(only_cards_get_a_page_for_each_buffer),
+		cmocka_unit_test(deep_rings_do_not_raise_the_least_memory),
 	};
 	dpdk_env_start();
 	return cmocka_run_group_tests(tests, NULL, NULL);
