@@ -6,16 +6,30 @@ the worker's cache. Short packets of another call follow: none, a few, or as man
 """
 import contextlib
 import multiprocessing
+import socket
 import time
+import typing
 
 import lab
+import turn_client
 from search import Search
 
 MARK = b"\x7fOLD-PACKET"
-LONG, SHORT = MARK * 100, bytes(20)
+LONG, SHORT = MARK * 100, b"short"
 BUSY, PERIOD = 8192, 0.5  # as in dataplane/worker/launder.h
 SEARCH = Search([], {"a packet of the call": MARK})
-FOLLOWING = {"silence": None, "50 short packets a second": 0.02, "short packets at full rate": 0}  # seconds between two
+FOLLOWING = {"silence": None, "ten short packets a second": 0.1, "short packets at full rate": 0}  # seconds between two
+
+
+class Call(typing.NamedTuple):
+    client: turn_client.Client
+    peer: socket.socket
+
+
+def begin_call(client, peer):
+    lab.expect("Allocate", client.allocate().code, 0)
+    lab.expect("CreatePermission", client.permit(lab.endpoint(peer)).code, 0)
+    return Call(client, peer)
 
 
 def send(peer, relayed, payload, gap):
@@ -28,7 +42,7 @@ def send(peer, relayed, payload, gap):
 
 @contextlib.contextmanager
 def sending(call, payload, gap):
-    sender = multiprocessing.get_context("fork").Process(target=send, args=(*call, payload, gap), daemon=True)
+    sender = multiprocessing.get_context("fork").Process(target=send, args=(call.peer, call.client.relayed[0], payload, gap), daemon=True)
     if gap is not None:
         sender.start()
     try:
@@ -49,8 +63,17 @@ def fill_the_rings(received):
     print("        this machine is too slow to keep the queue busy, so its ring may have had only clean buffers")
 
 
+def check_padding(client):
+    """The first short packets were relayed in buffers that long ones had left. Their Data indications end with padding."""
+    data = lab.receive(client.sock, lab.patient(3))[0]
+    assert data, "no short packet has arrived"
+    while data:
+        lab.expect("the end of a Data indication", data[-8:], SHORT + bytes(3))
+        data = lab.receive(client.sock, 0.01)[0]
+
+
 def check(pid, received, calls, gap):
-    """calls: two of (a peer's socket, the relayed address). received() counts the packets that the dataplane has taken."""
+    """Takes two calls. received() counts the packets that the dataplane has relayed."""
     def found():
         return SEARCH.in_memory(pid)[0]
 
@@ -58,4 +81,6 @@ def check(pid, received, calls, gap):
         lab.wait_for(found, 30, "the search to find packets while they come")
         fill_the_rings(received)
     with sending(calls[1], SHORT, gap):
-        lab.wait_for(lambda: not found(), 15, lambda: "no trace of the call:\n" + "\n".join(found()[:5]))
+        lab.wait_for(lambda: not found(), 4, lambda: "no trace of the call:\n" + "\n".join(found()[:5]))
+    if gap is not None:
+        check_padding(calls[1].client)

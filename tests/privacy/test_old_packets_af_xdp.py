@@ -14,10 +14,7 @@ lab.enter(port="af_xdp", workers=1)
 
 
 def begin_call():
-    client, peer = lab.client(), lab.udp("peer", lab.PEER4)
-    lab.expect("Allocate", client.allocate().code, 0)
-    lab.expect("CreatePermission", client.permit(lab.endpoint(peer)).code, 0)
-    return peer, client.relayed[0]
+    return old_packets.begin_call(lab.client(), lab.udp("peer", lab.PEER4))
 
 
 def relayed():

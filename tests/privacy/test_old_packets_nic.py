@@ -20,16 +20,12 @@ DRAW = random.Random(1)
 
 def begin_call():
     client, peer = turn_client.Client(nic_lab.host(4, DRAW), (nic_lab.LISTEN[4], 3478)), nic_lab.host(4, DRAW)
-    relay.callback(client.close)
-    lab.expect("Allocate", client.allocate().code, 0)
-    lab.expect("CreatePermission", client.permit(lab.endpoint(peer)).code, 0)
-    return peer, client.relayed[0]
+    return old_packets.begin_call(client, peer)
 
 
 with nic_lab.Relay("ice", 1, (4,), memory=128) as relay:
     assert "a receive ring of 4096 buffers" in relay.log(), relay.log()
-    calls = begin_call(), begin_call()
     for name, gap in old_packets.FOLLOWING.items():
         lab.check(f"then {name}")(lambda gap=gap: old_packets.check(
-            relay.dataplane.pid, lambda: sum(relay.counters("tx_packets")), calls, gap))
+            relay.dataplane.pid, lambda: sum(relay.counters("tx_packets")), (begin_call(), begin_call()), gap))
     lab.run_checks()
