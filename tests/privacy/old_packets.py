@@ -32,17 +32,17 @@ def begin_call(client, peer):
     return Call(client, peer)
 
 
-def send(peer, relayed, payload, gap):
+def send(call, payload, gap):
     end = time.monotonic() + 100
     while time.monotonic() < end:
-        peer.sendto(payload, relayed)
+        call.peer.sendto(payload, call.client.relayed[0])
         if gap:
             time.sleep(gap)
 
 
 @contextlib.contextmanager
 def sending(call, payload, gap):
-    sender = multiprocessing.get_context("fork").Process(target=send, args=(call.peer, call.client.relayed[0], payload, gap), daemon=True)
+    sender = multiprocessing.get_context("fork").Process(target=send, args=(call, payload, gap), daemon=True)
     if gap is not None:
         sender.start()
     try:
