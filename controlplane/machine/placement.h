@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Chooses the CPUs of the dataplane's threads, for proposal.c. It does no I/O.
+// Chooses the CPUs of the dataplane's threads, for choice_resources.c. It does no I/O.
 //
 // The choice follows from three properties of the dataplane:
 // - The shared tables lie on the NUMA node of the main thread, and so do the packet buffers of the
