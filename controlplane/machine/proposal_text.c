@@ -198,8 +198,8 @@ static void write_memory(const struct machine *machine, const struct proposal_wi
 	const struct choice *choice, FILE *out)
 {
 	const unsigned mib = choice->memory_mib;
-	because(out, "%u packet buffers and the tables take %u MiB.", choice->need.buffers + need.deep_buffers,
-		choice->need.ample_mib);
+	because(out, "%u packet buffers and the tables take %u MiB.",
+		choice->need.buffers + choice->need.deep_buffers, choice->need.ample_mib);
 	fprintf(out, "memory = %u\n", mib);
 	write_hugepages(
 		machine, choice, wish->keeps_memory ? wish->kept->dataplane.memory : mib, out);
