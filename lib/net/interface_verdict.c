@@ -57,7 +57,9 @@ static void judge_frames(const struct interface_facts *facts, struct interface_v
 	else if (facts->hardware != ARPHRD_ETHER)
 		judge(verdict, INTERFACE_REFUSED,
 			"it has no Ethernet frames (tun, WireGuard, PPP and IP tunnels have none), "
-			"so neither af_xdp nor af_packet can use it; name an Ethernet interface");
+			"so neither af_xdp nor af_packet can use it; name an Ethernet interface, "
+			"or set "
+			"port = socket");
 }
 
 // Returns why the relay cannot send by the members of a bond in this mode, or NULL.
