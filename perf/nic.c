@@ -118,9 +118,11 @@ static void measure(struct nic *nic)
 static void open_nic(struct nic *nic, bool has_browsers, unsigned count, bool wipes)
 {
 	static struct carrier carrier = {.seed = 1, .family = NET_IPV4, .divisor = 1};
-	if (pool_create(POOL, RTE_MBUF_DEFAULT_BUF_SIZE, wipes ? POOL_SCRUBBED : 0, &nic->pool) ||
-		rte_mempool_get_bulk(nic->pool, (void **)nic->posted, POSTED))
+	struct rte_mempool *pool;
+	if (pool_create(POOL, RTE_MBUF_DEFAULT_BUF_SIZE, wipes ? POOL_SCRUBBED : 0, &pool) ||
+		rte_mempool_get_bulk(pool, (void **)nic->posted, POSTED))
 		fail("no packet buffers", NULL);
+	nic->pool = pool;
 	if (has_browsers) {
 		ciphers_open(1);
 		world_open_carrier(&nic->world, WORLD_EMPTY, &carrier, 1, 2 * count, nic->pool);
