@@ -2,7 +2,6 @@
 // See room_copy.h. The copies of one frame are a pass of their own, and leave by the usual exits.
 #include "dataplane/stage/room_copy.h"
 
-#include "dataplane/port/scrub.h"
 #include "dataplane/stage/deliver.h"
 #include "dataplane/stage/meter.h"
 #include "dataplane/stage/relay_usual.h"
@@ -322,8 +321,6 @@ static void fan_out(struct pass *copies, const struct room *room, uint32_t recei
 			send_other(copies, i, &original, to.handle);
 		}
 	}
-	if (scrub_is_attached(worker->pool)) // else each copy costs the wipe of a whole buffer
-		scrub_note(copies->out, copies->out_count);
 	if (copies->seal.count > 0)
 		stage_trunk_seal(copies);
 	stage_transmit(copies);
