@@ -28,7 +28,9 @@ static uint16_t note_offer(
 static bool read_counter(struct nic_stall *stall, uint16_t id)
 {
 	struct rte_eth_stats stats;
-	if (rte_eth_stats_get(id, &stats) != 0 || stats.opackets == stall->sent)
+	if (rte_eth_stats_get(id, &stats) != 0)
+		stall->rests = NIC_STALL_RESTS;
+	if (stall->rests > 0 || stats.opackets == stall->sent)
 		return false;
 	stall->sent = stats.opackets;
 	return true;
@@ -64,11 +66,13 @@ static bool lacks_firmware(const char *driver, const struct rte_eth_link *link)
 static enum nic_stall_verdict suspect(struct nic_stall *stall, uint16_t id, const char *driver)
 {
 	struct rte_eth_link link;
+	if (stall->rests > 0 && --stall->rests > 0)
+		return NIC_STALL_NONE;
 	stall->offers += atomic_exchange(&offered[id], false);
 	const bool moved = read_counter(stall, id);
 	if (moved)
 		stall->history = (struct nic_stall_history){.counts = true};
-	if (rte_eth_link_get_nowait(id, &link) != 0)
+	if (stall->rests > 0 || rte_eth_link_get_nowait(id, &link) != 0)
 		return NIC_STALL_NONE;
 	if (lacks_firmware(driver, &link))
 		return NIC_STALL_NO_FIRMWARE;

@@ -26,6 +26,9 @@ enum {
 	// Looks that must have found new packets. A NIC may drop a single one for a good reason.
 	NIC_STALL_OFFERS = 2,
 	NIC_STALL_STRIKES_MAX = 7,
+	// Looks that are left out after the driver could not read the counter. iavf asks its host
+	// for it, and waits 2 s for an answer. The NIC may well forward meanwhile.
+	NIC_STALL_RESTS = 60,
 };
 
 enum nic_stall_verdict {
@@ -44,6 +47,7 @@ struct nic_stall {
 	const struct rte_eth_rxtx_callback *callbacks[INTERFACE_XDP_QUEUES_MAX];
 	uint64_t sent;          // the counter at the last look
 	unsigned looks, offers; // without progress: looks that count; looks with new packets
+	unsigned rests;         // looks that are still to be left out
 	struct nic_stall_history history;
 };
 

@@ -18,6 +18,8 @@ enum { ID = 3, LONG = 2000 };
 static struct nic_stall stall;
 static rte_tx_callback_fn before_burst;
 static uint64_t sent;
+static bool is_unreadable;
+static unsigned reads;
 static struct rte_eth_link nic_link;
 static const char *driver;
 
@@ -35,7 +37,8 @@ int __wrap_rte_eth_stats_get(uint16_t id, struct rte_eth_stats *out)
 {
 	assert_int_equal(id, ID);
 	*out = (struct rte_eth_stats){.opackets = sent};
-	return 0;
+	reads++;
+	return is_unreadable ? -EIO : 0;
 }
 
 __typeof__(rte_eth_link_get_nowait) __wrap_rte_eth_link_get_nowait;
@@ -134,9 +137,22 @@ static void ice_without_firmware_differs_from_ice_without_a_cable(void **state)
 	assert_int_equal(look(LONG, IDLE), 5);
 }
 
+static void a_counter_that_cannot_be_read_proves_nothing(void **state)
+{
+	(void)state;
+	assert_int_equal(look(1, SENT), 0);
+	is_unreadable = true;
+	reads = 0;
+	assert_int_equal(look(10 * NIC_STALL_RESTS, STUCK), 0);
+	assert_int_equal(reads, 10);
+	is_unreadable = false;
+	assert_in_range(look(LONG, STUCK), 1, NIC_STALL_RESTS);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup(a_counter_that_cannot_be_read_proves_nothing, open_port),
 		cmocka_unit_test_setup(a_few_stuck_packets_are_enough_but_one_is_not, open_port),
 		cmocka_unit_test_setup(short_pauses_do_not_add_up, open_port),
 		cmocka_unit_test_setup(a_link_that_is_down_is_no_stall, open_port),
