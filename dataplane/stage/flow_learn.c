@@ -145,7 +145,8 @@ static const struct flow *find(const struct pass *pass, unsigned n)
 
 static bool learn(struct pass *pass, unsigned at, struct leg *leg)
 {
-	if (!(pass->flows.left >> at & 1))
+	// A hairpinned packet leaves after all others of its burst, so those behind it follow it.
+	if (!(pass->flows.left >> at & 1) || (leg->to_own && pass->hairpin_count > 0))
 		return false;
 	struct mappings *m = pass->burst.worker->mappings;
 	const unsigned n = pass->flows.place[at];

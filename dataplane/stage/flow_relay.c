@@ -321,16 +321,18 @@ static __attribute__((noinline)) void leave(struct pass *pass, unsigned n)
 	parse_leave(pass, at, key_family(flows->search.packet[n].key.rest));
 }
 
-// Takes a packet that is near a bandwidth limit.
-static __attribute__((noinline)) void relay_judged(struct pass *pass, unsigned n)
+// Takes a packet that is near a bandwidth limit. Returns false if it is left to the general path.
+static __attribute__((noinline)) bool relay_judged(struct pass *pass, unsigned n)
 {
 	const struct flow *flow = pass->flows.search.line[n];
 	const struct flow_pair *pair =
 		flow_is_pair(flow) ? flow_pair_of(&pass->burst.worker->mappings->flows, flow)
 				   : NULL;
 	pass->flows.search.pairs &= ~(1ull << n);
-	if (!flow_is_usable(pass, flow, pair) || !flow_relay_one(pass, n, flow, pair))
-		leave(pass, n);
+	if (flow_is_usable(pass, flow, pair) && flow_relay_one(pass, n, flow, pair))
+		return true;
+	leave(pass, n);
+	return false;
 }
 
 // Compares the peers of the Send indications. Only a client's FINGERPRINT is worth its CRC.
@@ -371,7 +373,8 @@ static inline __attribute__((always_inline)) void check_pairs(struct pass *pass,
 
 // What a burst has relayed in one direction.
 struct relayed {
-	uint64_t sum; // packets << 32 | bytes
+	uint64_t sum;    // packets << 32 | bytes
+	uint64_t judged; // further packets, which relay_judged has counted and charged
 	struct meter_charge charges[BURST_MAX];
 };
 
@@ -438,7 +441,7 @@ static inline __attribute__((always_inline)) void relay_all(
 			if (__builtin_expect(p->marks & FLOW_JUDGE || !meters_are_far_below_limits(
 									      pass->meters, slot),
 				    0)) {
-				relay_judged(pass, (unsigned)n);
+				relayed[p->direction].judged += relay_judged(pass, (unsigned)n);
 				continue;
 			}
 		}
@@ -473,13 +476,21 @@ static __attribute__((noinline)) void offer(const struct pass *pass)
 	}
 }
 
+static void count_stage(
+	struct worker *worker, enum stats_stage stage, uint64_t packets, uint64_t cycles)
+{
+	worker->stats.stage[stage].packets += packets;
+	worker->stats.stage[stage].cycles += cycles;
+}
+
 uint64_t stage_flows(struct pass *pass, uint64_t start)
 {
 	struct worker *worker = pass->burst.worker;
 	const unsigned all = (unsigned)pass->flows.search.count;
-	const uint64_t before = worker->stats.event[EVENT_relayed_to_peer_packets];
+
 	struct relayed relayed[API_DIRECTIONS];
-	relayed[API_TO_PEER].sum = relayed[API_TO_CLIENT].sum = 0;
+	for (enum api_direction d = 0; d < API_DIRECTIONS; d++)
+		relayed[d].sum = relayed[d].judged = 0;
 	flow_cache_fetch(&worker->mappings->flows, &pass->flows.search);
 	start = pass_count(worker, STAGE_look_up, 0, start);
 	if (pass->meters != NULL) {
@@ -490,15 +501,12 @@ uint64_t stage_flows(struct pass *pass, uint64_t start)
 	}
 	if (pass_offers_channels(pass))
 		offer(pass);
-	// The general path counts the others. The two directions share the cycles by their packets.
-	const unsigned served = all - (unsigned)__builtin_popcountll(pass->flows.left);
-	const uint64_t to_peer = worker->stats.event[EVENT_relayed_to_peer_packets] - before;
-	const uint64_t now = tsc_now();
-	const uint64_t to_peer_cycles = (uint32_t)(now - start) / all * to_peer;
-	worker->stats.stage[STAGE_look_up].packets += served;
-	worker->stats.stage[STAGE_client_to_peer].packets += to_peer;
-	worker->stats.stage[STAGE_client_to_peer].cycles += to_peer_cycles;
-	worker->stats.stage[STAGE_peer_to_client].packets += served - to_peer;
-	worker->stats.stage[STAGE_peer_to_client].cycles += now - start - to_peer_cycles;
+	// The packets share the cycles equally. Those that were left have only been looked up.
+	const uint64_t now = tsc_now(), each = (uint32_t)(now - start) / all;
+	const uint64_t served = all - (unsigned)__builtin_popcountll(pass->flows.left);
+	const uint64_t to_peer = (relayed[API_TO_PEER].sum >> 32) + relayed[API_TO_PEER].judged;
+	count_stage(worker, STAGE_client_to_peer, to_peer, each * to_peer);
+	count_stage(worker, STAGE_peer_to_client, served - to_peer, each * (served - to_peer));
+	count_stage(worker, STAGE_look_up, served, now - start - each * served);
 	return now;
 }

@@ -8,6 +8,8 @@
 
 #include <errno.h>
 
+enum { HUGEPAGE = 2 << 20, FIRST_ENTRIES = HUGEPAGE / sizeof(struct flow) };
+
 // ---- memory ----
 
 int flow_cache_open(struct flow_cache *cache, uint32_t capacity)
@@ -25,6 +27,21 @@ int flow_cache_open(struct flow_cache *cache, uint32_t capacity)
 	};
 	randombytes_buf(&cache->key, sizeof(cache->key));
 	return cache->table.buckets && cache->flows && cache->pairs && cache->links ? 0 : -ENOMEM;
+}
+
+static void prefault(void *memory, size_t size)
+{
+	for (size_t at = 0; at < size; at += HUGEPAGE / 2)
+		((volatile uint8_t *)memory)[at] = ((volatile uint8_t *)memory)[at];
+}
+
+void flow_cache_prefault(struct flow_cache *cache)
+{
+	const size_t entries = cache->size < FIRST_ENTRIES ? cache->size : FIRST_ENTRIES;
+	prefault(
+		cache->table.buckets, ((size_t)cache->table.mask + 1) * sizeof(struct flow_bucket));
+	prefault(cache->flows, entries * sizeof(struct flow));
+	prefault(cache->pairs, entries * sizeof(struct flow_pair));
 }
 
 static void wipe(struct flow_cache *cache, uint32_t index)

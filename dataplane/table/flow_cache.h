@@ -150,6 +150,10 @@ int flow_cache_open(struct flow_cache *cache, uint32_t capacity);
 // Wipes and frees it. A zeroed cache is fine.
 void flow_cache_close(struct flow_cache *cache);
 
+// Takes the pages that the first 32,000 entries need. The kernel may have to compact memory for a
+// hugepage, so the worker calls this before its first packet. The pages are then on its NUMA node.
+void flow_cache_prefault(struct flow_cache *cache);
+
 // Hashes a burst's keys, and brings their likely entries from memory. The steps are those of
 // lookup.h.
 void flow_cache_fetch(const struct flow_cache *cache, struct flow_search *search);

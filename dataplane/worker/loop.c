@@ -243,6 +243,7 @@ int worker_run(void *argument)
 	struct worker *worker = argument;
 	struct worker_machine *machine = worker->machine;
 	uint64_t last = tsc_now(), next_expiry = last;
+	flow_cache_prefault(&worker->mappings->flows);
 	prctl(PR_SET_TIMERSLACK, 1000ul);
 	real_time_begin(&machine->rest.real_time);
 	while (!atomic_load_explicit(machine->stop, memory_order_relaxed)) {

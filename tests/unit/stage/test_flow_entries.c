@@ -198,6 +198,20 @@ static void no_packet_overtakes_one_that_is_fragmented(void **state)
 	assert_int_equal(seen_at(4).h.payload_length, 40);
 }
 
+static void no_packet_overtakes_one_that_is_hairpinned(void **state)
+{
+	(void)state;
+	const uint16_t own = relayed_of_id(0, ALICE).port;
+	world_link(0, 1000, true);
+	run_on(0, send_to(world_server[0], own, 20));
+	world_clear();
+	struct rte_mbuf *mbufs[] = {
+		send_to(world_server[0], own, 1200), send_to(world_server[0], own, 20)};
+	pipeline_run(&world.workers[0], 0, mbufs, RTE_DIM(mbufs), world.now);
+	assert_int_equal(world.frame_count, 3);
+	assert_int_equal(seen_at(2).h.payload_length, 36 + 20);
+}
+
 // Her address and port by TLS are another client's than by UDP.
 static void an_entry_serves_only_the_way_that_made_it(void **state)
 {
@@ -277,6 +291,7 @@ int main(void)
 		WITH_A_CALL(a_full_cache_still_relays),
 		WITH_A_CALL(peers_with_one_hash_stay_apart),
 		WITH_A_CALL(no_packet_overtakes_one_that_is_fragmented),
+		WITH_A_CALL(no_packet_overtakes_one_that_is_hairpinned),
 		WITH_A_CALL(an_entry_serves_only_the_way_that_made_it),
 		WITH_A_CALL(a_receiver_that_is_changing_gets_packets_by_its_own_worker),
 #ifdef SINGLE_STEP
