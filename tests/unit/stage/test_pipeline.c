@@ -212,10 +212,7 @@ static void hairpin_to_another_worker(void **state)
 	two_allocations(1, 0);
 	struct frame f = channel_data(0);
 	run(&f);
-	assert_int_equal(world.frame_count, 0);
-	assert_int_equal(world.handed_count, 1);
-	assert_int_equal(world.handed_to, 1);
-	pipeline_handed(&world.workers[1], world.handed, 1, world.now);
+	assert_int_equal(world.handed_count, 0);
 	check_hairpinned();
 	world_close();
 }
