@@ -17,7 +17,7 @@ struct leg {
 	struct datagram packet; // its addresses and ports
 	struct hop_cache cache;
 	enum flow_framing framing;
-	uint16_t middle; // as in struct flow
+	uint16_t middle; // as in struct flow_entry
 	uint8_t listen;  // the index of its source
 	bool to_own;     // the destination is an address of this machine
 	uint32_t slot, session, deadline;
@@ -79,8 +79,8 @@ static unsigned header_length(enum flow_framing framing)
 }
 
 // Works out the entry of the n-th of pass->flows. Returns false if it can have none now.
-static bool make(
-	struct pass *pass, unsigned n, struct leg *leg, struct flow *flow, struct flow_pair *pair)
+static bool make(struct pass *pass, unsigned n, struct leg *leg, struct flow_entry *flow,
+	struct flow_pair *pair)
 {
 	struct worker *worker = pass->burst.worker;
 	const struct flow_key *key = &pass->flows.search.packet[n].key;
@@ -97,7 +97,7 @@ static bool make(
 		header_length(flow_key_framing(key)));
 	const uint64_t comes = relay_side_sum(d->source, d->destination, d->family,
 		(unsigned)d->source_port + d->destination_port, header_length(leg->framing));
-	*flow = (struct flow){
+	*flow = (struct flow_entry){
 		.source = {key->source[0], key->source[1]},
 		.rest = key->rest,
 		.deadline = leg->deadline,
@@ -126,7 +126,7 @@ static bool make(
 
 // Finds the entry of the n-th of pass->flows, or returns NULL. An earlier packet of the burst may
 // have made it, or another flow may share its signature.
-static const struct flow *find(const struct pass *pass, unsigned n)
+static const struct flow_entry *find(const struct pass *pass, unsigned n)
 {
 	const struct flow_cache *cache = &pass->burst.worker->mappings->flows;
 	const struct flow_key *key = &pass->flows.search.packet[n].key;
@@ -134,7 +134,7 @@ static const struct flow *find(const struct pass *pass, unsigned n)
 	for (unsigned i = flow_table_candidates(
 		     &cache->table, pass->flows.search.hash[n], candidates);
 		i-- > 0;) {
-		const struct flow *flow = &cache->flows[candidates[i] & FLOW_INDEX_MASK];
+		const struct flow_entry *flow = &cache->flows[candidates[i] & FLOW_INDEX_MASK];
 		if (flow_has_key(flow, key) &&
 			(flow_key_framing(key) != FLOW_INDICATION ||
 				flow_names_peer(cache, flow, pass->flows.peer[n])))
@@ -150,7 +150,7 @@ static bool learn(struct pass *pass, unsigned at, struct leg *leg)
 		return false;
 	struct mappings *m = pass->burst.worker->mappings;
 	const unsigned n = pass->flows.place[at];
-	const struct flow *known = find(pass, n);
+	const struct flow_entry *known = find(pass, n);
 	if (known != NULL) {
 		const struct flow_pair *its =
 			flow_is_pair(known) ? flow_pair_of(&m->flows, known) : NULL;
@@ -159,7 +159,7 @@ static bool learn(struct pass *pass, unsigned at, struct leg *leg)
 		flow_cache_remove(&m->flows, &m->allocations[flow_slot(known)].flows,
 			(uint32_t)(known - m->flows.flows));
 	}
-	struct flow flow;
+	struct flow_entry flow;
 	struct flow_pair second = {0};
 	const struct flow_pair *pair = leg->to_own ? &second : NULL;
 	if (!make(pass, n, leg, &flow, &second) || !flow_is_usable(pass, &flow, pair))

@@ -17,7 +17,7 @@ static inline unsigned key_family(uint64_t rest)
 	return rest >> FLOW_KEY_IPV6_SHIFT & 1 ? NET_IPV6 : NET_IPV4;
 }
 
-static inline unsigned out_family(const struct flow *flow)
+static inline unsigned out_family(const struct flow_entry *flow)
 {
 	return flow->owner & FLOW_IPV6 ? NET_IPV6 : NET_IPV4;
 }
@@ -26,14 +26,14 @@ static inline unsigned out_family(const struct flow *flow)
 
 // family: the flow's, a constant.
 static inline __attribute__((always_inline)) bool read_hop(
-	struct pass *pass, const struct flow *flow, unsigned family, struct relay_hop *hop)
+	struct pass *pass, const struct flow_entry *flow, unsigned family, struct relay_hop *hop)
 {
 	const uint8_t *destination = (const uint8_t *)&flow->out + (family == NET_IPV4 ? 4 : 0);
 	return relay_usual_hop(pass, family, destination, flow->hop, flow->hop_epoch, hop);
 }
 
 static inline __attribute__((always_inline)) void write_ipv4(uint8_t *ip, struct mappings *m,
-	const struct flow *flow, uint64_t first, uint32_t ttl, size_t length)
+	const struct flow_entry *flow, uint64_t first, uint32_t ttl, size_t length)
 {
 	first |= (uint64_t)datagram_be16((uint32_t)length) << 16 | (uint64_t)relay_identification(m)
 									   << 32;
@@ -45,7 +45,7 @@ static inline __attribute__((always_inline)) void write_ipv4(uint8_t *ip, struct
 }
 
 static inline __attribute__((always_inline)) void write_ipv6(uint8_t *ip,
-	const struct worker *worker, const struct flow *flow, uint64_t first, uint32_t ttl,
+	const struct worker *worker, const struct flow_entry *flow, uint64_t first, uint32_t ttl,
 	size_t length)
 {
 	const uint32_t ports = __builtin_bswap32(flow->ports);
@@ -67,7 +67,7 @@ static inline __attribute__((always_inline)) void write_ipv6(uint8_t *ip,
 // - header: of ChannelData, or 0.
 // - family: the flow's, a constant.
 static inline __attribute__((always_inline)) bool wrap(struct pass *pass,
-	const struct flow_packet *p, const struct flow *flow, uint8_t *payload, size_t size,
+	const struct flow_packet *p, const struct flow_entry *flow, uint8_t *payload, size_t size,
 	uint64_t first, uint32_t header, unsigned family)
 {
 	struct relay_hop hop;
@@ -107,7 +107,7 @@ static inline __attribute__((always_inline)) bool wrap(struct pass *pass,
 // Sends the application's bytes alone, or as ChannelData. Returns the UDP payload, or NULL if the
 // packet is unchanged.
 static inline __attribute__((always_inline)) uint8_t *rewrite_plain(struct pass *pass,
-	const struct flow_packet *p, const struct flow *flow, uint64_t first, unsigned family)
+	const struct flow_packet *p, const struct flow_entry *flow, uint64_t first, unsigned family)
 {
 	static_assert(FLOW_BARE == 0 && FLOW_CHANNEL == 1, "a factor");
 	const size_t channel = flow->owner >> FLOW_FRAMING_SHIFT;
@@ -120,7 +120,7 @@ static inline __attribute__((always_inline)) uint8_t *rewrite_plain(struct pass 
 }
 
 // Reads who a Data indication names as its peer. Returns the family.
-static inline unsigned sender_of(const struct pass *pass, const struct flow *flow,
+static inline unsigned sender_of(const struct pass *pass, const struct flow_entry *flow,
 	const struct flow_pair *pair, uint64_t address[static 2])
 {
 	const uint8_t *bytes = (const uint8_t *)flow->source;
@@ -137,7 +137,7 @@ static inline unsigned sender_of(const struct pass *pass, const struct flow *flo
 
 // Does what rewrite_plain does, with a Data indication.
 static inline __attribute__((always_inline)) uint8_t *rewrite_indication(struct pass *pass,
-	const struct flow_packet *p, const struct flow *flow, const struct flow_pair *pair,
+	const struct flow_packet *p, const struct flow_entry *flow, const struct flow_pair *pair,
 	uint64_t first, unsigned family)
 {
 	const struct rte_mbuf *mbuf = pass->burst.mbufs[p->at];
@@ -162,7 +162,7 @@ static inline __attribute__((always_inline)) uint8_t *rewrite_indication(struct 
 // Applies the rules for a large packet that may change its family, to each of its two legs if it is
 // a pair's. Returns false if it has to be fragmented.
 static __attribute__((noinline)) bool translate(const struct pass *pass,
-	const struct flow_packet *p, const struct flow *flow, const struct flow_pair *pair,
+	const struct flow_packet *p, const struct flow_entry *flow, const struct flow_pair *pair,
 	uint64_t *first)
 {
 	const uint8_t *payload = pass_frame(pass, p->at) + pass->plain_offset[p->at];
@@ -207,7 +207,7 @@ static __attribute__((noinline)) void complete(
 
 // Rewrites any packet. noinline: the commonest kinds keep the loop's registers.
 static __attribute__((noinline)) bool rewrite(struct pass *pass, const struct flow_packet *p,
-	const struct flow *flow, const struct flow_pair *pair)
+	const struct flow_entry *flow, const struct flow_pair *pair)
 {
 	const bool ipv6 = flow->owner & FLOW_IPV6;
 	uint64_t first = p->first;
@@ -228,7 +228,7 @@ static __attribute__((noinline)) bool rewrite(struct pass *pass, const struct fl
 
 // Does the same by an entry of the cache, and inlines the commonest kinds.
 static inline __attribute__((always_inline)) bool rewrite_fast(
-	struct pass *pass, const struct flow_packet *p, const struct flow *flow)
+	struct pass *pass, const struct flow_packet *p, const struct flow_entry *flow)
 {
 	const uint32_t indication = (uint32_t)FLOW_INDICATION << FLOW_FRAMING_SHIFT;
 	const uint32_t unusual =
@@ -242,12 +242,13 @@ static inline __attribute__((always_inline)) bool rewrite_fast(
 
 // ---- one packet ----
 
-static inline bool is_in_time(const struct pass *pass, const struct flow *flow, unsigned generation)
+static inline bool is_in_time(
+	const struct pass *pass, const struct flow_entry *flow, unsigned generation)
 {
 	return flow->generation == generation && !ticks_passed(flow->deadline, pass->tick);
 }
 
-bool flow_is_usable(struct pass *pass, const struct flow *flow, const struct flow_pair *pair)
+bool flow_is_usable(struct pass *pass, const struct flow_entry *flow, const struct flow_pair *pair)
 {
 	struct relay_hop hop;
 	return is_in_time(pass, flow, pass->burst.worker->mappings->flows.generation) &&
@@ -274,7 +275,7 @@ static inline struct meter_charge receiver_charge(const struct flow_pair *pair, 
 }
 
 bool flow_relay_one(
-	struct pass *pass, unsigned n, const struct flow *flow, const struct flow_pair *pair)
+	struct pass *pass, unsigned n, const struct flow_entry *flow, const struct flow_pair *pair)
 {
 	struct worker *worker = pass->burst.worker;
 	const struct flow_packet *p = &pass->flows.search.packet[n];
@@ -308,7 +309,7 @@ bool flow_relay_one(
 static __attribute__((noinline)) void leave(struct pass *pass, unsigned n)
 {
 	struct flow_packets *flows = &pass->flows;
-	const struct flow *flow = flows->search.line[n];
+	const struct flow_entry *flow = flows->search.line[n];
 	const unsigned at = flows->search.packet[n].at;
 	for (unsigned later = n + 1; flow->rest != 0 && later < flows->search.count; later++)
 		if (flows->search.line[later] == flow) {
@@ -324,7 +325,7 @@ static __attribute__((noinline)) void leave(struct pass *pass, unsigned n)
 // Takes a packet that is near a bandwidth limit. Returns false if it is left to the general path.
 static __attribute__((noinline)) bool relay_judged(struct pass *pass, unsigned n)
 {
-	const struct flow *flow = pass->flows.search.line[n];
+	const struct flow_entry *flow = pass->flows.search.line[n];
 	const struct flow_pair *pair =
 		flow_is_pair(flow) ? flow_pair_of(&pass->burst.worker->mappings->flows, flow)
 				   : NULL;
@@ -342,7 +343,7 @@ static void check_sends(struct pass *pass, struct fingerprints *fingerprints)
 	struct flow_packets *flows = &pass->flows;
 	for (uint64_t left = flows->sends; left != 0; left &= left - 1) {
 		const unsigned n = (unsigned)__builtin_ctzll(left);
-		const struct flow *flow = flows->search.line[n];
+		const struct flow_entry *flow = flows->search.line[n];
 		struct flow_packet *p = &flows->search.packet[n];
 		const uint8_t *message = pass_frame(pass, p->at) + pass->plain_offset[p->at];
 		if (!flow_has_key(flow, &flows->search.packet[n].key) ||
@@ -425,7 +426,7 @@ static inline __attribute__((always_inline)) void relay_all(
 	const size_t count = flows->search.count;
 	for (size_t n = 0; n < count; n++) {
 		const struct flow_packet *p = &flows->search.packet[n];
-		const struct flow *flow = flows->search.line[n];
+		const struct flow_entry *flow = flows->search.line[n];
 		const unsigned slot = flow_slot(flow);
 		if (__builtin_expect(p->marks & (FLOW_FINGERPRINT | FLOW_LEAVE), 0) &&
 			((p->marks & FLOW_FINGERPRINT &&
@@ -468,7 +469,7 @@ static __attribute__((noinline)) void offer(const struct pass *pass)
 	const struct mappings *m = pass->burst.worker->mappings;
 	for (unsigned n = 0; n < pass->flows.search.count; n++) {
 		const struct flow_packet *p = &pass->flows.search.packet[n];
-		const struct flow *flow = pass->flows.search.line[n];
+		const struct flow_entry *flow = pass->flows.search.line[n];
 		if (!(pass->flows.left >> p->at & 1))
 			cached_channels_offer(m->cached,
 				p->direction == API_TO_PEER ? CACHE_TO_PEER : CACHE_TO_CLIENT,

@@ -8,7 +8,7 @@
 
 #include <errno.h>
 
-enum { HUGEPAGE = 2 << 20, FIRST_ENTRIES = HUGEPAGE / sizeof(struct flow) };
+enum { HUGEPAGE = 2 << 20, FIRST_ENTRIES = HUGEPAGE / sizeof(struct flow_entry) };
 
 // ---- memory ----
 
@@ -19,7 +19,7 @@ int flow_cache_open(struct flow_cache *cache, uint32_t capacity)
 		.table = {.buckets = table_huge_pages_take(buckets, sizeof(struct flow_bucket)),
 			.mask = buckets - 1,
 			.capacity = capacity},
-		.flows = table_huge_pages_take(capacity + 1, sizeof(struct flow)),
+		.flows = table_huge_pages_take(capacity + 1, sizeof(struct flow_entry)),
 		.pairs = table_huge_pages_take(capacity + 1, sizeof(struct flow_pair)),
 		.links = table_pages_take(capacity + 1, sizeof(struct flow_link)),
 		.size = capacity + 1,
@@ -40,7 +40,7 @@ void flow_cache_prefault(struct flow_cache *cache)
 	const size_t entries = cache->size < FIRST_ENTRIES ? cache->size : FIRST_ENTRIES;
 	prefault(
 		cache->table.buckets, ((size_t)cache->table.mask + 1) * sizeof(struct flow_bucket));
-	prefault(cache->flows, entries * sizeof(struct flow));
+	prefault(cache->flows, entries * sizeof(struct flow_entry));
 	prefault(cache->pairs, entries * sizeof(struct flow_pair));
 }
 
@@ -51,7 +51,7 @@ static void wipe(struct flow_cache *cache, uint32_t index)
 		&cache->table, cache->links[index].hash, index | is_pair << FLOW_INDEX_PAIR_SHIFT);
 	if (is_pair)
 		table_memory_wipe(&cache->pairs[index], sizeof(struct flow_pair));
-	table_memory_wipe(&cache->flows[index], sizeof(struct flow));
+	table_memory_wipe(&cache->flows[index], sizeof(struct flow_entry));
 	cache->links[index] = (struct flow_link){.next = cache->first_free};
 	cache->first_free = index;
 	cache->pair_count -= is_pair;
@@ -64,7 +64,7 @@ void flow_cache_close(struct flow_cache *cache)
 			wipe(cache, index);
 	table_pages_drop(
 		cache->table.buckets, (size_t)cache->table.mask + 1, sizeof(struct flow_bucket));
-	table_pages_drop(cache->flows, cache->size, sizeof(struct flow));
+	table_pages_drop(cache->flows, cache->size, sizeof(struct flow_entry));
 	table_pages_drop(cache->pairs, cache->size, sizeof(struct flow_pair));
 	table_pages_drop(cache->links, cache->size, sizeof(struct flow_link));
 	table_memory_wipe(cache, sizeof(*cache));
@@ -72,8 +72,8 @@ void flow_cache_close(struct flow_cache *cache)
 
 // ---- changes ----
 
-bool flow_cache_add(struct flow_cache *cache, struct flow_chain *chain, const struct flow *flow,
-	const struct flow_pair *pair, const struct flow_link *link)
+bool flow_cache_add(struct flow_cache *cache, struct flow_chain *chain,
+	const struct flow_entry *flow, const struct flow_pair *pair, const struct flow_link *link)
 {
 	const uint32_t index = cache->first_free != FLOW_NONE ? cache->first_free : cache->end;
 	// The table has a slot for each entry, so it also refuses an index behind the arrays.

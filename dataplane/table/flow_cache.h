@@ -53,14 +53,14 @@ enum {
 
 enum {
 	FLOW_SLOT_MASK = 0xFFFFFF,
-	// Above the slot, in flow.owner:
+	// Above the slot, in flow_entry.owner:
 	FLOW_LISTEN_SHIFT = 24, // 4 bits: the index of the outgoing source address
 	FLOW_IPV6 = 1 << 28,    // it leaves by IPv6
 	FLOW_PAIR_SHIFT = 29,
 	FLOW_FRAMING_SHIFT = 30, // of the outgoing datagram
 };
 
-struct flow {
+struct flow_entry {
 	uint64_t source[2], rest; // as in its key
 	uint32_t deadline;
 	uint32_t hop_epoch;
@@ -81,7 +81,7 @@ struct flow {
 	uint16_t middle;
 	uint16_t generation;
 } __attribute__((aligned(64)));
-static_assert(sizeof(struct flow) == 64, "one cache line");
+static_assert(sizeof(struct flow_entry) == 64, "one cache line");
 
 // What a pair needs in addition.
 struct flow_pair {
@@ -108,7 +108,7 @@ enum { FLOW_NONE = 0, FLOW_INDEX_PAIR_SHIFT = 31, FLOW_INDEX_MASK = 0x7FFFFFFF }
 
 struct flow_cache {
 	struct flow_table table;
-	struct flow *flows; // by index, as the next two; FLOW_NONE stays zero
+	struct flow_entry *flows; // by index, as the next two; FLOW_NONE stays zero
 	struct flow_pair *pairs;
 	struct flow_link *links;
 	struct keyed_hash_key key;
@@ -125,7 +125,7 @@ struct flow_cache {
 struct flow_packet {
 	struct flow_key key;
 	uint8_t *data; // the application's bytes
-	// Its UDP checksum, plus the sum of what leaves it and is not in flow.delta.
+	// Its UDP checksum, plus the sum of what leaves it and is not in flow_entry.delta.
 	uint64_t sum;
 	uint64_t first;  // version, TOS and DF, where an IPv4 header has them in its first 8 bytes
 	uint16_t length; // of the data
@@ -160,8 +160,8 @@ void flow_cache_fetch(const struct flow_cache *cache, struct flow_search *search
 
 // Stores an entry, whose key is not in the cache. pair: NULL, unless it is one. Returns false if
 // there is no room.
-bool flow_cache_add(struct flow_cache *cache, struct flow_chain *chain, const struct flow *flow,
-	const struct flow_pair *pair, const struct flow_link *link);
+bool flow_cache_add(struct flow_cache *cache, struct flow_chain *chain,
+	const struct flow_entry *flow, const struct flow_pair *pair, const struct flow_link *link);
 // Wipes one entry of a chain.
 void flow_cache_remove(struct flow_cache *cache, struct flow_chain *chain, uint32_t index);
 // Wipes all entries of a chain.
@@ -170,17 +170,17 @@ void flow_cache_forget(struct flow_cache *cache, struct flow_chain *chain);
 // a second, if *budget allows. It is lowered by the entries that were looked at.
 uint32_t flow_cache_sweep(struct flow_cache *cache, uint64_t now, uint64_t hz, unsigned *budget);
 
-static inline uint32_t flow_slot(const struct flow *flow)
+static inline uint32_t flow_slot(const struct flow_entry *flow)
 {
 	return flow->owner & FLOW_SLOT_MASK;
 }
 
-static inline unsigned flow_is_pair(const struct flow *flow)
+static inline unsigned flow_is_pair(const struct flow_entry *flow)
 {
 	return flow->owner >> FLOW_PAIR_SHIFT & 1;
 }
 
-static inline bool flow_has_key(const struct flow *flow, const struct flow_key *key)
+static inline bool flow_has_key(const struct flow_entry *flow, const struct flow_key *key)
 {
 	return ((flow->source[0] ^ key->source[0]) | (flow->source[1] ^ key->source[1]) |
 		       (flow->rest ^ key->rest)) == 0;
@@ -192,14 +192,14 @@ static inline enum flow_framing flow_key_framing(const struct flow_key *key)
 }
 
 static inline struct flow_pair *flow_pair_of(
-	const struct flow_cache *cache, const struct flow *flow)
+	const struct flow_cache *cache, const struct flow_entry *flow)
 {
 	return &cache->pairs[flow - cache->flows];
 }
 
 // Tells if an entry of Send indications is for this peer. The key has no room for its address.
-static inline bool flow_names_peer(
-	const struct flow_cache *cache, const struct flow *flow, const uint64_t peer[static 2])
+static inline bool flow_names_peer(const struct flow_cache *cache, const struct flow_entry *flow,
+	const uint64_t peer[static 2])
 {
 	const uint64_t ipv4[2] = {flow->out.ipv4.addresses >> 32};
 	const uint64_t *named = flow->owner & FLOW_IPV6 ? flow->out.ipv6 : ipv4;

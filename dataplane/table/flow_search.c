@@ -7,7 +7,7 @@ static_assert(BURST_MAX <= 64, "a bit for each key");
 
 // Takes the candidate in the bucket that line[n] points to. Returns false if there is none.
 static inline __attribute__((always_inline)) bool take_candidate(
-	const struct flow *flows, struct flow_search *search, size_t n, uint64_t *pairs)
+	const struct flow_entry *flows, struct flow_search *search, size_t n, uint64_t *pairs)
 {
 	uint32_t index;
 	if (__builtin_expect(!flow_table_candidate(search->line[n], search->hash[n], &index), 0))
@@ -22,7 +22,7 @@ void flow_cache_fetch(const struct flow_cache *cache, struct flow_search *search
 {
 	const struct keyed_hash_key key = cache->key;
 	const struct flow_table table = cache->table;
-	const struct flow *flows = cache->flows;
+	const struct flow_entry *flows = cache->flows;
 	const size_t count = search->count;
 	uint64_t second = 0, pairs = 0;
 	for (size_t n = 0; n < count; n++) {

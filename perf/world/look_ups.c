@@ -90,7 +90,7 @@ void look_ups_open(struct mapping_world *world)
 	if (hash_flows == NULL || world->flow == NULL)
 		fail("no memory for rte_hash", NULL);
 	for (uint32_t i = FLOW_NONE + 1; i < cache->end; i++) {
-		struct flow *flow = &cache->flows[i];
+		struct flow_entry *flow = &cache->flows[i];
 		if (rte_hash_add_key_data(hash_flows, flow->source, flow))
 			fail("rte_hash is full", NULL);
 		if (flow->owner >> FLOW_FRAMING_SHIFT == FLOW_BARE)
@@ -150,7 +150,7 @@ void __wrap_leases_burst_read(struct leases_burst *burst, uint32_t tick)
 void look_ups_know(const struct mapping_world *world, const uint32_t which[static BURST_MAX],
 	const enum world_way ways[static BURST_MAX])
 {
-	const struct flow *flows = world->workers[0]->mappings->flows.flows;
+	const struct flow_entry *flows = world->workers[0]->mappings->flows.flows;
 	for (unsigned i = 0; i < BURST_MAX && look_up >= LOOK_UP_NONE; i++) {
 		if (ways[i] == WORLD_ADDRESS) {
 			known[i] = &world->native->leases->entries[world->native->lease[which[i]]];

@@ -104,7 +104,8 @@ static bool holds(const void *memory, size_t size, const char *text)
 
 static bool cache_holds(unsigned worker, const char *text)
 {
-	return holds(cache_of(worker)->flows, cache_of(worker)->size * sizeof(struct flow), text);
+	return holds(
+		cache_of(worker)->flows, cache_of(worker)->size * sizeof(struct flow_entry), text);
 }
 
 // Lets a worker idle as its loop does.
