@@ -25,6 +25,15 @@ calls_survive() { # SCENARIO NAMESPACE PID [COMMAND]: see deployed_calls.py
 	say "calls by UDP, TCP and TLS survive the dataplane"
 }
 
+has_nic_drivers() { # PID: of the dataplane, as `inside` sees it
+	local library maps
+	maps=$(inside cat "/proc/$1/maps")
+	for library in librte_net_mlx5 libibverbs libmlx5 librte_net_ice; do
+		[[ $maps = *"/$library.so"* ]] || fail "the dataplane has not loaded $library"
+	done
+	say "the dataplane has the drivers for ConnectX and E810"
+}
+
 wait_for() { # SECONDS COMMAND...
 	local until=$((SECONDS + $1))
 	shift
