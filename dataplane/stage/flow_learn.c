@@ -105,7 +105,7 @@ static bool make(struct pass *pass, unsigned n, struct leg *leg, struct flow_ent
 		.ports = __builtin_bswap32((uint32_t)d->source_port << 16 | d->destination_port),
 		.owner = leg->slot | (uint32_t)leg->listen << FLOW_LISTEN_SHIFT |
 			 (d->family == NET_IPV6 ? FLOW_IPV6 : 0u) |
-			 (uint32_t)leg->to_own << FLOW_PAIR_SHIFT |
+			 (leg->to_own ? 1u << FLOW_PAIR_SHIFT : 0) |
 			 (uint32_t)leg->framing << FLOW_FRAMING_SHIFT,
 		.hop = *leg->cache.hop,
 		.delta = checksum_fold(goes + (uint16_t)~checksum_fold(comes)),

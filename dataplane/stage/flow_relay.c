@@ -184,7 +184,7 @@ static __attribute__((noinline)) bool translate(const struct pass *pass,
 		framing == FLOW_INDICATION
 			? data_indication_size(h.family) + ((p->length + 3u) & ~3u)
 			: CHANNEL_DATA_HEADER_LENGTH * framing + p->length);
-	*first = (p->first & 0xFFFF) | (uint64_t)out.dont_fragment << RELAY_DF_BIT;
+	*first = (p->first & 0xFFFF) | (out.dont_fragment ? 1ull << RELAY_DF_BIT : 0);
 	return !out.cut;
 }
 

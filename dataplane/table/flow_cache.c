@@ -29,10 +29,11 @@ int flow_cache_open(struct flow_cache *cache, uint32_t capacity)
 	return cache->table.buckets && cache->flows && cache->pairs && cache->links ? 0 : -ENOMEM;
 }
 
+// Writes to each hugepage, and changes no byte: a worker also starts again with live entries.
 static void prefault(void *memory, size_t size)
 {
 	for (size_t at = 0; at < size; at += HUGEPAGE / 2)
-		((volatile uint8_t *)memory)[at] = ((volatile uint8_t *)memory)[at];
+		__atomic_fetch_or((volatile uint8_t *)memory + at, 0, __ATOMIC_RELAXED);
 }
 
 void flow_cache_prefault(struct flow_cache *cache)
