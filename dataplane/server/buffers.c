@@ -6,6 +6,7 @@
 #include "dataplane/port/fallback.h"
 #include "dataplane/port/interface.h"
 #include "dataplane/server/dataplane.h"
+#include "dataplane/server/late_nics.h"
 #include "dataplane/server/pool.h"
 #include "dataplane/server/ports.h"
 #include "dataplane/server/queues.h"
@@ -126,10 +127,13 @@ static struct footprint_port foresee(const struct dataplane *dataplane, const st
 		port->config->bifurcated ? &dataplane->fallback->spare : dataplane->config;
 	const struct config_port *later = &config->dataplane.ports[port->index];
 	struct interface_facts facts;
-	if (later->type != CONFIG_PORT_AF_XDP || !(port->away || port->config->bifurcated))
+	// A missing NIC may come as a bifurcated one, and then fall back.
+	const bool is_missing = late_nics_awaits(port);
+	if (!is_missing &&
+		(later->type != CONFIG_PORT_AF_XDP || !(port->away || port->config->bifurcated)))
 		return (struct footprint_port){
 			port->config->type, port->pooled_queues, port->mtu, port->card};
-	if (interface_facts(later->target, &facts) == 0)
+	if (!is_missing && interface_facts(later->target, &facts) == 0)
 		return footprint_port_of(config, port->index, &facts);
 	return (struct footprint_port){CONFIG_PORT_AF_XDP,
 		later->queues ? later->queues : config->dataplane.workers, port->mtu, true};
