@@ -44,6 +44,8 @@ struct known {
 	uint16_t port, alternate_port; // for clients, in network order
 	bool checksums_whole;
 	uint64_t origin; // for struct flow_key
+	const struct guard_table *blocked;
+	unsigned native; // bit i: listen address i serves the native protocol
 };
 
 // Returns the block rules that apply, or NULL. A handed packet has passed them at the first worker.
@@ -54,8 +56,13 @@ static const struct guard_table *rules_of(const struct pass *pass)
 
 static inline struct known know(const struct pass *pass)
 {
-	const struct node_addresses *addresses = pass->burst.worker->addresses;
+	const struct worker *worker = pass->burst.worker;
+	const struct node_addresses *addresses = worker->addresses;
 	return (struct known){
+		.blocked = rules_of(pass),
+		.native = worker->native != NULL && worker->native->served
+				  ? ~(unsigned)addresses->turn_only
+				  : 0,
 		.port = datagram_be16(addresses->port),
 		.alternate_port = datagram_be16(
 			own_has_alternate(addresses) ? addresses->alternate_port : addresses->port),
@@ -88,24 +95,25 @@ static __attribute__((noinline)) bool tell_control(struct pass *pass, unsigned a
 
 // Sorts a plain frame of IPv4 to a client's port that is not TURN's data. Native data stays on the
 // fast path, so its headers are not written down. False: left to classify.
-static inline __attribute__((always_inline)) bool tell_native(
-	struct pass *pass, unsigned at, const uint8_t *frame, size_t offset)
+static inline __attribute__((always_inline)) bool tell_native(struct pass *pass,
+	const struct known *known, unsigned at, const uint8_t *frame, size_t offset)
 {
-	const struct worker *worker = pass->burst.worker;
-	const struct node_addresses *addresses = worker->addresses;
+	const struct node_addresses *addresses = pass->burst.worker->addresses;
 	const uint8_t *payload = frame + offset;
 	struct headers h;
 	headers_plain_fields(frame, offset, NET_IPV4, &h);
-	if (payload[0] < NATIVE_FIRST_CONTROL || pass->from_host ||
-		h.destination_port != addresses->port ||
-		source_bad(addresses, NET_IPV4, h.source, h.source_port) ||
-		(rules_of(pass) != NULL && guard_table_blocks(worker->blocked, h.source, NET_IPV4)))
+	if (__builtin_expect(payload[0] < NATIVE_FIRST_CONTROL || pass->from_host ||
+				     headers_load16(payload - 6) != known->port ||
+				     h.source_port == 0 ||
+				     source_bad_address(addresses, NET_IPV4, h.source),
+		    0) ||
+		(__builtin_expect(known->blocked != NULL, 0) &&
+			guard_table_blocks(known->blocked, h.source, NET_IPV4)))
 		return false;
 	const unsigned own = own_address_search(addresses, NET_IPV4, h.destination);
 	if (own == OWN_ADDRESS_NONE)
 		return false;
-	const bool native = worker->native != NULL && worker->native->served &&
-			    !(addresses->turn_only >> own & 1);
+	const bool native = known->native >> own & 1;
 	if (native && payload[0] == NATIVE_FIRST_HANDLE)
 		pass_add_native(pass, at, PASS_BY_HANDLE, payload);
 	else if (native && payload[0] == NATIVE_FIRST_ADDRESS)
@@ -219,7 +227,7 @@ static inline __attribute__((always_inline)) bool tell_plain(struct pass *pass,
 		pass->plain_offset[at] = (uint8_t)offset;
 		return (uint16_t)header == datagram_be16(STUN_SEND | 0x10)
 			       ? tell_send(pass, known, at, payload, family)
-			       : family == NET_IPV4 && tell_native(pass, at, frame, offset);
+			       : family == NET_IPV4 && tell_native(pass, known, at, frame, offset);
 	}
 	const size_t n = pass->flows.search.count;
 	struct flow_packet *p = &pass->flows.search.packet[n];
