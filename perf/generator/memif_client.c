@@ -39,6 +39,8 @@ struct __attribute__((packed)) message {
 };
 static_assert(sizeof(struct message) == 128, "every memif message has this size");
 
+enum { CONNECT_TRIES = 100, CONNECT_PAUSE_US = 100000 };
+
 static void await_message(int connection)
 {
 	struct message message = {0};
@@ -105,21 +107,36 @@ static void add_ring(
 	ask(connection, message, eventfd(0, EFD_NONBLOCK));
 }
 
-void memif_client_open(struct memif_client *client, const char *path, unsigned slots)
+// Returns a connection whose interface the server has accepted. DPDK refuses an interface until its
+// port has started, although the socket is there.
+static int connect_to(const char *path)
 {
 	struct sockaddr_un address = {.sun_family = AF_UNIX};
-	struct message init = {.whole = {0}};
+	snprintf(address.sun_path, sizeof(address.sun_path), "%s", path);
+	for (unsigned tries = 0; tries < CONNECT_TRIES; tries++) {
+		struct message message = {.whole = {0}};
+		const int connection = socket(AF_UNIX, SOCK_SEQPACKET, 0);
+		if (connect(connection, (struct sockaddr *)&address, sizeof(address)))
+			fail(path, strerror(errno));
+		await_message(connection); // the server's greeting
+		message.type = INIT;
+		message.version = PROTOCOL;
+		if (send(connection, &message, sizeof(message), MSG_NOSIGNAL) > 0 &&
+			recv(connection, &message, sizeof(message), 0) > 0 &&
+			message.type != DISCONNECT)
+			return connection;
+		close(connection);
+		usleep(CONNECT_PAUSE_US);
+	}
+	fail("the memif server has no interface with the id 0", path);
+}
+
+void memif_client_open(struct memif_client *client, const char *path, unsigned slots)
+{
 	size_t size;
 	*client = (struct memif_client){.slots = slots};
 	const int region = make_region(client, &size);
-	const int connection = socket(AF_UNIX, SOCK_SEQPACKET, 0);
-	snprintf(address.sun_path, sizeof(address.sun_path), "%s", path);
-	if (connect(connection, (struct sockaddr *)&address, sizeof(address)))
-		fail(path, strerror(errno));
-	await_message(connection); // the server's greeting
-	init.type = INIT;
-	init.version = PROTOCOL;
-	ask(connection, init, -1);
+	const int connection = connect_to(path);
 	ask(connection, (struct message){.type = ADD_REGION, .region.size = size}, region);
 	add_ring(client, connection, client->out);
 	add_ring(client, connection, client->in);
