@@ -91,12 +91,16 @@ class Carrier(Relay):
     # With the defaults, one worker and one relayed address hold 16,384 allocations each.
     changed = {"dataplane": ["allocations = 65536"], "address": ["relay-ports = 10240-65535"]}
 
-    def __init__(self, bench: rig.Rig, programs: str = rig.BIN) -> None:
+    # A pci port gives all ports the pool that wipes its buffers, also while its NIC is missing. No machine has this one.
+    missing_nic = "port = pci:ffff:ff:1f.7,kernel=missing0"
+
+    def __init__(self, bench: rig.Rig, programs: str = rig.BIN, wipes: bool = False) -> None:
         self.programs = programs
         self.addresses = of_carrier("lab_carrier_addresses")[0].split()
         listen = [f"listen = {address}" for address in (f"{NETWORKS6[0]}1", *self.addresses)]
-        super().__init__(bench, dataplane=self.changed["dataplane"], address=self.changed["address"] + listen,
-                         turn=of_carrier("lab_carrier_tenants"), guard=of_carrier("lab_carrier_rules"))
+        super().__init__(bench, dataplane=self.changed["dataplane"] + [self.missing_nic] * wipes,
+                         address=self.changed["address"] + listen, turn=of_carrier("lab_carrier_tenants"),
+                         guard=of_carrier("lab_carrier_rules"))
 
     def route(self) -> None:
         self.connect()
