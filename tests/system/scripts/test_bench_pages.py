@@ -225,10 +225,12 @@ def own_pages_match_own_results():
 def readme_prose_matches_own_results():
     """perf/run writes only the table, so a person has to update these sentences after a new run."""
     results = reading.read_results(str(ROOT / "perf/results"))
-    speed = reading.figures_of(results)["browsers-af_xdp-calls"]
+    figures = reading.figures_of(results)
     readme = " ".join((ROOT / "README.md").read_text().split())
-    for words in (pages.filled("One core relays {value} browser calls, where {program} relays {baseline}.", speed),
-                  f"{results['browsers']['machine']['cpu']} virtual machine"):
+    for words in (pages.filled("One core relays {value} browser calls on a DPDK port.", figures["calls"]),
+                  pages.filled("it forwards {value} packets/s, where the NAT44-ED of {program} forwards {baseline}.",
+                               figures["vpp-100K"]),
+                  f"{results['calls']['machine']['cpu']} virtual machine"):
         assert words in readme, f"README.md differs from perf/results; it should say: {words}"
 
 
