@@ -126,6 +126,16 @@ static void bind_channel(unsigned client)
 	}
 }
 
+// Does what a client does at the beginning of a call.
+static void begin_call(unsigned client)
+{
+	allocate(client);
+	for (unsigned i = 0; i < CHANNELS; i++) {
+		permit(client);
+		bind_channel(client);
+	}
+}
+
 static void revoke_peer(unsigned client)
 {
 	static struct peer_lists lists = {.count = {[PEER_LIST_DENY] = 1, [PEER_LIST_ALLOW] = 2}};
@@ -218,7 +228,7 @@ static void change_something(void)
 {
 	const unsigned client = below(CLIENTS), which = below(100);
 	if (which < 20)
-		allocate(client);
+		begin_call(client);
 	else if (which < 42)
 		permit(client);
 	else if (which < 62)
@@ -389,7 +399,7 @@ static int open_relay(void **state)
 	world.workers[0].limits = world.workers[1].limits = &limits;
 	change_neighbours();
 	for (unsigned client = 0; client < CLIENTS; client++)
-		allocate(client);
+		begin_call(client);
 	return 0;
 }
 
@@ -406,7 +416,7 @@ static void the_cache_and_the_general_path_agree(void **state)
 	(void)state;
 	const unsigned rounds = sized(10000, 100000);
 	for (unsigned round = 0; round < rounds; round++) {
-		if (below(8) == 0)
+		if (below(16) == 0)
 			change_something();
 		world.now += seconds(1) / 1000;
 		compare_a_burst();
