@@ -81,6 +81,12 @@ static uint32_t draw_lifetime(void)
 	return 1000 * (below(4) ? 600 : 1 + below(20));
 }
 
+// The channels of every third client outlive their permissions.
+static uint32_t draw_permission_lifetime(unsigned client)
+{
+	return client % 3 == 0 ? 1000 * (1 + below(10)) : draw_lifetime();
+}
+
 static void allocate(unsigned client)
 {
 	struct api_allocation_install a = allocation_for(client % 2, client + 1);
@@ -107,7 +113,9 @@ static void permit(unsigned client)
 	const struct {
 		struct api_permissions_install head;
 		struct net_address peer;
-	} p = {{.allocation_id = client + 1, .lifetime_ms = draw_lifetime(), .count = 1},
+	} p = {{.allocation_id = client + 1,
+		       .lifetime_ms = draw_permission_lifetime(client),
+		       .count = 1},
 		draw_peer(client).address};
 	install(worker_of(client), API_PERMISSIONS_INSTALL, &p, sizeof(p.head) + sizeof(p.peer));
 }
@@ -117,7 +125,7 @@ static void bind_channel(unsigned client)
 {
 	struct api_channel_bind bind = {.allocation_id = client + 1,
 		.lifetime_ms = draw_lifetime(),
-		.permission_lifetime_ms = draw_lifetime(),
+		.permission_lifetime_ms = draw_permission_lifetime(client),
 		.channel = (uint16_t)(0x4000 + 0x400 * below(CHANNELS))};
 	for (unsigned tries = below(2) ? 1 : 30; tries > 0; tries--) {
 		bind.peer = draw_peer(client);
