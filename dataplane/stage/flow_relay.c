@@ -140,48 +140,49 @@ static inline __attribute__((always_inline)) void check_pairs(struct pass *pass,
 	}
 }
 
-// What a burst has relayed in one direction.
+// What a burst has relayed, by direction.
 struct relayed {
-	uint64_t sum;    // packets << 32 | bytes
-	uint64_t judged; // further packets, which relay_judged has counted and charged
-	struct meter_charge charges[BURST_MAX];
+	uint64_t sum[API_DIRECTIONS];    // packets << 32 | bytes
+	uint64_t judged[API_DIRECTIONS]; // further packets, which relay_judged has counted and
+					 // charged
+	struct meter_charge charges[API_DIRECTIONS][BURST_MAX];
 };
 
 static inline __attribute__((always_inline)) void note(
-	struct relayed *relayed, struct meter_charge charge, bool metered)
+	struct relayed *relayed, size_t direction, struct meter_charge charge, bool metered)
 {
 	if (metered)
-		relayed->charges[relayed->sum >> 32] = charge;
-	relayed->sum += 1ull << 32 | charge.bytes;
+		relayed->charges[direction][relayed->sum[direction] >> 32] = charge;
+	relayed->sum[direction] += 1ull << 32 | charge.bytes;
 }
 
 // Counts and charges a burst. A pair's packet counts in both directions.
 static inline __attribute__((always_inline)) void settle(
-	struct pass *pass, struct relayed relayed[static API_DIRECTIONS], bool metered)
+	struct pass *pass, struct relayed *relayed, bool metered)
 {
 	struct worker *worker = pass->burst.worker;
 	const struct flow_packets *flows = &pass->flows;
 	worker->stats.event[EVENT_hairpin] += (unsigned)__builtin_popcountll(flows->search.pairs);
 	for (uint64_t left = flows->search.pairs; left != 0; left &= left - 1) {
 		const unsigned n = (unsigned)__builtin_ctzll(left);
-		note(&relayed[API_TO_CLIENT],
+		note(relayed, API_TO_CLIENT,
 			receiver_charge(
 				flow_pair_of(&worker->mappings->flows, flows->search.line[n]),
 				flows->search.packet[n].length),
 			metered);
 	}
 	for (enum api_direction d = 0; d < API_DIRECTIONS; d++) {
-		if (relayed[d].sum == 0)
+		if (relayed->sum[d] == 0)
 			continue;
-		count(pass, d, relayed[d].sum >> 32, (uint32_t)relayed[d].sum);
+		count(pass, d, relayed->sum[d] >> 32, (uint32_t)relayed->sum[d]);
 		if (metered)
-			meter_charge_all(pass, relayed[d].charges, relayed[d].sum >> 32, d);
+			meter_charge_all(pass, relayed->charges[d], relayed->sum[d] >> 32, d);
 	}
 }
 
 // metered: a constant, so that the loop without limits has no trace of them.
 static inline __attribute__((always_inline)) void relay_all(
-	struct pass *pass, struct relayed relayed[static API_DIRECTIONS], bool metered)
+	struct pass *pass, struct relayed *relayed, bool metered)
 {
 	const struct worker *worker = pass->burst.worker;
 	const struct flow_cache *cache = &worker->mappings->flows;
@@ -210,12 +211,12 @@ static inline __attribute__((always_inline)) void relay_all(
 			if (__builtin_expect(p->marks & FLOW_JUDGE || !meters_are_far_below_limits(
 									      pass->meters, slot),
 				    0)) {
-				relayed[p->direction].judged += relay_judged(pass, (unsigned)n);
+				relayed->judged[p->direction] += relay_judged(pass, (unsigned)n);
 				continue;
 			}
 		}
 		if (rewrite_fast(pass, p, flow)) {
-			note(&relayed[p->direction],
+			note(relayed, p->direction,
 				(struct meter_charge){pass->meters, slot, p->length}, metered);
 			continue;
 		}
@@ -224,8 +225,7 @@ static inline __attribute__((always_inline)) void relay_all(
 	}
 }
 
-static __attribute__((noinline)) void relay_metered(
-	struct pass *pass, struct relayed relayed[static API_DIRECTIONS])
+static __attribute__((noinline)) void relay_metered(struct pass *pass, struct relayed *relayed)
 {
 	relay_all(pass, relayed, true);
 	settle(pass, relayed, true);
@@ -257,23 +257,23 @@ uint64_t stage_flows(struct pass *pass, uint64_t start)
 	struct worker *worker = pass->burst.worker;
 	const unsigned all = (unsigned)pass->flows.search.count;
 
-	struct relayed relayed[API_DIRECTIONS];
+	struct relayed relayed;
 	for (enum api_direction d = 0; d < API_DIRECTIONS; d++)
-		relayed[d].sum = relayed[d].judged = 0;
+		relayed.sum[d] = relayed.judged[d] = 0;
 	flow_cache_fetch(&worker->mappings->flows, &pass->flows.search);
 	start = pass_count(worker, STAGE_look_up, 0, start);
 	if (pass->meters != NULL) {
-		relay_metered(pass, relayed);
+		relay_metered(pass, &relayed);
 	} else {
-		relay_all(pass, relayed, false);
-		settle(pass, relayed, false);
+		relay_all(pass, &relayed, false);
+		settle(pass, &relayed, false);
 	}
 	if (pass_offers_channels(pass))
 		offer(pass);
 	// The packets share the cycles equally. Those that were left have only been looked up.
 	const uint64_t now = tsc_now(), each = (uint32_t)(now - start) / all;
 	const uint64_t served = all - (unsigned)__builtin_popcountll(pass->flows.left);
-	const uint64_t to_peer = (relayed[API_TO_PEER].sum >> 32) + relayed[API_TO_PEER].judged;
+	const uint64_t to_peer = (relayed.sum[API_TO_PEER] >> 32) + relayed.judged[API_TO_PEER];
 	count_stage(worker, STAGE_client_to_peer, to_peer, each * to_peer);
 	count_stage(worker, STAGE_peer_to_client, served - to_peer, each * (served - to_peer));
 	count_stage(worker, STAGE_look_up, served, now - start - each * served);

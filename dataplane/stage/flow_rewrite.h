@@ -64,7 +64,7 @@ static inline __attribute__((always_inline)) void write_ipv6(uint8_t *ip,
 // - family: the flow's, a constant.
 static inline __attribute__((always_inline)) bool wrap(struct pass *pass,
 	const struct flow_packet *p, const struct flow_entry *flow, uint8_t *payload, size_t size,
-	uint64_t first, uint32_t header, unsigned family)
+	const uint64_t *first, uint32_t header, unsigned family)
 {
 	struct relay_hop hop;
 	if (!read_hop(pass, flow, family, &hop))
@@ -73,37 +73,39 @@ static inline __attribute__((always_inline)) bool wrap(struct pass *pass,
 	const size_t ip_size = family == NET_IPV4 ? HEADERS_IPV4_LENGTH : HEADERS_IPV6_LENGTH;
 	const size_t length = ip_size + HEADERS_UDP_LENGTH + size;
 	uint8_t *udp = payload - HEADERS_UDP_LENGTH, *ip = udp - ip_size;
-	const ptrdiff_t headroom = ip - (uint8_t *)mbuf->buf_addr - hop.ethernet;
+	uint8_t *frame = ip - hop.ethernet;
 	const int ttl = p->ttl - 1 - (int)flow_is_pair(flow);
-	if (__builtin_expect(length > hop.mtu || ttl <= 0 || headroom < 0, 0))
+	if (__builtin_expect(length > hop.mtu || ttl <= 0 || frame < (uint8_t *)mbuf->buf_addr, 0))
 		return false;
-	// Without a channel, the UDP header overwrites it.
-	relay_store32(p->data - CHANNEL_DATA_HEADER_LENGTH, header);
-	// RFC 1624, as relay_checksum_update has it.
-	relay_store16(udp + 6, checksum_fold(p->sum + flow->delta + ~header));
+	// The order of these stores frees registers early.
 	pass->out[pass->out_count++] = mbuf;
-	mbuf->data_off = (uint16_t)headroom;
+	mbuf->data_off = (uint16_t)(frame - (uint8_t *)mbuf->buf_addr);
 	mbuf->data_len = (uint16_t)(hop.ethernet + length);
 	mbuf->pkt_len = (uint32_t)(hop.ethernet + length);
 	mbuf->ol_flags = 0;
 	mbuf->packet_type = 0;
 	// Only a tagged header needs all these bytes. The type and the IP header overwrite the
 	// rest.
-	memcpy(ip - hop.ethernet, &hop.header, sizeof(hop.header));
+	memcpy(frame, &hop.header, sizeof(hop.header));
 	relay_store16(ip - 2, family == NET_IPV4 ? 0x0008 : 0xDD86);
-	if (family == NET_IPV4)
-		write_ipv4(ip, pass->burst.worker->mappings, flow, first, (uint32_t)ttl, length);
-	else
-		write_ipv6(ip, pass->burst.worker, flow, first, (uint32_t)ttl, length);
+	// Without a channel, the UDP header overwrites it.
+	relay_store32(p->data - CHANNEL_DATA_HEADER_LENGTH, header);
+	// RFC 1624, as relay_checksum_update has it.
+	relay_store16(udp + 6, checksum_fold(p->sum + flow->delta + ~header));
 	relay_store32(udp, flow->ports);
 	relay_store16(udp + 4, datagram_be16((uint32_t)(HEADERS_UDP_LENGTH + size)));
+	if (family == NET_IPV4)
+		write_ipv4(ip, pass->burst.worker->mappings, flow, *first, (uint32_t)ttl, length);
+	else
+		write_ipv6(ip, pass->burst.worker, flow, *first, (uint32_t)ttl, length);
 	return true;
 }
 
 // Sends the application's bytes alone, or as ChannelData. Returns the UDP payload, or NULL if the
 // packet is unchanged.
 static inline __attribute__((always_inline)) uint8_t *rewrite_plain(struct pass *pass,
-	const struct flow_packet *p, const struct flow_entry *flow, uint64_t first, unsigned family)
+	const struct flow_packet *p, const struct flow_entry *flow, const uint64_t *first,
+	unsigned family)
 {
 	static_assert(FLOW_BARE == 0 && FLOW_CHANNEL == 1, "a factor");
 	const size_t channel = flow->owner >> FLOW_FRAMING_SHIFT;
@@ -134,7 +136,7 @@ static inline unsigned sender_of(const struct pass *pass, const struct flow_entr
 // Does what rewrite_plain does, with a Data indication.
 static inline __attribute__((always_inline)) uint8_t *rewrite_indication(struct pass *pass,
 	const struct flow_packet *p, const struct flow_entry *flow, const struct flow_pair *pair,
-	uint64_t first, unsigned family)
+	const uint64_t *first, unsigned family)
 {
 	const struct rte_mbuf *mbuf = pass->burst.mbufs[p->at];
 	uint64_t sender[2], random[2];
@@ -212,11 +214,11 @@ static __attribute__((noinline)) bool rewrite(struct pass *pass, const struct fl
 		!translate(pass, p, flow, pair, &first))
 		return false;
 	if (flow->owner >> FLOW_FRAMING_SHIFT == FLOW_INDICATION)
-		payload = ipv6 ? rewrite_indication(pass, p, flow, pair, first, NET_IPV6)
-			       : rewrite_indication(pass, p, flow, pair, first, NET_IPV4);
+		payload = ipv6 ? rewrite_indication(pass, p, flow, pair, &first, NET_IPV6)
+			       : rewrite_indication(pass, p, flow, pair, &first, NET_IPV4);
 	else
-		payload = ipv6 ? rewrite_plain(pass, p, flow, first, NET_IPV6)
-			       : rewrite_plain(pass, p, flow, first, NET_IPV4);
+		payload = ipv6 ? rewrite_plain(pass, p, flow, &first, NET_IPV6)
+			       : rewrite_plain(pass, p, flow, &first, NET_IPV4);
 	if (payload != NULL && p->marks & (FLOW_PARTIAL | FLOW_ABSENT))
 		complete(pass, p, payload - HEADERS_UDP_LENGTH, out_family(flow));
 	return payload != NULL;
@@ -230,8 +232,8 @@ static inline __attribute__((always_inline)) bool rewrite_fast(
 	const uint32_t unusual =
 		(flow->owner & (indication | FLOW_IPV6)) | (p->marks & ~(unsigned)FLOW_FINGERPRINT);
 	if (__builtin_expect(unusual == 0, 1))
-		return rewrite_plain(pass, p, flow, p->first, NET_IPV4) != NULL;
+		return rewrite_plain(pass, p, flow, &p->first, NET_IPV4) != NULL;
 	if (unusual == FLOW_IPV6 && p->length <= FLOW_ALWAYS_WHOLE)
-		return rewrite_plain(pass, p, flow, p->first, NET_IPV6) != NULL;
+		return rewrite_plain(pass, p, flow, &p->first, NET_IPV6) != NULL;
 	return rewrite(pass, p, flow, flow_pair_of(&pass->burst.worker->mappings->flows, flow));
 }

@@ -134,17 +134,16 @@ static inline __attribute__((always_inline)) bool read_headers(const struct pass
 {
 	const uint16_t checksum = headers_load16(udp + 6);
 	p->sum = checksum + goes;
+	p->key.rest = rest | known->origin | relay_load32(udp);
 	p->marks = 0;
 	if (__builtin_expect(checksum == 0, 0))
 		p->marks = FLOW_ABSENT;
 	else if (__builtin_expect(!known->checksums_whole && relay_is_partial(udp, family), 0))
 		p->marks = FLOW_PARTIAL;
-	rest |= known->origin | relay_load32(udp);
 	if (family == NET_IPV4) {
 		const uint8_t *ip = udp - HEADERS_IPV4_LENGTH;
 		const uint64_t __attribute__((vector_size(16))) ends = {headers_load64(ip + 12)};
 		memcpy(p->key.source, &ends, sizeof(ends));
-		p->key.rest = rest;
 		p->first = headers_load64(ip) & (0xFFFF | 1ull << RELAY_DF_BIT);
 		p->ttl = ip[8];
 		return true;
@@ -152,7 +151,7 @@ static inline __attribute__((always_inline)) bool read_headers(const struct pass
 	const uint8_t *ip = udp - HEADERS_IPV6_LENGTH;
 	const uint64_t own = own_address_search(pass->burst.worker->addresses, NET_IPV6, ip + 24);
 	memcpy(p->key.source, ip + 8, sizeof(p->key.source));
-	p->key.rest = rest | own << FLOW_KEY_LISTEN_SHIFT | 1ull << FLOW_KEY_IPV6_SHIFT;
+	p->key.rest |= own << FLOW_KEY_LISTEN_SHIFT | 1ull << FLOW_KEY_IPV6_SHIFT;
 	p->first = RELAY_IPV4_FIRST | (headers_number(ip) << 4 & 0xFF00);
 	p->ttl = ip[7];
 	if (__builtin_expect(headers_number(udp + 4) > HEADERS_UDP_LENGTH + FLOW_ALWAYS_WHOLE, 0))
@@ -221,8 +220,6 @@ static inline __attribute__((always_inline)) bool tell_plain(struct pass *pass,
 	const uint16_t port = headers_load16(udp + 2);
 	const size_t client = (port == known->port) | (port == known->alternate_port);
 	const uint32_t mask = -(uint32_t)client, header = relay_load32(payload) & mask;
-	const size_t length =
-		headers_number(udp + 4) - HEADERS_UDP_LENGTH - CHANNEL_DATA_HEADER_LENGTH * client;
 	if (__builtin_expect((header ^ CHANNEL_NUMBER_FIRST >> 8) & 0xC0 & mask, 0)) {
 		pass->plain_offset[at] = (uint8_t)offset;
 		return (uint16_t)header == datagram_be16(STUN_SEND | 0x10)
@@ -230,22 +227,23 @@ static inline __attribute__((always_inline)) bool tell_plain(struct pass *pass,
 			       : family == NET_IPV4 && tell_native(pass, known, at, frame, offset);
 	}
 	const size_t n = pass->flows.search.count;
-	struct flow_packet *p = &pass->flows.search.packet[n];
-	if (!read_headers(pass, known, udp, family,
-		    (uint64_t)(uint16_t)header << FLOW_KEY_MIDDLE_SHIFT |
-			    client << FLOW_KEY_FRAMING_SHIFT,
-		    header, p))
-		return false;
+	struct flow_packet *p = relay_base(&pass->flows.search.packet[n]);
+	const uint32_t length = headers_number(udp + 4) - (unsigned)HEADERS_UDP_LENGTH -
+				CHANNEL_DATA_HEADER_LENGTH * (uint32_t)client;
+	const uint16_t padded = (uint16_t)((length & mask) ^ __builtin_bswap32(header));
 	p->key.peer = 0;
 	p->data = payload + CHANNEL_DATA_HEADER_LENGTH * client;
 	p->length = (uint16_t)length;
 	p->at = (uint8_t)at;
 	p->direction = (uint8_t)client;
-	pass->flows.search.count = n + 1;
 	pass->plain_offset[at] = (uint8_t)offset;
-	return __builtin_expect(
-		       (uint16_t)(length & mask) == (uint16_t)__builtin_bswap32(header), 1) ||
-	       unpad(pass);
+	if (!read_headers(pass, known, udp, family,
+		    (uint64_t)(uint16_t)header << FLOW_KEY_MIDDLE_SHIFT |
+			    client << FLOW_KEY_FRAMING_SHIFT,
+		    header, p))
+		return false;
+	pass->flows.search.count = n + 1;
+	return __builtin_expect(padded == 0, 1) || unpad(pass);
 }
 
 // tag: its size, a constant, so that each header has a fixed place.

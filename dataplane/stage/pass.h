@@ -56,9 +56,10 @@ struct pass {
 	struct lease_place place[BURST_MAX]; // of `from_relay`
 	// Of circuits (stage/cell.h): cells, and what was in those as frames for this relay.
 	struct pass_list cell, datagram;
-	bool checksums_whole;  // of the port
-	uint32_t routes_epoch; // next_hops.routes_epoch, read once per burst
-	struct meters *meters; // NULL: there is no bandwidth limit and no tenant
+	bool checksums_whole;        // of the port
+	uint32_t routes_epoch;       // next_hops.routes_epoch, read once per burst
+	const struct next_hop *hops; // next_hops.hops
+	struct meters *meters;       // NULL: there is no bandwidth limit and no tenant
 	// Finished frames, in the order in which they go out, each with its port.
 	unsigned out_count;
 	uint16_t out_port[BURST_MAX];

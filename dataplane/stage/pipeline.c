@@ -35,6 +35,7 @@ void pass_begin(struct pass *pass, struct worker *worker, uint16_t port, uint64_
 	pass->tick = ticks_of(now);
 	pass->routes_epoch =
 		atomic_load_explicit(&worker->next_hops->routes_epoch, memory_order_acquire);
+	pass->hops = worker->next_hops->hops;
 	pass->flows.search.count = 0;
 	pass->flows.sends = pass->flows.left = pass->flows.completed = 0;
 	for (unsigned i = 0; i < PASS_FLOWS; i++)

@@ -28,6 +28,13 @@ static inline __attribute__((always_inline)) unsigned relay_wide(unsigned number
 	return number;
 }
 
+// Hides how an address was computed. Otherwise gcc computes it again for several of its members.
+static inline __attribute__((always_inline)) void *relay_base(void *address)
+{
+	__asm__("" : "+r"(address));
+	return address;
+}
+
 // What a packet brings along, as it was received.
 struct relay_received {
 	uint64_t first; // version, TOS and DF, where an IPv4 header has them in its first 8 bytes
@@ -174,12 +181,12 @@ static inline __attribute__((always_inline)) bool relay_usual_hop(struct pass *p
 	unsigned family, const uint8_t *destination, unsigned index, uint32_t epoch,
 	struct relay_hop *out)
 {
-	const struct next_hops *next_hops = pass->burst.worker->next_hops;
 	if (index == NEXT_HOP_NONE ||
 		((int32_t)(epoch - pass->routes_epoch) < 0 &&
-			route_changes_since(&next_hops->changes, family, destination, epoch)))
+			route_changes_since(&pass->burst.worker->next_hops->changes, family,
+				destination, epoch)))
 		return false;
-	const struct next_hop *hop = &next_hops->hops[index];
+	const struct next_hop *hop = &pass->hops[index];
 	const uint32_t sequence = atomic_load_explicit(&hop->sequence, memory_order_acquire);
 	// Questions that all packets answer alike, each cheaper as a branch than as a number.
 	if (__builtin_expect(
