@@ -206,9 +206,13 @@ struct mesh_relay *mesh_carry(struct mesh_core *core, const uint8_t *id);
 bool mesh_has_address(const struct mesh_relay *relay);
 // Returns a configured address, or behind those one of the record.
 const struct net_endpoint *mesh_address(const struct mesh_relay *relay, unsigned i);
+// Tells if one of the places has this address, on any port.
+bool mesh_is_among(
+	const struct net_endpoint *places, unsigned count, const struct net_address *address);
 // Whether it can be dialled, perhaps by way of another relay.
 bool mesh_has_way(const struct mesh_relay *relay);
-// Takes addresses from the book; another one than before is tried at once.
+// Takes addresses from the book; another one than before is tried at once. A trunk to an address
+// that has left the record is renewed.
 void mesh_know(struct mesh_core *core, struct mesh_relay *relay);
 // Takes the configured relays over.
 void mesh_take_peers(struct mesh_core *core);

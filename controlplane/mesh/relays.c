@@ -173,6 +173,15 @@ const struct net_endpoint *mesh_address(const struct mesh_relay *relay, unsigned
 					: &relay->known[i - relay->address_count];
 }
 
+bool mesh_is_among(
+	const struct net_endpoint *places, unsigned count, const struct net_address *address)
+{
+	for (unsigned i = 0; i < count; i++)
+		if (net_address_equal(&places[i].address, address))
+			return true;
+	return false;
+}
+
 bool mesh_has_way(const struct mesh_relay *relay)
 {
 	return mesh_has_address(relay) || relay->anchor_count > 0;
@@ -186,6 +195,14 @@ static bool same_anchors(const struct mesh_relay *relay, const struct record *re
 	return same;
 }
 
+// Tells if the trunk goes to an address that the relay's last record had, and this one lacks.
+static bool has_left(const struct mesh_relay *relay, const struct record *record)
+{
+	const struct net_address *at = &relay->place.remote.address;
+	return mesh_is_among(relay->known, relay->known_count, at) &&
+	       !mesh_is_among(record->addresses, record->address_count, at);
+}
+
 void mesh_know(struct mesh_core *core, struct mesh_relay *relay)
 {
 	const struct mesh_entry *entry = mesh_book_find(core->book, relay->id, sizeof(relay->id));
@@ -197,6 +214,8 @@ void mesh_know(struct mesh_core *core, struct mesh_relay *relay)
 		memcmp(relay->known, record.addresses, sizeof(relay->known)) == 0 &&
 		same_anchors(relay, &record))
 		return;
+	if (relay->live && has_left(relay, &record))
+		relay->renew_ms = relay->rest_ms = core->now_ms;
 	memcpy(relay->known, record.addresses, sizeof(relay->known));
 	relay->known_count = record.address_count;
 	for (unsigned i = 0; i < record.anchor_count; i++)

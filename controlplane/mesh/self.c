@@ -277,15 +277,6 @@ void mesh_self_tick(struct mesh_core *core)
 
 // ---- others ----
 
-static bool is_among(
-	const struct net_endpoint *places, unsigned count, const struct net_address *address)
-{
-	for (unsigned i = 0; i < count; i++)
-		if (net_address_equal(&places[i].address, address))
-			return true;
-	return false;
-}
-
 static uint32_t *spoken_place(struct mesh_core *core, const struct net_address *address)
 {
 	uint64_t hash;
@@ -327,7 +318,7 @@ static bool names_place(const struct mesh_core *core, const uint8_t *bytes, size
 	struct record record;
 	if (record_parse(bytes, size, &record) != 0)
 		return false;
-	if (is_among(record.addresses, record.address_count, &at->address))
+	if (mesh_is_among(record.addresses, record.address_count, &at->address))
 		return true;
 	const struct mesh_relay *by = mesh_transit_by(core, at);
 	for (unsigned i = 0; by && i < record.anchor_count; i++)

@@ -90,13 +90,11 @@ def enter(situations):
             PROVIDERS["second"] = push_provider.Provider(people.folder("provider"), pairs.host("push").address4)
         RELAYS["second"].configure("[services]", PROVIDERS["second"].lines + "delay = 0\n[services]")
     join("first")
-    if "moved" in RELAYS:
-        # The others join after the move. A relay with only IPv6 would keep its dead trunk for longer than a cell waits.
-        join("moved")
-        lab.wait_for(lambda: mesh_lab.told(RELAYS["first"], "mesh")["records"] == 1, 60, "relay moved to join the mesh")
-        mesh_lab.listen_at(RELAYS["moved"], address("moved"))
-    each(join, [name for name in names[1:] if name != "moved"])
+    each(join, names[1:])
     wait_for_mesh()
+    if "moved" in RELAYS:
+        mesh_lab.listen_at(RELAYS["moved"], address("moved"))
+        wait_for_mesh()
 
 
 def has_outage(situation):

@@ -428,6 +428,51 @@ static void it_also_joins_two_that_are_public(void **state)
 	assert_true(is_carried(Y1, Y2) && is_carried(Y2, Y1));
 }
 
+static bool y1_knows_the_move(void)
+{
+	return entry_of(Y1, Y2)->families == 1;
+}
+
+static bool y1_reaches_y2_by_another(void)
+{
+	return y1_and_y2_up() && is_carried(Y1, Y2);
+}
+
+// y1 has IPv6 only. y2 restarts without its IPv6 address, so only its record tells y1.
+static void a_trunk_is_renewed_when_its_address_leaves_the_record(void **state)
+{
+	(void)state;
+	struct net_endpoint six = {.port = 3478};
+	six.address =
+		net_address_v6((uint8_t[]){0x2A, 1, 2, 3, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1});
+	world.relays[X].also = six;
+	six.address.bytes[1] = 2;
+	world.relays[Y1].at = six;
+	six.address.bytes[1] = 3;
+	world.relays[Y2].also = six;
+	start(X, OPEN);
+	start(Y1, OPEN "seed = %e 2a01:203::1\n");
+	start(Y2, OPEN "seed = %e 62.1.0.1\n");
+	run(30000, NULL);
+	reach(Y1, Y2);
+	assert_true(run(5000, y1_and_y2_up));
+	assert_false(is_carried(Y1, Y2));
+
+	static uint8_t book[MESH_CORE_FILE_MAX];
+	const size_t size = mesh_core_write(world.relays[Y2].core, book);
+	stop_core(Y2);
+	config_free(world.relays[Y2].config);
+	memset(world.relays[Y2].trunks, 0, sizeof(world.relays[Y2].trunks));
+	world.relays[Y2].instance += RELAYS;
+	world.relays[Y2].also = (struct net_endpoint){0};
+	start(Y2, OPEN "seed = %e 62.1.0.1\n");
+	assert_int_equal(mesh_core_read(world.relays[Y2].core, book, size, world.now_ms,
+				 wall_ms(&world.relays[Y2])),
+		0);
+	assert_true(run(5000, y1_knows_the_move));
+	assert_true(run(2000, y1_reaches_y2_by_another));
+}
+
 static void a_closed_relay_has_no_anchors(void **state)
 {
 	(void)state;
@@ -556,6 +601,7 @@ int main(void)
 		TEST(a_relay_with_both_families_joins_two_without_a_common_one),
 		TEST(an_anchor_that_came_by_another_one_is_dialled),
 		TEST(it_also_joins_two_that_are_public),
+		TEST(a_trunk_is_renewed_when_its_address_leaves_the_record),
 		TEST(a_closed_relay_has_no_anchors),
 		TEST(places_of_others_get_few_packets),
 		TEST(others_choose_few_of_the_relays_that_are_dialled),
