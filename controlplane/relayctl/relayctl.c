@@ -3,6 +3,7 @@
 
 #include "controlplane/relayctl/relayctl.h"
 
+#include "controlplane/relayctl/audit.h"
 #include "controlplane/relayctl/json.h"
 #include "controlplane/relayctl/print.h"
 #include "lib/config/config.h"
@@ -550,6 +551,7 @@ int main(int argc, char **argv)
 	unsigned given = 0;
 
 	relayctl_json_begin();
+	argv = audit_copy_arguments(argc, argv);
 	int code = read_options(argc, argv, &options, &given);
 	if (code >= 0)
 		return finish(code);
@@ -572,10 +574,12 @@ int main(int argc, char **argv)
 		}
 		options.socket = path;
 	}
+	audit_begin(verb->name, &options);
 	if (verb->run == NULL)
 		code = relayctl_service_table(&options, verb->name, verb->service, verb->table);
 	else
 		code = verb->run(&options);
+	audit_end(code);
 	if (code == RELAYCTL_UNREACHABLE && options.mistake != NULL)
 		relayctl_complain(RELAYCTL_MISTAKE, options.mistake);
 	return finish(code);

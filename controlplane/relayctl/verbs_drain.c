@@ -2,6 +2,7 @@
 // drain and undrain. Draining is a flag of the dataplane: it stays when the control plane restarts,
 // and so does the wait for it.
 
+#include "controlplane/relayctl/audit.h"
 #include "controlplane/relayctl/control_socket.h"
 #include "controlplane/relayctl/print.h"
 #include "controlplane/relayctl/relayctl.h"
@@ -109,6 +110,7 @@ int relayctl_drain(const struct relayctl_options *options)
 							   : ADMIN_NO_DEADLINE};
 	int rc = change(options, "drain", ADMIN_DRAIN, &drain, sizeof(drain));
 
+	audit_end(rc);
 	if (rc != RELAYCTL_OK)
 		return rc;
 	if (!options->json) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // image: the versions of the appliance, and changing between them.
 
+#include "controlplane/relayctl/audit.h"
 #include "controlplane/relayctl/control_socket.h"
 #include "controlplane/relayctl/image_update.h"
 #include "controlplane/relayctl/json.h"
@@ -131,6 +132,7 @@ static int keep(const struct relayctl_options *options, const struct image_place
 	}
 	relayctl_complain("image: the relay does not serve clients as well as before the update; "
 			  "rolling back to the previous version");
+	audit_end(RELAYCTL_FAILED);
 	return restart();
 }
 
@@ -165,5 +167,6 @@ int relayctl_image(const struct relayctl_options *options)
 		printf("version %s starts next; if it fails to serve clients, the machine rolls "
 		       "back to the current version automatically\n",
 			version);
+	audit_end(RELAYCTL_OK);
 	return options->no_restart ? RELAYCTL_OK : restart();
 }
