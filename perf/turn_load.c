@@ -19,7 +19,7 @@
 #include "perf/generator/fail.h"
 #include "perf/generator/flow_frames.h"
 #include "perf/generator/histogram.h"
-#include "perf/generator/socket_endpoint.h"
+#include "lib/net/socket_endpoint.h"
 #include "perf/generator/turn_session.h"
 
 #include <rte_cycles.h>

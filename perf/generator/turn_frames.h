@@ -4,7 +4,7 @@
 #pragma once
 
 #include "lib/net/address.h"
-#include "perf/generator/turn_request.h"
+#include "lib/wire/turn_client.h"
 #include "perf/generator/flow_frames.h"
 
 #include <stddef.h>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "perf/generator/turn_session.h"
 
-#include "perf/generator/socket_endpoint.h"
-#include "perf/generator/turn_request.h"
+#include "lib/net/socket_endpoint.h"
+#include "lib/wire/turn_client.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

@@ -3,8 +3,8 @@
 
 #include "lib/file/secret_line.h"
 #include "lib/net/address_text.h"
-#include "perf/generator/socket_endpoint.h"
-#include "perf/load/server_name.h"
+#include "lib/net/server_name.h"
+#include "lib/net/socket_endpoint.h"
 #include "perf/load/xdp.h"
 
 #include <err.h>
@@ -174,12 +174,11 @@ static void resolve(struct engine_plan *plan, const char *text)
 	struct server_name name;
 	struct addrinfo *list;
 	bool taken = false;
-	int error = server_name_parse(text, &name);
-	if (error)
-		errx(USAGE, "%s: %s", text,
-			error == -EINVAL ? "expected HOST, HOST:PORT or [IPV6]:PORT"
-					 : "relayload tests UDP only; name the server's UDP port");
-	error = getaddrinfo(name.host, NULL, &(struct addrinfo){.ai_socktype = SOCK_DGRAM}, &list);
+	if (server_name_parse(text, &name) != 0)
+		errx(USAGE, "%s: expected HOST, HOST:PORT or [IPV6]:PORT", text);
+	if (name.transport != SERVER_UDP)
+		errx(USAGE, "%s: relayload tests UDP only; name the server's UDP port", text);
+	int error = getaddrinfo(name.host, NULL, &(struct addrinfo){.ai_socktype = SOCK_DGRAM}, &list);
 	if (error)
 		errx(1, "cannot resolve %s: %s", name.host, gai_strerror(error));
 	for (const struct addrinfo *one = list; one; one = one->ai_next) {

@@ -3,7 +3,7 @@
 // the packets of calls. Only engine.c reads a clock.
 #pragma once
 
-#include "perf/generator/turn_request.h"
+#include "lib/wire/turn_client.h"
 #include "perf/load/engine.h"
 
 enum { DATAGRAM_MAX = 1400, CALL_CHANNEL = 0x4000 };

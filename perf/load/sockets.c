@@ -2,7 +2,7 @@
 #include "perf/load/sockets.h"
 
 #include "perf/generator/fail.h"
-#include "perf/generator/socket_endpoint.h"
+#include "lib/net/socket_endpoint.h"
 
 #include <linux/sock_diag.h>
 #include <netinet/in.h>

@@ -106,7 +106,7 @@ endpoint_c := $(wildcard $(patsubst %,endpoint/%/*.c,core io lan contact session
 	$(patsubst %,endpoint/voice/%.c,arrivals echo echo_filter echo_search encode playout receiver spectrum timescale) endpoint/reasons.c
 relaycall_c := $(filter-out endpoint/relaycall/relaycall.c $(endpoint_c),$(wildcard endpoint/relaycall/*.c endpoint/voice/*.c))
 relayload_c := $(filter-out perf/load/main.c %.bpf.c,$(wildcard perf/load/*.c)) controlplane/machine/netlink.c \
-	$(patsubst %,perf/generator/%.c,flow_frames socket_endpoint turn_request)
+	perf/generator/flow_frames.c
 bpf_c := $(wildcard ebpf/*.bpf.c)
 
 # Prints one short line in place of the command that follows. V=1 prints the command, and make -s prints neither.

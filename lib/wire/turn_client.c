@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "perf/generator/turn_request.h"
+#include "lib/wire/turn_client.h"
 
 #include <netinet/in.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "perf/generator/socket_endpoint.h"
+#include "lib/net/socket_endpoint.h"
 
 #include <netinet/in.h>
 
