@@ -155,8 +155,7 @@ static void review_leaf(struct certificate *certificate, gnutls_x509_crt_t leaf)
 
 // ---- the chain ----
 
-// Returns the trusted authorities, or NULL if this machine has none.
-static gnutls_x509_trust_list_t load_trust(void)
+gnutls_x509_trust_list_t certificates_load_trust(void)
 {
 	const char *file = getenv("SSL_CERT_FILE");
 	if (!file)
@@ -237,7 +236,7 @@ static void review(struct certificate *certificate, gnutls_x509_trust_list_t tru
 void certificates_review(struct certificate *list, unsigned count)
 {
 	gnutls_x509_trust_list_t trust =
-		count > 0 && list[0].line != CERTIFICATE_OWN ? load_trust() : NULL;
+		count > 0 && list[0].line != CERTIFICATE_OWN ? certificates_load_trust() : NULL;
 	for (unsigned i = 0; i < count; i++)
 		review(&list[i], trust);
 	if (trust)

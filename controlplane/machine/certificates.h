@@ -7,6 +7,8 @@
 #include "controlplane/service.h"
 #include "lib/config/config.h"
 
+#include <gnutls/x509.h>
+
 #include <stddef.h>
 
 enum {
@@ -77,8 +79,10 @@ void certificates_clear(struct certificates *certificates);
 
 // ---- certificate_review.c ----
 
-// Fills in the name, validity times and faults of each certificate. For that, it reads the
-// machine's trusted CAs, or those in the file $SSL_CERT_FILE.
+// Returns the machine's trusted CAs, or those in the file $SSL_CERT_FILE, or NULL if there are
+// none. The caller frees the list.
+gnutls_x509_trust_list_t certificates_load_trust(void);
+// Fills in the name, validity times and faults of each certificate. It reads the trusted CAs.
 void certificates_review(struct certificate *list, unsigned count);
 // Checks that the renewed certificate `next` covers all host names of its predecessor `old`. Stores
 // the first missing name in next->lost_name. A name that an earlier renewal has lost

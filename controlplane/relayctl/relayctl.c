@@ -77,6 +77,9 @@ static const char usage_text[] =
 	"                               --cards: give whole NICs to the relay\n"
 	"  credential NAME [--tenant TENANT] [--lifetime SECONDS] [--file FILE]\n"
 	"                               make a time-limited credential for a test\n"
+	"  probe SERVER... [--user NAME --password PASSWORD]\n"
+	"                               on another machine: test UDP, TCP, TLS, the certificate\n"
+	"                               and a relayed port, and name the cause of a failure\n"
 	"  report [OUT] [--file FILE]   write a support report with checks, counters and the "
 	"journal;\n"
 	"                               secrets, names and addresses are replaced\n"
@@ -115,6 +118,7 @@ enum {
 	TAKES_CREDENTIAL = 128,
 	TAKES_REPLACE = 256,
 	TAKES_IMAGE = 512,
+	TAKES_PROBE = 1024,
 };
 
 static int wrong_usage(const char *what, const char *detail)
@@ -256,6 +260,15 @@ static int read_credential_words(unsigned count, char **words, struct relayctl_o
 	return RELAYCTL_OK;
 }
 
+static int read_probe_words(unsigned count, char **words, struct relayctl_options *options)
+{
+	if (count == 0 || (options->user == NULL) != (options->password == NULL))
+		return wrong_usage(
+			"expected: relayctl probe SERVER... [--user NAME --password PASSWORD]",
+			NULL);
+	return read_all_words(count, words, options);
+}
+
 static int read_report_words(unsigned count, char **words, struct relayctl_options *options)
 {
 	if (count > 1)
@@ -329,6 +342,7 @@ static const struct verb verbs[] = {
 		.run = relayctl_setup},
 	{"credential", TAKES_CREDENTIAL | TAKES_FILE, true, read_credential_words,
 		.run = relayctl_credential},
+	{"probe", TAKES_PROBE, true, read_probe_words, .run = relayctl_probe},
 	{"report", TAKES_FILE, true, read_report_words, .run = relayctl_report},
 	{"image", TAKES_IMAGE, false, read_image_words, .run = relayctl_image},
 	{"config", TAKES_SETUP | TAKES_REPLACE | TAKES_FILE, true, read_config_words,
@@ -404,6 +418,8 @@ enum {
 	OPTION_LIFETIME,
 	OPTION_TENANT,
 	OPTION_NO_RESTART,
+	OPTION_USER,
+	OPTION_PASSWORD,
 };
 
 // Fills options and *given (TAKES_ bits). -1 to go on, else the exit code.
@@ -429,6 +445,8 @@ static int read_options(int argc, char **argv, struct relayctl_options *options,
 		{"lifetime", required_argument, NULL, OPTION_LIFETIME},
 		{"tenant", required_argument, NULL, OPTION_TENANT},
 		{"no-restart", no_argument, NULL, OPTION_NO_RESTART},
+		{"user", required_argument, NULL, OPTION_USER},
+		{"password", required_argument, NULL, OPTION_PASSWORD},
 		{0},
 	};
 
@@ -528,6 +546,14 @@ static int read_options(int argc, char **argv, struct relayctl_options *options,
 		case OPTION_NO_RESTART:
 			options->no_restart = true;
 			*given |= TAKES_IMAGE;
+			break;
+		case OPTION_USER:
+			options->user = optarg;
+			*given |= TAKES_PROBE;
+			break;
+		case OPTION_PASSWORD:
+			options->password = optarg;
+			*given |= TAKES_PROBE;
 			break;
 		default:
 			return wrong_usage("option not understood", NULL);

@@ -46,13 +46,14 @@ struct relayctl_options {
 	bool write, replace, cards;
 	const char *external[2]; // --external
 	unsigned external_count;
-	const char *const *words; // interfaces; the words behind "service"
+	const char *const *words; // interfaces; the words behind "service" and "probe"
 	unsigned word_count;
 	// credential
 	const char *tenant; // --tenant; NULL: none
 	bool has_lifetime;  // --lifetime
 	unsigned lifetime_s;
-	bool no_restart; // --no-restart
+	bool no_restart;             // --no-restart
+	const char *user, *password; // of probe; NULL: none
 	// The mistake in RELAYCTL_CONFIG_FILE. NULL if there is none, or if -s has named the
 	// socket.
 	const char *mistake;
@@ -92,6 +93,7 @@ int relayctl_service_lines(const struct relayctl_options *options, struct relayc
 	const struct admin_words *words);
 int relayctl_setup(const struct relayctl_options *options);
 int relayctl_credential(const struct relayctl_options *options);
+int relayctl_probe(const struct relayctl_options *options);
 int relayctl_image(const struct relayctl_options *options);
 int relayctl_report(const struct relayctl_options *options);
 int relayctl_config_check(const struct relayctl_options *options);

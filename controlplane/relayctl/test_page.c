@@ -69,6 +69,12 @@ static unsigned tls_port(const struct config *config)
 		       : config->front.ports[0];
 }
 
+unsigned test_page_tcp_port(const struct config *config)
+{
+	return has_port(config, config->address.port) ? config->address.port
+						      : config->front.ports[0];
+}
+
 void test_page_turns_url(const struct config *config, char url[static TEST_PAGE_URL_SIZE])
 {
 	char host[TEST_PAGE_HOST_SIZE];
@@ -105,5 +111,5 @@ void test_page_link(const struct config *config, const char *name, const char *p
 	add_text(link, "user=", name);
 	add_text(link, "&password=", password);
 	add_port(link, "udp", udp);
-	add_port(link, "tcp", has_port(config, udp) ? udp : config->front.ports[0]);
+	add_port(link, "tcp", test_page_tcp_port(config));
 }

@@ -13,6 +13,8 @@ enum {
 // All need [front] enabled = yes. The host is the first name in the first certificate, so that
 // browsers accept it; if there is none, the first listen address as the Internet sees it.
 void test_page_turns_url(const struct config *config, char url[static TEST_PAGE_URL_SIZE]);
+// Returns the port for TURN over TCP.
+unsigned test_page_tcp_port(const struct config *config);
 // The credential stands behind "#", which browsers do not send.
 void test_page_link(const struct config *config, const char *name, const char *password,
 	char link[static TEST_PAGE_LINK_SIZE]);

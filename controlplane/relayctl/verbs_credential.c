@@ -90,6 +90,27 @@ static const char *shell_word(const char *name, char word[static WORD_SIZE])
 	return word;
 }
 
+// Prints the command that tests all URLs of the ICE server, and TCP beside each one for UDP.
+static void print_probe(const struct config *config, const struct credential *credential)
+{
+	json_t *server = ice_server(config, credential), *urls = json_object_get(server, "urls");
+	char word[WORD_SIZE];
+
+	printf("\nTo test the firewall, the NAT and the certificate, run this on another machine:\n"
+	       "  relayctl probe --user %s --password %s",
+		shell_word(credential->name, word), credential->password);
+	for (size_t i = 0; i < json_array_size(urls); i++) {
+		const char *url = json_string_value(json_array_get(urls, i));
+		const char *udp = strstr(url, "?transport=udp");
+		printf(" '%s'", url);
+		if (udp != NULL && config->front.enabled && config->front.proxy_count == 0)
+			printf(" '%.*s:%u?transport=tcp'", (int)(strrchr(url, ':') - url), url,
+				test_page_tcp_port(config));
+	}
+	putchar('\n');
+	json_decref(server);
+}
+
 static int print_for_people(const struct config *config, const struct credential *credential)
 {
 	char expiry[64], address[NET_ADDRESS_TEXT_SIZE], link[TEST_PAGE_LINK_SIZE];
@@ -114,6 +135,7 @@ static int print_for_people(const struct config *config, const struct credential
 		stdout);
 	if (relayctl_json_print(ice_server(config, credential), 0, stdout) < 0)
 		return relayctl_complain("credential: cannot write the output");
+	print_probe(config, credential);
 	printf("\nFrom another machine (Debian package coturn):\n"
 	       "  turnutils_uclient -y -s -p %u -u %s -w %s %s\n",
 		config->address.port, shell_word(credential->name, word), credential->password,

@@ -3,7 +3,7 @@
 
 _relayctl() {
 	local word=${COMP_WORDS[COMP_CWORD]} previous=${COMP_WORDS[COMP_CWORD - 1]} verb='' i
-	local verbs='status stats top ports workers tenants drain undrain site reload guard peers mesh circuits names queue push store token service setup credential report image config version'
+	local verbs='status stats top ports workers tenants drain undrain site reload guard peers mesh circuits names queue push store token service setup credential probe report image config version'
 	COMPREPLY=()
 
 	# Words that are the value of an option.
@@ -18,12 +18,12 @@ _relayctl() {
 		mapfile -t COMPREPLY < <(compgen -f -- "$word")
 		return
 		;;
-	-n | --count | -d | --delay | --deadline | --retire | --external | --lifetime) return ;;
+	-n | --count | -d | --delay | --deadline | --retire | --external | --lifetime | --user | --password) return ;;
 	esac
 
 	for ((i = 1; i < COMP_CWORD; i++)); do
 		case ${COMP_WORDS[i]} in
-		-s | --socket | -n | --count | -d | --delay | --deadline | --retire | --external | --lifetime | --file)
+		-s | --socket | -n | --count | -d | --delay | --deadline | --retire | --external | --lifetime | --file | --user | --password)
 			((i++))
 			;;
 		-*) ;;
@@ -79,6 +79,7 @@ _relayctl() {
 		[[ $word == -* ]] || options=$(cd /sys/class/net && echo *)
 		;;
 	credential) options+=' --tenant --lifetime --file' ;;
+	probe) options+=' --user --password' ;;
 	report)
 		options+=' --file'
 		compopt -o filenames 2>/dev/null
