@@ -4,16 +4,17 @@
 import json
 import os
 import signal
+import socket
 import ssl
 import time
 
 import cluster
 import lab
-from cluster import NODE, WORK, Pod, run
+from cluster import NODE, WORK, Pod, get, run
 from deployed_calls import Calls
 from front_lab import Stream
 from lab import check, expect, wait_for
-from turn_client import Client
+from turn_client import Client, rest_credentials
 
 PUBLIC, CLIENT, SECRET = "11.0.0.1", "11.0.0.2", "the-secret-of-the-application"
 
@@ -80,6 +81,71 @@ def _():
         first = key(pod)
     with Pod() as pod:
         expect("the key", key(pod), first)
+
+
+@check("labels, annotations, the priority class and the update strategy reach the DaemonSet and its pod")
+def _():
+    helm("external=none,labels.team=voice,labels.tier=1,annotations.scrape=true,priorityClassName=system-node-critical,"
+         "updateStrategy.rollingUpdate.maxUnavailable=3")
+    daemons, pod = get("daemonset relay"), Pod()
+    for metadata in daemons["metadata"], pod.metadata:
+        expect("the metadata", (metadata["labels"]["team"], metadata["labels"]["tier"], metadata["annotations"]["scrape"]),
+               ("voice", "1", "true"))
+    expect("the class", pod.spec["priorityClassName"], "system-node-critical")
+    expect("the strategy", daemons["spec"]["updateStrategy"]["rollingUpdate"]["maxUnavailable"], 3)
+    assert "maxSurge" in helm("updateStrategy.rollingUpdate.maxSurge=1", fails=True)
+
+
+@check("metrics at the node's internal address are closed at its public one")
+def _():
+    def is_open(where, address):
+        with lab.namespace(where), socket.socket() as sock:
+            return sock.connect_ex((address, 9478)) == 0
+
+    run(f"""ip address add 11.0.1.1/32 dev eth0; ip -n {lab.LAB_NAME}-host route add 11.0.1.1 via 172.17.0.2""")
+    try:
+        for place, is_public in ("0.0.0.0", True), ("node", False):
+            helm(f"external=none,config.address.listen=172.17.0.2,config.front.metrics={place}:9478")
+            with Pod() as pod:
+                wait_for(lambda: pod.probe("readiness") == pod.probe("liveness") == 200, 90, "the probes")
+                expect("open inside and outside", (is_open("host", "172.17.0.2"), is_open("host", "11.0.1.1")), (True, is_public))
+    finally:
+        run("ip address delete 11.0.1.1/32 dev eth0")
+    pod = Pod()
+    pod.address = "11.0.1.1"
+    assert "public InternalIP" in pod.initialise().stderr
+
+
+@check("a block reaches the running pod and the next one, and replaces no pod")
+def _():
+    def change(pod, values):
+        helm(f"external={PUBLIC},{values}")
+        expect("the pod", Pod().metadata["uid"], pod.metadata["uid"])
+        pod.sync()
+
+    def allocate(name):
+        client = Client(lab.udp("client", CLIENT), (PUBLIC, 3478), *rest_credentials(SECRET, name))
+        lab.CLIENTS.append(client)
+        return client.allocate().code
+
+    blocks = "config.turn.block-user=mallory,config.guard.block=198.51.100.0/24"
+    helm(f"external={PUBLIC}")
+    with Pod() as pod:
+        calls = call(pod, "socket", 5349)
+        expect("before the block", allocate("mallory"), 0)
+        change(pod, blocks)
+        wait_for(lambda: allocate("mallory") == 403, 20, "the block")
+        assert "198.51.100.0/24" in pod.inside("relayctl guard")
+        change(pod, "config.guard.block=198.51.100.0/33")
+        wait_for(lambda: "100.0/33" in pod.inside("relayctl status"), 20, "the warning")
+        expect("after a mistake", allocate("mallory"), 403)
+        change(pod, "")
+        wait_for(lambda: allocate("mallory") == 0, 30, "the end of the block")
+        calls.go_on()
+    helm(f"external={PUBLIC},{blocks}")
+    with Pod() as pod:
+        key(pod)
+        expect("in a new pod", allocate("mallory"), 403)
 
 
 @check("at full speed it serves by AF_XDP and on port 443, at the node's annotation")

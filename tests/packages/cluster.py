@@ -21,7 +21,7 @@ from lab import wait_for
 WORK = pathlib.Path(tempfile.mkdtemp(prefix="brk8.", dir="/tmp"))
 atexit.register(shutil.rmtree, WORK)
 ENV = {"PATH": os.environ["PATH"], "HOME": str(WORK), "KUBECONFIG": f"{WORK}/kubeconfig"}
-NODE = "node1"
+NODE, NODE_ADDRESS = "node1", []
 
 
 def run(command, given="", fails=False):
@@ -46,6 +46,7 @@ def certify(name, alternative):
 
 
 def start(archive, address):
+    NODE_ADDRESS.append(address)
     certify("api", "IP:127.0.0.1")
     token = secrets.token_hex()
     run(f"""echo {token},admin,0,system:masters >tokens
@@ -76,7 +77,9 @@ class Pod:
 
     def __init__(self):
         generation = get("daemonsets")["items"][0]["metadata"]["generation"]
-        self.spec = wait_for(lambda: get(f"pods -l pod-template-generation={generation}")["items"], 120, "a pod")[0]["spec"]
+        pod = wait_for(lambda: get(f"pods -l pod-template-generation={generation}")["items"], 120, "a pod")[0]
+        self.metadata, self.spec = pod["metadata"], pod["spec"]
+        self.address = NODE_ADDRESS[0]
         assert self.spec["hostNetwork"]
         self.main, = self.spec["containers"]
         self.volumes = {volume["name"]: self.make_volume(volume) for volume in self.spec["volumes"]}
@@ -85,9 +88,22 @@ class Pod:
     def make_volume(self, volume):
         if "hostPath" in volume:
             return volume["hostPath"]["path"]
-        folder, files = pathlib.Path(tempfile.mkdtemp(dir=WORK)), {}
+        folder = pathlib.Path(tempfile.mkdtemp(dir=WORK))
         folder.chmod(0o777)
-        if source := volume.get("secret"):
+        self.fill(folder, volume)
+        return folder
+
+    def sync(self):
+        """Brings changed ConfigMaps into the running pod, as the kubelet does from time to time."""
+        for volume in self.spec["volumes"]:
+            if "configMap" in volume:
+                self.fill(self.volumes[volume["name"]], volume)
+
+    def fill(self, folder, volume):
+        files = {}
+        if source := volume.get("configMap"):
+            files = get(f"configmap {source['name']}")["data"]
+        elif source := volume.get("secret"):
             secret = get(f"secret {source['secretName']}")
             files = {name: base64.b64decode(data).decode() for name, data in secret["data"].items()}
         elif source := volume.get("projected"):
@@ -95,17 +111,18 @@ class Pod:
             files = get(f"configmap {authority['configMap']['name']}")["data"]
             files[token["serviceAccountToken"]["path"]] = run(f"kubectl create token {self.spec['serviceAccountName']}")
         for name, text in files.items():  # the kubelet's files are links, too
-            (folder / f"..{name}").write_text(text)
-            (folder / f"..{name}").chmod(source["defaultMode"])
-            (folder / name).symlink_to(f"..{name}")
-        return folder
+            (folder / "..new").write_text(text)
+            (folder / "..new").chmod(source["defaultMode"])
+            (folder / "..new").rename(folder / f"..{name}")
+            if not (folder / name).is_symlink():
+                (folder / name).symlink_to(f"..{name}")
 
     def confine(self, container):
         """Returns the command that gives a program the container's rights and variables."""
         rights = container["securityContext"]
         assert rights["capabilities"]["drop"] == ["ALL"]
         added = "".join(f",+{name.lower()}" for name in rights["capabilities"].get("add", []))
-        fields = {"spec.nodeName": NODE}
+        fields = {"spec.nodeName": NODE, "status.hostIP": self.address}
         variables = [one["name"] + "=" + (expand(one["value"]) if "value" in one
                                           else fields[one["valueFrom"]["fieldRef"]["fieldPath"]])
                      for one in container["env"]]
@@ -138,7 +155,7 @@ class Pod:
 
     def probe(self, kind):
         assert self.process.poll() is None, "the container has ended"
-        url = "http://{host}:{port}{path}".format(**self.main[f"{kind}Probe"]["httpGet"])
+        url = "http://{host}:{port}{path}".format(**{"host": self.address} | self.main[f"{kind}Probe"]["httpGet"])
         try:
             return urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, timeout=10).status
         except urllib.error.HTTPError as error:

@@ -8,6 +8,10 @@ external: node
 fullSpeed: false
 drainSeconds: 600
 statePath: ""
+labels: {}
+annotations: {}
+priorityClassName: ""
+updateStrategy: {}
 nodeSelector: {}
 affinity: {}
 tolerations: []

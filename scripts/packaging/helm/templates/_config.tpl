@@ -1,6 +1,27 @@
 {{- /* SPDX-License-Identifier: BSD-3-Clause */}}
 
-{{- /* Writes the value `config` as blindrelay.conf. YAML has made booleans of yes and no, and floats of numbers. */}}
+{{- /* Writes sections as in blindrelay.conf. YAML has made booleans of yes and no, and floats of numbers. */}}
+{{- define "blindrelay.sections" }}
+{{- range $section, $keys := . }}
+{{- if $keys }}
+[{{ $section }}]
+{{- end }}
+{{- range $key, $values := $keys }}
+{{- range ternary $values (list $values) (kindIs "slice" $values) }}
+{{ $key }} = {{ if kindIs "bool" . }}{{ ternary "yes" "no" . }}{{ else if kindIs "string" . }}{{ . }}{{ else }}{{ toJson . }}{{ end }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- /* The blocks of the value `config`. They are not part of the pod, because a changed pod is replaced. */}}
+{{- define "blindrelay.blocks" }}
+{{- $turn := .Values.config.turn | default dict }}
+{{- $guard := .Values.config.guard | default dict }}
+{{- include "blindrelay.sections" (dict "turn" (pick $turn "block-user") "guard" (pick $guard "block" "allow")) }}
+{{- end }}
+
+{{- /* The rest of the value `config`. */}}
 {{- define "blindrelay.config" }}
 {{- $own := dict "node" (dict "name" (.Release.Name | replace "." "-")) "turn" dict "front" dict }}
 {{- if .Values.turnSecret }}
@@ -17,12 +38,8 @@
 {{- if and (has (dig "services" "enabled" false .Values.config | toString) (list "true" "yes")) (not .Values.statePath) }}
   {{- fail "letters would be lost with each pod; set statePath" }}
 {{- end }}
-{{- range $section, $keys := mergeOverwrite $own .Values.config }}
-[{{ $section }}]
-{{- range $key, $values := $keys }}
-{{- range ternary $values (list $values) (kindIs "slice" $values) }}
-{{ $key }} = {{ if kindIs "bool" . }}{{ ternary "yes" "no" . }}{{ else if kindIs "string" . }}{{ . }}{{ else }}{{ toJson . }}{{ end }}
-{{- end }}
-{{- end }}
-{{- end }}
+{{- $all := mergeOverwrite $own (deepCopy .Values.config) }}
+{{- $_ := set $all "turn" (omit ($all.turn | default dict) "block-user") }}
+{{- $_ := set $all "guard" (omit ($all.guard | default dict) "block" "allow") }}
+{{- include "blindrelay.sections" $all }}
 {{- end }}
