@@ -178,7 +178,8 @@ static void resolve(struct engine_plan *plan, const char *text)
 		errx(USAGE, "%s: expected HOST, HOST:PORT or [IPV6]:PORT", text);
 	if (name.transport != SERVER_UDP)
 		errx(USAGE, "%s: relayload tests UDP only; name the server's UDP port", text);
-	int error = getaddrinfo(name.host, NULL, &(struct addrinfo){.ai_socktype = SOCK_DGRAM}, &list);
+	int error =
+		getaddrinfo(name.host, NULL, &(struct addrinfo){.ai_socktype = SOCK_DGRAM}, &list);
 	if (error)
 		errx(1, "cannot resolve %s: %s", name.host, gai_strerror(error));
 	for (const struct addrinfo *one = list; one; one = one->ai_next) {
