@@ -66,7 +66,7 @@ static int ask(struct outside *test, struct turn_request request, struct stun_me
 {
 	for (unsigned challenges = 0;; challenges++) {
 		const int rc = exchange(test, request, answer);
-		if (rc < 0 || answer->class == STUN_SUCCESS)
+		if (rc != 0 || answer->class == STUN_SUCCESS)
 			return rc;
 		const unsigned code = turn_request_error(answer);
 		const bool is_challenge =
