@@ -15,7 +15,7 @@ class Collector:
     def __init__(self, folder, address, port, issuer=authority.ISSUER, name=None, checks_clients=False):
         self.folder = pathlib.Path(tempfile.mkdtemp(dir=folder))
         self.url = f"https://{address}:{port}"
-        authority.Certificate(issuer, name or address).write(self.folder / "chain", self.folder / "key")
+        authority.Certificate(issuer, name or address, subject="logs").write(self.folder / "chain", self.folder / "key")
         (self.folder / "key").chmod(0o600)
         (self.folder / "root").write_bytes(authority.ROOT.pem)
         remote = ["/lib/systemd/systemd-journal-remote", "--split-mode=none", f"--output={self.folder}/all.journal"]
