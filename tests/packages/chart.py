@@ -126,7 +126,9 @@ def _():
     def allocate(name):
         client = Client(lab.udp("client", CLIENT), (PUBLIC, 3478), *rest_credentials(SECRET, name))
         lab.CLIENTS.append(client)
-        return client.allocate().code
+        code = client.allocate().code
+        lab.release()
+        return code
 
     blocks = "config.turn.block-user=mallory,config.guard.block=198.51.100.0/24"
     helm(f"external={PUBLIC}")
