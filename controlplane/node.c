@@ -128,6 +128,11 @@ static void ask_health(const void *context, struct service_health *health)
 			node->places[i].service->health(node->places[i].self, health);
 }
 
+static void write_series(const void *context, FILE *out)
+{
+	EACH(context, series, out);
+}
+
 static bool started_alike(const void *node, const char *section)
 {
 	return reload_started_alike(node, section);
@@ -285,6 +290,7 @@ int node_start(struct node *node, uv_loop_t *loop, const char **what)
 		.set_external = set_external,
 		.ask = ask,
 		.ask_health = ask_health,
+		.write_series = write_series,
 		.started_alike = started_alike,
 	};
 	uv_timer_init(loop, &node->tick);

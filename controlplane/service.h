@@ -259,8 +259,6 @@ struct service_context {
 	// passes its results (`in`) to the site service. `out` gets the targets to test next. Set
 	// by the site service.
 	void (*take_findings)(void *site, const struct site_findings *in, struct site_plan *out);
-	// Set by the site service. Writes that service's Prometheus series to `out`.
-	void (*write_site_series)(const void *site, FILE *out);
 	void *site;
 	// The MAC key that protects credits against forgery, or NULL. A credit is a ticket from
 	// relay-services that lets a client upload a certain amount. Set by the service named
@@ -299,6 +297,8 @@ struct service_context {
 		void *context);
 	// Calls the `health` callback of each service.
 	void (*ask_health)(const void *node, struct service_health *health);
+	// Calls the `series` callback of each service.
+	void (*write_series)(const void *node, FILE *out);
 	// Returns true if the dataplane runs with the current settings of this configuration
 	// section. Returns false if it needs a restart to apply them.
 	bool (*started_alike)(const void *node, const char *section);
@@ -401,6 +401,8 @@ struct service {
 	void (*before_status)(void *self);
 	// Calls status_warn (admin/warnings.h) for each current warning.
 	void (*warn)(const void *self, struct warnings *warnings);
+	// Writes series for Prometheus that cannot be derived from counters or from the status.
+	void (*series)(const void *self, FILE *out);
 	// Sets a reason in *health if the service is configured but serves no new client. Must be
 	// cheap.
 	void (*health)(const void *self, struct service_health *health);

@@ -99,7 +99,7 @@ static void tell_fronts(struct metrics *metrics)
 		return;
 	series_write(&metrics->facts, context->certificates, context->certificate_count, out);
 	limits_write(&metrics->limits, out);
-	context->write_site_series(context->site, out);
+	context->write_series(context->node, out);
 	if (fclose(out) == 0 && length <= METRICS_TEXT_MAX) {
 		struct metrics_message *message = malloc(sizeof(*message) + length);
 		if (message) {

@@ -282,7 +282,6 @@ static int open_site(struct service_context *context, void **self, char error[SE
 	site->findings.pending = 1u << SITE_TURN;
 	context->site = site;
 	context->take_findings = take_findings;
-	context->write_site_series = write_series;
 	*self = site;
 	return 0;
 }
@@ -411,5 +410,6 @@ const struct service site_service = {
 	.verbs = verbs,
 	.lines = lines,
 	.warn = warn,
+	.series = write_series,
 	.health = add_health,
 };
