@@ -177,9 +177,20 @@ static void reload(void *self, const struct admin_request *request, struct admin
 	node_reload(self, request->type == ADMIN_RELOAD_CHECK, reload_answer, reply);
 }
 
+static void look(void *self, uint64_t age_ms)
+{
+	config_drift_look(self, age_ms);
+}
+
 static void warn(const void *self, struct warnings *warnings)
 {
 	reload_warn(self, warnings);
+	config_drift_warn(self, warnings);
+}
+
+static void series(const void *self, FILE *out)
+{
+	config_drift_write_series(self, out);
 }
 
 static const struct service_verb verbs[] = {
@@ -190,7 +201,8 @@ static const struct service_verb verbs[] = {
 	{0},
 };
 
-static const struct service node_service = {.name = "node", .verbs = verbs, .warn = warn};
+static const struct service node_service = {
+	.name = "node", .verbs = verbs, .look = look, .warn = warn, .series = series};
 
 // ---- life ----
 
@@ -408,6 +420,7 @@ void node_commit(struct node *node, struct config *next)
 {
 	config_free(node->config);
 	node->config = next;
+	node->drift.is_current = false;
 	config_view_show(&node->view, next);
 	// The operator may have repaired the key. The sandbox forbids making a new one.
 	if (!node->context.key && node_key_exists(next->node.state))

@@ -6,6 +6,7 @@
 
 #include "controlplane/admin/admin.h"
 #include "controlplane/admin/status.h"
+#include "controlplane/config_drift.h"
 #include "controlplane/config_view.h"
 #include "controlplane/identity/node_key.h"
 #include "controlplane/link/dataplane_link.h"
@@ -41,6 +42,7 @@ struct node {
 		uint64_t last_ms, due_ms;
 	} ticks[2 + SERVICE_COUNT]; // of each place
 	struct reload reload;
+	struct config_drift drift;
 	bool started;
 	bool was_connected;
 	char start_error[SERVICE_ERROR_SIZE]; // one line; empty: none

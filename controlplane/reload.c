@@ -108,6 +108,16 @@ static void compare(const struct node *node, struct config *next, struct reload_
 			report->changes[i].restart = CONFIG_RESTART_BOTH;
 }
 
+void reload_compare(const struct node *node, struct reload_report *report)
+{
+	struct last_good no_copy = {0};
+	struct config *file = NULL;
+	*report = (struct reload_report){.checked_only = true};
+	if (read_file(&no_copy, node->reload.file, &file, report) == 0)
+		compare(node, file, report);
+	config_free(file);
+}
+
 static void add_renewed(struct reload_report *report, unsigned key)
 {
 	for (unsigned i = 0; i < report->count; i++)
@@ -375,6 +385,7 @@ static void keys_answered(void *context, const struct dataplane_answer *answer)
 	struct node *node = context;
 	if (answer->last) {
 		follow_dataplane(node);
+		node->drift.is_current = false;
 		return;
 	}
 	struct api_config_key item;

@@ -61,6 +61,8 @@ struct reload {
 // Reads the file and takes it over (check: only tells what would change). done is called once,
 // perhaps before this returns.
 void reload_start(struct node *node, bool check, reload_done done, void *context);
+// Reads the file, and reports which keys differ from those in force. Asks no service.
+void reload_compare(const struct node *node, struct reload_report *report);
 // Remembers whether the file was refused, for status and metrics. It is a reload_done whose context
 // is the node.
 void reload_note(void *context, const struct reload_report *report);

@@ -240,6 +240,8 @@ struct service_context {
 	// The TLS certificates that relay-front presents to clients. Set by the front service.
 	struct service_certificate certificates[CONFIG_CERTIFICATES_MAX];
 	unsigned certificate_count;
+	// The number of threads in the relay-front that serves, or 0. Set by the front service.
+	unsigned front_threads;
 	// The UDP ports that the host's own sockets or its NAT use at the relay's addresses. TURN
 	// allocations avoid them. Set by the busy_ports service.
 	struct busy_ports busy_ports;

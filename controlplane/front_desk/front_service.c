@@ -439,6 +439,8 @@ static void warn(const void *self, struct warnings *warnings)
 static uint64_t tick(void *self)
 {
 	struct front_desk *desk = self;
+	const struct visitor *serving = desk->visitors.serving;
+	desk->context->front_threads = serving ? serving->report.threads : 0;
 	resume_listening(desk);
 	if (desk->listen >= 0 && listener_renew(desk->listen, MODE) > 0)
 		uv_poll_start(&desk->listener, UV_READABLE, on_connection);
