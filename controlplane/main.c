@@ -6,6 +6,7 @@
 #include "controlplane/node.h"
 #include "controlplane/routing/routing_service.h"
 #include "lib/config/config.h"
+#include "lib/host/program_version.h"
 #include "lib/log/log.h"
 #include "lib/sandbox/sandbox.h"
 #include "lib/sandbox/watchdog.h"
@@ -360,6 +361,7 @@ static const char *parse_options(int argc, char **argv)
 int main(int argc, char **argv)
 {
 	const char *file = parse_options(argc, argv);
+	program_version_set(FULL_VERSION);
 	log_begin();
 	char error[CONFIG_ERROR_SIZE];
 	if (sandbox_begin(error) != 0) {

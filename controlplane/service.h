@@ -58,6 +58,7 @@ struct warnings;
 	X(metrics)                                                                                 \
 	X(site)                                                                                    \
 	X(services)                                                                                \
+	X(programs)                                                                                \
 	X(machine)                                                                                 \
 	X(busy_ports)
 
@@ -206,6 +207,21 @@ enum service_home {
 	SERVICE_HOME_ELSEWHERE, // this machine does not hold the home address: it is a standby
 };
 
+// The four daemons.
+enum {
+	SERVICE_PROGRAM_DATAPLANE,
+	SERVICE_PROGRAM_CONTROLPLANE,
+	SERVICE_PROGRAM_FRONT,
+	SERVICE_PROGRAM_SERVICES,
+	SERVICE_PROGRAMS
+};
+
+// What a running daemon has said of itself.
+struct service_program {
+	uint32_t commit;  // lib/host/program_version.h
+	uint64_t seen_ms; // when it was last known to run, by uv_now; 0: never
+};
+
 // The state that all services share. A service may keep the pointer from its `open` to its `free`
 // callback, but the members change meanwhile.
 struct service_context {
@@ -220,6 +236,8 @@ struct service_context {
 	// The dataplane's description of itself (version, number of workers and so on), from the
 	// latest connection to it. The member `secret` is left out of this copy.
 	struct api_hello_answer hello;
+	// The services `metrics` and `services` set the entries of relay-front and relay-services.
+	struct service_program programs[SERVICE_PROGRAMS];
 	// The X25519 key pair that identifies this relay. Once set, it never changes. While it is
 	// NULL, key_trouble says why, and a configuration reload may still supply it.
 	const struct node_key *key;

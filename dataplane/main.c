@@ -16,6 +16,7 @@
 #include "lib/sandbox/watchdog.h"
 #include "lib/config/config.h"
 #include "lib/config/last_good.h"
+#include "lib/host/program_version.h"
 #include "lib/log/log.h"
 
 #include <systemd/sd-daemon.h>
@@ -382,6 +383,7 @@ int main(int argc, char **argv)
 	const char *file = parse_arguments(argc, argv, &program.last_good, &code);
 	if (!file)
 		return code;
+	program_version_set(FULL_VERSION);
 	program.file = file;
 	program.last_good.without_turn = true;
 	log_begin();

@@ -5,6 +5,7 @@
 #include "controlplane/front/private.h"
 
 #include "controlplane/front/metrics.h"
+#include "lib/host/program_version.h"
 #include "lib/log/log.h"
 #include "lib/sandbox/sandbox.h"
 #include "lib/sandbox/watchdog.h"
@@ -147,6 +148,7 @@ static void look_for_control_plane(const char *run)
 int main(int argc, char **argv)
 {
 	const bool replace = parse_options(argc, argv);
+	program_version_set(FULL_VERSION);
 	log_begin();
 	int result = replace ? handover_fork(&front) : 0;
 	if (result < 0) {

@@ -9,6 +9,7 @@
 #include "lib/log/log.h"
 #include "lib/net/address_text.h"
 #include "lib/host/descriptors.h"
+#include "lib/host/program_version.h"
 
 #include <microhttpd.h>
 #include <sodium.h>
@@ -255,10 +256,12 @@ static void connect_desk(struct metrics *metrics)
 {
 	struct sockaddr_un address = {.sun_family = AF_UNIX};
 	struct epoll_event event = {.events = EPOLLIN};
+	const struct metrics_hello hello = {METRICS_VERSION, program_version_commit()};
 	snprintf(address.sun_path, sizeof(address.sun_path), "%s/metrics.sock", metrics->run);
 	metrics->desk = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	if (metrics->desk < 0 ||
 		connect(metrics->desk, (const struct sockaddr *)&address, sizeof(address)) != 0 ||
+		send(metrics->desk, &hello, sizeof(hello), MSG_NOSIGNAL) < 0 ||
 		epoll_ctl(metrics->epoll, EPOLL_CTL_ADD, metrics->desk, &event) != 0)
 		lose_desk(metrics);
 }

@@ -49,6 +49,13 @@ struct metrics_offer {
 	uint8_t reserved;
 };
 
+// The first message of relay-front. Releases up to 0.4 neither send nor read it.
+struct metrics_hello {
+	uint32_t version; // METRICS_VERSION
+	uint32_t commit;  // lib/host/program_version.h
+};
+static_assert(sizeof(struct metrics_hello) == 8, "crosses a process boundary");
+
 struct metrics_relay {
 	char name[64];
 	struct net_endpoint at;

@@ -52,7 +52,8 @@ struct metrics {
 	int error;  // errno: why not
 	uint64_t listen_again_ms;
 	int fronts[FRONTS]; // -1: none
-	uid_t uid;          // of relay-front
+	uint32_t commits[FRONTS];
+	uid_t uid; // of relay-front
 	bool stopped, asking, again;
 	unsigned asked; // which question is being answered
 	uint64_t due_ms, looked_ms;
@@ -125,21 +126,46 @@ static void follow_health(struct metrics *metrics)
 	sodium_memzero(&now, sizeof(now));
 }
 
-// Answers the newest findings of a front.
-static void answer_findings(const struct service_context *context, int fd)
+// Reads what a front has sent, and answers its newest findings.
+static void receive_from_front(struct metrics *metrics, unsigned place)
 {
-	struct site_findings findings;
+	const struct service_context *context = metrics->context;
+	int *fd = &metrics->fronts[place];
+	union {
+		struct metrics_hello hello;
+		struct site_findings findings;
+	} in;
+	struct site_findings findings = {0};
 	struct site_plan plan;
-	unsigned count = 0;
-	while (count < FINDINGS_MAX &&
-		recv(fd, &findings, sizeof(findings), MSG_DONTWAIT) == sizeof(findings))
-		count++;
-	if (count == 0 || findings.version != SITE_PROBE_VERSION ||
-		findings.machine_count > SITE_MACHINES_MAX)
-		return;
-	context->take_findings(context->site, &findings, &plan);
-	send(fd, &plan, sizeof(plan), MSG_DONTWAIT | MSG_NOSIGNAL);
-	sodium_memzero(&plan, sizeof(plan));
+	ssize_t size = 1;
+	for (unsigned count = 0; count < FINDINGS_MAX && size > 0; count++) {
+		size = recv(*fd, &in, sizeof(in), MSG_DONTWAIT);
+		if (size == sizeof(in.hello) && in.hello.version == METRICS_VERSION)
+			metrics->commits[place] = in.hello.commit;
+		else if (size == sizeof(in.findings))
+			findings = in.findings;
+	}
+	if (size == 0) {
+		descriptors_close(fd, 1);
+	} else if (findings.version == SITE_PROBE_VERSION &&
+		   findings.machine_count <= SITE_MACHINES_MAX) {
+		context->take_findings(context->site, &findings, &plan);
+		send(*fd, &plan, sizeof(plan), MSG_DONTWAIT | MSG_NOSIGNAL);
+		sodium_memzero(&plan, sizeof(plan));
+	}
+}
+
+// A front that was replaced has left this socket, so only one that takes new clients counts.
+static void receive_from_fronts(struct metrics *metrics)
+{
+	struct service_context *context = metrics->context;
+	for (unsigned i = 0; i < FRONTS; i++) {
+		if (metrics->fronts[i] >= 0)
+			receive_from_front(metrics, i);
+		if (metrics->fronts[i] >= 0)
+			context->programs[SERVICE_PROGRAM_FRONT] = (struct service_program){
+				metrics->commits[i], uv_now(context->loop)};
+	}
 }
 
 // ---- limits ----
@@ -299,9 +325,7 @@ static uint64_t tick(void *self)
 	} else if (is_in_site && now >= metrics->looked_ms + HUNG_MS) {
 		metrics->context->unfit = "relay-dataplane does not answer";
 	}
-	for (unsigned i = 0; is_in_site && i < FRONTS; i++)
-		if (metrics->fronts[i] >= 0)
-			answer_findings(metrics->context, metrics->fronts[i]);
+	receive_from_fronts(metrics);
 	if (now >= metrics->read_due_ms)
 		read_limits(metrics);
 	return SOON_MS;
@@ -329,6 +353,7 @@ static void on_connection(uv_poll_t *poll, int status, int events)
 	}
 	setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &room, sizeof(room));
 	metrics->fronts[place] = fd;
+	metrics->commits[place] = 0;
 	hurry(metrics);
 }
 

@@ -7,6 +7,7 @@
 #include "controlplane/front/pacer.h"
 #include "controlplane/services/tls_key.h"
 #include "controlplane/services/wake/backlog.h"
+#include "lib/host/program_version.h"
 
 #include <sodium.h>
 #include <uv.h>
@@ -361,6 +362,9 @@ static void on_message(uv_poll_t *poll, int status, int events)
 		if (!blocklist_load(passed))
 			disconnect(desk);
 	} else if (size == sizeof(message.type) && message.type == DESK_OFF) {
+		const struct desk_report last = {
+			.type = DESK_REPORT, .commit = program_version_commit()};
+		desk_send_report(desk, &last);
 		sodium_memzero(&desk->settings, sizeof(desk->settings));
 		disconnect(desk);
 		backlog_move(&desk->backlog, -1);

@@ -7,6 +7,7 @@
 #include "controlplane/services/server.h"
 #include "controlplane/services/site_desk.h"
 #include "controlplane/services/wake/wake.h"
+#include "lib/host/program_version.h"
 #include "lib/log/log.h"
 #include "lib/sandbox/sandbox.h"
 #include "lib/sandbox/watchdog.h"
@@ -191,7 +192,8 @@ static void look_at_key(void)
 
 static void on_tick(uv_timer_t *timer)
 {
-	struct desk_report report = {.type = DESK_REPORT, .version = DESK_VERSION};
+	struct desk_report report = {
+		.type = DESK_REPORT, .version = DESK_VERSION, .commit = program_version_commit()};
 	(void)timer;
 	watchdog_feed();
 	resolver_connect(program.run);
@@ -310,6 +312,7 @@ static void look_for_control_plane(const char *run)
 int main(int argc, char **argv)
 {
 	const char *path = parse_options(argc, argv);
+	program_version_set(FULL_VERSION);
 	log_begin();
 	char error[SANDBOX_ERROR_SIZE];
 	if (sandbox_begin(error) != 0) {

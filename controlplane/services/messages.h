@@ -166,12 +166,15 @@ static_assert(sizeof(struct desk_mail) == 1928, "crosses a process boundary");
 #define DESK_ENUM_COUNTER(name) DESK_COUNT_##name,
 enum desk_counter { DESK_COUNTERS(DESK_ENUM_COUNTER) DESK_COUNTER_COUNT };
 
-enum { DESK_COUNTERS_ROOM = 48, DESK_DAYS = 32 };
+enum { DESK_COUNTERS_ROOM = 47, DESK_DAYS = 32 };
 static_assert((int)DESK_COUNTER_COUNT <= (int)DESK_COUNTERS_ROOM, "room for more");
 
 struct desk_report {
 	uint32_t type, version;
 	uint64_t counters[DESK_COUNTERS_ROOM];
+	// The program's commit (lib/host/program_version.h); releases up to 0.4 send 0. The answer
+	// to DESK_OFF is a report that has only its type and this member.
+	uint32_t commit, reserved;
 	struct {
 		uint32_t letters, kib;
 	} days[DESK_DAYS]; // stored letters by day of arrival; index 0 is today (UTC)

@@ -266,6 +266,7 @@ static void on_message(uv_poll_t *poll, int status, int events)
 		desk->hello = message.hello;
 		desk->greeted = true;
 		desk->rules = 0;
+		desk->context->programs[SERVICE_PROGRAM_SERVICES].seen_ms = now_ms(desk);
 		send_rules(desk);
 		if (desk->hello.forwards & DESK_HELLO_PACES)
 			desk->pace = (struct pace_bridge){.context = desk->context, .fd = desk->fd};
@@ -273,6 +274,8 @@ static void on_message(uv_poll_t *poll, int status, int events)
 		services_link_instruct(desk);
 	} else if (desk->greeted && size == sizeof(message.report) && message.type == DESK_REPORT) {
 		send_rules(desk);
+		desk->context->programs[SERVICE_PROGRAM_SERVICES] =
+			(struct service_program){message.report.commit, now_ms(desk)};
 		desk->report = message.report;
 		desk->report.trouble[DESK_TROUBLE_SIZE - 1] = '\0';
 	} else if (desk->greeted && size == sizeof(message.pushes) &&

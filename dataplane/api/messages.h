@@ -197,7 +197,8 @@ struct api_hello_answer {
 	uint8_t tag_key[16];    // SipHash key for quota tags; zero for observers
 	uint32_t draining;      // 0 or 1
 	uint32_t drain_left_ms; // UINT32_MAX: no deadline
-	char program_version[16];
+	char program_version[12];
+	uint32_t commit;    // lib/host/program_version.h; releases up to 0.4 send 0
 	uint8_t secret[32]; // as old as the ledger; for what the control plane seals and must be
 			    // able to open after a restart of its own; zero for observers
 };

@@ -10,6 +10,7 @@
 #include "dataplane/server/settings.h"
 #include "dataplane/server/summary.h"
 #include "dataplane/table/next_hops.h"
+#include "lib/host/program_version.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -57,6 +58,7 @@ static int hello(struct connection *connection, const struct api_frame *frame)
 		.uptime_ms = dataplane_now_ms() - dataplane->started_ms,
 		.draining = dataplane->drain.on,
 		.drain_left_ms = dataplane_drain_left(dataplane),
+		.commit = program_version_commit(),
 	};
 	snprintf(out.program_version, sizeof(out.program_version), "%s", VERSION);
 	if (control) {
