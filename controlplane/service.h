@@ -254,6 +254,11 @@ struct service_context {
 	// Set by the turn service. Adds the relayed ports of live allocations to `ports`. Returns
 	// false while they are not known.
 	bool (*add_held_ports)(const void *turn, struct port_set *ports);
+	// Set by the turn service. Calls `take` for each user or tenant that relayctl has blocked.
+	// One of the two names may be empty. The version grows with each change.
+	void (*list_blocked_users)(const void *turn,
+		void (*take)(void *context, const char *tenant, const char *user), void *context);
+	uint64_t blocked_users_version;
 	const void *turn;
 	// The TLS certificates that relay-front presents to clients. Set by the front service.
 	struct service_certificate certificates[CONFIG_CERTIFICATES_MAX];

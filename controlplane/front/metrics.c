@@ -318,7 +318,9 @@ static void receive_desk(struct metrics *metrics)
 	const ssize_t length = descriptors_receive(metrics->desk, &in, sizeof(in), fds, &count);
 	if (length == -EAGAIN)
 		return;
-	if (length == sizeof(in.plan) && in.plan.version == SITE_PROBE_VERSION && metrics->site)
+	// The end of a short plan is zeros, because `in` was wiped.
+	if ((length == sizeof(in.plan) || length == SITE_PLAN_SHORT) &&
+		in.plan.version == SITE_PROBE_VERSION && metrics->site)
 		site_probes_plan(metrics->site, &in.plan, now_ms());
 	else if (length > 0 && sensible(&in.message, (size_t)length))
 		adopt(metrics, &in.message, count > 0 ? fds[0] : -1);
@@ -340,6 +342,8 @@ static void tick_site(struct metrics *metrics, uint64_t now)
 	}
 	page_publish_standing(metrics->site ? site_probes_standing(metrics->site, now)
 					    : (struct site_standing){0});
+	if (metrics->site)
+		page_publish_digests(site_probes_digests(metrics->site));
 	if (!metrics->site || metrics->desk < 0 || now < metrics->findings_ms + FINDINGS_MS)
 		return;
 	metrics->findings_ms = now;

@@ -4,6 +4,9 @@
 
 #include "lib/host/embed.h"
 
+#include <sodium.h>
+
+#include <pthread.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -29,6 +32,8 @@ struct health {
 
 static _Atomic struct health published;                 // main thread: writes; all threads: read
 static _Atomic struct site_standing published_standing; // the same
+static struct site_digests published_digests;           // the same, under this lock
+static pthread_mutex_t digests_lock = PTHREAD_MUTEX_INITIALIZER;
 
 void page_publish(const struct metrics_offer *offer, uint16_t tcp_port)
 {
@@ -41,9 +46,16 @@ void page_publish_standing(struct site_standing standing)
 	published_standing = standing;
 }
 
+void page_publish_digests(const struct site_digests *digests)
+{
+	pthread_mutex_lock(&digests_lock);
+	published_digests = *digests;
+	pthread_mutex_unlock(&digests_lock);
+}
+
 static const char *answer_json(const char *body, size_t *size)
 {
-	static _Thread_local char answer[256];
+	static _Thread_local char answer[384];
 	*size = (size_t)snprintf(answer, sizeof(answer),
 		"HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: %zu\r\n"
 		"Connection: close\r\nCache-Control: no-store\r\n\r\n%s",
@@ -72,9 +84,14 @@ static const char *answer_health(size_t *size)
 
 static const char *answer_standing(struct site_standing standing, size_t *size)
 {
-	char body[32];
-	snprintf(body, sizeof(body), "{\"faults\":%u,\"room\":%s}\n", standing.faults,
-		standing.has_room ? "true" : "false");
+	const uint8_t *digests = (const uint8_t *)&published_digests;
+	char hex[2 * sizeof(published_digests) + 1] = "", body[48 + sizeof(hex)];
+	pthread_mutex_lock(&digests_lock);
+	if (!sodium_is_zero(digests, sizeof(published_digests)))
+		sodium_bin2hex(hex, sizeof(hex), digests, sizeof(published_digests));
+	pthread_mutex_unlock(&digests_lock);
+	snprintf(body, sizeof(body), "{\"faults\":%u,\"room\":%s,\"digests\":\"%s\"}\n",
+		standing.faults, standing.has_room ? "true" : "false", hex);
 	return answer_json(body, size);
 }
 

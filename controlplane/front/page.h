@@ -33,6 +33,8 @@ void page_publish(const struct metrics_offer *offer, uint16_t tcp_port);
 // Sets this machine's health, as GET /site reports it. If several machines act as one relay, they
 // check each other with that request. Pass a zeroed struct to turn GET /site off.
 void page_publish_standing(struct site_standing standing);
+// Sets the digests that GET /site adds.
+void page_publish_digests(const struct site_digests *digests);
 // Returns the complete HTTP response to a request, and sets *size. The response is valid until this
 // thread's next call. Returns NULL if the request is still incomplete.
 const char *page_answer(const uint8_t *request, size_t length, size_t *size);

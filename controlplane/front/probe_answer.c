@@ -2,6 +2,8 @@
 // See probe_answer.h.
 #include "controlplane/front/probe_answer.h"
 
+#include <sodium.h>
+
 #include <string.h>
 
 enum { DIGITS_MAX = 8 };
@@ -45,4 +47,19 @@ struct site_standing probe_answer_standing(const struct probe_answer *answer)
 	return (struct site_standing){.is_known = 1,
 		.faults = (uint8_t)faults,
 		.has_room = memmem(answer->body, answer->size, room, strlen(room)) != NULL};
+}
+
+struct site_digests probe_answer_digests(const struct probe_answer *answer)
+{
+	static const char label[] = "\"digests\":\"";
+	struct site_digests digests;
+	const size_t digits = 2 * sizeof(digests);
+	const char *at = memmem(answer->body, answer->size, label, strlen(label));
+	const char *end = (const char *)answer->body + answer->size;
+	// Further digits are the digests of a later release.
+	if (answer->status != 200 || !at || (size_t)(end - at) < strlen(label) + digits ||
+		sodium_hex2bin((uint8_t *)&digests, sizeof(digests), at + strlen(label), digits,
+			NULL, NULL, NULL) != 0)
+		return (struct site_digests){0};
+	return digests;
 }

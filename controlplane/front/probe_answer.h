@@ -17,3 +17,5 @@ struct probe_answer {
 bool probe_answer_parse(const uint8_t *bytes, size_t size, struct probe_answer *out);
 // Reads the answer to GET /site. Returns zeros for any other answer.
 struct site_standing probe_answer_standing(const struct probe_answer *answer);
+// Reads the digests in that answer. Returns zeros if it has none.
+struct site_digests probe_answer_digests(const struct probe_answer *answer);

@@ -6,11 +6,15 @@
 //
 // The messages pass on <run>/metrics.sock, and are little endian. relay-front sends nothing until
 // the control plane asks for results by setting metrics_offer.site.
+//
+// Both messages of release 0.4 end before their digests. Its control plane cuts longer findings
+// off. Its relay-front refuses a longer plan, so short findings get a short plan.
 #pragma once
 
 #include "lib/net/address.h"
 
 #include <assert.h>
+#include <stddef.h>
 #include <stdint.h>
 
 enum {
@@ -46,6 +50,16 @@ struct site_standing {
 	uint8_t reserved;
 };
 
+// What must be equal on all machines of a site.
+enum site_subject { SITE_KEY, SITE_CREDENTIALS, SITE_TENANTS, SITE_BLOCKS, SITE_SUBJECTS };
+
+// Keyed hashes of these subjects, which the other machines also read with GET /site. relay-front
+// only passes them on; controlplane/site/digests.h makes them. All zeros: there are none.
+struct site_digests {
+	uint8_t salt[16];
+	uint8_t of[SITE_SUBJECTS][16];
+};
+
 struct site_plan {
 	uint32_t version;
 	struct site_standing own;
@@ -64,8 +78,11 @@ struct site_plan {
 	// their keys from this seed. All machines of the site have the same seed, so they test the
 	// same mailboxes.
 	uint8_t queue_seed[32];
+	struct site_digests digests;
 };
-static_assert(sizeof(struct site_plan) == 796, "crosses a process boundary");
+enum { SITE_PLAN_SHORT = offsetof(struct site_plan, digests) };
+static_assert(
+	SITE_PLAN_SHORT == 796 && sizeof(struct site_plan) == 876, "crosses a process boundary");
 
 struct site_findings {
 	uint32_t version;
@@ -77,5 +94,8 @@ struct site_findings {
 		struct net_address address;
 		struct site_standing standing;
 	} machines[SITE_MACHINES_MAX];
+	struct site_digests digests[SITE_MACHINES_MAX]; // of those machines
 };
-static_assert(sizeof(struct site_findings) == 776, "crosses a process boundary");
+enum { SITE_FINDINGS_SHORT = offsetof(struct site_findings, digests) };
+static_assert(SITE_FINDINGS_SHORT == 776 && sizeof(struct site_findings) == 3336,
+	"crosses a process boundary");

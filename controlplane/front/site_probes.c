@@ -27,6 +27,7 @@ struct attempt {
 	struct probe_letter letter;
 	uint64_t begun_ms;
 	struct site_standing standing; // as the last attempt has found it
+	struct site_digests digests;   // the same
 	bool is_unreachable;           // the same
 };
 
@@ -108,6 +109,7 @@ static enum probe_outcome advance(
 			return unanswered;
 		if (part == SITE_NETWORK) {
 			attempt->standing = probe_answer_standing(&answer);
+			attempt->digests = probe_answer_digests(&answer);
 			return PROBE_PASSED;
 		}
 		outcome = probe_letter_take(&attempt->letter, &probes->plan, &answer, stream);
@@ -131,8 +133,10 @@ static void run_attempt(struct site_probes *probes, struct attempt *attempt, enu
 	probe_stream_close(&attempt->stream);
 	attempt->is_unreachable = !attempt->stream.has_reached;
 	attempt->letter.failures += outcome != PROBE_PASSED;
-	if (outcome != PROBE_PASSED)
+	if (outcome != PROBE_PASSED) {
 		attempt->standing = (struct site_standing){0};
+		attempt->digests = (struct site_digests){0};
+	}
 	if (part == SITE_NETWORK)
 		return;
 	// A late pass excuses no failure. Else a daemon that runs only in bursts would seem well.
@@ -312,9 +316,16 @@ void site_probes_report(const struct site_probes *probes, struct site_findings *
 						     : &out->pending;
 		*set |= (uint8_t)(verdict->is_probed << part);
 	}
-	for (unsigned i = 0; i < out->machine_count; i++)
+	for (unsigned i = 0; i < out->machine_count; i++) {
 		out->machines[i] = (struct site_machine){
 			probes->plan.machines[i], probes->machines[i].standing};
+		out->digests[i] = probes->machines[i].digests;
+	}
+}
+
+const struct site_digests *site_probes_digests(const struct site_probes *probes)
+{
+	return &probes->plan.digests;
 }
 
 struct site_standing site_probes_standing(const struct site_probes *probes, uint64_t now_ms)

@@ -19,3 +19,4 @@ void site_probes_run(struct site_probes *probes, uint64_t now_ms);
 void site_probes_report(const struct site_probes *probes, struct site_findings *out);
 // Returns what this machine tells the others.
 struct site_standing site_probes_standing(const struct site_probes *probes, uint64_t now_ms);
+const struct site_digests *site_probes_digests(const struct site_probes *probes);

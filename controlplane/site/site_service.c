@@ -9,6 +9,7 @@
 #include "controlplane/machine/network.h"
 #include "controlplane/service.h"
 #include "controlplane/site/announcer.h"
+#include "controlplane/site/comparison.h"
 #include "controlplane/site/grace.h"
 #include "controlplane/site/standing.h"
 #include "lib/log/log.h"
@@ -16,6 +17,7 @@
 #include "lib/net/special_ranges.h"
 
 #include <errno.h>
+#include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 #include <uv.h>
@@ -43,6 +45,7 @@ struct site {
 	struct service_context *context;
 	struct announcer announcer;
 	struct grace grace;
+	struct comparison comparison;
 	struct site_findings findings; // version 0: none has come, as from a front of release 0.3
 	uint64_t silent_ms, ticked_ms, bgp_due_ms, routes_due_ms;
 	unsigned routed_families; // a bit for each that should reach the Internet
@@ -137,6 +140,8 @@ static void take_findings(void *self, const struct site_findings *in, struct sit
 	const struct grace_health judged = judge(site, &health);
 	standing_plan(
 		site->context, &health, judged.is_usable ? judged.faults : SITE_UNUSABLE, out);
+	comparison_take(
+		&site->comparison, site->context, in, uv_now(site->context->loop), &out->digests);
 }
 
 // Drops old findings. If our own process was paused, relay-front is not blamed for that time.
@@ -267,6 +272,7 @@ static void write_series(const void *self, FILE *out)
 			"# TYPE blindrelay_site_bgp_connected gauge\n"
 			"blindrelay_site_bgp_connected %d\n",
 			site->bgp);
+	comparison_write_series(&site->comparison, uv_now(site->context->loop), out);
 }
 
 // ---- life ----
@@ -290,6 +296,18 @@ static void stop(void *self)
 {
 	struct site *site = self;
 	announcer_stop(&site->announcer, site->context->config);
+}
+
+static void free_site(void *self)
+{
+	sodium_memzero(self, sizeof(struct site));
+	free(self);
+}
+
+static void commit(void *self)
+{
+	struct site *site = self;
+	site->comparison.digests.is_current = false;
 }
 
 // ---- telling ----
@@ -325,11 +343,14 @@ static void lines(const void *self, struct admin_reply *reply)
 					? "[address] entrance-delay has not passed"
 					: ENTRANCE_LINK " cannot be used");
 	}
+	if (is_in_site(config))
+		comparison_add_line(&site->comparison, now, reply);
 }
 
 static void warn(const void *self, struct warnings *warnings)
 {
 	const struct site *site = self;
+	comparison_warn(&site->comparison, uv_now(site->context->loop), warnings);
 	if (site->findings.broken & 1u << SITE_NETWORK)
 		status_warn(warnings, "no other machine of the site answers by IPv4 or IPv6: "
 				      "check them, this machine's network, and [address] machine");
@@ -403,10 +424,11 @@ const struct service site_service = {
 	.what = "the site's addresses",
 	.open = open_site,
 	.stop = stop,
-	.free = free,
+	.free = free_site,
 	.tick = tick,
 	.disconnected = disconnected,
 	.addresses = addresses,
+	.commit = commit,
 	.verbs = verbs,
 	.lines = lines,
 	.warn = warn,

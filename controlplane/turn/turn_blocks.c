@@ -31,8 +31,19 @@ static void print_lines(const void *core, FILE *out)
 		fprintf(out, "block %s:%s\n", list[i].tenant, list[i].user);
 }
 
+static void list_blocked(const void *self,
+	void (*take)(void *context, const char *tenant, const char *user), void *context)
+{
+	const struct turn_service *turn = self;
+	unsigned count;
+	const struct blocked_user *list = blocked_users_list(turn->core, &count);
+	for (unsigned i = 0; i < count; i++)
+		take(context, list[i].tenant, list[i].user);
+}
+
 void turn_blocks_load(struct turn_service *turn)
 {
+	turn->context->list_blocked_users = list_blocked;
 	saved_lines_open(&turn->blocks, turn->context->config, "guard.users", take_line,
 		print_lines, turn->core);
 }
@@ -71,6 +82,7 @@ void turn_blocks_add(void *self, const struct admin_request *request, struct adm
 		result = knows_tenant(turn, entry.tenant) ? blocked_users_add(turn->core, &entry)
 							  : -ENXIO;
 	if (result == 0) {
+		turn->context->blocked_users_version++;
 		saved_lines_add(&turn->blocks, "block", request->words.argument);
 		turn->blocked_allocations = blocked_users_allocations(turn->core);
 		admin_reply_line(reply, "blocked", "allocations that end now: %u",
@@ -91,6 +103,7 @@ void turn_blocks_remove(void *self, const struct admin_request *request, struct 
 				   ? blocked_users_remove(turn->core, &entry)
 				   : -EINVAL;
 	if (result == 0) {
+		turn->context->blocked_users_version++;
 		saved_lines_add(&turn->blocks, "remove", request->words.argument);
 		saved_lines_flush(&turn->blocks);
 		admin_reply_line(reply, "removed", "the block is lifted");
