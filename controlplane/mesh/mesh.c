@@ -477,6 +477,7 @@ bool mesh_core_relay(const struct mesh_core *core, unsigned index, uint64_t now_
 		.trouble = relay->trouble,
 		.bye = relay->bye,
 		.since_ms = now_ms - relay->since_ms,
+		.has_twin = now_ms < relay->twins.seen_until_ms,
 	};
 	memcpy(out->id, relay->id, sizeof(out->id));
 	describe(core, relay->id, out);

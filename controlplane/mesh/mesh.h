@@ -141,6 +141,7 @@ struct mesh_relay_status {
 	uint8_t bye;               // enum trunk_bye_reason
 	uint64_t since_ms;         // in this state of being up or not
 	bool proven;               // has shown its key at an address of its record, within a day
+	bool has_twin;             // two relays use its key, at two addresses
 	char name[64], region[32]; // of its record; empty without one
 };
 // The index-th relay, from 0. False: there is none.

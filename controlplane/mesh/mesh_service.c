@@ -364,5 +364,6 @@ const struct service mesh_service = {
 	.counters = counters,
 	.lines = lines,
 	.warn = warn,
+	.series = mesh_write_series,
 	.health = health,
 };

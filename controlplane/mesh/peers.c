@@ -239,10 +239,38 @@ void mesh_warn_peers(const struct mesh *mesh, struct warnings *warnings)
 	struct mesh_relay_status relay;
 	for (unsigned i = 0; mesh_core_relay(mesh->core, i, now_ms, &relay); i++) {
 		const struct config_relay *named = find_name(mesh->context->config, relay.id);
+		if (relay.peer && relay.has_twin)
+			status_warn(warnings,
+				"two relays at different addresses have the key of relay "
+				"%02x%02x%02x%02x%s%s, so its calls keep breaking: its operator "
+				"has "
+				"to give the copy a key of its own",
+				relay.id[0], relay.id[1], relay.id[2], relay.id[3],
+				named ? " " : "", named ? named->name : "");
 		if (!relay.peer || relay.up || relay.since_ms < PATIENCE_MS)
 			continue;
 		status_warn(warnings, "no trunk to relay %02x%02x%02x%02x%s%s: %s", relay.id[0],
 			relay.id[1], relay.id[2], relay.id[3], named ? " " : "",
 			named ? named->name : "", trouble_text(&relay));
 	}
+}
+
+void mesh_write_series(const void *self, FILE *out)
+{
+	const struct mesh *mesh = self;
+	const uint64_t now_ms = uv_now(mesh->context->loop);
+	struct mesh_figures figures;
+	struct mesh_relay_status relay;
+	unsigned count = 0;
+	const bool has_trunks = mesh->context->config->federation.mode != CONFIG_FEDERATION_OFF &&
+				mesh->context->home != SERVICE_HOME_ELSEWHERE;
+	mesh_core_figures(mesh->core, &figures);
+	for (unsigned i = 0; mesh_core_relay(mesh->core, i, now_ms, &relay); i++)
+		count += relay.peer && relay.has_twin;
+	fprintf(out,
+		"# HELP blindrelay_duplicate_keys Relay keys that are in use at two addresses.\n"
+		"# TYPE blindrelay_duplicate_keys gauge\n"
+		"blindrelay_duplicate_keys{of=\"self\"} %d\n"
+		"blindrelay_duplicate_keys{of=\"peer\"} %u\n",
+		has_trunks && figures.has_twin, count);
 }

@@ -10,6 +10,7 @@
 #include "controlplane/mesh/neighbours.h"
 #include "controlplane/mesh/reach.h"
 #include "controlplane/mesh/self.h"
+#include "controlplane/mesh/twins.h"
 #include "controlplane/table/keyed_set.h"
 
 enum {
@@ -104,6 +105,7 @@ struct mesh_relay {
 	uint8_t trouble, bye;
 	uint64_t since_ms; // up, or not
 	struct mesh_calls calls;
+	struct mesh_twins twins;
 	uint64_t wall_offset_ms;      // its wall clock less our now_ms, if we have met
 	struct net_endpoint observed; // where it sees us
 	struct net_endpoint heard_at; // where its last message came from, if `place` does not tell
@@ -236,8 +238,8 @@ void mesh_self_tick(struct mesh_core *core);
 void mesh_self_met(struct mesh_core *core, struct mesh_relay *relay,
 	const struct mesh_handshake *handshake, const struct net_endpoint *at);
 bool mesh_self_is_public(const struct mesh_core *core);
-// Whether another relay has our key, as after a copy of the machine: by its record, or by a line of
-// the configuration.
+// Whether another relay has our key, as after a copy of the machine: by its record, by a peer's
+// word, or by a line of the configuration.
 bool mesh_self_has_twin(const struct mesh_core *core);
 // Something goes to an address that has not asked for it, or a trunk ends. What comes from there
 // soon does not show that we are public.

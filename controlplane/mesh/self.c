@@ -83,6 +83,7 @@ bool mesh_self_has_twin(const struct mesh_core *core)
 		return false;
 	return (core->book->twin_ms != 0 &&
 		       core->book->wall_ms < core->book->twin_ms + TWIN_SHOWN_MS) ||
+	       mesh_twins_is_told(core) ||
 	       names_twin(core, config->federation.peers, config->federation.peer_count) ||
 	       names_twin(core, config->federation.seeds, config->federation.seed_count);
 }
@@ -335,6 +336,7 @@ void mesh_self_met(struct mesh_core *core, struct mesh_relay *relay,
 	struct mesh_entry *entry = mesh_book_find(core->book, relay->id, sizeof(relay->id));
 
 	relay->met = true;
+	mesh_twins_met(core, relay, handshake, at);
 	relay->wall_offset_ms = handshake->remote.time - core->now_ms;
 	if (!handshake->initiator && at->address.family != NET_TRUNK &&
 		!was_asked(core, relay, &at->address))

@@ -41,3 +41,5 @@ void mesh_peers(void *self, const struct admin_request *request, struct admin_re
 void mesh_tell(void *self, const struct admin_request *request, struct admin_reply *reply);
 // Configured relays that have had no trunk for a while.
 void mesh_warn_peers(const struct mesh *mesh, struct warnings *warnings);
+// Writes the series about keys that two relays use.
+void mesh_write_series(const void *self, FILE *out);

@@ -187,6 +187,7 @@ void mesh_heard(struct mesh_core *core, struct mesh_relay *relay)
 	mesh_held_send(core, relay);
 	mesh_meeting_begin(core, relay);
 	mesh_transit_heard(core, relay);
+	mesh_twins_tell(core, relay);
 }
 
 void mesh_control(
@@ -194,6 +195,8 @@ void mesh_control(
 {
 	struct trunk_bye bye;
 	if (relay->link && mesh_gossip_receive(&core->gossip, relay->link, message, size))
+		return;
+	if (mesh_twins_take(core, relay, message, size))
 		return;
 	if (trunk_bye_parse(message, size, &bye) != 0) {
 		mesh_count(core, MESH_COUNTER_unexpected);

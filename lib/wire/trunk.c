@@ -132,3 +132,10 @@ static void bye_fields(struct native_fields *f, struct trunk_bye *m)
 	field_zero(f, 3);
 }
 FIELDS_MESSAGE(trunk, bye, TRUNK_BYE)
+
+static void twin_fields(struct native_fields *f, const struct trunk_twin *m)
+{
+	(void)m;
+	field_zero(f, 4);
+}
+FIELDS_MESSAGE(trunk, twin, TRUNK_TWIN)

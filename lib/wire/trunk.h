@@ -66,14 +66,15 @@ enum {
 	TRUNK_TERMS_SIZE = 28,
 	TRUNK_PING_SIZE = 40, // bytes of a PING message without padding, and of a PONG message
 	TRUNK_BYE_SIZE = 16,
+	TRUNK_TWIN_SIZE = 16,
 };
 
 // The datagram's type, in its second byte.
 enum trunk_type { TRUNK_FRAME, TRUNK_HELLO, TRUNK_COOKIE, TRUNK_PART, TRUNK_TRANSIT };
 
-// Types of the control messages that test or close a trunk. Such a message is allowed only inside a
+// Types of the control messages about a trunk itself. Such a message is allowed only inside a
 // FRAME, and begins with a struct native_header.
-enum trunk_control { TRUNK_PING = 128, TRUNK_PONG, TRUNK_BYE };
+enum trunk_control { TRUNK_PING = 128, TRUNK_PONG, TRUNK_BYE, TRUNK_TWIN = 151 };
 
 enum trunk_bye_reason {
 	TRUNK_BYE_NOT_ADMITTED = 1,
@@ -205,3 +206,10 @@ struct trunk_bye {
 };
 int trunk_bye_parse(const uint8_t *data, size_t size, struct trunk_bye *out);
 size_t trunk_bye_build(uint8_t *out, size_t room, const struct trunk_bye *in);
+
+// Tells a relay that another one uses its key at another address.
+struct trunk_twin {
+	const uint8_t *transaction;
+};
+int trunk_twin_parse(const uint8_t *data, size_t size, struct trunk_twin *out);
+size_t trunk_twin_build(uint8_t *out, size_t room, const struct trunk_twin *in);

@@ -440,6 +440,57 @@ static void a_copied_key_is_noticed_in_the_configuration(void **state)
 	assert_false(has_twin(0));
 }
 
+#define PEERS "mode = closed\npeer = %a 192.0.0.1\npeer = %b 192.0.1.1\n"
+
+static bool all_know_of_copy(void)
+{
+	return has_twin(0) && has_twin(2) && status_of(1, 0).has_twin;
+}
+
+// c is a copy of a, at another address.
+static void a_copied_key_is_noticed_in_a_closed_mesh(void **state)
+{
+	(void)state;
+	world.relays[2].key = world.relays[0].key;
+	start(0, PEERS);
+	start(1, PEERS);
+	run(60000, NULL);
+	start(2, "mode = closed\npeer = %b 192.0.1.1\n");
+	assert_true(run(90000, all_know_of_copy));
+	for (unsigned s = 0; s < 1500; s += 5) {
+		run(5000, NULL);
+		assert_true(all_know_of_copy() && !has_twin(1));
+	}
+	reconfigure(2, "mode = off\n");
+	run(240000, NULL);
+	assert_false(has_twin(0) || status_of(1, 0).has_twin);
+}
+
+static bool has_false_alarm(void)
+{
+	return has_twin(0) || has_twin(2) || status_of(1, 0).has_twin;
+}
+
+// a moves to the machine c. Later it returns to its first machine, with a new dataplane.
+static void a_moved_key_is_no_copy(void **state)
+{
+	(void)state;
+	const char *dials = "mode = closed\npeer = %b 192.0.1.1\n";
+	world.relays[2].key = world.relays[0].key;
+	start(0, dials);
+	start(1, "mode = closed\npeer = %a\n");
+	start(2, "mode = off\n");
+	for (unsigned from = 0, move = 0; move < 4; from = 2 - from, move++) {
+		assert_false(run(30000, has_false_alarm));
+		assert_true(status_of(from, 1).up);
+		reconfigure(from, "mode = off\n");
+		stop_core(2 - from);
+		world.relays[2 - from].instance += 10;
+		start_core(2 - from);
+		reconfigure(2 - from, dials);
+	}
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, make_world, end_world)
 
 int main(void)
@@ -461,6 +512,8 @@ int main(void)
 		TEST(a_restarted_relay_remembers_whom_it_knew),
 		TEST(a_closed_site_knows_its_peers_only),
 		TEST(a_copied_key_is_noticed),
+		TEST(a_copied_key_is_noticed_in_a_closed_mesh),
+		TEST(a_moved_key_is_no_copy),
 		TEST(a_copied_key_is_noticed_in_the_configuration),
 		TEST(an_address_of_a_private_network_is_not_taken),
 	};
