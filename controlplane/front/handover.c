@@ -15,15 +15,20 @@
 // Then the old one serves its clients until they have gone, for [front] linger at most. If there is
 // none, the new one gets its own end back, and asks again for a while. If something fails before
 // the byte, the old one goes on as before.
+//
+// The dataplane serves only two fronts, so a quick rollback cannot start a third. Instead, SIGUSR1
+// makes the old one take the role of the new one, and ask for the listening sockets again.
 #include "controlplane/front/private.h"
 
 #include "lib/host/descriptors.h"
 #include "controlplane/front/metrics.h"
 
 #include <sys/epoll.h>
+#include <sys/signalfd.h>
 #include <systemd/sd-daemon.h>
 
 #include <errno.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <syslog.h>
 
@@ -203,7 +208,32 @@ static void leave(struct front *front)
 	end_talk(front);
 }
 
+static void come_back(struct front *front)
+{
+	front->metrics = metrics_open(front->run);
+	if (!front->metrics || front_watch(front, metrics_descriptor(front->metrics), TAG_METRICS,
+				       EPOLLIN, true) < 0) {
+		fail(front, "out of memory");
+		return;
+	}
+	// It has not connected to a restarted control plane, so its settings may be old.
+	front->desk.whole &= front->desk.fd >= 0;
+	front->handover.alone_ms = 0;
+	turn_to(front, HANDOVER_COMES, PATIENCE_MS);
+}
+
 // ---- both ----
+
+void handover_signalled(struct front *front)
+{
+	struct signalfd_siginfo info;
+	if (read(front->signals, &info, sizeof(info)) != sizeof(info))
+		return;
+	if (info.ssi_signo != SIGUSR1)
+		front->done = true;
+	else if (front->handover.state == HANDOVER_LEAVES)
+		come_back(front);
+}
 
 void handover_ready(struct front *front)
 {

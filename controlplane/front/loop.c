@@ -65,7 +65,7 @@ static void dispatch(struct front *front, const struct epoll_event *event)
 	else if (tag == TAG_WAITING)
 		handshakes_ready(front);
 	else if (tag == TAG_SIGNALS)
-		front->done = true;
+		handover_signalled(front);
 }
 
 // Returns the preferred port if it is open, else the first open one, or 0.

@@ -100,6 +100,7 @@ static int open_signals(void)
 	sigemptyset(&set);
 	sigaddset(&set, SIGTERM);
 	sigaddset(&set, SIGINT);
+	sigaddset(&set, SIGUSR1);
 	sigprocmask(SIG_BLOCK, &set, NULL);
 	return signalfd(-1, &set, SFD_NONBLOCK | SFD_CLOEXEC);
 }
@@ -120,8 +121,8 @@ static int begin(void)
 	for (unsigned i = 0; i < sizeof(front.listeners) / sizeof(*front.listeners); i++)
 		front.listeners[i].fd = -1;
 	front.epoll = epoll_create1(EPOLL_CLOEXEC);
-	int signals = open_signals();
-	if (front.epoll < 0 || signals < 0)
+	front.signals = open_signals();
+	if (front.epoll < 0 || front.signals < 0)
 		return -errno;
 	int result = clients_open(&front, NULL);
 	front.metrics = metrics_open(front.run);
@@ -130,7 +131,7 @@ static int begin(void)
 	if (result == 0)
 		result = front_watch(
 			&front, metrics_descriptor(front.metrics), TAG_METRICS, EPOLLIN, true);
-	return result ? result : front_watch(&front, signals, TAG_SIGNALS, EPOLLIN, true);
+	return result ? result : front_watch(&front, front.signals, TAG_SIGNALS, EPOLLIN, true);
 }
 
 // Warns if no control plane runs here, because all settings come from it.

@@ -187,6 +187,7 @@ struct front {
 		uint64_t until_ms;
 		uint64_t alone_ms; // when the new one stops looking for an old one; 0: not set yet
 	} handover;
+	int signals;       // a signalfd
 	bool done, failed; // it is time to stop
 
 	// accept.c (*)
@@ -355,6 +356,8 @@ void origin_ready(struct front *front, struct client *proxy, bool ended);
 int handover_fork(struct front *front);
 void handover_tick(struct front *front);
 void handover_ready(struct front *front);
+// Reads a signal. SIGUSR1 brings a replaced front back, and the others end the process.
+void handover_signalled(struct front *front);
 // The control plane has passed on that another front wants to replace this one, with a way to it.
 void handover_asked(struct front *front, int fd);
 
