@@ -28,6 +28,14 @@ def get(path):
     return fetch("relay", http.client.HTTPConnection("127.0.0.1", 9478, timeout=20), path)
 
 
+def series(space="relay", relayctl=lab.relayctl):
+    """Returns {"name{labels}": value}. `undrain` makes the relay renew its series, so a caller that waits need not wait 10 s."""
+    relayctl("undrain")
+    status, text = fetch(space, http.client.HTTPConnection("127.0.0.1", 9478, timeout=20), "/metrics")
+    pairs = (line.rsplit(" ", 1) for line in text.splitlines() if status == 200 and not line.startswith("#"))
+    return {name.removeprefix("blindrelay_"): float(value) for name, value in pairs}
+
+
 def wait_for_ready(reason=None):
     """Waits for 503 with these words, or for 200 if there are none."""
     def holds():

@@ -6,6 +6,7 @@ import contextlib
 import json
 import os
 import pathlib
+import re
 import select
 import shutil
 import signal
@@ -14,6 +15,7 @@ import threading
 import time
 
 import front_lab
+import health_lab
 import lab
 import turn_client
 
@@ -107,6 +109,20 @@ def wait_until_well():
         lab.wait_for(lambda: (told := one.told("site")).get("rank") == 0 and not told.keys() & {"broken", "pending"}, 90,
                      lambda: f"{one} to be well: {one.told('site')}")
     wait_until_whole()
+
+
+def wait_for_differences(subjects):
+    """Waits until the status and the series of each machine name exactly these subjects."""
+    def warned(machine):
+        return set(re.findall(r"the site has (?:another relay|other) (\w+) at", str(machine.told("status").get("warnings"))))
+
+    def counted(machine):
+        series = health_lab.series(machine.space, machine.relayctl)
+        found = {name: series.get(f'site_differs{{subject="{name}"}}') for name in ("key", "credentials", "tenants", "blocks")}
+        return {name for name, value in found.items() if value != 0}
+    for one in machines():
+        lab.wait_for(lambda: warned(one) == subjects == counted(one), 30,
+                     lambda: f"{subjects} on {one}, not {warned(one)} and {counted(one)}")
 
 
 def alternate(response):

@@ -31,6 +31,34 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: relay-dataplane has restarted"
           description: "relayctl status tells how many mappings came back, and journalctl -u relay-dataplane why it ended."
+      - alert: BlindrelayConfigInvalid
+        expr: blindrelay_config_invalid == 1 or blindrelay_config_reload_failed == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: the relay refuses its configuration file"
+          description: "relayctl status names the mistake. Correct it before the next restart, and run relayctl reload."
+      - alert: BlindrelayConfigPending
+        expr: blindrelay_config_pending > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: a change of the configuration waits for a {{ $labels.needs }}"
+          description: "relayctl status names the keys, and what applies them."
+      - alert: BlindrelayProgramOutdated
+        expr: blindrelay_program_outdated == 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: {{ $labels.program }} runs another commit than is installed"
+          description: "Run relay-upgrade --local {{ $labels.program }}."
+      - alert: BlindrelayDuplicateKey
+        expr: blindrelay_duplicate_keys > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: two relays use one key ({{ $labels.of }}), and break each other's calls"
+          description: "relayctl status names the key. Give the copy a key of its own."
       - alert: BlindrelayLoss
         expr: rate(blindrelay_probe_lost_total{target="self"}[5m]) / (rate(blindrelay_probe_lost_total{target="self"}[5m]) + rate(blindrelay_probe_seconds_count{target="self"}[5m])) > 0.01
         for: 5m

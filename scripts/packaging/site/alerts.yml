@@ -38,3 +38,10 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: the part {{ $labels.part }} is broken"
           description: "relayctl site shows whether other machines serve in its place, and relayctl status the remedy."
+      - alert: BlindrelayMachinesDiffer
+        expr: blindrelay_site_differs == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} and another machine of the site differ: {{ $labels.subject }}"
+          description: "relayctl status names the machines, and the remedy."

@@ -31,6 +31,7 @@ connections slow_reader_drops_total handshakes_total certificate_expiry_timestam
 certificate_start_timestamp_seconds
 names name_changes_total name_lookups_total
 store_partly_down
+config_pending config_invalid program_outdated duplicate_keys
 letters letters_bytes blobs_bytes store_free_bytes store_failed puts_total pulls_total takes_total services_refused_total
 pushes_total push_error_status wakes
 forwards_total limit_refusals_total
@@ -151,6 +152,10 @@ MINUTES = {
     'up{job="blindrelay",%s}': ("0x40", "1x40"),
     "blindrelay_dataplane_restarts_total{%s}": ("0x25 1x15", "1x40"),
     "blindrelay_healthy{%s}": ("0x40", "1x40"),
+    "blindrelay_config_invalid{%s}": ("1x40", "1x3 0x36"),
+    'blindrelay_config_pending{needs="restart",%s}': ("2x40", "2x20 0x19"),
+    'blindrelay_program_outdated{program="relay-front",%s}': ("1x40", "1x20 0x19"),
+    'blindrelay_duplicate_keys{of="self",%s}': ("1x40", "0x40"),
     'blindrelay_probe_lost_total{target="self",%s}': ("0+30x40", "0x40"),
     'blindrelay_probe_seconds_count{target="self",%s}': ("0+570x40", "0+600x40"),
     'blindrelay_probe_lost_total{target="other",%s}': ("0+6x40", "0x40"),
@@ -194,6 +199,14 @@ def _():
               for name, values in MINUTES.items() for number, instance in enumerate(("bad", "good"))}
     inputs['blindrelay_draining{instance="bad"}'] = "0x40 1x130"
     expect_alerts(inputs, {"170m": re.findall("- alert: (.*)", RULES.read_text())})
+
+
+@check("a refused reload fires an alert, also if the file itself is valid")
+def _():
+    expect_alerts({
+        'blindrelay_config_reload_failed{instance="bad"}': "1x10",
+        'blindrelay_config_invalid{instance="bad"}': "0x10",
+    }, {"4m": [], "9m": ["BlindrelayConfigInvalid"]})
 
 
 @check("the alert about pushes has the provider's reason")

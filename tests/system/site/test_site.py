@@ -221,6 +221,18 @@ def series(machine):
     return dict(re.findall(r"^blindrelay_site_(\S+) (\d+)", lab.run_in(machine.space, sys.executable, "-c", page).stdout, re.M))
 
 
+@check("both machines report other credentials and blocks on one of them, and keep their routes")
+def _():
+    lines = "[turn]\nuser = eve:of-last-month\nblock-user = mallory\n"
+    TWO.reload("[turn]\n", lines)
+    try:
+        site_lab.wait_for_differences({"credentials", "blocks"})
+        expect("announced", site_lab.announced(), [1, 2])
+    finally:
+        TWO.reload(lines, "[turn]\n")
+    site_lab.wait_for_differences(set())
+
+
 @check("the relay restores an entrance's address and its local route")
 def _():
     def shown(command):
@@ -325,20 +337,21 @@ def _():
     expect("afterwards", afterwards, [True] * 4)
 
 
-@check("alerts fire for an address without a holder or with two, a broken part, and a lack of BGP")
+@check("alerts fire for an address without a holder or with two, a broken part, a lack of BGP, and a lasting difference")
 def _():
     held = {("a", "home"): "00", ("b", "home"): "01", ("c", "home"): "11", ("d", "entrance"): "00", ("e", "entrance"): "11"}
     inputs = {f'address_held{{address="{address}",role="{role}",instance="{number}"}}': value
               for (address, role), values in held.items() for number, value in enumerate(values)}
-    inputs |= {"broken": 1, "bgp_connected": 0}
+    inputs |= {"broken": 1, "bgp_connected": 0, 'differs{subject="key"}': 1}
     wanted = ('AddressWithoutHolder",address="a', 'AddressWithoutHolder",address="d', 'HomeHeldTwice",address="c', "PartBroken",
-              "EntranceWithoutBgp", "StorePartlyDown")
+              "EntranceWithoutBgp", "StorePartlyDown", "MachinesDiffer")
     path = ONE.folder / "alerts.json"
     path.write_text(json.dumps({"rule_files": [str(lab.ROOT / "scripts/packaging/site/alerts.yml")], "tests": [{
         "interval": "1m",
-        "input_series": [{"series": "blindrelay_site_" + name, "values": f"{value}x10"} for name, value in inputs.items()] + [
-            {"series": "blindrelay_store_partly_down", "values": "1x10"}],
-        "promql_expr_test": [{"expr": 'count by (alertname, address) (ALERTS{alertstate="firing"})', "eval_time": "9m",
+        "input_series": [{"series": "blindrelay_site_" + name, "values": f"{value}x20"} for name, value in inputs.items()] + [
+            {"series": "blindrelay_store_partly_down", "values": "1x20"},
+            {"series": 'blindrelay_site_differs{subject="blocks"}', "values": "0x9 1x10"}],  # a rollout
+        "promql_expr_test": [{"expr": 'count by (alertname, address) (ALERTS{alertstate="firing"})', "eval_time": "19m",
                               "exp_samples": [{"labels": f'{{alertname="Blindrelay{one}"}}', "value": 1} for one in wanted]}]}]}))
     done = subprocess.run(["promtool", "test", "rules", path], text=True, capture_output=True, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
