@@ -5,6 +5,7 @@ import contextlib
 import json
 import os
 import pathlib
+import re
 import threading
 
 import front_lab
@@ -29,6 +30,20 @@ def start():
 def restart(signal="TERM"):
     run(f"lab_stop dataplane {signal}")
     start()
+
+
+def install(folder, program, commit=None):
+    """Puts a program into the folder as a package does, by a rename. It claims to be of that commit. Returns its commit."""
+    built = pathlib.Path(lab.LAB_BIN, program).read_bytes()
+    found = re.search(rb"%s ([0-9.]+\+[0-9]+\.)([0-9a-f]{7})\0" % program.encode(), built)
+    if not found:
+        lab.skip("the programs were built without git, so they have no commit")
+    new = folder / "new"
+    folder.mkdir(parents=True, exist_ok=True)
+    new.write_bytes(built.replace(found[1] + found[2], found[1] + commit.encode()) if commit else built)
+    new.chmod(0o755)
+    new.rename(folder / program)
+    return commit or found[2].decode()
 
 
 def ledgers(daemon="controlplane"):

@@ -31,6 +31,8 @@ def install(path, text):
 
 
 install(UPGRADE, (lab.ROOT / "scripts/relay-upgrade").read_text())
+install(PREFIX / "share/blindrelay/make-way-for-front", (lab.ROOT / "scripts/install.d/make-way-for-front").read_text())
+restart_lab.install(PREFIX / "sbin", "relay-front")
 RULE = (lab.ROOT / "scripts/install.d/needrestart").read_text().replace("@PREFIX@", str(PREFIX))
 for name in DAEMONS:
     install(PREFIX / f"relay-{name}.service", RULE)
@@ -41,13 +43,15 @@ install(PREFIX / "stand-ins/relayctl", """#!/bin/bash
 install(PREFIX / "stand-ins/systemctl", """#!/bin/bash
     exec 9>&-
     . "$LAB_ROOT/scripts/lab.d/lab.sh"
+    listener() { lab_in relay ss -Hltnp 'sport = :443' | sed -n '1{/),(/d; s/.*pid=\\([0-9]*\\).*/\\1/p}' | grep .; }
     case $1 in
+    show) process=$(listener) && echo "$process" | tee "$LAB_DIR/front.pid" ;;
     --quiet) lab_alive "${3#relay-}" ;;
     restart)
         for unit in "${@:2}"; do lab_stop "${unit#relay-}"; done
         for unit in "${@:2}"; do "lab_${unit#relay-}_start" || exit; done ;;
     reload)
-        lab_in relay "$LAB_BIN/relay-front" -r "$LAB_DIR/run" --replace >>"$LAB_DIR/front.log" 2>&1 || exit
+        lab_in relay "$LAB_DIR/usr/sbin/relay-front" -r "$LAB_DIR/run" --replace >>"$LAB_DIR/front.log" 2>&1 || exit
         lab_in relay ss -Hltnp 'sport = :443' | sed -n '1s/.*pid=\\([0-9]*\\).*/\\1/p' >"$LAB_DIR/front.pid" ;;
     esac
 """)
@@ -97,6 +101,31 @@ def _():
     expect("the rules", run("sh", "-c", f"ls {PREFIX}/*.service | xargs -n 1 -P 4 env")[:2], (0, list(DAEMONS)))
     go_on(calls)
     hang_up(calls[1:], front)
+
+
+def install_front(commit):
+    """Returns the process that accepts connections afterwards, and what relay-upgrade says."""
+    restart_lab.install(PREFIX / "sbin", "relay-front", commit)
+    code, replaced, said = run(UPGRADE, "--local", "relay-front")
+    expect("relay-upgrade", (code, replaced), (0, ["front"]))
+    return lab.pid("front"), said
+
+
+@check("a quick rollback gives the ports back to the earlier front, and no call ends; a third version ends the oldest front")
+def _():
+    calls, good = [restart_lab.Call("tls")], lab.pid("front")
+    bad = install_front("0badbad")[0]
+    of_bad = restart_lab.Call("tls")
+    expect("the control plane", run(UPGRADE, "--local", "relay-controlplane")[0], 0)  # as in a package's upgrade
+    expect("the process after the rollback", install_front(None)[0], good)
+    calls.append(restart_lab.Call("tls"))
+    go_on([*calls, of_bad])
+    third, said = install_front("0c0ffee")
+    expect("the third version", (third in (good, bad), "the oldest relay-front has ended" in said), (False, True))
+    lab.wait_for(of_bad.client.sock.ended.is_set, 10, "the connection of the oldest front to end")
+    go_on(calls)
+    hang_up(calls, good)
+    install_front(None)
 
 
 @check("a daemon goes on running if its restart would end calls")
