@@ -25,9 +25,9 @@ SILENCE = 0.3  # seconds; the caller repeats a probe whose result is not the exp
 IPV4 = turn_client.REQUESTED_ADDRESS_FAMILY, turn_client.u8x4(1)
 BYE_IDLE = bytes([4, 0, 0, 0])
 # Warnings that tell of past events, or that come when other relays have been missing for some time. That about threads asks
-# for a restart, and a fresh start with the values in force needs none.
+# for a restart, and a fresh start with the values in force needs none. The last two tell of a refused file that is still there.
 PASSING = re.compile("in the last 5 minutes|no trunk to relay|none answers|names none|in no mesh yet|number of threads|"
-                     "the configuration was refused")
+                     "the configuration was refused|differs from the settings in force")
 # Fields of relayctl that tell the past or the moment, and not how the relay serves.
 HISTORY = {"guard drops", *(f"status {name}" for name in (
     "controlplane_uptime_ms", "dataplane_uptime_ms", "to_clients", "to_peers", "dropped", "buffers_free",

@@ -5,6 +5,7 @@
     client == TCP, TLS, UDP ==> relay <== http://127.0.0.1:9478 == Prometheus
 """
 # light
+# limit: 240
 # sanitizers
 import base64
 import http.client
