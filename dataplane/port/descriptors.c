@@ -32,7 +32,8 @@ static enum descriptor_kind kind_of(int fd)
 	socklen_t size = sizeof(domain);
 	if (fstat(fd, &status) != 0)
 		return DESCRIPTOR_OTHER;
-	if (descriptors_is(fd, "anon_inode:bpf") || descriptors_is(fd, "anon_inode:btf"))
+	if (!S_ISSOCK(status.st_mode) &&
+		(descriptors_is(fd, "anon_inode:bpf") || descriptors_is(fd, "anon_inode:btf")))
 		return DESCRIPTOR_BPF;
 	if (S_ISCHR(status.st_mode))
 		return status.st_rdev == makedev(TUN_MAJOR, TUN_MINOR) ? DESCRIPTOR_TUN
@@ -53,7 +54,7 @@ void descriptors_note(struct descriptors *descriptors)
 {
 	memset(descriptors, 0, sizeof(*descriptors));
 	for (int fd = 0; fd < DESCRIPTORS_NOTED; fd++)
-		if (fcntl(fd, F_GETFD) >= 0)
+		if (fcntl(fd, F_GETFD) >= 0 && kind_of(fd) != DESCRIPTOR_OTHER)
 			descriptors->open[fd / 64] |= 1ull << (fd % 64);
 }
 

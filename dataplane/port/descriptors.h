@@ -2,7 +2,7 @@
 // Finds the file descriptors that a DPDK driver has opened for a queue. A worker (packet thread)
 // needs them to wait for packets, and to erase old packets from a socket's mmap()ed rings. The
 // drivers do not expose their descriptors. So this file compares the process's open descriptors
-// before and after the queue's setup. The main lcore calls these functions while it sets up ports.
+// before and after the queue's setup. The thread that sets up ports calls these functions.
 #pragma once
 
 #include <stdbool.h>
@@ -23,6 +23,8 @@ struct descriptors {
 	uint64_t open[DESCRIPTORS_NOTED / 64];
 };
 
+// Takes a snapshot. It leaves out DESCRIPTOR_OTHER, because another thread may close such a
+// descriptor, and a driver may then get its number.
 void descriptors_note(struct descriptors *descriptors);
 // Finds a descriptor of the given `kind` that was opened after descriptors_note took the snapshot
 // `before`. Returns the lowest such descriptor that is at least `from`, or -1.

@@ -267,9 +267,9 @@ static int set_up_queues(struct port *port, char error[static PORT_ERROR_SIZE])
 		port_frames_add(af_xdp ? pool : NULL);
 		result = rte_eth_rx_queue_setup(port->id, q, receive, node, NULL, pool);
 		port_frames_add(NULL);
+		find_descriptor(port, q, &before); // the AF_XDP driver leaves it open if it fails
 		if (result)
 			return port_kernel_explain(port, pool, result, error);
-		find_descriptor(port, q, &before);
 		if (af_xdp && port->wake[q].fd < 0)
 			return port_fail(error, port, -ENOENT,
 				"the AF_XDP socket was not found; is /proc mounted?");

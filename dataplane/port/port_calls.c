@@ -72,7 +72,7 @@ int poll(struct pollfd *fds, nfds_t count, int timeout)
 	return (int)syscall(SYS_ppoll, fds, count, timeout < 0 ? NULL : &time, NULL, 0);
 }
 
-static bool combine;
+static _Thread_local bool combine;
 
 void port_calls_combine(bool on)
 {

@@ -20,11 +20,13 @@ enum { LINE = RTE_CACHE_LINE_SIZE, PAGE = 4096, HUGEPAGE = 2 << 20, SWEEP_AHEAD 
 // Values of a period. Those of workers follow, and wrap around.
 enum { CLEAN = 0, NO_WORKER = 1, PERIOD_FIRST = 2 };
 
-// A ring's number has 1 + the worker in its low byte, then the port, then these flags.
+// A ring's number has the worker in its low byte, then the port, then these flags. That byte is
+// 1 + the worker that has to sweep the buffer, or 0.
 enum {
 	RING_WORKER = 0xFF,
 	RING_PORT_SHIFT = 8,
 	RING_PORT = 0x1F,
+	RING_LENT = 1 << 13, // set in each number
 	RING_RECEIVES = 1 << 14,
 	RING_MET = 1 << 15, // a sweep has met the buffer in that ring
 };
@@ -38,8 +40,8 @@ struct scrub {
 
 struct note {
 	uint16_t first, end; // of the packet as it was received, in bytes from buf_addr; or 0
-	// The NIC's ring in which the buffer lies dirty, or 0. The buffer's owner writes it, and
-	// each worker's sweep reads it.
+	// The driver's ring in which the buffer lies, or 0. The buffer's owner writes it. Each
+	// worker's sweep and scrub_reclaim read it.
 	uint16_t ring;
 	uint16_t period; // since which the buffer is dirty
 };
@@ -62,9 +64,19 @@ static struct scrub *scrub_of(const struct rte_mempool *pool)
 	return pool->pool_config;
 }
 
+static uint16_t lent_to(unsigned port)
+{
+	return (uint16_t)(RING_LENT | port << RING_PORT_SHIFT);
+}
+
 static uint16_t ring_of(unsigned worker, unsigned port)
 {
-	return (uint16_t)(port << RING_PORT_SHIFT | (1 + worker));
+	return (uint16_t)(lent_to(port) | (1 + worker));
+}
+
+static uint16_t without_sweep(uint16_t ring)
+{
+	return (uint16_t)(ring & ~RING_WORKER);
 }
 
 void scrub_set_period(uint64_t period)
@@ -100,6 +112,18 @@ void scrub_note_sent(struct rte_mbuf **mbufs, unsigned count, unsigned worker, u
 {
 	for (unsigned i = 0; i < count; i++)
 		note_of(mbufs[i])->ring = ring_of(worker, port);
+}
+
+void scrub_lend_begin(unsigned port, struct rte_mbuf **mbufs, unsigned count)
+{
+	const uint16_t ring = thread.ring = lent_to(port);
+	for (unsigned i = 0; i < count; i++)
+		note_of(mbufs[i])->ring = ring;
+}
+
+void scrub_lend_end(void)
+{
+	thread.ring = 0;
 }
 
 // ---- buffers that rest ----
@@ -141,7 +165,7 @@ static bool sweep_buffer(struct rte_mbuf *mbuf, const struct scrub_sweep *sweep)
 		return false;
 	}
 	wipe_backwards(mbuf);
-	note->ring = 0;
+	note->ring = without_sweep(ring);
 	return true;
 }
 
@@ -197,7 +221,7 @@ static int take(struct rte_mempool *pool, void **mbufs, unsigned count)
 	const int result = rte_mempool_generic_get(store, mbufs, count, cache_of(store));
 	if (result != 0)
 		return result;
-	const struct note clean = {.period = thread.period},
+	const struct note clean = {.period = thread.period, .ring = without_sweep(thread.ring)},
 			  dirty = {.period = thread.period, .ring = thread.ring};
 	const uint16_t spared = thread.spared;
 	for (unsigned i = 0; i < count; i++) {
@@ -215,6 +239,22 @@ static int take(struct rte_mempool *pool, void **mbufs, unsigned count)
 static unsigned count_free(const struct rte_mempool *pool)
 {
 	return rte_mempool_avail_count(scrub_of(pool)->store);
+}
+
+// ---- buffers that a driver has lost ----
+
+void scrub_reclaim(struct rte_mempool *pool, unsigned port)
+{
+	const struct scrub *scrub = scrub_of(pool);
+	for (unsigned i = 0; i < scrub->count; i++) {
+		struct rte_mbuf *mbuf = scrub->buffers[i];
+		const uint16_t ring = __atomic_load_n(&note_of(mbuf)->ring, __ATOMIC_RELAXED);
+		if ((ring & lent_to(RING_PORT)) != lent_to(port))
+			continue;
+		rte_pktmbuf_reset(mbuf);
+		rte_mbuf_refcnt_set(mbuf, 1);
+		put(pool, (void **)&mbuf, 1);
+	}
 }
 
 // ---- from pool to pool ----
@@ -245,9 +285,12 @@ static void copy_buffer(struct rte_mbuf *to, struct rte_mbuf *from)
 // Frees buffers of one pool past this lcore's cache, from which it would never take them.
 static void send_home(struct rte_mbuf **mbufs, unsigned count)
 {
-	if (count > 0)
-		rte_mempool_generic_put(
-			scrub_of(mbufs[0]->pool)->store, (void **)mbufs, count, NULL);
+	if (count == 0)
+		return;
+	struct rte_mempool *store = scrub_of(mbufs[0]->pool)->store;
+	for (unsigned i = 0; store->cache_size == 0 && i < count; i++)
+		scrub_finish(mbufs[i]);
+	rte_mempool_generic_put(store, (void **)mbufs, count, NULL);
 }
 
 unsigned scrub_move(struct rte_mempool *pool, struct rte_mbuf **mbufs, unsigned count)

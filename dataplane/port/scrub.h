@@ -7,11 +7,13 @@
 //    used again and again              when it is first taken in a new period
 //    taken by a slow receive queue     at once, because it would rest in the NIC's ring
 //    freed by another thread           at once; only workers have periods
+//    freed to a store without caches   at once; no worker walks over such a pool
 //    free                              by scrub_finish
 //    resting in a NIC's ring           by scrub_sweep
+//    lost by a closed port's driver    by scrub_reclaim
 //
-// worker/launder.h sets the periods, and calls these two functions. A worker may get a dirty
-// buffer, so it must write each byte that it sends.
+// worker/launder.h sets the periods, and calls scrub_finish and scrub_sweep. A worker may get a
+// dirty buffer, so it must write each byte that it sends.
 //
 // The scrubbing pool has no per-core cache, because it must see each buffer come and go. It keeps
 // its free buffers in the "store": a second, ordinary mempool, whose caches only workers use.
@@ -55,6 +57,14 @@ void scrub_poll_end(void);
 void scrub_note(struct rte_mbuf **mbufs, unsigned count);
 // Records that `worker` transmits the mbufs on a PCI NIC, whose driver may keep them for long.
 void scrub_note_sent(struct rte_mbuf **mbufs, unsigned count, unsigned worker, unsigned port);
+
+// Call these around other calls in which the driver of `port` may keep buffers: the `mbufs`, and
+// those that it takes in between. No sweep touches them.
+void scrub_lend_begin(unsigned port, struct rte_mbuf **mbufs, unsigned count);
+void scrub_lend_end(void);
+// Scrubs and frees the buffers that the driver of `port` has not returned. Its device must be
+// closed. Any thread but a worker; the workers may run.
+void scrub_reclaim(struct rte_mempool *pool, unsigned port);
 
 // Replaces each mbuf of another scrubbing pool by a copy in `pool`, and frees the original. The
 // pools' buffers must have one size. Returns how many mbufs are left at the start of the array,

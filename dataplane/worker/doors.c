@@ -91,11 +91,15 @@ void machine_flush_port(struct worker *worker, uint16_t port)
 	if (transmit->own) {
 		if (transmit->keeps)
 			scrub_note_sent(transmit->mbufs, count, worker->id, port);
+		else if (transmit->xdp)
+			scrub_lend_begin(port, transmit->mbufs, count);
 		// A driver may take fewer than it has room for, while it frees what it has sent.
 		for (unsigned i = 0; i < TRANSMIT_TRIES && sent < count; i++)
 			sent = (uint16_t)(sent + rte_eth_tx_burst(transmit->device, transmit->queue,
 							 transmit->mbufs + sent,
 							 (uint16_t)(count - sent)));
+		if (transmit->xdp)
+			scrub_lend_end();
 		worker->stats.stage[STAGE_transmit].packets += sent;
 		machine->transmitted += sent;
 	} else if (transmit->away) {
