@@ -4,7 +4,7 @@
 // a BPF "steering program" (XDP or tc) separates the relay's packets from all other traffic.
 //
 // DPDK's main lcore calls these functions. The thread of server/recovery.h calls them for its own
-// copy of a pci port.
+// copy of a port.
 #pragma once
 
 #include "dataplane/port/descriptors.h"
@@ -44,7 +44,7 @@ struct port {
 	char device[32];           // DPDK's device name
 	char driver[32];
 	uint16_t queues;
-	uint16_t pooled_queues;                     // for how many the pools have buffers
+	uint16_t pooled_queues;                     // for how many the workers' pools have buffers
 	struct rte_mempool *pools[PORT_QUEUES_MAX]; // into which each queue receives
 	// For each queue, the id of the worker that owns it. server/queues.c assigns them.
 	uint16_t queue_owner[PORT_QUEUES_MAX];
@@ -83,8 +83,8 @@ struct port {
 	uint8_t mtu_fault;   // why the TAP's MTU was set back: one of enum api_tap, or 0
 	uint32_t frame_size; // bytes of one frame in the AF_PACKET rings
 	bool made, started;
-	// True while the NIC is reset or missing. Only server/recovery.h uses a pci port's device
-	// then.
+	// True while the NIC or interface is reset or missing. Only server/recovery.h uses the
+	// port's device then.
 	bool away;
 	bool left_out;                     // away, because the ports could not be reopened with it
 	char warning[INTERFACE_TEXT_SIZE]; // a warning about the interface or NIC; "": none

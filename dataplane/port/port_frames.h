@@ -13,5 +13,6 @@ enum {
 };
 
 // While set, a queue that the driver sets up with that pool gets PORT_FRAMES_MORE, and works
-// without copies only if no buffer of the pool crosses a page. NULL: the driver's own. Main lcore.
+// without copies only if no buffer of the pool crosses a page. NULL: the driver's own. Only the
+// thread that sets up ports calls it.
 void port_frames_add(struct rte_mempool *pool);

@@ -3,6 +3,7 @@
 
 #include "dataplane/port/port_kernel.h"
 
+#include "dataplane/port/buffer.h"
 #include "dataplane/port/interface.h"
 #include "dataplane/port/interface_link.h"
 #include "dataplane/port/nic_queues.h"
@@ -11,6 +12,7 @@
 #include "ebpf/load.h"
 #include "lib/config/footprint.h"
 
+#include <rte_ethdev.h>
 #include <rte_mempool.h>
 
 #include <sys/resource.h>
@@ -204,11 +206,28 @@ static int steer_again(const struct port *port)
 	return steer_attach_kept(port->config->target, &port->kept, sockets, port->queues);
 }
 
+// The AF_PACKET driver of DPDK 22.11 binds each socket after it has made its ring. Until then, the
+// ring gets the frames of all interfaces, and other ports have relayed those already.
+static void discard_early_frames(struct port *port)
+{
+	for (uint16_t q = 0; q < port->queues; q++) {
+		struct packet_ring *ring = &port->packet_ring[q];
+		struct rte_mbuf *mbuf;
+		while (ring->taken < ring->frames && rte_eth_rx_burst(port->id, q, &mbuf, 1) == 1) {
+			ring->taken++;
+			buffer_wipe(mbuf);
+			rte_pktmbuf_free(mbuf);
+		}
+	}
+}
+
 int port_kernel_steer(
 	struct port *port, const struct steer_config *config, char error[static PORT_ERROR_SIZE])
 {
 	char foreign[STEER_NAME_SIZE] = "";
 	int result;
+	if (port->inherits && port->config->type == CONFIG_PORT_AF_PACKET)
+		discard_early_frames(port);
 	if (port->without_program)
 		return 0;
 	if (port->inherits) {

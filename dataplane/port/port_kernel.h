@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Sets up the ports (DPDK devices) that use an interface of the kernel: AF_XDP and AF_PACKET. Only
-// DPDK's main lcore calls these functions.
+// Sets up the ports (DPDK devices) that use an interface of the kernel: AF_XDP and AF_PACKET. The
+// threads of port.h call these functions.
 #pragma once
 
 #include "dataplane/port/port.h"

@@ -5,6 +5,8 @@
 
 #include "dataplane/port/fallback.h"
 #include "dataplane/port/interface.h"
+#include "dataplane/port/port_error.h"
+#include "dataplane/port/scrub.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/late_nics.h"
 #include "dataplane/server/pool.h"
@@ -109,15 +111,20 @@ static void choose_rings(struct dataplane *dataplane, bool deep)
 			deep && dataplane->ports[p].config->type == CONFIG_PORT_PCI;
 }
 
-static void warn_of_copies(struct dataplane *dataplane, unsigned ample_mib)
+void buffers_warn(const struct dataplane *dataplane, struct port *port)
 {
-	for (unsigned p = 0; p < dataplane->port_count; p++)
-		if (dataplane->ports[p].card)
-			snprintf(dataplane->ports[p].warning, sizeof(dataplane->ports[p].warning),
-				"the driver has to copy each packet, because there is too little "
-				"memory for one page per buffer; set [dataplane] memory = %u or "
-				"more",
-				ample_mib);
+	if (!port->card || port->away)
+		return;
+	if (port->queues > port->pooled_queues)
+		snprintf(port->warning, sizeof(port->warning),
+			"the workers copy its packets, because their buffers were not made for its "
+			"queues; restart relay-dataplane to get its full speed");
+	else if (!scrub_is_paged(port->pools[0]))
+		snprintf(port->warning, sizeof(port->warning),
+			"the driver has to copy each packet, because there is too little memory "
+			"for "
+			"one page per buffer; set [dataplane] memory = %u or more",
+			ports_footprint(dataplane).ample_mib);
 }
 
 // Returns what a port will be once it has come or fallen back.
@@ -131,16 +138,30 @@ static struct footprint_port foresee(const struct dataplane *dataplane, const st
 	const bool is_missing = late_nics_awaits(port);
 	if (!is_missing &&
 		(later->type != CONFIG_PORT_AF_XDP || !(port->away || port->config->bifurcated)))
-		return (struct footprint_port){
-			port->config->type, port->pooled_queues, port->mtu, port->card};
+		return ports_shape(port);
 	if (!is_missing && interface_facts(later->target, &facts) == 0)
 		return footprint_port_of(config, port->index, &facts);
 	return (struct footprint_port){CONFIG_PORT_AF_XDP,
 		later->queues ? later->queues : config->dataplane.workers, port->mtu, true};
 }
 
-// The pools grow when an af_xdp port comes, or a bifurcated port falls back. Each must be one
-// piece, so the tables must not lie between them and the memory that is still free.
+// Counts in the queues that an af_xdp port will have when its interface comes, if they fit.
+static void expect_interface(const struct dataplane *dataplane, struct port *port)
+{
+	if (!port->away || port->left_out || port->config->type != CONFIG_PORT_AF_XDP)
+		return;
+	const struct footprint_port later = foresee(dataplane, port);
+	if (later.queues > PORT_QUEUES_MAX || later.mtu > INTERFACE_XDP_MTU_MAX ||
+		ports_footprint_with(dataplane, port->index, &later).ample_mib >
+			dataplane->config->dataplane.memory)
+		return;
+	port->queues = port->pooled_queues = (uint16_t)later.queues;
+	port->mtu = (uint16_t)later.mtu;
+	port->card = later.card;
+}
+
+// New pools are larger if an af_xdp port has come, or a bifurcated port has fallen back. Each must
+// be one piece, so the tables must not lie between them and the memory that is still free.
 static void keep_room(struct dataplane *dataplane, const struct footprint *need)
 {
 	const struct config *config = dataplane->config;
@@ -148,25 +169,50 @@ static void keep_room(struct dataplane *dataplane, const struct footprint *need)
 	for (unsigned p = 0; p < dataplane->port_count; p++)
 		ports[p] = foresee(dataplane, &dataplane->ports[p]);
 	const unsigned mib = footprint_of(config, ports).ample_mib;
+	struct buffers *buffers = &dataplane->buffers;
 	if (mib > need->ample_mib && mib <= config->dataplane.memory)
-		dataplane->buffers.room =
-			rte_malloc("room", (size_t)(mib - need->ample_mib) << 20, 0);
+		buffers->reserve = rte_malloc("reserve", (size_t)(mib - need->ample_mib) << 20, 0);
+	if (need->ample_mib <= config->dataplane.memory)
+		buffers->planned_mib = buffers->reserve ? mib : need->ample_mib;
+}
+
+static unsigned choose_flags(const struct dataplane *dataplane)
+{
+	unsigned flags = 0;
+	for (unsigned p = 0; p < dataplane->port_count; p++) {
+		const struct port *port = &dataplane->ports[p];
+		if (port->config->type == CONFIG_PORT_PCI)
+			flags |= POOL_SCRUBBED | POOL_PHYSICAL;
+		if (port->config->type == CONFIG_PORT_AF_XDP)
+			flags |= POOL_SCRUBBED | (port->pooled_queues ? POOL_ONE_PIECE : 0u);
+	}
+	return flags;
+}
+
+static void tell_no_room(const struct dataplane *dataplane, const struct footprint *need,
+	char error[static PORT_ERROR_SIZE])
+{
+	snprintf(error, PORT_ERROR_SIZE,
+		"%u packet buffers do not fit into memory = %u; raise [dataplane] memory to %u or "
+		"more",
+		need->buffers, dataplane->config->dataplane.memory, need->ample_mib);
 }
 
 int buffers_make(struct dataplane *dataplane, char error[static PORT_ERROR_SIZE])
 {
+	for (unsigned p = 0; p < dataplane->port_count; p++)
+		expect_interface(dataplane, &dataplane->ports[p]);
 	const struct footprint need = ports_footprint(dataplane);
 	const unsigned memory = dataplane->config->dataplane.memory;
-	const unsigned flags =
-		(ports_include(dataplane, CONFIG_PORT_PCI) ? POOL_PHYSICAL | POOL_SCRUBBED : 0) |
-		(ports_include(dataplane, CONFIG_PORT_AF_XDP) ? POOL_ONE_PIECE | POOL_SCRUBBED : 0);
+	const unsigned flags = choose_flags(dataplane);
 	// Deep rings and pages must not take what the tables need.
 	choose_rings(dataplane, need.deep_buffers > 0 && memory >= need.ample_mib);
 	const bool paged = need.cards && memory >= need.ample_mib &&
 			   make_all(dataplane, &need, flags | POOL_PAGED);
 	if (paged || make_all(dataplane, &need, flags)) {
-		if (!paged)
-			warn_of_copies(dataplane, need.ample_mib);
+		dataplane->buffers.room = need.room;
+		for (unsigned p = 0; p < dataplane->port_count; p++)
+			buffers_warn(dataplane, &dataplane->ports[p]);
 		keep_room(dataplane, &need);
 		return 0;
 	}
@@ -175,29 +221,88 @@ int buffers_make(struct dataplane *dataplane, char error[static PORT_ERROR_SIZE]
 			"af_xdp and pci ports cannot share packet buffers in this memory; run two "
 			"relays, or use hugepages of 1 GiB");
 	else
-		snprintf(error, PORT_ERROR_SIZE,
-			"%u packet buffers do not fit into memory = %u; raise [dataplane] memory "
-			"to %u or more",
-			need.buffers, memory, need.ample_mib);
+		tell_no_room(dataplane, &need, error);
 	return -ENOMEM;
-}
-
-bool buffers_suffice(const struct port *port)
-{
-	for (uint16_t q = 0; q < port->pooled_queues; q++) {
-		unsigned queues = 0;
-		for (uint16_t other = 0; other < port->pooled_queues; other++)
-			queues += port->pools[other] == port->pools[q];
-		if (rte_mempool_avail_count(port->pools[q]) < queues * queue_buffers(port))
-			return false;
-	}
-	return true;
 }
 
 void buffers_free(struct buffers *buffers)
 {
 	for (unsigned i = 0; i < buffers->count; i++)
 		rte_mempool_free(buffers->pools[i]);
-	rte_free(buffers->room);
+	for (unsigned p = 0; p < PORTS_MAX; p++)
+		for (unsigned q = 0; q < PORT_QUEUES_MAX; q++)
+			rte_mempool_free(buffers->own[p][q]);
+	rte_free(buffers->reserve);
 	*buffers = (struct buffers){0};
+}
+
+// ---- one port ----
+
+static void free_own_pools(struct buffers *buffers, unsigned port)
+{
+	for (unsigned q = 0; q < PORT_QUEUES_MAX; q++) {
+		if (buffers->own[port][q])
+			scrub_reclaim(buffers->own[port][q], port);
+		rte_mempool_free(buffers->own[port][q]);
+		buffers->own[port][q] = NULL;
+	}
+}
+
+static bool make_own_pools(struct buffers *buffers, struct port *port, unsigned flags)
+{
+	rte_free(buffers->reserve);
+	buffers->reserve = NULL;
+	for (uint16_t q = port->pooled_queues; q < port->queues; q++) {
+		if (pool_create(FOOTPRINT_XDP_QUEUE, (uint16_t)buffers->room,
+			    flags | POOL_ONE_PIECE | POOL_SCRUBBED | POOL_UNCACHED,
+			    &buffers->own[port->index][q]) != 0) {
+			free_own_pools(buffers, port->index);
+			return false;
+		}
+		port->pools[q] = buffers->own[port->index][q];
+	}
+	return true;
+}
+
+int buffers_provide(struct buffers *buffers, struct port *port, bool may_add)
+{
+	const struct footprint_port shape = ports_shape(port);
+	if (footprint_room(&shape) > buffers->room)
+		return -ENOBUFS;
+	for (uint16_t q = 0; q < port->queues; q++)
+		port->pools[q] = buffers->pools[buffers->pool_of[port->queue_owner[q]]];
+	// The AF_PACKET driver keeps no buffer, so it needs no share of the pools.
+	if (port->config->type != CONFIG_PORT_AF_XDP || port->queues <= port->pooled_queues)
+		return 0;
+	return may_add && ((port->card && make_own_pools(buffers, port, POOL_PAGED)) ||
+				  make_own_pools(buffers, port, 0))
+		       ? 0
+		       : -ENOBUFS;
+}
+
+void buffers_release(struct buffers *buffers, const struct port *port)
+{
+	for (unsigned i = 0; i < buffers->count; i++)
+		if (scrub_is_attached(buffers->pools[i]))
+			scrub_reclaim(buffers->pools[i], port->index);
+	free_own_pools(buffers, port->index);
+}
+
+bool buffers_would_fit(const struct dataplane *dataplane, const struct port *port, bool may_add,
+	char error[static PORT_ERROR_SIZE])
+{
+	const struct buffers *buffers = &dataplane->buffers;
+	const unsigned memory = dataplane->config->dataplane.memory;
+	char reason[PORT_ERROR_SIZE] =
+		"its packet buffers do not fit beside the others; restart relay-dataplane";
+	struct footprint_port shape = ports_shape(port);
+	shape.queues = port->queues;
+	const struct footprint need = ports_footprint_with(dataplane, port->index, &shape);
+	if (need.ample_mib > memory)
+		tell_no_room(dataplane, &need, reason);
+	port_fail(error, port, -ENOBUFS, "%s", reason);
+	// If the port's own pools have not fitted, only the place of the present pools is left.
+	if (may_add && footprint_room(&shape) <= buffers->room)
+		return need.ample_mib <= buffers->planned_mib;
+	return need.least_mib <= memory;
 }

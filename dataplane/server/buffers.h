@@ -8,7 +8,11 @@
 // A worker copies the packets that it gets from a worker with another pool (scrub_move). So no
 // buffer waits in a foreign transmit ring or cache while its own pool runs empty.
 //
-// Main lcore, while no worker runs.
+// The pools cannot grow while a port uses them. So if an af_xdp port returns with more queues than
+// they have buffers for, each further queue gets a pool of its own. Its worker copies the packets
+// out of that pool, and the driver copies them into it. So that pool can end with its port.
+//
+// Main lcore, while no worker runs, unless a function says otherwise.
 #pragma once
 
 #include "dataplane/port/port.h"
@@ -22,14 +26,30 @@ struct dataplane;
 struct buffers {
 	struct rte_mempool *pools[WORKERS_MAX];
 	unsigned count;
-	void *room; // memory beside the pools, into which they can grow; NULL: none
-	uint8_t pool_of[WORKERS_MAX]; // each worker's index into `pools`
+	unsigned room;        // bytes of each buffer's data area
+	void *reserve;        // memory beside the pools, into which they can grow; NULL: none
+	unsigned planned_mib; // the footprint for which the pools and the reserve have room, or 0
+	struct rte_mempool *own[PORTS_MAX][PORT_QUEUES_MAX]; // the pools of single queues, or NULL
+	uint8_t pool_of[WORKERS_MAX];                        // each worker's index into `pools`
 };
 
 // Makes the pools for the ports that were made, and gives each queue its owner and its pool.
 // Returns 0, or a negative errno and a message.
 int buffers_make(struct dataplane *dataplane, char error[static PORT_ERROR_SIZE]);
-// Tells if the pools have enough free buffers to open a closed port again. Any thread.
-bool buffers_suffice(const struct port *port);
+
+// The thread of recovery.h calls these two while the workers run.
+
+// Gives each queue of a port that was made again its pool. Returns -ENOBUFS if the port needs
+// larger buffers, or pools of its own that do not fit or that `may_add` forbids.
+int buffers_provide(struct buffers *buffers, struct port *port, bool may_add);
+// Scrubs and frees all buffers that a closed port still has, and its queues' own pools.
+void buffers_release(struct buffers *buffers, const struct port *port);
+
+// Call it after buffers_provide has refused `port`. Tells if new pools for all ports would fit, and
+// writes the message for the case that they are not made. Workers may run.
+bool buffers_would_fit(const struct dataplane *dataplane, const struct port *port, bool may_add,
+	char error[static PORT_ERROR_SIZE]);
+// Sets the warning of a port whose pools make it slower. Workers may run.
+void buffers_warn(const struct dataplane *dataplane, struct port *port);
 // Frees the pools. Call it after the last buffer was freed.
 void buffers_free(struct buffers *buffers);

@@ -49,11 +49,11 @@ struct settings {
 };
 
 struct dataplane {
-	const struct config *config;     // as at start; port_fallback.h may replace its ports
-	const struct config *configured; // before port/fallback.h has replaced ports
-	struct fallback *fallback;       // NULL only without pci ports; late_nics.h changes it
-	uint8_t fallback_reason; // why the bifurcated ports have fallen back; 0: they have not
-	struct publish publish;  // main: rw
+	const struct config *config;         // as at start; port_fallback.h may replace a port
+	const struct config *configured;     // before port/fallback.h has replaced ports
+	struct fallback *fallback;           // NULL only without pci ports; late_nics.h changes it
+	uint8_t fallback_reasons[PORTS_MAX]; // why each bifurcated port falls back, or 0
+	struct publish publish;              // main: rw
 	struct settings settings;
 	struct buffers buffers;
 	struct relay_ports *relay_ports;

@@ -70,14 +70,14 @@ int exception_open(const struct dataplane *dataplane, struct port *port)
 	return result;
 }
 
-void exception_close(const struct dataplane *dataplane, struct port *port)
+void exception_close(const struct dataplane *dataplane, struct port *port, int *queues)
 {
 	lasting_remove(dataplane->workers[0]->machine->taps->queues[port->index]);
 	for (unsigned w = 0; w < dataplane->worker_count; w++) {
 		struct worker_taps *taps = dataplane->workers[w]->machine->taps;
 		// The keeper's duplicate would keep the queue in the set.
 		epoll_ctl(taps->epoll, EPOLL_CTL_DEL, taps->queues[port->index], NULL);
-		close(taps->queues[port->index]);
+		queues[w] = taps->queues[port->index];
 		taps->queues[port->index] = -1;
 	}
 	port->tap_index = 0;

@@ -6,9 +6,7 @@
 #include "dataplane/port/fallback.h"
 #include "dataplane/port/interface.h"
 #include "dataplane/server/dataplane.h"
-#include "dataplane/server/exception.h"
 #include "dataplane/server/port_fallback.h"
-#include "dataplane/server/reopen.h"
 #include "dataplane/server/say.h"
 #include "dataplane/server/tap_settings.h"
 
@@ -33,14 +31,10 @@ static int check(struct dataplane *dataplane, struct port *port, const struct co
 	const struct config_port spare = fallback_late_spare(dataplane->fallback, late);
 	struct interface_facts facts;
 	char reason[TAP_REASON_SIZE];
-	if (!reopen_is_possible(dataplane->config)) {
-		snprintf(error, PORT_ERROR_SIZE,
-			"a tap, memif or ring port cannot be reopened; restart relay-dataplane");
-		return -ENOTSUP;
-	}
-	const int result = port_check(dataplane->fallback_reason ? &spare : late, error);
-	// If a fallback's buffers do not fit, dataplane_reopen leaves that port out.
-	if (result || dataplane->fallback_reason || interface_link_facts(late->kernel, &facts) != 0)
+	const bool falls_back = port_fallback_any_reason(dataplane) != 0;
+	const int result = port_check(falls_back ? &spare : late, error);
+	// If a fallback's buffers do not fit, recovery.h leaves that port away.
+	if (result || falls_back || interface_link_facts(late->kernel, &facts) != 0)
 		return result;
 	const uint16_t mtu = (uint16_t)RTE_MIN(facts.mtu, (uint32_t)UINT16_MAX);
 	if (mtu <= port->mtu || tap_settings_find_obstacle(dataplane, port, mtu, reason) == 0)
@@ -49,12 +43,11 @@ static int check(struct dataplane *dataplane, struct port *port, const struct co
 	return -EMSGSIZE;
 }
 
-// Returns true, and the port's new form, if its NIC can be taken now.
-static bool is_ready(struct dataplane *dataplane, struct port *port, struct config_port *late)
+bool late_nics_is_ready(struct dataplane *dataplane, struct port *port, struct config_port *late)
 {
 	char error[PORT_ERROR_SIZE];
-	int *told = &dataplane->recovery.late_results[port->index];
-	if (!late_nics_has_come(port) || !fallback_find_late(port->config, late))
+	int *told = &dataplane->recovery.absences[port->index].obstacle;
+	if (!fallback_find_late(port->config, late))
 		return false;
 	const int result = check(dataplane, port, late, error);
 	if (result != 0 && result != *told)
@@ -64,29 +57,14 @@ static bool is_ready(struct dataplane *dataplane, struct port *port, struct conf
 	return result == 0;
 }
 
-bool late_nics_are_due(struct dataplane *dataplane)
+void late_nics_take(
+	struct dataplane *dataplane, const struct port *port, const struct config_port *late)
 {
-	struct config_port late;
-	for (unsigned p = 0; p < dataplane->port_count; p++)
-		if (is_ready(dataplane, &dataplane->ports[p], &late))
-			return true;
-	return false;
-}
-
-void late_nics_take(struct dataplane *dataplane)
-{
-	for (unsigned p = 0; p < dataplane->port_count; p++) {
-		struct port *port = &dataplane->ports[p];
-		struct config_port late;
-		if (!is_ready(dataplane, port, &late))
-			continue;
-		dataplane_say(LOG_NOTICE, "port %s: its NIC has come, and %s replaces the TAP %s%s",
-			port->name, late.kernel, port->kernel_interface,
-			dataplane->fallback_reason ? ". It falls back, as the other ports have"
-						   : "");
-		exception_close(dataplane, port);
-		fallback_add_late(dataplane->fallback, p, &late);
-		if (dataplane->fallback_reason)
-			port_fallback_tell(dataplane->fallback, p);
-	}
+	const uint8_t reason = port_fallback_any_reason(dataplane);
+	dataplane_say(LOG_NOTICE, "port %s: its NIC has come, and %s replaces the TAP %s%s",
+		port->name, late->kernel, port->kernel_interface,
+		reason ? ". It falls back, as the other ports have" : "");
+	fallback_add_late(dataplane->fallback, port->index, late);
+	if (reason)
+		port_fallback_decide(dataplane, port->index, reason);
 }

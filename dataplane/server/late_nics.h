@@ -3,12 +3,12 @@
 // port begins as one for vfio, with a TAP. When the kernel's driver has the NIC and its interface
 // is up, the port loses that TAP and becomes bifurcated. By then, udev has named the interface.
 //
-// All ports are reopened for that, because the interface's MTU may need larger buffers. The port is
-// still away afterwards, and recovery.h opens it or has it fall back. Main lcore.
+// The port is still away afterwards, and recovery.h opens it or has it fall back. Main lcore.
 #pragma once
 
 #include <stdbool.h>
 
+struct config_port;
 struct dataplane;
 struct port;
 
@@ -17,8 +17,9 @@ bool late_nics_awaits(const struct port *port);
 // Returns true if the NIC of such a port is bifurcated. DPDK must not probe it before
 // late_nics_take.
 bool late_nics_has_come(const struct port *port);
-// Returns true if a NIC can be taken: call dataplane_reopen. Logs why one that has come cannot.
-bool late_nics_are_due(struct dataplane *dataplane);
-// Changes the ports whose NICs can be taken. Call it while the workers are stopped and
-// recovery_is_busy is false. Then close all ports and make them again.
-void late_nics_take(struct dataplane *dataplane);
+// Returns true, and the port's new form, if its NIC can be taken. Logs why one that has come
+// cannot.
+bool late_nics_is_ready(struct dataplane *dataplane, struct port *port, struct config_port *late);
+// Puts that form into dataplane->config. The caller closes the port's TAP.
+void late_nics_take(
+	struct dataplane *dataplane, const struct port *port, const struct config_port *late);

@@ -11,17 +11,17 @@
 #include <errno.h>
 #include <stdio.h>
 
-static int attach_store(struct rte_mempool *pool, bool paged)
+static int attach_store(struct rte_mempool *pool, unsigned flags)
 {
 	char name[RTE_MEMPOOL_NAMESIZE];
 	snprintf(name, sizeof(name), "%.16s_store", pool->name);
-	struct rte_mempool *store =
-		rte_mempool_create_empty(name, pool->size, 0, POOL_CACHE, 0, SOCKET_ID_ANY, 0);
+	struct rte_mempool *store = rte_mempool_create_empty(
+		name, pool->size, 0, flags & POOL_UNCACHED ? 0 : POOL_CACHE, 0, SOCKET_ID_ANY, 0);
 	if (!store)
 		return -ENOMEM;
 	int result = rte_mempool_set_ops_byname(store, POOL_RING, NULL);
 	if (result == 0)
-		result = scrub_attach(pool, store, paged);
+		result = scrub_attach(pool, store, flags & POOL_PAGED);
 	if (result != 0)
 		rte_mempool_free(store);
 	return result;
@@ -45,7 +45,7 @@ int pool_create(unsigned count, uint16_t room, unsigned flags, struct rte_mempoo
 			(scrubbed ? RTE_MEMPOOL_F_NO_SPREAD : 0));
 	if (!pool)
 		return -ENOMEM;
-	int result = scrubbed ? attach_store(pool, flags & POOL_PAGED)
+	int result = scrubbed ? attach_store(pool, flags)
 			      : rte_mempool_set_ops_byname(pool, POOL_RING, NULL);
 	if (result == 0) {
 		rte_pktmbuf_pool_init(pool, &sizes);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A pool of packet buffers. One lcore at a time, while no worker runs.
+// A pool of packet buffers. One thread at a time.
 #pragma once
 
 #include <stdint.h>
@@ -19,6 +19,7 @@ enum pool_flags {
 	// With POOL_SCRUBBED: none crosses a page. The kernel drops such a buffer of a driver
 	// without copies, unless the card sees the two pages side by side.
 	POOL_PAGED = 8,
+	POOL_UNCACHED = 16, // with POOL_SCRUBBED: each buffer is scrubbed when it is freed
 };
 
 // Makes `count` buffers of `room` bytes, headroom included, which are used first in, first out.

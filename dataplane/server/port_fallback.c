@@ -48,17 +48,22 @@ bool port_fallback_has_spare(const struct dataplane *dataplane)
 }
 
 // The interface may have changed since the start, and its MTU may be too high for af_xdp now.
-static bool spare_can_open(const struct dataplane *dataplane)
+static bool spare_can_open(const struct dataplane *dataplane, const struct port *port)
 {
 	char error[PORT_ERROR_SIZE];
-	for (unsigned p = 0; p < dataplane->port_count; p++) {
-		const struct port *port = &dataplane->ports[p];
-		if (port->config->bifurcated &&
-			(port->kept.program < 0 ||
-				port_check(&dataplane->fallback->spare.dataplane.ports[p], error)))
-			return false;
-	}
-	return true;
+	return port->kept.program >= 0 &&
+	       port_check(&dataplane->fallback->spare.dataplane.ports[port->index], error) == 0;
+}
+
+static void judge_sharing(const struct dataplane *dataplane, struct reason *out)
+{
+	// A datagram that a flow rule has taken has no way back to the kernel.
+	if (sharing_wanted(dataplane->config) < STEER_UNALLOCATED_NAT)
+		return;
+	out->code = API_FALLBACK_SHARING;
+	snprintf(out->text, sizeof(out->text),
+		"the kernel needs the unallocated relayed ports, and a bifurcated port takes them "
+		"all. If no container or NAT needs them, set [guard] unallocated = drop");
 }
 
 static void judge_port(
@@ -73,7 +78,7 @@ static void judge_port(
 		out->code = API_FALLBACK_FAILED;
 		snprintf(out->text, sizeof(out->text), "port %s: the NIC refused a flow rule: %s",
 			port->name, ways->isolated.refusal);
-	} else if (dataplane->recovery.refusals[port->index] >= REFUSALS_MAX) {
+	} else if (dataplane->recovery.absences[port->index].refusals >= REFUSALS_MAX) {
 		out->code = API_FALLBACK_FAILED;
 		snprintf(out->text, sizeof(out->text),
 			"port %s: DPDK cannot open the NIC since its %s", port->name,
@@ -81,60 +86,68 @@ static void judge_port(
 	}
 }
 
-static bool find_reason(const struct dataplane *dataplane, struct reason *out)
+void port_fallback_decide(struct dataplane *dataplane, unsigned index, uint8_t reason)
 {
-	out->code = 0;
-	if (!port_fallback_has_spare(dataplane))
-		return false;
-	// A datagram that a flow rule has taken has no way back to the kernel.
-	if (sharing_wanted(dataplane->config) >= STEER_UNALLOCATED_NAT) {
-		out->code = API_FALLBACK_SHARING;
-		snprintf(out->text, sizeof(out->text),
-			"the kernel needs the unallocated relayed ports, and a bifurcated port "
-			"takes "
-			"them all. If no container or NAT needs them, set [guard] unallocated = "
-			"drop");
-	}
-	for (unsigned p = 0; out->code == 0 && p < dataplane->port_count; p++)
-		if (dataplane->ports[p].config->bifurcated)
-			judge_port(dataplane, &dataplane->ports[p], out);
-	return out->code != 0 && spare_can_open(dataplane);
-}
-
-void port_fallback_tell(const struct fallback *fallback, unsigned index)
-{
+	const struct fallback *fallback = dataplane->fallback;
 	const struct config_port *wanted = &fallback->config.dataplane.ports[index];
 	const bool xdp = fallback->spare.dataplane.ports[index].type == CONFIG_PORT_AF_XDP;
 	// told: the relay's own port
 	dataplane_say(LOG_WARNING, "port pci:%s: falling back to %s:%s%s%s", wanted->target,
 		xdp ? "af_xdp" : "af_packet", wanted->kernel,
 		xdp ? "" : ". af_xdp would be faster, but: ", fallback->no_xdp[index]);
+	dataplane->fallback_reasons[index] = reason;
+}
+
+bool port_fallback_apply(struct dataplane *dataplane, unsigned index)
+{
+	struct fallback *fallback = dataplane->fallback;
+	if (!dataplane->fallback_reasons[index] ||
+		!fallback->config.dataplane.ports[index].bifurcated)
+		return false;
+	fallback->config.dataplane.ports[index] = fallback->spare.dataplane.ports[index];
+	return true;
+}
+
+bool port_fallback_judge(struct dataplane *dataplane, const struct port *port)
+{
+	struct reason reason = {0};
+	if (!port->config->bifurcated || dataplane->fallback_reasons[port->index])
+		return port->config->bifurcated;
+	judge_sharing(dataplane, &reason);
+	if (reason.code == 0)
+		judge_port(dataplane, port, &reason);
+	if (reason.code == 0 || !spare_can_open(dataplane, port))
+		return false;
+	dataplane_say(LOG_WARNING, "%s", reason.text);
+	port_fallback_decide(dataplane, port->index, reason.code);
+	return true;
 }
 
 static void take_spare(struct dataplane *dataplane, uint8_t code, const char *text)
 {
-	const struct fallback *fallback = dataplane->fallback;
 	dataplane_say(LOG_WARNING, "%s", text);
-	for (unsigned p = 0; p < fallback->config.dataplane.port_count; p++)
-		if (fallback->config.dataplane.ports[p].bifurcated)
-			port_fallback_tell(fallback, p);
-	dataplane->config = &fallback->spare;
-	dataplane->fallback_reason = code;
-}
-
-bool port_fallback_is_due(const struct dataplane *dataplane)
-{
-	struct reason reason;
-	return find_reason(dataplane, &reason);
+	for (unsigned p = 0; p < dataplane->config->dataplane.port_count; p++)
+		if (dataplane->config->dataplane.ports[p].bifurcated &&
+			!dataplane->fallback_reasons[p])
+			port_fallback_decide(dataplane, p, code);
 }
 
 bool port_fallback_if_due(struct dataplane *dataplane)
 {
-	struct reason reason;
-	if (!find_reason(dataplane, &reason))
+	struct reason reason = {0};
+	if (!port_fallback_has_spare(dataplane))
 		return false;
-	take_spare(dataplane, reason.code, reason.text);
-	return true;
+	judge_sharing(dataplane, &reason);
+	for (unsigned p = 0; p < dataplane->port_count; p++) {
+		const struct port *port = &dataplane->ports[p];
+		if (port->config->bifurcated && !spare_can_open(dataplane, port))
+			return false;
+		if (port->config->bifurcated && reason.code == 0)
+			judge_port(dataplane, port, &reason);
+	}
+	if (reason.code != 0)
+		take_spare(dataplane, reason.code, reason.text);
+	return reason.code != 0;
 }
 
 bool port_fallback_after_failure(struct dataplane *dataplane, const char *error)
@@ -145,10 +158,16 @@ bool port_fallback_after_failure(struct dataplane *dataplane, const char *error)
 	return true;
 }
 
+uint8_t port_fallback_any_reason(const struct dataplane *dataplane)
+{
+	for (unsigned p = 0; p < PORTS_MAX; p++)
+		if (dataplane->fallback_reasons[p])
+			return dataplane->fallback_reasons[p];
+	return 0;
+}
+
 uint8_t port_fallback_reason(const struct dataplane *dataplane, const struct port *port)
 {
-	return dataplane->fallback_reason &&
-			       dataplane->fallback->config.dataplane.ports[port->index].bifurcated
-		       ? dataplane->fallback_reason
-		       : 0;
+	return port->away || port->config->bifurcated ? 0
+						      : dataplane->fallback_reasons[port->index];
 }

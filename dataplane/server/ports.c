@@ -102,7 +102,7 @@ static void assume_nic(struct port *port, const struct port *earlier)
 	if (!earlier) {
 		rte_eth_random_addr(port->mac);
 		if (port_sits_on_interface(port->config))
-			port->queues = 1; // all buffers are made anew when it comes
+			port->queues = 1; // buffers_make adds more if they fit
 		return;
 	}
 	memcpy(port->mac, earlier->mac, sizeof(port->mac));
@@ -151,15 +151,26 @@ bool ports_include(const struct dataplane *dataplane, enum config_port_type type
 	return false;
 }
 
-struct footprint ports_footprint(const struct dataplane *dataplane)
+struct footprint_port ports_shape(const struct port *port)
+{
+	const unsigned open = port->away ? 0u : port->queues;
+	return (struct footprint_port){port->config->type,
+		open > port->pooled_queues ? open : port->pooled_queues, port->mtu, port->card};
+}
+
+struct footprint ports_footprint_with(
+	const struct dataplane *dataplane, unsigned index, const struct footprint_port *shape)
 {
 	struct footprint_port ports[PORTS_MAX] = {0};
-	for (unsigned p = 0; p < dataplane->port_count; p++) {
-		const struct port *port = &dataplane->ports[p];
-		ports[p] = (struct footprint_port){
-			port->config->type, port->pooled_queues, port->mtu, port->card};
-	}
+	for (unsigned p = 0; p < dataplane->port_count; p++)
+		ports[p] = p == index ? *shape : ports_shape(&dataplane->ports[p]);
 	return footprint_of(dataplane->config, ports);
+}
+
+struct footprint ports_footprint(const struct dataplane *dataplane)
+{
+	const struct footprint_port first = ports_shape(&dataplane->ports[0]);
+	return ports_footprint_with(dataplane, 0, &first);
 }
 
 struct steering_relay ports_steering(struct dataplane *dataplane)
@@ -202,6 +213,8 @@ static void plan_steering(struct dataplane *dataplane)
 
 int ports_make(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_SIZE])
 {
+	for (unsigned p = 0; p < dataplane->config->dataplane.port_count; p++)
+		port_fallback_apply(dataplane, p);
 	int result = make_ports(dataplane, error);
 	if (result)
 		return result;
@@ -212,7 +225,6 @@ int ports_make(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_SI
 							      : result;
 }
 
-// What workers know of ports and buffers.
 static void equip(const struct dataplane *dataplane, struct worker *worker)
 {
 	worker->pool = dataplane->buffers.pools[dataplane->buffers.pool_of[worker->id]];
@@ -224,15 +236,22 @@ static void equip(const struct dataplane *dataplane, struct worker *worker)
 	}
 }
 
+void ports_equip(const struct dataplane *dataplane)
+{
+	for (unsigned w = 0; w < dataplane->worker_count; w++)
+		equip(dataplane, dataplane->workers[w]);
+}
+
 int ports_start(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_SIZE])
 {
 	struct steer_config steer = dataplane_steering(dataplane);
-	for (unsigned w = 0; w < dataplane->worker_count; w++)
-		equip(dataplane, dataplane->workers[w]);
+	ports_equip(dataplane);
 	for (unsigned p = 0; p < dataplane->port_count; p++) {
 		struct port *port = &dataplane->ports[p];
 		tell(dataplane, "opening the port of", port->config);
+		scrub_lend_begin(p, NULL, 0);
 		int result = port->away ? 0 : port_start(port, &steer, error);
+		scrub_lend_end();
 		result = go_on_without(dataplane, port, result, error);
 		if (port->away && dataplane->earlier) // its TAP keeps the MAC address
 			memcpy(port->mac, dataplane->earlier[p].mac, sizeof(port->mac));
@@ -250,6 +269,7 @@ int ports_start(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_S
 
 int ports_share(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_SIZE])
 {
+	queues_deal(dataplane);
 	int result = queues_arrange(dataplane);
 	if (result == -ENOSPC)
 		snprintf(error, DATAPLANE_ERROR_SIZE,

@@ -14,11 +14,18 @@ int ports_start(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_S
 // Deals out queues to workers, and peers' packets to queues.
 int ports_share(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_SIZE]);
 
+// Tells the workers about the ports and the pools.
+void ports_equip(const struct dataplane *dataplane);
 // Corrects each af_xdp NIC whose RSS table leads to a queue without a socket. Workers may run.
 void ports_keep_tables(struct dataplane *dataplane);
 
 // Computes what the configuration needs of memory, with the ports as they were made.
 struct footprint ports_footprint(const struct dataplane *dataplane);
+// The same, if the port with this index had another shape.
+struct footprint ports_footprint_with(
+	const struct dataplane *dataplane, unsigned index, const struct footprint_port *shape);
+// Returns what decides a port's need of buffers.
+struct footprint_port ports_shape(const struct port *port);
 // They as the steering room sees them.
 struct steering_relay ports_steering(struct dataplane *dataplane);
 

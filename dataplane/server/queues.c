@@ -29,6 +29,7 @@ static int add_queue(struct worker_machine *machine, struct port *port, uint16_t
 	entry->queue = queue;
 	entry->vlan_reported = port->vlan_reported;
 	entry->memif = port->memif;
+	entry->own_pool = port->config->type == CONFIG_PORT_AF_XDP && queue >= port->pooled_queues;
 	entry->sends_to = port->index;
 	entry->audit = port->queues > 1 ? &port->ways.audit : NULL;
 	entry->audit_round = 0;
@@ -59,6 +60,34 @@ void queues_deal(struct dataplane *dataplane)
 			dataplane->buffers.count > 1 ? port->pooled_queues : port->queues;
 		for (uint16_t q = 0; q < count; q++)
 			port->queue_owner[q] = (uint16_t)(count == workers ? q : next++ % workers);
+		for (unsigned q = count; q < PORT_QUEUES_MAX; q++)
+			port->queue_owner[q] =
+				(uint16_t)(q ? (port->queue_owner[q - 1] + 1u) % workers : 0);
+	}
+}
+
+unsigned queues_most(const struct dataplane *dataplane, const struct port *port)
+{
+	unsigned added[WORKERS_MAX] = {0};
+	for (unsigned q = 0; q < PORT_QUEUES_MAX; q++) {
+		const unsigned w = port->queue_owner[q];
+		if (dataplane->workers[w]->machine->queue_count + ++added[w] > MACHINE_QUEUES_MAX)
+			return q;
+	}
+	return PORT_QUEUES_MAX;
+}
+
+void queues_recall(struct dataplane *dataplane)
+{
+	for (unsigned w = 0; w < dataplane->worker_count; w++) {
+		struct worker_machine *machine = dataplane->workers[w]->machine;
+		machine->launder.rounds_due =
+			LAUNDER_ROUNDS; // a new ring may hold discarded frames
+		for (unsigned i = 0; i < machine->queue_count; i++) {
+			const struct machine_queue *entry = &machine->queues[i];
+			dataplane->ports[entry->port].packet_ring[entry->queue] =
+				entry->packet_ring;
+		}
 	}
 }
 
@@ -115,7 +144,6 @@ static int make_rings(struct dataplane *dataplane)
 int queues_arrange(struct dataplane *dataplane)
 {
 	const struct worker_settings *settings = publish_current(dataplane);
-	queues_deal(dataplane);
 	int result = give_queues(dataplane);
 	if (result == 0)
 		lend_queues(dataplane);

@@ -4,9 +4,13 @@
 #include "dataplane/server/recovery.h"
 
 #include "dataplane/port/interface.h"
+#include "dataplane/port/port_error.h"
+#include "dataplane/port/port_kernel.h"
 #include "dataplane/port/port_pci.h"
+#include "dataplane/port/scrub.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/exception.h"
+#include "dataplane/server/host.h"
 #include "dataplane/server/late_nics.h"
 #include "dataplane/server/port_fallback.h"
 #include "dataplane/server/ports.h"
@@ -14,56 +18,85 @@
 #include "dataplane/server/reopen.h"
 #include "dataplane/server/say.h"
 #include "dataplane/server/tap_settings.h"
+#include "dataplane/table/next_hops.h"
 
 #include <rte_common.h>
+#include <rte_ethdev.h>
 
 #include <errno.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 enum {
-	BUFFERS_LOST = 1,
+	LACKS_BUFFERS = 1,
 	QUICK_ATTEMPTS = 10,
 	QUICK_PAUSE_MS = 100,
 	// Exceeds WATCH_INTERVAL_MS, so that the checks which reopen all ports get their turn.
 	SLOW_PAUSE_MS = 1100,
+	HOLD_STEPS = 9, // the pause for an interface that refuses doubles up to 9 minutes
 	FALLBACK_LOOK_MS = 500,
+	// The kernel takes a closed socket's buffers from a zero-copy driver in a work queue.
+	XDP_RELEASE_MS = 100,
 };
 
 // ---- the thread ----
 
-// Replaces *port by an open one. Of the dataplane, it reads only what stays during an attempt.
-// Returns 0, BUFFERS_LOST, or a negative errno and a message.
-static int open_again(
-	const struct dataplane *dataplane, struct port *port, char error[static PORT_ERROR_SIZE])
+// Of the dataplane, the thread uses only its attempt, the buffers, and what never changes. Its copy
+// of a port shares the steering program with the original, and never closes that.
+
+static void shut(struct dataplane *dataplane, struct port *port)
 {
+	const bool made = port->made;
+	port_put_away(port);
+	if (made && rte_eth_dev_is_valid_port(port->id))
+		return; // its driver has refused, and still has its buffers
+	if (made && port->config->type == CONFIG_PORT_AF_XDP)
+		usleep(XDP_RELEASE_MS * 1000);
+	buffers_release(&dataplane->buffers, port);
+}
+
+// Replaces a closed port by an open one. Returns 0, LACKS_BUFFERS, or a negative errno and a
+// message.
+static int open_again(
+	struct dataplane *dataplane, struct port *port, char error[static PORT_ERROR_SIZE])
+{
+	const struct recovery *recovery = &dataplane->recovery;
 	const unsigned workers = dataplane->config->dataplane.workers;
 	struct port before = *port;
-	port_close(&before);
 	*port = ports_blank(dataplane);
-	if (!buffers_suffice(&before))
-		return BUFFERS_LOST;
-	const int result = port_make(port, before.config, before.index, workers, error);
+	port_inherit(port, &before);
+	int result = port_make(port, before.config, before.index, workers, error);
 	if (result)
 		return result;
 	port->pooled_queues = before.pooled_queues;
 	port->deep_rings = before.deep_rings;
-	memcpy(port->pools, before.pools, sizeof(port->pools));
-	port->queues = (uint16_t)RTE_MIN(port->queues, port->pooled_queues);
-	if (before.mtu <= port->mtu_max)
-		port->mtu = before.mtu;
-	if (port->queues >= workers)
+	memcpy(port->queue_owner, before.queue_owner, sizeof(port->queue_owner));
+	if (port->config->type == CONFIG_PORT_PCI) {
+		port->queues = (uint16_t)RTE_MIN(port->queues, port->pooled_queues);
+		if (before.mtu <= port->mtu_max)
+			port->mtu = before.mtu;
+	}
+	if (port->queues > recovery->most_queues)
+		return port_fail(error, port, -ENOSPC,
+			"the workers cannot serve %u further queues; configure more workers or "
+			"fewer queues",
+			port->queues);
+	if (port->queues >= workers && port->config->type != CONFIG_PORT_AF_PACKET)
 		steering_copy_plan(&port->ways, &before.ways);
-	return port_start(port, NULL, error);
+	result = buffers_provide(&dataplane->buffers, port, recovery->may_add_pools);
+	return result ? LACKS_BUFFERS : port_start(port, NULL, error);
 }
 
 static void *attempt(void *argument)
 {
 	struct dataplane *dataplane = argument;
 	struct recovery *recovery = &dataplane->recovery;
-	recovery->result = open_again(dataplane, &recovery->port, recovery->error);
-	if (recovery->result != 0)
-		port_close(&recovery->port);
+	scrub_lend_begin(recovery->port.index, NULL, 0);
+	recovery->result =
+		recovery->closes ? 0 : open_again(dataplane, &recovery->port, recovery->error);
+	if (recovery->closes || recovery->result != 0)
+		shut(dataplane, &recovery->port);
 	recovery->done = true;
 	doorbell_ring(&dataplane->doorbell);
 	return NULL;
@@ -71,25 +104,26 @@ static void *attempt(void *argument)
 
 // ---- the workers ----
 
-// Deals the queues to the stopped workers. `back` is a port that has returned, or NULL.
-static enum recovery_need resume(struct dataplane *dataplane, const struct port *back)
+static void pause_workers(struct dataplane *dataplane)
+{
+	dataplane_stop(dataplane);
+	queues_recall(dataplane);
+}
+
+// Tells the paused workers what has become of `port`, and lets them go on.
+static bool resume(struct dataplane *dataplane, const struct port *port)
 {
 	char error[DATAPLANE_ERROR_SIZE];
-	const struct steering_relay relay = ports_steering(dataplane);
+	ports_equip(dataplane);
+	xdp_cache_follow(dataplane, port);
 	int result = queues_arrange(dataplane);
 	if (result)
 		snprintf(error, sizeof(error), "dealing out the queues: %s", strerror(-result));
-	if (result == 0 && back)
-		steering_apply_rss(&relay, back->index);
 	if (result == 0)
 		result = dataplane_launch(dataplane, error);
-	if (result) {
+	if (result)
 		dataplane_say(LOG_ERR, "%s", error);
-		return RECOVERY_FAILED;
-	}
-	if (back)
-		steering_range_changed(&relay);
-	return RECOVERY_FINE;
+	return result == 0;
 }
 
 // Returns why a port has to be opened again, or NULL. With `look`, it also asks the NIC.
@@ -107,18 +141,41 @@ static const char *find_fault(struct port *port, bool look)
 		       : NULL;
 }
 
+bool recovery_send_away(struct dataplane *dataplane, struct port *port)
+{
+	pause_workers(dataplane);
+	port->away = true;
+	dataplane->recovery.absences[port->index] = (struct recovery_absence){0};
+	const bool runs = resume(dataplane, port);
+	if (!port->has_kernel)
+		exception_follow_link(dataplane, port);
+	steering_audit_end(&port->ways.audit);
+	return runs;
+}
+
 static enum recovery_need send_away(
 	struct dataplane *dataplane, struct port *port, const char *fault)
 {
 	dataplane_say(LOG_WARNING, "port %s: %s; opening it again", port->name, fault);
-	dataplane_stop(dataplane);
-	port->away = true;
-	dataplane->recovery.next_ms = 0;
-	const enum recovery_need need = resume(dataplane, NULL);
-	if (!port->has_kernel)
-		exception_follow_link(dataplane, port);
-	steering_audit_end(&port->ways.audit);
-	return need;
+	return recovery_send_away(dataplane, port) ? RECOVERY_FINE : RECOVERY_FAILED;
+}
+
+// Steers a port that has returned, and gives it to the workers. A driver may take long to set a
+// table, so the workers run meanwhile.
+static bool bring_in(struct dataplane *dataplane, struct port *port)
+{
+	static struct steering_homes homes[2];
+	const struct steering_relay relay = ports_steering(dataplane);
+	memcpy(homes, dataplane->homes, sizeof(homes));
+	if (port->card && !homes[0].known && !homes[1].known)
+		steering_plan(&relay);
+	steering_apply_rss(&relay, port->index);
+	pause_workers(dataplane);
+	if (!resume(dataplane, port))
+		return false;
+	steering_range_changed(&relay);
+	dataplane->recovery.ports_changed |= memcmp(homes, dataplane->homes, sizeof(homes)) != 0;
+	return true;
 }
 
 static enum recovery_need take_back(struct dataplane *dataplane, struct port *port)
@@ -127,17 +184,59 @@ static enum recovery_need take_back(struct dataplane *dataplane, struct port *po
 	port_inherit(&recovery->port, port);
 	if (exception_renew_mac(&recovery->port, port->mac, recovery->error) != 0)
 		dataplane_say(LOG_WARNING, "%s", recovery->error);
-	dataplane_stop(dataplane);
+	recovery->ports_changed |=
+		strcmp(port->kernel_interface, recovery->port.kernel_interface) != 0;
 	*port = recovery->port;
-	if (resume(dataplane, port) != RECOVERY_FINE)
+	next_hops_port(dataplane->next_hops, port->index, port->kernel_interface);
+	if (port->config->type == CONFIG_PORT_AF_PACKET && dataplane->host &&
+		host_filter(dataplane->host) != 0) {
+		dataplane_say(
+			LOG_ERR, "port %s: its sockets did not take their filter", port->name);
+		return RECOVERY_FAILED;
+	}
+	if (!bring_in(dataplane, port))
 		return RECOVERY_FAILED;
 	tap_settings_follow_filters(dataplane);
-	recovery->failures[port->index] = recovery->refusals[port->index] = 0;
-	recovery->told[port->index] = false;
+	buffers_warn(dataplane, port);
+	recovery->absences[port->index] = (struct recovery_absence){0};
 	dataplane_say(LOG_NOTICE, "port %s is open again", port->name);
 	if (port->warning[0])
 		dataplane_say(LOG_WARNING, "port %s: %s", port->name, port->warning);
 	return RECOVERY_FINE;
+}
+
+// ---- a port that changes its kind ----
+
+// Gives a closed port the names and the defaults of its new configuration.
+static void reshape(struct dataplane *dataplane, struct port *port)
+{
+	char error[PORT_ERROR_SIZE];
+	port->inherits = true;
+	// If the interface has changed meanwhile, the next attempt tells.
+	(void)port_make(
+		port, port->config, port->index, dataplane->config->dataplane.workers, error);
+	if (port_sits_on_interface(port->config)) {
+		port->pooled_queues = 0; // the share of a pci port does not suit AF_XDP
+		port->deep_rings = false;
+	}
+	dataplane->recovery.absences[port->index] = (struct recovery_absence){0};
+}
+
+static bool take_late(
+	struct dataplane *dataplane, struct port *port, const struct config_port *late)
+{
+	int queues[WORKERS_MAX];
+	late_nics_take(dataplane, port, late);
+	pause_workers(dataplane);
+	exception_close(dataplane, port, queues);
+	port->has_kernel = true;
+	const bool runs = resume(dataplane, port);
+	for (unsigned w = 0; w < dataplane->worker_count; w++)
+		close(queues[w]);
+	reshape(dataplane, port);
+	next_hops_port(dataplane->next_hops, port->index, port->kernel_interface);
+	dataplane->recovery.ports_changed = true;
+	return runs;
 }
 
 // ---- attempts ----
@@ -151,23 +250,64 @@ static void borrow_plan(const struct dataplane *dataplane, struct port *port)
 		steering_copy_plan(&port->ways, &dataplane->ports[p].ways);
 }
 
-static void begin_attempt(struct dataplane *dataplane, struct port *port, uint64_t now_ms)
+// Tells if a port may ask for new buffers for all ports.
+static bool may_reopen_all(const struct dataplane *dataplane, const struct port *port)
+{
+	return reopen_is_possible(dataplane->config) && !port->left_out;
+}
+
+static bool any_serves(const struct dataplane *dataplane)
+{
+	for (unsigned p = 0; p < dataplane->port_count; p++)
+		if (!dataplane->ports[p].away)
+			return true;
+	return false;
+}
+
+static void begin_attempt(struct dataplane *dataplane, struct port *port)
 {
 	struct recovery *recovery = &dataplane->recovery;
-	recovery->last = port->index;
 	recovery->port = *port;
-	port_forget_program(&recovery->port); // take_back moves it
+	recovery->closes = port->made;
+	// New buffers for all ports are faster than added pools, but they would interrupt calls.
+	recovery->may_add_pools = any_serves(dataplane) || !may_reopen_all(dataplane, port);
+	recovery->most_queues = queues_most(dataplane, port);
 	recovery->done = false;
 	borrow_plan(dataplane, &recovery->port);
 	recovery->busy = pthread_create(&recovery->thread, NULL, attempt, dataplane) == 0;
-	if (!recovery->busy) {
-		recovery->next_ms = now_ms + SLOW_PAUSE_MS;
+	if (!recovery->busy)
+		return;
+	// The device and its rules are the thread's now.
+	port->made = port->started = false;
+	port->device[0] = '\0';
+	memset(port->ways.flows, 0, sizeof(port->ways.flows));
+	memset(&port->ways.ntuple, 0, sizeof(port->ways.ntuple));
+	memset(&port->ways.isolated, 0, sizeof(port->ways.isolated));
+	port_put_away(port);
+}
+
+static void note_failure(struct recovery *recovery, const struct port *port, uint64_t now_ms)
+{
+	struct recovery_absence *absence = &recovery->absences[port->index];
+	const bool on_interface = port_sits_on_interface(port->config);
+	if (port->config->bifurcated && interface_has_carrier(port->config->kernel))
+		absence->refusals++;
+	else
+		absence->refusals = 0;
+	if (++absence->failures < QUICK_ATTEMPTS && recovery->result != LACKS_BUFFERS) {
+		absence->next_ms = now_ms + QUICK_PAUSE_MS;
 		return;
 	}
-	// The device and its flow rules are the thread's now.
-	port->made = port->started = false;
-	memset(port->ways.flows, 0, sizeof(port->ways.flows));
-	memset(&port->ways.isolated, 0, sizeof(port->ways.isolated));
+	absence->failures = RTE_MAX(absence->failures, (unsigned)QUICK_ATTEMPTS);
+	absence->next_ms = now_ms + SLOW_PAUSE_MS;
+	// Each attempt on an interface may reset its NIC, which also carries the kernel's traffic.
+	const unsigned steps = RTE_MIN(absence->failures - QUICK_ATTEMPTS, (unsigned)HOLD_STEPS);
+	absence->hold_ms = now_ms + ((uint64_t)SLOW_PAUSE_MS << steps);
+	if (absence->told || (!on_interface && port_pci_is_missing(port)))
+		return;
+	dataplane_say(LOG_WARNING, "%s. %s", recovery->error,
+		on_interface ? "Serving without this port" : "Trying again each second");
+	absence->told = true;
 }
 
 static enum recovery_need end_attempt(struct dataplane *dataplane, uint64_t now_ms)
@@ -176,26 +316,64 @@ static enum recovery_need end_attempt(struct dataplane *dataplane, uint64_t now_
 	struct port *port = &dataplane->ports[recovery->last];
 	pthread_join(recovery->thread, NULL);
 	recovery->busy = false;
+	if (recovery->closes) {
+		recovery->absences[port->index].next_ms = 0;
+		return RECOVERY_FINE;
+	}
 	if (recovery->result == 0)
 		return take_back(dataplane, port);
-	if (recovery->result == BUFFERS_LOST) {
-		dataplane_say(LOG_WARNING,
-			"port %s: its driver has not returned all packet buffers", port->name);
-		recovery->next_ms = now_ms + SLOW_PAUSE_MS;
+	if (recovery->result == LACKS_BUFFERS &&
+		buffers_would_fit(
+			dataplane, &recovery->port, recovery->may_add_pools, recovery->error) &&
+		may_reopen_all(dataplane, port)) {
+		recovery->absences[port->index].next_ms = now_ms + SLOW_PAUSE_MS;
 		return RECOVERY_NEEDS_BUFFERS;
 	}
-	if (port->has_kernel && interface_has_carrier(port->config->kernel))
-		recovery->refusals[port->index]++;
-	else
-		recovery->refusals[port->index] = 0;
-	const unsigned failures = ++recovery->failures[port->index];
-	if (failures >= QUICK_ATTEMPTS && !recovery->told[port->index] &&
-		!port_pci_is_missing(port)) {
-		dataplane_say(LOG_WARNING, "%s. Trying again each second", recovery->error);
-		recovery->told[port->index] = true;
-	}
-	recovery->next_ms = now_ms + (failures < QUICK_ATTEMPTS ? QUICK_PAUSE_MS : SLOW_PAUSE_MS);
+	note_failure(recovery, port, now_ms);
 	return RECOVERY_FINE;
+}
+
+// An interface that has refused its port gets new attempts after it was down, missing or unfit.
+static bool interface_is_due(struct recovery_absence *absence, struct port *port, uint64_t now_ms)
+{
+	char error[PORT_ERROR_SIZE];
+	const int result = port_check(port->config, error);
+	if (result == 0)
+		return now_ms >= absence->hold_ms;
+	if (!port_may_come(result) && result != absence->obstacle)
+		dataplane_say(LOG_WARNING, "%s. Serving without this port", error);
+	*absence = (struct recovery_absence){.next_ms = absence->next_ms, .obstacle = result};
+	port->left_out = false;
+	return false;
+}
+
+// Does the next step for a port that is away. Returns false in the case of RECOVERY_FAILED.
+static bool give_turn(struct dataplane *dataplane, struct port *port, uint64_t now_ms)
+{
+	struct recovery_absence *absence = &dataplane->recovery.absences[port->index];
+	struct config_port late;
+	dataplane->recovery.last = port->index;
+	absence->next_ms = now_ms + SLOW_PAUSE_MS;
+	if (!port->made && late_nics_has_come(port))
+		return !late_nics_is_ready(dataplane, port, &late) ||
+		       take_late(dataplane, port, &late);
+	if (!port->made && port_fallback_apply(dataplane, port->index))
+		reshape(dataplane, port);
+	else if (port->made || !port_sits_on_interface(port->config) ||
+		 interface_is_due(absence, port, now_ms))
+		begin_attempt(dataplane, port);
+	return true;
+}
+
+static bool send_fallbacks_away(struct dataplane *dataplane)
+{
+	for (unsigned p = 0; p < dataplane->port_count; p++) {
+		struct port *port = &dataplane->ports[p];
+		if (port_fallback_judge(dataplane, port) && !port->away &&
+			!recovery_send_away(dataplane, port))
+			return false;
+	}
+	return true;
 }
 
 enum recovery_need recovery_tick(struct dataplane *dataplane, uint64_t now_ms)
@@ -209,25 +387,23 @@ enum recovery_need recovery_tick(struct dataplane *dataplane, uint64_t now_ms)
 		if (fault && send_away(dataplane, &dataplane->ports[p], fault) != RECOVERY_FINE)
 			return RECOVERY_FAILED;
 	}
-	if (recovery->busy)
-		return recovery->done ? end_attempt(dataplane, now_ms) : RECOVERY_FINE;
+	if (recovery->busy && !recovery->done)
+		return RECOVERY_FINE;
+	const enum recovery_need need =
+		recovery->busy ? end_attempt(dataplane, now_ms) : RECOVERY_FINE;
+	if (need != RECOVERY_FINE)
+		return need;
 	if (now_ms >= recovery->fallback_ms) {
 		recovery->fallback_ms = now_ms + FALLBACK_LOOK_MS;
-		if (late_nics_are_due(dataplane) ||
-			(port_fallback_is_due(dataplane) && reopen_is_possible(dataplane->config)))
-			return RECOVERY_NEEDS_BUFFERS;
+		if (!send_fallbacks_away(dataplane))
+			return RECOVERY_FAILED;
 	}
-	for (unsigned i = 1; now_ms >= recovery->next_ms && i <= dataplane->port_count; i++) {
-		struct port *port = &dataplane->ports[(recovery->last + i) % dataplane->port_count];
-		if (!port->away || port->config->type != CONFIG_PORT_PCI)
-			continue;
-		if (late_nics_has_come(port)) {
-			recovery->last = port->index;
-			recovery->next_ms = now_ms + QUICK_PAUSE_MS;
-		} else {
-			begin_attempt(dataplane, port, now_ms);
-		}
-		break;
+	const unsigned first = recovery->last + 1;
+	for (unsigned i = 0; !recovery->busy && i < dataplane->port_count; i++) {
+		struct port *port = &dataplane->ports[(first + i) % dataplane->port_count];
+		if (port->away && now_ms >= recovery->absences[port->index].next_ms &&
+			!give_turn(dataplane, port, now_ms))
+			return RECOVERY_FAILED;
 	}
 	return RECOVERY_FINE;
 }
@@ -242,6 +418,6 @@ bool recovery_end(struct recovery *recovery)
 	if (pthread_timedjoin_np(recovery->thread, NULL, &end) != 0)
 		return false;
 	recovery->busy = false;
-	port_close(&recovery->port);
+	port_put_away(&recovery->port);
 	return true;
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Opens a pci port again after a reset of its NIC, or when a missing NIC comes, while the other
-// ports serve. The workers pause only to give up the port's queues, and to take them again.
+// Opens one port again while the other ports serve: after a reset of its NIC, when its NIC or
+// interface comes, or as its fallback. The workers pause only to give up the port's queues, and to
+// take them again.
 //
 // A driver may block for a long time: iavf waits up to 40 s for its host. So each attempt runs on a
 // thread of its own, which the watchdog does not monitor. DPDK cannot probe two devices at once, so
@@ -14,32 +15,45 @@
 
 struct dataplane;
 
+// What has happened to a port since it went away.
+struct recovery_absence {
+	unsigned failures;
+	bool told;         // one of those failures was logged
+	unsigned refusals; // failures in a row while a bifurcated NIC's interface had a link
+	int obstacle;      // why its NIC or interface could not be taken, as last logged
+	uint64_t next_ms;  // the port's next turn
+	uint64_t hold_ms;  // until when an interface that refuses the port is left alone
+};
+
 struct recovery {
 	bool busy; // `thread` has not been joined
 	pthread_t thread;
 	_Atomic bool done; // thread: w, main: rw
 	// The attempt. While `busy`, only the thread uses these.
 	struct port port;
+	bool closes;          // it only closes the port
+	bool may_add_pools;   // for buffers_provide
+	unsigned most_queues; // that the workers can take
 	int result;
 	char error[PORT_ERROR_SIZE];
 
-	unsigned last;                // the port of the latest attempt
-	unsigned failures[PORTS_MAX]; // since each port went away
-	bool told[PORTS_MAX];         // one of those failures was logged
-	unsigned refusals[PORTS_MAX]; // failures in a row while the kernel's interface had a link
-	int late_results[PORTS_MAX];  // why late_nics.h could not take each NIC, as last logged
-	uint64_t fallback_ms;         // when to ask port_fallback_is_due and late_nics_are_due next
-	uint64_t stall_ms;            // when to call nic_stall_look next
-	uint64_t next_ms;             // no attempt begins earlier
+	unsigned last; // the port that had the latest turn
+	struct recovery_absence absences[PORTS_MAX];
+	uint64_t fallback_ms; // when to call port_fallback_judge next
+	uint64_t stall_ms;    // when to call nic_stall_look next
+	bool ports_changed; // they steer differently or have other interfaces; the caller clears it
 };
 
 enum recovery_need {
 	RECOVERY_FINE,
-	// A driver has not returned its buffers, ports must fall back, or a bifurcated NIC has
-	// come: call dataplane_reopen.
+	// A port cannot get its buffers beside the others: call dataplane_reopen.
 	RECOVERY_NEEDS_BUFFERS,
-	RECOVERY_FAILED, // the workers do not run, and the log says why
+	RECOVERY_FAILED, // the dataplane has to exit, and the log says why
 };
+
+// Takes an open port from the workers. recovery_tick then closes it and opens it again. Returns
+// false in the case of RECOVERY_FAILED.
+bool recovery_send_away(struct dataplane *dataplane, struct port *port);
 
 // Takes each NIC that was reset or has stalled (port/nic_stall.h) from the workers, ends an attempt
 // that is done, and begins the next. now_ms: dataplane_now_ms clock.

@@ -7,7 +7,6 @@
 #include "dataplane/port/port_kernel.h"
 #include "dataplane/server/exception.h"
 #include "dataplane/server/host.h"
-#include "dataplane/server/late_nics.h"
 #include "dataplane/server/port_fallback.h"
 #include "dataplane/server/ports.h"
 #include "dataplane/server/say.h"
@@ -92,8 +91,6 @@ int dataplane_reopen(struct dataplane *dataplane, char error[static DATAPLANE_ER
 	int result = -EAGAIN;
 	error[0] = '\0';
 	dataplane_stop(dataplane);
-	late_nics_take(dataplane);
-	port_fallback_if_due(dataplane);
 	memcpy(earlier, dataplane->ports, sizeof(earlier));
 	for (unsigned p = 0; p < PORTS_MAX; p++)
 		earlier[p].left_out = false;
@@ -105,9 +102,9 @@ int dataplane_reopen(struct dataplane *dataplane, char error[static DATAPLANE_ER
 		if (attempt > 0)
 			usleep(PAUSE_MS * 1000);
 		if (attempt == ATTEMPTS / 2)
-			port_fallback_after_failure(dataplane, error);
-		if (attempt == ATTEMPTS / 2 + 1)
 			leave_out_newcomers(dataplane, earlier, error);
+		if (attempt == ATTEMPTS / 2 + 1)
+			port_fallback_after_failure(dataplane, error);
 		let_go(dataplane, earlier);
 		result = open_all(dataplane, error);
 	}

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Opens the ports a second time while allocations live: an interface was deleted and made again,
-// the kernel no longer takes a port's packets, or an MTU has risen. Ports share
-// their buffers, and what a broken one holds of them is lost. So all ports get new buffers, and the
-// workers stop meanwhile.
+// Opens all ports again with new buffers, while allocations live. The workers stop meanwhile. This
+// is for a higher MTU, and for a port that cannot get its buffers beside the others (recovery.h).
 #pragma once
 
 #include "dataplane/server/dataplane.h"

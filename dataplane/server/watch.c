@@ -20,7 +20,6 @@
 #include <systemd/sd-daemon.h>
 
 #include <assert.h>
-#include <limits.h>
 #include <string.h>
 
 static_assert(sizeof(((struct watch *)0)->cycles) / sizeof(uint64_t) == WORKERS_MAX, "one each");
@@ -61,9 +60,8 @@ static bool was_deleted(const struct port *port)
 
 static void keep_program(const struct port *port)
 {
-	const int result = port->away || !port_sits_on_interface(port->config)
-				   ? 0
-				   : port_kernel_keep_program(port);
+	const int result =
+		port_sits_on_interface(port->config) ? port_kernel_keep_program(port) : 0;
 	if (result != 0)
 		dataplane_say(LOG_WARNING,
 			"port %s: its steering program was removed from the interface; %s%s",
@@ -90,28 +88,18 @@ static bool all_can_open(const struct dataplane *dataplane)
 	return any;
 }
 
-static unsigned count_taps(const struct dataplane *dataplane)
-{
-	unsigned count = 0;
-	for (unsigned p = 0; p < dataplane->port_count; p++)
-		count += dataplane->ports[p].tap_index != 0;
-	return count;
-}
-
 // false: the ports were closed and could not be opened again.
 static bool open_again(struct watch *watch, struct dataplane *dataplane)
 {
 	char error[DATAPLANE_ERROR_SIZE];
 	static struct steering_homes homes[2];
 	uint64_t begin = dataplane_now_ms();
-	const unsigned taps = count_taps(dataplane);
 	memcpy(homes, dataplane->homes, sizeof(homes));
 	if (dataplane_reopen(dataplane, error)) {
 		dataplane_say(LOG_ERR, "opening the ports again: %s", error);
 		return false;
 	}
-	watch->ports_changed |= memcmp(homes, dataplane->homes, sizeof(homes)) != 0 ||
-				count_taps(dataplane) != taps;
+	watch->ports_changed |= memcmp(homes, dataplane->homes, sizeof(homes)) != 0;
 	tap_settings_follow_filters(dataplane);
 	dataplane_say(LOG_NOTICE, "the ports are open again, after %u ms",
 		(unsigned)(dataplane_now_ms() - begin));
@@ -123,50 +111,24 @@ static bool open_again(struct watch *watch, struct dataplane *dataplane)
 	return true;
 }
 
-static bool watch_interface(struct watch *watch, struct dataplane *dataplane, unsigned p)
+static bool watch_interfaces(const struct watch *watch, struct dataplane *dataplane)
 {
-	char error[PORT_ERROR_SIZE];
-	const struct port *port = &dataplane->ports[p];
-	struct watch_interface *own = &watch->interfaces[p];
 	const bool thorough = watch->looks % WATCH_SETTINGS_LOOKS == 0;
-	const bool changed = port_kernel_has_changed(port, thorough),
-		   may_reopen = reopen_is_possible(dataplane->config);
-	if (!changed && !(port->away && port_sits_on_interface(port->config))) {
-		*own = (struct watch_interface){0};
-		if (thorough)
-			keep_program(port);
-		return true;
-	}
-	if (changed && !own->told && !was_deleted(port))
-		dataplane_say(
-			LOG_WARNING, "port %s: its interface has got more queues", port->name);
-	else if (changed && !own->told)
-		dataplane_say(LOG_WARNING, "port %s: its interface was deleted; %s", port->name,
-			may_reopen ? "waiting until the interface exists again"
-				   : "restart relay-dataplane when the interface exists again");
-	own->told = true;
-	if (port_check(port->config, error) != 0) {
-		own->pause = 0;
-		return true;
-	}
-	if (!may_reopen || watch->looks - own->tried < own->pause || !all_can_open(dataplane))
-		return true;
-	// Each attempt stops the other ports for a moment.
-	own->tried = watch->looks;
-	own->pause = RTE_MIN(4 * own->pause + 1, (unsigned)WATCH_PAUSE_LOOKS_MAX);
-	own->told = false;
-	if (!open_again(watch, dataplane))
-		return false;
-	if (port->left_out) // it would fail again, until the interface goes down
-		own->pause = UINT_MAX;
-	return true;
-}
-
-static bool watch_interfaces(struct watch *watch, struct dataplane *dataplane)
-{
-	for (unsigned p = 0; p < dataplane->port_count; p++)
-		if (!watch_interface(watch, dataplane, p))
+	for (unsigned p = 0; p < dataplane->port_count; p++) {
+		struct port *port = &dataplane->ports[p];
+		if (port->away)
+			continue;
+		if (!port_kernel_has_changed(port, thorough)) {
+			if (thorough)
+				keep_program(port);
+			continue;
+		}
+		dataplane_say(LOG_WARNING, "port %s: its interface %s", port->name,
+			was_deleted(port) ? "was deleted; waiting until the interface exists again"
+					  : "has got more queues");
+		if (!recovery_send_away(dataplane, port))
 			return false;
+	}
 	return true;
 }
 
@@ -179,7 +141,7 @@ static struct port *find_dead(struct dataplane *dataplane)
 	struct port *found = NULL;
 	for (unsigned p = 0; p < dataplane->port_count; p++) {
 		struct port *port = &dataplane->ports[p];
-		for (uint16_t q = 0; q < port->queues; q++)
+		for (uint16_t q = 0; !port->away && q < port->queues; q++)
 			if (stall_look(&port->stall[q]) && !was_deleted(port))
 				found = port;
 	}
@@ -190,10 +152,10 @@ static bool watch_sockets(struct watch *watch, struct dataplane *dataplane, uint
 {
 	struct port *port = find_dead(dataplane);
 	bool soon = watch->reopened_ms && now_ms - watch->reopened_ms < WATCH_REOPEN_MS;
-	if (!port || soon || !reopen_is_possible(dataplane->config))
+	if (!port || soon)
 		return true;
 	// Without a cable, opening does not help.
-	if (!interface_has_carrier(port->kernel_interface) || !all_can_open(dataplane))
+	if (!interface_has_carrier(port->kernel_interface))
 		return true;
 	dataplane_say(LOG_ERR,
 		"port %s: the kernel no longer accepts packets from this port; opening it again",
@@ -201,7 +163,7 @@ static bool watch_sockets(struct watch *watch, struct dataplane *dataplane, uint
 	watch->reopened_ms = now_ms;
 	if (port->stalls < UINT16_MAX)
 		port->stalls++;
-	return open_again(watch, dataplane);
+	return recovery_send_away(dataplane, port);
 }
 
 // ---- NICs of pci ports ----
@@ -223,12 +185,10 @@ static void run_timers(struct watch *watch, uint64_t now_ms)
 static bool watch_resets(struct watch *watch, struct dataplane *dataplane, uint64_t now_ms)
 {
 	const enum recovery_need need = recovery_tick(dataplane, now_ms);
+	watch->ports_changed |= dataplane->recovery.ports_changed;
+	dataplane->recovery.ports_changed = false;
 	if (need != RECOVERY_NEEDS_BUFFERS)
 		return need == RECOVERY_FINE;
-	if (!reopen_is_possible(dataplane->config)) {
-		dataplane_say(LOG_ERR, "packet buffers are lost; start relay-dataplane again");
-		return false;
-	}
 	return !all_can_open(dataplane) || open_again(watch, dataplane);
 }
 
@@ -286,9 +246,11 @@ bool watch_tick(struct watch *watch, struct dataplane *dataplane, uint64_t now_m
 	for (unsigned p = 0; p < dataplane->port_count; p++)
 		watch->ports_changed |= exception_follow_name(dataplane, &dataplane->ports[p]);
 	tap_settings_follow_filters(dataplane);
-	if (++watch->looks % WATCH_SETTINGS_LOOKS == 0)
-		ports_keep_tables(dataplane);
-	if (!recovery_is_busy(&dataplane->recovery))
+	watch->looks++;
+	if (!recovery_is_busy(&dataplane->recovery)) {
+		if (watch->looks % WATCH_SETTINGS_LOOKS == 0)
+			ports_keep_tables(dataplane);
 		eal_clear_log(); // or a talkative driver would fill the memory
+	}
 	return watch_mtus(watch, dataplane) && watch_interfaces(watch, dataplane);
 }

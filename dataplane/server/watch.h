@@ -4,8 +4,8 @@
 // Workers: the service manager gets its keep-alive (WatchdogSec= of the unit) only while all
 // workers make progress. So it restarts the dataplane if a worker or the main lcore hangs.
 //
-// Interfaces: one that was deleted and made again has another index. Its port is opened again.
-// So is a port whose interface was missing or down.
+// Interfaces: one that was deleted and made again has another index. recovery.h opens its port
+// again.
 //
 // AF_XDP sockets: one whose packets the kernel no longer takes (stall.h) is noticed within a
 // second, and opened again. The NIC's RSS table must lead to queues that have a socket.
@@ -32,22 +32,14 @@ enum {
 	// Intervals between checks of RSS tables, queues and steering programs. These take the
 	// kernel's RTNL lock, and a driver may have to ask its firmware.
 	WATCH_SETTINGS_LOOKS = 5,
-	WATCH_PAUSE_LOOKS_MAX = 600, // between attempts to open an interface that refuses
-};
-
-struct watch_interface {
-	bool told;      // its deletion was logged
-	unsigned tried; // `looks` at the last attempt to open it
-	unsigned pause; // looks between that attempt and the next
 };
 
 struct watch {
 	uint64_t looked_ms;
 	unsigned looks;
 	bool ports_changed; // they steer differently or have other interfaces; the caller clears it
-	uint64_t cycles[64]; // each worker's cycle count at the last check
-	bool hung;           // a hang was reported to the service manager
-	struct watch_interface interfaces[PORTS_MAX];
+	uint64_t cycles[64];  // each worker's cycle count at the last check
+	bool hung;            // a hang was reported to the service manager
 	uint64_t sockets_ms;  // when the AF_XDP sockets were last checked
 	uint64_t reopened_ms; // when a dead socket was last reopened; 0: never
 	uint64_t ticked_ms;   // the last call of watch_tick

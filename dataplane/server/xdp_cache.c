@@ -33,7 +33,7 @@ static bool copies(const struct port *port)
 static bool is_wanted(const struct dataplane *dataplane, const struct port *port)
 {
 	const enum config_switch asked = dataplane->config->dataplane.channel_cache;
-	if (asked == CONFIG_NO || (asked == CONFIG_AUTO && !port->card))
+	if (port->away || asked == CONFIG_NO || (asked == CONFIG_AUTO && !port->card))
 		return false;
 	// Generic XDP sends the received skb, with a VLAN tag or a checksum offset that is then
 	// wrong.
@@ -68,7 +68,8 @@ static int arrange_port(
 	int result = wanted && !port->inherits ? load(dataplane, port) : 0;
 	if (result == 0 && program->loaded)
 		result = steer_cache_switch(program, wanted);
-	if (!wanted && !port->inherits && dataplane->config->dataplane.channel_cache == CONFIG_YES)
+	if (!wanted && !port->away && !port->inherits &&
+		dataplane->config->dataplane.channel_cache == CONFIG_YES)
 		dataplane_say(LOG_NOTICE,
 			"port %s: the channel cache is not used: it needs an af_xdp port whose "
 			"driver supports XDP and copies packets",
@@ -88,6 +89,31 @@ static int arrange_port(
 	return 0;
 }
 
+static void set_exit(struct dataplane *dataplane, unsigned port, const struct cached_exit *exit)
+{
+	for (unsigned w = 0; w < dataplane->worker_count; w++) {
+		struct cached_channels *cached = dataplane->workers[w]->mappings->cached;
+		if (cached != NULL)
+			cached->exits[port] = *exit;
+	}
+}
+
+static void warn(const struct port *port, int result)
+{
+	dataplane_say(LOG_WARNING,
+		"port %s: loading the channel cache: %s; the workers relay all packets", port->name,
+		strerror(-result));
+}
+
+void xdp_cache_follow(struct dataplane *dataplane, const struct port *port)
+{
+	struct cached_exit exit = {0};
+	const int result = arrange_port(dataplane, port, &exit);
+	if (result)
+		warn(port, result);
+	set_exit(dataplane, port->index, &exit);
+}
+
 int xdp_cache_arrange(struct dataplane *dataplane, char *error, size_t size)
 {
 	struct cached_exit exits[PORTS_MAX] = {0};
@@ -103,15 +129,10 @@ int xdp_cache_arrange(struct dataplane *dataplane, char *error, size_t size)
 				port->name, strerror(-result));
 			return result;
 		}
-		dataplane_say(LOG_WARNING,
-			"port %s: loading the channel cache: %s; the workers relay all packets",
-			port->name, strerror(-result));
+		warn(port, result);
 	}
-	for (unsigned w = 0; w < dataplane->worker_count; w++) {
-		struct cached_channels *cached = dataplane->workers[w]->mappings->cached;
-		if (cached != NULL)
-			memcpy(cached->exits, exits, sizeof(exits));
-	}
+	for (unsigned p = 0; p < dataplane->port_count; p++)
+		set_exit(dataplane, p, &exits[p]);
 	return 0;
 }
 

@@ -23,6 +23,8 @@ struct xdp_cache {
 // worker runs. Only the first call loads programs, because that takes privileges. Returns 0, or
 // -errno and a message if the configuration asks for a cache that the kernel refuses.
 int xdp_cache_arrange(struct dataplane *dataplane, char *error, size_t size);
+// Does that for one port, which has gone away or returned. No worker may run.
+void xdp_cache_follow(struct dataplane *dataplane, const struct port *port);
 // Wipes and unloads the cache. Call it before the workers' mappings are freed.
 void xdp_cache_close(struct dataplane *dataplane);
 

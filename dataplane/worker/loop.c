@@ -91,6 +91,16 @@ static uint16_t poll_queue(const struct worker *worker, struct machine_queue *qu
 	return count;
 }
 
+static_assert((int)BURST_MAX <= SCRUB_MOVE_MAX, "a burst can move");
+
+// A worker keeps only buffers of its own pool (server/buffers.h). Returns how many are left.
+static unsigned move_in(struct worker *worker, struct rte_mbuf **mbufs, unsigned count)
+{
+	const unsigned kept = scrub_move(worker->pool, mbufs, count);
+	worker->stats.drop[DROP_no_mbuf] += count - kept;
+	return kept;
+}
+
 static unsigned receive(struct worker *worker, struct machine_queue *queue, uint64_t *now)
 {
 	struct rte_mbuf *mbufs[BURST_MAX];
@@ -114,6 +124,8 @@ static unsigned receive(struct worker *worker, struct machine_queue *queue, uint
 	queue->packet_ring.taken += count;
 	worker->machine->received += count;
 	queue->rate.in_interval += count;
+	if (queue->own_pool)
+		count = (uint16_t)move_in(worker, mbufs, count);
 	if (queue->vlan_reported)
 		count = restore_tags(worker, mbufs, count);
 	uint64_t after = tsc_now();
@@ -144,16 +156,6 @@ static void take_in(struct worker *worker, struct rte_mbuf **mbufs, unsigned cou
 	}
 	if (handed_count)
 		pipeline_handed(worker, handed, handed_count, now);
-}
-
-static_assert((int)BURST_MAX <= SCRUB_MOVE_MAX, "a burst can move");
-
-// A worker keeps only buffers of its own pool (server/buffers.h). Returns how many are left.
-static unsigned move_in(struct worker *worker, struct rte_mbuf **mbufs, unsigned count)
-{
-	const unsigned kept = scrub_move(worker->pool, mbufs, count);
-	worker->stats.drop[DROP_no_mbuf] += count - kept;
-	return kept;
 }
 
 // Takes up to a burst from each ring. The packets of all rings share bursts, because with many

@@ -59,7 +59,7 @@ struct footprint_port footprint_port_of(
 	return out;
 }
 
-static unsigned room_of(const struct footprint_port *port)
+unsigned footprint_room(const struct footprint_port *port)
 {
 	// The AF_PACKET driver copies whole frames of its ring.
 	if (port->type == CONFIG_PORT_AF_PACKET)
@@ -118,7 +118,7 @@ struct footprint footprint_of(const struct config *config, const struct footprin
 		.buffers = workers * footprint_worker_buffers(workers)};
 	unsigned xdp_queues = 0, pci_queues = 0;
 	for (unsigned i = 0; i < config->dataplane.port_count; i++) {
-		const unsigned room = room_of(&ports[i]);
+		const unsigned room = footprint_room(&ports[i]);
 		out.buffers += ports[i].queues * footprint_queue_buffers(ports[i].type);
 		xdp_queues += ports[i].type == CONFIG_PORT_AF_XDP ? ports[i].queues : 0;
 		pci_queues += ports[i].type == CONFIG_PORT_PCI ? ports[i].queues : 0;

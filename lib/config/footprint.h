@@ -71,5 +71,8 @@ struct footprint footprint_of(const struct config *config, const struct footprin
 unsigned footprint_worker_buffers(unsigned workers);
 unsigned footprint_queue_buffers(enum config_port_type type);
 
+// Returns the bytes that a port needs in each buffer's data area, including its headroom.
+unsigned footprint_room(const struct footprint_port *port);
+
 // Returns the size in bytes of one packet slot (tp_frame_size) in an AF_PACKET ring with this MTU.
 unsigned footprint_packet_frame(unsigned mtu);

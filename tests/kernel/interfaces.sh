@@ -78,7 +78,7 @@ vlan_made_again() {
 	ip -n "$LAB_NAME-relay" link add r0.7 link r0 type vlan id 7
 	ip -n "$LAB_NAME-relay" link set r0.7 up
 	lab_address relay r0.7 11.0.0.1/24
-	lab_wait 60 "the port" grep -q "the ports are open again" "$LAB_DIR/dataplane.log"
+	lab_wait 60 "the port" grep -q "r0.7 is open again" "$LAB_DIR/dataplane.log"
 	answers_all af_xdp:r0.7
 	stop
 }

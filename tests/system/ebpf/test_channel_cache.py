@@ -114,7 +114,7 @@ def _():
     done = lab.shell(f"lab_wire peer p0 relay r1; lab_address peer p0 {lab.PEER4}/24; lab_address relay r1 11.0.1.1/24; "
                      "lab_ip peer 'route add default via 11.0.1.1'")
     expect(done.stderr, done.returncode, 0)
-    lab.wait_for(lambda: "the ports are open again" in log.read_text(), 15, "the ports to be open again")
+    lab.wait_for(lambda: "r1 is open again" in log.read_text(), 15, "the port to be open again")
     lab.wait_for(call.arrives, 15, "a packet on the new wire")
     call.warm().end()
 

@@ -79,7 +79,7 @@ def again():
         lab.timed("waiting-cpu", 100 * busy / waited, 50, "%", f"the dataplane without an interface, {lab.LAB_PORT}")
         lay_peer_wire()
         # Until then the kernel may pass the peer's packets on. Opening an af_packet port makes it forget its neighbours.
-        logged("the ports are open again", times)
+        logged("r1 is open again", times)
         expect("the same allocation afterwards", works(one, peer, 15), True)
     # Many datagrams of one call may come as one frame, which the port opened again shall not take for one datagram.
     peer.setsockopt(socket.IPPROTO_UDP, 103, 160)  # UDP_SEGMENT
@@ -102,8 +102,11 @@ def late():
     lab.wait_for(warns, 15, lab.status)
     one = lab.client()
     expect("Allocate by the other port", one.allocate().code, 0)
-    lay_peer_wire()
+    total = lab.status()["buffers_total"]
+    lay_peer_wire("numrxqueues", "2", "numtxqueues", "2")
     lab.wait_for(lambda: not warns(), 15, lab.status)
+    if lab.LAB_PORT == "af_xdp":  # each of the three queues has 3,840 buffers of the pools that were made at the start
+        lab.wait_for(lambda: lab.status()["buffers_free"] == total - 3 * 3840, 5, lab.status)
     peer = lab.udp("peer", lab.PEER4)
     expect("ChannelBind", one.bind(0x4000, endpoint(peer)).code, 0)
     expect("the call", works(one, peer, 15), True)
@@ -133,12 +136,12 @@ if lab.LAB_PORT == "af_xdp":
     @check("an interface opens after a stay in another namespace, and one with too many queues is left out", coturn="has none")
     def elsewhere():
         log = pathlib.Path(lab.LAB_DIR, "dataplane.log")
-        deleted, opened = (log.read_text().count(words) for words in ("was deleted", "are open again"))
+        deleted, opened = (log.read_text().count(words) for words in ("was deleted", "r1 is open again"))
         ip("relay", "link", "set", "r1", "netns", f"{lab.LAB_NAME}-client")
         logged("was deleted", deleted + 1)
         ip("client", "link", "set", "r1", "netns", f"{lab.LAB_NAME}-relay", "index", "99")
         ip("relay", "link", "set", "r1", "up")
-        logged("are open again", opened + 1)
+        logged("r1 is open again", opened + 1)
         assert not warns(), log.read_text()
         ip("relay", "link", "del", "r1")
         lay_peer_wire("numrxqueues", "48", "numtxqueues", "48")

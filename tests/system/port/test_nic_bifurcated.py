@@ -4,6 +4,7 @@
 # light
 # limit: 300
 """A ConnectX serves the relay and the kernel at once, or falls back. The NIC is a model; nic_lab.py has the topology."""
+import contextlib
 import os
 import pathlib
 import random
@@ -19,6 +20,7 @@ import nic_lab  # noqa: E402
 import turn_client as turn  # noqa: E402
 from lab import check, expect  # noqa: E402
 from nic_lab import LISTEN, ip  # noqa: E402
+from numbered_stream import Stream  # noqa: E402
 
 DRAW = random.Random(os.environ.get("SEED", "1"))
 FAMILIES = {4: socket.AF_INET, 6: socket.AF_INET6}
@@ -55,6 +57,10 @@ def resumes(call, size=100):
 
 def port(relay):
     return relay.ask("ports")[0]
+
+
+def drivers_of(relay):
+    return [each["driver"] for each in relay.ask("ports") if each["up"]]
 
 
 def by_dpdk(relay, call, size=100):
@@ -231,10 +237,20 @@ def _():
         with relay.inside():
             pathlib.Path("/proc/sys/net/ipv4/ip_forward").write_text("1")
         lab.wait_for(lambda: "leaves relayed ports to the kernel" in relay.warnings(), 15, relay.log)
-        expect("drivers", [each["driver"] for each in relay.ask("ports")], ["net_af_packet"] * 2)
+        lab.wait_for(lambda: drivers_of(relay) == ["net_af_packet"] * 2, 15, relay.log)
         resumes(call)
         expect("by af_packet", by_dpdk(relay, call), 2)
         assert kernel_gets(relay, LISTEN[4], call[0].relayed[0][1] ^ 2), "the kernel does not get an unallocated port"
+
+
+@contextlib.contextmanager
+def undisturbed(relay, call):
+    """Within the block, the call loses nothing and the first port stays open: its counter would begin anew."""
+    before = port(relay)["tx_packets"]
+    with Stream(*call) as stream:
+        yield
+    assert "the ports are open again" not in relay.log(), relay.log()
+    assert port(relay)["tx_packets"] - before >= stream.packets, "the first port has not sent the whole stream"
 
 
 def set_up_second(relay):
@@ -270,11 +286,12 @@ def second_serves(relay, driver, size=100):
 def _():
     with nic_lab.Relay("mlx5", 2, (4,), memory=768, mtu=3000, uplinks=2, late=True, keep_calls="yes") as relay:
         call = begin_call(relay)
-        relay.plug_in(1)
-        (relay.folder / "nic1.away").unlink()
-        lab.wait_for(lambda: "has come as eth1" in relay.log(), 15, relay.log)
-        set_up_second(relay)
-        client, peer = second_serves(relay, "mlx5_pci", 2900)
+        with undisturbed(relay, call):
+            relay.plug_in(1)
+            (relay.folder / "nic1.away").unlink()
+            lab.wait_for(lambda: "has come as eth1" in relay.log(), 15, relay.log)
+            set_up_second(relay)
+            client, peer = second_serves(relay, "mlx5_pci", 2900)
         expect("the MTU, the method", (relay.link("eth1")["mtu"], relay.ask("ports")[1]["steering_ipv4"]), (3000, "rules"))
         expect("the first port's call by DPDK", by_dpdk(relay, call), 2)
         gone = lab.endpoint(peer)
@@ -289,11 +306,12 @@ def _():
                                         (["nic0.refuses"], 9000, "as the other ports have", "af_packet")):
         with nic_lab.Relay("mlx5", 2, (4,), memory=768, mtu=mtu, uplinks=2, late=True, states=states) as relay:
             call = begin_call(relay)
-            relay.plug_in(1)
-            set_up_second(relay)
-            second_serves(relay, f"net_{driver}")
+            with undisturbed(relay, call):
+                relay.plug_in(1)
+                set_up_second(relay)
+                second_serves(relay, f"net_{driver}")
             assert logged in relay.log() and f"falling back to {driver}:eth1" in relay.log(), relay.log()
-            resumes(call)
+            expect("the first port's driver", port(relay)["driver"], "net_af_packet" if states else "mlx5_pci")
 
 
 @check("a late NIC whose MTU needs too much memory waits for a lower one, and the other port goes on")
@@ -316,18 +334,18 @@ def _():
 def _():
     with nic_lab.Relay("mlx5", 2, (4,), memory=116, uplinks=2, late=True) as relay:
         call = begin_call(relay)
-        relay.plug_in(1)
-        set_up_second(relay)
-        lab.wait_for(lambda: re.search("00.1: .* do not fit .* Serving without this port", relay.log()), 20, relay.log)
-        resumes(call)
+        with undisturbed(relay, call):
+            relay.plug_in(1)
+            set_up_second(relay)
+            lab.wait_for(lambda: re.search("eth1: .* do not fit .* Serving without this port", relay.log()), 20, relay.log)
 
 
 def falls_back_with(memory):
     with nic_lab.Relay("mlx5", 16, (4,), memory=memory, uplinks=2, kernel_queues=16) as relay:
         with relay.inside():
             pathlib.Path("/proc/sys/net/ipv4/ip_forward").write_text("1")
-        lab.wait_for(lambda: "the ports are open again" in relay.log(), 60, relay.log)
-        return relay.log(), [each["driver"] for each in relay.ask("ports")]
+        lab.wait_for(lambda: "open again" in relay.log() and len(drivers_of(relay)) == 2, 60, relay.log)
+        return relay.log(), drivers_of(relay)
 
 
 if os.environ.get("LONG"):

@@ -153,13 +153,15 @@ def _():
         expect("the TAP's MAC address", relay.link("relay1")["address"], "02:00:00:00:07:07")
 
 
-@check("if a driver loses the packet buffers in a reset, all ports get new ones")
+@check("if a driver loses the packet buffers in a reset, the relay takes them back and leaves the other port open")
 def _():
     with nic_lab.Relay("iavf", 1, (4,), uplinks=2) as relay:
         calls = [begin_call(relay, nic) for nic in (0, 1)]
+        free = relay.ask("status")["buffers_free"]
         reset(relay, 1, "leaks")
         lab.wait_for(lambda: "port pci:0000:ee:00.1 is open again" in relay.log(), 15, relay.log)
-        assert "has not returned all packet buffers" in relay.log(), relay.log()
+        assert "the ports are open again" not in relay.log(), relay.log()
+        lab.wait_for(lambda: relay.ask("status")["buffers_free"] >= free, 5, "the buffers")
         for call in calls:
             resumes(call)
 

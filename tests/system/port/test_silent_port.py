@@ -102,7 +102,7 @@ def silent():
         lab.wait_for(lambda: "no longer accepts packets" in log(), 5, "a word about it")
         seconds = time.monotonic() - begin
     print(f"noticed after {seconds:.1f} s")  # tests/unit/port/test_stall.c holds it to a second
-    lab.wait_for(lambda: "the ports are open again" in log(), 10, "the port")
+    lab.wait_for(lambda: "is open again" in log(), 10, "the port")
     one.send_channel(0x4000, b"again")
     first = receive(peer)[0]  # what waited may have gone out just before the port was closed
     expect("the call goes on", b"again" in (first, first == b"lost" and receive(peer)[0]), True)

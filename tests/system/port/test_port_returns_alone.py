@@ -1,0 +1,168 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: BSD-3-Clause
+# light
+# limit: 300
+"""One port goes and returns several times, and a call on the other port loses nothing.
+
+    client and peer of the steady call ---- r0 relay r1 ---- peer of a second call: this wire is taken away and laid anew
+"""
+import json
+import os
+import pathlib
+import signal
+import subprocess
+import sys
+
+sys.path[:0] = [str(pathlib.Path(__file__).resolve().parents[1]), str(pathlib.Path(__file__).resolve().parents[2] / "privacy")]
+import lab
+from lab import check, endpoint, expect, receive
+from numbered_stream import Stream
+from search import Search
+
+LONG = os.environ.get("LONG")
+if LONG and "LAB_DIR" not in os.environ and "LAB_PORT" not in os.environ:
+    for port in "af_xdp", "af_packet":
+        subprocess.run([__file__], env=dict(os.environ, LAB_PORT=port), check=True)
+    raise SystemExit
+lab.enter(workers=2)
+MARK = b"\x7fCLOSED-PORT"
+RING = 3840  # buffers in the receive ring of an AF_XDP socket
+XDP = lab.LAB_PORT == "af_xdp"
+
+
+def log():
+    return pathlib.Path(lab.LAB_DIR, "dataplane.log").read_text(encoding="utf-8")
+
+
+def ports():
+    return json.loads(lab.relayctl("-j", "ports").stdout)
+
+
+def begin_call(peer):
+    client = lab.client()
+    expect("Allocate", client.allocate().code, 0)
+    expect("ChannelBind", client.bind(0x4000, endpoint(peer)).code, 0)
+    return client, peer
+
+
+def take_wire():
+    before = log().count("was deleted")
+    lab.run_in("relay", "ip", "link", "del", "r1")
+    lab.wait_for(lambda: log().count("was deleted") > before, 15, log)
+
+
+def reopens(command):
+    before = log().count(" open again")
+    done = lab.shell(command)
+    expect(done.stderr, done.returncode, 0)
+    lab.wait_for(lambda: log().count(" open again") > before, 15, log)
+
+
+def lay_wire(queues=1):
+    reopens(f"LAB_QUEUES={queues} lab_wire peer p0 relay r1; lab_address peer p0 {lab.PEER4}/24; "
+            "lab_address relay r1 11.0.1.1/24; lab_ip peer 'route add default via 11.0.1.1'")
+
+
+def second_port_serves(client):
+    """Sends from so many UDP ports that each queue of r1 gets packets."""
+    peers = [lab.udp("peer", lab.PEER4) for _ in range(24)]
+
+    def passes(peer, seconds):
+        word = os.urandom(8) + MARK
+        client.send(endpoint(peer), word)
+        if word not in iter(lambda: receive(peer, seconds)[0], None):
+            return False
+        peer.sendto(word, client.relayed[0])
+        return any(item[-1] == word for item in iter(lambda: client.receive(seconds), None))
+    lab.wait_for(lambda: passes(peers[0], 0.3), 15, "the kernel to find its neighbours")
+    before = ports()[1]["rx_packets"]
+    for peer in peers:
+        with peer:
+            assert passes(peer, lab.patient(3)), "the second call is silent"
+    assert ports()[1]["rx_packets"] - before >= len(peers), "the peer's packets came through the kernel"
+
+
+def holdings():
+    """Returns the dataplane's sockets and BPF objects, its mappings of sockets, and its KiB of heap."""
+    folder = pathlib.Path(f"/proc/{lab.pid('dataplane')}")
+    fields = dict(line.split(":") for line in (folder / "status").read_text().splitlines())
+    return len(os.listdir(folder / "fd")), (folder / "maps").read_text().count("socket:["), int(fields["RssAnon"].split()[0])
+
+
+def holds_buffers(count):
+    def held():
+        status = lab.status()
+        return status["buffers_total"] - status["buffers_free"]
+    lab.wait_for(lambda: held() == count, 5, lambda: f"{count} buffers in use instead of {held()}")
+
+
+def is_wiped():
+    def found():
+        return Search([], {"a packet": MARK}).in_memory(lab.pid("dataplane"))[0]
+    lab.wait_for(lambda: not found(), 5, lambda: "\n".join(found()[:5]))
+
+
+@check("while an interface is made again, also with more queues, the other port loses nothing and nothing leaks",
+       coturn="has no ports")
+def _():
+    steady, (client, _) = begin_call(lab.udp("client", lab.CLIENT4)), begin_call(lab.udp("peer", lab.PEER4))
+    received, seen = ports()[0]["rx_packets"], []
+    with Stream(*steady) as stream:
+        # The relay has started with one queue. If it kept each round's further buffers, the long run would exhaust its memory.
+        for queues in (3, 3, 1, 3) * 5 if LONG else (3, 3):
+            take_wire()
+            lay_wire(queues)
+            second_port_serves(client)
+            seen += [holdings()] * (queues == 3)
+        if XDP:
+            expect("queues", ports()[1]["queues"], 3)
+    assert ports()[0]["rx_packets"] - received >= stream.packets, "the first port was closed, or the kernel took its packets"
+    lab.timed("longest-wait", 1000 * stream.longest_wait, 50, "ms", f"a call beside a port that returns, {lab.LAB_PORT}")
+    # The main thread may just have a socket open for a query.
+    lab.wait_for(lambda: holdings()[0] <= seen[0][0] and holdings()[1] == seen[0][1], 3, lambda: f"no more than in {seen}")
+    assert seen[-1][2] - seen[0][2] < 4096, f"the heap grows: {seen}"
+    holds_buffers(2 * RING if XDP else 0)
+    expect("warnings", lab.status()["warnings"], [])
+    assert "the ports are open again" not in log(), log()
+    is_wiped()
+
+
+if XDP:
+    @check("packets that wait in the rings of a deleted interface are wiped, and its buffers return", coturn="has no ports")
+    def _():
+        client, _ = begin_call(lab.udp("peer", lab.PEER4))
+        second_port_serves(client)
+        # The workers find these packets when their socket is dead, and the control plane has not yet removed the route.
+        daemons = lab.pid("dataplane"), lab.pid("controlplane")
+        try:
+            for daemon in daemons:
+                os.kill(daemon, signal.SIGSTOP)
+            for _ in range(200):
+                client.send_channel(0x4000, MARK * 50)
+            lab.run_in("relay", "ip", "link", "del", "r1")
+            os.kill(daemons[0], signal.SIGCONT)
+            lab.wait_for(lambda: log().rstrip().endswith("exists again"), 15, log)
+        finally:
+            for daemon in daemons:
+                os.kill(daemon, signal.SIGCONT)
+        is_wiped()
+        holds_buffers(RING)
+        lay_wire(3)
+        holds_buffers(2 * RING)
+
+if XDP and LONG:
+    @check("an interface gets more queues while it serves, and the other port loses nothing", coturn="has no ports")
+    def _():
+        steady, (client, _) = begin_call(lab.udp("client", lab.CLIENT4)), begin_call(lab.udp("peer", lab.PEER4))
+        with Stream(*steady):
+            take_wire()
+            reopens("LAB_QUEUES=3 lab_wire peer p0 relay r1; lab_in relay ip link set r1 down; "
+                    "lab_in relay ethtool -L r1 rx 1 tx 1; lab_in peer ethtool -L p0 rx 1 tx 1; "
+                    f"lab_in relay ip link set r1 up; lab_address peer p0 {lab.PEER4}/24; "
+                    "lab_address relay r1 11.0.1.1/24; lab_ip peer 'route add default via 11.0.1.1'")
+            reopens("lab_in relay ethtool -L r1 rx 3 tx 3; lab_in peer ethtool -L p0 rx 3 tx 3")
+            second_port_serves(client)
+        expect("queues", ports()[1]["queues"], 3)
+        assert "the ports are open again" not in log(), log()
+
+lab.run_checks()
