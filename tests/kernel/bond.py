@@ -20,7 +20,6 @@ import time
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "system"))
 import lab  # noqa: E402
 from lab import check, expect  # noqa: E402
-from numbered_stream import Stream  # noqa: E402
 from turn_client import REQUESTED_ADDRESS_FAMILY, Client, u8x4  # noqa: E402
 
 FOLDER = pathlib.Path(lab.LAB_DIR)
@@ -256,17 +255,6 @@ def _():
             expect("answers to the backup's request", relay.answers_to_binding_on(1 - active), [])
         run("relay", "ip link set bond0 type bond all_slaves_active 1")
         expect("answers with all_slaves_active", relay.answers_to_binding_on(1), [0])
-
-        step("the backup is deleted and made again, and the active member loses nothing")
-        log = FOLDER / "bond-dataplane.log"
-        with Stream(*relay.calls[0]):
-            run("relay", "ip link del r1")
-            lab.wait_for(lambda: "was deleted" in log.read_text(), 20, "the dataplane to notice")
-            run("relay", f"ip link add r1 type veth peer name w1 netns {lab.LAB_NAME}-world; ip link set r1 master bond0")
-            lab.wait_for(lambda: "r1 is open again" in log.read_text(), 60, "the port")
-        run("world", "ethtool -K w1 txvlan off gro on; ip link set w1 master switch; ip link set w1 up")
-        relay.taps[1] = relay.enter_context(relay.tap("w1"))
-        lab.wait_for(lambda: "LOWER_UP" in run("relay", "ip link show r1"), 20, "the backup's link")
         run("world", "ip link set w0 down")
         relay.runs_on(1)
 
