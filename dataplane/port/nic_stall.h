@@ -1,22 +1,24 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Detects a reset that the driver of a pci port does not report, as with i40e and ice.
+// Detects faults that the driver of a pci port does not report. It sends no frame of its own.
 //
-// A NIC is dead if its link is up, the workers give it packets, and its counter of sent packets
-// stands still. Such a NIC receives nothing either, so there is little to send, and its rings may
-// take hours to fill. That is why the counter decides, and not a refused packet. A driver that
-// counts in software stops counting when its rings are full.
+// - A NIC is dead if its link is up, the workers give it packets, and its counter of sent packets
+//   stands still. Such a NIC receives nothing either, so there is little to send, and its rings may
+//   take hours to fill. That is why the counter decides, and not a refused packet. A driver that
+//   counts in software stops counting when its rings are full.
+// - An i40e or ice is dead if its firmware does not answer. That check needs no traffic.
+// - A transmit queue hangs if it refuses all packets while the NIC sends those of other queues.
+//   i40e, ice and iavf have no counter for each queue, so only the full ring shows that.
 //
 // The check counts looks, and reads no clock. So a frozen process loses one look at most.
 //
-// The threads of port.h begin and end the check while no worker has the port. Main looks.
+// The threads of port.h begin the check while no worker has the port. Main looks.
 #pragma once
 
 #include "lib/net/interface_verdict.h"
 
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
-
-struct rte_eth_rxtx_callback;
 
 enum {
 	NIC_STALL_LOOK_MS = 1000,
@@ -26,34 +28,67 @@ enum {
 	// Looks that must have found new packets. A NIC may drop a single one for a good reason.
 	NIC_STALL_OFFERS = 2,
 	NIC_STALL_STRIKES_MAX = 7,
-	// Looks that are left out after the driver could not read the counter. iavf asks its host
-	// for it, and waits 2 s for an answer. The NIC may well forward meanwhile.
+	// Looks that leave out a slow question after it has failed. iavf asks its host for the
+	// counter, and waits 2 s for an answer. The NIC may well forward meanwhile.
 	NIC_STALL_RESTS = 60,
+	// Packets that the NIC must send for each of its queues, before a full ring is suspect.
+	// Drivers free up to 64 descriptors at once, so a ring stays full for long if pause frames
+	// slow the link.
+	NIC_STALL_QUEUE_PACKETS = 128,
+	// Looks in which the queue must then refuse all. A host may neglect one queue for a while.
+	NIC_STALL_QUEUE_LOOKS = 8,
+	NIC_STALL_PARDON_LOOKS = 3600, // after these, an open port's earlier hangs do not count
 };
 
 enum nic_stall_verdict {
 	NIC_STALL_NONE,
 	NIC_STALL_SENDS_NOTHING,
 	NIC_STALL_NO_FIRMWARE, // the driver cannot ask for the link
+	NIC_STALL_QUEUE_HANGS,
 };
 
 // What outlives a reopening of the port.
 struct nic_stall_history {
 	bool counts;     // the counter has moved once, so the driver has one
 	uint8_t strikes; // verdicts since it last moved; each doubles the looks until the next
+	uint8_t hangs;   // the same for NIC_STALL_QUEUE_HANGS
+};
+
+// A transmit queue since it last took a packet.
+struct nic_stall_queue {
+	bool is_full;    // it has refused a packet
+	uint64_t others; // packets that the NIC has sent since then
+	unsigned looks;  // with a refusal, after `others` had become enough
 };
 
 struct nic_stall {
-	const struct rte_eth_rxtx_callback *callbacks[INTERFACE_XDP_QUEUES_MAX];
 	uint64_t sent;          // the counter at the last look
 	unsigned looks, offers; // without progress: looks that count; looks with new packets
 	unsigned rests;         // looks that are still to be left out
+	unsigned age;           // looks since the port was opened
+	bool firmware_answered; // i40e's firmware has confirmed the link since then
+	unsigned doubts;        // looks with a link, until it did
+	uint16_t queue_count;
+	struct nic_stall_queue queues[INTERFACE_XDP_QUEUES_MAX];
 	struct nic_stall_history history;
 };
 
+enum { NIC_STALL_TOOK = 1, NIC_STALL_REFUSED = 2 };
+
+// What each transmit queue of each device did since the last look. Its worker: rw, main: rw.
+extern atomic_uchar nic_stall_marks[][INTERFACE_XDP_QUEUES_MAX];
+
+// A worker calls it after each burst, with the number of packets that the queue has taken. It
+// writes twice a look at most, so the cache line stays shared.
+static inline void nic_stall_note(uint16_t id, uint16_t queue, uint16_t taken)
+{
+	atomic_uchar *marks = &nic_stall_marks[id][queue];
+	const unsigned char mark = taken ? NIC_STALL_TOOK : NIC_STALL_REFUSED;
+	if (!(atomic_load_explicit(marks, memory_order_relaxed) & mark))
+		atomic_fetch_or_explicit(marks, mark, memory_order_relaxed);
+}
+
 // Begins to watch a started device.
 void nic_stall_begin(struct nic_stall *stall, uint16_t id, uint16_t queues);
-// Call it before the device is closed. Does nothing without nic_stall_begin.
-void nic_stall_end(struct nic_stall *stall, uint16_t id);
 // Call it every NIC_STALL_LOOK_MS. After a verdict, reopen the port.
 enum nic_stall_verdict nic_stall_look(struct nic_stall *stall, uint16_t id, const char *driver);

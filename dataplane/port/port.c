@@ -398,10 +398,8 @@ void port_close(struct port *port)
 	if (port->program_file >= 0)
 		close(port->program_file);
 	port->program_file = -1;
-	if (port->started) {
-		nic_stall_end(&port->nic_stall, port->id);
+	if (port->started)
 		rte_eth_dev_stop(port->id);
-	}
 	port->started = false;
 	if (port->made)
 		close_device(port);

@@ -2,6 +2,7 @@
 // The doors out of the packet stages (stage/worker.h): each takes an mbuf and either passes it on
 // or counts and frees it. None ever waits: a full ring is a drop. Worker's lcore.
 
+#include "dataplane/port/nic_stall.h"
 #include "dataplane/port/scrub.h"
 #include "dataplane/stage/worker.h"
 #include "dataplane/table/next_hops.h"
@@ -80,6 +81,16 @@ static uint32_t frame_flow(const struct rte_mbuf *mbuf)
 	return words[0] ^ words[1] * 0x9E3779B1u;
 }
 
+// A driver may take fewer than it has room for, while it frees what it has sent.
+static __rte_always_inline uint16_t send_burst(struct machine_transmit *transmit, uint16_t count)
+{
+	uint16_t sent = 0;
+	for (unsigned i = 0; i < TRANSMIT_TRIES && sent < count; i++)
+		sent = (uint16_t)(sent + rte_eth_tx_burst(transmit->device, transmit->queue,
+						 transmit->mbufs + sent, (uint16_t)(count - sent)));
+	return sent;
+}
+
 void machine_flush_port(struct worker *worker, uint16_t port)
 {
 	struct worker_machine *machine = worker->machine;
@@ -89,17 +100,17 @@ void machine_flush_port(struct worker *worker, uint16_t port)
 		return;
 	transmit->count = 0;
 	if (transmit->own) {
-		if (transmit->keeps)
+		if (transmit->keeps) {
 			scrub_note_sent(transmit->mbufs, count, worker->id, port);
-		else if (transmit->xdp)
+			sent = send_burst(transmit, count);
+			nic_stall_note(transmit->device, transmit->queue, sent);
+		} else if (transmit->xdp) {
 			scrub_lend_begin(port, transmit->mbufs, count);
-		// A driver may take fewer than it has room for, while it frees what it has sent.
-		for (unsigned i = 0; i < TRANSMIT_TRIES && sent < count; i++)
-			sent = (uint16_t)(sent + rte_eth_tx_burst(transmit->device, transmit->queue,
-							 transmit->mbufs + sent,
-							 (uint16_t)(count - sent)));
-		if (transmit->xdp)
+			sent = send_burst(transmit, count);
 			scrub_lend_end();
+		} else {
+			sent = send_burst(transmit, count);
+		}
 		worker->stats.stage[STAGE_transmit].packets += sent;
 		machine->transmitted += sent;
 	} else if (transmit->away) {

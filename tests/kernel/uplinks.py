@@ -213,6 +213,12 @@ def _():
     talk_in_all_calls()
 
 
+@check("idle ports stay open")
+def _():
+    lab.stays(lambda: "opening it again" not in LOG.read_text(), 15, "both ports stay open")
+    talk_in_all_calls()
+
+
 @check("RSS brings each packet of IPv4 to its worker, clients spread evenly, and status shows it")
 def _():
     for port in 0, 1:

@@ -15,6 +15,9 @@
 //    nicN.hostless  the probe gets no answer and draws a MAC address, as eth_igbvf_dev_init does
 //    nicN.paused    pause frames hold the transmit queues, from the next query of the link on
 //    nicN.unplugged the same, but the link is down
+//    nicN.hangs     transmit queue 1 stops at the next query of the link, and works again after a
+//                   probe; i40e_handle_mdd_event only logs such a stop
+//    nicN.phyless   the firmware reports no link, but the MAC's register does
 //    nicN.uncounted the driver does not count the packets that it sends
 #pragma once
 

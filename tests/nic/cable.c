@@ -147,8 +147,13 @@ uint16_t cable_transmit(void *handle, struct rte_mbuf **buffers, uint16_t count)
 	uint16_t sent = 0;
 	for (; sent < count && !cable->held; sent++) {
 		struct rte_mbuf *buffer = buffers[sent];
+		// i40e_xmit_pkts refuses a packet only when the ring is full.
+		if (queue->hangs && queue->stuck == CABLE_RING)
+			break;
+		queue->stuck += queue->hangs;
 		// After a reset, the ring still has room for the few frames of a test.
-		const bool leaves = cable->started && nic_carries(&cable->nic, buffer->data_len);
+		const bool leaves = cable->started && !queue->hangs &&
+				    nic_carries(&cable->nic, buffer->data_len);
 		if (leaves &&
 			write(cable->tap, rte_pktmbuf_mtod(buffer, void *), buffer->data_len) < 0)
 			break;

@@ -9,12 +9,14 @@
 
 #include <pthread.h>
 
-enum { CABLE_QUEUES = 64, CABLE_SLOTS = 256, CABLE_FRAME_MAX = 10240 };
+enum { CABLE_QUEUES = 64, CABLE_SLOTS = 256, CABLE_FRAME_MAX = 10240, CABLE_RING = 1024 };
 
 struct cable_queue {
 	struct cable *cable;
 	int interrupt;
 	_Atomic uint64_t sent; // worker: rw, others: ro
+	_Atomic bool hangs;    // the NIC takes nothing out of the transmit ring
+	unsigned stuck;        // packets in that ring
 	struct rte_mempool *pool;
 	_Atomic unsigned written; // cable thread: rw, worker: ro
 	_Atomic unsigned taken;   // cable thread: ro, worker: rw
@@ -32,6 +34,7 @@ struct cable {
 	struct keep_alive keep_alive;
 	_Atomic bool started;
 	_Atomic bool held;            // the transmit queues take nothing
+	bool has_hung;                // a queue hangs only once
 	_Atomic bool reports_removal; // the configuration has asked for that event
 	struct cable_queue queues[CABLE_QUEUES];
 	void *handles[CABLE_QUEUES]; // the queues, as DPDK passes them to the burst functions

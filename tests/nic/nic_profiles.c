@@ -51,6 +51,8 @@ static const struct nic_profile profiles[] = {
 		.masking = NIC_MASK_MATCHES_ALL,
 		.mtu_max = 9702, // i40e_dev_info_get
 		// i40e_dev_interrupt_handler only logs a reset. update_link_reg reads a register.
+		// update_link_aq asks through the admin queue. Assumed: the reset disables that
+		// queue.
 		.resetting = NIC_RESET_UNTOLD,
 	},
 	{
@@ -135,6 +137,7 @@ static const struct nic_profile profiles[] = {
 		.key_size = 40,
 		.entries = 512,
 		.mtu_max = RTE_ETHER_MTU,
+		.resetting = NIC_RESET_UNTOLD,
 		.deaf = true,
 	},
 };

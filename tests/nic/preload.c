@@ -100,11 +100,23 @@ int rte_eth_link_get_nowait(uint16_t port_id, struct rte_eth_link *link)
 		return result;
 	const bool unplugged = bus_is(&CABLE, "unplugged");
 	CABLE.held = unplugged || bus_is(&CABLE, "paused");
+	if (!CABLE.has_hung && bus_is(&CABLE, "hangs"))
+		CABLE.queues[1].hangs = CABLE.has_hung = true;
 	if (unplugged)
 		*link = (struct rte_eth_link){0};
 	if (!CABLE.started && CABLE.nic.profile->resetting == NIC_RESET_NO_LINK) // ice_link_update
 		*link = (struct rte_eth_link){.link_duplex = RTE_ETH_LINK_FULL_DUPLEX};
 	return 0;
+}
+
+// If it may wait, i40e_dev_link_update asks the firmware. update_link_aq leaves the link down if
+// that fails.
+int rte_eth_link_get(uint16_t port_id, struct rte_eth_link *link)
+{
+	const int result = rte_eth_link_get_nowait(port_id, link);
+	if (result == 0 && bus_cable(port_id) && (!CABLE.started || bus_is(&CABLE, "phyless")))
+		*link = (struct rte_eth_link){.link_duplex = RTE_ETH_LINK_FULL_DUPLEX};
+	return result;
 }
 
 // i40e_dev_stats_get and ice_stats_get report what the MAC has sent.

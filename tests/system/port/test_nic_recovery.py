@@ -224,19 +224,68 @@ def _():
             resumes(call)
 
 
-@check("a reset of i40e or ice, which raise no event, is noticed by its effect; the other uplink loses nothing")
+def hush(relay, nic):
+    """Keeps the kernel from asking for routers."""
+    with relay.inside():
+        pathlib.Path(f"/proc/sys/net/ipv6/conf/relay{nic}/disable_ipv6").write_text("1")
+
+
+@check("a reset of an idle i40e or ice, which raise no event, is noticed; the other uplink loses nothing")
 def _():
-    for profile, logged in ("i40e", "sends nothing although its link is up"), ("ice", "firmware does not answer"):
+    for profile in "i40e", "ice":
         with nic_lab.Relay(profile, 2, (4,), uplinks=2) as relay:
-            calls = [begin_call(relay, nic) for nic in (0, 1)]
-            is_left_alone(relay, 1.5, [0])
+            hush(relay, 0)
+            call = begin_call(relay, 1)
+            is_left_alone(relay, 1.5)
             reset(relay, 0)
-            meanwhile(calls[1], lambda relay=relay: send_from_kernel(relay, 0) or "is open again" in relay.log(), "the port")
-            assert logged in relay.log() and reopenings(relay) == 1, relay.log()
-            resumes(calls[0])
+            meanwhile(call, lambda relay=relay: "is open again" in relay.log(), "the port")
+            assert "firmware does not answer" in relay.log() and reopenings(relay) == 1, relay.log()
+            resumes(begin_call(relay, 0))
+
+
+def flood(calls):
+    for client, _ in calls:
+        for _ in range(10):
+            client.send_channel(0x4000, b"flood")
+
+
+def drain(peer):
+    while lab.receive(peer, 0.01)[0]:
+        pass
+
+
+@check("one transmit queue that hangs beside a working one is noticed, and all calls go on")
+def _():
+    with nic_lab.Relay("i40e", 2, (4,)) as relay:
+        calls = [begin_call(relay, 0) for _ in range(12)]
+        assert all(relay.counters("allocations")), "a worker got no client"
+        (relay.folder / "nic0.hangs").touch()
+        lab.wait_for(lambda: flood(calls) or "is open again" in relay.log(), 40, relay.log)
+        assert "a transmit queue of the NIC hangs" in relay.log() and reopenings(relay) == 1, relay.log()
+        for call in calls:
+            lab.wait_for(lambda call=call: drain(call[1]) or passes(call, 1), 10, "the call to go on")
 
 
 if os.environ.get("LONG"):
+    @check("a reset of a driver that has not been read is noticed when there is something to send")
+    def _():
+        with nic_lab.Relay("deaf", 1, (4,)) as relay:
+            call = begin_call(relay, 0)
+            is_left_alone(relay, 1.5, [0])
+            reset(relay, 0)
+            lab.wait_for(lambda: send_from_kernel(relay, 0) or "is open again" in relay.log(), 15, relay.log)
+            assert "sends nothing although its link is up" in relay.log() and reopenings(relay) == 1, relay.log()
+            resumes(call)
+
+    @check("an idle i40e is left alone without a cable, and if only its register reports a link")
+    def _():
+        with nic_lab.Relay("i40e", 1, (4,), uplinks=2, states=["nic1.phyless"]) as relay:
+            for nic in 0, 1:
+                hush(relay, nic)
+            is_left_alone(relay, 1.5)
+            (relay.folder / "nic0.unplugged").touch()
+            is_left_alone(relay, 8)
+
     @check("ena's watchdog does not take a freeze for a reset")
     def _():
         with nic_lab.Relay("ena", 1, (4,)) as relay:
@@ -256,8 +305,7 @@ if os.environ.get("LONG"):
     @check("an idle port, pause frames and a freeze cause no reopening")
     def _():
         with nic_lab.Relay("i40e", 1, (4,)) as relay:
-            with relay.inside():  # or the kernel would ask for routers
-                pathlib.Path("/proc/sys/net/ipv6/conf/relay0/disable_ipv6").write_text("1")
+            hush(relay, 0)
             call = begin_call(relay, 0)
             is_left_alone(relay, 12)
             (relay.folder / "nic0.paused").touch()

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // When a pci port counts as dead, look by look. system/port/test_nic_recovery.py runs the daemons.
-// wrap: rte_eth_add_tx_callback
+// wrap: rte_eth_link_get
 // wrap: rte_eth_stats_get
 // wrap: rte_eth_link_get_nowait
 #include "dataplane/port/nic_stall.h"
@@ -13,23 +13,22 @@
 
 #include <cmocka.h>
 
-enum { ID = 3, LONG = 2000 };
+enum { ID = 3, QUEUES = 4, LONG = 2000 };
 
 static struct nic_stall stall;
-static rte_tx_callback_fn before_burst;
 static uint64_t sent;
-static bool is_unreadable;
-static unsigned reads;
+static bool is_unreadable, firmware_sees_link;
+static unsigned reads, questions;
 static struct rte_eth_link nic_link;
 static const char *driver;
 
-__typeof__(rte_eth_add_tx_callback) __wrap_rte_eth_add_tx_callback;
-const struct rte_eth_rxtx_callback *__wrap_rte_eth_add_tx_callback(
-	uint16_t id, uint16_t queue, rte_tx_callback_fn function, void *context)
+__typeof__(rte_eth_link_get) __wrap_rte_eth_link_get;
+int __wrap_rte_eth_link_get(uint16_t id, struct rte_eth_link *out)
 {
-	(void)id, (void)queue, (void)context;
-	before_burst = function;
-	return NULL;
+	assert_int_equal(id, ID);
+	*out = (struct rte_eth_link){.link_status = firmware_sees_link};
+	questions++;
+	return 0;
 }
 
 __typeof__(rte_eth_stats_get) __wrap_rte_eth_stats_get;
@@ -56,7 +55,7 @@ static unsigned look(unsigned count, enum traffic traffic)
 {
 	for (unsigned i = 1; i <= count; i++) {
 		if (traffic != IDLE)
-			assert_int_equal(before_burst(ID, 0, NULL, 7, NULL), 7);
+			nic_stall_note(ID, 0, 7);
 		sent += traffic == SENT;
 		if (nic_stall_look(&stall, ID, driver) != NIC_STALL_NONE)
 			return i;
@@ -66,8 +65,7 @@ static unsigned look(unsigned count, enum traffic traffic)
 
 static void reopen(void)
 {
-	stall = (struct nic_stall){.history = stall.history};
-	nic_stall_begin(&stall, ID, 1);
+	nic_stall_begin(&stall, ID, QUEUES);
 }
 
 static int open_port(void **state)
@@ -76,6 +74,8 @@ static int open_port(void **state)
 	stall.history = (struct nic_stall_history){0};
 	driver = "net_i40e";
 	sent = 1000;
+	firmware_sees_link = true;
+	questions = 0;
 	nic_link = (struct rte_eth_link){
 		.link_status = RTE_ETH_LINK_UP, .link_duplex = RTE_ETH_LINK_FULL_DUPLEX};
 	reopen();
@@ -149,6 +149,70 @@ static void a_counter_that_cannot_be_read_proves_nothing(void **state)
 	assert_in_range(look(LONG, STUCK), 1, NIC_STALL_RESTS);
 }
 
+static void an_idle_i40e_is_dead_if_its_firmware_falls_silent(void **state)
+{
+	(void)state;
+	assert_int_equal(look(LONG, IDLE), 0);
+	firmware_sees_link = false;
+	assert_int_equal(look(LONG, SENT), 0);
+	assert_int_equal(look(LONG, IDLE), 5);
+}
+
+static void the_slow_question_is_rare_without_a_link(void **state)
+{
+	(void)state;
+	firmware_sees_link = false;
+	assert_int_equal(look(10 * NIC_STALL_RESTS, IDLE), 0);
+	assert_int_equal(questions, 10);
+	firmware_sees_link = true;
+	look(1, IDLE);
+	firmware_sees_link = false;
+	nic_link.link_status = RTE_ETH_LINK_DOWN;
+	assert_int_equal(look(LONG, IDLE), 0);
+	assert_int_equal(questions, 11);
+}
+
+// The last queue refuses in each look, and takes a packet in every `takes`-th. The NIC sends
+// `others` packets a look. Returns the number of the look that finds a hang, or 0.
+static unsigned look_at_full_queue(unsigned count, unsigned others, unsigned takes)
+{
+	for (unsigned i = 1; i <= count; i++) {
+		nic_stall_note(ID, QUEUES - 1, 0);
+		if (takes && i % takes == 0)
+			nic_stall_note(ID, QUEUES - 1, 1);
+		sent += others;
+		const enum nic_stall_verdict verdict = nic_stall_look(&stall, ID, driver);
+		if (verdict != NIC_STALL_NONE) {
+			assert_int_equal(verdict, NIC_STALL_QUEUE_HANGS);
+			return i;
+		}
+	}
+	return 0;
+}
+
+static void a_full_queue_that_takes_some_packets_does_not_hang(void **state)
+{
+	(void)state;
+	assert_int_equal(look_at_full_queue(LONG, 1000000, 10), 0);
+	// Pause frames leave 4 packets a second, so each ring gets room for 64 in 64 s.
+	assert_int_equal(look_at_full_queue(64 * 30, QUEUES, 64), 0);
+	assert_int_equal(look_at_full_queue(9, 1000000, 0) + look(LONG, SENT), 0);
+	nic_link.link_status = RTE_ETH_LINK_DOWN;
+	assert_int_equal(look_at_full_queue(LONG, 1000000, 0), 0);
+}
+
+static void a_queue_that_hangs_again_doubles_the_wait_for_an_hour(void **state)
+{
+	(void)state;
+	static const unsigned looks[] = {10, 18, 34, 66, 130, 258, 514, 1026, 1026};
+	for (size_t i = 0; i < RTE_DIM(looks); i++) {
+		assert_int_equal(look_at_full_queue(LONG, 1000, 0), looks[i]);
+		reopen();
+	}
+	look(NIC_STALL_PARDON_LOOKS, SENT);
+	assert_int_equal(look_at_full_queue(LONG, 1000, 0), looks[0]);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -160,6 +224,13 @@ int main(void)
 		cmocka_unit_test_setup(a_reopening_that_does_not_help_doubles_the_wait, open_port),
 		cmocka_unit_test_setup(
 			ice_without_firmware_differs_from_ice_without_a_cable, open_port),
+		cmocka_unit_test_setup(
+			an_idle_i40e_is_dead_if_its_firmware_falls_silent, open_port),
+		cmocka_unit_test_setup(the_slow_question_is_rare_without_a_link, open_port),
+		cmocka_unit_test_setup(
+			a_full_queue_that_takes_some_packets_does_not_hang, open_port),
+		cmocka_unit_test_setup(
+			a_queue_that_hangs_again_doubles_the_wait_for_an_hour, open_port),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
