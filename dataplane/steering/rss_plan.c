@@ -69,14 +69,22 @@ unsigned rss_class_bits(
 	return 0;
 }
 
-static void key_set(uint8_t *key, unsigned bit)
-{
-	key[bit / 8] |= (uint8_t)(0x80 >> bit % 8);
-}
-
 static unsigned port_bit_of(enum net_family family)
 {
 	return family == NET_IPV4 ? 80 : 272;
+}
+
+// Before the first break, the key has every k-th bit set, and that break ends them.
+static void make_key(struct rss_plan *plan)
+{
+	const unsigned period = plan->spread_bits, port_bit = port_bit_of(plan->family);
+	const unsigned first = port_bit + (plan->in_blocks ? 32 : 31);
+	const unsigned second = port_bit + 46 - plan->class_bits;
+	memset(plan->key, 0, sizeof(plan->key));
+	for (unsigned bit = 0; bit < RSS_KEY_MIN * 8; bit++)
+		if (bit < first ? (first - bit) % period == 0
+				: !plan->in_blocks && bit >= second && (bit - second) % period == 0)
+			plan->key[bit / 8] |= (uint8_t)(0x80 >> bit % 8);
 }
 
 static unsigned row_of(const struct rss_plan *plan, uint16_t port)
@@ -104,15 +112,14 @@ static void deal_rows(struct rss_plan *plan, const uint16_t *listen, unsigned li
 void rss_plan_make(struct rss_plan *plan, enum net_family family, unsigned table,
 	unsigned class_bits, unsigned workers, const uint16_t *listen, unsigned listen_count)
 {
-	unsigned bits = log2_of(table), port_bit = port_bit_of(family);
+	const unsigned bits = log2_of(table);
 	assert(class_bits > 0 && class_bits < bits && class_bits <= RSS_CLASS_BITS_MAX);
 	memset(plan, 0, sizeof(*plan));
 	plan->family = family;
 	plan->workers = workers;
 	plan->class_bits = class_bits;
 	plan->spread_bits = bits - class_bits;
-	key_set(plan->key, port_bit + 31 - plan->spread_bits);
-	key_set(plan->key, port_bit + 46 - bits);
+	make_key(plan);
 	deal_rows(plan, listen, listen_count);
 }
 
@@ -149,11 +156,8 @@ void rss_plan_fit(struct rss_plan *plan, unsigned addresses, uint16_t relay_firs
 	uint16_t relay_last, const uint16_t *listen, unsigned listen_count)
 {
 	struct rss_plan blocks = *plan;
-	const unsigned period = plan->spread_bits, end = port_bit_of(plan->family) + 32;
 	blocks.in_blocks = true;
-	memset(blocks.key, 0, sizeof(blocks.key));
-	for (unsigned bit = end % period; bit < end; bit += period)
-		key_set(blocks.key, bit);
+	make_key(&blocks);
 	deal_rows(&blocks, listen, listen_count);
 	if (addresses > ADDRESSES_USUAL && 2 * fewest_ports(&blocks, relay_first, relay_last) >
 						   3 * fewest_ports(plan, relay_first, relay_last))
@@ -162,12 +166,12 @@ void rss_plan_fit(struct rss_plan *plan, unsigned addresses, uint16_t relay_firs
 
 static unsigned row_at(const struct rss_plan *plan, unsigned index)
 {
-	const unsigned high = index >> plan->spread_bits;
+	const unsigned class = (index >> plan->spread_bits ^ index) % (1u << plan->class_bits);
 	if (!plan->in_blocks)
-		return high;
+		return class;
 	unsigned row = 0;
 	for (unsigned t = 0; t < plan->class_bits; t++)
-		row = row << 1 | ((high ^ index) >> t & 1);
+		row = row << 1 | (class >> t & 1);
 	return row;
 }
 

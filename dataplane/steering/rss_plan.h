@@ -8,13 +8,14 @@
 // takes the low r bits of the hash as the index into a table of 2^r. Input, of IPv4 and IPv6:
 //     source address 0-31     destination 32-63      source port 64-79    destination port 80-95
 //                    0-127               128-255                 256-271               272-287
-// With D the first bit of the destination port (80 or 272), key bit D+31-k maps input D-k ... D-1,
-// the source port's k low bits, to index bits 0 ... k-1, and D, D+1, ... to bits k, k+1, ... Key
-// bit D+46-r maps the destination port's bits 15-c ... 14 of 16 to index bits k ... r-1, where
-// c = r-k. All other key bits are zero. So of the index
-//     the low k bits  (spread) are the source port's low bits, the first one on top, and some
-//                     constant for each destination port;
-//     the high c bits (class) depend on the destination port alone:
+// The index has k low bits (spread) and c = r-k more. The key repeats with the period k, except at
+// a few breaks. Where it repeats, index bits t and t+k see the same input, so their sum sees none.
+// Call that sum class bit t. A break at key bit j adds input bit j-31+t to it.
+//
+// With D the first bit of the destination port (80 or 272), the breaks are at D+31 and D+46-c. So
+//     the spread      depends on the whole source. Any k neighbouring bits of it reach all values,
+//                     so clients also spread if they use only even ports, as Linux does for TCP;
+//     the class       depends on the destination port alone:
 //                     class bit t = port bit 15-t + port bit c-t (bit 0 the least), so never on
 //                     bit 0: both ports of a pair (even, even + 1) are of one class, and 2^c
 //                     pairs side by side are of all classes.
@@ -26,12 +27,10 @@
 //
 // So one worker has a row less: of 16 workers with 32 rows, one has half of the others' ports.
 // A plan in blocks can avoid that. Its class is the destination port's bits 14 ... 15-c, so the
-// default range and the default listen port share no row. Its key has bit D+32-k and every k-th
-// before it. Index bit b is then the sum of input bit D+1-k+b and every k-th before it. The low k
-// bits spread by the whole source, and index bits t and t+k differ by input bit D+1+t alone.
+// default range and the default listen port share no row. Its key has one break, at D+32.
 //
-// One key serves one family: two nonzero key bits below 127 lie at 76-126 bits of the IPv6 input
-// and make every index bit depend on the source address there. No other key does better. Let the
+// One key serves one family: the breaks for IPv4 meet bits 80-94 of the IPv6 input, and make the
+// class depend on the source address there. No other key does better. Let the
 // index bits' linear combinations that do not see addresses be F4 and F6. As polynomials over the
 // key's bits, F6 times the key vanishes over all of IPv6's addresses, which contain IPv4's whole
 // input; F4 times the key vanishes over IPv4's addresses (more positions than either has
@@ -64,8 +63,7 @@ struct rss_plan {
 
 // The class bits for a table of `table` entries (a power of two), `workers` (2 or more) and the
 // ports that clients talk to; 0: not possible. At least log2(workers) bits are left to spread, one
-// more where there is room, since there are clients that only use even ports. More are
-// left if that loads the workers evenly.
+// more where there is room. More are left if that loads the workers evenly.
 unsigned rss_class_bits(
 	unsigned table, unsigned workers, const uint16_t *listen, unsigned listen_count);
 

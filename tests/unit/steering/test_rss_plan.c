@@ -93,9 +93,7 @@ static void check(enum net_family family, unsigned table, unsigned workers, unsi
 	rss_plan_make(&plan, family, table, bits, workers, listen_ports, listens);
 	for (unsigned l = 0; l < listens; l++)
 		clients_spread(&plan, family, table, listen_ports[l], false);
-	// With a bit to spare, even clients that do not use odd ports reach every worker.
-	if (1u << (plan.spread_bits - 1) >= workers)
-		clients_spread(&plan, family, table, listen_ports[0], true);
+	clients_spread(&plan, family, table, listen_ports[0], true);
 	unsigned ports[64] = {0}, homeless = 0;
 	for (unsigned port = 49152; port <= 65535; port++) {
 		uint8_t home = rss_plan_home(&plan, (uint16_t)port);
@@ -150,6 +148,24 @@ static void test_many_addresses_get_equal_blocks(void **state)
 		check_blocks(families[f], 128, 512, 8);
 		check_blocks(families[f], 512, 512, 16);
 		check_blocks(families[f], 2048, 2048, 32);
+	}
+}
+
+// Linux gives its TCP connections even ports, and a NAT hides many clients behind one address.
+static void test_even_ports_of_one_address_spread(void **state)
+{
+	(void)state;
+	for (unsigned f = 0; f < 2; f++) {
+		struct rss_plan plan;
+		struct tuple t;
+		unsigned count[16] = {0};
+		rss_plan_make(&plan, families[f], 512, rss_class_bits(512, 16, listen_ports, 1), 16,
+			listen_ports, 1);
+		random_tuple(&t, families[f], 40000, listen_ports[0]);
+		for (unsigned i = 0; i < 64; i++, t.words[t.count - 1] += 2 << 16)
+			count[worker_of(&plan, 512, &t)]++;
+		for (unsigned w = 0; w < 16; w++)
+			assert_int_equal(count[w], 4);
 	}
 }
 
@@ -218,6 +234,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_random_tuples),
 		cmocka_unit_test(test_many_addresses_get_equal_blocks),
+		cmocka_unit_test(test_even_ports_of_one_address_spread),
 		cmocka_unit_test(test_what_is_possible),
 		cmocka_unit_test(test_cards_agree),
 		cmocka_unit_test(test_one_key_is_for_one_family),
