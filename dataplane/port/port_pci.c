@@ -196,6 +196,8 @@ static int configure(
 		configuration.rxmode.mq_mode = RTE_ETH_MQ_RX_RSS;
 		configuration.rx_adv_conf.rss_conf.rss_hf = hashes;
 	}
+	rss_list_spread_ports(&port->ways.tcp, configuration.rx_adv_conf.rss_conf.rss_hf,
+		settings->planned ? &port->ways.plan : NULL);
 	result = rte_eth_dev_configure(port->id, port->queues, port->queues, &configuration);
 	if (result == 0 && port->mtu != RTE_ETHER_MTU && needs_mtu_call(port))
 		result = rte_eth_dev_set_mtu(port->id, port->mtu);

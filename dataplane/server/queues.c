@@ -118,6 +118,8 @@ static void lend_queues(struct dataplane *dataplane)
 			struct machine_transmit *transmit = &machine->transmit[port->index];
 			assert(port->queues > 0);
 			transmit->away = port->away;
+			machine->spread_tcp[port->index] =
+				port->queues >= dataplane->worker_count ? &port->ways.tcp : NULL;
 			if (!transmit->own)
 				transmit->owner = port->queue_owner[w % port->queues];
 		}

@@ -7,6 +7,8 @@
 
 enum { TABLE_GROUPS = RSS_TABLE_MAX / RTE_ETH_RETA_GROUP_SIZE };
 
+#define TCP_TYPES (RTE_ETH_RSS_NONFRAG_IPV4_TCP | RTE_ETH_RSS_NONFRAG_IPV6_TCP)
+
 // Returns the entries that the table will have. A BCM575xx reports none until it is configured, and
 // then 64 for up to 64 queues (bnxt_rss_hash_tbl_size).
 static unsigned entries_of(const struct rte_eth_dev_info *info)
@@ -31,8 +33,9 @@ static struct rte_eth_rss_conf hash_of(struct rss_plan *plan, const struct rte_e
 	return (struct rte_eth_rss_conf){
 		.rss_key = plan->key,
 		.rss_key_len = info->hash_key_size,
-		.rss_hf = (RTE_ETH_RSS_NONFRAG_IPV4_UDP | RTE_ETH_RSS_NONFRAG_IPV6_UDP) &
-			  info->flow_type_rss_offloads,
+		.rss_hf =
+			(RTE_ETH_RSS_NONFRAG_IPV4_UDP | RTE_ETH_RSS_NONFRAG_IPV6_UDP | TCP_TYPES) &
+			info->flow_type_rss_offloads,
 	};
 }
 
@@ -41,6 +44,16 @@ void rss_configure(struct rte_eth_conf *configuration, struct rss_plan *plan,
 {
 	configuration->rxmode.mq_mode = RTE_ETH_MQ_RX_RSS;
 	configuration->rx_adv_conf.rss_conf = hash_of(plan, info);
+}
+
+void rss_list_spread_ports(struct spread_ports *out, uint64_t types, const struct rss_plan *plan)
+{
+	*out = (struct spread_ports){0};
+	if ((types & TCP_TYPES) != TCP_TYPES)
+		return;
+	for (unsigned port = 0; port <= UINT16_MAX; port++)
+		if (!plan || rss_plan_home(plan, (uint16_t)port) == RSS_NOBODY)
+			spread_ports_add(out, (uint16_t)port);
 }
 
 // Sets key and hash types, and reads them back. A driver may lack one of the two calls: some take

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "dataplane/steering/rss_plan.h"
+#include "dataplane/table/spread_ports.h"
 
 #include <rte_ethdev.h>
 
@@ -15,18 +16,22 @@ static inline uint64_t rss_udp_type(enum net_family family)
 // Hash types of plain RSS, which a device has without a plan.
 static inline uint64_t rss_plain_types(const struct rte_eth_dev_info *info)
 {
-	return (RTE_ETH_RSS_IP | RTE_ETH_RSS_UDP) & info->flow_type_rss_offloads;
+	return (RTE_ETH_RSS_IP | RTE_ETH_RSS_UDP | RTE_ETH_RSS_TCP) & info->flow_type_rss_offloads;
 }
 
 // Entries of the device's redirection table if its hash can be predicted for UDP of that family:
 // it hashes ports, and key and table can be set; 0: not.
 unsigned rss_table_size(const struct rte_eth_dev_info *info, enum net_family family);
 
-// Puts key and hash types into the configuration. Nothing but UDP is hashed: fragments, which carry
-// no ports, and whatever is the kernel's come by the table's first entry. The other family's UDP is
-// hashed as well, by a key that is not for it; that spreads it, and no more.
+// Puts key and hash types into the configuration. Only UDP and TCP are hashed: fragments, which
+// carry no ports, and other protocols come by the table's first entry. The other family is hashed
+// as well, by a key that is not for it; that spreads it, and no more.
 void rss_configure(struct rte_eth_conf *configuration, struct rss_plan *plan,
 	const struct rte_eth_dev_info *info);
+
+// Lists the TCP ports whose connections a device with these hash types spreads over its queues.
+// `plan` is NULL for plain RSS.
+void rss_list_spread_ports(struct spread_ports *out, uint64_t types, const struct rss_plan *plan);
 
 // Sets key and table of a started port and looks whether they are in force. queue_of: the queue of
 // this port for a worker and the n-th entry. The table gets the plan's size. Returns 0, or a

@@ -42,8 +42,8 @@ static bool is_xdp(const struct steering_port *port)
 	return port->config->type == CONFIG_PORT_AF_XDP;
 }
 
-// The kernel's NIC hashes TCP by the plan's key, too. Without a row that spreads, all clients of a
-// TCP port would come to one queue, and so to one core.
+// The NIC hashes TCP by the plan's key, too. Without a row that spreads, all clients of a TCP port
+// would come to one queue, and so to one core.
 static void add_tcp_ports(const struct config *config, struct listen_ports *listen)
 {
 	if (!config->front.enabled)
@@ -69,7 +69,7 @@ void steering_plan(const struct steering_relay *relay)
 {
 	struct listen_ports listen = listen_of(relay);
 	unsigned tables[PORTS_MAX];
-	bool has_tcp = false;
+	bool has_xdp = false;
 	unsigned workers = relay->workers, smallest = UINT32_MAX;
 	// One key, one family (rss_plan.h): most of the world's peers are where IPv4 is.
 	enum net_family family = count_addresses(relay, NET_IPV4) ? NET_IPV4 : NET_IPV6;
@@ -77,13 +77,17 @@ void steering_plan(const struct steering_relay *relay)
 		tables[p] = table_of(relay, &relay->ports[p], family);
 		if (tables[p] != 0 && tables[p] < smallest)
 			smallest = tables[p];
-		has_tcp |= tables[p] != 0 && is_xdp(&relay->ports[p]);
+		has_xdp |= tables[p] != 0 && is_xdp(&relay->ports[p]);
 	}
-	if (has_tcp)
-		add_tcp_ports(relay->config, &listen);
-	unsigned class_bits = smallest == UINT32_MAX ? 0
-						     : rss_class_bits(smallest, workers,
-							       listen.ports, listen.count);
+	if (smallest == UINT32_MAX)
+		return;
+	const unsigned udp_ports = listen.count;
+	add_tcp_ports(relay->config, &listen);
+	// Behind a pci port the workers can spread TCP themselves, so UDP gives up nothing for it.
+	const unsigned class_bits =
+		rss_class_bits(smallest, workers, listen.ports, has_xdp ? listen.count : udp_ports);
+	if (class_bits != rss_class_bits(smallest, workers, listen.ports, listen.count))
+		listen.count = udp_ports;
 	if (class_bits == 0)
 		return;
 	for (unsigned p = 0; p < relay->port_count; p++) {

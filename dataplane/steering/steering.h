@@ -9,6 +9,7 @@
 #include "dataplane/steering/ntuple.h"
 #include "dataplane/steering/rss_plan.h"
 #include "dataplane/table/limits.h"
+#include "dataplane/table/spread_ports.h"
 #include "dataplane/table/steering_audit.h"
 
 struct config;
@@ -21,6 +22,7 @@ struct port_steering {
 	uint8_t way[2]; // enum api_steering_way; 0: the relay has no address of the family
 	bool planned;   // plan is to be configured; whether it is in force, way tells
 	struct rss_plan plan;
+	struct spread_ports tcp; // of a pci port; workers: ro
 	struct flow_rules flows[2];
 	struct ntuple_rules ntuple;
 	struct isolated_rules isolated;

@@ -6,6 +6,7 @@
 #include "dataplane/port/scrub.h"
 #include "dataplane/stage/worker.h"
 #include "dataplane/table/next_hops.h"
+#include "dataplane/table/spread_ports.h"
 #include "dataplane/worker/front.h"
 #include "dataplane/worker/handoff.h"
 #include "dataplane/worker/punted.h"
@@ -226,19 +227,19 @@ void worker_punt_native(struct worker *worker, struct rte_mbuf *mbuf, const stru
 	punted_send(worker, mbuf, headers, PACKET_PUNT_NATIVE, port, &punt, sizeof(punt));
 }
 
-// Chooses the worker that gives a frame to the kernel. TCP is spread by its ports, because the RSS
-// plan brings all of it to one queue. The kernel answers a connection on the same queue of the TAP.
-static uint16_t tap_worker(const struct worker *worker, const struct rte_mbuf *mbuf, uint32_t flow)
+// Tells if the frame is TCP that the port's NIC does not spread over the workers.
+static bool is_unspread_tcp(const struct spread_ports *spread, const struct rte_mbuf *mbuf)
 {
-	const uint8_t *type = rte_pktmbuf_mtod_offset(mbuf, const uint8_t *, 12);
+	const uint8_t *frame = rte_pktmbuf_mtod(mbuf, const uint8_t *), *type = frame + 12;
 	if (mbuf->data_len < HEADERS_ETHERNET_LENGTH + HEADERS_IPV4_LENGTH)
-		return worker->id;
+		return false;
 	if (type[0] == 0x81 && type[1] == 0x00)
 		type += 4;
 	const bool v4 = type[0] == 0x08 && type[1] == 0x00, v6 = type[0] == 0x86 && type[1] == 0xDD;
-	if (!(v4 || v6) || type[2 + (v4 ? 9 : 6)] != IPPROTO_TCP)
-		return worker->id;
-	return (uint16_t)((uint64_t)flow * worker->machine->worker_count >> 32);
+	const uint8_t *ip = type + 2, *tcp = ip + (v4 ? (ip[0] & 0xF) * 4 : HEADERS_IPV6_LENGTH);
+	if (!(v4 || v6) || ip[v4 ? 9 : 6] != IPPROTO_TCP || tcp + 4 > frame + mbuf->data_len)
+		return false;
+	return !spread || !spread_ports_has(spread, (uint16_t)(tcp[2] << 8 | tcp[3]));
 }
 
 void worker_to_kernel(struct worker *worker, struct rte_mbuf *mbuf, uint16_t port)
@@ -253,7 +254,10 @@ void worker_to_kernel(struct worker *worker, struct rte_mbuf *mbuf, uint16_t por
 		return;
 	}
 	const uint32_t flow = frame_flow(mbuf);
-	const uint16_t to = tap_worker(worker, mbuf, flow);
+	// The kernel answers a connection on the queue of the TAP on which it has got it.
+	const uint16_t to = is_unspread_tcp(machine->spread_tcp[port], mbuf)
+				    ? (uint16_t)((uint64_t)flow * machine->worker_count >> 32)
+				    : worker->id;
 	if (to == worker->id) {
 		transmit_to_tap(worker, &mbuf, 1, port);
 		return;

@@ -35,6 +35,7 @@ enum {
 	MACHINE_FROM_MAIN_RING = 256,
 };
 
+struct spread_ports;   // table/spread_ports.h
 struct steering_audit; // table/steering_audit.h
 
 struct machine_queue {
@@ -106,6 +107,8 @@ struct worker_machine {
 	struct rest rest;
 
 	struct launder launder;
+	// For each port, the TCP that its NIC spreads over all workers; NULL: none.
+	const struct spread_ports *spread_tcp[PORTS_MAX];
 
 	// Statistics. The worker writes them, and main reads them.
 	uint64_t busy_cycles, idle_cycles; // TSC cycles that the worker spent with and without work

@@ -14,22 +14,24 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-// Only whole UDP datagrams without IP options are hashed. All other frames go to queue 0.
+// Only unfragmented UDP and TCP without IP options are hashed. All other frames go to queue 0.
 static uint16_t queue_of(const struct nic *nic, const struct cable_frame *frame)
 {
 	const uint8_t *ip = frame->bytes + RTE_ETHER_HDR_LEN;
 	const unsigned type = (unsigned)frame->bytes[12] << 8 | frame->bytes[13];
 	const bool ipv4 = frame->length >= RTE_ETHER_HDR_LEN + 28 && type == RTE_ETHER_TYPE_IPV4 &&
-			  ip[0] == 0x45 && ip[9] == IPPROTO_UDP && !(ip[6] & 0x3F) && !ip[7];
-	const bool ipv6 = frame->length >= RTE_ETHER_HDR_LEN + 48 && type == RTE_ETHER_TYPE_IPV6 &&
-			  ip[6] == IPPROTO_UDP;
+			  ip[0] == 0x45 && !(ip[6] & 0x3F) && !ip[7];
+	const bool ipv6 = frame->length >= RTE_ETHER_HDR_LEN + 48 && type == RTE_ETHER_TYPE_IPV6;
 	if (!ipv4 && !ipv6)
+		return 0;
+	const uint8_t protocol = ip[ipv6 ? 6 : 9];
+	if (protocol != IPPROTO_UDP && protocol != IPPROTO_TCP)
 		return 0;
 	uint32_t words[9] = {0};
 	memcpy(words, ip + (ipv6 ? 8 : 12), ipv6 ? 36 : 12);
 	for (size_t i = 0; i < RTE_DIM(words); i++)
 		words[i] = rte_be_to_cpu_32(words[i]);
-	return nic_queue(nic, ipv6, words);
+	return nic_queue(nic, ipv6, protocol == IPPROTO_TCP, words);
 }
 
 static void deliver(struct cable_queue *queue, const struct cable_frame *frame)

@@ -127,8 +127,8 @@ int nic_hash_query(const struct nic *nic, struct rte_eth_rss_conf *hash);
 int nic_table_update(struct nic *nic, const struct rte_eth_rss_reta_entry64 *table, uint16_t size);
 int nic_table_query(const struct nic *nic, struct rte_eth_rss_reta_entry64 *table, uint16_t size);
 
-// Returns the queue of a datagram. `words` has its addresses and ports, as for rte_softrss.
-uint16_t nic_queue(const struct nic *nic, bool ipv6, uint32_t *words);
+// Returns the queue of UDP or TCP. `words` has the addresses and ports, as for rte_softrss.
+uint16_t nic_queue(const struct nic *nic, bool ipv6, bool tcp, uint32_t *words);
 
 // nic_frames.c. The calls mirror those of rte_ethdev.h.
 int nic_mac_add(struct nic *nic, const struct rte_ether_addr *mac);

@@ -157,15 +157,17 @@ int nic_table_query(const struct nic *nic, struct rte_eth_rss_reta_entry64 *tabl
 	return 0;
 }
 
-uint16_t nic_queue(const struct nic *nic, bool ipv6, uint32_t *words)
+uint16_t nic_queue(const struct nic *nic, bool ipv6, bool tcp, uint32_t *words)
 {
 	const uint32_t count = ipv6 ? 9 : 3;
-	const uint64_t type = ipv6 ? RTE_ETH_RSS_NONFRAG_IPV6_UDP : RTE_ETH_RSS_NONFRAG_IPV4_UDP;
+	static const uint64_t types[2][2] = {
+		{RTE_ETH_RSS_NONFRAG_IPV4_UDP, RTE_ETH_RSS_NONFRAG_IPV4_TCP},
+		{RTE_ETH_RSS_NONFRAG_IPV6_UDP, RTE_ETH_RSS_NONFRAG_IPV6_TCP}};
 	const uint32_t index = rte_softrss(words, count, nic->active.key) % nic->entries;
 	if (nic->profile->deaf)
 		return (uint16_t)(index % nic->queues);
 	const struct nic_rule *rule = nic_rule_match(nic, ipv6, (uint16_t)words[count - 1]);
-	if (rule)
+	if (rule && !tcp)
 		return rule->queue;
-	return nic->active.types & type ? nic->table[index] : 0;
+	return nic->active.types & types[ipv6][tcp] ? nic->table[index] : 0;
 }

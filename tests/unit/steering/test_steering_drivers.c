@@ -29,6 +29,7 @@ enum { IPV4 = 1, IPV6 = 2 };
 
 static const unsigned worker_counts[] = {2, 4, 8, 11, 16, 32};
 
+static struct config settings;
 static struct node_addresses addresses;
 static struct steering_homes homes[2];
 static struct port_steering ways;
@@ -48,7 +49,8 @@ static void start(const char *driver, enum nic_fault fault, unsigned workers, un
 	for (uint16_t q = 0; q < workers; q++)
 		owners[q] = q;
 	ways = (struct port_steering){0};
-	relay = (struct steering_relay){.addresses = &addresses,
+	relay = (struct steering_relay){.config = &settings,
+		.addresses = &addresses,
 		.relay_ports = relay_ports,
 		.homes = homes,
 		.workers = workers,
@@ -84,7 +86,7 @@ static int worker_of(bool ipv6, uint16_t from, uint16_t to)
 		words[w] = (uint32_t)random() << 1 ^ (uint32_t)random();
 	words[ipv6 ? 8 : 2] = (from ? from : (uint32_t)random()) << 16 | to;
 	assert_false(nic_drops_all);
-	return nic_queue(&nic, ipv6, words);
+	return nic_queue(&nic, ipv6, false, words);
 }
 
 // No worker gets over 1.3 times its share of the clients.
@@ -195,10 +197,36 @@ static void a_failed_plan_is_undone(void **state)
 		for (unsigned workers = 3; workers <= 4; workers++) {
 			start(rows[i].driver, rows[i].fault, workers, IPV4);
 			assert_steered(false, rows[i].way);
-			// The plan's key would give all clients with one source port to one worker.
 			assert_clients_spread(false, 5004);
-			assert_int_equal(nic.active.types, RTE_ETH_RSS_IP | RTE_ETH_RSS_UDP);
+			assert_memory_not_equal(nic.active.key, ways.plan.key, RSS_KEY_MIN);
+			assert_int_equal(nic.active.types,
+				RTE_ETH_RSS_IP | RTE_ETH_RSS_UDP | RTE_ETH_RSS_TCP);
 		}
+}
+
+// With the front's ports, the plan keeps its method and its columns for each number of workers.
+static void tcp_gets_rows_only_if_udp_loses_no_column(void **state)
+{
+	(void)state;
+	static const char *const drivers[] = {"iavf", "i40e"};
+	unsigned with_rows[2] = {0};
+	for (unsigned d = 0; d < 2; d++)
+		for (unsigned workers = 2; workers <= 16; workers++) {
+			start(drivers[d], NIC_SOUND, workers, IPV4);
+			const unsigned columns = ways.plan.spread_bits, way = ways.way[0];
+			settings.front.enabled = true;
+			settings.front.ports[0] = 443;
+			settings.front.ports[1] = 5349;
+			start(drivers[d], NIC_SOUND, workers, IPV4);
+			settings.front.enabled = false;
+			assert_int_equal(ways.plan.spread_bits, columns);
+			assert_int_equal(ways.way[0], way);
+			if (ways.planned && rss_plan_home(&ways.plan, 443) == RSS_NOBODY &&
+				rss_plan_home(&ways.plan, 5349) == RSS_NOBODY)
+				with_rows[d] |= 1u << workers;
+		}
+	assert_int_equal(with_rows[0], 0x3C);    // 2 to 5 workers
+	assert_int_equal(with_rows[1], 0x13FBC); // 2 to 16, except 6, 14 and 15
 }
 
 static int setup(void **state)
@@ -230,6 +258,7 @@ int main(void)
 		cmocka_unit_test(ena_with_a_fixed_key_is_not_steered),
 		cmocka_unit_test(ipv6_clients_spread_under_the_key_for_ipv4),
 		cmocka_unit_test(a_failed_plan_is_undone),
+		cmocka_unit_test(tcp_gets_rows_only_if_udp_loses_no_column),
 	};
 	return cmocka_run_group_tests(tests, setup, teardown);
 }

@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The destination ports whose TCP connections a NIC spreads over its queues. The set is written
+// while the NIC is configured. Workers read it afterwards.
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct spread_ports {
+	uint64_t bits[(UINT16_MAX + 1) / 64];
+};
+
+static inline void spread_ports_add(struct spread_ports *set, uint16_t port)
+{
+	set->bits[port / 64] |= UINT64_C(1) << port % 64;
+}
+
+static inline bool spread_ports_has(const struct spread_ports *set, uint16_t port)
+{
+	return set->bits[port / 64] >> port % 64 & 1;
+}
