@@ -17,7 +17,6 @@
 
 #include <linux/if_tun.h>
 #include <net/if.h>
-#include <sys/epoll.h>
 #include <sys/ioctl.h>
 
 #include <errno.h>
@@ -51,6 +50,19 @@ static bool keeps_mac(const struct port *port, const struct interface_facts *tap
 		       rte_eth_dev_mac_addr_add(port->id, &mac, 0) == 0);
 }
 
+static void warn_without_batches(const struct dataplane *dataplane, const struct port *port)
+{
+	int error = 0;
+	for (unsigned w = 0; error == 0 && w < dataplane->worker_count; w++)
+		error = dataplane->workers[w]->machine->taps->ring_error;
+	if (error)
+		dataplane_say(LOG_WARNING,
+			"port %s: each frame of %s takes a system call, because io_setup failed: "
+			"%s. "
+			"Raise the sysctl fs.aio-max-nr, or allow io_setup(2) and io_submit(2)",
+			port->name, port->kernel_interface, strerror(error));
+}
+
 int exception_open(const struct dataplane *dataplane, struct port *port)
 {
 	struct interface_facts facts;
@@ -61,6 +73,7 @@ int exception_open(const struct dataplane *dataplane, struct port *port)
 		result = add_queue(dataplane->workers[w]->machine, port);
 	if (result)
 		return result;
+	warn_without_batches(dataplane, port);
 	port->tap_index = RTE_MAX(interface_index(port->kernel_interface), 0);
 	lasting_add(dataplane->workers[0]->machine->taps->queues[port->index]);
 	if (!exists || (!port->away && !keeps_mac(port, &facts)))
@@ -73,13 +86,8 @@ int exception_open(const struct dataplane *dataplane, struct port *port)
 void exception_close(const struct dataplane *dataplane, struct port *port, int *queues)
 {
 	lasting_remove(dataplane->workers[0]->machine->taps->queues[port->index]);
-	for (unsigned w = 0; w < dataplane->worker_count; w++) {
-		struct worker_taps *taps = dataplane->workers[w]->machine->taps;
-		// The keeper's duplicate would keep the queue in the set.
-		epoll_ctl(taps->epoll, EPOLL_CTL_DEL, taps->queues[port->index], NULL);
-		queues[w] = taps->queues[port->index];
-		taps->queues[port->index] = -1;
-	}
+	for (unsigned w = 0; w < dataplane->worker_count; w++)
+		queues[w] = taps_remove(dataplane->workers[w]->machine, port->index);
 	port->tap_index = 0;
 }
 

@@ -19,8 +19,8 @@
 #include <unistd.h>
 
 enum {
-	BATCH = 32,
-	PAUSE_US = 50,         // after a look that found nothing
+	BATCH = 64,            // frames that an exchange writes, and that it reads from one queue
+	PAUSE_US = 50,         // after an exchange that has emptied the queues
 	QUIET_PAUSE_US = 1000, // after a second without a frame
 	BACKLOG_SHARE = 4,
 };
@@ -32,6 +32,8 @@ static struct worker_taps *create(void)
 		return NULL;
 	for (unsigned p = 0; p < PORTS_MAX; p++)
 		taps->queues[p] = -1;
+	taps->ring = tap_queue_open_ring();
+	taps->ring_error = taps->ring ? 0 : errno;
 	taps->epoll = epoll_create1(EPOLL_CLOEXEC);
 	if (taps->epoll >= 0)
 		return taps;
@@ -49,8 +51,29 @@ int taps_add(struct worker_machine *machine, uint16_t port, int fd)
 		close(fd);
 		return result;
 	}
-	machine->taps->queues[port] = fd;
+	struct worker_taps *taps = machine->taps;
+	unsigned others = 0;
+	for (unsigned p = 0; p < PORTS_MAX; p++)
+		others += taps->reads[p] > 0;
+	taps->queues[port] = fd;
+	taps->reads[port] = 1;
+	taps->reads_max = (uint8_t)RTE_MIN((TAP_TRANSFERS_MAX - BATCH) / (others + 1), BATCH + 0u);
 	return 0;
+}
+
+static void stop_reading(struct worker_taps *taps, uint16_t port)
+{
+	epoll_ctl(taps->epoll, EPOLL_CTL_DEL, taps->queues[port], NULL);
+	taps->reads[port] = 0;
+}
+
+int taps_remove(struct worker_machine *machine, uint16_t port)
+{
+	struct worker_taps *taps = machine->taps;
+	stop_reading(taps, port); // the keeper's duplicate would keep the queue in the epoll set
+	const int fd = taps->queues[port];
+	taps->queues[port] = -1;
+	return fd;
 }
 
 void taps_free(struct worker_machine *machine)
@@ -66,17 +89,43 @@ void taps_free(struct worker_machine *machine)
 	machine->taps = NULL;
 }
 
-static unsigned write_waiting(struct worker *worker, const struct worker_taps *taps)
+// ---- an exchange ----
+
+struct exchange {
+	unsigned writes,
+		count; // the writes come first, so the same call reads the kernel's answers
+	uint8_t reads[PORTS_MAX];
+	struct tap_transfer transfers[TAP_TRANSFERS_MAX];
+};
+
+static void prepare(struct worker *worker, struct exchange *exchange)
 {
+	const struct worker_taps *taps = worker->machine->taps;
 	struct rte_mbuf *mbufs[BATCH];
-	const unsigned count =
+	unsigned count =
 		rte_ring_sc_dequeue_burst(worker->machine->kernel, (void **)mbufs, BATCH, NULL);
 	for (unsigned i = 0; i < count; i++) {
 		const struct packet_private *private = rte_mbuf_to_priv(mbufs[i]);
-		if (!tap_queue_send(taps->queues[private->port], mbufs[i]))
-			worker->stats.drop[DROP_no_kernel_path]++;
+		exchange->transfers[i] = (struct tap_transfer){.mbuf = mbufs[i],
+			.queue = mbufs[i]->nb_segs == 1 ? taps->queues[private->port] : -1};
 	}
-	return count;
+	exchange->writes = count;
+	for (unsigned p = 0; p < worker->machine->port_count; p++) {
+		uint8_t reads = (uint8_t)RTE_MIN(taps->reads[p], taps->reads_max);
+		while (reads > 0 && rte_pktmbuf_alloc_bulk(worker->pool, mbufs, reads) != 0)
+			reads /= 2;
+		exchange->reads[p] = reads;
+		for (unsigned i = 0; i < reads; i++)
+			exchange->transfers[count++] = (struct tap_transfer){
+				.mbuf = mbufs[i], .queue = taps->queues[p], .reads = true};
+	}
+	exchange->count = count;
+}
+
+static void discard(struct rte_mbuf *mbuf)
+{
+	buffer_wipe(mbuf);
+	rte_pktmbuf_free(mbuf);
 }
 
 // Tells if the kernel resets a connection that another machine of the site has. A machine with a
@@ -94,39 +143,66 @@ static bool resets_at_entrance(const struct node_addresses *addresses, const str
 	       own >= addresses->listen_count - addresses->entrance_count;
 }
 
-static unsigned read_queue(struct worker *worker, int fd, uint16_t port)
+// Transmits what `count` reads of a port's queue have brought. Returns how many frames that were.
+static unsigned transmit(
+	struct worker *worker, uint16_t port, const struct tap_transfer *reads, unsigned count)
 {
-	unsigned count = 0;
-	for (; count < BATCH; count++) {
-		struct rte_mbuf *mbuf = tap_queue_receive(fd, worker->pool);
-		if (!mbuf)
-			break;
+	unsigned frames = 0;
+	for (unsigned i = 0; i < count; i++) {
+		struct rte_mbuf *mbuf = reads[i].mbuf;
+		if (reads[i].result <= 0) {
+			rte_pktmbuf_free(mbuf);
+			continue;
+		}
+		frames++;
+		rte_pktmbuf_append(mbuf, (uint16_t)reads[i].result);
 		if (resets_at_entrance(worker->addresses, mbuf)) {
 			worker->stats.event[EVENT_resets_withheld]++;
-			buffer_wipe(mbuf);
-			rte_pktmbuf_free(mbuf);
+			discard(mbuf);
 		} else {
 			worker_transmit(worker, &mbuf, 1, port);
 		}
 	}
-	return count;
+	return frames;
 }
 
-static unsigned read_ready(struct worker *worker, const struct worker_taps *taps)
+// A read that finds nothing costs time, and a frame that finds no read costs another exchange. So
+// the number of reads rises at once, and falls slowly.
+static uint8_t next_reads(unsigned asked, unsigned got)
 {
-	struct epoll_event events[PORTS_MAX];
-	const int ready = epoll_wait(taps->epoll, events, PORTS_MAX, 0);
-	unsigned count = 0;
-	for (int i = 0; i < ready; i++) {
-		const uint16_t port = (uint16_t)events[i].data.u32;
-		// A deleted interface would wake the worker for ever.
-		if (events[i].events & EPOLLERR)
-			epoll_ctl(taps->epoll, EPOLL_CTL_DEL, taps->queues[port], NULL);
-		else
-			count += read_queue(worker, taps->queues[port], port);
-	}
-	return count;
+	const unsigned wanted = got == asked ? 4 * got : got + got / 4 + 1;
+	return (uint8_t)RTE_MIN(RTE_MAX(wanted, asked * 3 / 4), BATCH + 0u);
 }
+
+// Returns how many frames it has moved. Sets `more` if the kernel may have further ones.
+static unsigned exchange_frames(struct worker *worker, bool *more)
+{
+	struct worker_taps *taps = worker->machine->taps;
+	struct exchange exchange;
+	prepare(worker, &exchange);
+	tap_queue_transfer(taps->ring, exchange.transfers, exchange.count);
+	const struct tap_transfer *next = exchange.transfers;
+	unsigned frames = exchange.writes;
+	for (; next < exchange.transfers + exchange.writes; next++) {
+		worker->stats.drop[DROP_no_kernel_path] += next->result < 0;
+		discard(next->mbuf);
+	}
+	for (uint16_t p = 0; next < exchange.transfers + exchange.count; p++) {
+		const unsigned asked = exchange.reads[p];
+		if (asked == 0)
+			continue;
+		const unsigned got = transmit(worker, p, next, asked);
+		taps->reads[p] = next_reads(asked, got);
+		if (next->result == -EBADFD) // a deleted interface would wake the worker for ever
+			stop_reading(taps, p);
+		*more |= got == asked;
+		frames += got;
+		next += asked;
+	}
+	return frames;
+}
+
+// ---- its time ----
 
 static bool has_backlog(const struct worker_machine *machine)
 {
@@ -136,22 +212,32 @@ static bool has_backlog(const struct worker_machine *machine)
 	return false;
 }
 
+// Tells if the frames of both directions may wait for more.
+static bool may_wait(const struct worker_machine *machine, unsigned waiting, uint64_t now)
+{
+	const struct worker_taps *taps = machine->taps;
+	return waiting < BATCH && taps->read_due != 0 && machine->rest.may_rest &&
+	       now - taps->last_exchange < gather_spare_time(&machine->rest.gather);
+}
+
 unsigned taps_turn(struct worker *worker, uint64_t now)
 {
 	const struct worker_machine *machine = worker->machine;
 	struct worker_taps *taps = machine->taps;
-	if ((now < taps->read_due && rte_ring_empty(machine->kernel)) ||
+	const unsigned waiting = rte_ring_count(machine->kernel);
+	if ((now < taps->read_due && waiting == 0) ||
 		(now < taps->share_due && has_backlog(machine)))
 		return 0;
+	if (may_wait(machine, waiting, now))
+		return waiting > 0;
 	const uint64_t begin = tsc_now(), hz = tsc_hz();
-	unsigned count = write_waiting(worker, taps);
-	count += read_ready(worker, taps);
+	bool more = false;
+	const unsigned count = exchange_frames(worker, &more);
 	taps->share_due = begin + (tsc_now() - begin) * BACKLOG_SHARE;
+	taps->last_exchange = now;
 	if (count)
-		taps->read_due = taps->last_frame = now;
-	else
-		taps->read_due =
-			now +
-			hz / 1000000 * (now - taps->last_frame < hz ? PAUSE_US : QUIET_PAUSE_US);
+		taps->last_frame = now;
+	const unsigned pause_us = now - taps->last_frame < hz ? PAUSE_US : QUIET_PAUSE_US;
+	taps->read_due = more || waiting > BATCH ? 0 : now + hz / 1000000 * pause_us;
 	return count;
 }

@@ -26,6 +26,14 @@ uint64_t gather_sleep_time(struct gather *gather, uint64_t now, uint64_t packets
 	return length < fills ? length : fills;
 }
 
+uint64_t gather_spare_time(const struct gather *gather)
+{
+	if (gather->gap > gather->budget)
+		return 0;
+	const uint64_t nap = gather->gap * GATHER_MOST + gather->late;
+	return nap < gather->budget ? gather->budget - nap : 0;
+}
+
 void gather_record_nap(struct gather *gather, uint64_t asked, uint64_t lasted)
 {
 	uint64_t late = lasted > asked ? lasted - asked : 0;

@@ -49,6 +49,10 @@ void gather_allow(struct gather *gather, uint64_t ticks_per_us, uint64_t budget_
 // the worker has handled since it started.
 uint64_t gather_sleep_time(struct gather *gather, uint64_t now, uint64_t packets);
 
+// Returns the ticks of the budget that the naps leave unused, because the packet rate shortens
+// them. A packet may wait that long for something else.
+uint64_t gather_spare_time(const struct gather *gather);
+
 // Records a sleep's requested duration (`asked`) and its real duration (`lasted`), to learn the
 // timer's overshoot.
 void gather_record_nap(struct gather *gather, uint64_t asked, uint64_t lasted);
