@@ -140,7 +140,7 @@ direct: build test-dependencies ## a file that goes directly beside a call, with
 .PHONY: bench
 bench: build test-dependencies ## run the benchmarks of perf/; B=name runs one
 	@$(MAKE) --no-print-directory $(jobs) perf-programs $(OUT)/tests/wire $(OUT)/tests/sim-mesh $(OUT)/tests/observer_peer $(OUT)/tests/sound-device \
-		$(OUT)/tests/busy_peer $(OUT)/tests/seal_peer $(OUT)/tests/application $(npm_tarball) build/wasm/seal.wasm
+		$(OUT)/tests/busy_peer $(OUT)/tests/seal_peer $(OUT)/tests/application $(OUT)/tests/nic.so $(npm_tarball) build/wasm/seal.wasm
 	@perf/run $(B)
 
 .PHONY: matrix
