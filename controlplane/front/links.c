@@ -3,6 +3,7 @@
 // allocations are kept, the connections wait for the next one (gap.c). Otherwise they end.
 #include "controlplane/front/private.h"
 
+#include "controlplane/front/numa.h"
 #include "dataplane/api/keeper.h"
 #include "lib/host/descriptors.h"
 
@@ -54,6 +55,7 @@ int links_adopt(struct front *front, const struct links *links)
 	if (links_open(front))
 		links_drop(front);
 	front->links = *links;
+	numa_bind(front);
 	int result = front_watch(front, links->wake, TAG_WAKE, EPOLLIN, true);
 	if (result < 0)
 		links_drop(front);
@@ -271,8 +273,12 @@ void links_ready(struct front *front)
 
 uint16_t links_choose(struct front *front)
 {
-	return (uint16_t)(front->links.next++ %
-			  (front->gap.lasts ? FRONT_WORKERS_MAX : front->links.workers));
+	struct links *links = &front->links;
+	if (front->gap.lasts)
+		return (uint16_t)(links->next++ % FRONT_WORKERS_MAX);
+	while (links->far_workers >> links->next % links->workers & 1)
+		links->next++;
+	return (uint16_t)(links->next++ % links->workers);
 }
 
 bool links_have_room(const struct front *front, const struct client *client)

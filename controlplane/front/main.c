@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // relay-front: TURN and the native protocol over TCP and TLS. It runs under a user of its own,
-// reads no file, and has its settings from relay-controlplane. README.md draws the way of a
-// datagram.
+// reads no file outside /sys, and has its settings from relay-controlplane. README.md draws the way
+// of a datagram.
 #include "controlplane/front/private.h"
 
 #include "controlplane/front/metrics.h"
+#include "controlplane/front/numa.h"
 #include "lib/host/program_version.h"
 #include "lib/log/log.h"
 #include "lib/sandbox/sandbox.h"
@@ -118,6 +119,7 @@ static int begin(void)
 {
 	front.now_ms = front_clock();
 	give_way();
+	numa_begin();
 	for (unsigned i = 0; i < sizeof(front.listeners) / sizeof(*front.listeners); i++)
 		front.listeners[i].fd = -1;
 	front.epoll = epoll_create1(EPOLL_CLOEXEC);

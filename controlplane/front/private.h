@@ -106,9 +106,10 @@ struct front_limits {
 struct links {
 	int wake; // pipe: readable when a worker has rung; -1: none
 	uint32_t workers, next;
-	uint32_t latency_us; // of the last message of a worker
-	uint8_t ways;        // before the first of ours (struct front_welcome)
-	bool full;           // a client had to wait in this turn, since its worker is behind
+	uint64_t far_workers; // a bit for each that gets no new connections (numa.h)
+	uint32_t latency_us;  // of the last message of a worker
+	uint8_t ways;         // before the first of ours (struct front_welcome)
+	bool full;            // a client had to wait in this turn, since its worker is behind
 	struct front_link {
 		struct front_rings rings;
 		int wake;

@@ -52,20 +52,10 @@ const struct machine_address *machine_find_address(
 
 // ---- drivers ----
 
-static void read_text(const char *path, char *text, int size)
-{
-	FILE *file = fopen(path, "re");
-	if (!file || !fgets(text, size, file))
-		text[0] = 0;
-	if (file)
-		fclose(file);
-	text[strcspn(text, "\n")] = 0;
-}
-
 static long read_number(const char *path, long otherwise)
 {
 	char text[32], *end;
-	read_text(path, text, sizeof(text));
+	topology_read_line(path, text, sizeof(text));
 	long number = strtol(text, &end, 10);
 	return end == text ? otherwise : number;
 }
@@ -124,7 +114,7 @@ static const char *why_not_whole(const struct machine_interface *interface)
 	if (shares_group(interface->bus))
 		return "another device is in its IOMMU group";
 	snprintf(path, sizeof(path), "/sys/class/net/%s/device/features", interface->facts.name);
-	read_text(path, features, sizeof(features));
+	topology_read_line(path, features, sizeof(features));
 	if (features[0] && (strlen(features) <= IOMMU_FEATURE || features[IOMMU_FEATURE] != '1'))
 		return "the NIC bypasses the IOMMU; set iommu_platform=on in the hypervisor";
 	if (strcmp(interface->facts.driver, "ice") == 0 && !has_ice_package())
@@ -182,8 +172,9 @@ static void read_host(struct machine *out)
 	if (sched_getaffinity(0, sizeof(cpus), &cpus) != 0)
 		CPU_ZERO(&cpus);
 	out->cpus = (unsigned)CPU_COUNT(&cpus);
-	topology_read(&out->topology, &cpus, read_text);
-	read_text("/sys/devices/system/cpu/online", out->online_cpus, sizeof(out->online_cpus));
+	topology_read(&out->topology, &cpus, topology_read_line);
+	topology_read_line(
+		"/sys/devices/system/cpu/online", out->online_cpus, sizeof(out->online_cpus));
 	out->memory_mib = read_available_mib();
 	out->hugepages = (unsigned)read_number(
 		"/sys/kernel/mm/hugepages/hugepages-2048kB/free_hugepages", 0);
@@ -200,7 +191,7 @@ static enum machine_rights read_rights(void)
 	struct rlimit locked = {0};
 	char users[64];
 	// Only the first user namespace maps all users. In others, capabilities do not permit BPF.
-	read_text("/proc/self/uid_map", users, sizeof(users));
+	topology_read_line("/proc/self/uid_map", users, sizeof(users));
 	if ((users[0] && !strstr(users, "4294967295")) || !sandbox_has_capability(CAP_NET_RAW))
 		return MACHINE_MAY_SOCKET;
 	getrlimit(RLIMIT_MEMLOCK, &locked);
@@ -231,9 +222,9 @@ int machine_read(struct machine *out, bool with_sockets)
 		read_driver(&out->interfaces[i]);
 	if (with_sockets)
 		sockets_read(false, &out->sockets, &out->socket_count);
-	read_text("/proc/sys/net/ipv4/ip_local_port_range", out->local_ports,
+	topology_read_line("/proc/sys/net/ipv4/ip_local_port_range", out->local_ports,
 		sizeof(out->local_ports));
-	read_text("/proc/sys/net/ipv4/ip_local_reserved_ports", out->reserved_ports,
+	topology_read_line("/proc/sys/net/ipv4/ip_local_reserved_ports", out->reserved_ports,
 		sizeof(out->reserved_ports));
 	out->masquerades = conntrack_is_forwarding() && conntrack_in_use();
 	return 0;

@@ -18,6 +18,16 @@ enum {
 	REMOTE_DISTANCE = 20,
 };
 
+void topology_read_line(const char *path, char *text, int size)
+{
+	FILE *file = fopen(path, "re");
+	if (!file || !fgets(text, size, file))
+		text[0] = 0;
+	if (file)
+		fclose(file);
+	text[strcspn(text, "\n")] = 0;
+}
+
 static void read_list(topology_reader *read, const char *path, struct port_set *out)
 {
 	char text[LIST_SIZE];

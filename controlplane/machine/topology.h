@@ -33,6 +33,7 @@ struct topology {
 
 // Copies the first line of a file into `text`. If the file cannot be read, `text` is empty.
 typedef void topology_reader(const char *path, char *text, int size);
+topology_reader topology_read_line; // reads the real file
 
 // Reads /sys/devices/system through `read`. `allowed` is the affinity mask. If files are missing,
 // each CPU counts as a core of its own, on node 0.

@@ -112,6 +112,9 @@ struct front_ends {
 	// allocations will survive. The dataplane sets the flag, and only in the ring from the
 	// front to worker 0. Version 0.3 of the relay never sets it.
 	_Atomic uint32_t keeps;
+	// 1 + the worker's CPU. The dataplane sets it in each ring to a worker, before the welcome.
+	// Version 0.4 of the relay leaves it 0.
+	_Atomic uint32_t worker_cpu;
 };
 static_assert(2 * sizeof(struct front_ends) <= FRONT_ENDS, "before the rings");
 static_assert(FRONT_ENDS % ARCHITECTURE_PAGE_MAX == 0 && FRONT_RING % ARCHITECTURE_PAGE_MAX == 0,

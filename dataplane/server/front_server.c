@@ -145,8 +145,10 @@ static int thread_make(struct dataplane *dataplane, struct front_place *place, u
 	}
 	for (unsigned w = 0; result == 0 && w < workers; w++) {
 		struct worker_front *front = &place->fronts[w];
+		struct front_ring *ring = &front->lanes[thread].rings.ring[FRONT_TO_WORKER];
+		ring->ends->worker_cpu = 1u + dataplane->workers[w]->core;
 		// The worker may be asleep already, and has not said so here.
-		front_announce_sleep(&front->lanes[thread].rings.ring[FRONT_TO_WORKER]);
+		front_announce_sleep(ring);
 		atomic_store_explicit(&front->threads, thread + 1, memory_order_release);
 	}
 	if (result == 0 && thread == 0)

@@ -7,6 +7,7 @@ different NUMA nodes.
 """
 import collections
 import json
+import os
 import pathlib
 import random
 import re
@@ -14,6 +15,7 @@ import signal
 
 import guest
 import lab
+from front_lab import Stream
 from guest import CLIENT, CONFIG, DAEMONS, PEER, RELAY, WORDS, shell
 from turn_client import Client
 
@@ -21,10 +23,10 @@ CALLS, QUEUE_BUFFERS = 60, 6400
 ROW = re.compile(r"^ *\d+: +(.*)\n", re.M)
 
 
-def start(workers):
+def start(workers, more=""):
     CONFIG.touch(0o600)
     CONFIG.write_text(f"""[dataplane]\nport = af_xdp:eth0\nworkers = {workers}\nmemory = 512\nhugepages = no\nmappings = 4096
-                          channel-cache = no\n[address]\nlisten = {RELAY}\n[turn]\nauth = open\nquota = 0\n""")
+                          channel-cache = no\n[address]\nlisten = {RELAY}\n[turn]\nauth = open\nquota = 0\n{more}""")
     guest.start("dataplane")
     if "controlplane" not in DAEMONS:
         guest.start("controlplane")
@@ -144,5 +146,20 @@ if "no-table" not in WORDS:
         lab.wait_for(lambda: table() == before, 60, "the table to return")
         expect_served(2)
         stop()
+
+
+@lab.check("the front's thread runs on a worker's NUMA node, and gives that worker its connections")
+def _():
+    start(2, "[front]\nenabled = yes\n")  # on CPU 1 of node 0, and CPU 2 of node 1
+    guest.start("front")
+    lab.wait_for(lambda: ":3478" in shell("ss -Hltn"), 120, "the front to listen")
+    lab.expect("the front's CPUs", os.sched_getaffinity(DAEMONS["front"].pid), {0})
+    clients = [Client(Stream(RELAY, 3478, where="world", address=CLIENT), (RELAY, 3478)) for _ in range(6)]
+    for client in clients:
+        lab.expect("Allocate", client.allocate().code, 0)
+    lab.expect("allocations", counts("allocations"), [6, 0])
+    DAEMONS["front"].terminate()
+    stop()
+
 
 lab.run_checks()
