@@ -2,6 +2,7 @@
 // Chooses the workers, the front's threads and the memory for the chosen ports; see choice.h.
 #include "controlplane/machine/choice.h"
 
+#include "controlplane/machine/costs.h"
 #include "lib/net/interface_queues.h"
 
 #include <errno.h>
@@ -29,6 +30,12 @@ static unsigned most_threads(const struct machine *machine, const struct proposa
 		MAX(machine->memory_mib / THREAD_MEMORY_MIB, 1), CONFIG_FRONT_THREADS_MAX);
 }
 
+// If only pci ports stay, the chosen interfaces do not become ports.
+static unsigned count_new_ports(const struct proposal_wish *wish, const struct choice *choice)
+{
+	return !wish->kept_nic_count || wish->interface_count ? choice->port_count : 0;
+}
+
 // Returns the fewest workers that carry as much as `workers` do on a whole NIC. Above 8 workers,
 // the RSS plan deals 32 shares of the clients, and the worker with the most shares sets the limit.
 // Above WORKERS_PLANNED, rules steer the peers' packets. They are even for a power of two.
@@ -40,12 +47,35 @@ static unsigned evenly_loaded(unsigned workers)
 	return (shares + most - 1) / most;
 }
 
+// Returns a worker's nanoseconds for 100 packets on a pci port.
+static unsigned whole_cost(bool has_tap)
+{
+	return 100 * COST_WHOLE_NIC_NS + (has_tap ? COST_TLS_CLIENTS * COST_TAP_NS : 0);
+}
+
+// Returns a worker's nanoseconds for 100 packets, on the costliest port.
+static unsigned worker_cost(const struct proposal_wish *wish, const struct choice *choice)
+{
+	unsigned most = wish->kept_nic_count ? whole_cost(true) : 0;
+	for (unsigned i = 0; i < count_new_ports(wish, choice); i++) {
+		const struct chosen_port *port = &choice->ports[i];
+		const unsigned cost = choice->sockets ? 100 * COST_SOCKET_NS
+				      : port->whole   ? whole_cost(!port->interface->bifurcated)
+				      : port->use == INTERFACE_AF_XDP ? 100 * COST_AF_XDP_NS
+								      : 100 * COST_AF_PACKET_NS;
+		most = MAX(most, cost);
+	}
+	return most ? most : 100 * COST_SOCKET_NS;
+}
+
 // Returns how many workers the queues, the memory and the front leave room for.
-static unsigned count_workers(const struct machine *machine, const struct choice *choice)
+static unsigned count_workers(const struct machine *machine, const struct proposal_wish *wish,
+	const struct choice *choice)
 {
 	unsigned queues = 1, cpus = machine->cpus > 1 ? machine->cpus - 1 : 1;
-	// If a fifth of the clients use TLS, the front needs about as much time as the workers.
-	cpus -= MIN(cpus / 2, choice->threads_max);
+	const unsigned front_cost = COST_TLS_CLIENTS * COST_FRONT_NS;
+	const unsigned for_front = cpus * front_cost / (front_cost + worker_cost(wish, choice));
+	cpus -= MIN(for_front, choice->threads_max);
 	for (unsigned i = 0; i < choice->port_count; i++) {
 		const struct chosen_port *port = &choice->ports[i];
 		// Packet sockets and UDP sockets are spread over as many workers as there are.
@@ -65,12 +95,13 @@ static unsigned count_workers(const struct machine *machine, const struct choice
 	return workers < most ? workers : most;
 }
 
-static void fit_workers(const struct machine *machine, struct choice *choice)
+static void fit_workers(
+	const struct machine *machine, const struct proposal_wish *wish, struct choice *choice)
 {
 	bool whole = false;
 	for (unsigned i = 0; i < choice->port_count; i++)
 		whole |= choice->ports[i].whole;
-	choice->workers = count_workers(machine, choice);
+	choice->workers = count_workers(machine, wish, choice);
 	// After rounding down, a second NUMA node may no longer be worth using.
 	for (unsigned before = 0; choice->workers != before;) {
 		before = choice->workers;
@@ -92,13 +123,11 @@ static void choose_workers(
 		return;
 	for (unsigned i = 0; i < wish->kept_nic_count; i++)
 		placement_add_nic(placement, wish->kept_nics[i]);
-	// If only pci ports stay, the chosen interfaces do not become ports.
-	for (unsigned i = 0;
-		i < choice->port_count && (!wish->kept_nic_count || wish->interface_count); i++)
+	for (unsigned i = 0; i < count_new_ports(wish, choice); i++)
 		placement_add_interface(
 			placement, machine, choice->ports[i].interface, choice->ports[i].whole);
 	if (!wish->workers)
-		fit_workers(machine, choice);
+		fit_workers(machine, wish, choice);
 	if (wish->kept && wish->kept->dataplane.core_count)
 		placement_keep(placement, wish->kept);
 	else

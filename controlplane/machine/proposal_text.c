@@ -16,8 +16,9 @@ enum {
 	HUGEPAGE_MIB = 2,
 };
 
-#define SPARE_NIC  " has no address, so the relay could take over the whole NIC, which is faster."
-#define NO_MEMBERS "Ports on the members of the bond would be faster, but "
+#define SPARE_NIC       " has no address, so the relay could take over the whole NIC, which is faster."
+#define INTERRUPTS_MARK "this keeps its interrupts there too"
+#define NO_MEMBERS      "Ports on the members of the bond would be faster, but "
 
 __attribute__((format(printf, 2, 3))) static void because(FILE *out, const char *format, ...)
 {
@@ -168,11 +169,31 @@ static void write_workers(const struct machine *machine, const struct choice *ch
 		because(out, "The relay cannot connect to other relays: %s.", CPU_LACKS_CLMUL);
 }
 
+// The kernel receives TCP on the CPU of the NIC's interrupt, unless a TAP carries it.
+static void write_interrupts(const struct choice *choice, FILE *out)
+{
+	const struct placement *placement = &choice->placement;
+	if (!placement->topology->numa || placement->far_workers > 0)
+		return;
+	for (unsigned i = 0; i < choice->port_count; i++) {
+		const struct machine_interface *nic = choice->ports[i].interface;
+		if (nic->numa_node == (int)placement->node &&
+			(!choice->ports[i].whole || nic->bifurcated))
+			because(out,
+				"The workers run on the NUMA node of %s. Without "
+				"irqbalance, " INTERRUPTS_MARK
+				": \"cd /sys/class/net/%s/device; for i in $(ls msi_irqs); do cat "
+				"local_cpulist >/proc/irq/$i/smp_affinity_list; done\".",
+				nic->facts.name, nic->facts.name);
+	}
+}
+
 static void write_threads(const struct choice *choice, FILE *out)
 {
 	if (!choice->threads)
 		return;
 	fputs("\n[front]\n", out);
+	write_interrupts(choice, out);
 	because(out, "Clients by TCP and TLS get the CPUs that the dataplane leaves.");
 	fprintf(out, "threads = %u\n", choice->threads);
 }
@@ -259,7 +280,7 @@ bool proposal_is_reason(const char *comment, size_t length)
 		"Only programs on this machine reach this address.",
 		" is private: only clients of this network", "# A public address of ",
 		"because their load would be uneven.", PROPOSAL_NO_HUGEPAGES,
-		"get the CPUs that the dataplane leaves.", PLACEMENT_TEXT_MARKS};
+		"get the CPUs that the dataplane leaves.", INTERRUPTS_MARK, PLACEMENT_TEXT_MARKS};
 	for (size_t i = 0; i < sizeof(marks) / sizeof(*marks); i++)
 		if (memmem(comment, length, marks[i], strlen(marks[i])))
 			return true;

@@ -311,6 +311,10 @@ static void the_front_gets_the_other_cores(void **state)
 	machine_be((struct server){TWO_SOCKETS});
 	assert_places(16, "17-31,48");
 	assert_int_equal(config->front.threads, 32);
+	assert_says(
+		"\"cd /sys/class/net/eth0/device; for i in $(ls msi_irqs); do cat local_cpulist >");
+	const char *advice = strstr(text, "# The workers run on the NUMA node of eth0.");
+	assert_true(advice && proposal_is_reason(advice, strcspn(advice, "\n")));
 	machine_be((struct server){.nodes = 1, .cores = 8, .threads = 2});
 	propose();
 	assert_int_equal(config->dataplane.workers, 8);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The configuration that a machine gets: always one that the programs take, and that the machine's
 // own checks have nothing against.
+#include "controlplane/machine/costs.h"
 #include "controlplane/machine/checks.h"
 #include "controlplane/machine/proposal.h"
 #include "dataplane/steering/rss_plan.h"
@@ -345,6 +346,42 @@ static void workers_and_front_divide_the_cpus(void **state)
 	config_free(kept);
 }
 
+static unsigned workers_beside_the_front(void)
+{
+	propose();
+	assert_int_equal(config->dataplane.workers + config->front.threads, machine.cpus - 1);
+	return config->dataplane.workers;
+}
+
+// Tells if the workers have their share of 23 CPUs, rounded up.
+static bool is_share(unsigned workers, double worker_ns)
+{
+	const double share =
+		23 * worker_ns / (worker_ns + COST_FRONT_NS * COST_TLS_CLIENTS / 100.0);
+	return workers >= share && workers < share + 1;
+}
+
+static void the_port_type_decides_the_share_of_the_workers(void **state)
+{
+	(void)state;
+	struct config *kept = config_usual();
+	struct machine_interface *card = machine_add("eth0", "");
+	kept->front.enabled = true;
+	wish.kept = kept;
+	strcpy(card->bus, "0000:01:00.0");
+	card->facts.combined_queues = 64;
+	machine_add_address("185.1.1.1", "eth0", "eth0");
+	machine.cpus = 24;
+	machine.memory_mib = 65536;
+	assert_true(is_share(workers_beside_the_front(), COST_AF_XDP_NS));
+	wish.cards = card->whole = true;
+	assert_true(is_share(workers_beside_the_front(),
+		COST_WHOLE_NIC_NS + COST_TAP_NS * COST_TLS_CLIENTS / 100.0));
+	card->bifurcated = true;
+	assert_true(is_share(workers_beside_the_front(), COST_WHOLE_NIC_NS));
+	config_free(kept);
+}
+
 static void whole_cards(void **state)
 {
 	(void)state;
@@ -403,8 +440,10 @@ static void the_rss_plan_loads_the_workers_of_a_whole_nic_evenly(void **state)
 		struct rss_plan plan;
 		rss_plan_make(&plan, NET_IPV4, 512, bits, workers, &port, 1);
 		unsigned entries = 0;
-		for (unsigned i = 0; i < row; i++)
-			entries += rss_plan_entry(&plan, rss_class(bits, port) * row + i) == 0;
+		for (unsigned i = 0; i < 512; i++)
+			entries += rss_plan_entry(&plan, i) == 0;
+		for (unsigned other = 0; other < 1u << bits; other++)
+			entries -= plan.home[other] == 0 ? row : 0;
 		assert_in_range(entries * workers * 10, row * 10, row * 11);
 		assert_true(workers * 3 >= machine.cpus * 2);
 	}
@@ -588,6 +627,7 @@ int main(void)
 		ON_A_MACHINE(a_card_to_spare),
 		ON_A_MACHINE(whole_cards),
 		ON_A_MACHINE(workers_and_front_divide_the_cpus),
+		ON_A_MACHINE(the_port_type_decides_the_share_of_the_workers),
 		ON_A_MACHINE(a_whole_ixgbe_keeps_interrupts_and_can_fall_back),
 		ON_A_MACHINE(a_large_server_gets_more_than_16_workers),
 		ON_A_MACHINE(the_rss_plan_loads_the_workers_of_a_whole_nic_evenly),
