@@ -38,8 +38,6 @@ def add_check(profile, families):
     def _():
         draw = random.Random(os.environ.get("SEED", "1"))
         with nic_lab.Relay(profile, WORKERS, families, settings=nic_tcp.FRONT) as relay:
-            for family, port in itertools.product(families, (nic_tcp.FRONT_PORT, OTHER_PORT)):
-                stays_in_order(relay, family, draw, port)
             for family in families:
                 share, handed = nic_tcp.spread(relay, family, CONNECTIONS, draw)
                 print(f"        IPv{family}, {relay.method(family)}: the busiest receives {share:.2f} of the mean")
@@ -48,6 +46,8 @@ def add_check(profile, families):
             if relay.method(families[0]) == "rss":  # the plan brings this port to one queue
                 handed = nic_tcp.spread(relay, families[0], 100, draw, OTHER_PORT)[1]
                 assert handed > 0.5, f"its worker hands over only {handed:.2f} of another port's frames"
+            for family, port in itertools.product(families, (nic_tcp.FRONT_PORT, OTHER_PORT)):
+                stays_in_order(relay, family, draw, port)
 
 
 for row in FULL if os.environ.get("LONG") else SMALL:
