@@ -5,7 +5,7 @@
 // threads run anywhere and use all workers, because a far CPU is better than a shared one.
 #pragma once
 
-#include "controlplane/machine/topology.h"
+#include "lib/host/topology.h"
 
 struct front;
 

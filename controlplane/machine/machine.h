@@ -3,7 +3,7 @@
 // privileges and runs no other program. checks.h and proposal.h judge the facts.
 #pragma once
 
-#include "controlplane/machine/topology.h"
+#include "lib/host/topology.h"
 #include "lib/net/address.h"
 #include "lib/net/interface_verdict.h"
 

@@ -98,7 +98,7 @@ client_lib_c := $(filter-out lib/config/% lib/sandbox/%,$(lib_c))
 dataplane_c := $(filter-out dataplane/main.c $(other_machines),$(wildcard dataplane/*.c dataplane/*/*.c)) $(filter-out %.bpf.c,$(wildcard ebpf/*.c))
 relayctl_c := $(filter-out controlplane/relayctl/relayctl.c,$(wildcard controlplane/relayctl/*.c controlplane/machine/*.c)) controlplane/admin/warnings.c $(wildcard controlplane/tokens/store*.c)
 guard_c := $(wildcard dataplane/api/guard_*.c)
-front_c := $(filter-out controlplane/front/main.c,$(wildcard controlplane/front/*.c)) controlplane/machine/topology.c
+front_c := $(filter-out controlplane/front/main.c,$(wildcard controlplane/front/*.c))
 services_c := $(filter-out controlplane/services/main.c,$(wildcard $(patsubst %,controlplane/services/%.c,* */* */*/*)))
 controlplane_c := $(filter-out controlplane/main.c controlplane/relayctl/% controlplane/front/% controlplane/services/%,$(wildcard controlplane/*.c controlplane/*/*.c))
 # Of voice/ the library has what needs no device; relaycall has all of it.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // See topology.h. The kernel lists CPUs and nodes in the same format as ports.
-#include "controlplane/machine/topology.h"
+#include "lib/host/topology.h"
 
 #include "lib/net/port_set.h"
 
