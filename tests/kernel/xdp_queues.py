@@ -153,7 +153,7 @@ def _():
     start(2, "[front]\nenabled = yes\n")  # on CPU 1 of node 0, and CPU 2 of node 1
     guest.start("front")
     lab.wait_for(lambda: ":3478" in shell("ss -Hltn"), 120, "the front to listen")
-    lab.expect("the front's CPUs", os.sched_getaffinity(DAEMONS["front"].pid), {0})
+    lab.expect("the front's CPUs", sorted(os.sched_getaffinity(DAEMONS["front"].pid)), [0])
     clients = [Client(Stream(RELAY, 3478, where="world", address=CLIENT), (RELAY, 3478)) for _ in range(6)]
     for client in clients:
         lab.expect("Allocate", client.allocate().code, 0)
