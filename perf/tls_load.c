@@ -2,17 +2,19 @@
 // Clients by TLS for a TURN server (perf/tls_trial.sh). Each comes from a /24 of its own. Prints
 // a JSON line for each trial, with the core time that the server's threads took.
 //
-//   calls N   connects N clients. Then each line of input, "CALLS SECONDS", is a trial: so many of
-//             them send a voice packet every 20 ms, which their peers return. The rest is silent
+//   calls N   connects N clients. Then each line of input, "CALLS SECONDS [mix]", is a trial: so
+//             many of them send (call_schedule.h), and their peers return it. The rest is silent
 //   idle N    N clients that have an allocation and say nothing: memory of each
 //   new N     32 at a time: connect, Allocate, ChannelBind, go
 #include "lib/net/address_text.h"
 #include "lib/wire/stream.h"
+#include "perf/generator/call_schedule.h"
 #include "perf/generator/fail.h"
 #include "perf/generator/histogram.h"
 #include "perf/generator/thread_times.h"
 #include "perf/generator/tls_connection.h"
 #include "perf/generator/turn_session.h"
+#include "perf/load/mix.h"
 
 #include <arpa/inet.h>
 #include <fcntl.h>
@@ -29,9 +31,7 @@
 
 enum {
 	CHANNEL = 0x4000,
-	VOICE = 172, // 20 ms of G.711 with its RTP header
 	PEER_PORT = 5000,
-	FRAME_NS = 20000000,
 	AT_ONCE = 32,
 	HOLDERS = 128, // processes or threads that connect clients
 	BATCH = 64,
@@ -126,17 +126,20 @@ static void open_all(struct load *load)
 
 // ---- calls ----
 
-static void send_one(struct load *load, struct call *call)
+static void send_one(struct load *load, struct call *call, uint16_t length)
 {
-	struct {
+	static struct {
 		uint16_t channel, length;
 		uint64_t when;
-		uint8_t rest[VOICE - 8];
-	} __attribute__((packed)) message = {htons(CHANNEL), htons(VOICE), load->now, {0}};
+		uint8_t rest[MIX_PAYLOAD_MAX];
+	} __attribute__((packed)) message;
+	message.channel = htons(CHANNEL);
+	message.length = htons(length);
+	message.when = load->now;
 	const gnutls_session_t tls = call->session.tls;
 	if (call->blocked && gnutls_record_send(tls, NULL, 0) < 0)
 		return;
-	const ssize_t result = gnutls_record_send(tls, &message, sizeof(message));
+	const ssize_t result = gnutls_record_send(tls, &message, 4 + (length + 3u) / 4 * 4);
 	call->blocked = result == GNUTLS_E_AGAIN;
 	if (result < 0 && !call->blocked)
 		fail("a connection has ended", gnutls_strerror((int)result));
@@ -193,7 +196,7 @@ static void receive(struct load *load, struct call *call)
 // Returns each packet from the address that it was sent to.
 static void echo(struct load *load)
 {
-	static uint8_t bytes[BATCH][VOICE + 4];
+	static uint8_t bytes[BATCH][MIX_PAYLOAD_MAX];
 	struct sockaddr_in from[BATCH];
 	_Alignas(struct cmsghdr) uint8_t to[BATCH][CMSG_SPACE(sizeof(struct in_pktinfo))];
 	struct iovec parts[BATCH];
@@ -216,21 +219,27 @@ static void echo(struct load *load)
 	}
 }
 
-// Sends the packets of so many calls, evenly spread, and waits for their return.
-static void run(struct load *load, int epoll, unsigned calls, uint64_t lasts_ns)
+// Sends the packets of a schedule, and waits for their return.
+static void run(
+	struct load *load, int epoll, const struct call_schedule *schedule, uint64_t lasts_ns)
 {
 	struct epoll_event events[BATCH];
-	const uint64_t begin = now_ns(), all = lasts_ns / FRAME_NS * calls;
+	const uint64_t begin = now_ns(), all = lasts_ns * schedule->count / CALL_SCHEDULE_NS;
 	load->sent = load->relayed = load->returned = 0;
 	load->latency = load->lateness = (struct histogram){0};
 	for (load->now = begin; load->returned < all && load->now - begin < lasts_ns + DRAIN_NS;
 		load->now = now_ns()) {
 		for (unsigned i = 0; i < BATCH && load->sent < all; i++) {
-			const uint64_t due = begin + load->sent * FRAME_NS / calls;
+			const struct call_packet *packet =
+				&schedule->packets[load->sent % schedule->count];
+			const uint64_t due = begin +
+					     load->sent / schedule->count * CALL_SCHEDULE_NS +
+					     packet->at_ns;
 			if (due > load->now)
 				break;
 			histogram_add(&load->lateness, load->now - due);
-			send_one(load, &load->calls[load->sent++ % calls]);
+			send_one(load, &load->calls[packet->call], packet->length);
+			load->sent++;
 		}
 		echo(load);
 		const int count = epoll_wait(epoll, events, BATCH, 0);
@@ -240,13 +249,15 @@ static void run(struct load *load, int epoll, unsigned calls, uint64_t lasts_ns)
 	}
 }
 
-static void trial(struct load *load, int epoll, unsigned calls, double seconds)
+static void trial(struct load *load, int epoll, unsigned calls, double seconds, bool is_mix)
 {
+	const struct call_schedule schedule = call_schedule_make(calls, is_mix);
 	struct thread_times before, after;
-	run(load, epoll, calls, WARM_NS);
+	run(load, epoll, &schedule, WARM_NS);
 	thread_times_read(&before, load->processes, load->process_count);
-	run(load, epoll, calls, (uint64_t)(seconds * 1e9));
+	run(load, epoll, &schedule, (uint64_t)(seconds * 1e9));
 	thread_times_read(&after, load->processes, load->process_count);
+	free(schedule.packets);
 	printf("{\"packets\":%lu,\"sent\":%lu,\"returned\":%lu,", load->relayed + load->returned,
 		load->sent, load->returned);
 	printf("\"p50_us\":%lu,\"p99_us\":%lu,\"late_p99_us\":%lu,\"threads\":",
@@ -274,7 +285,7 @@ static void run_trials(struct load *load)
 		const unsigned long calls = strtoul(line, &rest, 10);
 		if (calls == 0 || calls > load->count)
 			fail("not a number of connected clients", line);
-		trial(load, epoll, (unsigned)calls, atof(rest));
+		trial(load, epoll, (unsigned)calls, atof(rest), strstr(rest, "mix") != NULL);
 	}
 }
 

@@ -280,8 +280,9 @@ build/secrets/%: build/obj/tests/secrets/%.o build/endpoint.a build/lib.a
 
 # relayload runs on any CPU, and without DPDK.
 $(call object,$(filter-out perf/load/% $(relayload_c),$(wildcard perf/*.c perf/*/*.c))): CFLAGS += $(DATAPLANE_CPU) $(DPDK_CFLAGS)
-generator_o := $(patsubst %.c,build/obj/%.o,$(filter-out %/look_ups.c %/ring_ports.c %/browser_world.c,$(wildcard perf/generator/*.c perf/world/*.c)))
+generator_o := $(patsubst %.c,build/obj/%.o,$(filter-out %/call_schedule.c %/look_ups.c %/ring_ports.c %/browser_world.c,$(wildcard perf/generator/*.c perf/world/*.c)))
 build/perf/path: build/obj/perf/world/look_ups.o
+build/perf/tls_load: build/obj/perf/generator/call_schedule.o build/obj/perf/load/mix.o
 build/perf/counts build/perf/loop build/perf/nic: build/obj/perf/world/ring_ports.o
 build/perf/counts build/perf/loop build/perf/nic: private LDFLAGS += $(call wraps,perf/world/ring_ports.c)
 build/perf/counts build/perf/loop build/perf/nic: build/obj/perf/world/browser_world.o build/obj/perf/load/mix.o
