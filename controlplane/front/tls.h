@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Sessions of TLS 1.2 and 1.3 by GnuTLS, without waiting.
+// Sessions of TLS 1.2 and 1.3, without waiting. GnuTLS makes each handshake. Afterwards records.h
+// serves TLS 1.3 with AES-GCM, and GnuTLS the rest.
 #pragma once
 
 #include "controlplane/front/tls_store.h"
