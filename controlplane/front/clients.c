@@ -20,6 +20,7 @@ enum {
 	// configured, since one that has ended keeps its place for the rest of the turn.
 	SLOTS = FRONT_CONNECTIONS_MAX + 4096,
 	BUCKETS = 1 << 17,
+	LINE = 64,
 	SCAN_TICKS = 10, // in which all connections are looked at once
 	VICTIMS = 256,   // looked at for the oldest one without an allocation
 };
@@ -69,6 +70,37 @@ struct client *clients_find(const struct front *front, const struct front_messag
 				 !net_address_equal(&client->address, &m->client)))
 		client = client->next;
 	return client;
+}
+
+void clients_prefetch(struct client *const *clients, unsigned count)
+{
+	for (unsigned i = 0; i < count; i++)
+		for (size_t at = 0; at < sizeof(struct client); at += LINE)
+			__builtin_prefetch((const uint8_t *)clients[i] + at);
+	for (unsigned i = 0; i < count; i++)
+		if (clients[i]->state == CLIENT_OPEN && clients[i]->tls)
+			tls_prefetch(clients[i]->tls);
+	for (unsigned i = 0; i < count; i++)
+		if (clients[i]->state == CLIENT_OPEN && clients[i]->tls)
+			tls_prefetch_keys(clients[i]->tls);
+}
+
+void clients_prefetch_ring(const struct front *front, struct front_ring ring)
+{
+	struct client **buckets[LOOP_BATCH], *clients[LOOP_BATCH];
+	struct front_message m;
+	const uint8_t *bytes;
+	unsigned count = 0, found = 0;
+	for (; count < LOOP_BATCH && front_peek(&ring, &m, &bytes) > 0; count++) {
+		buckets[count] = bucket(front, &m.client, m.client_port, m.way);
+		__builtin_prefetch(buckets[count]);
+		ring.own += front_padded(m.length);
+	}
+	for (unsigned i = 0; i < count; i++)
+		if (*buckets[i])
+			clients[found++] = *buckets[i];
+	if (found > 0)
+		clients_prefetch(clients, found);
 }
 
 static void forget(struct front *front, struct client *client)

@@ -343,6 +343,7 @@ unsigned links_receive(struct front *front)
 		struct front_message message;
 		const uint8_t *bytes;
 		int found = 0;
+		clients_prefetch_ring(front, *ring);
 		for (unsigned i = 0;
 			i < LOOP_BATCH && (found = front_peek(ring, &message, &bytes)) > 0;
 			i++, all++) {

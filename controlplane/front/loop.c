@@ -68,6 +68,17 @@ static void dispatch(struct front *front, const struct epoll_event *event)
 		handover_signalled(front);
 }
 
+static void prefetch(const struct epoll_event *events, int count)
+{
+	struct client *clients[LOOP_BATCH];
+	unsigned found = 0;
+	for (int i = 0; i < count; i++)
+		if (events[i].data.u64 >= TAG_END)
+			clients[found++] = (struct client *)(uintptr_t)events[i].data.u64;
+	if (found > 0)
+		clients_prefetch(clients, found);
+}
+
 // Returns the preferred port if it is open, else the first open one, or 0.
 static uint16_t open_port(const struct front *front, uint16_t preferred)
 {
@@ -129,6 +140,7 @@ void front_serve(struct front *front)
 		if (!work || rung)
 			links_awake(front, rung);
 		front->now_ms = front_clock();
+		prefetch(events, count);
 		for (int i = 0; i < count && !front->done; i++)
 			dispatch(front, &events[i]);
 		work = (unsigned)(count > 0 ? count : 0) - rung + links_receive(front);

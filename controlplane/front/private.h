@@ -368,6 +368,10 @@ int clients_open(struct front *front, struct front_limits *limits);
 // Takes the descriptor. NULL: there is no room, and it is closed.
 struct client *clients_add(struct front *front, const struct client *from);
 struct client *clients_find(const struct front *front, const struct front_message *message);
+// Asks the CPU for the memory that serving these clients needs, so that the cache misses overlap.
+void clients_prefetch(struct client *const *clients, unsigned count);
+// The same for the clients of a ring's next messages.
+void clients_prefetch_ring(const struct front *front, struct front_ring ring);
 // Ends the connection; it is freed by clients_bury.
 void clients_end(struct front *front, struct client *client, enum front_counter reason);
 void clients_end_all(struct front *front);

@@ -15,7 +15,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { INPUT_SIZE = 32 * 1024, RECORD_ALERT = 21, RECORD_SIZE_LIMIT = 28, RECORD_SIZE_LEAST = 64 };
+enum {
+	INPUT_SIZE = 32 * 1024,
+	LINE = 64,
+	RECORD_ALERT = 21,
+	RECORD_SIZE_LIMIT = 28,
+	RECORD_SIZE_LEAST = 64
+};
 
 struct tls_session {
 	gnutls_session_t gnutls; // NULL: `records` has taken over
@@ -407,6 +413,20 @@ ssize_t tls_read(struct tls_session *session, uint8_t *bytes, size_t room)
 		return result < 0 ? -errno : 0;
 	return session->gnutls ? read_by_library(session, bytes, room)
 			       : read_records(session, bytes);
+}
+
+void tls_prefetch(const struct tls_session *session)
+{
+	for (size_t at = 0; at < offsetof(struct tls_session, records.in_secret) + LINE; at += LINE)
+		__builtin_prefetch((const uint8_t *)session + at);
+}
+
+void tls_prefetch_keys(const struct tls_session *session)
+{
+	for (size_t at = 0; at < 2 * (size_t)LINE && !session->gnutls; at += LINE) {
+		__builtin_prefetch((const uint8_t *)session->records.in.cipher + at);
+		__builtin_prefetch((const uint8_t *)session->records.out.cipher + at);
+	}
 }
 
 bool tls_pending(const struct tls_session *session)

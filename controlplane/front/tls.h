@@ -30,6 +30,9 @@ bool tls_wants_write(const struct tls_session *session);
 // How many bytes; 0: the end; -EAGAIN; others: it is broken. Takes from the socket once, and gives
 // all that has become whole: room is at least TLS_READ_MIN.
 ssize_t tls_read(struct tls_session *session, uint8_t *bytes, size_t room);
+// Asks the CPU for the session's memory. tls_prefetch_keys reads that, and asks for the ciphers'.
+void tls_prefetch(const struct tls_session *session);
+void tls_prefetch_keys(const struct tls_session *session);
 // Whether a record is still on its way to the socket: tls_write goes on with it, also without
 // bytes.
 bool tls_pending(const struct tls_session *session);
