@@ -272,13 +272,20 @@ ssize_t client_read(struct client *client, uint8_t *bytes, size_t room)
 	return length < 0 ? -errno : length;
 }
 
-static void receive_some(struct front *front, struct client *client)
+void client_receive(
+	struct front *front, struct client *client, const uint8_t *received, size_t size)
 {
 	static _Thread_local uint8_t bytes[STREAM_PIECE_MAX + READ_SIZE];
 	static_assert((int)PAGE_REQUEST_MAX <= (int)STREAM_PIECE_MAX, "also kept");
 	static_assert((int)READ_SIZE >= (int)TLS_READ_MIN, "room for all that is whole");
 	const size_t kept = client->partial_length;
-	const ssize_t length = client_read(client, bytes + kept, READ_SIZE);
+	ssize_t length = (ssize_t)size;
+	if (!received)
+		length = client_read(client, bytes + kept, READ_SIZE);
+	else if (client->tls)
+		length = tls_open(client->tls, received, size, bytes + kept);
+	else
+		memcpy(bytes + kept, received, size);
 	if (length == -EAGAIN)
 		return;
 	if (length <= 0) {
@@ -297,14 +304,14 @@ static void receive_some(struct front *front, struct client *client)
 	sodium_memzero(bytes, kept + (size_t)length);
 	if (client->state != CLIENT_CLOSED && client->state != CLIENT_TUNNEL && client->tls &&
 		tls_holds(client->tls))
-		receive_some(front, client);
+		client_receive(front, client, NULL, 0);
 }
 
 // Once; epoll tells if there is more.
 static void receive(struct front *front, struct client *client)
 {
 	if (links_have_room(front, client))
-		receive_some(front, client);
+		client_receive(front, client, NULL, 0);
 	else
 		front->links.full = true;
 }
@@ -333,7 +340,7 @@ static void shake(struct front *front, struct client *client)
 		watch(front, client, false);
 		if (enter(front, client, front->handshakes.running, CLIENT_SECRET) &&
 			tls_holds(client->tls))
-			receive_some(front, client);
+			client_receive(front, client, NULL, 0);
 	} else if (result == -EAGAIN) {
 		watch(front, client, tls_wants_write(client->tls));
 	} else {

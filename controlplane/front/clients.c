@@ -294,16 +294,6 @@ void clients_list(struct front *front, struct client *client)
 	TAILQ_INSERT_HEAD(&front->flush, client, link);
 }
 
-void clients_flush(struct front *front)
-{
-	while (!TAILQ_EMPTY(&front->flush)) {
-		struct client *client = TAILQ_FIRST(&front->flush);
-		TAILQ_REMOVE(&front->flush, client, link);
-		client->listed = false;
-		client_flush(front, client);
-	}
-}
-
 static void judge(struct front *front, struct client *client)
 {
 	const uint64_t now = front->now_ms;

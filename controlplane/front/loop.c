@@ -68,15 +68,21 @@ static void dispatch(struct front *front, const struct epoll_event *event)
 		handover_signalled(front);
 }
 
-static void prefetch(const struct epoll_event *events, int count)
+static void dispatch_all(struct front *front, const struct epoll_event *events, int count)
 {
-	struct client *clients[LOOP_BATCH];
+	struct client *readable[LOOP_BATCH];
 	unsigned found = 0;
-	for (int i = 0; i < count; i++)
-		if (events[i].data.u64 >= TAG_END)
-			clients[found++] = (struct client *)(uintptr_t)events[i].data.u64;
-	if (found > 0)
-		clients_prefetch(clients, found);
+	for (int i = 0; i < count && !front->done; i++) {
+		struct client *client = (struct client *)(uintptr_t)events[i].data.u64;
+		if (events[i].data.u64 >= TAG_END && events[i].events == EPOLLIN)
+			readable[found++] = client;
+		else
+			dispatch(front, &events[i]);
+	}
+	if (found == 0)
+		return;
+	clients_prefetch(readable, found);
+	batches_read(front, readable, found);
 }
 
 // Returns the preferred port if it is open, else the first open one, or 0.
@@ -140,9 +146,7 @@ void front_serve(struct front *front)
 		if (!work || rung)
 			links_awake(front, rung);
 		front->now_ms = front_clock();
-		prefetch(events, count);
-		for (int i = 0; i < count && !front->done; i++)
-			dispatch(front, &events[i]);
+		dispatch_all(front, events, count);
 		work = (unsigned)(count > 0 ? count : 0) - rung + links_receive(front);
 		if (front->now_ms >= next_tick) {
 			next_tick = front->now_ms + TICK_MS;
@@ -150,7 +154,7 @@ void front_serve(struct front *front)
 			sodium_stackzero(32 << 10); // functions leave clients' addresses there
 		}
 		work += clients_work(front);
-		clients_flush(front);
+		batches_flush(front);
 		links_flush(front);
 		threads_flush(front);
 		clients_bury(front);

@@ -6,6 +6,7 @@
 
 #include "controlplane/front/metrics.h"
 #include "controlplane/front/numa.h"
+#include "controlplane/front/uring.h"
 #include "lib/host/program_version.h"
 #include "lib/log/log.h"
 #include "lib/sandbox/sandbox.h"
@@ -115,11 +116,22 @@ static void give_way(void)
 		sched_setscheduler(0, SCHED_BATCH, &none);
 }
 
+static void open_uring(void)
+{
+	const int result = uring_prepare();
+	if (result < 0)
+		front_say(LOG_INFO,
+			"io_uring is not available (%s), so calls take a little more CPU time",
+			strerror(-result));
+	front.uring = uring_enable(uring_take());
+}
+
 static int begin(void)
 {
 	front.now_ms = front_clock();
 	give_way();
 	numa_begin();
+	open_uring();
 	for (unsigned i = 0; i < sizeof(front.listeners) / sizeof(*front.listeners); i++)
 		front.listeners[i].fd = -1;
 	front.epoll = epoll_create1(EPOLL_CLOEXEC);

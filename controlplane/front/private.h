@@ -20,6 +20,7 @@ struct metrics;     // metrics.h
 struct tls_session; // tls.h
 struct tls_store;
 struct thread; // threads.c
+struct uring;  // uring.h
 
 enum {
 	TICK_MS = 100,
@@ -170,6 +171,8 @@ struct front {
 		uint64_t datagrams;   // until the end of the last turn
 		bool backlog;         // this turn may have left work behind
 	} nap;
+
+	struct uring *uring; // NULL: this thread has none
 
 	int services; // services.c: the connection to relay-services; -1: none
 
@@ -376,13 +379,18 @@ void clients_prefetch_ring(const struct front *front, struct front_ring ring);
 void clients_end(struct front *front, struct client *client, enum front_counter reason);
 void clients_end_all(struct front *front);
 void clients_list(struct front *front, struct client *client);
-void clients_flush(struct front *front);
 void clients_bury(struct front *front);
 void clients_tick(struct front *front);
 // Does a bounded part of the work that clients_tick has made due. Returns true if some may be left.
 bool clients_work(struct front *front);
 // Closed without a reason to count.
 #define FRONT_COUNT_none FRONT_COUNTER_COUNT
+
+// ---- batches.c ----
+// Reads from at most LOOP_BATCH clients that epoll has found readable.
+void batches_read(struct front *front, struct client *const *clients, unsigned count);
+// Writes to the clients that clients_list has named.
+void batches_flush(struct front *front);
 
 // ---- handshakes.c ----
 // Returns 0 or -errno.
@@ -403,6 +411,10 @@ ssize_t client_read(struct client *client, uint8_t *bytes, size_t room);
 ssize_t client_write(struct client *client, const uint8_t *bytes, size_t length);
 // Copies bytes into `partial`, which is empty. Returns false without memory.
 bool client_keep(struct client *client, const uint8_t *bytes, size_t length);
+// Serves bytes that the caller has read from the socket. If `received` is NULL, it reads the
+// socket.
+void client_receive(
+	struct front *front, struct client *client, const uint8_t *received, size_t size);
 void client_ready(struct front *front, struct client *client, uint32_t events);
 // A datagram from the relay.
 void client_take(

@@ -12,6 +12,7 @@
 
 #include "lib/host/descriptors.h"
 #include "controlplane/front/tls.h"
+#include "controlplane/front/uring.h"
 
 #include <pthread.h>
 #include <sys/epoll.h>
@@ -119,7 +120,9 @@ void threads_ready(struct front *front)
 static void *run(void *argument)
 {
 	struct front *front = argument;
+	front->uring = uring_enable(front->uring);
 	front_serve(front);
+	uring_close(front->uring);
 	clients_end_all(front);
 	clients_bury(front);
 	return NULL;
@@ -166,7 +169,13 @@ static int start(const struct front *main, struct thread *thread, unsigned numbe
 		result = clients_open(front, main->limits);
 	if (result == 0)
 		result = front_watch(front, thread->bell, TAG_ORDERS, EPOLLIN, true);
-	return result ? result : -pthread_create(&thread->id, NULL, run, front);
+	if (result < 0)
+		return result;
+	front->uring = uring_take();
+	result = -pthread_create(&thread->id, NULL, run, front);
+	if (result < 0)
+		uring_close(front->uring);
+	return result;
 }
 
 void threads_start(struct front *front, unsigned count)
@@ -179,6 +188,7 @@ void threads_start(struct front *front, unsigned count)
 		if (result < 0)
 			front->threads = i;
 	}
+	uring_close_spares();
 	if (!front->others)
 		front->threads = 1;
 	if (result < 0)
@@ -227,8 +237,9 @@ void threads_give(struct front *front, const struct client *client)
 void threads_flush(struct front *front)
 {
 	for (unsigned i = 0; front->others && i < others(front); i++) {
-		if (front->others[i].told)
-			eventfd_write(front->others[i].bell, 1);
+		if (!front->others[i].told) // a write could take a cache line from that thread
+			continue;
+		eventfd_write(front->others[i].bell, 1);
 		front->others[i].told = false;
 	}
 }

@@ -334,11 +334,20 @@ static ssize_t write_by_library(struct tls_session *session, const uint8_t *byte
 
 // ---- records by records.c ----
 
-// Sends sealed bytes, and keeps those that the socket does not take. Returns 0 or a negative errno.
-static int send_sealed(struct tls_session *session, const uint8_t *sealed, size_t size)
+size_t tls_seal_room(const struct tls_session *session)
 {
-	const ssize_t sent = send(session->fd, sealed, size, MSG_DONTWAIT | MSG_NOSIGNAL);
-	const int error = sent < 0 && errno != EAGAIN ? errno : 0;
+	return session->gnutls || session->pending || session->gone ? 0 : session->content_max;
+}
+
+ssize_t tls_seal(struct tls_session *session, const uint8_t *bytes, size_t length, uint8_t *out)
+{
+	static_assert((int)TLS_SEAL_ADDS == (int)RECORDS_ADDED_MAX, "the same");
+	return records_seal(&session->records, bytes, length, out);
+}
+
+int tls_sent(struct tls_session *session, const uint8_t *sealed, size_t size, ssize_t sent)
+{
+	const int error = sent < 0 && sent != -EAGAIN ? (int)sent : 0;
 	const size_t left = size - (sent > 0 ? (size_t)sent : 0);
 	uint8_t *rest = left > 0 && !error ? malloc(left) : NULL;
 	if (rest)
@@ -350,7 +359,13 @@ static int send_sealed(struct tls_session *session, const uint8_t *sealed, size_
 	if (left == 0 || rest)
 		return 0;
 	session->gone = true;
-	return error ? -error : -ENOMEM;
+	return error ? error : -ENOMEM;
+}
+
+static int send_sealed(struct tls_session *session, const uint8_t *sealed, size_t size)
+{
+	const ssize_t sent = send(session->fd, sealed, size, MSG_DONTWAIT | MSG_NOSIGNAL);
+	return tls_sent(session, sealed, size, sent < 0 ? -errno : sent);
 }
 
 static void send_alert(struct tls_session *session, uint8_t alert)
@@ -402,6 +417,11 @@ bool tls_holds(const struct tls_session *session)
 	return (session->kept_length > 0 && !session->is_short) || session->ended;
 }
 
+bool tls_is_between_records(const struct tls_session *session)
+{
+	return !session->gnutls && session->kept_length == 0 && !session->ended;
+}
+
 ssize_t tls_read(struct tls_session *session, uint8_t *bytes, size_t room)
 {
 	static_assert((int)TLS_READ_MIN >= (int)INPUT_SIZE, "as records_open needs");
@@ -413,6 +433,14 @@ ssize_t tls_read(struct tls_session *session, uint8_t *bytes, size_t room)
 		return result < 0 ? -errno : 0;
 	return session->gnutls ? read_by_library(session, bytes, room)
 			       : read_records(session, bytes);
+}
+
+ssize_t tls_open(struct tls_session *session, const uint8_t *received, size_t size, uint8_t *bytes)
+{
+	assert(size <= INPUT_SIZE && tls_is_between_records(session));
+	memcpy(input.bytes, received, size);
+	input.length = size;
+	return read_records(session, bytes);
 }
 
 void tls_prefetch(const struct tls_session *session)

@@ -12,7 +12,7 @@
 
 struct tls_session;
 
-enum { TLS_READ_MIN = 48 * 1024 };
+enum { TLS_READ_MIN = 48 * 1024, TLS_SEAL_ADDS = 49 };
 enum tls_alert { TLS_DECODE_ERROR = 50, TLS_INTERNAL_ERROR = 80 }; // RFC 8446 6
 
 // Begins a session on a connection whose first bytes are still in the socket. NULL: no memory.
@@ -38,5 +38,22 @@ void tls_prefetch_keys(const struct tls_session *session);
 bool tls_pending(const struct tls_session *session);
 // How many bytes were taken. -EAGAIN: none, since earlier ones are still on their way.
 ssize_t tls_write(struct tls_session *session, const uint8_t *bytes, size_t length);
+
+// ---- for a caller that reads and writes the socket itself ----
+
+// Tells if the caller may read the socket: the session holds no part of a record.
+bool tls_is_between_records(const struct tls_session *session);
+// Works as tls_read, for up to 32 KiB that the caller has read.
+ssize_t tls_open(struct tls_session *session, const uint8_t *received, size_t size, uint8_t *bytes);
+// Returns how many bytes tls_seal takes now. 0: use tls_write.
+size_t tls_seal_room(const struct tls_session *session);
+// Writes a record of at most length + TLS_SEAL_ADDS bytes. Returns its size, or a negative errno.
+ssize_t tls_seal(struct tls_session *session, const uint8_t *bytes, size_t length, uint8_t *out);
+// Keeps the rest of a record for tls_write. sent: the result of send, or a negative errno. Returns
+// 0, or a negative errno if the session is broken.
+int tls_sent(struct tls_session *session, const uint8_t *sealed, size_t size, ssize_t sent);
+
+// ---- the end ----
+
 // Says goodbye if that does not wait, and frees it.
 void tls_end(struct tls_session *session);

@@ -38,10 +38,13 @@ static void run(struct front *front)
 {
 	struct epoll_event event;
 	while (epoll_wait(front->epoll, &event, 1, 0) > 0) {
+		struct client *client = event.data.ptr;
 		if (event.data.u64 == TAG_WAITING)
 			handshakes_ready(front);
+		else if (event.events == EPOLLIN)
+			batches_read(front, &client, 1);
 		else
-			client_ready(front, event.data.ptr, event.events);
+			client_ready(front, client, event.events);
 		handshakes_work(front);
 	}
 }
@@ -154,7 +157,7 @@ static void give(struct front *front, struct client *client, unsigned count)
 	uint8_t datagram[1000] = {0x40, 0, 996 >> 8, 996 & 0xFF};
 	for (unsigned i = 0; i < count; i++)
 		client_take(front, client, datagram, sizeof(datagram));
-	clients_flush(front);
+	batches_flush(front);
 }
 
 // Returns the bytes of the next record with data, or an error of GnuTLS.
@@ -235,8 +238,9 @@ static void test_full_socket_and_small_records(void **state)
 		struct caller caller;
 		struct client *client = open_client(front, &caller);
 		setsockopt(client->fd, SOL_SOCKET, SO_SNDBUF, &size, sizeof(size));
-		give(front, client, 60);
+		give(front, client, 15);
 		assert_true(client->blocked);
+		give(front, client, 45);
 		size_t all = 0;
 		for (unsigned turns = 0; all < 60000 && turns < 1000; turns++) {
 			const ssize_t length = next_record(&caller);
