@@ -3,11 +3,12 @@
 # light
 # topic: front
 """What clients by TCP and TLS leave behind: when their connections have ended, relay-front and relay-dataplane hold no
-address and nothing that they sent or got. While they are connected the search does find their addresses, which shows that
-it can. The front's memory stays out of swap and of core dumps.
+address, no key of TLS, and nothing that they sent or got. While they are connected the search does find their addresses
+and keys, which shows that it can. The front's memory stays out of swap and of core dumps.
 
     client 185.233.147.211 == TURN and native protocol by TCP, TLS ==> relay-front ==> relay == UDP ==> peer 91.199.173.137
 """
+import hmac
 import os
 import pathlib
 import re
@@ -37,9 +38,11 @@ search = Search([CLIENT4, CLIENT6, PEER4], {name: data[:24] for name, data in DA
 expect("found before any traffic", search.in_memory(FRONT)[0], [])
 
 peer = lab.udp("peer", PEER4)
+TLS = front_lab.unchecked()
+TLS.keylog_filename = os.path.join(lab.LAB_DIR, "secrets")
 PROXIED = [{"address": lab.CLIENT4B, "header": front_lab.proxy_header(version, (address, 4000))}
            for version, address in ((2, CLIENT6), (1, CLIENT4))]
-for how in ({}, {"tls": True}, {"server": lab.RELAY6, "address": CLIENT6, "tls": True, "port": 443}, *PROXIED):
+for how in ({}, {"tls": TLS}, {"server": lab.RELAY6, "address": CLIENT6, "tls": TLS, "port": 443}, *PROXIED):
     client = front_lab.turn(**{"address": CLIENT4, **how})
     expect("Allocate", client.allocate().code, 0)
     expect("ChannelBind", client.bind(0x4000, lab.endpoint(peer)).code, 0)
@@ -52,9 +55,15 @@ for how in ({}, {"tls": True}, {"server": lab.RELAY6, "address": CLIENT6, "tls":
     client.sock.send_bytes(b"\0\1")  # half a message stays with the front
 native = front_lab.device(tls=True, address=CLIENT4)
 native.register()
+KEYS = {}
+for label, session, secret in re.findall(r"(\w+_TRAFFIC_SECRET_0) (\w+) (\w+)", pathlib.Path(TLS.keylog_filename).read_text()):
+    KEYS[f"{label} {session}"] = bytes.fromhex(secret)
+    KEYS[f"key of {label} {session}"] = hmac.digest(bytes.fromhex(secret), b"\0\x10\x09tls13 key\0\1", "sha256")[:16]
+expect("secrets and keys of two sessions", len(KEYS), 8)
+search = Search([CLIENT4, CLIENT6, PEER4], {name: data[:24] for name, data in (DATA | KEYS).items()})
 living = search.in_memory(FRONT)[0]
-for address in CLIENT4, CLIENT6:
-    assert any(hit.startswith(address) for hit in living), f"the search does not find {address}, which is connected"
+for name in CLIENT4, CLIENT6, *KEYS:
+    assert any(hit.startswith(name) for hit in living), f"the search does not find {name}, which is in use"
 print(f"while they are connected: {len(living)} places")
 
 text = pathlib.Path(f"/proc/{FRONT}/status").read_text()
