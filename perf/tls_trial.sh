@@ -3,7 +3,7 @@
 # One server in a lab network, and clients by TLS. Prints a JSON line of tls_load for each trial.
 # Without trials as arguments, it reads one from each line of its input.
 #
-#   tls_trial.sh coturn|blindrelay ["idle N"|"new N"]... ["calls N" "CALLS SECONDS"...]
+#   tls_trial.sh coturn|blindrelay ["idle N"|"new N"]... ["calls N" "CALLS SECONDS [mix]"...]
 #
 #   clients (core 0) == TLS, ChannelData ==> server (core 1) == UDP ==> peer (core 0), and back
 set -euo pipefail
