@@ -32,8 +32,8 @@ assert seccomp.seccomp_load(rules) == 0
 os.execv(sys.argv[1], sys.argv[1:])
 """
 
-for suite, options in ("TLS_AES_128_GCM_SHA256", ["-record_padding", "512"]), ("TLS_AES_256_GCM_SHA384", ["-maxfraglen", "512"]):
-    @check(f"OpenSSL with {suite} and {options[0]}: key updates of both kinds")
+for suite, options in ("TLS_AES_128_GCM_SHA256", ["-record_padding", "512"]), ("TLS_AES_256_GCM_SHA384", []):
+    @check(f"OpenSSL with {' '.join([suite, *options])}: key updates of both kinds")
     def _(suite=suite, options=options):
         with tempfile.NamedTemporaryFile() as out, lab.namespace("client"), subprocess.Popen(
                 ["stdbuf", "-o0", "openssl", "s_client", "-connect", f"{lab.RELAY4}:443", "-ciphersuites", suite, "-msg", *options],
@@ -50,6 +50,13 @@ for suite, options in ("TLS_AES_128_GCM_SHA256", ["-record_padding", "512"]), ("
                 client.kill()
             updates = [line[:3] for line in seen().splitlines() if b"KeyUpdate" in line]
             expect("the front's key updates", updates.count(b"<<<"), 2)
+
+
+@check("OpenSSL asks for short records, and gets the whole test page and a goodbye")
+def _():
+    done = lab.run_in("client", "openssl", "s_client", "-connect", f"{lab.RELAY4}:443", "-maxfraglen", "512", "-quiet",
+                      input="GET / HTTP/1.1\r\nHost: relay.lab\r\n\r\n", timeout=30)
+    assert done.returncode == 0 and len(done.stdout) > 4096 and "</script>" in done.stdout, done.stderr
 
 
 def rings():
