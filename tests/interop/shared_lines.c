@@ -195,7 +195,8 @@ __attribute__((constructor)) static void prepare(void)
 	sigaction(SIGSEGV, &action, NULL);
 	action.sa_sigaction = stepped;
 	sigaction(SIGTRAP, &action, NULL);
-	signal(SIGUSR1, begin);
-	signal(SIGUSR2, end);
+	// The test sends these while the program is idle, so their handlers may call the C library.
+	sigaction(SIGUSR1, &(struct sigaction){.sa_handler = begin}, NULL);
+	sigaction(SIGUSR2, &(struct sigaction){.sa_handler = end}, NULL);
 }
 #endif
