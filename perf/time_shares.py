@@ -6,7 +6,6 @@ import os
 import signal
 import subprocess
 import tempfile
-import time
 from collections.abc import Iterator
 
 import rig
@@ -32,14 +31,17 @@ def sampled(pid: int) -> Iterator[dict[str, float]]:
     shares: dict[str, float] = {}
     with tempfile.TemporaryDirectory() as folder:
         path = os.path.join(folder, "samples")
-        with subprocess.Popen(["nice", "-n", "-20", "perf", "record", "-q", "-N", "-B", "-g", "-e", "cpu-clock", "-F", "5000",
-                               "-p", str(pid), "-o", path]) as sampler:
+        with subprocess.Popen(["perf", "record", "-q", "-N", "-B", "-g", "-e", "cpu-clock", "-F", "5000", "-m", "8M", "-D", "-1",
+                               "--control", "fd:0,1", "-p", str(pid), "-o", path], stdin=subprocess.PIPE,
+                              stdout=subprocess.PIPE, bufsize=0) as sampler:
             try:
-                while sampler.poll() is None and not (os.path.exists(path) and os.path.getsize(path)):
-                    time.sleep(0.1)
+                assert sampler.stdin and sampler.stdout
+                sampler.stdin.write(b"enable\n")
+                sampler.stdout.readline()  # perf has begun
                 yield shares
             finally:
                 sampler.send_signal(signal.SIGINT)
+                sampler.wait()
         text = rig.command("perf", "script", "-i", path, "-F", "ip,sym,dso")
     counts = collections.Counter(job_of(sample.strip().splitlines()) for sample in text.split("\n\n") if sample.strip())
     if counts.total() < SAMPLES_LEAST:
