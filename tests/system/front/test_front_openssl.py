@@ -36,8 +36,8 @@ for suite, options in ("TLS_AES_128_GCM_SHA256", ["-record_padding", "512"]), ("
     @check(f"OpenSSL with {' '.join([suite, *options])}: key updates of both kinds")
     def _(suite=suite, options=options):
         with tempfile.NamedTemporaryFile() as out, lab.namespace("client"), subprocess.Popen(
-                ["stdbuf", "-o0", "openssl", "s_client", "-connect", f"{lab.RELAY4}:443", "-ciphersuites", suite, "-msg", *options],
-                stdin=subprocess.PIPE, stdout=out, stderr=out, bufsize=0) as client:
+                ["stdbuf", "-o0", "openssl", "s_client", "-connect", f"{lab.RELAY4}:443", "-ciphersuites", suite, "-msg",
+                 *options], stdin=subprocess.PIPE, stdout=out, stderr=out, bufsize=0) as client:
             seen = pathlib.Path(out.name).read_bytes
             try:
                 for number, command in enumerate((b"k\n", b"K\n", b"K\n")):  # K asks the other side to update, too
