@@ -121,8 +121,7 @@ static int take_alert(struct records *records, const uint8_t *content, size_t le
 
 // KeyUpdate is the only handshake message that a client may still send (4.6.3). It may come in
 // fragments, and must end with its record (5.1).
-static int take_handshake(
-	struct records *records, const uint8_t *content, size_t length, unsigned *updates)
+static int take_handshake(struct records *records, const uint8_t *content, size_t length)
 {
 	for (; length > 0 && records->update_at < RECORDS_KEY_UPDATE - 1; content++, length--) {
 		if (*content != key_update[records->update_at])
@@ -132,11 +131,12 @@ static int take_handshake(
 	}
 	if (length == 0)
 		return 0;
-	if (length > 1 || ++*updates > RECORDS_UPDATES_MAX)
+	if (length > 1)
 		return refuse(records, GNUTLS_A_UNEXPECTED_MESSAGE);
 	if (*content > UPDATE_REQUESTED)
 		return refuse(records, GNUTLS_A_ILLEGAL_PARAMETER);
 	records->update_at = 0;
+	records->empty += RECORDS_UPDATE_COST;
 	records->owes_update |= *content == UPDATE_REQUESTED;
 	return update(records, records->in_secret, &records->in)
 		       ? 0
@@ -145,8 +145,7 @@ static int take_handshake(
 
 // Opens a record with `size` bytes behind its header. Returns the bytes of application data, or an
 // error of records_open.
-static ssize_t open_one(struct records *records, const uint8_t *record, size_t size, uint8_t *out,
-	unsigned *updates)
+static ssize_t open_one(struct records *records, const uint8_t *record, size_t size, uint8_t *out)
 {
 	uint8_t nonce[NONCE];
 	size_t length = size - TAG;
@@ -158,7 +157,7 @@ static ssize_t open_one(struct records *records, const uint8_t *record, size_t s
 	while (type == 0 && length > 0) // zeros pad a record (5.4)
 		type = out[--length];
 	if (type == TYPE_HANDSHAKE && length > 0)
-		return take_handshake(records, out, length, updates);
+		return take_handshake(records, out, length);
 	if (type == TYPE_DATA && records->update_at == 0)
 		return (ssize_t)length;
 	if (type == TYPE_ALERT && length > 0 && records->update_at == 0)
@@ -169,7 +168,6 @@ static ssize_t open_one(struct records *records, const uint8_t *record, size_t s
 int records_open(struct records *records, const uint8_t *in, size_t size, uint8_t *out,
 	struct records_progress *progress)
 {
-	unsigned updates = 0;
 	*progress = (struct records_progress){0};
 	while (size - progress->used >= HEADER) {
 		const uint8_t *record = in + progress->used;
@@ -183,11 +181,13 @@ int records_open(struct records *records, const uint8_t *in, size_t size, uint8_
 		if (size - progress->used < HEADER + sealed)
 			break;
 		uint8_t *content = out + progress->opened;
-		const ssize_t length = open_one(records, record, sealed, content, &updates);
+		const ssize_t length = open_one(records, record, sealed, content);
 		const size_t data = length > 0 ? (size_t)length : 0;
 		memset(content + data, 0, sealed - TAG - data);
 		if (length < 0)
 			return (int)length;
+		if (length == 0 && ++records->empty > RECORDS_EMPTY_MAX)
+			return refuse(records, GNUTLS_A_UNEXPECTED_MESSAGE);
 		progress->used += HEADER + sealed;
 		progress->opened += data;
 	}

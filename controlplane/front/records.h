@@ -21,8 +21,9 @@ enum {
 	RECORDS_SECRET_MAX = 48,
 	// Records under one key. RFC 8446 5.5 allows 2^24.5 of full size.
 	RECORDS_OF_KEY = 1 << 24,
-	// Key updates in one call of records_open. Each costs as much as 50 short records.
-	RECORDS_UPDATES_MAX = 8,
+	// Records without application data in a second. A key update costs as much as 50 of them.
+	RECORDS_EMPTY_MAX = 450,
+	RECORDS_UPDATE_COST = 50,
 };
 
 // One direction.
@@ -38,6 +39,8 @@ struct records {
 	uint8_t update_at; // bytes that have come of a fragmented KeyUpdate
 	uint8_t alert;     // after -EPROTO: the one to send
 	bool is_aes256;
+	uint16_t empty;  // records without application data, since `second` has changed
+	uint16_t second; // of the caller's clock
 	// The application traffic secrets. The caller writes them before records_begin.
 	uint8_t in_secret[RECORDS_SECRET_MAX], out_secret[RECORDS_SECRET_MAX];
 };
@@ -56,6 +59,13 @@ int records_begin(struct records *records, gnutls_cipher_algorithm_t cipher);
 // then.
 int records_open(struct records *records, const uint8_t *in, size_t size, uint8_t *out,
 	struct records_progress *progress);
+// Tells the time for RECORDS_EMPTY_MAX. Call it before records_open, unless `empty` is 0.
+static inline void records_set_second(struct records *records, uint16_t second)
+{
+	if (records->second != second)
+		records->empty = 0;
+	records->second = second;
+}
 // Seals up to RECORDS_CONTENT_MAX bytes in one record, after a KeyUpdate if one is due. `out` has
 // room for length + RECORDS_ADDED_MAX bytes. Returns how many it has written, or -EPROTO. After
 // that error, nothing more can be sealed.

@@ -14,13 +14,14 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 enum {
 	INPUT_SIZE = 32 * 1024,
 	LINE = 64,
 	RECORD_ALERT = 21,
 	RECORD_SIZE_LIMIT = 28,
-	RECORD_SIZE_LEAST = 64
+	RECORD_SIZE_LEAST = 512 // GnuTLS does not agree to a lower limit
 };
 
 struct tls_session {
@@ -379,6 +380,9 @@ static void send_alert(struct tls_session *session, uint8_t alert)
 static ssize_t read_records(struct tls_session *session, uint8_t *bytes)
 {
 	struct records_progress done;
+	struct timespec now;
+	if (session->records.empty > 0 && clock_gettime(CLOCK_MONOTONIC, &now) == 0)
+		records_set_second(&session->records, (uint16_t)now.tv_sec);
 	int result = records_open(&session->records, input.bytes, input.length, bytes, &done);
 	input.at = result == 0 ? done.used : input.length;
 	session->is_short = true;

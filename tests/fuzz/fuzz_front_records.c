@@ -18,7 +18,6 @@ enum { INPUT_MAX = 1024, WIRE_MAX = INPUT_MAX * RECORDS_OVERHEAD, RAW = 0x80 };
 struct model {
 	uint8_t data[INPUT_MAX], message[INPUT_MAX];
 	size_t data_length, message_length;
-	unsigned updates;
 	bool ended, must_fail;
 };
 
@@ -44,7 +43,6 @@ static bool follow(struct model *model, const uint8_t *inner, size_t length)
 	if (model->ended || model->message_length < 5)
 		return false;
 	model->message_length = 0;
-	model->updates++;
 	return true;
 }
 
@@ -52,7 +50,7 @@ static size_t write_wire(struct records *client, struct model *model, const uint
 	size_t size, uint8_t *wire)
 {
 	size_t written = 0;
-	for (size_t at = 1; at < size && model->updates < RECORDS_UPDATES_MAX;) {
+	for (size_t at = 1; at < size;) {
 		const uint8_t head = data[at++];
 		const size_t length = head % RAW < size - at ? head % RAW : size - at;
 		if (head & RAW) {
@@ -85,6 +83,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	memset(out, 0, length);
 	while (result == 0 && came < length) {
 		came = came + step < length ? came + step : length;
+		records_set_second(&server, (uint16_t)came);
 		result = records_open(&server, wire + used, came - used, out + opened, &progress);
 		used += progress.used;
 		opened += progress.opened;

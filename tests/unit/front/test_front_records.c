@@ -153,17 +153,33 @@ static void test_key_update_in_fragments(void **state)
 	assert_true(server.owes_update);
 }
 
-static void test_flood_of_key_updates(void **state)
+// Sends a record in each read, with data behind it. Returns how many the server takes, up to 1,000.
+static unsigned flood(const char *bytes, size_t length, unsigned each_second)
+{
+	begin();
+	for (unsigned i = 0; i < 1000; i++) {
+		wire_length = 0;
+		memset(out, 0, 100);
+		put(bytes, length);
+		if (bytes[length - 1] == '\x16')
+			record_next_key(&client);
+		put(TEXT("x\x17"));
+		records_set_second(&server, (uint16_t)(i / each_second));
+		if (open_all() != 0)
+			return i;
+	}
+	return 1000;
+}
+
+static void test_floods_without_data(void **state)
 {
 	(void)state;
-	begin();
-	for (unsigned i = 0; i <= RECORDS_UPDATES_MAX; i++) {
-		put(TEXT("\x18\0\0\1\0\x16"));
-		record_next_key(&client);
-		put(TEXT("x\x17"));
-	}
-	expect_alert(GNUTLS_A_UNEXPECTED_MESSAGE);
-	assert_int_equal(progress.opened, RECORDS_UPDATES_MAX);
+	assert_int_equal(flood(TEXT("\x18\0\0\1\0\x16"), 8), 1000);
+	assert_int_equal(flood(TEXT("\x18\0\0\1\0\x16"), 9), 8);
+	assert_int_equal(server.alert, GNUTLS_A_UNEXPECTED_MESSAGE);
+	assert_int_equal(flood(TEXT("\x17"), 450), 1000);
+	assert_int_equal(flood(TEXT("\x17"), 451), 450);
+	assert_int_equal(flood(TEXT("\1\x5a\x15"), 451), 450); // user_canceled
 }
 
 static void test_limit_of_a_key(void **state)
@@ -189,7 +205,7 @@ int main(void)
 		cmocka_unit_test(test_changed_and_repeated_records),
 		cmocka_unit_test(test_largest_record),
 		cmocka_unit_test(test_key_update_in_fragments),
-		cmocka_unit_test(test_flood_of_key_updates),
+		cmocka_unit_test(test_floods_without_data),
 		cmocka_unit_test(test_limit_of_a_key),
 	};
 	return cmocka_run_group_tests(tests, NULL, end);
