@@ -51,6 +51,9 @@ void rss_list_spread_ports(struct spread_ports *out, uint64_t types, const struc
 	*out = (struct spread_ports){0};
 	if ((types & TCP_TYPES) != TCP_TYPES)
 		return;
+	// The key for one family may put all clients of the other into one row.
+	out->ipv4 = !plan || plan->family == NET_IPV4;
+	out->ipv6 = !plan || plan->family == NET_IPV6;
 	for (unsigned port = 0; port <= UINT16_MAX; port++)
 		if (!plan || rss_plan_home(plan, (uint16_t)port) == RSS_NOBODY)
 			spread_ports_add(out, (uint16_t)port);

@@ -8,6 +8,7 @@
 
 struct spread_ports {
 	uint64_t bits[(UINT16_MAX + 1) / 64];
+	bool ipv4, ipv6; // the families for which that holds
 };
 
 static inline void spread_ports_add(struct spread_ports *set, uint16_t port)
@@ -15,7 +16,7 @@ static inline void spread_ports_add(struct spread_ports *set, uint16_t port)
 	set->bits[port / 64] |= UINT64_C(1) << port % 64;
 }
 
-static inline bool spread_ports_has(const struct spread_ports *set, uint16_t port)
+static inline bool spread_ports_has(const struct spread_ports *set, bool ipv6, uint16_t port)
 {
-	return set->bits[port / 64] >> port % 64 & 1;
+	return (ipv6 ? set->ipv6 : set->ipv4) && set->bits[port / 64] >> port % 64 & 1;
 }

@@ -239,7 +239,7 @@ static bool is_unspread_tcp(const struct spread_ports *spread, const struct rte_
 	const uint8_t *ip = type + 2, *tcp = ip + (v4 ? (ip[0] & 0xF) * 4 : HEADERS_IPV6_LENGTH);
 	if (!(v4 || v6) || ip[v4 ? 9 : 6] != IPPROTO_TCP || tcp + 4 > frame + mbuf->data_len)
 		return false;
-	return !spread || !spread_ports_has(spread, (uint16_t)(tcp[2] << 8 | tcp[3]));
+	return !spread || !spread_ports_has(spread, v6, (uint16_t)(tcp[2] << 8 | tcp[3]));
 }
 
 void worker_to_kernel(struct worker *worker, struct rte_mbuf *mbuf, uint16_t port)

@@ -42,7 +42,10 @@ def add_check(profile, families):
                 share, handed = nic_tcp.spread(relay, family, CONNECTIONS, draw)
                 print(f"        IPv{family}, {relay.method(family)}: the busiest receives {share:.2f} of the mean")
                 assert share <= SHARE_MAX, f"one worker has {share:.2f} of the mean share"
-                lab.expect("frames that workers hand over", handed, 0)
+                if family != families[0] and relay.method(families[0]) == "rss":  # the key is for IPv4
+                    assert handed > 0.5, f"workers hand over only {handed:.2f} of the other family's frames"
+                else:
+                    lab.expect("frames that workers hand over", handed, 0)
             if relay.method(families[0]) == "rss":  # the plan brings this port to one queue
                 handed = nic_tcp.spread(relay, families[0], 100, draw, OTHER_PORT)[1]
                 assert handed > 0.5, f"its worker hands over only {handed:.2f} of another port's frames"

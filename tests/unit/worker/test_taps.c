@@ -108,6 +108,7 @@ static void connections_from_one_queue_spread_over_the_workers(void **state)
 	struct worker_machine *machine = worker.machine;
 	struct doorbell bell = {.fd = -1};
 	static struct spread_ports spread;
+	spread.ipv4 = spread.ipv6 = true;
 	spread_ports_add(&spread, 444);
 	machine->spread_tcp[0] = &spread;
 	machine->worker_count = 4;
@@ -127,6 +128,11 @@ static void connections_from_one_queue_spread_over_the_workers(void **state)
 	for (unsigned i = 0; i < 100; i++)
 		receive_tcp(i % 2, 40000 + i);
 	assert_int_equal(rte_ring_count(machine->kernel), before + 100);
+	// That does not hold for a family whose addresses the NIC's key is not made for.
+	spread.ipv6 = false;
+	for (unsigned i = 0; i < 40; i++)
+		receive_tcp(true, 40000 + i);
+	assert_in_range(rte_ring_count(machine->kernel), before + 101, before + 120);
 }
 
 // Takes what the worker is about to transmit. Each frame must hold the number *next.
