@@ -139,6 +139,9 @@ static int thread_make(struct dataplane *dataplane, struct front_place *place, u
 		struct front_lane *lane = &place->fronts[w].lanes[thread];
 		const int memory = make_memory();
 		result = memory < 0 ? memory : front_map(memory, &lane->rings);
+		if (result == 0)
+			lane->rings.ring[FRONT_TO_WORKER].ends->worker_cpu =
+				1u + dataplane->workers[w]->core;
 		lane->wake_front = pipes[1];
 		descriptors[count++] = memory;
 		descriptors[count++] = place->fronts[w].wake_end;
@@ -146,7 +149,6 @@ static int thread_make(struct dataplane *dataplane, struct front_place *place, u
 	for (unsigned w = 0; result == 0 && w < workers; w++) {
 		struct worker_front *front = &place->fronts[w];
 		struct front_ring *ring = &front->lanes[thread].rings.ring[FRONT_TO_WORKER];
-		ring->ends->worker_cpu = 1u + dataplane->workers[w]->core;
 		// The worker may be asleep already, and has not said so here.
 		front_announce_sleep(ring);
 		atomic_store_explicit(&front->threads, thread + 1, memory_order_release);
