@@ -74,7 +74,8 @@ static unsigned count_workers(const struct machine *machine, const struct propos
 {
 	unsigned queues = 1, cpus = machine->cpus > 1 ? machine->cpus - 1 : 1;
 	const unsigned front_cost = COST_TLS_CLIENTS * COST_FRONT_NS;
-	const unsigned for_front = cpus * front_cost / (front_cost + worker_cost(wish, choice));
+	const unsigned all_cost = front_cost + worker_cost(wish, choice);
+	const unsigned for_front = MIN((cpus * front_cost + all_cost / 2) / all_cost, cpus - 1);
 	cpus -= MIN(for_front, choice->threads_max);
 	for (unsigned i = 0; i < choice->port_count; i++) {
 		const struct chosen_port *port = &choice->ports[i];

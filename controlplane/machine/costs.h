@@ -10,8 +10,8 @@ enum {
 	COST_AF_PACKET_NS = 5410, // `browsers`
 	COST_SOCKET_NS = 4880,    // `sockets`
 	// Each client by TLS that the packet passes adds these:
-	COST_FRONT_NS = 13500, // in relay-front: `tls`
-	COST_TAP_NS = 4600,    // in a worker with a TAP: 1.5 frames, by a profile of `tcp`
+	COST_FRONT_NS = 5000, // in relay-front, with the browsers' mix: `tls-cost`
+	COST_TAP_NS = 4600,   // in a worker with a TAP: 1.5 frames, by a profile of `tcp`
 };
 
 // The clients by TLS that 100 packets pass. A fifth of the clients use TLS, and an average call has
