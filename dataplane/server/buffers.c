@@ -264,10 +264,23 @@ static bool make_own_pools(struct buffers *buffers, struct port *port, unsigned 
 	return true;
 }
 
+bool buffers_suit_xdp(unsigned room)
+{
+	const struct footprint_port largest = {
+		.type = CONFIG_PORT_AF_XDP, .mtu = INTERFACE_XDP_MTU_MAX};
+	return room <= footprint_room(&largest);
+}
+
+static bool suits(unsigned room, const struct footprint_port *shape)
+{
+	return footprint_room(shape) <= room &&
+	       (shape->type != CONFIG_PORT_AF_XDP || buffers_suit_xdp(room));
+}
+
 int buffers_provide(struct buffers *buffers, struct port *port, bool may_add)
 {
 	const struct footprint_port shape = ports_shape(port);
-	if (footprint_room(&shape) > buffers->room)
+	if (!suits(buffers->room, &shape))
 		return -ENOBUFS;
 	for (uint16_t q = 0; q < port->queues; q++)
 		port->pools[q] = buffers->pools[buffers->pool_of[port->queue_owner[q]]];
@@ -301,8 +314,10 @@ bool buffers_would_fit(const struct dataplane *dataplane, const struct port *por
 	if (need.ample_mib > memory)
 		tell_no_room(dataplane, &need, reason);
 	port_fail(error, port, -ENOBUFS, "%s", reason);
+	if (!suits(need.room, &shape))
+		return false;
 	// If the port's own pools have not fitted, only the place of the present pools is left.
-	if (may_add && footprint_room(&shape) <= buffers->room)
+	if (may_add && suits(buffers->room, &shape))
 		return need.ample_mib <= buffers->planned_mib;
 	return need.least_mib <= memory;
 }

@@ -37,10 +37,14 @@ struct buffers {
 // Returns 0, or a negative errno and a message.
 int buffers_make(struct dataplane *dataplane, char error[static PORT_ERROR_SIZE]);
 
+// Tells if AF_XDP can use buffers with a data area of `room` bytes. Each must fit into a page. Any
+// thread.
+bool buffers_suit_xdp(unsigned room);
+
 // The thread of recovery.h calls these two while the workers run.
 
 // Gives each queue of a port that was made again its pool. Returns -ENOBUFS if the port needs
-// larger buffers, or pools of its own that do not fit or that `may_add` forbids.
+// buffers of another size, or pools of its own that do not fit or that `may_add` forbids.
 int buffers_provide(struct buffers *buffers, struct port *port, bool may_add);
 // Scrubs and frees all buffers that a closed port still has, and its queues' own pools.
 void buffers_release(struct buffers *buffers, const struct port *port);

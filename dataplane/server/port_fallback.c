@@ -7,6 +7,7 @@
 #include "dataplane/port/port_bifurcated.h"
 #include "dataplane/port/port_kernel.h"
 #include "dataplane/server/late_nics.h"
+#include "dataplane/server/ports.h"
 #include "dataplane/server/say.h"
 #include "dataplane/server/sharing.h"
 
@@ -53,6 +54,15 @@ static bool spare_can_open(const struct dataplane *dataplane, const struct port 
 	char error[PORT_ERROR_SIZE];
 	return port->kept.program >= 0 &&
 	       port_check(&dataplane->fallback->spare.dataplane.ports[port->index], error) == 0;
+}
+
+// All ports share their buffers. So another port's MTU may be too high for af_xdp, too.
+static bool spare_suits_others(const struct dataplane *dataplane, const struct port *port)
+{
+	const struct footprint_port spare = {
+		.type = dataplane->fallback->spare.dataplane.ports[port->index].type};
+	return spare.type != CONFIG_PORT_AF_XDP ||
+	       buffers_suit_xdp(ports_footprint_with(dataplane, port->index, &spare).room);
 }
 
 static void judge_sharing(const struct dataplane *dataplane, struct reason *out)
@@ -116,7 +126,8 @@ bool port_fallback_judge(struct dataplane *dataplane, const struct port *port)
 	judge_sharing(dataplane, &reason);
 	if (reason.code == 0)
 		judge_port(dataplane, port, &reason);
-	if (reason.code == 0 || !spare_can_open(dataplane, port))
+	if (reason.code == 0 || !spare_can_open(dataplane, port) ||
+		!spare_suits_others(dataplane, port))
 		return false;
 	dataplane_say(LOG_WARNING, "%s", reason.text);
 	port_fallback_decide(dataplane, port->index, reason.code);

@@ -13,6 +13,7 @@ import shutil
 import signal
 import socket
 import sys
+import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
 import lab  # noqa: E402
@@ -340,6 +341,24 @@ def _():
             lab.wait_for(lambda: re.search("eth1: .* do not fit .* Serving without this port", relay.log()), 20, relay.log)
 
 
+def raise_mtu(relay, name, mtu):
+    with relay.inside():
+        ip(f"link set {name} mtu {mtu}")
+    lab.wait_for(lambda: "the ports are open again" in relay.log(), 15, relay.log)
+
+
+@check("a NIC does not fall back to af_xdp beside one that has got jumbo frames, and goes on serving")
+def _():
+    with nic_lab.Relay("mlx5", 2, (4,), memory=768, uplinks=2) as relay:
+        call = begin_call(relay)
+        raise_mtu(relay, "eth1", 9000)
+        with relay.inside():
+            pathlib.Path("/proc/sys/net/ipv4/ip_forward").write_text("1")
+        time.sleep(2)  # the dataplane looks for fallbacks twice a second
+        assert "falling back" not in relay.log(), relay.log()
+        expect("drivers, and datagrams by DPDK", (drivers_of(relay), by_dpdk(relay, call)), (["mlx5_pci"] * 2, 2))
+
+
 def falls_back_with(memory):
     with nic_lab.Relay("mlx5", 16, (4,), memory=memory, uplinks=2, kernel_queues=16) as relay:
         with relay.inside():
@@ -354,6 +373,17 @@ if os.environ.get("LONG"):
         log, drivers = falls_back_with(640)
         expect("drivers", drivers, ["net_af_packet"] * 2)
         expect("drivers", falls_back_with(max(map(int, re.findall(r"memory = (\d+)", log))))[1], ["net_af_xdp"] * 2)
+
+    @check("a NIC whose own buffers were too large for af_xdp falls back with new ones")
+    def _():
+        with nic_lab.Relay("mlx5", 2, (4,), memory=768, uplinks=2) as relay:
+            call = begin_call(relay)
+            raise_mtu(relay, "eth0", 3200)
+            (relay.folder / "nic0.refuses").touch()
+            reload(relay, "[address]", "relay-ports = 40000-65535")
+            has_fallen_back(relay, "refused a flow rule", "DPDK could not drive the NIC")
+            resumes(call)
+            expect("datagrams by af_xdp", by_dpdk(relay, call), 2)
 
 
 lab.run_checks()
