@@ -154,6 +154,14 @@ bool recovery_send_away(struct dataplane *dataplane, struct port *port)
 	return runs;
 }
 
+bool recovery_send_away_soon(struct dataplane *dataplane, struct port *port)
+{
+	if (!dataplane->recovery.busy)
+		return recovery_send_away(dataplane, port);
+	dataplane->recovery.absences[port->index].postponed = true;
+	return true;
+}
+
 static enum recovery_need send_away(
 	struct dataplane *dataplane, struct port *port, const char *fault)
 {
@@ -377,6 +385,33 @@ static bool send_fallbacks_away(struct dataplane *dataplane)
 	return true;
 }
 
+static bool send_postponed_away(struct dataplane *dataplane)
+{
+	for (unsigned p = 0; p < dataplane->port_count; p++)
+		if (dataplane->recovery.absences[p].postponed && !dataplane->ports[p].away &&
+			!recovery_send_away(dataplane, &dataplane->ports[p]))
+			return false;
+	return true;
+}
+
+// Returns the port whose turn it is, or NULL. A port on an interface needs several short turns, and
+// a driver that blocks must not come between them.
+static struct port *find_next(struct dataplane *dataplane, unsigned first, uint64_t now_ms)
+{
+	struct port *found = NULL;
+	for (unsigned i = 0; i < dataplane->port_count; i++) {
+		struct port *port = &dataplane->ports[(first + i) % dataplane->port_count];
+		const struct recovery_absence *absence = &dataplane->recovery.absences[port->index];
+		if (!port->away || now_ms < absence->next_ms)
+			continue;
+		if (absence->failures == 0 && (port_sits_on_interface(port->config) ||
+						      dataplane->fallback_reasons[port->index]))
+			return port;
+		found = found ? found : port;
+	}
+	return found;
+}
+
 enum recovery_need recovery_tick(struct dataplane *dataplane, uint64_t now_ms)
 {
 	struct recovery *recovery = &dataplane->recovery;
@@ -394,18 +429,17 @@ enum recovery_need recovery_tick(struct dataplane *dataplane, uint64_t now_ms)
 		recovery->busy ? end_attempt(dataplane, now_ms) : RECOVERY_FINE;
 	if (need != RECOVERY_FINE)
 		return need;
+	if (!send_postponed_away(dataplane))
+		return RECOVERY_FAILED;
 	if (now_ms >= recovery->fallback_ms) {
 		recovery->fallback_ms = now_ms + FALLBACK_LOOK_MS;
 		if (!send_fallbacks_away(dataplane))
 			return RECOVERY_FAILED;
 	}
 	const unsigned first = recovery->last + 1;
-	for (unsigned i = 0; !recovery->busy && i < dataplane->port_count; i++) {
-		struct port *port = &dataplane->ports[(first + i) % dataplane->port_count];
-		if (port->away && now_ms >= recovery->absences[port->index].next_ms &&
-			!give_turn(dataplane, port, now_ms))
+	for (struct port *port; !recovery->busy && (port = find_next(dataplane, first, now_ms));)
+		if (!give_turn(dataplane, port, now_ms))
 			return RECOVERY_FAILED;
-	}
 	return RECOVERY_FINE;
 }
 

@@ -5,7 +5,8 @@
 //
 // A driver may block for a long time: iavf waits up to 40 s for its host. So each attempt runs on a
 // thread of its own, which the watchdog does not monitor. DPDK cannot probe two devices at once, so
-// only one attempt runs at a time, and the ports that are away take turns. Main lcore.
+// only one attempt runs at a time, and the ports that are away take turns. A port on an interface
+// goes first until it has failed. Main lcore.
 #pragma once
 
 #include "dataplane/port/port.h"
@@ -17,6 +18,7 @@ struct dataplane;
 
 // What has happened to a port since it went away.
 struct recovery_absence {
+	bool postponed; // it still serves, and goes away when the running attempt ends
 	unsigned failures;
 	bool told;         // one of those failures was logged
 	unsigned refusals; // failures in a row while a bifurcated NIC's interface had a link
@@ -54,6 +56,9 @@ enum recovery_need {
 // Takes an open port from the workers. recovery_tick then closes it and opens it again. Returns
 // false in the case of RECOVERY_FAILED.
 bool recovery_send_away(struct dataplane *dataplane, struct port *port);
+// The same for a port that still serves in part. If an attempt runs, the port serves until that
+// ends, because it could not return earlier.
+bool recovery_send_away_soon(struct dataplane *dataplane, struct port *port);
 
 // Takes each NIC that was reset or has stalled (port/nic_stall.h) from the workers, ends an attempt
 // that is done, and begins the next. now_ms: dataplane_now_ms clock.

@@ -58,6 +58,11 @@ static bool was_deleted(const struct port *port)
 	return port_kernel_has_changed(port, false);
 }
 
+static bool is_postponed(const struct dataplane *dataplane, const struct port *port)
+{
+	return dataplane->recovery.absences[port->index].postponed;
+}
+
 static void keep_program(const struct port *port)
 {
 	const int result =
@@ -118,15 +123,16 @@ static bool watch_interfaces(const struct watch *watch, struct dataplane *datapl
 		struct port *port = &dataplane->ports[p];
 		if (port->away)
 			continue;
-		if (!port_kernel_has_changed(port, thorough)) {
+		if (!port_kernel_has_changed(port, thorough && !is_postponed(dataplane, port))) {
 			if (thorough)
 				keep_program(port);
 			continue;
 		}
+		const bool deleted = was_deleted(port);
 		dataplane_say(LOG_WARNING, "port %s: its interface %s", port->name,
-			was_deleted(port) ? "was deleted; waiting until the interface exists again"
-					  : "has got more queues");
-		if (!recovery_send_away(dataplane, port))
+			deleted ? "was deleted; waiting until the interface exists again"
+				: "has got more queues");
+		if (!(deleted ? recovery_send_away : recovery_send_away_soon)(dataplane, port))
 			return false;
 	}
 	return true;
@@ -142,7 +148,8 @@ static struct port *find_dead(struct dataplane *dataplane)
 	for (unsigned p = 0; p < dataplane->port_count; p++) {
 		struct port *port = &dataplane->ports[p];
 		for (uint16_t q = 0; !port->away && q < port->queues; q++)
-			if (stall_look(&port->stall[q]) && !was_deleted(port))
+			if (stall_look(&port->stall[q]) && !is_postponed(dataplane, port) &&
+				!was_deleted(port))
 				found = port;
 	}
 	return found;
@@ -163,7 +170,7 @@ static bool watch_sockets(struct watch *watch, struct dataplane *dataplane, uint
 	watch->reopened_ms = now_ms;
 	if (port->stalls < UINT16_MAX)
 		port->stalls++;
-	return recovery_send_away(dataplane, port);
+	return recovery_send_away_soon(dataplane, port);
 }
 
 // ---- NICs of pci ports ----

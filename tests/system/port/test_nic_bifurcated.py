@@ -12,6 +12,7 @@ import re
 import shutil
 import signal
 import socket
+import subprocess
 import sys
 import time
 
@@ -373,6 +374,33 @@ if os.environ.get("LONG"):
         log, drivers = falls_back_with(640)
         expect("drivers", drivers, ["net_af_packet"] * 2)
         expect("drivers", falls_back_with(max(map(int, re.findall(r"memory = (\d+)", log))))[1], ["net_af_xdp"] * 2)
+
+    @check("an af_xdp port with more queues serves while a NIC's driver blocks, and returns before the next one blocks")
+    def _():
+        def ethtool(queues):
+            with relay.inside():
+                subprocess.run(["ethtool", "-L", "v0", "rx", str(queues), "tx", str(queues)], check=True)
+
+        def logs(words, count=1):
+            lab.wait_for(lambda: relay.log().count(words) == count, 15, relay.log)
+        with nic_lab.Relay("mlx5", 2, (4,), memory=768, uplinks=2, settings=["[dataplane]", "port = af_xdp:v0"]) as relay:
+            with relay.inside():
+                ip("link add v0 numrxqueues 2 numtxqueues 2 type veth peer name v1 numrxqueues 2 numtxqueues 1")
+            ethtool(1)
+            with relay.inside():
+                ip("link set v1 up", "link set v0 up")
+            logs("v0 is open again")
+            for nic, reset in enumerate((signal.SIGUSR1, signal.SIGUSR2)):
+                (relay.folder / f"nic{nic}.blocks").touch()
+                relay.dataplane.send_signal(reset)
+                logs(f"00.{nic}: the NIC was reset")
+                time.sleep(1)  # for the thread to close the first NIC, and to begin its probe
+            ethtool(2)
+            logs("has got more queues")
+            expect("open ports", drivers_of(relay), ["net_af_xdp"])
+            (relay.folder / "nic0.blocks").unlink()
+            logs("v0 is open again", 2)
+            expect("queues", relay.ask("ports")[2]["queues"], 2)
 
     @check("a NIC whose own buffers were too large for af_xdp falls back with new ones")
     def _():
