@@ -123,6 +123,15 @@ void rss_plan_make(struct rss_plan *plan, enum net_family family, unsigned table
 	deal_rows(plan, listen, listen_count);
 }
 
+bool rss_plan_resize(struct rss_plan *plan, unsigned table)
+{
+	if (table >> plan->class_bits < plan->workers)
+		return false;
+	plan->spread_bits = log2_of(table) - plan->class_bits;
+	make_key(plan);
+	return true;
+}
+
 void rss_plan_level(struct rss_plan *plan)
 {
 	const unsigned rows = 1u << plan->class_bits;

@@ -72,6 +72,11 @@ unsigned rss_class_bits(
 void rss_plan_make(struct rss_plan *plan, enum net_family family, unsigned table,
 	unsigned class_bits, unsigned workers, const uint16_t *listen, unsigned listen_count);
 
+// Adapts a plan to a table of `table` entries (a power of two, or 0), and keeps its homes. Returns
+// false, and changes nothing, if a row of that table would have fewer entries than there are
+// workers.
+bool rss_plan_resize(struct rss_plan *plan, unsigned table);
+
 // For a relay with both families. The other family's clients fall into all rows, so a worker with
 // one row more gets more of them. If that is over 1.1 of the mean share, the surplus rows lose
 // their home and spread. The poorest worker keeps all its ports. Call it before rss_plan_fit.

@@ -9,6 +9,7 @@
 #include "lib/config/config.h"
 
 #include <assert.h>
+#include <errno.h>
 #include <string.h>
 
 static const enum net_family families[2] = {NET_IPV4, NET_IPV6};
@@ -77,7 +78,8 @@ void steering_plan(const struct steering_relay *relay)
 		tables[p] = table_of(relay, &relay->ports[p], family);
 		if (tables[p] != 0 && tables[p] < smallest)
 			smallest = tables[p];
-		has_xdp |= tables[p] != 0 && is_xdp(&relay->ports[p]);
+		// A port that is away gets another port's plan when it comes.
+		has_xdp |= is_xdp(&relay->ports[p]) && (tables[p] != 0 || !relay->ports[p].made);
 	}
 	if (smallest == UINT32_MAX)
 		return;
@@ -142,8 +144,13 @@ static bool every_worker_has_queue(
 static int program_rss(const struct steering_port *port)
 {
 	struct rte_eth_dev_info info;
-	if (is_xdp(port))
-		return rss_kernel_program(port->config->target, &port->ways->plan, queue_of, port);
+	if (is_xdp(port)) {
+		const char *interface = port->config->target;
+		// The plan may have been made for another NIC.
+		if (!rss_plan_resize(&port->ways->plan, rss_kernel_table_size(interface)))
+			return -ENOTSUP;
+		return rss_kernel_program(interface, &port->ways->plan, queue_of, port);
+	}
 	const int result = rte_eth_dev_info_get(port->id, &info);
 	return result ? result : rss_program(port->id, &port->ways->plan, &info, queue_of, port);
 }

@@ -48,8 +48,8 @@ static void plug(const struct kernel_nic *model)
 	nic_queues_begin(folder);
 }
 
-// Does what the dataplane does at its start. Returns the port's queues.
-static unsigned start(unsigned workers)
+// Opens the port with the plan of `lender`, or with its own if that is NULL. Returns its queues.
+static unsigned open_port(unsigned workers, const struct port_steering *lender)
 {
 	static const struct config_port port = {.type = CONFIG_PORT_AF_XDP, .target = "eth0"};
 	static const struct config config = {.front = {.enabled = 1, .ports = {443, 5349, 3478}}};
@@ -75,11 +75,20 @@ static unsigned start(unsigned workers)
 			.config = &port,
 			.ways = &ways}}};
 	ways = (struct port_steering){0};
-	steering_plan(&relay);
+	if (lender)
+		steering_copy_plan(&ways, lender);
+	else
+		steering_plan(&relay);
 	steering_apply(&relay);
 	relay_ports_free(relay_ports);
 	assert_int_equal(nic_queues_keep("eth0", queues), 0);
 	return queues;
+}
+
+// Does what the dataplane does at its start.
+static unsigned start(unsigned workers)
+{
+	return open_port(workers, NULL);
 }
 
 static void stop(void)
@@ -131,6 +140,35 @@ static void an_e810_is_steered_and_its_link_stays_up(void **state)
 		expect_steered(counts[i]);
 		stop();
 		assert_int_equal(nic.link_drops, 0);
+	}
+}
+
+static void a_late_nic_with_another_table_gets_the_same_homes(void **state)
+{
+	(void)state;
+	static const struct {
+		const struct kernel_nic *first, *late;
+		unsigned workers;
+		bool fits;
+	} rows[] = {{&x550, &e810, 8, true}, {&e810, &x550, 4, true}, {&e810, &x550, 16, false}};
+	static struct port_steering first;
+	static struct steering_homes before;
+	for (unsigned i = 0; i < sizeof(rows) / sizeof(*rows); i++) {
+		plug(rows[i].first);
+		start(rows[i].workers);
+		stop();
+		first = ways;
+		before = homes[0];
+		plug(rows[i].late);
+		open_port(rows[i].workers, &first);
+		if (rows[i].fits) {
+			expect_steered(rows[i].workers);
+			assert_memory_equal(homes[0].worker, before.worker, sizeof(before.worker));
+		} else {
+			assert_int_equal(ways.way[0], API_STEERING_HANDOFF);
+			expect_spread(3478, rows[i].workers);
+		}
+		stop();
 	}
 }
 
@@ -303,6 +341,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(an_e810_is_steered_and_its_link_stays_up),
+		cmocka_unit_test(a_late_nic_with_another_table_gets_the_same_homes),
 		cmocka_unit_test(a_nic_that_hashed_addresses_hashes_ports),
 		cmocka_unit_test(a_symmetric_hash_is_switched_off_or_gets_no_plan),
 		cmocka_unit_test(a_nic_with_few_channels_and_a_fixed_key_gets_more_and_plain_rss),

@@ -229,6 +229,23 @@ static void tcp_gets_rows_only_if_udp_loses_no_column(void **state)
 	assert_int_equal(with_rows[1], 0x13FBC); // 2 to 16, except 6, 14 and 15
 }
 
+// That port will get this plan, and its workers cannot spread TCP.
+static void tcp_gets_rows_for_an_af_xdp_port_that_is_away(void **state)
+{
+	(void)state;
+	static const struct config_port config = {.type = CONFIG_PORT_AF_XDP};
+	settings.front.enabled = true;
+	settings.front.ports[0] = 443;
+	settings.front.ports[1] = 5349;
+	start("i40e", NIC_SOUND, 6, IPV4);
+	assert_int_not_equal(rss_plan_home(&ways.plan, 443), RSS_NOBODY);
+	relay.ports[relay.port_count++] = (struct steering_port){.config = &config};
+	steering_plan(&relay);
+	settings.front.enabled = false;
+	assert_int_equal(rss_plan_home(&ways.plan, 443), RSS_NOBODY);
+	assert_int_equal(rss_plan_home(&ways.plan, 5349), RSS_NOBODY);
+}
+
 static int setup(void **state)
 {
 	(void)state;
@@ -259,6 +276,7 @@ int main(void)
 		cmocka_unit_test(ipv6_clients_spread_under_the_key_for_ipv4),
 		cmocka_unit_test(a_failed_plan_is_undone),
 		cmocka_unit_test(tcp_gets_rows_only_if_udp_loses_no_column),
+		cmocka_unit_test(tcp_gets_rows_for_an_af_xdp_port_that_is_away),
 	};
 	return cmocka_run_group_tests(tests, setup, teardown);
 }
