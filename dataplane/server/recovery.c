@@ -36,8 +36,6 @@ enum {
 	SLOW_PAUSE_MS = 1100,
 	HOLD_STEPS = 9, // the pause for an interface that refuses doubles up to 9 minutes
 	FALLBACK_LOOK_MS = 500,
-	// The kernel takes a closed socket's buffers from a zero-copy driver in a work queue.
-	XDP_RELEASE_MS = 100,
 };
 
 // ---- the thread ----
@@ -47,13 +45,15 @@ enum {
 
 static void shut(struct dataplane *dataplane, struct port *port)
 {
+	struct xdp_hold *hold = &dataplane->recovery.holds[port->index];
 	const bool made = port->made;
+	if (made)
+		*hold = xdp_hold_of(port);
 	port_put_away(port);
 	if (made && rte_eth_dev_is_valid_port(port->id))
 		return; // its driver has refused, and still has its buffers
-	if (made && port->config->type == CONFIG_PORT_AF_XDP)
-		usleep(XDP_RELEASE_MS * 1000);
-	buffers_release(&dataplane->buffers, port);
+	if (xdp_hold_wait(hold))
+		buffers_release(&dataplane->buffers, port);
 }
 
 // Replaces a closed port by an open one. Returns 0, LACKS_BUFFERS, or a negative errno and a
@@ -277,7 +277,7 @@ static void begin_attempt(struct dataplane *dataplane, struct port *port)
 {
 	struct recovery *recovery = &dataplane->recovery;
 	recovery->port = *port;
-	recovery->closes = port->made;
+	recovery->closes = port->made || recovery->holds[port->index].queues;
 	// New buffers for all ports are faster than added pools, but they would interrupt calls.
 	recovery->may_add_pools = any_serves(dataplane) || !may_reopen_all(dataplane, port);
 	recovery->most_queues = queues_most(dataplane, port);
@@ -319,6 +319,19 @@ static void note_failure(struct recovery *recovery, const struct port *port, uin
 	absence->told = true;
 }
 
+// The port's next attempts only wait for the kernel, until that has let go.
+static void note_hold(struct recovery *recovery, const struct port *port, uint64_t now_ms)
+{
+	struct recovery_absence *absence = &recovery->absences[port->index];
+	absence->next_ms = now_ms + SLOW_PAUSE_MS;
+	if (!absence->told_hold)
+		dataplane_say(LOG_WARNING,
+			"port %s: the kernel still has its packet buffers. Serving without this "
+			"port until it returns them",
+			port->name);
+	absence->told_hold = true;
+}
+
 static enum recovery_need end_attempt(struct dataplane *dataplane, uint64_t now_ms)
 {
 	struct recovery *recovery = &dataplane->recovery;
@@ -327,6 +340,8 @@ static enum recovery_need end_attempt(struct dataplane *dataplane, uint64_t now_
 	recovery->busy = false;
 	if (recovery->closes) {
 		recovery->absences[port->index].next_ms = 0;
+		if (recovery->holds[port->index].queues)
+			note_hold(recovery, port, now_ms);
 		return RECOVERY_FINE;
 	}
 	if (recovery->result == 0)
@@ -368,8 +383,8 @@ static bool give_turn(struct dataplane *dataplane, struct port *port, uint64_t n
 		       take_late(dataplane, port, &late);
 	if (!port->made && port_fallback_apply(dataplane, port->index))
 		reshape(dataplane, port);
-	else if (port->made || !port_sits_on_interface(port->config) ||
-		 interface_is_due(absence, port, now_ms))
+	else if (port->made || dataplane->recovery.holds[port->index].queues ||
+		 !port_sits_on_interface(port->config) || interface_is_due(absence, port, now_ms))
 		begin_attempt(dataplane, port);
 	return true;
 }

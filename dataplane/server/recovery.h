@@ -10,6 +10,7 @@
 #pragma once
 
 #include "dataplane/port/port.h"
+#include "dataplane/server/xdp_hold.h"
 #include "dataplane/table/limits.h"
 
 #include <pthread.h>
@@ -21,6 +22,7 @@ struct recovery_absence {
 	bool postponed; // it still serves, and goes away when the running attempt ends
 	unsigned failures;
 	bool told;         // one of those failures was logged
+	bool told_hold;    // the wait for the kernel (xdp_hold.h) was logged
 	unsigned refusals; // failures in a row while a bifurcated NIC's interface had a link
 	int obstacle;      // why its NIC or interface could not be taken, as last logged
 	uint64_t next_ms;  // the port's next turn
@@ -38,6 +40,7 @@ struct recovery {
 	unsigned most_queues; // that the workers can take
 	int result;
 	char error[PORT_ERROR_SIZE];
+	struct xdp_hold holds[PORTS_MAX]; // what the kernel still has of each closed port
 
 	unsigned last; // the port that had the latest turn
 	struct recovery_absence absences[PORTS_MAX];

@@ -86,7 +86,8 @@ static bool all_can_open(const struct dataplane *dataplane)
 		const int result = port_check(port->config, error);
 		const bool may_lack = port_sits_on_interface(port->config) &&
 				      (port_may_come(result) || port->away || was_deleted(port));
-		if ((result != 0 && !may_lack) || port_pci_health(port) == PORT_RECOVERING)
+		if ((result != 0 && !may_lack) || port_pci_health(port) == PORT_RECOVERING ||
+			dataplane->recovery.holds[p].queues)
 			return false;
 		any |= result == 0;
 	}

@@ -6,10 +6,12 @@
 
     client and peer of the steady call ---- r0 relay r1 ---- peer of a second call: this wire is taken away and laid anew
 """
+import contextlib
 import json
 import os
 import pathlib
 import signal
+import socket
 import subprocess
 import sys
 
@@ -27,6 +29,7 @@ if LONG and "LAB_DIR" not in os.environ and "LAB_PORT" not in os.environ:
 lab.enter(workers=2)
 MARK = b"\x7fCLOSED-PORT"
 RING = 3840  # buffers in the receive ring of an AF_XDP socket
+PIDFD_GETFD, AF_XDP = 438, 44
 XDP = lab.LAB_PORT == "af_xdp"
 
 
@@ -102,6 +105,30 @@ def is_wiped():
     lab.wait_for(lambda: not found(), 5, lambda: "\n".join(found()[:5]))
 
 
+def lay_wire_with_spare_queues():
+    reopens("LAB_QUEUES=3 lab_wire peer p0 relay r1; lab_in relay ip link set r1 down; "
+            "lab_in relay ethtool -L r1 rx 1 tx 1; lab_in peer ethtool -L p0 rx 1 tx 1; "
+            f"lab_in relay ip link set r1 up; lab_address peer p0 {lab.PEER4}/24; "
+            "lab_address relay r1 11.0.1.1/24; lab_ip peer 'route add default via 11.0.1.1'")
+
+
+@contextlib.contextmanager
+def sockets_kept():
+    """Keeps copies of the dataplane's AF_XDP sockets, so the kernel does not release them when their port closes."""
+    with contextlib.ExitStack() as stack:
+        process = os.pidfd_open(lab.pid("dataplane"))
+        stack.callback(os.close, process)
+        for number in os.listdir(f"/proc/{lab.pid('dataplane')}/fd"):
+            copy = lab.LIBC.syscall(PIDFD_GETFD, process, int(number), 0)
+            if copy < 0:
+                continue  # closed meanwhile
+            with contextlib.suppress(OSError), socket.fromfd(copy, AF_XDP, socket.SOCK_RAW) as sock:
+                if sock.getsockopt(socket.SOL_SOCKET, socket.SO_DOMAIN) == AF_XDP:
+                    stack.callback(os.close, os.dup(copy))
+            os.close(copy)
+        yield
+
+
 @check("while an interface is made again, also with more queues, the other port loses nothing and nothing leaks",
        coturn="has no ports")
 def _():
@@ -156,13 +183,27 @@ if XDP and LONG:
         steady, (client, _) = begin_call(lab.udp("client", lab.CLIENT4)), begin_call(lab.udp("peer", lab.PEER4))
         with Stream(*steady):
             take_wire()
-            reopens("LAB_QUEUES=3 lab_wire peer p0 relay r1; lab_in relay ip link set r1 down; "
-                    "lab_in relay ethtool -L r1 rx 1 tx 1; lab_in peer ethtool -L p0 rx 1 tx 1; "
-                    f"lab_in relay ip link set r1 up; lab_address peer p0 {lab.PEER4}/24; "
-                    "lab_address relay r1 11.0.1.1/24; lab_ip peer 'route add default via 11.0.1.1'")
+            lay_wire_with_spare_queues()
             reopens("lab_in relay ethtool -L r1 rx 3 tx 3; lab_in peer ethtool -L p0 rx 3 tx 3")
             second_port_serves(client)
         expect("queues", ports()[1]["queues"], 3)
         assert "the ports are open again" not in log(), log()
+
+    @check("a closed port's buffers stay out of use until the kernel has let go of them", coturn="has no ports")
+    def _():
+        steady, (client, _) = begin_call(lab.udp("client", lab.CLIENT4)), begin_call(lab.udp("peer", lab.PEER4))
+        with Stream(*steady):
+            take_wire()
+            lay_wire_with_spare_queues()
+            start = len(log())
+            with sockets_kept():
+                lab.shell("lab_in relay ethtool -L r1 rx 3 tx 3; lab_in peer ethtool -L p0 rx 3 tx 3")
+                lab.wait_for(lambda: "without this port" in log()[start:], 20, log)
+                status = lab.status()
+                assert status["buffers_total"] - status["buffers_free"] >= 2 * RING, "the buffers are free"
+                assert "the kernel still has its packet buffers" in log()[start:], log()
+            lab.wait_for(lambda: "r1 is open again" in log()[start:], 15, log)
+            second_port_serves(client)
+        holds_buffers(2 * RING)
 
 lab.run_checks()

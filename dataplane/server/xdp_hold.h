@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Tells when the kernel has let go of a closed af_xdp port's buffers. Until then, a zero-copy NIC
+// may write to them. Linux takes them from the driver in a work queue, which first needs the RTNL
+// lock (xp_release_deferred). The reset of any NIC may hold that lock for seconds.
+//
+// The same step frees the interface's queue for another socket. So a bind to that queue fails with
+// EBUSY for just as long as the driver has the buffers. The thread of recovery.h.
+#pragma once
+
+#include "dataplane/port/port.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct xdp_hold {
+	int interface;   // its ifindex
+	uint64_t queues; // a bit for each queue that may still have buffers
+};
+
+// Returns what the kernel holds of a port. Call it before the port is closed.
+struct xdp_hold xdp_hold_of(const struct port *port);
+// Waits about a second at most, and also while another task has the RTNL lock. Clears the bits of
+// the queues that are free, and returns true if all are.
+bool xdp_hold_wait(struct xdp_hold *hold);
