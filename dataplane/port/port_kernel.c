@@ -15,7 +15,9 @@
 #include <rte_ethdev.h>
 #include <rte_mempool.h>
 
+#include <linux/if_packet.h>
 #include <sys/resource.h>
+#include <sys/socket.h>
 #include <sys/utsname.h>
 
 #include <errno.h>
@@ -258,6 +260,27 @@ bool port_kernel_has_changed(const struct port *port, bool queues)
 	return queues && port->config->type == CONFIG_PORT_AF_XDP && !port->card &&
 	       interface_facts(port->kernel_interface, &facts) == 0 &&
 	       interface_receive_queues(&facts) > port->queues;
+}
+
+// AF_XDP has no getsockname. It refuses a send that may block with EOPNOTSUPP, but first checks
+// the binding (xsk_sendmsg). SO_ERROR would tell only the first caller.
+static bool is_unbound(enum config_port_type type, int fd)
+{
+	struct sockaddr_ll address = {0};
+	socklen_t size = sizeof(address);
+	if (type == CONFIG_PORT_AF_XDP)
+		return sendto(fd, NULL, 0, 0, NULL, 0) < 0 && errno == ENXIO;
+	return getsockname(fd, (struct sockaddr *)&address, &size) == 0 && address.sll_ifindex < 0;
+}
+
+bool port_kernel_is_unbound(const struct port *port)
+{
+	if (!port->started || !port_sits_on_interface(port->config))
+		return false;
+	for (uint16_t q = 0; q < port->queues; q++)
+		if (is_unbound(port->config->type, port->wake[q].fd))
+			return true;
+	return false;
 }
 
 int port_kernel_keep_program(const struct port *port)

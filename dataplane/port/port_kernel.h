@@ -36,3 +36,6 @@ int port_kernel_keep_program(const struct port *port);
 // Tells if the port's interface is gone, or is another one than when the port was opened. With
 // `queues`, it also counts if a veth or TAP has got more queues.
 bool port_kernel_has_changed(const struct port *port, bool queues);
+// Tells if the kernel has unbound an open port's sockets. It does so for good when the interface
+// leaves the network namespace, even if that returns with the same name and index.
+bool port_kernel_is_unbound(const struct port *port);

@@ -55,7 +55,7 @@ static void watch_workers(struct watch *watch, const struct dataplane *dataplane
 
 static bool was_deleted(const struct port *port)
 {
-	return port_kernel_has_changed(port, false);
+	return port_kernel_has_changed(port, false) || port_kernel_is_unbound(port);
 }
 
 static bool is_postponed(const struct dataplane *dataplane, const struct port *port)
@@ -124,7 +124,8 @@ static bool watch_interfaces(const struct watch *watch, struct dataplane *datapl
 		struct port *port = &dataplane->ports[p];
 		if (port->away)
 			continue;
-		if (!port_kernel_has_changed(port, thorough && !is_postponed(dataplane, port))) {
+		if (!port_kernel_has_changed(port, thorough && !is_postponed(dataplane, port)) &&
+			!port_kernel_is_unbound(port)) {
 			if (thorough)
 				keep_program(port);
 			continue;

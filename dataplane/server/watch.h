@@ -4,8 +4,8 @@
 // Workers: the service manager gets its keep-alive (WatchdogSec= of the unit) only while all
 // workers make progress. So it restarts the dataplane if a worker or the main lcore hangs.
 //
-// Interfaces: one that was deleted and made again has another index. recovery.h opens its port
-// again.
+// Interfaces: one that was deleted and made again has another index. One that has left the network
+// namespace and returned has unbound sockets. recovery.h opens such a port again.
 //
 // AF_XDP sockets: one whose packets the kernel no longer takes (stall.h) is noticed within a
 // second, and opened again. The NIC's RSS table must lead to queues that have a socket.

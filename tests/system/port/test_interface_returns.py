@@ -10,6 +10,7 @@ import itertools
 import json
 import os
 import pathlib
+import signal
 import subprocess
 import sys
 import time
@@ -91,6 +92,26 @@ def again():
     expect("warnings", lab.status()["warnings"], [])
     buffers = lab.status()
     expect("packet buffers are back", buffers["buffers_free"] > buffers["buffers_total"] / 4, True)
+
+
+@check("calls go on after an interface has left the namespace and returned with its index", coturn="has no ports")
+def same_index():
+    one, peer = lab.client(), lab.udp("peer", lab.PEER4)
+    expect("Allocate", one.allocate().code, 0)
+    expect("ChannelBind", one.bind(0x4000, endpoint(peer)).code, 0)
+    opened = pathlib.Path(lab.LAB_DIR, "dataplane.log").read_text().count("r1 is open again")
+    index = lab.run_in("relay", *"ip -o link show r1".split()).stdout.split(":")[0]
+    dataplane = int(lab.pid("dataplane"))
+    os.kill(dataplane, signal.SIGSTOP)  # so that it never sees the interface missing
+    try:
+        ip("relay", "link", "set", "r1", "netns", f"{lab.LAB_NAME}-client")
+        ip("client", "link", "set", "r1", "netns", f"{lab.LAB_NAME}-relay", "index", index)
+        ip("relay", "address", "add", "11.0.1.1/24", "dev", "r1")
+        ip("relay", "link", "set", "r1", "up")
+    finally:
+        os.kill(dataplane, signal.SIGCONT)
+    logged("r1 is open again", opened + 1)
+    expect("the same allocation afterwards", works(one, peer, 15), True)
 
 
 @check("the relay starts without an interface, and takes it when it comes", coturn="has no ports")
