@@ -329,16 +329,17 @@ size_t routes_links_refused_count(const struct routes_links *links)
 
 struct port_search {
 	const char *name;
-	bool up;
+	bool enabled, up;
 };
 
 static void find_port(void *context, struct keyed_node *node)
 {
 	struct port_search *search = context;
 	const struct link_entry *entry = (struct link_entry *)node;
-	if (!entry->gone && entry->link.up &&
-		strncmp(entry->link.name, search->name, ROUTES_NAME_SIZE) == 0)
-		search->up = true;
+	if (entry->gone || strncmp(entry->link.name, search->name, ROUTES_NAME_SIZE) != 0)
+		return;
+	search->enabled |= entry->link.enabled;
+	search->up |= entry->link.up;
 }
 
 bool routes_links_port_up(struct routes_links *links, const char *name)
@@ -346,4 +347,11 @@ bool routes_links_port_up(struct routes_links *links, const char *name)
 	struct port_search search = {.name = name};
 	keyed_set_visit(&links->set, find_port, &search);
 	return search.up;
+}
+
+bool routes_links_port_enabled(struct routes_links *links, const char *name)
+{
+	struct port_search search = {.name = name};
+	keyed_set_visit(&links->set, find_port, &search);
+	return search.enabled;
 }

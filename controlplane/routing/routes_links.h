@@ -31,6 +31,8 @@ bool routes_links_up(const struct routes_links *links, uint32_t ifindex);
 bool routes_links_in_vrf(const struct routes_links *links, uint32_t ifindex);
 // Whether the kernel has an interface of this name, and it is up.
 bool routes_links_port_up(struct routes_links *links, const char *name);
+// Whether it is set up, with or without a carrier.
+bool routes_links_port_enabled(struct routes_links *links, const char *name);
 
 // A new dataplane knows nothing.
 void routes_links_forget_sent(struct routes_links *links);

@@ -112,6 +112,11 @@ bool routes_mirror_port_up(struct routes_mirror *mirror, const char *name)
 	return routes_links_port_up(mirror->links, name);
 }
 
+bool routes_mirror_port_enabled(struct routes_mirror *mirror, const char *name)
+{
+	return routes_links_port_enabled(mirror->links, name);
+}
+
 // ---- addresses ----
 
 // False without memory.

@@ -101,3 +101,5 @@ struct routes_mirror_counts {
 void routes_mirror_count(const struct routes_mirror *mirror, struct routes_mirror_counts *out);
 // Returns true if the port's interface exists and is up.
 bool routes_mirror_port_up(struct routes_mirror *mirror, const char *name);
+// Returns true if it exists and is set up, with or without a carrier.
+bool routes_mirror_port_enabled(struct routes_mirror *mirror, const char *name);

@@ -231,6 +231,20 @@ static void counters(const void *self, struct admin_reply *reply)
 	admin_reply_counter(reply, API_COUNTER_EVENT, routing->refused, "control_mirror_refused");
 }
 
+static void warn_of_port(
+	struct routes *routes, const char *name, int priority, struct warnings *warnings)
+{
+	if (routes_mirror_port_enabled(routes_mirror_of(routes), name))
+		status_warn_priority(warnings, priority,
+			"interface %s has no link: check its cable and the device at the other end",
+			name);
+	else
+		status_warn_priority(warnings, priority,
+			"interface %s is down or gone: see \"ip link\", and bring it up "
+			"with \"ip link set %s up\"",
+			name, name);
+}
+
 static void warn_of_dataplane(const struct routing *routing, struct warnings *warnings)
 {
 	bool any_up = false;
@@ -238,10 +252,8 @@ static void warn_of_dataplane(const struct routing *routing, struct warnings *wa
 		any_up |= routes_port_up(routing->routes, routing->ports[i]);
 	for (size_t i = 0; i < routing->port_count; i++)
 		if (!routes_port_up(routing->routes, routing->ports[i]))
-			status_warn_priority(warnings, any_up ? LOG_ERR : LOG_CRIT,
-				"interface %s is down or gone: see \"ip link\", and bring it up "
-				"with \"ip link set %s up\"",
-				routing->ports[i], routing->ports[i]);
+			warn_of_port(routing->routes, routing->ports[i],
+				any_up ? LOG_ERR : LOG_CRIT, warnings);
 	if (!routing->synced)
 		status_warn_priority(warnings, LOG_INFO,
 			"the kernel's routes are still being copied to the dataplane");

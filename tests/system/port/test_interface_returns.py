@@ -114,6 +114,20 @@ def same_index():
     expect("the same allocation afterwards", works(one, peer, 15), True)
 
 
+@check("status tells a missing carrier from an interface that is down", coturn="has no ports")
+def carrier():
+    def says(words):
+        return words in " ".join(lab.status()["warnings"])
+    ip("peer", "link", "set", "p0", "down")
+    lab.wait_for(lambda: says("r1 has no link: check its cable"), 15, lab.status)
+    assert not says("ip link set r1 up"), lab.status()
+    ip("relay", "link", "set", "r1", "down")
+    lab.wait_for(lambda: says("ip link set r1 up"), 15, lab.status)
+    ip("relay", "link", "set", "r1", "up")
+    ip("peer", "link", "set", "p0", "up")
+    lab.wait_for(lambda: not says("r1"), 15, lab.status)
+
+
 @check("the relay starts without an interface, and takes it when it comes", coturn="has no ports")
 def late():
     def received():

@@ -269,7 +269,8 @@ def second_serves(relay, driver, size=100):
     def sent_by_kernel():
         return relay.link("eth1", "-s")["stats64"]["tx"]["packets"]
     lab.wait_for(is_open, 20, relay.log)
-    lab.wait_for(lambda: "is down or gone" not in relay.warnings(), 5, relay.warnings)
+    lab.wait_for(lambda: not any(words in relay.warnings() for words in ("is down or gone", "has no link")), 5,
+                 relay.warnings)
     ends = [relay.enter_context(socket.socket(type=socket.SOCK_DGRAM)) for _ in range(2)]
     for end, number in zip(ends, DRAW.sample(range(1024, 65536), 2)):
         end.bind(("11.0.1.2", number))

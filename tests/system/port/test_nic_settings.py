@@ -182,7 +182,8 @@ def _():
                   "route add default via 11.0.0.2")
         lab.wait_for(lambda: answers_at(OWN_MAC), 5, "an answer at the new MAC address")
         carries(relay, call, 1400)
-        lab.wait_for(lambda: "is down or gone" not in relay.warnings(), 5, relay.warnings)
+        lab.wait_for(lambda: not any(words in relay.warnings() for words in ("is down or gone", "has no link")), 5,
+                     relay.warnings)
         relay.dataplane.send_signal(signal.SIGUSR1)
         lab.wait_for(lambda: "is open again" in relay.log(), 15, relay.log)
         ip("link set cable mtu 9000")
