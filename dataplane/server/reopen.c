@@ -10,17 +10,20 @@
 #include "dataplane/server/port_fallback.h"
 #include "dataplane/server/ports.h"
 #include "dataplane/server/say.h"
+#include "dataplane/server/xdp_hold.h"
 #include "lib/sandbox/watchdog.h"
 #include "dataplane/table/held.h"
 #include "dataplane/table/mappings.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 enum {
 	ATTEMPTS = 5,
 	PAUSE_MS = 100,
+	HOLD_WAITS = 10, // failed calls of xdp_hold_wait, for all ports together
 };
 
 bool reopen_is_possible(const struct config *config)
@@ -32,10 +35,26 @@ bool reopen_is_possible(const struct config *config)
 	return true;
 }
 
-// Everything that refers to a packet buffer, and the ports. Their steering programs go on, and are
-// kept in `earlier`.
-static void let_go(struct dataplane *dataplane, struct port earlier[static PORTS_MAX])
+static bool wait_for_kernel(struct xdp_hold holds[static PORTS_MAX])
 {
+	unsigned waits = 0;
+	for (unsigned p = 0; p < PORTS_MAX; p++)
+		while (!xdp_hold_wait(&holds[p])) {
+			watchdog_feed();
+			if (++waits == HOLD_WAITS)
+				return false;
+		}
+	return true;
+}
+
+// Everything that refers to a packet buffer, and the ports. Their steering programs go on, and are
+// kept in `earlier`. Returns false, and frees no buffer, if the kernel does not return them.
+static bool let_go(struct dataplane *dataplane, struct port earlier[static PORTS_MAX])
+{
+	struct xdp_hold holds[PORTS_MAX] = {0};
+	for (unsigned p = 0; p < PORTS_MAX; p++)
+		if (dataplane->ports[p].made)
+			holds[p] = xdp_hold_of(&dataplane->ports[p]);
 	for (unsigned w = 0; w < dataplane->worker_count; w++) {
 		struct worker *worker = dataplane->workers[w];
 		machine_drain(worker->machine);
@@ -47,7 +66,10 @@ static void let_go(struct dataplane *dataplane, struct port earlier[static PORTS
 	ports_close(dataplane);
 	memset(dataplane->ports, 0, sizeof(dataplane->ports));
 	dataplane->port_count = 0;
+	if (!wait_for_kernel(holds))
+		return false;
 	buffers_free(&dataplane->buffers);
+	return true;
 }
 
 static int open_all(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_SIZE])
@@ -105,7 +127,13 @@ int dataplane_reopen(struct dataplane *dataplane, char error[static DATAPLANE_ER
 			leave_out_newcomers(dataplane, earlier, error);
 		if (attempt == ATTEMPTS / 2 + 1)
 			port_fallback_after_failure(dataplane, error);
-		let_go(dataplane, earlier);
+		if (!let_go(dataplane, earlier)) {
+			snprintf(error, DATAPLANE_ERROR_SIZE,
+				"the kernel does not return the packet buffers of an af_xdp port; "
+				"\"dmesg\" may say why");
+			result = -EBUSY;
+			break;
+		}
 		result = open_all(dataplane, error);
 	}
 	dataplane->earlier = NULL;

@@ -4,7 +4,9 @@
 // lock (xp_release_deferred). The reset of any NIC may hold that lock for seconds.
 //
 // The same step frees the interface's queue for another socket. So a bind to that queue fails with
-// EBUSY for just as long as the driver has the buffers. The thread of recovery.h.
+// EBUSY for just as long as the driver has the buffers.
+//
+// The thread of recovery.h, or the main lcore while that thread does not run.
 #pragma once
 
 #include "dataplane/port/port.h"

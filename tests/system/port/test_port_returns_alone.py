@@ -14,6 +14,7 @@ import signal
 import socket
 import subprocess
 import sys
+import time
 
 sys.path[:0] = [str(pathlib.Path(__file__).resolve().parents[1]), str(pathlib.Path(__file__).resolve().parents[2] / "privacy")]
 import lab
@@ -205,5 +206,19 @@ if XDP and LONG:
             lab.wait_for(lambda: "r1 is open again" in log()[start:], 15, log)
             second_port_serves(client)
         holds_buffers(2 * RING)
+
+    @check("new buffers for all ports wait until the kernel has let go of the old ones", coturn="has no ports")
+    def _():
+        take_wire()
+        start = len(log())
+        with sockets_kept():
+            lab.run_in("relay", *"ip link add r1 mtu 3000 type veth peer name spare mtu 3000".split())
+            lab.run_in("relay", *"ip link set r1 up".split())
+            lab.wait_for(lambda: "xdp" not in lab.run_in("relay", *"ip link show r0".split()).stdout, 15, log)
+            time.sleep(2)  # longer than all attempts to open the ports take
+            assert "open again" not in log()[start:], log()
+        lab.wait_for(lambda: "the ports are open again" in log()[start:], 15, log)
+        assert "without this port" not in log()[start:], log()
+        expect("Allocate", lab.client().allocate().code, 0)
 
 lab.run_checks()
