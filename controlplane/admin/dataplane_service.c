@@ -213,8 +213,10 @@ static void warn_of_tap(const struct api_port *port, struct warnings *warnings)
 		port->has_exception & (API_TAP_MTU_MEMORY | API_TAP_MTU_PORT)) {
 		status_warn(warnings,
 			"port %.63s loses the largest datagrams, because it cannot follow the MTU "
-			"of %.15s: see the log of relay-dataplane",
-			port->name, port->kernel_interface);
+			"of %.15s: lower that MTU%s; see the log of relay-dataplane",
+			port->name, port->kernel_interface,
+			port->has_exception & API_TAP_MTU_MEMORY ? " or raise [dataplane] memory"
+								 : "");
 		return;
 	}
 	if (port->has_exception & API_TAP_MTU_MEMORY)

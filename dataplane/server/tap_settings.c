@@ -6,6 +6,7 @@
 #include "dataplane/api/messages.h"
 #include "dataplane/port/interface.h"
 #include "dataplane/port/port_bifurcated.h"
+#include "dataplane/port/port_kernel.h"
 #include "dataplane/port/port_pci.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/ports.h"
@@ -122,6 +123,8 @@ const struct port *tap_settings_watch_mtus(struct dataplane *dataplane, bool can
 		struct port *port = &dataplane->ports[p];
 		const uint16_t mtu = mtu_of_tap(port);
 		char reason[TAP_REASON_SIZE];
+		if (port_sits_on_interface(port->config))
+			continue; // see interface_mtus.h
 		if (port->mtu >= port->mtu_tried)
 			port->mtu_tried = 0;
 		if (port->has_kernel && mtu <= port->mtu)

@@ -10,6 +10,7 @@
 #include "dataplane/port/port_pci.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/exception.h"
+#include "dataplane/server/interface_mtus.h"
 #include "dataplane/server/ports.h"
 #include "dataplane/server/reopen.h"
 #include "dataplane/server/say.h"
@@ -261,5 +262,6 @@ bool watch_tick(struct watch *watch, struct dataplane *dataplane, uint64_t now_m
 			ports_keep_tables(dataplane);
 		eal_clear_log(); // or a talkative driver would fill the memory
 	}
-	return watch_mtus(watch, dataplane) && watch_interfaces(watch, dataplane);
+	return watch_mtus(watch, dataplane) && watch_interfaces(watch, dataplane) &&
+	       interface_mtus_watch(dataplane);
 }

@@ -113,6 +113,33 @@ def lay_wire_with_spare_queues():
             "lab_address relay r1 11.0.1.1/24; lab_ip peer 'route add default via 11.0.1.1'")
 
 
+def set_mtu(mtu, *ends):
+    for side, interface in ends or (("relay", "r1"), ("peer", "p0")):
+        lab.run_in(side, "ip", "link", "set", interface, "mtu", str(mtu))
+
+
+def expect_arrival(peer, size):
+    """Waits until a datagram of this size from the peer reaches a client."""
+    client, word = begin_call(peer)[0], MARK.ljust(size, b".")
+
+    def passes():
+        peer.sendto(word, client.relayed[0])
+        return any(item[-1] == word for item in iter(lambda: client.receive(0.3), None))
+    lab.wait_for(passes, 8, lambda: f"a datagram of {size} bytes\n{log()}")
+
+
+@contextlib.contextmanager
+def nothing_reopens():
+    start = len(log())
+    yield
+    time.sleep(2.5)  # the dataplane reads the MTUs each second
+    assert "again" not in log()[start:], log()
+
+
+def mtu_warnings():
+    return [text for text in map(str, lab.status()["warnings"]) if "cannot follow the MTU of r1" in text]
+
+
 @contextlib.contextmanager
 def sockets_kept():
     """Keeps copies of the dataplane's AF_XDP sockets, so the kernel does not release them when their port closes."""
@@ -220,5 +247,43 @@ if XDP and LONG:
         lab.wait_for(lambda: "the ports are open again" in log()[start:], 15, log)
         assert "without this port" not in log()[start:], log()
         expect("Allocate", lab.client().allocate().code, 0)
+
+@check("a port follows a higher MTU while it serves", coturn="has no ports")
+def _():
+    peer = lab.udp("peer", lab.PEER4)
+    if LONG:
+        with nothing_reopens():
+            set_mtu(1700)
+        expect_arrival(peer, 1650)
+    before = log().count(" open again")
+    set_mtu(3000)
+    lab.wait_for(lambda: log().count(" open again") > before, 15, log)
+    expect_arrival(peer, 2900)
+    expect("warnings", mtu_warnings(), [])
+    if LONG:
+        for mtu in 1500, 3000:
+            with nothing_reopens():
+                set_mtu(mtu)
+        expect_arrival(peer, 2900)
+
+
+if LONG:
+    @check("a port that cannot have an MTU serves what fits, and names the remedy", coturn="has no ports")
+    def _():
+        peer, start = lab.udp("peer", lab.PEER4), len(log())
+        with nothing_reopens():
+            set_mtu(9000 if XDP else 65535, ("relay", "r1"))
+            lab.wait_for(mtu_warnings, 15, log)
+        assert "lower that MTU" in mtu_warnings()[0], mtu_warnings()
+        expect("lines in the log", log()[start:].count("ip link set r1 mtu"), 1)
+        expect_arrival(peer, 1400)
+        # New buffers for the first port would close the second one for good.
+        with nothing_reopens():
+            set_mtu(3200, ("relay", "r0"))
+            lab.wait_for(lambda: log()[start:].count("ip link set r1 mtu") == 2, 15, log)
+        set_mtu(3000, ("relay", "r1"))
+        lab.wait_for(lambda: " open again" in log()[start:], 15, log)
+        lab.wait_for(lambda: not mtu_warnings(), 15, log)
+        expect_arrival(peer, 1400)
 
 lab.run_checks()

@@ -1,0 +1,12 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Makes af_xdp and af_packet ports follow the MTU of their interfaces. A port whose buffers or
+// rings have become too small is sent away, and recovery.h opens it again. A port that could not
+// return stays open, and gets a warning. Main lcore.
+#pragma once
+
+#include <stdbool.h>
+
+struct dataplane;
+
+// Returns false if the workers could not be started again.
+bool interface_mtus_watch(struct dataplane *dataplane);
