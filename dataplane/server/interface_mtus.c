@@ -10,6 +10,7 @@
 #include "dataplane/server/ports.h"
 #include "dataplane/server/reopen.h"
 #include "dataplane/server/say.h"
+#include "dataplane/table/next_hops.h"
 
 #include <stdio.h>
 
@@ -19,6 +20,26 @@ static bool holds(const struct dataplane *dataplane, const struct port *port,
 	if (shape->type == CONFIG_PORT_AF_PACKET)
 		return footprint_packet_frame(shape->mtu) <= port->frame_size;
 	return footprint_room(shape) <= dataplane->buffers.room;
+}
+
+static uint16_t find_limit(const struct dataplane *dataplane, const struct port *port)
+{
+	struct footprint_port shape = ports_shape(port);
+	do
+		shape.mtu++;
+	while (shape.mtu <= UINT16_MAX && holds(dataplane, port, &shape));
+	return (uint16_t)(shape.mtu - 1);
+}
+
+void interface_mtus_limit(const struct dataplane *dataplane)
+{
+	for (unsigned p = 0; p < dataplane->port_count; p++) {
+		const struct port *port = &dataplane->ports[p];
+		if (!port->away)
+			next_hops_port_limit(dataplane->next_hops, port->index,
+				port_sits_on_interface(port->config) ? find_limit(dataplane, port)
+								     : 0);
+	}
 }
 
 // Returns the bit of enum api_tap and a reason if the ports cannot get new buffers, or else 0.

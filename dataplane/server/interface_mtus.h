@@ -8,5 +8,8 @@
 
 struct dataplane;
 
+// Keeps the workers from sending more by a port than its buffers and rings hold. The AF_XDP driver
+// would copy such a packet beyond a buffer's end. Call it before a port that was opened sends.
+void interface_mtus_limit(const struct dataplane *dataplane);
 // Returns false if the workers could not be started again.
 bool interface_mtus_watch(struct dataplane *dataplane);

@@ -11,6 +11,7 @@
 #include "dataplane/port/port_pci.h"
 #include "dataplane/port/scrub.h"
 #include "dataplane/server/dataplane.h"
+#include "dataplane/server/interface_mtus.h"
 #include "dataplane/server/pool.h"
 #include "dataplane/server/port_fallback.h"
 #include "dataplane/server/privileges.h"
@@ -240,6 +241,7 @@ void ports_equip(const struct dataplane *dataplane)
 {
 	for (unsigned w = 0; w < dataplane->worker_count; w++)
 		equip(dataplane, dataplane->workers[w]);
+	interface_mtus_limit(dataplane);
 }
 
 int ports_start(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_SIZE])

@@ -150,13 +150,16 @@ static const struct link *link_find(const struct next_hops *n, uint32_t ifindex)
 }
 
 // Everything of the link goes into the neighbour's line, so that a packet reads only that one.
-static void hop_take_link(struct next_hop *hop, const struct link *link)
+static void hop_take_link(const struct next_hops *n, struct next_hop *hop, const struct link *link)
 {
 	hop->up = link != NULL && link->up && link->ports != 0;
 	if (!hop->up)
 		return;
 	hop->port = (uint16_t)__builtin_ctz(link->ports);
 	hop->mtu = link->mtu;
+	for (unsigned p = 0; p < PORTS_MAX; p++)
+		if (link->ports & 1u << p && n->ports[p].mtu_max && n->ports[p].mtu_max < hop->mtu)
+			hop->mtu = n->ports[p].mtu_max;
 	memcpy(hop->header + 6, link->mac, 6);
 	hop->header_length = 12;
 	if (link->vlan) {
@@ -205,7 +208,7 @@ int next_hops_neighbour_set(struct next_hops *n, const struct api_neighbour *nei
 	hop->ifindex = neighbour->ifindex;
 	hop->address = neighbour->address;
 	memcpy(hop->header, neighbour->mac, 6);
-	hop_take_link(hop, link_find(n, neighbour->ifindex));
+	hop_take_link(n, hop, link_find(n, neighbour->ifindex));
 	hop->live = 1;
 	hop_write_end(hop);
 	atomic_store_explicit(&n->neighbours_epoch, epoch, memory_order_release);
@@ -277,7 +280,7 @@ static void link_tell_neighbours(struct next_hops *n, uint32_t ifindex, const st
 		if (!hop->live || hop->ifindex != ifindex)
 			continue;
 		hop_write_begin(hop);
-		hop_take_link(hop, link);
+		hop_take_link(n, hop, link);
 		hop_write_end(hop);
 		narrow_follow(n, i);
 	}
@@ -297,6 +300,19 @@ void next_hops_port_bond(struct next_hops *n, uint16_t port, const char *bond)
 		link->ports = ports;
 		link_tell_neighbours(n, link->ifindex, link);
 	}
+	routes_changed(n);
+	rte_rwlock_write_unlock(&n->lock);
+}
+
+void next_hops_port_limit(struct next_hops *n, uint16_t port, uint16_t mtu_max)
+{
+	if (n->ports[port].mtu_max == mtu_max)
+		return;
+	rte_rwlock_write_lock(&n->lock);
+	n->ports[port].mtu_max = mtu_max;
+	for (unsigned i = 0; i < NEXT_HOPS_LINKS_MAX; i++)
+		if (n->links[i].used && n->links[i].ports & 1u << port)
+			link_tell_neighbours(n, n->links[i].ifindex, &n->links[i]);
 	routes_changed(n);
 	rte_rwlock_write_unlock(&n->lock);
 }

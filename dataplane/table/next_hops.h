@@ -96,7 +96,8 @@ struct next_hops {
 	struct link links[NEXT_HOPS_LINKS_MAX];
 	struct {
 		char kernel_interface[16];
-		char bond[16]; // the bond that sends by this port now, or ""
+		char bond[16];    // the bond that sends by this port now, or ""
+		uint16_t mtu_max; // what its buffers and rings hold; 0: no limit
 	} ports[PORTS_MAX];
 	uint32_t link_changes; // main: rw; counts new and changed links
 	uint32_t *free_hops;
@@ -115,6 +116,8 @@ struct next_hops *next_hops_create_for(uint32_t routes);
 void next_hops_free(struct next_hops *next_hops);
 // What a port is called in the kernel, its DPDK id, MTU. Before workers start.
 int next_hops_port(struct next_hops *next_hops, uint16_t port, const char *kernel_interface);
+// Limits the MTU of the links that the port sends for. With 0, it lifts the limit.
+void next_hops_port_limit(struct next_hops *next_hops, uint16_t port, uint16_t mtu_max);
 // Has the port send for the links of a bond. With "", it sends for no bond.
 void next_hops_port_bond(struct next_hops *next_hops, uint16_t port, const char *bond);
 int next_hops_link_set(struct next_hops *next_hops, const struct api_link_set *link);

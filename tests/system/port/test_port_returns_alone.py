@@ -277,6 +277,10 @@ if LONG:
         assert "lower that MTU" in mtu_warnings()[0], mtu_warnings()
         expect("lines in the log", log()[start:].count("ip link set r1 mtu"), 1)
         expect_arrival(peer, 1400)
+        lab.run_in("peer", "ip", "link", "set", "p0", "mtu", "3400")
+        client, word = begin_call(peer)[0], MARK.ljust(8000, b".")
+        client.send_channel(0x4000, word)
+        assert receive(peer, lab.patient(3))[0] == word, "a datagram beyond the buffers did not leave in fragments"
         # New buffers for the first port would close the second one for good.
         with nothing_reopens():
             set_mtu(3200, ("relay", "r0"))
