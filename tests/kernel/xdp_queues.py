@@ -151,6 +151,7 @@ if "no-table" not in WORDS:
 @lab.check("the front's thread runs on a worker's NUMA node, and gives that worker its connections")
 def _():
     start(2, "[front]\nenabled = yes\n")  # on CPU 1 of node 0, and CPU 2 of node 1
+    DAEMONS["controlplane"].send_signal(signal.SIGHUP)  # it has run since the first check
     guest.start("front")
     lab.wait_for(lambda: ":3478" in shell("ss -Hltn"), 120, "the front to listen")
     lab.expect("the front's CPUs", sorted(os.sched_getaffinity(DAEMONS["front"].pid)), [0])

@@ -247,6 +247,13 @@ if XDP and LONG:
         lab.wait_for(lambda: "the ports are open again" in log()[start:], 15, log)
         assert "without this port" not in log()[start:], log()
         expect("Allocate", lab.client().allocate().code, 0)
+        # The next checks begin with small buffers.
+        take_wire()
+        lay_wire()
+        done = lab.shell("lab_stop dataplane; lab_dataplane_start")
+        expect(done.stderr, done.returncode, 0)
+        lab.wait_for(lambda: lab.client().allocate().code == 0, 15, log)
+
 
 @check("a port follows a higher MTU while it serves", coturn="has no ports")
 def _():
