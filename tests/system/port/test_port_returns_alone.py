@@ -12,6 +12,7 @@ import os
 import pathlib
 import signal
 import socket
+import stat
 import subprocess
 import sys
 import time
@@ -150,9 +151,10 @@ def sockets_kept():
             copy = lab.LIBC.syscall(PIDFD_GETFD, process, int(number), 0)
             if copy < 0:
                 continue  # closed meanwhile
-            with contextlib.suppress(OSError), socket.fromfd(copy, AF_XDP, socket.SOCK_RAW) as sock:
-                if sock.getsockopt(socket.SOL_SOCKET, socket.SO_DOMAIN) == AF_XDP:
-                    stack.callback(os.close, os.dup(copy))
+            if stat.S_ISSOCK(os.fstat(copy).st_mode):
+                with socket.fromfd(copy, AF_XDP, socket.SOCK_RAW) as sock:
+                    if sock.getsockopt(socket.SOL_SOCKET, socket.SO_DOMAIN) == AF_XDP:
+                        stack.callback(os.close, os.dup(copy))
             os.close(copy)
         yield
 
