@@ -139,9 +139,9 @@ static int thread_make(struct dataplane *dataplane, struct front_place *place, u
 		struct front_lane *lane = &place->fronts[w].lanes[thread];
 		const int memory = make_memory();
 		result = memory < 0 ? memory : front_map(memory, &lane->rings);
-		if (result == 0)
-			lane->rings.ring[FRONT_TO_WORKER].ends->worker_cpu =
-				1u + dataplane->workers[w]->core;
+		const struct front_ring *ring = &lane->rings.ring[FRONT_TO_WORKER];
+		if (result == 0 && ring->ends)
+			ring->ends->worker_cpu = 1u + dataplane->workers[w]->core;
 		lane->wake_front = pipes[1];
 		descriptors[count++] = memory;
 		descriptors[count++] = place->fronts[w].wake_end;
