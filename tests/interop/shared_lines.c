@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Finds the cache lines that one thread of a program writes and another one uses, locks included.
-// Preload it (x86-64). SIGUSR1 begins the trace, and SIGUSR2 prints the result to stderr.
+// Preload it (x86-64). SIGWINCH begins the trace, and SIGUSR2 prints the result to stderr.
 //
 // All writable memory is protected, except for the threads' own stacks and variables. An access
 // faults, is noted, and runs for one step with its page open. An access of another thread during
@@ -196,7 +196,7 @@ __attribute__((constructor)) static void prepare(void)
 	action.sa_sigaction = stepped;
 	sigaction(SIGTRAP, &action, NULL);
 	// The test sends these while the program is idle, so their handlers may call the C library.
-	sigaction(SIGUSR1, &(struct sigaction){.sa_handler = begin}, NULL);
+	sigaction(SIGWINCH, &(struct sigaction){.sa_handler = begin}, NULL);
 	sigaction(SIGUSR2, &(struct sigaction){.sa_handler = end}, NULL);
 }
 #endif

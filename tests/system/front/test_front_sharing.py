@@ -55,7 +55,7 @@ def _():
         expect("Allocate", client.allocate().code, 0)
         expect("ChannelBind", client.bind(0x4000, lab.endpoint(peer)).code, 0)
     relay_once(clients, peer)
-    tell(signal.SIGUSR1, "trace begun")
+    tell(signal.SIGWINCH, "trace begun")
     relay_once(clients, peer)
     tell(signal.SIGUSR2, "trace ended")
     accesses = [int(count) for count in re.findall(r"thread with (\d+) accesses", LOG.read_text())]
