@@ -233,6 +233,7 @@ static int run_worker(void *worker)
 int dataplane_launch(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_SIZE])
 {
 	dataplane->launched = true;
+	dataplane->launches++;
 	for (unsigned w = 0; w < dataplane->worker_count; w++) {
 		int result = rte_eal_remote_launch(
 			run_worker, dataplane->workers[w], dataplane->lcores[w]);

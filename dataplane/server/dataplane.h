@@ -80,6 +80,7 @@ struct dataplane {
 	unsigned worker_count;
 	unsigned lcores[WORKERS_MAX]; // EAL's lcore id of each worker
 	bool launched;
+	unsigned launches; // of the workers, since the start
 
 	uint64_t instance;   // random per start
 	uint8_t tag_key[16]; // random, or from the ledger: quota tags

@@ -25,14 +25,17 @@
 
 static_assert(sizeof(((struct watch *)0)->cycles) / sizeof(uint64_t) == WORKERS_MAX, "one each");
 
-// The first worker that has not turned since the last look; worker_count: all have.
+// The first worker that has not turned since the last look; worker_count: all have. Workers that
+// were launched meanwhile may have had no time for a turn, so the next look judges them.
 static unsigned find_hung(struct watch *watch, const struct dataplane *dataplane)
 {
+	const bool just_launched = watch->launches != dataplane->launches;
 	unsigned found = dataplane->worker_count;
+	watch->launches = dataplane->launches;
 	for (unsigned w = dataplane->worker_count; w-- > 0;) {
 		const struct worker_machine *machine = dataplane->workers[w]->machine;
 		uint64_t cycles = machine->busy_cycles + machine->idle_cycles;
-		if (cycles == watch->cycles[w])
+		if (cycles == watch->cycles[w] && !just_launched)
 			found = w;
 		watch->cycles[w] = cycles;
 	}

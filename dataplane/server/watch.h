@@ -39,6 +39,7 @@ struct watch {
 	unsigned looks;
 	bool ports_changed; // they steer differently or have other interfaces; the caller clears it
 	uint64_t cycles[64];  // each worker's cycle count at the last check
+	unsigned launches;    // the dataplane's count at the last check
 	bool hung;            // a hang was reported to the service manager
 	uint64_t sockets_ms;  // when the AF_XDP sockets were last checked
 	uint64_t reopened_ms; // when a dead socket was last reopened; 0: never

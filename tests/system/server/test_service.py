@@ -116,6 +116,15 @@ def slow_start(manager):
     manager.wait("READY=1", 30)
 
 
+def slow_workers(manager):
+    """The workers make their first turn after the first health check, which must not take that for a hang."""
+    def verdicts():
+        said = manager.said("READY=1|WATCHDOG=1|hangs")
+        return said[said.index("READY=1") + 1:]
+    lab.wait_for(lambda: len(verdicts()) >= 2, 5, verdicts)
+    lab.expect("the verdicts of the start and of the first health check", verdicts()[:2], ["WATCHDOG=1"] * 2)
+
+
 def unit():
     """What systemd is told to do about both."""
     text = (ROOT / "scripts/install.d/relay-dataplane.service").read_text(encoding="utf-8")
@@ -181,9 +190,11 @@ def main():
             assert manager.end() == 0
             if shutil.which("strace"):
                 (pathlib.Path(folder) / "notify").unlink()
-                manager = Manager(pathlib.Path(folder), "strace", "-D", "-f", "-o", "/dev/null", "-e", "trace=bpf", "-e",
-                                  "inject=bpf:delay_enter=6000000:when=1")
+                manager = Manager(pathlib.Path(folder), "strace", "-D", "-f", "-o", "/dev/null", "-e", "trace=bpf,prctl",
+                                  "-e", "inject=bpf:delay_enter=6000000:when=1",
+                                  "-e", "inject=prctl:delay_enter=300000:when=1")  # counted for each thread
                 slow_start(manager)
+                slow_workers(manager)
         finally:
             if manager and manager.process.poll() is None:
                 manager.end()
