@@ -307,24 +307,29 @@ def _():
     scarcity = Scarcity("relayctl")
     environment = dict(os.environ, **scarcity.environment)
     program = [lab.LAB_BIN + "/relayctl", "-s", lab.LAB_CONTROL, "-j"]
+
+    def ask(words, left):
+        scarcity.at(left)
+        done = subprocess.run([*program, *words], env=environment, capture_output=True, text=True, timeout=20, check=False)
+        return done, f"{' '.join(words)}, allocation {left}: exit code {done.returncode}, {done.stderr!r} {done.stdout[:200]!r}"
+
+    def whole_shape(words):
+        done, what = ask(words, -1)
+        expect(what, done.returncode, 0)
+        return shape(json.loads(done.stdout))
+
     for words in (["status"], ["stats"], ["ports"], ["workers"], ["version"], ["guard"], ["reload", "--check"],
                   ["config", "show", lab.LAB_CONFIG]):
-        whole, failed, count = None, 0, 0
+        whole, failed, count = whole_shape(words), 0, 0
         while True:
-            scarcity.at(-1 if whole is None else failed)
-            done = subprocess.run([*program, *words], env=environment, capture_output=True, text=True, timeout=20,
-                                  check=False)
-            what = (f"{' '.join(words)}, allocation {failed}: exit code {done.returncode}, {done.stderr!r} "
-                    f"{done.stdout[:200]!r}")
-            if whole is None:
-                expect(what, done.returncode, 0)
-                whole = shape(json.loads(done.stdout))
-                continue
-            if done.returncode == 0:
-                expect(what, shape(json.loads(done.stdout)), whole)
-            else:
+            done, what = ask(words, failed)
+            has_failed = scarcity.ended()
+            if done.returncode != 0:
                 assert done.returncode > 0 and "memory" in done.stderr + done.stdout, what
-            if not scarcity.ended():
+            elif (seen := shape(json.loads(done.stdout))) != whole:
+                whole = whole_shape(words)  # a warning of the earlier checks may have ended meanwhile
+                expect(what, seen, whole)
+            if not has_failed:
                 break
             count += 1
             failed += 1 if failed < 25 else 37  # the many for values of one answer are of one kind
