@@ -117,6 +117,10 @@ def _():
         expect(f"answers of {address}", len(client.inbox), int(address in (lab.HOME4, lab.HOME6)))
 
 
+def by_tls(server):
+    return lab.run_in("client", "curl", "-sk", "--noproxy", "*", "-m", "20", f"https://{server}/").returncode == 0
+
+
 @check("a control plane withdraws the entrances when its dataplane is stopped")
 def _():
     standby = ONE if site_lab.holder().number == 2 else TWO
@@ -129,6 +133,7 @@ def _():
     expect("relay-upgrade", (refused.returncode, f"{standby} does not serve" in refused.stderr, refused.stdout), (1, True, ""))
     standby.run("lab_dataplane_start")
     site_lab.wait_until_whole()
+    wait_for(lambda: by_tls(standby.own4), 5, "the front to find the new dataplane")
 
 
 ECHO = site_lab.Echo()
@@ -309,9 +314,6 @@ def _():
 
 @check("a block on each machine holds at the own addresses, the entrance and the home address")
 def _():
-    def by_tls(server):
-        return lab.run_in("client", "curl", "-sk", "--noproxy", "*", "-m", "20", f"https://{server}/").returncode == 0
-
     def fed(seconds):
         for client in clients:
             peer.sendto(b"ping", client.relayed[0])
