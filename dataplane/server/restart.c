@@ -16,6 +16,7 @@
 #include <sys/mman.h>
 #include <sys/un.h>
 
+#include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <stdio.h>
@@ -51,14 +52,27 @@ static bool keeper_lives(const struct restart *restart)
 	return restart->keeper >= 0 && poll(&hangup, 1, 0) <= 0;
 }
 
+// Tells if one of the events, or a hangup, comes in time. Signals do not end the wait, because
+// DPDK's TAP driver raises one for each packet.
+static bool wait_for_keeper(int keeper, short events, unsigned limit_ms)
+{
+	struct pollfd wait = {.fd = keeper, .events = events};
+	const uint64_t end_ms = dataplane_now_ms() + limit_ms;
+	for (;;) {
+		const uint64_t now_ms = dataplane_now_ms();
+		const int ready = poll(&wait, 1, now_ms < end_ms ? (int)(end_ms - now_ms) : 0);
+		if (ready >= 0 || errno != EINTR || now_ms >= end_ms)
+			return ready > 0;
+	}
+}
+
 // Returns the descriptor of the offered ledger, or -1.
 static int take_offer(int keeper)
 {
-	struct pollfd wait = {.fd = keeper, .events = POLLIN};
 	struct keeper_message offer = {0};
 	int fds[DESCRIPTORS_MAX];
 	unsigned count = 0;
-	if (keeper < 0 || poll(&wait, 1, OFFER_MS) <= 0)
+	if (keeper < 0 || !wait_for_keeper(keeper, POLLIN, OFFER_MS))
 		return -1;
 	if (descriptors_receive(keeper, &offer, sizeof(offer), fds, &count) == sizeof(offer) &&
 		offer.kind == KEEPER_OFFER && count == 1)
@@ -77,9 +91,8 @@ static void tell(int keeper, enum keeper_kind kind)
 // Closes the connection, once the keeper has acted on all messages.
 static void leave(int *keeper)
 {
-	struct pollfd hangup = {.fd = *keeper};
 	if (*keeper >= 0 && shutdown(*keeper, SHUT_WR) == 0)
-		poll(&hangup, 1, LEAVE_MS);
+		wait_for_keeper(*keeper, 0, LEAVE_MS);
 	descriptors_close(keeper, 1);
 }
 
