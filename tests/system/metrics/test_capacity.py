@@ -59,6 +59,8 @@ def _():
     client = lab.client()
     request = turn_client.build(turn_client.ALLOCATE, attributes=[(turn_client.SOFTWARE, bytes(1200))])
     with configured("[turn]", "[guard]\npunts = 1000000\npunts-total = 1000000\n[turn]"):
+        # The control plane answers a reload just before it sends the new limits. This query follows them to the dataplane.
+        before = native_lab.counted("drops")["punt_ring_full"]
         os.kill(lab.pid("controlplane"), signal.SIGSTOP)
         try:
             for _ in range(200):
@@ -67,7 +69,7 @@ def _():
                 client.binding()  # the worker has taken the requests before it
         finally:
             os.kill(lab.pid("controlplane"), signal.SIGCONT)
-        assert native_lab.counted("drops")["punt_ring_full"] > 0, "no drop is counted"
+        assert native_lab.counted("drops")["punt_ring_full"] > before, "no drop is counted"
 
 
 lab.run_checks()
