@@ -3,6 +3,7 @@
 #include "dataplane/port/scrub.h"
 
 #include "dataplane/port/buffer.h"
+#include "dataplane/port/ring_wipe.h"
 
 #include <rte_errno.h>
 #include <rte_mbuf.h>
@@ -138,7 +139,7 @@ bool scrub_finish(struct rte_mbuf *mbuf)
 }
 
 // A NIC writes a packet from its start, and this goes the other way. So if both meet, the packet
-// also loses its headers, and the worker drops it.
+// also loses its headers, and is dropped.
 static void wipe_backwards(struct rte_mbuf *mbuf)
 {
 	for (size_t end = mbuf->buf_len; end > 0;) {
@@ -152,19 +153,24 @@ static void wipe_backwards(struct rte_mbuf *mbuf)
 
 // Only the worker's own calls of the driver take a buffer out of its ring. So no other thread has a
 // buffer that this function writes to.
-static bool sweep_buffer(struct rte_mbuf *mbuf, const struct scrub_sweep *sweep)
+static bool sweep_buffer(struct rte_mbuf *mbuf, struct scrub_sweep *sweep)
 {
 	struct note *note = note_of(mbuf);
 	const uint16_t ring = __atomic_load_n(&note->ring, __ATOMIC_RELAXED);
 	const unsigned ports = ring & RING_RECEIVES ? sweep->receive_ports : sweep->transmit_ports;
-	if ((ring & RING_WORKER) != 1 + sweep->worker ||
-		!(ports >> (ring >> RING_PORT_SHIFT & RING_PORT) & 1))
+	const unsigned port = 1u << (ring >> RING_PORT_SHIFT & RING_PORT);
+	if ((ring & RING_WORKER) != 1 + sweep->worker || !(ports & port))
 		return false;
 	if (!(ring & RING_MET)) {
 		note->ring = ring | RING_MET;
 		return false;
 	}
-	wipe_backwards(mbuf);
+	if (ring & RING_RECEIVES && !(sweep->zero_copy_ports & port)) {
+		ring_wipe_buffer(&sweep->wipe, mbuf);
+		sweep->wiped_ports |= port;
+	} else {
+		wipe_backwards(mbuf);
+	}
 	note->ring = without_sweep(ring);
 	return true;
 }
@@ -175,6 +181,8 @@ unsigned scrub_sweep(
 	struct rte_mbuf *const *buffers = scrub_of(pool)->buffers;
 	unsigned wiped = 0;
 	for (; sweep->left > 0 && visits > 0 && wiped < most; visits--) {
+		if (!ring_wipe_has_room(&sweep->wipe, buffers[0]))
+			break;
 		const uint32_t at = --sweep->left;
 		if (at >= SWEEP_AHEAD)
 			rte_prefetch1(note_of(buffers[at - SWEEP_AHEAD]));

@@ -21,6 +21,8 @@
 // DPDK's main lcore sets up the pool. Any thread may allocate and free buffers.
 #pragma once
 
+#include "dataplane/port/ring_wipe.h"
+
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -80,13 +82,18 @@ struct scrub_sweep {
 	// A bit for each port whose rings may be written to. The worker must own those queues, and
 	// it must just have emptied the receive queues.
 	unsigned transmit_ports, receive_ports;
-	uint32_t left; // buffers that remain; the pool's size at first
+	// The kernel reads the packets of these ports before the worker could restore them.
+	unsigned zero_copy_ports;
+	unsigned wiped_ports;  // a bit for each port with a buffer in `wipe`
+	uint32_t left;         // buffers that remain; the pool's size at first
+	struct ring_wipe wipe; // of the other ports' receive rings
 };
 
 // Continues a search for dirty buffers in the worker's rings. It scrubs those that an earlier
 // search has met in the same place, so a NIC must have sent a packet between two searches. Looks at
 // `visits` buffers and scrubs `most` at most. Returns how many it has scrubbed.
 //
-// If a NIC fills a receive buffer at the moment of its scrubbing, that packet is lost.
+// The caller must pass received packets to ring_wipe_restore, until it calls ring_wipe_forget. If a
+// zero-copy port fills a receive buffer at the moment of its scrubbing, that packet is lost.
 unsigned scrub_sweep(
 	struct rte_mempool *pool, struct scrub_sweep *sweep, unsigned visits, unsigned most);

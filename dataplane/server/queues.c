@@ -9,6 +9,7 @@
 #include "dataplane/server/queues.h"
 
 #include "dataplane/server/dataplane.h"
+#include "dataplane/server/xdp_hold.h"
 #include "dataplane/worker/handoff.h"
 
 #include <rte_ring.h>
@@ -34,6 +35,8 @@ static int add_queue(struct worker_machine *machine, struct port *port, uint16_t
 	entry->audit = port->queues > 1 ? &port->ways.audit : NULL;
 	entry->audit_round = 0;
 	entry->full_bursts = 0;
+	entry->rate.zero_copy =
+		port->config->type == CONFIG_PORT_AF_XDP && xdp_is_zero_copy(port->wake[queue].fd);
 	entry->packet_ring = port->packet_ring[queue];
 	entry->wake = port->wake[queue];
 	struct machine_transmit *transmit = &machine->transmit[port->index];

@@ -22,7 +22,7 @@ enum {
 
 static_assert(PORT_QUEUES_MAX <= 64, "a bit for each queue");
 
-static bool is_zero_copy(int fd)
+bool xdp_is_zero_copy(int fd)
 {
 	struct xdp_options options;
 	socklen_t size = sizeof(options);
@@ -37,7 +37,7 @@ struct xdp_hold xdp_hold_of(const struct port *port)
 		return hold;
 	// If the port has not started, another program may have one of its queues.
 	for (uint16_t q = 0; q < port->queues; q++)
-		if (port->started || is_zero_copy(port->wake[q].fd))
+		if (port->started || xdp_is_zero_copy(port->wake[q].fd))
 			hold.queues |= UINT64_C(1) << q;
 	return hold;
 }

@@ -19,6 +19,8 @@ struct xdp_hold {
 	uint64_t queues; // a bit for each queue that may still have buffers
 };
 
+// Returns true if the driver receives into the buffers of this AF_XDP socket.
+bool xdp_is_zero_copy(int fd);
 // Returns what the kernel holds of a port. Call it before the port is closed.
 struct xdp_hold xdp_hold_of(const struct port *port);
 // Waits about a second at most, and also while another task has the RTNL lock. Clears the bits of

@@ -91,20 +91,35 @@ static unsigned measure_queues(struct worker_machine *machine, bool new_period)
 			active |= 1u << machine->queues[i].port;
 		rate->in_period += rate->in_interval;
 		rate->in_interval = 0;
-		rate->busy = rate->in_period >= LAUNDER_BUSY || (rate->busy && !new_period);
+		const uint32_t least = rate->zero_copy ? LAUNDER_BUSY_ZERO_COPY : LAUNDER_BUSY;
+		rate->busy = rate->in_period >= least || (rate->busy && !new_period);
 		if (new_period)
 			rate->in_period = 0;
 	}
 	return active;
 }
 
+// Forgets what the sweep has saved, once its rings have been emptied or have turned over.
+static void forget_saved(struct launder *launder, uint64_t now, unsigned active)
+{
+	struct scrub_sweep *sweep = &launder->sweep;
+	if (now < launder->reported ||
+		(active & sweep->wiped_ports && ++launder->waited < LAUNDER_BUSY / LAUNDER_QUIET))
+		return;
+	ring_wipe_forget(&sweep->wipe);
+	sweep->wiped_ports = launder->waited = 0;
+}
+
 // Returns how many buffers it has wiped. The receive rings of `active` ports may hold new packets.
 static unsigned sweep(struct worker *worker, struct launder *launder, unsigned active)
 {
 	const struct worker_machine *machine = worker->machine;
-	unsigned own = 0;
+	unsigned own = 0, zero_copy = 0;
 	for (uint16_t port = 0; port < machine->port_count; port++)
 		own |= (unsigned)machine->transmit[port].own << port;
+	for (unsigned i = 0; i < machine->queue_count; i++)
+		zero_copy |= (unsigned)machine->queues[i].rate.zero_copy << machine->queues[i].port;
+	launder->sweep.zero_copy_ports = zero_copy;
 	launder->sweep.worker = worker->id;
 	launder->sweep.transmit_ports = own;
 	launder->sweep.receive_ports = own & ~active;
@@ -114,7 +129,11 @@ static unsigned sweep(struct worker *worker, struct launder *launder, unsigned a
 		launder->sweep.receive_ports = 0;
 		launder->rounds_due = LAUNDER_ROUNDS;
 	}
-	return scrub_sweep(worker->pool, &launder->sweep, LAUNDER_VISITS, LAUNDER_BATCH);
+	const unsigned wiped =
+		scrub_sweep(worker->pool, &launder->sweep, LAUNDER_VISITS, LAUNDER_BATCH);
+	// A NIC reports a packet some tens of microseconds after it has written it.
+	launder->reported = tsc_now() + interval() / 2;
+	return wiped;
 }
 
 // Returns how many frames it has wiped. silence: TSC since the last packet.
@@ -152,8 +171,10 @@ void launder_step(struct worker *worker, uint64_t now)
 	launder->next = now + interval();
 	launder->period = now / period();
 	scrub_set_period(launder->period);
+	if (launder->sweep.wiped_ports)
+		forget_saved(launder, now, active);
 	// Rings come first, while the last poll is recent.
-	if (launder->sweep.left)
+	if (launder->sweep.left && !launder->sweep.wiped_ports)
 		*count += sweep(worker, launder, active);
 	if (now - launder->last_packet >= interval())
 		*count += wipe_packet_rings(machine, now - launder->last_packet);
@@ -169,5 +190,6 @@ bool launder_is_walking(const struct worker_machine *machine)
 	for (unsigned i = 0; i < machine->queue_count; i++)
 		if (packet_ring_is_wiping(&machine->queues[i].packet_ring))
 			return true;
-	return machine->launder.left || machine->launder.sweep.left;
+	const struct launder *launder = &machine->launder;
+	return launder->left || launder->sweep.left || launder->sweep.wiped_ports;
 }

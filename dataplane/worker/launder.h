@@ -13,7 +13,8 @@
 // LAUNDER_ROUNDS rounds follow the last packet. Then the worker has nothing left to wipe.
 //
 // A receive ring gets dirty buffers only while its queue is busy, and then uses them up within a
-// period. So the sweep writes to a receive ring only after the queue's traffic has collapsed.
+// period. So the sweep writes to a receive ring only after the queue's traffic has collapsed. The
+// worker restores a packet that the sweep has overwritten (port/ring_wipe.h).
 //
 // Bounded: in each LAUNDER_INTERVAL_US, the walk and the sweep each look at LAUNDER_VISITS buffers
 // and scrub about LAUNDER_BATCH. A walk takes 0.5 s at most for the 16256 buffers of two AF_XDP
@@ -36,7 +37,10 @@ enum {
 	LAUNDER_BATCH = 32,
 	LAUNDER_VISITS = 512,
 	LAUNDER_BUSY = 8192, // packets of a queue in a period: twice the largest receive ring
-	LAUNDER_QUIET = 16,  // packets of a queue in an interval: less than any driver's burst
+	// A zero-copy AF_XDP queue cannot restore packets. It gets dirty buffers only from this
+	// rate on, at which scrubbing each buffer begins to cost capacity.
+	LAUNDER_BUSY_ZERO_COPY = 131072,
+	LAUNDER_QUIET = 16, // packets of a queue in an interval: less than any driver's burst
 	// Deeper than any call chain here or in the drivers reaches: the deepest frame is the
 	// AF_XDP driver's receive function with 16 KiB.
 	LAUNDER_STACK = 128 * 1024,
@@ -46,6 +50,7 @@ enum {
 struct launder_queue {
 	uint32_t in_interval, in_period; // packets
 	bool busy;
+	bool zero_copy;
 };
 
 struct launder {
@@ -53,10 +58,12 @@ struct launder {
 	uint64_t next;        // TSC of the next interval
 	uint64_t next_round;  // TSC before which no round begins
 	uint64_t period;
-	uint32_t left; // buffers that remain in this walk
-	struct scrub_sweep sweep;
+	uint64_t reported; // TSC by which the NICs have reported each packet that the sweep has met
+	uint32_t left;     // buffers that remain in this walk
+	uint32_t waited;   // intervals for which the sweep has waited for those packets
 	uint8_t rounds_due;
 	bool packet_rings_due;
+	struct scrub_sweep sweep;
 };
 
 // Does the work of one interval. Use launder_turn.

@@ -87,6 +87,8 @@ static uint16_t poll_queue(const struct worker *worker, struct machine_queue *qu
 	scrub_poll_begin(worker->id, queue->port, queue->rate.busy);
 	const uint16_t count = rte_eth_rx_burst(queue->device, queue->queue, mbufs, most);
 	scrub_poll_end();
+	if (unlikely(worker->machine->launder.sweep.wiped_ports))
+		ring_wipe_restore(&worker->machine->launder.sweep.wipe, mbufs, count);
 	scrub_note(mbufs, count);
 	return count;
 }

@@ -2,8 +2,6 @@
 // See cable.h.
 #include "tests/nic/cable.h"
 
-#include "tests/nic/rings.h"
-
 #include <rte_ip.h>
 #include <rte_mbuf.h>
 
@@ -123,22 +121,27 @@ int cable_plug(struct cable *cable, int tap, int kernel)
 	return -error;
 }
 
+bool cable_take(struct cable_queue *queue, struct rte_mbuf *buffer)
+{
+	if (queue->taken == queue->written)
+		return false;
+	struct cable_frame *frame = &queue->frames[queue->taken % CABLE_SLOTS];
+	if (frame->length > rte_pktmbuf_tailroom(buffer))
+		abort(); // a NIC would overwrite memory, or chain buffers
+	memcpy(rte_pktmbuf_mtod(buffer, void *), frame->bytes, frame->length);
+	explicit_bzero(frame->bytes, frame->length);
+	buffer->pkt_len = buffer->data_len = frame->length;
+	queue->taken++;
+	return true;
+}
+
 uint16_t cable_receive(void *handle, struct rte_mbuf **buffers, uint16_t most)
 {
 	struct cable_queue *queue = handle;
 	uint16_t count = 0;
-	for (; count < most && queue->taken != queue->written; queue->taken++) {
-		struct cable_frame *frame = &queue->frames[queue->taken % CABLE_SLOTS];
-		struct rte_mbuf *buffer = rings_next(queue);
-		if (!buffer)
-			break;
-		if (frame->length > rte_pktmbuf_tailroom(buffer))
-			abort(); // a NIC would overwrite memory, or chain buffers
-		memcpy(rte_pktmbuf_mtod(buffer, void *), frame->bytes, frame->length);
-		explicit_bzero(frame->bytes, frame->length);
-		buffer->pkt_len = buffer->data_len = frame->length;
-		buffers[count++] = buffer;
-	}
+	while (count < most && queue->taken != queue->written &&
+		(buffers[count] = rte_pktmbuf_alloc(queue->pool)) != NULL)
+		cable_take(queue, buffers[count++]);
 	return count;
 }
 

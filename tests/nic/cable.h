@@ -43,6 +43,9 @@ struct cable {
 // Starts the threads, which run until the process ends. Returns 0 or a negative errno.
 int cable_plug(struct cable *cable, int tap, int kernel);
 
+// Moves the queue's oldest frame to an empty buffer. Returns false if no frame waits.
+bool cable_take(struct cable_queue *queue, struct rte_mbuf *buffer);
+
 // DPDK's burst functions. `handle` is one of cable.handles.
 uint16_t cable_receive(void *handle, struct rte_mbuf **buffers, uint16_t most);
 uint16_t cable_transmit(void *handle, struct rte_mbuf **buffers, uint16_t count);

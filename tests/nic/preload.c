@@ -83,7 +83,7 @@ int rte_eth_dev_start(uint16_t port_id)
 	if (result != 0 || !bus_cable(port_id))
 		return result;
 	struct rte_eth_fp_ops *bursts = &rte_eth_fp_ops[port_id];
-	bursts->rx_pkt_burst = cable_receive;
+	bursts->rx_pkt_burst = rings_receive;
 	bursts->tx_pkt_burst = rings_transmit;
 	bursts->rxq.data = bursts->txq.data = CABLE.handles;
 	nic_start(&CABLE.nic);

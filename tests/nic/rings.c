@@ -2,14 +2,18 @@
 // See rings.h.
 #include "tests/nic/rings.h"
 
+#include <rte_cycles.h>
 #include <rte_mbuf.h>
+
+#include <sys/eventfd.h>
 
 #include <stdlib.h>
 
-enum { KEPT = 1024 };
+enum { KEPT = 1024, REPORT_US = 400 };
 
 struct rings {
-	unsigned received, sent, size;
+	unsigned written, received, sent, size;
+	uint64_t report; // TSC from which the written frames are reported
 	struct rte_mbuf *kept[KEPT], *posted[];
 };
 
@@ -31,13 +35,28 @@ static struct rte_mbuf *exchange(struct rte_mbuf **place, struct rte_mbuf *buffe
 	return before;
 }
 
-struct rte_mbuf *rings_next(struct cable_queue *queue)
+uint16_t rings_receive(void *handle, struct rte_mbuf **buffers, uint16_t most)
 {
+	struct cable_queue *queue = handle;
 	struct rings *rings = queue->rings;
-	struct rte_mbuf *fresh = rte_pktmbuf_alloc(queue->pool);
-	if (!rings || !fresh)
-		return fresh;
-	return exchange(&rings->posted[rings->received++ % rings->size], fresh);
+	if (!rings)
+		return cable_receive(handle, buffers, most);
+	uint16_t count = 0;
+	while (count < most && rings->received != rings->written && rte_rdtsc() >= rings->report) {
+		struct rte_mbuf *fresh = rte_pktmbuf_alloc(queue->pool);
+		if (!fresh)
+			break;
+		buffers[count++] = exchange(&rings->posted[rings->received++ % rings->size], fresh);
+	}
+	if (rings->received == rings->written) {
+		while (rings->written - rings->received < CABLE_SLOTS &&
+			cable_take(queue, rings->posted[rings->written % rings->size]))
+			rings->written++;
+		rings->report = rte_rdtsc() + rte_get_tsc_hz() / 1000000 * REPORT_US;
+	}
+	if (rings->received != rings->written)
+		eventfd_write(queue->interrupt, 1);
+	return count;
 }
 
 uint16_t rings_transmit(void *handle, struct rte_mbuf **buffers, uint16_t count)

@@ -8,7 +8,8 @@
 
 // Fills a receive queue's ring from its pool. Main lcore.
 void rings_set_up(struct cable_queue *queue, uint16_t descriptors);
-// Returns the buffer that gets the next frame, and replaces it. NULL: the pool is empty.
-struct rte_mbuf *rings_next(struct cable_queue *queue);
+// DPDK's burst function. Frames are written to the ring right after a poll, and reported a while
+// later. That is the worst case for a worker that writes to the ring's buffers.
+uint16_t rings_receive(void *handle, struct rte_mbuf **buffers, uint16_t most);
 // DPDK's burst function: cable_transmit, and the ring behind it.
 uint16_t rings_transmit(void *handle, struct rte_mbuf **buffers, uint16_t count);

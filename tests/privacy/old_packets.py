@@ -84,3 +84,22 @@ def check(pid, received, calls, gap):
         lab.wait_for(lambda: not found(), 4, lambda: "no trace of the call:\n" + "\n".join(found()[:5]))
     if gap is not None:
         check_padding(calls[1].client)
+
+
+def check_nothing_is_lost(pid, received, calls):
+    """The worker wipes its receive ring while a second call goes on. That call is too slow to use the ring up."""
+    with sending(calls[0], LONG, 0):
+        fill_the_rings(received)
+    client, peer = calls[1]
+    lab.expect("Refresh", client.refresh().code, 0)  # its answer follows the first call's last packet
+    end, number = time.monotonic() + 5 * PERIOD, 0
+    while time.monotonic() < end:
+        payloads = [f"{number + i:08}".encode() * 20 for i in range(8)]
+        for payload in payloads:
+            peer.sendto(payload, client.relayed[0])
+        for payload in payloads:
+            data = lab.receive(client.sock, lab.patient(3))[0] or b"nothing"
+            lab.expect(f"packet {number}", data[-len(payload):], payload)
+            number += 1
+        time.sleep(0.002)
+    lab.wait_for(lambda: not SEARCH.in_memory(pid)[0], 4, "no trace of the first call")

@@ -28,4 +28,11 @@ with nic_lab.Relay("ice", 1, (4,), memory=128) as relay:
     for name, gap in old_packets.FOLLOWING.items():
         lab.check(f"then {name}")(lambda gap=gap: old_packets.check(
             relay.dataplane.pid, lambda: sum(relay.counters("tx_packets")), (begin_call(), begin_call()), gap))
+
+    @lab.check("a call loses nothing while the receive ring is wiped")
+    def _():
+        for _ in range(3):
+            old_packets.check_nothing_is_lost(
+                relay.dataplane.pid, lambda: sum(relay.counters("tx_packets")), (begin_call(), begin_call()))
+
     lab.run_checks()

@@ -223,8 +223,10 @@ static void no_buffer_of_a_nic_crosses_a_hugepage(void **state)
 
 static unsigned sweep_all(struct rte_mempool *pool)
 {
-	struct scrub_sweep sweep = {
-		.transmit_ports = 1 << 15, .receive_ports = 1 << 15, .left = COUNT};
+	struct scrub_sweep sweep = {.transmit_ports = 1 << 15,
+		.receive_ports = 1 << 15,
+		.zero_copy_ports = 1 << 15,
+		.left = COUNT};
 	return scrub_sweep(pool, &sweep, COUNT, COUNT);
 }
 

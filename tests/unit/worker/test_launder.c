@@ -183,13 +183,20 @@ static void a_queue_is_busy_while_its_ring_turns_within_a_period(void **state)
 	assert_false(machine.queues[0].rate.busy);
 }
 
-static void a_ring_that_may_hold_new_packets_is_left_alone(void **state)
+static struct rte_mbuf *post_a_dirty_buffer(void)
 {
-	(void)state;
 	struct rte_mbuf *mbuf = use_a_buffer();
 	scrub_poll_begin(worker.id, 0, true);
 	assert_ptr_equal(rte_pktmbuf_alloc(worker.pool), mbuf);
 	scrub_poll_end();
+	return mbuf;
+}
+
+static void a_ring_that_may_hold_new_packets_is_left_alone(void **state)
+{
+	(void)state;
+	machine.queues[0].rate.zero_copy = true;
+	struct rte_mbuf *mbuf = post_a_dirty_buffer();
 	receive_for(4 * LAUNDER_PERIOD_MS, LAUNDER_QUIET);
 	assert_false(is_clean(mbuf));
 	// Behind the TSC, each turn seems to have been interrupted.
@@ -200,6 +207,38 @@ static void a_ring_that_may_hold_new_packets_is_left_alone(void **state)
 	clock_ms = ahead;
 	receive_for(4 * LAUNDER_PERIOD_MS, 1);
 	assert_true(is_clean(mbuf));
+}
+
+static void a_zero_copy_queue_is_busy_only_at_a_high_rate(void **state)
+{
+	(void)state;
+	machine.queues[0].rate.zero_copy = true;
+	receive_for(3 * LAUNDER_PERIOD_MS, 260);
+	assert_false(machine.queues[0].rate.busy);
+	receive_for(3 * LAUNDER_PERIOD_MS, 265);
+	assert_true(machine.queues[0].rate.busy);
+}
+
+static bool holds_old_bytes(const void *memory, size_t size)
+{
+	static const uint8_t old[] = {0xEE, 0xEE, 0xEE, 0xEE, 0xEE, 0xEE, 0xEE, 0xEE};
+	return memmem(memory, size, old, sizeof(old)) != NULL;
+}
+
+// The queue is busy again before the worker has seen it empty.
+static void saved_words_are_kept_until_the_ring_has_turned(void **state)
+{
+	const struct ring_wipe *wipe = &machine.launder.sweep.wipe;
+	(void)state;
+	struct rte_mbuf *mbuf = post_a_dirty_buffer();
+	for (unsigned ms = 0; ms < 4 * LAUNDER_PERIOD_MS && wipe->count == 0; ms++)
+		receive_for(1, 1);
+	assert_false(holds_old_bytes(mbuf->buf_addr, mbuf->buf_len));
+	receive_for(4096 / LAUNDER_QUIET, LAUNDER_QUIET);
+	assert_int_equal(wipe->count, 1);
+	assert_true(holds_old_bytes(wipe, sizeof(*wipe)));
+	receive_for(LAUNDER_PERIOD_MS, LAUNDER_QUIET);
+	assert_false(holds_old_bytes(wipe, sizeof(*wipe)));
 }
 
 static int make_pool(void **state)
@@ -235,6 +274,10 @@ int main(void)
 			a_queue_is_busy_while_its_ring_turns_within_a_period, make_pool, free_pool),
 		cmocka_unit_test_setup_teardown(
 			a_ring_that_may_hold_new_packets_is_left_alone, make_pool, free_pool),
+		cmocka_unit_test_setup_teardown(
+			a_zero_copy_queue_is_busy_only_at_a_high_rate, make_pool, free_pool),
+		cmocka_unit_test_setup_teardown(
+			saved_words_are_kept_until_the_ring_has_turned, make_pool, free_pool),
 	};
 	dpdk_env_start();
 	return sodium_init() < 0 ? 1 : cmocka_run_group_tests(tests, NULL, NULL);
