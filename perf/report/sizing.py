@@ -8,6 +8,7 @@ from .reading import Results, figures_of
 
 TLS_SHARE, LOAD = 0.2, 0.5
 CLIENTS = {"browsers": 1.5, "media": 1.0}  # of an average call of each scenario; each of its packets passes them all
+TAP_FRAMES = 1.5  # for a packet of a client by TLS: its segment, and an acknowledgement for every second one
 WHOLE_NIC = "a whole NIC, without its driver's cost"
 PORTS = WHOLE_NIC, "`af_xdp`", "`af_packet`"
 LINKS = 25, 100  # Gbit/s
@@ -29,15 +30,27 @@ def sources(mix: str, port: str) -> tuple[str, str] | None:
     return f"{rate}-calls", rate
 
 
+def costs(results: Results, mix: str, port: str, tls_share: float) -> tuple[float, float, float] | None:
+    """Returns the most calls by UDP, and the core times of a worker and of the front, as multiples of UDP's."""
+    names = sources(mix, port)
+    extras = ("tls-front-mix", "tcp-frame")[:2 if port == WHOLE_NIC else 1] if tls_share else ()
+    found = values(results, *names, *extras) if names else None
+    if not found:
+        return None
+    most, udp_rate, front_us, tap_us = (*found, 0.0, 0.0)[:4]
+    packets_per_us = tls_share * CLIENTS[mix] * udp_rate / 1e6
+    return most, 1 + packets_per_us * TAP_FRAMES * tap_us, packets_per_us * front_us
+
+
 def calls(results: Results, mix: str, port: str, tls_share: float) -> str:
     """Returns the calls, rounded down to tens."""
-    names = sources(mix, port)
-    found = values(results, *names, "tls" if tls_share else names[1]) if names else None
-    if not found:
-        return NOT_MEASURED
-    most, udp_rate, tls_rate = found
-    slower = 1 + tls_share * CLIENTS[mix] * (udp_rate / tls_rate - 1)
-    return f"{LOAD * most / slower // 10 * 10:,.0f}"
+    found = costs(results, mix, port, tls_share)
+    return f"{LOAD * found[0] / (found[1] + found[2]) // 10 * 10:,.0f}" if found else NOT_MEASURED
+
+
+def front_share(results: Results, port: str, tls_share: float) -> str:
+    found = costs(results, "browsers", port, tls_share)
+    return f"{100 * found[2] / (found[1] + found[2]):.0f} %" if found else NOT_MEASURED
 
 
 def link(results: Results, gbit: int) -> list[str]:
@@ -51,10 +64,10 @@ def link(results: Results, gbit: int) -> list[str]:
 
 
 def table(results: Results) -> str:
-    lines = ["| one core on | clients by TLS | browsers' calls, calculated | calls to a media server, calculated |",
-             "|---|--:|--:|--:|"]
-    lines += [f"| {port} | {100 * share:.0f} % | {' | '.join(calls(results, mix, port, share) for mix in CLIENTS)} |"
-              for share in (TLS_SHARE, 0) for port in PORTS]
+    lines = ["| one core on | clients by TLS | browsers' calls, calculated | calls to a media server, calculated "
+             "| cores for the front, with browsers' calls |", "|---|--:|--:|--:|--:|"]
+    lines += [f"| {port} | {100 * share:.0f} % | {' | '.join(calls(results, mix, port, share) for mix in CLIENTS)} "
+              f"| {front_share(results, port, share)} |" for share in (TLS_SHARE, 0) for port in PORTS]
     lines += ["", "| to fill a whole NIC of | browsers' calls by UDP, calculated | cores at full load, calculated "
               "| cores at half load, calculated |", "|---|--:|--:|--:|"]
     lines += [f"| {gbit} Gbit/s | {' | '.join(link(results, gbit))} |" for gbit in LINKS]

@@ -195,16 +195,19 @@ def sizing_adds_the_cost_of_tls():
         return {"machine": {"cpu": cpu}, "figures": [FIGURES[like] | {"name": n, "value": v} for n, v in values.items()]}
 
     udp = {mix: result("a", {f"{mix}-af_xdp": 200000, f"{mix}-af_xdp-calls": 1000}) for mix in ("browsers", "media")}
-    # A packet takes 5 us, and TLS adds 15 us to 30 % or 20 % of them.
-    table = sizing.table(udp | {"tls": result("a", {"tls": 50000})})
-    assert "| `af_xdp` | 20 % | 260 | 310 |" in table and "| `af_xdp` | 0 % | 500 | 500 |" in table, table
-    for tls in result("b", {"tls": 50000}), result("a", {"tls": 50000}, "noisy"):
-        assert "| `af_xdp` | 20 % | not measured | not measured |" in sizing.table(udp | {"tls": tls})
+    # A packet takes 5 us, and the front adds 15 us to 30 % or 20 % of them.
+    front = {"tls-front-mix": 15}
+    table = sizing.table(udp | {"tls-cost": result("a", front)})
+    assert "| `af_xdp` | 20 % | 260 | 310 | 47 % |" in table and "| `af_xdp` | 0 % | 500 | 500 | 0 % |" in table, table
+    for tls in result("b", front), result("a", front, "noisy"):
+        assert "| `af_xdp` | 20 % | not measured | not measured |" in sizing.table(udp | {"tls-cost": tls})
 
-    # A packet takes 0.5 us, and TLS adds 19.5 us to 30 % of them. A core fills 12 Gbit/s.
-    nic = {"calls": result("a", {"calls": 10000, "calls-rate": 2e6, "calls-bits": 12e9}), "tls": result("a", {"tls": 50000})}
-    table = sizing.table(nic)
-    for row in (f"| {sizing.WHOLE_NIC} | 20 % | 390 | not measured |", f"| {sizing.WHOLE_NIC} | 0 % | 5,000 | not measured |",
+    # A packet takes 0.5 us. The front adds 15 us to 30 % of them, and the TAP 4.5 us. A core fills 12 Gbit/s.
+    nic = {"calls": result("a", {"calls": 10000, "calls-rate": 2e6, "calls-bits": 12e9}), "tls-cost": result("a", front)}
+    assert f"| {sizing.WHOLE_NIC} | 20 % | not measured |" in sizing.table(nic)
+    table = sizing.table(nic | {"tcp": result("a", {"tcp-frame": 3})})
+    for row in (f"| {sizing.WHOLE_NIC} | 20 % | 390 | not measured | 71 % |",
+                f"| {sizing.WHOLE_NIC} | 0 % | 5,000 | not measured |",
                 "| 25 Gbit/s | 20,800 | 3 | 5 |", "| 100 Gbit/s | 83,300 | 9 | 17 |"):
         assert row in table, table
     assert "| 25 Gbit/s | not measured |" in sizing.table(udp)
