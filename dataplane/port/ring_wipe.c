@@ -35,6 +35,9 @@ void ring_wipe_buffer(struct ring_wipe *wipe, struct rte_mbuf *mbuf)
 	wipe->buffers[wipe->count].mbuf = mbuf;
 	wipe->buffers[wipe->count++].first = wipe->used;
 	wipe->used += count;
+	// An exchange waits for its cache line, so the misses would not overlap.
+	for (unsigned i = 0; i < count; i += RTE_CACHE_LINE_SIZE / WORD)
+		__builtin_prefetch(&words[i], 1);
 	memset(words + count, 0, mbuf->buf_len % WORD);
 	for (unsigned i = count; i-- > 0;)
 		saved[i] = __atomic_exchange_n(&words[i], wipe->mark, __ATOMIC_SEQ_CST);
