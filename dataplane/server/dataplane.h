@@ -53,6 +53,7 @@ struct dataplane {
 	const struct config *configured;     // before port/fallback.h has replaced ports
 	struct fallback *fallback;           // NULL only without pci ports; late_nics.h changes it
 	uint8_t fallback_reasons[PORTS_MAX]; // why each bifurcated port falls back, or 0
+	uint8_t fallback_refused[PORTS_MAX]; // the logged reason of one that cannot, or 0
 	struct publish publish;              // main: rw
 	struct settings settings;
 	struct buffers buffers;

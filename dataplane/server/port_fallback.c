@@ -126,10 +126,20 @@ bool port_fallback_judge(struct dataplane *dataplane, const struct port *port)
 	judge_sharing(dataplane, &reason);
 	if (reason.code == 0)
 		judge_port(dataplane, port, &reason);
-	if (reason.code == 0 || !spare_can_open(dataplane, port) ||
-		!spare_suits_others(dataplane, port))
+	const uint8_t told = dataplane->fallback_refused[port->index];
+	const bool refused = reason.code != 0 && (!spare_can_open(dataplane, port) ||
+							 !spare_suits_others(dataplane, port));
+	dataplane->fallback_refused[port->index] = refused ? reason.code : 0;
+	if (reason.code == 0 || (refused && reason.code == told))
 		return false;
 	dataplane_say(LOG_WARNING, "%s", reason.text);
+	if (refused) {
+		dataplane_say(LOG_WARNING,
+			"port %s: the fallback that was chosen at the start cannot open now, as "
+			"after a higher MTU. Restart the dataplane to choose it again",
+			port->name);
+		return false;
+	}
 	port_fallback_decide(dataplane, port->index, reason.code);
 	return true;
 }

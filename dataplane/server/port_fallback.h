@@ -12,8 +12,8 @@ void port_fallback_prepare(
 	const struct dataplane *dataplane, struct port *port, const struct steer_config *config);
 // Returns true if a port is bifurcated, and has not fallen back.
 bool port_fallback_has_spare(const struct dataplane *dataplane);
-// Returns true if a bifurcated port has a reason to fall back, and can. Logs that once. Close the
-// port then, and call port_fallback_apply.
+// Returns true if a bifurcated port has a reason to fall back, and can. Close the port then, and
+// call port_fallback_apply. Logs the reason once, also if the port cannot fall back.
 bool port_fallback_judge(struct dataplane *dataplane, const struct port *port);
 
 // These two decide that all bifurcated ports fall back, and log the reason. They return false if

@@ -356,8 +356,9 @@ def _():
         raise_mtu(relay, "eth1", 9000)
         with relay.inside():
             pathlib.Path("/proc/sys/net/ipv4/ip_forward").write_text("1")
-        time.sleep(2)  # the dataplane looks for fallbacks twice a second
-        assert "falling back" not in relay.log(), relay.log()
+        lab.wait_for(lambda: relay.log().count("Restart the dataplane to choose") >= 2, 15, relay.log)
+        time.sleep(1)  # the dataplane looks for fallbacks twice a second
+        assert "falling back" not in relay.log() and relay.log().count("Restart the dataplane to choose") == 2, relay.log()
         expect("drivers, and datagrams by DPDK", (drivers_of(relay), by_dpdk(relay, call)), (["mlx5_pci"] * 2, 2))
 
 
