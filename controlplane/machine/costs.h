@@ -5,13 +5,13 @@
 
 // Nanoseconds of core time for a relayed packet.
 enum {
-	COST_WHOLE_NIC_NS = 330,  // a worker on a pci port, without the driver: `calls`
-	COST_AF_XDP_NS = 3890,    // `browsers`
-	COST_AF_PACKET_NS = 5410, // `browsers`
-	COST_SOCKET_NS = 4880,    // `sockets`
+	COST_WHOLE_NIC_NS = 266,  // a worker on a pci port, without the driver: `calls`
+	COST_AF_XDP_NS = 1730,    // `browsers`
+	COST_AF_PACKET_NS = 2560, // `browsers`
+	COST_SOCKET_NS = 2310,    // `sockets`, scaled to the same machine as af_packet
 	// Each client by TLS that the packet passes adds these:
-	COST_FRONT_NS = 5000, // in relay-front, with the browsers' mix: `tls-cost`
-	COST_TAP_NS = 4600,   // in a worker with a TAP: 1.5 frames, by a profile of `tcp`
+	COST_FRONT_NS = 3740, // in relay-front, with the browsers' mix: `tls-cost`
+	COST_TAP_NS = 2950,   // in a worker with a TAP, for 1.5 frames: `tcp`
 };
 
 // The clients by TLS that 100 packets pass. A fifth of the clients use TLS, and an average call has

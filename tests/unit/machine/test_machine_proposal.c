@@ -326,8 +326,8 @@ static void workers_and_front_divide_the_cpus(void **state)
 	(void)state;
 	static const struct {
 		unsigned cpus, gib, kept, workers, threads;
-	} rows[] = {{1, 1, 0, 1, 1}, {2, 4, 0, 1, 1}, {8, 16, 0, 5, 2}, {32, 64, 0, 16, 15},
-		{128, 256, 0, 32, 64}, {8, 2, 0, 5, 2}, {8, 16, 2, 5, 1}, {8, 16, 64, 5, 1}};
+	} rows[] = {{1, 1, 0, 1, 1}, {2, 4, 0, 1, 1}, {8, 16, 0, 4, 3}, {32, 64, 0, 16, 15},
+		{128, 256, 0, 32, 64}, {8, 2, 0, 5, 2}, {8, 16, 2, 5, 1}, {8, 16, 64, 4, 1}};
 	struct config *kept = config_usual();
 	kept->front.enabled = true;
 	wish.kept = kept;
@@ -364,9 +364,9 @@ static void the_port_type_decides_the_share_of_the_workers(void **state)
 	machine_add_address("185.1.1.1", "eth0", "eth0");
 	machine.cpus = 24;
 	machine.memory_mib = 65536;
-	// By costs.h, the workers' shares of 23 CPUs are 16.6, 12.3 and 4.1. RSS does not load 17
-	// or 12 workers evenly.
-	assert_int_equal(workers_beside_the_front(), 16);
+	// By costs.h, the workers' shares of 23 CPUs are 14.0, 11.6 and 4.4. RSS does not load 12
+	// workers of a whole NIC evenly.
+	assert_int_equal(workers_beside_the_front(), 14);
 	wish.cards = card->whole = true;
 	assert_int_equal(workers_beside_the_front(), 11);
 	card->bifurcated = true;
