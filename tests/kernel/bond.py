@@ -71,9 +71,7 @@ class Relay(contextlib.ExitStack):
         self.callback(run, "relay", "for name in r0 r1 r2 bond0; do ip link del $name; done")
         self.callback(run, "world", "ip link del switch")
         for n in range(3):
-            run("relay", f"ip link add r{n} type veth peer name w{n} netns {lab.LAB_NAME}-world")
-            # XDP sees no offloaded VLAN tag, and a veth takes the frames of XDP_TX only with GRO.
-            run("world", f"ethtool -K w{n} txvlan off gro on")
+            self.lay_cable(n)
         for where, master, end, own in ("relay", "bond0", "r", RELAY), ("world", "switch", "w", WORLD):
             top = f"{master}.7" if self.vlan else master
             run(where, f"""ip link add {master} type {self.kinds[where]}
@@ -85,6 +83,12 @@ class Relay(contextlib.ExitStack):
         self.taps = {n: self.enter_context(self.tap(f"w{n}")) for n in range(3)}
         for address in RELAY.values():
             lab.wait_for(lambda: lab.run_in("world", "ping", "-c1", "-W1", address).returncode == 0, 60, "the bond")
+
+    @staticmethod
+    def lay_cable(n):
+        run("relay", f"ip link add r{n} type veth peer name w{n} netns {lab.LAB_NAME}-world")
+        # XDP sees no offloaded VLAN tag, and a veth takes the frames of XDP_TX only with GRO.
+        run("world", f"ethtool -K w{n} txvlan off gro on")
 
     @staticmethod
     def tap(name):
@@ -216,6 +220,17 @@ def _():
         relay.runs_on(0)
         run("relay", "ip link set r1 down; ip link set r1 master bond0")
         relay.runs_on(0, 1)
+
+        step("r1 is deleted and made again, as when its driver is reloaded")
+        del relay.taps[1]
+        run("relay", "ip link del r1")
+        relay.runs_on(0)
+        relay.lay_cable(1)
+        run("relay", "ip link set r1 master bond0")
+        run("world", "ip link set w1 master switch")
+        relay.taps[1] = relay.enter_context(relay.tap("w1"))
+        expect("the members of the flows", relay.runs_on(0, 1), both)
+        assert "the ports are open again" not in (FOLDER / "bond-dataplane.log").read_text(), "r0 was reopened too"
 
         step("r2 joins, and is no port")
         run("relay", "ip link set r2 down; ip link set r2 master bond0")
