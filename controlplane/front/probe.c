@@ -94,8 +94,9 @@ static void ask(struct probe *probe, unsigned i, uint16_t method, uint64_t now_u
 		stun_add_u32(&b, STUN_LIFETIME, probe->wanted ? LIFETIME_S : 0);
 	if (method == STUN_CREATE_PERMISSION)
 		stun_add_xor_address(&b, STUN_XOR_PEER_ADDRESS, &probe->clients[!i].relayed);
+	// A relay with auth = open sends no challenge, and knows its probe by this name.
+	stun_add(&b, STUN_USERNAME, probe->user, strlen(probe->user));
 	if (client->challenged) {
-		stun_add(&b, STUN_USERNAME, probe->user, strlen(probe->user));
 		stun_add(&b, STUN_REALM, client->realm, strlen(client->realm));
 		stun_add(&b, STUN_NONCE, client->nonce, strlen(client->nonce));
 		stun_add_integrity(&b, &client->key);

@@ -4,7 +4,7 @@
 
 #include <stdlib.h>
 
-enum { HASH_DIGITS = 32, LIFETIME_LEAST = 600 };
+enum { HASH_DIGITS = 32, LIFETIME_LEAST = 600, STALE_NONCE_USUAL = 600 };
 
 static const char *quote_for(const char *text)
 {
@@ -174,6 +174,40 @@ static void take_lifetime(const struct coturn_file *file, struct draft *out)
 	draft_add(out, line->number, "turn", "max-lifetime", NULL, "%ld", seconds);
 }
 
+// Takes the lifetime of permissions or channels, which has the same name and default here.
+static void take_timer(const struct coturn_file *file, const char *name, struct draft *out)
+{
+	struct coturn_line *line = coturn_file_last(file, name);
+
+	if (line == NULL || line->value[0] == 0)
+		return;
+	long seconds = strtol(line->value, NULL, 10);
+	if (seconds < 1) {
+		line->left_out = "the value is below one second, so the default applies";
+		return;
+	}
+	if (seconds > CONFIG_LIFETIME_MAX) {
+		line->left_out = "the value is too high, so the maximum of one day applies";
+		seconds = CONFIG_LIFETIME_MAX;
+	}
+	draft_add(out, line->number, "turn", name, NULL, "%ld", seconds);
+}
+
+static void take_stale_nonce(const struct coturn_file *file, struct draft *out)
+{
+	struct coturn_line *line = coturn_file_last(file, "stale-nonce");
+
+	if (line == NULL)
+		return;
+	long seconds = line->value[0] != 0 ? strtol(line->value, NULL, 10) : STALE_NONCE_USUAL;
+	if (seconds < 0 || seconds > CONFIG_NONCE_LIFETIME_MAX) {
+		line->left_out = "the value is not between 0 and 3600, so a nonce lasts as long as "
+				 "its allocation";
+		seconds = 0;
+	}
+	draft_add(out, line->number, "turn", "nonce-lifetime", NULL, "%ld", seconds);
+}
+
 static void take_limits(const struct coturn_file *file, struct draft *out)
 {
 	struct coturn_line *family = coturn_file_last(file, "allocation-default-address-family");
@@ -188,6 +222,9 @@ static void take_limits(const struct coturn_file *file, struct draft *out)
 	take_rate(file, "max-bps", "allocation-bandwidth", out);
 	take_rate(file, "bps-capacity", "bandwidth", out);
 	take_lifetime(file, out);
+	take_timer(file, "permission-lifetime", out);
+	take_timer(file, "channel-lifetime", out);
+	take_stale_nonce(file, out);
 	if (family != NULL && strcmp(family->value, "ipv6") == 0)
 		draft_add(out, family->number, "turn", "default-family", NULL, "ipv6");
 	else if (coturn_file_is_on(file, "keep-address-family") ||
@@ -198,8 +235,8 @@ static void take_limits(const struct coturn_file *file, struct draft *out)
 // Warns of limits like 1.000 or 10M, of which coturn and the import read only the first digits.
 static void warn_of_cut_numbers(const struct coturn_file *file, struct warnings *warnings)
 {
-	static const char *const names[] = {
-		"user-quota", "total-quota", "max-bps", "bps-capacity", "max-allocate-lifetime"};
+	static const char *const names[] = {"user-quota", "total-quota", "max-bps", "bps-capacity",
+		"max-allocate-lifetime", "permission-lifetime", "channel-lifetime", "stale-nonce"};
 
 	for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++) {
 		const struct coturn_line *line = coturn_file_last(file, names[i]);
@@ -222,7 +259,8 @@ void coturn_import_turn(
 	static const char *const unused[] = {"no-auth", "lt-cred-mech", "use-auth-secret",
 		"static-auth-secret", "user", "realm", "user-quota", "total-quota",
 		"max-allocate-lifetime", "allocation-default-address-family", "relay-ip", "max-bps",
-		"bps-capacity", "keep-address-family", "userdb", "db"};
+		"bps-capacity", "keep-address-family", "userdb", "db", "permission-lifetime",
+		"channel-lifetime", "stale-nonce"};
 
 	if (!coturn_import_relays(file)) {
 		draft_add(out, 0, "turn", "enabled", "coturn did not relay UDP.", "no");

@@ -240,7 +240,8 @@ static void replace_lines(struct setup *setup, struct draft *lines)
 	static const char *const replaced[][16] = {
 		{"address", "port", "alternate-port", "stun-ports", "relay-ports"},
 		{"turn", "enabled", "realm", "auth", "secret", "user", "channels", "max-lifetime",
-			"default-family", "alternate-server"},
+			"default-family", "alternate-server", "permission-lifetime",
+			"channel-lifetime", "nonce-lifetime"},
 		{"peers", "allow"},
 		{"front", "enabled", "port", "listen", "proxy", "min-tls-version"},
 	};

@@ -412,8 +412,9 @@ void authentication_check(const struct authentication *authentication,
 		return;
 	}
 	result->failure = AUTHENTICATION_UNKNOWN_NAME;
-	bool fresh = nonce_valid(&authentication->nonces, nonce.value, nonce.length, input->client,
-		input->server, input->now_ms);
+	const unsigned lifetime_s = authentication->config->turn.nonce_lifetime;
+	bool fresh = nonce_valid(&authentication->nonces, lifetime_s, nonce.value, nonce.length,
+		input->client, input->server, input->now_ms);
 	if (!identify(authentication, input, fresh, &attempt, result))
 		return;
 	result->name = attempt.name;
@@ -421,9 +422,7 @@ void authentication_check(const struct authentication *authentication,
 	// 9.2.4, last paragraph: SHA-256 once an algorithm was negotiated, else as the request.
 	result->integrity = negotiated || m->integrity_offset == 0 ? AUTHENTICATION_SHA256
 								   : AUTHENTICATION_SHA1;
-	if (!fresh) {
-		result->error = 438;
-		return;
-	}
-	result->error = 0;
+	// The probe gives its allocations back with one request, and does not wait for a 438.
+	const bool keeps_nonce = input->has_allocation && (lifetime_s == 0 || result->is_probe);
+	result->error = fresh || keeps_nonce ? 0 : 438;
 }

@@ -43,6 +43,7 @@ struct authentication_input {
 	uint64_t now_ms; // monotonic
 	uint64_t wall_s; // UNIX time
 	struct authentication_tokens *tokens;
+	bool has_allocation; // the 5-tuple has one
 	// For tokens: whether the user that the request names has the allocation that it came over,
 	// and the tag of the client's prefix.
 	bool own_allocation;

@@ -9,14 +9,14 @@
 enum {
 	COOKIE_WORD_LENGTH = 9, // "obMatJos2"
 	FEATURES_LENGTH = 4,
-	MINUTE_LENGTH = 3,
-	HASH_LENGTH = 16,      // characters
-	HASH_BYTES = 12,       // 96 bits
-	MINUTE_MASK = 0x3FFFF, // 3 base64 digits; wraps after half a year, keys live two hours
+	TIME_LENGTH = 3,
+	HASH_LENGTH = 16,    // characters
+	HASH_BYTES = 12,     // 96 bits
+	TIME_MASK = 0x3FFFF, // 3 base64 digits; wraps after three days or more, keys live two hours
 	LIFETIME_MINUTES = NONCE_LIFETIME_MS / 60000,
 };
 static_assert(COOKIE_WORD_LENGTH + FEATURES_LENGTH == NONCE_COOKIE_LENGTH, "RFC 8489 9.2");
-static_assert(NONCE_COOKIE_LENGTH + MINUTE_LENGTH + HASH_LENGTH == NONCE_LENGTH, "form");
+static_assert(NONCE_COOKIE_LENGTH + TIME_LENGTH + HASH_LENGTH == NONCE_LENGTH, "form");
 
 static const char cookie_word[] = "obMatJos2";
 
@@ -89,12 +89,12 @@ void nonce_keys_advance(struct nonce_keys *keys, uint64_t now_ms)
 	keys->started = true;
 }
 
-// text: the nonce's first characters, cookie and minute.
+// text: the nonce's first characters, cookie and time.
 static void sign(const uint8_t key[static 32], const void *text, const struct net_endpoint *client,
 	const struct net_endpoint *server, char out[static HASH_LENGTH])
 {
 	struct {
-		uint8_t text[NONCE_COOKIE_LENGTH + MINUTE_LENGTH];
+		uint8_t text[NONCE_COOKIE_LENGTH + TIME_LENGTH];
 		struct net_endpoint client, server;
 	} input;
 	static_assert(sizeof(input) == 16 + 2 * sizeof(struct net_endpoint), "no padding to hash");
@@ -116,37 +116,46 @@ static void sign(const uint8_t key[static 32], const void *text, const struct ne
 	sodium_memzero(hash, sizeof(hash));
 }
 
-static uint32_t minute_of(uint64_t now_ms)
+static bool is_hourly(unsigned lifetime_s)
 {
-	return (uint32_t)(now_ms / 60000) & MINUTE_MASK;
+	return lifetime_s == 0 || lifetime_s >= NONCE_LIFETIME_MS / 1000;
 }
 
-void nonce_make(const struct nonce_keys *keys, uint32_t features, const struct net_endpoint *client,
-	const struct net_endpoint *server, uint64_t now_ms, char out[static NONCE_LENGTH])
+// Counts seconds. Hourly nonces count minutes, so that those of release 0.4 survive an upgrade.
+static uint32_t time_of(unsigned lifetime_s, uint64_t now_ms)
+{
+	return (uint32_t)(now_ms / (is_hourly(lifetime_s) ? 60000 : 1000)) & TIME_MASK;
+}
+
+void nonce_make(const struct nonce_keys *keys, unsigned lifetime_s, uint32_t features,
+	const struct net_endpoint *client, const struct net_endpoint *server, uint64_t now_ms,
+	char out[static NONCE_LENGTH])
 {
 	memcpy(out, cookie_word, COOKIE_WORD_LENGTH);
 	write_digits(out + COOKIE_WORD_LENGTH, features, FEATURES_LENGTH);
-	write_digits(out + NONCE_COOKIE_LENGTH, minute_of(now_ms), MINUTE_LENGTH);
-	sign(keys->key[0], out, client, server, out + NONCE_COOKIE_LENGTH + MINUTE_LENGTH);
+	write_digits(out + NONCE_COOKIE_LENGTH, time_of(lifetime_s, now_ms), TIME_LENGTH);
+	sign(keys->key[0], out, client, server, out + NONCE_COOKIE_LENGTH + TIME_LENGTH);
 }
 
-bool nonce_valid(const struct nonce_keys *keys, const uint8_t *nonce, size_t length,
-	const struct net_endpoint *client, const struct net_endpoint *server, uint64_t now_ms)
+bool nonce_valid(const struct nonce_keys *keys, unsigned lifetime_s, const uint8_t *nonce,
+	size_t length, const struct net_endpoint *client, const struct net_endpoint *server,
+	uint64_t now_ms)
 {
-	uint32_t minute;
+	uint32_t made;
 	if (length != NONCE_LENGTH || memcmp(nonce, cookie_word, COOKIE_WORD_LENGTH) != 0 ||
-		!read_digits(nonce + NONCE_COOKIE_LENGTH, MINUTE_LENGTH, &minute))
+		!read_digits(nonce + NONCE_COOKIE_LENGTH, TIME_LENGTH, &made))
 		return false;
-	// Strictly less, since the minute is the one it was made in: never older than the lifetime.
-	if (((minute_of(now_ms) - minute) & MINUTE_MASK) >= LIFETIME_MINUTES)
+	// An hourly nonce ends up to a minute early, and any other up to a second late.
+	const uint32_t age = (time_of(lifetime_s, now_ms) - made) & TIME_MASK;
+	if (is_hourly(lifetime_s) ? age >= LIFETIME_MINUTES : age > lifetime_s)
 		return false;
 	bool valid = false;
-	// Which key signed is no secret: it follows from the minute.
+	// Which key signed is no secret: it follows from the time.
 	for (unsigned i = 0; i < 2 && !valid; i++) {
 		char expected[HASH_LENGTH];
 		sign(keys->key[i], nonce, client, server, expected);
-		if (sodium_memcmp(expected, nonce + NONCE_COOKIE_LENGTH + MINUTE_LENGTH,
-			    HASH_LENGTH) == 0)
+		if (sodium_memcmp(
+			    expected, nonce + NONCE_COOKIE_LENGTH + TIME_LENGTH, HASH_LENGTH) == 0)
 			valid = true;
 		sodium_memzero(expected, sizeof(expected));
 	}

@@ -64,8 +64,11 @@ void turn_create_permission(struct turn_core *core, struct turn_call *call)
 		uint8_t payload[sizeof(struct api_permissions_install) + sizeof(peers)] = {0};
 	if (!turn_owns_allocation(core, call))
 		return;
+	const unsigned lifetime_s = call->request.tenant == API_TENANT_PROBE
+					    ? CONFIG_PERMISSION_LIFETIME
+					    : core->config->turn.permission_lifetime;
 	struct api_permissions_install head = {.allocation_id = call->context->allocation_id,
-		.lifetime_ms = TURN_PERMISSION_LIFETIME_MS,
+		.lifetime_ms = lifetime_s * 1000,
 		.worker = call->context->worker};
 	unsigned code = read_peers(core, call, peers, &head.count);
 	if (code == 508)
@@ -108,11 +111,12 @@ void turn_channel_bind(struct turn_core *core, struct turn_call *call)
 {
 	if (!turn_owns_allocation(core, call))
 		return;
+	const uint32_t lifetime_ms = core->config->turn.channel_lifetime * 1000;
 	struct api_channel_bind payload = {.allocation_id = call->context->allocation_id,
-		.lifetime_ms = TURN_CHANNEL_LIFETIME_MS,
+		.lifetime_ms = lifetime_ms,
 		// RFC 8656 12.2 gives 300 s, but aioice and werift renew only after 500 s. They
 		// rely on coturn, which keeps the permission for as long as the channel.
-		.permission_lifetime_ms = TURN_CHANNEL_LIFETIME_MS,
+		.permission_lifetime_ms = lifetime_ms,
 		.worker = call->context->worker};
 	unsigned code = read_channel(core, call, &payload.channel, &payload.peer);
 	if (code != 0)

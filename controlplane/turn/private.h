@@ -14,9 +14,7 @@
 #include "controlplane/turn/turn.h"
 
 enum {
-	TURN_DEFAULT_LIFETIME_S = 600,            // RFC 8656 6
-	TURN_PERMISSION_LIFETIME_MS = 300 * 1000, // RFC 8656 9: MUST be 300 seconds
-	TURN_CHANNEL_LIFETIME_MS = 600 * 1000,    // RFC 8656 12
+	TURN_DEFAULT_LIFETIME_S = 600, // RFC 8656 6
 	TURN_CHANNEL_FIRST = 0x4000,
 	TURN_NO_POOL = 0xFF,
 	TURN_REFUSALS = 53,          // four methods with thirteen codes, and Allocate with 300

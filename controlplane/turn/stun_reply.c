@@ -180,8 +180,9 @@ void turn_reply_challenge(
 	bool algorithms = !authentication->only_md5 &&
 			  within_bound(request, reply.builder.length + 4 + NONCE_LENGTH + 4 +
 							sizeof(authentication_algorithms));
-	nonce_make(&authentication->nonces, authentication_features(authentication, algorithms),
-		&request->client, &request->server, now_ms, nonce);
+	nonce_make(&authentication->nonces, core->config->turn.nonce_lifetime,
+		authentication_features(authentication, algorithms), &request->client,
+		&request->server, now_ms, nonce);
 	stun_add(&reply.builder, STUN_NONCE, nonce, sizeof(nonce));
 	if (algorithms)
 		stun_add(&reply.builder, STUN_PASSWORD_ALGORITHMS, authentication_algorithms,

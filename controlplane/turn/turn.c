@@ -242,18 +242,31 @@ static bool is_of_earlier_realm(const struct turn_core *core, const struct turn_
 	       (named.length != strlen(realm) || memcmp(named.value, realm, named.length) != 0);
 }
 
+// Recognises the probe where no password is asked for. Only relay-front knows its name.
+static bool names_probe(const struct turn_core *core, const struct turn_call *call)
+{
+	const char *user = core->output.own_user;
+	struct stun_attribute name;
+	return user != NULL && stun_find(call->message, STUN_USERNAME, &name) && name.length > 0 &&
+	       name.length == strlen(user) && sodium_memcmp(name.value, user, name.length) == 0;
+}
+
 // True when the request may go on; otherwise it has been answered.
 static bool authenticate(struct turn_core *core, struct turn_call *call, uint64_t wall_s)
 {
 	struct turn_request *request = &call->request;
-	if (core->config->turn.auth == CONFIG_AUTH_OPEN)
+	if (core->config->turn.auth == CONFIG_AUTH_OPEN) {
+		if (names_probe(core, call))
+			request->tenant = API_TENANT_PROBE;
 		return true;
+	}
 	struct authentication_input input = {.message = call->message,
 		.client = &request->client,
 		.server = &request->server,
 		.now_ms = call->now_ms,
 		.wall_s = wall_s,
 		.tokens = &core->tokens,
+		.has_allocation = call->context->allocation_id != 0,
 		.tenant_search = &core->tenant_search,
 		.allocation_tenant = allocation_tenant(core, call->context)};
 	if ((core->config->turn.auth & CONFIG_AUTH_TOKEN) != 0 ||

@@ -45,6 +45,10 @@ enum {
 	CONFIG_FRONT_THREADS_MAX = 64,
 	CONFIG_CERTIFICATES_MAX = 16,
 	CONFIG_ALTERNATES_MAX = 32,
+	CONFIG_PERMISSION_LIFETIME = 300, // seconds, RFC 8656 9
+	CONFIG_CHANNEL_LIFETIME = 600,    // RFC 8656 12
+	CONFIG_NONCE_LIFETIME_MAX = 3600,
+	CONFIG_LIFETIME_MAX = 86400,
 	CONFIG_FAMILY_OF_CLIENT = 1,  // for turn.default_family
 	CONFIG_ALTERNATE_PORT = 3479, // is served for RFC 5780 only; any other one always
 };
@@ -243,8 +247,9 @@ struct config {
 		uint64_t allocation_bandwidth, bandwidth; // bit/s; 0: no limit
 		struct config_user *users;
 		unsigned user_count;
-		uint16_t channel_last;   // the highest channel number that clients may bind
-		unsigned max_lifetime;   // seconds
+		uint16_t channel_last; // the highest channel number that clients may bind
+		// Seconds. A nonce_lifetime of 0: as long as the client's allocation.
+		unsigned max_lifetime, permission_lifetime, channel_lifetime, nonce_lifetime;
 		unsigned quota;          // 0: no limit
 		unsigned prefix_quota;   // 0: no limit
 		unsigned total_quota;    // 0: no limit

@@ -459,10 +459,37 @@ static const struct config_key keys[] = {
 	},
 	{
 		.name = "max-lifetime",
-		CONFIG_NUMBER(turn.max_lifetime, 600, 86400),
+		CONFIG_NUMBER(turn.max_lifetime, 600, CONFIG_LIFETIME_MAX),
 		.unit = &config_seconds,
 		.usual = "3600",
 		.help = "Longest lifetime of an allocation.",
+	},
+	{
+		.name = "permission-lifetime",
+		CONFIG_NUMBER(turn.permission_lifetime, 1, CONFIG_LIFETIME_MAX),
+		.unit = &config_seconds,
+		.usual = "300",
+		.help = "How long a permission lasts after CreatePermission.",
+		.details = "Clients do not learn this value or `channel-lifetime`. They renew by "
+			   "the defaults, so lower values interrupt their calls.",
+	},
+	{
+		.name = "channel-lifetime",
+		CONFIG_NUMBER(turn.channel_lifetime, 1, CONFIG_LIFETIME_MAX),
+		.unit = &config_seconds,
+		.usual = "600",
+		.help = "How long a channel and its permission last after ChannelBind.",
+	},
+	{
+		.name = "nonce-lifetime",
+		CONFIG_NUMBER(turn.nonce_lifetime, 0, CONFIG_NONCE_LIFETIME_MAX),
+		.unit = &config_seconds,
+		.usual = "3600",
+		.help = "How long a client may use a nonce before it gets error 438 and a new one. "
+			"0: as long as its allocation lives.",
+		.details = "Set 0 for clients that end their call at error 438. A captured request "
+			   "can then be replayed while the allocation lives. The nonces of clients "
+			   "with a token still last an hour.",
 	},
 	{
 		.name = "quota",

@@ -60,6 +60,10 @@ static void judge_turn(const struct config *config, struct search *search)
 		return;
 	if (config->turn.auth & CONFIG_AUTH_OPEN)
 		warn(search, "[turn] auth = open: everybody may relay through this node");
+	if (config->turn.permission_lifetime < CONFIG_PERMISSION_LIFETIME ||
+		config->turn.channel_lifetime < CONFIG_CHANNEL_LIFETIME)
+		warn(search, "[turn] permission-lifetime or channel-lifetime is below its default, "
+			     "so calls stop until their clients renew: remove that line");
 	for (unsigned i = 0; i < config->turn.secret_count; i++)
 		if (strlen(config->turn.secrets[i]) < SECRET_ENOUGH)
 			warn(search,

@@ -76,6 +76,8 @@ RANGES = {
     # The calls and the probes need room.
     "turn quota": (2, 4), "turn prefix-quota": (2, 4),
     "front connections": (16, 10 ** 6), "front prefix-connections": (16, 10 ** 6),
+    # The calls do not renew.
+    "turn permission-lifetime": (3600, 86400), "turn channel-lifetime": (3600, 86400),
     # Larger tables make each fresh start slow.
     "federation trunks": (4, 64), "onion circuits": (0, 256),
     # A larger reserve would judge the machine's disk.

@@ -129,6 +129,35 @@ static void test_nonce_expires(void **state)
 	desk_close(desk);
 }
 
+static void test_nonce_lifetime_counts_seconds(void **state)
+{
+	(void)state;
+	struct desk *desk = desk_open(STATIC "nonce-lifetime = 5\n");
+	log_in(desk, "alice", "secret");
+	desk->now_ms += 5000;
+	desk_request(desk, STUN_REFRESH);
+	desk_refuse(desk, 437);
+	desk->now_ms += 1000;
+	desk_request(desk, STUN_REFRESH);
+	desk_refuse(desk, 438);
+	desk_close(desk);
+}
+
+static void test_nonce_lifetime_0_lasts_for_the_allocation_only(void **state)
+{
+	(void)state;
+	struct desk *desk = desk_open(STATIC "nonce-lifetime = 0\n");
+	log_in(desk, "alice", "secret");
+	desk_have_allocation(desk);
+	desk->now_ms += 3 * NONCE_LIFETIME_MS;
+	desk_request(desk, STUN_REFRESH);
+	desk_succeed(desk);
+	desk->context = (struct api_allocation_context){0};
+	desk_allocate(desk);
+	desk_refuse(desk, 438);
+	desk_close(desk);
+}
+
 static void test_two_cores_have_different_keys(void **state)
 {
 	(void)state;
@@ -418,6 +447,8 @@ int main(void)
 		cmocka_unit_test(test_attribute_appended_by_third_party),
 		cmocka_unit_test(test_nonce_is_bound_to_the_source),
 		cmocka_unit_test(test_nonce_expires),
+		cmocka_unit_test(test_nonce_lifetime_counts_seconds),
+		cmocka_unit_test(test_nonce_lifetime_0_lasts_for_the_allocation_only),
 		cmocka_unit_test(test_two_cores_have_different_keys),
 		cmocka_unit_test(test_nonces_outlive_a_restart),
 		cmocka_unit_test(test_sha256_negotiated),

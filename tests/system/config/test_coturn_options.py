@@ -1,0 +1,90 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: BSD-3-Clause
+"""Options that change what clients meet: turnserver runs with them, then the relay with the imported file.
+
+    client == UDP, TCP, TLS ==> turnserver, then the relay ==> peer
+"""
+# light
+import importlib
+import itertools
+import pathlib
+import sys
+import time
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+import front_lab
+import lab
+from lab import check, expect
+from turn_client import REFRESH, Client, rest_credentials
+
+lab.enter(listen="v4", quiet=1)
+if lab.coturn():
+    lab.skip("it starts turnserver itself")
+servers = importlib.import_module("coturn_lab")
+SECRET = "0123456789abcdef0123456789abcdef"
+SOURCE_PORTS = itertools.count(20000)
+
+
+def client():
+    lab.CLIENTS.append(Client(lab.udp("client", lab.CLIENT4, next(SOURCE_PORTS)), (lab.RELAY4, 3478), *rest_credentials(SECRET)))
+    return lab.CLIENTS[-1]
+
+
+def both(lines, look):
+    """Runs `look` against turnserver, and then against the relay."""
+    def run(name):
+        print(name, flush=True)
+        look()
+        lab.release()
+        front_lab.release()
+    servers.with_coturn(f"static-auth-secret={SECRET}\nrealm=a\nlistening-ip={lab.RELAY4}\n{lines}", lambda: run("turnserver"))
+    servers.replace_coturn()
+    run("the relay")
+
+
+def allocated():
+    one = client()
+    # With a short lifetime, a stalled machine may let the first nonce go stale.
+    lab.wait_for(lambda: one.allocate().code == 0, 30, "an allocation")
+    return one
+
+
+def hears(one, peer, seconds):
+    word = str(time.monotonic()).encode()
+    peer.sendto(word, one.relayed[0])
+    while got := one.receive(seconds):
+        if got[-1] == word:
+            return got[0]
+    return None
+
+
+def is_stale(one):
+    return one.exchange(one.message(REFRESH)).code == 438
+
+
+@check("permission-lifetime and stale-nonce end permissions and nonces, but no channel")
+def _():
+    def look():
+        by_permission, by_channel, peer = allocated(), allocated(), lab.udp("peer", lab.PEER4)
+        lab.wait_for(lambda: by_channel.bind(0x4000, lab.endpoint(peer)).code == 0, 30, "a channel")
+        lab.wait_for(lambda: by_permission.permit(lab.endpoint(peer)).code == 0 and hears(by_permission, peer, 1), 30, "data")
+        lab.wait_for(lambda: not hears(by_permission, peer, 1), 15, "the end of the permission")
+        lab.wait_for(lambda: is_stale(by_channel), 15, "a stale nonce")
+        lab.wait_for(lambda: by_channel.refresh().code == 0, 30, "a Refresh with the new nonce")
+        expect("the channel", hears(by_channel, peer, 30), "channel")
+    both("permission-lifetime=2\nstale-nonce=2\n", look)
+
+
+@check("channel-lifetime ends a channel and its permission, but no other permission")
+def _():
+    def look():
+        by_permission, by_channel, peer = allocated(), allocated(), lab.udp("peer", lab.PEER4)
+        expect("CreatePermission", by_permission.permit(lab.endpoint(peer)).code, 0)
+        lab.wait_for(lambda: by_channel.bind(0x4000, lab.endpoint(peer)).code == 0 and hears(by_channel, peer, 1), 30, "data")
+        lab.wait_for(lambda: not hears(by_channel, peer, 1), 15, "the end of the channel")
+        assert hears(by_permission, peer, 30), "the other permission has ended"
+        expect("a stale nonce", is_stale(by_permission), False)
+    both("channel-lifetime=2\nstale-nonce=0\n", look)
+
+
+lab.run_checks()
