@@ -144,6 +144,15 @@ static void remark_on_live_channels(struct node *node, const struct reload_repor
 						   "restart it to end them now");
 }
 
+static void remark_on_stun(struct node *node, const struct config *next)
+{
+	const struct dataplane_link *link = node->context.link;
+	if ((!next->turn.udp || !next->turn.stun) && dataplane_link_up(link) &&
+		!dataplane_link_speaks(link, API_STUN_SET))
+		status_warn(&node->reload.remarks, "relay-dataplane is too old to stop answering "
+						   "STUN: restart it");
+}
+
 static struct api_settings settings_of(const struct config *config)
 {
 	return (struct api_settings){
@@ -168,6 +177,22 @@ static bool external_send(struct node *node, const struct config *config)
 				config->address.listen[i], config->address.external[i]};
 	return dataplane_link_request(node->context.link, API_EXTERNAL_SET, external,
 		       sizeof(external), NULL, NULL) != 0;
+}
+
+static struct api_stun stun_of(const struct config *config)
+{
+	return (struct api_stun){.off_by_udp = !config->turn.stun || !config->turn.udp,
+		.off_by_front = !config->turn.stun};
+}
+
+// Sends the settings that have messages of their own. False: the link takes no more.
+static bool others_send(struct node *node, const struct config *config)
+{
+	struct dataplane_link *link = node->context.link;
+	const struct api_stun stun = stun_of(config);
+	return external_send(node, config) &&
+	       (!dataplane_link_speaks(link, API_STUN_SET) ||
+		       dataplane_link_request(link, API_STUN_SET, &stun, sizeof(stun), NULL, NULL));
 }
 
 bool reload_set_external(struct node *node, unsigned index, const struct net_address *address)
@@ -249,7 +274,7 @@ static void settings_answered(void *context, const struct dataplane_answer *answ
 	}
 	// What it went by before counts still.
 	reload->settings_refused = false;
-	external_send(node, node->config);
+	others_send(node, node->config);
 	give_up(node);
 }
 
@@ -259,18 +284,20 @@ static void ask_dataplane(struct node *node)
 	struct api_settings before = settings_of(node->config), now = settings_of(reload->next);
 	reload->report.dataplane_down = !dataplane_link_up(node->context.link);
 	bool same = memcmp(&before, &now, sizeof(now)) == 0 &&
+		    node->config->turn.udp == reload->next->turn.udp &&
+		    node->config->turn.stun == reload->next->turn.stun &&
 		    memcmp(node->config->address.external, reload->next->address.external,
 			    sizeof(node->config->address.external)) == 0;
 	if (same || reload->report.dataplane_down) {
 		commit(node);
 		return;
 	}
-	// Answered in order: with the settings both count.
-	if (external_send(node, reload->next) &&
+	// Answered in order: with the settings all count.
+	if (others_send(node, reload->next) &&
 		dataplane_link_request(node->context.link, API_SETTINGS, &now, sizeof(now),
 			settings_answered, node))
 		return;
-	external_send(node, node->config);
+	others_send(node, node->config);
 	fail(&reload->report, "relay-dataplane is too busy; try again");
 	give_up(node);
 }
@@ -294,6 +321,7 @@ void reload_start(struct node *node, bool check, reload_done done, void *context
 		node->context.remarks = &reload->remarks;
 		report.remarks = &reload->remarks;
 		remark_on_live_channels(node, &report);
+		remark_on_stun(node, next);
 		prepared = node_prepare(node, next, error) == 0;
 		if (!prepared)
 			fail(&report, "%s", error);
@@ -406,7 +434,7 @@ bool reload_connected(struct node *node)
 	memcpy(reload->dataplane_secret, node->context.hello.tag_key,
 		sizeof(reload->dataplane_secret));
 	reload->settings_refused = false;
-	return external_send(node, node->config) &&
+	return others_send(node, node->config) &&
 	       dataplane_link_request(node->context.link, API_SETTINGS, &settings, sizeof(settings),
 		       initial_settings_answered, node) &&
 	       dataplane_link_request(

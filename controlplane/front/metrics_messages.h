@@ -46,7 +46,7 @@ struct metrics_offer {
 	// 1 if the configuration has a floating or anycast address, which the machines of a site
 	// share. relay-front then runs health probes, and sends their results to the control plane.
 	uint8_t site;
-	uint8_t reserved;
+	uint8_t no_udp; // 1 with [turn] udp = no. Releases up to 0.4 send 0.
 };
 
 // The first message of relay-front. Releases up to 0.4 neither send nor read it.

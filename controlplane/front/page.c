@@ -37,8 +37,8 @@ static pthread_mutex_t digests_lock = PTHREAD_MUTEX_INITIALIZER;
 
 void page_publish(const struct metrics_offer *offer, uint16_t tcp_port)
 {
-	published = (struct health){
-		offer->udp_port, tcp_port, offer->calls, offer->hairpin, offer->no_services};
+	published = (struct health){offer->no_udp ? 0 : offer->udp_port, tcp_port, offer->calls,
+		offer->hairpin, offer->no_services};
 }
 
 void page_publish_standing(struct site_standing standing)

@@ -41,6 +41,7 @@ bool probe_stream_open(
 	stream->session = session;
 	stream->fd = fd;
 	if (fd >= 0 && setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on)) == 0 &&
+		(!(options & PROBE_STREAM_OWN) || probes_bind(fd, &to->address)) &&
 		(connect(fd, (struct sockaddr *)&address, size) == 0 || errno == EINPROGRESS) &&
 		epoll_ctl(epoll, EPOLL_CTL_ADD, fd, &event) == 0 && set_up_tls(stream))
 		return true;

@@ -12,6 +12,7 @@
 enum probe_stream_option {
 	PROBE_STREAM_PROXIED = 1,  // begins with a PROXY header
 	PROBE_STREAM_SERVICES = 2, // has the ClientHello of a client of letters
+	PROBE_STREAM_OWN = 4,      // goes to an address of this machine, and comes from it
 };
 
 // All zeros is a closed stream.

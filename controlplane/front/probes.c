@@ -31,6 +31,14 @@ socklen_t probes_socket_address(const struct net_endpoint *at, struct sockaddr_s
 	return is_v4 ? sizeof(v4) : sizeof(v6);
 }
 
+bool probes_bind(int fd, const struct net_address *own)
+{
+	struct sockaddr_storage from;
+	const socklen_t size =
+		probes_socket_address(&(struct net_endpoint){.address = *own}, &from);
+	return bind(fd, (const struct sockaddr *)&from, size) == 0;
+}
+
 static int open_socket(const struct probes *probes, int family)
 {
 	struct epoll_event event = {.events = EPOLLIN};
@@ -65,7 +73,8 @@ static void begin_own(struct probes *probes, const char *user, const char *passw
 		probes->own[i] = open_socket(
 			probes, probes->at.address.family == NET_IPV4 ? AF_INET : AF_INET6);
 		if (probes->own[i] >= 0 &&
-			connect(probes->own[i], (const struct sockaddr *)&to, size) != 0)
+			(!probes_bind(probes->own[i], &probes->at.address) ||
+				connect(probes->own[i], (const struct sockaddr *)&to, size) != 0))
 			close_socket(&probes->own[i]);
 	}
 	probe_begin(&probes->self, (enum net_family)probes->at.address.family, user, password,

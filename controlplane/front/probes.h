@@ -43,5 +43,8 @@ const char *probes_trouble(const struct probes *probes);
 bool probes_pending(const struct probes *probes);
 // Forgets the recent loss of the relay's own probe, and checks its allocations.
 void probes_restart(struct probes *probes);
+// Gives a socket a listen address as its source. With [turn] udp or stun off, the relay answers no
+// other source. The kernel itself would choose the interface's first address.
+bool probes_bind(int fd, const struct net_address *own);
 // Converts an endpoint for connect and sendto. Returns its size.
 socklen_t probes_socket_address(const struct net_endpoint *at, struct sockaddr_storage *out);

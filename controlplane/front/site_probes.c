@@ -76,6 +76,7 @@ static bool begin(struct site_probes *probes, struct attempt *attempt, enum site
 	const bool is_proxied = is_letter ? probes->plan.letters_proxied : probes->plan.tls_proxied;
 	if (!probe_stream_open(stream, probes->epoll, to,
 		    (is_letter ? PROBE_STREAM_SERVICES : 0u) |
+			    (part == SITE_TLS ? PROBE_STREAM_OWN : 0u) |
 			    (is_proxied ? PROBE_STREAM_PROXIED : 0u)))
 		return false;
 	if (is_letter) {

@@ -131,6 +131,7 @@ void health_describe(const struct service_context *context, const struct series_
 		.serve = config->front.metrics};
 	out->offer = (struct metrics_offer){
 		.udp_port = config->address.port,
+		.no_udp = !config->turn.udp,
 		.calls = state_of_calls(config, facts, &health),
 		.hairpin = relays_to_itself(config, config_default_family(config)),
 		.front = config->front.enabled != 0,

@@ -68,6 +68,8 @@ static struct ports list_ports(
 	struct ports ports = {0};
 
 	add_port(&ports, plain, port);
+	if (udp && coturn_file_is_on(file, "no-udp")) // [address] port needs a value all the same
+		return ports;
 	add_port(&ports, secure && !udp, tls);
 	if (plain || secure)
 		add_auxiliary(file, addresses, &ports);
@@ -225,6 +227,10 @@ void coturn_import_ports(const struct coturn_file *file, struct coturn_addresses
 		draft_add(out, 0, "address", "alternate-port", NULL, "%u", second);
 	draft_add(
 		out, 0, "address", "stun-ports", "coturn used no additional ports for STUN.", "0");
+	if (coturn_file_is_on(file, "no-udp"))
+		draft_add(out, 0, "turn", "udp", NULL, "no");
+	if (coturn_file_is_on(file, "no-stun"))
+		draft_add(out, 0, "turn", "stun", NULL, "no");
 	take_range(file, udp.list[0], second, out, warnings);
 	if (coturn_file_last(file, "tcp-proxy-port") != NULL)
 		take_proxy(file, &addresses->loopback, out, warnings);

@@ -43,9 +43,7 @@ void coturn_import_restrictions(const struct coturn_file *file)
 		bool (*is_set)(const struct coturn_file *file, const char *name);
 		bool matters;
 	} rows[] = {
-		{"no-udp", coturn_file_is_on, true},
-		{"no-stun", coturn_file_is_on, true},
-		{"secure-stun", coturn_file_is_on, true},
+		{"secure-stun", coturn_file_is_on, !coturn_file_is_on(file, "no-stun")},
 		{"listening-device", has_value, true},
 		{"relay-device", has_value, relays},
 		{"check-origin-consistency", coturn_file_is_on, relays},

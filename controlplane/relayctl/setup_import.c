@@ -237,11 +237,11 @@ static void keep_own(struct setup *setup, struct draft *lines, const char *secti
 // Replaces the keys that coturn's file decides, also by its defaults. All other keys stay.
 static void replace_lines(struct setup *setup, struct draft *lines)
 {
-	static const char *const replaced[][16] = {
+	static const char *const replaced[][18] = {
 		{"address", "port", "alternate-port", "stun-ports", "relay-ports"},
 		{"turn", "enabled", "realm", "auth", "secret", "user", "channels", "max-lifetime",
 			"default-family", "alternate-server", "permission-lifetime",
-			"channel-lifetime", "nonce-lifetime"},
+			"channel-lifetime", "nonce-lifetime", "udp", "stun"},
 		{"peers", "allow"},
 		{"front", "enabled", "port", "listen", "proxy", "min-tls-version"},
 	};

@@ -36,18 +36,25 @@ static const struct net_address *public_address(const struct config *config, uns
 								     : &config->address.listen[i];
 }
 
+// Returns the port for clients without TLS.
+static uint16_t plain_port(const struct config *config)
+{
+	return config->turn.udp ? config->address.port : (uint16_t)test_page_tcp_port(config);
+}
+
 static const char *write_url(const struct config *config, unsigned i, char url[static URL_SIZE])
 {
+	const char *transport = config->turn.udp ? "udp" : "tcp";
 	struct net_endpoint endpoint = {
-		.address = *public_address(config, i), .port = config->address.port};
+		.address = *public_address(config, i), .port = plain_port(config)};
 	char text[NET_ENDPOINT_TEXT_SIZE];
 
 	if (config->address.external_name[i][0] != 0)
-		snprintf(url, URL_SIZE, "turn:%s:%u?transport=udp",
-			config->address.external_name[i], endpoint.port);
+		snprintf(url, URL_SIZE, "turn:%s:%u?transport=%s", config->address.external_name[i],
+			endpoint.port, transport);
 	else
-		snprintf(url, URL_SIZE, "turn:%s?transport=udp",
-			net_endpoint_format(&endpoint, text));
+		snprintf(url, URL_SIZE, "turn:%s?transport=%s",
+			net_endpoint_format(&endpoint, text), transport);
 	return url;
 }
 
@@ -137,8 +144,9 @@ static int print_for_people(const struct config *config, const struct credential
 		return relayctl_complain("credential: cannot write the output");
 	print_probe(config, credential);
 	printf("\nFrom another machine (Debian package coturn):\n"
-	       "  turnutils_uclient -y -s -p %u -u %s -w %s %s\n",
-		config->address.port, shell_word(credential->name, word), credential->password,
+	       "  turnutils_uclient -y -s%s -p %u -u %s -w %s %s\n",
+		config->turn.udp ? "" : " -t", plain_port(config),
+		shell_word(credential->name, word), credential->password,
 		config->address.external_name[0][0] != 0
 			? config->address.external_name[0]
 			: net_address_format(public_address(config, 0), address));

@@ -106,6 +106,9 @@ struct turn_call {
 // has to go on with the request.
 bool turn_redirect(struct turn_core *core, const struct turn_call *call);
 
+// Tells if a request comes from a listen address, as those of the relay's own probe do.
+bool turn_is_from_relay(const struct turn_core *core, const struct turn_request *request);
+
 static inline void turn_count(struct turn_core *core, enum turn_counter counter)
 {
 	core->counters[counter]++;

@@ -27,6 +27,12 @@ static unsigned listen_index(const struct config *config, const struct net_addre
 	return i;
 }
 
+bool turn_is_from_relay(const struct turn_core *core, const struct turn_request *request)
+{
+	return listen_index(core->config, &request->client.address) <
+	       core->config->address.listen_count;
+}
+
 // Returns the port that the client has dialled. A front's way names one of its ports.
 static uint16_t dialled_port(const struct config *config, const struct net_endpoint *server)
 {
@@ -104,8 +110,7 @@ bool turn_redirect(struct turn_core *core, const struct turn_call *call)
 
 	if (request->method != STUN_ALLOCATE || call->context->allocation_id != 0)
 		return false;
-	// The health probe comes from a listen address, and has to be served here.
-	if (listen_index(config, &request->client.address) < config->address.listen_count)
+	if (turn_is_from_relay(core, request)) // the health probe has to be served here
 		return false;
 	const struct net_endpoint *alternate = next_alternate(core, call);
 	if (alternate) {

@@ -6,6 +6,7 @@
 
 #include "controlplane/turn/private.h"
 #include "controlplane/turn/stun_reply.h"
+#include "dataplane/api/ways.h"
 #include "lib/net/special_ranges.h"
 
 #include <errno.h>
@@ -347,6 +348,13 @@ static void dispatch(struct turn_core *core, struct turn_call *call)
 	}
 }
 
+// [turn] udp = no spares the live allocations, and the relay's own probe.
+static bool is_barred_by_udp(const struct turn_core *core, const struct turn_call *call)
+{
+	return !core->config->turn.udp && !way_is_front(call->request.server.reserved) &&
+	       call->context->allocation_id == 0 && !turn_is_from_relay(core, &call->request);
+}
+
 void turn_core_punt(struct turn_core *core, const struct api_punt *punt, const uint8_t *payload,
 	uint64_t now_ms, uint64_t wall_s)
 {
@@ -380,7 +388,9 @@ void turn_core_punt(struct turn_core *core, const struct api_punt *punt, const u
 		call.request.prefix_tag = turn_prefix_tag(core, &punt->source.address);
 		quota_prefetch(&core->prefix_quota, call.request.prefix_tag);
 	}
-	if (!core->config->turn.enabled)
+	if (is_barred_by_udp(core, &call))
+		turn_count(core, TURN_COUNTER_udp_off);
+	else if (!core->config->turn.enabled)
 		turn_reply_error(core, &call.request, 403);
 	else if (turn_in_flight_duplicate(&core->in_flight, &call.request))
 		turn_count(core, TURN_COUNTER_retransmissions);

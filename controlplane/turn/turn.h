@@ -135,6 +135,7 @@ uint64_t turn_core_tick(struct turn_core *core, uint64_t now_ms);
 	X(channel_bind_ok)                                                                         \
 	X(retransmissions)                                                                         \
 	X(malformed)                                                                               \
+	X(udp_off)                                                                                 \
 	X(unexpected_method)                                                                       \
 	X(install_failed)                                                                          \
 	X(in_flight_full)                                                                          \

@@ -34,7 +34,7 @@
 #include <stdint.h>
 
 enum {
-	API_VERSION = 11,
+	API_VERSION = 12,
 	API_VERSION_OLDEST = 2,
 	API_DATAGRAM_MAX = 65536,
 	API_PAYLOAD_MAX = 16384,
@@ -118,6 +118,8 @@ enum api_type {
 	API_FRONT_SERVE = 192, // struct api_front_serve
 	// relay-services; control role only
 	API_BANDWIDTH_CHARGE = 208, // struct api_bandwidth_bytes, and so is the answer
+	// configuration; control role only
+	API_STUN_SET = 224, // struct api_stun; answered as API_SETTINGS
 };
 
 // The version that a type came with. A type that is added gets its case here.
@@ -158,6 +160,8 @@ static inline uint32_t api_type_since(uint32_t type)
 	case API_ROOM_SEAT:
 	case API_BANDWIDTH_CHARGE:
 		return 11;
+	case API_STUN_SET:
+		return 12;
 	default:
 		return API_VERSION_OLDEST;
 	}

@@ -28,6 +28,13 @@ struct api_settings {
 };
 static_assert(sizeof(struct api_settings) == 8, "wire");
 
+// Which Binding requests the workers drop. Those from a listen address are always answered, because
+// the relay's own probes send them.
+struct api_stun {
+	uint16_t off_by_udp, off_by_front; // 0 or 1
+};
+static_assert(sizeof(struct api_stun) == 4, "wire");
+
 // Behind 1:1 NAT the world sees a listen address as another one of the same family. Workers put it
 // into what they tell clients, and take peers that are named by it for the listen address.
 struct api_external {

@@ -52,6 +52,8 @@ static void take_addresses(struct node_addresses *out, const struct config *conf
 	out->stun_ports = (uint16_t)config->address.stun_ports;
 	out->relay_first = config->address.relay_first;
 	out->channel_last = config->turn.channel_last;
+	out->no_stun_by_udp = !config->turn.stun || !config->turn.udp;
+	out->no_stun_by_front = !config->turn.stun;
 	out->relay_last = config->address.relay_last;
 	for (unsigned i = 0; i < out->listen_count; i++)
 		out->behaviour_discovery |= own_address_other(out, i) != OWN_ADDRESS_NONE;

@@ -251,6 +251,7 @@ static int settings(struct connection *connection, const struct api_frame *frame
 	union {
 		struct api_settings settings;
 		struct api_external external[API_EXTERNAL_MAX];
+		struct api_stun stun;
 		struct api_native_settings native;
 		struct api_mesh_settings mesh;
 		struct api_circuit_settings circuit;
@@ -265,6 +266,9 @@ static int settings(struct connection *connection, const struct api_frame *frame
 		break;
 	case API_EXTERNAL_SET:
 		result = settings_external(dataplane, in.external, &from);
+		break;
+	case API_STUN_SET:
+		result = settings_stun(dataplane, &in.stun, &from);
 		break;
 	case API_NATIVE_SETTINGS:
 		result = native_settings_set(dataplane, &in.native, &from);
@@ -390,6 +394,7 @@ int request_execute(struct connection *connection, const struct api_frame *frame
 		return answer(connection, frame, drain(dataplane, frame));
 	case API_SETTINGS:
 	case API_EXTERNAL_SET:
+	case API_STUN_SET:
 	case API_NATIVE_SETTINGS:
 	case API_MESH_SETTINGS:
 	case API_CIRCUIT_SETTINGS:

@@ -217,6 +217,22 @@ int settings_external(struct dataplane *dataplane,
 	return 1;
 }
 
+int settings_stun(struct dataplane *dataplane, const struct api_stun *stun,
+	const struct command_request *from)
+{
+	const struct node_addresses *now = &publish_current(dataplane)->addresses;
+	const bool by_udp = stun->off_by_udp != 0, by_front = stun->off_by_front != 0;
+	struct worker_settings *next = publish_next(dataplane);
+	if (next == NULL)
+		return -EAGAIN;
+	if (by_udp == now->no_stun_by_udp && by_front == now->no_stun_by_front)
+		return 0;
+	next->addresses.no_stun_by_udp = by_udp;
+	next->addresses.no_stun_by_front = by_front;
+	publish_all(dataplane, from);
+	return 1;
+}
+
 void settings_tick(struct dataplane *dataplane)
 {
 	struct settings *settings = &dataplane->settings;

@@ -34,6 +34,9 @@ int settings_set(struct dataplane *dataplane, const struct api_settings *setting
 // API_EXTERNAL_SET: the same.
 int settings_external(struct dataplane *dataplane,
 	const struct api_external external[API_EXTERNAL_MAX], const struct command_request *from);
+// API_STUN_SET: the same.
+int settings_stun(struct dataplane *dataplane, const struct api_stun *stun,
+	const struct command_request *from);
 // Admits the relayed ports and channel numbers that the last dataplane's calls use, even if the
 // configuration file no longer has them. Call it before the replay.
 void settings_restore(struct dataplane *dataplane, const struct ledger_summary *summary);

@@ -349,8 +349,28 @@ static void answer(struct pass *pass, unsigned at, const struct binding_request 
 		worker->stats.event[r->error ? EVENT_binding_errors : EVENT_binding_replies]++;
 }
 
+// Drops all requests but those of the relay's own probes.
+static __attribute__((noinline)) void drop_strangers(struct pass *pass)
+{
+	unsigned kept = 0;
+	for (unsigned i = 0; i < pass->binding.count; i++) {
+		const unsigned at = pass->binding.at[i];
+		const struct headers *h = &pass->burst.headers[at];
+		if (own_address_find(pass->burst.worker->addresses, h->family, h->source) !=
+			OWN_ADDRESS_NONE)
+			pass->binding.at[kept++] = (uint8_t)at;
+		else
+			pass_drop(pass, at, DROP_stun_off);
+	}
+	pass->binding.count = kept;
+}
+
 void stage_binding_reply(struct pass *pass)
 {
+	const struct node_addresses *addresses = pass->burst.worker->addresses;
+	if (way_is_front(server_way(pass->way)) ? addresses->no_stun_by_front
+						: addresses->no_stun_by_udp)
+		drop_strangers(pass);
 	for (unsigned i = 0; i < pass->binding.count; i++) {
 		const struct headers *h = &pass->burst.headers[pass->binding.at[i]];
 		guard_prefetch(pass->burst.worker->guard, h->source, h->family);

@@ -15,7 +15,7 @@
 // Every packet that is not forwarded, answered, punted or given to the kernel ends in exactly one of these.
 #define STATS_DROPS(X) \
 	X(truncated) X(bad_length) X(bad_checksum) X(fragment) X(ip_options) X(not_ours) X(no_kernel_path) \
-	X(stun_malformed) X(stun_unexpected) X(first_byte_unknown) X(channel_malformed) X(channel_out_of_range) \
+	X(stun_malformed) X(stun_unexpected) X(stun_off) X(first_byte_unknown) X(channel_malformed) X(channel_out_of_range) \
 	X(no_allocation) X(no_channel) X(no_permission) X(allocation_expired) X(generation_stale) X(send_malformed) \
 	X(send_peer_family) X(hop_limit) X(too_big) X(icmp_unmatched) \
 	X(blocked) X(reply_budget) X(punt_budget) X(punt_total) X(punt_ring_full) X(handoff_ring_full) X(handoff_share) X(kernel_ring_full) \

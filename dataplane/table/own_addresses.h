@@ -15,7 +15,7 @@ enum { OWN_ADDRESS_NONE = 0xFF, OWN_HASH_BITS = 10 };
 
 // What all workers know of the node's addresses. It is a part of their settings
 // (stage/worker_settings.h), so it never changes while a worker reads it. Only the relayed ports,
-// channel_last and the external addresses ever differ.
+// channel_last, the external addresses and the switches of STUN ever differ.
 struct node_addresses {
 	struct net_address listen[16];
 	unsigned listen_count;
@@ -34,6 +34,7 @@ struct node_addresses {
 	// By hash: no earlier listen address has it. Zeros are right, own_addresses_index is
 	// faster.
 	uint8_t search_from[1 << OWN_HASH_BITS];
+	bool no_stun_by_udp, no_stun_by_front; // struct api_stun
 };
 
 static inline __attribute__((always_inline)) uint64_t own_address_hash(

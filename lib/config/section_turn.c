@@ -336,6 +336,27 @@ static const struct config_key keys[] = {
 		.details = "With `no`, each TURN request gets error 403.",
 	},
 	{
+		.name = "udp",
+		CONFIG_CHOICE(turn.udp, config_yes_no),
+		.usual = "yes",
+		.help = "Whether STUN and TURN clients may use UDP. With `no` they need "
+			"[`[front]`](#front).",
+		.details =
+			"With `no`, their requests by UDP get no answer. Live allocations go on, "
+			"and the relay still reaches peers by UDP. Trunks and the native protocol "
+			"are not affected.",
+	},
+	{
+		.name = "stun",
+		CONFIG_CHOICE(turn.stun, config_yes_no),
+		.usual = "yes",
+		.help = "Whether the relay answers STUN Binding requests, by any transport.",
+		.details =
+			"TURN clients need no Binding request. Clients of the native protocol need "
+			"them by UDP to find direct paths and the nearest relay. Other relays "
+			"need them for their probes.",
+	},
+	{
 		.name = "realm",
 		CONFIG_OWN(turn.realm),
 		.without = "the node's name",

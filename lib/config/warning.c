@@ -56,6 +56,13 @@ static void judge_turn(const struct config *config, struct search *search)
 {
 	char label[LABEL_SIZE];
 
+	if (!config->turn.udp && !config->front.enabled)
+		warn(search, "[turn] udp = no, and [front] is off, so no STUN or TURN client is "
+			     "served: enable one of them");
+	if ((!config->turn.udp || !config->turn.stun) && config->registration.enabled)
+		warn(search,
+			"[turn] udp or stun is off, so clients of [registration] cannot ask this "
+			"relay for their addresses: enable both, or disable [registration]");
 	if (!config->turn.enabled)
 		return;
 	if (config->turn.auth & CONFIG_AUTH_OPEN)

@@ -33,7 +33,7 @@ class Calls:
         self.go_on(config)
 
     def begin(self, config):
-        if not self.by_udp and is_on(config, "turn enabled"):
+        if not self.by_udp and is_on(config, "turn enabled") and is_on(config, "turn udp"):
             user, password = relay_probes.credentials(config, caller=True)
             client, peer = channel(lab.client(address=lab.CLIENT6, user=user, password=password))
             client.sock.setblocking(False)

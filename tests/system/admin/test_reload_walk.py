@@ -44,6 +44,8 @@ OFF = {"front enabled": "no", "services enabled": "no", "federation mode": "off"
        "front metrics": "no"}
 # Workers that poll take all cores. Only the random rounds let them poll for longer than one reload.
 RESTING = {"dataplane idle": "sleep", "dataplane latency": None}
+# The probes need these. The calls have to survive a reload without them.
+PROBED = {"turn udp": "yes", "turn stun": "yes"}
 # These obstacles are there from the relay's start, and the fresh relay has them too.
 CPU, KEY, REPAIR = "no PCLMULQDQ", "a damaged key", "which is repaired before the last reload"
 # These go away after the last reload, and the relay has to recover by itself.
@@ -213,6 +215,8 @@ def walk(walker, fresh):
         with obstructed(walker, obstacles):
             for keys in every_key[number::len(ROUNDS)] + pairs_of(live)[:3 if ending else None]:
                 config = step(walker, calls, config, config_walk.switch(config, keys, RANDOM))
+                if not all(is_on(config, key) for key in PROBED):
+                    config = step(walker, calls, config, PROBED)
                 if ending and (config["dataplane idle"] == "poll" or config.get("dataplane latency") == "0"):
                     config = step(walker, calls, config, RESTING)
             for keys in pairs_of(list(ending)):

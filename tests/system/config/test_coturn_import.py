@@ -189,7 +189,7 @@ def _():
 
 @check("a restriction that the relay cannot keep stops the import")
 def _():
-    lines = ["no-udp", "no-stun", "secure-stun", "listening-device=r0", "relay-device=r0",
+    lines = ["secure-stun", "listening-device=r0", "relay-device=r0",
              "check-origin-consistency", "rest-api-separator=#", "CA-file=/ca.pem", "relay-ip=11.0.1.1",
              "external-ip=11.9.0.9/11.0.1.1", "denied-peer-ip=db.example.org", "denied-peer-ip=10.0.0.0-",
              *(f"{kind}alternate-server=turn.example.org" for kind in ("udp-", "tcp-", "tls-")), "total-quota=-1",

@@ -15,7 +15,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import front_lab
 import lab
 from lab import check, expect
-from turn_client import REFRESH, Client, rest_credentials
+from turn_client import ALLOCATE, BINDING, REFRESH, Client, Silence, build, rest_credentials
 
 lab.enter(listen="v4", quiet=1)
 if lab.coturn():
@@ -85,6 +85,46 @@ def _():
         assert hears(by_permission, peer, 30), "the other permission has ended"
         expect("a stale nonce", is_stale(by_permission), False)
     both("channel-lifetime=2\nstale-nonce=0\n", look)
+
+
+def by_stream(port=3478, tls=False):
+    stream = front_lab.Stream(lab.RELAY4, port, tls=front_lab.unchecked() if tls else None)
+    front_lab.MADE.append(Client(stream, stream.server, *rest_credentials(SECRET)))
+    return front_lab.MADE[-1]
+
+
+def is_ignored(one, method):
+    try:
+        one.exchange(build(method), 0.5)
+    except (Silence, ConnectionRefusedError):
+        return True
+    return False
+
+
+def expect_call(one):
+    peer = lab.udp("peer", lab.PEER4)
+    expect("Allocate and ChannelBind", (one.allocate().code, one.bind(0x4000, lab.endpoint(peer)).code), (0, 0))
+    expect("data", hears(one, peer, 30), "channel")
+
+
+@check("no-udp silences UDP, and clients by TCP still reach their peers")
+def _():
+    def look():
+        expect_call(by_stream())
+        expect("Binding by TCP", by_stream().binding().code, 0)
+        expect("ignored by UDP", [is_ignored(client(), method) for method in (BINDING, ALLOCATE)], [True, True])
+    both("no-udp\n", look)
+    said = servers.relayctl("credential", "anna", "--file", str(servers.NEW)).stdout
+    expect(said, (f"turn:{lab.RELAY4}:3478?transport=tcp" in said, "transport=udp" in said), (True, False))
+
+
+@check("no-stun silences Binding requests, and TURN goes on")
+def _():
+    def look():
+        expect_call(client())
+        expect_call(by_stream())
+        expect("ignored", [is_ignored(one, BINDING) for one in (client(), by_stream())], [True, True])
+    both("no-stun\n", look)
 
 
 lab.run_checks()

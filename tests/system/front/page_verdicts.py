@@ -66,6 +66,13 @@ def _():
         expect_verdict(load(), f"administrator can allow UDP to {HOST}, port 4000")
 
 
+@check("a relay without UDP does not blame the network")
+def _():
+    with configured("[turn]", "[turn]\nudp = no"):
+        wait_for_calls("serving", udp=0)
+        expect_verdict(load(), "this relay does not offer UDP")
+
+
 @check("a wrong password, and a credential that has expired")
 def _():
     expect_verdict(load(), "password", password="wrong")

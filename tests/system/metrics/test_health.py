@@ -20,7 +20,8 @@ import authority
 import front_lab
 import lab
 import native_lab
-from health_lab import configured, enter, get, wait_for_calls, wait_for_ready
+import turn_client
+from health_lab import configured, enter, get, series, wait_for_calls, wait_for_ready
 from lab import check, expect, wait_for
 
 enter("port = 443 3478\nthreads = 2", second=1)
@@ -104,6 +105,30 @@ def _():
         lab.release()
         wait_for_ready()
         expect("Allocate", lab.client().allocate().code, 0)
+
+
+@check("a relay without UDP or STUN passes its own probe, and a reload switches both")
+def _():
+    def answers(method):
+        with contextlib.suppress(turn_client.Silence):
+            return bool(lab.client().exchange(turn_client.build(method), 0.5))
+        return False
+
+    def passed():
+        return series()['probe_seconds_count{target="self"}']
+    live = lab.client()
+    expect("Allocate", live.allocate().code, 0)
+    # With the small quota, the probe sends Binding requests.
+    for lines, allocations in ("udp = no\npermission-lifetime = 1", 3), ("udp = no\nstun = no\ntotal-quota = 2", 1):
+        with configured("[turn]", f"[turn]\n{lines}"):
+            wait_for_allocations(allocations)
+            wait_for_calls("serving", udp=0)
+            expect("answers", [answers(turn_client.BINDING), answers(turn_client.ALLOCATE)], [False, False])
+            expect("Refresh of a live allocation", live.refresh().code, 0)
+            before = passed()
+            wait_for(lambda: passed() > before + 15, 20, "answers to the probe")
+            wait_for_ready()
+    expect("afterwards", (lab.client().binding().code, lab.client().allocate().code), (0, 0))
 
 
 @check("one open TCP port is enough, and none is not")

@@ -75,6 +75,8 @@ static const struct change {
 	{"turn", "permission-lifetime", "7", "8", 0},
 	{"turn", "channel-lifetime", "7", "8", 0},
 	{"turn", "nonce-lifetime", "7", "8", 0},
+	{"turn", "udp", "yes", "no", 0},
+	{"turn", "stun", "yes", "no", 0},
 	{"turn", "quota", "7", "8", 0},
 	{"turn", "prefix-quota", "7", "8", 0},
 	{"turn", "total-quota", "7", "8", 0},

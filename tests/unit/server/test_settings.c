@@ -377,6 +377,19 @@ static int ask_external(const char *listen, const char *external)
 	return frame.header.length;
 }
 
+static void stun_is_switched_while_workers_run(void **state)
+{
+	(void)state;
+	const struct api_stun stun = {.off_by_udp = 1};
+	control = bench_connection(API_ROLE_CONTROL);
+	assert_int_equal(bench_request(control, ++last_id, API_STUN_SET, &stun, sizeof(stun)), 0);
+	bench_work(10);
+	assert_int_equal(bench_answer(control).header.length, 0);
+	assert_true(bench->dataplane.workers[0]->addresses->no_stun_by_udp);
+	assert_false(bench->dataplane.workers[0]->addresses->no_stun_by_front);
+	assert_int_equal(bench_request(control, ++last_id, API_STUN_SET, NULL, 0), -EBADMSG);
+}
+
 static void external_addresses_change_while_workers_run(void **state)
 {
 	(void)state;
@@ -545,6 +558,7 @@ int main(void)
 		TEST(two_earlier_ranges),
 		TEST(earlier_ranges_never_hold_our_ports),
 		TEST(a_refusing_kernel_changes_nothing),
+		TEST(stun_is_switched_while_workers_run),
 		TEST(external_addresses_change_while_workers_run),
 		TEST(config_keys_are_told_as_digests),
 	};
