@@ -108,6 +108,7 @@ static const char *parse_arguments(int argc, char **argv, struct last_good *copy
 static void forget_secrets(struct config *config)
 {
 	explicit_bzero(config->turn.secrets, sizeof(config->turn.secrets));
+	explicit_bzero(config->front.key_password, sizeof(config->front.key_password));
 	if (config->turn.tenants)
 		explicit_bzero(config->turn.tenants,
 			config->turn.tenant_count * sizeof(*config->turn.tenants));

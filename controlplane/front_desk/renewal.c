@@ -93,9 +93,10 @@ static bool judge(struct renewal_files *files, const struct config_certificate *
 	return false;
 }
 
-static bool look_at(struct renewal_files *files, const struct config_certificate *paths,
-	unsigned line, struct certificates *served)
+static bool look_at(struct renewal_files *files, const struct config *config, unsigned line,
+	struct certificates *served)
 {
+	const struct config_certificate *paths = &config->front.certificates[line];
 	const uint64_t now_s = (uint64_t)time(NULL);
 	char trouble[CERTIFICATES_TEXT_SIZE] = "";
 	struct certificate next;
@@ -105,7 +106,10 @@ static bool look_at(struct renewal_files *files, const struct config_certificate
 	if (has_settled(files, &next, trouble) && now_s >= files->judge_s) {
 		files->judge_s = UINT64_MAX;
 		memcpy(served->troubles[line], trouble, sizeof(trouble));
-		renewed = result == 0 && judge(files, paths, served, &next, now_s);
+		renewed = result == 0 &&
+			  certificate_decrypt(
+				  &next, config->front.key_password, served->troubles[line]) == 0 &&
+			  judge(files, paths, served, &next, now_s);
 	}
 	if (renewed)
 		install(served, &next);
@@ -121,8 +125,7 @@ bool renewal_look(struct renewal *renewal, const struct config *config, uint64_t
 		return false;
 	renewal->next_ms = now_ms + LOOK_MS;
 	for (unsigned line = 0; line < config->front.certificate_count; line++)
-		changed |= look_at(
-			&renewal->files[line], &config->front.certificates[line], line, served);
+		changed |= look_at(&renewal->files[line], config, line, served);
 	return changed;
 }
 

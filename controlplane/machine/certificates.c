@@ -182,8 +182,7 @@ static int refuse(const char *chain, const char *key, const struct certificate *
 			chain);
 	if (place == -2 && has_word(c->key, c->key_length, "ENCRYPTED"))
 		return fail(trouble, -EKEYREJECTED,
-			"the key %s has a password; remove the password with \"openssl pkey\"",
-			key);
+			"the key %s has a password; put it into [front] key-password", key);
 	if (place == -2)
 		return fail(trouble, -EKEYREJECTED,
 			"%s has no key in PEM format; \"openssl pkey -inform der\" converts DER to "
@@ -239,6 +238,46 @@ int certificate_load(const char *chain, const char *key, struct certificate *out
 	return result;
 }
 
+// Replaces the key by its plain text. Returns false if the password does not open it.
+static bool open_key(struct certificate *c, const char *password)
+{
+	const gnutls_datum_t text = {(void *)c->key, (unsigned)c->key_length};
+	gnutls_datum_t plain = {0};
+	gnutls_x509_privkey_t key;
+
+	if (gnutls_x509_privkey_init(&key) != 0)
+		return false;
+	const bool is_open =
+		gnutls_x509_privkey_import2(key, &text, GNUTLS_X509_FMT_PEM, password, 0) == 0 &&
+		gnutls_x509_privkey_export2_pkcs8(
+			key, GNUTLS_X509_FMT_PEM, NULL, GNUTLS_PKCS_PLAIN, &plain) == 0;
+	gnutls_x509_privkey_deinit(key);
+	if (!is_open)
+		return false;
+	char *copy = malloc(plain.size);
+	if (copy != NULL) {
+		free(c->key);
+		c->key = memcpy(copy, plain.data, plain.size);
+		c->key_length = plain.size;
+	}
+	sodium_memzero(plain.data, plain.size);
+	gnutls_free(plain.data);
+	return copy != NULL;
+}
+
+int certificate_decrypt(struct certificate *loaded, const char *password, char *trouble)
+{
+	if (password[0] == 0 || !has_word(loaded->key, loaded->key_length, "ENCRYPTED") ||
+		open_key(loaded, password))
+		return 0;
+	fail(trouble, -EKEYREJECTED,
+		"[front] key-password does not open the key %s; correct the password, or remove "
+		"the encryption with \"openssl pkey\"",
+		loaded->paths.key);
+	certificate_clear(loaded);
+	return -EKEYREJECTED;
+}
+
 static unsigned count_in_chain(const struct certificate *c, const char *word)
 {
 	unsigned count = 0;
@@ -277,8 +316,13 @@ int certificates_read(const struct config *config, struct certificates *out,
 	*out = (struct certificates){0};
 	for (unsigned i = 0; i < config->front.certificate_count; i++) {
 		const struct config_certificate *from = &config->front.certificates[i];
-		const int its = certificate_read(
-			from->chain, from->key, &out->list[out->count], out->troubles[i]);
+		struct certificate *next = &out->list[out->count];
+		int its = certificate_load(from->chain, from->key, next, out->troubles[i]);
+		if (its == 0)
+			its = certificate_decrypt(
+				next, config->front.key_password, out->troubles[i]);
+		if (its == 0)
+			its = certificate_check(from->chain, from->key, next, out->troubles[i]);
 		if (its == 0) {
 			out->list[out->count++].line = i;
 		} else if (result == 0) {

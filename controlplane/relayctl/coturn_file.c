@@ -15,7 +15,7 @@ static bool is_free_text(const char *name)
 {
 	return strcmp(name, "static-auth-secret") == 0 || strcmp(name, "user") == 0 ||
 	       strcmp(name, "realm") == 0 || strcmp(name, "allowed-peer-ip") == 0 ||
-	       strcmp(name, "rest-api-separator") == 0;
+	       strcmp(name, "rest-api-separator") == 0 || strcmp(name, "pkey-pwd") == 0;
 }
 
 // coturn reads numbers up to the first other character, so people write comments behind them.

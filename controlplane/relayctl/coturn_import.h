@@ -37,6 +37,12 @@ enum coturn_auth {
 	COTURN_AUTH_SECRET,
 };
 
+// Returns the quote that a free text needs on each side, or an empty string.
+static inline const char *quote_for(const char *text)
+{
+	return draft_needs_quotes(text) ? "\"" : "";
+}
+
 // Returns what coturn asks its clients for.
 enum coturn_auth coturn_import_auth(const struct coturn_file *file);
 // Tells if a password is a key: 0x and 32 hexadecimal digits.

@@ -150,12 +150,17 @@ static void take_range(const struct coturn_file *file, unsigned port, unsigned s
 
 static void take_tls(const struct coturn_file *file, struct draft *out)
 {
-	static const char *const of_tls[] = {"cert", "pkey", "no-tlsv1_2"};
+	static const char *const of_tls[] = {"cert", "pkey", "pkey-pwd", "no-tlsv1_2"};
 	const struct coturn_line *chain = coturn_file_last(file, "cert");
+	const struct coturn_line *password = coturn_file_last(file, "pkey-pwd");
 
 	if (coturn_import_has_tls(file)) {
 		draft_add(out, chain->number, "front", "certificate", NULL, "%s %s", chain->value,
 			coturn_file_last(file, "pkey")->value);
+		if (password != NULL && password->value[0] != 0)
+			draft_add(out, password->number, "front", "key-password", NULL, "%s%s%s",
+				quote_for(password->value), password->value,
+				quote_for(password->value));
 		if (coturn_file_is_on(file, "no-tlsv1_2"))
 			draft_add(out, 0, "front", "min-tls-version", NULL, "1.3");
 		return;

@@ -6,11 +6,6 @@
 
 enum { HASH_DIGITS = 32, LIFETIME_LEAST = 600, STALE_NONCE_USUAL = 600 };
 
-static const char *quote_for(const char *text)
-{
-	return draft_needs_quotes(text) ? "\"" : "";
-}
-
 static void leave_out(const struct coturn_file *file, const char *name, const char *reason)
 {
 	for (struct coturn_line *line = NULL; (line = coturn_file_next(file, name, line));)

@@ -17,7 +17,8 @@ static bool has_line(const struct draft *draft, const struct draft_line *line)
 
 static bool is_secret(const char *key)
 {
-	return strcmp(key, "secret") == 0 || strcmp(key, "user") == 0 || strcmp(key, "tenant") == 0;
+	return strcmp(key, "secret") == 0 || strcmp(key, "user") == 0 ||
+	       strcmp(key, "tenant") == 0 || strcmp(key, "key-password") == 0;
 }
 
 static void add_missing(

@@ -255,6 +255,7 @@ static void replace_lines(struct setup *setup, struct draft *lines)
 	for (size_t i = 0; i < sizeof(limits) / sizeof(*limits); i++)
 		keep_own(setup, lines, "turn", limits[i]);
 	keep_own(setup, lines, "front", "certificate");
+	keep_own(setup, lines, "front", "key-password");
 	keep_own(setup, lines, "peers", "deny");
 	// With these two keys, the relay checks no credentials.
 	if ((draft_has(lines, "turn", "auth") || draft_has(lines, "turn", "enabled")) &&

@@ -97,9 +97,10 @@ static void know_line(struct anonymiser *anonymiser, char *line)
 {
 	static const struct {
 		const char *key, *label;
-	} keys[] = {{"secret", "secret"}, {"user", "secret"}, {"realm", "realm"}, {"name", "name"},
-		{"region", "name"}, {"operator", "name"}, {"relay", "name"}, {"peer", "name"},
-		{"seed", "name"}, {"certificate", "file"}, {"secret-file", "file"}};
+	} keys[] = {{"secret", "secret"}, {"user", "secret"}, {"key-password", "secret"},
+		{"realm", "realm"}, {"name", "name"}, {"region", "name"}, {"operator", "name"},
+		{"relay", "name"}, {"peer", "name"}, {"seed", "name"}, {"certificate", "file"},
+		{"secret-file", "file"}};
 	static const char blank[] = " \t\"'\r\n";
 	char *value = strchr(line, '='), *rest = NULL;
 	if (!value)
@@ -121,7 +122,7 @@ static void know_line(struct anonymiser *anonymiser, char *line)
 		know(anonymiser, value, keys[i].label);
 		// NAME:PASSWORD, or several words.
 		const char *ends = strcmp(keys[i].key, "user") == 0 ? ":" : " \t";
-		if (strcmp(keys[i].key, "secret") != 0)
+		if (strcmp(keys[i].key, "secret") != 0 && strcmp(keys[i].key, "key-password") != 0)
 			for (char *word = strtok_r(value, ends, &rest); word;
 				word = strtok_r(NULL, ends, &rest))
 				know(anonymiser, word, keys[i].label);

@@ -121,7 +121,8 @@ static ssize_t read_whole(int fd, char *buffer, size_t size)
 static int check_mode(const struct stat *st, const struct config *config, const char *file,
 	char error[static CONFIG_ERROR_SIZE])
 {
-	bool secret = config->turn.secret_count > 0 || config->turn.user_count > 0;
+	bool secret = config->turn.secret_count > 0 || config->turn.user_count > 0 ||
+		      config->front.key_password[0] != 0;
 
 	for (unsigned i = 0; i < config->turn.tenant_count; i++)
 		secret |= config->turn.tenants[i].secret_count > 0;

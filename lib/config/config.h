@@ -332,8 +332,9 @@ struct config {
 		unsigned enabled;                       // 0 or 1
 		unsigned ports[CONFIG_FRONT_PORTS_MAX]; // 0: no more
 		struct config_certificate certificates[CONFIG_CERTIFICATES_MAX];
-		unsigned certificate_count;  // 0: the relay makes one itself
-		struct net_endpoint metrics; // NET_UNSPECIFIED: nowhere
+		unsigned certificate_count;            // 0: the relay makes one itself
+		char key_password[CONFIG_SECRET_SIZE]; // of the encrypted keys; empty: none
+		struct net_endpoint metrics;           // NET_UNSPECIFIED: nowhere
 		unsigned connections;
 		unsigned prefix_connections;
 		unsigned linger; // seconds

@@ -41,6 +41,7 @@ static const struct {
 	{"denied-peer-ip", "[peers] deny", NULL},
 	{"tls-listening-port alt-tls-listening-port no-tcp no-tls", "[front] port", NULL},
 	{"cert pkey", "[front] certificate", NULL},
+	{"pkey-pwd", "[front] key-password", NULL},
 	{"no-tlsv1_2", "[front] min-tls-version", NULL},
 	{"tcp-proxy-port", "[front] proxy", NULL},
 	{"userdb db", "[turn] user", NULL},
@@ -90,7 +91,6 @@ static const struct {
 		NULL,
 		"TLS has fixed ciphers and begins at version 1.2, and clients present no "
 		"certificates"},
-	{"pkey-pwd", NULL, "the relay reads only keys without a password: openssl pkey -in KEY"},
 	{"unauthorized-ratelimit unauthorized-ratelimit-rps", NULL,
 		"[guard] limits the replies to unauthenticated senders"},
 	{"dtls oauth server-name mobility acme-redirect check-origin-consistency "

@@ -4,7 +4,10 @@
 #include "lib/config/feed.h"
 #include "lib/config/parser.h"
 #include "lib/config/printer.h"
+#include "lib/config/typed.h"
 #include "lib/net/address_text.h"
+
+#include <sodium.h>
 
 #include <stdlib.h>
 #include <string.h>
@@ -108,6 +111,16 @@ static void parse_certificate(struct config_parser *parser, const char *value)
 		config->front.certificate_count++;
 }
 
+static void parse_key_password(struct config_parser *parser, const char *value)
+{
+	struct typed_text password;
+
+	if (typed_text(parser, value, strlen(value), &password))
+		config_copy(parser, password.text, parser->config->front.key_password,
+			CONFIG_SECRET_SIZE, "password");
+	sodium_memzero(&password, sizeof(password));
+}
+
 static void parse_metrics(struct config_parser *parser, const char *value)
 {
 	static const char *const off[] = {"no", "false", "off", NULL};
@@ -151,6 +164,16 @@ static void print_certificate(
 	config_print(out, "%s %s", certificate->chain, certificate->key);
 }
 
+static void print_key_password(
+	const struct config *config, unsigned item, struct config_printer *out)
+{
+	(void)item;
+	if (config->front.key_password[0] != 0)
+		out->secret(out, NULL, strlen(config->front.key_password));
+	else
+		out->text(out, "");
+}
+
 static void print_metrics(const struct config *config, unsigned item, struct config_printer *out)
 {
 	const struct net_endpoint *place = &config->front.metrics;
@@ -170,6 +193,11 @@ static void walk_certificates(const struct config *config, struct config_feed *f
 		config_feed_text(feed, certificate->chain, sizeof(certificate->chain));
 		config_feed_text(feed, certificate->key, sizeof(certificate->key));
 	}
+}
+
+static void walk_key_password(const struct config *config, struct config_feed *feed)
+{
+	config_feed_text(feed, config->front.key_password, sizeof(config->front.key_password));
 }
 
 static const struct config_choice tls_versions[] = {
@@ -250,6 +278,17 @@ static const struct config_key keys[] = {
 			"Browsers refuse the relay's default, self-signed certificate.",
 		.details = "The server name that a client asks for may contain only letters, "
 			   "digits, `-` and `.`, or the TLS handshake fails.",
+	},
+	{
+		.name = "key-password",
+		CONFIG_OWN(front.key_password),
+		.free_text = true,
+		.parse = parse_key_password,
+		.print = print_key_password,
+		.walk = walk_key_password,
+		.values = "text of up to 255 bytes",
+		.example = "the password of the key",
+		.help = "The password of each key in `certificate` that is encrypted.",
 	},
 	{
 		.name = "metrics",

@@ -53,6 +53,7 @@ VALUES = {
     "front listen": [None, "11.0.0.1:8446", "127.0.0.1:8446\n[::1]:8446"],
     "front proxy": [None, "127.0.0.1", "::1\n10.3.0.0/16"],
     "front certificate": [None, "@/one.pem @/one.key", "@/two.pem @/two.key\n@/one.pem @/one.key"],
+    "front key-password": [None, "of-no-key"],
     "front metrics": ["no", *(f"127.0.0.1:{port}" for port in METRICS_PORTS)],
     "names last-writer": [None, "default", "org.example.chat\norg.example.game"],
     "services listen": [None, *(f"11.0.0.1:{port}" for port in LETTER_PORTS)],

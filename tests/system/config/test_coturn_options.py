@@ -8,6 +8,8 @@
 import importlib
 import itertools
 import pathlib
+import ssl
+import subprocess
 import sys
 import time
 
@@ -125,6 +127,32 @@ def _():
         expect_call(by_stream())
         expect("ignored", [is_ignored(one, BINDING) for one in (client(), by_stream())], [True, True])
     both("no-stun\n", look)
+
+
+@check("a key with a password serves TLS, also after a renewal, and the password is shown nowhere")
+def _():
+    chain, key, password = servers.DIR / "locked.pem", servers.DIR / "locked.key", "open; #sesame"
+
+    def issue(kind, *encryption):
+        plain = subprocess.run(["openssl", "req", "-x509", "-newkey", *kind.split(), "-nodes", "-subj", "/CN=lab", "-out", chain,
+                                "-keyout", "-"], check=True, capture_output=True).stdout
+        subprocess.run(["openssl", "pkey", *encryption, "-passout", f"pass:{password}", "-out", key], input=plain, check=True)
+        return ssl.PEM_cert_to_DER_cert(chain.read_text())
+
+    def served():
+        with lab.namespace("client"):
+            return ssl.PEM_cert_to_DER_cert(ssl.get_server_certificate((lab.RELAY4, 5349), timeout=30))
+    issue("rsa:2048", "-aes256")
+    both(f"cert={chain}\npkey={key}\npkey-pwd={password}\n", lambda: expect_call(by_stream(5349, tls=True)))
+    expect("the certificate", served(), ssl.PEM_cert_to_DER_cert(chain.read_text()))
+    for kind in "rsa:2048", "ec -pkeyopt ec_paramgen_curve:prime256v1":
+        renewed = issue(kind, "-traditional", "-aes128")
+        lab.wait_for(lambda wanted=renewed: served() == wanted, 15, f"the renewed certificate with {kind}")
+    expect("shown", "sesame" in servers.relayctl("config", "show", str(servers.NEW)).stdout, False)
+    servers.NEW.write_text(servers.NEW.read_text().replace("sesame", "barley"))
+    refusal = lab.relayctl("reload").stderr
+    expect(refusal, ("key-password does not open" in refusal, "barley" in refusal), (True, False))
+    servers.NEW.write_text(servers.NEW.read_text().replace("barley", "sesame"))
 
 
 lab.run_checks()

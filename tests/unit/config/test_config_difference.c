@@ -110,6 +110,7 @@ static const struct change {
 	{"registration", "puzzle-above", "7", "8", 0},
 	{"registration", "rooms", "7", "8", 0},
 	{"registration", "seats", "7", "9", 0},
+	{"front", "key-password", "one", "other", 0},
 	{"front", "enabled", "no", "yes", 0},
 	{"front", "port", "443", "443 3478", 0},
 	{"front", "certificate", "/a /b", "/a /c", 0},
