@@ -145,8 +145,9 @@ static bool read_tables(struct reader *reader, const char *path)
 static struct coturn_line *find_line(const struct coturn_file *file)
 {
 	for (size_t i = file->count; i-- > 0;)
-		if (strcmp(file->lines[i].key.name, "db") == 0 ||
-			strstr(file->lines[i].key.name, "userdb") != NULL)
+		if (!file->lines[i].ignored &&
+			(strcmp(file->lines[i].key.name, "db") == 0 ||
+				strstr(file->lines[i].key.name, "userdb") != NULL))
 			return &file->lines[i];
 	return NULL;
 }

@@ -10,12 +10,14 @@
 #include <string.h>
 #include <strings.h>
 
-// Tells if a comment behind the value is a part of it. coturn allows no peer by such a line.
+// Tells if a comment behind the value is a part of it. Such a line allows no peer in coturn,
+// and names a file that does not exist.
 static bool is_free_text(const char *name)
 {
 	return strcmp(name, "static-auth-secret") == 0 || strcmp(name, "user") == 0 ||
 	       strcmp(name, "realm") == 0 || strcmp(name, "allowed-peer-ip") == 0 ||
-	       strcmp(name, "rest-api-separator") == 0 || strcmp(name, "pkey-pwd") == 0;
+	       strcmp(name, "rest-api-separator") == 0 || strcmp(name, "pkey-pwd") == 0 ||
+	       strcmp(name, "cert") == 0 || strcmp(name, "pkey") == 0;
 }
 
 // coturn reads numbers up to the first other character, so people write comments behind them.
@@ -71,11 +73,15 @@ int coturn_file_read(char *text, struct coturn_file *out)
 		const size_t name = coturn_key_find(line, length, &read->key);
 		if (name == 0)
 			read->key = (struct coturn_key){.reason = "coturn has no such key"};
-		read->misspelt = strncmp(line, read->key.name, name) != 0;
+		read->is_option = name > 2 && strncmp(line, "--", 2) == 0;
+		const size_t dashes = read->is_option ? 2 : 0;
+		read->ignored = strncmp(line + dashes, read->key.name, name - dashes) != 0;
 		read->value =
 			name == 0 ? "" : take_value(line + name, is_free_text(read->key.name));
 		read->source = read->number = lines.number;
-		read->left_out = read->key.reason;
+		read->left_out = read->ignored ? "coturn ignores the key in the spelling of this "
+						 "line: correct the line if you want this setting"
+					       : read->key.reason;
 		known |= name != 0;
 	}
 	return known ? 0 : -EINVAL;
@@ -105,11 +111,16 @@ struct coturn_line *coturn_file_add(struct coturn_file *file, const char *name, 
 	return line;
 }
 
+static bool is_key(const struct coturn_line *line, const char *name)
+{
+	return !line->ignored && strcmp(line->key.name, name) == 0;
+}
+
 struct coturn_line *coturn_file_next(
 	const struct coturn_file *file, const char *name, const struct coturn_line *after)
 {
 	for (size_t i = after != NULL ? (size_t)(after - file->lines) + 1 : 0; i < file->count; i++)
-		if (strcmp(file->lines[i].key.name, name) == 0)
+		if (is_key(&file->lines[i], name))
 			return &file->lines[i];
 	return NULL;
 }
@@ -117,7 +128,7 @@ struct coturn_line *coturn_file_next(
 struct coturn_line *coturn_file_last(const struct coturn_file *file, const char *name)
 {
 	for (size_t i = file->count; i-- > 0;)
-		if (strcmp(file->lines[i].key.name, name) == 0)
+		if (is_key(&file->lines[i], name))
 			return &file->lines[i];
 	return NULL;
 }

@@ -19,13 +19,15 @@ struct coturn_line {
 	const char *left_out;  // the reason, once the import has found one
 	bool restricts;        // without this line the relay would admit more, so the import fails
 	bool loses;            // without this line the relay serves fewer clients
-	bool misspelt;         // coturn ignores the line
+	bool is_option;        // it begins with --, as on turnserver's command line
+	bool ignored;          // it is misspelt, so coturn skips it, and so do the functions below
 };
 
 struct coturn_file {
 	struct coturn_line *lines;
 	size_t count;
 	bool incomplete; // coturn has a database that was not read
+	bool lacks_pem;  // a file that TLS needs does not exist, so coturn serves no TLS
 };
 
 // Reads a text, which is changed and has to outlive *out. 0; -EINVAL: it has sections, or no key of

@@ -82,11 +82,6 @@ static struct ports list_ports(
 		port_of(file, "alt-listening-port", port + 1));
 	add_port(&ports, secure && addresses->alternate_ports,
 		port_of(file, "alt-tls-listening-port", tls + 1));
-	// Without RFC 5780 coturn leaves these closed. They are taken if there is room, because the
-	// operator meant them.
-	add_port(&ports, udp && ports.count == 1, port_of(file, "alt-listening-port", 0));
-	add_port(&ports, !udp && secure && ports.count < CONFIG_FRONT_PORTS_MAX,
-		port_of(file, "alt-tls-listening-port", 0));
 	return ports;
 }
 
@@ -151,13 +146,19 @@ static void take_range(const struct coturn_file *file, unsigned port, unsigned s
 static void take_tls(const struct coturn_file *file, struct draft *out)
 {
 	static const char *const of_tls[] = {"cert", "pkey", "pkey-pwd", "no-tlsv1_2"};
+	static const char no_file[] =
+		"the file of cert, pkey or CA-file does not exist, so coturn serves no TLS: to "
+		"offer TLS, put the files in place and import again";
+	static const char no_tls[] = "coturn does not serve TLS if no-tls or tcp-proxy-port is "
+				     "set, or if cert or pkey is missing";
 	const struct coturn_line *chain = coturn_file_last(file, "cert");
 	const struct coturn_line *password = coturn_file_last(file, "pkey-pwd");
 
 	if (coturn_import_has_tls(file)) {
-		draft_add(out, chain->number, "front", "certificate", NULL, "%s %s", chain->value,
-			coturn_file_last(file, "pkey")->value);
-		if (password != NULL && password->value[0] != 0)
+		if (!chain->loses)
+			draft_add(out, chain->number, "front", "certificate", NULL, "%s %s",
+				chain->value, coturn_file_last(file, "pkey")->value);
+		if (!chain->loses && password != NULL && password->value[0] != 0)
 			draft_add(out, password->number, "front", "key-password", NULL, "%s%s%s",
 				quote_for(password->value), password->value,
 				quote_for(password->value));
@@ -168,8 +169,7 @@ static void take_tls(const struct coturn_file *file, struct draft *out)
 	for (unsigned i = 0; i < sizeof(of_tls) / sizeof(*of_tls); i++)
 		for (struct coturn_line *line = NULL;
 			(line = coturn_file_next(file, of_tls[i], line));)
-			line->left_out = "coturn does not serve TLS if no-tls or tcp-proxy-port is "
-					 "set, or if cert or pkey is missing";
+			line->left_out = file->lacks_pem ? no_file : no_tls;
 }
 
 static void take_tcp(const struct ports *ports, const struct net_address *loopback,
@@ -220,6 +220,17 @@ static void take_proxy(const struct coturn_file *file, const struct net_address 
 		"[front] listen, or add the proxy's address to [front] proxy");
 }
 
+static void leave_out_alternates(const struct coturn_file *file)
+{
+	static const char *const names[] = {"alt-listening-port", "alt-tls-listening-port"};
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++)
+		for (struct coturn_line *line = NULL;
+			(line = coturn_file_next(file, names[i], line));)
+			line->left_out = "coturn opens this port only for RFC 5780, which is off "
+					 "with this file";
+}
+
 void coturn_import_ports(const struct coturn_file *file, struct coturn_addresses *addresses,
 	struct draft *out, struct warnings *warnings)
 {
@@ -227,6 +238,8 @@ void coturn_import_ports(const struct coturn_file *file, struct coturn_addresses
 			   tcp = list_ports(file, addresses, false);
 	const unsigned second = take_udp(&udp, addresses, warnings);
 
+	if (!addresses->alternate_ports)
+		leave_out_alternates(file);
 	draft_add(out, 0, "address", "port", NULL, "%u", udp.list[0]);
 	if (second != CONFIG_ALTERNATE_PORT)
 		draft_add(out, 0, "address", "alternate-port", NULL, "%u", second);

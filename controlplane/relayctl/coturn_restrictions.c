@@ -9,7 +9,8 @@ bool coturn_import_relays(const struct coturn_file *file)
 
 static bool has_certificate(const struct coturn_file *file)
 {
-	return coturn_file_last(file, "cert") != NULL && coturn_file_last(file, "pkey") != NULL;
+	return !file->lacks_pem && coturn_file_last(file, "cert") != NULL &&
+	       coturn_file_last(file, "pkey") != NULL;
 }
 
 bool coturn_import_has_tls(const struct coturn_file *file)

@@ -71,7 +71,7 @@ enum coturn_auth coturn_import_auth(const struct coturn_file *file)
 		return COTURN_AUTH_SECRET;
 	if (coturn_file_is_on(file, "lt-cred-mech"))
 		return COTURN_AUTH_USERS;
-	if (coturn_file_is_on(file, "no-auth") && !coturn_file_last(file, "no-auth")->misspelt)
+	if (coturn_file_is_on(file, "no-auth") && !coturn_file_last(file, "no-auth")->is_option)
 		return COTURN_AUTH_NONE;
 	return coturn_file_last(file, "user") != NULL ? COTURN_AUTH_USERS : COTURN_AUTH_UNSET;
 }
@@ -111,7 +111,9 @@ static bool take_credentials(
 	if (coturn_file_is_on(file, "lt-cred-mech"))
 		leave_out(file, "no-auth", "lt-cred-mech is also set and takes precedence");
 	else if (coturn_file_is_on(file, "no-auth"))
-		leave_out(file, "no-auth", "coturn ignores the key when it is spelled this way");
+		leave_out(file, "no-auth",
+			"coturn ignores --no-auth in a file: remove the dashes to let everybody "
+			"in");
 	for (struct coturn_line *line = NULL; (line = coturn_file_next(file, "user", line));)
 		hashed |= take_user(file, line, out);
 	return hashed;

@@ -3,13 +3,12 @@
 #include "controlplane/relayctl/setup.h"
 
 #include "controlplane/relayctl/coturn_database.h"
+#include "controlplane/relayctl/coturn_pem.h"
 #include "controlplane/relayctl/print.h"
 #include "lib/net/address_text.h"
 
 #include <errno.h>
-#include <limits.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 #define IMPORTED "# From coturn.\n"
 
@@ -66,10 +65,11 @@ static void tell_lines(struct import *import)
 			tell_lost(import, line->number, line->key.name, line->left_out);
 		else if (line->left_out != NULL && line->number != 0)
 			tell_left_out(import->setup, line->number, line->key.name, line->left_out);
-		else if (line->misspelt)
+		else if (line->is_option)
 			status_warn(&import->setup->warnings,
-				"line %u is imported as %s, although coturn ignores the key in "
-				"this spelling: delete the line if you do not want this setting",
+				"line %u is imported as %s, although coturn takes a key with -- "
+				"only "
+				"on its command line: delete the line if it was not there",
 				line->number, line->key.name);
 	}
 }
@@ -150,28 +150,6 @@ static void close_other_services(struct setup *setup, bool relays, struct draft 
 			"if you want to use relaycall with this relay",
 			relays ? "[registration] is"
 			       : "[registration], [federation] and [services] are");
-}
-
-// Adds the whole path of a certificate or key, which coturn searches in several folders. The
-// folder of its own file stands in for its working directory.
-static void find_pem(
-	struct coturn_file *file, const char *beside, const char *key, const char *usual)
-{
-	static const char *const folders[] = {"", "/etc/", "/etc/turnserver/", "/etc/coturn/",
-		"/usr/local/etc/", "/usr/local/etc/turnserver/", "/usr/local/etc/coturn/"};
-	const struct coturn_line *line = coturn_file_last(file, key);
-	const char *name = line != NULL ? line->value : usual;
-	char path[2 * PATH_MAX], own[PATH_MAX] = "/";
-
-	if (name[0] == '/' || name[0] == 0)
-		return;
-	if (realpath(beside, path) != NULL)
-		snprintf(own, sizeof(own), "%.*s/", (int)(strrchr(path, '/') - path), path);
-	for (size_t i = 0; i < sizeof(folders) / sizeof(*folders); i++) {
-		snprintf(path, sizeof(path), "%s%s", i == 0 ? own : folders[i], name);
-		if (access(path, F_OK) == 0 && coturn_file_add(file, key, path) != NULL)
-			return;
-	}
 }
 
 static bool is_key(const struct draft_line *line, const char *section, const char *key)
@@ -278,8 +256,7 @@ static int translate(struct import *import, const char *path)
 	struct config *config = NULL;
 	char error[CONFIG_ERROR_SIZE];
 
-	find_pem(&import->file, path, "cert", "turn_server_cert.pem");
-	find_pem(&import->file, path, "pkey", "turn_server_pkey.pem");
+	coturn_pem_find(&import->file, path, &setup->warnings);
 	if (!coturn_database_read(&import->file, &setup->warnings, error)) {
 		relayctl_clean_text(error, sizeof(error));
 		return relayctl_complain("config import: nothing was written, because %s", error);

@@ -35,6 +35,7 @@ SECRETS = ["a secret; with # signs", "0123456789abcdef0123456789abcdef", "the-ea
            "0xfedcba9876543210fedcba9876543210"]
 USERS = [("anna", "an-earlier-password"), ("anna", 'her "own" password'), ("bert", "his-password"),
          ("ignored", "beside-a-secret")]
+TLS = f"cert={servers.CERTIFICATE}\npkey={servers.KEY}\n"
 
 
 def text_of(name):
@@ -190,11 +191,11 @@ def _():
 @check("a restriction that the relay cannot keep stops the import")
 def _():
     lines = ["secure-stun", "listening-device=r0", "relay-device=r0",
-             "check-origin-consistency", "rest-api-separator=#", "CA-file=/ca.pem", "relay-ip=11.0.1.1",
+             "check-origin-consistency", "rest-api-separator=#", f"CA-file={DIR}/tls.pem", "relay-ip=11.0.1.1",
              "external-ip=11.9.0.9/11.0.1.1", "denied-peer-ip=db.example.org", "denied-peer-ip=10.0.0.0-",
              *(f"{kind}alternate-server=turn.example.org" for kind in ("udp-", "tcp-", "tls-")), "total-quota=-1",
              "max-bps=5"]
-    expect("named", refused("no-auth\nlistening-ip=11.0.0.1\ncert=/c\npkey=/k\n" + "\n".join(lines)),
+    expect("named", refused(f"no-auth\nlistening-ip=11.0.0.1\n{TLS}" + "\n".join(lines)),
            [line.split("=")[0] for line in lines])
     expect("loopback alone", refused("no-auth\nlistening-ip=127.0.0.1\n"), ["listening-ip"])
     refused("".join(f"denied-peer-ip=12.{n // 256}.{n % 256}.1\n" for n in range(1025)))
@@ -207,9 +208,9 @@ def _():
         return [line.split(" = ")[1] for line in keys(imported("no-auth\n" + text)) if line.startswith("alternate-server")]
     expect("alone", servers("alternate-server=11.0.0.9\r\nalternate-server = [2a00:b10c:1::9]:99\n"),
            ["11.0.0.9:3478 udp tcp", "[2a00:b10c:1::9]:99 udp tcp"])
-    expect("with TLS", servers("cert=/c\npkey=/k\nalternate-server=11.0.0.9\nudp-alternate-server=[2a00:b10c:1::9]\n"),
+    expect("with TLS", servers(f"{TLS}alternate-server=11.0.0.9\nudp-alternate-server=[2a00:b10c:1::9]\n"),
            ["[2a00:b10c:1::9]:3478 udp", "11.0.0.9:3478 tcp tls"])
-    expect("for TLS", servers("cert=/c\npkey=/k\ntls-alternate-server=11.0.0.9\n"), ["11.0.0.9:5349 tls"])
+    expect("for TLS", servers(f"{TLS}tls-alternate-server=11.0.0.9\n"), ["11.0.0.9:5349 tls"])
     expect("without TLS", servers("tls-alternate-server=11.0.0.9\n"), [])
     expect("a host name", refused("no-auth\nalternate-server=turn.example.org\n"), ["alternate-server"])
 
@@ -239,13 +240,27 @@ def _():
     expect("not on the page", sorted(ours - page), [])
 
 
-@check("a file from Windows, or with other letter case, gives the same")
+@check("a file from Windows, or from a command line, gives the same")
 def _():
     text = text_of("classroom.conf")
     clean = keys(imported(text))
-    shouted = re.sub(r"(?m)^[a-z][\w-]*", lambda key: "  --" + key[0].upper().replace("-", "_"), text)
-    for content in "\ufeff" + text.replace("\n", " \r\n"), text.replace("\n", "\r\n").encode("utf-16"), shouted:
+    options = re.sub(r"(?m)^(?=[a-z])", "  --", text)
+    for content in "\ufeff" + text.replace("\n", " \r\n"), text.replace("\n", "\r\n").encode("utf-16"), options:
         expect("keys", keys(imported(content)), clean)
+
+
+@check("a line that has no effect in coturn gains none, and is named")
+def _():
+    plain = "no-auth\nlistening-ip=11.0.0.1\n"
+    clean = keys(imported(plain))
+    for lines in ("cert=/absent.pem\npkey=/absent.key", f"cert={servers.CERTIFICATE}\npkey=absent.key",
+                  f"{TLS}CA-file=/absent.pem", f"cert={servers.CERTIFICATE} # ours\npkey={servers.KEY}",
+                  "alt-listening-port=3500", "No-TCP", "no_udp", "LISTENING-PORT=80", "UserDB=/absent"):
+        answer = imported(f"{plain}{lines}\n")
+        expect(lines, (keys(answer), 3 in [item["line"] for item in answer["left_out"]]), (clean, True))
+    answer = imported(f"{plain}cert={servers.CERTIFICATE}\npkey={servers.CERTIFICATE}\n")
+    expect("a pair without a key", [line for line in keys(answer) if line.startswith(("certificate", "port = 3478 "))],
+           ["port = 3478 5349"])
 
 
 @check("what is left out is told by its line, never by its value")
@@ -361,7 +376,7 @@ def _():
              shutil.copy(servers.KEY, DIR / "turn_server_pkey.pem")]
     answer = imported(plain)
     expect("certificate", (f"certificate = {files[0]} {files[1]}" in keys(answer), answer["not_served"]), (True, []))
-    for line, words in (("pkey=/missing.key", "clients by TLS"), ("no-dtls=0", "DTLS"), ("no-tcp-relay=0", "RFC 6062"),
+    for line, words in ((f"pkey={files[0]}", "clients by TLS"), ("no-dtls=0", "DTLS"), ("no-tcp-relay=0", "RFC 6062"),
                         ("oauth", "OAuth"), ("listening-ip=a.example.org", "line 10"), ("aux-server=11.0.0.3:80", "line 10")):
         expect(line, unserved(imported(f"{plain}{line}\n"), words), True)
     for file in files:
