@@ -25,6 +25,8 @@ struct setup {
 	const char *interfaces[CONFIG_PORTS_MAX]; // of its ports
 	struct draft kept;
 	struct draft refused; // lines of the old file with a mistake, as comments
+	struct draft record;  // of this import: import_record.h
+	bool same_addresses;  // coturn's file names the addresses that the last import has seen
 	struct warnings warnings;
 	json_t *left_out; // of coturn's file; NULL without one
 	char *text;
@@ -40,6 +42,8 @@ int relayctl_setup_import(struct setup *setup, const char *file);
 // Makes setup->text.
 int relayctl_setup_compose(struct setup *setup);
 
+// Moves the lines that were made of coturn's file to the kept ones, and makes setup->record.
+void relayctl_setup_merge(struct setup *setup, const struct coturn_file *file, struct draft *lines);
 // Removes the kept lines about the machine that the proposal is to replace.
 void relayctl_setup_fit(struct setup *setup);
 // Returns a new array with a text for each removed or added line. It holds no secret.

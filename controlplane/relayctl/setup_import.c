@@ -10,8 +10,6 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#define IMPORTED "# From coturn.\n"
-
 struct import {
 	struct setup *setup;
 	struct coturn_file file;
@@ -131,123 +129,6 @@ static void follow_addresses(struct setup *setup)
 	}
 }
 
-// Switches off what relays or stores without TURN's credentials. Beside TURN, a line of the
-// replaced file stays, because the operator has chosen it.
-static void close_other_services(struct setup *setup, bool relays, struct draft *lines)
-{
-	static const char *const switches[][2] = {
-		{"registration", "enabled"}, {"federation", "mode"}, {"services", "enabled"}};
-
-	for (size_t i = 0; !relays && i < sizeof(switches) / sizeof(*switches); i++)
-		draft_remove(&setup->kept, switches[i][0], switches[i][1]);
-	if (draft_has(&setup->kept, "registration", "enabled"))
-		return;
-	draft_add(lines, 0, "registration", "enabled",
-		"If set to yes, anybody can make calls with relaycall, without credentials.", "no");
-	if (setup->served)
-		status_warn(&setup->warnings,
-			"%s off, because coturn had no such service: change this in the new file "
-			"if you want to use relaycall with this relay",
-			relays ? "[registration] is"
-			       : "[registration], [federation] and [services] are");
-}
-
-static bool is_key(const struct draft_line *line, const char *section, const char *key)
-{
-	return line->text != NULL && line->key != NULL && line->section != NULL &&
-	       strcmp(line->section, section) == 0 && strcmp(line->key, key) == 0;
-}
-
-// Returns true for a limit of 0 that no line of coturn's file has set.
-static bool is_no_limit(const struct draft_line *line)
-{
-	return line->source == 0 && strcmp(line->text + strlen(line->key), " = 0") == 0;
-}
-
-// Returns true if the import replaces a line: its own earlier one, or one that coturn's file sets.
-static bool is_replaced(const struct draft_line *old, const struct draft *lines)
-{
-	for (size_t i = 0; i < lines->count; i++) {
-		const struct draft_line *line = &lines->lines[i];
-		if (is_key(line, old->section, old->key) &&
-			(strcmp(line->text, old->text) == 0 ||
-				(strcmp(old->key, "deny") != 0 && !is_no_limit(line))))
-			return true;
-	}
-	return strstr(old->comment, IMPORTED) != NULL;
-}
-
-// Keeps the operator's own lines of a key, and marks the imported ones for the next import.
-static void keep_own(struct setup *setup, struct draft *lines, const char *section, const char *key)
-{
-	struct draft *kept = &setup->kept;
-	char *marked;
-
-	for (size_t i = 0; i < kept->count; i++) {
-		struct draft_line *old = &kept->lines[i];
-		if (!is_key(old, section, key) || !is_replaced(old, lines))
-			continue;
-		char *mark = strstr(old->comment, IMPORTED);
-		if (mark != NULL)
-			memmove(mark, mark + strlen(IMPORTED), strlen(mark + strlen(IMPORTED)) + 1);
-		draft_vacate(old);
-	}
-	const bool has_own = draft_has(kept, section, key);
-	if (has_own)
-		status_warn(&setup->warnings,
-			"[%s] %s of the replaced file stays, although coturn's file lacks it: "
-			"delete it if you do not want it",
-			section, key);
-	for (size_t i = lines->count; i-- > 0;) {
-		struct draft_line *line = &lines->lines[i];
-		if (!is_key(line, section, key))
-			continue;
-		if (is_no_limit(line)) {
-			if (has_own)
-				draft_remove_at(lines, i);
-		} else if (asprintf(&marked, "%s%s", line->comment, IMPORTED) >= 0) {
-			free(line->comment);
-			line->comment = marked;
-		}
-	}
-}
-
-// Replaces the keys that coturn's file decides, also by its defaults. All other keys stay.
-static void replace_lines(struct setup *setup, struct draft *lines)
-{
-	static const char *const replaced[][18] = {
-		{"address", "port", "alternate-port", "stun-ports", "relay-ports"},
-		{"turn", "enabled", "realm", "auth", "secret", "user", "channels", "max-lifetime",
-			"default-family", "alternate-server", "permission-lifetime",
-			"channel-lifetime", "nonce-lifetime", "udp", "stun"},
-		{"peers", "allow"},
-		{"front", "enabled", "port", "listen", "proxy", "min-tls-version"},
-	};
-	static const char *const limits[] = {
-		"quota", "prefix-quota", "total-quota", "allocation-bandwidth", "bandwidth"};
-	struct draft *kept = &setup->kept;
-
-	for (size_t i = 0; i < sizeof(replaced) / sizeof(*replaced); i++)
-		for (const char *const *key = replaced[i] + 1; *key != NULL; key++)
-			draft_remove(kept, replaced[i][0], *key);
-	for (size_t i = 0; i < sizeof(limits) / sizeof(*limits); i++)
-		keep_own(setup, lines, "turn", limits[i]);
-	keep_own(setup, lines, "front", "certificate");
-	keep_own(setup, lines, "front", "key-password");
-	keep_own(setup, lines, "peers", "deny");
-	// With these two keys, the relay checks no credentials.
-	if ((draft_has(lines, "turn", "auth") || draft_has(lines, "turn", "enabled")) &&
-		(draft_has(kept, "turn", "tenant") || draft_has(kept, "turn", "secret-file"))) {
-		status_warn(&setup->warnings, COTURN_UNSERVED
-			"clients of [turn] tenant and secret-file in the replaced file: copy those "
-			"lines from its .old copy, which the next change overwrites");
-		draft_remove(kept, "turn", "tenant");
-		draft_remove(kept, "turn", "secret-file");
-	}
-	draft_fill(kept, lines);
-	draft_take(kept, lines);
-}
-
 static int translate(struct import *import, const char *path)
 {
 	struct setup *setup = import->setup;
@@ -269,12 +150,13 @@ static int translate(struct import *import, const char *path)
 	coturn_import_alternates(file, &lines);
 	coturn_import_peers(file, &setup->named, &lines, &setup->warnings);
 	coturn_import_restrictions(file);
-	close_other_services(setup, coturn_import_relays(file), &lines);
+	draft_add(&lines, 0, "registration", "enabled",
+		"If set to yes, anybody can make calls with relaycall, without credentials.", "no");
 	tell_lines(import);
 	const int rc = draft_vacate_invalid(&lines, tell_refused, import, &config, error);
 	config_free(config);
 	coturn_unserved_features(file, &setup->warnings);
-	replace_lines(setup, &lines);
+	relayctl_setup_merge(setup, file, &lines);
 	if (import->admits_more)
 		return relayctl_complain(
 			"config import: nothing was written, because the relay would admit more "

@@ -10,12 +10,6 @@
 
 #define SEPARATORS " \t,=\"'"
 
-static bool is_key(const struct draft_line *line, const char *section, const char *key)
-{
-	return line->text != NULL && line->key != NULL && strcmp(line->section, section) == 0 &&
-	       strcmp(line->key, key) == 0;
-}
-
 // Removes a line with the reason that setup gave for it. The operator's comments stay.
 static void vacate(struct draft_line *line)
 {
@@ -115,7 +109,7 @@ static void remove_own_addresses(struct draft_line *line)
 static void renew_addresses(struct draft *kept)
 {
 	for (size_t i = 0; i < kept->count; i++)
-		if (is_key(&kept->lines[i], "address", "listen"))
+		if (draft_sets(&kept->lines[i], "address", "listen"))
 			remove_own_addresses(&kept->lines[i]);
 	draft_remove(kept, "address", "external");
 	if (!draft_has(kept, "address", "listen"))
@@ -130,7 +124,7 @@ static void renew_addresses(struct draft *kept)
 static bool has_reason(const struct draft *kept, const char *reason)
 {
 	for (size_t i = 0; i < kept->count; i++)
-		if (is_key(&kept->lines[i], "dataplane", "port") &&
+		if (draft_sets(&kept->lines[i], "dataplane", "port") &&
 			strstr(kept->lines[i].comment, reason) != NULL)
 			return true;
 	return false;
@@ -174,18 +168,18 @@ static bool follow_ports(struct setup *setup, bool has_moved)
 
 static bool is_size(const struct draft_line *line)
 {
-	return is_key(line, "dataplane", "workers") || is_key(line, "dataplane", "cores") ||
-	       is_key(line, "dataplane", "memory");
+	return draft_sets(line, "dataplane", "workers") || draft_sets(line, "dataplane", "cores") ||
+	       draft_sets(line, "dataplane", "memory");
 }
 
 // Tells if a line that setup has written depends on the sizes, and so is rewritten with them.
 static bool follows_sizes(const struct setup *setup, const struct draft_line *line)
 {
-	if (is_key(line, "dataplane", "hugepages")) // its comment depends on `cores` and `port`
+	if (draft_sets(line, "dataplane", "hugepages")) // its comment depends on `cores` and `port`
 		return setup->old->dataplane.hugepages == CONFIG_AUTO &&
 		       (setup->machine.topology.numa ||
 			       strstr(line->comment, PROPOSAL_NO_HUGEPAGES) != NULL);
-	return is_key(line, "front", "threads");
+	return draft_sets(line, "front", "threads");
 }
 
 static void keep_nics(struct setup *setup)
@@ -212,7 +206,7 @@ static void renew_dataplane(struct setup *setup, bool has_moved)
 		const bool is_proposed = proposal_is_reason(line->comment, strlen(line->comment));
 		if (is_size(line) ? (is_proposed ? can_size || !keeps_ports
 						 : has_moved && !keeps_ports)
-				  : is_key(line, "dataplane", "port") && !keeps_ports)
+				  : draft_sets(line, "dataplane", "port") && !keeps_ports)
 			vacate(line);
 		if (is_proposed && follows_sizes(setup, line))
 			vacate(line);
@@ -232,18 +226,20 @@ void relayctl_setup_fit(struct setup *setup)
 	if (setup->old == NULL)
 		return;
 	for (size_t i = 0; i < setup->kept.count; i++)
-		if (is_key(&setup->kept.lines[i], "address", "listen"))
+		if (draft_sets(&setup->kept.lines[i], "address", "listen"))
 			count_addresses(setup, &setup->kept.lines[i], &census);
+	const bool names_none =
+		setup->named.count == 0 && wish->external[0][0] == 0 && wish->external[1][0] == 0;
 	const bool keeps_addresses =
 		census.all > 0 && census.here == census.all && wish->interface_count == 0 &&
-		setup->options->external_count == 0 && setup->named.count == 0 &&
-		wish->external[0][0] == 0 && wish->external[1][0] == 0;
+		setup->options->external_count == 0 && (names_none || setup->same_addresses);
 	renew_dataplane(setup, census.all > 0 && census.here == 0);
 	if (!keeps_addresses) {
 		renew_addresses(&setup->kept);
 		return;
 	}
 	setup->declined[0] = setup->declined[1] = true;
+	wish->external[0][0] = wish->external[1][0] = 0;
 	if (census.loopback == census.all) {
 		setup->interfaces[0] = "lo";
 		wish->interfaces = setup->interfaces;

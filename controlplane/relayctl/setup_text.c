@@ -2,6 +2,7 @@
 // The text that `setup` and `config import` write; see setup.h.
 #include "controlplane/relayctl/setup.h"
 
+#include "controlplane/relayctl/import_record.h"
 #include "controlplane/relayctl/print.h"
 #include "lib/net/address_text.h"
 
@@ -251,16 +252,19 @@ int relayctl_setup_compose(struct setup *setup)
 		draft_remove(&proposal, "address", "relay-ports");
 	draft_fill(&setup->kept, &proposal);
 	FILE *out = code == RELAYCTL_OK ? open_memstream(&setup->text, &setup->length) : NULL;
-	if (out != NULL)
+	if (out != NULL) {
 		draft_write(&proposal, &setup->kept, out);
+		import_record_write(&setup->record, out);
+	}
 	if (out != NULL && setup->refused.count > 0) {
 		fputs("\n# These lines of the old file have a mistake. Fix them and move them "
 		      "into their section.\n",
 			out);
 		draft_write(&setup->refused, &(struct draft){0}, out);
 	}
-	if (code == RELAYCTL_OK && (out == NULL || fclose(out) == EOF || proposal.failed ||
-					   setup->kept.failed || setup->refused.failed))
+	if (code == RELAYCTL_OK &&
+		(out == NULL || fclose(out) == EOF || proposal.failed || setup->kept.failed ||
+			setup->record.failed || setup->refused.failed))
 		code = relayctl_complain("setup: out of memory");
 	draft_free(&proposal);
 	return code;

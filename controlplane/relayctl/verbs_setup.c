@@ -394,6 +394,7 @@ static int run(const struct relayctl_options *options, const char *coturn)
 	draft_free(&setup.before);
 	draft_free(&setup.kept);
 	draft_free(&setup.refused);
+	draft_free(&setup.record);
 	relayctl_setup_wipe(setup.text);
 	machine_forget(&setup.machine);
 	return code;

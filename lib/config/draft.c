@@ -208,6 +208,11 @@ static bool is_about(const struct draft_line *line, const char *section, const c
 	       (key == NULL || (line->key != NULL && strcmp(line->key, key) == 0));
 }
 
+bool draft_sets(const struct draft_line *line, const char *section, const char *key)
+{
+	return line->text != NULL && is_about(line, section, key);
+}
+
 bool draft_has(const struct draft *draft, const char *section, const char *key)
 {
 	for (size_t i = 0; i < draft->count; i++)

@@ -42,6 +42,8 @@ void draft_add(struct draft *draft, unsigned source, const char *section, const 
 // Moves all lines of `from` to the end of `draft`.
 void draft_take(struct draft *draft, struct draft *from);
 
+// Tells if the line gives the key a value.
+bool draft_sets(const struct draft_line *line, const char *section, const char *key);
 bool draft_has(const struct draft *draft, const char *section, const char *key);
 // Turns a line into a placeholder: removes its text, but keeps its key, comment and position.
 void draft_vacate(struct draft_line *line);

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Any text as a configuration that is replaced. Held: what is written of it says what its good
-// lines say, and nothing is refused of a text that the parser takes.
+// lines say, and nothing is refused of a text that the parser takes. The record of an import
+// survives being written and read, and cutting it out changes no setting.
 //
 // topic: relayctl
+#include "controlplane/relayctl/import_record.h"
 #include "lib/config/difference.h"
 #include "lib/config/draft.h"
 #include "tests/fuzz/demand.h"
@@ -33,6 +35,30 @@ static void write_and_compare(const struct draft *draft, const struct config *si
 	free(text);
 }
 
+static void take_record(struct draft *draft)
+{
+	struct draft record = {0}, written = {0}, again = {0};
+	char *text = NULL;
+	size_t length;
+	FILE *out = open_memstream(&text, &length);
+
+	DEMAND(out != NULL);
+	import_record_take(&record, draft);
+	import_record_write(&record, out);
+	fclose(out);
+	draft_read(&written, text);
+	import_record_take(&again, &written);
+	DEMAND(again.count == record.count &&
+		(written.count == 0 || written.lines[0].comment[0] == 0));
+	for (size_t i = 0; i < record.count; i++)
+		DEMAND(import_record_agree(
+			&record, &again, record.lines[i].section, record.lines[i].key));
+	draft_free(&record);
+	draft_free(&written);
+	draft_free(&again);
+	free(text);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	char *text = strndup((const char *)data, size), error[CONFIG_ERROR_SIZE];
@@ -43,6 +69,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	DEMAND(text != NULL);
 	const bool good = config_parse_incomplete(text, &whole, &line, error) == 0;
 	draft_read(&draft, text);
+	take_record(&draft);
 	const int result = draft_vacate_invalid(&draft, refused, &mistakes, &sifted, error);
 	DEMAND((result == 0 || result == -E2BIG) && (!good || mistakes == 0));
 	if (result == 0)

@@ -274,6 +274,71 @@ def _():
     expect("a new secret is told of", any("the secret is new" in text for text in answer["warnings"]), True)
 
 
+AGAIN = DIR / "again.conf"
+FIRST = f"static-auth-secret={SECRETS[1]}\nlistening-ip=11.0.0.1\nrealm=a\nuser-quota=5\ndenied-peer-ip=11.6.0.1\n"
+
+
+def import_again(text):
+    """Returns the lines of the new file, and the keys whose conflict the import has named."""
+    warnings = imported(text, "--replace", "--file", str(AGAIN))["warnings"]
+    expect("config check", relayctl("config", "check", str(AGAIN)).stderr, "")
+    return keys({"configuration": AGAIN.read_text()}), re.findall(r"\] ([\w-]+) keeps your value", "\n".join(warnings))
+
+
+def import_and_edit(text, *changes):
+    AGAIN.unlink(missing_ok=True)
+    import_again(text)
+    for pattern, replacement in changes:
+        edited, count = re.subn(f"(?m){pattern}", replacement, AGAIN.read_text())
+        assert count, pattern
+        AGAIN.write_text(edited)
+    return keys({"configuration": AGAIN.read_text()})
+
+
+EDITS = [(SECRETS[1], "a-secret-that-has-not-leaked"), ("^allow = .*\n", ""), ("^quota = 5", "quota = 6"),
+         ("^auth = rest", "auth = rest static\nuser = camera:its-password"), (r"^\[front\]", "[front]\nproxy = 127.0.0.1"),
+         ("^listen = 11.0.0.1$", "listen = 11.0.0.1 external=11.9.0.9"), ("^enabled = no\n", "")]
+
+
+@check("a second import keeps all edits, also after setup, and a third changes no byte")
+def _():
+    edited = import_and_edit(FIRST, *EDITS)
+    expect("setup", relayctl("setup", "--replace", "--file", str(AGAIN)).returncode, 0)
+    expect("the second", import_again(FIRST), (edited, []))
+    text = AGAIN.read_text()
+    import_again(FIRST)
+    expect("the third", AGAIN.read_text(), text)
+
+
+@check("a second import brings what has changed in coturn, and names a conflict with an edit")
+def _():
+    edited = import_and_edit(FIRST, *EDITS)
+    lines, conflicts = import_again(FIRST.replace("realm=a", "realm=b").replace("quota=5", "quota=7").replace("11.6.", "10.6."))
+    expect("conflicts", conflicts, ["quota", "allow"])
+    expect("changes", sorted({*lines} ^ {*edited}), ["deny = 10.6.0.1", "deny = 11.6.0.1", "realm = a", "realm = b"])
+    users = "user=anna:the-first-one\nuser=bert:the-first-one\nuser=carl:the-first-one\n"
+    import_and_edit(users, ("^user = anna.*\n", ""), ("bert:the-first-one", "bert:the-operators"))
+    lines, _ = import_again("user=anna:the-first-one\nuser=bert:the-second-one\nuser=dora:the-first-one\n")
+    expect("users", [line for line in lines if line.startswith("user")],
+           ["user = bert:the-operators", "user = dora:the-first-one"])
+
+
+@check("without edits, each import gives what a first one gives")
+def _():
+    AGAIN.unlink()
+    address = "listening-ip=11.0.0.1\n"
+    for text in FIRST, f"no-auth\nno-udp\n{address}external-ip=11.9.0.9\n", f"user=a:a-password\n{address}", FIRST:
+        lines, conflicts = import_again(text)
+        wanted = [line for line in keys(imported(text)) if not line.startswith("port = af")]
+        expect(text, (sorted(line for line in lines if not line.startswith("port = af")), conflicts), (sorted(wanted), []))
+
+
+@check("a file that release 0.4 has imported has no checksums, and keeps its edits")
+def _():
+    edited = import_and_edit(FIRST, *EDITS, ("^# (imported:|Checksums).*\n", ""))
+    expect("the second", import_again(FIRST), (edited, ["secret", "quota", "allow", "enabled"]))
+
+
 @check("an open server is imported only if its file says so")
 def _():
     expect("no-auth", "auth = open" in keys(imported("no-auth\n")), True)
