@@ -176,6 +176,7 @@ struct service_health {
 	// The TCP port to which this machine connects to test its own TLS server (relay-front).
 	// With 0, the test is skipped.
 	uint16_t front_port;
+	bool is_tight; // TURN has too little capacity left to spare some for the relay's own probe
 	bool is_crowded;  // relay-front is near its limit of connections
 	bool doubts_pool; // reads of some objects in the Ceph storage pool time out
 	bool lacks_front; // relay-front is enabled in the configuration, but does not serve

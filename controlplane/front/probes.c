@@ -100,10 +100,15 @@ static void set_own(struct probes *probes, const struct metrics_message *message
 	}
 	if (probe_idle(self) || !net_endpoint_equal(&message->self, &probes->at) ||
 		strcmp(self->user, message->user) != 0) {
-		if (!message->user[0] || !net_endpoint_equal(&message->self, &probes->at))
+		const bool has_moved = !net_endpoint_equal(&message->self, &probes->at);
+		const bool has_passed = self->wanted && probe_loss(self) == 0;
+		if (!message->user[0] || has_moved)
 			end_own(probes);
 		probes->at = message->self;
 		begin_own(probes, message->user, message->password);
+		// The relay stays ready while the probe changes between TURN and STUN.
+		if (has_passed && !has_moved)
+			self->recent[self->slot].sent = 1;
 	} else if (!self->wanted) {
 		// With other sockets, what was not given back yet would stay until its time is
 		// over.

@@ -2,8 +2,6 @@
 // See health.h.
 #include "controlplane/metrics/health.h"
 
-#include "controlplane/front/probe.h"
-
 #include <string.h>
 
 static bool listens_to(const struct config *config, uint8_t family)
@@ -52,14 +50,6 @@ static bool relays_to_itself(const struct config *config, unsigned family)
 	return config->turn.enabled;
 }
 
-// Returns true if the probe can get its allocations, and leaves one for a client.
-static bool has_room_for_probe(const struct config *config)
-{
-	return config->turn.quota != 1 && config->turn.prefix_quota != 1 &&
-	       (config->turn.total_quota == 0 || config->turn.total_quota > PROBE_CLIENTS) &&
-	       config->address.relay_last - config->address.relay_first >= PROBE_CLIENTS;
-}
-
 static void plan_probe(const struct service_context *context, const struct service_health *health,
 	struct metrics_message *out)
 {
@@ -71,7 +61,7 @@ static void plan_probe(const struct service_context *context, const struct servi
 		return;
 	out->self.address = config->address.listen[i];
 	out->self.port = config->address.port;
-	if (!relays_to_itself(config, out->self.address.family) || !has_room_for_probe(config))
+	if (!relays_to_itself(config, out->self.address.family) || health->is_tight)
 		return;
 	static_assert(sizeof(out->user) >= sizeof(context->probe_user), "it has room");
 	memcpy(out->user, context->probe_user, sizeof(context->probe_user));

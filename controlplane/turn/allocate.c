@@ -172,6 +172,8 @@ static unsigned read_wishes(struct turn_core *core, struct turn_call *call)
 
 static bool within_quota(struct turn_core *core, const struct turn_request *request)
 {
+	if (request->tenant == API_TENANT_PROBE)
+		return true;
 	uint32_t more = request->reserve_next ? 2 : 1;
 	// A reservation that was counted under the same tag gives its place to its claimant.
 	const struct reservation *held = reservations_find(&core->reservations, request->token);
@@ -194,7 +196,9 @@ static bool within_quota(struct turn_core *core, const struct turn_request *requ
 		return false;
 	}
 	const unsigned total = core->config->turn.total_quota;
-	if (total != 0 && core->allocations.count >= total) {
+	if (total != 0 &&
+		core->allocations.count - core->tenants.list[API_TENANT_PROBE].allocations >=
+			total) {
 		turn_count(core, TURN_COUNTER_over_total_quota);
 		return false;
 	}
@@ -349,6 +353,9 @@ void turn_allocate(struct turn_core *core, struct turn_call *call)
 		turn_count(core, TURN_COUNTER_allocate_delayed);
 		return;
 	}
+	if (request->tenant == API_TENANT_PROBE)
+		request->prefix_tag =
+			0; // clients in the relay's own network keep their whole quota
 	unsigned code = read_wishes(core, call);
 	// 508 while draining, not 486: the limit is the server's, and a client told 508 tries
 	// another server, told 486 it blames its own quota.

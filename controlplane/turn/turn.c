@@ -467,6 +467,7 @@ uint64_t turn_core_tick(struct turn_core *core, uint64_t now_ms)
 void turn_core_usage(const struct turn_core *core, struct turn_usage *out)
 {
 	*out = (struct turn_usage){.allocations = core->allocations.count,
+		.of_probe = core->tenants.list[API_TENANT_PROBE].allocations,
 		.reservations = core->reservations.by_token.count,
 		.in_flight = turn_in_flight_count(&core->in_flight),
 		.quotas = (uint64_t)core->credential_quota.counts.count +

@@ -194,6 +194,7 @@ bool turn_core_refusals(const struct turn_core *core, unsigned i, struct turn_re
 
 struct turn_usage {
 	uint64_t allocations;
+	uint64_t of_probe; // of these
 	uint64_t reservations;
 	uint64_t in_flight;
 	uint64_t quotas;                  // credentials and networks that have something

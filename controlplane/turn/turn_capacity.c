@@ -64,8 +64,8 @@ struct turn_capacity turn_capacity_of(
 		TURN_FULL "[dataplane] allocations and mappings"};
 	if (ports <= lowest.allocations)
 		lowest = (struct turn_capacity){ports, TURN_FULL "[address] relay-ports"};
-	if (config->turn.total_quota && config->turn.total_quota <= lowest.allocations)
-		lowest = (struct turn_capacity){
-			config->turn.total_quota, TURN_FULL "[turn] total-quota"};
+	const uint64_t quota = config->turn.total_quota + usage->of_probe;
+	if (config->turn.total_quota && quota <= lowest.allocations)
+		lowest = (struct turn_capacity){quota, TURN_FULL "[turn] total-quota"};
 	return lowest;
 }

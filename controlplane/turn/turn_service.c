@@ -14,6 +14,10 @@
 #include <string.h>
 #include <time.h>
 
+// The probe allocates only while this many more clients fit. So it has time to give its places
+// back before they are needed.
+enum { PROBE_ROOM = 512 };
+
 // For what comes by the thousand there is the loop's own clock, which is read once a turn.
 static uint64_t now_ms(void)
 {
@@ -382,6 +386,7 @@ static void health(const void *self, struct service_health *out)
 		return;
 	turn_core_usage(turn->core, &usage);
 	const struct turn_capacity capacity = turn_capacity_of(turn, &usage);
+	out->is_tight = capacity.allocations + usage.of_probe < usage.allocations + PROBE_ROOM;
 	if (!turn->counted)
 		out->calls = "the live allocations are still being counted";
 	else if (config->turn.auth & CONFIG_AUTH_REST && !has_secret(config))

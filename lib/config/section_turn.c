@@ -535,8 +535,7 @@ static const struct config_key keys[] = {
 		.name = "total-quota",
 		CONFIG_NUMBER(turn.total_quota, 0, 100000000),
 		.usual = "0",
-		.help = "Maximum number of all allocations, including the health probe's two. 0: "
-			"no limit.",
+		.help = "Maximum number of allocations of all clients together. 0: no limit.",
 	},
 	{
 		.name = "allocation-bandwidth",

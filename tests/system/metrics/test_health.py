@@ -85,7 +85,7 @@ def _():
 @check("a user or a network at its limit is shown, and leaves the relay ready")
 def _():
     with configured("[front]", "quota = 1\n[front]\nprefix-connections = 1"):
-        wait_for_allocations(0)
+        wait_for_allocations(2)
         expect("by TCP", [served_by_tcp() for _ in range(3)], [True, False, False])
         expect("by UDP", lab.client().allocate().code, 486)
         expect_shown("front_prefix_connections", "[front] prefix-connections", 2)
@@ -97,14 +97,41 @@ def _():
 def _():
     with configured("[turn]", "[turn]\ntotal-quota = 1"):
         wait_for_allocations(0)
-        # A request that the probe sent before the reload may hold the only place for a moment.
-        wait_for(lambda: lab.client().allocate().code == 0, 5, "the only allocation")
+        expect("the only Allocate", lab.client().allocate().code, 0)
         expect("the second Allocate", lab.client().allocate().code, 486)
         wait_for_ready("total-quota")
         wait_for_calls("full")
         lab.release()
         wait_for_ready()
         expect("Allocate", lab.client().allocate().code, 0)
+
+
+@check("the probe takes nothing from a small range of ports, or from a quota")
+def _():
+    # The relay has two addresses, and the range counts for each.
+    for old, new, refusal in ("49152-65535", "61000-61004", 508), ("[turn]", "[turn]\ntotal-quota = 10", 486):
+        wait_for_allocations(2)  # no request of the probe is on its way
+        with configured(old, new):
+            wait_for_allocations(0)
+            wait_for_ready()
+            expect(new, [lab.client().allocate().code for _ in range(11)], [0] * 10 + [refusal])
+            lab.release()
+    with configured("[turn]", "[turn]\nprefix-quota = 2"):
+        wait_for_allocations(2)
+        expect("in the relay's network", [lab.client().allocate().code for _ in range(3)], [0, 0, 486])
+
+
+@check("the probe gives its ports back when clients come near the end of a large range")
+def _():
+    wait_for_allocations(2)
+    with configured("49152-65535", "61000-61001"):
+        wait_for_allocations(0)  # the probe has left the earlier range
+        with configured("61000-61001", "61000-61255"):
+            wait_for_allocations(2)
+            expect("Allocate", lab.client().allocate().code, 0)
+            wait_for_allocations(1)
+            lab.release()
+            wait_for_allocations(2)
 
 
 @check("a relay without UDP or STUN passes its own probe, and a reload switches both")

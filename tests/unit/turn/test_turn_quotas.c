@@ -24,6 +24,38 @@ static void assert_all_free(const struct desk *desk)
 	assert_int_equal(desk->core->prefix_quota.counts.count, 0);
 }
 
+static void allocate_as(struct desk *desk, const char *name, const char *password, unsigned code)
+{
+	next_client(desk);
+	desk->name = NULL;
+	desk_allocate(desk);
+	desk_refuse(desk, 401);
+	desk_learn(desk);
+	desk->name = name;
+	desk->password = password;
+	desk_allocate(desk);
+	if (code == 0)
+		desk_succeed(desk);
+	else
+		desk_refuse(desk, code);
+}
+
+static void test_probe_counts_in_no_quota(void **state)
+{
+	(void)state;
+	struct desk *desk =
+		desk_open("[turn]\nauth = static\nuser = alice:secret\nuser = bob:secret\n"
+			  "quota = 1\nprefix-quota = 2\ntotal-quota = 2\n");
+	allocate_as(desk, "the relay", "its word", 0);
+	allocate_as(desk, "the relay", "its word", 0);
+	allocate_as(desk, "alice", "secret", 0);
+	allocate_as(desk, "bob", "secret", 0);
+	allocate_as(desk, "bob", "secret", 486);
+	allocate_as(desk, "the relay", "its word", 0);
+	assert_int_equal(desk_usage(desk).of_probe, 3);
+	desk_close(desk);
+}
+
 static void test_ports_fill_drain_refill(void **state)
 {
 	(void)state;
@@ -607,6 +639,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_ports_fill_drain_refill),
+		cmocka_unit_test(test_probe_counts_in_no_quota),
 		cmocka_unit_test(test_refusals_are_counted_by_setting),
 		cmocka_unit_test(test_prefix_quota),
 		cmocka_unit_test(test_credential_quota),
