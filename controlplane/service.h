@@ -176,6 +176,12 @@ struct service_health {
 	// The TCP port to which this machine connects to test its own TLS server (relay-front).
 	// With 0, the test is skipped.
 	uint16_t front_port;
+	// The connections of relay-front: how many have an allocation, how many it can hold (0: it
+	// is off), and the text for /ready that names this limit.
+	struct {
+		uint64_t used, most;
+		const char *full;
+	} connections;
 	bool is_tight; // TURN has too little capacity left to spare some for the relay's own probe
 	bool is_crowded;  // relay-front is near its limit of connections
 	bool doubts_pool; // reads of some objects in the Ceph storage pool time out

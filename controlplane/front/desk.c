@@ -2,6 +2,7 @@
 // The control plane: settings and certificates come from there, and it is told how we do. If it
 // goes, connections go on, and the last settings count.
 #include "controlplane/front/private.h"
+#include "lib/host/descriptor_limit.h"
 
 #include "lib/host/descriptors.h"
 #include "controlplane/front/blocklist.h"
@@ -9,6 +10,7 @@
 
 #include <sodium.h>
 #include <sys/epoll.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 
@@ -40,12 +42,25 @@ static int connect_to(struct front *front)
 	return front_watch(front, front->desk.fd, TAG_DESK, EPOLLIN, true);
 }
 
+// Returns how many connections the limit on open files allows. It is exact when none is left.
+static uint32_t connections_max(struct front *front)
+{
+	const uint32_t live = front->limits->live;
+	const int limit = getdtablesize(), next = descriptor_lowest_free();
+	if (live == 0)
+		front->desk.fixed_descriptors = next;
+	if (next >= limit)
+		return live;
+	return MAX(live + 1, (uint32_t)MAX(limit - front->desk.fixed_descriptors, 0));
+}
+
 static void report(struct front *front)
 {
 	struct front_report out = {
 		.version = FRONT_SETTINGS_VERSION,
 		.connections = front->limits->live,
 		.takes = DESK_HELLO_PACES | DESK_HELLO_RULES,
+		.connections_max = connections_max(front),
 		.threads = front->threads,
 		.rings_error = front->dataplane.error,
 		.certificate_error = front->desk.certificate_error,

@@ -102,7 +102,9 @@ struct front_report {
 	// Feature bits that say which optional messages this front accepts: bandwidth limits
 	// (DESK_HELLO_PACES) and the blocklist (DESK_HELLO_RULES). Up to release 0.3, this member
 	// was an unused counter.
-	uint64_t takes;
+	uint32_t takes;
+	// The connections that the limit on open files allows. Releases up to 0.4 send 0.
+	uint32_t connections_max;
 	// For each endpoint in front_settings.extra: an errno if it is not served, else 0. Release
 	// 0.2 lacks this member.
 	int32_t extra_errors[FRONT_EXTRA_MAX];

@@ -136,8 +136,9 @@ struct front {
 	struct {
 		int fd;
 		uint64_t again_ms, told_ms;
-		bool is_paced; // the control plane wants DESK_SENT
-		bool whole;    // settings and all certificates have come
+		int fixed_descriptors; // in use when the front last had no connection
+		bool is_paced;         // the control plane wants DESK_SENT
+		bool whole;            // settings and all certificates have come
 		struct front_settings settings, coming;
 		struct tls_store *store; // that is coming
 		uint32_t missing;        // certificates

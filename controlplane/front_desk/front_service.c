@@ -369,7 +369,14 @@ static void health(const void *self, struct service_health *out)
 	}
 	out->lacks_front = !desk->visitors.serving;
 	const bool lacks_certificate = context->config->front.certificate_count > 0 && !any_valid;
-	const unsigned most = context->config->front.connections;
+	const unsigned files =
+		desk->visitors.serving ? desk->visitors.serving->report.connections_max : 0;
+	const bool by_files = files != 0 && files < context->config->front.connections;
+	const unsigned most = by_files ? files : context->config->front.connections;
+	out->connections.used = allocations(&desk->visitors);
+	out->connections.most = most;
+	out->connections.full = by_files ? "the relay is full: the open files of relay-front"
+					 : "the relay is full: [front] connections";
 	// The last connections stay free for probes, and for clients that are redirected.
 	out->is_crowded = allocations(&desk->visitors) >= most - most / 16;
 	out->front_port = first_open_port(desk);
@@ -380,7 +387,7 @@ static void health(const void *self, struct service_health *out)
 	else if (lacks_certificate)
 		out->others = "no certificate of [front] is valid";
 	else if (allocations(&desk->visitors) >= most)
-		out->others = "the relay is full: [front] connections";
+		out->others = out->connections.full;
 }
 
 static void warn(const void *self, struct warnings *warnings)

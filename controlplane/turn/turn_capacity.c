@@ -42,9 +42,21 @@ static void take_worker(void *context, const struct dataplane_answer *answer)
 		sum->least_free = places;
 }
 
+static void take_open_files(void *context, const struct dataplane_answer *answer)
+{
+	struct turn_service *turn = context;
+	struct api_open_files files = {UINT64_MAX};
+	if (answer->result == 0 && answer->size == sizeof(files))
+		memcpy(&files, answer->payload, sizeof(files));
+	turn->by_open_files = files.allocations_max;
+}
+
 void turn_capacity_look(void *self)
 {
 	struct turn_service *turn = self;
+	if (dataplane_link_speaks(turn->context->link, API_OPEN_FILES))
+		dataplane_link_request(
+			turn->context->link, API_OPEN_FILES, NULL, 0, take_open_files, turn);
 	dataplane_link_request(turn->context->link, API_WORKERS, NULL, 0, take_worker, turn);
 }
 
@@ -62,10 +74,35 @@ struct turn_capacity turn_capacity_of(
 					       ? tables->allocations + places
 					       : (uint64_t)hello->workers * hello->allocations_max,
 		TURN_FULL "[dataplane] allocations and mappings"};
+	if (turn->by_open_files <= lowest.allocations)
+		lowest = (struct turn_capacity){
+			turn->by_open_files, TURN_FULL "the open files of relay-dataplane"};
 	if (ports <= lowest.allocations)
 		lowest = (struct turn_capacity){ports, TURN_FULL "[address] relay-ports"};
 	const uint64_t quota = config->turn.total_quota + usage->of_probe;
 	if (config->turn.total_quota && quota <= lowest.allocations)
 		lowest = (struct turn_capacity){quota, TURN_FULL "[turn] total-quota"};
 	return lowest;
+}
+
+struct turn_capacity turn_capacity_shown(
+	const struct turn_service *turn, const struct turn_usage *usage)
+{
+	const struct service_context *context = turn->context;
+	const struct turn_capacity lowest = turn_capacity_of(turn, usage);
+	struct service_health health = {0};
+	uint64_t by_front = UINT64_MAX;
+
+	context->ask_health(context->node, &health);
+	// The front's count may be a second old.
+	const uint64_t used = MIN(health.connections.used, usage->allocations),
+		       most = health.connections.most;
+	if (most != 0 && !context->config->turn.udp)
+		by_front = usage->allocations - used + most;
+	else if (most != 0 &&
+		 used > most / 2) // the next clients are assumed to choose TCP as often
+		by_front = usage->allocations * most / used;
+	return by_front < lowest.allocations
+		       ? (struct turn_capacity){by_front, health.connections.full}
+		       : lowest;
 }

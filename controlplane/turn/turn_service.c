@@ -233,6 +233,7 @@ static const struct dataplane_layout answers[] = {
 	DATAPLANE_LIST(API_SNAPSHOT, struct api_snapshot_item),
 	DATAPLANE_LIST(API_TENANTS, struct api_tenant),
 	DATAPLANE_LIST(API_STEERING, struct api_steering),
+	DATAPLANE_ANSWER(API_OPEN_FILES, struct api_open_files),
 	{0},
 };
 
@@ -265,6 +266,7 @@ static int open_core(struct service_context *context, void **self, char error[SE
 	if (!turn)
 		return -ENOMEM;
 	turn->context = context;
+	turn->by_open_files = UINT64_MAX;
 	const struct turn_output output = {.context = turn,
 		.install = core_install,
 		.send = core_send,
@@ -363,7 +365,7 @@ static void status(const void *self, const struct api_gauges *gauges, struct adm
 	struct turn_usage usage;
 	turn_core_usage(turn->core, &usage);
 	if (gauges)
-		out->allocations_max = turn_capacity_of(turn, &usage).allocations;
+		out->allocations_max = turn_capacity_shown(turn, &usage).allocations;
 	out->relay_ports_free = usage.ports_free;
 	out->relay_ports_total = usage.ports_total;
 	out->relay_ports_ipv4 = 1 + (uint32_t)usage.family_free[0];
@@ -401,7 +403,7 @@ static void lines(const void *self, struct admin_reply *reply)
 	const struct turn_service *turn = self;
 	struct turn_usage usage;
 	turn_core_usage(turn->core, &usage);
-	const struct turn_capacity capacity = turn_capacity_of(turn, &usage);
+	const struct turn_capacity capacity = turn_capacity_shown(turn, &usage);
 	if (turn->counted && usage.allocations > capacity.allocations / 2)
 		// told: a key of the configuration
 		admin_reply_line(

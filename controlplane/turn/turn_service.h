@@ -26,6 +26,7 @@ struct turn_service {
 		uint64_t free;       // that all of them can
 		bool is_crowded;     // one of them is half full
 	} tables, tables_coming;
+	uint64_t by_open_files; // allocations that the dataplane's limit allows
 	struct saved_lines blocks;
 	unsigned blocked_allocations; // that have yet to end
 };
@@ -58,9 +59,14 @@ struct turn_capacity {
 	const char *full; // TURN_FULL and the key that sets this limit
 };
 
-// Asks the dataplane how full its workers' tables are.
+// Asks the dataplane how full its workers' tables are, and how many files it may open.
 void turn_capacity_look(void *self);
+// Returns the lowest limit that binds clients of each transport.
 struct turn_capacity turn_capacity_of(
+	const struct turn_service *turn, const struct turn_usage *usage);
+// Returns the capacity for operators, which also counts the connections of relay-front. It asks for
+// the services' health.
+struct turn_capacity turn_capacity_shown(
 	const struct turn_service *turn, const struct turn_usage *usage);
 
 // ---- turn_blocks.c ----

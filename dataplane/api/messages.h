@@ -82,6 +82,7 @@ enum api_type {
 	API_TENANTS,        // stream of api_tenant
 			    // reading; any role
 	API_STEERING = 104, // stream of api_steering
+	API_OPEN_FILES,     // one api_open_files
 	// the guard
 	API_GUARD_SET = 80,   // struct api_guard_rule; control role only
 	API_GUARD_REMOVE,     // struct net_prefix; control role only
@@ -161,6 +162,7 @@ static inline uint32_t api_type_since(uint32_t type)
 	case API_BANDWIDTH_CHARGE:
 		return 11;
 	case API_STUN_SET:
+	case API_OPEN_FILES:
 		return 12;
 	default:
 		return API_VERSION_OLDEST;

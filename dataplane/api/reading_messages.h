@@ -104,6 +104,12 @@ struct api_steering {
 };
 static_assert(sizeof(struct api_steering) == 1032, "wire");
 
+// With port = socket, each relayed port takes a descriptor.
+struct api_open_files {
+	uint64_t allocations_max; // that the limit on open files allows; UINT64_MAX: they take none
+};
+static_assert(sizeof(struct api_open_files) == 8, "wire");
+
 struct api_gauges {
 	uint64_t uptime_ms;
 	uint64_t allocations;

@@ -18,3 +18,4 @@ void request_snapshot_continue(struct connection *connection);
 // Appends list items as long as there is room; ends the stream when all are told.
 void reading_continue(struct connection *connection);
 void reading_gauges(struct connection *connection, uint32_t id);
+void reading_open_files(struct connection *connection, uint32_t id);

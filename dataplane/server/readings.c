@@ -354,6 +354,12 @@ static void add_traffic(
 		event[EVENT_from_relay_bytes] + event[EVENT_room_bytes];
 }
 
+void reading_open_files(struct connection *connection, uint32_t id)
+{
+	const struct api_open_files out = {socket_port_capacity(connection->server->dataplane)};
+	connection_append(connection, id, API_OPEN_FILES, &out, sizeof(out), NULL, 0);
+}
+
 void reading_gauges(struct connection *connection, uint32_t id)
 {
 	const struct dataplane *dataplane = connection->server->dataplane;

@@ -124,6 +124,7 @@ bool request_size_is_right(const struct api_frame *frame)
 	case API_PORTS:
 	case API_WORKERS:
 	case API_GAUGES:
+	case API_OPEN_FILES:
 	case API_STEERING:
 	case API_CONFIG_KEYS:
 	case API_CIRCUITS:

@@ -390,6 +390,9 @@ int request_execute(struct connection *connection, const struct api_frame *frame
 	case API_GAUGES:
 		reading_gauges(connection, frame->header.id);
 		return 0;
+	case API_OPEN_FILES:
+		reading_open_files(connection, frame->header.id);
+		return 0;
 	case API_DRAIN:
 		return answer(connection, frame, drain(dataplane, frame));
 	case API_SETTINGS:

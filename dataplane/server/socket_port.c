@@ -6,6 +6,7 @@
 #include "dataplane/server/host.h"
 #include "dataplane/table/next_hops.h"
 #include "dataplane/worker/sockets.h"
+#include "lib/host/descriptor_limit.h"
 
 #include <rte_common.h>
 
@@ -26,6 +27,9 @@ static void grow_descriptors(int fd, int count)
 	if (last >= 0)
 		close(last);
 }
+
+// The descriptors that were in use when there last was no allocation; 0: not port = socket.
+static int fixed_descriptors;
 
 static int equip(struct dataplane *dataplane, struct worker *worker)
 {
@@ -97,7 +101,28 @@ int socket_port_open(struct dataplane *dataplane, char error[static SOCKET_ERROR
 			if (result)
 				return explain(&at, result, error);
 		}
+	fixed_descriptors = descriptor_lowest_free();
 	return 0;
+}
+
+uint64_t socket_port_capacity(const struct dataplane *dataplane)
+{
+	uint64_t allocations = 0;
+
+	if (fixed_descriptors == 0)
+		return UINT64_MAX;
+	for (unsigned w = 0; w < dataplane->worker_count; w++) {
+		struct mappings_usage usage;
+		mappings_usage(dataplane->workers[w]->mappings, &usage);
+		allocations += usage.allocations;
+	}
+	const int limit = dataplane->workers[0]->machine->sockets->fd_limit;
+	const int next = descriptor_lowest_free();
+	if (allocations == 0)
+		fixed_descriptors = next;
+	if (next >= limit)
+		return allocations;
+	return RTE_MAX(allocations + 1, (uint64_t)RTE_MAX(limit - fixed_descriptors, 0));
 }
 
 void socket_port_count(const struct dataplane *dataplane, struct api_port *out)

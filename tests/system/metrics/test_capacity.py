@@ -1,12 +1,15 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """The capacity that the relay shows is the number of clients that it takes. Its ports have one queue each."""
+import contextlib
 import os
 import pathlib
+import re
 import signal
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+import front_lab
 import lab
 import native_lab
 import turn_client
@@ -70,6 +73,54 @@ def _():
         finally:
             os.kill(lab.pid("controlplane"), signal.SIGCONT)
         assert native_lab.counted("drops")["punt_ring_full"] > before, "no drop is counted"
+
+
+def wait_for_capacity(count, limit):
+    lab.wait_for(lambda: lab.status()["capacity"] == count and f"limited by {limit}" in lab.relayctl("status").stdout, 15,
+                 lambda: f"{count}, by {limit}: {lab.relayctl('status').stdout}")
+
+
+@check("the connections count for their share of the clients, and in full without UDP")
+def _():
+    with configured("[front]", "[front]\nconnections = 4"):
+        expect("Allocate", [make().allocate().code for make in (lab.client, front_lab.turn) * 3], [0] * 6)
+        wait_for_capacity(8, "[front] connections")
+        lab.release()
+        with configured("[turn]", "[turn]\nudp = no"):
+            wait_for_capacity(4, "[front] connections")
+    front_lab.release()
+
+
+def restart(program, files):
+    done = lab.shell(f"lab_stop {program}; ulimit -n {files}; lab_{program}_start")
+    expect(f"the start of {program}: {done.stderr}", done.returncode, 0)
+
+
+def fill_until_refused(make):
+    """Returns how many clients the relay takes. The capacity of the empty relay has to be near that."""
+    idle, count = lab.status()["capacity"], 0
+    with contextlib.suppress(turn_client.Silence):
+        while make().allocate().code == 0:
+            count += 1
+    assert 10 < count <= idle <= count + 10, (count, idle)
+    return count
+
+
+@check("the open files of the dataplane, and of the front")
+def _():
+    config = pathlib.Path(lab.LAB_CONFIG)
+    config.write_text(re.sub(r"(port = af_xdp.*\n)+", "port = socket\n", config.read_text())
+                      .replace("mappings = 64", "mappings = 4096").replace("[turn]", "[turn]\nquota = 0"))
+    lab.shell("lab_stop controlplane")
+    restart("dataplane", 300)
+    lab.shell("lab_controlplane_start")
+    lab.wait_for(lambda: lab.relayctl("status").returncode == 0, 30, "the relay")
+    wait_for_capacity(fill_until_refused(lab.client), "the open files of relay-dataplane")
+    lab.release()
+    with configured("[turn]", "[turn]\nudp = no"):
+        restart("front", 60)
+        lab.wait_for(lambda: lab.status()["capacity"] < 60, 15, "the front's report")
+        wait_for_capacity(fill_until_refused(front_lab.turn), "the open files of relay-front")
 
 
 lab.run_checks()
