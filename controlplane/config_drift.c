@@ -3,46 +3,23 @@
 #include "controlplane/config_drift.h"
 
 #include "controlplane/node.h"
-
-#include <sodium.h>
+#include "lib/file/stamp.h"
 
 #include <string.h>
-#include <sys/stat.h>
-#include <time.h>
 
-enum {
-	// A file's times are coarse. So a file that is this young may change and keep its stamp.
-	SETTLE_S = 2,
-	KEYS_NAMED = 6, // in one warning
-};
+enum { KEYS_NAMED = 6 }; // in one warning
 
 // ---- looking ----
-
-// Returns the file's stamp, or 0 if it is missing. Sets *is_young if the stamp proves nothing yet.
-static uint64_t stamp_of(const char *path, bool *is_young)
-{
-	static const uint8_t key[crypto_shorthash_KEYBYTES];
-	struct stat st;
-	uint64_t stamp;
-	if (stat(path, &st) != 0)
-		return 0;
-	const int64_t facts[] = {(int64_t)st.st_dev, (int64_t)st.st_ino, st.st_size,
-		st.st_ctim.tv_sec, st.st_ctim.tv_nsec};
-	const int64_t age_s = time(NULL) - st.st_ctim.tv_sec;
-	*is_young |= age_s > -SETTLE_S && age_s < SETTLE_S;
-	crypto_shorthash((uint8_t *)&stamp, (const uint8_t *)facts, sizeof(facts), key);
-	return stamp;
-}
 
 // Leaves out systemd's credentials, which cannot change while the unit runs.
 static uint64_t stamp_secrets(const struct config *config, bool *is_young)
 {
 	uint64_t sum = 0;
 	if (config->turn.secret_file[0] == '/')
-		sum += stamp_of(config->turn.secret_file, is_young);
+		sum += file_stamp(config->turn.secret_file, is_young);
 	for (unsigned i = 0; i < config->turn.tenant_count; i++)
 		if (config->turn.tenants[i].secret_file[0] == '/')
-			sum += stamp_of(config->turn.tenants[i].secret_file, is_young);
+			sum += file_stamp(config->turn.tenants[i].secret_file, is_young);
 	return sum;
 }
 
@@ -52,7 +29,7 @@ void config_drift_look(struct node *node, uint64_t age_ms)
 	const uint64_t now_ms = uv_now(node->loop);
 	const bool is_due = !drift->is_current || now_ms - drift->looked_ms >= age_ms;
 	bool is_young = false;
-	const uint64_t file = stamp_of(node->reload.file, &is_young);
+	const uint64_t file = file_stamp(node->reload.file, &is_young);
 	const uint64_t secrets =
 		is_due ? stamp_secrets(node->config, &is_young) : drift->secrets_stamp;
 	if (is_due)

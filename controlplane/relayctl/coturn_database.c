@@ -74,8 +74,8 @@ static const char *check_user(const struct reader *reader, const char *value)
 	if (colon - value >= CONFIG_NAME_SIZE)
 		return "the user name is too long; choose a shorter name";
 	if (count_lines(reader->file, "user", "", 0) >= CONFIG_USERS_MAX)
-		return "[turn] user already has the maximum number of entries; use time-limited "
-		       "credentials";
+		return "[turn] user already has the maximum number of entries; export the users to "
+		       "[turn] user-file";
 	return NULL;
 }
 

@@ -211,7 +211,7 @@ static void close_other_services(struct draft *kept, struct draft *last)
 
 static void remove_credentials(struct setup *setup)
 {
-	static const char *const keys[] = {"secret", "secret-file", "tenant", "user"};
+	static const char *const keys[] = {"secret", "secret-file", "tenant", "user", "user-file"};
 
 	for (size_t i = 0; i < sizeof(keys) / sizeof(*keys); i++) {
 		if (draft_has(&setup->kept, "turn", keys[i]))

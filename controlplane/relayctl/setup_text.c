@@ -157,7 +157,7 @@ static void make_secret(struct setup *setup)
 
 static void complete_auth(struct setup *setup, const struct config *kept)
 {
-	const bool users = kept->turn.user_count > 0, secrets = config_names_secret(kept);
+	const bool users = config_names_user(kept), secrets = config_names_secret(kept);
 	struct draft lines = {0};
 	const unsigned others = kept->turn.auth & ~(unsigned)CONFIG_AUTH_STATIC;
 

@@ -217,6 +217,9 @@ static void remind_of_secret(const char *verb, const char *file)
 static void remind_of_files(const char *verb, const struct config *config)
 {
 	remind_of_secret(verb, config->turn.secret_file);
+	if (config->turn.user_file[0] != 0)
+		printf("%s this user-file yourself, because the backup does not contain it: %s\n",
+			verb, config->turn.user_file);
 	for (unsigned i = 0; i < config->turn.tenant_count; i++)
 		remind_of_secret(verb, config->turn.tenants[i].secret_file);
 	for (unsigned i = 0; i < config->front.certificate_count; i++)

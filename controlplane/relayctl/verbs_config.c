@@ -12,6 +12,7 @@
 #include "controlplane/relayctl/print.h"
 #include "controlplane/relayctl/relayctl.h"
 #include "lib/config/config.h"
+#include "lib/config/user_file.h"
 #include "lib/log/log.h"
 
 #include <errno.h>
@@ -72,6 +73,20 @@ static void check_push_keys(const struct config *config, struct warnings *warnin
 	explicit_bzero(&keys, sizeof(keys));
 }
 
+static void check_user_file(const char *path, struct warnings *warnings)
+{
+	struct user_table table;
+	char trouble[USER_FILE_TROUBLE_SIZE];
+
+	if (path[0] == 0)
+		return;
+	if (user_file_read(path, &table, trouble) == 0)
+		check_visible(path, warnings);
+	if (trouble[0] != 0)
+		status_warn(warnings, "[turn] user-file %s: %s", path, trouble);
+	user_table_clear(&table);
+}
+
 // Returns false only if the running relay says that it does not use port = socket.
 static bool may_use_sockets(const char *run)
 {
@@ -117,6 +132,7 @@ static bool gather(const struct config *config, struct warnings *warnings)
 	confinement_warn(config, warnings);
 	relayctl_check_certificates(config, warnings);
 	check_push_keys(config, warnings);
+	check_user_file(config->turn.user_file, warnings);
 	relayctl_clean_warnings(warnings->list, warnings->count);
 	return rc != -ENOMEM && !warnings->cut;
 }

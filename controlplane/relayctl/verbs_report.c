@@ -100,7 +100,7 @@ static void know_line(struct anonymiser *anonymiser, char *line)
 	} keys[] = {{"secret", "secret"}, {"user", "secret"}, {"key-password", "secret"},
 		{"realm", "realm"}, {"name", "name"}, {"region", "name"}, {"operator", "name"},
 		{"relay", "name"}, {"peer", "name"}, {"seed", "name"}, {"certificate", "file"},
-		{"secret-file", "file"}};
+		{"secret-file", "file"}, {"user-file", "file"}};
 	static const char blank[] = " \t\"'\r\n";
 	char *value = strchr(line, '='), *rest = NULL;
 	if (!value)

@@ -2,6 +2,7 @@
 // RFC 8489 9.2.4, step by step; see authentication.h.
 #include "controlplane/turn/authentication.h"
 #include "controlplane/turn/rest_name.h"
+#include "lib/config/user_file.h"
 
 #include <errno.h>
 #include <gnutls/gnutls.h>
@@ -83,6 +84,7 @@ int authentication_init(struct authentication *authentication, const struct conf
 {
 	*authentication = (struct authentication){.config = config};
 	nonce_keys_init(&authentication->nonces);
+	authentication->only_md5 = config->turn.user_file[0] != 0;
 	if ((config->turn.auth & CONFIG_AUTH_STATIC) == 0 || config->turn.user_count == 0)
 		return 0;
 	authentication->users = calloc(config->turn.user_count, sizeof(*authentication->users));
@@ -127,7 +129,7 @@ void authentication_free(struct authentication *authentication)
 uint32_t authentication_features(const struct authentication *authentication, bool algorithms)
 {
 	uint32_t features = algorithms ? NONCE_PASSWORD_ALGORITHMS : 0;
-	if (authentication->user_count > 0 &&
+	if (authentication->user_count > 0 && authentication->config->turn.user_file[0] == 0 &&
 		(authentication->config->turn.auth & (CONFIG_AUTH_REST | CONFIG_AUTH_TOKEN)) == 0)
 		features |= NONCE_USERNAME_ANONYMITY;
 	return features;
@@ -368,6 +370,14 @@ static bool identify(const struct authentication *authentication,
 		result->failure = AUTHENTICATION_WRONG_PASSWORD;
 		result->is_probe = true;
 		return try_password(attempt, output->own_password, &result->key);
+	}
+	if (config->turn.user_file[0] != 0 && output->find_user != NULL &&
+		output->find_user(
+			output->context, attempt->name, attempt->name_length, result->key.bytes)) {
+		result->failure = AUTHENTICATION_WRONG_PASSWORD;
+		result->key.length = USER_KEY_SIZE;
+		return attempt->algorithm == STUN_PASSWORD_MD5 &&
+		       integrity_holds(attempt->message, &result->key);
 	}
 	if ((config->turn.auth & CONFIG_AUTH_TOKEN) != 0 && input->tokens->output->tokens.key &&
 		token_username_parse(

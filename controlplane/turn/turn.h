@@ -40,6 +40,9 @@ struct turn_output {
 	// Queues a datagram to a client.
 	void (*send)(void *context, const struct api_packet_send *send, const uint8_t *payload);
 	struct turn_tokens tokens;
+	// Copies the 16 bytes of the key of a user of [turn] user-file. False: there is no such
+	// user.
+	bool (*find_user)(void *context, const char *name, size_t length, uint8_t *key);
 	// The relay's own client, which may always allocate. NULL, or an empty name: there is none.
 	const char *own_user, *own_password;
 	const struct busy_ports *busy_ports; // NULL: none

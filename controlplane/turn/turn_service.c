@@ -57,6 +57,12 @@ static void core_send(void *context, const struct api_packet_send *send, const u
 	dataplane_link_send(turn->context->link, send, payload);
 }
 
+static bool core_find_user(void *context, const char *name, size_t length, uint8_t *key)
+{
+	const struct turn_service *turn = context;
+	return file_users_find(turn->users, name, length, key);
+}
+
 // ---- snapshot: the core compares what it knows of live allocations with what the dataplane has
 
 static void snapshot_answered(void *context, const struct dataplane_answer *answer)
@@ -271,12 +277,15 @@ static int open_core(struct service_context *context, void **self, char error[SE
 		.install = core_install,
 		.send = core_send,
 		.tokens = turn_service_tokens(turn),
+		.find_user = core_find_user,
 		.own_user = context->probe_user,
 		.own_password = context->probe_password,
 		.overflow = &context->overflow,
 		.busy_ports = &context->busy_ports};
 	turn->core = turn_core_create(context->config, &output);
-	if (!turn->core) {
+	turn->users = turn->core ? file_users_open(context->config->turn.user_file) : NULL;
+	if (!turn->users) {
+		turn_core_free(turn->core);
 		free(turn);
 		return -ENOMEM;
 	}
@@ -292,6 +301,7 @@ static void free_core(void *self)
 {
 	struct turn_service *turn = self;
 	turn_change_free(turn->change);
+	file_users_close(turn->users);
 	saved_lines_close(&turn->blocks);
 	turn_core_free(turn->core);
 	free(turn);
@@ -303,6 +313,7 @@ static uint64_t tick(void *self)
 	const uint64_t core_ms = turn_core_tick(turn->core, now_ms());
 	const uint64_t sums_ms = turn_bandwidth_tick(turn, now_ms());
 	turn_blocks_tick(turn);
+	file_users_follow(turn->users, turn->context->config->turn.user_file);
 	return core_ms < sums_ms ? core_ms : sums_ms;
 }
 
@@ -321,6 +332,7 @@ static void commit(void *self)
 	struct turn_service *turn = self;
 	turn_core_reconfigure(turn->core, turn->change);
 	turn->change = NULL;
+	file_users_follow(turn->users, turn->context->config->turn.user_file);
 	turn->blocked_allocations = blocked_users_allocations(turn->core);
 	review_peers(turn);
 	if (turn->metered) // the last tenant may have gone
@@ -393,15 +405,21 @@ static void health(const void *self, struct service_health *out)
 		out->calls = "the live allocations are still being counted";
 	else if (config->turn.auth & CONFIG_AUTH_REST && !has_secret(config))
 		out->calls = "no secret-file of [turn] is usable";
+	else if (config->turn.auth == CONFIG_AUTH_STATIC && config->turn.user_count == 0 &&
+		 file_users_count(turn->users) == 0)
+		out->calls = "[turn] user-file has no usable user";
 	else if (usage.allocations >= capacity.allocations)
 		out->full = capacity.full;
 }
 
-// Names the limit before the alert fires.
 static void lines(const void *self, struct admin_reply *reply)
 {
 	const struct turn_service *turn = self;
 	struct turn_usage usage;
+	if (turn->context->config->turn.user_file[0] != 0)
+		admin_reply_line(
+			reply, "users", "%zu from [turn] user-file", file_users_count(turn->users));
+	// Names the limit before the alert fires.
 	turn_core_usage(turn->core, &usage);
 	const struct turn_capacity capacity = turn_capacity_shown(turn, &usage);
 	if (turn->counted && usage.allocations > capacity.allocations / 2)
@@ -416,6 +434,7 @@ static void warn(const void *self, struct warnings *warnings)
 	if (dataplane_link_up(turn->context->link) && !turn->counted)
 		status_warn_priority(warnings, LOG_INFO,
 			"the dataplane's live allocations are still being counted");
+	file_users_warn(turn->users, warnings);
 	saved_lines_warn(&turn->blocks, warnings);
 	turn_bandwidth_warn(turn, warnings);
 	turn_warnings_gather(turn->core, warnings);

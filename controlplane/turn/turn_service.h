@@ -5,6 +5,7 @@
 
 #include "controlplane/admin/saved_lines.h"
 #include "controlplane/service.h"
+#include "controlplane/turn/file_users.h"
 #include "controlplane/turn/turn.h"
 
 struct turn_service {
@@ -27,6 +28,7 @@ struct turn_service {
 		bool is_crowded;     // one of them is half full
 	} tables, tables_coming;
 	uint64_t by_open_files; // allocations that the dataplane's limit allows
+	struct file_users *users;
 	struct saved_lines blocks;
 	unsigned blocked_allocations; // that have yet to end
 };

@@ -110,10 +110,10 @@ static void check_turn(struct config_parser *parser)
 		config_fail_key(parser, CONFIG_KEY(turn.auth),
 			"\"rest\" is set, but no secret is; expected at least one \"secret\", "
 			"\"secret-file\" or \"tenant\" entry");
-	if ((auth & CONFIG_AUTH_STATIC) && config->turn.user_count == 0)
+	if ((auth & CONFIG_AUTH_STATIC) && !config_names_user(config))
 		config_fail_key(parser, CONFIG_KEY(turn.auth),
 			"\"static\" is set, but no user is; expected at least one line \"user = "
-			"name:password\"");
+			"name:password\", or a \"user-file\"");
 	if (!(auth & CONFIG_AUTH_REST) && config_names_secret(config))
 		config_fail_key(parser,
 			config->turn.secret_count > 0   ? CONFIG_KEY(turn.secrets)
@@ -121,8 +121,10 @@ static void check_turn(struct config_parser *parser)
 							: CONFIG_KEY(turn.secret_file),
 			"given, but auth does not include \"rest\"; expected auth = rest, or no "
 			"secret");
-	if (!(auth & CONFIG_AUTH_STATIC) && config->turn.user_count > 0)
-		config_fail_key(parser, CONFIG_KEY(turn.users),
+	if (!(auth & CONFIG_AUTH_STATIC) && config_names_user(config))
+		config_fail_key(parser,
+			config->turn.user_count > 0 ? CONFIG_KEY(turn.users)
+						    : CONFIG_KEY(turn.user_file),
 			"given, but auth does not include \"static\"; expected auth = static, or "
 			"no user");
 	if (config->turn.default_family != NET_UNSPECIFIED &&

@@ -247,6 +247,7 @@ struct config {
 		uint64_t allocation_bandwidth, bandwidth; // bit/s; 0: no limit
 		struct config_user *users;
 		unsigned user_count;
+		char user_file[CONFIG_PATH_SIZE]; // empty: none; see user_file.h
 		uint16_t channel_last; // the highest channel number that clients may bind
 		// Seconds. A nonce_lifetime of 0: as long as the client's allocation.
 		unsigned max_lifetime, permission_lifetime, channel_lifetime, nonce_lifetime;
@@ -410,6 +411,11 @@ int config_read_file(const char *file, char **out, char error[static CONFIG_ERRO
 bool config_read_secrets(struct config *config);
 // Tells if [turn] has a secret, a file of secrets or a tenant.
 bool config_names_secret(const struct config *config);
+// Tells if [turn] has a user or a file of users.
+static inline bool config_names_user(const struct config *config)
+{
+	return config->turn.user_count > 0 || config->turn.user_file[0] != 0;
+}
 // Returns the tenant of that name, in any letter case, or NULL.
 const struct config_tenant *config_tenant_find(
 	const struct config *config, const char *name, size_t length);

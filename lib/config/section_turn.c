@@ -152,7 +152,8 @@ static struct config_user *place_of_user(struct config_parser *parser, const cha
 			return NULL;
 		}
 	if (config->turn.user_count == CONFIG_USERS_MAX) {
-		config_fail(parser, "too many; expected at most %d users, or auth = rest",
+		config_fail(parser,
+			"too many; expected at most %d users, a user-file, or auth = rest",
 			CONFIG_USERS_MAX);
 		return NULL;
 	}
@@ -381,7 +382,7 @@ static const struct config_key keys[] = {
 		.example = "rest",
 		.help = "The proof that a client needs to allocate.\n\n"
 			"Name one or more methods, separated by blanks:\n\n"
-			"- `static`: the name and password of a `user` line.\n"
+			"- `static`: the name and password of a `user` line, or from `user-file`.\n"
 			"- `rest`: time-limited credentials that your application server derives "
 			"from a `secret`.\n"
 			"- `token`: a [token](#tokens) of this relay for each allocation.\n"
@@ -458,6 +459,14 @@ static const struct config_key keys[] = {
 			   "hash is valid for one realm only. No SHA-256 key can be derived from "
 			   "the hash, so all clients use MD5 keys while any user has a hashed "
 			   "password. Put a password that looks like a hash in quotes.",
+	},
+	{
+		.name = "user-file",
+		CONFIG_PATH(turn.user_file, 0),
+		.example = "/etc/blindrelay/users",
+		.help = "A [file with further users](users.md) for `auth = static`. The relay "
+			"reads it "
+			"again when it changes.",
 	},
 	{
 		.name = "block-user",

@@ -34,6 +34,7 @@ VALUES = {
     "turn secret": [*SECRETS, "\n".join(SECRETS)],
     "turn block-user": [None, "mallory", "eve@one\nmallory"],
     "turn secret-file": [None, "@/walk.secret"],
+    "turn user-file": [None, "@/walk.users"],
     "turn tenant": [None, "one secret=of-the-first-tenant", "two secret=of-the-second-tenant quota=9 bandwidth=1Gbit"],
     "turn allocation-bandwidth": ["0", "100Mbit"],
     "node bandwidth": ["0", "10Gbit"],
@@ -116,7 +117,7 @@ def switch(config, keys, random):
     changes = {key: random.choice([value for value in values_of(key, random)
                                    if value_in({key: value}, key) != value_in(config, key)]) for key in keys}
     auth = changes.get("turn auth", config["turn auth"])
-    if "turn user" in keys and "static" not in auth or set(keys) & set(REST_KEYS) and "rest" not in auth:
+    if {"turn user", "turn user-file"} & set(keys) and "static" not in auth or set(keys) & set(REST_KEYS) and "rest" not in auth:
         changes["turn auth"] = "static rest" if config["turn auth"] != "static rest" else "static rest token"
     if changes.get("store rados"):
         changes["services enabled"] = "yes"
@@ -143,12 +144,15 @@ def read(text, folder):
 def text_of(config, folder):
     """Returns the file. Keys that depend on others are made to agree with them."""
     config = dict(config)
-    for method, key in ("static", "turn user"), *(("rest", key) for key in REST_KEYS):
+    for method, key in ("static", "turn user"), ("static", "turn user-file"), *(("rest", key) for key in REST_KEYS):
         if method not in config["turn auth"]:
             config[key] = None
     if config.get("turn secret-file"):
         (file := pathlib.Path(folder, "walk.secret")).touch(0o600)
         file.write_text("a-secret-from-a-file\n")
+    if config.get("turn user-file"):
+        (file := pathlib.Path(folder, "walk.users")).touch(0o600)
+        file.write_text(f"carol,{'0' * 32}\nend\n")
     if not is_on(config, "services enabled"):
         config["store rados"] = None
     if config.get("dataplane cores"):

@@ -65,6 +65,7 @@ static const struct change {
 	{"turn", "user", "alice:one", "alice:two", 0},
 	{"turn", "user", "alice:one", "alic:eone", 0},
 	{"turn", "user", NULL, "alice:one", 0},
+	{"turn", "user-file", "/a", "/b", 0},
 	{"turn", "secret-file", "/a", "b", 0},
 	{"turn", "tenant", "a secret=one", "a secret=two", 0},
 	{"turn", "tenant", "a secret=one", "a secret=one quota=1", 0},
