@@ -26,6 +26,8 @@ struct grace_health grace_apply(struct grace *self, struct grace_health actual,
 		if (!self->resumes)
 			self->until_ms = 0;
 	}
+	if (dataplane == GRACE_LEAVING) // the next one also counts as awaited while it starts
+		self->connected_ms = 0;
 	if (dataplane == GRACE_CONNECTED)
 		self->connected_ms = now_ms;
 	else if (dataplane == GRACE_AWAITED && !self->resumes && self->connected_ms != 0 &&

@@ -70,6 +70,17 @@ static void a_stop_or_drain_ends_the_grace_period(void **state)
 	pass(1000, GRACE_CONNECTED, down, down);
 }
 
+// The new dataplane deposits its ledger before the control plane has connected to it.
+static void a_start_after_a_stop_hides_no_fault(void **state)
+{
+	(void)state;
+	const struct grace_health stopped = {.unfit = "no dataplane"};
+	pass(1000, GRACE_CONNECTED, well, well);
+	pass(1000, GRACE_LEAVING, stopped, stopped);
+	pass(TICK_MS, GRACE_AWAITED, stopped, stopped);
+	pass(1000, GRACE_CONNECTED, limping, limping);
+}
+
 static void a_restart_does_not_announce_an_unfit_machine(void **state)
 {
 	(void)state;
@@ -124,6 +135,7 @@ int main(void)
 		cmocka_unit_test_setup(
 			a_dataplane_that_stays_away_or_broken_loses_the_addresses, reset),
 		cmocka_unit_test_setup(a_stop_or_drain_ends_the_grace_period, reset),
+		cmocka_unit_test_setup(a_start_after_a_stop_hides_no_fault, reset),
 		cmocka_unit_test_setup(a_restart_does_not_announce_an_unfit_machine, reset),
 		cmocka_unit_test_setup(
 			a_new_control_plane_announces_as_before_until_it_is_fit, reset),
