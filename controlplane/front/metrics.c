@@ -344,6 +344,8 @@ static void tick_site(struct metrics *metrics, uint64_t now)
 					    : (struct site_standing){0});
 	if (metrics->site)
 		page_publish_digests(site_probes_digests(metrics->site));
+	if (metrics->site && metrics->refusal)
+		site_probes_doubt_tls(metrics->site);
 	if (!metrics->site || metrics->desk < 0 || now < metrics->findings_ms + FINDINGS_MS)
 		return;
 	metrics->findings_ms = now;

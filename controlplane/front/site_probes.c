@@ -258,6 +258,11 @@ void site_probes_run(struct site_probes *probes, uint64_t now_ms)
 			probes->verdicts[part] = (struct verdict){.is_probed = is_probed[part]};
 }
 
+void site_probes_doubt_tls(struct site_probes *probes)
+{
+	probes->verdicts[SITE_TLS].has_passed = false;
+}
+
 // ---- life ----
 
 struct site_probes *site_probes_open(int epoll, struct probe *turn)

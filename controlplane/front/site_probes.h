@@ -16,6 +16,8 @@ void site_probes_close(struct site_probes *probes);
 void site_probes_plan(struct site_probes *probes, const struct site_plan *plan, uint64_t now_ms);
 // Starts the probes that are due, and continues the others. Call it at each event and tick.
 void site_probes_run(struct site_probes *probes, uint64_t now_ms);
+// Forgets that the probe of TLS has passed. Call it while the front serves no new client.
+void site_probes_doubt_tls(struct site_probes *probes);
 void site_probes_report(const struct site_probes *probes, struct site_findings *out);
 // Returns what this machine tells the others.
 struct site_standing site_probes_standing(const struct site_probes *probes, uint64_t now_ms);

@@ -88,14 +88,15 @@ static void look(struct announcer *self, const struct config *config, uint64_t n
 		drop_rank(self);
 }
 
-static void follow_rank(
-	struct announcer *self, const struct config *config, unsigned rank, uint64_t now)
+static void follow_rank(struct announcer *self, const struct config *config,
+	const struct announcer_wish *wish, uint64_t now)
 {
+	const unsigned rank = wish->rank;
 	if (rank <= self->rank)
 		self->worse_ms = now;
 	if (rank >= self->rank)
 		self->better_ms = now;
-	if (now < self->rank_ms ||
+	if (now < self->rank_ms || (wish->waits && (!self->ranked || rank < self->rank)) ||
 		(self->ranked && now <= self->worse_ms + SHARED_MS &&
 			now <= self->better_ms + config->address.entrance_delay * 1000ull))
 		return;
@@ -141,10 +142,11 @@ void announcer_tick(struct announcer *self, const struct config *config,
 	if (!wish->is_usable)
 		hold_down(&self->rank_ms, config, now_ms, 0);
 	if (wish->is_usable && self->made)
-		follow_rank(self, config, wish->rank, now_ms);
+		follow_rank(self, config, wish, now_ms);
 	else if (self->ranked)
 		drop_rank(self);
-	const bool wanted = !wish->unfit && (self->announced || now_ms >= self->announce_ms);
+	const bool may_begin = !wish->waits && now_ms >= self->announce_ms;
+	const bool wanted = !wish->unfit && (self->announced || may_begin);
 	if (self->made && wanted != self->announced) {
 		self->error = entrance_switch(wanted);
 		if (self->error == 0)

@@ -21,6 +21,7 @@ struct announcer {
 struct announcer_wish {
 	const char *unfit; // why there must be no carrier, or NULL
 	bool is_usable;    // the machine gets a rank
+	bool waits;        // what is announced stays, but nothing may attract more clients yet
 	unsigned rank;
 };
 

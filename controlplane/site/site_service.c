@@ -28,6 +28,10 @@ enum {
 	ROUTES_MS = 1000,
 	UNROUTED_CHECKS = 3,
 	SILENT_MS = 4000, // without findings, until relay-front counts as hung
+	// The longest wait for relay-front to serve. By then a hung or failing one counts as
+	// broken.
+	FRONT_MS = SILENT_MS + 1000,
+	FRONT_PASSES = 2, // the first findings may be older than the dataplane
 };
 
 static const struct {
@@ -48,6 +52,8 @@ struct site {
 	struct comparison comparison;
 	struct site_findings findings; // version 0: none has come, as from a front of release 0.3
 	uint64_t silent_ms, ticked_ms, bgp_due_ms, routes_due_ms;
+	uint64_t front_waited_ms; // since the dataplane or relay-front has come
+	unsigned front_passes;    // findings in that time in which TLS is in order
 	unsigned routed_families; // a bit for each that should reach the Internet
 	unsigned unrouted;        // checks in a row in which one did not
 	struct inet_diag_msg bgp_socket;
@@ -121,6 +127,26 @@ static struct grace_health judge(struct site *site, const struct service_health 
 	return grace_apply(&site->grace, actual, dataplane, uv_now(context->loop));
 }
 
+// relay-front refuses clients until it has found the dataplane, so its earlier probes prove
+// nothing.
+static void doubt_front(struct site *site)
+{
+	site->front_waited_ms = 0;
+	site->front_passes = 0;
+}
+
+static bool awaits_front(const struct site *site, const struct service_health *health)
+{
+	return site->context->config->front.enabled && !health->lacks_front &&
+	       site->front_passes < FRONT_PASSES && site->front_waited_ms < FRONT_MS;
+}
+
+static void connected(void *self, const struct api_hello_answer *hello, bool restarted)
+{
+	(void)hello, (void)restarted;
+	doubt_front(self);
+}
+
 // Begins the grace period, also if the next dataplane connects before the next tick. It replaces
 // the grace period of a new control plane.
 static void disconnected(void *self)
@@ -136,6 +162,8 @@ static void take_findings(void *self, const struct site_findings *in, struct sit
 	struct site *site = self;
 	site->findings = *in;
 	site->silent_ms = 0;
+	if (site->front_passes < FRONT_PASSES && !((in->pending | in->broken) & 1u << SITE_TLS))
+		site->front_passes++;
 	const struct service_health health = ask_health(site);
 	const struct grace_health judged = judge(site, &health);
 	standing_plan(
@@ -147,7 +175,10 @@ static void take_findings(void *self, const struct site_findings *in, struct sit
 // Drops old findings. If our own process was paused, relay-front is not blamed for that time.
 static void age_findings(struct site *site, uint64_t now)
 {
-	site->silent_ms += now - site->ticked_ms < 5ull * TICK_MS ? now - site->ticked_ms : TICK_MS;
+	const uint64_t ran_ms =
+		now - site->ticked_ms < 5ull * TICK_MS ? now - site->ticked_ms : TICK_MS;
+	site->silent_ms += ran_ms;
+	site->front_waited_ms += ran_ms;
 	site->ticked_ms = now;
 	if (site->silent_ms >= SILENT_MS)
 		site->findings = (struct site_findings){.version = site->findings.version};
@@ -200,8 +231,11 @@ static uint64_t tick(void *self)
 	}
 	const struct service_health health = ask_health(site);
 	const struct grace_health judged = judge(site, &health);
+	if (health.lacks_front)
+		doubt_front(site);
 	const struct announcer_wish wish = {.unfit = judged.unfit,
 		.is_usable = judged.is_usable,
+		.waits = awaits_front(site, &health),
 		.rank = standing_rank(judged.faults, &site->findings)};
 	context->overflow.count = 0;
 	if (health.full || health.is_crowded)
@@ -312,6 +346,17 @@ static void commit(void *self)
 
 // ---- telling ----
 
+static const char *explain_withdrawal(const struct site *site, uint64_t now)
+{
+	const struct service_health health = ask_health(site);
+	if (site->context->unfit)
+		return site->context->unfit;
+	if (now < site->announcer.announce_ms)
+		return "[address] entrance-delay has not passed";
+	return awaits_front(site, &health) ? "relay-front has not served a client by TLS yet"
+					   : ENTRANCE_LINK " cannot be used";
+}
+
 static void lines(const void *self, struct admin_reply *reply)
 {
 	const struct site *site = self;
@@ -338,10 +383,7 @@ static void lines(const void *self, struct admin_reply *reply)
 		else
 			// told: a listen address
 			admin_reply_line(reply, name, "%s: withdrawn, because %s", text,
-				context->unfit ? context->unfit
-				: now < site->announcer.announce_ms
-					? "[address] entrance-delay has not passed"
-					: ENTRANCE_LINK " cannot be used");
+				explain_withdrawal(site, now));
 	}
 	if (is_in_site(config))
 		comparison_add_line(&site->comparison, now, reply);
@@ -426,6 +468,7 @@ const struct service site_service = {
 	.stop = stop,
 	.free = free_site,
 	.tick = tick,
+	.connected = connected,
 	.disconnected = disconnected,
 	.addresses = addresses,
 	.commit = commit,

@@ -121,8 +121,12 @@ def by_tls(server):
     return lab.run_in("client", "curl", "-sk", "--noproxy", "*", "-m", "20", f"https://{server}/").returncode == 0
 
 
-@check("a control plane withdraws the entrances when its dataplane is stopped")
+@check("a control plane withdraws the entrances when its dataplane is stopped, until relay-front serves with the next one")
 def _():
+    def misses_front():
+        told = standby.told("site")
+        assert not told["announced"] and told.get("rank") != 0, f"announced before relay-front listens: {told}"
+        return told["usable"] and told.get("reason") == "relay-front does not run"
     standby = ONE if site_lab.holder().number == 2 else TWO
     others = [3 - standby.number]
     standby.run("lab_stop dataplane INT")
@@ -131,9 +135,13 @@ def _():
            (1, "relay-dataplane does not answer"))
     refused, _ = site_lab.upgrade(capture_output=True)
     expect("relay-upgrade", (refused.returncode, f"{standby} does not serve" in refused.stderr, refused.stdout), (1, True, ""))
-    standby.run("lab_dataplane_start")
+    wait_for(lambda: not by_tls(standby.own4), 5, "the front to stop listening")
+    with site_faults.hung(standby.pid("front")):
+        with site_faults.hung(standby.pid("controlplane")):  # else it might miss the front before the dataplane runs
+            standby.run("lab_dataplane_start")
+        wait_for(misses_front, 15, "the control plane to miss the front")
     site_lab.wait_until_whole()
-    wait_for(lambda: by_tls(standby.own4), 5, "the front to find the new dataplane")
+    assert by_tls(standby.own4), "an announced machine refuses a client by TLS"
 
 
 ECHO = site_lab.Echo()
