@@ -2,6 +2,8 @@
 // See renewal.h.
 #include "controlplane/front_desk/renewal.h"
 
+#include "lib/log/log.h"
+
 #include <sodium.h>
 
 #include <errno.h>
@@ -111,8 +113,11 @@ static bool look_at(struct renewal_files *files, const struct config *config, un
 				  &next, config->front.key_password, served->troubles[line]) == 0 &&
 			  judge(files, paths, served, &next, now_s);
 	}
-	if (renewed)
+	if (renewed) {
+		log_say("relay-controlplane", LOG_NOTICE, "the certificate in %s is renewed",
+			paths->chain);
 		install(served, &next);
+	}
 	certificate_clear(&next);
 	return renewed;
 }
