@@ -387,6 +387,7 @@ int main(int argc, char **argv)
 	// One tenant's missing file must not stop the others. It becomes a warning.
 	(void)config_read_secrets(program.node.config);
 	log_limit((int)program.node.config->node.log);
+	say(LOG_INFO, "version " FULL_VERSION " starts");
 	if (program.node.reload.last_good.restored)
 		say(LOG_NOTICE, LAST_GOOD_RESTORED, file);
 	program.node.reload.file = file;

@@ -399,6 +399,7 @@ int main(int argc, char **argv)
 		return result == -ENOMEM ? EXIT_FAILED : EXIT_CONFIG;
 	}
 	log_limit((int)program.config->node.log);
+	dataplane_say(LOG_INFO, "version " FULL_VERSION " starts");
 	if (program.last_good.restored)
 		dataplane_say(LOG_NOTICE, LAST_GOOD_RESTORED, file);
 	forget_secrets(program.config);

@@ -88,8 +88,8 @@ static void serve(struct front *front)
 	accept_tick(front);
 	metrics_take_port(front->metrics);
 	sd_notifyf(0, "READY=1\nMAINPID=%d", (int)getpid());
-	front_say(LOG_INFO, "this process now accepts new connections; any earlier connections "
-			    "stay with their process until they end");
+	front_say(LOG_INFO, "this process now accepts new connections, with version " FULL_VERSION
+			    "; any earlier connections stay with their process until they end");
 	if (write(front->handover.caller, "", 1) < 0) {
 		// The caller did not wait.
 	}

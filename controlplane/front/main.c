@@ -190,7 +190,8 @@ int main(int argc, char **argv)
 		front_say(LOG_ERR, "%s", error);
 		return EXIT_FAILURE;
 	}
-	front_say(LOG_INFO, "started; settings come from relay-controlplane");
+	front_say(
+		LOG_INFO, "version " FULL_VERSION " starts; settings come from relay-controlplane");
 	if (!replace)
 		sd_notify(0, "READY=1");
 	front_serve(&front);

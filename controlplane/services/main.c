@@ -333,7 +333,7 @@ int main(int argc, char **argv)
 		say(LOG_ERR, "%s", error);
 		return EXIT_FAILURE;
 	}
-	say(LOG_INFO, "started; settings come from relay-controlplane");
+	say(LOG_INFO, "version " FULL_VERSION " starts; settings come from relay-controlplane");
 	sd_notify(0, "READY=1");
 	run();
 	sd_notify(0, "STOPPING=1");
