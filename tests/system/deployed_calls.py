@@ -21,9 +21,9 @@ MAIN = "$(systemctl show -P MainPID relay-dataplane)"
 
 
 class DeployedCall(Call):
-    def __init__(self, client, peer, channel):
+    def __init__(self, client, peer, channel, *attributes):
         self.client, self.peer, self.channel = client, peer, channel
-        expect("Allocate", client.allocate().code, 0)
+        expect("Allocate", client.allocate(*attributes).code, 0)
         self.permit()
 
     def permit(self):
