@@ -111,7 +111,10 @@ export class Client<Mode extends FileMode = "fetch"> {
     return {relay: addresses.join(" "), key};
   }
 
-  /** True if `open` has made a new identity: at the first start, or because the store was cleared. */
+  /**
+   * True if the identity is new: at the first start, or because the store was cleared. That includes an identity
+   * which a failed `open` has made.
+   */
   get isNew(): boolean {
     return this.#isNew;
   }
@@ -334,10 +337,23 @@ export class Client<Mode extends FileMode = "fetch"> {
         "the store has other relays or keys: leave them out, or set the option move",
         "RELAYS_DIFFER");
       if (this.#identityText() !== text) this.#records.setJson("chosen", this.card);
+      if (!identity) this.#records.setJson("published", "");
+      this.#isNew = this.#isUnused();
     } catch (error) {
       this.#records.set("identity", identity);
       throw error;
     }
+  }
+
+  /** Returns true if `open` has made the store's identity, and has never returned it. */
+  #isUnused(): boolean {
+    return this.#records.getJson<string | null>("published", null) === "";
+  }
+
+  /** Removes an unused identity, which would keep `restore` and `join` out. */
+  #dropUnused(): void {
+    if (!this.#isUnused()) return;
+    for (const name of ["letters", "account", "chosen", "identity", "published"]) this.#records.set(name, undefined);
   }
 
   #followCard(): void {
@@ -388,16 +404,18 @@ export class Client<Mode extends FileMode = "fetch"> {
   }
 
   async #restore({restore}: Options<Mode>): Promise<void> {
-    if (await this.#engine.turn(() => this.#records.get("identity"))) return;
+    if (await this.#engine.turn(() => this.#records.get("identity") && !this.#isUnused())) return;
     const saved = await restore?.();
-    this.#isNew = !saved;
     if (!saved) return;
-    await this.#engine.turn(() =>
-      this.#engine.call("br_import", word(saved.data, "data"), word(saved.recoveryCode, "recoveryCode")));
+    await this.#engine.turn(() => {
+      this.#dropUnused();
+      this.#engine.call("br_import", word(saved.data, "data"), word(saved.recoveryCode, "recoveryCode"));
+    });
   }
 
   async #join({card, onCode, signal}: Join): Promise<void> {
     demand(typeof onCode === "function", "join.onCode is missing: give a function that shows the code");
+    await this.#engine.turn(() => this.#dropUnused());
     await this.#engine.run("br_devices", ["join", word(card, "join.card")], {
       signal, onNotice: this.#onNotice, onDevice: one => one.device_code && onCode(one.device_code, one.device),
     });

@@ -135,6 +135,23 @@ def _():
             [d.isNew, d.card == c.card, (await d.contacts())[0].name])""", options), [False, True, "bob"])
 
 
+@check("the identity of a failed open is new to the next one, and gives way to an export or to a first device")
+def _():
+    with Node() as node:
+        with web_lab.offline():
+            for store in "tunnel", "tunnel-restored", "tunnel-joined":
+                expect(store, node("open($).catch(e => e.code)", {**OPTIONS, "store": store, "timeout": 1}), "unreachable")
+        options = {**OPTIONS, "store": "tunnel"}
+        expect("second and third", [node("(c = await open($)).isNew", options) for _ in range(2)], [True, False])
+        code = node("new Promise(onCode => joined = open({...$, join: {card: c.card, onCode}}))",
+                    {**OPTIONS, "store": "tunnel-joined"})
+        expect("joined", node("(await c.addDevice($), d = await joined, [d.isNew, d.card == c.card])", code), [False, True])
+        expect("restored", node("(saved = await c.export(), d = await open({...$, restore: () => saved}), "
+                                "[d.isNew, d.card == c.card])", {**OPTIONS, "store": "tunnel-restored"}), [False, True])
+        bob("send", "--later", node("d.card"), "--text", "welcome back")
+        expect("texts", node("(await fetched(d)).map(m => m.text)"), ["welcome back"])
+
+
 def outdate_export(node, store):
     """Leaves an export in `saved`, removes a device, and closes the clients."""
     card = node("(c = await open($)).card", {**OPTIONS, "store": store})
