@@ -85,7 +85,8 @@ export class Conversation {
     item.dataset.time = String(row.time);
     item.append(
       file && row.isPhoto ? element("img", "", {src: urlOf(file), alt: text, onclick: save}) : element("bdi", text),
-      element("small", clock.format(row.time) + (detail ? ` · ${detail}` : "")), ...controls.get(row.id) ?? []);
+      element("small", clock.format(row.written ?? row.time) + (detail ? ` · ${detail}` : "")),
+      ...controls.get(row.id) ?? []);
     if (controls.has(row.id)) return item;
     if (state === "refused" || state === "unsure") button("Retry", () => this.#deliver(row));
     if (state === "expired") button("Retry", () => this.#deliver({...row, sent: undefined}));

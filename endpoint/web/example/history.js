@@ -15,7 +15,8 @@
  * @typedef {object} Row
  * @property {string} id
  * @property {string} peer
- * @property {number} time
+ * @property {number} time of its arrival here, which orders the rows: a sender's clock can be wrong
+ * @property {number} [written] by the sender's clock
  * @property {string} text or a file's name
  * @property {boolean} [own]
  * @property {string} [sent] the id for `send`

@@ -18,7 +18,8 @@ async function keep(message) {
     ? {text: message.name, size: message.size, isPhoto: PHOTO.test(message.mediaType)}
     : {text: message.text ?? message.file?.name ?? "(binary data)", file: message.file};
   const chat = await findChat({...sender, peer: identity});
-  await addRow(chat, {...content, peer: chat.peer, id: message.id, time: now()});
+  const written = "time" in message ? message.time.getTime() : undefined;
+  await addRow(chat, {...content, peer: chat.peer, id: message.id, time: now(), written});
 }
 
 /** Moves messages into the history. @param {Client} client @param {boolean} once @param {() => void} [onMessage] */

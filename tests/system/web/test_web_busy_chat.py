@@ -6,6 +6,7 @@
 TEXTS go each way, after a history of MESSAGES."""
 import os
 import pathlib
+import subprocess
 import sys
 import types
 import urllib.parse
@@ -58,6 +59,20 @@ def _():
         expect("page width", chat.evaluate("document.documentElement.scrollWidth"), 390)
     for device in USER.devices:
         expect("another device", [row["text"] for row in device.run("mail") if "text" in row], answers)
+
+
+@check("a text that has waited for three hours shows when it was written, below the texts that came before it")
+def _():
+    subprocess.run(["unshare", "-n", "faketime", "-m", "-f", "-3h",
+                    *people.command("bob", "send", "alice", "--later", "--queue", "--text", "leaving now")],
+                   env=os.environ | {"FAKETIME_DONT_FAKE_MONOTONIC": "1", "NO_FAKE_STAT": "1"}, check=True, timeout=60)
+    bob("mail")
+    written, = (row["written"] for row in USER.devices[0].run("mail") if "text" in row)
+    with browser.Browser(FOLDER, space="a") as chromium:
+        chat = chat_page.Chat(chromium.open(chat_page.URL)).click("#people button", "leaving now")
+        chat.sees("#log li:last-child", "leaving now")
+        expect("time", chat.evaluate("document.querySelector('#log li:last-child small').textContent"), chat.evaluate(
+            f"new Date({written}000).toLocaleString([], {{month: 'short', day: 'numeric', hour: 'numeric', minute: 'numeric'}})"))
 
 
 lab.run_checks()
