@@ -223,6 +223,18 @@ struct account_rank account_record_rank(const struct account_record *record)
 	return rank;
 }
 
+uint32_t account_rank_number(const struct account_rank *rank)
+{
+	size_t at = ACCOUNT_ROOT_SIZE + 3;
+	uint32_t number = 0;
+
+	while (at < ACCOUNT_ROOT_SIZE + 3 * ACCOUNT_LINKS_MAX && rank->bytes[at - 1] != 0)
+		at += 3;
+	struct cursor in = cursor_make(rank->bytes + at, sizeof(number));
+	(void)cursor_u32(&in, &number);
+	return number;
+}
+
 enum account_order account_rank_compare(
 	const struct account_rank *shown, const struct account_rank *known)
 {

@@ -63,6 +63,8 @@ bool account_record_has_key(const struct account_record *record, const uint8_t *
 bool account_record_lists(const struct account_record *record, const uint8_t *key);
 
 struct account_rank account_record_rank(const struct account_record *record);
+// Returns the last link's number: when its signer has last replaced it, in s since 1970, or 1.
+uint32_t account_rank_number(const struct account_rank *rank);
 enum account_order account_rank_compare(
 	const struct account_rank *shown, const struct account_rank *known);
 

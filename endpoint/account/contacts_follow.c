@@ -59,6 +59,14 @@ enum account_order contacts_compare(const struct contacts *book, const uint8_t *
 	return account_heirs_follow(&known, record);
 }
 
+uint32_t contacts_record_time(const struct contacts *book, const uint8_t *identity_key)
+{
+	struct account_heirs known;
+
+	read_known(book, identity_key, &known);
+	return account_rank_number(&known.rank);
+}
+
 static char *former_of(const struct endpoint_contact *card, char value[static MARK_VALUE_SIZE])
 {
 	char text[ENDPOINT_CONTACT_TEXT_SIZE] = "";

@@ -16,6 +16,8 @@
 // ACCOUNT_FOREIGN if `record` belongs to another account, or conflicts with the known record.
 enum account_order contacts_compare(const struct contacts *book, const uint8_t *identity_key,
 	const struct account_record *record);
+// Returns when the contact has signed its newest known record, as account_rank_number does.
+uint32_t contacts_record_time(const struct contacts *book, const uint8_t *identity_key);
 // If `record` announces a key change, returns the contact that is still stored under the old key.
 // Otherwise returns NULL. Does not verify the record.
 const struct contacts_entry *contacts_find_replaced(

@@ -9,6 +9,7 @@
 #include "endpoint/client/naming.h"
 #include "endpoint/client/private.h"
 #include "endpoint/client/rooms.h"
+#include "endpoint/contact/contact_address.h"
 
 #include <sodium.h>
 
@@ -65,6 +66,40 @@ static bool hear_contact(struct operation *op, const struct account_record *reco
 		contacts_release(book);
 	}
 	return is_heard;
+}
+
+// Returns true if the record's card lacks the relay to which our letters go.
+static bool misses_letters(const struct contacts_entry *entry, const struct account_record *record)
+{
+	const struct endpoint_contact stored = contacts_entry_card(entry);
+	struct endpoint_contact shown;
+	bool misses = endpoint_contact_parse(record->card, &shown) == 0;
+
+	for (size_t i = 0; misses && i < shown.relay_count; i++)
+		misses = !contact_same_relay(&shown.relays[i], stored.relays);
+	return misses;
+}
+
+// Warns of a letter from an export or backup that is older than the contact's move. Only a contact
+// can notice that, because the former relay knows nothing of the move. A further device is often
+// late, and follows by itself unless it is imported, which it announces with kind 'm'.
+static void report_outdated(struct operation *op, const struct mail_person *from,
+	const struct letter_content *content, const struct account_record *record)
+{
+	char error[CONTACTS_ERROR_SIZE];
+	const struct contacts *book;
+
+	if (contacts_hold(op->contacts, &book, error) != 0)
+		return;
+	const struct contacts_entry *entry = contacts_find_identity(book, from->identity);
+	if (entry != NULL && !entry->blocked &&
+		(content->kind == 'm' ||
+			memcmp(from->delivery, entry->peer.delivery_key, MAIL_KEY_SIZE) == 0) &&
+		contacts_compare(book, from->identity, record) == ACCOUNT_OLDER &&
+		content->time >= contacts_record_time(book, from->identity) &&
+		misses_letters(entry, record))
+		operation_emit_reason(op, BR_NOTICE, NULL, REASON(CONTACT_OUTDATED, entry->name));
+	contacts_release(book);
 }
 
 // Notes a stranger's card, or a contact's former keys. The record may be empty.
@@ -217,6 +252,8 @@ bool news_receive(void *context, const struct mail_person *from,
 	if (record.count > 0 && memcmp(from->identity, record.keys[0], MAIL_KEY_SIZE) != 0)
 		record.count = 0;
 	const bool is_heard = record.count > 0 && hear_contact(op, &record, content->kind == 'm');
+	if (record.count > 0 && !is_heard)
+		report_outdated(op, from, content, &record);
 	operation_note_known(op, from->identity, inbox->own_key);
 	describe(inbox, from->identity, &record, sender);
 	if (inbox->card[0] != 0)

@@ -81,9 +81,11 @@ static int import(const struct run *run, const char *path)
 		code = br_import(run->br, has_text ? text : "", recovery);
 	sodium_memzero(recovery, sizeof(recovery));
 	free(text);
-	if (code == BR_OK && !run->options->json)
-		output_line("your identity, contacts, names and rooms are restored: run relaycall "
-			    "mail");
+	if (code != BR_OK || run->options->json)
+		return code;
+	output_line("your identity, contacts, names and rooms are restored: run relaycall mail");
+	output_line("if you have changed relays since this export, first name the new one with "
+		    "relaycall id --relay");
 	return code;
 }
 

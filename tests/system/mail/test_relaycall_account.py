@@ -132,4 +132,28 @@ def _():
     expect("last text", texts("again")[-1], "welcome back")
 
 
+@check("a contact is told of letters from an export that is older than a move, until its owner names the new relay")
+def _():
+    rows("carol", "contacts", "add", "erin", settle("erin", OLD))
+    rows("erin", "contacts", "add", "carol", CARDS["carol"])
+    file = people.place("before the move")
+    code = rows("erin", "account", "export", file)[0]["recovery_code"]
+    settle("erin", NEW)
+    rows("erin", "mail")
+    assert "older than its move" not in Run("carol", "mail").ends(0, "erin has changed relays")
+    people.HOSTS["restored"] = "a"
+    importing = Run("restored", "account", "import", file, stdin=subprocess.PIPE, text=True)
+    importing.say(code)
+    importing.ends(0, "if you have changed relays")
+    rows("restored", "mail")
+    Run("carol", "mail").ends(0, "erin writes from a copy of the account that is older than its move")
+    write("restored", "carol", "I am back")
+    assert "I am back" in Run("carol", "mail").ends(0, "older than its move")
+    settle("restored", NEW)
+    rows("restored", "mail")
+    assert "older than its move" not in Run("carol", "mail").ends(0)
+    write("carol", "erin", "welcome back")
+    expect("last text", texts("restored")[-1], "welcome back")
+
+
 lab.run_checks()
