@@ -95,7 +95,7 @@ static void keep_for_later(struct mailing *g)
 {
 	struct br *br = g->op->br;
 
-	if (g->leaving && g->waking.goal == WAKING_RENEW &&
+	if (g->leaving && g->waking.goal == WAKING_RENEW && !g->inbox.is_unlisted &&
 		mailing_visit(g)->place == MAIL_OWN_KEYS)
 		br->published[mailing_visit(g)->own] = (struct client_published){
 			*mail_plan_relay(&g->plan), host_now_ms() + PUBLISHED_MS};

@@ -30,12 +30,25 @@ static int report_stored(struct sending *s, uint32_t until)
 			arrival_name(&s->op, &to, name), "why", why));
 }
 
+// The letter has left all the same: a first device that is restored from a backup also lists too
+// few devices, and contacts accept those.
+static int report_removed(struct sending *s, const struct mailing_result *result)
+{
+	if (result->is_displaced)
+		operation_warn(&s->op, REASON(DEVICE_DISPLACED));
+	operation_warn(&s->op, REASON(SENDER_REMOVED));
+	s->may_have_arrived = true;
+	return sending_fail_as_noticed(s, BR_ERROR, "removed");
+}
+
 static int on_done(struct operation *op, const struct mailing_result *result)
 {
 	struct sending *s = (struct sending *)op;
 
 	if (result->kept_until != 0)
-		return report_stored(s, result->kept_until);
+		return result->is_unlisted || result->is_displaced
+			       ? report_removed(s, result)
+			       : report_stored(s, result->kept_until);
 	if (result->code == BR_OK) // a notice has the reason
 		return BR_ERROR;
 	s->may_have_arrived |= result->unsure;

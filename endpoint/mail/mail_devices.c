@@ -225,16 +225,53 @@ void mail_set_devices(struct mail *m, const struct devices *devices)
 	m->is_further = true;
 }
 
+static bool lists_us(const struct mail *m, const struct mail_roster *roster)
+{
+	return device_list_find(&roster->devices, m->self.delivery) < roster->devices.count;
+}
+
 // Reads the first device's bundle on a further device. The daily look buys no credit.
 static int roster_next(struct mail *m, struct mail_state *state, struct mail_request *request)
 {
 	const struct mail_roster *roster = mail_find_roster(state, &m->own_card);
 
-	if (!m->is_further ||
-		(roster != NULL && roster->checked != 0 &&
-			!(m->credit.is_held && mail_clock_beyond(m, roster->checked, MAIL_DAY))))
+	if (!m->is_further)
 		return MAIL_NOTHING;
-	return mail_ask_bundle(m, m->namespace_id, &m->own_card, request);
+	if (roster == NULL || roster->checked == 0 ||
+		(m->credit.is_held && mail_clock_beyond(m, roster->checked, MAIL_DAY)))
+		m->listing = LISTING_CHECKED;
+	else if (m->listing == LISTING_CHECKED)
+		return MAIL_NOTHING;
+	else if (roster->dated != 0 && !lists_us(m, roster)) // it may have been added again
+		m->listing = LISTING_ASK_BUNDLE;
+	return m->listing == LISTING_ASK_VERSION
+		       ? mail_ask_left(m, &m->card_delivery, m->own_card.delivery,
+				 services_month(mail_epoch(m)), request)
+		       : mail_ask_bundle(m, m->namespace_id, &m->own_card, request);
+}
+
+// Reports only a removal. New keys that wait in our queue are no reason for the daily look's alarm.
+static void listing_answer(
+	struct mail *m, struct mail_state *state, unsigned status, const uint8_t *body, size_t size)
+{
+	struct mail_roster *roster = mail_find_roster(state, &m->own_card);
+	const bool is_version = m->listing == LISTING_ASK_VERSION;
+	struct services_left left;
+	struct mail_taken taken;
+
+	m->listing = LISTING_CHECKED;
+	if (status != 200 || roster == NULL)
+		return;
+	if (is_version && services_left_parse(body, size, &left) == 0 &&
+		left.version >> MAIL_TERM_SHIFT > roster->term)
+		m->listing = LISTING_ASK_BUNDLE;
+	if (is_version || !mail_open_bundle(m, &m->own_card, body, size, &taken))
+		return;
+	const uint32_t checked = roster->checked;
+	(void)mail_note_roster(m, state, &m->own_card, &taken);
+	roster->checked = checked;
+	if (!lists_us(m, roster) && m->calls.standing != NULL)
+		m->calls.standing(m->calls.context, MAIL_UNLISTED);
 }
 
 static void roster_answer(struct mail *m, struct mail_state *state, unsigned status,
@@ -244,13 +281,16 @@ static void roster_answer(struct mail *m, struct mail_state *state, unsigned sta
 
 	if (status == 0 || !whole)
 		return;
+	if (m->listing != LISTING_CHECKED) {
+		listing_answer(m, state, status, body, size);
+		return;
+	}
 	const bool opens = status == 200 && mail_open_bundle(m, &m->own_card, body, size, &taken);
 	struct mail_roster *roster =
 		mail_note_roster(m, state, &m->own_card, opens ? &taken : NULL);
 	if (roster == NULL)
 		return;
-	const bool is_listed =
-		device_list_find(&roster->devices, m->self.delivery) < roster->devices.count;
+	const bool is_listed = lists_us(m, roster);
 	const bool is_away = (opens && (taken.bundle.flags & BUNDLE_STANDS_IN) != 0) ||
 			     mail_clock_beyond(m, roster->dated, MAIL_FIRST_AWAY_DAYS * MAIL_DAY);
 	if (is_listed && is_away)

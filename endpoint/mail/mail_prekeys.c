@@ -236,27 +236,33 @@ static int upload(
 
 // ---- how many are left ----
 
-static int ask_left(struct mail *m, uint32_t number, struct mail_request *request)
+int mail_ask_left(struct mail *m, const struct blinding_secret *delivery, const uint8_t *key,
+	uint32_t number, struct mail_request *request)
 {
 	struct bundle_month month;
 	struct blinding_secret secret;
 	uint8_t blinded[BLINDING_KEY_SIZE];
 
-	if (bundle_month_make(&month, m->namespace_id, m->self.delivery, number) != 0)
+	if (bundle_month_make(&month, m->namespace_id, key, number) != 0)
 		return mail_fail(m, MAIL_UNKNOWN);
-	epoch_secret_key(&secret, blinded, &m->delivery, m->namespace_id, m->self.delivery,
-		services_month_epoch(number));
+	epoch_secret_key(
+		&secret, blinded, delivery, m->namespace_id, key, services_month_epoch(number));
 	const struct services_ask_left body = {.cookie = m->credit.cookie,
 		.month = number,
 		.address = month.address,
 		.key = blinded};
-	m->month = number;
-	m->asks_left = true;
-	m->checks_prekeys = false;
 	const int result = ask_signed(m, request, "POST", "/v1/prekeys/left",
 		services_ask_left_build(m->body, MAIL_BODY_MAX, &body), &secret, blinded);
 	sodium_memzero(&secret, sizeof(secret));
 	return result;
+}
+
+static int ask_left(struct mail *m, uint32_t number, struct mail_request *request)
+{
+	m->month = number;
+	m->asks_left = true;
+	m->checks_prekeys = false;
+	return mail_ask_left(m, &m->delivery, m->self.delivery, number, request);
 }
 
 // ---- the work ----

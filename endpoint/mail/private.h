@@ -134,6 +134,9 @@ struct mail {
 	bool may_be_displaced; // the prekeys are silent, so the queue may be another device's
 	bool checks_prekeys;   // this visit has yet to ask whether the relay holds them
 	uint32_t month;        // that the last request was about
+	// Whether this further device is still listed: the first device's version tells of any
+	// removal, and its bundle then tells whose it was.
+	enum { LISTING_CHECKED, LISTING_ASK_VERSION, LISTING_ASK_BUNDLE } listing;
 
 	struct mail_waking *waking; // NULL: the visit leaves waking alone
 
@@ -239,6 +242,9 @@ bool mail_is_displaced(const struct mail *m, const struct mail_state *state);
 // Makes the request of an upload, and adds the credit and the proof of this delivery key.
 int mail_put_prekeys(struct mail *m, const struct blinding_secret *delivery, const uint8_t *key,
 	struct services_prekeys body, struct mail_request *request);
+// Asks for the version of this delivery key's prekeys of a month. That costs no credit and no item.
+int mail_ask_left(struct mail *m, const struct blinding_secret *delivery, const uint8_t *key,
+	uint32_t number, struct mail_request *request);
 
 // ---- mail_news.c ----
 

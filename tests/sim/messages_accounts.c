@@ -324,19 +324,23 @@ static void stolen_identity(void)
 }
 
 // Checks that Bob and Alice's devices reach each other, and that the removed one does not.
-static void expect_locked_out(struct actor *removed, const char *promise)
+// Returns true if its own send has failed.
+static bool expect_locked_out(struct actor *removed, const char *promise)
 {
-	write_text(removed, "bob");
+	const bool is_told = write_text(removed, "bob") != BR_OK;
+
 	fetch(bob);
 	require(bob->last_text < texts || !bob->is_from_contact, "%s: a removed device writes",
 		promise);
-	write_text(any_device(), "bob");
+	require(write_text(any_device(), "bob") == BR_OK, "%s: a listed device is refused",
+		promise);
 	fetch(bob);
 	require(bob->last_text == texts && bob->is_from_contact, "%s: the owner is a stranger",
 		promise);
 	expect_delivery(promise);
 	fetch(removed);
 	require(removed->last_text < texts, "%s: a removed device reads", promise);
+	return is_told;
 }
 
 static void claim_first_place(struct identity *identity, const void *context)
@@ -459,7 +463,8 @@ static void removal(void)
 	else
 		remove_after_takeover(removed);
 	settle();
-	expect_locked_out(removed, "removal");
+	// After its takeover, the device has a card that the others do not know.
+	require(expect_locked_out(removed, "removal") || way == 3, "removal: its send succeeds");
 	require(change_devices(removed, "remove", "first") != BR_OK, "removal: it takes over");
 	decide(removed, "block");
 	fetch(removed);

@@ -63,6 +63,12 @@ def write(who, to, text):
     rows(who, "send", to, "--later", "--text", text)
 
 
+def forge(who, to, text):
+    """Sends a letter from a removed device, which must not take it for delivered."""
+    said = Run(who, "send", to, "--later", "--text", text).ends(1, "no longer belongs to your account")
+    assert "left for" not in said, said
+
+
 def join(who, first, given):
     people.HOSTS[who] = "a"
     run = Run(who, "devices", "join", given).says("blindrelay-device:")
@@ -126,7 +132,8 @@ def _():
 
 @check("the removed device can neither write, call, answer nor change the name")
 def _():
-    write("laptop", "bob", "forged")
+    for _ in range(2):
+        forge("laptop", "bob", "forged")
     expect("letter", texts("bob"), [])
     listeners = waits("bob", "listen"), waits("bob", "answer", "--auto", *QUIET), waits("laptop", "answer", "--auto", *QUIET)
     for run in Run("laptop", "send", "bob", "--now", "--text", "forged"), call("laptop", "bob"):
@@ -287,7 +294,7 @@ def _():
     rows("writer", "devices", "remove", stolen)
     expect("first", texts("reader"), [(None, "hello")])
     rows("reader", "contacts", "add", "writer", before)
-    write("stolen", card("reader"), "forged")
+    forge("stolen", card("reader"), "forged")
     expect("texts", texts("reader"), [])
     write("reader", "writer", "an answer")
     expect("answer", [texts("writer"), texts("stolen")], [[("reader", "an answer")], []])
