@@ -202,7 +202,8 @@ void contacts_apply_marks(struct contacts *contacts)
 	size_t size;
 
 	for (size_t i = 0; i < contacts->count; i++)
-		entries[i].blocked = entries[i].hybrid = entries[i].relayed = false;
+		entries[i].blocked = entries[i].hybrid = entries[i].format_2 = entries[i].relayed =
+			false;
 	for (size_t i = 0; i < contacts->marks.count; i++) {
 		const struct mark *mark = &contacts->marks.all[i];
 		if (!base64_decode_public(
@@ -215,6 +216,7 @@ void contacts_apply_marks(struct contacts *contacts)
 		struct contacts_entry *entry = &entries[found - entries];
 		entry->blocked |= strcmp(mark->kind, MARK_BLOCKED) == 0;
 		entry->hybrid |= strcmp(mark->kind, MARK_HYBRID) == 0;
+		entry->format_2 |= strcmp(mark->kind, MARK_FORMAT_2) == 0;
 		entry->relayed |= strcmp(mark->kind, MARK_RELAY) == 0;
 	}
 	contacts->strictest = contacts->widest = PRIVACY_DIRECT;

@@ -38,8 +38,9 @@ struct contacts_entry {
 	// Flags that are stored in the file "contacts.marks":
 	//    blocked   the user has blocked the contact
 	//    hybrid    the contact has used the hybrid post-quantum handshake
+	//    format_2  the contact has sent a letter of format 2, so it can use that handshake
 	//    relayed   all packets to the contact must go through a relay, never directly
-	bool blocked, hybrid, relayed;
+	bool blocked, hybrid, format_2, relayed;
 };
 
 // The files from which a book is loaded. They lie beside the user's identity file.
@@ -176,7 +177,7 @@ int contacts_add(struct contacts_store *store, const char *name,
 	const struct endpoint_contact *contact, struct reason *why);
 // Replaces the card of the contact `name`. Even if the card is the same, the book forgets:
 //
-// - that the contact has used the post-quantum handshake (contacts_note_hybrid)
+// - that the contact has the post-quantum handshake (contacts_note_hybrid, contacts_note_format_2)
 // - that the contact has acknowledged a message (contacts_confirm)
 // - the version of the contact's last signed update (contacts_follow.h)
 // - the cached session keys for text messages (threads.h)
@@ -200,6 +201,9 @@ int contacts_block(
 // Stores that the contact with this key has used the hybrid (post-quantum) handshake for messages.
 // If the key belongs to no contact, stores nothing and returns 0.
 int contacts_note_hybrid(struct contacts_store *store,
+	const uint8_t identity_key[ENDPOINT_KEY_SIZE], struct reason *why);
+// Stores in the same way that the contact has sent a letter of format 2.
+int contacts_note_format_2(struct contacts_store *store,
 	const uint8_t identity_key[ENDPOINT_KEY_SIZE], struct reason *why);
 
 // Marks contacts as "confirmed": each has acknowledged a message, so it must have the user's card.

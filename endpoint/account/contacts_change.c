@@ -105,6 +105,7 @@ static int forget_history(
 	struct contacts *book, const struct contacts_entry *entry, struct reason *why)
 {
 	(void)mark_key(book, MARK_HYBRID, entry->identity_key, false, why);
+	(void)mark_key(book, MARK_FORMAT_2, entry->identity_key, false, why);
 	(void)mark_key(book, MARK_CONFIRMED, entry->identity_key, false, why);
 	contacts_forget_record(book, entry->identity_key);
 	const int result = touch(book, entry->identity_key, why);
@@ -113,20 +114,33 @@ static int forget_history(
 		       : threads_forget(book->storage, entry->identity_key, reason_storage(why));
 }
 
-static int make_hybrid(
+static int make_mark(
 	struct contacts *book, const struct contacts_change *change, struct reason *why)
 {
 	const struct contacts_entry *entry = contacts_find_identity(book, change->identity_key);
-	return entry == NULL ? 0 : mark_key(book, MARK_HYBRID, entry->identity_key, true, why);
+	return entry == NULL ? 0 : mark_key(book, change->context, entry->identity_key, true, why);
+}
+
+static int note_mark(struct contacts_store *store, const char *kind, const uint8_t *identity_key,
+	struct reason *why)
+{
+	const struct contacts_change change = {
+		.identity_key = identity_key, .context = kind, .make = make_mark};
+	const int result = contacts_apply(store, &change, false, why);
+
+	return result == -ENOENT ? 0 : result;
 }
 
 int contacts_note_hybrid(struct contacts_store *store,
 	const uint8_t identity_key[ENDPOINT_KEY_SIZE], struct reason *why)
 {
-	const struct contacts_change change = {.identity_key = identity_key, .make = make_hybrid};
-	const int result = contacts_apply(store, &change, false, why);
+	return note_mark(store, MARK_HYBRID, identity_key, why);
+}
 
-	return result == -ENOENT ? 0 : result;
+int contacts_note_format_2(struct contacts_store *store,
+	const uint8_t identity_key[ENDPOINT_KEY_SIZE], struct reason *why)
+{
+	return note_mark(store, MARK_FORMAT_2, identity_key, why);
 }
 
 static int make_confirmed(

@@ -161,8 +161,8 @@ static int put_known(struct contacts *book, const uint8_t *key, const struct acc
 // Copies the marks of a key to another one, or removes them if `to` is NULL.
 static int move_marks(struct contacts *book, const uint8_t *key, const char *to, struct reason *why)
 {
-	static const char *const kinds[] = {
-		MARK_BLOCKED, MARK_CHANGED, MARK_CONFIRMED, MARK_HYBRID, MARK_NAMED, MARK_RELAY};
+	static const char *const kinds[] = {MARK_BLOCKED, MARK_CHANGED, MARK_CONFIRMED,
+		MARK_FORMAT_2, MARK_HYBRID, MARK_NAMED, MARK_RELAY};
 	char from[MARK_VALUE_SIZE];
 	int result = contacts_move_versions(book, marks_key(key, from), to, why);
 

@@ -6,6 +6,7 @@
 //     changed = FORM     the other devices have yet to hear of a change (contacts_share.h)
 //     confirmed = KEY    this contact has sent a receipt, so it has the user's card
 //     former = ...       a card that its owner has replaced (contacts_follow.c)
+//     format-2 = KEY     this contact has sent such a letter, so it has the hybrid handshake
 //     heir = ...         a device that a contact's record lists (account_heirs.h)
 //     hybrid = KEY       this identity has used the hybrid handshake for messages
 //     knows = ...        which own key a contact knows (contacts_keys.c)
@@ -27,6 +28,7 @@
 
 #define MARK_BLOCKED   "blocked"
 #define MARK_CONFIRMED "confirmed"
+#define MARK_FORMAT_2  "format-2"
 #define MARK_HYBRID    "hybrid"
 #define MARK_LAN       "lan"
 #define MARK_NAMED     "named"

@@ -85,7 +85,8 @@ bool admission_of_message(
 	return admits(op, identity_key, from, demanded(op));
 }
 
-int admission_of_receiver(struct operation *op, const struct endpoint_contact *to, bool *hybrid)
+int admission_of_receiver(
+	struct operation *op, const struct endpoint_contact *to, enum admission_hybrid *hybrid)
 {
 	const struct contacts *contacts;
 	const int code = operation_contacts(op, &contacts);
@@ -93,9 +94,26 @@ int admission_of_receiver(struct operation *op, const struct endpoint_contact *t
 	if (code != BR_OK)
 		return code;
 	const struct contacts_entry *entry = contacts_find_identity(contacts, to->identity_key);
-	*hybrid = entry != NULL && entry->hybrid;
+	*hybrid = entry != NULL && entry->hybrid     ? HYBRID_SHOWN
+		  : entry != NULL && entry->format_2 ? HYBRID_SUPPORTED
+						     : HYBRID_UNKNOWN;
 	contacts_release(contacts);
 	return BR_OK;
+}
+
+void admission_note_format_2(struct operation *op, const uint8_t *identity_key)
+{
+	char error[CONTACTS_ERROR_SIZE];
+	const struct contacts *contacts;
+	struct reason why;
+
+	if (contacts_hold(op->contacts, &contacts, error) != 0) // the trust check reports that
+		return;
+	const struct contacts_entry *entry = contacts_find_identity(contacts, identity_key);
+	if (entry != NULL && !entry->format_2 &&
+		contacts_note_format_2(op->contacts, identity_key, &why) != 0)
+		operation_warn(op, why);
+	contacts_release(contacts);
 }
 
 void admission_note_hybrid(struct operation *op, const uint8_t *identity_key)

@@ -17,8 +17,20 @@ bool admission_of_invitation(struct operation *op, const struct endpoint_peer *f
 bool admission_of_message(
 	struct operation *op, const uint8_t *identity_key, const struct endpoint_peer *from);
 
-// Finds out whether a receiver has shown the hybrid handshake before. Returns a result.
-int admission_of_receiver(struct operation *op, const struct endpoint_contact *to, bool *hybrid);
+// What a sender knows of a receiver's hybrid handshake.
+enum admission_hybrid {
+	HYBRID_UNKNOWN,
+	// The receiver has sent a letter of format 2, so we demand the handshake when we send. It
+	// may not know the same of us, so we still accept its messages without.
+	HYBRID_SUPPORTED,
+	HYBRID_SHOWN,
+};
+
+// Finds that out, and returns a result.
+int admission_of_receiver(
+	struct operation *op, const struct endpoint_contact *to, enum admission_hybrid *hybrid);
+// Notes that the owner of this key has sent a letter of format 2, if it is a contact.
+void admission_note_format_2(struct operation *op, const uint8_t *identity_key);
 // Notes that the owner of this key has shown the hybrid handshake, if it is a contact.
 void admission_note_hybrid(struct operation *op, const uint8_t *identity_key);
 // Stores the thread of a session that has proven the peer's identity. An outgoing one gets its key

@@ -5,6 +5,7 @@
 #include "endpoint/account/contacts_follow.h"
 #include "endpoint/account/contacts_share.h"
 #include "endpoint/account/strangers.h"
+#include "endpoint/client/admission.h"
 #include "endpoint/client/mail_inbox.h"
 #include "endpoint/client/naming.h"
 #include "endpoint/client/private.h"
@@ -254,6 +255,8 @@ bool news_receive(void *context, const struct mail_person *from,
 	const bool is_heard = record.count > 0 && hear_contact(op, &record, content->kind == 'm');
 	if (record.count > 0 && !is_heard)
 		report_outdated(op, from, content, &record);
+	if (content->id != NULL)
+		admission_note_format_2(op, from->identity);
 	operation_note_known(op, from->identity, inbox->own_key);
 	describe(inbox, from->identity, &record, sender);
 	if (inbox->card[0] != 0)

@@ -68,16 +68,17 @@ static int find_thread(struct sending *s)
 {
 	struct operation *op = &s->op;
 	struct threads threads;
-	bool marked, met;
+	enum admission_hybrid hybrid;
+	bool met;
 
-	if (admission_of_receiver(op, &op->contact, &marked) != BR_OK)
+	if (admission_of_receiver(op, &op->contact, &hybrid) != BR_OK)
 		return BR_ERROR;
 	threads_load(&threads, op->storage, endpoint_driver_now().wall_s);
 	const uint8_t *key =
 		threads_sending_key(&threads, op->self.identity_key, &op->contact, &met);
 	// Our devices would replace each other's thread at the contact.
 	s->message.has_thread = key != NULL && !operation_has_devices(op);
-	s->message.hybrid_only = marked || met || op->settings.post_quantum;
+	s->message.hybrid_only = hybrid != HYBRID_UNKNOWN || met || op->settings.post_quantum;
 	if (key != NULL)
 		memcpy(s->thread_key, key, sizeof(s->thread_key));
 	threads_free(&threads);

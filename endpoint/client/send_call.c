@@ -37,7 +37,7 @@ struct attempt {
 	const uint8_t *at; // the key of the contact's relay, if ours passes on; NULL: we are there
 	bool passes;       // ours has said so
 	bool hidden;
-	bool shown_hybrid; // by the contact, now or before
+	enum admission_hybrid hybrid; // of the contact, as shown now or before
 	bool thread_noted;
 	uint64_t call;
 	uint64_t opened_ms;  // when the transfer began; 0: not yet
@@ -103,7 +103,8 @@ static bool can_fall_back(const struct attempt *s)
 	const struct sending *sending = s->sending;
 
 	return sending->accepted && sending->route.may_store && sending->text != NULL &&
-	       sending->offer.size <= MAIL_TEXT_MAX && (s->shown_hybrid || s->opened_ms == 0);
+	       sending->offer.size <= MAIL_TEXT_MAX &&
+	       (s->hybrid == HYBRID_SHOWN || s->opened_ms == 0);
 }
 
 static void fall_back(struct attempt *s)
@@ -119,7 +120,7 @@ static void fall_back(struct attempt *s)
 // with the hybrid handshake takes them in pieces, so its silence has another cause.
 static bool is_too_narrow(const struct attempt *s, uint64_t now)
 {
-	return s->at != NULL && !s->shown_hybrid && s->sending->offer.size > 0 &&
+	return s->at != NULL && s->hybrid != HYBRID_SHOWN && s->sending->offer.size > 0 &&
 	       now - s->opened_ms >= NARROW_MS && transfer_of(s).arrived == 0;
 }
 
@@ -207,8 +208,8 @@ static void look_after(struct attempt *s)
 		live_yield(s->live, somebody_talks(s, now), endpoint_driver_now());
 	const uint64_t at = live_tick(s->live, endpoint_driver_now());
 	const struct live_status status = live_status(s->live);
-	if (status.identity_key != NULL && !s->shown_hybrid) {
-		s->shown_hybrid = true;
+	if (status.identity_key != NULL && s->hybrid != HYBRID_SHOWN) {
+		s->hybrid = HYBRID_SHOWN;
 		admission_note_hybrid(s->session.op, status.identity_key);
 	}
 	if (status.thread_kept)
@@ -313,7 +314,7 @@ static void add_card(const struct attempt *s, struct live_config *config)
 	const struct operation *op = s->session.op;
 	char card[ENDPOINT_CONTACT_TEXT_SIZE];
 
-	if (s->hidden || s->shown_hybrid || endpoint_contact_format(&op->self, card) != 0)
+	if (s->hidden || s->hybrid == HYBRID_SHOWN || endpoint_contact_format(&op->self, card) != 0)
 		return;
 	const size_t size = strlen(card) + 1;
 	if (size <= sizeof(config->card))
@@ -329,7 +330,7 @@ static int open_call(struct attempt *s)
 	struct live_config config = {.self = &s->self,
 		.receiver = s->session.op->contact.peer,
 		.output = {.context = s, .send = send_frame, .read = read_bytes},
-		.hybrid_only = s->shown_hybrid || s->session.op->settings.post_quantum,
+		.hybrid_only = s->hybrid != HYBRID_UNKNOWN || s->session.op->settings.post_quantum,
 		.narrow = s->hidden};
 
 	add_card(s, &config);
@@ -541,7 +542,7 @@ static struct attempt *begin_at(struct sending *sending, size_t relay)
 	struct attempt *s = sending->stage;
 	struct identity identity;
 
-	if (admission_of_receiver(op, &op->contact, &s->shown_hybrid) != BR_OK ||
+	if (admission_of_receiver(op, &op->contact, &s->hybrid) != BR_OK ||
 		operation_keys(op, &identity) != BR_OK) {
 		operation_resume(op, BR_ERROR);
 		return NULL;

@@ -13,12 +13,14 @@ import sys
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import calls
 import lab
+import spoof
 from lab import check, expect
 
 lab.enter(front_lines="enabled = yes", services_lines="enabled = yes")
 calls.begin()
 HOME = pathlib.Path(calls.path(""))
 PEER = pathlib.Path(__file__).resolve().parents[3] / "build/tests/memory_peer"
+INVITE = bytes([4, 1, 11])
 for name in "files", "empty":
     (HOME / name).mkdir()
 (HOME / "small").write_bytes(bytes(1000))
@@ -118,6 +120,35 @@ def _():
     expect("left at the relay", run("bob", "mail", "--dir", HOME / "files"), {"event": "end of output"})
     expect("new files", len(list((HOME / "files").iterdir())) - before, 1)
     expect("files of the client", list((HOME / "empty").iterdir()), [])
+
+
+@check("after a contact's letter, a file's name and a text leave only with ML-KEM, and the contact may still send without")
+def _():
+    for who, other in ("bob", "carol"), ("carol", "bob"):
+        run(who, "contacts", "add", other, calls.CARDS[other])
+        run(who, "contacts", "accept", other, calls.CARDS[other])
+    run("carol", "mail")
+    run("bob", "send", "carol", "--later", "--text", "a letter")
+    expect("letter", run("carol", "mail")["text"], "a letter")
+    listening = calls.Run("carol", "listen")
+    listening.event("registered")
+    said = run("bob", "send", "carol", "--by-address", "--text", "as before")
+    expect("bob's text", [said["post_quantum"], listening.event("text")["text"]], [False, "as before"])
+    stop(listening)
+    sizes = []
+    listening = listen()
+    for name in "n", "n" * 200:
+        (HOME / name).write_bytes(b"x")
+        marks = (HOME / "carol.id.contacts.marks").read_bytes()
+        arrivals = spoof.Arrivals("peer", "p0")
+        run("carol", "send", "bob", "--now", HOME / name)
+        sizes.append({len(one["data"]) for address in (lab.PEER4, lab.PEER6) for one in arrivals.take(address)
+                      if one["data"][:3] == INVITE})
+        (HOME / "carol.id.contacts.marks").write_bytes(marks)  # forgets the handshake
+    assert sizes[0] and sizes[0] == sizes[1], f"the sizes of the invitations show the names: {sizes}"
+    (HOME / "carol.id.threads").unlink()
+    expect("carol's text", by_address("carol", "hello"), "session")
+    stop(listening)
 
 
 lab.run_checks()
