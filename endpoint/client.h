@@ -237,6 +237,8 @@ int br_names(struct br *br, br_event_fn *each, void *context);
 //     "list"     NULL             Lists the devices.
 //     "join"     the user's card  On a new device without an identity: emits a pairing code, and
 //                                 waits until the first device has run "add".
+//     "check"    a pairing code   On the first device: emits the code's safety number, and changes
+//                                 nothing. The user compares it with the number that "join" emits.
 //     "add"      a pairing code   On the first device: sends the user's keys and contacts to the
 //                                 new device.
 //     "remove"   a device's id    On the first device: removes that device.

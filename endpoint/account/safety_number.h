@@ -5,9 +5,11 @@
 // docs/protocol/security.md.
 #pragma once
 
-#include "endpoint/contact.h"
+#include "endpoint/account/devices.h"
 
 enum { SAFETY_NUMBER_SIZE = 48 };
 
 // Writes 8 groups of 5 decimal digits (132 bits), and returns text. Any thread.
 const char *safety_number(const struct endpoint_contact *contact, char text[SAFETY_NUMBER_SIZE]);
+// Writes the number of a join code in the same way: 4 groups (66 bits) that cover both of its keys.
+const char *safety_number_of_device(const struct device_code *code, char text[SAFETY_NUMBER_SIZE]);

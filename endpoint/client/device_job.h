@@ -48,7 +48,10 @@ int device_change(struct job *j, void (*how)(struct identity *identity, const vo
 int device_change_account(struct job *j, own_change_fn *how);
 bool device_is_listed(const struct job *j, const uint8_t *key);
 // Emits BR_DEVICE, and returns BR_OK. key NULL: the first device.
-int device_report(struct job *j, const char *result, const uint8_t *key, const char *code);
+int device_report(struct job *j, const char *result, const uint8_t *key);
+// Does the same for a code's device, with its safety number. text: the code, or NULL.
+int device_report_code(
+	struct job *j, const char *result, const struct device_code *code, const char *text);
 unsigned device_patience_ms(const struct job *j);
 bool device_begin_round(struct job *j, step_fn *next);
 // Leaves prekeys, and with them the list, at our relays.
@@ -67,5 +70,6 @@ int device_report_list(struct job *j);
 
 int device_join_prepare(struct job *j, const char *card);
 int device_add_prepare(struct job *j, const char *code);
+int device_check_prepare(struct job *j, const char *code);
 int device_remove_prepare(struct job *j, const char *text);
 int device_recover_prepare(struct job *j, const char *code);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Adds a device: "join" on the new one, and "add" on the first. See device_job.h.
+// Adds a device: "join" on the new one, "check" and "add" on the first. See device_job.h.
 #include "endpoint/client/device_job.h"
 #include "endpoint/client/mail_file.h"
 #include "endpoint/contact/app.h"
@@ -15,7 +15,7 @@ static int join_wait(struct job *j);
 
 static int join_end(struct job *j)
 {
-	device_report(j, "joined", j->self.key, NULL);
+	device_report(j, "joined", j->self.key);
 	return j->result.served ? BR_OK : device_end_publishing(j);
 }
 
@@ -94,7 +94,7 @@ static int join_show_code(struct job *j)
 	if (j->has_rival) // that device does not know the keys that this one has made
 		memcpy(j->self.identity, j->owner, ENDPOINT_KEY_SIZE);
 	device_code_format(&j->self, j->op.contact.identity_key, code);
-	device_report(j, "code", j->self.key, code);
+	device_report_code(j, "code", &j->self, code);
 	j->until_ms = host_now_ms() + JOIN_S * UINT64_C(1000);
 	return j->is_joining ? join_poll(j) : is_listed ? BR_OK : rejoin(j);
 }
@@ -200,7 +200,7 @@ static int add_send(struct job *j)
 	const bool is_large = j->grant.size > GRANT_LETTERS_MAX;
 	const size_t size = grant_part(&j->grant, j->parts_sent++, j->part);
 	if (size == 0 || (is_large && j->parts_sent > 1) || has_joined)
-		return device_report(j, "added", j->code.key, NULL);
+		return device_report(j, "added", j->code.key);
 	if (take_owner(j) != BR_OK)
 		return BR_ERROR;
 	struct endpoint_contact to = op->self;
@@ -276,4 +276,21 @@ int device_add_prepare(struct job *j, const char *code)
 	j->next = add_begin;
 	return wrong == NULL ? BR_OK
 			     : operation_fail(&j->op, BR_INVALID, REASON(BAD_DEVICE_CODE, wrong));
+}
+
+// ---- check ----
+
+static int check_report(struct job *j)
+{
+	const int code = device_demand_first(j);
+
+	return code == BR_OK ? device_report_code(j, "checked", &j->code, NULL) : code;
+}
+
+int device_check_prepare(struct job *j, const char *code)
+{
+	const int result = device_add_prepare(j, code);
+
+	j->next = check_report;
+	return result;
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // br_devices: runs the steps of an action, and lists the devices. See device_job.h.
+#include "endpoint/account/safety_number.h"
 #include "endpoint/client/device_job.h"
 #include "endpoint/client/mail_file.h"
 
@@ -86,18 +87,33 @@ bool device_is_listed(const struct job *j, const uint8_t *key)
 	return device_list_find(&j->list, key) < j->list.count;
 }
 
-int device_report(struct job *j, const char *result, const uint8_t *key, const char *code)
+static int report(
+	struct job *j, const char *result, const uint8_t *key, const char *number, const char *code)
 {
 	const bool is_this =
 		key != NULL ? memcmp(key, j->self.key, ENDPOINT_KEY_SIZE) == 0 : !j->is_further;
 	char id[DEVICE_ID_SIZE];
 
-	operation_emit(&j->op,
-		(struct br_event){.type = BR_DEVICE,
-			.fields = json_pack("{s:s,s:s,s:s,s:b,s:s*}", "event", "device", "result",
-				result, "device", key != NULL ? device_id(key, id) : FIRST,
-				"current", is_this, "device_code", code)});
+	operation_emit(
+		&j->op, (struct br_event){.type = BR_DEVICE,
+				.fields = json_pack("{s:s,s:s,s:s,s:b,s:s*,s:s*}", "event",
+					"device", "result", result, "device",
+					key != NULL ? device_id(key, id) : FIRST, "current",
+					is_this, "device_code", code, "safety_number", number)});
 	return BR_OK;
+}
+
+int device_report(struct job *j, const char *result, const uint8_t *key)
+{
+	return report(j, result, key, NULL, NULL);
+}
+
+int device_report_code(
+	struct job *j, const char *result, const struct device_code *code, const char *text)
+{
+	char number[SAFETY_NUMBER_SIZE];
+
+	return report(j, result, code->key, safety_number_of_device(code, number), text);
 }
 
 // ---- rounds ----
@@ -179,9 +195,9 @@ int device_demand_first(struct job *j)
 
 int device_report_list(struct job *j)
 {
-	device_report(j, "listed", NULL, NULL);
+	device_report(j, "listed", NULL);
 	for (unsigned i = 0; i < j->list.count; i++)
-		device_report(j, "listed", j->list.keys[i], NULL);
+		device_report(j, "listed", j->list.keys[i]);
 	return BR_OK;
 }
 
@@ -230,10 +246,11 @@ static void destroy(struct operation *op)
 static int prepare(struct job *j, const char *action, const char *argument)
 {
 	const bool joins = strcmp(action, "join") == 0, adds = strcmp(action, "add") == 0;
-	const bool recovers = strcmp(action, "recover") == 0;
+	const bool recovers = strcmp(action, "recover") == 0, checks = strcmp(action, "check") == 0;
 
-	if (argument == NULL ? strcmp(action, "list") != 0
-			     : !joins && !adds && !recovers && strcmp(action, "remove") != 0)
+	if (argument == NULL
+			? strcmp(action, "list") != 0
+			: !joins && !checks && !adds && !recovers && strcmp(action, "remove") != 0)
 		return operation_fail(&j->op, BR_INVALID, REASON(BAD_DEVICE_ACTION));
 	if (!joins && record_is_missing(j->op.storage, "identity"))
 		return operation_fail(&j->op, BR_INVALID, REASON(NO_IDENTITY));
@@ -245,6 +262,7 @@ static int prepare(struct job *j, const char *action, const char *argument)
 	if (code != BR_OK || joins || argument == NULL)
 		return code;
 	return (adds       ? device_add_prepare
+		: checks   ? device_check_prepare
 		: recovers ? device_recover_prepare
 			   : device_remove_prepare)(j, argument);
 }

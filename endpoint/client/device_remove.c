@@ -17,7 +17,7 @@ static int remove_end(struct job *j)
 
 	if (code != BR_OK)
 		return code;
-	device_report(j, "removed", j->code.key, NULL);
+	device_report(j, "removed", j->code.key);
 	return device_end_publishing(j);
 }
 
@@ -58,7 +58,7 @@ static int promote_end(struct job *j)
 {
 	if (j->is_displaced)
 		return device_demand_first(j);
-	device_report(j, "promoted", NULL, NULL);
+	device_report(j, "promoted", NULL);
 	device_report_list(j); // it may be an old one, if the relay has lost the bundle
 	return device_end_publishing(j);
 }

@@ -4,7 +4,10 @@
 
 #include <sodium.h>
 
+#include <ctype.h>
+#include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 static void on_event(struct run *run, const struct br_event *event)
 {
@@ -20,6 +23,11 @@ static void on_event(struct run *run, const struct br_event *event)
 	} else if (strcmp(result, "code") == 0) {
 		output_line("this is device %s; run this command on your first device:", id);
 		output_line("relaycall devices add %s", br_event_text(event, "device_code"));
+		output_line("confirm there only this safety number: %s",
+			br_event_text(event, "safety_number"));
+	} else if (strcmp(result, "checked") == 0) {
+		output_line("device %s has the safety number %s", id,
+			br_event_text(event, "safety_number"));
 	} else if (strcmp(result, "joined") == 0) {
 		output_line("device %s has joined, and has your identity and contacts", id);
 	} else if (strcmp(result, "added") == 0) {
@@ -32,6 +40,24 @@ static void on_event(struct run *run, const struct br_event *event)
 	}
 }
 
+// Lets the user compare the safety numbers before the identity leaves. Returns an exit code.
+static int confirm_device(struct run *run, const char *device_code)
+{
+	char answer[QUESTION_LINE_SIZE] = "";
+	int code = br_devices(run->br, "check", device_code, &run->id);
+
+	if (code == BR_OK)
+		code = br_wait(run->br, run->id, -1);
+	if (code != BR_OK)
+		return code;
+	fputs("Does your new device show this number? It then gets your identity. [y/N] ", stderr);
+	if (fgets(answer, sizeof(answer), stdin) != NULL &&
+		tolower((unsigned char)answer[strspn(answer, " \t")]) == 'y')
+		return BR_OK;
+	return relaycall_fail(RELAYCALL_FAILED, "the device is not added: if the numbers differ, "
+						"copy the code again from its screen");
+}
+
 int relaycall_devices(const struct relaycall_options *options)
 {
 	struct run run = {.options = options, .event = on_event};
@@ -42,6 +68,8 @@ int relaycall_devices(const struct relaycall_options *options)
 
 	if (code == BR_OK && asks)
 		code = relaycall_read_code(recovery);
+	if (code == BR_OK && strcmp(action, "add") == 0 && !options->json && isatty(STDIN_FILENO))
+		code = confirm_device(&run, options->operand[1]);
 	if (code == BR_OK)
 		code = run_wait(&run,
 			br_devices(run.br, action, asks ? recovery : options->operand[1], &run.id));

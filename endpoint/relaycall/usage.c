@@ -27,6 +27,7 @@ const char relaycall_usage[] =
 	"  name find @NAME[@HOST]       store the name's owner as a contact, as send and call do\n"
 	"  devices                      list the devices of your identity\n"
 	"  devices join CARD            run on a new device with your own card; prints a code\n"
+	"  devices check CODE           print the safety number of a new device's code\n"
 	"  devices add CODE | remove ID run on your first device to add or remove a device\n"
 	"  devices recover              remove all other devices with your recovery code\n"
 	"  account export | import FILE save or restore your identity, contacts and names\n"

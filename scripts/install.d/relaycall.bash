@@ -103,7 +103,7 @@ _relaycall() {
 	mail) options+=' --relay --relay-key --dir --limit --known --timeout --tokens --epoch' ;;
 	devices)
 		options+=' --timeout --tokens --epoch'
-		[[ $operands -gt 0 || $word == -* ]] || options='list join add remove'
+		[[ $operands -gt 0 || $word == -* ]] || options='list join check add remove'
 		;;
 	wake)
 		options+=' --dir --limit --known --timeout --tokens --epoch'

@@ -251,6 +251,15 @@ export class Client<Mode extends FileMode = "fetch"> {
     return this.#devices("list");
   }
 
+  /** Returns a code's safety number. Before `addDevice`, let the user compare it with that of the new device. */
+  async checkDevice(code: string): Promise<string> {
+    let number = "";
+    await this.#engine.run("br_devices", ["check", word(code, "the code")], {
+      onDevice: one => number = one.safety_number,
+    });
+    return number;
+  }
+
   /** Gives the identity and the contacts to the device that shows this code. Take codes only from the user's own. */
   async addDevice(code: string): Promise<Device> {
     return (await this.#devices("add", word(code, "the code")))[0];
@@ -417,7 +426,8 @@ export class Client<Mode extends FileMode = "fetch"> {
     demand(typeof onCode === "function", "join.onCode is missing: give a function that shows the code");
     await this.#engine.turn(() => this.#dropUnused());
     await this.#engine.run("br_devices", ["join", word(card, "join.card")], {
-      signal, onNotice: this.#onNotice, onDevice: one => one.device_code && onCode(one.device_code, one.device),
+      signal, onNotice: this.#onNotice,
+      onDevice: one => one.device_code && onCode(one.device_code, one.device, one.safety_number),
     });
   }
 

@@ -62,8 +62,11 @@ export interface Export {
 export interface Join {
   /** The user's own card, from the first device. */
   card: string;
-  /** Takes the code for `addDevice` on the first device. `open` then waits for ten minutes at most. */
-  onCode: (code: string, id: string) => void;
+  /**
+   * Takes the code for `addDevice` on the first device, and the number that `checkDevice` must return there.
+   * `open` then waits for ten minutes at most.
+   */
+  onCode: (code: string, id: string, safetyNumber: string) => void;
   signal?: AbortSignal;
 }
 

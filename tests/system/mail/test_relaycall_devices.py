@@ -6,6 +6,7 @@
 
   a: alice -- own relay == mesh == far relay -- b: Bob's desk, phone and tablet, and the push provider
 """
+import base64
 import json
 import os
 import pathlib
@@ -18,8 +19,10 @@ import mesh_lab
 import pairs
 import people
 from lab import check, expect
+from native_keys import blake3_keyed
 from people import QUIET, Run, waits
 from push_provider import Device, Provider
+from terminals import Terminal
 
 pairs.enter("a=none b=none", relays=3, front_lines="enabled = yes", services_lines="enabled = yes", quiet=1)
 if lab.coturn():
@@ -239,6 +242,26 @@ def _():
     tell("the last letter", "phone")
     waits("phone", "listen")
     expect("result", rows("alice", "send", "bob", "--text", "live")[-1]["result"], "sent")
+
+
+@check("add shows a number of both keys, and sends the identity only after a yes")
+def _():
+    owner = person("careful", "a", OWN)
+    people.HOSTS["second"] = "a"
+    joining = Run("second", "devices", "join", owner).says("safety number")
+    code, number = re.search(r"blindrelay-device:(\S+).*number: ([\d ]{23})", joining.said(), re.S).groups()
+    keys = bytes(32) + base64.urlsafe_b64decode(code)[32:64]  # another reader, with the same id
+    identity = base64.urlsafe_b64decode(rows("careful", "id")[0]["identity_key"] + "=")
+    altered = base64.urlsafe_b64encode(keys + blake3_keyed(identity, keys)[:5]).decode()
+    checked = [rows("careful", "devices", "check", f"blindrelay-device:{one}")[0] for one in (code, altered)]
+    expect("ids", checked[0]["device"], checked[1]["device"])
+    expect("numbers", [one["safety_number"] == number for one in checked], [True, False])
+    for answer, status, devices in ("\n", 1, 1), ("y\n", 0, 2):
+        adding = Terminal("careful", "devices", "add", f"blindrelay-device:{code}").shows_text(number).shows_text("[y/N]")
+        expect("devices before the answer", len(rows("careful", "devices")), 1)
+        adding.types(answer).ends(status)
+        expect("devices", len(rows("careful", "devices")), devices)
+    joining.ends(0)
 
 
 lab.run_checks()

@@ -143,8 +143,9 @@ def _():
                 expect(store, node("open($).catch(e => e.code)", {**OPTIONS, "store": store, "timeout": 1}), "unreachable")
         options = {**OPTIONS, "store": "tunnel"}
         expect("second and third", [node("(c = await open($)).isNew", options) for _ in range(2)], [True, False])
-        code = node("new Promise(onCode => joined = open({...$, join: {card: c.card, onCode}}))",
-                    {**OPTIONS, "store": "tunnel-joined"})
+        code, _, number = node("new Promise(show => joined = open({...$, join: {card: c.card, onCode: (...all) => show(all)}}))",
+                               {**OPTIONS, "store": "tunnel-joined"})
+        expect("safety number", [node("c.checkDevice($)", code), len(number)], [number, 23])
         expect("joined", node("(await c.addDevice($), d = await joined, [d.isNew, d.card == c.card])", code), [False, True])
         expect("restored", node("(saved = await c.export(), d = await open({...$, restore: () => saved}), "
                                 "[d.isNew, d.card == c.card])", {**OPTIONS, "store": "tunnel-restored"}), [False, True])
