@@ -67,15 +67,6 @@ static enum group_standing standing_of(const struct group *g, const struct membe
 									    : GROUP_UNDECIDED;
 }
 
-static uint32_t roster_term(unsigned seat, const uint8_t *identity)
-{
-	uint8_t in[1 + GROUP_KEY_SIZE] = {(uint8_t)seat}, hash[GROUP_KEY_SIZE];
-
-	memcpy(in + 1, identity, GROUP_KEY_SIZE);
-	group_derive("Blindrelay 2026-12 room roster", in, sizeof(in), hash);
-	return (uint32_t)hash[0] << 24 | (uint32_t)hash[1] << 16 | (uint32_t)hash[2] << 8 | hash[3];
-}
-
 static void review(struct group *g, struct member *m)
 {
 	const enum group_standing standing = standing_of(g, m);
@@ -105,13 +96,10 @@ static void review(struct group *g, struct member *m)
 
 void admit_review(struct group *g)
 {
-	g->roster = roster_term(g->seat, g->self.public_key);
-	for (struct member *m = group_from(g, 0); m != NULL; m = group_next(g, m)) {
+	for (struct member *m = group_from(g, 0); m != NULL; m = group_next(g, m))
 		if (m->state == MEMBER_PROVEN)
 			review(g, m);
-		if (m->standing == GROUP_IN)
-			g->roster += roster_term(m->seat, m->identity);
-	}
+	listeners_review(g);
 }
 
 void admit_record_changed(struct group *g)
@@ -142,7 +130,7 @@ void admit_proven(struct group *g, struct member *m)
 {
 	m->state = MEMBER_PROVEN;
 	m->proven_at = g->now;
-	m->version = GROUP_FIRST_VERSION;
+	m->version = GROUP_HASHING_VERSION;
 	m->trust = g->output.trust(g->output.context, m->identity);
 	key_exchange_tell(m);
 	admit_review(g);

@@ -191,7 +191,7 @@ void group_receive(struct group *g, const uint8_t *data, size_t size, uint64_t n
 	case GROUP_FRAME:
 		if (m->audible && sender_keys_open(&m->keys, data, size, plain) &&
 			group_frame_parse(plain, size - SENDER_OVERHEAD, &frame))
-			speakers_frame(g, m, &frame);
+			speakers_frame(g, m, sender_frame_number(data), &frame);
 		break;
 	default:
 		break;

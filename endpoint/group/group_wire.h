@@ -13,8 +13,9 @@ enum {
 	GROUP_VERDICT_SIZE = GROUP_KEY_SIZE + 1, // identity, enum group_standing
 	GROUP_VERDICTS_AT_ONCE = 8,
 	GROUP_NOBODY = 0xFF,
-	GROUP_FIRST_VERSION = 1 << 30, // of STATE; a member with lower versions knows no records
-	GROUP_RECORD_HEAD = 25,        // bytes before the entries
+	GROUP_FIRST_VERSION = 1 << 30,   // of STATE; a member with lower versions knows no records
+	GROUP_HASHING_VERSION = 3 << 29, // a member with lower versions sums its roster
+	GROUP_RECORD_HEAD = 25,          // bytes before the entries
 	GROUP_NO_PAGE = 0xFFFF,
 };
 

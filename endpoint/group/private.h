@@ -72,6 +72,13 @@ struct verdicts {
 	uint8_t all[GROUP_VERDICTS][GROUP_VERDICT_SIZE];
 };
 
+// The roster: we, and the members who get our key.
+struct listeners {
+	uint8_t hash[GROUP_KEY_SIZE];
+	uint32_t sum;
+	bool needs_sum; // one of them runs a release up to 0.4
+};
+
 struct group {
 	struct group_output output;
 	struct handshake_identity self;
@@ -85,7 +92,7 @@ struct group {
 	uint64_t weight, fetch_at;
 	// The user's verdicts; those of an owner without records; the record for members without.
 	struct verdicts own, owners, told;
-	uint32_t roster;
+	struct listeners listeners;
 
 	struct sender_key key, next_key;
 	uint64_t switch_at; // to next_key, if that is valid
@@ -157,6 +164,13 @@ void admit_record_changed(struct group *g);
 void admit_review(struct group *g);
 void admit_tick(struct group *g);
 
+// ---- listeners.c ----
+
+// Computes g->listeners anew.
+void listeners_review(struct group *g);
+// Returns the field "roster" of the frame with this number.
+uint32_t listeners_check(const struct listeners *listeners, uint32_t number);
+
 // ---- key_exchange.c ----
 
 // Sends the member a new STATE.
@@ -180,7 +194,8 @@ void record_exchange_tick(struct group *g);
 
 // ---- speakers.c ----
 
-void speakers_frame(struct group *g, struct member *m, const struct group_frame *frame);
+void speakers_frame(
+	struct group *g, struct member *m, uint32_t number, const struct group_frame *frame);
 // Notes an answer of the relay.
 void speakers_measured(struct group *g);
 // Returns how many other members take part: they are audible, and have not stopped sending.

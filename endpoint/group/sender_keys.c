@@ -145,3 +145,12 @@ bool sender_keys_open(struct sender_keys *keys, const uint8_t *frame, size_t siz
 	sodium_memzero(&key, sizeof(key));
 	return opened;
 }
+
+uint32_t sender_frame_number(const uint8_t frame[static SENDER_HEADER])
+{
+	uint32_t number = 0;
+	struct cursor in = cursor_make(frame + SENDER_HEADER - sizeof(number), sizeof(number));
+
+	(void)cursor_u32(&in, &number);
+	return number;
+}

@@ -78,7 +78,7 @@ static void send_frame(struct group *g, unsigned served, const uint8_t *voice, s
 			.loudness = (uint8_t)g->loudness,
 			.narrow = layers_senders(&g->layers) < group_others(g),
 			.loudest = loudest,
-			.roster = g->roster,
+			.roster = listeners_check(&g->listeners, g->number),
 			.voice = voice,
 			.voice_size = size,
 		});
@@ -137,14 +137,14 @@ unsigned group_speak(struct group *g, unsigned loudness)
 
 // ---- receiving ----
 
-static void compare_rosters(struct group *g, struct member *m, uint32_t roster)
+static void compare_rosters(struct group *g, struct member *m, bool are_equal)
 {
 	// Rosters differ for a while if one member joins after the other.
 	const unsigned patience_ms = g->now < g->admitted_at + DIFFERS_MS ? JOINING_MS : DIFFERS_MS;
 
-	if (roster == g->roster)
+	if (are_equal)
 		m->differs = false;
-	if (roster == g->roster || g->now >= m->heard_at + DIFFERS_MS) {
+	if (are_equal || g->now >= m->heard_at + DIFFERS_MS) {
 		m->differs_since = g->now;
 	} else if (!m->differs && g->now >= m->differs_since + patience_ms) {
 		m->differs = true;
@@ -152,9 +152,10 @@ static void compare_rosters(struct group *g, struct member *m, uint32_t roster)
 	}
 }
 
-void speakers_frame(struct group *g, struct member *m, const struct group_frame *frame)
+void speakers_frame(
+	struct group *g, struct member *m, uint32_t number, const struct group_frame *frame)
 {
-	compare_rosters(g, m, frame->roster);
+	compare_rosters(g, m, frame->roster == listeners_check(&g->listeners, number));
 	m->heard_at = g->now;
 	m->missed = 0;
 	// The falling loudness of an older client passes this value, but only for one frame.

@@ -28,11 +28,11 @@ static bool agree(void)
 
 	for (const struct person *p = people; p < people + PEOPLE; p++) {
 		in |= (uint32_t)is_in(p) << p->seat;
-		roster = is_in(p) ? p->group->roster : roster;
+		roster = is_in(p) ? listeners_check(&p->group->listeners, 0) : roster;
 	}
 	for (const struct person *p = people; p < people + PEOPLE; p++)
 		if (is_in(p) && ((group_status(p->group).audible | 1u << p->seat) != in ||
-					p->group->roster != roster))
+					listeners_check(&p->group->listeners, 0) != roster))
 			return false;
 	return true;
 }
@@ -256,7 +256,7 @@ static bool forge(const struct person *listener, const struct sender_key *key, u
 	const size_t size = group_frame_build(plain, sizeof(plain),
 		(struct group_frame){.loudness = FORGED,
 			.loudest = listener->group->hint,
-			.roster = listener->group->roster});
+			.roster = listeners_check(&listener->group->listeners, number)});
 
 	group_receive(listener->group, frame, sender_key_seal(key, number, plain, size, frame),
 		world.now);
