@@ -44,12 +44,13 @@ bool sent_file_read(struct sent_file *file, uint64_t offset, uint8_t *out, size_
 	if (whole && file->spooled)
 		spool_crypt(file->key, offset, out, size);
 	file->changed = file->changed || has_changed(file);
+	file->is_unreadable = !whole && !file->changed;
 	return whole && !file->changed;
 }
 
 struct reason sent_file_trouble(const struct sent_file *file)
 {
-	return file->changed ? REASON(FILE_CHANGED) : REASON(FILE_READ_FAILED);
+	return file->is_unreadable ? REASON(FILE_READ_FAILED) : REASON(FILE_CHANGED);
 }
 
 void sent_file_close(struct sent_file *file)

@@ -15,7 +15,7 @@ struct sent_file {
 	// If not NULL, the contents come from this buffer instead of fd. Only an upload to a relay
 	// supports this. A transfer to a recipient who is online does not.
 	const uint8_t *memory;
-	bool changed;
+	bool changed, is_unreadable;
 	bool spooled; // fd is an encrypted temporary copy, so read it only with sent_file_read
 	uint8_t key[SPOOL_KEY_SIZE];
 };
@@ -28,6 +28,6 @@ int sent_file_open(struct operation *op, struct sent_file *file, const char *pat
 	struct endpoint_offer *offer);
 // Reads `size` bytes from offset on. Returns false if the file has changed, or cannot be read.
 bool sent_file_read(struct sent_file *file, uint64_t offset, uint8_t *out, size_t size);
-// Returns the reason why sent_file_read has failed.
+// Returns the reason why sent_file_read has failed. If it has not, the caller has found a change.
 struct reason sent_file_trouble(const struct sent_file *file);
 void sent_file_close(struct sent_file *file);

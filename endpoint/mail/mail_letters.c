@@ -58,19 +58,9 @@ static void notice_flood(struct mail *m, struct mail_state *state, uint32_t at, 
 
 // ---- what is to be said ----
 
-static const struct mail_upload *find_upload(const struct mail *m, const struct mail_state *state)
-{
-	for (uint32_t i = 0; i < state->upload_count; i++)
-		if (mail_same_person(&state->uploads[i].to, &m->person) &&
-			memcmp(state->uploads[i].relay_key, m->relay_key, MAIL_KEY_SIZE) == 0 &&
-			memcmp(state->uploads[i].file, m->file, MAIL_KEY_SIZE) == 0)
-			return &state->uploads[i];
-	return NULL;
-}
-
 static size_t write_file(const struct mail *m, const struct mail_state *state, uint8_t *out)
 {
-	const struct mail_upload *upload = find_upload(m, state);
+	const struct mail_upload *upload = mail_find_upload(m, state);
 	uint8_t hash[BLAKE3_HASH_LENGTH];
 
 	if (upload == NULL ||
@@ -183,7 +173,7 @@ static void forget_owed(
 static bool note(struct mail *m, struct mail_state *state, const struct content *content,
 	const struct letter_ids *ids, struct mail_outgoing *letter)
 {
-	const struct mail_upload *upload = m->kind == 'f' ? find_upload(m, state) : NULL;
+	const struct mail_upload *upload = m->kind == 'f' ? mail_find_upload(m, state) : NULL;
 	struct mail_sent *sent = content->sent;
 	uint8_t hash[BLAKE3_HASH_LENGTH];
 

@@ -185,13 +185,21 @@ struct mail_sent {
 struct mail_upload {
 	struct mail_person to;
 	uint8_t relay_key[MAIL_KEY_SIZE];
-	uint8_t file[MAIL_KEY_SIZE]; // BLAKE3 of the attributes that identify the file
+	// BLAKE3 of the attributes that identify the file. Its second half is XORed with a
+	// struct mail_sealed, which is zeros at the start of a chunk.
+	uint8_t file[MAIL_KEY_SIZE];
 	uint32_t epoch, time;
 	uint8_t key[MAIL_KEY_SIZE], writer_seed[MAIL_KEY_SIZE], reader_seed[MAIL_KEY_SIZE];
 	uint32_t chunks; // number of completely uploaded chunks
 	// A digest of the recipient's device list when the upload began (device_list_digest). If
 	// the list changes, the upload starts again.
 	uint32_t readers;
+};
+
+// The first blocks of the current chunk, which may have left: their count, and a hash of their
+// tags.
+struct mail_sealed {
+	uint8_t count, hash[MAIL_KEY_SIZE / 2 - 1];
 };
 
 // The status of an incoming file:

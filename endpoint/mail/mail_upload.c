@@ -2,19 +2,28 @@
 // Leaves a file at a contact's relay, chunk by chunk. The keys are drawn once for each file and
 // noted, so an upload that broke off goes on where it was: the relay tells how much of a chunk it
 // has.
+//
+// A block's number is its nonce, so a block must never leave with two contents. The file's times do
+// not prove that: a write through a memory mapping can leave them alone. So the state notes the
+// sealed blocks before they leave, and a block is only sent again if it seals as before.
 #include "endpoint/mail/private.h"
+
+#include "lib/crypto/derive.h"
 
 #include <sodium.h>
 
+#include <assert.h>
 #include <string.h>
 
-static struct mail_upload *find_upload(const struct mail *m, struct mail_state *state)
+enum { FILE_ID_SIZE = MAIL_KEY_SIZE - sizeof(struct mail_sealed) };
+
+struct mail_upload *mail_find_upload(const struct mail *m, const struct mail_state *state)
 {
 	for (uint32_t i = 0; i < state->upload_count; i++) {
 		struct mail_upload *upload = &state->uploads[i];
 		if (mail_same_person(&upload->to, &m->person) &&
 			memcmp(upload->relay_key, m->relay_key, MAIL_KEY_SIZE) == 0 &&
-			memcmp(upload->file, m->file, MAIL_KEY_SIZE) == 0)
+			memcmp(upload->file, m->file, FILE_ID_SIZE) == 0)
 			return upload;
 	}
 	return NULL;
@@ -24,7 +33,7 @@ static struct mail_upload *find_upload(const struct mail *m, struct mail_state *
 // So does an upload for other devices than the contact has now.
 static struct mail_upload *begin(struct mail *m, struct mail_state *state)
 {
-	struct mail_upload *upload = find_upload(m, state);
+	struct mail_upload *upload = mail_find_upload(m, state);
 	const uint32_t readers = device_list_digest(mail_devices_of(state, &m->card));
 	const bool fits = upload != NULL && upload->readers == readers;
 
@@ -86,30 +95,65 @@ static int announce(struct mail *m, const struct mail_upload *upload,
 		services_chunk_build(m->body, MAIL_BODY_MAX, &announced));
 }
 
-static bool seal_rest(
-	struct mail *m, const struct mail_upload *upload, const struct chunk *chunk, uint32_t end)
+// Converts between a struct mail_sealed and its stored form.
+static void mask_sealed(const struct mail *m, const void *in, void *out)
 {
-	const uint32_t blocks = end / SERVICES_BLOCK_SIZE;
-	struct chunk_cipher cipher;
-	uint8_t *to = m->body;
-	bool good = true;
-
-	chunk_cipher_make(&cipher, upload->key, upload->chunks);
-	for (uint32_t i = m->chunk_stored / SERVICES_BLOCK_SIZE; good && i < blocks; i++) {
-		const uint32_t at = i * CHUNK_PART;
-		const uint32_t left = at < chunk->length ? chunk->length - at : 0;
-		const uint32_t now = left < CHUNK_PART ? left : CHUNK_PART;
-		memset(m->part + now, 0, CHUNK_PART - now);
-		good = (now == 0 || m->calls.read_sent(
-					    m->calls.context, chunk->offset + at, m->part, now)) &&
-		       chunk_seal(&cipher, i, m->part, to) == 0;
-		to += SERVICES_BLOCK_SIZE;
-	}
-	sodium_memzero(&cipher, sizeof(cipher));
-	return good;
+	for (size_t i = 0; i < sizeof(struct mail_sealed); i++)
+		((uint8_t *)out)[i] = ((const uint8_t *)in)[i] ^ m->file[FILE_ID_SIZE + i];
 }
 
-static int put_rest(struct mail *m, const struct mail_upload *upload, struct mail_request *request)
+// Seals the block after those of `sealed`, and adds it there.
+static bool seal_next(struct mail *m, const struct chunk *chunk, const struct chunk_cipher *cipher,
+	struct mail_sealed *sealed, uint8_t *block)
+{
+	const uint32_t at = sealed->count * (uint32_t)CHUNK_PART;
+	const uint32_t left = at < chunk->length ? chunk->length - at : 0;
+	const uint32_t now = left < CHUNK_PART ? left : CHUNK_PART;
+
+	memset(m->part + now, 0, CHUNK_PART - now);
+	if ((now > 0 && !m->calls.read_sent(m->calls.context, chunk->offset + at, m->part, now)) ||
+		chunk_seal(cipher, sealed->count++, m->part, block) != 0)
+		return false;
+	DERIVE(sealed->hash, sizeof(sealed->hash), "Blindrelay 2027-01 sealed blocks",
+		{sealed->hash, sizeof(sealed->hash)}, {block + CHUNK_PART, CHUNK_TAG_SIZE});
+	return true;
+}
+
+// Seals the range into the body. To repeat a block, it seals all noted ones again, and compares.
+static bool seal_rest(struct mail *m, struct mail_state *state, struct mail_upload *upload,
+	const struct chunk *chunk, const struct services_range *range)
+{
+	const uint32_t first = range->begin / SERVICES_BLOCK_SIZE,
+		       end = range->end / SERVICES_BLOCK_SIZE;
+	struct mail_sealed before, sealed = {0};
+	struct chunk_cipher cipher;
+	bool is_read = true, is_same = true;
+	static_assert(2 * SERVICES_BLOCK_SIZE <= MAIL_HASHED, "room for a block that stays here");
+	static_assert(SERVICES_CHUNK_MAX / SERVICES_BLOCK_SIZE <= UINT8_MAX, "the count fits");
+
+	mask_sealed(m, upload->file + FILE_ID_SIZE, &before);
+	if (first >= before.count)
+		sealed = before;
+	chunk_cipher_make(&cipher, upload->key, upload->chunks);
+	while (is_read && is_same && (sealed.count < end || sealed.count < before.count)) {
+		is_read = seal_next(m, chunk, &cipher, &sealed,
+			sealed.count >= first && sealed.count < end
+				? m->body + (size_t)(sealed.count - first) * SERVICES_BLOCK_SIZE
+				: m->part + SERVICES_BLOCK_SIZE);
+		is_same = !is_read || sealed.count != before.count ||
+			  sodium_memcmp(&sealed, &before, sizeof(sealed)) == 0;
+	}
+	sodium_memzero(&cipher, sizeof(cipher));
+	if (!is_same) // the next try draws another key
+		mail_remove_upload(state, (uint32_t)(upload - state->uploads));
+	else if (is_read)
+		mask_sealed(m, &sealed, upload->file + FILE_ID_SIZE);
+	state->changed |= !is_same || sealed.count > before.count;
+	return is_read && is_same;
+}
+
+static int put_rest(struct mail *m, struct mail_state *state, struct mail_upload *upload,
+	struct mail_request *request)
 {
 	const struct chunk chunk = chunk_at(m->size, upload->chunks);
 	const uint32_t whole = services_chunk_size(chunk.size);
@@ -119,7 +163,7 @@ static int put_rest(struct mail *m, const struct mail_upload *upload, struct mai
 	struct services_chunk_path writer;
 	char path[SERVICES_CHUNK_PATH_SIZE], text[SERVICES_RANGE_SIZE];
 
-	if (!seal_rest(m, upload, &chunk, range.end))
+	if (!seal_rest(m, state, upload, &chunk, &range))
 		return mail_fail(m, MAIL_UNREAD);
 	chunk_path(&writer, upload->epoch, upload->key, upload->writer_seed, upload->chunks);
 	services_chunk_path_build(path, &writer);
@@ -136,7 +180,7 @@ static int upload_next(struct mail *m, struct mail_state *state, struct mail_req
 		return MAIL_NOTHING;
 	if ((m->offers & SERVICES_BLOBS) == 0)
 		return mail_fail(m, MAIL_NOT_OFFERED);
-	const struct mail_upload *upload = begin(m, state);
+	struct mail_upload *upload = begin(m, state);
 	if (upload == NULL)
 		return m->trouble != MAIL_NO_TROUBLE ? MAIL_FAILED : mail_fail(m, MAIL_NO_MEMORY);
 	const uint32_t count = chunk_count(m->size);
@@ -151,16 +195,18 @@ static int upload_next(struct mail *m, struct mail_state *state, struct mail_req
 		return hashed;
 	if (m->chunk_announced)
 		m->progress += (uint64_t)(m->chunk_stored / SERVICES_BLOCK_SIZE) * CHUNK_PART;
-	return m->chunk_announced ? put_rest(m, upload, request)
+	return m->chunk_announced ? put_rest(m, state, upload, request)
 				  : announce(m, upload, mail_devices_of(state, &m->card), request);
 }
 
 static void chunk_done(struct mail *m, struct mail_state *state)
 {
-	struct mail_upload *upload = find_upload(m, state);
+	struct mail_upload *upload = mail_find_upload(m, state);
 
-	if (upload != NULL)
+	if (upload != NULL) {
 		upload->chunks++;
+		memcpy(upload->file, m->file, MAIL_KEY_SIZE);
+	}
 	state->changed = true;
 	m->chunk_announced = false;
 }
@@ -168,7 +214,7 @@ static void chunk_done(struct mail *m, struct mail_state *state)
 static void upload_answer(struct mail *m, struct mail_state *state, unsigned status,
 	const uint8_t *body, size_t size, bool whole)
 {
-	const struct mail_upload *upload = find_upload(m, state);
+	const struct mail_upload *upload = mail_find_upload(m, state);
 	struct services_stored stored;
 
 	(void)whole;

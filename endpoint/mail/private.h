@@ -246,6 +246,11 @@ int mail_put_prekeys(struct mail *m, const struct blinding_secret *delivery, con
 int mail_ask_left(struct mail *m, const struct blinding_secret *delivery, const uint8_t *key,
 	uint32_t number, struct mail_request *request);
 
+// ---- mail_upload.c ----
+
+// Returns the upload of the posted file to the visited person and relay, or NULL.
+struct mail_upload *mail_find_upload(const struct mail *m, const struct mail_state *state);
+
 // ---- mail_news.c ----
 
 // Adds our record to a letter if it fits, and if the bundle's owner can and may read it.

@@ -52,6 +52,69 @@ static void test_file(void **state)
 	free(photo);
 }
 
+// The relay has seen a whole chunk, and claims that only three blocks have come. Meanwhile the file
+// has changed, but its times have not.
+static void test_no_block_leaves_with_two_contents(void **state)
+{
+	static const uint8_t which[32] = {7};
+	uint8_t *photo = malloc(PHOTO);
+
+	(void)state;
+	make_photo(photo);
+	fetch(&w.bob);
+	w.bob.has_folder = true;
+	for (unsigned restarts = 0; restarts < 2; restarts++) {
+		mail_post_file(w.alice.mail, "photo.jpg", PHOTO, which);
+		w.relay->break_at = 3 * SERVICES_BLOCK_SIZE;
+		visit(&w.alice, MAIL_CONTACT, &w.bob, 3); // devices, the chunk, its blocks
+		const struct relay_chunk *chunk = &w.relay->chunks[w.relay->chunk_count - 1];
+		assert_int_equal(chunk->stored, 3 * SERVICES_BLOCK_SIZE);
+		photo[(size_t)10 * SERVICES_BLOCK_SIZE] ^= 1;
+		if (restarts) {
+			begin_core(&w.alice);
+			mail_post_file(w.alice.mail, "photo.jpg", PHOTO, which);
+		}
+		assert_int_equal(visit(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_UNREAD);
+		assert_int_equal(chunk->stored, 3 * SERVICES_BLOCK_SIZE);
+
+		mail_post_file(w.alice.mail, "photo.jpg", PHOTO, which);
+		assert_int_equal(visit(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_NO_TROUBLE);
+		assert_int_equal(chunk->stored, 3 * SERVICES_BLOCK_SIZE); // the key is another one
+		w.bob.have = 0;
+		w.relay->now += 60; // until then the relay repeats its one-time key
+		fetch(&w.bob);
+		assert_int_equal(w.bob.files, restarts + 1);
+		assert_memory_equal(w.bob.file, photo, PHOTO);
+	}
+	free(photo);
+}
+
+// Release 0.4 stores the file's identity whole, also in the middle of a chunk.
+static void test_upload_of_an_earlier_release_goes_on(void **state)
+{
+	static const uint8_t which[32] = {8, [16] = 9, [31] = 10};
+	uint8_t *photo = malloc(PHOTO);
+
+	(void)state;
+	make_photo(photo);
+	fetch(&w.bob);
+	mail_post_file(w.alice.mail, "photo.jpg", PHOTO, which);
+	w.relay->break_at = 3 * SERVICES_BLOCK_SIZE;
+	visit(&w.alice, MAIL_CONTACT, &w.bob, 3);
+	struct mail_state alices = load(&w.alice);
+	memcpy(alices.uploads[0].file, which, sizeof(which));
+	alices.changed = true;
+	save(&w.alice, &alices);
+	begin_core(&w.alice);
+	mail_post_file(w.alice.mail, "photo.jpg", PHOTO, which);
+	assert_int_equal(visit(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_NO_TROUBLE);
+	w.bob.has_folder = true;
+	fetch(&w.bob);
+	assert_memory_equal(w.bob.file, photo, PHOTO);
+	assert_int_equal(w.relay->chunk_count, 0); // no chunk was abandoned
+	free(photo);
+}
+
 // The relay has a new disk. That is told once.
 static void test_lost_file(void **state)
 {
@@ -178,6 +241,9 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(test_file, begin, end),
+		cmocka_unit_test_setup_teardown(test_no_block_leaves_with_two_contents, begin, end),
+		cmocka_unit_test_setup_teardown(
+			test_upload_of_an_earlier_release_goes_on, begin, end),
 		cmocka_unit_test_setup_teardown(test_lost_file, begin, end),
 		cmocka_unit_test_setup_teardown(test_file_at_other_relay, begin, end),
 		cmocka_unit_test_setup_teardown(test_file_takes_a_day, begin, end),
