@@ -5,6 +5,7 @@ npm_tarball := build/npm/blindrelay.tgz
 npm_work := build/npm/package
 wasm_sources := build/wasm/sources
 sodium := $(wasm_sources)/libsodium/src/libsodium
+bearssl := $(wasm_sources)/bearssl
 
 wasm_c := $(wildcard endpoint/web/wasm/*.c endpoint/account/*.c endpoint/contact/*.c endpoint/engine/*.c endpoint/client/nam*.c endpoint/client/news*.c) \
 	$(wildcard $(patsubst %,lib/%.c,wire/services* wire/app_id wire/names wire/base64 wire/sealed wire/subscription wire/token* net/address*)) \
@@ -18,7 +19,7 @@ wasm_c := $(wildcard endpoint/web/wasm/*.c endpoint/account/*.c endpoint/contact
 wasm_exports := malloc free $(addprefix br_,contact_change devices end error forget_relays import inbox_done name process receive relay reword send_bytes send_card send_file send_text set sync \
 	accept discard fetch queue_bytes wake wake_key woken)
 
-WASM_CC = $(CLANG) --target=wasm32-wasi -Os -mbulk-memory -ftls-model=local-exec -isystem $(wasm_sources)/include -isystem $(sodium)/include -isystem $(wasm_sources)/jansson/src
+WASM_CC = $(CLANG) --target=wasm32-wasi -Os -mbulk-memory -ftls-model=local-exec -isystem $(wasm_sources)/include -isystem $(sodium)/include -isystem $(wasm_sources)/jansson/src -isystem $(bearssl)/inc
 
 .PHONY: npm
 npm: ## build the package for browsers and Node into build/npm/blindrelay.tgz
@@ -31,7 +32,7 @@ npm-unpacked: npm
 	@echo '{"type": "module"}' >dist/package.json
 
 $(wasm_sources)/done: scripts/wasm-sources
-	$(call show,GET,libsodium jansson)scripts/wasm-sources $(@D)
+	$(call show,GET,libsodium jansson bearssl)scripts/wasm-sources $(@D)
 
 # The definitions stand for those of the libraries' configure scripts.
 build/wasm/libraries/done: $(wasm_sources)/done
@@ -40,6 +41,9 @@ build/wasm/libraries/done: $(wasm_sources)/done
 			grep -vE 'pwhash|aegis|salsa20[18]|sandy2x|avx|sse|xmm|aesni' | sort); do \
 		$(WASM_CC) -O2 -w -I$(sodium)/include/sodium -DCONFIGURED=1 -DNATIVE_LITTLE_ENDIAN -DHAVE_EXPLICIT_BZERO -DHAVE_STDINT_H \
 			-D_GNU_SOURCE -D_WASI_EMULATED_SIGNAL -c -o build/wasm/libraries/$$(basename $$file .c).o $$file || exit; \
+	done
+	@for file in $(bearssl)/src/{aead/gcm,codec/{dec,enc}32le,hash/ghash_ctmul64,symcipher/aes_ct64{,_ctr,_enc}}.c; do \
+		$(WASM_CC) -O3 -w -I$(bearssl)/src -c -o build/wasm/libraries/br_$$(basename $$file .c).o $$file || exit; \
 	done
 	@touch $@
 
@@ -71,7 +75,7 @@ $(npm_work)/copied: $(npm_work)/node_modules/.package-lock.json $(wildcard $(add
 
 $(npm_tarball): $(npm_work)/copied build/wasm/blindrelay.wasm
 	@rm -rf $(npm_work)/dist && mkdir $(npm_work)/dist && cp build/wasm/blindrelay.wasm $(npm_work)/dist && cp LICENSE $(npm_work)
-	@cat $(wasm_sources)/{libsodium,jansson}/LICENSE $(npm_work)/node_modules/@noble/ciphers/LICENSE $(WASM_ROOT)/usr/share/doc/wasi-libc/copyright \
+	@cat $(wasm_sources)/{libsodium,jansson}/LICENSE $(bearssl)/LICENSE.txt $(WASM_ROOT)/usr/share/doc/wasi-libc/copyright \
 		>$(npm_work)/dist/LICENSES.txt
 	@node -e 'process.stdout.write(zlib.brotliCompressSync(fs.readFileSync(0)))' <build/wasm/blindrelay.wasm >$(npm_work)/blindrelay.wasm.br
 	$(call show,NPM)cd $(npm_work) && npm pkg set version=$(VERSION) && npm run -s build && mv "$$(npm pack -s)" $(CURDIR)/$@

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The package's entry for pages and workers.
-import {gcm} from "@noble/ciphers/aes.js";
-
 import {Client} from "./client.js";
 import {openDatabase} from "./database_store.js";
 import type {Platform} from "./platform.js";
@@ -56,7 +54,6 @@ const platform: Omit<Platform, "module"> = {
     for (let part; (part = (await parts?.read())?.value);) reader.part(part);
   },
   random: out => void crypto.getRandomValues(out),
-  gcm: (seals, key, nonce, aad, data) => gcm(key, nonce, aad)[seals ? "encrypt" : "decrypt"](data),
   file: (parts, name) => new File(parts as BlobPart[], name, {type: "application/octet-stream"}),
   watchNetwork(changed, signal) {
     for (const type of ["online", "offline"]) addEventListener(type, changed, {signal});

@@ -255,10 +255,11 @@ export class Engine {
       monotonic_ms: () => performance.now(),
       wall_ms: () => Date.now(),
       random: (out, size) => this.platform.random(bytes(out, size)),
+      has_gcm: () => !!this.platform.gcm,
       gcm: (seals, key, nonce, aad, aadSize, data, size, out) => {
         try {
           const inputs = [bytes(key, 32), bytes(nonce, 12), bytes(aad, aadSize), bytes(data, size)] as const;
-          bytes(out).set(this.platform.gcm(seals !== 0, ...inputs));
+          bytes(out).set(this.platform.gcm!(seals !== 0, ...inputs));
           return true;
         } catch {
           return false;

@@ -28,8 +28,8 @@ export interface Platform {
   /** Resolves when the reader has the whole answer. */
   request(request: HttpRequest, reader: HttpReader): Promise<void>;
   random(out: Uint8Array): void;
-  /** Seals or opens with AES-256-GCM. Throws if the tag is wrong. */
-  gcm(seals: boolean, key: Uint8Array, nonce: Uint8Array, aad: Uint8Array, data: Uint8Array): Uint8Array;
+  /** Seals or opens with AES-256-GCM. Throws if the tag is wrong. Without it, the module uses its own. */
+  gcm?(seals: boolean, key: Uint8Array, nonce: Uint8Array, aad: Uint8Array, data: Uint8Array): Uint8Array;
   file(parts: Uint8Array[], name: string): File;
   /** Calls `changed` when the network may have changed, until the signal comes. */
   watchNetwork?(changed: () => void, signal: AbortSignal): void;

@@ -1,13 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Implements host.h and AES-GCM by JavaScript, which turns the loop by br_process.
+// Implements host.h by JavaScript, which turns the loop by br_process.
 #include "endpoint/host.h"
 #include "endpoint/web/wasm/imports.h"
-#include "lib/crypto/aes256gcm.h"
 
-#include <errno.h>
 #include <sodium.h>
 #include <stdlib.h>
-#include <string.h>
 #include <time.h>
 
 struct wasm_host {
@@ -86,39 +83,4 @@ uint32_t randombytes_uniform(const uint32_t bound)
 
 	host_random(&number, sizeof(number));
 	return bound > 0 ? (uint32_t)(number % bound) : 0;
-}
-
-int aes256gcm_begin(struct aes256gcm *cipher, const uint8_t key[static AES256GCM_KEY_SIZE])
-{
-	memcpy(cipher->schedule, key, AES256GCM_KEY_SIZE);
-	return 0;
-}
-
-int aes256gcm_begin_bulk(struct aes256gcm *cipher, const uint8_t key[static AES256GCM_KEY_SIZE])
-{
-	return aes256gcm_begin(cipher, key);
-}
-
-void aes256gcm_seal(const struct aes256gcm *cipher,
-	const uint8_t nonce[static AES256GCM_NONCE_SIZE], const void *aad, size_t aad_size,
-	const void *in, size_t size, uint8_t *out)
-{
-	if (!host_gcm(true, cipher->schedule, nonce, aad, aad_size, in, size, out))
-		abort();
-}
-
-int aes256gcm_open(const struct aes256gcm *cipher, const uint8_t nonce[static AES256GCM_NONCE_SIZE],
-	const void *aad, size_t aad_size, const uint8_t *in, size_t size, uint8_t *out)
-{
-	if (size < AES256GCM_TAG_SIZE)
-		return -EBADMSG;
-	if (host_gcm(false, cipher->schedule, nonce, aad, aad_size, in, size, out))
-		return 0;
-	memset(out, 0, size - AES256GCM_TAG_SIZE);
-	return -EBADMSG;
-}
-
-void aes256gcm_end(struct aes256gcm *cipher)
-{
-	sodium_memzero(cipher, sizeof(*cipher));
 }

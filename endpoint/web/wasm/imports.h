@@ -18,7 +18,8 @@
 double HOST(monotonic_ms)(void);
 double HOST(wall_ms)(void);
 void HOST(random)(void *out, size_t size);
-// Seals or opens with AES-256-GCM. The tag follows the ciphertext.
+bool HOST(has_gcm)(void);
+// Seals or opens with AES-256-GCM, if the platform has it. The tag follows the ciphertext.
 bool HOST(gcm)(bool seals, const uint8_t *key, const uint8_t *nonce, const void *aad,
 	size_t aad_size, const void *in, size_t size, void *out);
 void HOST(event)(int type, double id, const char *json, const char *description);

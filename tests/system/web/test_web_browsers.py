@@ -63,6 +63,13 @@ def reopen(chromium):
     return Chat(chromium.open(URL)).click("#people button", "Bob")
 
 
+@check("the code for browsers has no table of AES")
+def _():
+    dist = people.place("app/node_modules/blindrelay/dist")
+    assert bytes.fromhex("637c777bf26b6fc5") not in (dist / "blindrelay.wasm").read_bytes(), "the module has the S-box"
+    assert "sbox" not in (dist / "browser.js").read_text().lower(), "the script computes the S-box"
+
+
 @check("Chromium: texts, receipts and a file in both directions; two tabs lose nothing")
 def _():
     with browser.Browser(FOLDER, space="a") as chromium:
