@@ -1,16 +1,22 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Shows that the handshake and the envelope of a call take no branch and compute no address from a
-// secret; how is told in crypto.c. What is decrypted counts as secret here, and what both sides may
-// know of it is declassified where it is used: whether a tag or a key was right, public keys.
+// Shows that the key agreements take no branch and compute no address from a secret: a call's
+// handshake and envelope, HPKE, PQXDH, and the native handshake. crypto.c tells how. What is
+// decrypted counts as secret here, and what both sides may know of it is declassified where it is
+// used: whether a tag or a key was right, public keys.
 // wrap: crypto_scalarmult
 // wrap: crypto_aead_aes256gcm_decrypt_afternm
 // wrap: crypto_sign_ed25519_pk_to_curve25519
+// wrap: crypto_aead_xchacha20poly1305_ietf_decrypt
+// wrap: crypto_scalarmult_ed25519_base_noclamp
 // wrap: sodium_memcmp
 // wrap: cpu_has_avx2
 // wrap: mlkem_sample_row
 // wrap: mlkem1024_derive
 // wrap: mlkem1024_encapsulate_with
+#include "endpoint/core/seal.h"
+#include "endpoint/mail/pqxdh.h"
 #include "endpoint/session/handshake.h"
+#include "lib/crypto/hpke.h"
 #include "lib/crypto/mlkem_poly.h"
 #include "tests/secrets/marks.h"
 
@@ -39,6 +45,11 @@ int __wrap_crypto_aead_aes256gcm_decrypt_afternm(unsigned char *, unsigned long 
 	unsigned long long, const unsigned char *, const crypto_aead_aes256gcm_state *);
 int __real_crypto_sign_ed25519_pk_to_curve25519(unsigned char *, const unsigned char *);
 int __wrap_crypto_sign_ed25519_pk_to_curve25519(unsigned char *, const unsigned char *);
+__typeof__(crypto_aead_xchacha20poly1305_ietf_decrypt)
+	__real_crypto_aead_xchacha20poly1305_ietf_decrypt,
+	__wrap_crypto_aead_xchacha20poly1305_ietf_decrypt;
+int __real_crypto_scalarmult_ed25519_base_noclamp(unsigned char *, const unsigned char *);
+int __wrap_crypto_scalarmult_ed25519_base_noclamp(unsigned char *, const unsigned char *);
 int __real_sodium_memcmp(const void *, const void *, size_t);
 int __wrap_sodium_memcmp(const void *, const void *, size_t);
 bool __wrap_cpu_has_avx2(void);
@@ -71,6 +82,22 @@ int __wrap_crypto_aead_aes256gcm_decrypt_afternm(unsigned char *m, unsigned long
 {
 	return outcome(__real_crypto_aead_aes256gcm_decrypt_afternm(
 		m, mlen, nsec, c, clen, ad, adlen, npub, ctx));
+}
+
+// The same.
+int __wrap_crypto_aead_xchacha20poly1305_ietf_decrypt(unsigned char *m, unsigned long long *mlen,
+	unsigned char *nsec, const unsigned char *c, unsigned long long clen,
+	const unsigned char *ad, unsigned long long adlen, const unsigned char *npub,
+	const unsigned char *k)
+{
+	return outcome(__real_crypto_aead_xchacha20poly1305_ietf_decrypt(
+		m, mlen, nsec, c, clen, ad, adlen, npub, k));
+}
+
+// Whether a public key is the identity element: never.
+int __wrap_crypto_scalarmult_ed25519_base_noclamp(unsigned char *q, const unsigned char *n)
+{
+	return outcome(__real_crypto_scalarmult_ed25519_base_noclamp(q, n));
 }
 
 // The caller's identity key, which the callee is told.
@@ -232,11 +259,154 @@ __attribute__((unused)) static void a_call(void)
 	envelope_wipe(&b);
 }
 
+// ---- HPKE, PQXDH and the native handshake ----
+
+// Requires that two secrets are equal, and gives them away for that.
+static void require_same(void *one, void *other, size_t size, const char *what)
+{
+	declassify(one, size);
+	declassify(other, size);
+	require(memcmp(one, other, size) == 0, what);
+}
+
+static void exchange_keys(uint8_t secret_key[static 32], uint8_t public_key[static 32])
+{
+	fill_secret(NULL, secret_key, 32);
+	crypto_scalarmult_base(public_key, secret_key);
+	declassify(public_key, 32); // is published
+}
+
+static void hpke(void)
+{
+	const struct hpke_text info = {"secrets", 7}, aad = {"head", 4};
+	uint8_t secret_key[32], public_key[32], ephemeral[32], encapsulated[32];
+	uint8_t text[100], opened[sizeof(text)], sealed[sizeof(text) + HPKE_OVERHEAD];
+	const struct hpke_text message = {sealed, sizeof(sealed)};
+	struct hpke_context contexts[2];
+	struct hpke_sender sender;
+
+	exchange_keys(secret_key, public_key);
+	fill_secret(NULL, ephemeral, sizeof(ephemeral));
+	fill_secret(NULL, text, sizeof(text));
+	require(hpke_sender_begin(&sender, ephemeral, public_key, info, encapsulated) == 0,
+		"a key");
+	hpke_sender_seal(&sender, aad, (struct hpke_text){text, sizeof(text)}, sealed);
+	hpke_sender_end(&sender);
+	declassify(encapsulated, sizeof(encapsulated)); // both are sent
+	declassify(sealed, sizeof(sealed));
+	require(hpke_open(secret_key, public_key, encapsulated, info, aad, message, opened) == 0,
+		"the message opens");
+	require_same(text, opened, sizeof(text), "it is what was sealed");
+	sealed[3] ^= 1;
+	require(hpke_open(secret_key, public_key, encapsulated, info, aad, message, opened) < 0,
+		"another does not open");
+	require(hpke_context_make(&contexts[0], ephemeral, public_key, true, info) == 0 &&
+			hpke_context_make(&contexts[1], secret_key, encapsulated, false, info) == 0,
+		"the keys of a request");
+	require_same(&contexts[0], &contexts[1], sizeof(contexts[0]), "both sides have them");
+}
+
+static void signing_keys(uint8_t seed[static 32], uint8_t public_key[static 32])
+{
+	uint8_t expanded[crypto_sign_SECRETKEYBYTES];
+
+	fill_secret(NULL, seed, 32);
+	crypto_sign_seed_keypair(public_key, expanded, seed);
+	declassify(public_key, 32); // contacts have it
+}
+
+__attribute__((unused)) static void pqxdh(void)
+{
+	uint8_t seeds[2][32], identities[2][32], prekey[2][32], one_time[2][32], keys[2][32];
+	uint8_t kem_seed[MLKEM1024_SEED_SIZE], kem_public[MLKEM1024_PUBLIC_SIZE];
+	uint8_t ephemeral[PQXDH_KEY_SIZE], ciphertext[MLKEM1024_CIPHERTEXT_SIZE];
+	struct mlkem1024_secret kem;
+	struct pqxdh sender, recipient;
+	struct pqxdh_fresh fresh;
+
+	for (unsigned i = 0; i < 2; i++)
+		signing_keys(seeds[i], identities[i]);
+	exchange_keys(prekey[0], prekey[1]);
+	exchange_keys(one_time[0], one_time[1]);
+	for (unsigned has_item = 0; has_item < 2; has_item++) {
+		const struct pqxdh_bundle bundle = {
+			identities[1], prekey[1], has_item ? one_time[1] : NULL, kem_public};
+		const struct pqxdh_secrets secrets = {
+			prekey[0], has_item ? one_time[0] : NULL, &kem};
+		fill_secret(NULL, kem_seed, sizeof(kem_seed));
+		require(mlkem1024_derive(kem_public, &kem, kem_seed) == 0, "an ML-KEM key");
+		secret(kem_public,
+			sizeof(kem_public)); // as the wrapper of encapsulation expects it
+		fill_secret(NULL, &fresh, sizeof(fresh));
+		require(pqxdh_send(&sender, &bundle, seeds[0], &fresh, ephemeral, ciphertext) == 0,
+			"the sender's side");
+		declassify(ephemeral, sizeof(ephemeral)); // both are sent
+		declassify(ciphertext, sizeof(ciphertext));
+		require(pqxdh_receive(&recipient, seeds[1], ephemeral) == 0 &&
+				pqxdh_receive_keys(&recipient, &secrets, ephemeral, ciphertext) ==
+					0 &&
+				pqxdh_receive_sender(&recipient, &secrets, identities[0]) == 0,
+			"the recipient's side");
+		for (enum pqxdh_key which = PQXDH_IDS; which <= PQXDH_SENDER_2; which++) {
+			pqxdh_key(&sender, which, keys[0]);
+			pqxdh_key(&recipient, which, keys[1]);
+			require_same(keys[0], keys[1], sizeof(keys[0]), "both have the key");
+		}
+	}
+	for (unsigned i = 0; i < 2; i++)
+		require(pqxdh_pair_key(seeds[i], identities[!i], keys[i]) == 0, "a pair key");
+	require_same(keys[0], keys[1], sizeof(keys[0]), "both have the pair key");
+}
+
+static void native_handshake(void)
+{
+	static const uint8_t namespace_id[ENDPOINT_KEY_SIZE] = {1};
+	uint8_t seed[32], ephemeral[SEAL_EPHEMERAL_SIZE], text[50], opened[sizeof(text)];
+	uint8_t offer[SEAL_OFFER_OVERHEAD + sizeof(text)],
+		answer[SEAL_ANSWER_OVERHEAD + sizeof(text)];
+	uint8_t frame[SEAL_FRAME_OVERHEAD + sizeof(text)];
+	struct seal_identity ends[2];
+	struct seal_handshake caller, callee;
+	struct seal_session a, b;
+	struct endpoint_peer from;
+
+	for (unsigned i = 0; i < 2; i++) {
+		fill_secret(NULL, seed, sizeof(seed));
+		seal_identity_make(&ends[i], namespace_id, seed);
+		declassify(ends[i].public.delivery_key, ENDPOINT_KEY_SIZE); // contacts have it
+	}
+	fill_secret(NULL, text, sizeof(text));
+	fill_secret(NULL, ephemeral, sizeof(ephemeral));
+	require(seal_offer(&caller, &ends[0], &ends[1].public, "id", 2, ephemeral, text,
+			sizeof(text), offer) == 0,
+		"an offer");
+	declassify(offer, sizeof(offer)); // is sent
+	require(seal_offer_open(&callee, &ends[1], "id", 2, offer, sizeof(offer), &from, opened) ==
+			0,
+		"the offer opens");
+	fill_secret(NULL, ephemeral, sizeof(ephemeral));
+	require(seal_answer(&callee, ephemeral, text, sizeof(text), answer, &b) == 0, "an answer");
+	declassify(answer, sizeof(answer)); // is sent
+	answer[40] ^= 1;
+	require(seal_answer_open(&caller, &ends[0], answer, sizeof(answer), opened, &a) < 0,
+		"another answer does not open");
+	answer[40] ^= 1;
+	require(seal_answer_open(&caller, &ends[0], answer, sizeof(answer), opened, &a) == 0,
+		"the answer opens");
+	require(seal_frame(&a, text, sizeof(text), frame) == 0, "a frame");
+	declassify(frame, sizeof(frame)); // is sent
+	require(seal_frame_open(&b, frame, sizeof(frame), opened) == 0, "the frame opens");
+	require_same(text, opened, sizeof(text), "it is what was sent");
+}
+
 static const struct secrets_case cases[] = {
 	{"a look-up by a key's byte", leaking_table, true},
 	{"a branch on what was sealed", leaking_outcome, true},
+	{"HPKE", hpke, false},
+	{"the native handshake", native_handshake, false},
 #ifndef PACKAGED_MLKEM
 	{"a call", a_call, false},
+	{"PQXDH", pqxdh, false},
 #endif
 };
 

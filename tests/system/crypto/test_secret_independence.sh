@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # computes
 # needs: build/secrets/crypto build/secrets/session
-# No branch and no address in lib/crypto and endpoint/session depends on a secret, in the code that the optimiser made of it: the programs
-# of tests/secrets under valgrind. Valgrind does not see instructions that take longer for some operands: ML-KEM, whose keys divisions
+# No branch and no address in lib/crypto and the key agreements depends on a secret, in the code that the optimiser made of it: the
+# programs of tests/secrets under valgrind. Valgrind does not see instructions that take longer for some operands: ML-KEM, whose keys divisions
 # have given away, must have none. What valgrind has to say is shown when something is wrong; the reports on the cases that leak on
 # purpose are in it.
 set -uo pipefail
