@@ -236,6 +236,17 @@ static void incoming(struct answering *a, const struct phone_event *event)
 		decide_held(a);
 }
 
+static bool is_first_ring(
+	void *calling, const uint8_t *identity_key, const uint8_t *offer_id, bool is_contact)
+{
+	const struct operation *op = ((const struct calling *)calling)->op;
+
+	if (seen_has(&op->br->seen, op->storage, identity_key, offer_id))
+		return false;
+	seen_add(&op->br->seen, op->storage, identity_key, offer_id, is_contact);
+	return true;
+}
+
 static void on_note(void *context)
 {
 	struct answering *a = context;
@@ -427,6 +438,7 @@ static void begin(struct operation *op)
 		.context = a, .event = on_event, .interrupted = on_interrupted, .ended = on_ended};
 	if (!calling_begin(&a->calling, op, true))
 		return;
+	phone_refuse_replays(a->calling.phone, is_first_ring);
 	conversation_begin(&a->conversation, &a->calling, over, a);
 	a->shown = presence_announce(op->settings.identity, PRESENCE_ANSWERS);
 	timer_init(&a->look, op->host, a);

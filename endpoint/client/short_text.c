@@ -4,6 +4,7 @@
 
 #include "endpoint/client/admission.h"
 #include "endpoint/client/arrival.h"
+#include "endpoint/core/sealed_message.h"
 
 #include <sodium.h>
 
@@ -63,15 +64,17 @@ static enum short_text take(
 		by_box ? (int)box.size : endpoint_read_text(m->content, m->size, m->text);
 	const struct arrival_from from = {.delivery_key = m->from->delivery_key,
 		.identity_key = m->thread != NULL ? m->thread->identity_key : NULL,
-		.id = m->thread != NULL || by_box ? m->plain.id : NULL,
+		.id = m->plain.id,
 		.live = true};
 
 	if (length < 0 || !admission_of_message(op, from.identity_key, m->from))
 		return SHORT_TEXT_DROPPED;
 	if (by_box)
 		memcpy(m->text, box.text, box.size);
-	if (m->thread == NULL)
+	if (m->thread == NULL && by_box)
 		memcpy(m->plain.id, box.id, sizeof(box.id));
+	else if (m->thread == NULL)
+		memcpy(m->plain.id, endpoint_message_id(relay->core), sizeof(m->plain.id));
 	const bool repeat = arrival_is_repeat(op, &from);
 	if (!repeat && !arrival_text(op, &from, m->text, (size_t)length))
 		return SHORT_TEXT_NOT_TAKEN;

@@ -199,6 +199,11 @@ void core_message_receive(struct endpoint *e, const uint8_t *data, size_t size)
 	sodium_memzero(opened, sizeof(opened));
 }
 
+const uint8_t *endpoint_message_id(const struct endpoint *endpoint)
+{
+	return core_recent_newest(&endpoint->recent);
+}
+
 void core_message_mail(struct endpoint *e, const struct native_mail *m)
 {
 	const struct lease *lease = core_lease_of_address(e, m->address);

@@ -22,3 +22,8 @@ bool core_recent_seen(struct recent *recent, const uint8_t id[static RECENT_ID_S
 		recent->count++;
 	return false;
 }
+
+const uint8_t *core_recent_newest(const struct recent *recent)
+{
+	return recent->ids[(recent->next + RECENT_MAX - 1) % RECENT_MAX];
+}

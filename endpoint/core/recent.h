@@ -17,3 +17,5 @@ struct recent {
 bool core_recent_has(const struct recent *recent, const uint8_t id[static RECENT_ID_SIZE]);
 // Returns true if the ring already holds this random id. Otherwise adds it.
 bool core_recent_seen(struct recent *recent, const uint8_t id[static RECENT_ID_SIZE]);
+// Returns the id that was added last.
+const uint8_t *core_recent_newest(const struct recent *recent);

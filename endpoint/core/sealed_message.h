@@ -13,3 +13,6 @@ enum { SEALED_MESSAGE_OVERHEAD = 1 + SEAL_OFFER_OVERHEAD };
 int endpoint_seal_message(struct endpoint *endpoint, const struct endpoint_peer *peer,
 	const void *data, size_t size, struct endpoint_time now,
 	uint8_t address[static ENDPOINT_ADDRESS_SIZE], uint8_t *out);
+// Returns 16 bytes that only the sealed message of the current ENDPOINT_MESSAGE has. The endpoint
+// drops a replay only while it lives, so an application keeps these bytes.
+const uint8_t *endpoint_message_id(const struct endpoint *endpoint);

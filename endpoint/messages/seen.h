@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Detects duplicate messages, such as one that arrives over two transports. It keeps a hash of the
-// sender and id of each message that was recently shown to the user. The hashes are saved in the
+// Detects a message that arrives over two transports, and a replayed message or call. It keeps a
+// hash of the sender and id of each one that was recently shown to the user. These are saved in the
 // storage under the name "seen". If the storage cannot be written, a copy in memory is used.
 // Strangers and contacts have separate lists, so a stranger cannot evict a contact's hashes.
 #pragma once

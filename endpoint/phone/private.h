@@ -38,6 +38,7 @@
 #include "endpoint/phone/slots.h"
 #include "endpoint/phone/phone_gate.h"
 #include "endpoint/phone/phone_quality.h"
+#include "endpoint/phone/ringing.h"
 #include "endpoint/phone/talk.h"
 #include "endpoint/phone/token_limit.h"
 #include "lib/crypto/blinding.h"
@@ -156,6 +157,7 @@ struct phone {
 	struct blinding_secret signing;     // for these alone
 	bool takes_no_voice, takes_streams; // of others
 	bool takes_crossing;                // ringing.h
+	phone_first_ring_fn *is_first_ring; // ringing.h; may be NULL
 	bool (*has_devices)(void *context); // forking.h; NULL: it is off
 	bool rings_for_caller;              // the user has set no ring_timeout_ms
 	struct phone_output output;

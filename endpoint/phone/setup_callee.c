@@ -102,6 +102,29 @@ bool setup_accept(struct talk *talk)
 	return true;
 }
 
+void phone_refuse_replays(struct phone *phone, phone_first_ring_fn *is_first_ring)
+{
+	phone->is_first_ring = is_first_ring;
+}
+
+// Ends a call that has rung before, and returns true then. A quiet call shows nothing until its
+// caller has used the session.
+static bool drops_replay(struct talk *talk)
+{
+	struct phone *phone = talk->phone;
+
+	if (talk->quiet || phone->is_first_ring == NULL ||
+		phone->is_first_ring(phone->config.trust_context, talk->identity_key,
+			talk->offer_id, talk->trust == PHONE_KNOWN))
+		return false;
+	inside_count(phone, PHONE_COUNTER_ignored_replay);
+	// A forked call may be ringing in another program of the user, so it is not declined.
+	for (unsigned i = 0; !talk->has_session && i < PHONE_LEGS; i++)
+		talk->legs[i].state = LEG_NONE;
+	talk_finish(talk, false);
+	return true;
+}
+
 void setup_ring(struct talk *talk)
 {
 	if (talk->caller || talk->state != TALK_INCOMING || talk->fork_at != ENDPOINT_NEVER)
@@ -110,7 +133,7 @@ void setup_ring(struct talk *talk)
 		words_say(talk, WORD_ANSWER, NULL, 0);
 		talk_answered(talk);
 	}
-	if (talk->rang)
+	if (talk->rang || drops_replay(talk))
 		return;
 	talk->rang = true;
 	inside_tell(talk->phone, &(struct phone_event){

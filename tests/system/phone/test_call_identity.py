@@ -132,7 +132,7 @@ def moved():
     assert "alice shows another card without proof" in bob.errors(), bob.errors()
     assert calls.CARDS["alice"] not in contacts("bob", "list"), contacts("bob", "list")
     beside = sorted(name for name in os.listdir(lab.LAB_DIR) if name.startswith("bob.id"))
-    lab.expect("files beside bob's identity", beside, ["bob.id", "bob.id.account", "bob.id.contacts"])
+    lab.expect("files beside bob's identity", beside, ["bob.id", "bob.id.account", "bob.id.contacts", "bob.id.seen"])
 
 
 @lab.check("a blocked contact and a blocked stranger do not ring until they are unblocked")
