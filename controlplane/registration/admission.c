@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Admission to a lease: open to all, by a puzzle while there is load, or by a token. Workers learn
-// from here what to tell clients about it. A device that has a lease needs nothing.
+// from here what to tell clients about it. A device that has a lease needs nothing. Neither does
+// one whose lease a restart of the dataplane has lost.
 #include "controlplane/registration/private.h"
 #include "lib/crypto/epoch.h"
 
@@ -105,6 +106,8 @@ bool registration_admit(struct registration_core *core, const struct registratio
 		registration_refuse(core, from, NATIVE_REFUSED_DRAINING, 0);
 		return false;
 	}
+	if (call->request.returns)
+		return true;
 	switch (core->config->registration.admission) {
 	case CONFIG_ADMISSION_POW:
 		return puzzle_solved(core, call, message);
@@ -122,7 +125,8 @@ bool registration_wants_token(const struct registration_core *core,
 	const struct registration_call *call, const struct native_register *message)
 {
 	return core->config->registration.admission == CONFIG_ADMISSION_TOKEN &&
-	       (call->punt->flags & API_NATIVE_PUNT_KNOWN) == 0 && message->lifetime > 0;
+	       (call->punt->flags & API_NATIVE_PUNT_KNOWN) == 0 && !call->request.returns &&
+	       message->lifetime > 0;
 }
 
 static struct native_token token_of(const struct registration_request *request)

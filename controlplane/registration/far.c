@@ -169,7 +169,7 @@ void registration_far_call_done(
 	unsigned reason = result == 0 ? 0 : registration_reason_of(result, &detail);
 	if (result == 0)
 		registration_count(core, REGISTRATION_COUNTER_invited);
-	else if (reason != 0)
+	else if (reason != 0 && !registration_awaits_callee(request, result))
 		registration_far_answer(core, &request->from, request, reason);
 }
 

@@ -47,7 +47,7 @@ static bool is_here(struct registration_core *core, const struct registration_ca
 
 // ---- OPEN ----
 
-void registration_invite(struct registration_core *core, const struct registration_request *request,
+void registration_invite(struct registration_core *core, struct registration_request *request,
 	const struct registration_invitation *invitation, const struct registration_ticket *ticket)
 {
 	// To somebody who must not learn the caller's transaction: it has one of its own.
@@ -69,6 +69,9 @@ void registration_invite(struct registration_core *core, const struct registrati
 	memcpy(deliver.head.address, invitation->callee, NATIVE_ADDRESS_SIZE);
 	size_t size = native_invite_build(deliver.message, sizeof(deliver.message), &out);
 	deliver.head.length = (uint16_t)size;
+	request->callee_returns =
+		core->now_ms < core->return_ms &&
+		lease_marks_is_lost(&core->marks, invitation->callee, NULL, core->now_ms);
 	registration_start(core, request, API_NATIVE_DELIVER, &deliver,
 		(uint32_t)(sizeof(deliver.head) + size));
 	sodium_memzero(&deliver, sizeof(deliver));
@@ -101,7 +104,7 @@ static bool may_open(struct registration_core *core, const struct registration_c
 	return !core->draining;
 }
 
-static void open_here(struct registration_core *core, const struct registration_call *call,
+static void open_here(struct registration_core *core, struct registration_call *call,
 	const struct native_open *message)
 {
 	const struct registration_party *from = &call->request.from;
@@ -163,7 +166,7 @@ void registration_open_done(
 {
 	if (result == 0)
 		registration_count(core, REGISTRATION_COUNTER_invited);
-	else
+	else if (!registration_awaits_callee(request, result))
 		registration_refuse_errno(core, &request->from, result);
 }
 

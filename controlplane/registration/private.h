@@ -3,11 +3,14 @@
 // the messages and replies. Private to controlplane/registration and its tests.
 #pragma once
 
+#include "controlplane/registration/lease_marks.h"
 #include "controlplane/registration/load_meter.h"
 #include "controlplane/registration/reference.h"
 #include "controlplane/registration/registration.h"
 #include "controlplane/registration/registration_request.h"
 #include "controlplane/registration/ticket.h"
+
+#include <errno.h>
 
 enum {
 	// A lease that would end sooner, because its epoch does, is not made; in epochs of less
@@ -16,6 +19,10 @@ enum {
 	REGISTRATION_BUSY_MS = 1000, // what clients are told to wait
 	REGISTRATION_FULL_MS = 10000,
 	REGISTRATION_HANDLE_LEAST_S = 30,
+	// A client notices a restart of the dataplane by its next keepalive. Callers wait so much
+	// longer for it, and so long in all.
+	REGISTRATION_RETURN_MARGIN_S = 10,
+	REGISTRATION_RETURN_MOST_S = 60,
 };
 
 struct registration_core {
@@ -30,6 +37,9 @@ struct registration_core {
 	bool standby; // another machine holds the home address
 	struct registration_load load;
 	struct registration_flight flight;
+	struct lease_marks marks;
+	uint64_t instance;       // of the dataplane
+	uint64_t return_ms;      // until then, callers wait for clients whose leases are lost
 	uint64_t now_ms, wall_s; // as of the last call that told them
 
 	struct api_native_settings told; // the dataplane
@@ -95,8 +105,16 @@ struct registration_invitation {
 	uint16_t sealed_size, worker;
 };
 // Sends INVITE to the callee's devices; request waits for how many there are.
-void registration_invite(struct registration_core *core, const struct registration_request *request,
+void registration_invite(struct registration_core *core, struct registration_request *request,
 	const struct registration_invitation *invitation, const struct registration_ticket *ticket);
+
+// Returns true if an invitation has found no device, but one is about to register again. The
+// caller then gets no answer, and repeats its request.
+static inline bool registration_awaits_callee(
+	const struct registration_request *request, int result)
+{
+	return result == -ENOENT && request->callee_returns;
+}
 
 // ---- far.c: calls to and from other relays ----
 

@@ -91,7 +91,9 @@ void registration_register(struct registration_core *core, struct registration_c
 		return;
 	}
 	fill(call, &message);
-	if (!request->known && message.admission != NATIVE_ADMISSION_TOKEN &&
+	request->returns = !request->known && lease_marks_is_lost(&core->marks, message.address,
+						      message.device, core->now_ms);
+	if (!request->known && !request->returns && message.admission != NATIVE_ADMISSION_TOKEN &&
 		registration_is_guest(core, from)) {
 		// A guest gets no lease. With one it could receive for free, or move it elsewhere.
 		registration_reply_registered(core, request);
@@ -118,6 +120,7 @@ void registration_register_done(
 {
 	if (result == 0) {
 		core->strayed = 0;
+		lease_marks_note(&core->marks, &request->lease, core->now_ms);
 		if (request->lifetime_s > 0)
 			registration_admit_circuit(core, &request->from);
 		registration_count(core, request->lifetime_s == 0 ? REGISTRATION_COUNTER_withdrawn

@@ -11,6 +11,7 @@
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 enum { STRAYED_MS = 300000 };
 
@@ -24,7 +25,8 @@ struct registration_core *registration_core_create(const struct config *config,
 	struct registration_core *core = calloc(1, sizeof(*core));
 	if (core == NULL)
 		return NULL;
-	if (registration_flight_init(&core->flight) != 0) {
+	if (!lease_marks_init(&core->marks) || registration_flight_init(&core->flight) != 0) {
+		lease_marks_free(&core->marks);
 		free(core);
 		return NULL;
 	}
@@ -46,6 +48,7 @@ void registration_core_free(struct registration_core *core)
 	if (core == NULL)
 		return;
 	registration_flight_free(&core->flight);
+	lease_marks_free(&core->marks);
 	sodium_memzero(core, sizeof(*core));
 	free(core);
 }
@@ -70,6 +73,14 @@ void registration_core_connected(struct registration_core *core,
 {
 	registration_flight_clear(&core->flight);
 	registration_ticket_key(core->ticket_key, hello->secret, hello->instance);
+	if (core->connected && hello->instance != core->instance) {
+		lease_marks_lose_all(&core->marks);
+		core->return_ms =
+			now_ms + 1000 * MIN(core->config->registration.keepalive * UINT64_C(9) / 8 +
+							REGISTRATION_RETURN_MARGIN_S,
+						REGISTRATION_RETURN_MOST_S);
+	}
+	core->instance = hello->instance;
 	core->connected = true;
 	core->limits_seats = hello->version >= api_type_since(API_ROOM_SEAT);
 	core->draining = hello->draining != 0;
@@ -311,6 +322,7 @@ uint64_t registration_core_tick(struct registration_core *core, uint64_t now_ms,
 	tell_time(core, now_ms, wall_s);
 	core->settings_due = core->settings_due || core->settings_refused;
 	registration_settings(core);
+	lease_marks_sweep(&core->marks, now_ms);
 	uint64_t next = registration_flight_give_up(&core->flight, now_ms);
 	// Load is counted by the second, and epochs end on one.
 	uint64_t second = (now_ms / 1000 + 1) * 1000;

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Key-free registration and the opening of pairs of handles (docs/protocol/native.md) as an
 // I/O-free core. Punted messages, answers of the dataplane and the time go in; installs and
-// datagrams come out through struct registration_output. It keeps nothing of a client: leases and
-// handles are the dataplane's, and between OPEN and ACCEPT the caller's part travels in a sealed
-// ticket. State per request in flight: until the dataplane has answered. One thread (the event
-// loop's).
+// datagrams come out through struct registration_output. Of a client it keeps only lease_marks.h:
+// leases and handles are the dataplane's, and between OPEN and ACCEPT the caller's part travels in
+// a sealed ticket. State per request in flight: until the dataplane has answered. One thread (the
+// event loop's).
 #pragma once
 
 #include "controlplane/identity/node_key.h"

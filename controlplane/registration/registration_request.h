@@ -43,8 +43,11 @@ struct registration_request {
 	uint8_t cookie[NATIVE_COOKIE_SIZE]; // a fresh one for the client
 	uint32_t lifetime_s;                // granted; 0: it withdraws
 	bool known;                         // the device had a lease
+	bool returns;                       // a restart of the dataplane has lost its lease
 	bool has_token;
 	struct registration_token token;
+
+	bool callee_returns; // OPEN and CALL: such a lease is the callee's
 
 	// ACCEPT and ANSWER
 	struct registration_party caller;

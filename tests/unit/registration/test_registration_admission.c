@@ -255,6 +255,57 @@ static void token_buys_a_lease(void **state)
 	assert_int_equal(desk->given_back, 0);
 }
 
+static void restart_dataplane(void)
+{
+	desk->instance++;
+	desk_connect(desk);
+	desk_settings_answer(desk, 0);
+}
+
+static void buy_lease(const struct desk_client *client)
+{
+	register_with_token(client);
+	spent(0);
+	assert_int_equal(desk_answer(desk, 0), 1);
+}
+
+static void needs_token(const struct desk_client *client)
+{
+	desk_register(desk, client, 300);
+	assert_int_equal(desk_refusal(desk, client, NULL), NATIVE_REFUSED_TOKEN_WANTED);
+}
+
+static void only_a_lost_lease_comes_back_for_free(void **state)
+{
+	(void)state;
+	const struct desk_client paid = desk_client(1), gone = desk_client(2),
+				 late = desk_client(3);
+	struct desk_client other_device = paid;
+	other_device.device[0] ^= 1;
+	buy_lease(&paid);
+	buy_lease(&gone);
+	buy_lease(&late);
+	desk->flags = API_NATIVE_PUNT_KNOWN;
+	desk_register(desk, &gone, 0);
+	assert_int_equal(desk_answer(desk, 0), 1);
+	desk->flags = 0;
+	desk_connect(desk); // the same dataplane
+	desk_settings_answer(desk, 0);
+	needs_token(&paid);
+	for (unsigned restarts = 0; restarts < 2; restarts++) {
+		restart_dataplane();
+		needs_token(&gone);
+		needs_token(&other_device);
+		const unsigned installed = desk->installed;
+		desk_register(desk, &paid, 300);
+		assert_int_equal(desk->installed, installed + 1);
+		assert_int_equal(desk_answer(desk, 0), 1);
+	}
+	assert_int_equal(desk->redeemed, 3);
+	desk_wait(desk, 301000);
+	needs_token(&late);
+}
+
 static void forger_spends_nobodys_token(void **state)
 {
 	(void)state;
@@ -461,6 +512,7 @@ int main(void)
 		PUZZLE(difficulty_ends_at_24_bits),
 		PUZZLE(withdrawing_without_a_lease_costs_as_much),
 		TOKEN(token_buys_a_lease),
+		TOKEN(only_a_lost_lease_comes_back_for_free),
 		TOKEN(only_a_paid_lease_admits_a_circuit),
 		TOKEN(a_guest_only_calls_within_the_budget),
 		TOKEN(forger_spends_nobodys_token),

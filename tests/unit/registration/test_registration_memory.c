@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The registration core without memory: it is made or not, and after that it needs none, whatever
-// clients ask for.
+// The registration core without memory: it is made or not, and after that it serves clients without
+// any. A lease then only lacks its mark.
 //
 // wrap: malloc wrap: calloc wrap: realloc wrap: reallocarray wrap: strdup wrap: strndup
 // wrap: aligned_alloc wrap: posix_memalign wrap: open_memstream
+#include "controlplane/registration/private.h"
 #include "tests/unit/fixtures/registration_desk.h"
 #include "tests/unit/fixtures/scarce_memory.h"
 
@@ -52,22 +53,27 @@ static void serve(void)
 	assert_int_equal(desk_answer_with(desk, 0, &handles, sizeof(handles)), 2);
 	registration_core_reconfigure(desk->core, desk->config, desk->now_ms, desk->wall_s);
 	desk_wait(desk, 3600 * 1000);
-	assert_false(scarce_end());
+	for (unsigned second = 0; second < 30; second++)
+		desk_wait(desk, 1000);
+	assert_int_equal(desk->core->marks.set.count, 0);
+	(void)scarce_end();
 	assert_int_equal(desk_in_flight(desk), 0);
 	desk_close(desk);
 }
 
-static void test_serving_takes_no_memory(void **state)
+static void test_serving_needs_no_memory(void **state)
 {
 	(void)state;
+	const unsigned before = scarcity.count;
 	scarce_each(serve, 0);
+	assert_int_equal(scarcity.count - before, 1); // the mark
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_a_core_is_made_or_not),
-		cmocka_unit_test(test_serving_takes_no_memory),
+		cmocka_unit_test(test_serving_needs_no_memory),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

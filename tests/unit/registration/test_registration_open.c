@@ -54,6 +54,33 @@ static void invite_callee(void)
 	assert_int_equal(desk_answer_with(desk, 0, &delivered, sizeof(delivered)), 0);
 }
 
+// Returns the number of answers to an OPEN that finds no device.
+static unsigned call_in_vain(const struct desk_client *whom)
+{
+	desk->flags = API_NATIVE_PUNT_HERE;
+	desk_build_open(desk, &caller, whom, "hello");
+	assert_int_equal(desk_punt(desk, &caller), 0);
+	return desk_answer(desk, -ENOENT);
+}
+
+static void a_caller_waits_for_a_lost_lease(void **state)
+{
+	(void)state;
+	const struct desk_client absent = desk_client(3);
+	desk->flags = 0;
+	desk_register(desk, &callee, 300);
+	assert_int_equal(desk_answer(desk, 0), 1);
+	desk->instance++;
+	desk_connect(desk);
+	desk_settings_answer(desk, 0);
+	assert_int_equal(call_in_vain(&absent), 1);
+	desk_wait(desk, desk->config->registration.keepalive * UINT64_C(1125));
+	assert_int_equal(call_in_vain(&callee), 0);
+	desk_wait(desk, 11000);
+	assert_int_equal(call_in_vain(&callee), 1);
+	assert_int_equal(desk_refusal(desk, &caller, NULL), NATIVE_REFUSED_NO_ADDRESS);
+}
+
 static unsigned accept(void)
 {
 	desk_build_accept(desk, &callee, ticket, true, "welcome");
@@ -418,6 +445,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 	const struct CMUnitTest tests[] = {
 		TEST(two_clients_become_a_pair),
+		TEST(a_caller_waits_for_a_lost_lease),
 		TEST(callee_learns_what_was_sealed_and_nothing_else),
 		TEST(open_needs_lease_key_and_signature),
 		TEST(ephemeral_of_small_order_is_refused),

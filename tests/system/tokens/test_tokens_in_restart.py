@@ -1,0 +1,52 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: BSD-3-Clause
+# light
+"""A crash of the dataplane costs native clients no token, and their callers are not told that they are absent.
+
+  a: alice, carol -- a relay that admits by token -- b: bob, who talks with alice; dave, who waits
+"""
+import pathlib
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+import lab
+import pairs
+import people
+from lab import check, expect
+from people import QUIET, Run
+
+pairs.enter("a=none b=none", registration_lines="admission = token\nkeepalive = 8", quiet=1)
+if lab.coturn():
+    lab.skip("turnserver knows nothing of the native protocol")
+RELAY = pairs.relay()
+people.meet(alice="a", carol="a", bob="b", dave="b")
+
+
+def buy(who):
+    request, answer = people.place(f"{who}.request"), people.place(f"{who}.answer")
+    Run(who, "token", "request", 10, request).ends(0)
+    answer.write_text(RELAY.ctl("token", "issue", str(request)).stdout)
+    Run(who, "token", "take", request, answer, people.place(f"{who}.tokens")).ends(0)
+
+
+def start(who, *arguments):
+    buy(who)
+    return Run(who, *arguments, *QUIET, "--relay-only", "--tokens", people.place(f"{who}.tokens"), as_json=True)
+
+
+@check("a call goes on, and a waiting callee is reached, although their tokens are used up")
+def _():
+    bob, dave = (start(who, "answer", "--auto") for who in ("bob", "dave"))
+    for callee in bob, dave:
+        callee.event("registered", seconds=60)
+    alice = start("alice", "call", "bob")
+    bob.event("answered", seconds=60)
+    for who in "alice", "bob", "dave":
+        people.place(f"{who}.tokens").write_text("blindrelay-tokens 1\n")
+    RELAY.shell("lab_stop dataplane KILL; rm -f $LAB_DIR/run/dataplane.sock; lab_dataplane_start; lab_wait 60 relay lab_ready")
+    expect("exit of carol's call", start("carol", "call", "dave", "--duration", 1).wait(90), 0)
+    for talker in alice, bob:
+        talker.hears(100)
+
+
+lab.run_checks()
