@@ -26,6 +26,13 @@ static void free_text(char *text)
 	free(text);
 }
 
+static bool sets_key_password(const char *line, size_t length)
+{
+	const char *sign = memchr(line, '=', length);
+
+	return sign != NULL && typed_same_name("key-password", line, (size_t)(sign - line));
+}
+
 // Makes the copy's text from that of a valid file. Comments may hold former secrets.
 static char *make_text(const char *file_text, bool without_turn)
 {
@@ -44,7 +51,7 @@ static char *make_text(const char *file_text, bool without_turn)
 			continue;
 		if (*line == '[')
 			left_out = without_turn && typed_same_name("turn", line + 1, visible - 2);
-		if (left_out)
+		if (left_out || (without_turn && sets_key_password(line, length)))
 			continue;
 		end = mempcpy(end, line, length);
 		*end++ = '\n';

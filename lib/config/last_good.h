@@ -22,7 +22,7 @@
 
 struct last_good {
 	const char *path;  // of the copy, set by the caller; NULL: the daemon keeps none
-	bool without_turn; // set by the caller: leaves out [turn], which has all credentials
+	bool without_turn; // set by the caller: leaves out [turn] and [front] key-password
 	bool restored;     // the daemon has started from the copy
 	int fd;            // of the copy, or -1
 	int error;         // a negative errno if the copy could not be opened or written

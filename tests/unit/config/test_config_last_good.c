@@ -161,7 +161,7 @@ static void the_dataplane_keeps_its_keys_and_no_credential(void **state)
 	(void)state;
 	struct config *whole;
 	copy.without_turn = true;
-	serve(GOOD(2, "first-secret"));
+	serve(GOOD(2, "first-secret") "\n[front]\n  Key_Password = the-password-of-a-key");
 	assert_false(copy_holds("secret") || copy_holds("password"));
 	assert_int_equal(start(), 2);
 	assert_true(copy.restored);
