@@ -57,26 +57,30 @@ static void close_socket(int *fd)
 
 // ---- this relay ----
 
+static void open_own(struct probes *probes, int *fd)
+{
+	struct sockaddr_storage to;
+	const socklen_t size = probes_socket_address(&probes->at, &to);
+	*fd = open_socket(probes, to.ss_family);
+	if (*fd >= 0 && (!probes_bind(*fd, &probes->at.address) ||
+				connect(*fd, (const struct sockaddr *)&to, size) != 0))
+		close_socket(fd);
+}
+
 static void send_own(void *context, unsigned client, const uint8_t *datagram, size_t length)
 {
-	const struct probes *probes = context;
+	struct probes *probes = context;
+	// Tries each time, because bind fails while the kernel checks a new IPv6 address.
+	if (probes->own[client] < 0)
+		open_own(probes, &probes->own[client]);
 	if (probes->own[client] >= 0)
 		send(probes->own[client], datagram, length, MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
 static void begin_own(struct probes *probes, const char *user, const char *password)
 {
-	struct sockaddr_storage to;
-	const socklen_t size = probes_socket_address(&probes->at, &to);
-	for (unsigned i = 0; i < PROBE_CLIENTS; i++) {
+	for (unsigned i = 0; i < PROBE_CLIENTS; i++)
 		close_socket(&probes->own[i]);
-		probes->own[i] = open_socket(
-			probes, probes->at.address.family == NET_IPV4 ? AF_INET : AF_INET6);
-		if (probes->own[i] >= 0 &&
-			(!probes_bind(probes->own[i], &probes->at.address) ||
-				connect(probes->own[i], (const struct sockaddr *)&to, size) != 0))
-			close_socket(&probes->own[i]);
-	}
 	probe_begin(&probes->self, (enum net_family)probes->at.address.family, user, password,
 		now_us());
 }
