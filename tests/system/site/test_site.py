@@ -16,6 +16,7 @@ import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
 import front_lab  # noqa: E402
+import health_lab  # noqa: E402
 import lab  # noqa: E402
 import native  # noqa: E402
 import native_lab  # noqa: E402
@@ -102,6 +103,19 @@ def _():
             expect("alternate", site_lab.alternate(client.allocate()), wanted)
         local = turn_client.Client(lab.udp("relay", ONE.own4), (ONE.own4, 3478), lab.LAB_USER, lab.LAB_PASSWORD)
         expect("a client at the relay's own address", (local.allocate().code, local.refresh(0).code), (0, 0))
+
+
+@check("machines without UDP and STUN pass their probes, also with few ports, and stay announced")
+def _():
+    for lines in "udp = no", "stun = no\ntotal-quota = 9":
+        with reloaded("turn", lines):
+            for one in MACHINES:
+                def passed(machine=one):
+                    return health_lab.series(machine.space, machine.relayctl).get('probe_seconds_count{target="self"}', 0)
+                # A failing probe counts as broken after three seconds.
+                wanted = passed() + 25
+                wait_for(lambda: passed() > wanted, 30, f"answers to the probe of {one}")
+            site_lab.wait_until_well()
 
 
 @check("only the home address answers the native protocol")
