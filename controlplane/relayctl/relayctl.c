@@ -77,6 +77,8 @@ static const char usage_text[] =
 	"                               --cards: give whole NICs to the relay\n"
 	"  credential NAME [--tenant TENANT] [--lifetime SECONDS] [--file FILE]\n"
 	"                               make a time-limited credential for a test\n"
+	"  certificate renew [--file FILE]\n"
+	"                               get a new certificate by ACME now, and serve it\n"
 	"  probe SERVER... [--user NAME --password PASSWORD]\n"
 	"                               on another machine: test UDP, TCP, TLS, the certificate\n"
 	"                               and a relayed port, and name the cause of a failure\n"
@@ -260,6 +262,14 @@ static int read_credential_words(unsigned count, char **words, struct relayctl_o
 	return RELAYCTL_OK;
 }
 
+static int read_certificate_words(unsigned count, char **words, struct relayctl_options *options)
+{
+	if (count != 1 || strcmp(words[0], "renew") != 0)
+		return wrong_usage("expected: relayctl certificate renew", NULL);
+	options->action = words[0];
+	return RELAYCTL_OK;
+}
+
 static int read_probe_words(unsigned count, char **words, struct relayctl_options *options)
 {
 	if (count == 0 || (options->user == NULL) != (options->password == NULL))
@@ -342,6 +352,8 @@ static const struct verb verbs[] = {
 		.run = relayctl_setup},
 	{"credential", TAKES_CREDENTIAL | TAKES_FILE, true, read_credential_words,
 		.run = relayctl_credential},
+	{"certificate", TAKES_FILE, true, read_certificate_words,
+		.run = relayctl_certificate_renew},
 	{"probe", TAKES_PROBE, true, read_probe_words, .run = relayctl_probe},
 	{"report", TAKES_FILE, true, read_report_words, .run = relayctl_report},
 	{"image", TAKES_IMAGE, false, read_image_words, .run = relayctl_image},

@@ -93,6 +93,7 @@ int relayctl_service_lines(const struct relayctl_options *options, struct relayc
 	const struct admin_words *words);
 int relayctl_setup(const struct relayctl_options *options);
 int relayctl_credential(const struct relayctl_options *options);
+int relayctl_certificate_renew(const struct relayctl_options *options);
 int relayctl_probe(const struct relayctl_options *options);
 int relayctl_image(const struct relayctl_options *options);
 int relayctl_report(const struct relayctl_options *options);

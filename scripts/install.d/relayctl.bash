@@ -3,7 +3,7 @@
 
 _relayctl() {
 	local word=${COMP_WORDS[COMP_CWORD]} previous=${COMP_WORDS[COMP_CWORD - 1]} verb='' i
-	local verbs='status stats top ports workers tenants drain undrain site reload guard peers mesh circuits names queue push store token service setup credential probe report image config version'
+	local verbs='status stats top ports workers tenants drain undrain site reload guard peers mesh circuits names queue push store token service setup credential certificate probe report image config version'
 	COMPREPLY=()
 
 	# Words that are the value of an option.
@@ -79,6 +79,10 @@ _relayctl() {
 		[[ $word == -* ]] || options=$(cd /sys/class/net && echo *)
 		;;
 	credential) options+=' --tenant --lifetime --file' ;;
+	certificate)
+		options+=' --file'
+		[[ $previous != certificate ]] || options=renew
+		;;
 	probe) options+=' --user --password' ;;
 	report)
 		options+=' --file'

@@ -53,6 +53,7 @@ ACTIONS = [
     ("token rotate --retire 00000000", "token rotate --retire: failed"),
     ("token issue mallory.request", "token issue: failed"),
     (f"credential mallory --tenant acme {FILE}", "credential: done"),
+    (f"certificate renew {FILE}", "certificate renew: failed"),
     (f"store backup saved {FILE}", "store backup: done"),
     ("store restore missing --file new.conf", "store restore: failed"),
     ("store restore missing --replace --file new.conf", "store restore --replace: failed"),
@@ -112,7 +113,7 @@ def _():
                                for name in ("with_line", "without_line"))
     commands = all_commands()
     assert {"status", "tenants", "store backup", "token issue", "service turn block", "service services push"} <= commands
-    commands -= {"token", "config"}  # they do nothing without a further word
+    commands -= {"token", "config", "certificate"}  # they do nothing without a further word
     expect("commands that no list of controlplane/relayctl/audit.c has", commands - with_line - without_line or None, None)
     expect("commands in both lists", with_line & without_line or None, None)
     expect("actions that ACTIONS lacks", with_line - {line.split(":")[0] for _, line in ACTIONS} or None, None)

@@ -62,7 +62,7 @@ def _():
     call_as_application("lua", r'type = "(\w+)", host = "(.+)", port = (\d+), transport = "(\w+)"', str(EXPIRY))
 
 
-@check("the ruleset admits the HTTP challenge with which certbot renews the certificate")
+@check("the ruleset admits the HTTP challenge of an ACME server")
 def _():
     with lab.namespace("relay"):
         server = socket.create_server((lab.RELAY4, 80))

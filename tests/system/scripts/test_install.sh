@@ -60,6 +60,11 @@ done <<-FILES
 	644 /usr/lib/systemd/system/relay-controlplane.service
 	644 /usr/lib/systemd/system/relay-front.service
 	644 /usr/lib/systemd/system/relay-services.service
+	644 /usr/lib/systemd/system/relay-acme.timer
+	644 /usr/lib/systemd/system/relay-acme.service
+	644 /usr/lib/systemd/system/relay-acme-challenge.service
+	755 /usr/share/blindrelay/acme-certificate
+	755 /usr/share/blindrelay/acme-challenge
 	644 /usr/lib/sysusers.d/blindrelay.conf
 	644 /usr/share/man/man8/relay-dataplane.8
 	644 /usr/share/man/man8/relay-controlplane.8
@@ -107,14 +112,14 @@ grep -q '^ExecStart=/usr/local/sbin/relay-dataplane ' "$dir/local/usr/local/lib/
 # ---- units ----
 
 if command -v systemd-analyze >/dev/null; then
-	for unit in relay-dataplane relay-controlplane relay-front relay-services; do
+	for unit in "$dir"/usr/lib/systemd/system/relay-*; do
 		# Its programs are below DESTDIR.
-		sed -E "s,^(Exec(Start|Condition|Reload)=[+]?)/usr,\1$dir/usr," "$dir/usr/lib/systemd/system/$unit.service" >"$dir/$unit.service"
+		sed -E "s,^(Exec(Start|Condition|Reload)=[+]?)/usr,\1$dir/usr," "$unit" >"$dir/${unit##*/}"
 	done
-	systemd-analyze verify --man=no "$dir"/relay-{dataplane,controlplane,front,services}.service >"$dir/log" 2>&1 || wrong "systemd-analyze verify fails:"
+	systemd-analyze verify --man=no "$dir"/relay-*.{service,timer} >"$dir/log" 2>&1 || wrong "systemd-analyze verify fails:"
 	grep -E '^(/|relay-)' "$dir/log" && failed=1
 fi
-for unit in "$dir"/usr/lib/systemd/system/*.service; do
+for unit in "$dir"/usr/lib/systemd/system/relay-{dataplane,controlplane,front,services}.service; do
 	for line in Type=notify LimitCORE=0 LimitMEMLOCK=infinity MemorySwapMax=0 NoNewPrivileges=yes ProtectSystem=strict \
 		RuntimeDirectory=blindrelay RuntimeDirectoryPreserve=yes; do
 		# The folder is root's, and relay-services locks no memory.
