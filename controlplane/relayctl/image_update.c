@@ -226,13 +226,15 @@ static int check_update(const struct change *change, int fd, const char *path,
 	return 0;
 }
 
-// From here to the end of image_install, only the running version can start.
-static int remove_others(const struct change *change, int folder)
+static int remove_others(const struct change *change, int folder, bool only_older)
 {
-	for (unsigned i = 0; i < change->entries.count; i++)
-		if (&change->entries.list[i] != change->running &&
-			unlinkat(folder, change->entries.list[i].name, 0) < 0)
+	for (unsigned i = 0; i < change->entries.count; i++) {
+		const struct image_entry *entry = &change->entries.list[i];
+		const bool older = strverscmp(entry->version, change->running->version) < 0;
+		if (entry != change->running && (older || !only_older) &&
+			unlinkat(folder, entry->name, 0) < 0)
 			return -errno;
+	}
 	return syncfs(folder) < 0 ? -errno : 0;
 }
 
@@ -271,7 +273,8 @@ static int write_update(const struct change *change, int from, const struct imag
 	if (folder < 0)
 		return REFUSE(error, -errno, "cannot open %s: %s", place->folder, strerror(errno));
 	const char *what = "remove the other version";
-	int rc = remove_others(change, folder);
+	// From here to the end of image_install, only the running version can start.
+	int rc = remove_others(change, folder, false);
 	if (rc == 0) {
 		what = "write the root partition";
 		rc = write_root(place, from, &file->root);
@@ -355,6 +358,33 @@ int image_return(const struct image_place *place, enum image_service service,
 
 	if (rc == 0)
 		rc = start_other(&change, service, version, error);
+	end_change(&change);
+	return rc;
+}
+
+static int forbid_older(const struct change *change)
+{
+	const struct image_place *place = change->place;
+	char oldest[IMAGE_VERSION_SIZE];
+	int folder = open(place->folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+	if (folder < 0)
+		return -errno;
+	int rc = remove_others(change, folder, true);
+	close(folder);
+	image_oldest(place, oldest);
+	if (rc == 0 && strverscmp(oldest, change->running->version) < 0)
+		rc = write_word(place, "oldest", change->running->version);
+	return rc;
+}
+
+int image_forbid_older(const struct image_place *place, char error[static IMAGE_ERROR_SIZE])
+{
+	struct change change;
+	int rc = begin_change(place, &change, error);
+
+	if (rc == 0 && (rc = forbid_older(&change)) < 0)
+		explain(error, "cannot write to the disk: %s", strerror(-rc));
 	end_change(&change);
 	return rc;
 }

@@ -22,6 +22,9 @@ int image_install(const struct image_place *place, const char *path, enum image_
 // Has the version that does not run started next, in the same way.
 int image_return(const struct image_place *place, enum image_service service,
 	char version[static IMAGE_VERSION_SIZE], char error[static IMAGE_ERROR_SIZE]);
+// Makes the running version the lowest that may be installed, and removes older ones from the disk,
+// because they may be unable to open an encrypted state. 0, or -errno with the reason in error.
+int image_forbid_older(const struct image_place *place, char error[static IMAGE_ERROR_SIZE]);
 
 // Whether the running version is still on trial, and what it has to do to stay. 1, 0 or -errno.
 int image_on_trial(const struct image_place *place, enum image_service *wanted);

@@ -396,6 +396,29 @@ static void test_no_way_back(void **state)
 	assert_starts(world, "0.2.10");
 }
 
+static void test_forbid_older(void **state)
+{
+	struct world *world = *state;
+	char version[IMAGE_VERSION_SIZE], error[IMAGE_ERROR_SIZE];
+
+	make_update(world, "0.2.0+10");
+	assert_int_equal(install(world), 0);
+	// A newer version stays on the disk.
+	assert_int_equal(image_forbid_older(&world->place, error), 0);
+	assert_starts(world, "0.2.0+10");
+	// A version on trial needs its fallback.
+	assert_int_equal(image_forbid_older(&world->place, error), -EBUSY);
+	assert_int_equal(image_judge(&world->place, true), 0);
+	assert_int_equal(image_forbid_older(&world->place, error), 0);
+	assert_int_equal(image_return(&world->place, IMAGE_SERVICE_GOOD, version, error), -ENOENT);
+	assert_starts(world, "0.2.0+10");
+	assert_int_equal(image_judge(&world->place, true), 0);
+	make_update(world, "0.2.0+9");
+	assert_int_equal(install(world), -EPERM);
+	make_update(world, "0.2.0+11");
+	assert_int_equal(install(world), 0);
+}
+
 static void test_refused(void **state)
 {
 	struct world *world = *state;
@@ -579,6 +602,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(test_update_fails, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_previous, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_no_way_back, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_forbid_older, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_refused, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_power_cuts, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_names, set_up, tear_down),
