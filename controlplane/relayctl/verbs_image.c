@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// image: the versions of the appliance, and changing between them.
+// image: the versions of the appliance, changing between them, and encrypting its state.
 
 #include "controlplane/relayctl/audit.h"
 #include "controlplane/relayctl/control_socket.h"
@@ -9,9 +9,11 @@
 #include "controlplane/relayctl/table.h"
 
 #include <errno.h>
+#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/wait.h>
 #include <syslog.h>
 #include <time.h>
 #include <unistd.h>
@@ -136,6 +138,34 @@ static int keep(const struct relayctl_options *options, const struct image_place
 	return restart();
 }
 
+// ---- the state's encryption ----
+
+// Runs a step of the image's script, which prints its own errors. Returns an exit code.
+static int run_encryption(char *step, char *option)
+{
+	char script[] = "/usr/lib/blindrelay-image/encryption";
+	char *const words[] = {script, step, option, NULL};
+	pid_t child;
+	int status, rc = posix_spawn(&child, script, NULL, NULL, words, environ);
+
+	if (rc != 0)
+		return relayctl_complain("image: cannot run %s: %s", script, strerror(rc));
+	return waitpid(child, &status, 0) == child && status == 0 ? RELAYCTL_OK : RELAYCTL_FAILED;
+}
+
+static int encrypt_state(const struct relayctl_options *options, const struct image_place *place)
+{
+	char check[] = "check", begin[] = "begin", json[] = "--json", error[IMAGE_ERROR_SIZE];
+
+	if (run_encryption(check, NULL) != RELAYCTL_OK)
+		return RELAYCTL_FAILED;
+	if (image_forbid_older(place, error) < 0)
+		return relayctl_complain("image: %s", error);
+	return run_encryption(begin, options->json ? json : NULL);
+}
+
+// ---- the verb ----
+
 int relayctl_image(const struct relayctl_options *options)
 {
 	struct image_place place;
@@ -155,6 +185,8 @@ int relayctl_image(const struct relayctl_options *options)
 		return show(options, &place);
 	if (strcmp(options->action, "keep") == 0)
 		return keep(options, &place);
+	if (strcmp(options->action, "encrypt") == 0)
+		return encrypt_state(options, &place);
 	const enum image_service service = ask_service(options->socket);
 	rc = strcmp(options->action, "install") == 0
 		     ? image_install(&place, options->operand, service, version, error)
