@@ -22,9 +22,9 @@ static const char *const with_line[] = {"drain", "drain --deadline", "undrain", 
 	"guard remove user", "guard block tenant", "guard remove tenant", "token issue",
 	"token rotate", "token rotate --retire", "store backup", "store restore",
 	"store restore --replace", "store move", "store join", "setup --write", "setup --replace",
-	"credential", "image install", "image previous", "image keep", "config import --write",
-	"config import --replace", "config reserve", "config release", "service turn block",
-	"service turn remove", "certificate renew", NULL};
+	"credential", "image install", "image previous", "image keep", "image encrypt",
+	"config import --write", "config import --replace", "config reserve", "config release",
+	"service turn block", "service turn remove", "certificate renew", NULL};
 static const char *const without_line[] = {"status", "stats", "top", "ports", "workers", "tenants",
 	"peers", "mesh", "circuits", "names", "queue", "push", "store", "store check", "site",
 	"reload --check", "guard", "guard users", "token keys", "token public", "setup", "probe",

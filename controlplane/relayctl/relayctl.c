@@ -90,6 +90,7 @@ static const char usage_text[] =
 	"                               update the appliance, and restart into the new version\n"
 	"  image previous [--no-restart]\n"
 	"                               restart into the other version\n"
+	"  image encrypt                encrypt the appliance's state; prints the recovery key\n"
 	"  config check [FILE]          check a configuration; needs no running relay\n"
 	"  config show [FILE]           print the parsed configuration, without secrets\n"
 	"  config import COTURN-FILE [--cards] [--external ADDRESS]... [--write | --replace] "
@@ -292,10 +293,13 @@ static int read_image_words(unsigned count, char **words, struct relayctl_option
 {
 	const bool installs = count == 2 && strcmp(words[0], "install") == 0;
 	const bool changes = installs || (count == 1 && strcmp(words[0], "previous") == 0);
+	const bool other =
+		count == 1 && (strcmp(words[0], "keep") == 0 || strcmp(words[0], "encrypt") == 0);
 
-	if (count > 0 && !changes && !(count == 1 && strcmp(words[0], "keep") == 0))
-		return wrong_usage(
-			"expected: relayctl image, image install FILE or image previous", NULL);
+	if (count > 0 && !changes && !other)
+		return wrong_usage("expected: relayctl image, image install FILE, image previous "
+				   "or image encrypt",
+			NULL);
 	if (options->no_restart && !changes)
 		return wrong_usage(
 			"--no-restart is valid only with relayctl image install or image previous",

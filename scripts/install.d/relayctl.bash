@@ -92,7 +92,7 @@ _relayctl() {
 		;;
 	image)
 		case $previous in
-		image) options='install previous' ;;
+		image) options='install previous encrypt' ;;
 		install)
 			compopt -o filenames 2>/dev/null
 			mapfile -t COMPREPLY < <(compgen -f -- "$word")

@@ -67,6 +67,7 @@ ACTIONS = [
     (f"config release {lab.LAB_CONFIG}", "config release: done"),
     ("image install missing", "image install: failed"),
     ("image previous --no-restart", "image previous: failed"),
+    ("image encrypt", "image encrypt: failed"),
     ("image keep", "image keep: failed"),
 ]
 READINGS = ["status", "stats", "site", "site tolerate 1", "guard", "guard users", "reload --check", "token keys", "setup lo",
