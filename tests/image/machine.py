@@ -87,6 +87,7 @@ class Machine:
         shutil.copy(FIRMWARE / "OVMF_VARS_4M.fd", folder / "variables")
         # A test may choose other hardware before a start.
         self.firmware, self.ssh_host, self.serial = "OVMF_CODE_4M.fd", "127.0.0.1", 0
+        self.tpm, self.swtpm = None, None  # the TPM's name; another name is another TPM
         self.cpus = 1  # QEMU emulates one CPU much faster than each of two
         self.storage = "-drive", f"if=virtio,format=raw,file={self.disk}"
         self.network = ("-netdev", f"user,id=net,hostfwd=udp:127.0.0.1:{self.port}-10.0.2.15:3478"
@@ -110,6 +111,13 @@ class Machine:
              "-o", "UserKnownHostsFile=/dev/null", "-o", "ConnectTimeout=60", f"root@{self.ssh_host}", command],
             check=True, capture_output=True, text=True, timeout=patience, stdin=subprocess.DEVNULL).stdout
 
+    def logs_in(self):
+        try:
+            self.ssh("true")
+        except subprocess.CalledProcessError:
+            return False
+        return True
+
     def start(self, *more, first=(), uefi=True):
         """Switches it on; `more` are further arguments of QEMU, and `first` those that have to stand before other devices.
         Without `uefi` its firmware is a BIOS."""
@@ -125,10 +133,26 @@ class Machine:
              *("-serial", "null") * self.serial, "-serial", "chardev:console",
              "-monitor", f"unix:{self.folder}/buttons,server=on,wait=off", *first, *firmware,
              "-drive", f"if=none,id=stick,format=raw,file={self.stick}", "-device", "qemu-xhci",
-             "-device", "usb-storage,drive=stick", *self.network, *self.storage, *more], stdin=subprocess.DEVNULL)
+             "-device", "usb-storage,drive=stick", *self.network, *self.storage, *self.start_tpm(), *more],
+            stdin=subprocess.DEVNULL)
         # The machine waits for its terminal. What it says there is in the log as well, so it is only taken off the line.
         wait_for(self.connects, "the machine's terminal")
         threading.Thread(target=self.drain, args=[self.terminal], daemon=True).start()
+
+    def start_tpm(self):
+        """Returns QEMU's arguments for the TPM, if the machine has one."""
+        if not self.tpm:
+            return ()
+        memory, plug = self.folder / f"tpm-{self.tpm}", self.folder / "tpm"
+        if not memory.exists():
+            memory.mkdir()
+            # With all four banks, the emulated firmware would hash the kernel file four times.
+            run("swtpm_setup", "--tpm2", "--tpmstate", memory, "--pcr-banks", "sha256")
+        plug.unlink(missing_ok=True)
+        self.swtpm = subprocess.Popen(["swtpm", "socket", "--tpm2", "--tpmstate", f"dir={memory}",
+                                       "--ctrl", f"type=unixio,path={plug}"], stdin=subprocess.DEVNULL)
+        wait_for(lambda: subprocess.check_output(["ss", "-Hlx", "src", plug]), "swtpm")
+        return "-chardev", f"socket,id=tpm,path={plug}", "-tpmdev", "emulator,id=tpm,chardev=tpm", "-device", "tpm-tis,tpmdev=tpm"
 
     @staticmethod
     def drain(terminal):
@@ -147,6 +171,10 @@ class Machine:
             self.process.wait()
             self.terminal.close()
             self.process = None
+        if self.swtpm:
+            self.swtpm.kill()
+            self.swtpm.wait()
+            self.swtpm = None
 
     def press_power_button(self):
         """Waits until the system has switched the machine off."""
