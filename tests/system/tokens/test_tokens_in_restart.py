@@ -5,8 +5,10 @@
 
   a: alice, carol -- a relay that admits by token -- b: bob, who talks with alice; dave, who waits
 """
+import os
 import pathlib
 import sys
+import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
@@ -15,7 +17,9 @@ import people
 from lab import check, expect
 from people import QUIET, Run
 
-pairs.enter("a=none b=none", registration_lines="admission = token\nkeepalive = 8", quiet=1)
+# Near the edge of an epoch, a client needs a token for its next address. So the test runs in the middle of one.
+EPOCH = int(os.environ.setdefault("EPOCH_S", str(next(s for s in range(7200, 86400) if 0.45 < time.time() % s / s < 0.5))))
+pairs.enter("a=none b=none", registration_lines=f"admission = token\nkeepalive = 8\nepoch = {EPOCH}", quiet=1)
 if lab.coturn():
     lab.skip("turnserver knows nothing of the native protocol")
 RELAY = pairs.relay()
@@ -31,7 +35,8 @@ def buy(who):
 
 def start(who, *arguments):
     buy(who)
-    return Run(who, *arguments, *QUIET, "--relay-only", "--tokens", people.place(f"{who}.tokens"), as_json=True)
+    return Run(who, *arguments, *QUIET, "--relay-only", "--epoch", EPOCH, "--tokens", people.place(f"{who}.tokens"),
+               as_json=True)
 
 
 @check("a call goes on, and a waiting callee is reached, although their tokens are used up")
