@@ -324,10 +324,8 @@ void mail_visit(struct mail *m, const uint8_t node[static SERVICES_NODE_SIZE],
 	m->flooded_epoch = 0;
 	mail_pairs_end(m);
 	m->has_skipped = m->may_be_displaced = false;
-	// A sender must learn at once that it is removed, because contacts then drop its letters.
-	m->checks_prekeys = m->is_at_own || place == MAIL_OWN_CHECKED ||
-			    (place == MAIL_OWN_KEYS && !m->is_further && m->devices_digest != 0);
-	m->listing = place == MAIL_OWN_KEYS ? LISTING_ASK_VERSION : LISTING_CHECKED;
+	m->checks_prekeys = m->is_at_own || place == MAIL_OWN_CHECKED;
+	m->listing = LISTING_CHECKED;
 	m->late_trouble = MAIL_NO_TROUBLE;
 	// A program that only posts has not fetched its receipts.
 	m->resends_left = mail_is_posting(m) ? 0 : RESENDS_MAX;

@@ -225,6 +225,12 @@ void mail_set_devices(struct mail *m, const struct devices *devices)
 	m->is_further = true;
 }
 
+void mail_ask_removal(struct mail *m)
+{
+	m->checks_prekeys |= !m->is_further && m->devices_digest != 0;
+	m->listing = LISTING_ASK_VERSION;
+}
+
 static bool lists_us(const struct mail *m, const struct mail_roster *roster)
 {
 	return device_list_find(&roster->devices, m->self.delivery) < roster->devices.count;

@@ -156,4 +156,19 @@ def _():
     expect("last text", texts("restored")[-1], "welcome back")
 
 
+@check("a device asks its relay about its removal after an ordinary letter, but not after a hidden one")
+def _():
+    owner = settle("frank", OLD)
+    rows("frank", "contacts", "add", "carol", CARDS["carol"])
+    people.HOSTS["removed"] = "a"
+    joining = Run("removed", "devices", "join", owner).says("safety number")
+    added = rows("frank", "devices", "add", re.search(r"blindrelay-device:\S+", joining.said())[0])
+    joining.ends(0)
+    rows("removed", "mail")
+    rows("frank", "devices", "remove", added[-1]["device"])
+    for privacy, status, says in ("hidden", 0, "left for"), ("relay", 1, "no longer belongs to your account"):
+        rows("removed", "contacts", "privacy", "carol", privacy)
+        Run("removed", "send", "carol", "--later", "--text", "hello").ends(status, says)
+
+
 lab.run_checks()
