@@ -169,7 +169,7 @@ def _():
     done = lab.run_in("client", "timeout", "100", "sh", "-c", command)
     expect(f"{command}: {done.stdout[-300:]}", (done.returncode, "Total lost packets 0" in done.stdout), (0, True))
     # These need other daemons, other files, a site or an appliance, or would change this relay for good.
-    apart = re.compile(r"setup --|import|image|store|queue|token|drain|report|--tenant|^site$")
+    apart = re.compile(r"setup --|import|image|store|queue|token|drain|report|certificate renew|--tenant|^site$")
     pages = "".join(page.read_text() for page in [lab.ROOT / "README.md", *sorted(lab.ROOT.glob("docs/**/*.md"))])
     commands = dict.fromkeys(re.findall(r"(?m)^    relayctl ([^#|\n]*[^#|\s])", pages))
     expect("commands found", len(commands) > 15, True)
