@@ -65,7 +65,7 @@ void ring_wipe_restore(struct ring_wipe *wipe, struct rte_mbuf **mbufs, unsigned
 {
 	for (unsigned i = 0; i < count; i++)
 		for (unsigned b = 0; b < wipe->count; b++)
-			if (wipe->buffers[b].mbuf == mbufs[i]) {
+			if (wipe->buffers[b].mbuf != NULL && wipe->buffers[b].mbuf == mbufs[i]) {
 				restore(wipe, wipe->saved + wipe->buffers[b].first, mbufs[i]);
 				wipe->buffers[b].mbuf = NULL;
 			}
