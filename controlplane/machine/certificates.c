@@ -257,7 +257,8 @@ static bool open_key(struct certificate *c, const char *password)
 	char *copy = malloc(plain.size);
 	if (copy != NULL) {
 		free(c->key);
-		c->key = memcpy(copy, plain.data, plain.size);
+		memcpy(copy, plain.data, plain.size);
+		c->key = copy;
 		c->key_length = plain.size;
 	}
 	sodium_memzero(plain.data, plain.size);
