@@ -84,6 +84,16 @@ class Units:
         return done.stdout
 
     @contextlib.contextmanager
+    def unproven_name(self):
+        """Adds a name whose challenge has never passed, so that an order needs one."""
+        settings = self.settings.read_text()
+        self.settings.write_text(settings + "name = unproven.example.org\n")
+        try:
+            yield
+        finally:
+            self.settings.write_text(settings)
+
+    @contextlib.contextmanager
     def port_closed(self):
         rules = "add table inet closed; add chain inet closed in { type filter hook input priority 0; }; " \
                 "add rule inet closed in tcp dport 80 reject with tcp reset"

@@ -41,6 +41,7 @@ class Pebble:
 
     def spawn(self, *command):
         # Without these, Pebble would draw its pauses, the nonces that it refuses, and the orders that need no challenge.
+        # It still skips the challenge of a proven name in one of 100 orders.
         fixed = {"PEBBLE_VA_NOSLEEP": "1", "PEBBLE_WFE_NONCEREJECT": "0", "PEBBLE_AUTHZREUSE": "0"}
         with open(self.log, "ab") as log:
             self.processes.append(subprocess.Popen(command, env={"PATH": os.environ["PATH"], **fixed}, stdin=subprocess.DEVNULL,

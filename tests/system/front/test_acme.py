@@ -64,7 +64,7 @@ def _():
 @check("a failed renewal keeps the certificate, and names the cause")
 def _():
     before = served(), UNITS.certificate.read_text()
-    with UNITS.port_closed():
+    with UNITS.unproven_name(), UNITS.port_closed():
         done = UNITS.renew()
     expect(done.stderr, (done.returncode, "TCP 80" in done.stderr), (1, True))
     expect("the certificate", (served(), UNITS.certificate.read_text()), before)

@@ -51,8 +51,8 @@ def challenges_only_at(machine):
 
 @check("a machine of a site makes no account of its own, and says how to make the shared one")
 def _():
-    for units in UNITS.values():
-        units.settings.write_text(f"name = {NAME}\nserver = {PEBBLE.url}\n")
+    for number, units in enumerate(UNITS.values()):  # with its own name, each machine's first order needs a challenge
+        units.settings.write_text(f"name = {NAME} machine-{number}.example.org\nserver = {PEBBLE.url}\n")
     done = UNITS[ONE].renew()
     expect(done.stderr, (done.returncode, UNITS[ONE].account.exists()), (1, False))
     for one in ONE, THREE:
@@ -118,7 +118,7 @@ def _():
         return alert_fires(health_lab.series(THREE.space, THREE.relayctl))
     UNITS[THREE].renews()
     before = served(THREE)
-    with UNITS[TWO].port_closed(), challenges_only_at(TWO):
+    with UNITS[THREE].unproven_name(), UNITS[TWO].port_closed(), challenges_only_at(TWO):
         expect("the renewal", UNITS[THREE].renew().returncode, 1)
     expect("the warning and the alert", (warns(), alerts()), (None, False))
     expect("the warning", wait_for(warns, LIFETIME, "the warning")[0], "expires soon")
