@@ -12,6 +12,7 @@ import authority
 import journal_lab
 import lab
 import pebble
+from waking import FAKETIME
 
 SOURCE = lab.ROOT / "scripts/install.d"
 PREFIX = pathlib.Path("/run/systemd/usr")  # in the test's own tmpfs, where other users can reach it
@@ -70,7 +71,8 @@ class Units:
         return lab.run_in(self.space, *command, env=ENVIRONMENT, stdin=subprocess.DEVNULL, timeout=400)
 
     def is_due(self, in_days=0):
-        done = self.run(*["faketime", "-f", f"+{in_days}d"] * bool(in_days), *self.command("relay-acme", "ExecCondition"))
+        clock = ["env", f"LD_PRELOAD={FAKETIME}", f"FAKETIME=+{in_days}d"] if in_days else []
+        done = self.run(*clock, *self.command("relay-acme", "ExecCondition"))
         lab.expect(done, done.returncode, {0, 1})
         return done.returncode == 0
 

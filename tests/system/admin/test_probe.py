@@ -21,6 +21,7 @@ import authority
 import lab
 from lab import check, expect, wait_for
 from turn_client import rest_credentials
+from waking import FAKETIME
 
 GOOD, NO_EXTERNAL, WRONG, CLOSED, WRONG_AND_CLOSED, MUTE, RENUMBERED, DROPPED, REJECTED = (f"11.9.0.{n}" for n in range(1, 10))
 EXTERNALS = {n: f" external=11.9.0.{n}" for n in (1, 4, 6, 7)} | {2: "", 3: " external=11.9.9.3", 5: " external=11.9.9.5"}
@@ -183,7 +184,7 @@ def _():
 @check("it names each fault of the certificate, and still tests the relayed port")
 def _():
     trust = f"SSL_CERT_FILE={DIR}/root.pem"
-    later = trust, "faketime", "-f", "+100d"
+    later = trust, f"LD_PRELOAD={FAKETIME}", "FAKETIME=+100d"
     for cause, text, host, before in (("wrong_name", "for relay.test, not for other.test", "other.test", [trust]),
                                       ("wrong_name", f"not for {GOOD}", GOOD, [trust]),
                                       ("self_signed", "[front] certificate", "own.test", [trust]),

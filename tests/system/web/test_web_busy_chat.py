@@ -20,6 +20,7 @@ import pairs
 import people
 import web_lab
 from lab import check, expect
+from waking import FAKETIME
 from web_lab import bob
 
 TEXTS, MESSAGES = int(os.environ.get("TEXTS", 5)), int(os.environ.get("MESSAGES", 500))
@@ -63,9 +64,9 @@ def _():
 
 @check("a text that has waited for three hours shows when it was written, below the texts that came before it")
 def _():
-    subprocess.run(["unshare", "-n", "faketime", "-m", "-f", "-3h",
-                    *people.command("bob", "send", "alice", "--later", "--queue", "--text", "leaving now")],
-                   env=os.environ | {"FAKETIME_DONT_FAKE_MONOTONIC": "1", "NO_FAKE_STAT": "1"}, check=True, timeout=60)
+    clock = {"LD_PRELOAD": FAKETIME, "FAKETIME": "-3h", "FAKETIME_DONT_FAKE_MONOTONIC": "1", "NO_FAKE_STAT": "1"}
+    subprocess.run(["unshare", "-n", *people.command("bob", "send", "alice", "--later", "--queue", "--text", "leaving now")],
+                   env=os.environ | clock, check=True, timeout=60)
     bob("mail")
     written, = (row["written"] for row in USER.devices[0].run("mail") if "text" in row)
     with browser.Browser(FOLDER, space="a") as chromium:
