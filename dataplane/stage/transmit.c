@@ -64,7 +64,7 @@ static void hop_keep(
 }
 
 // Looks the next hop up and remembers it. A blocked address has none, so the fast path needs no
-// check of the destination.
+// check of the destination. If the route leads to no port, the next hop is the kernel.
 static enum next_hop_verdict hop_refresh(struct worker *worker, const struct hop_cache *cache,
 	const struct datagram *packet, uint32_t flow, struct api_neighbour_wanted *wanted)
 {
@@ -93,6 +93,10 @@ static enum next_hop_verdict hop_refresh(struct worker *worker, const struct hop
 	unsigned learnt = narrow_learnt(n, *cache->hop, *cache->epoch);
 	enum next_hop_verdict verdict =
 		next_hops_resolve_path(n, from, &to, flow, learnt, &hop, &epoch, wanted);
+	if (verdict == NEXT_HOP_LOCAL) {
+		hop = NEXT_HOP_WAYS + WAY_KERNEL;
+		verdict = NEXT_HOP_FOUND;
+	}
 	if (verdict == NEXT_HOP_FOUND)
 		hop_keep(n, cache, hop, epoch);
 	else if (verdict != NEXT_HOP_BUSY)

@@ -517,10 +517,9 @@ enum next_hop_verdict next_hops_resolve_path(struct next_hops *n, unsigned from,
 			verdict == NEXT_HOP_FOUND && !narrow_find(n, group, path, learnt, &line);
 		if (missing && writing)
 			narrow_make(n, group, path, learnt, &line);
-		if (verdict == NEXT_HOP_FOUND && (writing || !missing)) {
+		if (verdict == NEXT_HOP_FOUND && (writing || !missing))
 			*index = (uint16_t)line;
-			*epoch = atomic_load_explicit(&n->epoch, memory_order_relaxed);
-		}
+		*epoch = atomic_load_explicit(&n->epoch, memory_order_relaxed);
 		if (writing)
 			rte_rwlock_write_unlock(&n->lock);
 		else

@@ -42,7 +42,7 @@ enum {
 	// Leads to clients behind circuits (table/circuits.h); the first line behind the
 	// neighbours.
 	NEXT_HOP_CIRCUITS = NEXT_HOPS_NEIGHBOURS_MAX,
-	// With a way above 0 added: leads to a front's clients.
+	// With a way above 0 added: leads to a front's clients, or with WAY_KERNEL to the kernel.
 	NEXT_HOP_WAYS = NEXT_HOP_CIRCUITS,
 	NEXT_HOPS_LINES = NEXT_HOP_NONE - NEXT_HOP_LEARNT_MAX,
 	NEXT_HOP_HEADER_MAX = 16, // destination, source, one VLAN tag; the ethertype follows
@@ -150,7 +150,8 @@ enum next_hop_verdict {
 // from: index of the own address that the packet leaves from, as own_address_find tells; its own
 // table of routes is asked first. flow: a hash of the flow, chooses a bond's member, and among
 // equal-cost hops; one whose neighbour is missing is passed over while another has its own. learnt:
-// what is known of the path's MTU (narrow.h); 0: nothing. *index and *epoch are set when found.
+// what is known of the path's MTU (narrow.h); 0: nothing. *index is set when found, and *epoch
+// unless busy.
 // wanted->ifindex: 0, or the interface of a neighbour that is missing, also when another hop was
 // found.
 enum next_hop_verdict next_hops_resolve_path(struct next_hops *next_hops, unsigned from,

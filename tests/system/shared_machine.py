@@ -177,7 +177,7 @@ def _():
         expect("voice", receiver.receive(lambda message: message.kind is None, 10) is not None, True)
 
 
-@check("a container's key frames that come while the relay has no CPU all arrive, also through a redirect")
+@check("a container's key frames that come while the relay has no CPU all arrive in order, also through a redirect")
 def _():
     frame, so_rcvbufforce, calls = [b"%100d" % number for number in range(800)], 33, []
     for inside, server, target in (BOX, lab.RELAY4, f"ip to {lab.RELAY4}"), (BOX6, lab.RELAY6, f"ip6 to [{lab.RELAY6}]"):
@@ -195,6 +195,8 @@ def _():
         for data in frame:
             for client, _viewer in calls:
                 client.send_channel(0x4000, data)
+        # The main thread then writes these routes while the worker relays the frames.
+        run("printf 'route add 198.18.%d.0/24 dev d0\\n' {0..255} | lab_in relay ip -batch -")
     finally:
         os.kill(lab.pid("dataplane"), signal.SIGCONT)
     for _client, viewer in calls:

@@ -233,6 +233,38 @@ static void bursts_wait_for_main(void **state)
 	world_close();
 }
 
+// The peer is behind an interface that is no port, such as docker0.
+static void routes_by_the_kernel_are_cached(void **state)
+{
+	(void)state;
+	enum { BRIDGE = WORLD_IFINDEX + 1, PACKETS = HELD_ANY_PLACES * HELD_PER_NEIGHBOUR + 1 };
+	const struct api_link_set bridge = {.ifindex = BRIDGE, .mtu = 1500, .up = true};
+	struct api_route route = world_route("203.0.113.0", 24, NULL);
+	route.hops[0].ifindex = BRIDGE;
+	world_open();
+	assert_int_equal(next_hops_link_set(world.next_hops, &bridge), 0);
+	assert_int_equal(next_hops_route_set(world.next_hops, &route), 0);
+	assert_int_equal(install_allocation_for(0, 0, 1), 0);
+	assert_int_equal(install_channel(0, 1, 0x4001, world_peer[0], 5000), 0);
+	struct frame f = channel_data(0);
+	run(&f);
+	rte_rwlock_write_lock(&world.next_hops->lock);
+	for (unsigned i = 0; i < PACKETS; i++) {
+		world_clear();
+		run(&f);
+		assert_int_equal(world.workers[0].mappings->held->used, 0);
+		assert_int_equal(world.frame_count, 1);
+		assert_int_equal(world.frames[0].port, PORT_REDIRECTED);
+	}
+	rte_rwlock_write_unlock(&world.next_hops->lock);
+	assert_int_equal(next_hops_route_delete(world.next_hops, &route.prefix), 0);
+	world_clear();
+	run(&f);
+	assert_int_equal(world.frame_count, 1);
+	assert_memory_equal(world.frames[0].bytes, world_gateway_mac, 6);
+	world_close();
+}
+
 static void routes_take_effect_at_once(void **state)
 {
 	(void)state;
@@ -331,6 +363,7 @@ int main(void)
 		cmocka_unit_test(dead_neighbours_hold_up_nobody),
 		cmocka_unit_test(main_is_writing),
 		cmocka_unit_test(bursts_wait_for_main),
+		cmocka_unit_test(routes_by_the_kernel_are_cached),
 		cmocka_unit_test(routes_take_effect_at_once),
 		cmocka_unit_test(sends_for_the_control_plane),
 	};
