@@ -10,25 +10,50 @@
 _Alignas(RTE_CACHE_LINE_SIZE)
 	atomic_uchar nic_stall_marks[RTE_MAX_ETHPORTS][INTERFACE_XDP_QUEUES_MAX];
 
-// Returns how far the counter has moved. A counter that a reset has cleared moves by 1.
-static uint64_t read_counter(struct nic_stall *stall, uint16_t id)
+// What has happened since the last look.
+struct look {
+	uint64_t sent; // a counter that a reset has cleared moves by 1
+	bool missed;   // the NIC has dropped packets instead of receiving them
+	unsigned marks[INTERFACE_XDP_QUEUES_MAX];
+	unsigned all_marks;
+};
+
+static void read_counters(struct nic_stall *stall, uint16_t id, struct look *look)
 {
 	struct rte_eth_stats stats;
+	uint64_t of_bmc = 0;
 	if (rte_eth_stats_get(id, &stats) != 0) {
 		stall->rests = NIC_STALL_RESTS;
-		return 0;
+		return;
 	}
-	const uint64_t before = stall->sent;
-	stall->sent = stats.opackets;
-	return stall->sent >= before ? stall->sent - before : 1;
+	if (stall->counts_bmc)
+		(void)rte_eth_xstats_get_by_id(id, &stall->bmc_id, &of_bmc, 1);
+	const uint64_t sent = stats.opackets - of_bmc;
+	look->sent = sent >= stall->sent ? sent - stall->sent : 1;
+	look->missed = stats.imissed > stall->missed;
+	stall->sent = sent;
+	stall->missed = stats.imissed;
 }
 
-void nic_stall_begin(struct nic_stall *stall, uint16_t id, uint16_t queues)
+static void take_marks(const struct nic_stall *stall, uint16_t id, struct look *look)
 {
+	for (uint16_t q = 0; q < stall->queue_count; q++) {
+		look->marks[q] = atomic_exchange(&nic_stall_marks[id][q], 0);
+		look->all_marks |= look->marks[q];
+	}
+}
+
+// Intel's physical functions count at the MAC, which a BMC may share. ixgbe and igb also count the
+// BMC's packets apart. i40e and ice do not, so their firmware is asked instead.
+void nic_stall_begin(struct nic_stall *stall, uint16_t id, const char *driver, uint16_t queues)
+{
+	struct look look = {0};
 	*stall = (struct nic_stall){.queue_count = queues, .history = stall->history};
-	for (uint16_t q = 0; q < queues; q++)
-		nic_stall_marks[id][q] = 0;
-	read_counter(stall, id);
+	stall->counts_bmc =
+		(strcmp(driver, "net_ixgbe") == 0 || strcmp(driver, "net_e1000_igb") == 0) &&
+		rte_eth_xstats_get_id_by_name(id, "tx_management_packets", &stall->bmc_id) == 0;
+	take_marks(stall, id, &look);
+	read_counters(stall, id, &look);
 }
 
 // ---- the firmware ----
@@ -37,12 +62,12 @@ void nic_stall_begin(struct nic_stall *stall, uint16_t id, uint16_t queues)
 // the link down if that fails. Call it only while the register reports a link, because the driver
 // waits a second for a link that is down.
 //
-// A NIC that sends is alive, whatever its firmware does. A firmware that has not agreed with the
+// A NIC that receives is alive, whatever its firmware does. A firmware that has not agreed with the
 // register yet proves nothing either, and is asked seldom.
-static bool i40e_lacks_firmware(struct nic_stall *stall, uint16_t id, bool sends)
+static bool i40e_lacks_firmware(struct nic_stall *stall, uint16_t id, bool receives)
 {
 	struct rte_eth_link link;
-	if (stall->firmware_answered ? sends : stall->doubts++ % NIC_STALL_RESTS != 0)
+	if (stall->firmware_answered ? receives : stall->doubts++ % NIC_STALL_RESTS != 0)
 		return false;
 	if (rte_eth_link_get(id, &link) != 0)
 		return false;
@@ -60,26 +85,54 @@ static bool ice_lacks_firmware(const struct rte_eth_link *link)
 
 // ---- the queues ----
 
-// Takes the workers' marks, and returns true if a queue hangs. `sent` is how far the NIC's counter
-// has moved. A look counts against a queue only after the NIC has sent enough to make room in it.
-static bool follow_queues(struct nic_stall *stall, uint16_t id, uint64_t sent, bool is_up)
+// Returns true if a transmit queue hangs. A look counts against a queue only after the NIC has sent
+// enough to make room in it.
+static bool follow_queues(struct nic_stall *stall, const struct look *look, bool is_up)
 {
 	const uint64_t enough = (uint64_t)NIC_STALL_QUEUE_PACKETS * stall->queue_count;
 	bool offered = false, hangs = false;
 	for (uint16_t q = 0; q < stall->queue_count; q++) {
 		struct nic_stall_queue *queue = &stall->queues[q];
-		const unsigned marks = atomic_exchange(&nic_stall_marks[id][q], 0);
+		const unsigned marks = look->marks[q] & (NIC_STALL_TOOK | NIC_STALL_REFUSED);
 		offered |= marks != 0;
 		if (!is_up || (marks & NIC_STALL_TOOK)) {
 			*queue = (struct nic_stall_queue){0};
 			continue;
 		}
 		queue->looks += marks != 0 && queue->others >= enough;
-		queue->others += queue->is_full ? sent : 0;
+		queue->others += queue->is_full ? look->sent : 0;
 		queue->is_full |= marks != 0;
 		hangs |= queue->looks >= (unsigned)NIC_STALL_QUEUE_LOOKS << stall->history.hangs;
 	}
 	stall->offers += offered;
+	return hangs;
+}
+
+// Returns true if a receive queue hangs. Drops that a backlog explains leave all counts as they
+// are, so a busy relay still finds the hang between its peaks.
+static bool follow_receivers(struct nic_stall *stall, const struct look *look)
+{
+	bool hangs = false;
+	if (look->all_marks & NIC_STALL_BEHIND)
+		stall->excused = 1 + NIC_STALL_LATE_LOOKS;
+	const bool unexplained = look->missed && stall->excused == 0;
+	stall->excused -= stall->excused > 0;
+	for (uint16_t q = 0; q < stall->queue_count; q++) {
+		struct nic_stall_receiver *queue = &stall->receivers[q];
+		const bool received = look->marks[q] & (NIC_STALL_RECEIVED | NIC_STALL_BEHIND);
+		if (received && !look->missed)
+			queue->trust = 1 + NIC_STALL_LATE_LOOKS;
+		else if (received && unexplained && queue->trust > 0)
+			queue->trust--;
+		if (received)
+			queue->looks = 0;
+		else if (unexplained && queue->trust > 0)
+			queue->looks++;
+		hangs |= queue->looks >= (unsigned)NIC_STALL_QUEUE_LOOKS << stall->history.hangs;
+	}
+	stall->calm = look->missed ? 0 : stall->calm + 1;
+	for (uint16_t q = 0; stall->calm == NIC_STALL_LATE_LOOKS && q < stall->queue_count; q++)
+		stall->receivers[q].looks = 0;
 	return hangs;
 }
 
@@ -88,26 +141,32 @@ static bool follow_queues(struct nic_stall *stall, uint16_t id, uint64_t sent, b
 static enum nic_stall_verdict suspect(struct nic_stall *stall, uint16_t id, const char *driver)
 {
 	struct rte_eth_link link;
+	struct look look = {0};
 	if (stall->rests > 0 && --stall->rests > 0)
 		return NIC_STALL_NONE;
-	const uint64_t sent = read_counter(stall, id);
-	if (sent > 0) {
+	read_counters(stall, id, &look);
+	if (look.sent > 0) {
 		stall->history.counts = true;
 		stall->history.strikes = 0;
 	}
 	if (stall->rests > 0 || rte_eth_link_get_nowait(id, &link) != 0)
 		return NIC_STALL_NONE;
 	const bool is_up = link.link_status == RTE_ETH_LINK_UP;
-	if (follow_queues(stall, id, sent, is_up))
+	take_marks(stall, id, &look);
+	if (follow_queues(stall, &look, is_up))
 		return NIC_STALL_QUEUE_HANGS;
+	if (follow_receivers(stall, &look))
+		return NIC_STALL_RECEIVE_HANGS;
 	if (strcmp(driver, "net_ice") == 0 && ice_lacks_firmware(&link))
 		return NIC_STALL_NO_FIRMWARE;
 	if (!is_up)
 		return NIC_STALL_NONE;
-	if (strcmp(driver, "net_i40e") == 0 && i40e_lacks_firmware(stall, id, sent > 0))
+	const bool receives = look.all_marks & (NIC_STALL_RECEIVED | NIC_STALL_BEHIND);
+	if (strcmp(driver, "net_i40e") == 0 && i40e_lacks_firmware(stall, id, receives))
 		return NIC_STALL_NO_FIRMWARE;
-	return sent == 0 && stall->history.counts && stall->offers > 0 ? NIC_STALL_SENDS_NOTHING
-								       : NIC_STALL_NONE;
+	return look.sent == 0 && stall->history.counts && stall->offers > 0
+		       ? NIC_STALL_SENDS_NOTHING
+		       : NIC_STALL_NONE;
 }
 
 static enum nic_stall_verdict strike(uint8_t *strikes, enum nic_stall_verdict verdict)
@@ -126,7 +185,7 @@ enum nic_stall_verdict nic_stall_look(struct nic_stall *stall, uint16_t id, cons
 		stall->looks = stall->offers = 0;
 		return verdict;
 	}
-	if (verdict == NIC_STALL_QUEUE_HANGS)
+	if (verdict == NIC_STALL_QUEUE_HANGS || verdict == NIC_STALL_RECEIVE_HANGS)
 		return strike(&stall->history.hangs, verdict);
 	// The time runs from the second offer, because the first may be long ago.
 	if (verdict == NIC_STALL_SENDS_NOTHING && stall->offers < NIC_STALL_OFFERS)

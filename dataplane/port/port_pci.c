@@ -298,7 +298,7 @@ int port_pci_start(struct port *port, int (*start)(struct port *, char[static PO
 	if (settings.interrupts)
 		find_interrupts(port);
 	warn(port, refusal);
-	nic_stall_begin(&port->nic_stall, port->id, port->queues);
+	nic_stall_begin(&port->nic_stall, port->id, port->driver, port->queues);
 	if (!port->config->bifurcated)
 		multicast_begin(&port->multicast, port->id);
 	return 0;

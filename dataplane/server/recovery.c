@@ -133,6 +133,7 @@ static const char *find_fault(struct port *port, bool look)
 		[NIC_STALL_SENDS_NOTHING] = "the NIC sends nothing although its link is up",
 		[NIC_STALL_NO_FIRMWARE] = "the NIC's firmware does not answer",
 		[NIC_STALL_QUEUE_HANGS] = "a transmit queue of the NIC hangs",
+		[NIC_STALL_RECEIVE_HANGS] = "a receive queue of the NIC hangs",
 	};
 	const enum port_health health = port_pci_health(port);
 	if (health == PORT_RESET)

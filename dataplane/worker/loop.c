@@ -7,6 +7,7 @@
 // for anybody.
 
 #include "dataplane/port/memif_ring.h"
+#include "dataplane/port/nic_stall.h"
 #include "dataplane/port/scrub.h"
 #include "dataplane/stage/cache_upkeep.h"
 #include "dataplane/stage/expiry.h"
@@ -123,6 +124,7 @@ static unsigned receive(struct worker *worker, struct machine_queue *queue, uint
 	if (count == 0)
 		return 0;
 	unsigned received = count;
+	nic_stall_note_received(queue->device, queue->queue, count, &queue->run);
 	queue->packet_ring.taken += count;
 	worker->machine->received += count;
 	queue->rate.in_interval += count;

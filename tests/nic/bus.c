@@ -140,7 +140,7 @@ int rte_eal_hotplug_add(const char *busname, const char *devname, const char *dr
 	if (profile->bifurcated && !strstr(drvargs, "txq_inline_max=0")) // txq_set_params
 		fputs("model: the driver keeps sent packets in its ring\n", stderr);
 	nic_probe(&cables[nic].nic, profile);
-	cables[nic].queues[1].hangs = false;
+	cables[nic].queues[1].hangs = cables[nic].queues[1].is_stopped = false;
 	cables[nic].nic.macs[0].addr_bytes[3] = (uint8_t)nic;
 	cables[nic].nic.macs[0].addr_bytes[4] = is(nic, "renamed");
 	cables[nic].nic.mailbox_dead = is(nic, "hostless");

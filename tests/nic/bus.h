@@ -17,6 +17,8 @@
 //    nicN.unplugged the same, but the link is down
 //    nicN.hangs     transmit queue 1 stops at the next query of the link, and works again after a
 //                   probe; i40e_handle_mdd_event only logs such a stop
+//    nicN.stops     the same for receive queue 1
+//    nicN.bmc       a BMC shares the MAC and sends all the time, also after a reset
 //    nicN.phyless   the firmware reports no link, but the MAC's register does
 //    nicN.uncounted the driver does not count the packets that it sends
 #pragma once

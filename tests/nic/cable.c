@@ -34,8 +34,10 @@ static uint16_t queue_of(const struct nic *nic, const struct cable_frame *frame)
 
 static void deliver(struct cable_queue *queue, const struct cable_frame *frame)
 {
-	if (queue->written - queue->taken == CABLE_SLOTS)
+	if (queue->is_stopped || queue->written - queue->taken == CABLE_SLOTS) {
+		queue->cable->missed++;
 		return;
+	}
 	memcpy(&queue->frames[queue->written % CABLE_SLOTS], frame,
 		offsetof(struct cable_frame, bytes) + frame->length);
 	queue->written++;

@@ -14,9 +14,10 @@ enum { CABLE_QUEUES = 64, CABLE_SLOTS = 256, CABLE_FRAME_MAX = 10240, CABLE_RING
 struct cable_queue {
 	struct cable *cable;
 	int interrupt;
-	_Atomic uint64_t sent; // worker: rw, others: ro
-	_Atomic bool hangs;    // the NIC takes nothing out of the transmit ring
-	unsigned stuck;        // packets in that ring
+	_Atomic uint64_t sent;   // worker: rw, others: ro
+	_Atomic bool hangs;      // the NIC takes nothing out of the transmit ring
+	_Atomic bool is_stopped; // the NIC drops what it would put into the receive ring
+	unsigned stuck;          // packets in that ring
 	struct rte_mempool *pool;
 	_Atomic unsigned written; // cable thread: rw, worker: ro
 	_Atomic unsigned taken;   // cable thread: ro, worker: rw
@@ -33,6 +34,8 @@ struct cable {
 	struct nic nic;
 	struct keep_alive keep_alive;
 	_Atomic bool started;
+	_Atomic uint64_t missed;      // frames that no receive ring has taken
+	uint64_t of_bmc;              // frames that a BMC has sent
 	_Atomic bool held;            // the transmit queues take nothing
 	bool has_hung;                // a queue hangs only once
 	_Atomic bool reports_removal; // the configuration has asked for that event

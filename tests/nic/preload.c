@@ -102,6 +102,8 @@ int rte_eth_link_get_nowait(uint16_t port_id, struct rte_eth_link *link)
 	CABLE.held = unplugged || bus_is(&CABLE, "paused");
 	if (!CABLE.has_hung && bus_is(&CABLE, "hangs"))
 		CABLE.queues[1].hangs = CABLE.has_hung = true;
+	if (!CABLE.has_hung && bus_is(&CABLE, "stops"))
+		CABLE.queues[1].is_stopped = CABLE.has_hung = true;
 	if (unplugged)
 		*link = (struct rte_eth_link){0};
 	if (!CABLE.started && CABLE.nic.profile->resetting == NIC_RESET_NO_LINK) // ice_link_update
@@ -119,7 +121,7 @@ int rte_eth_link_get(uint16_t port_id, struct rte_eth_link *link)
 	return result;
 }
 
-// i40e_dev_stats_get and ice_stats_get report what the MAC has sent.
+// i40e_dev_stats_get and ice_stats_get report what the MAC has sent, and what found no ring.
 int rte_eth_stats_get(uint16_t port_id, struct rte_eth_stats *stats)
 {
 	const int result = REAL(rte_eth_stats_get)(port_id, stats);
@@ -127,6 +129,9 @@ int rte_eth_stats_get(uint16_t port_id, struct rte_eth_stats *stats)
 		return result;
 	for (unsigned q = 0; q < CABLE_QUEUES; q++)
 		stats->opackets += CABLE.queues[q].sent;
+	CABLE.of_bmc += bus_is(&CABLE, "bmc");
+	stats->opackets += CABLE.of_bmc;
+	stats->imissed = CABLE.missed;
 	return 0;
 }
 

@@ -230,10 +230,10 @@ def hush(relay, nic):
         pathlib.Path(f"/proc/sys/net/ipv6/conf/relay{nic}/disable_ipv6").write_text("1")
 
 
-@check("a reset of an idle i40e or ice, which raise no event, is noticed; the other uplink loses nothing")
+@check("a reset of an idle i40e or ice, which raise no event, is noticed beside a BMC; the other uplink loses nothing")
 def _():
     for profile in "i40e", "ice":
-        with nic_lab.Relay(profile, 2, (4,), uplinks=2) as relay:
+        with nic_lab.Relay(profile, 2, (4,), uplinks=2, states=["nic0.bmc"]) as relay:
             hush(relay, 0)
             call = begin_call(relay, 1)
             is_left_alone(relay, 1.5)
@@ -254,16 +254,20 @@ def drain(peer):
         pass
 
 
-@check("one transmit queue that hangs beside a working one is noticed, and all calls go on")
-def _():
+def outlives_hang(state, direction):
     with nic_lab.Relay("i40e", 2, (4,)) as relay:
         calls = [begin_call(relay, 0) for _ in range(12)]
         assert all(relay.counters("allocations")), "a worker got no client"
-        (relay.folder / "nic0.hangs").touch()
+        (relay.folder / f"nic0.{state}").touch()
         lab.wait_for(lambda: flood(calls) or "is open again" in relay.log(), 40, relay.log)
-        assert "a transmit queue of the NIC hangs" in relay.log() and reopenings(relay) == 1, relay.log()
+        assert f"a {direction} queue of the NIC hangs" in relay.log() and reopenings(relay) == 1, relay.log()
         for call in calls:
             lab.wait_for(lambda call=call: drain(call[1]) or passes(call, 1), 10, "the call to go on")
+
+
+check("one transmit queue that hangs beside a working one is noticed, and all calls go on")(
+    lambda: outlives_hang("hangs", "transmit"))
+check("so is one receive queue")(lambda: outlives_hang("stops", "receive"))
 
 
 if os.environ.get("LONG"):

@@ -3,6 +3,8 @@
 // wrap: rte_eth_link_get
 // wrap: rte_eth_stats_get
 // wrap: rte_eth_link_get_nowait
+// wrap: rte_eth_xstats_get_id_by_name
+// wrap: rte_eth_xstats_get_by_id
 #include "dataplane/port/nic_stall.h"
 
 #include <rte_ethdev.h>
@@ -13,10 +15,11 @@
 
 #include <cmocka.h>
 
-enum { ID = 3, QUEUES = 4, LONG = 2000 };
+enum { ID = 3, QUEUES = 4, LONG = 2000, BMC_ID = 57 };
 
 static struct nic_stall stall;
-static uint64_t sent;
+static uint64_t sent, of_bmc, missed;
+static uint32_t runs[QUEUES];
 static bool is_unreadable, firmware_sees_link;
 static unsigned reads, questions;
 static struct rte_eth_link nic_link;
@@ -35,7 +38,7 @@ __typeof__(rte_eth_stats_get) __wrap_rte_eth_stats_get;
 int __wrap_rte_eth_stats_get(uint16_t id, struct rte_eth_stats *out)
 {
 	assert_int_equal(id, ID);
-	*out = (struct rte_eth_stats){.opackets = sent};
+	*out = (struct rte_eth_stats){.opackets = sent + of_bmc, .imissed = missed};
 	reads++;
 	return is_unreadable ? -EIO : 0;
 }
@@ -48,7 +51,27 @@ int __wrap_rte_eth_link_get_nowait(uint16_t id, struct rte_eth_link *out)
 	return 0;
 }
 
+__typeof__(rte_eth_xstats_get_id_by_name) __wrap_rte_eth_xstats_get_id_by_name;
+int __wrap_rte_eth_xstats_get_id_by_name(uint16_t id, const char *name, uint64_t *out)
+{
+	assert_int_equal(id, ID);
+	assert_string_equal(name, "tx_management_packets");
+	*out = BMC_ID;
+	return 0;
+}
+
+__typeof__(rte_eth_xstats_get_by_id) __wrap_rte_eth_xstats_get_by_id;
+int __wrap_rte_eth_xstats_get_by_id(uint16_t id, const uint64_t *ids, uint64_t *out, unsigned count)
+{
+	assert_true(id == ID && count == 1 && ids[0] == BMC_ID);
+	*out = of_bmc;
+	return 1;
+}
+
+// SENT: the port receives and sends.
 enum traffic { IDLE, STUCK, SENT };
+
+static bool has_bmc;
 
 // Returns the number of the look that gives a verdict, or 0.
 static unsigned look(unsigned count, enum traffic traffic)
@@ -56,7 +79,10 @@ static unsigned look(unsigned count, enum traffic traffic)
 	for (unsigned i = 1; i <= count; i++) {
 		if (traffic != IDLE)
 			nic_stall_note(ID, 0, 7);
+		if (traffic == SENT)
+			nic_stall_note_received(ID, 0, 1, &runs[0]);
 		sent += traffic == SENT;
+		of_bmc += has_bmc;
 		if (nic_stall_look(&stall, ID, driver) != NIC_STALL_NONE)
 			return i;
 	}
@@ -65,7 +91,7 @@ static unsigned look(unsigned count, enum traffic traffic)
 
 static void reopen(void)
 {
-	nic_stall_begin(&stall, ID, QUEUES);
+	nic_stall_begin(&stall, ID, driver, QUEUES);
 }
 
 static int open_port(void **state)
@@ -74,6 +100,7 @@ static int open_port(void **state)
 	stall.history = (struct nic_stall_history){0};
 	driver = "net_i40e";
 	sent = 1000;
+	has_bmc = false;
 	firmware_sees_link = true;
 	questions = 0;
 	nic_link = (struct rte_eth_link){
@@ -213,6 +240,79 @@ static void a_queue_that_hangs_again_doubles_the_wait_for_an_hour(void **state)
 	assert_int_equal(look_at_full_queue(LONG, 1000, 0), looks[0]);
 }
 
+static void a_bmc_hides_no_reset(void **state)
+{
+	(void)state;
+	has_bmc = true;
+	assert_int_equal(look(LONG, IDLE), 0);
+	firmware_sees_link = false;
+	assert_int_equal(look(LONG, IDLE), 5);
+	static const char *const others[] = {"net_ixgbe", "net_e1000_igb"};
+	for (size_t i = 0; i < RTE_DIM(others); i++) {
+		driver = others[i];
+		reopen();
+		assert_int_equal(look(LONG, SENT) + look(LONG, IDLE), 0);
+		assert_int_equal(look(LONG, STUCK), 6);
+	}
+}
+
+enum { ALL = (1 << QUEUES) - 1, OTHERS = ALL >> 1, NEVER = 0 };
+
+// Each queue of the bits in `queues` receives 20 bursts of `burst` packets a look. The NIC drops a
+// packet in every `drops`-th look. Returns the number of the look that finds a hang, or 0.
+static unsigned look_at_receivers(unsigned count, unsigned queues, uint16_t burst, unsigned drops)
+{
+	for (unsigned i = 1; i <= count; i++) {
+		for (uint16_t q = 0; q < QUEUES; q++)
+			for (unsigned b = 0; queues >> q & 1 && b < 20; b++)
+				nic_stall_note_received(ID, q, burst, &runs[q]);
+		missed += drops && i % drops == 0;
+		const enum nic_stall_verdict verdict = nic_stall_look(&stall, ID, driver);
+		if (verdict != NIC_STALL_NONE) {
+			assert_int_equal(verdict, NIC_STALL_RECEIVE_HANGS);
+			return i;
+		}
+	}
+	return 0;
+}
+
+static void a_silent_queue_hangs_once_the_nic_drops_packets(void **state)
+{
+	(void)state;
+	look_at_receivers(1, ALL, 31, NEVER);
+	// It stops within a look.
+	assert_int_equal(look_at_receivers(1, ALL, 31, 1), 0);
+	assert_int_equal(look_at_receivers(LONG, OTHERS, 31, 1), 8);
+	// If the drops go on, reopening does not help.
+	reopen();
+	assert_int_equal(look_at_receivers(100, OTHERS, 31, 1), 0);
+	// The drops begin when the ring is full, and ena reports them only in some looks.
+	look_at_receivers(1, ALL, 31, NEVER);
+	assert_int_equal(look_at_receivers(100, OTHERS, 31, NEVER), 0);
+	assert_int_equal(look_at_receivers(LONG, OTHERS, 31, 2), 2 * 16);
+}
+
+static void drops_with_another_cause_do_not_count(void **state)
+{
+	(void)state;
+	look_at_receivers(1, ALL, 1, NEVER);
+	assert_int_equal(look_at_receivers(LONG, OTHERS, 1, 4), 0); // rare ones
+	assert_int_equal(look_at_receivers(LONG, 1, 32, 1), 0);     // a flood on another queue
+	// A NIC that always counts something, while the last queue's calls end.
+	assert_int_equal(look_at_receivers(10, ALL, 1, 1), 0);
+	assert_int_equal(look_at_receivers(LONG, OTHERS, 1, 1), 0);
+}
+
+static void a_busy_relay_finds_the_hang_between_its_peaks(void **state)
+{
+	(void)state;
+	look_at_receivers(1, ALL, 64, NEVER);
+	assert_int_equal(
+		look_at_receivers(1, OTHERS, 64, 1) + look_at_receivers(8, OTHERS, 9, 1), 0);
+	assert_int_equal(look_at_receivers(1, OTHERS, 64, 1), 0);
+	assert_int_equal(look_at_receivers(LONG, OTHERS, 9, 1), 6);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -231,6 +331,10 @@ int main(void)
 			a_full_queue_that_takes_some_packets_does_not_hang, open_port),
 		cmocka_unit_test_setup(
 			a_queue_that_hangs_again_doubles_the_wait_for_an_hour, open_port),
+		cmocka_unit_test_setup(a_bmc_hides_no_reset, open_port),
+		cmocka_unit_test_setup(a_silent_queue_hangs_once_the_nic_drops_packets, open_port),
+		cmocka_unit_test_setup(drops_with_another_cause_do_not_count, open_port),
+		cmocka_unit_test_setup(a_busy_relay_finds_the_hang_between_its_peaks, open_port),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
