@@ -45,6 +45,15 @@ bool scrub_is_paged(const struct rte_mempool *pool);
 // scrub_attach, or `pool` itself if it does not scrub.
 struct rte_mempool *scrub_store(struct rte_mempool *pool);
 
+// Makes `successor` the owner of `pool`, which becomes its former pool. Drivers may go on using
+// `pool`, whose buffers are from now on scrubbed when they are freed. Sweeping, reclaiming and
+// freeing a pool include its former pools. No worker may run.
+void scrub_replace(struct rte_mempool *pool, struct rte_mempool *successor);
+// Returns the place of a pool's former pool, which holds NULL if there is none.
+struct rte_mempool **scrub_former(const struct rte_mempool *pool);
+// Returns how many buffers a pool and its former pools have.
+unsigned scrub_count(const struct rte_mempool *pool);
+
 // Makes the calling thread a worker, and tells it the current period. All workers of a pool must
 // count periods alike.
 void scrub_set_period(uint64_t period);
@@ -69,13 +78,15 @@ void scrub_lend_end(void);
 void scrub_reclaim(struct rte_mempool *pool, unsigned port);
 
 // Replaces each mbuf of another scrubbing pool by a copy in `pool`, and frees the original. The
-// pools' buffers must have one size. Returns how many mbufs are left at the start of the array,
+// buffers of `pool` must not be smaller. Returns how many mbufs are left at the start of the array,
 // in their order. The others were freed, because `pool` was empty. `count` is SCRUB_MOVE_MAX at
 // most.
 unsigned scrub_move(struct rte_mempool *pool, struct rte_mbuf **mbufs, unsigned count);
 
 // Scrubs a free buffer that the caller has taken from the store. Returns false if it was clean.
 bool scrub_finish(struct rte_mbuf *mbuf);
+// Scrubs all free buffers of a former pool. The workers may run.
+void scrub_finish_free(struct rte_mempool *pool);
 
 struct scrub_sweep {
 	unsigned worker;
@@ -85,7 +96,7 @@ struct scrub_sweep {
 	// The kernel reads the packets of these ports before the worker could restore them.
 	unsigned zero_copy_ports;
 	unsigned wiped_ports;  // a bit for each port with a buffer in `wipe`
-	uint32_t left;         // buffers that remain; the pool's size at first
+	uint32_t left;         // buffers that remain; scrub_count at first
 	struct ring_wipe wipe; // of the other ports' receive rings
 };
 

@@ -12,10 +12,12 @@
 #include "dataplane/server/pool.h"
 #include "dataplane/server/ports.h"
 #include "dataplane/server/queues.h"
+#include "dataplane/server/reopen.h"
 
 #include <rte_launch.h>
 #include <rte_lcore.h>
 #include <rte_malloc.h>
+#include <rte_mbuf.h>
 #include <rte_mempool.h>
 
 #include <errno.h>
@@ -41,15 +43,9 @@ static void group_workers(struct dataplane *dataplane, bool each, bool scrubbed)
 	}
 }
 
-static unsigned queue_buffers(const struct port *port)
-{
-	return footprint_queue_buffers(port->config->type) +
-	       (port->deep_rings ? FOOTPRINT_DEEP_RING : 0u);
-}
-
 // What an lcore is to make.
 struct order {
-	unsigned lcore, count, flags;
+	unsigned lcore, count, deep_count, flags;
 	uint16_t room;
 	struct rte_mempool **pool;
 };
@@ -70,15 +66,19 @@ static void write_orders(
 	}
 	for (unsigned p = 0; p < dataplane->port_count; p++) {
 		const struct port *port = &dataplane->ports[p];
-		for (uint16_t q = 0; q < port->pooled_queues; q++)
-			orders[buffers->pool_of[port->queue_owner[q]]].count += queue_buffers(port);
+		for (uint16_t q = 0; q < port->pooled_queues; q++) {
+			struct order *order = &orders[buffers->pool_of[port->queue_owner[q]]];
+			order->count += footprint_queue_buffers(port->config->type);
+			order->deep_count += port->deep_rings ? FOOTPRINT_DEEP_RING : 0u;
+		}
 	}
 }
 
 static int make_one(void *argument)
 {
 	const struct order *order = argument;
-	return pool_create(order->count, order->room, order->flags, order->pool);
+	return pool_create(
+		order->count + order->deep_count, order->room, order->flags, order->pool);
 }
 
 // A worker's lcore makes each pool. DPDK then prefers hugepages of that worker's node, and the
@@ -96,6 +96,12 @@ static bool make_all(struct dataplane *dataplane, const struct footprint *need, 
 			buffers_free(buffers);
 			return false;
 		}
+	for (unsigned i = 0; i < buffers->count; i++)
+		buffers->plans[i] = (struct buffers_plan){
+			orders[i].count, (int)rte_lcore_to_socket_id(orders[i].lcore)};
+	buffers->flags = flags;
+	buffers->room = need->room;
+	buffers->mib = need->pools_mib;
 	for (unsigned p = 0; p < dataplane->port_count; p++) {
 		struct port *port = &dataplane->ports[p];
 		for (uint16_t q = 0; q < port->pooled_queues; q++)
@@ -111,15 +117,26 @@ static void choose_rings(struct dataplane *dataplane, bool deep)
 			deep && dataplane->ports[p].config->type == CONFIG_PORT_PCI;
 }
 
+bool buffers_are_foreign(const struct buffers *buffers, const struct port *port, uint16_t queue)
+{
+	return port->pools[queue] != buffers->pools[buffers->pool_of[port->queue_owner[queue]]];
+}
+
 void buffers_warn(const struct dataplane *dataplane, struct port *port)
 {
-	if (!port->card || port->away)
+	if (port->away)
 		return;
-	if (port->queues > port->pooled_queues)
+	if (rte_pktmbuf_data_room_size(port->pools[0]) < dataplane->buffers.room)
+		snprintf(port->warning, sizeof(port->warning),
+			"the workers copy its packets, because another port has got larger "
+			"buffers; "
+			"give this port the same MTU, or restart relay-dataplane to get its full "
+			"speed");
+	else if (port->card && port->queues > port->pooled_queues)
 		snprintf(port->warning, sizeof(port->warning),
 			"the workers copy its packets, because their buffers were not made for its "
 			"queues; restart relay-dataplane to get its full speed");
-	else if (!scrub_is_paged(port->pools[0]))
+	else if (port->card && !scrub_is_paged(port->pools[0]))
 		snprintf(port->warning, sizeof(port->warning),
 			"the driver has to copy each packet, because there is too little memory "
 			"for "
@@ -178,7 +195,10 @@ static void keep_room(struct dataplane *dataplane, const struct footprint *need)
 
 static unsigned choose_flags(const struct dataplane *dataplane)
 {
-	unsigned flags = 0;
+	// Only a pool that scrubs can become a former pool.
+	unsigned flags = dataplane->port_count > 1 && reopen_is_possible(dataplane->config)
+				 ? POOL_SCRUBBED
+				 : 0u;
 	for (unsigned p = 0; p < dataplane->port_count; p++) {
 		const struct port *port = &dataplane->ports[p];
 		if (port->config->type == CONFIG_PORT_PCI)
@@ -210,7 +230,6 @@ int buffers_make(struct dataplane *dataplane, char error[static PORT_ERROR_SIZE]
 	const bool paged = need.cards && memory >= need.ample_mib &&
 			   make_all(dataplane, &need, flags | POOL_PAGED);
 	if (paged || make_all(dataplane, &need, flags)) {
-		dataplane->buffers.room = need.room;
 		for (unsigned p = 0; p < dataplane->port_count; p++)
 			buffers_warn(dataplane, &dataplane->ports[p]);
 		keep_room(dataplane, &need);
@@ -229,6 +248,8 @@ void buffers_free(struct buffers *buffers)
 {
 	for (unsigned i = 0; i < buffers->count; i++)
 		rte_mempool_free(buffers->pools[i]);
+	for (unsigned i = 0; buffers->larger_room && i < buffers->count; i++)
+		rte_mempool_free(buffers->larger[i]);
 	for (unsigned p = 0; p < PORTS_MAX; p++)
 		for (unsigned q = 0; q < PORT_QUEUES_MAX; q++)
 			rte_mempool_free(buffers->own[p][q]);
@@ -237,6 +258,11 @@ void buffers_free(struct buffers *buffers)
 }
 
 // ---- one port ----
+
+static unsigned newest_room(const struct buffers *buffers)
+{
+	return buffers->larger_room ? buffers->larger_room : buffers->room;
+}
 
 static void free_own_pools(struct buffers *buffers, unsigned port)
 {
@@ -253,7 +279,7 @@ static bool make_own_pools(struct buffers *buffers, struct port *port, unsigned 
 	rte_free(buffers->reserve);
 	buffers->reserve = NULL;
 	for (uint16_t q = port->pooled_queues; q < port->queues; q++) {
-		if (pool_create(FOOTPRINT_XDP_QUEUE, (uint16_t)buffers->room,
+		if (pool_create(FOOTPRINT_XDP_QUEUE, (uint16_t)newest_room(buffers),
 			    flags | POOL_ONE_PIECE | POOL_SCRUBBED | POOL_UNCACHED,
 			    &buffers->own[port->index][q]) != 0) {
 			free_own_pools(buffers, port->index);
@@ -280,10 +306,12 @@ static bool suits(unsigned room, const struct footprint_port *shape)
 int buffers_provide(struct buffers *buffers, struct port *port, bool may_add)
 {
 	const struct footprint_port shape = ports_shape(port);
-	if (!suits(buffers->room, &shape))
+	struct rte_mempool *const *pools = buffers->larger_room ? buffers->larger : buffers->pools;
+	if (!suits(newest_room(buffers), &shape))
 		return -ENOBUFS;
+	port->deep_rings &= newest_room(buffers) == RTE_MBUF_DEFAULT_BUF_SIZE;
 	for (uint16_t q = 0; q < port->queues; q++)
-		port->pools[q] = buffers->pools[buffers->pool_of[port->queue_owner[q]]];
+		port->pools[q] = pools[buffers->pool_of[port->queue_owner[q]]];
 	// The AF_PACKET driver keeps no buffer, so it needs no share of the pools.
 	if (port->config->type != CONFIG_PORT_AF_XDP || port->queues <= port->pooled_queues)
 		return 0;
@@ -298,6 +326,8 @@ void buffers_release(struct buffers *buffers, const struct port *port)
 	for (unsigned i = 0; i < buffers->count; i++)
 		if (scrub_is_attached(buffers->pools[i]))
 			scrub_reclaim(buffers->pools[i], port->index);
+	for (unsigned i = 0; buffers->larger_room && i < buffers->count; i++)
+		scrub_reclaim(buffers->larger[i], port->index);
 	free_own_pools(buffers, port->index);
 }
 

@@ -10,7 +10,8 @@
 //
 // The pools cannot grow while a port uses them. So if an af_xdp port returns with more queues than
 // they have buffers for, each further queue gets a pool of its own. Its worker copies the packets
-// out of that pool, and the driver copies them into it. So that pool can end with its port.
+// out of that pool, and the driver copies them into it. So that pool can end with its port. A port
+// that needs larger buffers replaces all pools (larger_buffers.h).
 //
 // Main lcore, while no worker runs, unless a function says otherwise.
 #pragma once
@@ -23,6 +24,12 @@
 
 struct dataplane;
 
+// What a successor of a pool needs. Larger buffers have no deep rings.
+struct buffers_plan {
+	unsigned count;
+	int node;
+};
+
 struct buffers {
 	struct rte_mempool *pools[WORKERS_MAX];
 	unsigned count;
@@ -31,6 +38,15 @@ struct buffers {
 	unsigned planned_mib; // the footprint for which the pools and the reserve have room, or 0
 	struct rte_mempool *own[PORTS_MAX][PORT_QUEUES_MAX]; // the pools of single queues, or NULL
 	uint8_t pool_of[WORKERS_MAX];                        // each worker's index into `pools`
+
+	// For larger_buffers.h.
+	struct buffers_plan plans[WORKERS_MAX];
+	unsigned flags;           // of the pools (pool.h)
+	unsigned mib, former_mib; // what the pools and their former pools take
+	// The successors, from when the thread of recovery.h has made them until the workers
+	// switch.
+	struct rte_mempool *larger[WORKERS_MAX];
+	unsigned larger_room, larger_mib; // 0: there are none
 };
 
 // Makes the pools for the ports that were made, and gives each queue its owner and its pool.
@@ -53,6 +69,8 @@ void buffers_release(struct buffers *buffers, const struct port *port);
 // writes the message for the case that they are not made. Workers may run.
 bool buffers_would_fit(const struct dataplane *dataplane, const struct port *port, bool may_add,
 	char error[static PORT_ERROR_SIZE]);
+// Tells if a queue of an open port receives into another pool than its worker's.
+bool buffers_are_foreign(const struct buffers *buffers, const struct port *port, uint16_t queue);
 // Sets the warning of a port whose pools make it slower. Workers may run.
 void buffers_warn(const struct dataplane *dataplane, struct port *port);
 // Frees the pools. Call it after the last buffer was freed.

@@ -7,27 +7,29 @@
 #include "dataplane/port/interface.h"
 #include "dataplane/port/port_kernel.h"
 #include "dataplane/server/dataplane.h"
+#include "dataplane/server/larger_buffers.h"
 #include "dataplane/server/ports.h"
 #include "dataplane/server/reopen.h"
 #include "dataplane/server/say.h"
 #include "dataplane/table/next_hops.h"
 
+#include <rte_mbuf.h>
+
 #include <stdio.h>
 
-static bool holds(const struct dataplane *dataplane, const struct port *port,
-	const struct footprint_port *shape)
+static bool holds(const struct port *port, const struct footprint_port *shape)
 {
 	if (shape->type == CONFIG_PORT_AF_PACKET)
 		return footprint_packet_frame(shape->mtu) <= port->frame_size;
-	return footprint_room(shape) <= dataplane->buffers.room;
+	return footprint_room(shape) <= rte_pktmbuf_data_room_size(port->pools[0]);
 }
 
-static uint16_t find_limit(const struct dataplane *dataplane, const struct port *port)
+static uint16_t find_limit(const struct port *port)
 {
 	struct footprint_port shape = ports_shape(port);
 	do
 		shape.mtu++;
-	while (shape.mtu <= UINT16_MAX && holds(dataplane, port, &shape));
+	while (shape.mtu <= UINT16_MAX && holds(port, &shape));
 	return (uint16_t)(shape.mtu - 1);
 }
 
@@ -37,8 +39,7 @@ void interface_mtus_limit(const struct dataplane *dataplane)
 		const struct port *port = &dataplane->ports[p];
 		if (!port->away)
 			next_hops_port_limit(dataplane->next_hops, port->index,
-				port_sits_on_interface(port->config) ? find_limit(dataplane, port)
-								     : 0);
+				port_sits_on_interface(port->config) ? find_limit(port) : 0);
 	}
 }
 
@@ -58,7 +59,7 @@ static uint8_t judge_new_buffers(const struct dataplane *dataplane, const struct
 			"larger buffers do not fit; set [dataplane] memory = %u or more, and "
 			"restart "
 			"relay-dataplane",
-			need.ample_mib);
+			larger_buffers_advice(dataplane, &need));
 		return API_TAP_MTU_MEMORY;
 	}
 	if (!reopen_is_possible(dataplane->config)) {
@@ -81,7 +82,7 @@ static bool follow(struct dataplane *dataplane, struct port *port, uint32_t mtu)
 	char reason[PORT_ERROR_SIZE];
 	struct footprint_port shape = ports_shape(port);
 	shape.mtu = mtu;
-	if (holds(dataplane, port, &shape)) {
+	if (holds(port, &shape)) {
 		port->mtu_fault = 0;
 		return true;
 	}

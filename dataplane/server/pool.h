@@ -26,3 +26,6 @@ enum pool_flags {
 // They lie on the caller's NUMA node if it has memory.
 // 0 and *out, or -errno.
 int pool_create(unsigned count, uint16_t room, unsigned flags, struct rte_mempool **out);
+// The same in the hugepages of a given node. It fails if that node has too few.
+int pool_create_on(
+	int node, unsigned count, uint16_t room, unsigned flags, struct rte_mempool **out);

@@ -230,7 +230,8 @@ static void equip(const struct dataplane *dataplane, struct worker *worker)
 {
 	worker->pool = dataplane->buffers.pools[dataplane->buffers.pool_of[worker->id]];
 	worker->machine->scrubs = scrub_is_attached(worker->pool);
-	worker->machine->several_pools = dataplane->buffers.count > 1;
+	worker->machine->several_pools =
+		dataplane->buffers.count > 1 || dataplane->buffers.former_mib;
 	for (unsigned p = 0; p < dataplane->port_count; p++) {
 		worker->port_has_kernel[p] = dataplane->ports[p].has_kernel;
 		worker->port_checksums_whole[p] = dataplane->ports[p].checksums_whole;

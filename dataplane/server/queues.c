@@ -18,8 +18,9 @@
 #include <errno.h>
 #include <string.h>
 
-static int add_queue(struct worker_machine *machine, struct port *port, uint16_t queue)
+static int add_queue(struct dataplane *dataplane, struct port *port, uint16_t queue)
 {
+	struct worker_machine *machine = dataplane->workers[port->queue_owner[queue]]->machine;
 	if (port->config->type == CONFIG_PORT_SOCKET || port->away)
 		return 0;
 	if (machine->queue_count == MACHINE_QUEUES_MAX)
@@ -30,7 +31,7 @@ static int add_queue(struct worker_machine *machine, struct port *port, uint16_t
 	entry->queue = queue;
 	entry->vlan_reported = port->vlan_reported;
 	entry->memif = port->memif;
-	entry->own_pool = port->config->type == CONFIG_PORT_AF_XDP && queue >= port->pooled_queues;
+	entry->own_pool = buffers_are_foreign(&dataplane->buffers, port, queue);
 	entry->sends_to = port->index;
 	entry->audit = port->queues > 1 ? &port->ways.audit : NULL;
 	entry->audit_round = 0;
@@ -104,7 +105,7 @@ static int give_queues(struct dataplane *dataplane)
 	for (unsigned p = 0; p < dataplane->port_count; p++) {
 		struct port *port = &dataplane->ports[p];
 		for (uint16_t q = 0; q < port->queues; q++)
-			if (add_queue(dataplane->workers[port->queue_owner[q]]->machine, port, q))
+			if (add_queue(dataplane, port, q))
 				return -ENOSPC;
 	}
 	return 0;

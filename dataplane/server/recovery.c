@@ -11,6 +11,7 @@
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/exception.h"
 #include "dataplane/server/host.h"
+#include "dataplane/server/larger_buffers.h"
 #include "dataplane/server/late_nics.h"
 #include "dataplane/server/port_fallback.h"
 #include "dataplane/server/ports.h"
@@ -18,6 +19,8 @@
 #include "dataplane/server/reopen.h"
 #include "dataplane/server/say.h"
 #include "dataplane/server/tap_settings.h"
+#include "dataplane/table/circuits.h"
+#include "dataplane/table/mappings.h"
 #include "dataplane/table/next_hops.h"
 
 #include <rte_common.h>
@@ -61,7 +64,7 @@ static void shut(struct dataplane *dataplane, struct port *port)
 static int open_again(
 	struct dataplane *dataplane, struct port *port, char error[static PORT_ERROR_SIZE])
 {
-	const struct recovery *recovery = &dataplane->recovery;
+	struct recovery *recovery = &dataplane->recovery;
 	const unsigned workers = dataplane->config->dataplane.workers;
 	struct port before = *port;
 	*port = ports_blank(dataplane);
@@ -84,6 +87,9 @@ static int open_again(
 			port->queues);
 	if (port->queues >= workers && port->config->type != CONFIG_PORT_AF_PACKET)
 		steering_copy_plan(&port->ways, &before.ways);
+	recovery->shapes[port->index].mtu = port->mtu;
+	if (recovery->may_grow)
+		larger_buffers_make(&dataplane->buffers, dataplane->config, recovery->shapes);
 	result = buffers_provide(&dataplane->buffers, port, recovery->may_add_pools);
 	return result ? LACKS_BUFFERS : port_start(port, NULL, error);
 }
@@ -181,10 +187,30 @@ static bool bring_in(struct dataplane *dataplane, struct port *port)
 		steering_plan(&relay);
 	steering_apply_rss(&relay, port->index);
 	pause_workers(dataplane);
-	if (!resume(dataplane, port))
+	struct rte_mempool *unused = larger_buffers_take_unused(dataplane);
+	const bool runs = resume(dataplane, port);
+	rte_mempool_free(unused);
+	if (!runs)
 		return false;
 	steering_range_changed(&relay);
 	dataplane->recovery.ports_changed |= memcmp(homes, dataplane->homes, sizeof(homes)) != 0;
+	return true;
+}
+
+// Gives the workers the larger buffers that the attempt for `port` has made.
+static bool switch_buffers(struct dataplane *dataplane, const struct port *port)
+{
+	pause_workers(dataplane);
+	larger_buffers_switch(&dataplane->buffers);
+	if (!resume(dataplane, port))
+		return false;
+	larger_buffers_wipe_former(&dataplane->buffers);
+	for (unsigned p = 0; p < dataplane->port_count; p++) {
+		struct port *other = &dataplane->ports[p];
+		buffers_warn(dataplane, other);
+		if (!other->away)
+			dataplane_say(LOG_WARNING, "port %s: %s", other->name, other->warning);
+	}
 	return true;
 }
 
@@ -266,12 +292,32 @@ static bool may_reopen_all(const struct dataplane *dataplane, const struct port 
 	return reopen_is_possible(dataplane->config) && !port->left_out;
 }
 
-static bool any_serves(const struct dataplane *dataplane)
+static bool another_serves(const struct dataplane *dataplane, const struct port *port)
 {
 	for (unsigned p = 0; p < dataplane->port_count; p++)
-		if (!dataplane->ports[p].away)
+		if (p != port->index && !dataplane->ports[p].away)
 			return true;
 	return false;
+}
+
+static bool has_clients(const struct dataplane *dataplane)
+{
+	struct api_circuits circuits = {0};
+	if (dataplane->circuit.table)
+		circuits_count(dataplane->circuit.table, &circuits);
+	uint64_t count = (uint64_t)dataplane->leases->used + dataplane->handles->used +
+			 circuits.live[0] + circuits.live[1];
+	for (unsigned w = 0; w < dataplane->worker_count; w++) {
+		struct mappings_usage usage;
+		mappings_usage(dataplane->workers[w]->mappings, &usage);
+		count += usage.allocations;
+	}
+	return count > 0;
+}
+
+bool recovery_spares_others(const struct dataplane *dataplane, const struct port *port)
+{
+	return another_serves(dataplane, port) && has_clients(dataplane);
 }
 
 static void begin_attempt(struct dataplane *dataplane, struct port *port)
@@ -280,7 +326,12 @@ static void begin_attempt(struct dataplane *dataplane, struct port *port)
 	recovery->port = *port;
 	recovery->closes = port->made || recovery->holds[port->index].queues;
 	// New buffers for all ports are faster than added pools, but they would interrupt calls.
-	recovery->may_add_pools = any_serves(dataplane) || !may_reopen_all(dataplane, port);
+	recovery->may_add_pools =
+		another_serves(dataplane, port) || !may_reopen_all(dataplane, port);
+	recovery->may_grow =
+		reopen_is_possible(dataplane->config) && recovery_spares_others(dataplane, port);
+	for (unsigned p = 0; p < dataplane->port_count; p++)
+		recovery->shapes[p] = ports_shape(&dataplane->ports[p]);
 	recovery->most_queues = queues_most(dataplane, port);
 	recovery->done = false;
 	borrow_plan(dataplane, &recovery->port);
@@ -345,6 +396,8 @@ static enum recovery_need end_attempt(struct dataplane *dataplane, uint64_t now_
 			note_hold(recovery, port, now_ms);
 		return RECOVERY_FINE;
 	}
+	if (dataplane->buffers.larger_room && !switch_buffers(dataplane, port))
+		return RECOVERY_FAILED;
 	if (recovery->result == 0)
 		return take_back(dataplane, port);
 	if (recovery->result == LACKS_BUFFERS &&

@@ -12,6 +12,7 @@
 #include "dataplane/port/port.h"
 #include "dataplane/server/xdp_hold.h"
 #include "dataplane/table/limits.h"
+#include "lib/config/footprint.h"
 
 #include <pthread.h>
 
@@ -35,9 +36,11 @@ struct recovery {
 	_Atomic bool done; // thread: w, main: rw
 	// The attempt. While `busy`, only the thread uses these.
 	struct port port;
-	bool closes;          // it only closes the port
-	bool may_add_pools;   // for buffers_provide
-	unsigned most_queues; // that the workers can take
+	bool closes;        // it only closes the port
+	bool may_add_pools; // for buffers_provide
+	bool may_grow;      // the port may get larger buffers (larger_buffers.h)
+	struct footprint_port shapes[PORTS_MAX]; // of all ports, for those buffers
+	unsigned most_queues;                    // that the workers can take
 	int result;
 	char error[PORT_ERROR_SIZE];
 	struct xdp_hold holds[PORTS_MAX]; // what the kernel still has of each closed port
@@ -55,6 +58,10 @@ enum recovery_need {
 	RECOVERY_NEEDS_BUFFERS,
 	RECOVERY_FAILED, // the dataplane has to exit, and the log says why
 };
+
+// Tells if reopening all ports would interrupt more than reopening `port` alone. Otherwise it is
+// the better way to larger buffers, because it leaves no port with former ones.
+bool recovery_spares_others(const struct dataplane *dataplane, const struct port *port);
 
 // Takes an open port from the workers. recovery_tick then closes it and opens it again. Returns
 // false in the case of RECOVERY_FAILED.

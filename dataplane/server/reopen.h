@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Opens all ports again with new buffers, while allocations live. The workers stop meanwhile. This
-// is for a higher MTU, and for a port that cannot get its buffers beside the others (recovery.h).
+// is for a port that cannot get its buffers beside the others, or that need not (recovery.h).
 #pragma once
 
 #include "dataplane/server/dataplane.h"

@@ -9,6 +9,7 @@
 #include "dataplane/port/port_kernel.h"
 #include "dataplane/port/port_pci.h"
 #include "dataplane/server/dataplane.h"
+#include "dataplane/server/larger_buffers.h"
 #include "dataplane/server/ports.h"
 #include "dataplane/server/reopen.h"
 #include "dataplane/server/say.h"
@@ -35,13 +36,13 @@ static uint16_t mtu_of_tap(const struct port *port)
 	return (uint16_t)RTE_MIN(tap.mtu, (uint32_t)UINT16_MAX);
 }
 
-static unsigned memory_for(struct dataplane *dataplane, struct port *port, uint16_t mtu)
+static struct footprint footprint_with(struct dataplane *dataplane, struct port *port, uint16_t mtu)
 {
 	const uint16_t before = port->mtu;
 	port->mtu = mtu;
-	const unsigned mib = ports_footprint(dataplane).ample_mib;
+	const struct footprint need = ports_footprint(dataplane);
 	port->mtu = before;
-	return mib;
+	return need;
 }
 
 uint8_t tap_settings_find_obstacle(struct dataplane *dataplane, struct port *port, uint16_t mtu,
@@ -57,10 +58,11 @@ uint8_t tap_settings_find_obstacle(struct dataplane *dataplane, struct port *por
 		snprintf(reason, TAP_REASON_SIZE, "the NIC takes %u at most", port->mtu_max);
 		return API_TAP_MTU_PORT;
 	}
-	const unsigned mib = memory_for(dataplane, port, mtu);
-	if (mib <= dataplane->config->dataplane.memory)
+	const struct footprint need = footprint_with(dataplane, port, mtu);
+	if (need.ample_mib <= dataplane->config->dataplane.memory)
 		return 0;
-	snprintf(reason, TAP_REASON_SIZE, "it needs [dataplane] memory = %u or more", mib);
+	snprintf(reason, TAP_REASON_SIZE, "it needs [dataplane] memory = %u or more",
+		larger_buffers_advice(dataplane, &need));
 	return API_TAP_MTU_MEMORY;
 }
 
@@ -116,16 +118,16 @@ static void refuse_mtu(struct port *port, uint16_t mtu, uint8_t fault, const cha
 	port->mtu_fault = fault;
 }
 
-const struct port *tap_settings_watch_mtus(struct dataplane *dataplane, bool can_open)
+struct port *tap_settings_watch_mtus(struct dataplane *dataplane, bool can_open)
 {
-	const struct port *growing = NULL;
+	struct port *growing = NULL;
 	for (unsigned p = 0; p < dataplane->port_count; p++) {
 		struct port *port = &dataplane->ports[p];
 		const uint16_t mtu = mtu_of_tap(port);
 		char reason[TAP_REASON_SIZE];
 		if (port_sits_on_interface(port->config))
 			continue; // see interface_mtus.h
-		if (port->mtu >= port->mtu_tried)
+		if (!port->away && port->mtu >= port->mtu_tried)
 			port->mtu_tried = 0;
 		if (port->has_kernel && mtu <= port->mtu)
 			port->mtu_fault = 0;
@@ -135,7 +137,7 @@ const struct port *tap_settings_watch_mtus(struct dataplane *dataplane, bool can
 		// Each attempt interrupts the calls, and a network manager may repeat its setting.
 		if (fault == 0 && mtu == port->mtu_tried)
 			fault = explain_failure(port, reason);
-		if (fault == 0 && can_open) {
+		if (fault == 0 && can_open && !growing) {
 			port->mtu_tried = mtu;
 			growing = port;
 		}

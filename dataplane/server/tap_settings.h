@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Makes a port follow what the operator sets on its TAP (exception.h): the MTU, VLANs, further MAC
-// addresses and multicast groups. A higher MTU needs larger buffers, so the ports are opened again
-// for it. If a port cannot have that MTU, its TAP gets the port's MTU back. Main lcore.
+// addresses and multicast groups. The port is opened again for a higher MTU.
+// If a port cannot have that MTU, its TAP gets the port's MTU back. Main lcore.
 #pragma once
 
 #include <stdbool.h>
@@ -23,7 +23,7 @@ void tap_settings_choose_mtus(struct dataplane *dataplane);
 bool tap_settings_give_up_mtus(struct dataplane *dataplane);
 // Sets back each TAP's MTU that its port cannot have. Returns a port that has to be opened again
 // for its TAP's MTU, or NULL. Without `can_open`, such a port waits for a later call.
-const struct port *tap_settings_watch_mtus(struct dataplane *dataplane, bool can_open);
+struct port *tap_settings_watch_mtus(struct dataplane *dataplane, bool can_open);
 
 // Updates the filters of each healthy NIC, and logs what a NIC begins to refuse.
 void tap_settings_follow_filters(struct dataplane *dataplane);

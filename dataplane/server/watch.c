@@ -207,13 +207,18 @@ static bool watch_resets(struct watch *watch, struct dataplane *dataplane, uint6
 
 static bool watch_mtus(struct watch *watch, struct dataplane *dataplane)
 {
-	const struct port *port = tap_settings_watch_mtus(
+	struct port *port = tap_settings_watch_mtus(
 		dataplane, ports_include(dataplane, CONFIG_PORT_PCI) && all_can_open(dataplane));
 	if (!port)
 		return true;
-	dataplane_say(LOG_NOTICE, "port %s: %s has a higher MTU; opening the ports again",
-		port->name, port->kernel_interface);
-	return open_again(watch, dataplane);
+	const bool alone = recovery_spares_others(dataplane, port);
+	dataplane_say(LOG_NOTICE, "port %s: %s has a higher MTU; opening %s again", port->name,
+		port->kernel_interface, alone ? "the port" : "the ports");
+	if (!alone)
+		return open_again(watch, dataplane);
+	port->mtu = port->mtu_tried;
+	port->mtu_fault = 0;
+	return port->away || recovery_send_away(dataplane, port);
 }
 
 // ---- steering ----

@@ -137,7 +137,8 @@ struct footprint footprint_of(const struct config *config, const struct footprin
 	const uint64_t roomy = out.cards && dense < FOOTPRINT_PAGE ? FOOTPRINT_PAGE : dense;
 	out.least_mib =
 		in_mib(tables_of(config, 1) + further_pools + out.buffers * (dense + place));
-	out.ample_mib = in_mib(tables_of(config, LEASES_OF_CLIENT) + further_pools +
-			       (out.buffers + out.deep_buffers) * (roomy + place));
+	const uint64_t ample = further_pools + (out.buffers + out.deep_buffers) * (roomy + place);
+	out.ample_mib = in_mib(tables_of(config, LEASES_OF_CLIENT) + ample);
+	out.pools_mib = in_mib(POOL + ample);
 	return out;
 }

@@ -54,6 +54,7 @@ struct footprint {
 	// - With AF_XDP on a NIC, each packet buffer gets a whole page, as zero copy needs.
 	// - Without AF_XDP and jumbo frames, each queue of a pci port gets a deep receive ring.
 	unsigned ample_mib;
+	unsigned pools_mib; // the packet buffers' part of `ample_mib`
 };
 
 // Returns the type, queue count and MTU of the configured port number `index`, as input for

@@ -243,12 +243,28 @@ def _():
     assert VIRTUAL or handed == 0, f"{handed} hand-offs"
 
 
-@check("jumbo frames pass, also on the VLAN")
+@contextlib.contextmanager
+def second_uplink_loses_nothing():
+    reopenings = LOG.read_text().count("are open again")
+    client, peer = begin_call(SECOND)
+    for sock in client.sock, peer:
+        sock.setblocking(False)
+    traffic = Traffic([(client, peer)])
+    try:
+        yield
+        assert traffic.is_alive(), "the second uplink's traffic has ended early"
+    finally:
+        traffic.finish()
+    expect("reopenings of all ports", LOG.read_text().count("are open again"), reopenings)
+
+
+@check("the first NIC gets jumbo frames, also on the VLAN, while the second uplink loses nothing")
 def _():
-    shell(f"""ip link set eth0 mtu 9000; ip link set tagged mtu 9000
-              {WORLD} link set wire mtu 9000; {WORLD} link set tagged mtu 9000""")
-    lab.wait_for(lambda: serves() and "are open again" in LOG.read_text(), 120, "the ports")
-    talk_in_all_calls()
+    with second_uplink_loses_nothing():
+        shell(f"""ip link set eth0 mtu 9000; ip link set tagged mtu 9000
+                  {WORLD} link set wire mtu 9000; {WORLD} link set tagged mtu 9000""")
+        lab.wait_for(lambda: " open again" in LOG.read_text() and serves(), 120, "the port")
+        talk_in_all_calls()
     for network in FIRST, TAGGED:
         answers(network[0], 8972)
         talk(CALLS[network], 8968)
@@ -256,19 +272,10 @@ def _():
 
 @check("while the first NIC is reset, the second uplink loses nothing; then calls, steering, the VLAN and the MTU are back")
 def _():
-    reopenings = LOG.read_text().count("are open again")
-    client, peer = begin_call(SECOND)
-    for sock in client.sock, peer:
-        sock.setblocking(False)
-    traffic = Traffic([(client, peer)])
-    try:
+    with second_uplink_loses_nothing():
         for _ in range(2):
             reset_first_nic()
             talk_in_all_calls()
-        assert traffic.is_alive(), "the second uplink's traffic has ended early"
-    finally:
-        traffic.finish()
-    expect("reopenings of all ports", LOG.read_text().count("are open again"), reopenings)
     talk(CALLS[TAGGED], 8968)
     for port in 0, 1:
         expect_steering(port)

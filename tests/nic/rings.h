@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The buffers that a driver holds. With NIC_RINGS=1, a receive queue keeps a buffer for each of its
 // descriptors, as all drivers do. A transmit queue frees a buffer only when it needs that
-// descriptor again, as i40e_xmit_pkts does. Such a NIC cannot be stopped or reset.
+// descriptor again, as i40e_xmit_pkts does. A closed port loses the buffers in its rings.
 #pragma once
 
 #include "tests/nic/cable.h"

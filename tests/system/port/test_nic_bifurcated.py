@@ -333,6 +333,20 @@ def _():
         second_serves(relay, "mlx5_pci")
 
 
+@check("a late NIC with jumbo frames gets larger buffers, and the other port loses nothing")
+def _():
+    with nic_lab.Relay("mlx5", 2, (4,), memory=400, uplinks=2, late=True) as relay:
+        call = begin_call(relay)
+        ip("link set cable1 mtu 9000")
+        with relay.inside():
+            ip("link set eth1 mtu 9000")
+        with undisturbed(relay, call):
+            relay.plug_in(1)
+            (relay.folder / "nic1.away").unlink()
+            set_up_second(relay)
+            second_serves(relay, "mlx5_pci", 8900)
+
+
 @check("if the buffers for a late NIC's fallback do not fit, the other port goes on without it")
 def _():
     with nic_lab.Relay("mlx5", 2, (4,), memory=116, uplinks=2, late=True) as relay:
@@ -346,14 +360,15 @@ def _():
 def raise_mtu(relay, name, mtu):
     with relay.inside():
         ip(f"link set {name} mtu {mtu}")
-    lab.wait_for(lambda: "the ports are open again" in relay.log(), 15, relay.log)
+    lab.wait_for(lambda: "is open again" in relay.log(), 15, relay.log)
 
 
 @check("a NIC does not fall back to af_xdp beside one that has got jumbo frames, and goes on serving")
 def _():
     with nic_lab.Relay("mlx5", 2, (4,), memory=768, uplinks=2) as relay:
         call = begin_call(relay)
-        raise_mtu(relay, "eth1", 9000)
+        with undisturbed(relay, call):
+            raise_mtu(relay, "eth1", 9000)
         with relay.inside():
             pathlib.Path("/proc/sys/net/ipv4/ip_forward").write_text("1")
         lab.wait_for(lambda: relay.log().count("Restart the dataplane to choose") >= 2, 15, relay.log)

@@ -168,7 +168,7 @@ def _():
 
 @check("an igb virtual function stays away while its host does not answer, and its TAP keeps the MAC address")
 def _():
-    with nic_lab.Relay("igbvf", 1, (4,), memory=512, uplinks=2, states=["nic1.hostless"]) as relay:
+    with nic_lab.Relay("igbvf", 1, (4,), memory=150, uplinks=2, states=["nic1.hostless"]) as relay:
         assert "host does not answer; set the physical function up. Serving without" in relay.log(), relay.log()
         end(relay, 1, "hostless")
         lab.wait_for(lambda: is_back(relay, 1), 15, "the second port to come")
@@ -179,10 +179,10 @@ def _():
         end(relay, 0, "hostless")
         resumes(calls[0])
 
-        # The host is down while all ports are reopened for another reason.
+        # The host is down while all ports are reopened, because larger buffers do not fit beside the others.
         (relay.folder / "nic0.hostless").touch()
         with relay.inside():
-            nic_lab.ip("link set relay1 mtu 2000")
+            nic_lab.ip("link set relay1 mtu 9000")
         lab.wait_for(lambda: "the ports are open again" in relay.log() and is_away(relay, 0), 15, relay.log)
         expect("the MAC address", relay.link("relay0")["address"], "02:00:00:00:00:01")
         end(relay, 0, "hostless")

@@ -257,17 +257,20 @@ if XDP and LONG:
         lab.wait_for(lambda: lab.client().allocate().code == 0, 15, log)
 
 
-@check("a port follows a higher MTU while it serves", coturn="has no ports")
+@check("a port follows a higher MTU while it serves, and the other port loses nothing", coturn="has no ports")
 def _():
-    peer = lab.udp("peer", lab.PEER4)
+    steady, peer = begin_call(lab.udp("client", lab.CLIENT4)), lab.udp("peer", lab.PEER4)
     if LONG:
         with nothing_reopens():
             set_mtu(1700)
         expect_arrival(peer, 1650)
-    before = log().count(" open again")
-    set_mtu(3000)
-    lab.wait_for(lambda: log().count(" open again") > before, 15, log)
-    expect_arrival(peer, 2900)
+    start = len(log())
+    with Stream(*steady):
+        set_mtu(3000)
+        lab.wait_for(lambda: " open again" in log()[start:], 15, log)
+        expect_arrival(peer, 2900)
+    assert "the ports are open again" not in log()[start:], log()
+    is_wiped()
     expect("warnings", mtu_warnings(), [])
     if LONG:
         for mtu in 1500, 3000:
