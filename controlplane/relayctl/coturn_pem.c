@@ -15,11 +15,12 @@ static bool is_absent(const char *path)
 	return access(path, F_OK) != 0 && errno != EACCES;
 }
 
-// Adds the whole path of a file, which coturn searches in several folders. The folder of its own
-// file stands in for its working directory. Returns false if a line names a file that is absent.
+// Adds the whole path of a file, which coturn searches in several folders. Its working directory is
+// taken to be the folder of its own file, or / as under systemd. Returns false if a line names a
+// file that is absent.
 static bool find(struct coturn_file *file, const char *beside, const char *key, const char *usual)
 {
-	static const char *const folders[] = {"", "/etc/", "/etc/turnserver/", "/etc/coturn/",
+	static const char *const folders[] = {"", "/", "/etc/", "/etc/turnserver/", "/etc/coturn/",
 		"/usr/local/etc/", "/usr/local/etc/turnserver/", "/usr/local/etc/coturn/"};
 	const struct coturn_line *line = coturn_file_last(file, key);
 	const char *name = line != NULL ? line->value : usual;

@@ -263,6 +263,11 @@ def _():
            ["port = 3478 5349"])
 
 
+@check("a certificate whose path lacks the first slash is found, because systemd starts coturn in /")
+def _():
+    expect("keys", keys(imported("no-auth\n" + TLS.replace("=/", "="))), keys(imported("no-auth\n" + TLS)))
+
+
 @check("what is left out is told by its line, never by its value")
 def _():
     answer = imported("realm=a\nsecret-pasted-alone\nno-cli\nstatic-auth-secret=change-me\nexternal-ip=$(detect-ip)\n"
