@@ -174,6 +174,11 @@ static bool is_decoration(struct span line)
 	return line.length == 0;
 }
 
+static bool is_end_mark(struct span line)
+{
+	return (cut_word(&line, "\"end\"") || cut_word(&line, "end")) && line.length == 0;
+}
+
 // ---- the file ----
 
 static int fail(char *trouble, int result, const char *text)
@@ -190,9 +195,10 @@ static void add_lines(struct user_table *table, struct config_lines lines, char 
 
 	while (config_lines_next(&lines, &line.text, &line.length)) {
 		line.length = typed_visible_length(line.text, line.length);
+		cut(&line, ",; \t"); // a spreadsheet fills each row with empty cells
 		if (line.length == 0 || is_decoration(line))
 			continue;
-		const bool is_end = line.length == 3 && strncasecmp(line.text, "end", 3) == 0;
+		const bool is_end = is_end_mark(line);
 		// Without a line end, it may be the beginning of a name.
 		table->is_whole = is_end && lines.position[-1] == lines.newline;
 		const char *wrong = is_end ? NULL : add_user(table, line);

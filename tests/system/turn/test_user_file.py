@@ -124,6 +124,9 @@ def _():
                 lambda *names: (text("{};{}\r", *names) + "end\r\n").encode("utf-16"),
                 lambda *names: (text("{}:0x{}", *names) + "end\n").replace("\n", "\r"),
                 lambda *names: "# exported\n" + "".join(f"{name}\t{key(name).upper()}\n" for name in names) + "end\n",
+                lambda *names: '"name","hmackey"\n' + text('"{}","{}"', *names) + '"end"\n',
+                lambda *names: "name;hmackey;\n" + text("{};{};", *names) + ";;\nend;;\n;;\n",
+                lambda *names: text("{},{}", *names) + "end,\n,\n",
                 lambda *names: " name | hmackey\n------+--------\n" + text(" {}  | {}", *names) + "(2 rows)\n\nend\n"]
     for number, variant in enumerate(variants):
         expect(f"variant {number}", checked(variant(f"first{number}", f"Zoë O'Neil {number}")), "")
