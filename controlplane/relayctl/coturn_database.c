@@ -2,6 +2,8 @@
 // See coturn_database.h.
 #include "controlplane/relayctl/coturn_database.h"
 
+#include "lib/config/user_file.h"
+
 #include <sqlite3.h>
 
 #include <ctype.h>
@@ -31,6 +33,8 @@ struct reader {
 	struct coturn_file *file;
 	struct warnings *warnings;
 	const char *realm;
+	const struct config *old;   // the replaced file, if it has a user-file; else NULL
+	struct user_table exported; // the users of that user-file
 	sqlite3 *database;
 	unsigned taken, lost;
 };
@@ -59,11 +63,32 @@ static unsigned count_lines(
 	return count;
 }
 
+static bool is_exported(const struct reader *reader, const char *name, size_t length)
+{
+	uint8_t key[USER_KEY_SIZE];
+	const bool found = user_table_find(&reader->exported, name, length, key);
+
+	explicit_bzero(key, sizeof(key));
+	return found;
+}
+
+static bool has_user_line(const struct config *config, const char *name, size_t length)
+{
+	for (unsigned i = 0; i < config->turn.user_count; i++)
+		if (strlen(config->turn.users[i].name) == length &&
+			memcmp(config->turn.users[i].name, name, length) == 0)
+			return true;
+	return false;
+}
+
 // Returns why the relay cannot hold a user, or NULL. value: NAME:0xKEY.
 static const char *check_user(const struct reader *reader, const char *value)
 {
 	const char *colon = strchr(value, ':');
 
+	// A new line would win over each later export, also over one that removes the user.
+	if (reader->old != NULL && !has_user_line(reader->old, value, strcspn(value, ":")))
+		return "[turn] user-file lacks this user; export the users again";
 	if (reader->realm[0] == 0)
 		return "the user's key depends on a realm, but coturn's configuration file sets no "
 		       "realm";
@@ -92,7 +117,8 @@ static const char *take_row(struct reader *reader, sqlite3_stmt *row, const char
 		return "the value is empty or contains a control character";
 	const char *colon = strrchr(value, ':');
 	if (is_user && colon != NULL &&
-		count_lines(reader->file, key, value, (size_t)(colon - value) + 1) > 0)
+		(is_exported(reader, value, (size_t)(colon - value)) ||
+			count_lines(reader->file, key, value, (size_t)(colon - value) + 1) > 0))
 		return NULL;
 	const char *why = is_user ? check_user(reader, value) : NULL;
 	if (why != NULL)
@@ -179,8 +205,22 @@ static bool must_stop(const struct reader *reader, const char *path)
 		       !coturn_file_last(reader->file, "static-auth-secret"));
 }
 
-bool coturn_database_read(
-	struct coturn_file *file, struct warnings *warnings, char error[static CONFIG_ERROR_SIZE])
+static void read_exported(struct reader *reader, const struct config *old)
+{
+	char trouble[USER_FILE_TROUBLE_SIZE];
+
+	if (old == NULL || old->turn.user_file[0] == 0)
+		return;
+	reader->old = old;
+	reader->file->is_exported =
+		user_file_read(old->turn.user_file, &reader->exported, trouble) == 0;
+	if (trouble[0] != 0)
+		status_warn(
+			reader->warnings, "[turn] user-file %s: %s", old->turn.user_file, trouble);
+}
+
+bool coturn_database_read(struct coturn_file *file, const struct config *old,
+	struct warnings *warnings, char error[static CONFIG_ERROR_SIZE])
 {
 	const struct coturn_line *realm = coturn_file_last(file, "realm");
 	struct coturn_line *line = find_line(file);
@@ -192,9 +232,10 @@ bool coturn_database_read(
 	if (path == NULL || !coturn_import_relays(file))
 		return true;
 	if (line != NULL && line->key.ours == NULL) {
-		line->loses = file->incomplete = true;
+		line->loses = file->incomplete = file->has_other_database = true;
 		return true;
 	}
+	read_exported(&reader, old);
 	if (!read_tables(&reader, path)) {
 		file->incomplete = true;
 		stops = must_stop(&reader, path);
@@ -209,6 +250,7 @@ bool coturn_database_read(
 		status_warn(warnings, COTURN_UNSERVED "%s", error);
 	}
 	sqlite3_close(reader.database);
+	user_table_clear(&reader.exported);
 	if (reader.taken > 0)
 		status_warn(warnings,
 			"%u rows of coturn's database %.200s were imported; later changes with "

@@ -26,8 +26,10 @@ struct coturn_line {
 struct coturn_file {
 	struct coturn_line *lines;
 	size_t count;
-	bool incomplete; // coturn has a database that was not read
-	bool lacks_pem;  // a file that TLS needs does not exist, so coturn serves no TLS
+	bool incomplete;         // coturn has a database that was not read
+	bool has_other_database; // that database is not SQLite
+	bool is_exported;        // the replaced file's user-file has users, in place of SQLite's
+	bool lacks_pem;          // a file that TLS needs does not exist, so coturn serves no TLS
 };
 
 // Reads a text, which is changed and has to outlive *out. 0; -EINVAL: it has sections, or no key of

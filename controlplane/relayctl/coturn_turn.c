@@ -76,6 +76,13 @@ enum coturn_auth coturn_import_auth(const struct coturn_file *file)
 	return coturn_file_last(file, "user") != NULL ? COTURN_AUTH_USERS : COTURN_AUTH_UNSET;
 }
 
+static bool lacks_credentials(const struct coturn_file *file, enum coturn_auth auth)
+{
+	if (auth == COTURN_AUTH_USERS)
+		return !file->is_exported && coturn_file_last(file, "user") == NULL;
+	return coturn_file_last(file, "static-auth-secret") == NULL;
+}
+
 // Writes no auth line but for open: it follows from the secrets and users that the parser takes.
 // Returns whether the realm is a part of some password.
 static bool take_credentials(
@@ -93,8 +100,7 @@ static bool take_credentials(
 		status_warn(warnings, COTURN_UNSERVED
 			"clients without credentials: coturn lets everybody in with this file; to "
 			"allow that here too, set \"auth = open\" in [turn] and delete the secret");
-	else if (coturn_file_last(
-			 file, auth == COTURN_AUTH_USERS ? "user" : "static-auth-secret") == NULL)
+	else if (!file->has_other_database && lacks_credentials(file, auth))
 		status_warn(warnings,
 			COTURN_UNSERVED
 			"all clients with credentials: no %s was found in the file or in coturn's "
@@ -116,13 +122,24 @@ static bool take_credentials(
 			"in");
 	for (struct coturn_line *line = NULL; (line = coturn_file_next(file, "user", line));)
 		hashed |= take_user(file, line, out);
-	return hashed;
+	if (auth != COTURN_AUTH_USERS)
+		return false;
+	if (file->has_other_database)
+		draft_add(out, 0, "turn", "user-file",
+			"Export the users of coturn's database to this file.",
+			"/etc/blindrelay/users");
+	return hashed || file->has_other_database || file->is_exported;
 }
 
-static void take_realm(const struct coturn_file *file, bool needed, struct draft *out)
+static void take_realm(
+	const struct coturn_file *file, bool needed, struct draft *out, struct warnings *warnings)
 {
 	struct coturn_line *line = coturn_file_last(file, "realm");
 
+	if (line == NULL && needed)
+		status_warn(warnings, COTURN_UNSERVED
+			"users with a hashed key: the key depends on a realm, but coturn's file "
+			"sets no realm; add realm=NAME to that file, and import again");
 	if (line == NULL)
 		return;
 	if (strlen(line->value) > CONFIG_REALM_CHALLENGED_MAX && !needed)
@@ -265,7 +282,7 @@ void coturn_import_turn(
 			leave_out(file, unused[i], "the relay serves STUN only");
 		return;
 	}
-	take_realm(file, take_credentials(file, out, warnings), out);
+	take_realm(file, take_credentials(file, out, warnings), out, warnings);
 	take_limits(file, out);
 	warn_of_cut_numbers(file, warnings);
 }

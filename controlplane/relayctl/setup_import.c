@@ -138,7 +138,7 @@ static int translate(struct import *import, const char *path)
 	char error[CONFIG_ERROR_SIZE];
 
 	coturn_pem_find(&import->file, path, &setup->warnings);
-	if (!coturn_database_read(&import->file, &setup->warnings, error)) {
+	if (!coturn_database_read(&import->file, setup->old, &setup->warnings, error)) {
 		relayctl_clean_text(error, sizeof(error));
 		return relayctl_complain("config import: nothing was written, because %s", error);
 	}

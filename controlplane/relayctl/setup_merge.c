@@ -81,6 +81,8 @@ static void merge_first(struct setup *setup, struct draft *lines)
 			draft_remove(kept, replaced[i][0], *key);
 	for (size_t i = 0; i < sizeof(limits) / sizeof(*limits); i++)
 		keep_own(setup, lines, "turn", limits[i]);
+	if (draft_has(kept, "turn", "user-file"))
+		drop(lines, "turn", "user-file");
 	keep_own(setup, lines, "front", "certificate");
 	keep_own(setup, lines, "front", "key-password");
 	for (size_t i = 0; i < kept->count; i++)
@@ -143,8 +145,10 @@ static void merge_key(struct merge *merge, const char *section, const char *key)
 			     (strcmp(section, "peers") == 0 && strcmp(key, "deny") == 0);
 	const bool may_lack =
 		merge->is_guessed ? draft_has(merge->lines, section, key) : is_new && !is_list;
+	// The operator fills that file, so the import never changes its path.
+	const bool is_own = strcmp(key, "user-file") == 0 && draft_has(&setup->kept, section, key);
 
-	if (is_edited && may_lack &&
+	if (is_edited && may_lack && !is_own &&
 		!import_record_agree(&merge->old, &setup->record, section, key))
 		status_warn(&setup->warnings,
 			"[%s] %s keeps your value, although coturn's file gives another: to see "
@@ -152,7 +156,7 @@ static void merge_key(struct merge *merge, const char *section, const char *key)
 			section, key);
 	if (is_list)
 		merge_list(merge, section, key);
-	else if (is_new && !is_edited)
+	else if (is_new && !is_edited && !is_own)
 		draft_remove(&setup->kept, section, key);
 	else
 		drop(merge->lines, section, key);

@@ -71,9 +71,8 @@ static const struct {
 		"a peer on this machine needs [peers] allow with its address, and a permission"},
 	{"rest-api-separator", NULL, "the colon is the only separator in a user's name"},
 	{"psql-userdb sql-userdb mysql-userdb mongo-userdb redis-userdb secret-key-file", NULL,
-		"the import reads only SQLite databases: copy the users and secrets into [turn], "
-		"and the "
-		"denied peers into [peers]"},
+		"the import reads only SQLite databases: export the users to [turn] user-file, "
+		"and copy the secrets into [turn] secret and the denied peers into [peers]"},
 	{"redis-statsdb", NULL, "the relay keeps no records of calls"},
 	{"prometheus prometheus-port prometheus-address prometheus-path prometheus-username-labels "
 	 "prometheus-tls prometheus-cert prometheus-key",

@@ -73,7 +73,7 @@ static void read_database(struct coturn_file *file, struct warnings *warnings)
 	const size_t before = file->count;
 	char error[CONFIG_ERROR_SIZE];
 
-	DEMAND(coturn_database_read(file, warnings, error));
+	DEMAND(coturn_database_read(file, NULL, warnings, error));
 	DEMAND(coturn_import_auth(file) == auth);
 	for (size_t i = before; i < file->count; i++)
 		DEMAND(strpbrk(file->lines[i].value, "\r\n") == NULL);

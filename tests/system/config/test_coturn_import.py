@@ -388,10 +388,64 @@ def _():
 def _():
     for line in f"userdb={DIR}/missing", f"userdb={servers.KEY}", "psql-userdb=password=hidden":
         answer = imported(f"lt-cred-mech\nrealm=a\n{line}\n")
-        expect(line, (unserved(answer, "users and secrets"), unserved(answer, "no user was found")), (True, True))
+        expect(line, [unserved(answer, words) for words in ("users and secrets", "no user was found", "export the users")],
+               [False, False, True] if "psql" in line else [True, True, False])
         expect("allowed", [one for one in keys(answer) if one.startswith("allow")], [])
         expect("told", re.findall("hidden|the secret is new", json.dumps(answer)), [])
     expect("it made a database", (DIR / "missing").exists(), False)
+
+
+def credential_lines(lines):
+    return sorted(line.split(":")[0] for line in lines if line.startswith(("auth", "secret", "user")))
+
+
+@check("the users of another kind of database are expected in a user-file, and no secret is drawn")
+def _():
+    text, usual = "lt-cred-mech\nrealm=a\npsql-userdb=host=db\n", "user-file = /etc/blindrelay/users"
+    expect("alone", credential_lines(import_and_edit(text)), ["auth = static", usual])
+    expect("beside a user", credential_lines(keys(imported(f"{text}user=anna:a-password\n"))),
+           ["auth = static", "user = anna", usual])
+    own = ["auth = static", "user-file = /srv/users"]
+    import_and_edit(text, (usual, own[1]))
+    expect("an edited path", credential_lines(import_again(text)[0]), own)
+    AGAIN.write_text("[turn]\n" + "\n".join(own))
+    for number in range(2):
+        lines, conflicts = import_again(text)
+        expect(f"import {number} over the operator's path", (credential_lines(lines), conflicts), (own, []))
+    expect("with a secret", usual in keys(imported(f"{text}use-auth-secret\n")), False)
+
+
+@check("hashed keys without their realm are named")
+def _():
+    for line, wanted in ("user=anna:0x" + "ab" * 16, True), ("psql-userdb=host=db", True), ("user=anna:a-password", False):
+        expect(line, unserved(imported(f"lt-cred-mech\n{line}\n"), "sets no realm"), wanted)
+
+
+@check("the database's users get no user line once they are exported, because that line would outlast their removal")
+def _():
+    servers.turnadmin("-l")
+    path, users = shutil.copy(servers.DATABASE, DIR / "exported"), DIR / "users"
+    text = f"lt-cred-mech\nrealm=a\nuserdb={path}\n"
+
+    def add(*names):
+        with contextlib.closing(sqlite3.connect(path)) as database, database:
+            database.executemany("INSERT INTO turnusers_lt VALUES ('a', ?, ?)", [(name, "ab" * 16) for name in names])
+
+    def export_and_import(*names):
+        """Returns the lines with credentials, and what the import says about users who are not served."""
+        users.write_text("".join(f"{name},{'ab' * 16}\n" for name in names) + "end\n")
+        users.chmod(0o600)
+        told = [one for one in imported(text, "--replace", "--file", str(AGAIN))["not_served"] if "user" in one]
+        return credential_lines(AGAIN.read_text().splitlines()), [one.split(" of realm")[0] for one in told]
+    add("anna", "bert")
+    import_and_edit(text, ("^auth = static", f"auth = static\nuser-file = {users}"))
+    add("carl", "dora")
+    expect("a part is exported", export_and_import("anna", "carl"),
+           (["auth = static", "user = bert", f"user-file = {users}"], ['user "dora"']))
+    many = [f"user{n}" for n in range(2000)]
+    add(*many)
+    expect("all are exported", export_and_import("anna", "bert", "carl", "dora", *many),
+           (["auth = static", f"user-file = {users}"], []))
 
 
 @check("the database's limits win; its rows that the relay cannot hold are named, and become no line")
