@@ -43,6 +43,12 @@ def start(target, **how):
     return server
 
 
+def trust(*servers):
+    """Makes the commands of the units trust the certificates that these Pebbles issue."""
+    with open(PREFIX / "etc/ssl/certs/ca-certificates.crt", "w") as store:
+        store.write(authority.ROOT.pem.decode() + "".join(one.root for one in servers))
+
+
 def lines():
     """Returns the results of the renewals in the journal."""
     return [one["RELAYCTL_RESULT"] for one in journal_lab.entries("-t", "relayctl", "RELAYCTL_ACTION=certificate renew")]
@@ -96,9 +102,9 @@ class Units:
             self.settings.write_text(settings)
 
     @contextlib.contextmanager
-    def port_closed(self):
+    def port_closed(self, condition=""):
         rules = "add table inet closed; add chain inet closed in { type filter hook input priority 0; }; " \
-                "add rule inet closed in tcp dport 80 reject with tcp reset"
+                f"add rule inet closed in {condition} tcp dport 80 reject with tcp reset"
         lab.expect("nft", self.run("nft", rules).stderr, "")
         try:
             yield

@@ -12,7 +12,9 @@ import os
 import pathlib
 import random
 import re
+import shutil
 import socket
+import subprocess
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
@@ -20,6 +22,7 @@ import acme_lab
 import front_lab
 import lab
 import numbered_stream
+import pebble
 from lab import check, expect, wait_for
 
 lab.enter(front_lines="enabled = yes")
@@ -66,7 +69,7 @@ def _():
     before = served(), UNITS.certificate.read_text()
     with UNITS.unproven_name(), UNITS.port_closed():
         done = UNITS.renew()
-    expect(done.stderr, (done.returncode, "TCP 80" in done.stderr), (1, True))
+    expect(done.stderr, (done.returncode, "relay-acme-challenge does not answer" in done.stderr), (1, True))
     expect("the certificate", (served(), UNITS.certificate.read_text()), before)
     expect_lines("done", "failed")
 
@@ -83,6 +86,46 @@ def _():
         assert served() not in (None, before) and key() != old_key
     stream.burst()
     expect_lines("done", "failed", "done")
+
+
+@check("if a challenge fails on its way to the relay, the advice is about DNS and the firewall")
+def _():
+    with UNITS.unproven_name(), UNITS.port_closed("iifname != lo"):
+        done = UNITS.renew()
+    expect(done.stderr, (done.returncode, "each name leads to this relay" in done.stderr), (1, True))
+
+
+@check("a full disk uses up none of the certificates that the server allows")
+def _():
+    full, issued = DIR / "full", PEBBLE.issued()
+    subprocess.run(["mount", "--mkdir", "-t", "tmpfs", "-o", "size=64k", "none", full], check=True)
+    try:
+        for file in UNITS.config, UNITS.settings, UNITS.account:
+            shutil.copy(file, full)
+        with contextlib.suppress(OSError):
+            (full / "filling").write_bytes(bytes(65536))
+        done = UNITS.run(*UNITS.command("relay-acme", "ExecStart"), "--file", full / UNITS.config.name)
+    finally:
+        subprocess.run(["umount", full], check=True)
+    expect(done.stderr, (done.returncode, "No space left" in done.stderr, PEBBLE.issued()), (1, True, issued))
+
+
+@check("a trial with a staging server keeps the trusted certificate, also on disk, and is not repeated each hour")
+def _():
+    untrusted, before = DIR / "acme-untrusted.pem", UNITS.certificate.read_text()
+    (DIR / "staging").mkdir()
+    with lab.namespace("peer"):
+        staging = pebble.Pebble(DIR / "staging", lab.PEER4, lab.RELAY4)
+    with contextlib.closing(staging):
+        acme_lab.trust(PEBBLE)
+        UNITS.settings.write_text(SETTINGS.replace(PEBBLE.url, staging.url))
+        done = UNITS.renew()
+        expect(done.stderr, (done.returncode, UNITS.certificate.read_text() == before, str(untrusted) in done.stderr),
+               (1, True, True))
+        expect("due, while the earlier one has 90 days left", UNITS.is_due(), False)
+        acme_lab.trust(PEBBLE, staging)
+        expect("due, once the machine trusts that server", UNITS.is_due(), True)
+        assert "The relay serves it" in UNITS.renews() and not untrusted.exists()
 
 
 def checked(data):
