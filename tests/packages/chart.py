@@ -54,6 +54,18 @@ def _():
         assert done.returncode != 0 and word in done.stderr, done.stderr
 
 
+@check("a long number as a user's name is blocked exactly, or helm asks for quotes")
+def _():
+    def render(name, fails=False):
+        (WORK / "values.yaml").write_text(f"config: {{turn: {{block-user: [{name}]}}}}")
+        return run(f"helm template '{lab.ROOT}/scripts/packaging/helm' --set image=a,turnSecret=b -f '{WORK}/values.yaml'",
+                   fails=fails)
+
+    assert "in quotes" in render(175928847299117063, fails=True)
+    for name in 12345678, "'175928847299117063'":
+        assert "block-user = " + str(name).strip("'") + "\\n" in render(name)
+
+
 @check("without privileges it serves at the node's ExternalIP, and drains within the grace period")
 def _():
     patch = json.dumps({"status": {"addresses": [{"type": "ExternalIP", "address": PUBLIC}]}})

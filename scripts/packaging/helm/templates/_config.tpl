@@ -8,6 +8,10 @@
 {{- end }}
 {{- range $key, $values := $keys }}
 {{- range ternary $values (list $values) (kindIs "slice" $values) }}
+{{- /* From 2^53 on, a float has lost digits. */}}
+{{- if and (kindIs "float64" .) (ge (float64 .) 9007199254740992.0) }}
+  {{- fail (printf "config.%s.%s has a number that is too long for YAML; put it in quotes" $section $key) }}
+{{- end }}
 {{ $key }} = {{ if kindIs "bool" . }}{{ ternary "yes" "no" . }}{{ else if kindIs "string" . }}{{ . }}{{ else }}{{ toJson . }}{{ end }}
 {{- end }}
 {{- end }}
