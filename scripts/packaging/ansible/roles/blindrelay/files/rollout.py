@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """The role's work on a relay. It runs there as root, and prints the reason if it fails.
 
-    list            prints the parts that the relay serves
+    list            prints the parts that the relay serves, or has served before an unfinished `apply`
     apply PART...   puts the file in force, prints what it did, and waits until the relay is ready and serves these parts
 """
 import argparse
 import http.client
 import json
+import pathlib
 import subprocess
 import sys
 import time
@@ -15,6 +16,8 @@ from typing import Any
 DATAPLANE, CONTROLPLANE, FRONT = "relay-dataplane", "relay-controlplane", "relay-front"
 # The section that switches a part on. The names of the first three are those of `relayctl site`.
 SECTIONS = {"turn": "turn", "tls": "front", "letters": "services", "native": "registration"}
+# Has the wanted parts until `apply` succeeds. Without it, the run after an interrupted one would take a loss for normal.
+UNFINISHED = pathlib.Path("/run/blindrelay/rollout")
 
 
 def ask(*verb: str) -> dict[str, Any]:
@@ -111,6 +114,15 @@ def await_serving(wanted: set[str], settle: int, patience: int) -> None:
         time.sleep(1)
 
 
+def apply(wanted: set[str], drain: int | None, settle: int, patience: int) -> None:
+    resumes = UNFINISHED.exists()
+    UNFINISHED.parent.mkdir(mode=0o755, exist_ok=True)
+    UNFINISHED.write_text(" ".join(wanted))
+    acted = put_in_force(drain)
+    await_serving(wanted, settle if acted or resumes else 0, patience)
+    UNFINISHED.unlink(missing_ok=True)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser()
     parser.add_argument("verb", choices=["list", "apply"])
@@ -119,12 +131,11 @@ def main() -> None:
         parser.add_argument(option, type=int)
     options = parser.parse_intermixed_args()
     if options.verb == "apply":
-        acted = put_in_force(options.drain)
-        await_serving(set(options.parts), options.settle if acted else 0, options.patience)
+        apply(set(options.parts), options.drain, options.settle, options.patience)
     elif ask("status").get("state") == "draining":
         sys.exit("The relay is draining. Run relayctl undrain on this machine, or leave it out with --limit.")
     else:
-        print(*sorted(look()[0]))
+        print(*sorted(look()[0].union(UNFINISHED.read_text().split() if UNFINISHED.exists() else [])))
 
 
 if __name__ == "__main__":

@@ -10,11 +10,21 @@
     path: /usr/lib/blindrelay-image
   register: blindrelay_appliance
 
+# apt fails here if it has not read its sources yet, as on a new machine.
+- name: Look for missing packages
+  ansible.builtin.apt:
+    name: "{{ blindrelay_packages }}"
+  check_mode: true
+  register: blindrelay_install
+  changed_when: blindrelay_install is changed or blindrelay_install is failed
+  failed_when: false
+  when: not blindrelay_appliance.stat.exists
+
 - name: Install the packages
   ansible.builtin.apt:
     name: "{{ blindrelay_packages }}"
-  register: blindrelay_install
-  when: not blindrelay_appliance.stat.exists
+    update_cache: true
+  when: blindrelay_install is changed and not ansible_check_mode
 
 - name: Configure the relay
   ansible.builtin.import_tasks: configure.yml
