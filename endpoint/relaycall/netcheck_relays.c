@@ -41,15 +41,15 @@ static void add_cards(struct netcheck_relays *relays, const struct contacts *con
 	char error[ENDPOINT_RESOLVE_WHY_SIZE];
 
 	for (size_t i = 0; i < contacts->count; i++) {
-		const struct endpoint_contact card = contacts_entry_card(&contacts->entries[i]);
+		struct endpoint_contact card = contacts_entry_card(&contacts->entries[i]);
 		for (size_t j = 0; j < card.relay_count; j++) {
-			struct endpoint_contact_relay relay = card.relays[j];
+			struct endpoint_contact_relay *relay = &card.relays[j];
 			size_t kept = 0;
-			for (size_t k = 0; k < relay.address_count; k++)
-				if (relay.addresses[k].name[0] == 0)
-					relay.addresses[kept++] = relay.addresses[k];
-			relay.address_count = kept;
-			add(relays, RELAYMAP_CARD, &relay, error);
+			for (size_t k = 0; k < relay->address_count; k++)
+				if (relay->addresses[k].name[0] == 0)
+					relay->addresses[kept++] = relay->addresses[k];
+			relay->address_count = kept;
+			add(relays, RELAYMAP_CARD, relay, error);
 		}
 	}
 	if (relays->count > 0)
