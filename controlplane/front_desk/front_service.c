@@ -305,6 +305,18 @@ static void lines(const void *self, struct admin_reply *reply)
 			reply, "certificate", "self-signed; browsers need [front] certificate");
 }
 
+static void write_series(const void *self, FILE *out)
+{
+	const struct front_desk *desk = self;
+	if (desk->enabled)
+		fprintf(out,
+			"# HELP blindrelay_certificates_missing Configured certificates that the "
+			"relay cannot present.\n"
+			"# TYPE blindrelay_certificates_missing gauge\n"
+			"blindrelay_certificates_missing %u\n",
+			certificates_missing(&desk->certificates));
+}
+
 static void warn_port(const struct config *config, const char *key, unsigned number, int error,
 	struct warnings *warnings)
 {
@@ -472,6 +484,7 @@ const struct service front_service = {
 	.abandon = abandon,
 	.counters = counters,
 	.lines = lines,
+	.series = write_series,
 	.warn = warn,
 	.health = health,
 };

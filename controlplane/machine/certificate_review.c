@@ -335,17 +335,32 @@ void certificate_warn(
 				fault_texts[fault]);
 }
 
+static bool is_served(const struct certificates *certificates, unsigned line)
+{
+	for (unsigned i = 0; i < certificates->count; i++)
+		if (certificates->list[i].line == line)
+			return true;
+	return false;
+}
+
+unsigned certificates_missing(const struct certificates *certificates)
+{
+	unsigned count = 0;
+	for (unsigned line = 0; line < CONFIG_CERTIFICATES_MAX; line++)
+		count += certificates->troubles[line][0] && !is_served(certificates, line);
+	return count;
+}
+
 void certificates_warn(
 	const struct certificates *certificates, uint64_t now_s, struct warnings *warnings)
 {
-	bool served[CERTIFICATE_OWN + 1] = {false};
-	for (unsigned i = 0; i < certificates->count; i++) {
+	for (unsigned i = 0; i < certificates->count; i++)
 		certificate_warn(&certificates->list[i], now_s, warnings);
-		served[certificates->list[i].line] = true;
-	}
-	for (unsigned line = 0; line < CONFIG_CERTIFICATES_MAX; line++)
+	for (unsigned line = 0; line < CONFIG_CERTIFICATES_MAX; line++) {
+		const bool served = is_served(certificates, line);
 		if (certificates->troubles[line][0])
-			status_warn_priority(warnings, served[line] ? LOG_WARNING : LOG_ERR,
+			status_warn_priority(warnings, served ? LOG_WARNING : LOG_ERR,
 				"[front] certificate: %s%s", certificates->troubles[line],
-				served[line] ? "; the earlier certificate stays in use" : "");
+				served ? "; the earlier certificate stays in use" : "");
+	}
 }

@@ -95,6 +95,9 @@ void certificate_compare_names(const struct certificate *old, struct certificate
 // now_s is the UNIX time.
 void certificate_warn(
 	const struct certificate *certificate, uint64_t now_s, struct warnings *warnings);
+// Counts the configured certificates whose files are unusable, and of which no earlier one is in
+// use.
+unsigned certificates_missing(const struct certificates *certificates);
 // Adds a warning for each certificate that clients refuse or soon will, and for each configured
 // certificate whose files are unusable. now_s is the UNIX time.
 void certificates_warn(

@@ -100,6 +100,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: the certificate for {{ $labels.name }} ends in {{ $value | humanizeDuration }}"
           description: "Renew it. If the files are new already, relayctl status says why they are not in use."
+      - alert: BlindrelayCertificateMissing
+        # By then, relay-acme.timer has tried three times to get a first certificate.
+        expr: blindrelay_certificates_missing > 0
+        for: 20m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: a configured certificate is missing or unusable"
+          description: "relayctl status names the file. If it is acme.pem, journalctl -u relay-acme says why no certificate has come."
       - alert: BlindrelayPushesFail
         # Not for Web Push, because clients choose those servers.
         expr: sum by (instance, provider) (increase(blindrelay_pushes_total{provider!="web",result=~"failed|rejected|blocked|paused|throttled"}[15m])) > 3 + sum by (instance, provider) (increase(blindrelay_pushes_total{result="accepted"}[15m]))

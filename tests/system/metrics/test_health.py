@@ -303,6 +303,19 @@ def _():
         wait_for_ready("no certificate")
 
 
+@check("a certificate that is missing at the start is counted until it comes, also beside one that serves")
+def _():
+    first, late = (authority.Certificate(authority.ISSUER, name) for name in ("relay.lab", "late.lab"))
+    files = DIR / "late.pem", DIR / "late.key"
+    with configured("[front]", f"[front]\n{first.write(DIR / 'chain.pem', DIR / 'key.pem')}\n{late.write(*files)}"):
+        with stopped("controlplane"):
+            files[0].unlink()
+        wait_for(lambda: series().get("certificates_missing") == 1, 20, "the missing certificate in the metrics")
+        late.write(*files)
+        wait_for(lambda: series().get("certificates_missing") == 0, 30, "the certificate to come")
+    wait_for_ready()
+
+
 @long_check("rules that stop only the probe leave the relay ready")
 def _():
     for rules in (f"[peers]\ndeny = {lab.RELAY4}", "prefix-quota = 1", f"[guard]\nblock = 0.0.0.0/0\nallow = {lab.CLIENT4}"):

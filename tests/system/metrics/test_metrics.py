@@ -29,7 +29,7 @@ FAMILIES = """allocations allocations_max relayed_ports_free relayed_packets_tot
 requests_total credentials_refused_total worker_seconds_total leases handles rooms room_seats
 config_reload_failed draining healthy start_time_seconds build_info dataplane_restarts_total restart_mappings
 connections slow_reader_drops_total handshakes_total certificate_expiry_timestamp_seconds probe_seconds probe_lost_total
-certificate_start_timestamp_seconds
+certificate_start_timestamp_seconds certificates_missing
 names name_changes_total name_lookups_total
 store_partly_down
 config_pending config_invalid program_outdated duplicate_keys
@@ -168,6 +168,7 @@ MINUTES = {
     'blindrelay_worker_seconds_total{worker="0",state="busy",%s}': ("0+55x40", "0+10x40"),
     'blindrelay_certificate_expiry_timestamp_seconds{name="x",%s}': ("86400x40", "172800x40"),  # of six days
     'blindrelay_certificate_start_timestamp_seconds{name="x",%s}': ("-432000x40", "-345600x40"),
+    "blindrelay_certificates_missing{%s}": ("1x40", "1x16 0x23"),  # the third order succeeds
     'blindrelay_credentials_refused_total{reason="password",%s}': ("0+5x40", "0+5x40"),
     'blindrelay_requests_total{method="allocate",code="ok",%s}': ("7x40", "0+50x40"),
 }
