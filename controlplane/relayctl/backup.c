@@ -25,6 +25,9 @@ const struct backup_kind backup_kinds[BACKUP_FILES] = {
 	[BACKUP_USERS] = {"guard.users", "the blocked users and tenants"},
 	[BACKUP_TOKENS] = {"tokens.mdb", "the token keys, and the list of spent tokens"},
 	[BACKUP_NAMES] = {"names.mdb", "the names of users, encrypted"},
+	[BACKUP_ACME] = {"acme.conf", "the names and the server for automatic certificates"},
+	[BACKUP_ACME_ACCOUNT] = {"acme-account.key", "the key of the account at that server"},
+	[BACKUP_ACME_CA] = {"acme-ca.pem", "the authority of that server's own certificate"},
 	[BACKUP_CONFIG] = {"blindrelay.conf", "the configuration with its secrets"},
 };
 
@@ -32,12 +35,17 @@ void backup_path(enum backup_file file, const struct config *config, const char 
 	char out[static BACKUP_PATH_SIZE])
 {
 	char store[CONFIG_STORE_FOLDER_SIZE];
+	const char *slash = strrchr(config_file, '/');
 
 	config_store_folder(config, store);
 	if (file == BACKUP_NAMES)
 		snprintf(out, BACKUP_PATH_SIZE, "%s/" BACKUP_NAMES_PATH, store);
 	else if (file == BACKUP_CONFIG)
 		snprintf(out, BACKUP_PATH_SIZE, "%s", config_file);
+	else if (file >= BACKUP_ACME)
+		snprintf(out, BACKUP_PATH_SIZE, "%.*s%s",
+			slash ? (int)(slash + 1 - config_file) : 0, config_file,
+			backup_kinds[file].name);
 	else
 		snprintf(out, BACKUP_PATH_SIZE, "%s/%s", config->node.state,
 			file == BACKUP_TOKENS ? "tokens/data.mdb" : backup_kinds[file].name);
@@ -82,7 +90,7 @@ static bool take_line(const char *line, char sums[static BACKUP_FILES][BACKUP_SU
 {
 	char sum[BACKUP_SUM_SIZE], name[32], rest;
 
-	if (sscanf(line, "%128[0-9a-f]  %31[a-z.]%c", sum, name, &rest) != 3 || rest != '\n' ||
+	if (sscanf(line, "%128[0-9a-f]  %31[a-z.-]%c", sum, name, &rest) != 3 || rest != '\n' ||
 		strlen(sum) != BACKUP_SUM_SIZE - 1)
 		return false;
 	for (unsigned i = 0; i < BACKUP_FILES; i++)

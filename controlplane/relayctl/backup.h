@@ -19,6 +19,9 @@ enum backup_file {
 	BACKUP_USERS,
 	BACKUP_TOKENS,
 	BACKUP_NAMES,
+	BACKUP_ACME, // from here on, the files lie in the configuration's folder
+	BACKUP_ACME_ACCOUNT,
+	BACKUP_ACME_CA,
 	BACKUP_CONFIG, // the last one to be restored: without it the relay does not start
 	BACKUP_FILES,
 };

@@ -213,9 +213,18 @@ static void remind_of_secret(const char *verb, const char *file)
 			verb, file);
 }
 
-// Lists the secret files that the configuration names, which no backup holds.
-static void remind_of_files(const char *verb, const struct config *config)
+static bool comes_by_acme(const struct backup *backup, const char *chain)
 {
+	const char *slash = strrchr(chain, '/');
+
+	return backup->sums[BACKUP_ACME][0] && strcmp(slash ? slash + 1 : chain, "acme.pem") == 0;
+}
+
+// Lists the secret files that the configuration names, which no backup holds.
+static void remind_of_files(const char *verb, const struct backup *backup)
+{
+	const struct config *config = backup->config;
+
 	remind_of_secret(verb, config->turn.secret_file);
 	if (config->turn.user_file[0] != 0)
 		printf("%s this user-file yourself, because the backup does not contain it: %s\n",
@@ -223,10 +232,14 @@ static void remind_of_files(const char *verb, const struct config *config)
 	for (unsigned i = 0; i < config->turn.tenant_count; i++)
 		remind_of_secret(verb, config->turn.tenants[i].secret_file);
 	for (unsigned i = 0; i < config->front.certificate_count; i++)
-		printf("%s this certificate yourself, because the backup does not contain it: %s, "
-		       "%s\n",
-			verb, config->front.certificates[i].chain,
-			config->front.certificates[i].key);
+		if (comes_by_acme(backup, config->front.certificates[i].chain))
+			puts("The backup does not contain acme.pem. A restored relay orders a new "
+			     "certificate at its start.");
+		else
+			printf("%s this certificate yourself, because the backup does not contain "
+			       "it: %s, %s\n",
+				verb, config->front.certificates[i].chain,
+				config->front.certificates[i].key);
 }
 
 static int tell_backup(const struct backup *backup, bool json)
@@ -245,7 +258,7 @@ static int tell_backup(const struct backup *backup, bool json)
 	     "Use RAID or Ceph if this data must survive a disk failure.");
 	if (backup->config->store.rados.pool[0])
 		puts("It contains no names or tokens either, because they are in Ceph.");
-	remind_of_files("Keep", backup->config);
+	remind_of_files("Keep", backup);
 	return RELAYCTL_OK;
 }
 
@@ -361,7 +374,7 @@ static int put_file(
 
 	snprintf(folder, sizeof(folder), "%s", path);
 	const char *parent = dirname(folder);
-	if (mkdir(parent, file == BACKUP_CONFIG ? 0755 : 0700) != 0 && errno != EEXIST)
+	if (mkdir(parent, file >= BACKUP_ACME ? 0755 : 0700) != 0 && errno != EEXIST)
 		return -errno;
 	if (snprintf(written, sizeof(written), "%s/.restore.XXXXXX", parent) >=
 		(int)sizeof(written))
@@ -416,7 +429,7 @@ static int tell_restored(const struct backup *backup, bool json)
 {
 	if (json)
 		return list_files(backup);
-	remind_of_files("Supply", backup->config);
+	remind_of_files("Supply", backup);
 	printf("\n"
 	       "Next:\n"
 	       "  relayctl config check %s    # checks that the configuration fits this machine\n"

@@ -19,8 +19,8 @@ RELAY = letters.Relay("[registration]\nadmission = token\n").start("controlplane
 CONFIG, STATE, SAVED = RELAY.folder / "blindrelay.conf", RELAY.folder / "state", RELAY.folder / "saved"
 
 
-def store(*words, **how):
-    return subprocess.run([RELAY.bin / "relayctl", "store", *words, "--file", CONFIG], capture_output=True, text=True,
+def store(*words, config=CONFIG, **how):
+    return subprocess.run([RELAY.bin / "relayctl", "store", *words, "--file", config], capture_output=True, text=True,
                           check=False, timeout=60, **how)
 
 
@@ -70,6 +70,22 @@ def _():
     CONFIG.write_text(before)
     for result in results:
         expect(result, re.findall(r"/none/(\w+)", result.stdout), ["secret", "acme", "chain", "key"])
+
+
+@check("the files for ACME come back on a new machine, but not the certificate's key")
+def _():
+    lost, new, saved = (RELAY.folder / name for name in ("lost", "new", "with-acme"))
+    files = {"acme.conf": "name = relay.example.org\n", "acme-account.key": "an account", "acme-ca.pem": "an authority",
+             "blindrelay.conf": CONFIG.read_text() + f"[front]\ncertificate = {new}/acme.pem {new}/acme.pem\n"}
+    lost.mkdir()
+    for name, text in {**files, "acme.pem": "a key"}.items():
+        (lost / name).write_text(text)
+    for verb, folder in ("backup", lost), ("restore", new):
+        result = store(verb, saved, config=folder / CONFIG.name)
+        expect(result, (result.returncode, "orders a new certificate" in result.stdout, "yourself" in result.stdout),
+               (0, True, False))
+    expect("the files", {file.name: file.read_text() for file in new.iterdir()}, files)
+    expect("others may read", [file for file in new.iterdir() if file.stat().st_mode & 0o77], [])
 
 
 @check("another key is replaced only if the operator says so, and is kept")
