@@ -8,3 +8,14 @@
   any_errors_fatal: true
   roles:
     - blindrelay
+
+- name: Get their certificates
+  hosts: relays
+  become: "{{ ansible_user | default('') != 'root' }}"
+  gather_facts: false
+  serial: 1
+  any_errors_fatal: true
+  tasks:
+    - ansible.builtin.import_role:
+        name: blindrelay
+        tasks_from: certificate.yml

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # docs/operators/ansible.md explains these variables.
 blindrelay_template: "{{ inventory_dir }}/blindrelay.conf.j2"
+blindrelay_acme: "{{ inventory_dir }}"
 blindrelay_packages: [blindrelay, blindrelay-services]
 blindrelay_drain: null
 blindrelay_may_lose: []

@@ -14,6 +14,12 @@
   failed_when: false # a new appliance has none
   no_log: true
 
+- name: Look for a certificate from ACME
+  ansible.builtin.stat:
+    path: /etc/blindrelay/acme.pem
+    get_checksum: false
+  register: blindrelay_pem
+
 - name: Check and write the new file
   ansible.builtin.template:
     src: "{{ blindrelay_template }}"

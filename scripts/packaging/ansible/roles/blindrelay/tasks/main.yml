@@ -13,7 +13,7 @@
 # apt fails here if it has not read its sources yet, as on a new machine.
 - name: Look for missing packages
   ansible.builtin.apt:
-    name: "{{ blindrelay_packages }}"
+    name: "{{ blindrelay_all_packages }}"
   check_mode: true
   register: blindrelay_install
   changed_when: blindrelay_install is changed or blindrelay_install is failed
@@ -22,10 +22,14 @@
 
 - name: Install the packages
   ansible.builtin.apt:
-    name: "{{ blindrelay_packages }}"
+    name: "{{ blindrelay_all_packages }}"
     update_cache: true
   when: blindrelay_install is changed and not ansible_check_mode
 
 - name: Configure the relay
   ansible.builtin.import_tasks: configure.yml
   when: not (ansible_check_mode and blindrelay_install is changed)
+
+- name: Prepare ACME
+  ansible.builtin.import_tasks: acme.yml
+  when: blindrelay_uses_acme and not (ansible_check_mode and blindrelay_install is changed)
