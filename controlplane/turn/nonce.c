@@ -145,9 +145,10 @@ bool nonce_valid(const struct nonce_keys *keys, unsigned lifetime_s, const uint8
 	if (length != NONCE_LENGTH || memcmp(nonce, cookie_word, COOKIE_WORD_LENGTH) != 0 ||
 		!read_digits(nonce + NONCE_COOKIE_LENGTH, TIME_LENGTH, &made))
 		return false;
-	// An hourly nonce ends up to a minute early, and any other up to a second late.
+	// An hourly nonce ends up to a minute late, and any other up to a second. None ends early,
+	// because some clients end their call at a 438.
 	const uint32_t age = (time_of(lifetime_s, now_ms) - made) & TIME_MASK;
-	if (is_hourly(lifetime_s) ? age >= LIFETIME_MINUTES : age > lifetime_s)
+	if (age > (is_hourly(lifetime_s) ? LIFETIME_MINUTES : lifetime_s))
 		return false;
 	bool valid = false;
 	// Which key signed is no secret: it follows from the time.

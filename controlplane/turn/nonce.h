@@ -5,7 +5,7 @@
 //
 // and the hash covers features, time, and the client's and the server's transport address, so a
 // nonce cannot be moved to another source, made to live longer, or be stripped of its feature bits
-// (bid-down, 9.2.1). It dies after an hour at most (RFC 8656 5). Of two keys the newer one signs
+// (bid-down, 9.2.1). It lasts an hour by default (RFC 8656 5). Of two keys the newer one signs
 // and both verify. They rotate hourly, and come from the dataplane's secret, so nonces outlive a
 // restart of the control plane. libwebrtc gives its relay up if an Allocate draws a 438.
 #pragma once

@@ -106,13 +106,13 @@ static void test_nonce_expires(void **state)
 		desk->now_ms += 17 * minute + 123;
 		log_in(desk, "alice", "secret");
 		uint64_t made = desk->now_ms;
-		for (unsigned age = 1; age < 59; age++) {
+		for (unsigned age = 1; age <= 60; age++) {
 			desk->now_ms = made + age * minute;
 			turn_core_tick(desk->core, desk->now_ms);
 			desk_request(desk, STUN_REFRESH);
 			desk_refuse(desk, 437);
 		}
-		desk->now_ms = made + 60 * minute;
+		desk->now_ms = made + 61 * minute;
 		desk_request(desk, STUN_REFRESH);
 		desk_refuse(desk, 438);
 		desk_learn(desk);
