@@ -68,7 +68,7 @@ else ifdef TSAN
 programs := build/tsan/lab
 test_programs := $(OUT)/tests/clients_on_threads
 else
-test_programs := $(unit_programs) $(addprefix $(OUT)/tests/,sim sim-calls sim-punch sim-mesh sim-messages sim-rooms wire sound-device scarce-memory.so distinct-draws.so shared-lines.so nic.so) $(peers) $(secrets_programs) $(OUT)/config-schema $(npm_tarball)
+test_programs := $(unit_programs) $(addprefix $(OUT)/tests/,sim sim-calls sim-punch sim-mesh sim-messages sim-rooms wire sound-device scarce-memory.so distinct-draws.so shared-lines.so stepped-clock.so nic.so) $(peers) $(secrets_programs) $(OUT)/config-schema $(npm_tarball)
 endif
 
 # What `make test` builds: NEEDS has files and patterns. The runner also takes what `make unit` has left, so that is kept up to date.
@@ -262,9 +262,10 @@ $(OUT)/tests/memory_peer $(OUT)/tests/scenario_peer: PEER_LIBS = -lcurl -lopus -
 $(OUT)/tests/scarce-memory.so: tests/interop/scarce_memory.c
 $(OUT)/tests/distinct-draws.so: tests/interop/distinct_draws.c
 $(OUT)/tests/shared-lines.so: tests/interop/shared_lines.c
-# Its signal handlers must not call the dynamic linker.
-$(OUT)/tests/shared-lines.so: private CFLAGS += -Wl,-z,now
-$(OUT)/tests/scarce-memory.so $(OUT)/tests/distinct-draws.so $(OUT)/tests/shared-lines.so:
+$(OUT)/tests/stepped-clock.so: tests/interop/stepped_clock.c
+# Their signal handlers must not call the dynamic linker.
+$(OUT)/tests/shared-lines.so $(OUT)/tests/stepped-clock.so: private CFLAGS += -Wl,-z,now
+$(OUT)/tests/scarce-memory.so $(OUT)/tests/distinct-draws.so $(OUT)/tests/shared-lines.so $(OUT)/tests/stepped-clock.so:
 	@mkdir -p $(@D)
 	$(call show,LD)$(CC) $(CFLAGS) -fPIC -fno-builtin -shared -o $@ $<
 

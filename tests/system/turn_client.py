@@ -330,15 +330,20 @@ class Client:
             elif now >= deadline:
                 return None
 
-    def exchange(self, raw, seconds=7, repeat=True):
-        """Sends a request and returns the response to it, repeating it as RFC 8489 6.2.1 says."""
+    @staticmethod
+    def response_to(raw):
+        """A `match` for wait."""
         def match(data, _source):
             if is_stun(data) and data[8:20] == raw[8:20]:
                 response = parse(data)
                 return response if response.kind in (SUCCESS, ERROR) else None
             return None
+        return match
+
+    def exchange(self, raw, seconds=7, repeat=True):
+        """Sends a request and returns the response to it, repeating it as RFC 8489 6.2.1 says."""
         self.send_raw(raw)
-        response = self.wait(match, seconds, raw if repeat else None)
+        response = self.wait(self.response_to(raw), seconds, raw if repeat else None)
         if response is None:
             raise Silence(f"no response to {raw[:20].hex()} within {seconds} s")
         return response
