@@ -347,6 +347,7 @@ static int run(struct program *program)
 	}
 	if (result == 0) {
 		keep_settings(&program->last_good);
+		program->dataplane->last_good = &program->last_good;
 		say_what_is_served(program);
 		sd_notify(0, "READY=1\nSTATUS=Serving");
 		watchdog_feed();

@@ -55,6 +55,7 @@ struct dataplane {
 	uint8_t fallback_reasons[PORTS_MAX]; // why each bifurcated port falls back, or 0
 	uint8_t fallback_refused[PORTS_MAX]; // the logged reason of one that cannot, or 0
 	struct publish publish;              // main: rw
+	struct last_good *last_good;         // for a start after a crash; NULL: none
 	struct settings settings;
 	struct buffers buffers;
 	struct relay_ports *relay_ports;

@@ -13,6 +13,7 @@
 #include "dataplane/table/own_addresses.h"
 #include "dataplane/table/relay_ports.h"
 #include "ebpf/load.h"
+#include "lib/config/last_good.h"
 #include "lib/wire/stun_ports.h"
 
 #include <errno.h>
@@ -229,6 +230,9 @@ int settings_stun(struct dataplane *dataplane, const struct api_stun *stun,
 		return 0;
 	next->addresses.no_stun_by_udp = by_udp;
 	next->addresses.no_stun_by_front = by_front;
+	// stun = no covers both transports, so udp = no is needed only without it.
+	if (dataplane->last_good != NULL)
+		last_good_set_stun(dataplane->last_good, by_front || !by_udp, !by_front);
 	publish_all(dataplane, from);
 	return 1;
 }

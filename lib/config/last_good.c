@@ -17,6 +17,8 @@
 #include <unistd.h>
 
 #define TURN_OFF  "[turn]\nenabled = no\n"
+#define NO_UDP    "udp = no\n"
+#define NO_STUN   "stun = no\n"
 #define LAST_LINE "# End of the last good settings.\n"
 
 static void free_text(char *text)
@@ -33,12 +35,21 @@ static bool sets_key_password(const char *line, size_t length)
 	return sign != NULL && typed_same_name("key-password", line, (size_t)(sign - line));
 }
 
+#define TURN_END_SIZE sizeof(TURN_OFF NO_UDP NO_STUN LAST_LINE)
+
+// Ends a text that leaves out [turn]. The workers need only these two keys of it.
+static void end_without_turn(char end[static TURN_END_SIZE], bool udp, bool stun)
+{
+	snprintf(end, TURN_END_SIZE, TURN_OFF "%s%s" LAST_LINE, udp ? "" : NO_UDP,
+		stun ? "" : NO_STUN);
+}
+
 // Makes the copy's text from that of a valid file. Comments may hold former secrets.
-static char *make_text(const char *file_text, bool without_turn)
+static char *make_text(const char *file_text, const struct config *config, bool without_turn)
 {
 	const size_t size = strlen(file_text);
 	struct config_lines lines = config_lines_begin(file_text, size);
-	char *text = malloc(size + sizeof("\n" TURN_OFF LAST_LINE)), *end = text;
+	char *text = malloc(size + 1 + TURN_END_SIZE), *end = text;
 	const char *line;
 	size_t length;
 	bool left_out = false;
@@ -56,7 +67,10 @@ static char *make_text(const char *file_text, bool without_turn)
 		end = mempcpy(end, line, length);
 		*end++ = '\n';
 	}
-	stpcpy(end, without_turn ? TURN_OFF LAST_LINE : LAST_LINE);
+	if (without_turn)
+		end_without_turn(end, config->turn.udp, config->turn.stun);
+	else
+		stpcpy(end, LAST_LINE);
 	return text;
 }
 
@@ -112,7 +126,7 @@ int last_good_load(struct last_good *copy, const char *file, struct config **out
 	const int rc = config_load_text(file, &config, &text, error);
 	if (rc < 0)
 		return rc;
-	copy->pending = text != NULL ? make_text(text, copy->without_turn) : NULL;
+	copy->pending = text != NULL ? make_text(text, config, copy->without_turn) : NULL;
 	free_text(text);
 	if (copy->pending == NULL) {
 		config_free(config);
@@ -139,6 +153,21 @@ void last_good_commit(struct last_good *copy)
 	if (copy->pending != NULL && copy->fd >= 0)
 		copy->error = overwrite(copy->fd, copy->pending);
 	last_good_discard(copy);
+}
+
+void last_good_set_stun(struct last_good *copy, bool udp, bool stun)
+{
+	const off_t size = copy->fd >= 0 ? lseek(copy->fd, 0, SEEK_END) : 0;
+	char *text = size > 0 ? calloc(1, (size_t)size + TURN_END_SIZE) : NULL;
+	char *turn = text != NULL && pread(copy->fd, text, (size_t)size, 0) == size
+			     ? strstr(text, TURN_OFF)
+			     : NULL;
+
+	if (turn != NULL) {
+		end_without_turn(turn, udp, stun);
+		copy->error = overwrite(copy->fd, text);
+	}
+	free_text(text);
 }
 
 void last_good_discard(struct last_good *copy)

@@ -21,12 +21,13 @@
 	"daemon"
 
 struct last_good {
-	const char *path;  // of the copy, set by the caller; NULL: the daemon keeps none
-	bool without_turn; // set by the caller: leaves out [turn] and [front] key-password
-	bool restored;     // the daemon has started from the copy
-	int fd;            // of the copy, or -1
-	int error;         // a negative errno if the copy could not be opened or written
-	char *pending;     // the text that last_good_commit will write, or NULL
+	const char *path; // of the copy, set by the caller; NULL: the daemon keeps none
+	// Set by the caller: leaves out [front] key-password, and all of [turn] but udp and stun.
+	bool without_turn;
+	bool restored; // the daemon has started from the copy
+	int fd;        // of the copy, or -1
+	int error;     // a negative errno if the copy could not be opened or written
+	char *pending; // the text that last_good_commit will write, or NULL
 };
 
 // Loads the settings for a start: those of the copy if there is a whole one, else those of `file`.
@@ -38,6 +39,8 @@ int last_good_load(struct last_good *copy, const char *file, struct config **out
 	char error[static CONFIG_ERROR_SIZE]);
 // Writes the text that was loaded last, once the daemon runs with it. Sets copy->error.
 void last_good_commit(struct last_good *copy);
+// Changes [turn] udp and stun in a copy that was made `without_turn`. Sets copy->error.
+void last_good_set_stun(struct last_good *copy, bool udp, bool stun);
 // Wipes the text that was loaded last. The copy stays as it is.
 void last_good_discard(struct last_good *copy);
 // Call it after a failed start. Deletes the copy if `file` is valid, so that the next start tries

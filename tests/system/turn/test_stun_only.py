@@ -13,6 +13,7 @@ import front_lab
 import lab
 import native
 from lab import check, expect, wait_for
+from turn_client import BINDING, Client, Silence, build
 
 lab.enter(auth="open", turn_lines="enabled = no", front_lines="enabled = yes\nmetrics = 127.0.0.1:9478", workers=2)
 if lab.coturn():
@@ -92,6 +93,37 @@ def _():
     expect_health(2)
     reload(f"{ON}[peers]\ndeny = {lab.RELAY4}\n")
     expect_health(0)
+
+
+def answers_binding(one, seconds):
+    try:
+        return one.exchange(build(BINDING), seconds).code == 0
+    except Silence:
+        return False
+
+
+@check("stun = no and udp = no outlast a crash of both daemons, whether a start or a reload has set them")
+def _():
+    def start_dataplane(signal):
+        lab.shell(f"""lab_stop controlplane KILL; lab_stop dataplane {signal}; rm -f $LAB_DIR/run/dataplane.sock
+                  lab_spawn dataplane relay $LAB_BIN/relay-dataplane -c $LAB_CONFIG --last-good $LAB_DIR/last-good""")
+        with lab.udp("relay", lab.RELAY4) as own:  # the relay's own address always gets an answer
+            wait_for(lambda: answers_binding(Client(own, (lab.RELAY4, 3478)), 0.5), 30, "the dataplane")
+
+    def crash_after_reload(line):
+        lab.shell("lab_controlplane_start")
+        wait_for(lambda: lab.relayctl("status").returncode == 0, 30, "the control plane")
+        reload(ON.replace("[turn]\n", f"[turn]\n{line}\n"))
+        start_dataplane("KILL")
+
+    CONFIG.write_text(ON.replace("[turn]\n", "[turn]\nstun = no\n"))
+    start_dataplane("TERM")
+    start_dataplane("KILL")
+    expect("an answer with stun = no", answers_binding(lab.client(), 1), False)
+    crash_after_reload("stun = yes")
+    expect("an answer with stun = yes", answers_binding(lab.client(), 30), True)
+    crash_after_reload("udp = no")
+    expect("an answer with udp = no", answers_binding(lab.client(), 1), False)
 
 
 lab.run_checks()
