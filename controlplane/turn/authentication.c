@@ -153,6 +153,19 @@ static const struct authentication_user *user_by_name(
 	return NULL;
 }
 
+int authentication_dropped_users(const struct authentication *earlier,
+	const struct authentication *next, struct user_table *out)
+{
+	const int result = user_table_init(out, earlier->user_count);
+	for (unsigned i = 0; result == 0 && i < earlier->user_count; i++) {
+		const struct authentication_user *entry = &earlier->users[i];
+		if (entry->md5.length == USER_KEY_SIZE &&
+			user_by_name(next, entry->user.name, entry->name_length) == NULL)
+			user_table_add(out, entry->user.name, entry->name_length, entry->md5.bytes);
+	}
+	return result;
+}
+
 static const struct authentication_user *user_by_hash(const struct authentication *authentication,
 	const uint8_t hash[static STUN_USERHASH_LENGTH])
 {
@@ -425,8 +438,16 @@ void authentication_check(const struct authentication *authentication,
 	const unsigned lifetime_s = authentication->config->turn.nonce_lifetime;
 	bool fresh = nonce_valid(&authentication->nonces, lifetime_s, nonce.value, nonce.length,
 		input->client, input->server, input->now_ms);
-	if (!identify(authentication, input, fresh, &attempt, result))
+	if (!identify(authentication, input, fresh, &attempt, result)) {
+		// A reload may have withdrawn SHA-256 keys or USERHASH. Clients learn that from a
+		// 438, while a 401 ends their call.
+		if (result->error == 401 && input->has_allocation &&
+			(nonce_features(nonce.value, nonce.length) &
+				~authentication_features(
+					authentication, !authentication->only_md5)))
+			result->error = 438;
 		return;
+	}
 	result->name = attempt.name;
 	result->name_length = attempt.name_length;
 	// 9.2.4, last paragraph: SHA-256 once an algorithm was negotiated, else as the request.

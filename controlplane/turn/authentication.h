@@ -93,6 +93,11 @@ struct authentication_result {
 int authentication_init(struct authentication *authentication, const struct config *config);
 void authentication_free(struct authentication *authentication);
 
+// Fills *out with the static users of `earlier` that `next` lacks. The caller clears it. Returns 0
+// or -ENOMEM.
+int authentication_dropped_users(const struct authentication *earlier,
+	const struct authentication *next, struct user_table *out);
+
 // Checks in the order of RFC 8489 9.2.4; with a token the nonce comes first, since its integrity
 // costs too much to be checked for who may be nobody.
 void authentication_check(const struct authentication *authentication,

@@ -27,6 +27,8 @@ struct file_users {
 	struct user_table table;              // thread writes
 	char trouble[USER_FILE_TROUBLE_SIZE]; // of the last reading; thread writes
 	bool is_outdated;                     // the table is from an earlier reading; thread writes
+	struct user_table bridged;            // event loop fills, thread clears
+	bool is_bridge_new;                   // no look has begun since it was filled; both write
 };
 
 static void look(struct file_users *users, const char *path)
@@ -65,9 +67,13 @@ static void watch(void *context)
 	uv_mutex_lock(&users->lock);
 	while (!users->stops) {
 		memcpy(path, users->path, sizeof(path));
+		users->is_bridge_new = false;
 		uv_mutex_unlock(&users->lock);
 		look(users, path);
 		uv_mutex_lock(&users->lock);
+		if (users->is_bridge_new)
+			continue;
+		user_table_clear(&users->bridged);
 		if (!users->stops && strcmp(path, users->path) == 0)
 			uv_cond_timedwait(&users->wake, &users->lock, LOOK_NS);
 	}
@@ -101,6 +107,7 @@ void file_users_close(struct file_users *users)
 	if (users->runs)
 		uv_thread_join(&users->thread);
 	user_table_clear(&users->table);
+	user_table_clear(&users->bridged);
 	uv_cond_destroy(&users->wake);
 	uv_mutex_destroy(&users->lock);
 	free(users);
@@ -118,11 +125,26 @@ void file_users_follow(struct file_users *users, const char *path)
 		users->runs = uv_thread_create(&users->thread, watch, users) == 0;
 }
 
+void file_users_bridge(struct file_users *users, struct user_table *dropped)
+{
+	if (users->runs && dropped->count > 0) {
+		uv_mutex_lock(&users->lock);
+		const struct user_table earlier = users->bridged;
+		users->bridged = *dropped;
+		*dropped = earlier;
+		users->is_bridge_new = true;
+		uv_cond_signal(&users->wake);
+		uv_mutex_unlock(&users->lock);
+	}
+	user_table_clear(dropped);
+}
+
 bool file_users_find(struct file_users *users, const char *name, size_t length,
 	uint8_t key[static USER_KEY_SIZE])
 {
 	uv_mutex_lock(&users->lock);
-	const bool found = user_table_find(&users->table, name, length, key);
+	const bool found = user_table_find(&users->bridged, name, length, key) ||
+			   user_table_find(&users->table, name, length, key);
 	uv_mutex_unlock(&users->lock);
 	return found;
 }
@@ -130,7 +152,7 @@ bool file_users_find(struct file_users *users, const char *name, size_t length,
 size_t file_users_count(struct file_users *users)
 {
 	uv_mutex_lock(&users->lock);
-	const size_t count = users->table.count;
+	const size_t count = users->table.count > 0 ? users->table.count : users->bridged.count;
 	uv_mutex_unlock(&users->lock);
 	return count;
 }

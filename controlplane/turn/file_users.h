@@ -17,6 +17,10 @@ void file_users_close(struct file_users *users);
 // Sets the path, and starts the thread if it is needed. Call it inside the sandbox, because an
 // earlier thread would lose the right to read other users' files.
 void file_users_follow(struct file_users *users, const char *path);
+// Takes over the users that a reload has removed from the configuration, and empties *dropped. They
+// count until the thread has looked at the file again, because they may have moved there. Call it
+// after file_users_follow.
+void file_users_bridge(struct file_users *users, struct user_table *dropped);
 
 // Copies the user's key. Returns false if there is no such user.
 bool file_users_find(struct file_users *users, const char *name, size_t length,

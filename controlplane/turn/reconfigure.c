@@ -50,6 +50,12 @@ failed:
 	return NULL;
 }
 
+int turn_change_dropped_users(
+	const struct turn_core *core, const struct turn_change *change, struct user_table *out)
+{
+	return authentication_dropped_users(&core->authentication, &change->authentication, out);
+}
+
 // Ports outside of the new range are nobody's to give out; their holders keep them.
 static void count_ports(const struct turn_core *core, struct relay_pool *pools)
 {

@@ -8,6 +8,7 @@
 
 #include "dataplane/api/messages.h"
 #include "lib/config/config.h"
+#include "lib/config/user_file.h"
 #include "lib/net/peer_lists.h"
 #include "lib/net/port_set.h"
 #include "controlplane/turn/tenants.h"
@@ -73,6 +74,10 @@ void turn_core_free(struct turn_core *core);
 struct turn_change;
 struct turn_change *turn_core_prepare(const struct turn_core *core, const struct config *config);
 void turn_core_reconfigure(struct turn_core *core, struct turn_change *change);
+// Fills *out with the users whose `user` lines a prepared change removes. The caller clears it.
+// Returns 0 or -ENOMEM.
+int turn_change_dropped_users(
+	const struct turn_core *core, const struct turn_change *change, struct user_table *out);
 // A prepared change that is not made. NULL is fine.
 void turn_change_free(struct turn_change *change);
 

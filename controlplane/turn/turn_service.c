@@ -301,6 +301,7 @@ static void free_core(void *self)
 {
 	struct turn_service *turn = self;
 	turn_change_free(turn->change);
+	user_table_clear(&turn->dropped_users);
 	file_users_close(turn->users);
 	saved_lines_close(&turn->blocks);
 	turn_core_free(turn->core);
@@ -317,12 +318,23 @@ static uint64_t tick(void *self)
 	return core_ms < sums_ms ? core_ms : sums_ms;
 }
 
+static void abandon(void *self)
+{
+	struct turn_service *turn = self;
+	turn_change_free(turn->change);
+	turn->change = NULL;
+	user_table_clear(&turn->dropped_users);
+}
+
 static int prepare(void *self, char error[SERVICE_ERROR_SIZE])
 {
 	struct turn_service *turn = self;
 	turn->change = turn_core_prepare(turn->core, turn->context->config);
-	if (turn->change)
+	if (turn->change && (turn->context->config->turn.user_file[0] == 0 ||
+				    turn_change_dropped_users(
+					    turn->core, turn->change, &turn->dropped_users) == 0))
 		return 0;
+	abandon(turn);
 	snprintf(error, SERVICE_ERROR_SIZE, "out of memory");
 	return -ENOMEM;
 }
@@ -333,18 +345,12 @@ static void commit(void *self)
 	turn_core_reconfigure(turn->core, turn->change);
 	turn->change = NULL;
 	file_users_follow(turn->users, turn->context->config->turn.user_file);
+	file_users_bridge(turn->users, &turn->dropped_users);
 	turn->blocked_allocations = blocked_users_allocations(turn->core);
 	review_peers(turn);
 	if (turn->metered) // the last tenant may have gone
 		(void)turn_bandwidth_read(turn);
 	turn_bandwidth_send(turn);
-}
-
-static void abandon(void *self)
-{
-	struct turn_service *turn = self;
-	turn_change_free(turn->change);
-	turn->change = NULL;
 }
 
 // ---- telling ----

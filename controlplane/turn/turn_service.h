@@ -11,7 +11,8 @@
 struct turn_service {
 	struct service_context *context;
 	struct turn_core *core;
-	struct turn_change *change; // prepared; NULL: none
+	struct turn_change *change;      // prepared; NULL: none
+	struct user_table dropped_users; // by that change, if there is a user-file
 	bool snapshot_running, snapshot_again;
 	bool counted;         // the first snapshot of this connection is complete
 	bool review_due;      // the link was too busy for the rules about peers

@@ -45,6 +45,28 @@ static struct user_entry *place_of(
 	return &table->entries[at];
 }
 
+int user_table_init(struct user_table *table, size_t count)
+{
+	*table = (struct user_table){.size = count + count / 4 + 1};
+	table->entries = calloc(table->size, sizeof(*table->entries));
+	randombytes_buf(table->hash_key, sizeof(table->hash_key));
+	return table->entries != NULL ? 0 : -ENOMEM;
+}
+
+bool user_table_add(struct user_table *table, const char *name, size_t length,
+	const uint8_t key[static USER_KEY_SIZE])
+{
+	uint64_t hash[2];
+	struct user_entry *entry = place_of(table, (struct span){name, length}, hash);
+
+	if (entry->name[1] != 0)
+		return sodium_memcmp(entry->key, key, USER_KEY_SIZE) == 0;
+	memcpy(entry->name, hash, sizeof(hash));
+	memcpy(entry->key, key, USER_KEY_SIZE);
+	table->count++;
+	return true;
+}
+
 bool user_table_find(const struct user_table *table, const char *name, size_t length,
 	uint8_t key[static USER_KEY_SIZE])
 {
@@ -146,20 +168,11 @@ static const char *add_user(struct user_table *table, struct span line)
 {
 	uint8_t key[USER_KEY_SIZE];
 	char name[NAME_MAX_BYTES + 1];
-	uint64_t hash[2];
 	const char separator = cut_key(&line, key);
 	const char *wrong = separator != 0 ? copy_name(line, separator, name) : no_key;
 
-	if (wrong == NULL) {
-		struct user_entry *entry = place_of(table, (struct span){name, strlen(name)}, hash);
-		if (entry->name[1] == 0) {
-			memcpy(entry->name, hash, sizeof(hash));
-			memcpy(entry->key, key, sizeof(key));
-			table->count++;
-		} else if (sodium_memcmp(entry->key, key, sizeof(key)) != 0) {
-			wrong = "repeats a name with another key; export the users of one realm";
-		}
-	}
+	if (wrong == NULL && !user_table_add(table, name, strlen(name), key))
+		wrong = "repeats a name with another key; export the users of one realm";
 	sodium_memzero(key, sizeof(key));
 	return wrong;
 }
@@ -232,11 +245,8 @@ static int parse_utf8(const char *text, size_t length, struct user_table *out, c
 		count += line.length >= KEY_DIGITS;
 	if (count > USER_FILE_LINES_MAX)
 		return fail(trouble, -EFBIG, "it is too long; expected at most 2,000,000 users");
-	out->size = count + count / 4 + 1;
-	out->entries = calloc(out->size, sizeof(*out->entries));
-	if (out->entries == NULL)
+	if (user_table_init(out, count) != 0)
 		return fail(trouble, -ENOMEM, "out of memory");
-	randombytes_buf(out->hash_key, sizeof(out->hash_key));
 	add_lines(out, lines, trouble);
 	return out->count > 0 ? 0 : -EINVAL;
 }

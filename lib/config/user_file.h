@@ -32,6 +32,11 @@ int user_file_read(
 int user_file_parse(const char *bytes, size_t length, struct user_table *out,
 	char trouble[static USER_FILE_TROUBLE_SIZE]);
 
+// Makes an empty table with room for `count` users. Returns 0 or -ENOMEM.
+int user_table_init(struct user_table *table, size_t count);
+// Adds a user, for whom there must be room. Returns false if the name has another key already.
+bool user_table_add(struct user_table *table, const char *name, size_t length,
+	const uint8_t key[static USER_KEY_SIZE]);
 // Copies the user's key. Returns false if there is no such user.
 bool user_table_find(const struct user_table *table, const char *name, size_t length,
 	uint8_t key[static USER_KEY_SIZE]);

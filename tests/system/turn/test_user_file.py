@@ -20,7 +20,7 @@ import time
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import check, expect, wait_for
-from turn_client import long_term_key
+from turn_client import PASSWORD_ALGORITHMS, REFRESH, long_term_key
 
 lab.enter(listen="v4", guard_lines="punts-with-allocation = 100000")
 if lab.coturn():
@@ -33,7 +33,8 @@ CONFIG.write_text(re.sub("(?m)^(realm|auth|user|secret) = .*\n", "", CONFIG.read
 
 
 def long_check(title):
-    return check(title) if os.environ.get("LONG") else lambda _: None
+    """Registers a check that runs with LONG=1, or if an argument selects it."""
+    return check(title) if os.environ.get("LONG") or sys.argv[1:] else lambda _: None
 
 
 def key(name, password="its-password"):
@@ -109,6 +110,33 @@ def _():
     write(rows("dora", "gina"))
     restart()
     expect("after a restart with half a file", (admits("gina"), "half-written" in warning()), (True, True))
+
+
+@check("calls go on when a reload moves their users from the configuration into the file")
+def _():
+    def reload(text):
+        CONFIG.write_text(text)
+        expect("reload", lab.relayctl("reload").returncode, 0)
+
+    with_file = CONFIG.read_text()
+    write(rows(*(f"user{number}" for number in range(300_000)), "jana") + "end\n")  # its reading takes a while
+    try:
+        reload(re.sub("user-file = .*", "user = jana:its-password\nuser = karl:its-password", with_file))
+        wait_for(lambda: not admits("gina"), 15, "the end of the file's users")
+        plain, modern, anonymous = calls = [lab.client(user="jana", password="its-password") for _ in range(3)]
+        lab.CLIENTS.clear()
+        modern.sha256 = anonymous.hash_user = True
+        expect("Allocate", [one.allocate().code for one in calls], [0, 0, 0])
+    finally:
+        reload(with_file)
+    wait_for(lambda: expect("Refresh", plain.refresh().code, 0) or admits("user0"), 30, "the file's users")
+    expect("a user who is not in the file", admits("karl"), False)
+    for one in modern, anonymous:  # the new nonce offers neither SHA-256 keys nor USERHASH
+        response = one.exchange(one.message(REFRESH))
+        expect("the answer", (response.code, response.has(PASSWORD_ALGORITHMS)), (438, False))
+        one.sha256, one.hash_user, one.algorithms = False, False, None
+        one.learn(response)
+    expect("Refresh", [one.refresh(0).code for one in calls], [0, 0, 0])
 
 
 def checked(content):
@@ -192,12 +220,27 @@ def _():
             run("pg_ctl", "-D", "data", "-m", "immediate", "stop")
 
 
+def cost_of_refresh(client):
+    """Returns in ms: the time of a Refresh, the same without its threads' waits for a CPU, and the event loop's CPU time."""
+    threads = [pathlib.Path(f"/proc/{lab.pid('controlplane')}"), *pathlib.Path(f"/proc/{lab.pid('dataplane')}/task").iterdir(),
+               pathlib.Path("/proc/thread-self")]
+
+    def look():
+        figures = [(thread / "schedstat").read_text().split() for thread in threads]
+        return sum(int(one[1]) for one in figures) / 1e6, int(figures[0][0]) / 1e6
+    before, began = look(), time.monotonic()
+    expect("Refresh", client.refresh().code, 0)
+    took, after = (time.monotonic() - began) * 1000, look()
+    return took, took - (after[0] - before[0]), after[1] - before[1]
+
+
 @long_check("a million users are read while requests are answered, and more than the limit are refused")
 def _():
+    expect("reload", lab.relayctl("reload").returncode, 0)
     million = rows(*(f"user{number}@example.org" for number in range(1_000_000)))
     write(million + "end\n")
     wait_for_user("user999999@example.org")
-    live, slowest = lab.client(user="user0@example.org", password="its-password"), 0
+    live, costs = lab.client(user="user0@example.org", password="its-password"), []
     lab.CLIENTS.remove(live)
     expect("Allocate", live.allocate().code, 0)
     for name in "one-more", "two-more", "three-more":
@@ -205,12 +248,12 @@ def _():
         newcomer, deadline = lab.client(user=name, password="its-password"), time.monotonic() + 120
         while newcomer.allocate().code:
             assert time.monotonic() < deadline, name
-            for _ in range(50):
-                began = time.monotonic()
-                expect("Refresh", live.refresh().code, 0)
-                slowest = max(slowest, time.monotonic() - began)
-                time.sleep(0.001)
-    lab.timed("the slowest Refresh during a reading", slowest * 1000, 50)
+            costs += [cost_of_refresh(live) for _ in range(50)]
+    slowest, without_queues, computed = (max(column) for column in zip(*costs))
+    lab.timed("user-file-delay", slowest, 50)
+    print(f"of {len(costs)} requests, the slowest took {without_queues:.1f} ms without the waits for a CPU; "
+          f"the event loop computed for at most {computed:.1f} ms during one")
+    assert computed < 50, "the event loop reads the file, or frees its users"
     write(million * 2 + rows("too-many") + "end\n")
     wait_for_warning("at most 2,000,000")
     assert admits("user500000@example.org")
