@@ -2,10 +2,10 @@
 // Reading, comparing, asking the dataplane, switching; see reload.h.
 #include "controlplane/reload.h"
 
+#include "controlplane/dataplane_settings.h"
 #include "controlplane/node.h"
 #include "lib/wire/stun_ports.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <sodium.h>
 #include <stdarg.h>
@@ -153,48 +153,6 @@ static void remark_on_stun(struct node *node, const struct config *next)
 						   "STUN: restart it");
 }
 
-static struct api_settings settings_of(const struct config *config)
-{
-	return (struct api_settings){
-		.relay_first = config->address.relay_first,
-		.relay_last = config->address.relay_last,
-		.channel_last = config->turn.channel_last,
-		.idle = (uint16_t)config->dataplane.idle,
-	};
-}
-
-// External addresses, to a dataplane that knows of such. False: the link takes no more.
-static bool external_send(struct node *node, const struct config *config)
-{
-	static_assert((int)CONFIG_LISTEN_MAX == (int)API_EXTERNAL_MAX, "each has room");
-	struct api_external external[API_EXTERNAL_MAX] = {0};
-	unsigned count = 0;
-	if (!dataplane_link_speaks(node->context.link, API_EXTERNAL_SET))
-		return true;
-	for (unsigned i = 0; i < config->address.listen_count; i++)
-		if (config->address.external[i].family != NET_UNSPECIFIED)
-			external[count++] = (struct api_external){
-				config->address.listen[i], config->address.external[i]};
-	return dataplane_link_request(node->context.link, API_EXTERNAL_SET, external,
-		       sizeof(external), NULL, NULL) != 0;
-}
-
-static struct api_stun stun_of(const struct config *config)
-{
-	return (struct api_stun){.off_by_udp = !config->turn.stun || !config->turn.udp,
-		.off_by_front = !config->turn.stun};
-}
-
-// Sends the settings that have messages of their own. False: the link takes no more.
-static bool others_send(struct node *node, const struct config *config)
-{
-	struct dataplane_link *link = node->context.link;
-	const struct api_stun stun = stun_of(config);
-	return external_send(node, config) &&
-	       (!dataplane_link_speaks(link, API_STUN_SET) ||
-		       dataplane_link_request(link, API_STUN_SET, &stun, sizeof(stun), NULL, NULL));
-}
-
 bool reload_set_external(struct node *node, unsigned index, const struct net_address *address)
 {
 	struct net_address *external = &node->config->address.external[index];
@@ -203,7 +161,7 @@ bool reload_set_external(struct node *node, unsigned index, const struct net_add
 		return false;
 	*external = *address;
 	if (node->context.link && dataplane_link_up(node->context.link) &&
-		!external_send(node, node->config)) {
+		!dataplane_settings_send_external(node->context.link, node->config)) {
 		*external = before;
 		return false;
 	}
@@ -274,30 +232,21 @@ static void settings_answered(void *context, const struct dataplane_answer *answ
 	}
 	// What it went by before counts still.
 	reload->settings_refused = false;
-	others_send(node, node->config);
+	dataplane_settings_send_others(node->context.link, node->config);
 	give_up(node);
 }
 
 static void ask_dataplane(struct node *node)
 {
 	struct reload *reload = &node->reload;
-	struct api_settings before = settings_of(node->config), now = settings_of(reload->next);
 	reload->report.dataplane_down = !dataplane_link_up(node->context.link);
-	bool same = memcmp(&before, &now, sizeof(now)) == 0 &&
-		    node->config->turn.udp == reload->next->turn.udp &&
-		    node->config->turn.stun == reload->next->turn.stun &&
-		    memcmp(node->config->address.external, reload->next->address.external,
-			    sizeof(node->config->address.external)) == 0;
-	if (same || reload->report.dataplane_down) {
+	if (dataplane_settings_equal(node->config, reload->next) || reload->report.dataplane_down) {
 		commit(node);
 		return;
 	}
-	// Answered in order: with the settings all count.
-	if (others_send(node, reload->next) &&
-		dataplane_link_request(node->context.link, API_SETTINGS, &now, sizeof(now),
-			settings_answered, node))
+	if (dataplane_settings_send(node->context.link, reload->next, settings_answered, node))
 		return;
-	others_send(node, node->config);
+	dataplane_settings_send_others(node->context.link, node->config);
 	fail(&reload->report, "relay-dataplane is too busy; try again");
 	give_up(node);
 }
@@ -429,14 +378,12 @@ static void keys_answered(void *context, const struct dataplane_answer *answer)
 bool reload_connected(struct node *node)
 {
 	struct reload *reload = &node->reload;
-	struct api_settings settings = settings_of(node->config);
 	memset(reload->dataplane, 0, sizeof(reload->dataplane));
 	memcpy(reload->dataplane_secret, node->context.hello.tag_key,
 		sizeof(reload->dataplane_secret));
 	reload->settings_refused = false;
-	return others_send(node, node->config) &&
-	       dataplane_link_request(node->context.link, API_SETTINGS, &settings, sizeof(settings),
-		       initial_settings_answered, node) &&
+	return dataplane_settings_send(
+		       node->context.link, node->config, initial_settings_answered, node) &&
 	       dataplane_link_request(
 		       node->context.link, API_CONFIG_KEYS, NULL, 0, keys_answered, node);
 }
@@ -475,54 +422,4 @@ void reload_warn(const struct node *node, struct warnings *warnings)
 			"this range, or still serves allocations on two earlier ranges; choose "
 			"another range and run \"relayctl reload\", or restart relay-dataplane",
 			node->config->address.relay_first, node->config->address.relay_last);
-}
-
-// ---- relayctl reload ----
-
-static enum admin_outcome outcome_of(unsigned restart)
-{
-	switch (restart) {
-	case 0:
-		return ADMIN_APPLIED;
-	case CONFIG_RESTART_DATAPLANE:
-		return ADMIN_NEEDS_DATAPLANE;
-	case CONFIG_RESTART_CONTROLPLANE:
-		return ADMIN_NEEDS_CONTROLPLANE;
-	case CONFIG_RESTART_FRONT:
-		return ADMIN_NEEDS_FRONT;
-	default:
-		return ADMIN_NEEDS_BOTH;
-	}
-}
-
-void reload_answer(void *context, const struct reload_report *report)
-{
-	struct admin_reply *reply = context;
-	struct admin_change item = {0};
-	for (unsigned i = 0; i < report->count; i++) {
-		const struct reload_change *change = &report->changes[i];
-		memset(&item, 0, sizeof(item));
-		item.outcome = outcome_of(change->restart);
-		snprintf(item.section, sizeof(item.section), "%s", config_key_section(change->key));
-		snprintf(item.key, sizeof(item.key), "%s", config_key_name(change->key));
-		admin_reply_item(reply, &item, sizeof(item));
-	}
-	memset(&item, 0, sizeof(item));
-	if (report->error[0]) {
-		item.outcome = ADMIN_REFUSED;
-		snprintf(item.text, sizeof(item.text), "%s", report->error);
-		admin_reply_item(reply, &item, sizeof(item));
-		admin_reply_end(reply, 0);
-		return;
-	}
-	if (report->dataplane_down) {
-		item.outcome = ADMIN_DATAPLANE_LATER;
-		admin_reply_item(reply, &item, sizeof(item));
-	}
-	item.outcome = ADMIN_REMARK;
-	for (unsigned i = 0; report->remarks && i < report->remarks->count; i++) {
-		snprintf(item.text, sizeof(item.text), "%s", report->remarks->list[i].text);
-		admin_reply_item(reply, &item, sizeof(item));
-	}
-	admin_reply_end(reply, 0);
 }
