@@ -1,209 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// [turn]: who may allocate, and how much. No error text here holds a secret or a password.
+// [turn]: who may allocate, and how much.
 
-#include "lib/config/feed.h"
 #include "lib/config/parser.h"
 #include "lib/config/printer.h"
-#include "lib/config/typed.h"
 #include "lib/config/turn_values.h"
-
-#include <sodium.h>
-
-#include <stdlib.h>
-
-// Free text as it was typed. False, with the error noted; out is wiped then.
-static bool take_text(
-	struct config_parser *parser, const char *value, size_t length, struct typed_text *out)
-{
-	bool taken = typed_text(parser, value, length, out);
-
-	if (taken && out->text[0] == 0) {
-		config_fail(parser, "empty; expected a value: add one, or remove the line");
-		taken = false;
-	}
-	if (!taken)
-		sodium_memzero(out, sizeof(*out));
-	return taken;
-}
-
-// RFC 8489, section 14.9: what a REALM holds is a quoted-string's inside, below 128 characters.
-static void parse_realm(struct config_parser *parser, const char *value)
-{
-	struct typed_text realm;
-
-	if (!take_text(parser, value, strlen(value), &realm))
-		return;
-	if (strpbrk(realm.text, "\"\\") != NULL)
-		config_fail(parser, "holds a quote or a backslash; expected text without them");
-	else
-		config_copy(
-			parser, realm.text, parser->config->turn.realm, CONFIG_REALM_SIZE, "realm");
-}
-
-static void parse_blocked(struct config_parser *parser, const char *value)
-{
-	struct config *config = parser->config;
-	struct typed_text user;
-
-	if (config->turn.blocked_count == CONFIG_BLOCKED_MAX)
-		config_fail(parser, "too many; expected at most %d", CONFIG_BLOCKED_MAX);
-	else if (take_text(parser, value, strlen(value), &user))
-		config_copy(parser, user.text, config->turn.blocked[config->turn.blocked_count++],
-			CONFIG_BLOCKED_SIZE, "name");
-}
-
-static const struct config_choice methods[] = {
-	{.name = "open", .value = CONFIG_AUTH_OPEN},
-	{.name = "static", .value = CONFIG_AUTH_STATIC},
-	{.name = "rest", .value = CONFIG_AUTH_REST},
-	{.name = "token", .value = CONFIG_AUTH_TOKEN},
-	{0},
-};
-
-static void parse_auth(struct config_parser *parser, const char *value)
-{
-	static const char blanks[] = " \t,";
-	unsigned set = 0;
-
-	for (const char *c = value + strspn(value, blanks); *c != 0; c += strspn(c, blanks)) {
-		char word[16] = "";
-		size_t length = strcspn(c, blanks);
-		if (length < sizeof(word))
-			memcpy(word, c, length);
-		const struct config_choice *method = config_choice_find(methods, word);
-		if (method == NULL) {
-			config_fail(parser,
-				"\"%.*s\" is not known; expected open, or one or more of static, "
-				"rest and token",
-				(int)(length < 40 ? length : 40), c);
-			return;
-		}
-		if (set & method->value) {
-			config_fail(parser, "%s listed twice; expected once", word);
-			return;
-		}
-		set |= method->value;
-		c += length;
-	}
-	if (set == 0) {
-		config_fail(
-			parser, "empty; expected open, or one or more of static, rest and token");
-		return;
-	}
-	if ((set & CONFIG_AUTH_OPEN) && set != CONFIG_AUTH_OPEN) {
-		config_fail(parser, "open is combined with other methods; expected open alone, "
-				    "because it lets everybody in");
-		return;
-	}
-	parser->config->turn.auth = set;
-}
-
-// What the sample has in place of a secret or password is known to everybody.
-static bool is_sample_secret(struct config_parser *parser, const char *value)
-{
-	if (strcmp(value, "change-me") != 0 && strcmp(value, "a-long-password") != 0)
-		return false;
-	config_fail(parser,
-		"still \"%s\" from the sample, which everybody knows; expected one of your own: "
-		"openssl rand -hex 32",
-		value);
-	return true;
-}
-
-static void add_secret(struct config_parser *parser, const char *secret)
-{
-	char copy[CONFIG_SECRET_SIZE];
-
-	if (is_sample_secret(parser, secret) ||
-		!config_copy(parser, secret, copy, sizeof(copy), "secret"))
-		return;
-	const char *wrong = config_secret_add(parser->config, NULL, copy);
-	if (wrong != NULL)
-		config_fail(parser, "%s", wrong);
-	sodium_memzero(copy, sizeof(copy));
-}
-
-static void parse_secret(struct config_parser *parser, const char *value)
-{
-	struct typed_text secret;
-
-	if (!take_text(parser, value, strlen(value), &secret))
-		return;
-	add_secret(parser, secret.text);
-	sodium_memzero(&secret, sizeof(secret));
-}
-
-// A name of its own line, in the next free place; NULL with the error noted.
-static struct config_user *place_of_user(struct config_parser *parser, const char *name)
-{
-	struct config *config = parser->config;
-
-	if (config->turn.users == NULL) {
-		// All at once: growing would leave copies of passwords behind.
-		config->turn.users = calloc(CONFIG_USERS_MAX, sizeof(*config->turn.users));
-		if (config->turn.users == NULL) {
-			config_fail(parser, "out of memory");
-			return NULL;
-		}
-	}
-	for (unsigned i = 0; i < config->turn.user_count; i++)
-		if (strcmp(config->turn.users[i].name, name) == 0) {
-			config_fail(parser, "\"%s\" is there twice; expected each name once", name);
-			return NULL;
-		}
-	if (config->turn.user_count == CONFIG_USERS_MAX) {
-		config_fail(parser,
-			"too many; expected at most %d users, a user-file, or auth = rest",
-			CONFIG_USERS_MAX);
-		return NULL;
-	}
-	struct config_user *user = &config->turn.users[config->turn.user_count];
-	return config_copy(parser, name, user->name, sizeof(user->name), "name") ? user : NULL;
-}
-
-// coturn's form of a password that only its hash tells: 0x and 32 hexadecimal digits.
-static bool take_hashed(struct config_user *user, const struct typed_text *password)
-{
-	const char *digits = password->text + 2;
-
-	if (password->quoted || strncmp(password->text, "0x", 2) != 0 || strlen(digits) != 32)
-		return false;
-	size_t size = 0;
-	user->hashed =
-		sodium_hex2bin(user->key, sizeof(user->key), digits, 32, NULL, &size, NULL) == 0 &&
-		size == sizeof(user->key);
-	return user->hashed;
-}
-
-static void add_user(struct config_parser *parser, const char *name, struct typed_text *password)
-{
-	if (is_sample_secret(parser, password->text))
-		return;
-	struct config_user *user = place_of_user(parser, name);
-	if (user != NULL &&
-		(take_hashed(user, password) || config_copy(parser, password->text, user->password,
-							CONFIG_SECRET_SIZE, "password")))
-		parser->config->turn.user_count++;
-}
-
-static void parse_user(struct config_parser *parser, const char *value)
-{
-	struct typed_text name = {0}, password = {0};
-
-	if (typed_pair(parser, value, &name, &password)) {
-		if (name.text[0] == 0 || password.text[0] == 0)
-			config_fail(parser, "name or password is missing; expected name:password");
-		else
-			add_user(parser, name.text, &password);
-	}
-	sodium_memzero(&name, sizeof(name)); // held both when quotes stood around both
-	sodium_memzero(&password, sizeof(password));
-}
-
-static void parse_secret_file(struct config_parser *parser, const char *value)
-{
-	config_secret_file_parse(parser, value, parser->config->turn.secret_file);
-}
 
 static void parse_allocation_bandwidth(struct config_parser *parser, const char *value)
 {
@@ -213,13 +13,6 @@ static void parse_allocation_bandwidth(struct config_parser *parser, const char 
 static void parse_bandwidth(struct config_parser *parser, const char *value)
 {
 	config_rate_parse(parser, value, &parser->config->turn.bandwidth);
-}
-
-static void print_secret_file(
-	const struct config *config, unsigned item, struct config_printer *out)
-{
-	(void)item;
-	out->text(out, config->turn.secret_file);
 }
 
 static void print_rate(uint64_t rate, struct config_printer *out)
@@ -240,68 +33,6 @@ static void print_bandwidth(const struct config *config, unsigned item, struct c
 {
 	(void)item;
 	print_rate(config->turn.bandwidth, out);
-}
-
-static void print_realm(const struct config *config, unsigned item, struct config_printer *out)
-{
-	(void)item;
-	out->text(out, config->turn.realm);
-}
-
-static void print_blocked(const struct config *config, unsigned item, struct config_printer *out)
-{
-	out->text(out, config->turn.blocked[item]);
-}
-
-static void print_auth(const struct config *config, unsigned item, struct config_printer *out)
-{
-	char text[CONFIG_PRINTED_SIZE] = "";
-
-	(void)item;
-	for (const struct config_choice *method = methods; method->name != NULL; method++)
-		if (config->turn.auth & method->value)
-			config_append(text, "%s%s", text[0] != 0 ? ", " : "", method->name);
-	out->text(out, text);
-}
-
-static void print_secret(const struct config *config, unsigned item, struct config_printer *out)
-{
-	out->secret(out, NULL, strlen(config->turn.secrets[item]));
-}
-
-static void print_user(const struct config *config, unsigned item, struct config_printer *out)
-{
-	const struct config_user *user = &config->turn.users[item];
-
-	out->secret(out, user->name, user->hashed ? 0 : strlen(user->password));
-}
-
-static void walk_realm(const struct config *config, struct config_feed *feed)
-{
-	config_feed_text(feed, config->turn.realm, sizeof(config->turn.realm));
-}
-
-static void walk_secrets(const struct config *config, struct config_feed *feed)
-{
-	const unsigned count =
-		config_feed_count(feed, config->turn.secret_count, CONFIG_SECRETS_MAX);
-
-	for (unsigned i = 0; i < count; i++)
-		config_feed_text(feed, config->turn.secrets[i], sizeof(config->turn.secrets[i]));
-}
-
-static void walk_users(const struct config *config, struct config_feed *feed)
-{
-	const unsigned count = config_feed_count(
-		feed, config->turn.users != NULL ? config->turn.user_count : 0, CONFIG_USERS_MAX);
-
-	for (unsigned i = 0; i < count; i++) {
-		const struct config_user *user = &config->turn.users[i];
-		config_feed_text(feed, user->name, sizeof(user->name));
-		config_feed_text(feed, user->password, sizeof(user->password));
-		config_feed_bytes(feed, &user->hashed, sizeof(user->hashed));
-		config_feed_bytes(feed, user->key, sizeof(user->key));
-	}
 }
 
 // RFC 8656 12 reserves 0x5000-0x7FFF, which RFC 5766 11 had given to clients.
@@ -362,9 +93,9 @@ static const struct config_key keys[] = {
 		CONFIG_OWN(turn.realm),
 		.without = "the node's name",
 		.free_text = true,
-		.parse = parse_realm,
-		.print = print_realm,
-		.walk = walk_realm,
+		.parse = config_parse_realm,
+		.print = config_print_realm,
+		.walk = config_walk_realm,
 		.values = "at most 44 bytes, or 127 with `auth = open`",
 		.example = "example.org",
 		.help = "The realm that the relay sends to clients.",
@@ -374,10 +105,10 @@ static const struct config_key keys[] = {
 	{
 		.name = "auth",
 		CONFIG_OWN(turn.auth),
-		.choices = methods,
+		.choices = config_auth_methods,
 		.required = true,
-		.parse = parse_auth,
-		.print = print_auth,
+		.parse = config_parse_auth,
+		.print = config_print_auth,
 		.values = "`static`, `rest`, `token`, several of them, or `open`",
 		.example = "rest",
 		.help = "The proof that a client needs to allocate.\n\n"
@@ -403,9 +134,9 @@ static const struct config_key keys[] = {
 		CONFIG_LIST(turn.secrets, turn.secret_count),
 		.repeatable = true,
 		.free_text = true,
-		.parse = parse_secret,
-		.print = print_secret,
-		.walk = walk_secrets,
+		.parse = config_parse_secret,
+		.print = config_print_secret,
+		.walk = config_walk_secrets,
 		.values = "text of up to 255 bytes",
 		.example = "change-me",
 		.sample_sets = true,
@@ -415,8 +146,8 @@ static const struct config_key keys[] = {
 	{
 		.name = "secret-file",
 		CONFIG_OWN(turn.secret_file),
-		.parse = parse_secret_file,
-		.print = print_secret_file,
+		.parse = config_parse_secret_file,
+		.print = config_print_secret_file,
 		.values = "an absolute path, or the name of a systemd credential",
 		.example = "/etc/blindrelay/secret",
 		.help = "A [file with secrets](tenants.md#keep-secrets-in-files) for `auth = "
@@ -448,9 +179,9 @@ static const struct config_key keys[] = {
 		.most = CONFIG_USERS_MAX,
 		.repeatable = true,
 		.free_text = true,
-		.parse = parse_user,
-		.print = print_user,
-		.walk = walk_users,
+		.parse = config_parse_user,
+		.print = config_print_user,
+		.walk = config_walk_users,
 		.values = "`NAME:PASSWORD`",
 		.example = "alice:a-long-password",
 		.help = "A user for `auth = static`, one per line.",
@@ -465,16 +196,15 @@ static const struct config_key keys[] = {
 		CONFIG_PATH(turn.user_file, 0),
 		.example = "/etc/blindrelay/users",
 		.help = "A [file with further users](users.md) for `auth = static`. The relay "
-			"reads it "
-			"again when it changes.",
+			"reads it again when it changes.",
 	},
 	{
 		.name = "block-user",
 		CONFIG_LIST(turn.blocked, turn.blocked_count),
 		.repeatable = true,
 		.free_text = true,
-		.parse = parse_blocked,
-		.print = print_blocked,
+		.parse = config_parse_blocked,
+		.print = config_print_blocked,
 		.values = "`NAME` or `NAME@TENANT`",
 		.example = "mallory",
 		.help = "A user whose allocations the relay ends and refuses.",

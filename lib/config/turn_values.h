@@ -24,6 +24,27 @@ const char *config_secret_add(
 void config_secret_file_parse(
 	struct config_parser *parser, const char *value, char out[static CONFIG_PATH_SIZE]);
 
+// ---- turn_credentials.c ----
+
+extern const struct config_choice config_auth_methods[];
+
+void config_parse_realm(struct config_parser *parser, const char *value);
+void config_parse_blocked(struct config_parser *parser, const char *value);
+void config_parse_auth(struct config_parser *parser, const char *value);
+void config_parse_secret(struct config_parser *parser, const char *value);
+void config_parse_user(struct config_parser *parser, const char *value);
+void config_parse_secret_file(struct config_parser *parser, const char *value);
+void config_print_secret_file(
+	const struct config *config, unsigned item, struct config_printer *out);
+void config_print_realm(const struct config *config, unsigned item, struct config_printer *out);
+void config_print_blocked(const struct config *config, unsigned item, struct config_printer *out);
+void config_print_auth(const struct config *config, unsigned item, struct config_printer *out);
+void config_print_secret(const struct config *config, unsigned item, struct config_printer *out);
+void config_print_user(const struct config *config, unsigned item, struct config_printer *out);
+void config_walk_realm(const struct config *config, struct config_feed *feed);
+void config_walk_secrets(const struct config *config, struct config_feed *feed);
+void config_walk_users(const struct config *config, struct config_feed *feed);
+
 // ---- alternate.c ----
 
 void config_parse_alternate(struct config_parser *parser, const char *value);
