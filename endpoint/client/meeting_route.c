@@ -89,6 +89,11 @@ void meeting_route_measure(struct seat *s, uint32_t want, unsigned layer)
 		room_seat_measure(core_of(s), s->call, want, layer, endpoint_driver_now());
 }
 
+void meeting_route_suspect(const struct seat *s)
+{
+	relay_detour_suspect(endpoint_driver_base(s->session.relays[0].driver)->detour);
+}
+
 // why: as for gate_words_note.
 static void leave_own_relay(struct seat *s, const struct endpoint_event *why)
 {

@@ -33,8 +33,10 @@ struct seat {
 int meeting_route_prepare(struct operation *op);
 // Starts a seat. Returns NULL on failure. After client_stop, it frees itself and reports nothing.
 struct seat *meeting_route_start(struct meeting *m, const struct endpoint_contact_relay *relay);
-// The next two need a taken seat.
+// The next three need a taken seat.
 // Works as room_seat_measure. Looks for another route if too many answers are missing.
 void meeting_route_measure(struct seat *s, uint32_t want, unsigned layer);
+// Probes UDP, and falls back to TLS if that fails. Incoming voice hides a block of the way out.
+void meeting_route_suspect(const struct seat *s);
 // Leaves the seat for so long that the members notice it, and takes a new one.
 void meeting_route_renew(struct seat *s);

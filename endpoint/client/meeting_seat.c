@@ -127,6 +127,8 @@ void meeting_seat_tick(struct meeting *m, uint64_t now)
 	if (!m->told_silence && now >= m->talking->answered_at + SILENT_MS) {
 		m->told_silence = true;
 		operation_warn(&m->op, REASON(ROOM_SILENT_YET));
+		if (is_taken(m->talking))
+			meeting_route_suspect(m->talking);
 	}
 }
 

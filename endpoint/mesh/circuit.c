@@ -15,10 +15,11 @@ enum {
 	TRIES_MAX = 7,
 	FIRST_MS = 400,
 	DOUBLED_MAX = 2,
-	PROBE_MS = 500, // for the answer to an empty cell, and two round trips
-	PROBES_MAX = 3,
+	PROBE_MS = 500,         // for the answer to an empty cell, and two round trips
+	PROBES_MAX = 3,         // if no cell comes at all
+	PROBES_ONE_WAY_MAX = 6, // if data comes: a lossy or full link may only have dropped them
 	STALLED_MS = 1200,
-	SILENT_MS = 1000,       // sent something, and heard nothing: an empty cell is due
+	SILENT_MS = 1000,       // sent something without an answer: an empty cell is due
 	PACED_SILENT_MS = 3000, // the same of a paced circuit: it has failed
 	VOICE_WAITING = 4,      // frames for the next slots; older ones come too late to be heard
 };
@@ -57,6 +58,7 @@ static void probe(struct hidden_circuit *c, uint64_t now_ms)
 {
 	c->asked_ms = now_ms;
 	c->unanswered++;
+	c->unheard++;
 	(void)seal(c, NULL, 0, now_ms);
 }
 
@@ -300,8 +302,11 @@ int hidden_circuit_receive(
 	c->heard_ms = now_ms;
 	if (length == 0 && c->asked_ms != 0)
 		c->round_trip_ms = (unsigned)(now_ms - c->asked_ms) + 1;
-	c->asked_ms = 0;
-	c->unanswered = 0;
+	c->unheard = 0;
+	if (length == 0 || c->slot_ms != 0) { // each cell of a paced circuit is an answer
+		c->asked_ms = c->unproven_ms = 0;
+		c->unanswered = 0;
+	}
 	if (c->state == HIDDEN_READY)
 		return length;
 	(void)take(c, out, (size_t)length, now_ms);
@@ -316,6 +321,8 @@ int hidden_circuit_send(struct hidden_circuit *c, const void *data, size_t size,
 	// A longer one would tell the last relay that there are fewer before it.
 	if (size > cell_room(c->path.class, CELL_HOPS_MAX))
 		return -EMSGSIZE;
+	if (c->unproven_ms == 0 || now_ms > c->sent_ms + SILENT_MS) // single ones need no probe
+		c->unproven_ms = now_ms;
 	if (c->slot_ms == 0)
 		return seal(c, data, size, now_ms);
 	if (c->waiting_count == most) {
@@ -366,12 +373,14 @@ static uint64_t tick_paced(struct hidden_circuit *c, uint64_t now_ms)
 
 // ---- time ----
 
-// When an empty cell is due: to keep the circuit, or because nothing comes back.
+// When an empty cell is due: to keep the circuit, or to learn whether our cells arrive.
 static uint64_t probe_at(const struct hidden_circuit *c)
 {
 	uint64_t idle = c->sent_ms + c->idle_ms, silent = c->first_ms + SILENT_MS;
 	if (c->asked_ms != 0)
 		return c->asked_ms + PROBE_MS + 2 * (uint64_t)c->round_trip_ms;
+	if (c->unproven_ms != 0 && c->sent_ms >= c->unproven_ms + SILENT_MS)
+		return c->sent_ms;
 	return c->sent_ms > c->heard_ms && silent < idle ? silent : idle;
 }
 
@@ -382,7 +391,8 @@ bool hidden_circuit_stalls(const struct hidden_circuit *c, uint64_t now_ms)
 
 void hidden_circuit_doubt(struct hidden_circuit *c, uint64_t now_ms)
 {
-	if (c->state == HIDDEN_READY && c->asked_ms == 0 && c->slot_ms == 0)
+	if (c->state == HIDDEN_READY && c->asked_ms == 0 && c->slot_ms == 0 &&
+		now_ms >= c->heard_ms + PROBE_MS)
 		probe(c, now_ms);
 }
 
@@ -393,7 +403,7 @@ uint64_t hidden_circuit_tick(struct hidden_circuit *c, uint64_t now_ms)
 	if (c->state == HIDDEN_READY && c->slot_ms != 0)
 		return tick_paced(c, now_ms);
 	if (c->state == HIDDEN_READY && probe_at(c) <= now_ms) {
-		if (c->unanswered == PROBES_MAX)
+		if (c->unheard == PROBES_MAX || c->unanswered == PROBES_ONE_WAY_MAX)
 			fail(c, 0);
 		else
 			probe(c, now_ms);

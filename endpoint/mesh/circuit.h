@@ -4,8 +4,11 @@
 // time, and carries the datagrams to and from the first relay.
 //
 //     hidden_circuit_begin -> HIDDEN_BUILDING -> HIDDEN_READY -> hidden_circuit_send
-//     HIDDEN_FAILED: no relay has answered, one has refused, or the path has fallen silent. The
-//     owner ends it and builds another one.
+//     HIDDEN_FAILED: no relay has answered, one has refused, or one direction has fallen silent.
+//     The owner ends it and builds another one.
+//
+// Only an answer proves that our cells arrive. The last relay answers empty cells, so a circuit in
+// use sends one each second as a probe. Incoming data proves nothing about the other direction.
 //
 // A paced circuit sends one cell in each time slot, even without data. The last relay answers each
 // cell with exactly one cell. So an observer learns only the circuit's lifetime.
@@ -55,9 +58,11 @@ struct hidden_circuit {
 	uint64_t due;    // next retransmission; ENDPOINT_NEVER: none
 
 	uint64_t sent_ms, heard_ms;
-	uint64_t first_ms; // time of the first transmission since heard_ms
-	uint64_t asked_ms; // when an empty cell went out that waits for its answer; 0: none
-	unsigned unanswered;
+	uint64_t first_ms;      // time of the first transmission since heard_ms
+	uint64_t unproven_ms;   // time of the first datagram since an answer or a pause; 0: none
+	uint64_t asked_ms;      // when an empty cell went out that waits for its answer; 0: none
+	unsigned unanswered;    // probes since the last answer
+	unsigned unheard;       // probes since the last cell of any kind
 	uint64_t idle_ms;       // delay from the last sent cell to an empty keep-alive cell
 	unsigned round_trip_ms; // over all relays; 0: not measured
 
@@ -91,7 +96,8 @@ uint64_t hidden_circuit_tick(struct hidden_circuit *circuit, uint64_t now_ms);
 // Returns true if a relay has left a handshake unanswered for more than a second.
 bool hidden_circuit_stalls(const struct hidden_circuit *circuit, uint64_t now_ms);
 
-// Probes a ready, unpaced circuit with an empty cell, unless a probe is already pending.
+// Probes a ready, unpaced circuit with an empty cell, unless a probe is pending or a cell has just
+// come.
 void hidden_circuit_doubt(struct hidden_circuit *circuit, uint64_t now_ms);
 
 // Sends a datagram whose first byte is 4 to 6 to the last relay. Returns 0, -EMSGSIZE, or -ENOTCONN

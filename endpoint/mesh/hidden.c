@@ -285,15 +285,27 @@ static void look_after(struct hidden *hidden, unsigned number, uint64_t now_ms)
 		build(hidden, line, now_ms);
 }
 
+static bool misses_answers(const struct line *line)
+{
+	return line->circuit.state == HIDDEN_READY && line->circuit.unanswered > 1;
+}
+
+// All circuits share our link and two relays. So if one in use misses answers, the idle ones are
+// probed as well, and a dead spare does not take over.
+static void doubt_idle_circuits(struct hidden *hidden, uint64_t now_ms)
+{
+	if (hidden->active < 0 ||
+		!(misses_answers(&hidden->voice) || misses_answers(&hidden->lines[hidden->active])))
+		return;
+	for (unsigned i = 0; i < HIDDEN_CIRCUITS; i++)
+		hidden_circuit_doubt(&hidden->lines[i].circuit, now_ms);
+}
+
 // Over the relays of the circuit in use, so that no other one learns of the call. It is there
 // before there is a handle: while a handle moves, frames are lost.
 static void look_after_voice(struct hidden *hidden, uint64_t now_ms)
 {
 	struct line *voice = &hidden->voice;
-	// The circuit in use has the same relays, and may be silent because nobody speaks there.
-	if (voice->circuit.state == HIDDEN_READY && voice->circuit.unanswered > 1 &&
-		hidden->active >= 0)
-		hidden_circuit_doubt(&hidden->lines[hidden->active].circuit, now_ms);
 	if (voice->circuit.state == HIDDEN_FAILED)
 		hidden_circuit_end(&voice->circuit);
 	if (voice->circuit.state != HIDDEN_IDLE || !hidden->config.voice || hidden->active < 0 ||
@@ -368,6 +380,7 @@ uint64_t hidden_tick(struct hidden *hidden, uint64_t now_ms)
 		for (unsigned i = 0; i < HIDDEN_CIRCUITS; i++)
 			look_after(hidden, i, now_ms);
 	choose(hidden, now_ms);
+	doubt_idle_circuits(hidden, now_ms);
 	look_after_voice(hidden, now_ms);
 	hidden_ask_end(hidden, now_ms);
 	look_after_cover(hidden, now_ms);

@@ -80,6 +80,14 @@ uint8_t frame_age(uint64_t ms)
 	return units > FRAME_AGE_LONGER ? FRAME_AGE_LONGER : (uint8_t)units;
 }
 
+bool frame_proves_both_ways(const struct frame_header *header)
+{
+	for (unsigned i = 0; i < FRAME_PATHS; i++)
+		if (header->ages[i] < FRAME_AGE_LONGER)
+			return true;
+	return false;
+}
+
 void frame_header_encode(const struct frame_header *header, uint8_t out[static FRAME_HEADER_SIZE])
 {
 	out[0] = header->kind;

@@ -94,6 +94,10 @@ uint32_t frame_age_ms(uint8_t age);
 // Converts a time in ms to an age field.
 uint8_t frame_age(uint64_t ms);
 
+// Returns true if the frame's sender has heard one of our paths in the last two seconds. Only such
+// a frame proves that packets get through in both directions.
+bool frame_proves_both_ways(const struct frame_header *header);
+
 void frame_header_encode(const struct frame_header *header, uint8_t out[static FRAME_HEADER_SIZE]);
 
 static inline bool frame_is_voice(unsigned kind)

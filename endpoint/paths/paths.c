@@ -76,7 +76,7 @@ void paths_answered(struct paths *paths, uint64_t now_ms)
 		return;
 	paths->answered = true;
 	paths->answered_at = now_ms;
-	paths->anything_ms = paths->clock;
+	paths->proven_ms = paths->clock;
 	paths_decide(paths);
 }
 
@@ -157,6 +157,15 @@ static void voice_came(struct paths *paths, unsigned path, bool paused)
 	paths->voice_ms = paths->clock;
 }
 
+static void both_ways_work(struct paths *paths)
+{
+	paths->proven_ms = paths->clock;
+	if (!paths->all_silent)
+		return;
+	paths->all_silent = false;
+	paths_tell(paths, PATHS_ALL_BACK, PATHS_NONE, paths->main, false);
+}
+
 void paths_received(struct paths *paths, unsigned path, const struct frame *frame, uint64_t now_ms)
 {
 	clock_keep(paths, now_ms);
@@ -167,11 +176,8 @@ void paths_received(struct paths *paths, unsigned path, const struct frame *fram
 	if (path < PATHS_MAX)
 		paths->path[path].heard_ms = paths->clock;
 
-	paths->anything_ms = paths->clock;
-	if (paths->all_silent) {
-		paths->all_silent = false;
-		paths_tell(paths, PATHS_ALL_BACK, PATHS_NONE, paths->main, false);
-	}
+	if (frame_proves_both_ways(header))
+		both_ways_work(paths);
 	if (frame_is_voice(header->kind))
 		voice_came(paths, header->path, false);
 	else if (header->kind == FRAME_PROBE && (frame->probe.flags & FRAME_PROBE_FOR_VOICE) != 0)

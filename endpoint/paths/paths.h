@@ -62,8 +62,7 @@ enum paths_event_type {
 	// Nothing of what we send on this path arrives any more, and that it does again. from / to.
 	PATHS_PATH_SILENT,
 	PATHS_PATH_BACK,
-	// Nothing came from the peer, on any path, for silent_after_ms; and the first thing after
-	// it.
+	// No frame has proven both directions for silent_after_ms; and the first one after that.
 	PATHS_ALL_SILENT,
 	PATHS_ALL_BACK,
 };
@@ -89,7 +88,7 @@ struct paths_config {
 	uint32_t double_frames;    // [5] of a planned switch, on both paths
 	uint32_t silence_floor_ms; // [60] silence is never shorter
 	uint32_t dead_after_ms;    // [500] silent for so long while both carry: given up
-	uint32_t silent_after_ms;  // [2000] PATHS_ALL_SILENT
+	uint32_t silent_after_ms;  // [1000] PATHS_ALL_SILENT
 	uint32_t idle_every_ms;    // [100] when there is no voice to send
 	uint32_t warm_every_ms;    // [1000] probes on paths that carry nothing
 	uint32_t warm_for_ms;      // [30000] an old direct path, when another one carries
@@ -161,7 +160,8 @@ struct paths {
 	uint32_t queue_ms, heard_queue_ms; // how long they wait on the way
 	bool narrow;                       // a second copy of ours is too much
 	bool sparing;                      // probes are seldom
-	uint64_t voice_ms, anything_ms;
+	uint64_t voice_ms;
+	uint64_t proven_ms; // the last frame that proved both directions
 	uint64_t voice_sent_ms;
 	// Sending on everything, for silence.
 	uint64_t both_ms, both_off_ms;

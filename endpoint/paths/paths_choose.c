@@ -317,7 +317,7 @@ static void silence_tell(struct paths *paths)
 	}
 	uint32_t wait = paths->voice_expected ? 0 : SILENT_START_MS;
 	if (paths->answered && !paths->all_silent &&
-		paths->clock > paths->anything_ms + wait + paths->config.silent_after_ms) {
+		paths->clock > paths->proven_ms + wait + paths->config.silent_after_ms) {
 		paths->all_silent = true;
 		paths_tell(paths, PATHS_ALL_SILENT, paths->main, PATHS_NONE, false);
 	}

@@ -306,9 +306,9 @@ void bulk_settle(struct talk *talk)
 	}
 	// A full line may lose the call's own frames.
 	if (quic_heard(streams_connection(talk->streams))) {
-		talk->heard_at = talk->phone->now.monotonic_ms;
+		talk->proven_at = talk->phone->now.monotonic_ms;
 		if (talk->streams_from == (int)talk->streams_way)
-			talk->streams_carried_ms = talk->heard_at;
+			talk->streams_carried_ms = talk->proven_at;
 	}
 	talk->streams_due = at == QUIC_NEVER ? ENDPOINT_NEVER : at / NS_A_MS;
 	if (talk->streams_heard && talk->streams_due <= talk->phone->now.monotonic_ms)

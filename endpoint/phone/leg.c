@@ -168,7 +168,7 @@ static void ended(struct talk *talk, unsigned number, const struct endpoint_even
 	if (talk->state == TALK_TALKING && why == ENDPOINT_END_BY_PEER &&
 		talk->info.paths >> PHONE_DIRECT == 0 &&
 		(talk->info.path[number].received > 0 || !legs_any(talk, LEG_OPEN)))
-		talk_end(talk, PHONE_END_BY_PEER);
+		talk_peer_left(talk);
 	media_usable(talk, number, false, 0);
 	if (talk->state == TALK_ENDING || talk->state == TALK_OVER)
 		return;

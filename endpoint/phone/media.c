@@ -148,7 +148,8 @@ static void take_frame(struct talk *talk, int path, const uint8_t *plain, size_t
 		inside_count(phone, PHONE_COUNTER_ignored_frame);
 		return;
 	}
-	talk->heard_at = now;
+	if (frame_proves_both_ways(&frame.header))
+		talk->proven_at = now;
 	if (!talk->caller)
 		setup_wipe(talk); // the caller has our answer
 	// What was said before the peer could hear it on this path (its leg was not open yet) is
@@ -320,7 +321,7 @@ void media_session(struct talk *talk)
 					      .done = on_done,
 					      .context = talk,
 				      });
-	talk->heard_at = phone->now.monotonic_ms;
+	talk->proven_at = phone->now.monotonic_ms;
 	talk->rekey_at = talk->caller ? phone->now.monotonic_ms + REKEY_MS : ENDPOINT_NEVER;
 	for (unsigned i = 0; i < PHONE_LEGS; i++)
 		if (talk->legs[i].state == LEG_OPEN)
@@ -366,7 +367,7 @@ void media_tick(struct talk *talk)
 		talk->rekey_at = now + (result == 0 ? REKEY_MS : REKEY_AGAIN_MS);
 	}
 	news_tell(talk);
-	if (talk->state == TALK_TALKING && inside_due(phone, talk->heard_at + PHONE_LOST_MS))
+	if (talk->state == TALK_TALKING && inside_due(phone, talk->proven_at + PHONE_LOST_MS))
 		talk_end(talk, PHONE_END_LOST);
 }
 
@@ -381,7 +382,7 @@ uint64_t media_deadline(const struct talk *talk)
 	at = number_min(at, talk->rekey_at);
 	at = number_min(at, levels_deadline(talk));
 	if (talk->state == TALK_TALKING)
-		at = number_min(at, talk->heard_at + PHONE_LOST_MS);
+		at = number_min(at, talk->proven_at + PHONE_LOST_MS);
 	return at;
 }
 

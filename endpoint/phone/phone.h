@@ -162,7 +162,7 @@ enum phone_end {
 	PHONE_END_NO_ANSWER,   // it rang, and the user did not answer
 	PHONE_END_UNREACHABLE, // the peer is not registered at any of its relays, or none answers
 	PHONE_END_NOT_PEER,    // another identity than the contact's has answered
-	PHONE_END_LOST,        // no path to the peer for 30 s
+	PHONE_END_LOST,        // no path has worked in both directions for 30 s
 	PHONE_END_CANCELLED,   // the caller gave up before we answered
 	PHONE_END_TAKEN,       // answered at another of our devices
 	PHONE_END_RELAY,       // the relays refuse: inner of the last PHONE_TROUBLE

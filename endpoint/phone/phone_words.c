@@ -53,7 +53,7 @@ void words_hear(struct talk *talk, uint8_t word, const uint8_t *body, size_t siz
 		break;
 	case WORD_HANGUP:
 		if (talk->state == TALK_TALKING)
-			talk_end(talk, PHONE_END_BY_PEER);
+			talk_peer_left(talk);
 		else if (talk->state == TALK_RINGING)
 			talk_end(talk, end_of(body, size));
 		else if (talk->state == TALK_INCOMING)

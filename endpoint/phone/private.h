@@ -59,8 +59,9 @@ enum {
 	PHONE_SECOND_MAPPING_MS = 90 * 1000,
 	PHONE_LINGER_MS = 1000, // for the peer to confirm that it was told
 	PHONE_LOST_MS = 30 * 1000,
-	PHONE_HALF_MS = 20 * 1000, // an invitation or an offer without the other
-	PHONE_OFFERS_BURST = 20,   // handshakes that are tried at once
+	PHONE_SILENT_MS = 10 * 1000, // if the peer leaves after such a silence, the call was lost
+	PHONE_HALF_MS = 20 * 1000,   // an invitation or an offer without the other
+	PHONE_OFFERS_BURST = 20,     // handshakes that are tried at once
 };
 
 // ---- relays.c ----
@@ -235,7 +236,9 @@ void talk_open_legs(struct talk *talk);
 void talk_answered(struct talk *talk);
 // It is over for a reason that the user is told.
 void talk_end(struct talk *talk, enum phone_end why);
-// The same without telling the user. tell_peer: by a control message, where there is a session.
+// Ends a running call that the peer has left. It may have given up because it did not hear us.
+void talk_peer_left(struct talk *talk);
+// Ends it without telling the user. tell_peer: by a control message, where there is a session.
 void talk_finish(struct talk *talk, bool tell_peer);
 // All of them, and sooner.
 void talks_finish(struct phone *phone);

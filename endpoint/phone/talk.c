@@ -201,6 +201,13 @@ void talk_end(struct talk *talk, enum phone_end why)
 					 });
 }
 
+void talk_peer_left(struct talk *talk)
+{
+	const bool was_silent = inside_due(talk->phone, talk->proven_at + PHONE_SILENT_MS);
+
+	talk_end(talk, was_silent ? PHONE_END_LOST : PHONE_END_BY_PEER);
+}
+
 static void reap(struct phone *phone, unsigned slot)
 {
 	struct talk *talk = phone->talks[slot];
@@ -418,7 +425,7 @@ void talk_answered(struct talk *talk)
 
 	talk->state = TALK_TALKING;
 	talk->give_up_at = ENDPOINT_NEVER;
-	talk->heard_at = phone->now.monotonic_ms;
+	talk->proven_at = phone->now.monotonic_ms;
 	talk->info.answered_ms = phone->now.monotonic_ms;
 	talk->second_base_at = phone->now.monotonic_ms + phone->config.second_mapping_ms;
 	if (!talk->covered) // its STUN request would show the answer

@@ -205,7 +205,7 @@ struct talk {
 	uint64_t second_base_at;
 	uint64_t search_at; // for a direct path, again
 	unsigned searches;
-	uint64_t heard_at; // last authentic frame
+	uint64_t proven_at; // when packets last got through in both directions
 
 	struct streams *streams; // NULL: none was begun
 	bool streams_over;

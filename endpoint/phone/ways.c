@@ -239,7 +239,7 @@ void ways_tick(struct talk *talk)
 	if ((itself && talk->state == TALK_CALLING &&
 		    !(talk->forked && legs_any(talk, LEG_OPENING))) ||
 		(talk->state == TALK_TALKING &&
-			inside_due(phone, talk->heard_at + phone->gate.patience_ms)))
+			inside_due(phone, talk->proven_at + phone->gate.patience_ms)))
 		take_deferred(talk);
 	if (spare || itself)
 		setup_begin(talk); // the new relay may have registered us before

@@ -112,7 +112,7 @@ void quic_receive(
 void quic_moved(struct quic_connection *connection, bool direct);
 // Returns true if a datagram of this size is a path MTU probe, which must not be fragmented.
 bool quic_is_mtu_probe(const struct quic_connection *connection, size_t size);
-// Returns true if an authentic packet has arrived since the last quic_heard.
+// Returns true if data of a stream, or an acknowledgement of it, has arrived since the last call.
 bool quic_heard(struct quic_connection *connection);
 // If `yields` is true, paces the streams so that a voice call on the same link keeps its bandwidth
 // (bucket.h).

@@ -48,7 +48,6 @@ static int on_datagram(
 {
 	struct quic_connection *c = user;
 	(void)conn, (void)flags;
-	c->heard = true;
 	if (c->output.datagram != NULL)
 		c->output.datagram(c->output.context, data, size);
 	return 0;

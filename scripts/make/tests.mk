@@ -100,9 +100,9 @@ sim: test-dependencies ## simulate clients and a relay from a seed: SEED=n, CLIE
 	@$(OUT)/tests/sim --seed '$(or $(SEED),1)' --clients '$(or $(CLIENTS),1000)' $(if $(FOLLOW),--follow '$(FOLLOW)')
 
 .PHONY: sim-calls
-sim-calls: test-dependencies ## simulate pairs of phones behind NATs from a seed: SEED=n, PAIRS=n, LINKS=1, FOLLOW=user
+sim-calls: test-dependencies ## simulate pairs of phones behind NATs from a seed: SEED=n, PAIRS=n, LINKS=1, FAILURES=1, FOLLOW=user
 	@$(MAKE) --no-print-directory $(OUT)/tests/sim-calls
-	@$(OUT)/tests/sim-calls --seed '$(or $(SEED),1)' --pairs '$(or $(PAIRS),4)' $(if $(LINKS),--links) $(if $(FOLLOW),--follow '$(FOLLOW)')
+	@$(OUT)/tests/sim-calls --seed '$(or $(SEED),1)' --pairs '$(or $(PAIRS),4)' $(if $(LINKS),--links) $(if $(FAILURES),--failures) $(if $(FOLLOW),--follow '$(FOLLOW)')
 
 .PHONY: sim-punch
 sim-punch: test-dependencies ## simulate searches through random pairs of NATs from a seed: SEED=n, PAIRS=n, FOLLOW=1
@@ -207,10 +207,15 @@ $(OUT)/tests/sim: $(call object,$(sim_c)) $(archives)
 	$(call show,LD)$(CC) $(LDFLAGS) $(call wraps,$(sim_c)) -o $@ $(call object,$(sim_c)) -Wl,--start-group $(archives) -Wl,--end-group \
 		-Wl,--as-needed $(TEST_LIBS)
 
+calls_sim_link = $(call wraps,$(calls_c)) $(call object,$(calls_c)) -Wl,--start-group $(archives) -Wl,--end-group \
+	-Wl,--as-needed -lcmocka $(TEST_LIBS)
 $(OUT)/tests/sim-calls: $(call object,$(calls_c)) $(archives)
 	@mkdir -p $(@D)
-	$(call show,LD)$(CC) $(LDFLAGS) $(call wraps,$(calls_c)) -o $@ $(call object,$(calls_c)) -Wl,--start-group $(archives) -Wl,--end-group \
-		-Wl,--as-needed $(TEST_LIBS)
+	$(call show,LD)$(CC) $(LDFLAGS) -o $@ $(calls_sim_link)
+
+# The same with one altered source file, which tests/sim/calls_mutants writes.
+$(OUT)/call-mutants/%: $(OUT)/call-mutants/%.c $(OUT)/tests/sim-calls
+	$(call show,LD)$(CC) $(CFLAGS) -w $(LDFLAGS) -o $@ $< $(OUT)/endpoint.a $(calls_sim_link)
 
 $(OUT)/tests/sim-punch: $(call object,$(punch_c) tests/sim/number.c) $(OUT)/lab.a $(OUT)/endpoint.a $(OUT)/lib.a
 	@mkdir -p $(@D)

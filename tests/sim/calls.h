@@ -10,9 +10,13 @@
 //     calls_theory    whether two places have a direct way
 //     calls_scenario  what happens, and what must hold then
 //     calls_links     the same where links change and voice adapts to them
+//     calls_failures  the same where one direction or one relay fails, for each kind of path
+//     calls_mesh      relays with trunks, for these failures
+//     calls_hops      their circuits
 //     calls_liars     users whose phones tell the peer what is not true
 #pragma once
 
+#include "endpoint/mesh/hidden.h"
 #include "endpoint/phone/phone_quality.h"
 #include "tests/lab/nat.h"
 #include "tests/lab/wire.h"
@@ -26,6 +30,7 @@ enum {
 	CALLS_FRAMES_MAX = 120000,
 	CALLS_FRAME_MS = 20,
 	CALLS_LEVELS_MAX = 500, // changes in a call
+	CALLS_MESH = 6,         // relays
 };
 
 // A network that a user may be in: one NAT for IPv4, one firewall for IPv6.
@@ -44,19 +49,27 @@ struct user {
 	struct user *peer;
 	struct phone *phone;
 	struct phone_config config;
-	struct dice dice; // the phone's randomness
+	struct phone_contact card; // its relays, as the peer knows them
+	struct hidden *hidden;     // NULL: it uses no circuits
+	uint64_t hidden_due;       // ms
+	struct dice dice;          // the phone's randomness
 	struct place places[CALLS_PLACES];
 	unsigned at; // index of places
 	bool up[PHONE_BASES_MAX];
 	uint8_t family[PHONE_BASES_MAX];
 	uint16_t port[PHONE_BASES_MAX];
-	bool cut; // what goes directly to the peer is lost
+	bool cut;   // what goes directly to the peer is lost
+	bool stays; // the former place still receives after a move
+	unsigned unreached,
+		unheard;  // bits of the mesh's relays: all to them, or from them, is lost
+	unsigned visited; // the same bits: it has sent there, other than STUN
 	uint64_t tick_at, ticks;
 	unsigned registered; // relays
 
 	// The call.
 	uint64_t call; // 0: none
 	bool caller, answered, ended;
+	bool told_gone; // the phone has said that no packets get through
 	enum phone_end why;
 	uint64_t answered_at, engaged_at, first_at; // clock_monotonic_ms; 0: not
 	uint32_t said, say_life;
@@ -79,19 +92,21 @@ struct user {
 struct calls_options {
 	unsigned pairs;
 	bool second_relay;
-	bool links; // they change, and voice adapts to them
+	bool links;       // they change, and voice adapts to them
+	bool failures;    // calls_failures
+	const char *only; // of these failures, those whose name begins so; NULL: all
 };
 extern struct calls_options calls_options;
 
 // Changing links tell more if nothing else is on them: an hour and ten minutes, as in life.
 static inline uint32_t calls_epoch_s(void)
 {
-	return calls_options.links ? 3600 : SIM_EPOCH_S;
+	return calls_options.links || calls_options.failures ? 3600 : SIM_EPOCH_S;
 }
 
 static inline uint32_t calls_lease_s(void)
 {
-	return calls_options.links ? 600 : SIM_LEASE_S;
+	return calls_options.links || calls_options.failures ? 600 : SIM_LEASE_S;
 }
 
 // ---- calls_network ----
@@ -115,9 +130,54 @@ void second_open(void);
 void second_alive(bool alive);
 void second_receive(const struct net_endpoint *source, const uint8_t *data, size_t size);
 
+// Writes the answer to a Binding request, and returns its size; 0: it is none.
+size_t second_binding(const struct net_endpoint *source, const uint8_t *data, size_t size,
+	uint8_t reply[static 128]);
+
+// ---- calls_mesh ----
+
+void calls_mesh_open(void);
+void calls_mesh_close(void);
+struct net_endpoint calls_mesh_address(unsigned relay);
+struct phone_relay calls_mesh_relay(unsigned relay);
+// Returns the relay at that address, or -1.
+int calls_mesh_number(const struct net_endpoint *address);
+// Takes a datagram from the network.
+void calls_mesh_receive(
+	unsigned relay, const struct net_endpoint *source, const uint8_t *data, size_t size);
+// Takes a datagram that is not for the relay's circuits, or has come out of one.
+void calls_mesh_serve(
+	unsigned relay, const struct net_endpoint *source, const uint8_t *data, size_t size);
+// Returns false if the trunk between two relays loses all in this direction.
+bool calls_mesh_passes(unsigned from, unsigned to);
+void calls_mesh_cut(unsigned from, unsigned to);
+void calls_mesh_kill(unsigned relay);
+// Ends the relay's calls and circuits, as the deadline of a drain does, and refuses new ones.
+void calls_mesh_drain(unsigned relay);
+
+// ---- calls_hops ----
+
+void hops_open(void);
+void hops_close(void);
+const uint8_t *hops_secret(unsigned relay);
+void hops_receive(
+	unsigned relay, const struct net_endpoint *source, const uint8_t *data, size_t size);
+// Sends a relay's datagram to a host, or into a circuit.
+void hops_send(unsigned relay, const struct net_endpoint *to, const uint8_t *data, size_t size);
+void hops_kill(unsigned relay);
+void hops_drain(unsigned relay);
+// Returns the middle relay that has passed the last small cell.
+unsigned hops_middle(void);
+
 // ---- calls_user ----
 
-void user_open(struct user *user, unsigned number, uint64_t seed);
+// configure: sets the relays in user->config and user->card. NULL: the simulation's relays.
+void user_open(
+	struct user *user, unsigned number, uint64_t seed, void (*configure)(struct user *user));
+// Sends all through circuits from now on, and calls the peer when they are ready.
+void user_call_hidden(struct user *user, const struct hidden_config *config);
+// Ends the user's program. Its places stay until user_close.
+void user_stop(struct user *user);
 void user_close(struct user *user);
 void user_listen(struct user *user);
 void user_call(struct user *user);
@@ -152,6 +212,11 @@ void calls_require_alive(const struct user *user);
 
 // Calls of all users until they hang up. Everything is drawn from the dice.
 void links_run(struct user *users, unsigned count, struct dice *dice);
+
+// ---- calls_failures ----
+
+// Plays one call for each kind of path and each failure.
+void failures_run(void);
 
 // ---- calls_liars ----
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// sim-calls [--seed N] [--pairs N] [--links] [--follow USER] [--quiet]: one run from one seed.
-// Prints what happened and a digest over all of it; 1 when something that must hold did not.
+// sim-calls [--seed N] [--pairs N] [--links | --failures[=NAME]] [--follow USER] [--quiet]: one run
+// from one seed. Prints what happened and a digest over all of it; 1 when something that must hold
+// did not.
 #include "tests/sim/calls.h"
 
 #include "tests/sim/clock.h"
@@ -39,15 +40,18 @@ void sim_fail(unsigned client, unsigned other, const char *format, ...)
 	printf("\nthe last that concerned them:\n");
 	trace_print(client, other, EVENTS_PRINTED);
 	printf("make sim-calls SEED=%llu PAIRS=%u%s\n", (unsigned long long)sim_options.seed,
-		calls_options.pairs, calls_options.links ? " LINKS=1" : "");
+		calls_options.pairs,
+		calls_options.links      ? " LINKS=1"
+		: calls_options.failures ? " FAILURES=1"
+					 : "");
 	fflush(stdout);
 	_exit(1);
 }
 
 static void usage(void)
 {
-	fprintf(stderr,
-		"usage: sim-calls [--seed N] [--pairs N] [--links] [--follow USER] [--quiet]\n");
+	fprintf(stderr, "usage: sim-calls [--seed N] [--pairs N] [--links | --failures[=NAME]] "
+			"[--follow USER] [--quiet]\n");
 	exit(2);
 }
 
@@ -57,6 +61,7 @@ static void read_options(int count, char **arguments)
 		{"seed", required_argument, NULL, 's'},
 		{"pairs", required_argument, NULL, 'p'},
 		{"links", no_argument, NULL, 'l'},
+		{"failures", optional_argument, NULL, 'x'},
 		{"follow", required_argument, NULL, 'f'},
 		{"quiet", no_argument, NULL, 'q'},
 		{0},
@@ -70,6 +75,9 @@ static void read_options(int count, char **arguments)
 				(unsigned)option_number("pairs", optarg, 1, CALLS_PAIRS_MAX);
 		else if (option == 'l')
 			calls_options.links = true;
+		else if (option == 'x')
+			calls_options = (struct calls_options){
+				.pairs = 1, .failures = true, .only = optarg};
 		else if (option == 'f')
 			sim_options.follow =
 				(unsigned)option_number("follow", optarg, 0, UINT16_MAX);
@@ -89,7 +97,10 @@ int main(int count, char **arguments)
 	dice_replace_libsodium(sim_options.seed);
 	if (sodium_init() < 0)
 		abort();
-	calls_run();
+	if (calls_options.failures)
+		failures_run();
+	else
+		calls_run();
 	printf("seed %llu, %u pairs: %.0f s of virtual time, %llu events, digest %016llx\n",
 		(unsigned long long)sim_options.seed, calls_options.pairs,
 		(double)clock_now() / CLOCK_S, (unsigned long long)trace_count(),

@@ -127,6 +127,10 @@ static struct nat_behaviour choose_nat(struct dice *dice)
 		b.allocation = (enum nat_allocation)dice_below(dice, 4);
 	else
 		b.allocation = dice_chance(dice, 500000) ? NAT_RANDOM : NAT_BLOCKS;
+	if (calls_options.failures) { // each pair has a direct path, unless the scenario forbids it
+		b.mapping = NAT_ENDPOINT_INDEPENDENT;
+		b.blocked = false;
+	}
 	if (b.allocation == NAT_SEQUENTIAL)
 		b.port_low = 40000;
 	return b;
@@ -213,7 +217,7 @@ static bool is_relay(const struct net_endpoint *e)
 			(e->port == relays[i].port ||
 				stun_ports_contain(relays[i].port, STUN_PORTS_USUAL, e->port)))
 			return true;
-	return false;
+	return calls_mesh_number(e) >= 0;
 }
 
 static bool is_peer(const struct user *user, const struct net_address *address)
@@ -270,7 +274,9 @@ static void deliver(struct place *place, const struct network_packet *packet, bo
 	struct user *user = place->user;
 	struct net_endpoint to = packet->destination;
 	struct nat *nat = to.address.family == NET_IPV4 ? place->nat : place->firewall;
-	if (&user->places[user->at] != place)
+	const int relay = calls_mesh_number(&packet->source);
+	if ((&user->places[user->at] != place && !user->stays) ||
+		(relay >= 0 && user->unheard >> relay & 1))
 		return;
 	net.at_once = net.delivered_at == clock_now() ? net.at_once + 1 : 0;
 	net.delivered_at = clock_now();
@@ -324,6 +330,15 @@ static void to_second(void *object, uint64_t argument)
 	free(packet);
 }
 
+static void to_mesh(void *object, uint64_t relay)
+{
+	struct network_packet *packet = object;
+	const struct net_endpoint address = calls_mesh_address((unsigned)relay);
+	if (net_endpoint_equal(&packet->destination, &address))
+		calls_mesh_receive((unsigned)relay, &packet->source, packet->bytes, packet->size);
+	free(packet);
+}
+
 static void to_relay(void *object, uint64_t argument)
 {
 	(void)argument;
@@ -337,9 +352,12 @@ static void core(void *object, uint64_t from)
 	const struct net_endpoint *to = &packet->destination;
 	const struct user *sender = net.places[from]->user;
 	struct place *place = place_of(&to->address);
-	if (net_endpoint_equal(to, &relays[2]))
+	const int relay = calls_mesh_number(to);
+	if (relay >= 0 && !(sender->unreached >> relay & 1))
+		clock_after(RELAY_US, to_mesh, packet, (uint64_t)relay);
+	else if (net_endpoint_equal(to, &relays[2]))
 		clock_after(RELAY_US, to_second, packet, 0);
-	else if (is_relay(to))
+	else if (relay < 0 && is_relay(to))
 		clock_after(RELAY_US, to_relay, packet, 0);
 	else if (place == NULL || sender->cut)
 		free(packet);
@@ -380,6 +398,8 @@ void calls_send(struct user *user, unsigned base, const struct endpoint_transpor
 	user->bytes_sent += size + IP_UDP;
 	trace(TRACE_SENT, user->number, "", &to, data, size);
 	check_leaks(user, data, size);
+	if (calls_mesh_number(&to) >= 0 && data[0] > 3)
+		user->visited |= 1u << calls_mesh_number(&to);
 	if (!is_relay(&to)) {
 		check_caps(user, &to);
 		calls_counts[CALLS_direct]++;

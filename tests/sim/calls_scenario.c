@@ -424,7 +424,7 @@ void calls_run(void)
 	world.user_count = 2 * calls_options.pairs;
 	for (unsigned i = 0; i < world.user_count; i++) {
 		world.users[i].peer = &world.users[i ^ 1];
-		user_open(&world.users[i], i, seed);
+		user_open(&world.users[i], i, seed, NULL);
 	}
 	calls_phase("start", CLOCK_S);
 	for (unsigned i = 0; i < world.user_count; i++)

@@ -33,26 +33,27 @@ void second_alive(bool alive)
 	second.alive = alive;
 }
 
-static void binding(const struct net_endpoint *source, const uint8_t *data, size_t size)
+size_t second_binding(const struct net_endpoint *source, const uint8_t *data, size_t size,
+	uint8_t reply[static 128])
 {
-	uint8_t reply[128];
 	struct stun_message m;
 	if (stun_parse(data, size, &m) != 0 || m.method != STUN_BINDING || m.class != STUN_REQUEST)
-		return;
+		return 0;
 	struct stun_builder b =
-		stun_begin(reply, sizeof(reply), STUN_BINDING, STUN_SUCCESS, stun_transaction(&m));
+		stun_begin(reply, 128, STUN_BINDING, STUN_SUCCESS, stun_transaction(&m));
 	stun_add_xor_address(&b, STUN_XOR_MAPPED_ADDRESS, source);
-	calls_second_answer(source, reply, stun_finish(&b));
+	return stun_finish(&b);
 }
 
 void second_receive(const struct net_endpoint *source, const uint8_t *data, size_t size)
 {
+	uint8_t reply[128];
 	second.relay.now_ms = clock_monotonic_ms();
 	second.relay.wall_s = clock_wall_s();
 	if (!second.alive || size == 0)
 		return;
-	if (data[0] <= 3)
-		binding(source, data, size);
-	else
+	if (data[0] > 3)
 		relay_receive(&second.relay, source, data, size);
+	else if ((size = second_binding(source, data, size, reply)) > 0)
+		calls_second_answer(source, reply, size);
 }

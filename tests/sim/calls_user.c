@@ -7,6 +7,7 @@
 #include "tests/sim/network.h"
 #include "tests/sim/trace.h"
 #include "endpoint/core/transport.h"
+#include "endpoint/phone/hiding.h"
 
 #include <sodium.h>
 
@@ -38,6 +39,8 @@ static void tick(void *object, uint64_t at)
 		return;
 	user->tick_at = 0;
 	liars_act(user);
+	if (user->hidden != NULL)
+		user->hidden_due = hidden_tick(user->hidden, clock_monotonic_ms());
 	phone_tick(user->phone, now());
 	plan(user);
 }
@@ -47,6 +50,8 @@ static void plan(struct user *user)
 	if (user->phone == NULL)
 		return;
 	uint64_t due = phone_deadline(user->phone);
+	if (user->hidden != NULL && user->hidden_due < due)
+		due = user->hidden_due;
 	if (due == ENDPOINT_NEVER)
 		return;
 	uint64_t at = due <= MS_BEGIN ? 0 : (due - MS_BEGIN) * CLOCK_MS;
@@ -144,7 +149,7 @@ static void begin(struct user *user, uint64_t call, bool caller)
 {
 	user->call = call;
 	user->caller = caller;
-	user->answered = user->ended = false;
+	user->answered = user->ended = user->told_gone = false;
 	user->answered_at = user->engaged_at = user->first_at = 0;
 	user->said = 0;
 	user->packet_ms = CALLS_FRAME_MS;
@@ -162,6 +167,10 @@ static void path_changed(struct user *user, const struct phone_event *event)
 		break;
 	case PHONE_PATH_FIRST:
 		user->first_at = clock_monotonic_ms();
+		break;
+	case PHONE_PATH_GONE:
+	case PHONE_PATH_BACK:
+		user->told_gone = event->path.why == PHONE_PATH_GONE;
 		break;
 	case PHONE_PATH_BOTH:
 		calls_counts[CALLS_both]++;
@@ -282,7 +291,11 @@ static void on_event(void *context, const struct phone_event *event)
 static void on_send(void *context, unsigned base, const struct endpoint_transport *destination,
 	const uint8_t *data, size_t size)
 {
-	calls_send(context, base, destination, data, size);
+	struct user *user = context;
+	if (user->hidden != NULL)
+		(void)hidden_send(user->hidden, destination, data, size, clock_monotonic_ms());
+	else
+		calls_send(user, base, destination, data, size);
 }
 
 static int base_open(void *context, unsigned family)
@@ -329,16 +342,15 @@ static enum phone_trust trust(void *context, const uint8_t identity_key[ENDPOINT
 	return user->number % 4 == 3 ? PHONE_STRANGER : PHONE_KNOWN;
 }
 
-static void add_relay(
-	struct phone_config *config, const struct net_endpoint *a, const struct net_endpoint *b)
+static void add_relay(struct user *user, const struct net_endpoint *address)
 {
-	struct phone_relay *relay = &config->relays[config->relay_count++];
-	relay->addresses[relay->address_count++] = transport_of(a);
-	if (b != NULL)
-		relay->addresses[relay->address_count++] = transport_of(b);
+	const struct phone_relay relay = {.addresses = {transport_of(address)}, .address_count = 1};
+	user->config.relays[user->config.relay_count++] = relay;
+	user->card.relays[user->card.relay_count++] = relay;
 }
 
-void user_open(struct user *user, unsigned number, uint64_t seed)
+void user_open(
+	struct user *user, unsigned number, uint64_t seed, void (*configure)(struct user *user))
 {
 	const struct phone_output output = {
 		.context = user,
@@ -355,9 +367,12 @@ void user_open(struct user *user, unsigned number, uint64_t seed)
 	dice_fill(&user->dice, config->namespace_id, sizeof(config->namespace_id));
 	dice_fill(&user->dice, config->identity_seed, sizeof(config->identity_seed));
 	dice_fill(&user->dice, config->delivery_seed, sizeof(config->delivery_seed));
-	add_relay(config, network_relay(NET_IPV4), NULL);
+	if (configure != NULL)
+		configure(user);
+	else
+		add_relay(user, network_relay(NET_IPV4));
 	if (calls_options.second_relay)
-		add_relay(config, calls_second_relay(), NULL);
+		add_relay(user, calls_second_relay());
 	config->epoch_seconds = calls_epoch_s();
 	config->lease_seconds = calls_lease_s();
 	config->relay_after_ms = UINT32_MAX;
@@ -379,10 +394,17 @@ void user_open(struct user *user, unsigned number, uint64_t seed)
 	tell_hosts(user);
 }
 
+void user_stop(struct user *user)
+{
+	hidden_free(user->hidden);
+	phone_free(user->phone);
+	user->hidden = NULL;
+	user->phone = NULL;
+}
+
 void user_close(struct user *user)
 {
-	phone_free(user->phone);
-	user->phone = NULL;
+	user_stop(user);
 	for (unsigned i = 0; i < CALLS_PLACES; i++)
 		place_close(&user->places[i]);
 }
@@ -394,7 +416,12 @@ void user_receive(struct user *user, unsigned base, const struct net_endpoint *s
 		return;
 	struct endpoint_transport from = transport_of(source);
 	liars_act(user);
-	phone_receive(user->phone, base, &from, data, size, now());
+	if (user->hidden != NULL) {
+		(void)hidden_receive(user->hidden, &from, data, size, clock_monotonic_ms());
+		user->hidden_due = hidden_tick(user->hidden, clock_monotonic_ms());
+	} else {
+		phone_receive(user->phone, base, &from, data, size, now());
+	}
 	plan(user);
 }
 
@@ -408,6 +435,44 @@ void user_move(struct user *user)
 	tell_hosts(user);
 }
 
+// ---- circuits ----
+
+static void send_cell(
+	void *context, const struct endpoint_transport *destination, const void *data, size_t size)
+{
+	calls_send(context, 0, destination, data, size);
+}
+
+static void draw(void *context, void *out, size_t size)
+{
+	fill(&((struct user *)context)->dice, out, size);
+}
+
+static void deliver(
+	void *context, const struct endpoint_transport *source, const uint8_t *data, size_t size)
+{
+	phone_receive(((struct user *)context)->phone, 0, source, data, size, now());
+}
+
+static void on_hidden(void *context, enum hidden_event event)
+{
+	struct user *user = context;
+	if (sim_options.follow == user->number)
+		printf("%10.6f  circuits: event %d\n", (double)clock_now() / CLOCK_S, event);
+	if (event == HIDDEN_EVENT_READY)
+		user_call(user);
+}
+
+void user_call_hidden(struct user *user, const struct hidden_config *config)
+{
+	const struct hidden_calls calls = {user, send_cell, draw, deliver, on_hidden};
+	phone_hide(user->phone);
+	user->hidden = hidden_create(config, &calls, clock_monotonic_ms());
+	if (user->hidden == NULL)
+		sim_fail(user->number, SIM_NOBODY, "no memory for circuits");
+	plan(user);
+}
+
 // ---- the user's wishes ----
 
 void user_listen(struct user *user)
@@ -419,13 +484,12 @@ void user_listen(struct user *user)
 void user_call(struct user *user)
 {
 	const struct user *peer = user->peer;
-	struct phone_contact contact = {.relay_count = peer->config.relay_count};
+	struct phone_contact contact = peer->card;
 	uint8_t secret[64];
 	uint64_t call;
 	crypto_sign_seed_keypair(contact.identity_key, secret, peer->config.identity_seed);
 	crypto_sign_seed_keypair(contact.peer.delivery_key, secret, peer->config.delivery_seed);
 	memcpy(contact.peer.namespace_id, peer->config.namespace_id, ENDPOINT_KEY_SIZE);
-	memcpy(contact.relays, peer->config.relays, sizeof(contact.relays));
 	int result = phone_call(user->phone, &contact, &call, now());
 	if (result != 0)
 		sim_fail(user->number, peer->number, "cannot call: %s", strerror(-result));

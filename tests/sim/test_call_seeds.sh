@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The simulation of calls from the first seed that ever failed (call_seeds.txt), and with changing links from three others,
-# two at a time. One seed runs twice: it must repeat itself exactly. LONG=1 takes every seed of that file.
+# The simulation of calls from the first seed that ever failed (call_seeds.txt), with changing links from three others, and
+# with failures, two at a time. One seed runs twice: it must repeat itself exactly. LONG=1 takes every seed of that file.
 # limit: 120
 # topic: phone
 # needs: build/tests/sim-calls
@@ -19,14 +19,15 @@ runs() {
 	for seed in {1..3}; do # each has another kind of liar
 		echo "$seed 3 --links"
 	done
+	echo "1 1 --failures"
 	echo "21 4"
 	echo "21 4 again"
 	grep -vE '^(#|$)' "${first[@]}" tests/sim/call_seeds.txt | awk '{print $1, $2}'
 }
 run() {
-	local links=()
-	[[ ${3:-} != --links ]] || links=(--links)
-	"$sim" --quiet --seed "$1" --pairs "$2" "${links[@]}" >"$out/$1.$2${3:+.$3}" 2>&1 || touch "$out/failed"
+	local scenario=()
+	[[ ${3:-} != --* ]] || scenario=("$3")
+	"$sim" --quiet --seed "$1" --pairs "$2" "${scenario[@]}" >"$out/$1.$2${3:+.$3}" 2>&1 || touch "$out/failed"
 	cat "$out/$1.$2${3:+.$3}"
 }
 export -f run
