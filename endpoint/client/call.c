@@ -444,6 +444,7 @@ static void on_hidden(void *context, enum hidden_event event)
 	if (o->calling.ending)
 		return;
 	if (event != HIDDEN_EVENT_FAILED) {
+		hiding_narrow(&o->op, hidden, &o->contact);
 		snprintf(text, sizeof(text), "hidden by way of %s",
 			hiding_path(&o->op, hidden, path));
 		call_event(&o->op, &o->conversation.record, BR_CALL, "hidden", hiding_json(hidden),
@@ -452,6 +453,9 @@ static void on_hidden(void *context, enum hidden_event event)
 			ask(o);
 		else if (event == HIDDEN_EVENT_READY)
 			code = dial(o);
+		else
+			phone_follow_circuits(
+				o->calling.phone, o->contact.relays, phone_driver_now());
 	} else if (o->call == 0) {
 		code = hiding_failed(&o->op, hidden);
 	}
@@ -520,6 +524,7 @@ static void on_found(struct operation *op)
 	calling_name(&o->calling, op->contact.identity_key, o->name);
 	conversation_begin(&o->conversation, &o->calling, over, o);
 	record(o, op->id);
+	hiding_add_seconds(op, &o->route, &config);
 	config.voice = true;
 	config.cover = is_covered(o);
 	if (hidden && phone_driver_hide(o->calling.driver, &config, on_hidden, o) != 0)
@@ -579,16 +584,13 @@ static void end_naming(struct outgoing *o)
 static void start(struct operation *op)
 {
 	struct outgoing *o = (struct outgoing *)op;
-	const struct route *route = &o->route;
-	const unsigned pair = 1u << route->own | 1u << (OPERATION_ITS + route->its);
 
 	if (o->seeks_name)
 		naming_begin(op, &o->naming);
 	else if (op->lan)
 		nearby_find(op, LAN_CALLS, NEARBY_BRIEF_MS, on_sought);
 	else
-		operation_lookup(op, (op->flags & BR_HIDDEN) != 0 ? pair : OPERATION_ALL_SET, false,
-			on_found);
+		operation_lookup(op, OPERATION_ALL_SET, false, on_found);
 }
 
 static void resume(struct operation *op)

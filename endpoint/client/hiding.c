@@ -16,7 +16,8 @@ enum {
 	LEAST_MS = 5000, // enough to fall back to TLS
 };
 
-static void remove_names(struct endpoint_contact_relay *relay)
+// number: of the relay. Each gets addresses of its own, because circuits may lead to both.
+static void remove_names(struct endpoint_contact_relay *relay, size_t number)
 {
 	for (size_t i = 0; i < relay->address_count; i++) {
 		struct endpoint_contact_address *address = &relay->addresses[i];
@@ -25,7 +26,8 @@ static void remove_names(struct endpoint_contact_relay *relay)
 		// 192.0.2.0/24 is nobody's (RFC 5737).
 		address->transport = (struct endpoint_transport){.family = 4,
 			.port = address->transport.port,
-			.address = {192, 0, 2, (uint8_t)(1 + i)}};
+			.address = {192, 0, 2,
+				(uint8_t)(1 + number * ENDPOINT_CONTACT_ADDRESSES_MAX + i)}};
 		address->name[0] = 0;
 	}
 }
@@ -36,7 +38,7 @@ int hiding_prepare(struct operation *op)
 		.from = &op->self, .to = &op->contact, .flags = BR_HIDDEN};
 
 	for (size_t i = 0; i < op->contact.relay_count; i++)
-		remove_names(&op->relays[OPERATION_ITS + i].card);
+		remove_names(&op->relays[OPERATION_ITS + i].card, i);
 	if (op->self.relay_count == 0)
 		return operation_fail(op, BR_INVALID, REASON(HIDDEN_NEEDS_RELAY));
 	if (route_first(&message).transport == ROUTE_NONE)
@@ -78,6 +80,36 @@ bool hiding_config(struct operation *op, const struct route *route, struct hidde
 			op, operation_fail(op, route->has_other ? ROUTE_UNUSABLE : BR_INVALID,
 				    REASON(HIDDEN_NEEDS_RELAY)));
 	return own->address_count > 0;
+}
+
+static struct hidden_second as_second(const struct phone_relay *relay)
+{
+	struct hidden_second second = {.count = relay->address_count, .pinned = relay->has_key};
+
+	memcpy(second.addresses, relay->addresses, sizeof(second.addresses));
+	memcpy(second.key, relay->key, sizeof(second.key));
+	return second;
+}
+
+void hiding_add_seconds(
+	const struct operation *op, const struct route *route, struct hidden_config *config)
+{
+	const struct phone_relay *its = &op->relays[OPERATION_ITS + !route->its].found;
+
+	config->second_own = as_second(&op->relays[!route->own].found);
+	if (its->has_key)
+		config->second_relay = as_second(its);
+}
+
+void hiding_narrow(
+	const struct operation *op, const struct hidden *hidden, struct phone_contact *contact)
+{
+	const struct phone_relay *first = &op->relays[OPERATION_ITS].found;
+	const bool at_first = first->has_key &&
+			      memcmp(first->key, hidden_relay_key(hidden), sizeof(first->key)) == 0;
+
+	contact->relays[0] = op->relays[OPERATION_ITS + !at_first].found;
+	contact->relay_count = 1;
 }
 
 static bool shares_a_relay(const struct operation *op)

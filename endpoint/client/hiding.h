@@ -18,6 +18,12 @@ int hiding_prepare(struct operation *op);
 // Fills the configuration of circuits along a route, whose relays were looked up. Returns false if
 // our relay was not found; the operation then resumes.
 bool hiding_config(struct operation *op, const struct route *route, struct hidden_config *out);
+// Adds the relays that the route does not use, for a call that outlives one of the route's.
+void hiding_add_seconds(
+	const struct operation *op, const struct route *route, struct hidden_config *config);
+// Leaves only that relay in a contact at which the circuits end now.
+void hiding_narrow(
+	const struct operation *op, const struct hidden *hidden, struct phone_contact *contact);
 
 // "RELAY, RELAY, RELAY (MS ms)", of the way in use. Warns of one whose relays are too near.
 const char *hiding_path(

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The table of calls, and what does not depend on which side a call is of.
+#include "endpoint/core/call_forget.h"
 #include "endpoint/core/private.h"
 
 #include <sodium.h>
@@ -110,6 +111,14 @@ void core_call_die(struct call *call)
 {
 	call->state = CALL_DEAD;
 	core_request_clear(&call->request);
+}
+
+void core_call_forget(struct endpoint *e, uint64_t id)
+{
+	struct call *call = core_call_find(e, id);
+
+	if (call != NULL)
+		core_call_die(call);
 }
 
 void core_call_end(struct endpoint *e, struct call *call, enum endpoint_end why, uint8_t reason,

@@ -34,6 +34,12 @@ static void draw(void *context, void *out, size_t size)
 	hidden->calls.random(hidden->calls.context, out, size);
 }
 
+void hidden_aim(struct hidden *hidden)
+{
+	hidden->target = (struct hidden_relay){.name = "the contact's relay"};
+	memcpy(hidden->target.key, hidden->config.relay_key, sizeof(hidden->target.key));
+}
+
 struct hidden *hidden_create(
 	const struct hidden_config *config, const struct hidden_calls *calls, uint64_t now_ms)
 {
@@ -53,8 +59,7 @@ struct hidden *hidden_create(
 	hidden->active = -1;
 	hidden->why = REASON_OWN_RELAY_TIMEOUT;
 	hidden->limit_at = config->limit_ms ? now_ms + config->limit_ms : ENDPOINT_NEVER;
-	memcpy(hidden->target.key, config->relay_key, sizeof(hidden->target.key));
-	memcpy(hidden->target.name, "the contact's relay", sizeof("the contact's relay"));
+	hidden_aim(hidden);
 	hidden_read_records(hidden, now_ms);
 	return hidden;
 }
@@ -156,6 +161,7 @@ static void draw_path(struct hidden_wish wish, struct line *line)
 
 static void build(struct hidden *hidden, struct line *line, uint64_t now_ms)
 {
+	hidden_drop_former_own(hidden);
 	const unsigned failures =
 		hidden->failure_count < HIDDEN_FAILURES ? hidden->failure_count : HIDDEN_FAILURES;
 	struct hidden_wish wish = {.known = hidden->records.known,
@@ -211,6 +217,7 @@ static void use(struct hidden *hidden, unsigned number, uint64_t now_ms)
 	hidden->told_ready = true;
 	hidden->limit_at = ENDPOINT_NEVER;
 	hidden->end_wants_token = false;
+	hidden_failover_wait(hidden, now_ms);
 	hidden_flush(hidden, now_ms);
 	if (!hidden->config.cover || hidden->told_covered)
 		tell(hidden, first ? HIDDEN_EVENT_READY : HIDDEN_EVENT_MOVED);
@@ -272,11 +279,14 @@ static void look_after(struct hidden *hidden, unsigned number, uint64_t now_ms)
 {
 	struct line *line = &hidden->lines[number];
 	if (line->circuit.state == HIDDEN_FAILED) {
+		if (hidden->active == (int)number) {
+			hidden->active = -1;
+			hidden->failed = 0; // failures of the spare must not delay a new circuit
+			hidden_failover_wait(hidden, now_ms);
+		}
 		note_failure(hidden, line);
 		back_off(hidden, trouble_of_circuit(&line->circuit), now_ms);
 		hidden_circuit_end(&line->circuit);
-		if (hidden->active == (int)number)
-			hidden->active = -1;
 	}
 	// The second circuit waits for the last relay's records, unless the first one stalls.
 	const bool wanted = number == 0 || hidden->end.done || hidden->told_ready ||
@@ -290,12 +300,16 @@ static bool misses_answers(const struct line *line)
 	return line->circuit.state == HIDDEN_READY && line->circuit.unanswered > 1;
 }
 
+bool hidden_misses_answers(const struct hidden *hidden)
+{
+	return misses_answers(&hidden->voice) || misses_answers(&hidden->lines[hidden->active]);
+}
+
 // All circuits share our link and two relays. So if one in use misses answers, the idle ones are
 // probed as well, and a dead spare does not take over.
 static void doubt_idle_circuits(struct hidden *hidden, uint64_t now_ms)
 {
-	if (hidden->active < 0 ||
-		!(misses_answers(&hidden->voice) || misses_answers(&hidden->lines[hidden->active])))
+	if (hidden->active < 0 || !hidden_misses_answers(hidden))
 		return;
 	for (unsigned i = 0; i < HIDDEN_CIRCUITS; i++)
 		hidden_circuit_doubt(&hidden->lines[i].circuit, now_ms);
@@ -361,6 +375,7 @@ void hidden_moved(struct hidden *hidden, const struct endpoint_transport *relay,
 		return;
 	hidden->active = -1;
 	hidden->again_ms = hidden->voice_ms = now_ms;
+	hidden_failover_wait(hidden, now_ms);
 	hidden_circuit_end(&hidden->voice.circuit);
 	// The paths stay, so an attacker who blocks UDP forces no new draw.
 	for (unsigned i = 0; i < HIDDEN_CIRCUITS; i++)
@@ -373,6 +388,7 @@ void hidden_moved(struct hidden *hidden, const struct endpoint_transport *relay,
 uint64_t hidden_tick(struct hidden *hidden, uint64_t now_ms)
 {
 	uint64_t next = now_ms + 1000;
+	hidden_failover_tick(hidden, now_ms);
 	const unsigned failed = hidden->failed;
 	hidden_look_at_records(hidden, now_ms);
 	hidden_ask_own(hidden, now_ms);

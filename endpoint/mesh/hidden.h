@@ -10,7 +10,8 @@
 //   cell.
 //
 // One circuit with large cells is active. If it fails, a spare takes over, and a new spare is
-// built. The voice of a call uses an extra circuit with small cells.
+// built. The voice of a call uses an extra circuit with small cells. If no circuit is left, the
+// second relay at one of the ends takes the place of the first.
 //
 // The module does no I/O. The rules of endpoint.h for threads and callbacks apply.
 #pragma once
@@ -31,8 +32,16 @@ enum {
 
 enum hidden_event {
 	HIDDEN_EVENT_READY = 1, // a circuit is up, with cover traffic if wanted; reported once
-	HIDDEN_EVENT_MOVED,     // another circuit has taken over
+	HIDDEN_EVENT_MOVED,     // another circuit has taken over, see hidden_relay_key
 	HIDDEN_EVENT_FAILED,    // no circuit could be built, see hidden_why; attempts continue
+};
+
+// A relay that can take the place of the first or the last one, once a circuit has worked.
+struct hidden_second {
+	struct endpoint_transport addresses[ENDPOINT_RELAYS_MAX];
+	size_t count; // 0: there is no such relay
+	bool pinned;  // as hidden_config.own_pinned
+	uint8_t key[ENDPOINT_KEY_SIZE];
 };
 
 struct hidden_config {
@@ -48,6 +57,7 @@ struct hidden_config {
 	// circuits.
 	struct endpoint_transport relay[ENDPOINT_RELAYS_MAX];
 	size_t relay_count;
+	struct hidden_second second_own, second_relay;
 	// If true, each established call gets an extra circuit with small cells, meant for voice.
 	// It carries all of the call's datagrams that fit into a small cell. The destination relay
 	// accepts it only after checking that the same client owns the circuit with large cells.
@@ -73,7 +83,7 @@ struct hidden_calls {
 		size_t size);
 	void (*random)(void *context, void *out, size_t size);
 	// Passes a datagram from the destination relay to the client. `source` is always that
-	// relay's address hidden_config.relay[0].
+	// relay's first address.
 	void (*deliver)(void *context, const struct endpoint_transport *source, const uint8_t *data,
 		size_t size);
 	void (*event)(void *context, enum hidden_event event);
@@ -100,6 +110,13 @@ uint64_t hidden_tick(struct hidden *hidden, uint64_t now_ms);
 // hop, the circuits are rebuilt, because they are bound to our old source address. Call hidden_tick
 // next.
 void hidden_moved(struct hidden *hidden, const struct endpoint_transport *relay, uint64_t now_ms);
+
+// Reports that the circuits work, but the contact is not heard through them. It may have lost its
+// relay, so the circuits change to its second one. Does nothing with cover traffic, or while the
+// circuits are new or in doubt. The next hidden_tick goes on.
+void hidden_try_second_relay(struct hidden *hidden, uint64_t now_ms);
+// Returns the key of the relay at which the circuits end now.
+const uint8_t *hidden_relay_key(const struct hidden *hidden);
 
 // Writes the names of the active circuit's relays, in order, for display. Returns their count, or 0
 // if no circuit is up. Sets *near if two of the relays share a network or an operator, or if the

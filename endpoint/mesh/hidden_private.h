@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The state that hidden.c, hidden_asking.c and hidden_traffic.c share.
+// The state that hidden.c and the files hidden_{asking,failover,traffic}.c share.
 #pragma once
 
 #include "endpoint/mesh/hidden.h"
@@ -24,6 +24,15 @@ enum voice_phase {
 	VOICE_LARGE,  // the circuit in use
 	VOICE_MOVING, // from there to `voice`
 	VOICE_SMALL,  // `voice`
+};
+
+struct hidden_failover {
+	uint64_t
+		since_ms; // the circuit in use has taken over or failed, or the relays have changed
+	bool own_answers; // our own relay has taken a new circuit since then
+	bool changed_end; // in the last change, which has brought no circuit yet
+	unsigned doublings; // of the time until the next change
+	bool has_left_own;  // config.second_own was our first relay
 };
 
 struct hidden {
@@ -56,6 +65,7 @@ struct hidden {
 	unsigned failure_count;
 	uint32_t suspects[CELL_HOPS_MAX]; // of the last failure
 	enum reason_code why;
+	struct hidden_failover failover;
 	struct {
 		uint16_t size;
 		uint8_t data[CELL_LARGE_TEXT];
@@ -64,6 +74,8 @@ struct hidden {
 };
 
 // hidden.c
+void hidden_aim(struct hidden *hidden);                  // makes config.relay_key the target
+bool hidden_misses_answers(const struct hidden *hidden); // on a circuit in use; needs an active one
 void hidden_ask_later(struct hidden *hidden, enum reason_code why, uint64_t now_ms);
 bool hidden_ends_at_own(const struct hidden *hidden);
 int hidden_best_line(const struct hidden *hidden);
@@ -73,6 +85,14 @@ void hidden_read_records(struct hidden *hidden, uint64_t now_ms);
 void hidden_look_at_records(struct hidden *hidden, uint64_t now_ms);
 void hidden_ask_own(struct hidden *hidden, uint64_t now_ms);
 void hidden_ask_end(struct hidden *hidden, uint64_t now_ms);
+
+// hidden_failover.c
+void hidden_failover_tick(struct hidden *hidden, uint64_t now_ms);
+// Starts the time after which other relays are tried.
+void hidden_failover_wait(struct hidden *hidden, uint64_t now_ms);
+// Takes our former first relay out of the known ones. It knows our address, so as a middle relay it
+// would know both ends.
+void hidden_drop_former_own(struct hidden *hidden);
 
 // hidden_traffic.c
 void hidden_flush(struct hidden *hidden, uint64_t now_ms);

@@ -249,6 +249,12 @@ struct frame_header paths_header(const struct paths *paths, unsigned path, uint6
 
 struct paths_status paths_status(const struct paths *paths, unsigned path, uint64_t now_ms);
 
+// Returns true from PATHS_ALL_SILENT until PATHS_ALL_BACK.
+static inline bool paths_all_silent(const struct paths *paths)
+{
+	return paths->all_silent;
+}
+
 // The path that voice goes by (the new one of a switch), or PATHS_NONE.
 unsigned paths_main(const struct paths *paths);
 

@@ -14,6 +14,15 @@
 // one cell, the fixed-size packet of a circuit.
 void phone_hide(struct phone *phone);
 
+// Tells the phone that new circuits lead to the contact's relay `at`. Call it for each
+// HIDDEN_EVENT_MOVED. If the relay is new to a call, the call opens a leg there.
+void phone_follow_circuits(
+	struct phone *phone, const struct phone_relay *at, struct endpoint_time now);
+
+// Sets a callback that the phone calls each second while a call of ours has been silent for 6 s.
+// The callback may call hidden_try_second_relay, and no phone_* function.
+void phone_on_long_silence(struct phone *phone, void (*long_silence)(void *context));
+
 // Routes all of a phone's traffic through circuits. `driver` is the phone's I/O layer. Call this
 // function right after phone_driver_create. Make the voice call only after the callback `event` has
 // reported HIDDEN_EVENT_READY.

@@ -12,26 +12,33 @@ enum {
 	GIVEN_UP_MS = 3 * PHONE_LINGER_MS, // until the other device has forgotten the call
 };
 
-void leg_open(struct talk *talk, unsigned number)
+int leg_request(
+	const struct talk *talk, unsigned number, const struct known_relay *relay, uint64_t *call)
 {
-	struct phone *phone = talk->phone;
-	struct leg *leg = &talk->legs[number];
+	const struct phone *phone = talk->phone;
+	const struct leg *leg = &talk->legs[number];
 	uint8_t offer[PHONE_OFFER_SIZE] = {talk->quiet ? PHONE_OFFER_QUIET : PHONE_OFFER_KIND,
 		talk->forked ? PHONE_OFFER_FORKED : PHONE_OFFER_VERSION};
 
 	memcpy(offer + 2, talk->call_id, sizeof(talk->call_id));
 	offer[2 + PHONE_CALL_ID_SIZE] = (uint8_t)number;
+	int result = leg->passed_on ? endpoint_open_at(relay->core, &talk->peer, leg->at.key, offer,
+					      sizeof(offer), call, phone->now)
+				    : endpoint_open(relay->core, &talk->peer, offer, sizeof(offer),
+					      call, phone->now);
+	return result != 0 ? result : endpoint_call_bare(relay->core, *call);
+}
+
+void leg_open(struct talk *talk, unsigned number)
+{
+	struct leg *leg = &talk->legs[number];
+
 	leg->retry_at = ENDPOINT_NEVER;
-	int result = leg->passed_on ? endpoint_open_at(leg->relay->core, &talk->peer, leg->at.key,
-					      offer, sizeof(offer), &leg->call, phone->now)
-				    : endpoint_open(leg->relay->core, &talk->peer, offer,
-					      sizeof(offer), &leg->call, phone->now);
-	if (result != 0) {
+	if (leg_request(talk, number, leg->relay, &leg->call) != 0) {
 		leg->state = LEG_RESTING;
-		leg->retry_at = phone->now.monotonic_ms + RETRY_FIRST_MS;
+		leg->retry_at = talk->phone->now.monotonic_ms + RETRY_FIRST_MS;
 		return;
 	}
-	endpoint_call_bare(leg->relay->core, leg->call);
 	leg->state = LEG_OPENING;
 	silence_begin(talk, leg);
 }
@@ -66,6 +73,7 @@ void legs_close(struct talk *talk)
 				leg->state == LEG_OPEN))
 			endpoint_close(leg->relay->core, leg->call, talk->phone->now);
 		silence_end(talk, leg);
+		failover_end(talk, leg);
 		*leg = (struct leg){.retry_at = ENDPOINT_NEVER};
 	}
 }
@@ -162,11 +170,11 @@ static void ended(struct talk *talk, unsigned number, const struct endpoint_even
 	leg->state = LEG_NONE;
 	leg->why = why;
 	talk->phone->callee_absent |= why == ENDPOINT_END_NO_ADDRESS;
-	// The peer leaves a leg only when it hangs up. Where a direct path lives its own word is
-	// waited for: the relay's is not enough. A leg that has brought nothing may have led to
-	// another device.
+	// The peer leaves a leg only when it hangs up, or when we have replaced the leg. Where a
+	// direct path lives its own word is waited for: the relay's is not enough. A leg that has
+	// brought nothing may have led to another device.
 	if (talk->state == TALK_TALKING && why == ENDPOINT_END_BY_PEER &&
-		talk->info.paths >> PHONE_DIRECT == 0 &&
+		talk->info.paths >> PHONE_DIRECT == 0 && !failover_replaces(talk, leg) &&
 		(talk->info.path[number].received > 0 || !legs_any(talk, LEG_OPEN)))
 		talk_peer_left(talk);
 	media_usable(talk, number, false, 0);

@@ -272,10 +272,19 @@ int phone_driver_create(struct phone_driver **out, struct uv_loop_s *loop,
 
 // ---- circuits ----
 
+static void try_second_relay(void *context)
+{
+	const struct phone_driver *driver = context;
+
+	if (driver->base.hidden != NULL)
+		hidden_try_second_relay(driver->base.hidden, phone_driver_now().monotonic_ms);
+}
+
 int phone_driver_hide(struct phone_driver *driver, const struct hidden_config *config,
 	void (*event)(void *context, enum hidden_event event), void *context)
 {
 	phone_hide(driver->phone);
+	phone_on_long_silence(driver->phone, try_second_relay);
 	// The peer must not be able to cause a probe among cover traffic. There each incoming cell
 	// answers one of ours, so a block of either direction shows as silence.
 	if (config->cover)

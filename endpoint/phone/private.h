@@ -12,6 +12,7 @@
 //     handshake_fragment.c  handshake messages in datagrams
 //     leg.c          the relays' legs of a call
 //     ways.c         by which relay a leg of ours goes
+//     failover.c     other relays for a running call
 //     direct.c       the agent: candidates
 //     mapped.c       candidates that a router lets in
 //     pairs.c        the agent's pairs, as numbers 2 and 3 of the paths
@@ -168,6 +169,7 @@ struct phone {
 	uint64_t (*clock)(void);                  // burst.h; NULL: none
 	void (*whole)(void *context, bool whole); // burst.h; NULL: packets stay short
 	void (*suspect)(void *context);           // relay_moved.h; NULL: none
+	void (*long_silence)(void *context);      // hiding.h; NULL: none
 	unsigned depth;
 	bool withdrawing;    // nothing new is begun
 	bool hidden;         // all goes by circuits
@@ -326,6 +328,8 @@ bool ways_refused(struct talk *talk, unsigned number, const struct endpoint_even
 // Opens the deferred legs if no own relay serves the call.
 void ways_go_on(struct talk *talk);
 bool ways_is_own(const struct phone *phone, const struct phone_relay *at);
+// Returns an own relay other than `but`, if possible one that answers. NULL: there is none.
+struct known_relay *ways_own_relay(struct phone *phone, const struct known_relay *but);
 void ways_tick(struct talk *talk);
 // Relays that were asked as well, and have registered us, are used if there is no session yet.
 void ways_settle(struct talk *talk);
@@ -348,8 +352,23 @@ uint64_t silence_deadline(const struct leg *leg);
 // Returns true if the event belongs to a probe.
 bool silence_event(const struct known_relay *relay, const struct endpoint_event *event);
 
+// ---- failover.c ----
+
+void failover_tick(struct talk *talk);
+// Opens the leg through its standby, if that is wanted and has registered us.
+void failover_open(struct talk *talk, unsigned number);
+// Returns true if the event belongs to such an attempt.
+bool failover_event(const struct known_relay *relay, const struct endpoint_event *event);
+// Returns true if the callee may close the leg because an attempt has replaced it.
+bool failover_replaces(const struct talk *talk, const struct leg *leg);
+// Drops the leg's standby.
+void failover_end(const struct talk *talk, struct leg *leg);
+
 // ---- leg.c ----
 
+// Sends the leg's OPEN through that relay, and writes the core's id to *call. Returns 0 or -errno.
+int leg_request(
+	const struct talk *talk, unsigned number, const struct known_relay *relay, uint64_t *call);
 void leg_open(struct talk *talk, unsigned number);   // caller
 void leg_accept(struct talk *talk, unsigned number); // callee
 void leg_event(struct talk *talk, unsigned number, const struct endpoint_event *event);

@@ -117,7 +117,7 @@ static void dispatch(struct known_relay *relay, const struct endpoint_event *eve
 		talk = event->call != 0 ? talk_of_leg(phone, relay, event->call, &number) : NULL;
 		if (talk != NULL)
 			leg_event(talk, number, event);
-		else if (!silence_event(relay, event))
+		else if (!silence_event(relay, event) && !failover_event(relay, event))
 			tell(relay, PHONE_OTHER, event);
 		return;
 	}

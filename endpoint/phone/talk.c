@@ -102,7 +102,8 @@ bool talks_use(const struct phone *phone, const struct known_relay *relay)
 		const struct talk *talk = phone->talks[i];
 		for (unsigned j = 0; talk != NULL && j < PHONE_LEGS; j++)
 			if (talk->legs[j].relay == relay || talk->legs[j].itself == relay ||
-				talk->legs[j].spare == relay)
+				talk->legs[j].spare == relay ||
+				talk->legs[j].standby.relay == relay)
 				return true;
 	}
 	return false;
@@ -273,6 +274,7 @@ static void tick(struct talk *talk)
 		leg_tick(talk, i);
 	direct_tick(talk);
 	media_tick(talk);
+	failover_tick(talk);
 	if (talk->state == TALK_OVER)
 		return;
 	if (inside_due(phone, talk->give_up_at))

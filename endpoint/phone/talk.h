@@ -43,6 +43,14 @@ struct silence {
 	uint64_t invitation; // the core's id of the probe for the callee's release
 };
 
+// Our other relay, through which a silent leg of a running call is opened again (failover.c).
+struct standby {
+	struct known_relay *relay; // NULL: it was never needed
+	bool is_wanted;
+	uint64_t call;           // the core's id of the attempt; 0: none
+	uint64_t replaces_until; // the callee may still close the leg for an attempt that has ended
+};
+
 struct leg {
 	enum leg_state state;
 	struct known_relay *relay;
@@ -59,6 +67,7 @@ struct leg {
 	bool refused;               // by our other relay
 	bool deferred; // no own relay leads to `at`; it is asked when no own relay serves the call
 	struct silence silence;
+	struct standby standby;
 };
 
 // What a handshake carries besides keys: who we are to the relay, how to check paths with us, and
@@ -170,11 +179,12 @@ struct talk {
 	bool forked;
 	uint64_t
 		fork_at; // callee: it rings no sooner; caller: it stops the other devices once more
-	uint64_t give_up_at; // this state lasts no longer
-	uint64_t waiting_at; // caller: when the callee is told that we still wait
-	uint8_t farewell;    // enum farewell, for the word HANGUP
-	uint64_t spare_at;   // caller: when our other relay is asked as well
-	uint64_t itself_at;  // caller: when the callee's relays are asked as well
+	uint64_t give_up_at;  // this state lasts no longer
+	uint64_t waiting_at;  // caller: when the callee is told that we still wait
+	uint8_t farewell;     // enum farewell, for the word HANGUP
+	uint64_t spare_at;    // caller: when our other relay is asked as well
+	uint64_t itself_at;   // caller: when the callee's relays are asked as well
+	uint64_t failover_at; // caller: a silent call tries other relays no sooner
 	struct phone_call_info info;
 
 	bool has_session;

@@ -43,8 +43,7 @@ bool ways_is_own(const struct phone *phone, const struct phone_relay *at)
 	       is_callees(&phone->gate.second_witness, at);
 }
 
-// Returns an own relay other than `but`, if possible one that answers. NULL: there is none.
-static struct known_relay *own_relay(struct phone *phone, const struct known_relay *but)
+struct known_relay *ways_own_relay(struct phone *phone, const struct known_relay *but)
 {
 	const struct phone_relay *witness = &phone->config.witness;
 	struct known_relay *found = NULL;
@@ -82,7 +81,7 @@ int ways_choose(struct talk *talk, unsigned number, const struct phone_relay *at
 	int error = 0;
 
 	leg->at = *at;
-	leg->relay = foreign && at->has_key ? own_relay(phone, NULL) : NULL;
+	leg->relay = foreign && at->has_key ? ways_own_relay(phone, NULL) : NULL;
 	leg->passed_on = leg->relay != NULL;
 	leg->deferred = phone->gated && foreign && !leg->passed_on && at->address_count > 0;
 	if (leg->passed_on || leg->deferred) {
@@ -119,6 +118,7 @@ static void take(struct talk *talk, struct leg *leg, struct known_relay *relay, 
 	if (leg->state == LEG_OPENING || leg->state == LEG_OPEN)
 		endpoint_close(leg->relay->core, leg->call, talk->phone->now);
 	silence_end(talk, leg);
+	failover_end(talk, leg);
 	leg->relay = relay;
 	leg->itself = leg->spare = NULL;
 	leg->passed_on = passed_on;
@@ -175,7 +175,7 @@ bool ways_refused(struct talk *talk, unsigned number, const struct endpoint_even
 		return false;
 	ways_report(talk->phone, leg, why);
 	leg->state = LEG_NONE; // it has ended already
-	struct known_relay *other = leg->refused ? NULL : own_relay(talk->phone, leg->relay);
+	struct known_relay *other = leg->refused ? NULL : ways_own_relay(talk->phone, leg->relay);
 	leg->refused = other != NULL;
 	if (other == NULL && leg->at.address_count == 0)
 		return false;
@@ -197,7 +197,7 @@ static void ask_spare(struct talk *talk, struct leg *leg)
 {
 	if (!leg->passed_on || leg->refused || leg->relay->registered)
 		return;
-	leg->spare = own_relay(talk->phone, leg->relay);
+	leg->spare = ways_own_relay(talk->phone, leg->relay);
 	if (leg->spare != NULL)
 		relays_register(leg->spare);
 }
@@ -271,5 +271,6 @@ void ways_settle(struct talk *talk)
 			leg->itself = NULL;
 		else if (leg->itself != NULL && leg->itself->registered)
 			go_as_well(talk, leg);
+		failover_open(talk, i);
 	}
 }

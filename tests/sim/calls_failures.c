@@ -28,6 +28,8 @@ static struct {
 	struct dice dice;
 	struct user users[2]; // caller and callee
 	enum kind kind;
+	bool has_seconds; // relays, for circuits
+	uint64_t struck_at;
 	char name[96];
 } play;
 
@@ -117,20 +119,74 @@ static void middle_dies(struct user *user)
 	calls_mesh_kill(hops_middle());
 }
 
+static void relay_dies(struct user *user)
+{
+	calls_mesh_kill(first_relay(user));
+}
+
+static void relay_drains(struct user *user)
+{
+	calls_mesh_drain(first_relay(user));
+}
+
+static void relay_unreached(struct user *user)
+{
+	user->unreached = 1u << first_relay(user);
+}
+
+static void relay_unheard(struct user *user)
+{
+	user->unheard = 1u << first_relay(user);
+}
+
+// The relay still serves its clients, but sends nothing into its trunks.
+static void trunks_one_way(struct user *user)
+{
+	for (unsigned i = 0; i < CALLS_MESH; i++)
+		if (i != first_relay(user))
+			calls_mesh_cut(first_relay(user), i);
+}
+
+static void both_relays_die(struct user *user)
+{
+	relay_dies(user);
+	wait_for(dice_between(&play.dice, 0, 2 * CLOCK_S));
+	relay_dies(user->peer);
+}
+
+// The call has to come back to the first relay.
+static void relays_fail_in_turn(struct user *user)
+{
+	relay_unreached(user);
+	wait_for(RECOVERY_US);
+	user->unreached = 0;
+	calls_mesh_kill(first_relay(user) + 1);
+}
+
 static const struct failure {
 	const char *name;
 	void (*strike)(struct user *user);
 	unsigned kinds;
+	unsigned gap_ms; // the most voice that it may cost; 0: up to RECOVERY_US
 	bool is_fatal;
+	bool moves; // to a second relay; a direct path is cut as well, or the call would not notice
+	bool needs_contact; // at the callee, only its silence shows the failure
 } failures[] = {
-	{"new-route", new_route, ANY, false},
-	{"nothing-out", nothing_out, ANY, true},
-	{"nothing-in", nothing_in, ANY, true},
-	{"gap-out", nothing_out_for_a_while, ANY, false},
-	{"gap-in", nothing_in_for_a_while, ANY, false},
-	{"peer-unreached", peer_unreached, 1 << DIRECT, false},
-	{"middle-one-way", middle_one_way, HIDDEN, false},
-	{"middle-dies", middle_dies, HIDDEN, false},
+	{"new-route", new_route, ANY, .gap_ms = 10000},
+	{"nothing-out", nothing_out, ANY, .is_fatal = true},
+	{"nothing-in", nothing_in, ANY, .is_fatal = true},
+	{"gap-out", nothing_out_for_a_while, ANY, .is_fatal = false},
+	{"gap-in", nothing_in_for_a_while, ANY, .is_fatal = false},
+	{"peer-unreached", peer_unreached, 1 << DIRECT, .is_fatal = false},
+	{"middle-one-way", middle_one_way, HIDDEN, .is_fatal = false},
+	{"middle-dies", middle_dies, HIDDEN, .is_fatal = false},
+	{"relay-dies", relay_dies, ANY, .moves = true},
+	{"relay-drains", relay_drains, ANY, .moves = true},
+	{"relay-unreached", relay_unreached, ANY, .moves = true, .needs_contact = true},
+	{"relay-unheard", relay_unheard, ANY, .moves = true, .needs_contact = true},
+	{"trunks-one-way", trunks_one_way, ANY & ~(1 << LEG), .moves = true},
+	{"both-relays-die", both_relays_die, ANY, .moves = true},
+	{"in-turn", relays_fail_in_turn, ANY & ~(1 << COVERED), .moves = true},
 };
 
 // ---- the call ----
@@ -171,6 +227,16 @@ static void exposes(void *context, const struct endpoint_transport *relay, bool 
 		sim_fail(0, 1, "goes to the callee's relay itself");
 }
 
+static struct hidden_second second_of(unsigned first)
+{
+	const struct phone_relay relay = calls_mesh_relay(first + 1);
+	struct hidden_second second = {
+		.addresses = {relay.addresses[0]}, .count = 1, .pinned = true};
+
+	memcpy(second.key, relay.key, sizeof(second.key));
+	return second;
+}
+
 static void dial(struct user *caller)
 {
 	const struct phone_relay own = calls_mesh_relay(CALLERS), its = calls_mesh_relay(CALLEES);
@@ -187,6 +253,10 @@ static void dial(struct user *caller)
 		.cover = play.kind == COVERED};
 
 	memcpy(config.relay_key, its.key, sizeof(its.key));
+	if (play.has_seconds) {
+		config.second_own = second_of(CALLERS);
+		config.second_relay = second_of(CALLEES);
+	}
 	if (is_hidden()) {
 		user_call_hidden(caller, &config);
 		return;
@@ -226,6 +296,8 @@ static void end_call(void)
 {
 	if ((play.users[0].visited & ~(3u << CALLERS)) != 0)
 		sim_fail(0, 1, "has shown its address to a foreign relay");
+	if (is_hidden() && hops_middle() == CALLERS)
+		sim_fail(0, 1, "has its first relay in the middle of a circuit");
 	for (unsigned i = 0; i < 2; i++)
 		user_stop(&play.users[i]);
 	wait_for(CLOCK_S);
@@ -249,7 +321,22 @@ static void require_loss(void)
 				i, !i, "is not told that the call is lost (%d)", play.users[i].why);
 }
 
-static void require_recovery(void)
+static void require_short_gap(unsigned most_ms)
+{
+	uint64_t first_us, last_us;
+	const unsigned one =
+		user_missing(&play.users[0], play.struck_at, 1000, &first_us, &last_us);
+	const unsigned other =
+		user_missing(&play.users[1], play.struck_at, 1000, &first_us, &last_us);
+	const unsigned gap_ms = (one > other ? one : other) * CALLS_FRAME_MS;
+
+	if (!sim_options.quiet)
+		printf("%-32s%6u ms of voice lost\n", play.name, gap_ms);
+	if (most_ms != 0 && gap_ms > most_ms)
+		sim_fail(0, 1, "%u ms of voice did not come after the failure", gap_ms);
+}
+
+static void require_recovery(unsigned gap_ms)
 {
 	wait_for(RECOVERY_US);
 	const uint64_t since = clock_now();
@@ -260,6 +347,7 @@ static void require_recovery(void)
 		if (play.users[i].told_gone)
 			sim_fail(i, !i, "is not told that packets get through again");
 	}
+	require_short_gap(gap_ms);
 	struct user *leaver = &play.users[dice_below(&play.dice, 2)];
 	user_hang_up(leaver);
 	wait_for(2 * CLOCK_S);
@@ -276,12 +364,16 @@ static void play_one(const struct failure *failure, unsigned side)
 		side == 0 ? "caller" : "callee");
 	if (only != NULL && strncmp(play.name, only, strlen(only)) != 0)
 		return;
+	play.has_seconds = failure->moves || dice_chance(&play.dice, 500000);
 	begin_call();
+	play.struck_at = clock_now();
+	play.users[0].cut = play.users[1].cut = failure->moves;
 	failure->strike(&play.users[side]);
-	if (failure->is_fatal)
+	// Cover traffic does not follow what the callee does.
+	if (failure->is_fatal || (failure->needs_contact && side == 1 && play.kind == COVERED))
 		require_loss();
 	else
-		require_recovery();
+		require_recovery(failure->gap_ms);
 	end_call();
 }
 

@@ -64,6 +64,20 @@ void calls_mesh_close(void)
 	hops_close();
 }
 
+// The model answers a path check with a whole lifetime, so the handle has to get one.
+static void renew_moved(
+	struct relay *relay, const struct net_endpoint *source, const uint8_t *data, size_t size)
+{
+	struct native_path_response response;
+	unsigned side;
+
+	if (native_path_response_parse(data, size, &response) != 0)
+		return;
+	struct relay_pair *pair = relay_pair_of(relay, response.handle, &side);
+	if (pair != NULL && net_endpoint_equal(&pair->client[side], source))
+		pair->until_ms[side] = relay->now_ms + 3 * RELAY_KEEPALIVE_S * 1000;
+}
+
 void calls_mesh_serve(
 	unsigned relay, const struct net_endpoint *source, const uint8_t *data, size_t size)
 {
@@ -72,6 +86,7 @@ void calls_mesh_serve(
 		relays[i].wall_s = clock_wall_s();
 	}
 	relay_receive(&relays[relay], source, data, size);
+	renew_moved(&relays[relay], source, data, size);
 }
 
 void calls_mesh_receive(

@@ -461,12 +461,23 @@ static void on_hidden(void *context, enum hidden_event event)
 		printf("%10.6f  circuits: event %d\n", (double)clock_now() / CLOCK_S, event);
 	if (event == HIDDEN_EVENT_READY)
 		user_call(user);
+	for (unsigned i = 0; event == HIDDEN_EVENT_MOVED && i < PHONE_RELAYS_MAX; i++) {
+		const struct phone_relay *relay = &user->peer->config.relays[i];
+		if (memcmp(relay->key, hidden_relay_key(user->hidden), sizeof(relay->key)) == 0)
+			phone_follow_circuits(user->phone, relay, now());
+	}
+}
+
+static void try_second_relay(void *context)
+{
+	hidden_try_second_relay(((struct user *)context)->hidden, clock_monotonic_ms());
 }
 
 void user_call_hidden(struct user *user, const struct hidden_config *config)
 {
 	const struct hidden_calls calls = {user, send_cell, draw, deliver, on_hidden};
 	phone_hide(user->phone);
+	phone_on_long_silence(user->phone, try_second_relay);
 	user->hidden = hidden_create(config, &calls, clock_monotonic_ms());
 	if (user->hidden == NULL)
 		sim_fail(user->number, SIM_NOBODY, "no memory for circuits");

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 # limit: 400
-"""Calls and rooms in which one direction fails. Host a has Wi-Fi and a cable. sim-calls plays many more cases."""
+"""Calls and rooms in which one direction or one relay fails. Host a has Wi-Fi and a cable. sim-calls plays many more cases."""
 import contextlib
 import pathlib
 import sys
@@ -108,6 +108,37 @@ def _():
         expect("the end", calling.record()["ended"], "lost")
     finally:
         pairs.host("a").mend()
+
+
+def with_two(host, first, second):
+    return Person(host, first, *second.options("--second-relay"))
+
+
+@check("calls through a trunk and through circuits outlast the drain of either person's first relay")
+def _():
+    drained = RELAYS[0]
+    talking = [call(with_two("a", drained, RELAYS[1]), Person("b", RELAYS[2]), "--relay-only"),
+               call(Person("a", RELAYS[1]), with_two("b", drained, RELAYS[2]), "--hidden")]
+    expect("exit of drain", drained.ctl("drain", "--deadline", "1", "--wait").returncode, 0)
+    try:
+        for runs in talking:
+            hear_each_other(*runs)
+            hang_up(*runs)
+    finally:
+        drained.ctl("undrain")
+
+
+@check("they outlast the death of the caller's first relay")
+def _():
+    talking = [call(with_two("a", *RELAYS[:2]), Person("b", RELAYS[2]), option) for option in ("--relay-only", "--hidden")]
+    RELAYS[0].kill()
+    for runs in talking:
+        hear_each_other(*runs)
+    for calling, _ in talking:
+        calling.interrupt()
+    for runs in talking:
+        for run in runs:
+            run.ends(0)
 
 
 lab.run_checks()
