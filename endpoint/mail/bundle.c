@@ -180,6 +180,16 @@ uint32_t bundle_term(const struct bundle *bundle)
 	return (bundle->prekey_id ^ bundle->last_resort_id) & TERM_MASK;
 }
 
+void bundle_set_installation(struct bundle *bundle, uint16_t installation)
+{
+	bundle->last_resort_id ^= (uint32_t)(bundle_installation(bundle) ^ installation) << 16;
+}
+
+uint16_t bundle_installation(const struct bundle *bundle)
+{
+	return (uint16_t)((bundle->prekey_id ^ bundle->last_resort_id) >> 16);
+}
+
 // ---- one-time items ----
 
 int bundle_item_seal(uint8_t sealed[static SERVICES_ITEM_SIZE], const struct bundle_item *item,

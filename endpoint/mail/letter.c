@@ -95,12 +95,20 @@ static void ids_fields(struct native_fields *f, struct letter_ids *ids)
 	field_u32(f, &ids->last_resort);
 }
 
+// Returns the bytes of a content without its padding.
+static uint64_t content_size(const struct letter_content *content)
+{
+	return LETTER_CONTENT_HEAD + (uint64_t)content->size + content->record_size +
+	       (content->note != NULL ? LETTER_NOTE_HEAD + (uint64_t)content->note_size : 0);
+}
+
 static void content_fields(struct native_fields *f, struct letter_content *content, size_t room)
 {
 	uint32_t size = (uint32_t)content->size;
+	bool has_note = content->note != NULL;
 
 	field_u8(f, &content->kind);
-	field_zero(f, 1);
+	field_bool(f, &has_note);
 	field_u16(f, &content->record_size);
 	field_u32(f, &content->time);
 	field_u32(f, &content->expiry);
@@ -109,8 +117,13 @@ static void content_fields(struct native_fields *f, struct letter_content *conte
 		return;
 	field_bytes(f, &content->data, size);
 	field_bytes(f, &content->record, content->record_size);
-	field_zero(f, room - LETTER_CONTENT_HEAD - size - content->record_size);
 	content->size = size;
+	if (has_note) {
+		field_u16(f, &content->note_size);
+		field_bytes(f, &content->note, content->note_size);
+	}
+	if (fields_require(f, content_size(content) <= room))
+		field_zero(f, room - (size_t)content_size(content));
 }
 
 static void write_content(uint8_t *out, size_t room, const struct letter_content *content)
@@ -177,6 +190,12 @@ int letter_read_sender(const uint8_t *letter, size_t size, const struct letter_o
 
 // ---- the first letter ----
 
+size_t letter_size_needed(const struct letter_content *content, enum letter_format format)
+{
+	return LETTER_FIRST_HEAD + layouts[format].id_size + (size_t)content_size(content) +
+	       LETTER_TAG_SIZE + layouts[format].mac_size;
+}
+
 int letter_write_first(uint8_t *letter, size_t size, const struct letter_content *content,
 	const struct pqxdh_bundle *bundle, const struct letter_ids *ids,
 	const struct letter_sender *sender, const uint8_t identity_seed[static PQXDH_KEY_SIZE],
@@ -184,14 +203,12 @@ int letter_write_first(uint8_t *letter, size_t size, const struct letter_content
 {
 	struct native_fields f = {.out = letter + AT_IDS, .room = LETTER_IDS_SIZE};
 	const struct layout *layout = &layouts[ids->format];
-	const size_t overhead = LETTER_FIRST_OVERHEAD + layout->id_size + layout->mac_size;
 	struct letter_ids copy = *ids;
 	struct pqxdh agreement;
 	struct thread_step step;
 	uint8_t secret[PQXDH_KEY_SIZE];
 
-	if (size < overhead || content->size > size - overhead ||
-		content->record_size > size - overhead - content->size)
+	if (content->size > size || letter_size_needed(content, ids->format) > size)
 		return -EMSGSIZE;
 	int result = pqxdh_send(&agreement, bundle, identity_seed, fresh, letter, letter + AT_KEM);
 	if (result != 0)

@@ -86,6 +86,24 @@ struct mail_person mail_person_of(const struct endpoint_contact *contact)
 	return person;
 }
 
+struct mail_person mail_person_of_sender(const struct letter_sender *sender)
+{
+	struct mail_person person;
+
+	memcpy(person.identity, sender->identity, MAIL_KEY_SIZE);
+	memcpy(person.delivery, sender->delivery, MAIL_KEY_SIZE);
+	return person;
+}
+
+uint8_t mail_size_for(size_t size)
+{
+	uint8_t number = 0;
+
+	while (number < SERVICES_LETTER_SIZES - 1 && services_letter_size[number] < size)
+		number++;
+	return number;
+}
+
 bool mail_same_person(const struct mail_person *a, const struct mail_person *b)
 {
 	return memcmp(a, b, sizeof(*a)) == 0;

@@ -9,7 +9,7 @@
 #include <errno.h>
 #include <string.h>
 
-enum { SALT = 64, PARTS_MAX = 6 }; // F, D1 to D4, S
+enum { SALT = 64, PARTS_MAX = 7 }; // F, D1 to D4, S, a reply key's secret
 
 static const char *const infos[] = {
 	[PQXDH_IDS] = "Blindrelay_CURVE25519_SHA-512_ML-KEM-1024 ids",
@@ -35,6 +35,13 @@ static void exchange_secret(uint8_t out[static PQXDH_KEY_SIZE], const uint8_t *s
 	sodium_memzero(expanded, sizeof(expanded));
 }
 
+static void set_reply_secret(struct pqxdh *agreement, const uint8_t *secret)
+{
+	agreement->has_reply_secret = secret != NULL;
+	if (secret != NULL)
+		memcpy(agreement->reply_secret, secret, PQXDH_KEY_SIZE);
+}
+
 int pqxdh_send(struct pqxdh *agreement, const struct pqxdh_bundle *bundle,
 	const uint8_t identity_seed[static PQXDH_KEY_SIZE], const struct pqxdh_fresh *fresh,
 	uint8_t ephemeral[static PQXDH_KEY_SIZE], uint8_t kem[static MLKEM1024_CIPHERTEXT_SIZE])
@@ -43,6 +50,7 @@ int pqxdh_send(struct pqxdh *agreement, const struct pqxdh_bundle *bundle,
 	uint8_t(*const agreed)[PQXDH_KEY_SIZE] = agreement->agreed;
 
 	*agreement = (struct pqxdh){.item = bundle->one_time != NULL};
+	set_reply_secret(agreement, bundle->reply_secret);
 	exchange_secret(own, identity_seed);
 	crypto_scalarmult_base(ephemeral, fresh->ephemeral);
 	int result = crypto_sign_ed25519_pk_to_curve25519(identity, bundle->identity) == 0
@@ -81,6 +89,7 @@ int pqxdh_receive_keys(struct pqxdh *agreement, const struct pqxdh_secrets *secr
 	const uint8_t kem[static MLKEM1024_CIPHERTEXT_SIZE])
 {
 	agreement->item = secrets->one_time != NULL;
+	set_reply_secret(agreement, secrets->reply_secret);
 	int result = agree(agreement->agreed[2], secrets->prekey, ephemeral);
 	if (result == 0 && secrets->one_time != NULL)
 		result = agree(agreement->agreed[3], secrets->one_time, ephemeral);
@@ -123,6 +132,8 @@ void pqxdh_key(
 			memcpy(input[parts++], agreement->agreed[i], PQXDH_KEY_SIZE);
 	if (hybrid)
 		memcpy(input[parts++], agreement->kem, PQXDH_KEY_SIZE);
+	if (hybrid && agreement->has_reply_secret)
+		memcpy(input[parts++], agreement->reply_secret, PQXDH_KEY_SIZE);
 	derive(input, parts, infos[which], out);
 }
 

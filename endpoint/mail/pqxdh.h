@@ -11,7 +11,8 @@
 //     sender   HKDF(F, D2, D3, D4, S)          opens A, so that the relay does not learn it
 //     thread   HKDF(F, D1, D2, D3, D4, S)      for the text, and the letters after it
 //
-// In format 2, the keys of ids and sender both come from HKDF(F, D2), with names of their own.
+// In format 2, the keys of ids and sender both come from HKDF(F, D2), with names of their own. If O
+// is a reply key (reply_key.h), one of its one-time secrets follows S.
 //
 // F is 32 bytes 0xFF, the salt is zeros, and info names the key and the primitives. Identity keys
 // are those of contact cards, converted from Ed25519.
@@ -31,7 +32,8 @@ enum { PQXDH_KEY_SIZE = 32 };
 struct pqxdh {
 	uint8_t agreed[4][PQXDH_KEY_SIZE]; // D1 to D4
 	uint8_t kem[MLKEM1024_SHARED_SIZE];
-	bool item;
+	uint8_t reply_secret[PQXDH_KEY_SIZE];
+	bool item, has_reply_secret;
 };
 
 enum pqxdh_key { PQXDH_IDS, PQXDH_SENDER, PQXDH_THREAD, PQXDH_IDS_2, PQXDH_SENDER_2 };
@@ -42,6 +44,7 @@ struct pqxdh_bundle {
 	const uint8_t *identity;          // Ed25519
 	const uint8_t *prekey, *one_time; // X25519
 	const uint8_t *kem;               // MLKEM1024_PUBLIC_SIZE
+	const uint8_t *reply_secret;      // NULL unless one_time and kem are a reply key
 };
 
 // Random bytes for one letter, used once.
@@ -63,10 +66,11 @@ int pqxdh_send(struct pqxdh *agreement, const struct pqxdh_bundle *bundle,
 int pqxdh_receive(struct pqxdh *agreement, const uint8_t identity_seed[static PQXDH_KEY_SIZE],
 	const uint8_t ephemeral[static PQXDH_KEY_SIZE]);
 
-// The secrets of the keys that the sender has used. one_time: NULL: none.
+// The secrets of the keys that the sender has used. one_time, reply_secret: NULL: none.
 struct pqxdh_secrets {
 	const uint8_t *prekey, *one_time;
 	const struct mlkem1024_secret *kem;
+	const uint8_t *reply_secret;
 };
 int pqxdh_receive_keys(struct pqxdh *agreement, const struct pqxdh_secrets *secrets,
 	const uint8_t ephemeral[static PQXDH_KEY_SIZE],

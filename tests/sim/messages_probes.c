@@ -65,12 +65,12 @@ void __wrap_mailing_end_waking(struct mailing *g)
 	__real_mailing_end_waking(g);
 }
 
-// Makes the pages of the outbox small, so that most messages are in pages. Gives each third
-// person an archive.
+// Makes the pages of the outbox small, so that most messages are in pages; the thief's chat would
+// have too many. Gives each third person an archive.
 __typeof__(mail_store_open) __real_mail_store_open;
 int __wrap_mail_store_open(struct mail_store *store, struct mail_state *state)
 {
-	store->page_size = 2U << sim.current->number % 4;
+	store->page_size = sim.plays_thief ? 0 : 2U << sim.current->number % 4;
 	store->recent_rows = sim.current->number % 3 == 0 ? 1 : 0;
 	return __real_mail_store_open(store, state);
 }
@@ -154,9 +154,9 @@ void probe_break_x25519(struct person *p)
 						.delivery_seed = own.delivery_seed},
 		&(struct mail_calls){.trust = trust_all, .text = on_opened});
 	mail->epoch_seconds = EPOCH_SECONDS;
-	for (uint32_t i = 0; i < r.state.secret_count; i++)
-		r.state.secrets[i].kem_seed[0] ^= 1;
+	sim.lacks_kem = true;
 	mail_open_letter(mail, &r.state, &letter);
+	sim.lacks_kem = false;
 	mail_free(mail);
 	(void)mail_store_close(&r.state);
 }

@@ -106,7 +106,7 @@ static void check_thread(
 	static uint8_t letter[16320], plain[16320];
 	const struct letter_owner bob = {given("bob"), bundle.identity};
 	struct letter_content content = {'t', TIME, EXPIRY, (const uint8_t *)"hello", 5, NULL, NULL,
-				      0},
+				      0, 0, NULL},
 			      read;
 	struct letter_ids ids, read_ids;
 	struct letter_sender sender;
@@ -153,8 +153,8 @@ static void format_2(void **state)
 	bundle_choose(&bundle, &item, &keys, &ids);
 	ids.format = LETTER_FORMAT_2;
 	for (const char *kind = "tfra"; *kind != 0; kind++) {
-		const struct letter_content content = {
-			(uint8_t)*kind, TIME, 0, (const uint8_t *)"hello", 5, given("id"), NULL, 0};
+		const struct letter_content content = {(uint8_t)*kind, TIME, 0,
+			(const uint8_t *)"hello", 5, given("id"), NULL, 0, 0, NULL};
 		assert_int_equal(letter_write_first(letter, sizeof(letter), &content, &keys, &ids,
 					 &alice, given("alice"), &fresh, &writer),
 			0);
@@ -166,14 +166,14 @@ static void thread_by_one_time_item(void **state)
 {
 	(void)state;
 	check_thread("item", &item,
-		&(struct pqxdh_secrets){given("prekey"), given("one-time"), &item_secret});
+		&(struct pqxdh_secrets){given("prekey"), given("one-time"), &item_secret, NULL});
 }
 
 static void thread_by_last_resort(void **state)
 {
 	(void)state;
 	check_thread("last resort", NULL,
-		&(struct pqxdh_secrets){given("prekey"), NULL, &last_resort_secret});
+		&(struct pqxdh_secrets){given("prekey"), NULL, &last_resort_secret, NULL});
 }
 
 static void blocks_of_a_chunk(void **state)

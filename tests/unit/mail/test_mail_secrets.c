@@ -115,8 +115,8 @@ static int read_first(void)
 	key_watch_stack();
 	if (result == 0)
 		result = letter_read_first(letter, sizeof(letter), &owner, &agreement,
-			&(struct pqxdh_secrets){prekey, NULL, &kem}, plain, &sender, &content,
-			&reader);
+			&(struct pqxdh_secrets){.prekey = prekey, .kem = &kem}, plain, &sender,
+			&content, &reader);
 	else
 		assert_null(key_watch_find(&agreement, sizeof(agreement), WATCH_SESSION));
 	key_watch_stack();
