@@ -411,10 +411,8 @@ static const struct secrets_case cases[] = {
 	{"a branch on what was sealed", leaking_outcome, true},
 	{"HPKE", hpke, false},
 	{"the native handshake", native_handshake, false},
-#ifndef PACKAGED_MLKEM
 	{"a call", a_call, false},
 	{"PQXDH", pqxdh, false},
-#endif
 };
 
 int main(void)
