@@ -66,11 +66,13 @@ int bundle_item_seal(uint8_t sealed[static SERVICES_ITEM_SIZE], const struct bun
 
 // identity: of the contact card. -EBADMSG: somebody else's, of another month, or altered. A relay
 // can keep an old bundle of the month: the caller refuses one with an earlier time than it has
-// seen.
+// seen. memo may be NULL.
 int bundle_open(struct bundle *out, const uint8_t sealed[static SERVICES_BUNDLE_SIZE],
-	const struct bundle_month *month, const uint8_t identity[static PQXDH_KEY_SIZE]);
+	const struct bundle_month *month, const uint8_t identity[static PQXDH_KEY_SIZE],
+	struct memo *memo);
 int bundle_item_open(struct bundle_item *out, const uint8_t sealed[static SERVICES_ITEM_SIZE],
-	const struct bundle_month *month, const uint8_t identity[static PQXDH_KEY_SIZE]);
+	const struct bundle_month *month, const uint8_t identity[static PQXDH_KEY_SIZE],
+	struct memo *memo);
 
 // Set and return the first device's term. Released readers allow no new field, so the term is the
 // difference between the low bits of both ids. Setting it changes last_resort_id.

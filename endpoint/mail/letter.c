@@ -148,23 +148,23 @@ static int read_content(const uint8_t *in, size_t room, struct letter_content *c
 // Computes HMAC-SHA-512 of all before the MAC. Its first 16 bytes are the MAC of a text or a file,
 // and the next 16 that of other kinds.
 static int make_macs(uint8_t out[static HKDF_HASH_MAX], const uint8_t *letter, size_t size,
-	const uint8_t *own_seed, const uint8_t *other)
+	const uint8_t *own_seed, const uint8_t *other, struct memo *memo)
 {
 	uint8_t key[PQXDH_KEY_SIZE];
 
-	const int result = pqxdh_pair_key(own_seed, other, key);
+	const int result = pqxdh_pair_key(own_seed, other, key, memo);
 	if (result == 0)
 		hkdf_extract(HKDF_SHA512, key, sizeof(key), letter, size - LETTER_MAC_SIZE, out);
 	sodium_memzero(key, sizeof(key));
 	return result;
 }
 
-static int write_mac(
-	uint8_t *letter, size_t size, uint8_t kind, const uint8_t *own_seed, const uint8_t *other)
+static int write_mac(uint8_t *letter, size_t size, uint8_t kind, const uint8_t *own_seed,
+	const struct pqxdh_bundle *other)
 {
 	uint8_t macs[HKDF_HASH_MAX];
 
-	const int result = make_macs(macs, letter, size, own_seed, other);
+	const int result = make_macs(macs, letter, size, own_seed, other->identity, other->memo);
 	if (result == 0)
 		memcpy(letter + size - LETTER_MAC_SIZE,
 			letter_is_message(kind) ? macs : macs + LETTER_MAC_SIZE, LETTER_MAC_SIZE);
@@ -179,7 +179,7 @@ int letter_read_sender(const uint8_t *letter, size_t size, const struct letter_o
 
 	if (open_by(keys, letter, AT_SENDER, LETTER_SENDER_SIZE, owner->identity, agreement,
 		    PQXDH_SENDER_2) != 0 ||
-		make_macs(macs, letter, size, owner->seed, keys) != 0)
+		make_macs(macs, letter, size, owner->seed, keys, owner->memo) != 0)
 		return -EBADMSG;
 	memcpy(sender->identity, keys, PQXDH_KEY_SIZE);
 	memcpy(sender->delivery, keys + PQXDH_KEY_SIZE, PQXDH_KEY_SIZE);
@@ -232,7 +232,7 @@ int letter_write_first(uint8_t *letter, size_t size, const struct letter_content
 	pqxdh_wipe(&agreement);
 	if (layout->mac_size == 0)
 		return 0;
-	return write_mac(letter, size, content->kind, identity_seed, bundle->identity);
+	return write_mac(letter, size, content->kind, identity_seed, bundle);
 }
 
 // Opens the ids. The key that opens them tells the format.

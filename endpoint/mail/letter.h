@@ -107,6 +107,7 @@ int letter_write_first(uint8_t *letter, size_t size, const struct letter_content
 // The recipient's identity key: the secret seed, and the public key from its card.
 struct letter_owner {
 	const uint8_t *seed, *identity;
+	struct memo *memo; // may be NULL
 };
 
 // Decrypts the prekey ids, which name the secrets that letter_read_first needs. Returns -EBADMSG if

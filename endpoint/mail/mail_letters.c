@@ -208,6 +208,7 @@ static void seal(struct mail *m, struct mail_state *state, struct content *conte
 		return;
 	}
 	bundle_choose(bundle, item, &s.keys, &s.ids);
+	s.keys.memo = m->memo;
 	mail_random(m, &s.fresh, sizeof(s.fresh));
 	mail_attach_record(m, bundle, &content->letter);
 	const uint8_t *seed = mail_choose_sender(m, bundle, &content->letter, &s.sender);
@@ -292,7 +293,7 @@ static bool address_of(struct mail *m, struct mail_state *state, const struct ma
 		mail_pair_claim(m, state, sent, secret);
 	const bool is_valid =
 		mail_address_at(out, m->is_diverted ? secret : m->to.peer.namespace_id,
-			m->person.delivery, mail_epoch(m));
+			m->person.delivery, mail_epoch(m), m->memo);
 	sodium_memzero(secret, sizeof(secret));
 	return is_valid;
 }

@@ -54,7 +54,7 @@ static bool find_published(
 static bool find_reply_key(const struct mail *m, const struct mail_state *state,
 	const uint8_t *bytes, size_t size, const struct letter_ids *ids, struct opening *out)
 {
-	const struct letter_owner owner = {m->identity_seed, m->self.identity};
+	const struct letter_owner owner = {m->identity_seed, m->self.identity, m->memo};
 	struct letter_sender sender;
 
 	if (letter_read_sender(bytes, size, &owner, &out->agreement, &sender) < 0)
@@ -74,8 +74,8 @@ static int read_first(struct mail *m, const struct mail_state *state, const uint
 	size_t size, struct letter_ids *ids, struct letter_content *content,
 	struct mail_reader *reader)
 {
-	const struct letter_owner owner = {m->identity_seed, m->self.identity};
-	struct opening o = {.secrets.kem = &o.kem};
+	const struct letter_owner owner = {m->identity_seed, m->self.identity, m->memo};
+	struct opening o = {.secrets = {.kem = &o.kem, .memo = m->memo}};
 	struct letter_sender sender;
 	uint8_t public_key[MLKEM1024_PUBLIC_SIZE];
 
@@ -154,7 +154,7 @@ static void keep_reader(
 static void handle_unreadable(struct mail *m, struct mail_state *state, const uint8_t *bytes,
 	size_t size, const uint8_t *id)
 {
-	const struct letter_owner owner = {m->identity_seed, m->self.identity};
+	const struct letter_owner owner = {m->identity_seed, m->self.identity, m->memo};
 	struct letter_sender sender = {0};
 	struct pqxdh agreement;
 	struct letter_ids ids;
@@ -231,7 +231,7 @@ static bool open_next(struct mail *m, struct mail_state *state, struct mail_read
 bool mail_letter_is_first(const struct mail *m, const struct mail_state *state,
 	const struct services_pulled_letter *letter)
 {
-	const struct letter_owner owner = {m->identity_seed, m->self.identity};
+	const struct letter_owner owner = {m->identity_seed, m->self.identity, m->memo};
 	struct pqxdh agreement;
 	struct letter_ids ids;
 

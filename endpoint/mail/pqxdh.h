@@ -21,6 +21,7 @@
 // first.
 #pragma once
 
+#include "endpoint/mail/memo.h"
 #include "lib/crypto/mlkem1024.h"
 
 #include <stdbool.h>
@@ -45,6 +46,7 @@ struct pqxdh_bundle {
 	const uint8_t *prekey, *one_time; // X25519
 	const uint8_t *kem;               // MLKEM1024_PUBLIC_SIZE
 	const uint8_t *reply_secret;      // NULL unless one_time and kem are a reply key
+	struct memo *memo;                // may be NULL
 };
 
 // Random bytes for one letter, used once.
@@ -71,6 +73,7 @@ struct pqxdh_secrets {
 	const uint8_t *prekey, *one_time;
 	const struct mlkem1024_secret *kem;
 	const uint8_t *reply_secret;
+	struct memo *memo; // may be NULL
 };
 int pqxdh_receive_keys(struct pqxdh *agreement, const struct pqxdh_secrets *secrets,
 	const uint8_t ephemeral[static PQXDH_KEY_SIZE],
@@ -85,4 +88,5 @@ void pqxdh_wipe(struct pqxdh *agreement);
 // Derives the key that two identities share: HKDF(F, DH(A, I)). It is not post-quantum.
 // Returns -EBADMSG if `other` is no Ed25519 key.
 int pqxdh_pair_key(const uint8_t identity_seed[static PQXDH_KEY_SIZE],
-	const uint8_t other[static PQXDH_KEY_SIZE], uint8_t out[static PQXDH_KEY_SIZE]);
+	const uint8_t other[static PQXDH_KEY_SIZE], uint8_t out[static PQXDH_KEY_SIZE],
+	struct memo *memo);

@@ -73,6 +73,7 @@ struct mail {
 	uint16_t record_size, record_extra;
 	struct keyring ring;        // empty: the keys were never replaced
 	struct mail_survey *survey; // NULL: none
+	struct memo *memo;          // NULL: none
 	bool has_new_keys, skips_fetching, peeks, shows_record;
 	struct mail_successor sender; // of the letter that is read
 
@@ -193,7 +194,7 @@ int mail_ask(struct mail_request *request, const char *method, const char *path,
 uint32_t mail_epoch(const struct mail *m);
 // Computes the address of a queue. Returns false if the delivery key is invalid.
 bool mail_address_at(uint8_t out[static EPOCH_ADDRESS_SIZE], const uint8_t *namespace_id,
-	const uint8_t *delivery, uint32_t epoch);
+	const uint8_t *delivery, uint32_t epoch, struct memo *memo);
 struct mail_person mail_person_of_sender(const struct letter_sender *sender);
 // Returns the smallest size class of a letter that holds so many bytes, or else the largest.
 uint8_t mail_size_for(size_t size);

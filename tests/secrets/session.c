@@ -361,7 +361,7 @@ __attribute__((unused)) static void pqxdh(void)
 		}
 	}
 	for (unsigned i = 0; i < 2; i++)
-		require(pqxdh_pair_key(seeds[i], identities[!i], keys[i]) == 0, "a pair key");
+		require(pqxdh_pair_key(seeds[i], identities[!i], keys[i], NULL) == 0, "a pair key");
 	require_same(keys[0], keys[1], sizeof(keys[0]), "both have the pair key");
 }
 

@@ -165,7 +165,8 @@ static void copy_disk(struct loot *loot, struct person *p)
 	loot->store = (struct mail_store){.storage = &loot->storage};
 	require(mail_store_read(&loot->store, &loot->state) == 0, "%s", loot->store.message);
 	require(identity_read(&loot->identity, &loot->storage, error) == 0, "%s", error);
-	loot->owner = (struct letter_owner){loot->identity.identity_seed, p->card.identity_key};
+	loot->owner =
+		(struct letter_owner){loot->identity.identity_seed, p->card.identity_key, NULL};
 	loot->key_count = 0;
 	for (unsigned number = 0; number < REPLY_BOOKS; number++)
 		for (const struct reply_peer *peer =

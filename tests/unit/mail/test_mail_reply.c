@@ -38,7 +38,7 @@ static void greet(void)
 // Sends a text to Bob, and returns the ids in its letter.
 static struct letter_ids send_text(const char *text)
 {
-	const struct letter_owner owner = {w.bob.identity_seed, w.bob.keys.identity};
+	const struct letter_owner owner = {w.bob.identity_seed, w.bob.keys.identity, NULL};
 	struct pqxdh agreement;
 	struct letter_ids ids;
 
@@ -140,7 +140,7 @@ static void test_release_0_4_gets_no_reply_key(void **unused)
 	bundle_month_make(
 		&month, namespace_id, w.bob.keys.delivery, services_month(w.relay->now / 3600));
 	uint8_t *sealed = relay_find_bundle(w.relay, month.address)->bundle;
-	assert_int_equal(bundle_open(&bundle, sealed, &month, w.bob.keys.identity), 0);
+	assert_int_equal(bundle_open(&bundle, sealed, &month, w.bob.keys.identity, NULL), 0);
 	bundle.flags = BUNDLE_READS_FORMAT_2 | BUNDLE_READS_RECORDS;
 	assert_int_equal(bundle_seal(sealed, &bundle, &month, w.bob.identity_seed, nonce), 0);
 	assert_int_equal(send_text("downgraded").item, 0);
