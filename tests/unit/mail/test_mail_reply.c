@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The edges of reply keys: long bursts, long texts, former releases, expiry and damaged records.
-// The clock stands within a test, so the relay gives one item.
+// The relay gives one item until a test moves the clock.
 #include "endpoint/mail/private.h"
 #include "tests/unit/fixtures/mail_world.h"
 #include "tests/unit/fixtures/memory_storage.h"
@@ -105,6 +105,20 @@ static void test_texts_of_each_length_are_closed(void **unused)
 	}
 }
 
+static void test_note_closes_a_lost_letter(void **unused)
+{
+	(void)unused;
+	greet();
+	const struct letter_ids lost = send_text("lost");
+	w.relay->letter_count--;
+	w.relay->now += 60;
+	const struct letter_ids later = send_text("with an item");
+	assert_false(letter_has_reply_key(&later));
+	assert_true(bob_opens(&lost));
+	exchange(&w.bob);
+	assert_false(bob_opens(&lost));
+}
+
 static void test_sweep_wipes_without_an_answer(void **unused)
 {
 	(void)unused;
@@ -181,6 +195,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(test_last_secret_serves_a_long_burst),
 		TEST(test_texts_of_each_length_are_closed),
+		TEST(test_note_closes_a_lost_letter),
 		TEST(test_sweep_wipes_without_an_answer),
 		TEST(test_strangers_leave_no_keys),
 		TEST(test_release_0_4_gets_no_reply_key),
