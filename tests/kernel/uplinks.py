@@ -15,6 +15,7 @@ CHECKS has words:
 import contextlib
 import json
 import mmap
+import os
 import pathlib
 import random
 import subprocess
@@ -178,6 +179,7 @@ if VIRTUAL:
 shell(f"ip link set {find_nic(3)} name second")
 lay_network()
 ADDRESSES = [pci_address("eth0"), pci_address("second")]
+os.environ["RESET_NIC"] = ADDRESSES[0]
 
 
 @check("both ports start, and relay")
