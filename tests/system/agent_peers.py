@@ -132,10 +132,12 @@ class Aioice:
 class Nice:
     """libnice, in C."""
 
-    def __init__(self, where, controlling, relay=None, stun=None, only_relay=False, bind=(), regular=True, relay_by_tcp=False):
+    def __init__(self, where, controlling, relay=None, stun=None, only_relay=False, bind=(), regular=True, relay_by_tcp=False,
+                 credential=None):
+        user, password = credential or (lab.LAB_USER, lab.LAB_PASSWORD)
         self.program = Program("nice_peer", where)
         self.program.wish("start", controlling=controlling, regular=regular, bind=list(bind), relay=relay or "", stun=stun or "",
-                          only_relay=only_relay, relay_by_tcp=relay_by_tcp, user=lab.LAB_USER, password=lab.LAB_PASSWORD)
+                          only_relay=only_relay, relay_by_tcp=relay_by_tcp, user=user, password=password)
 
     def description(self):
         local = self.program.wait("gathered", seconds=20)

@@ -12,6 +12,7 @@ import os
 import pathlib
 import select
 import shutil
+import signal
 import subprocess
 import time
 
@@ -50,6 +51,11 @@ def certify(folder, name=None, others=()):
         f"subjectAltName=IP:{lab.RELAY4},IP:{lab.RELAY4B}{more}", "-addext", "basicConstraints=critical,CA:FALSE",
         "-CA", "ca.pem", "-CAkey", "ca.key", "-keyout", "relay.key", "-out", "relay.pem")
     trust(folder, folder / "ca.pem")
+    if lab.coturn():
+        for name in "pem", "key":
+            shutil.copy(folder / f"relay.{name}", f"{lab.LAB_DIR}/coturn.{name}")
+        os.kill(lab.pid("turnserver"), signal.SIGUSR2)  # it reads both files again
+        return
     config = pathlib.Path(lab.LAB_CONFIG)
     change = "[front]\n", f"[front]\ncertificate = {folder}/relay.pem {folder}/relay.key\n"
     config.write_text(config.read_text().replace(*change))

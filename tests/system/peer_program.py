@@ -15,6 +15,7 @@ RUNNING = []
 
 class Program:
     def __init__(self, name, where):
+        """name: a program in build/tests, or an absolute path."""
         self.events = []  # told so far, in order
         self.process = subprocess.Popen(
             ["ip", "netns", "exec", f"{os.environ['LAB_NAME']}-{where}", str(lab.ROOT / "build/tests" / name)],

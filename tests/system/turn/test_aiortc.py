@@ -17,10 +17,9 @@ import lab
 
 lab.enter()
 
-import aioice  # noqa: E402  (only inside the lab)
-import aioice.ice
+import aiortc_call  # noqa: E402  (only inside the lab)
 import av
-from aiortc import RTCConfiguration, RTCIceServer, RTCPeerConnection, RTCSessionDescription
+from aiortc import RTCConfiguration, RTCIceServer, RTCPeerConnection
 from aiortc.mediastreams import AudioStreamTrack
 
 FRAMES, MESSAGES = 100, 50
@@ -38,18 +37,6 @@ class Tone(AudioStreamTrack):
         frame.sample_rate, frame.pts, frame.time_base = 48000, self.at, fractions.Fraction(1, 48000)
         self.at += 960
         return frame
-
-
-def relay_only(connection):
-    """aiortc does not pass a transport policy on: it is set on each ICE connection it made."""
-    for transceiver in connection.getTransceivers():
-        transceiver.sender.transport.transport.iceGatherer._connection._transport_policy = aioice.TransportPolicy.RELAY
-    if connection.sctp:
-        connection.sctp.transport.transport.iceGatherer._connection._transport_policy = aioice.TransportPolicy.RELAY
-
-
-def candidates(description):
-    return [line.split(" typ ")[1].split()[0] for line in description.sdp.splitlines() if line.startswith("a=candidate:")]
 
 
 async def call():
@@ -81,17 +68,7 @@ async def call():
         if len(echoed) == MESSAGES:
             all_echoed.set()
 
-    offer = await caller.createOffer()
-    relay_only(caller)
-    await caller.setLocalDescription(offer)
-    await callee.setRemoteDescription(caller.localDescription)
-    answer = await callee.createAnswer()
-    relay_only(callee)
-    await callee.setLocalDescription(answer)
-    await caller.setRemoteDescription(callee.localDescription)
-    for side in caller, callee:
-        kinds = set(candidates(side.localDescription))
-        assert kinds == {"relay"}, f"expected relayed candidates only, saw {kinds}"
+    await aiortc_call.connect(caller, callee)
     await asyncio.wait_for(asyncio.gather(done.wait(), all_echoed.wait()), 60)
     assert echoed == [f"HELLO {n}" for n in range(MESSAGES)], echoed
     print(f"{loud} loud audio frames heard, {len(echoed)} data channel messages answered in order")
