@@ -118,7 +118,7 @@ static void content_fields(struct native_fields *f, struct letter_content *conte
 	field_bytes(f, &content->data, size);
 	field_bytes(f, &content->record, content->record_size);
 	content->size = size;
-	if (has_note) {
+	if (fields_writing(f) ? content->note != NULL : has_note) {
 		field_u16(f, &content->note_size);
 		field_bytes(f, &content->note, content->note_size);
 	}
