@@ -290,7 +290,8 @@ static void write_note(struct mail *m, struct mail_state *state, struct reply_pe
 	note->held = peer->key.number;
 	note->used = peer->used;
 	const size_t with_key = taken + reply_note_build(sealing->note, note) + REPLY_KEY_SIZE;
-	if (with_key <= SERVICES_LETTER_MAX)
+	// A card would take four times the space. The text behind it has room for the key.
+	if (with_key <= (content->kind == 'c' ? room : SERVICES_LETTER_MAX))
 		offer_key(m, state, peer, with_key <= room || !letter_is_message(content->kind),
 			note);
 	const size_t size = reply_note_build(sealing->note, note);
