@@ -120,7 +120,7 @@ static bool follow_receivers(struct nic_stall *stall, const struct look *look)
 	for (uint16_t q = 0; q < stall->queue_count; q++) {
 		struct nic_stall_receiver *queue = &stall->receivers[q];
 		const bool received = look->marks[q] & (NIC_STALL_RECEIVED | NIC_STALL_BEHIND);
-		if (received && !look->missed)
+		if (received && (!look->missed || stall->calm > 0))
 			queue->trust = 1 + NIC_STALL_LATE_LOOKS;
 		else if (received && unexplained && queue->trust > 0)
 			queue->trust--;

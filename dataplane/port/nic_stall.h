@@ -41,10 +41,10 @@ enum {
 	// Looks in which the queue must then refuse all, or in which a receive queue must stay
 	// silent. A host may neglect one queue for a while.
 	NIC_STALL_QUEUE_LOOKS = 8,
-	// A worker is behind after this many packets in a row of large bursts. A ring that has
-	// overflowed holds more, and the vector paths of Intel's drivers return 32 at most.
+	// A worker is behind after this many packets in a row of full bursts. A ring that has
+	// overflowed holds more. A full burst has 64, or 32 on a vector path of Intel's drivers.
 	NIC_STALL_BACKLOG = 256,
-	NIC_STALL_LARGE_BURST = 32,
+	NIC_STALL_FULL_BURST = 32,
 	NIC_STALL_LATE_LOOKS = 3,      // by which bnxt and ena may report drops late
 	NIC_STALL_PARDON_LOOKS = 3600, // after these, an open port's earlier hangs do not count
 };
@@ -72,7 +72,7 @@ struct nic_stall_queue {
 };
 
 struct nic_stall_receiver {
-	// Above 0 if the queue has lately received while the NIC dropped nothing. Otherwise the
+	// Above 0 if the queue has lately received before the NIC's drops began. Otherwise the
 	// drops are older than its silence, and have another cause.
 	uint8_t trust;
 	uint16_t looks; // with drops, since it last received
@@ -114,13 +114,14 @@ static inline void nic_stall_note(uint16_t id, uint16_t queue, uint16_t taken)
 	nic_stall_mark(id, queue, taken ? NIC_STALL_TOOK : NIC_STALL_REFUSED);
 }
 
-// A worker calls it after each poll that has returned packets. `run` is the worker's own count for
-// that queue.
+// A worker calls it after each poll. `run` is the worker's own count for that queue.
 static inline void nic_stall_note_received(
 	uint16_t id, uint16_t queue, uint16_t count, uint32_t *run)
 {
-	*run = count < NIC_STALL_LARGE_BURST ? 0 : *run + count;
-	nic_stall_mark(id, queue, *run < NIC_STALL_BACKLOG ? NIC_STALL_RECEIVED : NIC_STALL_BEHIND);
+	*run = count > 0 && count % NIC_STALL_FULL_BURST == 0 ? *run + count : 0;
+	if (count > 0)
+		nic_stall_mark(id, queue,
+			*run < NIC_STALL_BACKLOG ? NIC_STALL_RECEIVED : NIC_STALL_BEHIND);
 }
 
 // Begins to watch a started device.

@@ -121,10 +121,10 @@ static unsigned receive(struct worker *worker, struct machine_queue *queue, uint
 		queue->full_bursts++;
 	if (queue->audit)
 		audit(worker, queue, count ? mbufs[0] : NULL);
+	nic_stall_note_received(queue->device, queue->queue, count, &queue->run);
 	if (count == 0)
 		return 0;
 	unsigned received = count;
-	nic_stall_note_received(queue->device, queue->queue, count, &queue->run);
 	queue->packet_ring.taken += count;
 	worker->machine->received += count;
 	queue->rate.in_interval += count;

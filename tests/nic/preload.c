@@ -9,6 +9,7 @@
 #include <sys/ioctl.h>
 
 #include <errno.h>
+#include <stdio.h>
 #include <unistd.h>
 
 #pragma GCC diagnostic ignored "-Wunused-parameter"
@@ -100,10 +101,12 @@ int rte_eth_link_get_nowait(uint16_t port_id, struct rte_eth_link *link)
 		return result;
 	const bool unplugged = bus_is(&CABLE, "unplugged");
 	CABLE.held = unplugged || bus_is(&CABLE, "paused");
-	if (!CABLE.has_hung && bus_is(&CABLE, "hangs"))
-		CABLE.queues[1].hangs = CABLE.has_hung = true;
-	if (!CABLE.has_hung && bus_is(&CABLE, "stops"))
-		CABLE.queues[1].is_stopped = CABLE.has_hung = true;
+	if (!CABLE.has_hung && (bus_is(&CABLE, "hangs") || bus_is(&CABLE, "stops"))) {
+		CABLE.queues[1].hangs = bus_is(&CABLE, "hangs");
+		CABLE.queues[1].is_stopped = bus_is(&CABLE, "stops");
+		CABLE.has_hung = true;
+		fputs("model: a queue has stopped\n", stderr);
+	}
 	if (unplugged)
 		*link = (struct rte_eth_link){0};
 	if (!CABLE.started && CABLE.nic.profile->resetting == NIC_RESET_NO_LINK) // ice_link_update

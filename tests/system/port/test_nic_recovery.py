@@ -259,6 +259,7 @@ def outlives_hang(state, direction):
         calls = [begin_call(relay, 0) for _ in range(12)]
         assert all(relay.counters("allocations")), "a worker got no client"
         (relay.folder / f"nic0.{state}").touch()
+        lab.wait_for(lambda: "a queue has stopped" in relay.log(), 15, relay.log)
         lab.wait_for(lambda: flood(calls) or "is open again" in relay.log(), 40, relay.log)
         assert f"a {direction} queue of the NIC hangs" in relay.log() and reopenings(relay) == 1, relay.log()
         for call in calls:

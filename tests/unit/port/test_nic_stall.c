@@ -279,10 +279,10 @@ static unsigned look_at_receivers(unsigned count, unsigned queues, uint16_t burs
 static void a_silent_queue_hangs_once_the_nic_drops_packets(void **state)
 {
 	(void)state;
-	look_at_receivers(1, ALL, 31, NEVER);
-	// It stops within a look.
+	look_at_receivers(1, 0, 0, NEVER);
+	// It stops within the look of its first packets.
 	assert_int_equal(look_at_receivers(1, ALL, 31, 1), 0);
-	assert_int_equal(look_at_receivers(LONG, OTHERS, 31, 1), 8);
+	assert_int_equal(look_at_receivers(LONG, OTHERS, 60, 1), 8); // large bursts empty the ring
 	// If the drops go on, reopening does not help.
 	reopen();
 	assert_int_equal(look_at_receivers(100, OTHERS, 31, 1), 0);
