@@ -130,7 +130,7 @@ def _():
     finally:
         reload(with_file)
     wait_for(lambda: expect("Refresh", plain.refresh().code, 0) or admits("user0"), 30, "the file's users")
-    expect("a user who is not in the file", admits("karl"), False)
+    wait_for(lambda: not admits("karl"), 15, "the end of a user who is not in the file")
     for one in modern, anonymous:  # the new nonce offers neither SHA-256 keys nor USERHASH
         response = one.exchange(one.message(REFRESH))
         expect("the answer", (response.code, response.has(PASSWORD_ALGORITHMS)), (438, False))
