@@ -112,6 +112,7 @@ void br_close(struct br *br)
 		presence_withdraw(&br->claims[i]);
 	id_set_clear(&br->introduced);
 	id_set_clear(&br->told);
+	sodium_memzero(&br->memo, sizeof(br->memo));
 	json_decref(br->held_events);
 	state_close(&br->state);
 	file_storage_close(&br->files);

@@ -95,6 +95,7 @@ bool mailing_begin_core(struct mailing *g)
 	identity_wipe(&identity);
 	if (g->mail == NULL)
 		return false;
+	mail_use_memo(g->mail, &g->op->br->memo);
 	news_set_record(g);
 	if (g->announces || g->peeks)
 		mail_skip_fetching(g->mail, g->peeks);

@@ -75,7 +75,7 @@ static size_t seal(struct own_account *own, const uint8_t *device, uint8_t *out)
 
 	randombytes_buf(seed, sizeof(seed));
 	device_key(seed, out);
-	const int result = pqxdh_pair_key(seed, device, key);
+	const int result = pqxdh_pair_key(seed, device, key, NULL);
 	sodium_memzero(seed, sizeof(seed));
 	if (result != 0)
 		return 0;
@@ -136,7 +136,7 @@ bool news_open_keys(const struct own_account *own, const struct letter_content *
 	uint8_t key[PQXDH_KEY_SIZE], plain[PLAIN_MAX];
 	const size_t size = content->size - ENDPOINT_KEY_SIZE - TAG_SIZE;
 	const bool opens = content->kind == 'k' && size <= PLAIN_MAX &&
-			   pqxdh_pair_key(own->seed, content->data, key) == 0 &&
+			   pqxdh_pair_key(own->seed, content->data, key, NULL) == 0 &&
 			   crypto_aead_xchacha20poly1305_ietf_decrypt(plain, NULL, NULL,
 				   content->data + ENDPOINT_KEY_SIZE, size + TAG_SIZE, NULL, 0,
 				   nonce, key) == 0 &&

@@ -57,6 +57,7 @@ struct br {
 	// (messages that a relay stores).
 	uint64_t letters_until_ms;
 	struct mail_wallet wallets[ENDPOINT_CONTACT_RELAYS_MAX];
+	struct memo memo;
 	struct connections connections;
 	// The relays that already have the user's prekeys. Prekeys are public keys with which
 	// others encrypt messages for the user while the user is offline.

@@ -115,10 +115,25 @@ static void finish(uint8_t *sealed, size_t size, size_t fields, const char name[
 		plain, NULL, plain, room, NULL, 0, NULL, nonce, month->key);
 }
 
+static bool is_signed(const struct signed_fields *message, const uint8_t *signature,
+	const uint8_t identity[static PQXDH_KEY_SIZE], struct memo *memo)
+{
+	struct memo_name name;
+
+	MEMO_NAME(&name, "signature", {identity, PQXDH_KEY_SIZE}, {signature, crypto_sign_BYTES},
+		{message->bytes, message->size});
+	if (memo_get(memo, &name, NULL, 0))
+		return true;
+	if (crypto_sign_verify_detached(signature, message->bytes, message->size, identity) != 0)
+		return false;
+	memo_put(memo, &name, NULL, 0);
+	return true;
+}
+
 // plain has room for all but nonce and tag.
 static bool open_sealed(uint8_t *plain, const uint8_t *sealed, size_t size, size_t fields,
 	const char name[static NAME_SIZE], const struct bundle_month *month,
-	const uint8_t identity[static PQXDH_KEY_SIZE])
+	const uint8_t identity[static PQXDH_KEY_SIZE], struct memo *memo)
 {
 	const size_t room = size - OVERHEAD, end = fields + crypto_sign_BYTES;
 	struct signed_fields message;
@@ -128,8 +143,7 @@ static bool open_sealed(uint8_t *plain, const uint8_t *sealed, size_t size, size
 		    month->key) != 0)
 		return false;
 	make_signed(&message, name, month, plain, fields);
-	return crypto_sign_verify_detached(plain + fields, message.bytes, message.size, identity) ==
-		       0 &&
+	return is_signed(&message, plain + fields, identity, memo) &&
 	       (room == end || sodium_is_zero(plain + end, room - end));
 }
 
@@ -155,14 +169,15 @@ int bundle_seal(uint8_t sealed[static SERVICES_BUNDLE_SIZE], const struct bundle
 }
 
 int bundle_open(struct bundle *out, const uint8_t sealed[static SERVICES_BUNDLE_SIZE],
-	const struct bundle_month *month, const uint8_t identity[static PQXDH_KEY_SIZE])
+	const struct bundle_month *month, const uint8_t identity[static PQXDH_KEY_SIZE],
+	struct memo *memo)
 {
 	uint8_t plain[SERVICES_BUNDLE_SIZE - OVERHEAD];
 	struct native_fields f = {.in = cursor_make(plain, BUNDLE_FIELDS)};
 
 	*out = (struct bundle){0};
 	if (!open_sealed(plain, sealed, SERVICES_BUNDLE_SIZE, BUNDLE_FIELDS, bundle_name, month,
-		    identity))
+		    identity, memo))
 		return -EBADMSG;
 	bundle_fields(&f, out);
 	fields_require(&f, memcmp(out->identity, identity, PQXDH_KEY_SIZE) == 0);
@@ -178,6 +193,16 @@ void bundle_set_term(struct bundle *bundle, uint32_t term)
 uint32_t bundle_term(const struct bundle *bundle)
 {
 	return (bundle->prekey_id ^ bundle->last_resort_id) & TERM_MASK;
+}
+
+void bundle_set_installation(struct bundle *bundle, uint16_t installation)
+{
+	bundle->last_resort_id ^= (uint32_t)(bundle_installation(bundle) ^ installation) << 16;
+}
+
+uint16_t bundle_installation(const struct bundle *bundle)
+{
+	return (uint16_t)((bundle->prekey_id ^ bundle->last_resort_id) >> 16);
 }
 
 // ---- one-time items ----
@@ -200,14 +225,15 @@ int bundle_item_seal(uint8_t sealed[static SERVICES_ITEM_SIZE], const struct bun
 }
 
 int bundle_item_open(struct bundle_item *out, const uint8_t sealed[static SERVICES_ITEM_SIZE],
-	const struct bundle_month *month, const uint8_t identity[static PQXDH_KEY_SIZE])
+	const struct bundle_month *month, const uint8_t identity[static PQXDH_KEY_SIZE],
+	struct memo *memo)
 {
 	uint8_t plain[SERVICES_ITEM_SIZE - OVERHEAD];
 	struct native_fields f = {.in = cursor_make(plain, ITEM_FIELDS)};
 
 	*out = (struct bundle_item){0};
-	if (!open_sealed(
-		    plain, sealed, SERVICES_ITEM_SIZE, ITEM_FIELDS, item_name, month, identity))
+	if (!open_sealed(plain, sealed, SERVICES_ITEM_SIZE, ITEM_FIELDS, item_name, month, identity,
+		    memo))
 		return -EBADMSG;
 	item_fields(&f, out);
 	return fields_read_end(&f);

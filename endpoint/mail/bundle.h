@@ -34,6 +34,7 @@ enum bundle_flag {
 	BUNDLE_READS_RECORDS = 4, // and news; the bundle states its term
 	BUNDLE_STANDS_IN = 8,     // a further device has made it for the first one
 	BUNDLE_IS_FORMER = 16,    // its card has replaced keys
+	BUNDLE_READS_NOTES = 32,  // about reply keys; the bundle names its installation
 };
 
 struct bundle {
@@ -65,16 +66,23 @@ int bundle_item_seal(uint8_t sealed[static SERVICES_ITEM_SIZE], const struct bun
 
 // identity: of the contact card. -EBADMSG: somebody else's, of another month, or altered. A relay
 // can keep an old bundle of the month: the caller refuses one with an earlier time than it has
-// seen.
+// seen. memo may be NULL.
 int bundle_open(struct bundle *out, const uint8_t sealed[static SERVICES_BUNDLE_SIZE],
-	const struct bundle_month *month, const uint8_t identity[static PQXDH_KEY_SIZE]);
+	const struct bundle_month *month, const uint8_t identity[static PQXDH_KEY_SIZE],
+	struct memo *memo);
 int bundle_item_open(struct bundle_item *out, const uint8_t sealed[static SERVICES_ITEM_SIZE],
-	const struct bundle_month *month, const uint8_t identity[static PQXDH_KEY_SIZE]);
+	const struct bundle_month *month, const uint8_t identity[static PQXDH_KEY_SIZE],
+	struct memo *memo);
 
 // Set and return the first device's term. Released readers allow no new field, so the term is the
 // difference between the low bits of both ids. Setting it changes last_resort_id.
 void bundle_set_term(struct bundle *bundle, uint32_t term);
 uint32_t bundle_term(const struct bundle *bundle);
+
+// Set and return the random number that all bundles of one installation share. It is the difference
+// between the high halves of both ids. Setting it changes last_resort_id.
+void bundle_set_installation(struct bundle *bundle, uint16_t installation);
+uint16_t bundle_installation(const struct bundle *bundle);
 
 // For letter_write_first, which borrows both. item: NULL: the last resort has to do.
 void bundle_choose(const struct bundle *bundle, const struct bundle_item *item,

@@ -58,6 +58,7 @@ struct https {
 	const struct https_calls *calls;
 	void *context;
 	struct endpoint_contact_relay relay;
+	struct node_check check; // of the last answer to GET /v1/node
 	struct curl_loop *loop;
 	struct transfer tries[TRIES_MAX], request;
 	unsigned begun, running;
@@ -319,14 +320,14 @@ static void go_on(struct https *https)
 static bool is_genuine(struct https *https, struct transfer *t, uint8_t *relay_key)
 {
 	const uint8_t *tls_key = https->pins && !t->pinned ? NULL : t->tls_key;
-	struct node_check check;
+	struct node_check *check = &https->check;
 
-	if (!node_check(&check, &https->relay, t->bytes, t->size, tls_key)) {
-		note(https, check.trouble, check.text);
+	if (!node_check(check, &https->relay, t->bytes, t->size, tls_key)) {
+		note(https, check->trouble, check->text);
 		return false;
 	}
-	memcpy(t->tls_key, check.tls_key, TLS_KEY_SIZE);
-	memcpy(relay_key, check.relay_key, ENDPOINT_KEY_SIZE);
+	memcpy(t->tls_key, check->tls_key, TLS_KEY_SIZE);
+	memcpy(relay_key, check->relay_key, ENDPOINT_KEY_SIZE);
 	return true;
 }
 

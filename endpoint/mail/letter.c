@@ -95,12 +95,20 @@ static void ids_fields(struct native_fields *f, struct letter_ids *ids)
 	field_u32(f, &ids->last_resort);
 }
 
+// Returns the bytes of a content without its padding.
+static uint64_t content_size(const struct letter_content *content)
+{
+	return LETTER_CONTENT_HEAD + (uint64_t)content->size + content->record_size +
+	       (content->note != NULL ? LETTER_NOTE_HEAD + (uint64_t)content->note_size : 0);
+}
+
 static void content_fields(struct native_fields *f, struct letter_content *content, size_t room)
 {
 	uint32_t size = (uint32_t)content->size;
+	bool has_note = content->note != NULL;
 
 	field_u8(f, &content->kind);
-	field_zero(f, 1);
+	field_bool(f, &has_note);
 	field_u16(f, &content->record_size);
 	field_u32(f, &content->time);
 	field_u32(f, &content->expiry);
@@ -109,8 +117,13 @@ static void content_fields(struct native_fields *f, struct letter_content *conte
 		return;
 	field_bytes(f, &content->data, size);
 	field_bytes(f, &content->record, content->record_size);
-	field_zero(f, room - LETTER_CONTENT_HEAD - size - content->record_size);
 	content->size = size;
+	if (fields_writing(f) ? content->note != NULL : has_note) {
+		field_u16(f, &content->note_size);
+		field_bytes(f, &content->note, content->note_size);
+	}
+	if (fields_require(f, content_size(content) <= room))
+		field_zero(f, room - (size_t)content_size(content));
 }
 
 static void write_content(uint8_t *out, size_t room, const struct letter_content *content)
@@ -135,23 +148,23 @@ static int read_content(const uint8_t *in, size_t room, struct letter_content *c
 // Computes HMAC-SHA-512 of all before the MAC. Its first 16 bytes are the MAC of a text or a file,
 // and the next 16 that of other kinds.
 static int make_macs(uint8_t out[static HKDF_HASH_MAX], const uint8_t *letter, size_t size,
-	const uint8_t *own_seed, const uint8_t *other)
+	const uint8_t *own_seed, const uint8_t *other, struct memo *memo)
 {
 	uint8_t key[PQXDH_KEY_SIZE];
 
-	const int result = pqxdh_pair_key(own_seed, other, key);
+	const int result = pqxdh_pair_key(own_seed, other, key, memo);
 	if (result == 0)
 		hkdf_extract(HKDF_SHA512, key, sizeof(key), letter, size - LETTER_MAC_SIZE, out);
 	sodium_memzero(key, sizeof(key));
 	return result;
 }
 
-static int write_mac(
-	uint8_t *letter, size_t size, uint8_t kind, const uint8_t *own_seed, const uint8_t *other)
+static int write_mac(uint8_t *letter, size_t size, uint8_t kind, const uint8_t *own_seed,
+	const struct pqxdh_bundle *other)
 {
 	uint8_t macs[HKDF_HASH_MAX];
 
-	const int result = make_macs(macs, letter, size, own_seed, other);
+	const int result = make_macs(macs, letter, size, own_seed, other->identity, other->memo);
 	if (result == 0)
 		memcpy(letter + size - LETTER_MAC_SIZE,
 			letter_is_message(kind) ? macs : macs + LETTER_MAC_SIZE, LETTER_MAC_SIZE);
@@ -166,7 +179,7 @@ int letter_read_sender(const uint8_t *letter, size_t size, const struct letter_o
 
 	if (open_by(keys, letter, AT_SENDER, LETTER_SENDER_SIZE, owner->identity, agreement,
 		    PQXDH_SENDER_2) != 0 ||
-		make_macs(macs, letter, size, owner->seed, keys) != 0)
+		make_macs(macs, letter, size, owner->seed, keys, owner->memo) != 0)
 		return -EBADMSG;
 	memcpy(sender->identity, keys, PQXDH_KEY_SIZE);
 	memcpy(sender->delivery, keys + PQXDH_KEY_SIZE, PQXDH_KEY_SIZE);
@@ -177,6 +190,12 @@ int letter_read_sender(const uint8_t *letter, size_t size, const struct letter_o
 
 // ---- the first letter ----
 
+size_t letter_size_needed(const struct letter_content *content, enum letter_format format)
+{
+	return LETTER_FIRST_HEAD + layouts[format].id_size + (size_t)content_size(content) +
+	       LETTER_TAG_SIZE + layouts[format].mac_size;
+}
+
 int letter_write_first(uint8_t *letter, size_t size, const struct letter_content *content,
 	const struct pqxdh_bundle *bundle, const struct letter_ids *ids,
 	const struct letter_sender *sender, const uint8_t identity_seed[static PQXDH_KEY_SIZE],
@@ -184,14 +203,12 @@ int letter_write_first(uint8_t *letter, size_t size, const struct letter_content
 {
 	struct native_fields f = {.out = letter + AT_IDS, .room = LETTER_IDS_SIZE};
 	const struct layout *layout = &layouts[ids->format];
-	const size_t overhead = LETTER_FIRST_OVERHEAD + layout->id_size + layout->mac_size;
 	struct letter_ids copy = *ids;
 	struct pqxdh agreement;
 	struct thread_step step;
 	uint8_t secret[PQXDH_KEY_SIZE];
 
-	if (size < overhead || content->size > size - overhead ||
-		content->record_size > size - overhead - content->size)
+	if (content->size > size || letter_size_needed(content, ids->format) > size)
 		return -EMSGSIZE;
 	int result = pqxdh_send(&agreement, bundle, identity_seed, fresh, letter, letter + AT_KEM);
 	if (result != 0)
@@ -215,7 +232,7 @@ int letter_write_first(uint8_t *letter, size_t size, const struct letter_content
 	pqxdh_wipe(&agreement);
 	if (layout->mac_size == 0)
 		return 0;
-	return write_mac(letter, size, content->kind, identity_seed, bundle->identity);
+	return write_mac(letter, size, content->kind, identity_seed, bundle);
 }
 
 // Opens the ids. The key that opens them tells the format.

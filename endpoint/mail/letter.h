@@ -4,7 +4,8 @@
 //
 //     first   E 32, ids 12 + 16, ML-KEM ciphertext 1,568, sender's keys 64 + 16, content + 16
 //     next    tag 16, content + 16
-//     content kind 1, zero 1, record size 2, time 4, expiry 4, size 4, data, record, zeros
+//     content kind 1, has note 1, record size 2, time 4, expiry 4, size 4, data, record,
+//             if it has one: note size 2, note; zeros
 //
 // A letter of format 2 is a first letter with a message id 16 before the content, and a MAC 16 at
 // its end. The recipient can read its sender and check the MAC without any prekey.
@@ -32,6 +33,7 @@ enum {
 	LETTER_FIRST_HEAD = PQXDH_KEY_SIZE + LETTER_IDS_SIZE + LETTER_TAG_SIZE +
 			    MLKEM1024_CIPHERTEXT_SIZE + LETTER_SENDER_SIZE + LETTER_TAG_SIZE,
 	LETTER_CONTENT_HEAD = 16,
+	LETTER_NOTE_HEAD = 2,
 	// Bytes that a letter needs in addition to its content's data.
 	LETTER_FIRST_OVERHEAD = LETTER_FIRST_HEAD + LETTER_CONTENT_HEAD + LETTER_TAG_SIZE,
 	LETTER_FORMAT_2_OVERHEAD = LETTER_FIRST_OVERHEAD + LETTER_MESSAGE_ID_SIZE + LETTER_MAC_SIZE,
@@ -47,6 +49,8 @@ struct letter_content {
 	const uint8_t *id;     // of the message; only in format 2
 	const uint8_t *record; // of the sender's account
 	uint16_t record_size;
+	uint16_t note_size;
+	const uint8_t *note; // about reply keys (reply_key.h); NULL: none
 };
 
 // Returns true for the kinds that get a receipt: 't' text, 'b' bytes, 'c' card and 'f' file.
@@ -71,13 +75,22 @@ static inline bool letter_is_news(uint8_t kind)
 enum letter_format { LETTER_FORMAT_1, LETTER_FORMAT_2 };
 
 // Ids of the recipient's prekeys that open a letter. item: the one-time prekey; 0: the last-resort
-// key is used instead.
+// key is used instead. With a reply key, item is its number, and last_resort that of its one-time
+// secret, from 1.
 struct letter_ids {
 	uint32_t prekey, item, last_resort;
 	enum letter_format format;
 };
 
+static inline bool letter_has_reply_key(const struct letter_ids *ids)
+{
+	return ids->format == LETTER_FORMAT_2 && ids->item != 0 && ids->last_resort != 0;
+}
+
 // ---- the first letter of a thread ----
+
+// Returns how many bytes a first letter needs for this content.
+size_t letter_size_needed(const struct letter_content *content, enum letter_format format);
 
 // The sender's public keys, Ed25519.
 struct letter_sender {
@@ -94,6 +107,7 @@ int letter_write_first(uint8_t *letter, size_t size, const struct letter_content
 // The recipient's identity key: the secret seed, and the public key from its card.
 struct letter_owner {
 	const uint8_t *seed, *identity;
+	struct memo *memo; // may be NULL
 };
 
 // Decrypts the prekey ids, which name the secrets that letter_read_first needs. Returns -EBADMSG if

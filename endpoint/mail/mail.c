@@ -67,13 +67,19 @@ uint32_t mail_epoch(const struct mail *m)
 }
 
 bool mail_address_at(uint8_t out[static EPOCH_ADDRESS_SIZE], const uint8_t *namespace_id,
-	const uint8_t *delivery, uint32_t epoch)
+	const uint8_t *delivery, uint32_t epoch, struct memo *memo)
 {
 	uint8_t key[BLINDING_KEY_SIZE];
+	struct memo_name name;
 
+	MEMO_NAME(&name, "address", {namespace_id, MAIL_KEY_SIZE}, {delivery, MAIL_KEY_SIZE},
+		{&epoch, sizeof(epoch)});
+	if (memo_get(memo, &name, out, EPOCH_ADDRESS_SIZE))
+		return true;
 	if (epoch_public_key(key, namespace_id, delivery, epoch) != 0)
 		return false;
 	epoch_address(out, namespace_id, key, epoch);
+	memo_put(memo, &name, out, EPOCH_ADDRESS_SIZE);
 	return true;
 }
 
@@ -84,6 +90,24 @@ struct mail_person mail_person_of(const struct endpoint_contact *contact)
 	memcpy(person.identity, contact->identity_key, MAIL_KEY_SIZE);
 	memcpy(person.delivery, contact->peer.delivery_key, MAIL_KEY_SIZE);
 	return person;
+}
+
+struct mail_person mail_person_of_sender(const struct letter_sender *sender)
+{
+	struct mail_person person;
+
+	memcpy(person.identity, sender->identity, MAIL_KEY_SIZE);
+	memcpy(person.delivery, sender->delivery, MAIL_KEY_SIZE);
+	return person;
+}
+
+uint8_t mail_size_for(size_t size)
+{
+	uint8_t number = 0;
+
+	while (number < SERVICES_LETTER_SIZES - 1 && services_letter_size[number] < size)
+		number++;
+	return number;
 }
 
 bool mail_same_person(const struct mail_person *a, const struct mail_person *b)
@@ -391,6 +415,11 @@ struct mail *mail_create(const struct mail_owner *owner, const struct mail_calls
 	m->own_card = m->self;
 	m->has_new_keys = card_keys_are_replacement(owner->identity_seed, owner->delivery_seed);
 	return m;
+}
+
+void mail_use_memo(struct mail *m, struct memo *memo)
+{
+	m->memo = memo;
 }
 
 void mail_free(struct mail *m)

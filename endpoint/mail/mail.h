@@ -216,6 +216,8 @@ struct mail_person mail_person_of(const struct endpoint_contact *contact);
 // Returns NULL if out of memory.
 struct mail *mail_create(const struct mail_owner *owner, const struct mail_calls *calls);
 void mail_free(struct mail *mail);
+// Lets `mail` cache results that later letters need again. The cache must stay valid.
+void mail_use_memo(struct mail *mail, struct memo *memo);
 // Tells the core which of the user's devices it runs on. Call it before the first visit.
 void mail_set_devices(struct mail *mail, const struct devices *devices);
 // Returns the device list of the user with this card, or NULL if `state` has none. The list omits

@@ -128,6 +128,7 @@ void mail_age(struct mail *m, struct mail_state *state)
 	m->aged = true;
 	correct_times(state, mail_clock_later(m));
 	mail_state_expire_keys(state, m->now);
+	mail_reply_age(m, state);
 	age_outbox(m, state);
 	mail_state_expire(state, mail_clock_earlier(m));
 	mail_archive_people(state, m->self.identity, m->card.identity);

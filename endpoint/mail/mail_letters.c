@@ -145,16 +145,6 @@ static bool choose(const struct mail *m, struct mail_state *state, struct conten
 
 // ---- sealing ----
 
-// Returns the smallest size of a letter that holds so many bytes.
-static uint8_t size_for(size_t size)
-{
-	uint8_t number = 0;
-
-	while (number < SERVICES_LETTER_SIZES - 1 && services_letter_size[number] < size)
-		number++;
-	return number;
-}
-
 static void forget_owed(
 	const struct mail *m, struct mail_state *state, const struct letter_content *content)
 {
@@ -210,30 +200,27 @@ static void seal(struct mail *m, struct mail_state *state, struct content *conte
 	const struct bundle *bundle, const struct bundle_item *item)
 {
 	struct mail_outgoing *letter = mail_add_outgoing(state);
-	struct pqxdh_bundle keys;
-	struct letter_ids ids;
-	struct letter_sender sender;
-	struct pqxdh_fresh fresh;
+	struct mail_sealing s;
 	struct thread_writer thread;
 
 	if (letter == NULL) {
 		mail_fail(m, MAIL_NO_MEMORY);
 		return;
 	}
-	bundle_choose(bundle, item, &keys, &ids);
-	mail_random(m, &fresh, sizeof(fresh));
+	bundle_choose(bundle, item, &s.keys, &s.ids);
+	s.keys.memo = m->memo;
+	mail_random(m, &s.fresh, sizeof(s.fresh));
 	mail_attach_record(m, bundle, &content->letter);
-	const uint8_t *seed = mail_choose_sender(m, bundle, &content->letter, &sender);
-	const size_t data_size = content->letter.size + content->letter.record_size;
-	size_t size = LETTER_FORMAT_2_OVERHEAD + data_size;
-	if ((bundle->flags & BUNDLE_READS_FORMAT_2) != 0 && size <= SERVICES_LETTER_MAX)
-		ids.format = LETTER_FORMAT_2;
-	else
-		size = LETTER_FIRST_OVERHEAD + data_size;
-	letter->size = size_for(size);
+	const uint8_t *seed = mail_choose_sender(m, bundle, &content->letter, &s.sender);
+	if ((bundle->flags & BUNDLE_READS_FORMAT_2) != 0 &&
+		letter_size_needed(&content->letter, LETTER_FORMAT_2) <= SERVICES_LETTER_MAX)
+		s.ids.format = LETTER_FORMAT_2;
+	mail_reply_prepare(m, state, bundle, &content->letter, &s);
+	letter->size = mail_size_for(letter_size_needed(&content->letter, s.ids.format));
 	const int result = letter_write_first(letter->bytes, services_letter_size[letter->size],
-		&content->letter, &keys, &ids, &sender, seed, &fresh, &thread);
-	sodium_memzero(&fresh, sizeof(fresh));
+		&content->letter, &s.keys, &s.ids, &s.sender, seed, &s.fresh, &thread);
+	const struct letter_ids ids = s.ids;
+	sodium_memzero(&s, sizeof(s));
 	sodium_memzero(&thread, sizeof(thread));
 	if (result == 0 && note(m, state, content, &ids, letter))
 		return;
@@ -306,7 +293,7 @@ static bool address_of(struct mail *m, struct mail_state *state, const struct ma
 		mail_pair_claim(m, state, sent, secret);
 	const bool is_valid =
 		mail_address_at(out, m->is_diverted ? secret : m->to.peer.namespace_id,
-			m->person.delivery, mail_epoch(m));
+			m->person.delivery, mail_epoch(m), m->memo);
 	sodium_memzero(secret, sizeof(secret));
 	return is_valid;
 }

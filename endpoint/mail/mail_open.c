@@ -28,42 +28,76 @@ static void forget_one_time(struct mail_state *state, uint32_t id)
 			mail_remove_secret(state, i);
 }
 
+// The secrets that open one letter.
+struct opening {
+	struct pqxdh agreement;
+	struct pqxdh_secrets secrets;
+	const uint8_t *kem_seed;
+	struct mlkem1024_secret kem;
+	uint8_t reply_secret[MAIL_KEY_SIZE];
+};
+
+static bool find_published(
+	const struct mail_state *state, const struct letter_ids *ids, struct opening *out)
+{
+	const struct mail_secret *secret =
+		ids->item != 0 ? mail_find_secret(state, MAIL_ONE_TIME, ids->item)
+			       : mail_find_secret(state, MAIL_LAST_RESORT, ids->last_resort);
+
+	if (secret == NULL)
+		return false;
+	out->secrets.one_time = ids->item != 0 ? secret->x25519 : NULL;
+	out->kem_seed = secret->kem_seed;
+	return true;
+}
+
+static bool find_reply_key(const struct mail *m, const struct mail_state *state,
+	const uint8_t *bytes, size_t size, const struct letter_ids *ids, struct opening *out)
+{
+	const struct letter_owner owner = {m->identity_seed, m->self.identity, m->memo};
+	struct letter_sender sender;
+
+	if (letter_read_sender(bytes, size, &owner, &out->agreement, &sender) < 0)
+		return false;
+	const struct mail_person from = mail_person_of_sender(&sender);
+	const struct reply_own *own = mail_reply_find(m, state, &from, ids, out->reply_secret);
+	if (own == NULL)
+		return false;
+	out->secrets.one_time = own->x25519;
+	out->secrets.reply_secret = out->reply_secret;
+	out->kem_seed = own->kem_seed;
+	return true;
+}
+
 // 0; -EBADMSG: nobody can read it; -ENOENT: we have no secret for it any more.
 static int read_first(struct mail *m, const struct mail_state *state, const uint8_t *bytes,
 	size_t size, struct letter_ids *ids, struct letter_content *content,
 	struct mail_reader *reader)
 {
-	const struct letter_owner owner = {m->identity_seed, m->self.identity};
+	const struct letter_owner owner = {m->identity_seed, m->self.identity, m->memo};
+	struct opening o = {.secrets = {.kem = &o.kem, .memo = m->memo}};
 	struct letter_sender sender;
-	struct mlkem1024_secret kem;
 	uint8_t public_key[MLKEM1024_PUBLIC_SIZE];
-	struct pqxdh agreement;
 
-	int result = letter_read_ids(bytes, size, &owner, &agreement, ids);
+	int result = letter_read_ids(bytes, size, &owner, &o.agreement, ids);
 	if (result != 0)
 		return result;
 	const struct mail_secret *prekey = mail_find_secret(state, MAIL_PREKEY, ids->prekey);
-	const struct mail_secret *item =
-		ids->item != 0 ? mail_find_secret(state, MAIL_ONE_TIME, ids->item) : NULL;
-	const struct mail_secret *last =
-		ids->item != 0 ? item : mail_find_secret(state, MAIL_LAST_RESORT, ids->last_resort);
-	if (prekey == NULL || last == NULL) {
-		pqxdh_wipe(&agreement);
-		return -ENOENT;
+	if (prekey != NULL &&
+		(letter_has_reply_key(ids) ? find_reply_key(m, state, bytes, size, ids, &o)
+					   : find_published(state, ids, &o))) {
+		o.secrets.prekey = prekey->x25519;
+		result = mlkem1024_derive(public_key, &o.kem, o.kem_seed);
+	} else {
+		result = -ENOENT;
 	}
-	const struct pqxdh_secrets secrets = {.prekey = prekey->x25519,
-		.one_time = item != NULL ? item->x25519 : NULL,
-		.kem = &kem};
-	result = mlkem1024_derive(public_key, &kem, last->kem_seed);
 	if (result == 0)
-		result = letter_read_first(bytes, size, &owner, &agreement, &secrets, m->part,
+		result = letter_read_first(bytes, size, &owner, &o.agreement, &o.secrets, m->part,
 			&sender, content, &reader->thread);
-	pqxdh_wipe(&agreement);
-	sodium_memzero(&kem, sizeof(kem));
+	sodium_memzero(&o, sizeof(o));
 	if (result != 0)
 		return result;
-	memcpy(reader->from.identity, sender.identity, MAIL_KEY_SIZE);
-	memcpy(reader->from.delivery, sender.delivery, MAIL_KEY_SIZE);
+	reader->from = mail_person_of_sender(&sender);
 	reader->begun = m->now;
 	return 0;
 }
@@ -120,9 +154,8 @@ static void keep_reader(
 static void handle_unreadable(struct mail *m, struct mail_state *state, const uint8_t *bytes,
 	size_t size, const uint8_t *id)
 {
-	const struct letter_owner owner = {m->identity_seed, m->self.identity};
+	const struct letter_owner owner = {m->identity_seed, m->self.identity, m->memo};
 	struct letter_sender sender = {0};
-	struct mail_person from;
 	struct pqxdh agreement;
 	struct letter_ids ids;
 
@@ -130,10 +163,10 @@ static void handle_unreadable(struct mail *m, struct mail_state *state, const ui
 	if (result == 0)
 		result = letter_read_sender(bytes, size, &owner, &agreement, &sender);
 	pqxdh_wipe(&agreement);
-	memcpy(from.identity, sender.identity, MAIL_KEY_SIZE);
-	memcpy(from.delivery, sender.delivery, MAIL_KEY_SIZE);
+	const struct mail_person from = mail_person_of_sender(&sender);
 	if (result > 0 && mail_is_contact(m, &from)) {
 		mail_remember_letter(m, state, id);
+		mail_reply_renew(m, state, &from, &ids);
 		mail_ask_again(m, state, &from, id);
 	} else if (result != 0) { // sending again repairs a lost receipt
 		m->unreadable++;
@@ -161,8 +194,9 @@ static bool open_first(struct mail *m, struct mail_state *state, const uint8_t *
 		// A replayed receipt changes nothing, and its MAC shows that no message is lost.
 		if (ids.format == LETTER_FORMAT_1 || content.kind != 'r')
 			mail_remember_letter(m, state, id);
-		if (ids.item != 0)
+		if (ids.item != 0 && !letter_has_reply_key(&ids))
 			forget_one_time(state, ids.item);
+		mail_reply_hear(m, state, &reader.from, &ids, &content);
 	}
 	sodium_memzero(&reader, sizeof(reader));
 	sodium_stackzero(STACK_WIPED);
@@ -197,7 +231,7 @@ static bool open_next(struct mail *m, struct mail_state *state, struct mail_read
 bool mail_letter_is_first(const struct mail *m, const struct mail_state *state,
 	const struct services_pulled_letter *letter)
 {
-	const struct letter_owner owner = {m->identity_seed, m->self.identity};
+	const struct letter_owner owner = {m->identity_seed, m->self.identity, m->memo};
 	struct pqxdh agreement;
 	struct letter_ids ids;
 

@@ -38,7 +38,7 @@ void mail_pair_namespace(
 
 	// An invalid key writes no letter.
 	if (sodium_is_zero(pair->key, MAIL_KEY_SIZE) &&
-		pqxdh_pair_key(m->identity_seed, pair->identity, pair->key) != 0)
+		pqxdh_pair_key(m->identity_seed, pair->identity, pair->key, NULL) != 0)
 		memcpy(pair->key, pair->identity, MAIL_KEY_SIZE);
 	DERIVE(out, MAIL_KEY_SIZE, "Blindrelay 2026-12 pair queue", {pair->key, MAIL_KEY_SIZE},
 		{&number, sizeof(number)}, {pair->device, MAIL_KEY_SIZE});

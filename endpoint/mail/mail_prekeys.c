@@ -75,12 +75,30 @@ static bool is_former(const struct mail *m)
 	       keyring_find(&m->ring, m->self.identity) != m->ring.keys;
 }
 
+static uint8_t bundle_flags(const struct mail *m)
+{
+	return BUNDLE_READS_FORMAT_2 | BUNDLE_READS_RECORDS | BUNDLE_READS_NOTES |
+	       (is_former(m) ? BUNDLE_IS_FORMER : 0);
+}
+
 // Returns what a pile notes of its bundle. Release 0.3 notes the digest alone, so an upgrade and a
 // downgrade both replace the bundle's flags.
 static uint32_t bundle_digest(const struct mail *m)
 {
-	return m->devices_digest ^ (BUNDLE_READS_RECORDS | (is_former(m) ? BUNDLE_IS_FORMER : 0U))
-					   << 16;
+	return m->devices_digest ^ (uint32_t)(bundle_flags(m) & ~BUNDLE_READS_FORMAT_2) << 16;
+}
+
+bool mail_installation(const struct mail_state *state, uint16_t *out)
+{
+	for (uint32_t i = state->secret_count; i-- > 0;) {
+		const struct mail_secret *secret = &state->secrets[i];
+		if (secret->kind != MAIL_LAST_RESORT)
+			continue;
+		*out = bundle_installation(&(struct bundle){
+			.prekey_id = secret->bundle, .last_resort_id = secret->id});
+		return true;
+	}
+	return false;
 }
 
 static uint32_t new_id(struct mail *m)
@@ -155,12 +173,11 @@ static bool make_bundle(struct mail *m, struct mail_state *state, const struct b
 	struct mail_pile *pile, uint8_t *sealed)
 {
 	const uint32_t number = pile->month;
-	struct bundle bundle = {.flags = BUNDLE_READS_FORMAT_2 | BUNDLE_READS_RECORDS,
-		.time = bundle_time(m, state)};
+	struct bundle bundle = {.flags = bundle_flags(m), .time = bundle_time(m, state)};
 	uint8_t nonce[BUNDLE_NONCE_SIZE];
+	uint16_t installation = 0;
+	const bool is_installed = mail_installation(state, &installation);
 
-	if (is_former(m))
-		bundle.flags |= BUNDLE_IS_FORMER;
 	memcpy(bundle.identity, m->self.identity, MAIL_KEY_SIZE);
 	bundle.device_count = m->others.count;
 	static_assert(sizeof(bundle.devices) == sizeof(m->others.keys), "one limit");
@@ -175,6 +192,8 @@ static bool make_bundle(struct mail *m, struct mail_state *state, const struct b
 	if (bundle.last_resort_id == 0)
 		return false;
 	bundle_set_term(&bundle, m->term);
+	if (is_installed)
+		bundle_set_installation(&bundle, installation);
 	state->secrets[state->secret_count - 1].id = bundle.last_resort_id;
 	mail_random(m, nonce, sizeof(nonce));
 	return bundle_seal(sealed, &bundle, month, m->identity_seed, nonce) == 0;

@@ -78,7 +78,7 @@ static int ask(struct mail *m, uint32_t epoch, struct mail_request *request)
 	uint8_t address[EPOCH_ADDRESS_SIZE];
 	const struct services_wake_remind remind = {.address = address, .epoch = epoch};
 
-	if (!mail_address_at(address, m->to.peer.namespace_id, m->person.delivery, epoch))
+	if (!mail_address_at(address, m->to.peer.namespace_id, m->person.delivery, epoch, m->memo))
 		return mail_fail(m, MAIL_BAD_KEYS);
 	return mail_ask(request, "POST", "/v1/wake/remind", m,
 		services_wake_remind_build(m->body, MAIL_BODY_MAX, &remind));

@@ -417,8 +417,7 @@ static void all_tables(struct native_fields *f, struct mail_state *state)
 		version_4_fields(f, state);
 }
 
-// Hashes the state, and wipes the copies of its secrets that BLAKE3 leaves on the stack.
-static void checksum(const uint8_t *data, size_t size, uint8_t out[static BLAKE3_HASH_LENGTH])
+void mail_state_checksum(const uint8_t *data, size_t size, uint8_t out[static MAIL_KEY_SIZE])
 {
 	enum { HASH_STACK = 32 << 10 };
 
@@ -435,7 +434,7 @@ int mail_state_read(struct mail_state *state, const uint8_t *data, size_t size)
 		return 0;
 	if (size < MAGIC_SIZE + 4 + sizeof(hash) || memcmp(data, magic, MAGIC_SIZE) != 0)
 		return -EBADMSG;
-	checksum(data, size - sizeof(hash), hash);
+	mail_state_checksum(data, size - sizeof(hash), hash);
 	if (memcmp(hash, data + size - sizeof(hash), sizeof(hash)) != 0)
 		return -EBADMSG;
 	return mail_state_read_trusted(state, data, size);
@@ -473,7 +472,7 @@ int mail_state_write(const struct mail_state *state, uint8_t **out, size_t *size
 	memcpy(*out, magic, MAGIC_SIZE);
 	struct native_fields f = {.out = *out, .room = room, .written = MAGIC_SIZE};
 	all_tables(&f, &copy);
-	checksum(*out, f.written, *out + f.written);
+	mail_state_checksum(*out, f.written, *out + f.written);
 	*size = f.written + BLAKE3_HASH_LENGTH;
 	return 0;
 }

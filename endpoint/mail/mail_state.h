@@ -238,11 +238,12 @@ struct mail_owed {
 // A row with a special `relay_key` or `epoch` holds something else in `number`, as described at
 // those two fields.
 struct mail_seen {
-	// The public key of the relay that holds the queue. Two special values mark rows that hold
-	// no read position:
+	// The public key of the relay that holds the queue. Three special values mark rows that
+	// hold no read position:
 	// - The string "archive": the row is a timer for one group of archived contacts
 	//   (mail_store.h). `epoch` is the group's number. `number` is the time of the group's next
 	//   task, such as a reminder.
+	// - The string "reply keys": `number` is the day of their last sweep (mail_reply.c).
 	// - The hash of a recipient: `number` says which fallback queue got our last onion-routed
 	//   letter to that recipient (mail_pairs.c).
 	uint8_t relay_key[MAIL_KEY_SIZE];
@@ -353,6 +354,8 @@ int mail_state_read_trusted(struct mail_state *state, const uint8_t *data, size_
 // bytes). Each table is a count (4 bytes) and its rows. See docs/compatibility.md.
 int mail_state_write(const struct mail_state *state, uint8_t **out, size_t *size);
 void mail_state_free(struct mail_state *state);
+// Hashes a record, and wipes the copies of its secrets that BLAKE3 leaves on the stack.
+void mail_state_checksum(const uint8_t *data, size_t size, uint8_t out[static MAIL_KEY_SIZE]);
 
 // Wipes the expired secret keys for decrypting letters (struct mail_secret and struct mail_reader).
 void mail_state_expire_keys(struct mail_state *state, uint32_t now);

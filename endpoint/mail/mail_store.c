@@ -121,6 +121,61 @@ void mail_store_yield(const struct mail_state *state)
 		store->yield(store->context);
 }
 
+// ---- reply keys ----
+
+static const char *replies_name(unsigned number, char name[static NAME_SIZE])
+{
+	snprintf(name, NAME_SIZE, "reply-keys-%u", number % REPLY_BOOKS);
+	return name;
+}
+
+static void unload_replies(struct mail_store *store)
+{
+	char name[NAME_SIZE];
+	uint8_t *data = NULL;
+	size_t size = 0;
+
+	if (store->replies.changed && store->error == 0 && store->writable) {
+		replies_name(store->replies_number, name);
+		if (store->replies.peers != NULL &&
+			reply_book_write(&store->replies, &data, &size) != 0)
+			mail_store_fail(store, -ENOMEM, name);
+		else
+			store->error =
+				record_write(store->storage, name, data, size, store->message);
+		record_free(data, size);
+	}
+	reply_book_free(&store->replies);
+	store->replies_number = REPLY_BOOKS;
+}
+
+struct reply_book *mail_store_replies(struct mail_store *store, unsigned number)
+{
+	char name[NAME_SIZE], *data = NULL;
+	size_t size = 0;
+
+	if (store->replies_number == number)
+		return &store->replies;
+	unload_replies(store);
+	store->replies_number = number;
+	if (store->error != 0)
+		return &store->replies;
+	int result = record_read(store->storage, replies_name(number, name), RECORD_MAX, &data,
+		&size, store->message);
+	if (result != 0) {
+		store->error = result != -ENOENT ? result : 0;
+		return &store->replies;
+	}
+	result = reply_book_read(&store->replies, (const uint8_t *)data, size);
+	record_free(data, size);
+	// A damaged book is replaced, because contacts send again what does not open.
+	if (result == -EBADMSG)
+		store->replies.changed = true;
+	else if (result != 0)
+		mail_store_fail(store, result, name);
+	return &store->replies;
+}
+
 // ---- pages ----
 
 static const char *page_name(uint32_t number, char name[static NAME_SIZE])
@@ -297,7 +352,8 @@ static int load(struct mail_store *store, struct mail_state *state, bool writabl
 		.copy = store->copy,
 		.writable = writable,
 		.lock = -1,
-		.loaded = MAIL_NO_PAGE};
+		.loaded = MAIL_NO_PAGE,
+		.replies_number = REPLY_BOOKS};
 	if (writable) {
 		store->lock = record_lock(storage, state_name, store->message);
 		store->error = store->lock < 0 ? store->lock : 0;
@@ -339,6 +395,7 @@ int mail_store_close(struct mail_state *state)
 	const struct mail_store *store = state->store;
 
 	unload_page(state);
+	unload_replies(state->store);
 	if (state->changed)
 		mail_store_put(state->store, state_name, state, NULL);
 	mail_state_free(state);

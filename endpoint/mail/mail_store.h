@@ -9,6 +9,7 @@
 //     sent-N       page N: older sent messages, in the order of sending
 //     sent-first   the number of pages that have expired and were removed
 //     archive-N    older rows about recipients and received letters (mail_archive.h)
+//     reply-keys-N the reply keys of some contacts, in a format of its own (reply_book.h)
 //
 // A transaction writes the pages first and the main record last. So a crash can leave new pages
 // with the old main record, and callers must allow for that (see README.md). One thread uses a
@@ -16,7 +17,7 @@
 #pragma once
 
 #include "endpoint/account/record.h"
-#include "endpoint/mail/mail_state.h"
+#include "endpoint/mail/reply_book.h"
 
 enum { MAIL_PAGE_SIZE = 32, MAIL_RECENT_ROWS = 64 };
 
@@ -54,6 +55,9 @@ struct mail_store {
 	struct mail_state page;
 	// The checksum of the page that is now in memory. Zeros if the storage lacks that page.
 	uint8_t checksum[MAIL_KEY_SIZE];
+	// The one book of reply keys that is now in memory, and its number. REPLY_BOOKS: none.
+	struct reply_book replies;
+	unsigned replies_number;
 };
 
 // Takes the lock and loads the state, which is empty if there is no record. Returns 0, or an error
@@ -82,6 +86,11 @@ void mail_store_put(struct mail_store *store, const char *name, const struct mai
 // Records in store->error that the record `name` could not be handled. `error` is an error of
 // mail_state_read, or -ENOMEM.
 void mail_store_fail(struct mail_store *store, int error, const char *name);
+
+// Loads the book of reply keys `number`, which is empty after a failure. Only one book is in
+// memory, so this call invalidates all pointers into another. A changed book is written before
+// `letters`.
+struct reply_book *mail_store_replies(struct mail_store *store, unsigned number);
 
 // Loads page `number`, and returns it as a struct mail_state that holds only sent messages. That
 // struct is empty after a failure. Only one page is in memory, so this call invalidates all

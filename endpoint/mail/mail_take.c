@@ -4,13 +4,27 @@
 
 #include <string.h>
 
+static bool find_month(struct mail *m, const uint8_t *namespace_id, const uint8_t *delivery)
+{
+	const uint32_t month = services_month(mail_epoch(m));
+	struct memo_name name;
+
+	MEMO_NAME(&name, "month", {namespace_id, MAIL_KEY_SIZE}, {delivery, MAIL_KEY_SIZE},
+		{&month, sizeof(month)});
+	if (memo_get(m->memo, &name, &m->taken_month, sizeof(m->taken_month)))
+		return true;
+	if (bundle_month_make(&m->taken_month, namespace_id, delivery, month) != 0)
+		return false;
+	memo_put(m->memo, &name, &m->taken_month, sizeof(m->taken_month));
+	return true;
+}
+
 int mail_ask_bundle(struct mail *m, const uint8_t *namespace_id, const struct mail_person *owner,
 	struct mail_request *request)
 {
 	if (!m->credit.is_held)
 		return MAIL_ASK_FOR_CREDIT;
-	if (bundle_month_make(&m->taken_month, namespace_id, owner->delivery,
-		    services_month(mail_epoch(m))) != 0)
+	if (!find_month(m, namespace_id, owner->delivery))
 		return mail_fail(m, MAIL_BAD_KEYS);
 	const struct services_take take = {
 		.credit = m->credit.bytes, .address = m->taken_month.address};
@@ -28,9 +42,10 @@ bool mail_open_bundle(const struct mail *m, const struct mail_person *owner, con
 		return false;
 	out->version = taken.version;
 	out->has_item = taken.item != NULL;
-	return bundle_open(&out->bundle, taken.bundle, &m->taken_month, owner->identity) == 0 &&
+	return bundle_open(&out->bundle, taken.bundle, &m->taken_month, owner->identity, m->memo) ==
+		       0 &&
 	       (!out->has_item || bundle_item_open(&out->item, taken.item, &m->taken_month,
-					  owner->identity) == 0);
+					  owner->identity, m->memo) == 0);
 }
 
 static struct mail_writer *find_writer(const struct mail *m, struct mail_state *state)

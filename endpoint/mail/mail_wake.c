@@ -115,7 +115,7 @@ static int ask_put(struct mail *m, const struct wake_state *state, const struct 
 			(put.month + 1) * SERVICES_MONTH_EPOCHS);
 		put.count = (uint16_t)(w->filed - first);
 	} else if (first > now &&
-		   mail_address_at(last, m->namespace_id, m->self.delivery, first - 1)) {
+		   mail_address_at(last, m->namespace_id, m->self.delivery, first - 1, m->memo)) {
 		// A store that was rolled back has the token, and lacks the newest addresses.
 		put.last = last;
 		put.month = services_month(first - 1);
@@ -305,7 +305,7 @@ static int ring_next(struct mail *m, struct mail_state *letters, struct mail_req
 		return mail_ask_bundle(m, m->to.peer.namespace_id, &m->card, request);
 	if (rung > devices->count ||
 		!mail_address_at(m->body, m->to.peer.namespace_id,
-			rung > 0 ? devices->keys[rung - 1] : m->card.delivery, epoch))
+			rung > 0 ? devices->keys[rung - 1] : m->card.delivery, epoch, m->memo))
 		return MAIL_NOTHING;
 	m->taking = false;
 	return mail_ask(request, "POST", "/v1/wake", m, EPOCH_ADDRESS_SIZE);

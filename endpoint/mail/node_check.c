@@ -2,6 +2,7 @@
 // See node_check.h.
 #include "endpoint/mail/node_check.h"
 
+#include "lib/crypto/derive.h"
 #include "lib/wire/services.h"
 
 #include <sodium.h>
@@ -17,6 +18,22 @@ static bool fail(struct node_check *out, enum https_trouble trouble, const char 
 	return false;
 }
 
+static bool is_genuine(struct node_check *check, const struct services_node *node, uint32_t now)
+{
+	uint8_t hash[sizeof(check->proven)];
+
+	DERIVE(hash, sizeof(hash), "Blindrelay proven node", {check->relay_key, SERVICES_KEY_SIZE},
+		{check->tls_key, SERVICES_KEY_SIZE}, {node->tls_key, SERVICES_KEY_SIZE},
+		{node->signer, SERVICES_KEY_SIZE}, {node->signature, crypto_sign_BYTES},
+		{&node->valid_until, sizeof(node->valid_until)});
+	if (memcmp(hash, check->proven, sizeof(hash)) == 0)
+		return now < node->valid_until;
+	if (!services_node_genuine(node, check->relay_key, check->tls_key, now))
+		return false;
+	memcpy(check->proven, hash, sizeof(hash));
+	return true;
+}
+
 bool node_check(struct node_check *out, const struct endpoint_contact_relay *relay,
 	const uint8_t *body, size_t size, const uint8_t *tls_key)
 {
@@ -30,9 +47,9 @@ bool node_check(struct node_check *out, const struct endpoint_contact_relay *rel
 		memcpy(out->relay_key, relay->key, ENDPOINT_KEY_SIZE);
 	else if (crypto_sign_ed25519_pk_to_curve25519(out->relay_key, node.signer) != 0)
 		return fail(out, HTTPS_STRANGER, NODE_CHECK_OTHER_KEY);
-	if (services_node_genuine(&node, out->relay_key, out->tls_key, (uint32_t)time(NULL)))
+	if (is_genuine(out, &node, (uint32_t)time(NULL)))
 		return true;
-	if (services_node_genuine(&node, out->relay_key, out->tls_key, node.time))
+	if (is_genuine(out, &node, node.time))
 		return fail(out, HTTPS_CLOCK,
 			"the clock of this machine differs by days from the relay's: correct the "
 			"clock");

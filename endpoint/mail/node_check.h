@@ -19,11 +19,12 @@ struct node_check {
 	uint8_t tls_key[32];        // the TLS key that the relay has signed
 	enum https_trouble trouble; // why the check has failed
 	const char *text;
+	uint8_t proven[32]; // a hash of the last signature that was right, and of what it covers
 };
 
 // Verifies `body`, the answer to GET /v1/node. Returns true if `relay` has signed the server's TLS
 // key. Pass the connection's TLS key as `tls_key`. If it is unknown, pass NULL, and the TLS key in
-// `body` is used.
+// `body` is used. Zero *out before its first use. A repeated signature is not verified again.
 bool node_check(struct node_check *out, const struct endpoint_contact_relay *relay,
 	const uint8_t *body, size_t size, const uint8_t *tls_key);
 

@@ -11,7 +11,8 @@
 //     sender   HKDF(F, D2, D3, D4, S)          opens A, so that the relay does not learn it
 //     thread   HKDF(F, D1, D2, D3, D4, S)      for the text, and the letters after it
 //
-// In format 2, the keys of ids and sender both come from HKDF(F, D2), with names of their own.
+// In format 2, the keys of ids and sender both come from HKDF(F, D2), with names of their own. If O
+// is a reply key (reply_key.h), one of its one-time secrets follows S.
 //
 // F is 32 bytes 0xFF, the salt is zeros, and info names the key and the primitives. Identity keys
 // are those of contact cards, converted from Ed25519.
@@ -20,6 +21,7 @@
 // first.
 #pragma once
 
+#include "endpoint/mail/memo.h"
 #include "lib/crypto/mlkem1024.h"
 
 #include <stdbool.h>
@@ -31,7 +33,8 @@ enum { PQXDH_KEY_SIZE = 32 };
 struct pqxdh {
 	uint8_t agreed[4][PQXDH_KEY_SIZE]; // D1 to D4
 	uint8_t kem[MLKEM1024_SHARED_SIZE];
-	bool item;
+	uint8_t reply_secret[PQXDH_KEY_SIZE];
+	bool item, has_reply_secret;
 };
 
 enum pqxdh_key { PQXDH_IDS, PQXDH_SENDER, PQXDH_THREAD, PQXDH_IDS_2, PQXDH_SENDER_2 };
@@ -42,6 +45,8 @@ struct pqxdh_bundle {
 	const uint8_t *identity;          // Ed25519
 	const uint8_t *prekey, *one_time; // X25519
 	const uint8_t *kem;               // MLKEM1024_PUBLIC_SIZE
+	const uint8_t *reply_secret;      // NULL unless one_time and kem are a reply key
+	struct memo *memo;                // may be NULL
 };
 
 // Random bytes for one letter, used once.
@@ -63,10 +68,12 @@ int pqxdh_send(struct pqxdh *agreement, const struct pqxdh_bundle *bundle,
 int pqxdh_receive(struct pqxdh *agreement, const uint8_t identity_seed[static PQXDH_KEY_SIZE],
 	const uint8_t ephemeral[static PQXDH_KEY_SIZE]);
 
-// The secrets of the keys that the sender has used. one_time: NULL: none.
+// The secrets of the keys that the sender has used. one_time, reply_secret: NULL: none.
 struct pqxdh_secrets {
 	const uint8_t *prekey, *one_time;
 	const struct mlkem1024_secret *kem;
+	const uint8_t *reply_secret;
+	struct memo *memo; // may be NULL
 };
 int pqxdh_receive_keys(struct pqxdh *agreement, const struct pqxdh_secrets *secrets,
 	const uint8_t ephemeral[static PQXDH_KEY_SIZE],
@@ -81,4 +88,5 @@ void pqxdh_wipe(struct pqxdh *agreement);
 // Derives the key that two identities share: HKDF(F, DH(A, I)). It is not post-quantum.
 // Returns -EBADMSG if `other` is no Ed25519 key.
 int pqxdh_pair_key(const uint8_t identity_seed[static PQXDH_KEY_SIZE],
-	const uint8_t other[static PQXDH_KEY_SIZE], uint8_t out[static PQXDH_KEY_SIZE]);
+	const uint8_t other[static PQXDH_KEY_SIZE], uint8_t out[static PQXDH_KEY_SIZE],
+	struct memo *memo);

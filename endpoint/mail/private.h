@@ -73,6 +73,7 @@ struct mail {
 	uint16_t record_size, record_extra;
 	struct keyring ring;        // empty: the keys were never replaced
 	struct mail_survey *survey; // NULL: none
+	struct memo *memo;          // NULL: none
 	bool has_new_keys, skips_fetching, peeks, shows_record;
 	struct mail_successor sender; // of the letter that is read
 
@@ -193,7 +194,10 @@ int mail_ask(struct mail_request *request, const char *method, const char *path,
 uint32_t mail_epoch(const struct mail *m);
 // Computes the address of a queue. Returns false if the delivery key is invalid.
 bool mail_address_at(uint8_t out[static EPOCH_ADDRESS_SIZE], const uint8_t *namespace_id,
-	const uint8_t *delivery, uint32_t epoch);
+	const uint8_t *delivery, uint32_t epoch, struct memo *memo);
+struct mail_person mail_person_of_sender(const struct letter_sender *sender);
+// Returns the smallest size class of a letter that holds so many bytes, or else the largest.
+uint8_t mail_size_for(size_t size);
 bool mail_same_person(const struct mail_person *a, const struct mail_person *b);
 // Goes on hashing up to `size`, by `read`. MAIL_NOTHING: it is done; MAIL_AGAIN; MAIL_FAILED: it
 // cannot be read.
@@ -239,12 +243,42 @@ struct mail_writer *mail_ensure_writer(const struct mail *m, struct mail_state *
 
 // Returns true if another device has become the first. We leave its prekeys and its queue alone.
 bool mail_is_displaced(const struct mail *m, const struct mail_state *state);
+// Writes the installation that our bundles name. Returns false if we have no bundle.
+bool mail_installation(const struct mail_state *state, uint16_t *out);
 // Makes the request of an upload, and adds the credit and the proof of this delivery key.
 int mail_put_prekeys(struct mail *m, const struct blinding_secret *delivery, const uint8_t *key,
 	struct services_prekeys body, struct mail_request *request);
 // Asks for the version of this delivery key's prekeys of a month. That costs no credit and no item.
 int mail_ask_left(struct mail *m, const struct blinding_secret *delivery, const uint8_t *key,
 	uint32_t number, struct mail_request *request);
+
+// ---- mail_reply.c ----
+
+// What a letter is sealed with. It holds secrets.
+struct mail_sealing {
+	struct pqxdh_bundle keys;
+	struct letter_ids ids;
+	struct letter_sender sender;
+	struct pqxdh_fresh fresh;
+	uint8_t secret[MAIL_KEY_SIZE], note[REPLY_NOTE_MAX]; // of reply keys
+};
+
+// Prepares a letter to m->person. Wipes the secrets that this contact has used, replaces the
+// last-resort key by its reply key, and adds the note to the content.
+void mail_reply_prepare(struct mail *m, struct mail_state *state, const struct bundle *bundle,
+	struct letter_content *content, struct mail_sealing *sealing);
+// Returns the reply key that a letter names, and writes its one-time secret. NULL: either is gone.
+const struct reply_own *mail_reply_find(const struct mail *m, const struct mail_state *state,
+	const struct mail_person *from, const struct letter_ids *ids,
+	uint8_t secret[static MAIL_KEY_SIZE]);
+// Acts on the reply key and the note of a letter that was read.
+void mail_reply_hear(const struct mail *m, struct mail_state *state, const struct mail_person *from,
+	const struct letter_ids *ids, const struct letter_content *content);
+// Makes our next letter carry a new key, if a letter for a reply key did not open.
+void mail_reply_renew(const struct mail *m, struct mail_state *state,
+	const struct mail_person *from, const struct letter_ids *ids);
+// Wipes used and expired keys, once a day.
+void mail_reply_age(const struct mail *m, struct mail_state *state);
 
 // ---- mail_upload.c ----
 

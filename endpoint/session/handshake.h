@@ -66,7 +66,7 @@ void handshake_identity_wipe(struct handshake_identity *identity);
 
 // The caller's offer to remote_identity: HANDSHAKE_OFFER_OVERHEAD + size bytes into out.
 // prologue: what both know and the handshake is good for.
-// -EINVAL: remote_identity is no key; -EMSGSIZE: payload or prologue too long; -EIO (ML-KEM's).
+// -EINVAL: remote_identity is no key; -EMSGSIZE: payload or prologue too long.
 // handshake needs no wiping after a failure.
 int handshake_offer(struct handshake *handshake, const struct handshake_identity *self,
 	const uint8_t remote_identity[static HANDSHAKE_IDENTITY_SIZE], const void *prologue,
@@ -84,13 +84,13 @@ int handshake_offer_open(struct handshake *handshake, const struct handshake_ide
 // The callee's answer to what handshake_offer_open left: HANDSHAKE_ANSWER_OVERHEAD + size bytes
 // into out, and the session. The handshake is over and wiped: to a repeated offer the same bytes
 // are sent again. -EMSGSIZE: payload too long, the handshake goes on. -EBADMSG: the caller's
-// ephemeral keys are none; -ENOMEM, -EIO; the handshake is wiped.
+// ephemeral keys are none; -ENOMEM; the handshake is wiped.
 int handshake_answer(struct handshake *handshake, const struct handshake_random *random,
 	const void *payload, size_t size, uint8_t *out, struct envelope_session *session);
 
 // The caller opens an answer of size bytes into payload (size - HANDSHAKE_ANSWER_OVERHEAD bytes).
 // After 0 the handshake is over and wiped. -EBADMSG: not an answer to this offer by the one it was
-// for; the handshake is as before, and so survives whatever strangers send. -ENOMEM, -EIO: so too.
+// for; the handshake is as before, and so survives whatever strangers send. -ENOMEM: so too.
 int handshake_answer_open(struct handshake *handshake, const uint8_t *in, size_t size,
 	uint8_t *payload, struct envelope_session *session);
 

@@ -5,12 +5,9 @@
 // was not made by encapsulating gives a secret that nobody else knows (implicit rejection) and no
 // error: only what is done with the secret shows it.
 //
-// Where pkg-config finds OpenSSL 3.5 the Makefile takes its ML-KEM instead (mlkem1024_packaged.c).
-//
 // Plain functions of any thread; constant time in secrets (tests/secrets). Arguments do not
 // overlap. sodium_init comes first. Secrets are wiped by their owner with sodium_memzero. All
 // return 0 or a negative errno and leave zeros, which are no key and no secret, where they fail.
-// -EIO is OpenSSL's failure, for want of memory; ours never does.
 #pragma once
 
 #include <stdint.h>
@@ -43,7 +40,7 @@ int mlkem1024_encapsulate_with(uint8_t ciphertext[static MLKEM1024_CIPHERTEXT_SI
 
 // The secret of a ciphertext, which may be anything (algorithm 21).
 // -EINVAL: secret is damaged: it does not hold the hash of its encapsulation key (the hash check of
-// section 7.3). OpenSSL refuses coefficients that are not below q, too.
+// section 7.3).
 int mlkem1024_decapsulate(uint8_t shared[static MLKEM1024_SHARED_SIZE],
 	const struct mlkem1024_secret *secret,
 	const uint8_t ciphertext[static MLKEM1024_CIPHERTEXT_SIZE]);

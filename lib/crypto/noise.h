@@ -100,7 +100,7 @@ size_t noise_overhead(const struct noise_handshake *handshake);
 
 // Writes the next message, noise_overhead + size bytes. Returns -EMSGSIZE if it is too long, and
 // leaves the handshake unchanged. Other errors make the handshake unusable: -EBADMSG if a key of
-// the peer has small order or is no valid ML-KEM key; -ENOMEM, -EIO (mlkem1024.h).
+// the peer has small order or is no valid ML-KEM key; -ENOMEM.
 int noise_write(struct noise_handshake *handshake, const struct noise_fresh *fresh,
 	const void *payload, size_t size, uint8_t *out);
 // Write the next message in two steps, for a payload that depends on the keys. noise_write_keys
@@ -113,7 +113,7 @@ int noise_write_payload(
 
 // Reads the next message of size bytes into payload (size - noise_overhead bytes, which is written
 // only on success). The failures leave the handshake unusable: to survive a forged message, read
-// with a copy. -EBADMSG: not authentic, too short or too long, or an invalid key; -ENOMEM, -EIO.
+// with a copy. -EBADMSG: not authentic, too short or too long, or an invalid key; -ENOMEM.
 int noise_read(struct noise_handshake *handshake, const uint8_t *in, size_t size, uint8_t *payload);
 
 // Derives the sending keys of the initiator and the responder, after the last message. exporter,

@@ -34,11 +34,11 @@ struct onion_question {
 };
 
 // Starts the handshake, and writes the client's message to `out`. Returns 0, -EBADMSG if the
-// relay's key is invalid, or -ENOMEM or -EIO from mlkem1024.h.
+// relay's key is invalid, or -ENOMEM.
 int onion_ask(struct onion_question *question, const uint8_t relay_key[static NOISE_KEY_SIZE],
 	const struct onion_terms *terms, const struct noise_fresh *fresh,
 	uint8_t out[static ONION_ASKED_SIZE]);
-// Decrypts the relay's reassembled answer, and sets *grant and *keys. Returns 0, -ENOMEM, -EIO, or
+// Decrypts the relay's reassembled answer, and sets *grant and *keys. Returns 0, -ENOMEM, or
 // -EBADMSG if `in` is not this relay's answer to this handshake. After a failure, `question` stays
 // valid, so a forged answer cannot abort the handshake.
 int onion_read_answer(const struct onion_question *question,
@@ -57,7 +57,7 @@ struct onion_answer {
 	uint16_t size;
 };
 
-// Decrypts the client's handshake message, and derives the keys. Returns 0, -ENOMEM, -EIO, or
+// Decrypts the client's handshake message, and derives the keys. Returns 0, -ENOMEM, or
 // -EBADMSG if the message is altered or for another relay. After a failure, `answer` needs no wipe.
 int onion_answer_begin(struct onion_answer *answer, const struct noise_key_pair *relay,
 	const struct noise_fresh *fresh, const uint8_t in[static ONION_ASKED_SIZE],

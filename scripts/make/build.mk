@@ -64,7 +64,7 @@ pkg = $(eval $(1)_$(2) := $$(shell $(PKG_CONFIG) --$(1) $(3)))$($(1)_$(2))
 DPDK_CFLAGS = -isystem dataplane/x86 $(filter-out -march=%,$(subst -I/,-isystem /,$(call pkg,cflags,dpdk,libdpdk))) -DALLOW_EXPERIMENTAL_API
 DPDK_LIBS = $(call pkg,libs,dpdk,libdpdk) -lrte_net_ring $(CIPHER_LIBS)
 BPF_LIBS = $(call pkg,libs,bpf,libbpf libxdp)
-CLIENT_LIBS = $(BLAKE3_LIBS) $(MLKEM_LIBS) -lgnutls -lsodium -lz
+CLIENT_LIBS = $(BLAKE3_LIBS) -lgnutls -lsodium -lz
 LIB_LIBS = $(CLIENT_LIBS) -linih
 DATAPLANE_LIBS = $(DPDK_LIBS) $(BPF_LIBS) $(BLAKE3_LIBS) -linih -lsodium -lz -lseccomp -lsystemd
 CONTROLPLANE_LIBS = -luv -llmdb -lmnl -ljansson -lsystemd -lseccomp -lm $(LIB_LIBS)
@@ -83,15 +83,7 @@ BLAKE3_LIBS = $(call pkg,libs,blake3,libblake3)
 CFLAGS += $(BLAKE3_CFLAGS)
 endif
 
-# The same for ML-KEM, which OpenSSL has since 3.5 (lib/crypto/mlkem1024.h).
-mlkem := $(shell $(PKG_CONFIG) --exists 'libcrypto >= 3.5' 2>/dev/null && echo packaged || echo own)
-ifeq ($(mlkem),packaged)
-MLKEM_CFLAGS = -DPACKAGED_MLKEM $(call pkg,cflags,mlkem,libcrypto)
-MLKEM_LIBS = $(call pkg,libs,mlkem,libcrypto)
-CFLAGS += $(MLKEM_CFLAGS)
-endif
-
-lib_not := $(if $(filter own,$(blake3)),blake3_packaged,blake3 blake3_wide) $(if $(filter own,$(mlkem)),mlkem1024_packaged,mlkem1024)
+lib_not := $(if $(filter own,$(blake3)),blake3_packaged,blake3 blake3_wide)
 lib_c := $(filter-out $(lib_not:%=lib/crypto/%.c) lib/sandbox/freed_memory.c,$(wildcard lib/*/*.c))
 # What relaycall and libendpoint may use of it: they build without the libraries of the daemons.
 client_lib_c := $(filter-out lib/config/% lib/sandbox/%,$(lib_c))
@@ -129,11 +121,11 @@ $(OUT)/obj/ebpf/embed.o: $(bpf_objects)
 $(OUT)/obj/perf/load/xdp_program.o: build/obj/perf/load/xdp_program.bpf.o
 $(OUT)/obj/controlplane/front/page.o: build/obj/controlplane/front/page.http
 
-# Objects made with one BLAKE3 do not fit those made with the other: this file changes when a choice does.
+# Objects made with one BLAKE3 do not fit those made with the other: this file changes when the choice does.
 .PHONY: always
 $(sort $(OUT)/packaged build/packaged): always
 	@mkdir -p $(@D)
-	@echo $(blake3) $(mlkem) | cmp -s - $@ || echo $(blake3) $(mlkem) >$@
+	@echo $(blake3) | cmp -s - $@ || echo $(blake3) >$@
 # The same for those that hold the version.
 $(OUT)/version: always
 	@mkdir -p $(@D)

@@ -49,14 +49,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct bundle_item item;
 
 	seal(sealed, SERVICES_BUNDLE_SIZE, "Blindrelay key bundle 1", BUNDLE_FIELDS, data, size);
-	int result = bundle_open(&bundle, sealed, &month, identity);
+	int result = bundle_open(&bundle, sealed, &month, identity, NULL);
 	DEMAND(result == 0 || result == -EBADMSG);
 	if (result == 0) {
 		DEMAND(bundle_seal(again, &bundle, &month, seed, nonce) == 0);
 		DEMAND(memcmp(again, sealed, SERVICES_BUNDLE_SIZE) == 0);
 	}
 	seal(sealed, SERVICES_ITEM_SIZE, "Blindrelay single key 1", ITEM_FIELDS, data, size);
-	result = bundle_item_open(&item, sealed, &month, identity);
+	result = bundle_item_open(&item, sealed, &month, identity, NULL);
 	DEMAND(result == 0 || result == -EBADMSG);
 	if (result == 0) {
 		DEMAND(bundle_item_seal(again, &item, &month, seed, nonce) == 0);

@@ -134,9 +134,6 @@ static void check_secret(const uint8_t *data, size_t size)
 	bool good = memcmp(hash, secret.bytes + Z - 32, sizeof(hash)) == 0;
 	for (build = 0; build < BUILDS; build++) {
 		int result = mlkem1024_decapsulate(shared[build], &secret, world.ciphertext);
-#ifdef PACKAGED_MLKEM
-		good &= result == 0; // checks more
-#endif
 		require(result == (good ? 0 : -EINVAL));
 		require((memcmp(shared[build], zero, SHARED) == 0) == !good);
 		require(memcmp(shared[build], shared[0], SHARED) == 0);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Does only the sender's cryptography of a letter, as the baseline of perf/scenarios/client. It
-// derives both addresses, checks the prekeys, and seals. TLS and checksums are left out.
+// derives both addresses, checks the prekeys, and seals. It caches as an open client does. TLS and
+// checksums are left out.
 //
 //     seal_peer COUNT      prints the CPU time of one letter in ms
 //
@@ -19,6 +20,7 @@
 static const uint8_t seed[MLKEM1024_SEED_SIZE] = {1};
 static uint8_t sealed_bundle[SERVICES_BUNDLE_SIZE], sealed_item[SERVICES_ITEM_SIZE];
 static struct letter_sender self;
+static struct memo memo;
 
 static bool publish(void)
 {
@@ -53,15 +55,16 @@ static bool seal(void)
 	struct thread_writer thread;
 
 	if (bundle_month_make(&month, seed, self.delivery, 1) != 0 ||
-		bundle_open(&bundle, sealed_bundle, &month, self.identity) != 0 ||
-		bundle_item_open(&item, sealed_item, &month, self.identity) != 0)
+		bundle_open(&bundle, sealed_bundle, &month, self.identity, &memo) != 0 ||
+		bundle_item_open(&item, sealed_item, &month, self.identity, &memo) != 0)
 		return false;
 	bundle_choose(&bundle, &item, &keys, &ids);
+	keys.memo = &memo;
 	ids.format = LETTER_FORMAT_2;
 	randombytes_buf(&fresh, sizeof(fresh));
 	return letter_write_first(letter, services_letter_size[1], &text, &keys, &ids, &self, seed,
 		       &fresh, &thread) == 0 &&
-	       mail_address_at(address, seed, self.delivery, 1);
+	       mail_address_at(address, seed, self.delivery, 1, &memo);
 }
 
 bool EXPORT(seal_letters)(unsigned count);

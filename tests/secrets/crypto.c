@@ -412,10 +412,8 @@ static const struct secrets_case cases[] = {
 	{"blinding a secret", blinding_a_secret, false},
 	{"an epoch key", an_epoch_key, false},
 	{"tokens", tokens, false},
-#ifndef PACKAGED_MLKEM
 	{"ML-KEM", key_encapsulation, false},
 	{"ML-KEM in vectors", key_encapsulation_in_vectors, false},
-#endif
 };
 
 int main(void)

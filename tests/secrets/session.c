@@ -323,16 +323,23 @@ __attribute__((unused)) static void pqxdh(void)
 	struct mlkem1024_secret kem;
 	struct pqxdh sender, recipient;
 	struct pqxdh_fresh fresh;
+	uint8_t reply_secret[PQXDH_KEY_SIZE];
 
 	for (unsigned i = 0; i < 2; i++)
 		signing_keys(seeds[i], identities[i]);
 	exchange_keys(prekey[0], prekey[1]);
 	exchange_keys(one_time[0], one_time[1]);
+	fill_secret(NULL, reply_secret, sizeof(reply_secret));
 	for (unsigned has_item = 0; has_item < 2; has_item++) {
-		const struct pqxdh_bundle bundle = {
-			identities[1], prekey[1], has_item ? one_time[1] : NULL, kem_public};
-		const struct pqxdh_secrets secrets = {
-			prekey[0], has_item ? one_time[0] : NULL, &kem};
+		const struct pqxdh_bundle bundle = {.identity = identities[1],
+			.prekey = prekey[1],
+			.one_time = has_item ? one_time[1] : NULL,
+			.kem = kem_public,
+			.reply_secret = has_item ? reply_secret : NULL};
+		const struct pqxdh_secrets secrets = {.prekey = prekey[0],
+			.one_time = has_item ? one_time[0] : NULL,
+			.kem = &kem,
+			.reply_secret = bundle.reply_secret};
 		fill_secret(NULL, kem_seed, sizeof(kem_seed));
 		require(mlkem1024_derive(kem_public, &kem, kem_seed) == 0, "an ML-KEM key");
 		secret(kem_public,
@@ -354,7 +361,7 @@ __attribute__((unused)) static void pqxdh(void)
 		}
 	}
 	for (unsigned i = 0; i < 2; i++)
-		require(pqxdh_pair_key(seeds[i], identities[!i], keys[i]) == 0, "a pair key");
+		require(pqxdh_pair_key(seeds[i], identities[!i], keys[i], NULL) == 0, "a pair key");
 	require_same(keys[0], keys[1], sizeof(keys[0]), "both have the pair key");
 }
 
@@ -404,10 +411,8 @@ static const struct secrets_case cases[] = {
 	{"a branch on what was sealed", leaking_outcome, true},
 	{"HPKE", hpke, false},
 	{"the native handshake", native_handshake, false},
-#ifndef PACKAGED_MLKEM
 	{"a call", a_call, false},
 	{"PQXDH", pqxdh, false},
-#endif
 };
 
 int main(void)

@@ -311,6 +311,10 @@ void __wrap_epoch_secret_key(struct blinding_secret *blinded, uint8_t *out,
 __typeof__(mlkem1024_derive) __real_mlkem1024_derive;
 int __wrap_mlkem1024_derive(uint8_t *key, struct mlkem1024_secret *secret, const uint8_t *seed)
 {
+	static const uint8_t guess[MLKEM1024_SEED_SIZE];
+
+	if (sim.lacks_kem)
+		seed = guess;
 	if (sim.real_crypto)
 		return __real_mlkem1024_derive(key, secret, seed);
 	memset(key, 0, MLKEM1024_PUBLIC_SIZE);

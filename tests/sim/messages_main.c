@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // sim-messages [--seed N] [--people N] [--days N] [--real-crypto] [--letters-only] [--follow]
 // sim-messages --accounts [--seed N] [--real-crypto] [--follow]
+// sim-messages --thief [--seed N] [--days N] [--real-crypto] [--follow]
 // sim-messages --script tests/interop/scenario.txt
 #include "tests/sim/messages_sim.h"
 
@@ -40,7 +41,7 @@ int main(int argc, char **argv)
 		{"people", required_argument, NULL, 'p'}, {"days", required_argument, NULL, 'd'},
 		{"real-crypto", no_argument, NULL, 'r'}, {"follow", no_argument, NULL, 'f'},
 		{"letters-only", no_argument, NULL, 'l'}, {"script", required_argument, NULL, 'c'},
-		{"accounts", no_argument, NULL, 'a'}, {0}};
+		{"accounts", no_argument, NULL, 'a'}, {"thief", no_argument, NULL, 't'}, {0}};
 	const char *script = NULL;
 
 	sim.seed = 1;
@@ -61,6 +62,8 @@ int main(int argc, char **argv)
 			sim.letters_only = true;
 		else if (option == 'a')
 			sim.plays_accounts = true;
+		else if (option == 't')
+			sim.plays_thief = true;
 		else if (option == 'c')
 			script = optarg;
 		else
@@ -79,6 +82,8 @@ int main(int argc, char **argv)
 		return play_script(script) ? 0 : 1;
 	if (sim.plays_accounts)
 		accounts_play();
+	else if (sim.plays_thief)
+		chat_play();
 	else
 		scenario_play();
 	return 0;

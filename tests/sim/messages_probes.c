@@ -5,6 +5,7 @@
 // wrap: mail_visit
 // wrap: mailing_end_waking
 // wrap: mail_store_open
+// wrap: mail_reply_renew
 #include "tests/sim/messages_sim.h"
 
 #include "endpoint/client/mailing_visit.h"
@@ -65,14 +66,30 @@ void __wrap_mailing_end_waking(struct mailing *g)
 	__real_mailing_end_waking(g);
 }
 
-// Makes the pages of the outbox small, so that most messages are in pages. Gives each third
-// person an archive.
+// Makes the pages of the outbox small, so that most messages are in pages; the thief's chat would
+// have too many. Gives each third person an archive.
 __typeof__(mail_store_open) __real_mail_store_open;
 int __wrap_mail_store_open(struct mail_store *store, struct mail_state *state)
 {
-	store->page_size = 2U << sim.current->number % 4;
+	store->page_size = sim.plays_thief ? 0 : 2U << sim.current->number % 4;
 	store->recent_rows = sim.current->number % 3 == 0 ? 1 : 0;
 	return __real_mail_store_open(store, state);
+}
+
+// A restored disk at either end can cost a device the reply key of a letter. If another device has
+// confirmed the message by then, no second letter comes.
+__typeof__(mail_reply_renew) __real_mail_reply_renew;
+void __wrap_mail_reply_renew(const struct mail *mail, struct mail_state *state,
+	const struct mail_person *from, const struct letter_ids *ids)
+{
+	for (unsigned i = 0; letter_has_reply_key(ids) && i < sim.message_count; i++) {
+		struct message *m = &sim.messages[i];
+		m->may_lack_copies |=
+			m->to->number == sim.current->number &&
+			!m->has_reached[sim.current->is_further] &&
+			memcmp(m->from->card.identity_key, from->identity, MAIL_KEY_SIZE) == 0;
+	}
+	__real_mail_reply_renew(mail, state, from, ids);
 }
 
 // ---- disks ----
@@ -154,9 +171,9 @@ void probe_break_x25519(struct person *p)
 						.delivery_seed = own.delivery_seed},
 		&(struct mail_calls){.trust = trust_all, .text = on_opened});
 	mail->epoch_seconds = EPOCH_SECONDS;
-	for (uint32_t i = 0; i < r.state.secret_count; i++)
-		r.state.secrets[i].kem_seed[0] ^= 1;
+	sim.lacks_kem = true;
 	mail_open_letter(mail, &r.state, &letter);
+	sim.lacks_kem = false;
 	mail_free(mail);
 	(void)mail_store_close(&r.state);
 }

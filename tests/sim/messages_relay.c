@@ -116,6 +116,17 @@ static size_t forge_bundle(struct mail_relay *r, const struct person *owner)
 		&(struct services_taken){.version = 1, .bundle = sealed});
 }
 
+static size_t withhold_item(struct mail_relay *r, size_t size)
+{
+	uint8_t bundle[SERVICES_BUNDLE_SIZE];
+	struct services_taken taken;
+
+	require(services_taken_parse(r->answer, size, &taken) == 0, "prekeys are malformed");
+	memcpy(bundle, taken.bundle, sizeof(bundle));
+	return services_taken_build(r->answer, sizeof(r->answer),
+		&(struct services_taken){.version = taken.version, .bundle = bundle});
+}
+
 struct mailbox_answer mailbox_ask(struct person *owner, const struct mail_request *request)
 {
 	struct mail_relay *r = mailboxes[owner->number];
@@ -134,6 +145,11 @@ struct mailbox_answer mailbox_ask(struct person *owner, const struct mail_reques
 		answer.size = forge_bundle(r, owner);
 	else
 		answer.status = relay_answer(r, request, &answer.size, &broken);
+	if (sim.relays[owner->number % RELAYS].withholds_items && answer.status == 200 &&
+		strcmp(request->path, "/v1/prekeys/take") == 0)
+		answer.size = withhold_item(r, answer.size);
+	for (unsigned i = letters; sim.plays_thief && i < r->letter_count; i++)
+		thief_record(owner, r->letters[i].address, r->letters[i].size, r->letters[i].bytes);
 	if (r->letter_count > letters)
 		waking_note_letter(owner, request);
 	return answer;
@@ -195,6 +211,38 @@ void mailbox_tamper(struct person *owner)
 		r->letters[r->letter_count] = *letter;
 		r->letters[r->letter_count++].number = ++r->last_number;
 	}
+}
+
+void mailbox_drop(const struct person *owner, unsigned times)
+{
+	struct mail_relay *r = made(&mailboxes[owner->number]);
+
+	for (unsigned i = r->letter_count; i-- > 0;)
+		if (one_in(times))
+			r->letters[i] = r->letters[--r->letter_count];
+}
+
+void mailbox_replay(const struct person *owner, const uint8_t *address, uint8_t size_class,
+	const uint8_t *bytes)
+{
+	struct mail_relay *r = made(&mailboxes[owner->number]);
+	const uint32_t epoch = sim.now / EPOCH_SECONDS;
+
+	if (r->letter_count > RELAY_LETTERS / 2)
+		return;
+	struct relay_letter *letter = &r->letters[r->letter_count++];
+	memcpy(letter->address, address, sizeof(letter->address));
+	if (!sim.real_crypto) // as messages_crypto.c blinds an address
+		memcpy(letter->address, &epoch, sizeof(epoch));
+	letter->size = size_class;
+	letter->number = ++r->last_number;
+	letter->time = sim.now;
+	memcpy(letter->bytes, bytes, services_letter_size[size_class]);
+}
+
+unsigned mailbox_count(const struct person *owner)
+{
+	return made(&mailboxes[owner->number])->letter_count;
 }
 
 bool mailbox_peek(const struct person *owner, struct services_pulled_letter *out)

@@ -79,6 +79,7 @@ static void disturb_relay(unsigned number)
 		waking_disturb(p, backs_up, loses, restores);
 	}
 	names_disturb(number, backs_up, loses, restores);
+	relay->withholds_items = one_in(3);
 	if (one_in(150))
 		relay->full_until = days_on(3);
 	if (one_in(100)) {

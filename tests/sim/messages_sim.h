@@ -83,7 +83,7 @@ struct site {
 	uint8_t secret[MAIL_KEY_SIZE], key[MAIL_KEY_SIZE];
 	struct sealed_key sealing;
 	int32_t skew;
-	bool is_gone;
+	bool is_gone, withholds_items;
 	uint32_t stands_at; // 0: its clock runs
 	unsigned skewed_until, full_until;
 };
@@ -104,7 +104,8 @@ struct message {
 
 extern struct simulation {
 	uint64_t seed;
-	bool real_crypto, follows, letters_only, plays_accounts;
+	bool real_crypto, follows, letters_only, plays_accounts, plays_thief;
+	bool lacks_kem; // an attacker runs the client, and has no secret of ML-KEM
 	unsigned people_count, days, day, message_count;
 	uint32_t now; // the true time
 	uint64_t now_ms;
@@ -179,6 +180,12 @@ void mailbox_restore(const struct person *owner);
 void mailbox_raise_versions(const struct person *owner, uint32_t by);
 // Drops, alters or repeats a waiting letter.
 void mailbox_tamper(struct person *owner);
+// Drops each waiting letter with a chance of one in `times`.
+void mailbox_drop(const struct person *owner, unsigned times);
+// Puts a letter into the present queue of the device that `address` belongs to.
+void mailbox_replay(const struct person *owner, const uint8_t *address, uint8_t size_class,
+	const uint8_t *bytes);
+unsigned mailbox_count(const struct person *owner);
 // Serves a bundle of `forger` in the place of each owner's. NULL ends that.
 void mailbox_forge_bundles(struct person *forger);
 // Returns false if no letter waits.
@@ -277,6 +284,22 @@ void waking_play(struct person *p);
 // ---- messages_scenario.c ----
 
 void scenario_play(void);
+
+// ---- messages_thief.c, messages_chat.c ----
+
+void thief_record(const struct person *owner, const uint8_t *address, uint8_t size_class,
+	const uint8_t *bytes);
+// Sets whether the letters that are recorded from now on must resist a theft.
+void thief_set_promise(bool holds);
+// Notes what the device's last program has read, unless its disk has failed.
+void thief_end_program(const struct person *p);
+void thief_replay_receipt(const struct person *owner);
+// Fails if the device's disk opens a message that it has read.
+void thief_steal(struct person *p);
+// Returns how many of the newest unread letters the device's disk opens.
+unsigned thief_steal_unread(struct person *p);
+void thief_free(void);
+void chat_play(void);
 
 // ---- messages_accounts.c ----
 

@@ -15,4 +15,5 @@ $sim --seed 2 --people 8
 said=$($sim --seed 3 --people 5 --days 40) || { echo "$said" && exit 1; }
 [ "$($sim --seed 3 --people 5 --days 40)" = "$said" ] || { echo "seed 3 did not repeat itself" && exit 1; }
 $sim --seed 4 --people 3 --days 10 --real-crypto
+for seed in {1..4}; do $sim --thief --seed "$seed" --days 20; done
 for seed in {1..6}; do $sim --accounts --seed "$seed"; done

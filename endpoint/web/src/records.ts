@@ -53,7 +53,7 @@ export class Records {
   }
 
   private isReadNow(name: string): boolean {
-    return READ_NOW in this.store && /^(sent|archive)-\d/.test(name);
+    return READ_NOW in this.store && /^(sent|archive|reply-keys)-\d/.test(name);
   }
 
   /** Returns true if `get` cannot tell, because the record is not in memory. */

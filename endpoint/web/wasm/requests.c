@@ -138,7 +138,7 @@ void EXPORT(web_answer)(struct attempt *attempt, unsigned status, const uint8_t 
 	const uint8_t *tls_key, const char *error, const char *entrance)
 {
 	struct https *https = attempt->https;
-	struct node_check check;
+	struct node_check check = {0};
 	char place[NODE_CHECK_PLACE_SIZE];
 
 	if (https->chosen != NULL && (error == NULL || (status / 100 == 2 && size > 0))) {

@@ -63,16 +63,16 @@ static void test_bundle(void **state)
 	(void)state;
 
 	assert_int_equal(bundle_seal(sealed, &bundle, &alice.month, alice.seed, nonce), 0);
-	assert_int_equal(bundle_open(&read, sealed, &alice.month, alice.identity), 0);
+	assert_int_equal(bundle_open(&read, sealed, &alice.month, alice.identity, NULL), 0);
 	assert_memory_equal(&read, &bundle, sizeof(read));
-	assert_int_equal(bundle_open(&read, sealed, &alice.month, bob.identity), -EBADMSG);
-	assert_int_equal(bundle_open(&read, sealed, &bob.month, alice.identity), -EBADMSG);
+	assert_int_equal(bundle_open(&read, sealed, &alice.month, bob.identity, NULL), -EBADMSG);
+	assert_int_equal(bundle_open(&read, sealed, &bob.month, alice.identity, NULL), -EBADMSG);
 	assert_int_equal(bundle_month_make(&next, namespace_id, alice.delivery, MONTH + 1), 0);
-	assert_int_equal(bundle_open(&read, sealed, &next, alice.identity), -EBADMSG);
+	assert_int_equal(bundle_open(&read, sealed, &next, alice.identity, NULL), -EBADMSG);
 	for (size_t i = 0; i < sizeof(sealed); i += 100) {
 		sealed[i] ^= 1;
 		assert_int_equal(
-			bundle_open(&read, sealed, &alice.month, alice.identity), -EBADMSG);
+			bundle_open(&read, sealed, &alice.month, alice.identity, NULL), -EBADMSG);
 		sealed[i] ^= 1;
 	}
 }
@@ -88,13 +88,13 @@ static void test_forgery(void **state)
 	assert_int_equal(bundle_seal(sealed, &bundle, &alice.month, bob.seed, nonce), -EINVAL);
 	bundle = bundle_of(&bob);
 	assert_int_equal(bundle_seal(sealed, &bundle, &alice.month, bob.seed, nonce), 0);
-	assert_int_equal(bundle_open(&read, sealed, &alice.month, alice.identity), -EBADMSG);
+	assert_int_equal(bundle_open(&read, sealed, &alice.month, alice.identity, NULL), -EBADMSG);
 	// what was signed for one month, sealed for the next one
 	bundle = bundle_of(&alice);
 	assert_int_equal(bundle_month_make(&next, namespace_id, alice.delivery, MONTH + 1), 0);
 	memcpy(next.key, alice.month.key, sizeof(next.key));
 	assert_int_equal(bundle_seal(sealed, &bundle, &alice.month, alice.seed, nonce), 0);
-	assert_int_equal(bundle_open(&read, sealed, &next, alice.identity), -EBADMSG);
+	assert_int_equal(bundle_open(&read, sealed, &next, alice.identity, NULL), -EBADMSG);
 }
 
 static void test_wrong_fields(void **state)
@@ -121,12 +121,15 @@ static void test_item(void **state)
 	memset(item.one_time, 1, sizeof(item.one_time));
 	memset(item.kem, 2, sizeof(item.kem));
 	assert_int_equal(bundle_item_seal(sealed, &item, &alice.month, alice.seed, nonce), 0);
-	assert_int_equal(bundle_item_open(&read, sealed, &alice.month, alice.identity), 0);
+	assert_int_equal(bundle_item_open(&read, sealed, &alice.month, alice.identity, NULL), 0);
 	assert_memory_equal(&read, &item, sizeof(read));
-	assert_int_equal(bundle_item_open(&read, sealed, &alice.month, bob.identity), -EBADMSG);
-	assert_int_equal(bundle_item_open(&read, sealed, &bob.month, alice.identity), -EBADMSG);
+	assert_int_equal(
+		bundle_item_open(&read, sealed, &alice.month, bob.identity, NULL), -EBADMSG);
+	assert_int_equal(
+		bundle_item_open(&read, sealed, &bob.month, alice.identity, NULL), -EBADMSG);
 	sealed[sizeof(sealed) - 1] ^= 1;
-	assert_int_equal(bundle_item_open(&read, sealed, &alice.month, alice.identity), -EBADMSG);
+	assert_int_equal(
+		bundle_item_open(&read, sealed, &alice.month, alice.identity, NULL), -EBADMSG);
 }
 
 // The relay finds the owner's proof right, and the address is none of an hour.

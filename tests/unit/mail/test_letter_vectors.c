@@ -79,14 +79,14 @@ static void prekeys(void **state)
 	assert_int_equal(
 		bundle_seal(sealed, &bundle, &month, given("bob"), given("bundle nonce")), 0);
 	assert_vector(sealed, SERVICES_BUNDLE_SIZE, "bundle");
-	assert_int_equal(bundle_open(&opened, sealed, &month, bundle.identity), 0);
+	assert_int_equal(bundle_open(&opened, sealed, &month, bundle.identity, NULL), 0);
 	assert_memory_equal(opened.prekey, bundle.prekey, sizeof(bundle.prekey));
 	assert_memory_equal(opened.last_resort, bundle.last_resort, sizeof(bundle.last_resort));
 
 	assert_int_equal(
 		bundle_item_seal(sealed, &item, &month, given("bob"), given("item nonce")), 0);
 	assert_vector(sealed, SERVICES_ITEM_SIZE, "item");
-	assert_int_equal(bundle_item_open(&opened_item, sealed, &month, bundle.identity), 0);
+	assert_int_equal(bundle_item_open(&opened_item, sealed, &month, bundle.identity, NULL), 0);
 	assert_memory_equal(&opened_item, &item, sizeof(item));
 }
 
@@ -104,9 +104,9 @@ static void check_thread(
 {
 	static const size_t sizes[] = {4032, 960, 16320};
 	static uint8_t letter[16320], plain[16320];
-	const struct letter_owner bob = {given("bob"), bundle.identity};
+	const struct letter_owner bob = {given("bob"), bundle.identity, NULL};
 	struct letter_content content = {'t', TIME, EXPIRY, (const uint8_t *)"hello", 5, NULL, NULL,
-				      0},
+				      0, 0, NULL},
 			      read;
 	struct letter_ids ids, read_ids;
 	struct letter_sender sender;
@@ -153,8 +153,8 @@ static void format_2(void **state)
 	bundle_choose(&bundle, &item, &keys, &ids);
 	ids.format = LETTER_FORMAT_2;
 	for (const char *kind = "tfra"; *kind != 0; kind++) {
-		const struct letter_content content = {
-			(uint8_t)*kind, TIME, 0, (const uint8_t *)"hello", 5, given("id"), NULL, 0};
+		const struct letter_content content = {(uint8_t)*kind, TIME, 0,
+			(const uint8_t *)"hello", 5, given("id"), NULL, 0, 0, NULL};
 		assert_int_equal(letter_write_first(letter, sizeof(letter), &content, &keys, &ids,
 					 &alice, given("alice"), &fresh, &writer),
 			0);
@@ -166,14 +166,15 @@ static void thread_by_one_time_item(void **state)
 {
 	(void)state;
 	check_thread("item", &item,
-		&(struct pqxdh_secrets){given("prekey"), given("one-time"), &item_secret});
+		&(struct pqxdh_secrets){
+			given("prekey"), given("one-time"), &item_secret, NULL, NULL});
 }
 
 static void thread_by_last_resort(void **state)
 {
 	(void)state;
 	check_thread("last resort", NULL,
-		&(struct pqxdh_secrets){given("prekey"), NULL, &last_resort_secret});
+		&(struct pqxdh_secrets){given("prekey"), NULL, &last_resort_secret, NULL, NULL});
 }
 
 static void blocks_of_a_chunk(void **state)
@@ -239,7 +240,7 @@ static void a_bundle_has_to_name_its_signer(void **state)
 		crypto_aead_xchacha20poly1305_ietf_encrypt(
 			box, NULL, plain, BOX - 16, NULL, 0, NULL, sealed, month.key);
 		assert_int_equal(
-			bundle_open(&opened, sealed, &month, signer), named ? 0 : -EBADMSG);
+			bundle_open(&opened, sealed, &month, signer, NULL), named ? 0 : -EBADMSG);
 	}
 }
 

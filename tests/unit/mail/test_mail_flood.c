@@ -9,8 +9,8 @@ static struct mail_state no_state;
 // Fills this epoch's queue of Bob.
 static void flood(unsigned letters)
 {
-	assert_true(mail_address_at(
-		w.relay->flood.address, namespace_id, w.bob.keys.delivery, w.relay->now / 3600));
+	assert_true(mail_address_at(w.relay->flood.address, namespace_id, w.bob.keys.delivery,
+		w.relay->now / 3600, NULL));
 	w.relay->flood.answer = SERVICES_QUEUE_FULL;
 	w.relay->flood.seen = w.relay->last_number;
 	w.relay->flood.last = w.relay->last_number += letters;

@@ -105,7 +105,7 @@ static int write_first(void)
 static int read_first(void)
 {
 	static struct pqxdh agreement;
-	const struct letter_owner owner = {seed, bundle.identity};
+	const struct letter_owner owner = {seed, bundle.identity, NULL};
 	struct letter_content content;
 	struct letter_sender sender;
 	struct letter_ids ids;
@@ -115,8 +115,8 @@ static int read_first(void)
 	key_watch_stack();
 	if (result == 0)
 		result = letter_read_first(letter, sizeof(letter), &owner, &agreement,
-			&(struct pqxdh_secrets){prekey, NULL, &kem}, plain, &sender, &content,
-			&reader);
+			&(struct pqxdh_secrets){.prekey = prekey, .kem = &kem}, plain, &sender,
+			&content, &reader);
 	else
 		assert_null(key_watch_find(&agreement, sizeof(agreement), WATCH_SESSION));
 	key_watch_stack();
@@ -190,7 +190,7 @@ static void the_key_of_a_next_letter_is_wiped(void **state)
 static void find_secret(enum mail_secret_kind kind, struct mail_secret *out)
 {
 	static struct pqxdh agreement;
-	const struct letter_owner bob = {w.bob.identity_seed, w.bob.keys.identity};
+	const struct letter_owner bob = {w.bob.identity_seed, w.bob.keys.identity, NULL};
 	struct mail_state bobs = load(&w.bob);
 	struct letter_ids ids;
 	assert_int_equal(

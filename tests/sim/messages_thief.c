@@ -1,0 +1,229 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// A thief records each letter at the relays, and copies a device's disk after each of its fetches.
+// It tries all secrets on that disk, whatever the client says about them.
+//
+// wrap: mail_accept
+#include "tests/sim/messages_sim.h"
+
+#include "endpoint/account/identity.h"
+
+#include <sodium.h>
+
+enum { RECORDED_MAX = 1 << 16, TRIED = 60 }; // a theft tries so many new letters, and some older
+
+static struct recorded {
+	unsigned owner; // the recipient's number
+	uint8_t hash[BLAKE3_HASH_LENGTH], address[EPOCH_ADDRESS_SIZE], size_class, *bytes;
+	size_t size;
+	const struct person *reader; // has read a message in it; NULL: none
+	bool is_stored;              // the reader's disk knows that
+	bool is_receipt;             // and it has been read
+	uint8_t message[MAIL_ID_SIZE];
+} recording[RECORDED_MAX];
+static unsigned recorded_count, promised_from = RECORDED_MAX;
+
+// ---- the recording ----
+
+void thief_record(const struct person *owner, const uint8_t *address, uint8_t size_class,
+	const uint8_t *bytes)
+{
+	const size_t size = services_letter_size[size_class];
+
+	require(recorded_count < RECORDED_MAX, "the recording is full: take fewer days");
+	struct recorded *letter = &recording[recorded_count++];
+	*letter = (struct recorded){.owner = owner->number,
+		.bytes = sim_allocate(size),
+		.size = size,
+		.size_class = size_class};
+	memcpy(letter->address, address, EPOCH_ADDRESS_SIZE);
+	memcpy(letter->bytes, bytes, size);
+	blake3_hash(bytes, size, letter->hash);
+}
+
+void thief_set_promise(bool holds)
+{
+	promised_from = holds ? recorded_count : RECORDED_MAX;
+}
+
+__typeof__(mail_accept) __real_mail_accept;
+bool __wrap_mail_accept(struct mail *m, struct mail_state *state, const struct mail_person *from,
+	const uint8_t *letter_id, const struct letter_content *content)
+{
+	const bool is_taken = __real_mail_accept(m, state, from, letter_id, content);
+
+	for (unsigned i = recorded_count; is_taken && i-- > 0;) {
+		if (memcmp(recording[i].hash, letter_id, MAIL_ID_SIZE) != 0)
+			continue;
+		recording[i].is_receipt = content->kind == 'r';
+		if (letter_is_message(content->kind)) {
+			recording[i].reader = sim.current;
+			memcpy(recording[i].message, content->id, MAIL_ID_SIZE);
+		}
+		break;
+	}
+	return is_taken;
+}
+
+void thief_replay_receipt(const struct person *owner)
+{
+	unsigned skipped = (unsigned)dice_below(&sim.dice, 16);
+
+	for (unsigned i = recorded_count; i-- > 0;)
+		if (recording[i].owner == owner->number && recording[i].is_receipt &&
+			skipped-- == 0) {
+			mailbox_replay(owner, recording[i].address, recording[i].size_class,
+				recording[i].bytes);
+			return;
+		}
+}
+
+void thief_end_program(const struct person *p)
+{
+	for (unsigned i = 0; i < recorded_count; i++) {
+		struct recorded *letter = &recording[i];
+		if (letter->reader != p || letter->is_stored)
+			continue;
+		letter->is_stored = !p->run.stopped;
+		if (p->run.stopped)
+			letter->reader = NULL;
+	}
+}
+
+// ---- the theft ----
+
+struct loot {
+	struct br_storage storage;
+	struct mail_store store;
+	struct mail_state state;
+	struct identity identity;
+	struct letter_owner owner;
+	struct reply_own keys[PEOPLE_MAX];
+	unsigned key_count;
+	uint8_t message[MAIL_ID_SIZE]; // of the letter that has opened last
+};
+
+static bool try_secrets(struct loot *loot, const struct recorded *letter, struct pqxdh agreement,
+	struct pqxdh_secrets secrets, const uint8_t *kem_seed)
+{
+	static uint8_t plain[SERVICES_LETTER_MAX], public_key[MLKEM1024_PUBLIC_SIZE];
+	static struct thread_reader thread;
+	static struct mlkem1024_secret kem;
+	struct letter_sender sender;
+	struct letter_content content;
+
+	secrets.kem = &kem;
+	if (mlkem1024_derive(public_key, &kem, kem_seed) != 0 ||
+		letter_read_first(letter->bytes, letter->size, &loot->owner, &agreement, &secrets,
+			plain, &sender, &content, &thread) != 0 ||
+		!letter_is_message(content.kind))
+		return false;
+	memcpy(loot->message, content.id, MAIL_ID_SIZE);
+	return true;
+}
+
+static bool opens(struct loot *loot, const struct recorded *letter)
+{
+	uint8_t derived[MAIL_KEY_SIZE];
+	struct pqxdh agreement;
+	struct letter_ids ids;
+
+	if (letter_read_ids(letter->bytes, letter->size, &loot->owner, &agreement, &ids) != 0)
+		return false;
+	const struct mail_secret *prekey = mail_find_secret(&loot->state, MAIL_PREKEY, ids.prekey);
+	if (prekey == NULL)
+		return false;
+	if (!letter_has_reply_key(&ids)) {
+		const struct mail_secret *secret =
+			ids.item != 0
+				? mail_find_secret(&loot->state, MAIL_ONE_TIME, ids.item)
+				: mail_find_secret(&loot->state, MAIL_LAST_RESORT, ids.last_resort);
+		return secret != NULL &&
+		       try_secrets(loot, letter, agreement,
+			       (struct pqxdh_secrets){.prekey = prekey->x25519,
+				       .one_time = ids.item != 0 ? secret->x25519 : NULL},
+			       secret->kem_seed);
+	}
+	const uint8_t index = (uint8_t)((ids.last_resort - 1) % REPLY_SECRETS);
+	for (const struct reply_own *key = loot->keys; key < loot->keys + loot->key_count; key++) {
+		reply_key_secret(key->seed, index, derived);
+		for (unsigned i = 0; i < 2 && key->number == ids.item; i++)
+			if (try_secrets(loot, letter, agreement,
+				    (struct pqxdh_secrets){.prekey = prekey->x25519,
+					    .one_time = key->x25519,
+					    .reply_secret = i == 0 ? derived : key->secrets[index]},
+				    key->kem_seed))
+				return true;
+	}
+	return false;
+}
+
+static void copy_disk(struct loot *loot, struct person *p)
+{
+	char error[IDENTITY_ERROR_SIZE];
+
+	loot->storage = (struct br_storage)MEMORY_STORAGE(&p->disk.memory);
+	loot->store = (struct mail_store){.storage = &loot->storage};
+	require(mail_store_read(&loot->store, &loot->state) == 0, "%s", loot->store.message);
+	require(identity_read(&loot->identity, &loot->storage, error) == 0, "%s", error);
+	loot->owner =
+		(struct letter_owner){loot->identity.identity_seed, p->card.identity_key, NULL};
+	loot->key_count = 0;
+	for (unsigned number = 0; number < REPLY_BOOKS; number++)
+		for (const struct reply_peer *peer =
+				mail_store_replies(&loot->store, number)->peers;
+			peer != NULL; peer = peer->next)
+			for (unsigned i = 0; i < peer->own_count; i++) {
+				require(loot->key_count < PEOPLE_MAX, "bounds: reply keys pile up");
+				loot->keys[loot->key_count++] = peer->own[i];
+			}
+}
+
+// Returns true if the device has read this letter, or a later one with the same message.
+static bool was_read(const struct person *p, unsigned at, const uint8_t *message)
+{
+	for (; at < recorded_count; at++)
+		if (recording[at].reader == p &&
+			memcmp(recording[at].message, message, MAIL_ID_SIZE) == 0)
+			return true;
+	return false;
+}
+
+static struct loot stolen;
+
+unsigned thief_steal_unread(struct person *p)
+{
+	unsigned opened = 0;
+
+	copy_disk(&stolen, p);
+	for (unsigned i = recorded_count; i-- > 0 && recorded_count - i <= TRIED;)
+		opened += recording[i].owner == p->number && recording[i].reader == NULL &&
+			  opens(&stolen, &recording[i]);
+	(void)mail_store_close(&stolen.state);
+	return opened;
+}
+
+void thief_steal(struct person *p)
+{
+	unsigned tried = 0;
+
+	copy_disk(&stolen, p);
+	for (unsigned i = recorded_count; i-- > promised_from;) {
+		const struct recorded *letter = &recording[i];
+		const bool was_lost = letter->reader == NULL;
+		if (letter->owner != p->number || letter->is_receipt ||
+			(!was_lost && letter->reader != p) ||
+			(tried++ >= TRIED && !one_in(was_lost ? 4 : 16)) || !opens(&stolen, letter))
+			continue;
+		require(!was_read(p, i, stolen.message),
+			"theft: the disk of person %u opens the %s letter %u of an answered "
+			"message",
+			p->number, was_lost ? "lost" : "read", i);
+	}
+	(void)mail_store_close(&stolen.state);
+}
+
+void thief_free(void)
+{
+	while (recorded_count > 0)
+		free(recording[--recorded_count].bytes);
+}

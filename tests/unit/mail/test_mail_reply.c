@@ -1,0 +1,208 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The edges of reply keys: long bursts, long texts, former releases, expiry and damaged records.
+// The relay gives one item until a test moves the clock.
+#include "endpoint/mail/private.h"
+#include "tests/unit/fixtures/mail_world.h"
+#include "tests/unit/fixtures/memory_storage.h"
+
+static struct memory_storage memories[2];
+static const struct br_storage storages[2] = {
+	MEMORY_STORAGE(&memories[0]), MEMORY_STORAGE(&memories[1])};
+static struct mail_store stores[2] = {{.storage = &storages[0]}, {.storage = &storages[1]}};
+
+static int set_up(void **state)
+{
+	begin(state);
+	w.alice.store = &stores[0];
+	w.bob.store = &stores[1];
+	fetch(&w.alice);
+	fetch(&w.bob);
+	return 0;
+}
+
+static int tear_down(void **state)
+{
+	memory_clear(&memories[0]);
+	memory_clear(&memories[1]);
+	return end(state);
+}
+
+// Uses up the item, and gives Alice a key of Bob.
+static void greet(void)
+{
+	assert_int_equal(say(&w.alice, &w.bob, "hello"), MAIL_NO_TROUBLE);
+	exchange(&w.bob);
+	exchange(&w.alice);
+}
+
+// Sends a text to Bob, and returns the ids in its letter.
+static struct letter_ids send_text(const char *text)
+{
+	const struct letter_owner owner = {w.bob.identity_seed, w.bob.keys.identity, NULL};
+	struct pqxdh agreement;
+	struct letter_ids ids;
+
+	assert_int_equal(say(&w.alice, &w.bob, text), MAIL_NO_TROUBLE);
+	const struct relay_letter *letter = &w.relay->letters[w.relay->letter_count - 1];
+	assert_int_equal(letter_read_ids(letter->bytes, services_letter_size[letter->size], &owner,
+				 &agreement, &ids),
+		0);
+	return ids;
+}
+
+static bool bob_opens(const struct letter_ids *ids)
+{
+	struct mail_state state = load(&w.bob);
+	uint8_t secret[MAIL_KEY_SIZE];
+
+	assert_true(letter_has_reply_key(ids));
+	const bool opens = mail_reply_find(w.bob.mail, &state, &w.alice.keys, ids, secret) != NULL;
+	save(&w.bob, &state);
+	return opens;
+}
+
+static struct memory_record *bobs_book(void)
+{
+	char name[32];
+
+	snprintf(name, sizeof(name), "reply-keys-%u", w.alice.keys.identity[0] % REPLY_BOOKS);
+	return memory_find(&memories[1], name);
+}
+
+static void test_last_secret_serves_a_long_burst(void **unused)
+{
+	struct letter_ids ids[REPLY_SECRETS + 2];
+
+	(void)unused;
+	greet();
+	for (unsigned i = 0; i < REPLY_SECRETS + 2; i++)
+		ids[i] = send_text("more");
+	exchange(&w.bob);
+	assert_int_equal(w.bob.texts, 1 + REPLY_SECRETS + 2);
+	for (unsigned i = 0; i < REPLY_SECRETS + 2; i++)
+		assert_int_equal(bob_opens(&ids[i]), i + 1 >= REPLY_SECRETS);
+	exchange(&w.alice);
+	assert_int_not_equal(send_text("later").item, ids[0].item);
+	exchange(&w.bob);
+	assert_false(bob_opens(&ids[REPLY_SECRETS]));
+}
+
+static void test_texts_of_each_length_are_closed(void **unused)
+{
+	static char text[SERVICES_LETTER_MAX];
+	enum { LONGEST = SERVICES_LETTER_MAX - LETTER_FORMAT_2_OVERHEAD };
+	static const unsigned lengths[] = {2260, LONGEST - 1700, LONGEST - 9, LONGEST - 8, LONGEST};
+
+	(void)unused;
+	greet();
+	for (unsigned i = 0; i < sizeof(lengths) / sizeof(lengths[0]); i++) {
+		memset(text, 'x', lengths[i]);
+		const struct letter_ids ids = send_text(text);
+		assert_true(bob_opens(&ids));
+		exchange(&w.bob);
+		assert_int_equal(w.bob.texts, 2 + i);
+		assert_false(bob_opens(&ids));
+	}
+}
+
+static void test_note_closes_a_lost_letter(void **unused)
+{
+	(void)unused;
+	greet();
+	const struct letter_ids lost = send_text("lost");
+	w.relay->letter_count--;
+	w.relay->now += 60;
+	const struct letter_ids later = send_text("with an item");
+	assert_false(letter_has_reply_key(&later));
+	assert_true(bob_opens(&lost));
+	exchange(&w.bob);
+	assert_false(bob_opens(&lost));
+}
+
+static void test_sweep_wipes_without_an_answer(void **unused)
+{
+	(void)unused;
+	greet();
+	const struct letter_ids ids = send_text("unanswered");
+	fetch(&w.bob);
+	assert_true(bob_opens(&ids));
+	w.relay->now += MAIL_DAY;
+	fetch(&w.bob);
+	assert_false(bob_opens(&ids));
+	w.relay->now += MAIL_KEY_LIFE + MAIL_DAY;
+	fetch(&w.bob);
+	assert_null(bobs_book()->data);
+}
+
+static void test_strangers_leave_no_keys(void **unused)
+{
+	(void)unused;
+	w.bob.trust = MAIL_TRUST_STRANGER;
+	greet();
+	assert_null(bobs_book()->data);
+	assert_int_equal(send_text("again").item, 0);
+}
+
+static void test_release_0_4_gets_no_reply_key(void **unused)
+{
+	static const uint8_t nonce[BUNDLE_NONCE_SIZE];
+	struct bundle_month month;
+	struct bundle bundle;
+
+	(void)unused;
+	greet();
+	bundle_month_make(
+		&month, namespace_id, w.bob.keys.delivery, services_month(w.relay->now / 3600));
+	uint8_t *sealed = relay_find_bundle(w.relay, month.address)->bundle;
+	assert_int_equal(bundle_open(&bundle, sealed, &month, w.bob.keys.identity, NULL), 0);
+	bundle.flags = BUNDLE_READS_FORMAT_2 | BUNDLE_READS_RECORDS;
+	assert_int_equal(bundle_seal(sealed, &bundle, &month, w.bob.identity_seed, nonce), 0);
+	assert_int_equal(send_text("downgraded").item, 0);
+}
+
+static void test_damaged_book_costs_a_request(void **unused)
+{
+	(void)unused;
+	greet();
+	((uint8_t *)bobs_book()->data)[100] ^= 1;
+	(void)send_text("twice");
+	exchange(&w.bob);
+	assert_int_equal(w.bob.asked, 1);
+	exchange(&w.alice);
+	exchange(&w.bob);
+	assert_string_equal(w.bob.text, "twice");
+}
+
+static void test_later_version_is_left_alone(void **unused)
+{
+	(void)unused;
+	greet();
+	uint8_t *data = bobs_book()->data;
+	const size_t size = bobs_book()->size - MAIL_KEY_SIZE;
+	data[strlen("blindrelay-reply-keys\n") + 3]++;
+	mail_state_checksum(data, size, data + size);
+	struct mail_state state = load(&w.bob);
+	mail_store_replies(&stores[1], w.alice.keys.identity[0] % REPLY_BOOKS)->changed = true;
+	assert_int_equal(mail_store_close(&state), -EPROTONOSUPPORT);
+	assert_non_null(strstr(stores[1].message, "later release"));
+	assert_ptr_equal(bobs_book()->data, data);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		TEST(test_last_secret_serves_a_long_burst),
+		TEST(test_texts_of_each_length_are_closed),
+		TEST(test_note_closes_a_lost_letter),
+		TEST(test_sweep_wipes_without_an_answer),
+		TEST(test_strangers_leave_no_keys),
+		TEST(test_release_0_4_gets_no_reply_key),
+		TEST(test_damaged_book_costs_a_request),
+		TEST(test_later_version_is_left_alone),
+	};
+	if (sodium_init() < 0)
+		return 1;
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
