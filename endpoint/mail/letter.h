@@ -75,8 +75,8 @@ static inline bool letter_is_news(uint8_t kind)
 enum letter_format { LETTER_FORMAT_1, LETTER_FORMAT_2 };
 
 // Ids of the recipient's prekeys that open a letter. item: the one-time prekey; 0: the last-resort
-// key is used instead. With a reply key, item is its number, and last_resort that of its one-time
-// secret, from 1.
+// key is used instead. With a reply key, the letter uses the last-resort key too, and item is the
+// position of its one-time secret.
 struct letter_ids {
 	uint32_t prekey, item, last_resort;
 	enum letter_format format;

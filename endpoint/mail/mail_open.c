@@ -40,18 +40,19 @@ struct opening {
 static bool find_published(
 	const struct mail_state *state, const struct letter_ids *ids, struct opening *out)
 {
+	const bool has_item = ids->item != 0 && !letter_has_reply_key(ids);
 	const struct mail_secret *secret =
-		ids->item != 0 ? mail_find_secret(state, MAIL_ONE_TIME, ids->item)
-			       : mail_find_secret(state, MAIL_LAST_RESORT, ids->last_resort);
+		has_item ? mail_find_secret(state, MAIL_ONE_TIME, ids->item)
+			 : mail_find_secret(state, MAIL_LAST_RESORT, ids->last_resort);
 
 	if (secret == NULL)
 		return false;
-	out->secrets.one_time = ids->item != 0 ? secret->x25519 : NULL;
+	out->secrets.one_time = has_item ? secret->x25519 : NULL;
 	out->kem_seed = secret->kem_seed;
 	return true;
 }
 
-static bool find_reply_key(const struct mail *m, const struct mail_state *state,
+static bool find_reply_secret(const struct mail *m, const struct mail_state *state,
 	const uint8_t *bytes, size_t size, const struct letter_ids *ids, struct opening *out)
 {
 	const struct letter_owner owner = {m->identity_seed, m->self.identity, m->memo};
@@ -60,13 +61,8 @@ static bool find_reply_key(const struct mail *m, const struct mail_state *state,
 	if (letter_read_sender(bytes, size, &owner, &out->agreement, &sender) < 0)
 		return false;
 	const struct mail_person from = mail_person_of_sender(&sender);
-	const struct reply_own *own = mail_reply_find(m, state, &from, ids, out->reply_secret);
-	if (own == NULL)
-		return false;
-	out->secrets.one_time = own->x25519;
 	out->secrets.reply_secret = out->reply_secret;
-	out->kem_seed = own->kem_seed;
-	return true;
+	return mail_reply_find(m, state, &from, ids, out->reply_secret);
 }
 
 // 0; -EBADMSG: nobody can read it; -ENOENT: we have no secret for it any more.
@@ -83,9 +79,8 @@ static int read_first(struct mail *m, const struct mail_state *state, const uint
 	if (result != 0)
 		return result;
 	const struct mail_secret *prekey = mail_find_secret(state, MAIL_PREKEY, ids->prekey);
-	if (prekey != NULL &&
-		(letter_has_reply_key(ids) ? find_reply_key(m, state, bytes, size, ids, &o)
-					   : find_published(state, ids, &o))) {
+	if (prekey != NULL && find_published(state, ids, &o) &&
+		(!letter_has_reply_key(ids) || find_reply_secret(m, state, bytes, size, ids, &o))) {
 		o.secrets.prekey = prekey->x25519;
 		result = mlkem1024_derive(public_key, &o.kem, o.kem_seed);
 	} else {
@@ -166,7 +161,7 @@ static void handle_unreadable(struct mail *m, struct mail_state *state, const ui
 	const struct mail_person from = mail_person_of_sender(&sender);
 	if (result > 0 && mail_is_contact(m, &from)) {
 		mail_remember_letter(m, state, id);
-		mail_reply_renew(m, state, &from, &ids);
+		mail_reply_repeat(m, state, &from, &ids);
 		mail_ask_again(m, state, &from, id);
 	} else if (result != 0) { // sending again repairs a lost receipt
 		m->unreadable++;

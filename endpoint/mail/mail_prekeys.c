@@ -178,6 +178,7 @@ static bool make_bundle(struct mail *m, struct mail_state *state, const struct b
 	uint16_t installation = 0;
 	const bool is_installed = mail_installation(state, &installation);
 
+	mail_reply_begin(m, state);
 	memcpy(bundle.identity, m->self.identity, MAIL_KEY_SIZE);
 	bundle.device_count = m->others.count;
 	static_assert(sizeof(bundle.devices) == sizeof(m->others.keys), "one limit");

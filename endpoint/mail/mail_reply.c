@@ -1,29 +1,35 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Offers, uses and wipes reply keys (reply_key.h). A message takes one in place of the last-resort
-// key, so it has forward secrecy also when the relay gives no one-time item.
+// Offers, uses and wipes reply keys (reply_key.h). A message adds a one-time secret to the
+// last-resort key, so it has forward secrecy also when the relay gives no one-time item.
 //
 // Reading a letter only notes what its sender has used. The answer wipes that, or else the daily
 // sweep. So the letters of one fetch open in any order, and again after a crash.
 //
 // Only saved contacts exchange keys, because only they ask again for a letter that does not open.
 #include "endpoint/mail/private.h"
+#include "lib/crypto/blake3.h"
 
 #include <sodium.h>
 
 #include <string.h>
 
 enum {
-	RENEWED = 7 * MAIL_DAY,
 	// A sender stops using a key so long before its owner wipes it that the last letter opens.
 	USED_FOR = MAIL_KEY_LIFE - MAIL_KEY_GRACE - MAIL_DAY,
 	PEERS_OF_CONTACT = 2 * (DEVICES_FURTHER_MAX + 1), // a contact chooses its devices' keys
+	LEAVES_OF_PEER = 16, // each time that its entry has expired, a peer takes another leaf
 };
 
 // ---- peers ----
 
+static uint16_t book_number(const struct mail_person *other)
+{
+	return other->identity[0] % REPLY_BOOKS;
+}
+
 static struct reply_book *book_of(const struct mail_state *state, const struct mail_person *other)
 {
-	return mail_store_replies(state->store, other->identity[0] % REPLY_BOOKS);
+	return mail_store_replies(state->store, book_number(other));
 }
 
 static struct reply_peer *find_peer(const struct mail_state *state, const struct mail_person *self,
@@ -43,6 +49,90 @@ static void touch(const struct mail *m, const struct mail_state *state, struct r
 	peer->until = m->now + MAIL_KEY_LIFE;
 	state->store->replies.changed = true;
 }
+
+// ---- making our keys ----
+//
+// Our keys are not random. They are leaves of the books' trees, so a backup derives the keys that
+// were made after it. The tree forgets a leaf when the key is made, so stolen files do not.
+
+static void start_at_random(struct mail *m, struct reply_book *book)
+{
+	uint8_t seed[SEED_TREE_SEED_SIZE];
+
+	mail_random(m, seed, sizeof(seed));
+	book->changed |= seed_tree_start(&book->tree, seed);
+	sodium_memzero(seed, sizeof(seed));
+}
+
+void mail_reply_begin(struct mail *m, struct mail_state *state)
+{
+	struct reply_book *root =
+		state->store != NULL ? mail_store_replies(state->store, REPLY_ROOT) : NULL;
+
+	if (root != NULL && root->tree.count == 0)
+		start_at_random(m, root);
+}
+
+// Returns the peer's book. A new book gets its tree from the root, which forgets it if `takes`. The
+// root is written first, so no crash leaves it able to derive a key in use.
+static struct reply_book *book_with_tree(
+	const struct mail_state *state, const struct mail_person *other, bool takes)
+{
+	uint8_t seed[SEED_TREE_SEED_SIZE];
+	struct reply_book *book = book_of(state, other);
+
+	if (book->tree.count > 0 && (book->peers != NULL || !takes))
+		return book;
+	struct reply_book *root = mail_store_replies(state->store, REPLY_ROOT);
+	const bool is_derived = seed_tree_derive(&root->tree, book_number(other), seed);
+	if (is_derived && takes) {
+		seed_tree_remove(&root->tree, book_number(other));
+		root->changed = true;
+	}
+	book = book_of(state, other);
+	if (is_derived && book->tree.count == 0)
+		(void)seed_tree_start(&book->tree, seed);
+	sodium_memzero(seed, sizeof(seed));
+	return book;
+}
+
+// Derives the key that this peer gets next, and names its leaf. Returns false if none is left.
+static bool derive_key(const struct seed_tree *tree, const struct mail_person *self,
+	const struct mail_person *other, struct reply_key *out, uint16_t *leaf)
+{
+	const struct mail_person pair[] = {*self, *other};
+	uint8_t leaves[BLAKE3_HASH_LENGTH], seed[SEED_TREE_SEED_SIZE];
+
+	static_assert(sizeof(leaves) >= LEAVES_OF_PEER * sizeof(*leaf), "one hash names them");
+	blake3_hash(pair, sizeof(pair), leaves);
+	for (size_t i = 0; i < LEAVES_OF_PEER; i++) {
+		*leaf = (uint16_t)(leaves[2 * i] << 8 | leaves[2 * i + 1]);
+		if (!seed_tree_derive(tree, *leaf, seed))
+			continue;
+		reply_key_start(out, seed);
+		sodium_memzero(seed, sizeof(seed));
+		return true;
+	}
+	return false;
+}
+
+static void make_key(struct mail *m, struct reply_book *book, struct reply_peer *peer)
+{
+	uint8_t seed[SEED_TREE_SEED_SIZE];
+	uint16_t leaf;
+
+	if (book->tree.count == 0)
+		start_at_random(m, book);
+	if (derive_key(&book->tree, &peer->self, &peer->other, &peer->own, &leaf)) {
+		seed_tree_remove(&book->tree, leaf);
+		return;
+	}
+	mail_random(m, seed, sizeof(seed));
+	reply_key_start(&peer->own, seed);
+	sodium_memzero(seed, sizeof(seed));
+}
+
+// ---- making peers ----
 
 static const uint8_t sweep_label[MAIL_KEY_SIZE] = "reply keys";
 
@@ -67,18 +157,18 @@ static bool plan_sweep(const struct mail *m, struct mail_state *state)
 	return true;
 }
 
-// Returns the peer, which may be new. NULL: `other` is no contact, or memory is short.
-static struct reply_peer *ensure_peer(const struct mail *m, struct mail_state *state,
+// Returns the peer, which may be new. NULL: memory is short.
+static struct reply_peer *ensure_peer(struct mail *m, struct mail_state *state,
 	const struct mail_person *self, const struct mail_person *other)
 {
-	if (state->store == NULL || !mail_is_contact(m, other) || !plan_sweep(m, state))
+	if (state->store == NULL || !plan_sweep(m, state))
 		return NULL;
 	struct reply_peer *peer = find_peer(state, self, other), **stalest = NULL;
-	struct reply_book *book = book_of(state, other);
 	unsigned count = 0;
 
 	if (peer != NULL)
 		return peer;
+	struct reply_book *book = book_with_tree(state, other, true);
 	for (struct reply_peer **link = &book->peers; *link != NULL; link = &(*link)->next) {
 		if (memcmp((*link)->other.identity, other->identity, MAIL_KEY_SIZE) != 0)
 			continue;
@@ -92,52 +182,25 @@ static struct reply_peer *ensure_peer(const struct mail *m, struct mail_state *s
 		return NULL;
 	peer->self = *self;
 	peer->other = *other;
+	make_key(m, book, peer);
 	touch(m, state, peer);
 	return peer;
 }
 
 // ---- wiping ----
 
-static void remove_own(struct reply_peer *peer, unsigned at)
+// Wipes all that the peer has used or skipped, also for letters that have not arrived.
+static void wipe_used(struct reply_book *book, struct reply_peer *peer)
 {
-	peer->own_count--;
-	memmove(&peer->own[at], &peer->own[at + 1], (peer->own_count - at) * sizeof(peer->own[0]));
-	sodium_memzero(&peer->own[peer->own_count], sizeof(peer->own[0]));
+	book->changed |= reply_key_advance(&peer->own, peer->used);
 }
 
-static bool wipe_secrets(struct reply_own *own)
+// Corrects a time that was stored while a clock was ahead.
+static void limit(const struct mail *m, struct reply_book *book, uint32_t *time, uint32_t ahead)
 {
-	const uint8_t end = own->used < REPLY_SECRETS ? own->used : REPLY_SECRETS - 1;
-
-	if (own->wiped >= end)
-		return false;
-	for (uint8_t i = end; own->wiped == 0 && i < REPLY_SECRETS; i++)
-		reply_key_secret(own->seed, i, own->secrets[i]);
-	sodium_memzero(own->seed, sizeof(own->seed));
-	sodium_memzero(own->secrets, end * sizeof(own->secrets[0]));
-	own->wiped = end;
-	return true;
-}
-
-// Wipes all that the peer has used or left behind, also for letters that have not arrived.
-static void wipe_used(const struct mail *m, struct reply_book *book, struct reply_peer *peer)
-{
-	for (unsigned i = peer->own_count; i-- > 0;) {
-		if (peer->own[i].number < peer->highest || peer->own[i].until < m->now) {
-			remove_own(peer, i);
-			book->changed = true;
-		} else {
-			book->changed |= wipe_secrets(&peer->own[i]);
-		}
-	}
-}
-
-// Corrects an expiry that was stored while a clock was ahead.
-static void limit(const struct mail *m, struct reply_book *book, uint32_t *until, uint32_t life)
-{
-	if (*until <= (uint64_t)mail_clock_later(m) + life + MAIL_DAY)
+	if (*time <= (uint64_t)mail_clock_later(m) + ahead + MAIL_DAY)
 		return;
-	*until = mail_clock_later(m) + life;
+	*time = mail_clock_later(m) + ahead;
 	book->changed = true;
 }
 
@@ -150,10 +213,8 @@ static void sweep_book(const struct mail *m, struct reply_book *book)
 			continue;
 		}
 		limit(m, book, &peer->until, MAIL_KEY_LIFE);
-		limit(m, book, &peer->key_until, USED_FOR);
-		for (unsigned i = 0; i < peer->own_count; i++)
-			limit(m, book, &peer->own[i].until, MAIL_KEY_LIFE);
-		wipe_used(m, book, peer);
+		limit(m, book, &peer->noted, 0);
+		wipe_used(book, peer);
 		link = &peer->next;
 	}
 }
@@ -178,20 +239,20 @@ void mail_reply_age(const struct mail *m, struct mail_state *state)
 static bool can_use_key(
 	const struct mail *m, const struct reply_peer *peer, const struct bundle *bundle)
 {
-	return peer->key.number != 0 && m->now <= peer->key_until &&
-	       peer->key.installation == bundle_installation(bundle);
+	return peer->key.id != 0 && peer->key.position < UINT32_MAX &&
+	       m->now <= (uint64_t)peer->noted + USED_FOR &&
+	       peer->installation == bundle_installation(bundle);
 }
 
-static void use_key(struct reply_peer *peer, struct mail_sealing *sealing)
+// The position follows the clock. So after a restored backup, we skip the secrets that we have used
+// since, which the peer has wiped. A relay's clock alone cannot use the key up.
+static void use_key(const struct mail *m, struct reply_key *key, struct mail_sealing *sealing)
 {
-	if (peer->used < REPLY_SECRETS)
-		peer->used++;
-	reply_key_secret(peer->key.seed, (uint8_t)(peer->used - 1), sealing->secret);
-	sealing->keys.one_time = peer->key.x25519;
-	sealing->keys.kem = peer->key.kem;
+	(void)reply_key_advance(key, mail_clock_earlier(m));
+	(void)reply_key_secret(key, key->position, sealing->secret);
 	sealing->keys.reply_secret = sealing->secret;
-	sealing->ids.item = peer->key.number;
-	sealing->ids.last_resort = peer->used;
+	sealing->ids.item = key->position;
+	(void)reply_key_advance(key, key->position + 1);
 }
 
 static void remove_item(struct reply_peer *peer, unsigned at)
@@ -219,81 +280,18 @@ static void name_lost_items(
 			note->lost[note->lost_count++] = peer->items[i].id;
 }
 
-static bool needs_new_key(
-	const struct mail *m, const struct reply_peer *peer, uint16_t installation)
-{
-	if (peer->own_count == 0 || peer->needs_key)
-		return true;
-	const struct reply_own *own = &peer->own[peer->own_count - 1];
-	return own->used > 0 || own->installation != installation ||
-	       (peer->held == own->number && mail_clock_beyond(m, own->made, RENEWED));
-}
-
-// The number follows the clock, so it also rises after a restored backup.
-static void make_key(struct mail *m, struct reply_peer *peer, uint16_t installation)
-{
-	uint32_t last = peer->highest;
-
-	if (peer->own_count > 0 && peer->own[peer->own_count - 1].number > last)
-		last = peer->own[peer->own_count - 1].number;
-	if (peer->own_count == REPLY_OWN_MAX)
-		remove_own(peer, 0);
-	struct reply_own *own = &peer->own[peer->own_count++];
-	own->number = m->now > last ? m->now : last + (last < UINT32_MAX);
-	own->installation = installation;
-	own->made = m->now;
-	mail_random(m, own->x25519, sizeof(own->x25519));
-	mail_random(m, own->kem_seed, sizeof(own->kem_seed));
-	mail_random(m, own->seed, sizeof(own->seed));
-	peer->needs_key = false;
-}
-
-static bool publish(const struct reply_own *own, struct reply_key *out)
-{
-	struct mlkem1024_secret unused;
-
-	out->number = own->number;
-	out->installation = own->installation;
-	memcpy(out->seed, own->seed, sizeof(out->seed));
-	crypto_scalarmult_base(out->x25519, own->x25519);
-	const int result = mlkem1024_derive(out->kem, &unused, own->kem_seed);
-	sodium_memzero(&unused, sizeof(unused));
-	return result == 0;
-}
-
-// Repeats our newest key until the peer holds it. A repeat makes no message's letter larger.
-static void offer_key(struct mail *m, struct mail_state *state, struct reply_peer *peer,
-	bool may_repeat, struct reply_note *note)
-{
-	uint16_t installation;
-
-	if (!mail_installation(state, &installation))
-		return;
-	if (needs_new_key(m, peer, installation))
-		make_key(m, peer, installation);
-	else if (!may_repeat || peer->held == peer->own[peer->own_count - 1].number)
-		return;
-	struct reply_own *own = &peer->own[peer->own_count - 1];
-	if (own->until < m->now + MAIL_KEY_LIFE - MAIL_DAY) {
-		own->until = m->now + MAIL_KEY_LIFE;
-		touch(m, state, peer);
-	}
-	note->has_key = publish(own, &note->key);
-}
-
-static void write_note(struct mail *m, struct mail_state *state, struct reply_peer *peer,
-	struct reply_note *note, struct letter_content *content, struct mail_sealing *sealing)
+// Repeats our key until the peer holds it, in each letter that does not grow by it.
+static void write_note(const struct reply_peer *peer, struct reply_note *note,
+	struct letter_content *content, struct mail_sealing *sealing)
 {
 	const size_t taken = letter_size_needed(content, LETTER_FORMAT_2) + LETTER_NOTE_HEAD;
-	const size_t room = services_letter_size[mail_size_for(taken)];
 
-	note->held = peer->key.number;
-	note->used = peer->used;
-	const size_t with_key = taken + reply_note_build(sealing->note, note) + REPLY_KEY_SIZE;
-	// A card would take four times the space. The text behind it has room for the key.
-	if (with_key <= (content->kind == 'c' ? room : SERVICES_LETTER_MAX))
-		offer_key(m, state, peer, with_key <= room || !letter_is_message(content->kind),
-			note);
+	note->held_id = peer->key.id;
+	note->held_position = peer->key.position;
+	note->key = peer->own;
+	const size_t least = taken + reply_note_build(sealing->note, note);
+	note->has_parts = !peer->is_held &&
+			  least + REPLY_KEY_SIZE <= services_letter_size[mail_size_for(least)];
 	const size_t size = reply_note_build(sealing->note, note);
 	if (taken + size > SERVICES_LETTER_MAX)
 		return;
@@ -313,8 +311,9 @@ void mail_reply_prepare(struct mail *m, struct mail_state *state, const struct b
 	struct reply_book *book = book_of(state, &m->person);
 	for (struct reply_peer *peer = book->peers; peer != NULL; peer = peer->next)
 		if (memcmp(peer->other.identity, m->person.identity, MAIL_KEY_SIZE) == 0)
-			wipe_used(m, book, peer);
-	if (sealing->ids.format != LETTER_FORMAT_2 || (bundle->flags & BUNDLE_READS_NOTES) == 0)
+			wipe_used(book, peer);
+	if (sealing->ids.format != LETTER_FORMAT_2 || (bundle->flags & BUNDLE_READS_NOTES) == 0 ||
+		!mail_is_contact(m, &m->person) || !mail_installation(state, &note.installation))
 		return;
 	const struct mail_person self = mail_person_of_sender(&sealing->sender);
 	struct reply_peer *peer = ensure_peer(m, state, &self, &m->person);
@@ -322,72 +321,67 @@ void mail_reply_prepare(struct mail *m, struct mail_state *state, const struct b
 		return;
 	if (is_message) {
 		name_lost_items(peer, content->id, &note);
-		// An item comes first, because it also works after either side has restored a
-		// backup.
+		// An item comes first, because its secret has never left the recipient.
 		if (sealing->ids.item != 0)
 			add_item(peer, content->id, sealing->ids.item);
 		else if (can_use_key(m, peer, bundle))
-			use_key(peer, sealing);
-		touch(m, state, peer);
+			use_key(m, &peer->key, sealing);
 	}
-	write_note(m, state, peer, &note, content, sealing);
+	if (is_message || peer->until < m->now + MAIL_KEY_LIFE - MAIL_DAY)
+		touch(m, state, peer);
+	write_note(peer, &note, content, sealing);
 	sodium_memzero(&note, sizeof(note));
 }
 
 // ---- the peer's letters ----
 
-static struct reply_own *find_own(struct reply_peer *peer, uint32_t number)
-{
-	for (unsigned i = peer != NULL ? peer->own_count : 0; i-- > 0;)
-		if (peer->own[i].number == number)
-			return &peer->own[i];
-	return NULL;
-}
-
-const struct reply_own *mail_reply_find(const struct mail *m, const struct mail_state *state,
+bool mail_reply_find(const struct mail *m, const struct mail_state *state,
 	const struct mail_person *from, const struct letter_ids *ids,
 	uint8_t secret[static MAIL_KEY_SIZE])
 {
-	const struct reply_own *own = find_own(find_peer(state, &m->self, from), ids->item);
+	const struct reply_peer *peer = find_peer(state, &m->self, from);
+	struct reply_key key;
+	uint16_t leaf;
 
-	if (own == NULL || ids->last_resort <= own->wiped || ids->last_resort > REPLY_SECRETS)
-		return NULL;
-	if (own->wiped == 0)
-		reply_key_secret(own->seed, (uint8_t)(ids->last_resort - 1), secret);
-	else
-		memcpy(secret, own->secrets[ids->last_resort - 1], MAIL_KEY_SIZE);
-	return own;
+	if (peer != NULL)
+		return reply_key_secret(&peer->own, ids->item, secret);
+	// A restored backup may be older than the key. Nothing is stored before the letter opens.
+	const bool is_found = state->store != NULL &&
+			      derive_key(&book_with_tree(state, from, false)->tree, &m->self, from,
+				      &key, &leaf) &&
+			      reply_key_secret(&key, ids->item, secret);
+	sodium_memzero(&key, sizeof(key));
+	return is_found;
 }
 
 // Returns true if the peer has changed.
-static bool note_use(struct reply_peer *peer, uint32_t held, uint8_t used)
+static bool note_use(struct reply_peer *peer, const struct reply_note *note)
 {
-	struct reply_own *own = find_own(peer, held);
-	const bool is_further = own != NULL && used > own->used;
-	const bool changes = is_further || held != peer->held;
+	const bool was_held = peer->is_held;
 
-	if (is_further)
-		own->used = used;
-	peer->held = held;
-	if (held > peer->highest)
-		peer->highest = held;
-	return changes;
+	peer->is_held = note->held_id == peer->own.id;
+	if (!peer->is_held || note->held_position <= peer->used)
+		return peer->is_held != was_held;
+	peer->used = note->held_position;
+	return true;
 }
 
-// Ignores an earlier key, because a relay can replay a receipt. Returns true if the peer has
+// Ignores an earlier note, because a relay can replay a receipt. Returns true if the peer has
 // changed.
-static bool take_key(const struct mail *m, struct reply_peer *peer, const struct reply_key *key,
+static bool take_key(const struct mail *m, struct reply_peer *peer, const struct reply_note *note,
 	uint32_t written)
 {
-	const uint32_t until = (written < m->now ? written : m->now) + USED_FOR;
+	const uint32_t noted = written < m->now ? written : m->now;
 
-	if (key->number > peer->key.number) {
-		peer->key = *key;
-		peer->used = 0;
-	} else if (key->number < peer->key.number || until <= peer->key_until + MAIL_DAY) {
+	if (noted < peer->noted && peer->noted <= mail_clock_later(m))
 		return false;
-	}
-	peer->key_until = until;
+	if (note->key.id != peer->key.id)
+		peer->key = note->has_parts ? note->key : (struct reply_key){0};
+	else if (!reply_key_advance(&peer->key, note->key.position) &&
+		 peer->installation == note->installation && noted - peer->noted < MAIL_DAY)
+		return false;
+	peer->installation = note->installation;
+	peer->noted = noted;
 	return true;
 }
 
@@ -415,27 +409,32 @@ static void expire_lost_items(struct mail_state *state, const struct reply_note 
 			}
 }
 
-void mail_reply_hear(const struct mail *m, struct mail_state *state, const struct mail_person *from,
+void mail_reply_hear(struct mail *m, struct mail_state *state, const struct mail_person *from,
 	const struct letter_ids *ids, const struct letter_content *content)
 {
-	struct reply_note note = {0};
+	const bool has_used_key = letter_has_reply_key(ids);
+	struct reply_note note;
+	const bool has_note = content->note != NULL &&
+			      reply_note_parse(content->note, content->note_size, &note) == 0;
 
-	if (content->note == NULL && !letter_has_reply_key(ids))
-		return;
-	if (content->note == NULL ||
-		reply_note_parse(content->note, content->note_size, &note) != 0)
+	if (!has_note)
 		note = (struct reply_note){0};
-	if (letter_has_reply_key(ids)) { // the longest messages have no room for a note
-		note.held = ids->item;
-		note.used = (uint8_t)ids->last_resort;
-	}
+	if (!has_note && !has_used_key && content->kind != 'a')
+		return;
 	expire_lost_items(state, &note);
-	struct reply_peer *peer = ensure_peer(m, state, &m->self, from);
-	if (peer == NULL) // a former contact may still use our key
-		peer = find_peer(state, &m->self, from);
+	// A former contact may still use our key.
+	struct reply_peer *peer = has_used_key || (has_note && mail_is_contact(m, from))
+					  ? ensure_peer(m, state, &m->self, from)
+					  : find_peer(state, &m->self, from);
 	if (peer != NULL) {
-		bool changes = note_use(peer, note.held, note.used);
-		changes |= note.has_key && take_key(m, peer, &note.key, content->time);
+		if (has_used_key) { // the longest messages have no room for a note
+			note.held_id = peer->own.id;
+			note.held_position = ids->item + (ids->item < UINT32_MAX);
+		}
+		bool changes = note_use(peer, &note);
+		// A request without a note ends the key: its sender has gone back to release 0.4.
+		if (has_note || content->kind == 'a')
+			changes |= take_key(m, peer, &note, content->time);
 		changes |= content->kind == 'r' && forget_confirmed(peer, content);
 		if (changes)
 			touch(m, state, peer);
@@ -443,15 +442,14 @@ void mail_reply_hear(const struct mail *m, struct mail_state *state, const struc
 	sodium_memzero(&note, sizeof(note));
 }
 
-void mail_reply_renew(const struct mail *m, struct mail_state *state,
+void mail_reply_repeat(const struct mail *m, struct mail_state *state,
 	const struct mail_person *from, const struct letter_ids *ids)
 {
 	struct reply_peer *peer =
-		letter_has_reply_key(ids) ? ensure_peer(m, state, &m->self, from) : NULL;
+		letter_has_reply_key(ids) ? find_peer(state, &m->self, from) : NULL;
 
 	if (peer == NULL)
 		return;
-	(void)note_use(peer, ids->item, 0);
-	peer->needs_key = true;
+	peer->is_held = false;
 	touch(m, state, peer);
 }

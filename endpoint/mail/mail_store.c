@@ -125,7 +125,7 @@ void mail_store_yield(const struct mail_state *state)
 
 static const char *replies_name(unsigned number, char name[static NAME_SIZE])
 {
-	snprintf(name, NAME_SIZE, "reply-keys-%u", number % REPLY_BOOKS);
+	snprintf(name, NAME_SIZE, "reply-keys-%u", number);
 	return name;
 }
 
@@ -137,8 +137,7 @@ static void unload_replies(struct mail_store *store)
 
 	if (store->replies.changed && store->error == 0 && store->writable) {
 		replies_name(store->replies_number, name);
-		if (store->replies.peers != NULL &&
-			reply_book_write(&store->replies, &data, &size) != 0)
+		if (reply_book_write(&store->replies, &data, &size) != 0)
 			mail_store_fail(store, -ENOMEM, name);
 		else
 			store->error =
@@ -146,7 +145,7 @@ static void unload_replies(struct mail_store *store)
 		record_free(data, size);
 	}
 	reply_book_free(&store->replies);
-	store->replies_number = REPLY_BOOKS;
+	store->replies_number = REPLY_NO_BOOK;
 }
 
 struct reply_book *mail_store_replies(struct mail_store *store, unsigned number)
@@ -353,7 +352,7 @@ static int load(struct mail_store *store, struct mail_state *state, bool writabl
 		.writable = writable,
 		.lock = -1,
 		.loaded = MAIL_NO_PAGE,
-		.replies_number = REPLY_BOOKS};
+		.replies_number = REPLY_NO_BOOK};
 	if (writable) {
 		store->lock = record_lock(storage, state_name, store->message);
 		store->error = store->lock < 0 ? store->lock : 0;

@@ -55,7 +55,7 @@ struct mail_store {
 	struct mail_state page;
 	// The checksum of the page that is now in memory. Zeros if the storage lacks that page.
 	uint8_t checksum[MAIL_KEY_SIZE];
-	// The one book of reply keys that is now in memory, and its number. REPLY_BOOKS: none.
+	// The one book of reply keys that is now in memory, and its number.
 	struct reply_book replies;
 	unsigned replies_number;
 };

@@ -11,8 +11,8 @@
 //     sender   HKDF(F, D2, D3, D4, S)          opens A, so that the relay does not learn it
 //     thread   HKDF(F, D1, D2, D3, D4, S)      for the text, and the letters after it
 //
-// In format 2, the keys of ids and sender both come from HKDF(F, D2), with names of their own. If O
-// is a reply key (reply_key.h), one of its one-time secrets follows S.
+// In format 2, the keys of ids and sender both come from HKDF(F, D2), with names of their own. The
+// one-time secret of a reply key (reply_key.h) follows S.
 //
 // F is 32 bytes 0xFF, the salt is zeros, and info names the key and the primitives. Identity keys
 // are those of contact cards, converted from Ed25519.
@@ -45,7 +45,7 @@ struct pqxdh_bundle {
 	const uint8_t *identity;          // Ed25519
 	const uint8_t *prekey, *one_time; // X25519
 	const uint8_t *kem;               // MLKEM1024_PUBLIC_SIZE
-	const uint8_t *reply_secret;      // NULL unless one_time and kem are a reply key
+	const uint8_t *reply_secret;      // may be NULL
 	struct memo *memo;                // may be NULL
 };
 

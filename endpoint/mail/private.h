@@ -263,19 +263,22 @@ struct mail_sealing {
 	uint8_t secret[MAIL_KEY_SIZE], note[REPLY_NOTE_MAX]; // of reply keys
 };
 
-// Prepares a letter to m->person. Wipes the secrets that this contact has used, replaces the
-// last-resort key by its reply key, and adds the note to the content.
+// Makes the seed of all future reply keys, unless it exists. Call it before a bundle announces
+// them, so that each backup with that bundle's secrets has the seed.
+void mail_reply_begin(struct mail *m, struct mail_state *state);
+// Prepares a letter to m->person. Wipes the secrets that this contact has used, adds a secret of
+// its reply key to the last-resort key, and adds the note to the content.
 void mail_reply_prepare(struct mail *m, struct mail_state *state, const struct bundle *bundle,
 	struct letter_content *content, struct mail_sealing *sealing);
-// Returns the reply key that a letter names, and writes its one-time secret. NULL: either is gone.
-const struct reply_own *mail_reply_find(const struct mail *m, const struct mail_state *state,
+// Writes the one-time secret that a letter names. Returns false if it is gone.
+bool mail_reply_find(const struct mail *m, const struct mail_state *state,
 	const struct mail_person *from, const struct letter_ids *ids,
 	uint8_t secret[static MAIL_KEY_SIZE]);
 // Acts on the reply key and the note of a letter that was read.
-void mail_reply_hear(const struct mail *m, struct mail_state *state, const struct mail_person *from,
+void mail_reply_hear(struct mail *m, struct mail_state *state, const struct mail_person *from,
 	const struct letter_ids *ids, const struct letter_content *content);
-// Makes our next letter carry a new key, if a letter for a reply key did not open.
-void mail_reply_renew(const struct mail *m, struct mail_state *state,
+// Makes our next letter carry our reply key, if a letter for a reply key did not open.
+void mail_reply_repeat(const struct mail *m, struct mail_state *state,
 	const struct mail_person *from, const struct letter_ids *ids);
 // Wipes used and expired keys, once a day.
 void mail_reply_age(const struct mail *m, struct mail_state *state);

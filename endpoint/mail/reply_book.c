@@ -37,53 +37,28 @@ void reply_book_free(struct reply_book *book)
 {
 	while (book->peers != NULL)
 		reply_book_remove(book, &book->peers);
+	seed_tree_free(&book->tree);
 	book->changed = false;
-}
-
-static void own_fields(struct native_fields *f, struct reply_own *own)
-{
-	field_u32(f, &own->number);
-	field_u16(f, &own->installation);
-	field_u32(f, &own->made);
-	field_u32(f, &own->until);
-	field_array(f, own->x25519, sizeof(own->x25519));
-	field_array(f, own->kem_seed, sizeof(own->kem_seed));
-	field_u8(f, &own->used);
-	field_u8(f, &own->wiped);
-	if (!fields_require(f, own->used <= REPLY_SECRETS && own->wiped < REPLY_SECRETS))
-		return;
-	if (own->wiped == 0)
-		field_array(f, own->seed, sizeof(own->seed));
-	for (unsigned i = own->wiped; i > 0 && i < REPLY_SECRETS; i++)
-		field_array(f, own->secrets[i], sizeof(own->secrets[i]));
 }
 
 static void peer_fields(struct native_fields *f, struct reply_peer *peer)
 {
-	bool has_key = peer->key.number != 0;
-
 	field_array(f, &peer->self, sizeof(peer->self));
 	field_array(f, &peer->other, sizeof(peer->other));
 	field_u32(f, &peer->until);
-	field_bool(f, &has_key);
-	if (has_key)
-		reply_key_fields(f, &peer->key);
-	field_u32(f, &peer->key_until);
-	field_u8(f, &peer->used);
-	field_u32(f, &peer->held);
-	field_u32(f, &peer->highest);
-	field_bool(f, &peer->needs_key);
+	reply_key_fields(f, &peer->key);
+	field_u16(f, &peer->installation);
+	field_u32(f, &peer->noted);
+	reply_key_fields(f, &peer->own);
+	field_u32(f, &peer->used);
+	field_bool(f, &peer->is_held);
 	field_u8(f, &peer->item_count);
-	field_u8(f, &peer->own_count);
-	if (!fields_require(f, peer->used <= REPLY_SECRETS && peer->item_count <= REPLY_ITEMS_MAX &&
-				       peer->own_count <= REPLY_OWN_MAX))
+	if (!fields_require(f, peer->item_count <= REPLY_ITEMS_MAX))
 		return;
 	for (unsigned i = 0; i < peer->item_count; i++) {
 		field_array(f, peer->items[i].message, sizeof(peer->items[i].message));
 		field_u32(f, &peer->items[i].id);
 	}
-	for (unsigned i = 0; i < peer->own_count; i++)
-		own_fields(f, &peer->own[i]);
 }
 
 int reply_book_read(struct reply_book *book, const uint8_t *data, size_t size)
@@ -102,7 +77,7 @@ int reply_book_read(struct reply_book *book, const uint8_t *data, size_t size)
 	field_u32(&f, &version);
 	if (version != BOOK_VERSION)
 		return -EPROTONOSUPPORT;
-	int result = 0;
+	int result = !seed_tree_fields(&f, &book->tree) ? -ENOMEM : f.failed ? -EBADMSG : 0;
 	while (result == 0 && cursor_left(&f.in) > 0) {
 		struct reply_peer *peer = reply_book_add(book);
 		if (peer != NULL)
@@ -119,7 +94,8 @@ int reply_book_read(struct reply_book *book, const uint8_t *data, size_t size)
 
 int reply_book_write(const struct reply_book *book, uint8_t **out, size_t *size)
 {
-	size_t room = HEAD_SIZE + MAIL_KEY_SIZE;
+	struct seed_tree tree = book->tree;
+	size_t room = HEAD_SIZE + sizeof(tree) + tree.count * sizeof(tree.nodes[0]) + MAIL_KEY_SIZE;
 	uint32_t version = BOOK_VERSION;
 
 	for (const struct reply_peer *peer = book->peers; peer != NULL; peer = peer->next)
@@ -130,6 +106,7 @@ int reply_book_write(const struct reply_book *book, uint8_t **out, size_t *size)
 	memcpy(*out, magic, MAGIC_SIZE);
 	struct native_fields f = {.out = *out, .room = room, .written = MAGIC_SIZE};
 	field_u32(&f, &version);
+	(void)seed_tree_fields(&f, &tree);
 	for (struct reply_peer *peer = book->peers; peer != NULL; peer = peer->next)
 		peer_fields(&f, peer);
 	mail_state_checksum(*out, f.written, *out + f.written);

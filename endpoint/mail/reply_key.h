@@ -1,47 +1,49 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A reply key is a prekey for one device of one contact. It travels in the note of a letter, so no
-// relay can withhold it (docs/protocol/letters.md).
+// A reply key gives one-time secrets for the letters of one device of one contact. It travels in
+// the note of a letter, so no relay can withhold it (docs/protocol/letters.md).
 //
-// Several letters can be written before the next answer. So each letter also takes one of the key's
-// one-time secrets, which the owner wipes when it answers. No secret follows from another.
+// The key is a hash ratchet with a secret for each second. It moves only forward, and far in few
+// steps. So an old copy of a key reaches the secret that either side uses today.
 //
 // Plain functions of any thread.
 #pragma once
 
-#include "endpoint/mail/pqxdh.h"
-#include "lib/wire/native_fields.h"
+#include "endpoint/mail/seed_tree.h"
 
 enum {
-	REPLY_SECRETS = 64, // of one key; the last one serves all further letters
+	REPLY_SECRET_SIZE = SEED_TREE_SEED_SIZE,
+	REPLY_PARTS = 4, // one for each byte of a position
+	REPLY_KEY_SIZE = REPLY_PARTS * REPLY_SECRET_SIZE,
 	REPLY_LOST_MAX = 4,
-	REPLY_KEY_SIZE = 4 + 2 + 2 * PQXDH_KEY_SIZE + MLKEM1024_PUBLIC_SIZE,
-	REPLY_NOTE_MAX = 7 + 4 * REPLY_LOST_MAX + REPLY_KEY_SIZE,
+	REPLY_NOTE_MAX = 20 + 4 * REPLY_LOST_MAX + REPLY_KEY_SIZE,
 };
 
-// What the contact gets of a key.
 struct reply_key {
-	uint32_t number;       // not 0; a later key has a higher one
-	uint16_t installation; // of the owner, as its bundles name it
-	uint8_t x25519[PQXDH_KEY_SIZE], kem[MLKEM1024_PUBLIC_SIZE];
-	uint8_t seed[PQXDH_KEY_SIZE]; // secret; gives the one-time secrets
+	uint32_t id;       // 0: there is no key
+	uint32_t position; // the secrets before it are gone
+	uint8_t parts[REPLY_PARTS][REPLY_SECRET_SIZE];
 };
 
 // What a letter says about reply keys.
 struct reply_note {
-	uint32_t held; // the number of the recipient's key that the sender holds; 0: none
-	uint8_t used;  // how many of that key's secrets the sender has used
+	uint32_t held_id, held_position; // of the recipient's key that the sender holds; 0: none
 	// The recipient's one-time items that earlier letters of this message have used.
 	uint8_t lost_count;
 	uint32_t lost[REPLY_LOST_MAX];
-	bool has_key;
+	uint16_t installation; // of the sender, as its bundles name it
+	bool has_parts;
 	struct reply_key key; // the sender's
 };
 
+// Makes a key at position 0.
+void reply_key_start(struct reply_key *key, const uint8_t seed[static REPLY_SECRET_SIZE]);
+// Wipes the secrets before this position. Returns false if they are gone already.
+bool reply_key_advance(struct reply_key *key, uint32_t position);
+// Derives the secret of a position. Returns false if it is gone. The caller wipes it.
+bool reply_key_secret(
+	const struct reply_key *key, uint32_t position, uint8_t out[static REPLY_SECRET_SIZE]);
 // Reads or writes a key.
 void reply_key_fields(struct native_fields *f, struct reply_key *key);
-// Derives the one-time secret `index`, from 0. The caller wipes it.
-void reply_key_secret(const uint8_t seed[static PQXDH_KEY_SIZE], uint8_t index,
-	uint8_t out[static PQXDH_KEY_SIZE]);
 
 // Returns the size of the note.
 size_t reply_note_build(uint8_t out[static REPLY_NOTE_MAX], struct reply_note *note);

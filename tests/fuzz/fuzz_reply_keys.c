@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Any bytes as a letter's note, and as the peers of a book of reply keys whose hash is right. Held:
-// what is read is the same bytes when it is written again.
+// Any bytes as a letter's note, and as the tree and the peers of a book of reply keys whose hash is
+// right. Held: what is read is the same bytes when it is written again.
 //
 // topic: mail
 // inputs: 300

@@ -10,6 +10,7 @@
 #include <stdio.h>
 
 enum { CHATTERS = 3, DEVICES = 5, BURST_MAX = 4, ABSENCE_MAX = 20, GENEROUS_DAYS = 70 };
+enum { PAUSE_MS = 60 * 1000 };
 
 static struct person further_devices[DEVICES - CHATTERS], *devices[DEVICES];
 static struct {
@@ -94,7 +95,38 @@ static void greet(void)
 	thief_set_promise(true);
 }
 
-// A restored device costs its contacts one more round of fetches, and a new installation none.
+static void withhold_items(void)
+{
+	for (unsigned i = 0; i < RELAYS; i++)
+		sim.relays[i].withholds_items = true;
+}
+
+// A backup with the current prekeys opens the letters that wait, and writes letters that open.
+static void restore_todays_backup(struct person *p)
+{
+	calm_down();
+	withhold_items();
+	disk_copy(&p->backup, &p->disk);
+	const unsigned requests = sim.requests_to_resend, uploads = sim.prekey_uploads;
+	write_all();
+	fetch_all(2);
+	write_all();
+	fetch_all(2);
+	write_all();
+	const bool has_prekeys = uploads == sim.prekey_uploads;
+	host_move_clock(sim.now_ms + PAUSE_MS);
+	follow("person %u restores today's backup", p->number);
+	disk_copy(&p->disk, &p->backup);
+	disk_copy(&p->backup, &p->installed);
+	chat.restores++;
+	write_all();
+	fetch_all(2);
+	require(!has_prekeys || requests == sim.requests_to_resend,
+		"delivery: a letter does not open after today's backup was restored");
+	greet();
+}
+
+// An older backup costs its contacts one more round of fetches, and a new installation none.
 static void restore(struct person *p)
 {
 	const bool reinstalls = one_in(3);
@@ -106,8 +138,7 @@ static void restore(struct person *p)
 	chat.restores++;
 	fetch_all(1);
 	const unsigned first = sim.message_count, requests = sim.requests_to_resend;
-	for (unsigned i = 0; i < RELAYS; i++)
-		sim.relays[i].withholds_items = true;
+	withhold_items();
 	write_all();
 	fetch_all(3);
 	require(!reinstalls || requests == sim.requests_to_resend,
@@ -153,6 +184,8 @@ static void play_day(bool is_generous, bool has_restores)
 			disk_copy(&p->backup, &p->disk);
 		if (has_restores && one_in(150))
 			restore(p);
+		if (has_restores && one_in(300))
+			restore_todays_backup(p);
 	}
 }
 
@@ -184,6 +217,8 @@ void chat_play(void)
 	chat.has_crashes = sim.seed % 2 == 1;
 	sim.people_count = CHATTERS;
 	install();
+	if (has_restores) // that backup is older than all reply keys
+		restore_todays_backup(devices[dice_below(&sim.dice, DEVICES)]);
 	calm_down();
 	greet();
 	for (sim.day = 1; sim.day <= sim.days; sim.day++) {

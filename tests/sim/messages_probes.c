@@ -5,7 +5,6 @@
 // wrap: mail_visit
 // wrap: mailing_end_waking
 // wrap: mail_store_open
-// wrap: mail_reply_renew
 #include "tests/sim/messages_sim.h"
 
 #include "endpoint/client/mailing_visit.h"
@@ -74,22 +73,6 @@ int __wrap_mail_store_open(struct mail_store *store, struct mail_state *state)
 	store->page_size = sim.plays_thief ? 0 : 2U << sim.current->number % 4;
 	store->recent_rows = sim.current->number % 3 == 0 ? 1 : 0;
 	return __real_mail_store_open(store, state);
-}
-
-// A restored disk at either end can cost a device the reply key of a letter. If another device has
-// confirmed the message by then, no second letter comes.
-__typeof__(mail_reply_renew) __real_mail_reply_renew;
-void __wrap_mail_reply_renew(const struct mail *mail, struct mail_state *state,
-	const struct mail_person *from, const struct letter_ids *ids)
-{
-	for (unsigned i = 0; letter_has_reply_key(ids) && i < sim.message_count; i++) {
-		struct message *m = &sim.messages[i];
-		m->may_lack_copies |=
-			m->to->number == sim.current->number &&
-			!m->has_reached[sim.current->is_further] &&
-			memcmp(m->from->card.identity_key, from->identity, MAIL_KEY_SIZE) == 0;
-	}
-	__real_mail_reply_renew(mail, state, from, ids);
 }
 
 // ---- disks ----

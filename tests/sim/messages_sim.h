@@ -114,7 +114,7 @@ extern struct simulation {
 	struct person people[PEOPLE_MAX];
 	struct site relays[RELAYS];
 	struct message messages[MESSAGES_MAX];
-	unsigned crashes, faults, requests_to_resend, name_changes, pushes;
+	unsigned crashes, faults, requests_to_resend, prekey_uploads, name_changes, pushes;
 } sim;
 
 static inline void *sim_allocate(size_t size)

@@ -9,7 +9,8 @@
 
 #include <sodium.h>
 
-enum { RECORDED_MAX = 1 << 16, TRIED = 60 }; // a theft tries so many new letters, and some older
+enum { RECORDED_MAX = 1 << 16, KEYS_MAX = 256 };
+enum { TRIED = 60 }; // a theft tries so many new letters, and some older
 
 static struct recorded {
 	unsigned owner; // the recipient's number
@@ -97,7 +98,7 @@ struct loot {
 	struct mail_state state;
 	struct identity identity;
 	struct letter_owner owner;
-	struct reply_own keys[PEOPLE_MAX];
+	struct reply_key keys[KEYS_MAX];
 	unsigned key_count;
 	uint8_t message[MAIL_ID_SIZE]; // of the letter that has opened last
 };
@@ -132,29 +133,56 @@ static bool opens(struct loot *loot, const struct recorded *letter)
 	const struct mail_secret *prekey = mail_find_secret(&loot->state, MAIL_PREKEY, ids.prekey);
 	if (prekey == NULL)
 		return false;
-	if (!letter_has_reply_key(&ids)) {
-		const struct mail_secret *secret =
-			ids.item != 0
-				? mail_find_secret(&loot->state, MAIL_ONE_TIME, ids.item)
-				: mail_find_secret(&loot->state, MAIL_LAST_RESORT, ids.last_resort);
-		return secret != NULL &&
-		       try_secrets(loot, letter, agreement,
-			       (struct pqxdh_secrets){.prekey = prekey->x25519,
-				       .one_time = ids.item != 0 ? secret->x25519 : NULL},
-			       secret->kem_seed);
-	}
-	const uint8_t index = (uint8_t)((ids.last_resort - 1) % REPLY_SECRETS);
-	for (const struct reply_own *key = loot->keys; key < loot->keys + loot->key_count; key++) {
-		reply_key_secret(key->seed, index, derived);
-		for (unsigned i = 0; i < 2 && key->number == ids.item; i++)
-			if (try_secrets(loot, letter, agreement,
-				    (struct pqxdh_secrets){.prekey = prekey->x25519,
-					    .one_time = key->x25519,
-					    .reply_secret = i == 0 ? derived : key->secrets[index]},
-				    key->kem_seed))
-				return true;
-	}
+	const bool has_item = ids.item != 0 && !letter_has_reply_key(&ids);
+	const struct mail_secret *secret =
+		has_item ? mail_find_secret(&loot->state, MAIL_ONE_TIME, ids.item)
+			 : mail_find_secret(&loot->state, MAIL_LAST_RESORT, ids.last_resort);
+	if (secret == NULL)
+		return false;
+	struct pqxdh_secrets secrets = {
+		.prekey = prekey->x25519, .one_time = has_item ? secret->x25519 : NULL};
+	if (try_secrets(loot, letter, agreement, secrets, secret->kem_seed))
+		return true;
+	secrets.reply_secret = derived;
+	for (unsigned i = 0; letter_has_reply_key(&ids) && i < loot->key_count; i++)
+		if (reply_key_secret(&loot->keys[i], ids.item, derived) &&
+			try_secrets(loot, letter, agreement, secrets, secret->kem_seed))
+			return true;
 	return false;
+}
+
+static struct reply_key *add_key(struct loot *loot)
+{
+	require(loot->key_count < KEYS_MAX, "bounds: reply keys pile up");
+	return &loot->keys[loot->key_count++];
+}
+
+// Takes the peer's key anew from a tree, if the tree still gives it.
+static void derive_again(
+	struct loot *loot, const struct seed_tree *tree, const struct reply_peer *peer)
+{
+	const struct mail_person pair[] = {peer->self, peer->other};
+	uint8_t leaves[BLAKE3_HASH_LENGTH], seed[SEED_TREE_SEED_SIZE];
+
+	blake3_hash(pair, sizeof(pair), leaves);
+	if (seed_tree_derive(tree, (uint16_t)(leaves[0] << 8 | leaves[1]), seed))
+		reply_key_start(add_key(loot), seed);
+}
+
+static void copy_book(struct loot *loot, uint16_t number)
+{
+	uint8_t seed[SEED_TREE_SEED_SIZE];
+	struct seed_tree from_root = {0};
+
+	if (seed_tree_derive(&mail_store_replies(&loot->store, REPLY_ROOT)->tree, number, seed))
+		(void)seed_tree_start(&from_root, seed);
+	const struct reply_book *book = mail_store_replies(&loot->store, number);
+	for (const struct reply_peer *peer = book->peers; peer != NULL; peer = peer->next) {
+		*add_key(loot) = peer->own;
+		derive_again(loot, &book->tree, peer);
+		derive_again(loot, &from_root, peer);
+	}
+	seed_tree_free(&from_root);
 }
 
 static void copy_disk(struct loot *loot, struct person *p)
@@ -168,14 +196,9 @@ static void copy_disk(struct loot *loot, struct person *p)
 	loot->owner =
 		(struct letter_owner){loot->identity.identity_seed, p->card.identity_key, NULL};
 	loot->key_count = 0;
-	for (unsigned number = 0; number < REPLY_BOOKS; number++)
-		for (const struct reply_peer *peer =
-				mail_store_replies(&loot->store, number)->peers;
-			peer != NULL; peer = peer->next)
-			for (unsigned i = 0; i < peer->own_count; i++) {
-				require(loot->key_count < PEOPLE_MAX, "bounds: reply keys pile up");
-				loot->keys[loot->key_count++] = peer->own[i];
-			}
+	for (uint16_t number = 0; number < REPLY_BOOKS; number++)
+		if (mail_store_replies(&loot->store, number)->peers != NULL)
+			copy_book(loot, number);
 }
 
 // Returns true if the device has read this letter, or a later one with the same message.

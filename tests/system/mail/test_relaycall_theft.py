@@ -11,6 +11,7 @@ import pathlib
 import re
 import struct
 import sys
+import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import calls
@@ -19,14 +20,16 @@ import letter_peer as peer
 import letters
 import mlkem
 from lab import check, expect
-from native_keys import blake3_keyed, sodium
+from native_keys import blake3, blake3_keyed, sodium
 
 lab.enter(front_lines="enabled = yes", services_lines="enabled = yes")
 calls.begin()
 KEY = base64.urlsafe_b64decode(lab.status()["registration"]["relay_key"] + "==")
 BOB = pathlib.Path(calls.path("bob.id"))
 IDENTITY, DELIVERY = peer.keys_of(BOB)
+ALICE = b"".join(key.public for key in peer.keys_of(pathlib.Path(calls.path("alice.id"))))
 RECORDED: dict[bytes, None] = {}
+EARLY: dict[pathlib.Path, bytes] = {}  # a backup of Bob from before the first letter
 
 
 def run(who, *arguments):
@@ -67,27 +70,60 @@ def published(files, kind, number):
     return files[at + 13:at + 109] if at >= 0 else None
 
 
-def reply_keys(files, number, index):
-    """Yields whatever may be the secrets of a reply key, each with all that may be its one-time secret."""
-    for found in re.finditer(b"(?=" + re.escape(peer.number(number)) + b")", files):
-        stored = files[found.start() + 14:found.start() + 112 + 64 * 32]
-        rest = stored[98:].ljust(32, b"\0")
-        yield stored[:96].ljust(96, b"\0"), [blake3_keyed(rest[:32], bytes([index - 1])), b"",
-                                             *(rest[at:at + 32] for at in range(0, len(rest), 32))]
+def child(seed, label):
+    return blake3_keyed(seed, bytes([label]))
+
+
+def secret_at(parts, position, target):
+    """Moves a reply key forward, and returns its one-time secret."""
+    for part, shift in enumerate((24, 16, 8, 0)):
+        for _ in range((target >> shift) - (position >> shift)):
+            parts[part:] = [child(parts[part], later) for later in range(part, 4)]
+            position = target >> shift << shift
+    return child(parts[3], 4)
+
+
+def own_keys(files):
+    """Yields the position and the parts of each key for Bob's letters: the stored one, and any that a tree still gives."""
+    pair = IDENTITY.public + DELIVERY.public + ALICE
+    for found in re.finditer(re.escape(pair), files):
+        at = found.end() + 4 + 136 + 6 + 4
+        yield int.from_bytes(files[at:at + 4], "big"), [files[at + 4 + 32 * part:at + 36 + 32 * part] for part in range(4)]
+    leaf = int.from_bytes(blake3(pair)[:2], "big")
+    for found in re.finditer(rb"blindrelay-reply-keys\n\0\0\0\x01(..)", files, re.S):
+        for node in range(int.from_bytes(found[1], "big")):
+            first, height, seed = struct.unpack_from("!HB32s", files, found.end() + 35 * node)
+            for path in [(first, height, leaf)], [(first, height, ALICE[0] % 64), (0, 16, leaf)]:
+                if (derived := descend(seed, path)) is not None:
+                    yield 0, [child(derived, part) for part in range(4)]
+
+
+def descend(seed, path):
+    """Follows one tree, or the root and then a book. Returns None if the first node does not give that leaf."""
+    for first, height, leaf in path:
+        if (first ^ leaf) >> height:
+            return None
+        for bit in reversed(range(height)):
+            seed = child(seed, leaf >> bit & 1)
+    return seed
+
+
+def ids_of(letter):
+    return struct.unpack("!III", unseal(peer.derive(b"ids 2", peer.dh(IDENTITY.scalar, letter[:32])), letter, 32, 60))
 
 
 def try_letter(files, letter):
     """Returns the kind of the letter's key, and its content if the files open it."""
     d2 = peer.dh(IDENTITY.scalar, letter[:32])
-    prekey, item, last = struct.unpack("!III", unseal(peer.derive(b"ids 2", d2), letter, 32, 60))
+    prekey, item, last = ids_of(letter)
     sender = unseal(peer.derive(b"sender 2", d2), letter, 1628, 1708)[:32]
     p = published(files, 1, prekey)[:32]
     kind = "reply key" if item and last else "item" if item else "last resort"
-    tries = reply_keys(files, item, last) if item and last else [(published(files, 2 if item else 3, item or last), [b""])]
-    for k, secrets in (one for one in tries if one[0]):
+    has_item = kind == "item"
+    if k := published(files, 2 if has_item else 3, item if has_item else last):
         shared = mlkem.decapsulate(mlkem.key_gen(k[32:64], k[64:])[1], letter[60:1628])
-        agreed = peer.dh(p, peer.montgomery(sender)), d2, peer.dh(p, letter[:32]), peer.dh(k[:32], letter[:32]) if item else b""
-        for secret in secrets:
+        agreed = peer.dh(p, peer.montgomery(sender)), d2, peer.dh(p, letter[:32]), peer.dh(k[:32], letter[:32]) if has_item else b""
+        for secret in b"", *(secret_at(parts, position, item) for position, parts in own_keys(files) if item and last):
             chain = peer.derive(b"thread", *agreed, shared, secret)
             key = peer.HKDFExpand(peer.SHA512(), 80, b"Blindrelay thread").derive(chain)[32:64]
             if plain := unseal(key, letter, 1708, len(letter) - 16):
@@ -95,9 +131,22 @@ def try_letter(files, letter):
     return kind, b""
 
 
-def steal():
+def copy(who):
+    identity = pathlib.Path(calls.path(f"{who}.id"))
+    return {path: path.read_bytes() for path in sorted(identity.parent.glob(identity.name + ".*"))}
+
+
+def restore(who, backup):
+    for path in copy(who):
+        path.unlink()
+    for path, data in backup.items():
+        path.touch(0o600)
+        path.write_bytes(data)
+
+
+def steal(backup=None):
     """Returns the texts that Bob's files open now, with the kind of their keys."""
-    files = b"".join(path.read_bytes() for path in sorted(BOB.parent.glob(BOB.name + ".*")))
+    files = b"".join((backup or copy("bob")).values())
     tried = [try_letter(files, letter) for letter in RECORDED]
     return {text.decode(): kind for kind, plain in tried for text in re.findall(rb"secret \d", plain)}
 
@@ -107,12 +156,14 @@ def _():
     for who, other in ("alice", "bob"), ("bob", "alice"):
         run(who, "contacts", "add", other, calls.CARDS[other])
         read(who)
+    EARLY.update(copy("bob"))
     for _ in range(6):  # the relay's limit for an hour
         run("alice", "send", "bob", "--later", "--text", "hello")
     read("bob"), read("alice")
     write("secret 1", "secret 2", "secret 3")
     expect("unread texts", steal(), {f"secret {number}": "reply key" for number in (1, 2, 3)})
     expect("texts", read("bob"), ["secret 1", "secret 2", "secret 3"])
+    expect("texts that the backup opens", len(steal(EARLY)), 3)
     expect("answered texts", steal(), {})
 
 
@@ -127,18 +178,25 @@ def _():
     expect("answered texts", steal(), {})
 
 
-@check("a text from a restored backup arrives after one more fetch of each side")
+@check("a restored sender's text opens at once")
 def _():
-    alice = pathlib.Path(calls.path("alice.id"))
-    backup = {path: path.read_bytes() for path in alice.parent.glob(alice.name + ".*")}
+    backup = copy("alice")
     write("secret 6")
     expect("text", read("bob"), ["secret 6"])
-    for path, data in backup.items():
-        path.write_bytes(data)
+    used = max(ids_of(letter)[1] for letter in RECORDED)
+    lab.wait_for(lambda: time.time() > used + 2, 30, "the clock to pass the used secrets")
+    restore("alice", backup)
     write("secret 7")
-    run("bob", "mail"), run("alice", "mail")
-    write()
     assert "secret 7" in read("bob")
+    expect("answered texts", steal(), {})
+
+
+@check("a backup that is older than the reply key opens a waiting text")
+def _():
+    read("alice")
+    write("secret 8")
+    restore("bob", EARLY)
+    expect("text", read("bob"), ["secret 8"])
     expect("answered texts", steal(), {})
 
 

@@ -56,7 +56,7 @@ static bool bob_opens(const struct letter_ids *ids)
 	uint8_t secret[MAIL_KEY_SIZE];
 
 	assert_true(letter_has_reply_key(ids));
-	const bool opens = mail_reply_find(w.bob.mail, &state, &w.alice.keys, ids, secret) != NULL;
+	const bool opens = mail_reply_find(w.bob.mail, &state, &w.alice.keys, ids, secret);
 	save(&w.bob, &state);
 	return opens;
 }
@@ -69,29 +69,79 @@ static struct memory_record *bobs_book(void)
 	return memory_find(&memories[1], name);
 }
 
-static void test_last_secret_serves_a_long_burst(void **unused)
+static void test_answer_closes_a_long_burst(void **unused)
 {
-	struct letter_ids ids[REPLY_SECRETS + 2];
+	enum { BURST = 70 };
+	struct letter_ids ids[BURST];
 
 	(void)unused;
 	greet();
-	for (unsigned i = 0; i < REPLY_SECRETS + 2; i++)
+	for (unsigned i = 0; i < BURST; i++)
 		ids[i] = send_text("more");
 	exchange(&w.bob);
-	assert_int_equal(w.bob.texts, 1 + REPLY_SECRETS + 2);
-	for (unsigned i = 0; i < REPLY_SECRETS + 2; i++)
-		assert_int_equal(bob_opens(&ids[i]), i + 1 >= REPLY_SECRETS);
-	exchange(&w.alice);
-	assert_int_not_equal(send_text("later").item, ids[0].item);
+	assert_int_equal(w.bob.texts, 1 + BURST);
+	for (unsigned i = 0; i < BURST; i++)
+		assert_false(bob_opens(&ids[i]));
+}
+
+// The clock has not passed the secrets that were used after the backup.
+static void test_restored_sender_in_the_same_second_sends_again(void **unused)
+{
+	struct memory_storage backup = {0};
+
+	(void)unused;
+	greet();
+	memory_copy_all(&backup, &memories[0]);
+	(void)send_text("first");
 	exchange(&w.bob);
-	assert_false(bob_opens(&ids[REPLY_SECRETS]));
+	memory_copy_all(&memories[0], &backup);
+	memory_clear(&backup);
+	(void)send_text("second");
+	exchange(&w.bob);
+	assert_int_equal(w.bob.asked, 1);
+	exchange(&w.alice);
+	exchange(&w.bob);
+	assert_string_equal(w.bob.text, "second");
+}
+
+static void let_alice_hear(const struct letter_content *content)
+{
+	struct mail_state state = load(&w.alice);
+
+	mail_reply_hear(w.alice.mail, &state, &w.bob.keys, &(struct letter_ids){0}, content);
+	save(&w.alice, &state);
+}
+
+static void test_request_without_a_note_ends_the_key(void **unused)
+{
+	(void)unused;
+	greet();
+	let_alice_hear(&(struct letter_content){.kind = 'a', .time = w.relay->now});
+	assert_int_equal(send_text("to release 0.4").item, 0);
+}
+
+static void test_replayed_note_brings_no_former_key_back(void **unused)
+{
+	struct reply_note former = {.key.id = 1, .has_parts = true};
+	uint8_t note[REPLY_NOTE_MAX];
+
+	(void)unused;
+	greet();
+	let_alice_hear(&(struct letter_content){.kind = 'r',
+		.time = w.relay->now - 1,
+		.note = note,
+		.note_size = (uint16_t)reply_note_build(note, &former)});
+	assert_int_not_equal(send_text("still").item, 0);
+	exchange(&w.bob);
+	assert_string_equal(w.bob.text, "still");
 }
 
 static void test_texts_of_each_length_are_closed(void **unused)
 {
 	static char text[SERVICES_LETTER_MAX];
 	enum { LONGEST = SERVICES_LETTER_MAX - LETTER_FORMAT_2_OVERHEAD };
-	static const unsigned lengths[] = {2260, LONGEST - 1700, LONGEST - 9, LONGEST - 8, LONGEST};
+	static const unsigned lengths[] = {
+		2260, LONGEST - 140, LONGEST - 22, LONGEST - 21, LONGEST};
 
 	(void)unused;
 	greet();
@@ -131,7 +181,9 @@ static void test_sweep_wipes_without_an_answer(void **unused)
 	assert_false(bob_opens(&ids));
 	w.relay->now += MAIL_KEY_LIFE + MAIL_DAY;
 	fetch(&w.bob);
-	assert_null(bobs_book()->data);
+	struct mail_state state = load(&w.bob);
+	assert_null(mail_store_replies(&stores[1], w.alice.keys.identity[0] % REPLY_BOOKS)->peers);
+	save(&w.bob, &state);
 }
 
 static void test_strangers_leave_no_keys(void **unused)
@@ -193,7 +245,10 @@ static void test_later_version_is_left_alone(void **unused)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		TEST(test_last_secret_serves_a_long_burst),
+		TEST(test_answer_closes_a_long_burst),
+		TEST(test_restored_sender_in_the_same_second_sends_again),
+		TEST(test_request_without_a_note_ends_the_key),
+		TEST(test_replayed_note_brings_no_former_key_back),
 		TEST(test_texts_of_each_length_are_closed),
 		TEST(test_note_closes_a_lost_letter),
 		TEST(test_sweep_wipes_without_an_answer),
