@@ -274,6 +274,10 @@ bool person_call(struct person *p, struct person *callee)
 	program_expect(run, br_set(run->br, "timeout", "3"));
 	program_wait(run, br_call(run->br, callee->name, NULL, 0, &run->id));
 	program_expect(run, br_set(run->br, "timeout", NULL));
-	return program_end(p) && !run->has_lost_request &&
+	// A relay with another time refuses the caller, which can end the call before its push.
+	const bool is_refused =
+		run->visited != NULL &&
+		relay_clock(&sim.relays[p->number % RELAYS]) != sim.now + (uint32_t)p->skew;
+	return program_end(p) && !run->has_lost_request && !is_refused &&
 	       (run->has_visited_recipient || was_calm(p));
 }
