@@ -106,5 +106,6 @@ def test_the_certificate_outlasts_a_power_cut_and_an_update(machine):
     assert wait_for_new(server, RELAY) == first
     wait_for_check(machine)
     assert server.issued() == 1
-    assert "The relay serves it" in machine.ssh("relayctl certificate renew")
+    said = machine.ssh("relayctl certificate renew 2>&1 || { date; relayctl status; journalctl -b -u 'relay-*'; }")
+    assert "The relay serves it" in said, said
     assert server.served(RELAY, NAME) not in (None, first)
