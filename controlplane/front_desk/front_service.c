@@ -430,7 +430,8 @@ static void warn(const void *self, struct warnings *warnings)
 	if (report->rings_error && dataplane_link_up(desk->context->link))
 		status_warn_priority(warnings, LOG_ERR,
 			"clients by TCP and TLS are not served, because relay-front cannot reach "
-			"the dataplane (%s): restart relay-front; it must run as %s",
+			"the dataplane (%s): if that lasts for over 5 s, restart relay-front; it "
+			"must run as %s",
 			strerror(report->rings_error), FRONT_USER);
 	if (desk->context->config->node.bandwidth && report->version && !report->takes)
 		status_warn(warnings, "relay-front is too old for [node] bandwidth: run systemctl "
