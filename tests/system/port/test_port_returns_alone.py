@@ -108,10 +108,12 @@ def is_wiped():
 
 
 def lay_wire_with_spare_queues():
-    reopens("LAB_QUEUES=3 lab_wire peer p0 relay r1; lab_in relay ip link set r1 down; "
-            "lab_in relay ethtool -L r1 rx 1 tx 1; lab_in peer ethtool -L p0 rx 1 tx 1; "
-            f"lab_in relay ip link set r1 up; lab_address peer p0 {lab.PEER4}/24; "
+    """The interface gets its name last. Otherwise the relay may bind all three queues, and ethtool cannot remove them."""
+    reopens("LAB_QUEUES=3 lab_wire peer p0 relay unnamed; lab_in relay ip link set unnamed down; "
+            "lab_in relay ethtool -L unnamed rx 1 tx 1; lab_in peer ethtool -L p0 rx 1 tx 1; "
+            f"lab_in relay ip link set unnamed name r1 up; lab_address peer p0 {lab.PEER4}/24; "
             "lab_address relay r1 11.0.1.1/24; lab_ip peer 'route add default via 11.0.1.1'")
+    expect("queues", ports()[1]["queues"], 1)
 
 
 def set_mtu(mtu, *ends):
