@@ -178,11 +178,17 @@ class Machine:
 
     def press_power_button(self):
         """Waits until the system has switched the machine off."""
-        with socket.socket(socket.AF_UNIX) as monitor:
-            monitor.connect(f"{self.folder}/buttons")
-            monitor.sendall(b"system_powerdown\n")
+        with self.commanded("system_powerdown"):
             assert self.process.wait(PATIENCE) == 0
         self.end()
+
+    @contextlib.contextmanager
+    def commanded(self, command):
+        """Gives QEMU's monitor a command. The caller waits for its effect within the block."""
+        with socket.socket(socket.AF_UNIX) as monitor:
+            monitor.connect(f"{self.folder}/buttons")
+            monitor.sendall(f"{command}\n".encode())
+            yield
 
     def wake(self):
         """Switches it off and on if it has begun or restarted and stays silent. OVMF waits for ever for a processor that has

@@ -1,13 +1,27 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """How the appliance starts."""
 import os
+import shutil
+import time
 
-from machine import partition
+from machine import partition, wait_for
 
 
 def test_takes_its_configuration_from_a_stick(machine):
     machine.start()
     machine.wait_until_serving()
+
+
+def test_waits_for_a_slow_stick(machine):
+    slow = shutil.copy(machine.stick, machine.folder / "slow")
+    machine.fill_stick({}, label="OTHER")
+    machine.start("-drive", f"if=none,id=slow,format=raw,file={slow}")
+    machine.wait_for_text("looking for a stick")
+    time.sleep(8)
+    with machine.commanded("device_add usb-storage,drive=slow"):
+        machine.wait_until_serving()
+    wait_for(machine.logs_in, "ssh with the stick's key", 300, pause=1)
+    assert "name = appliance" in machine.ssh("cat /etc/blindrelay/blindrelay.conf")
 
 
 def test_does_not_start_from_an_altered_root(machine):
