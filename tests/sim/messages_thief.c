@@ -9,6 +9,8 @@
 
 #include <sodium.h>
 
+#include <sys/param.h>
+
 enum { RECORDED_MAX = 1 << 16, KEYS_MAX = 256 };
 enum { TRIED = 60 }; // a theft tries so many new letters, and some older
 
@@ -144,10 +146,13 @@ static bool opens(struct loot *loot, const struct recorded *letter)
 	if (try_secrets(loot, letter, agreement, secrets, secret->kem_seed))
 		return true;
 	secrets.reply_secret = derived;
-	for (unsigned i = 0; letter_has_reply_key(&ids) && i < loot->key_count; i++)
-		if (reply_key_secret(&loot->keys[i], ids.item, derived) &&
+	for (unsigned i = 0; letter_has_reply_key(&ids) && i < loot->key_count; i++) {
+		const struct reply_key *key = &loot->keys[i];
+		// A key that has moved on may still have the letter's secret.
+		if (reply_key_secret(key, MAX(ids.item, key->position), derived) &&
 			try_secrets(loot, letter, agreement, secrets, secret->kem_seed))
 			return true;
+	}
 	return false;
 }
 
