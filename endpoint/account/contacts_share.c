@@ -15,7 +15,7 @@
 #include <stdlib.h>
 
 enum { BLOCKED = 1, RELAYED = 2, HIDDEN = 4, COVERED = 8, NAMED = 16 };
-enum { VERSIONS_MAX = 64, STEM = 24, ITEM_MAX = 4096, RECENT_S = 120 * 86400 };
+enum { VERSIONS_MAX = 64, STEM = 24, ITEM_MAX = 4096, RECENT_S = 120 * 86400, SKEW_S = 86400 };
 
 struct item {
 	char form[MARK_VALUE_SIZE]; // of the key
@@ -156,16 +156,19 @@ bool contacts_share_is_due(const struct contacts *book, uint32_t round)
 	       !marks_has(&book->marks, MARK_ROUND, round_of(round, value));
 }
 
-static bool is_repeated(const struct contacts *book, const struct mark *mark, uint32_t now)
+static bool is_repeated(
+	const struct contacts *book, const struct mark *mark, const struct contacts_sharing *s)
 {
 	struct item item;
 
 	if (strcmp(mark->kind, MARK_SHARED) != 0)
 		return strcmp(mark->kind, MARK_BLOCKED) == 0;
 	read_item(book, mark->value, &item);
-	for (unsigned i = 0; i < item.count; i++)
-		if ((uint64_t)item.versions[i].time + RECENT_S > now)
+	for (unsigned i = 0; i < item.count; i++) {
+		const uint64_t time = item.versions[i].time;
+		if (time + RECENT_S > s->now || (s->since != 0 && time + SKEW_S > s->since))
 			return true;
+	}
 	return false;
 }
 
@@ -173,13 +176,14 @@ static bool is_repeated(const struct contacts *book, const struct mark *mark, ui
 static int choose(const struct contacts *book, const struct contacts_sharing *s, struct marks *out)
 {
 	char value[MARK_VALUE_SIZE];
-	const bool repeats = !marks_has(&book->marks, MARK_ROUND, round_of(s->round, value));
+	const bool repeats =
+		s->since != 0 || !marks_has(&book->marks, MARK_ROUND, round_of(s->round, value));
 	int result = 0;
 
 	for (size_t i = 0; result == 0 && i < book->marks.count; i++) {
 		const struct mark *mark = &book->marks.all[i];
 		if (strcmp(mark->kind, MARK_CHANGED) == 0 ||
-			(repeats && is_repeated(book, mark, s->now)))
+			(repeats && is_repeated(book, mark, s)))
 			result = marks_set(out,
 				entry_of(book, mark->value) == NULL ? "absent" : "contact",
 				mark->value, true);

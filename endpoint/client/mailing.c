@@ -96,12 +96,12 @@ static void report_stalled(struct mailing *g, struct reason why)
 			       REASON_VALUES(arrival_name(g->op, &from, name))));
 }
 
-// Keeps a move from trying an unreachable contact at each fetch.
+// Keeps news from trying an unreachable contact at each fetch.
 static void postpone_news(struct mailing *g)
 {
 	const struct mail_person to = mail_person_of(&g->plan.to);
 
-	if (!g->news.may_wait || !g->result.served || mail_file_open(&g->file) != 0)
+	if (!g->result.served || mail_file_open(&g->file) != 0)
 		return;
 	mail_postpone_news(&g->file.state, &to, (uint32_t)time(NULL));
 	(void)mail_file_close(&g->file);

@@ -13,6 +13,8 @@
 #define NEWS_NAMES_CONTEXT "Blindrelay 2026-12 own names"
 enum { NEWS_SHARE_HEAD = ENDPOINT_KEY_SIZE + ACCOUNT_SIGNATURE_SIZE };
 
+struct contacts;
+struct contacts_entry;
 struct mailing;
 
 struct news {
@@ -27,7 +29,7 @@ struct news {
 	bool needs_keys, is_displaced, has_replaced; // in this round
 	struct mail_survey survey;
 	bool is_last_visit;
-	bool is_needed;        // a contact knows only the keys of the visited former mailbox
+	bool is_needed;        // a contact or a device knows only the visited former mailbox
 	bool wakes_former;     // the visited former mailbox has a push subscription
 	unsigned formers_left; // in this round
 	bool is_at_former, former_failed, had_failed; // in this visit, and in the one before
@@ -44,14 +46,31 @@ bool news_load(struct mailing *g, const struct identity *identity, struct own_ac
 void news_set_record(struct mailing *g);
 // Puts a move into the outbox, unless that is done. whom: OWN_TELLS_*.
 void news_tell_move(struct mailing *g, struct own_account *own, uint8_t whom);
-// Adds news for each other device to the open state. Returns false without memory.
-bool news_add_for_devices(
-	struct mailing *g, const struct own_account *own, const struct letter_content *content);
+struct letter_content news_move(void);
+// Returns false for a hidden contact, until a letter of its own shows that it has our card.
+bool news_may_know_card(
+	const struct mailing *g, const struct contacts *book, const struct contacts_entry *entry);
+// Add news for each other device, or for a contact, to the open state. since: as for mail_add_news.
+// Return false without memory.
+bool news_add_for_devices(struct mailing *g, const struct own_account *own,
+	const struct letter_content *content, uint32_t since);
+bool news_add_for_contact(struct mailing *g, const struct contacts_entry *entry,
+	const struct letter_content *content, uint32_t since);
+// Pages the outbox out if it is nearly full. After a failure, returns false with the state closed.
+bool news_make_room(struct mailing *g);
+// Puts the contacts' due changes into the outbox for the other devices, and all changes from
+// `since` on unless that is 0. Returns false after a failure.
+bool news_share_contacts(struct mailing *g, const struct own_account *own, uint32_t since);
 // Puts all news into the outbox, and plans a visit if something waits for the user's other devices.
 void news_plan_devices(struct mailing *g);
 
 // Returns a number that changes with the record, and before a letter expires.
 uint32_t news_round(const struct own_account *own);
+
+// ---- news_repeat.c ----
+
+// Tells the present state to each contact and device whose news has lapsed without a receipt.
+void news_repeat_lapsed(struct mailing *g);
 
 // ---- news_keys.c ----
 

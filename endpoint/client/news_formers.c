@@ -5,6 +5,7 @@
 // of prekeys, and by that of the last letter.
 #include "endpoint/account/contacts_keys.h"
 #include "endpoint/client/mailing_visit.h"
+#include "endpoint/client/private.h"
 
 #include <time.h>
 
@@ -68,6 +69,24 @@ static bool is_needed(struct mailing *g, const struct keyring *ring, const struc
 	return needs;
 }
 
+// Returns true if a further device has not confirmed the new card, and so fetches at a former one.
+static bool awaits_device(struct mailing *g, const struct own_account *own)
+{
+	struct mail_person device = mail_person_of(&g->op->br->state.card);
+	bool awaits = false;
+
+	if (!g->op->br->state.has_devices || own->record.count == 0 ||
+		mail_file_read(&g->file) != 0)
+		return false;
+	const struct device_list *devices = &account_record_last(&own->record)->devices;
+	for (unsigned i = 0; !awaits && i < devices->count; i++) {
+		memcpy(device.delivery, devices->keys[i], MAIL_KEY_SIZE);
+		awaits = mail_move_is_unconfirmed(&g->file.state, &device);
+	}
+	(void)mail_file_close(&g->file);
+	return awaits;
+}
+
 // Returns false if the mailbox gets no visit now.
 static bool plan(struct mailing *g, const struct own_account *own, const struct own_former *former)
 {
@@ -88,6 +107,8 @@ static bool plan(struct mailing *g, const struct own_account *own, const struct 
 	g->news.had_failed = former->failed != 0;
 	enum mail_place place = is_own ? MAIL_FORMER_KEYS : MAIL_FORMER;
 	const uint32_t served_s = is_own ? OWN_SERVED_S : LEFT_S;
+	if (since(former->used) >= served_s && former->failed == 0 && awaits_device(g, own))
+		g->news.is_needed = true;
 	g->news.is_last_visit = since(former->used) > served_s + READ_S;
 	if (since(former->used) >= served_s && !g->news.is_needed)
 		place = MAIL_LEFT;

@@ -102,7 +102,7 @@ static bool add_for_device(struct mail_state *state, struct own_account *own, co
 	memcpy(to.delivery, device, MAIL_KEY_SIZE);
 	for (unsigned i = 0; is_added && content.size > 0 && i < own->ring.count; i++) {
 		memcpy(to.identity, own->ring.keys[i].identity_key, MAIL_KEY_SIZE);
-		is_added = mail_add_news(state, &to, &content);
+		is_added = mail_add_news(state, &to, &content, 0);
 	}
 	return is_added;
 }

@@ -18,36 +18,58 @@ bool rooms_are_urgent(const struct rooms *rooms)
 	return false;
 }
 
+// The recipients of a room's record.
+struct audience {
+	bool has_devices, has_people;
+	const struct contacts_entry *only; // of the people; NULL: all
+	uint32_t since;
+};
+
 static bool add_for_person(struct mailing *g, const struct contacts *book, const uint8_t *key,
-	const struct letter_content *content)
+	const struct letter_content *content, const struct audience *to)
 {
 	const struct contacts_entry *contact = contacts_find_identity(book, key);
-	struct mail_person to;
 
-	// The record would tell such a hidden contact of a move, which the account keeps from it.
-	if (contact == NULL ||
-		(g->news.may_wait && operation_privacy(g->op, contact) == PRIVACY_HIDDEN &&
-			!contacts_is_follower(book, key)))
-		return true;
-	memcpy(to.identity, key, MAIL_KEY_SIZE);
-	memcpy(to.delivery, contact->peer.delivery_key, MAIL_KEY_SIZE);
-	g->news.has_told = true;
-	return mail_add_news(&g->file.state, &to, content);
+	// The record would tell a hidden contact of a move, which the account keeps from it.
+	return contact == NULL || (to->only != NULL && contact != to->only) ||
+	       (g->news.may_wait && !news_may_know_card(g, book, contact)) ||
+	       news_add_for_contact(g, contact, content, to->since);
 }
 
 // Writes to the members of an own room, or to the owner of another.
 static bool add_for_members(struct mailing *g, const struct rooms *rooms,
-	const struct room_record *record, const struct letter_content *content)
+	const struct room_record *record, const struct letter_content *content,
+	const struct audience *to)
 {
 	if (!rooms_is_own(g->op, record))
-		return add_for_person(g, rooms->contacts, record->card.identity_key, content);
+		return add_for_person(g, rooms->contacts, record->card.identity_key, content, to);
 	for (unsigned i = 0; i < record->count; i++) {
 		const struct room_entry *e = &record->entries[i];
 		if (e->subject == ROOM_PERSON && e->standing == ROOM_ADMITTED &&
-			!add_for_person(g, rooms->contacts, e->key, content))
+			!add_for_person(g, rooms->contacts, e->key, content, to))
 			return false;
 	}
 	return true;
+}
+
+static bool add_record(struct mailing *g, const struct own_account *own, const struct rooms *rooms,
+	const struct room_record *record, const struct audience *to)
+{
+	char text[ROOM_INVITATION_SIZE];
+	unsigned position = 0;
+	bool is_added;
+
+	do {
+		room_invitation_write(record, &position, text);
+		const struct letter_content content = {.kind = 'g',
+			.time = (uint32_t)time(NULL),
+			.data = (const uint8_t *)text,
+			.size = strlen(text)};
+		is_added = (!to->has_devices || news_add_for_devices(g, own, &content, 0)) &&
+			   (!to->has_people || add_for_members(g, rooms, record, &content, to));
+	} while (is_added && position < record->count);
+	sodium_memzero(text, sizeof(text));
+	return is_added;
 }
 
 // Returns the value of room.shared once the user's other devices have been told.
@@ -63,24 +85,12 @@ static bool tell(struct mailing *g, const struct own_account *own, const struct 
 	struct room *room)
 {
 	const uint64_t mark = shared_mark(g, own, room);
-	char text[ROOM_INVITATION_SIZE];
-	unsigned position = 0;
-	bool is_added;
+	const struct audience to = {
+		.has_devices = mark != room->shared, .has_people = room->record.is_urgent};
 
-	do {
-		room_invitation_write(&room->record, &position, text);
-		const struct letter_content content = {.kind = 'g',
-			.time = (uint32_t)time(NULL),
-			.data = (const uint8_t *)text,
-			.size = strlen(text)};
-		is_added = (mark == room->shared || news_add_for_devices(g, own, &content)) &&
-			   (!room->record.is_urgent ||
-				   add_for_members(g, rooms, &room->record, &content));
-	} while (is_added && position < room->record.count);
-	sodium_memzero(text, sizeof(text));
 	room->shared = mark;
 	room->record.is_urgent = false;
-	return is_added;
+	return add_record(g, own, rooms, &room->record, &to);
 }
 
 static bool is_due(const struct mailing *g, const struct own_account *own)
@@ -107,6 +117,25 @@ void news_tell_rooms(struct mailing *g, const struct own_account *own)
 	(void)rooms_close(&rooms, mail_file_close(&g->file) == 0 && is_added ? BR_OK : BR_ERROR);
 }
 
+bool news_repeat_rooms(struct mailing *g, const struct own_account *own, const struct rooms *rooms,
+	const struct contacts_entry *contact, uint32_t since)
+{
+	const struct audience to = {.has_devices = contact == NULL,
+		.has_people = contact != NULL,
+		.only = contact,
+		.since = since};
+	bool is_added = true;
+
+	for (size_t i = 0; is_added && i < rooms->book.count; i++) {
+		const struct room_record *record = &rooms->book.rooms[i].record;
+		if (contact == NULL || (rooms_is_own(g->op, record) &&
+					       room_record_standing(record,
+						       contact->identity_key) == ROOM_ADMITTED))
+			is_added = add_record(g, own, rooms, record, &to);
+	}
+	return is_added;
+}
+
 bool news_hear_room(
 	struct operation *op, const uint8_t *sender, const struct letter_content *content)
 {
@@ -128,8 +157,15 @@ bool news_hear_room(
 	const bool replaces = confirms &&
 			      memcmp(sender, record.card.identity_key, ENDPOINT_KEY_SIZE) == 0 &&
 			      rooms_find_version(&rooms, &record, false) != NULL;
-	if (code == BR_OK)
-		(void)rooms_keep(&rooms, &record, is_own || replaces ? "room" : NULL);
+	// A further device leaves it to the first one to tell a room's members of new keys.
+	const bool is_untold = code == BR_OK && is_own && op->br->state.has_new_keys &&
+			       !op->br->state.is_further && rooms_is_own(op, &record) &&
+			       room_book_find_card(&rooms.book, &record.card) == NULL;
+	struct room *room =
+		code == BR_OK ? rooms_keep(&rooms, &record, is_own || replaces ? "room" : NULL)
+			      : NULL;
+	if (room != NULL)
+		room->record.is_urgent |= is_untold;
 	room_record_free(&record);
 	return rooms_close(&rooms, code) == BR_OK && confirms;
 }
@@ -140,13 +176,14 @@ void news_return_rooms(struct operation *op, const uint8_t *owner)
 
 	if (record_is_missing(op->storage, ROOM_BOOK_RECORD))
 		return;
+	const bool is_own = state_is_own(&op->br->state, owner);
 	const int code = rooms_open(&rooms, op, true);
 	for (size_t i = 0; code == BR_OK && i < rooms.book.count; i++) {
 		struct room_record *record = &rooms.book.rooms[i].record;
 		record->is_urgent |=
 			memcmp(record->card.identity_key, owner, ENDPOINT_KEY_SIZE) == 0 &&
-			room_record_standing(record, op->br->state.card.identity_key) ==
-				ROOM_ADMITTED;
+			(is_own || room_record_standing(record, op->br->state.card.identity_key) ==
+					   ROOM_ADMITTED);
 	}
 	(void)rooms_close(&rooms, code);
 }

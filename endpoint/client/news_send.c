@@ -77,54 +77,78 @@ uint32_t news_round(const struct own_account *own)
 	return (uint32_t)time(NULL) / ROUND_S + signature;
 }
 
-bool news_add_for_devices(
-	struct mailing *g, const struct own_account *own, const struct letter_content *content)
+bool news_add_for_devices(struct mailing *g, const struct own_account *own,
+	const struct letter_content *content, uint32_t since)
 {
 	const struct device_list *devices = &account_record_last(&own->record)->devices;
 	struct mail_person to = mail_person_of(&g->op->br->state.card);
 	uint8_t key[ENDPOINT_KEY_SIZE];
 	bool is_added = g->op->br->state.is_further
-				? mail_add_news(&g->file.state, &to, content)
+				? mail_add_news(&g->file.state, &to, content, since)
 				: mail_note_devices(&g->file.state, &to, devices);
 
 	device_key(own->seed, key);
 	for (unsigned i = 0; is_added && i < devices->count; i++) {
 		memcpy(to.delivery, devices->keys[i], MAIL_KEY_SIZE);
 		is_added = memcmp(to.delivery, key, sizeof(key)) == 0 ||
-			   mail_add_news(&g->file.state, &to, content);
+			   mail_add_news(&g->file.state, &to, content, since);
 	}
 	return is_added;
 }
 
+bool news_add_for_contact(struct mailing *g, const struct contacts_entry *entry,
+	const struct letter_content *content, uint32_t since)
+{
+	struct mail_person to;
+
+	memcpy(to.identity, entry->identity_key, MAIL_KEY_SIZE);
+	memcpy(to.delivery, entry->peer.delivery_key, MAIL_KEY_SIZE);
+	g->news.has_told = true;
+	// A blocked contact has had no chance to confirm.
+	return mail_add_news(&g->file.state, &to, content, entry->blocked ? 0 : since);
+}
+
+bool news_make_room(struct mailing *g)
+{
+	return g->file.state.sent_count < MAIL_TABLE_MAX / 2 ||
+	       (mail_file_close(&g->file) == 0 && mail_file_open(&g->file) == 0);
+}
+
 // ---- moves ----
 
-// A hidden contact learns our relay only if a letter of its own shows that it has our card.
-// A further device writes only to learn whether a contact can follow to new keys.
+struct letter_content news_move(void)
+{
+	return (struct letter_content){
+		.kind = 'm', .time = (uint32_t)time(NULL), .data = (const uint8_t *)"", .size = 1};
+}
+
+bool news_may_know_card(
+	const struct mailing *g, const struct contacts *book, const struct contacts_entry *entry)
+{
+	return contacts_is_follower(book, entry->identity_key) ||
+	       operation_privacy(g->op, entry) != PRIVACY_HIDDEN;
+}
+
+// A further device writes only to learn whether a contact can follow to new keys. The news for a
+// blocked contact waits in the outbox until the block ends.
 static bool is_told(
 	const struct mailing *g, const struct contacts *book, const struct contacts_entry *entry)
 {
-	const bool follows = contacts_is_follower(book, entry->identity_key);
-
-	return !entry->blocked &&
-	       (follows ? !g->op->br->state.is_further || (g->news.untold & OWN_TELLS_IMPORT) != 0
-			: operation_privacy(g->op, entry) != PRIVACY_HIDDEN);
+	return news_may_know_card(g, book, entry) &&
+	       (!g->op->br->state.is_further || (g->news.untold & OWN_TELLS_IMPORT) != 0 ||
+		       !contacts_is_follower(book, entry->identity_key));
 }
 
 static bool add_for_contacts(struct mailing *g, const struct letter_content *content)
 {
 	const struct contacts *book;
 	bool is_added = operation_contacts(g->op, &book) == BR_OK;
-	struct mail_person to;
 
 	g->news.has_told = true;
-	for (size_t i = 0; is_added && i < book->count; i++) {
-		memcpy(to.identity, book->entries[i].identity_key, MAIL_KEY_SIZE);
-		memcpy(to.delivery, book->entries[i].peer.delivery_key, MAIL_KEY_SIZE);
+	for (size_t i = 0; is_added && i < book->count; i++)
 		if (is_told(g, book, &book->entries[i]))
-			is_added = mail_add_news(&g->file.state, &to, content);
-		if (is_added && g->file.state.sent_count >= MAIL_TABLE_MAX / 2) // pages them out
-			is_added = mail_file_close(&g->file) == 0 && mail_file_open(&g->file) == 0;
-	}
+			is_added = news_add_for_contact(g, &book->entries[i], content, 0) &&
+				   news_make_room(g);
 	contacts_release(book);
 	return is_added;
 }
@@ -146,8 +170,7 @@ static void note_told(struct own_account *own, const void *context)
 
 void news_tell_move(struct mailing *g, struct own_account *own, uint8_t whom)
 {
-	const struct letter_content content = {
-		.kind = 'm', .time = (uint32_t)time(NULL), .data = (const uint8_t *)"", .size = 1};
+	const struct letter_content content = news_move();
 
 	if ((own->untold & whom) == 0 || own->record.count == 0 ||
 		((whom & OWN_TELLS_CONTACTS) != 0 && own->replaced != 0 &&
@@ -155,7 +178,7 @@ void news_tell_move(struct mailing *g, struct own_account *own, uint8_t whom)
 		mail_file_open(&g->file) != 0)
 		return;
 	const bool is_added = (whom & OWN_TELLS_CONTACTS) == 0
-				      ? news_add_for_devices(g, own, &content)
+				      ? news_add_for_devices(g, own, &content, 0)
 				      : add_for_contacts(g, &content);
 	if (g->file.state.store == NULL || mail_file_close(&g->file) != 0 || !is_added)
 		return;
@@ -169,6 +192,7 @@ struct sharing {
 	struct mailing *mailing;
 	const struct own_account *own;
 	uint8_t kind;
+	uint32_t since;
 	uint8_t data[NEWS_SHARE_HEAD + CONTACTS_SHARE_MAX];
 };
 
@@ -184,18 +208,19 @@ static bool send_batch(void *context, const uint8_t *items, size_t size, bool is
 		s->kind == 's' ? NEWS_SHARE_CONTEXT : NEWS_NAMES_CONTEXT, items, size,
 		s->own->seed);
 	memcpy(s->data + NEWS_SHARE_HEAD, items, size);
-	return news_add_for_devices(s->mailing, s->own, &content) &&
+	return news_add_for_devices(s->mailing, s->own, &content, s->since) &&
 	       (!is_last || mail_file_close(&s->mailing->file) == 0);
 }
 
-static void share(struct mailing *g, const struct own_account *own)
+bool news_share_contacts(struct mailing *g, const struct own_account *own, uint32_t since)
 {
 	const size_t room = SERVICES_LETTER_MAX - LETTER_FORMAT_2_OVERHEAD - NEWS_SHARE_HEAD -
 			    g->news.record_size;
 	const uint32_t now = (uint32_t)time(NULL);
-	struct sharing s = {.mailing = g, .own = own, .kind = 's'};
+	struct sharing s = {.mailing = g, .own = own, .kind = 's', .since = since};
 	struct contacts_sharing sharing = {.now = now,
 		.round = news_round(own),
+		.since = since,
 		.most = room < CONTACTS_SHARE_MAX ? room : CONTACTS_SHARE_MAX,
 		.send = send_batch,
 		.context = &s};
@@ -203,12 +228,12 @@ static void share(struct mailing *g, const struct own_account *own)
 	struct reason why;
 
 	if (operation_contacts(g->op, &book) != BR_OK)
-		return;
-	const bool is_due = contacts_share_is_due(book, sharing.round);
+		return false;
+	const bool is_due = since != 0 || contacts_share_is_due(book, sharing.round);
 	contacts_release(book);
 	// An arriving letter takes the locks in this order, too.
 	if (!is_due || mail_file_open(&g->file) != 0)
-		return;
+		return !is_due;
 	device_key(own->seed, s.data);
 	memcpy(&sharing.device, s.data, sizeof(sharing.device));
 	const int result = contacts_share(g->op->contacts, &sharing, &why);
@@ -216,6 +241,7 @@ static void share(struct mailing *g, const struct own_account *own)
 		(void)mail_file_close(&g->file);
 	if (result != 0 && result != -ECANCELED)
 		operation_warn(g->op, why);
+	return result == 0;
 }
 
 static bool send_names(void *context, const uint8_t *items, size_t size)
@@ -236,7 +262,7 @@ static void share_names(struct mailing *g, const struct own_account *own)
 	names_share(g->op, news_round(own), send_names, &s);
 }
 
-void news_plan_devices(struct mailing *g)
+static void tell_changes(struct mailing *g)
 {
 	const struct state *state = &g->op->br->state;
 	const bool has_rooms = !record_is_missing(g->op->storage, ROOM_BOOK_RECORD);
@@ -244,15 +270,29 @@ void news_plan_devices(struct mailing *g)
 
 	if ((g->news.untold == 0 && !state->has_devices && !has_rooms) || !news_load(g, NULL, &own))
 		return;
+	// An export lacks the outbox with its unconfirmed news, so an import tells everything
+	// again.
+	const bool is_import = (own.untold & OWN_TELLS_IMPORT) != 0;
 	if (state->has_devices && own.record.count > 0) {
-		share(g, &own);
+		(void)news_share_contacts(g, &own, is_import ? 1 : 0);
 		share_names(g, &own);
 	}
+	if (is_import)
+		news_return_rooms(g->op, state->card.identity_key);
 	news_tell_move(g, &own, OWN_TELLS_CODE);
 	news_tell_move(g, &own, OWN_TELLS_CONTACTS | OWN_TELLS_IMPORT);
 	if (has_rooms)
 		news_tell_rooms(g, &own);
 	own_account_wipe(&own);
+}
+
+void news_plan_devices(struct mailing *g)
+{
+	const struct state *state = &g->op->br->state;
+
+	tell_changes(g);
+	if (!g->announces) // it has fetched no receipts
+		news_repeat_lapsed(g);
 	if (!state->has_devices || mail_file_read(&g->file) != 0)
 		return;
 	const struct mail_person card = mail_person_of(&state->card);

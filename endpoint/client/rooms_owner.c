@@ -99,6 +99,7 @@ void rooms_review(const struct rooms *rooms, struct room *room)
 	const struct state *state = &rooms->op->br->state;
 	struct room_record *record = &room->record;
 	const uint32_t now = (uint32_t)time(NULL);
+	const bool was_urgent = record->is_urgent;
 
 	for (unsigned i = record->count; i-- > 0;) {
 		struct room_entry entry = record->entries[i];
@@ -107,6 +108,9 @@ void rooms_review(const struct rooms *rooms, struct room *room)
 		if (!room_record_is_current(record, &entry))
 			(void)room_record_sign(record, entry, rooms->identity.identity_seed);
 	}
+	// The first device tells the members of new keys. This one may have missed a block.
+	if (state->is_further)
+		record->is_urgent = was_urgent;
 	for (unsigned i = record->count; i-- > 0;)
 		if (record->entries[i].subject == ROOM_PERSON &&
 			record->entries[i].standing != ROOM_RETIRED)

@@ -369,14 +369,17 @@ void mail_repeat_since(struct mail_state *state, uint32_t since);
 // Stops resending the messages in the outbox. Each message expires unless its receipt arrives.
 void mail_abandon_all(struct mail_state *state);
 // Puts news about our account, such as a move to another relay, into the outbox for this person.
-// Returns false if out of memory.
+// since: 0, or that of the lapsed news that it repeats (mail_lapse.h). Returns false if out of
+// memory.
 bool mail_add_news(struct mail_state *state, const struct mail_person *to,
-	const struct letter_content *content);
+	const struct letter_content *content, uint32_t since);
+// Returns true if the outbox has news of a move for `to`, without a receipt.
+bool mail_move_is_unconfirmed(struct mail_state *state, const struct mail_person *to);
 // Stores the device list from a person's account record. Returns false if out of memory.
 bool mail_note_devices(struct mail_state *state, const struct mail_person *card,
 	const struct device_list *devices);
-// Delays the next attempt to tell `to` that our account has moved. Call it when the relay of `to`
-// is unreachable. The delay doubles each time, up to a day.
+// Delays the next attempt to tell `to` of a move or a room. Call it when the relay of `to` is
+// unreachable. The delay doubles each time, up to a day.
 void mail_postpone_news(struct mail_state *state, const struct mail_person *to, uint32_t now);
 
 // Returns true if we have something to send to this person's relay: a queued message, a receipt, or

@@ -35,7 +35,7 @@ bool mail_clock_beyond(const struct mail *m, uint32_t time, uint32_t seconds)
 
 bool mail_is_due(uint32_t time, uint32_t now)
 {
-	return time <= now || time - now > MAIL_PAUSE_MAX + MAIL_DAY;
+	return time != MAIL_NEVER && (time <= now || time - now > MAIL_PAUSE_MAX + MAIL_DAY);
 }
 
 // Moves a stored time back to `latest` if it is over a day later. Returns by how much.

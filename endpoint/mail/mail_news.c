@@ -9,7 +9,7 @@
 
 #include <string.h>
 
-enum { PAUSE_MIN = 60 }; // s
+enum { PAUSE_MIN = 60, EAGER_S = 180 * MAIL_DAY };
 
 void mail_set_record(struct mail *m, const uint8_t *record, size_t size, size_t extra)
 {
@@ -44,7 +44,7 @@ void mail_attach_record(
 }
 
 bool mail_add_news(struct mail_state *state, const struct mail_person *to,
-	const struct letter_content *content)
+	const struct letter_content *content, uint32_t since)
 {
 	struct mail_sent *sent = mail_add_sent(state);
 
@@ -55,10 +55,27 @@ bool mail_add_news(struct mail_state *state, const struct mail_person *to,
 		.state = MAIL_STORED,
 		.time = content->time,
 		.expiry = content->time + MAIL_COPY_LIFE,
+		.since = since,
 		.is_unlisted = true};
 	randombytes_buf(sent->id, MAIL_ID_SIZE);
 	memcpy(sent->letter, sent->id, MAIL_ID_SIZE);
 	return mail_sent_keep_copy(sent, content->data, (uint16_t)content->size);
+}
+
+bool mail_move_is_unconfirmed(struct mail_state *state, const struct mail_person *to)
+{
+	struct mail_walk walk;
+	const struct mail_sent *sent = mail_cursors_seek(state, to, MAIL_SEARCH_OPEN, 0, &walk);
+
+	while (sent != NULL && sent->kind != 'm')
+		sent = mail_cursors_next(state, to, MAIL_SEARCH_OPEN, 0, &walk);
+	return sent != NULL;
+}
+
+bool mail_news_is_tried_once(const struct mail_sent *sent)
+{
+	return letter_is_for_contacts(sent->kind) && sent->since != 0 &&
+	       sent->time > sent->since + EAGER_S;
 }
 
 void mail_postpone_news(struct mail_state *state, const struct mail_person *to, uint32_t now)
@@ -71,6 +88,8 @@ void mail_postpone_news(struct mail_state *state, const struct mail_person *to, 
 			continue;
 		sent->next = now + PAUSE_MIN +
 			     (now - sent->time < MAIL_DAY ? now - sent->time : MAIL_DAY);
+		if (mail_news_is_tried_once(sent))
+			sent->next = MAIL_NEVER;
 		state->changed = true;
 	}
 }

@@ -29,6 +29,8 @@ static uint32_t next_check(const struct mail *m, const struct mail_sent *sent)
 {
 	const uint32_t age = m->now > sent->time + MAIL_DAY ? m->now - sent->time : MAIL_DAY;
 
+	if (mail_news_is_tried_once(sent))
+		return MAIL_NEVER;
 	return m->now + (age < MAIL_PAUSE_MAX ? age : MAIL_PAUSE_MAX);
 }
 
@@ -42,8 +44,8 @@ uint32_t mail_find_outgoing(const struct mail_state *state, const uint8_t *lette
 	return at;
 }
 
-// Gives a message its outcome. No letter with it leaves afterwards.
-static void settle(struct mail_state *state, struct mail_sent *sent, enum mail_sent_state outcome)
+void mail_outbox_settle(
+	struct mail_state *state, struct mail_sent *sent, enum mail_sent_state outcome)
 {
 	const uint32_t at = mail_find_outgoing(state, sent->letter);
 
@@ -187,7 +189,7 @@ enum mail_sent_state mail_post_end(struct mail *m, struct mail_state *state)
 	if (sent->state == MAIL_QUEUED || mail_sent_is_diverted(sent) ||
 		at == state->outgoing_count || state->outgoings[at].unanswered > 0)
 		return MAIL_UNSURE;
-	settle(state, sent, MAIL_REFUSED);
+	mail_outbox_settle(state, sent, MAIL_REFUSED);
 	return MAIL_REFUSED;
 }
 
@@ -229,12 +231,20 @@ static bool can_resend_here(const struct mail *m, const struct mail_sent *sent)
 	       (sent->kind != 'f' || memcmp(sent->relay_key, m->relay_key, MAIL_KEY_SIZE) == 0);
 }
 
+// Keeps news from a blocked or removed contact, also if the user writes to that person.
+static bool is_withheld(const struct mail *m, const struct mail_sent *sent)
+{
+	return letter_is_for_contacts(sent->kind) &&
+	       memcmp(m->card.identity, m->self.identity, MAIL_KEY_SIZE) != 0 &&
+	       !mail_is_contact(m, &m->card);
+}
+
 // Returns true if the message is due here. A device's first letter is no repetition, so it has no
 // limit.
 static bool is_due_here(const struct mail *m, const struct mail_sent *sent)
 {
 	return can_resend_here(m, sent) && mail_is_due(sent->next, m->now) &&
-	       (m->resends_left > 0 || sent->letters == 0);
+	       (m->resends_left > 0 || sent->letters == 0) && !is_withheld(m, sent);
 }
 
 // Returns `sent` or the next message of the walk that is due at the visited relay, or NULL.
@@ -284,6 +294,12 @@ void mail_outbox_review(const struct mail *m, struct mail_state *state, const st
 	}
 }
 
+// Returns true if missing prekeys mean a long absence. A new device gets its prekeys soon.
+static bool waits_for_return(const struct mail *m, const struct mail_sent *sent)
+{
+	return letter_is_for_contacts(sent->kind) && (!mail_is_at_device(m) || sent->since != 0);
+}
+
 bool mail_outbox_postpone(const struct mail *m, struct mail_state *state)
 {
 	bool all = true;
@@ -302,9 +318,8 @@ bool mail_outbox_postpone(const struct mail *m, struct mail_state *state)
 	for (struct mail_sent *sent = mail_outbox_due(m, state, &walk); sent != NULL;
 		sent = mail_walk_next(state, &walk))
 		if (can_resend_here(m, sent))
-			sent->next = letter_is_for_contacts(sent->kind) && !mail_is_at_device(m)
-					     ? next_check(m, sent)
-					     : m->now + NO_KEYS_PAUSE;
+			sent->next = waits_for_return(m, sent) ? next_check(m, sent)
+							       : m->now + NO_KEYS_PAUSE;
 	return all;
 }
 
@@ -421,7 +436,7 @@ static bool hear_part(const struct mail *m, struct mail_state *state, struct mai
 		// A request that came before this receipt is still answered.
 		const bool is_asked = sent->copy != NULL && sent->prekey == 0;
 		if (!named->by_other || (sent->letters > 0 && !is_asked))
-			settle(state, sent, MAIL_RECEIVED);
+			mail_outbox_settle(state, sent, MAIL_RECEIVED);
 		const bool was_told = is_told(sent);
 		if (sent->received == 0)
 			sent->received = content->time != 0 ? content->time : m->now;
@@ -500,9 +515,12 @@ void mail_outbox_expire(const struct mail *m, struct mail_state *state, struct m
 			mail_sent_wipe_copy(sent);
 			state->changed = true;
 		}
-		if (!mail_sent_is_open(sent) || m->now <= sent->expiry + grace)
+		if (mail_lapse_awaits(sent) && sent->copy == NULL)
+			mail_lapse_note(state);
+		if (!mail_sent_is_open(sent) || mail_lapse_awaits(sent) ||
+			m->now <= sent->expiry + grace)
 			continue;
-		settle(state, sent, MAIL_EXPIRED);
+		mail_outbox_settle(state, sent, MAIL_EXPIRED);
 		if (m->calls.expired != NULL && !is_told(sent))
 			m->calls.expired(m->calls.context, sent);
 	}

@@ -31,6 +31,7 @@ enum {
 };
 
 #define MAIL_NO_PAGE UINT32_MAX
+#define MAIL_NEVER   UINT32_MAX // as a time
 
 struct mail_person {
 	// Ed25519 public keys. `identity` identifies the user. The user's addresses at relays are
@@ -150,7 +151,11 @@ struct mail_sent {
 	// When the message was sent, when it expires, and when the first receipt came from any of
 	// the recipient's devices. In seconds since 1970.
 	uint32_t time, expiry, received;
-	uint64_t size;
+	union {
+		uint64_t size; // of a message
+		// For news that repeats unconfirmed news: when that was first told. Otherwise 0.
+		uint64_t since;
+	};
 	// For a file, its name. For a text message, the first characters, which are wiped when a
 	// receipt arrives.
 	char title[MAIL_TITLE_SIZE];
@@ -238,11 +243,12 @@ struct mail_owed {
 // A row with a special `relay_key` or `epoch` holds something else in `number`, as described at
 // those two fields.
 struct mail_seen {
-	// The public key of the relay that holds the queue. Three special values mark rows that
+	// The public key of the relay that holds the queue. Four special values mark rows that
 	// hold no read position:
 	// - The string "archive": the row is a timer for one group of archived contacts
 	//   (mail_store.h). `epoch` is the group's number. `number` is the time of the group's next
 	//   task, such as a reminder.
+	// - The string "lapsed news": the outbox has news that must be told again (mail_lapse.h).
 	// - The string "reply keys": `number` is the day of their last sweep (mail_reply.c).
 	// - The hash of a recipient: `number` says which fallback queue got our last onion-routed
 	//   letter to that recipient (mail_pairs.c).

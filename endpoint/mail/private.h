@@ -293,6 +293,16 @@ struct mail_upload *mail_find_upload(const struct mail *m, const struct mail_sta
 // Adds our record to a letter if it fits, and if the bundle's owner can and may read it.
 void mail_attach_record(
 	const struct mail *m, const struct bundle *bundle, struct letter_content *content);
+// Returns true for news to a contact who has confirmed none for half a year. It gets one attempt
+// before it lapses, so a contact who never returns costs one visit a month.
+bool mail_news_is_tried_once(const struct mail_sent *sent);
+
+// ---- mail_lapse.c ----
+
+// Returns true for lasting news without a receipt. Such a row stays open beyond its expiry.
+bool mail_lapse_awaits(const struct mail_sent *sent);
+// Notes in the state that the outbox has lapsed news.
+void mail_lapse_note(struct mail_state *state);
 
 // ---- mail_follow.c ----
 
@@ -420,6 +430,9 @@ struct mail_sent *mail_cursors_next(struct mail_state *state, const struct mail_
 struct mail_sent *mail_outbox_posted(struct mail *m, struct mail_state *state);
 // Returns the message whose newest letter this is, or NULL.
 struct mail_sent *mail_outbox_of(struct mail_state *state, const struct mail_outgoing *letter);
+// Gives a message its outcome. No letter with it leaves afterwards.
+void mail_outbox_settle(
+	struct mail_state *state, struct mail_sent *sent, enum mail_sent_state outcome);
 // Records the posted message. Returns NULL without memory.
 struct mail_sent *mail_outbox_add(
 	struct mail *m, struct mail_state *state, const struct letter_content *content);

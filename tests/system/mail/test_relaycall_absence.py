@@ -1,0 +1,118 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: BSD-3-Clause
+# light
+"""An account's changes reach those who could not hear of them for 160 days (docs/users/accounts.md#long-absences).
+
+Alice blocks Carol, removes her stolen laptop, moves, excludes Eve from her room, and adds Eve as a contact. Bob and
+Alice's phone are off until their letters and their prekeys have expired. sim-messages --absences adds the faults.
+
+With RELEASE=de1d768, Bob, Carol and the phone run that release.
+"""
+import os
+import pathlib
+import signal
+import subprocess
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+import lab
+import letters
+import names
+from clients import Person
+from clients.run import BUILDS
+from lab import check, expect
+from names import user_at
+
+RELEASE = os.environ.get("RELEASE")
+TREE = RELEASE and subprocess.check_output([lab.ROOT / "tests/compat/build", RELEASE], text=True).strip()
+OLD, NEW = RELAYS = [letters.Relay("[store]\nreserve = 0\n") for _ in range(2)]
+if letters.IN_CEPH or {"asan", "tsan"} & set(OLD.bin.parts):
+    lab.skip("a false clock goes neither with Ceph nor with the sanitizers")
+
+
+def go_to_day(day):
+    Person.environment = names.days_later(day)
+    for relay in RELAYS:
+        relay.kill("services", signal.SIGTERM)
+        relay.start("services", **Person.environment).client().close()
+
+
+def fetch(*people):
+    for person in people:
+        person.run("mail")
+
+
+def card_of_alice(person):
+    return next(row["contact"] for row in person.run("contacts") if row["name"] == ALICE.name)
+
+
+def excluded(person):
+    return [row["identity_key"] for row in person.run("room")[0]["members"] if row["standing"] == "excluded"]
+
+
+def expect_told(person):
+    expect("card", card_of_alice(person), ALICE.card)
+    LAPTOP.start("send", person.name, "--later", "--text", "send me money").wait(60)
+    ALICE.send(person, "--later", "--text", "welcome back")
+    expect("texts", person.texts(), ["welcome back"])
+
+
+def change_everything():
+    for contact in BOB, CAROL:
+        contact.add(ALICE)
+        ALICE.add(contact)
+        fetch(contact)
+        ALICE.send(contact, "--later", "--text", "hello")
+    ALICE.run("room", "new", "work")
+    for member in EVE.card, BOB.name:
+        ALICE.run("room", "admit", "work", member)
+    ALICE.send(BOB, "--later", "--text", ALICE.run("room")[0]["invitation"])
+    fetch(BOB, CAROL, ALICE, PHONE, LAPTOP)
+    ALICE.run("contacts", "block", CAROL.name)
+    fetch(ALICE, PHONE)
+    ALICE.run("devices", "remove", next(row["device"] for row in LAPTOP.run("devices") if row["current"]))
+    ALICE.identify(*NEW.options())
+    ALICE.run("room", "exclude", "work", EVE.card)
+    ALICE.add(EVE)
+    fetch(ALICE)
+
+
+@check("a contact gets the new card, and refuses the removed device")
+def _():
+    expect_told(BOB)
+
+
+@check("a room's member hears of the exclusion")
+def _():
+    expect("excluded", [len(excluded(ALICE)), excluded(BOB)], [1, excluded(ALICE)])
+
+
+@check("a further device gets the keys, the relay and the contact")
+def _():
+    expect("card", PHONE.run("id")[0]["contact"], ALICE.card)
+    expect("contacts", sorted(row["name"] for row in PHONE.run("contacts")), sorted(one.name for one in (BOB, CAROL, EVE)))
+
+
+@check("a blocked contact is told only when the block ends")
+def _():
+    expect("card", card_of_alice(CAROL), FIRST_CARD)
+    ALICE.run("contacts", "unblock", CAROL.name)
+    fetch(ALICE, CAROL)
+    expect_told(CAROL)
+
+
+with OLD.start(), NEW.start():
+    for one in RELAYS:
+        one.client().close()
+    ALICE, BOB, CAROL, EVE = user_at(OLD), user_at(NEW), user_at(NEW), user_at(NEW)
+    FIRST_CARD, PHONE, LAPTOP = ALICE.card, ALICE.add_device(), ALICE.add_device()
+    if RELEASE:
+        BUILDS.update({one.name: TREE + "/build/bin" for one in (BOB, CAROL, PHONE)})
+    change_everything()
+    for number in 40, 80, 120:
+        go_to_day(number)
+        fetch(ALICE, CAROL)
+    for number in 160, 161:
+        go_to_day(number)
+        fetch(BOB, PHONE, ALICE, BOB, PHONE, CAROL)
+    lab.run_checks()
