@@ -115,9 +115,9 @@ sim-mesh: test-dependencies ## simulate relays that form a mesh from a seed: SEE
 	@$(OUT)/tests/sim-mesh --seed '$(or $(SEED),1)' --relays '$(or $(RELAYS),1000)' $(if $(SYBILS),--sybils '$(SYBILS)')
 
 .PHONY: sim-messages
-sim-messages: test-dependencies ## simulate clients under faults from a seed: SEED=n, PEOPLE=n, DAYS=n, ACCOUNTS=1, THIEF=1, REAL=1, FOLLOW=1
+sim-messages: test-dependencies ## simulate clients under faults from a seed: SEED=n, PEOPLE=n, DAYS=n, ACCOUNTS=1, ABSENCES=1, THIEF=1, REAL=1, FOLLOW=1
 	@$(MAKE) --no-print-directory $(OUT)/tests/sim-messages
-	@$(OUT)/tests/sim-messages --seed '$(or $(SEED),1)' --people '$(or $(PEOPLE),20)' --days '$(or $(DAYS),120)' $(if $(ACCOUNTS),--accounts) $(if $(THIEF),--thief) $(if $(REAL),--real-crypto) $(if $(FOLLOW),--follow)
+	@$(OUT)/tests/sim-messages --seed '$(or $(SEED),1)' --people '$(or $(PEOPLE),20)' --days '$(or $(DAYS),120)' $(if $(ACCOUNTS),--accounts) $(if $(ABSENCES),--absences) $(if $(THIEF),--thief) $(if $(REAL),--real-crypto) $(if $(FOLLOW),--follow)
 
 .PHONY: sim-rooms
 sim-rooms: test-dependencies ## simulate the members of a room from a seed: SEED=n, MEMBERS=n

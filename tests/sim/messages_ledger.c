@@ -23,7 +23,10 @@ void require(bool holds, const char *format, ...)
 	va_end(list);
 	printf("\nagain: make sim-messages SEED=%" PRIu64 " PEOPLE=%u DAYS=%u%s%s%s FOLLOW=1\n",
 		sim.seed, sim.people_count, sim.days, sim.real_crypto ? " REAL=1" : "",
-		sim.plays_accounts ? " ACCOUNTS=1" : "", sim.plays_thief ? " THIEF=1" : "");
+		sim.plays_absences   ? " ABSENCES=1"
+		: sim.plays_accounts ? " ACCOUNTS=1"
+				     : "",
+		sim.plays_thief ? " THIEF=1" : "");
 	exit(1);
 }
 

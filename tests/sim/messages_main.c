@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // sim-messages [--seed N] [--people N] [--days N] [--real-crypto] [--letters-only] [--follow]
-// sim-messages --accounts [--seed N] [--real-crypto] [--follow]
+// sim-messages --accounts|--absences [--seed N] [--real-crypto] [--follow]
 // sim-messages --thief [--seed N] [--days N] [--real-crypto] [--follow]
 // sim-messages --script tests/interop/scenario.txt
 #include "tests/sim/messages_sim.h"
@@ -41,7 +41,8 @@ int main(int argc, char **argv)
 		{"people", required_argument, NULL, 'p'}, {"days", required_argument, NULL, 'd'},
 		{"real-crypto", no_argument, NULL, 'r'}, {"follow", no_argument, NULL, 'f'},
 		{"letters-only", no_argument, NULL, 'l'}, {"script", required_argument, NULL, 'c'},
-		{"accounts", no_argument, NULL, 'a'}, {"thief", no_argument, NULL, 't'}, {0}};
+		{"accounts", no_argument, NULL, 'a'}, {"thief", no_argument, NULL, 't'},
+		{"absences", no_argument, NULL, 'b'}, {0}};
 	const char *script = NULL;
 
 	sim.seed = 1;
@@ -62,6 +63,8 @@ int main(int argc, char **argv)
 			sim.letters_only = true;
 		else if (option == 'a')
 			sim.plays_accounts = true;
+		else if (option == 'b')
+			sim.plays_accounts = sim.plays_absences = true;
 		else if (option == 't')
 			sim.plays_thief = true;
 		else if (option == 'c')
@@ -80,7 +83,9 @@ int main(int argc, char **argv)
 	site_make_all();
 	if (script != NULL)
 		return play_script(script) ? 0 : 1;
-	if (sim.plays_accounts)
+	if (sim.plays_absences)
+		absences_play();
+	else if (sim.plays_accounts)
 		accounts_play();
 	else if (sim.plays_thief)
 		chat_play();

@@ -138,6 +138,7 @@ struct mailbox_answer mailbox_ask(struct person *owner, const struct mail_reques
 		strcmp(request->path, "/v1/wake/remind") != 0)
 		return waking_ask(owner, request);
 	sim.prekey_uploads += strcmp(request->path, "/v1/prekeys") == 0;
+	owner->takes += strcmp(request->path, "/v1/prekeys/take") == 0;
 	r->queue_full = r->letter_count == RELAY_LETTERS;
 	if (r->queue_full)
 		sim.people[owner->number].disturbed = sim.day;

@@ -75,6 +75,7 @@ struct person {
 	char push[2 * SERVICES_CODE_SIZE + 1];         // the payload for the next fetch, or ""
 	int32_t skew;                                  // of the clock, s
 	unsigned skewed_until, away_until, full_until; // days
+	unsigned takes;                                // requests for prekeys at this mailbox
 	unsigned disturbed; // the last day with a fault, here or at the relay
 	bool blocks[PEOPLE_MAX], in_touch[PEOPLE_MAX];
 };
@@ -105,7 +106,8 @@ struct message {
 extern struct simulation {
 	uint64_t seed;
 	bool real_crypto, follows, letters_only, plays_accounts, plays_thief;
-	bool lacks_kem; // an attacker runs the client, and has no secret of ML-KEM
+	bool plays_absences; // with the people and relays of plays_accounts
+	bool lacks_kem;      // an attacker runs the client, and has no secret of ML-KEM
 	unsigned people_count, days, day, message_count;
 	uint32_t now; // the true time
 	uint64_t now_ms;
@@ -301,8 +303,9 @@ unsigned thief_steal_unread(struct person *p);
 void thief_free(void);
 void chat_play(void);
 
-// ---- messages_accounts.c ----
+// ---- messages_accounts.c, messages_absences.c, messages_actors.c ----
 
 void accounts_play(void);
+void absences_play(void);
 // Returns the stand-in owner of an identity's mailbox at one relay.
 struct person *accounts_mailbox(const uint8_t *identity_key, const uint8_t *relay_key);

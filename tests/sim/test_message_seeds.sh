@@ -17,3 +17,4 @@ said=$($sim --seed 3 --people 5 --days 40) || { echo "$said" && exit 1; }
 $sim --seed 4 --people 3 --days 10 --real-crypto
 for seed in {1..4}; do $sim --thief --seed "$seed" --days 20; done
 for seed in {1..6}; do $sim --accounts --seed "$seed"; done
+for seed in {1..8}; do $sim --absences --seed "$seed"; done
