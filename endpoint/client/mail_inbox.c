@@ -219,7 +219,7 @@ static void show_standing(void *context, enum mail_standing standing)
 	struct mail_inbox *inbox = context;
 
 	static_assert(MAIL_FIRST_AWAY_DAYS == 21, "as the message says");
-	inbox->is_unlisted = standing == MAIL_UNLISTED;
+	inbox->is_removed = standing == MAIL_REMOVED;
 	// This visit may have brought the keys.
 	if (state_is_own(&inbox->op->br->state, inbox->own_key))
 		news_note_standing(inbox->op, standing);

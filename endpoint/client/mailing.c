@@ -35,10 +35,10 @@ static void on_finished(void *context)
 	if (result.code == BR_OK && g->inbox.failed) // said why
 		result.code = BR_ERROR;
 	result.has_files = g->inbox.has_deferred;
-	result.is_unlisted = g->inbox.is_unlisted;
+	result.is_removed = g->inbox.is_removed;
 	result.is_displaced = g->news.is_displaced;
 	g->inbox.shown = 0;
-	g->inbox.failed = g->inbox.has_deferred = g->inbox.is_unlisted = false;
+	g->inbox.failed = g->inbox.has_deferred = g->inbox.is_removed = false;
 	g->busy = false;
 	g->done(g->context, &result);
 }

@@ -23,7 +23,7 @@ struct mailing_result {
 	bool served;         // a fetch or mailing_publish at one of our relays has succeeded
 	bool reached;        // a relay that keeps letters has answered
 	bool has_outage;     // a relay's service for letters is down, hangs or takes no connection
-	bool is_unlisted;    // the first device does not list this one, as a notice has said
+	bool is_removed;     // the first device has removed this one, as a notice has said
 	bool is_displaced;   // another device has taken this one's place as the first
 	bool unsure;         // the relay may have the letter, and the next round leaves it again
 	uint8_t id[MAIL_ID_SIZE]; // of the message that was left

@@ -95,7 +95,7 @@ static void keep_for_later(struct mailing *g)
 {
 	struct br *br = g->op->br;
 
-	if (g->leaving && g->waking.goal == WAKING_RENEW && !g->inbox.is_unlisted &&
+	if (g->leaving && g->waking.goal == WAKING_RENEW && !g->inbox.is_removed &&
 		mailing_visit(g)->place == MAIL_OWN_KEYS)
 		br->published[mailing_visit(g)->own] = (struct client_published){
 			*mail_plan_relay(&g->plan), host_now_ms() + PUBLISHED_MS};
@@ -440,8 +440,8 @@ static void arrive(struct mailing *g, const uint8_t *node, const uint8_t *relay_
 	mail_set_hops(g->mail, g->forward == NULL ? 0 : g->plan.is_hidden ? 2 : 1);
 	// Contacts drop the letters of a removed device, so a sender asks at once. After a hidden
 	// letter, the question would tell our relay whose letter it has just forwarded.
-	if (g->leaving && mailing_visit(g)->place == MAIL_OWN_KEYS && !g->plan.is_hidden)
-		mail_ask_removal(g->mail);
+	if (g->leaving && mailing_visit(g)->place == MAIL_OWN_KEYS)
+		(g->plan.is_hidden ? mail_recall_removal : mail_ask_removal)(g->mail);
 	if (g->forward == NULL && mailing_visit(g)->way != PLAN_DIRECT)
 		mail_use_wallet(g->mail, own_wallet(g));
 	if (g->name_job != NULL)

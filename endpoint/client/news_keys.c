@@ -166,7 +166,8 @@ void news_note_standing(struct operation *op, enum mail_standing standing)
 
 	if (standing == MAIL_KEYS_MISSED && !op->changes_place)
 		operation_warn(op, REASON(KEYS_MISSED));
-	if (standing != MAIL_UNLISTED) // news_load reports an unusable account
+	// news_load reports an unusable account.
+	if (standing != MAIL_UNLISTED && standing != MAIL_REMOVED)
 		(void)own_account_change(
 			&own, op->storage, (uint32_t)time(NULL), note_standing, &standing, error);
 	own_account_wipe(&own);

@@ -46,7 +46,7 @@ static int on_done(struct operation *op, const struct mailing_result *result)
 	struct sending *s = (struct sending *)op;
 
 	if (result->kept_until != 0)
-		return result->is_unlisted || result->is_displaced
+		return result->is_removed || result->is_displaced
 			       ? report_removed(s, result)
 			       : report_stored(s, result->kept_until);
 	if (result->code == BR_OK) // a notice has the reason

@@ -232,9 +232,63 @@ void mail_ask_removal(struct mail *m)
 	m->listing = LISTING_ASK_VERSION;
 }
 
+void mail_recall_removal(struct mail *m)
+{
+	m->listing = LISTING_RECALL;
+}
+
 static bool lists_us(const struct mail *m, const struct mail_roster *roster)
 {
 	return device_list_find(&roster->devices, m->self.delivery) < roster->devices.count;
+}
+
+static void label_listing(const struct mail *m, uint8_t out[static MAIL_KEY_SIZE])
+{
+	const struct mail_person device_and_card[] = {m->self, m->own_card};
+
+	blake3_hash(device_and_card, sizeof(device_and_card), out);
+}
+
+// Returns the row whose number is the last term that has listed this device, or NULL.
+static struct mail_seen *find_listing(const struct mail *m, const struct mail_state *state)
+{
+	uint8_t label[MAIL_KEY_SIZE];
+
+	label_listing(m, label);
+	for (uint32_t i = 0; i < state->seen_count; i++)
+		if (memcmp(state->seens[i].relay_key, label, sizeof(label)) == 0)
+			return &state->seens[i];
+	return NULL;
+}
+
+static void note_listing(const struct mail *m, struct mail_state *state, uint32_t term)
+{
+	struct mail_seen *listing = find_listing(m, state);
+
+	if (listing == NULL && (listing = mail_add_seen(state)) == NULL)
+		return;
+	label_listing(m, listing->relay_key);
+	listing->number = term;
+}
+
+// Judges a list without this device. Each removal raises the term.
+static enum mail_standing judge_unlisted(
+	const struct mail *m, const struct mail_state *state, const struct mail_roster *roster)
+{
+	const struct mail_seen *listing = find_listing(m, state);
+
+	return listing != NULL && listing->number >= roster->term ? MAIL_UNLISTED : MAIL_REMOVED;
+}
+
+// Reports a removal that an earlier visit has found. A device that has joined again has another
+// key.
+static void recall_removal(
+	struct mail *m, const struct mail_state *state, const struct mail_roster *roster)
+{
+	m->listing = LISTING_CHECKED;
+	if (!lists_us(m, roster) && find_listing(m, state) != NULL &&
+		judge_unlisted(m, state, roster) == MAIL_REMOVED && m->calls.standing != NULL)
+		m->calls.standing(m->calls.context, MAIL_REMOVED);
 }
 
 // Reads the first device's bundle on a further device. The daily look buys no credit.
@@ -245,12 +299,16 @@ static int roster_next(struct mail *m, struct mail_state *state, struct mail_req
 	if (!m->is_further)
 		return MAIL_NOTHING;
 	if (roster == NULL || roster->checked == 0 ||
-		(m->credit.is_held && mail_clock_beyond(m, roster->checked, MAIL_DAY)))
+		(m->credit.is_held && mail_clock_beyond(m, roster->checked, MAIL_DAY))) {
 		m->listing = LISTING_CHECKED;
-	else if (m->listing == LISTING_CHECKED)
+	} else if (m->listing == LISTING_CHECKED) {
 		return MAIL_NOTHING;
-	else if (roster->dated != 0 && !lists_us(m, roster)) // it may have been added again
+	} else if (m->listing == LISTING_RECALL) {
+		recall_removal(m, state, roster);
+		return MAIL_NOTHING;
+	} else if (roster->dated != 0 && !lists_us(m, roster)) { // it may have been added again
 		m->listing = LISTING_ASK_BUNDLE;
+	}
 	return m->listing == LISTING_ASK_VERSION
 		       ? mail_ask_left(m, &m->card_delivery, m->own_card.delivery,
 				 services_month(mail_epoch(m)), request)
@@ -277,8 +335,10 @@ static void listing_answer(
 	const uint32_t checked = roster->checked;
 	(void)mail_note_roster(m, state, &m->own_card, &taken);
 	roster->checked = checked;
-	if (!lists_us(m, roster) && m->calls.standing != NULL)
-		m->calls.standing(m->calls.context, MAIL_UNLISTED);
+	if (lists_us(m, roster))
+		note_listing(m, state, roster->term);
+	else if (m->calls.standing != NULL)
+		m->calls.standing(m->calls.context, judge_unlisted(m, state, roster));
 }
 
 static void roster_answer(struct mail *m, struct mail_state *state, unsigned status,
@@ -300,6 +360,8 @@ static void roster_answer(struct mail *m, struct mail_state *state, unsigned sta
 	const bool is_listed = lists_us(m, roster);
 	const bool is_away = (opens && (taken.bundle.flags & BUNDLE_STANDS_IN) != 0) ||
 			     mail_clock_beyond(m, roster->dated, MAIL_FIRST_AWAY_DAYS * MAIL_DAY);
+	if (is_listed)
+		note_listing(m, state, roster->term);
 	if (is_listed && is_away)
 		m->stand_ins_left = MAIL_MONTHS;
 	if (m->calls.standing == NULL || m->is_at_former)
@@ -307,8 +369,8 @@ static void roster_answer(struct mail *m, struct mail_state *state, unsigned sta
 	if (opens && is_listed && (taken.bundle.flags & BUNDLE_IS_FORMER) != 0)
 		m->calls.standing(m->calls.context, MAIL_KEYS_MISSED);
 	else if (!opens || !is_listed || is_away)
-		m->calls.standing(
-			m->calls.context, opens && !is_listed ? MAIL_UNLISTED : MAIL_FIRST_AWAY);
+		m->calls.standing(m->calls.context,
+			opens && !is_listed ? judge_unlisted(m, state, roster) : MAIL_FIRST_AWAY);
 	else
 		m->calls.standing(m->calls.context, MAIL_LISTED);
 }

@@ -156,7 +156,7 @@ def _():
     expect("last text", texts("restored")[-1], "welcome back")
 
 
-@check("a device asks its relay about its removal after an ordinary letter, but not after a hidden one")
+@check("a device asks about its removal only after a letter that is not hidden, and then fails hidden ones, too")
 def _():
     owner = settle("frank", OLD)
     rows("frank", "contacts", "add", "carol", CARDS["carol"])
@@ -166,9 +166,30 @@ def _():
     joining.ends(0)
     rows("removed", "mail")
     rows("frank", "devices", "remove", added[-1]["device"])
-    for privacy, status, says in ("hidden", 0, "left for"), ("relay", 1, "no longer belongs to your account"):
+    refusal = 1, "no longer belongs to your account"
+    for privacy, status, says in ("hidden", 0, "left for"), ("relay", *refusal), ("hidden", *refusal):
         rows("removed", "contacts", "privacy", "carol", privacy)
         Run("removed", "send", "carol", "--later", "--text", "hello").ends(status, says)
+
+
+@check("a device that a restored backup lacks hears that it is unlisted, but its letters count")
+def _():
+    owner = settle("grace", OLD)
+    rows("grace", "contacts", "add", "carol", CARDS["carol"])
+    for device in "earlier", "later":
+        backup = {path: path.read_bytes() for path in people.place("").glob("grace.id*")}
+        people.HOSTS[device] = "a"
+        joining = Run(device, "devices", "join", owner).says("safety number")
+        rows("grace", "devices", "add", re.search(r"blindrelay-device:\S+", joining.said())[0])
+        joining.ends(0)
+        rows(device, "mail")
+    for path, data in backup.items():
+        path.write_bytes(data)
+    rows("grace", "devices")
+    rows("grace", "mail")
+    Run("later", "devices").ends(0, "does not list this device")
+    Run("later", "send", "carol", "--later", "--text", "still mine").ends(0, "left for")
+    expect("text", texts("carol")[-1], "still mine")
 
 
 lab.run_checks()
