@@ -12,11 +12,13 @@
 #include <sodium.h>
 
 #include <string.h>
+#include <sys/param.h>
 
 enum {
 	// A sender stops using a key so long before its owner wipes it that the last letter opens.
 	USED_FOR = MAIL_KEY_LIFE - MAIL_KEY_GRACE - MAIL_DAY,
 	PEERS_OF_CONTACT = 2 * (DEVICES_FURTHER_MAX + 1), // a contact chooses its devices' keys
+	AHEAD_MAX = 365 * MAIL_DAY,
 	LEAVES_OF_PEER = 16, // each time that its entry has expired, a peer takes another leaf
 };
 
@@ -244,11 +246,14 @@ static bool can_use_key(
 	       peer->installation == bundle_installation(bundle);
 }
 
-// The position follows the clock. So after a restored backup, we skip the secrets that we have used
-// since, which the peer has wiped. A relay's clock alone cannot use the key up.
+// The position follows the relay's clock, because a snapshot can take ours back. So after a restore
+// we skip the secrets that we have used since, which the peer has wiped. The limit keeps a relay
+// from using the key up.
 static void use_key(const struct mail *m, struct reply_key *key, struct mail_sealing *sealing)
 {
-	(void)reply_key_advance(key, mail_clock_earlier(m));
+	const uint64_t latest = (uint64_t)m->own_now + AHEAD_MAX;
+
+	(void)reply_key_advance(key, (uint32_t)MIN(m->relay_now, latest));
 	(void)reply_key_secret(key, key->position, sealing->secret);
 	sealing->keys.reply_secret = sealing->secret;
 	sealing->ids.item = key->position;

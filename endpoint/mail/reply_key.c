@@ -14,22 +14,22 @@ void reply_key_start(struct reply_key *key, const uint8_t seed[static REPLY_SECR
 
 	seed_tree_child(seed, SECRET_LABEL, id);
 	*key = (struct reply_key){.id = 1U << 31 | (uint32_t)(id[0] << 16 | id[1] << 8 | id[2])};
-	for (uint8_t part = 0; part < REPLY_PARTS; part++)
-		seed_tree_child(seed, part, key->parts[part]);
+	for (unsigned part = 0; part < REPLY_PARTS; part++)
+		seed_tree_child(seed, (uint8_t)part, key->parts[part]);
 }
 
 bool reply_key_advance(struct reply_key *key, uint32_t position)
 {
 	if (position <= key->position)
 		return false;
-	for (uint8_t part = 0; part < REPLY_PARTS; part++) {
+	for (unsigned part = 0; part < REPLY_PARTS; part++) {
 		const unsigned shift = 8U * (REPLY_PARTS - 1U - part);
 		uint32_t steps = (position >> shift) - (key->position >> shift);
 		if (steps == 0)
 			continue;
 		// Only the last step has to make the later parts anew.
 		for (; steps > 1; steps--)
-			seed_tree_child(key->parts[part], part, key->parts[part]);
+			seed_tree_child(key->parts[part], (uint8_t)part, key->parts[part]);
 		for (uint8_t later = REPLY_PARTS; later-- > part;)
 			seed_tree_child(key->parts[part], later, key->parts[later]);
 		key->position = position >> shift << shift;

@@ -119,7 +119,9 @@ static void restore_todays_backup(struct person *p)
 	disk_copy(&p->disk, &p->backup);
 	disk_copy(&p->backup, &p->installed);
 	chat.restores++;
+	p->skew = one_in(2) ? -3600 : 0; // a snapshot brings its clock back
 	write_all();
+	p->skew = 0;
 	fetch_all(2);
 	require(!has_prekeys || requests == sim.requests_to_resend,
 		"delivery: a letter does not open after today's backup was restored");

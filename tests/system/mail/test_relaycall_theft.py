@@ -122,7 +122,8 @@ def try_letter(files, letter):
     has_item = kind == "item"
     if k := published(files, 2 if has_item else 3, item if has_item else last):
         shared = mlkem.decapsulate(mlkem.key_gen(k[32:64], k[64:])[1], letter[60:1628])
-        agreed = peer.dh(p, peer.montgomery(sender)), d2, peer.dh(p, letter[:32]), peer.dh(k[:32], letter[:32]) if has_item else b""
+        d4 = peer.dh(k[:32], letter[:32]) if has_item else b""
+        agreed = peer.dh(p, peer.montgomery(sender)), d2, peer.dh(p, letter[:32]), d4
         for secret in b"", *(secret_at(parts, position, item) for position, parts in own_keys(files) if item and last):
             chain = peer.derive(b"thread", *agreed, shared, secret)
             key = peer.HKDFExpand(peer.SHA512(), 80, b"Blindrelay thread").derive(chain)[32:64]
