@@ -75,8 +75,8 @@ static inline bool letter_is_news(uint8_t kind)
 enum letter_format { LETTER_FORMAT_1, LETTER_FORMAT_2 };
 
 // Ids of the recipient's prekeys that open a letter. item: the one-time prekey; 0: the last-resort
-// key is used instead. With a reply key, the letter uses the last-resort key too, and item is the
-// position of its one-time secret.
+// key is used instead. With a reply key, the letter uses the prekey's last-resort key too, and both
+// fields give the position of its one-time secret.
 struct letter_ids {
 	uint32_t prekey, item, last_resort;
 	enum letter_format format;
@@ -85,6 +85,12 @@ struct letter_ids {
 static inline bool letter_has_reply_key(const struct letter_ids *ids)
 {
 	return ids->format == LETTER_FORMAT_2 && ids->item != 0 && ids->last_resort != 0;
+}
+
+// Returns that position: `item` is its second, and `last_resort` counts within it from 1.
+static inline uint64_t letter_reply_position(const struct letter_ids *ids)
+{
+	return (uint64_t)ids->item << 8 | (uint8_t)(ids->last_resort - 1);
 }
 
 // ---- the first letter of a thread ----

@@ -37,17 +37,28 @@ struct opening {
 	uint8_t reply_secret[MAIL_KEY_SIZE];
 };
 
+const struct mail_secret *mail_find_kem(
+	const struct mail_state *state, const struct letter_ids *ids)
+{
+	if (ids->item == 0)
+		return mail_find_secret(state, MAIL_LAST_RESORT, ids->last_resort);
+	if (!letter_has_reply_key(ids))
+		return mail_find_secret(state, MAIL_ONE_TIME, ids->item);
+	for (uint32_t i = 0; i < state->secret_count; i++)
+		if (state->secrets[i].kind == MAIL_LAST_RESORT &&
+			state->secrets[i].bundle == ids->prekey)
+			return &state->secrets[i];
+	return NULL;
+}
+
 static bool find_published(
 	const struct mail_state *state, const struct letter_ids *ids, struct opening *out)
 {
-	const bool has_item = ids->item != 0 && !letter_has_reply_key(ids);
-	const struct mail_secret *secret =
-		has_item ? mail_find_secret(state, MAIL_ONE_TIME, ids->item)
-			 : mail_find_secret(state, MAIL_LAST_RESORT, ids->last_resort);
+	const struct mail_secret *secret = mail_find_kem(state, ids);
 
 	if (secret == NULL)
 		return false;
-	out->secrets.one_time = has_item ? secret->x25519 : NULL;
+	out->secrets.one_time = secret->kind == MAIL_ONE_TIME ? secret->x25519 : NULL;
 	out->kem_seed = secret->kem_seed;
 	return true;
 }

@@ -241,7 +241,7 @@ void mail_reply_age(const struct mail *m, struct mail_state *state)
 static bool can_use_key(
 	const struct mail *m, const struct reply_peer *peer, const struct bundle *bundle)
 {
-	return peer->key.id != 0 && peer->key.position < UINT32_MAX &&
+	return peer->key.id != 0 && peer->key.position < REPLY_POSITION_MAX &&
 	       m->now <= (uint64_t)peer->noted + USED_FOR &&
 	       peer->installation == bundle_installation(bundle);
 }
@@ -253,10 +253,11 @@ static void use_key(const struct mail *m, struct reply_key *key, struct mail_sea
 {
 	const uint64_t latest = (uint64_t)m->own_now + AHEAD_MAX;
 
-	(void)reply_key_advance(key, (uint32_t)MIN(m->relay_now, latest));
+	(void)reply_key_advance(key, MIN(m->relay_now, latest) << 8);
 	(void)reply_key_secret(key, key->position, sealing->secret);
 	sealing->keys.reply_secret = sealing->secret;
-	sealing->ids.item = key->position;
+	sealing->ids.item = (uint32_t)(key->position >> 8);
+	sealing->ids.last_resort = (uint8_t)key->position + 1U;
 	(void)reply_key_advance(key, key->position + 1);
 }
 
@@ -345,16 +346,17 @@ bool mail_reply_find(const struct mail *m, const struct mail_state *state,
 	uint8_t secret[static MAIL_KEY_SIZE])
 {
 	const struct reply_peer *peer = find_peer(state, &m->self, from);
+	const uint64_t position = letter_reply_position(ids);
 	struct reply_key key;
 	uint16_t leaf;
 
 	if (peer != NULL)
-		return reply_key_secret(&peer->own, ids->item, secret);
+		return reply_key_secret(&peer->own, position, secret);
 	// A restored backup may be older than the key. Nothing is stored before the letter opens.
 	const bool is_found = state->store != NULL &&
 			      derive_key(&book_with_tree(state, from, false)->tree, &m->self, from,
 				      &key, &leaf) &&
-			      reply_key_secret(&key, ids->item, secret);
+			      reply_key_secret(&key, position, secret);
 	sodium_memzero(&key, sizeof(key));
 	return is_found;
 }
@@ -434,7 +436,8 @@ void mail_reply_hear(struct mail *m, struct mail_state *state, const struct mail
 	if (peer != NULL) {
 		if (has_used_key) { // the longest messages have no room for a note
 			note.held_id = peer->own.id;
-			note.held_position = ids->item + (ids->item < UINT32_MAX);
+			note.held_position =
+				MIN(letter_reply_position(ids) + 1, REPLY_POSITION_MAX);
 		}
 		bool changes = note_use(peer, &note);
 		// A request without a note ends the key: its sender has gone back to release 0.4.

@@ -386,6 +386,9 @@ bool mail_letter_is_first(const struct mail *m, const struct mail_state *state,
 	const struct services_pulled_letter *letter);
 const struct mail_secret *mail_find_secret(
 	const struct mail_state *state, enum mail_secret_kind kind, uint32_t id);
+// Returns the secret of the one-time item or last-resort key that a letter has used, or NULL.
+const struct mail_secret *mail_find_kem(
+	const struct mail_state *state, const struct letter_ids *ids);
 
 // ---- mail_accept.c ----
 

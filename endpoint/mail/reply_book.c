@@ -50,7 +50,7 @@ static void peer_fields(struct native_fields *f, struct reply_peer *peer)
 	field_u16(f, &peer->installation);
 	field_u32(f, &peer->noted);
 	reply_key_fields(f, &peer->own);
-	field_u32(f, &peer->used);
+	reply_position_field(f, &peer->used);
 	field_bool(f, &peer->is_held);
 	field_u8(f, &peer->item_count);
 	if (!fields_require(f, peer->item_count <= REPLY_ITEMS_MAX))

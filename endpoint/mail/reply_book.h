@@ -31,7 +31,7 @@ struct reply_peer {
 
 	// ---- for its letters ----
 	struct reply_key own;
-	uint32_t used; // the peer has used or skipped the secrets before this position
+	uint64_t used; // the peer has used or skipped the secrets before this position
 	bool is_held;  // its last note has named our key
 };
 

@@ -18,13 +18,13 @@ void reply_key_start(struct reply_key *key, const uint8_t seed[static REPLY_SECR
 		seed_tree_child(seed, (uint8_t)part, key->parts[part]);
 }
 
-bool reply_key_advance(struct reply_key *key, uint32_t position)
+bool reply_key_advance(struct reply_key *key, uint64_t position)
 {
 	if (position <= key->position)
 		return false;
 	for (unsigned part = 0; part < REPLY_PARTS; part++) {
 		const unsigned shift = 8U * (REPLY_PARTS - 1U - part);
-		uint32_t steps = (position >> shift) - (key->position >> shift);
+		uint64_t steps = (position >> shift) - (key->position >> shift);
 		if (steps == 0)
 			continue;
 		// Only the last step has to make the later parts anew.
@@ -38,7 +38,7 @@ bool reply_key_advance(struct reply_key *key, uint32_t position)
 }
 
 bool reply_key_secret(
-	const struct reply_key *key, uint32_t position, uint8_t out[static REPLY_SECRET_SIZE])
+	const struct reply_key *key, uint64_t position, uint8_t out[static REPLY_SECRET_SIZE])
 {
 	if (position < key->position)
 		return false;
@@ -49,17 +49,23 @@ bool reply_key_secret(
 	return true;
 }
 
+void reply_position_field(struct native_fields *f, uint64_t *position)
+{
+	field_u64(f, position);
+	fields_require(f, *position <= REPLY_POSITION_MAX);
+}
+
 void reply_key_fields(struct native_fields *f, struct reply_key *key)
 {
 	field_u32(f, &key->id);
-	field_u32(f, &key->position);
+	reply_position_field(f, &key->position);
 	field_array(f, key->parts, sizeof(key->parts));
 }
 
 static void note_fields(struct native_fields *f, struct reply_note *note)
 {
 	field_u32(f, &note->held_id);
-	field_u32(f, &note->held_position);
+	reply_position_field(f, &note->held_position);
 	field_u8(f, &note->lost_count);
 	if (!fields_require(f, note->lost_count <= REPLY_LOST_MAX))
 		return;
@@ -67,7 +73,7 @@ static void note_fields(struct native_fields *f, struct reply_note *note)
 		field_u32(f, &note->lost[i]);
 	field_u16(f, &note->installation);
 	field_u32(f, &note->key.id);
-	field_u32(f, &note->key.position);
+	reply_position_field(f, &note->key.position);
 	field_bool(f, &note->has_parts);
 	fields_require(f, note->key.id != 0);
 	if (note->has_parts)

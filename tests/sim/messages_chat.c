@@ -10,7 +10,7 @@
 #include <stdio.h>
 
 enum { CHATTERS = 3, DEVICES = 5, BURST_MAX = 4, ABSENCE_MAX = 20, GENEROUS_DAYS = 70 };
-enum { PAUSE_MS = 60 * 1000 };
+enum { PAUSE_MS = 2000 };
 
 static struct person further_devices[DEVICES - CHATTERS], *devices[DEVICES];
 static struct {
@@ -119,7 +119,7 @@ static void restore_todays_backup(struct person *p)
 	disk_copy(&p->disk, &p->backup);
 	disk_copy(&p->backup, &p->installed);
 	chat.restores++;
-	p->skew = one_in(2) ? -3600 : 0; // a snapshot brings its clock back
+	p->skew = one_in(2) ? -2 * DAY : 0; // a snapshot brings its clock back
 	write_all();
 	p->skew = 0;
 	fetch_all(2);

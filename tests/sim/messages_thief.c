@@ -135,21 +135,19 @@ static bool opens(struct loot *loot, const struct recorded *letter)
 	const struct mail_secret *prekey = mail_find_secret(&loot->state, MAIL_PREKEY, ids.prekey);
 	if (prekey == NULL)
 		return false;
-	const bool has_item = ids.item != 0 && !letter_has_reply_key(&ids);
-	const struct mail_secret *secret =
-		has_item ? mail_find_secret(&loot->state, MAIL_ONE_TIME, ids.item)
-			 : mail_find_secret(&loot->state, MAIL_LAST_RESORT, ids.last_resort);
+	const struct mail_secret *secret = mail_find_kem(&loot->state, &ids);
 	if (secret == NULL)
 		return false;
-	struct pqxdh_secrets secrets = {
-		.prekey = prekey->x25519, .one_time = has_item ? secret->x25519 : NULL};
+	struct pqxdh_secrets secrets = {.prekey = prekey->x25519,
+		.one_time = secret->kind == MAIL_ONE_TIME ? secret->x25519 : NULL};
 	if (try_secrets(loot, letter, agreement, secrets, secret->kem_seed))
 		return true;
 	secrets.reply_secret = derived;
 	for (unsigned i = 0; letter_has_reply_key(&ids) && i < loot->key_count; i++) {
 		const struct reply_key *key = &loot->keys[i];
 		// A key that has moved on may still have the letter's secret.
-		if (reply_key_secret(key, MAX(ids.item, key->position), derived) &&
+		if (reply_key_secret(
+			    key, MAX(letter_reply_position(&ids), key->position), derived) &&
 			try_secrets(loot, letter, agreement, secrets, secret->kem_seed))
 			return true;
 	}

@@ -70,32 +70,37 @@ def published(files, kind, number):
     return files[at + 13:at + 109] if at >= 0 else None
 
 
+def last_resort_of(files, prekey):
+    found = re.search(b"\x03...." + re.escape(peer.number(prekey)), files, re.S)
+    return found and files[found.start() + 13:found.start() + 109]
+
+
 def child(seed, label):
     return blake3_keyed(seed, bytes([label]))
 
 
 def secret_at(parts, position, target):
     """Moves a reply key forward, and returns its one-time secret."""
-    for part, shift in enumerate((24, 16, 8, 0)):
+    for part, shift in enumerate((32, 24, 16, 8, 0)):
         for _ in range((target >> shift) - (position >> shift)):
-            parts[part:] = [child(parts[part], later) for later in range(part, 4)]
+            parts[part:] = [child(parts[part], later) for later in range(part, 5)]
             position = target >> shift << shift
-    return child(parts[3], 4)
+    return child(parts[4], 5)
 
 
 def own_keys(files):
     """Yields the position and the parts of each key for Bob's letters: the stored one, and any that a tree still gives."""
     pair = IDENTITY.public + DELIVERY.public + ALICE
     for found in re.finditer(re.escape(pair), files):
-        at = found.end() + 4 + 136 + 6 + 4
-        yield int.from_bytes(files[at:at + 4], "big"), [files[at + 4 + 32 * part:at + 36 + 32 * part] for part in range(4)]
+        at = found.end() + 4 + 172 + 6 + 4
+        yield int.from_bytes(files[at:at + 8], "big"), [files[at + 8 + 32 * part:at + 40 + 32 * part] for part in range(5)]
     leaf = int.from_bytes(blake3(pair)[:2], "big")
     for found in re.finditer(rb"blindrelay-reply-keys\n\0\0\0\x01(..)", files, re.S):
         for node in range(int.from_bytes(found[1], "big")):
             first, height, seed = struct.unpack_from("!HB32s", files, found.end() + 35 * node)
             for path in [(first, height, leaf)], [(first, height, ALICE[0] % 64), (0, 16, leaf)]:
                 if (derived := descend(seed, path)) is not None:
-                    yield 0, [child(derived, part) for part in range(4)]
+                    yield 0, [child(derived, part) for part in range(5)]
 
 
 def descend(seed, path):
@@ -119,12 +124,12 @@ def try_letter(files, letter):
     sender = unseal(peer.derive(b"sender 2", d2), letter, 1628, 1708)[:32]
     p = published(files, 1, prekey)[:32]
     kind = "reply key" if item and last else "item" if item else "last resort"
-    has_item = kind == "item"
-    if k := published(files, 2 if has_item else 3, item if has_item else last):
+    has_item, target = kind == "item", item * 256 + last - 1
+    if k := last_resort_of(files, prekey) if item and last else published(files, 2 if item else 3, item or last):
         shared = mlkem.decapsulate(mlkem.key_gen(k[32:64], k[64:])[1], letter[60:1628])
         d4 = peer.dh(k[:32], letter[:32]) if has_item else b""
         agreed = peer.dh(p, peer.montgomery(sender)), d2, peer.dh(p, letter[:32]), d4
-        for secret in b"", *(secret_at(parts, position, item) for position, parts in own_keys(files) if item and last):
+        for secret in b"", *(secret_at(parts, at, target) for at, parts in own_keys(files) if item and last):
             chain = peer.derive(b"thread", *agreed, shared, secret)
             key = peer.HKDFExpand(peer.SHA512(), 80, b"Blindrelay thread").derive(chain)[32:64]
             if plain := unseal(key, letter, 1708, len(letter) - 16):
@@ -185,7 +190,7 @@ def _():
     write("secret 6")
     expect("text", read("bob"), ["secret 6"])
     used = max(ids_of(letter)[1] for letter in RECORDED)
-    lab.wait_for(lambda: time.time() > used + 2, 30, "the clock to pass the used secrets")
+    lab.wait_for(lambda: time.time() > used + 1, 30, "the clock to pass the used secrets")
     restore("alice", backup)
     write("secret 7")
     assert "secret 7" in read("bob")

@@ -141,7 +141,7 @@ static void test_texts_of_each_length_are_closed(void **unused)
 	static char text[SERVICES_LETTER_MAX];
 	enum { LONGEST = SERVICES_LETTER_MAX - LETTER_FORMAT_2_OVERHEAD };
 	static const unsigned lengths[] = {
-		2260, LONGEST - 140, LONGEST - 22, LONGEST - 21, LONGEST};
+		2260, LONGEST - 180, LONGEST - 30, LONGEST - 29, LONGEST};
 
 	(void)unused;
 	greet();

@@ -26,8 +26,8 @@ static void test_jumps_of_any_size_reach_the_same_secret(void **unused)
 	reply_key_start(&first, seed);
 	key = first;
 	for (unsigned i = 0; i < 200; i++) {
-		const uint32_t position =
-			i < 199 ? key.position + 1 + (draws[i] >> (7 + i % 25)) : UINT32_MAX;
+		const uint64_t position =
+			i < 199 ? key.position + 1 + (draws[i] >> i % 32) : REPLY_POSITION_MAX;
 		assert_true(reply_key_advance(&key, position));
 		assert_int_equal(key.position, position);
 		assert_false(reply_key_secret(&key, position - 1, near));
