@@ -25,6 +25,7 @@ import timed_calls
 from lab import check, expect
 from stepped_clock import SteppedClock
 from timed_calls import CLOSED
+from turn_client import ALLOCATE, REQUESTED_TRANSPORT, build, transport
 
 if platform.machine() != "x86_64":
     lab.skip("the dataplane's clock can be stepped only on x86-64")
@@ -54,6 +55,8 @@ def step_to(second, may_be_idle=False):
     for tenth in [*range(10 * may_be_idle, -1, -1), 0]:
         CLOCK.set(second - tenth / 10)
         witness.binding()
+    # A Binding does not reach the control plane. If that read a request with the former time, it would give it up as overdue.
+    witness.exchange(build(ALLOCATE, attributes=[(REQUESTED_TRANSPORT, transport())]))
     witness.close()
 
 
