@@ -7,6 +7,7 @@
 #include "lib/config/typed.h"
 
 #include <sodium.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 
 #include <errno.h>
@@ -285,7 +286,8 @@ static int read_open(int fd, struct user_table *out, char *trouble)
 	char *bytes = malloc(size + 1);
 	if (bytes == NULL)
 		return fail(trouble, -ENOMEM, "out of memory");
-	while (length < size && (got = read(fd, bytes + length, size - length)) > 0)
+	// A kernel without preemption keeps the core during a read, for 40 ms with a million users.
+	while (length < size && (got = read(fd, bytes + length, MIN(size - length, 1U << 20))) > 0)
 		length += (size_t)got;
 	int result = got < 0 ? fail(trouble, -EIO, strerror(errno)) : 0;
 	// The beginning of one version and the end of the next would look like a whole file.
