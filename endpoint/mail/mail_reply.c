@@ -75,8 +75,9 @@ void mail_reply_begin(struct mail *m, struct mail_state *state)
 		start_at_random(m, root);
 }
 
-// Returns the peer's book. A new book gets its tree from the root, which forgets it if `takes`. The
-// root is written first, so no crash leaves it able to derive a key in use.
+// Returns the peer's book. A new book gets its tree from the root. If `takes`, the book is stored,
+// and then the root forgets that tree. So no crash loses it, or leaves the root able to derive a
+// key in use.
 static struct reply_book *book_with_tree(
 	const struct mail_state *state, const struct mail_person *other, bool takes)
 {
@@ -87,15 +88,17 @@ static struct reply_book *book_with_tree(
 		return book;
 	struct reply_book *root = mail_store_replies(state->store, REPLY_ROOT);
 	const bool is_derived = seed_tree_derive(&root->tree, book_number(other), seed);
-	if (is_derived && takes) {
-		seed_tree_remove(&root->tree, book_number(other));
-		root->changed = true;
-	}
 	book = book_of(state, other);
 	if (is_derived && book->tree.count == 0)
 		(void)seed_tree_start(&book->tree, seed);
 	sodium_memzero(seed, sizeof(seed));
-	return book;
+	if (!is_derived || !takes)
+		return book;
+	book->changed = true;
+	root = mail_store_replies(state->store, REPLY_ROOT);
+	seed_tree_remove(&root->tree, book_number(other));
+	root->changed = true;
+	return book_of(state, other);
 }
 
 // Derives the key that this peer gets next, and names its leaf. Returns false if none is left.
