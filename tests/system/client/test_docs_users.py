@@ -128,6 +128,7 @@ def _():
         stranger = Person("a", NEAR)
         stranger.run("send", alice.card, "--later", "--text", "by the old card")
         expect("texts", alice.texts(), [])
+        alice.run(*page.next("mail"))  # test_relaycall_absence.py has the months
         code = alice.run(*page.next("account export", file))[0]["recovery_code"]
         with_code(restored, code, page.next("account import", file))
         expect("the restored card", restored.run("id")[0]["contact"], moved)
