@@ -435,7 +435,9 @@ void authentication_check(const struct authentication *authentication,
 		return;
 	}
 	result->failure = AUTHENTICATION_UNKNOWN_NAME;
-	const unsigned lifetime_s = authentication->config->turn.nonce_lifetime;
+	unsigned lifetime_s = authentication->config->turn.nonce_lifetime;
+	if (lifetime_s == 0 && input->has_allocation)
+		lifetime_s = NONCE_ANY_AGE;
 	bool fresh = nonce_valid(&authentication->nonces, lifetime_s, nonce.value, nonce.length,
 		input->client, input->server, input->now_ms);
 	if (!identify(authentication, input, fresh, &attempt, result)) {
@@ -454,6 +456,6 @@ void authentication_check(const struct authentication *authentication,
 	result->integrity = negotiated || m->integrity_offset == 0 ? AUTHENTICATION_SHA256
 								   : AUTHENTICATION_SHA1;
 	// The probe gives its allocations back with one request, and does not wait for a 438.
-	const bool keeps_nonce = input->has_allocation && (lifetime_s == 0 || result->is_probe);
+	const bool keeps_nonce = input->has_allocation && result->is_probe;
 	result->error = fresh || keeps_nonce ? 0 : 438;
 }

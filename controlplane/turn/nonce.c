@@ -12,7 +12,7 @@ enum {
 	TIME_LENGTH = 3,
 	HASH_LENGTH = 16,    // characters
 	HASH_BYTES = 12,     // 96 bits
-	TIME_MASK = 0x3FFFF, // 3 base64 digits; wraps after three days or more, keys live two hours
+	TIME_MASK = 0x3FFFF, // 3 base64 digits; wraps after three days or more; keys last an hour
 	LIFETIME_MINUTES = NONCE_LIFETIME_MS / 60000,
 };
 static_assert(COOKIE_WORD_LENGTH + FEATURES_LENGTH == NONCE_COOKIE_LENGTH, "RFC 8489 9.2");
@@ -75,16 +75,19 @@ void nonce_keys_wipe(struct nonce_keys *keys)
 	sodium_memzero(keys, sizeof(*keys));
 }
 
+static void key_of_hour(const struct nonce_keys *keys, uint64_t hour, uint8_t key[static 32])
+{
+	crypto_generichash(
+		key, 32, (const uint8_t *)&hour, sizeof(hour), keys->secret, sizeof(keys->secret));
+}
+
 void nonce_keys_advance(struct nonce_keys *keys, uint64_t now_ms)
 {
 	if (keys->started && now_ms < keys->made_ms + NONCE_LIFETIME_MS)
 		return;
 	const uint64_t hour = now_ms / NONCE_LIFETIME_MS;
-	for (unsigned i = 0; i < 2; i++) {
-		const uint64_t of = hour - i;
-		crypto_generichash(keys->key[i], sizeof(keys->key[i]), (const uint8_t *)&of,
-			sizeof(of), keys->secret, sizeof(keys->secret));
-	}
+	for (unsigned i = 0; i < 2; i++)
+		key_of_hour(keys, hour - i, keys->key[i]);
 	keys->made_ms = hour * NONCE_LIFETIME_MS;
 	keys->started = true;
 }
@@ -137,6 +140,17 @@ void nonce_make(const struct nonce_keys *keys, unsigned lifetime_s, uint32_t fea
 	sign(keys->key[0], out, client, server, out + NONCE_COOKIE_LENGTH + TIME_LENGTH);
 }
 
+static bool is_signed_by(const uint8_t key[static 32], const uint8_t nonce[static NONCE_LENGTH],
+	const struct net_endpoint *client, const struct net_endpoint *server)
+{
+	char expected[HASH_LENGTH];
+	sign(key, nonce, client, server, expected);
+	const bool same = sodium_memcmp(expected, nonce + NONCE_COOKIE_LENGTH + TIME_LENGTH,
+				  HASH_LENGTH) == 0;
+	sodium_memzero(expected, sizeof(expected));
+	return same;
+}
+
 bool nonce_valid(const struct nonce_keys *keys, unsigned lifetime_s, const uint8_t *nonce,
 	size_t length, const struct net_endpoint *client, const struct net_endpoint *server,
 	uint64_t now_ms)
@@ -148,18 +162,16 @@ bool nonce_valid(const struct nonce_keys *keys, unsigned lifetime_s, const uint8
 	// An hourly nonce ends up to a minute late, and any other up to a second. None ends early,
 	// because some clients end their call at a 438.
 	const uint32_t age = (time_of(lifetime_s, now_ms) - made) & TIME_MASK;
-	if (age > (is_hourly(lifetime_s) ? LIFETIME_MINUTES : lifetime_s))
+	if (age <= (is_hourly(lifetime_s) ? LIFETIME_MINUTES : lifetime_s))
+		// Which key signed is no secret: it follows from the time.
+		return is_signed_by(keys->key[0], nonce, client, server) ||
+		       is_signed_by(keys->key[1], nonce, client, server);
+	if (lifetime_s != NONCE_ANY_AGE)
 		return false;
-	bool valid = false;
-	// Which key signed is no secret: it follows from the time.
-	for (unsigned i = 0; i < 2 && !valid; i++) {
-		char expected[HASH_LENGTH];
-		sign(keys->key[i], nonce, client, server, expected);
-		if (sodium_memcmp(
-			    expected, nonce + NONCE_COOKIE_LENGTH + TIME_LENGTH, HASH_LENGTH) == 0)
-			valid = true;
-		sodium_memzero(expected, sizeof(expected));
-	}
+	uint8_t key[32];
+	key_of_hour(keys, (now_ms / 60000 - age) / LIFETIME_MINUTES, key);
+	const bool valid = is_signed_by(key, nonce, client, server);
+	sodium_memzero(key, sizeof(key));
 	return valid;
 }
 

@@ -5,9 +5,8 @@
 //
 // and the hash covers features, time, and the client's and the server's transport address, so a
 // nonce cannot be moved to another source, made to live longer, or be stripped of its feature bits
-// (bid-down, 9.2.1). It lasts an hour by default (RFC 8656 5). Of two keys the newer one signs
-// and both verify. They rotate hourly, and come from the dataplane's secret, so nonces outlive a
-// restart of the control plane. libwebrtc gives its relay up if an Allocate draws a 438.
+// (bid-down, 9.2.1). Each hour has a key. The keys come from the dataplane's secret, so nonces
+// outlive a restart of the control plane. libwebrtc gives its relay up if an Allocate draws a 438.
 #pragma once
 
 #include "lib/net/address.h"
@@ -20,6 +19,7 @@ enum {
 	NONCE_COOKIE_LENGTH = 13,
 	NONCE_LENGTH = 32,
 	NONCE_LIFETIME_MS = 3600 * 1000,
+	NONCE_ANY_AGE = INT32_MAX, // as lifetime_s: accepts an hourly nonce for half a year
 };
 
 // RFC 8489 18.1: bit 0 is the most significant of 24.

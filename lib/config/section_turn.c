@@ -244,12 +244,11 @@ static const struct config_key keys[] = {
 		.name = "nonce-lifetime",
 		CONFIG_NUMBER(turn.nonce_lifetime, 0, CONFIG_NONCE_LIFETIME_MAX),
 		.unit = &config_seconds,
-		.usual = "3600",
+		.usual = "0",
 		.help = "How long a client may use a nonce before it gets error 438 and a new one. "
-			"0: as long as its allocation lives.",
-		.details = "Set 0 for clients that end their call at error 438. A captured request "
-			   "can then be replayed while the allocation lives. The nonces of clients "
-			   "with a token still last an hour.",
+			"0: as long as its allocation lives, and an hour without one.",
+		.details = "A captured request can be replayed until its nonce ends. RFC 8656 "
+			   "advises 3600, but werift 0.24 ends its call at error 438.",
 	},
 	{
 		.name = "quota",

@@ -2,11 +2,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Real clients talk through the relay for 70 minutes, side by side: `make test-long T=clients`. MINUTES sets another length.
 
-The calls outlast each default lifetime: of a permission, a channel, an allocation and a nonce. Each call has a shared-secret
+The calls outlast each default lifetime: of a permission, a channel and an allocation. Each call has a shared-secret
 credential that expires after its first minute. Both ends must receive packets in each interval.
-
-    long_calls.py defaults    all clients but werift
-    long_calls.py werift      werift, through a relay whose nonces last as long as the allocation
 
 werift 0.24 cannot renew a nonce, with any server. It ignores an unsigned 438, and answers a signed one with a wrong FINGERPRINT.
 
@@ -30,11 +27,7 @@ import firefox  # noqa: E402
 import lab  # noqa: E402
 from lab import expect  # noqa: E402
 
-if sys.argv[1:] not in (["defaults"], ["werift"]):
-    sys.exit("usage: long_calls.py defaults|werift")
-WERIFT = sys.argv[1] == "werift"
-lab.enter(auth="rest", front_lines="enabled = yes", coturn_tls="yes",
-          **{"turn_lines": "nonce-lifetime = 0", "coturn_lines": "stale-nonce=0"} if WERIFT else {})
+lab.enter(auth="rest", front_lines="enabled = yes", coturn_tls="yes")
 DIR = pathlib.Path(lab.LAB_DIR)
 SECONDS = 60 * float(os.environ.get("MINUTES", "70"))
 INTERVAL, CREDENTIAL_SECONDS = 30, 60
@@ -90,15 +83,13 @@ def forbid_direct_paths():
 
 def clients(stack):
     """Returns for each client what starts a call, and the URL of each transport."""
-    if WERIFT:
-        print("werift calls with nonce-lifetime = 0, because it ends its call at error 438", flush=True)
-        return {"werift": (functools.partial(endless_calls.InNode, "werift"), {"UDP": UDP, "TLS": TLS})}
     chromium, fox = (functools.partial(endless_calls.InBrowser, stack.enter_context(program(DIR)).open("about:blank"))
                      for program in (browser.Browser, firefox.Firefox))
     return {
         "Chromium": (chromium, {"UDP": UDP, "TLS": TLS}),
         "Firefox": (fox, {"UDP": UDP, "TLS": TLS_BY_NAME}),
         "aiortc": (endless_calls.Aiortc, {"UDP": UDP, "TLS": TLS}),
+        "werift": (functools.partial(endless_calls.InNode, "werift"), {"UDP": UDP, "TLS": TLS}),
         "libjuice": (endless_calls.Libjuice, {"UDP": UDP}),
         "libnice": (endless_calls.Libnice, {"UDP": UDP, "TCP": TCP}),
         "baresip": (endless_calls.Baresip, {"UDP": UDP}),
@@ -107,7 +98,7 @@ def clients(stack):
 
 def dial(name, start, url):
     """werift's DTLS handshake can fail when a busy machine makes it repeat a message. So werift may dial twice."""
-    if WERIFT:
+    if name.startswith("werift"):
         try:
             return Watched(name, start, url)
         except AssertionError as error:

@@ -143,17 +143,38 @@ static void test_nonce_lifetime_counts_seconds(void **state)
 	desk_close(desk);
 }
 
-static void test_nonce_lifetime_0_lasts_for_the_allocation_only(void **state)
+static void test_nonce_lasts_as_long_as_the_allocation(void **state)
 {
 	(void)state;
-	struct desk *desk = desk_open(STATIC "nonce-lifetime = 0\n");
+	struct desk *desk = desk_open(STATIC);
+	desk->now_ms += 59 * 60 * 1000;
 	log_in(desk, "alice", "secret");
 	desk_have_allocation(desk);
-	desk->now_ms += 3 * NONCE_LIFETIME_MS;
-	desk_request(desk, STUN_REFRESH);
-	desk_succeed(desk);
+	for (unsigned i = 0; i < 200; i++) {
+		desk->now_ms += 8 * 60 * 1000 + 321;
+		desk_request(desk, STUN_REFRESH);
+		desk_succeed(desk);
+	}
+	for (size_t i = NONCE_COOKIE_LENGTH; i < desk->nonce_length; i++) {
+		desk->nonce[i] ^= 1;
+		desk_request(desk, STUN_REFRESH);
+		desk_refuse(desk, 438);
+		desk->nonce[i] ^= 1;
+	}
 	desk->context = (struct api_allocation_context){0};
 	desk_allocate(desk);
+	desk_refuse(desk, 438);
+	desk_close(desk);
+}
+
+static void test_nonce_lifetime_holds_for_an_allocation(void **state)
+{
+	(void)state;
+	struct desk *desk = desk_open(STATIC "nonce-lifetime = 3600\n");
+	log_in(desk, "alice", "secret");
+	desk_have_allocation(desk);
+	desk->now_ms += NONCE_LIFETIME_MS + 60 * 1000;
+	desk_request(desk, STUN_REFRESH);
 	desk_refuse(desk, 438);
 	desk_close(desk);
 }
@@ -448,7 +469,8 @@ int main(void)
 		cmocka_unit_test(test_nonce_is_bound_to_the_source),
 		cmocka_unit_test(test_nonce_expires),
 		cmocka_unit_test(test_nonce_lifetime_counts_seconds),
-		cmocka_unit_test(test_nonce_lifetime_0_lasts_for_the_allocation_only),
+		cmocka_unit_test(test_nonce_lasts_as_long_as_the_allocation),
+		cmocka_unit_test(test_nonce_lifetime_holds_for_an_allocation),
 		cmocka_unit_test(test_two_cores_have_different_keys),
 		cmocka_unit_test(test_nonces_outlive_a_restart),
 		cmocka_unit_test(test_sha256_negotiated),
