@@ -210,7 +210,7 @@ def _():
         def run(program, *words):
             subprocess.run([programs / program, *words], user="nobody", cwd=folder, check=True, stdout=subprocess.DEVNULL)
         run("initdb", "-D", "data", "-U", "root", "-A", "trust", "-E", "UTF8", "--locale=C", "--no-sync")
-        run("pg_ctl", "-D", "data", "-l", "log", "-o", f"-k {folder} -h ''", "start")
+        run("pg_ctl", "-D", "data", "-l", "log", "-o", f"-k {folder} -h '' -c dynamic_shared_memory_type=mmap", "start")
         try:
             run("createdb", "-h", folder, "-U", "root", "coturn")
             values = ", ".join(map(str, table_rows("of-postgresql")))
