@@ -44,6 +44,9 @@ struct answering {
 	bool registered[PHONE_CORES_MAX];
 	char seen_as[PHONE_CORES_MAX][REGISTRATION_SEEN_SIZE];
 	struct way_words_silence silence[PHONE_CORES_MAX];
+	// The stored hashes at the start. Later ones may be of a call that rings in another
+	// program, too.
+	struct seen earlier;
 };
 
 // ---- a call ----
@@ -239,9 +242,11 @@ static void incoming(struct answering *a, const struct phone_event *event)
 static bool is_first_ring(
 	void *calling, const uint8_t *identity_key, const uint8_t *offer_id, bool is_contact)
 {
-	const struct operation *op = ((const struct calling *)calling)->op;
+	const struct answering *a = ((const struct calling *)calling)->context;
+	const struct operation *op = &a->op;
 
-	if (seen_has(&op->br->seen, op->storage, identity_key, offer_id))
+	if (seen_has(&a->earlier, NULL, identity_key, offer_id) ||
+		seen_has(&op->br->seen, NULL, identity_key, offer_id))
 		return false;
 	seen_add(&op->br->seen, op->storage, identity_key, offer_id, is_contact);
 	return true;
@@ -438,6 +443,7 @@ static void begin(struct operation *op)
 		.context = a, .event = on_event, .interrupted = on_interrupted, .ended = on_ended};
 	if (!calling_begin(&a->calling, op, true))
 		return;
+	seen_read(&a->earlier, op->storage);
 	phone_refuse_replays(a->calling.phone, is_first_ring);
 	conversation_begin(&a->conversation, &a->calling, over, a);
 	a->shown = presence_announce(op->settings.identity, PRESENCE_ANSWERS);

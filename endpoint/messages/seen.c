@@ -45,11 +45,20 @@ static void prepend(uint8_t list[SEEN_MAX][SEEN_HASH_SIZE], const uint8_t *hash)
 	memcpy(list[0], hash, SEEN_HASH_SIZE);
 }
 
+void seen_read(struct seen *out, const struct br_storage *storage)
+{
+	struct seen *stored = load(storage);
+
+	if (stored != NULL)
+		*out = *stored;
+	free(stored);
+}
+
 bool seen_has(const struct seen *seen, const struct br_storage *storage, const uint8_t *sender,
 	const uint8_t id[static MESSAGE_ID_SIZE])
 {
 	uint8_t hash[SEEN_HASH_SIZE];
-	struct seen *stored = load(storage);
+	struct seen *stored = storage != NULL ? load(storage) : NULL;
 
 	hash_of(sender, id, hash);
 	const bool found = contains(seen, hash) || (stored != NULL && contains(stored, hash));

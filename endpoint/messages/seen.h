@@ -17,7 +17,10 @@ struct seen {
 	uint8_t hashes[2][SEEN_MAX][SEEN_HASH_SIZE]; // [0]: strangers, [1]: contacts; newest first
 };
 
-// Returns true if the message was shown before. sender: the sender's authenticated 32-byte key.
+// Copies the stored hashes to *out, if there are any.
+void seen_read(struct seen *out, const struct br_storage *storage);
+// Returns true if `seen` has the message, or the storage does unless that is NULL. sender: the
+// sender's authenticated 32-byte key.
 bool seen_has(const struct seen *seen, const struct br_storage *storage, const uint8_t *sender,
 	const uint8_t id[static MESSAGE_ID_SIZE]);
 // Records that a message was shown. Writes to `seen`, and also to the storage unless that is NULL

@@ -7,6 +7,7 @@
 """
 import os
 import pathlib
+import signal
 import socket
 import subprocess
 import sys
@@ -104,6 +105,19 @@ def _():
     expect("first caller", answering.event("incoming", seconds=60)["name"], "carol")
     stop(calling, answering)
     shows_without_memory(answer, packets, "incoming", since)
+
+
+@check("a call rings in each program that shares the folder")
+def _():
+    first, second = (begin(("answer", "--ask", *QUIET)) for _ in range(2))
+    second.process.send_signal(signal.SIGSTOP)
+    try:
+        calling = calls.call("alice", "bob", *QUIET)
+        first.event("incoming", seconds=60)
+    finally:
+        second.process.send_signal(signal.SIGCONT)
+    expect("caller", second.event("incoming", seconds=60)["name"], "alice")
+    stop(calling, first, second)
 
 
 lab.run_checks()
