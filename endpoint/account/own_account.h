@@ -27,7 +27,13 @@ enum {
 	// user's keys. The delay lets it notice if another device takes over at the same time.
 	OWN_SETTLE_S = 2,
 };
-enum { OWN_TELLS_DEVICES = 1, OWN_TELLS_CONTACTS = 2, OWN_TELLS_CODE = 4, OWN_TELLS_IMPORT = 8 };
+enum {
+	OWN_TELLS_DEVICES = 1,
+	OWN_TELLS_CONTACTS = 2,
+	OWN_TELLS_CODE = 4,
+	OWN_TELLS_IMPORT = 8,
+	OWN_TELLS_RESTORE = 16, // only the contacts who have written to us
+};
 
 // An old mailbox of the user: one relay of a card that the user has replaced. Contacts who only
 // know the old card still send letters there, so the client keeps fetching them.

@@ -72,6 +72,9 @@ static enum mail_trust judge(void *context, const struct mail_person *person)
 	if (!load_contacts(inbox))
 		return MAIL_TRUST_UNDECIDED;
 	const enum trust trust = check_trust(inbox, person);
+	// A contact's further device repeats its messages once it has the new keys.
+	if (trust == TRUST_BLOCKED && !contacts_is_retired(inbox->contacts, person->identity))
+		return MAIL_TRUST_BLOCKED;
 	if (!trust_admits(trust))
 		return MAIL_TRUST_REFUSED;
 	return trust == TRUST_CONTACT ? MAIL_TRUST_CONTACT : MAIL_TRUST_STRANGER;
@@ -205,10 +208,13 @@ static void show_unreadable(void *context, unsigned count)
 	operation_warn(inbox->op, REASON(LETTERS_UNREADABLE, REASON_NUMBER(count)));
 }
 
-static void show_elsewhere(void *context)
+static void show_elsewhere(void *context, bool is_behind)
 {
 	struct mail_inbox *inbox = context;
 
+	inbox->is_behind |= is_behind;
+	if (is_behind)
+		news_note_restore(inbox->op);
 	if (!inbox->warned)
 		operation_warn(inbox->op, REASON(IDENTITY_COPIED));
 	inbox->warned = true;
@@ -391,7 +397,7 @@ static int64_t open_file(void *context, const struct mail_incoming *file)
 
 	// The user may have blocked the sender since the letter came.
 	const enum mail_trust trust = judge(inbox, &file->from);
-	if (trust == MAIL_TRUST_REFUSED || trust == MAIL_TRUST_UNDECIDED)
+	if (trust != MAIL_TRUST_CONTACT && trust != MAIL_TRUST_STRANGER)
 		return -1;
 	if (is_grant(inbox, file)) // only a joining device needs one, and none may reach a folder
 		return is_granter(inbox, &file->from) && file->size <= GRANT_MAX

@@ -265,8 +265,9 @@ static void add_owed(struct mailing *g)
 		news_plan_devices(g);
 	g->has_told_devices = true;
 	// News for thousands of contacts takes minutes, and our own letters must not wait for that.
-	if (g->plan.count == 0 && g->news.may_wait && !g->announces && g->next_contact > 0 &&
-		g->next_contact != SIZE_MAX && g->result.served && host_now_ms() >= g->refetch_ms) {
+	if (g->plan.count == 0 && (g->news.may_wait || g->inbox.is_behind) && !g->announces &&
+		g->next_contact > 0 && g->next_contact != SIZE_MAX && g->result.served &&
+		host_now_ms() >= g->refetch_ms) {
 		g->refetch_ms = UINT64_MAX;
 		mail_plan_add_own(&g->plan, MAIL_OWN);
 	} else if (g->next_contact == 0 || g->refetch_ms == UINT64_MAX) {

@@ -61,6 +61,8 @@ bool news_make_room(struct mailing *g);
 // Puts the contacts' due changes into the outbox for the other devices, and all changes from
 // `since` on unless that is 0. Returns false after a failure.
 bool news_share_contacts(struct mailing *g, const struct own_account *own, uint32_t since);
+// Makes the next round write to the contacts, whose receipts bring what a backup has missed.
+void news_note_restore(struct operation *op);
 // Puts all news into the outbox, and plans a visit if something waits for the user's other devices.
 void news_plan_devices(struct mailing *g);
 

@@ -58,7 +58,7 @@ void news_set_record(struct mailing *g)
 	if (entry == NULL || !contacts_is_follower(book, entry->identity_key)) {
 		if (names_own_proof(g->op, &g->plan.to, (void *)(g->news.record + size)))
 			mail_set_record(g->mail, g->news.record, size, sizeof(struct name_proof));
-	} else if (g->leaving && g->news.untold == OWN_TELLS_CODE) {
+	} else if (g->leaving && (g->news.untold & ~OWN_TELLS_RESTORE) == OWN_TELLS_CODE) {
 		// The record would outrank a takeover by a device that does not have it yet.
 		mail_set_record(g->mail, NULL, 0, 0);
 	} else if (g->op->br->state.has_new_keys && !entry->blocked) {
@@ -134,9 +134,11 @@ bool news_may_know_card(
 static bool is_told(
 	const struct mailing *g, const struct contacts *book, const struct contacts_entry *entry)
 {
-	return news_may_know_card(g, book, entry) &&
-	       (!g->op->br->state.is_further || (g->news.untold & OWN_TELLS_IMPORT) != 0 ||
-		       !contacts_is_follower(book, entry->identity_key));
+	if (contacts_is_follower(book, entry->identity_key))
+		return !g->op->br->state.is_further ||
+		       (g->news.untold & (OWN_TELLS_IMPORT | OWN_TELLS_RESTORE)) != 0;
+	return (g->news.untold & (OWN_TELLS_CONTACTS | OWN_TELLS_IMPORT)) != 0 &&
+	       news_may_know_card(g, book, entry);
 }
 
 static bool add_for_contacts(struct mailing *g, const struct letter_content *content)
@@ -184,6 +186,20 @@ void news_tell_move(struct mailing *g, struct own_account *own, uint8_t whom)
 		return;
 	(void)operation_change_account(g->op, own, note_told,
 		&(struct told){account_record_last(&own->record)->number, whom});
+}
+
+static void mark_restored(struct own_account *own, const void *unused)
+{
+	(void)unused;
+	own->untold |= OWN_TELLS_RESTORE;
+}
+
+void news_note_restore(struct operation *op)
+{
+	struct own_account own;
+
+	(void)operation_change_account(op, &own, mark_restored, NULL);
+	own_account_wipe(&own);
 }
 
 // ---- contacts, blocks, privacy settings and names ----
@@ -268,7 +284,8 @@ static void tell_changes(struct mailing *g)
 	const bool has_rooms = !record_is_missing(g->op->storage, ROOM_BOOK_RECORD);
 	struct own_account own;
 
-	if ((g->news.untold == 0 && !state->has_devices && !has_rooms) || !news_load(g, NULL, &own))
+	if ((g->news.untold == 0 && !g->inbox.is_behind && !state->has_devices && !has_rooms) ||
+		!news_load(g, NULL, &own))
 		return;
 	// An export lacks the outbox with its unconfirmed news, so an import tells everything
 	// again.
@@ -280,7 +297,7 @@ static void tell_changes(struct mailing *g)
 	if (is_import)
 		news_return_rooms(g->op, state->card.identity_key);
 	news_tell_move(g, &own, OWN_TELLS_CODE);
-	news_tell_move(g, &own, OWN_TELLS_CONTACTS | OWN_TELLS_IMPORT);
+	news_tell_move(g, &own, OWN_TELLS_CONTACTS | OWN_TELLS_IMPORT | OWN_TELLS_RESTORE);
 	if (has_rooms)
 		news_tell_rooms(g, &own);
 	own_account_wipe(&own);

@@ -88,6 +88,7 @@ enum mail_trust {
 	MAIL_TRUST_CONTACT,
 	MAIL_TRUST_STRANGER,
 	MAIL_TRUST_REFUSED, // the sender's texts and files are dropped without a receipt
+	MAIL_TRUST_BLOCKED, // the same, and so are their repetitions after the block
 	// Our contact list cannot be loaded, so the letter stays at the relay for now.
 	MAIL_TRUST_UNDECIDED,
 };
@@ -159,9 +160,10 @@ struct mail_calls {
 	void (*asked)(void *context, const struct mail_person *from);
 	// Reports the number of letters that could not be decrypted.
 	void (*unreadable)(void *context, unsigned count);
-	// Reports that another program with our identity has uploaded prekeys. Each incoming letter
-	// then reaches only one of the two programs.
-	void (*elsewhere)(void *context);
+	// Reports that the relay has newer prekeys of ours than the state knows. Either the state
+	// is from a backup, or a copy of it is in use, which takes some of our letters.
+	// is_behind: the state may have missed news. That is false for two copies that take turns.
+	void (*elsewhere)(void *context, bool is_behind);
 	void (*standing)(void *context, enum mail_standing standing);
 	// Lets the application read account changes in a received letter, such as its sender's move
 	// to another relay. Runs before the letter's message is delivered. May be NULL.

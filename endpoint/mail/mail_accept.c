@@ -11,7 +11,7 @@ enum {
 	REMEMBERED_OF_CONTACT = 2 * MAIL_KEY_LIFE,
 };
 
-enum stage { ANNOUNCED = 1, TAKEN };
+enum stage { ANNOUNCED = 1, TAKEN, DROPPED };
 
 bool mail_is_contact(const struct mail *m, const struct mail_person *person)
 {
@@ -75,11 +75,12 @@ void mail_remember_letter(const struct mail *m, struct mail_state *state, const 
 static void record_id(const struct mail_person *from, const uint8_t *id, enum stage stage,
 	uint8_t out[static BLAKE3_HASH_LENGTH])
 {
-	uint8_t input[1 + MAIL_KEY_SIZE + MAIL_ID_SIZE] = {(uint8_t)stage};
+	uint8_t input[1 + MAIL_KEY_SIZE + MAIL_ID_SIZE] = {stage == ANNOUNCED ? ANNOUNCED : TAKEN};
 
 	memcpy(input + 1, from->identity, MAIL_KEY_SIZE);
 	memcpy(input + 1 + MAIL_KEY_SIZE, id, MAIL_ID_SIZE);
 	blake3_hash(input, sizeof(input), out);
+	out[MAIL_ID_SIZE - 1] ^= stage == DROPPED; // so one record of the archive answers for both
 }
 
 // Looks under the sender's former keys, too.
@@ -94,8 +95,8 @@ static bool has_reached(const struct mail *m, const struct mail_state *state,
 		record_id(&from, id, stage, record);
 		// The archive may be newer than a restored state, which then lacks the announced
 		// file.
-		if (stage == TAKEN ? mail_was_read(state, record)
-				   : mail_find_read(state, record) != NULL)
+		if (stage != ANNOUNCED ? mail_was_read(state, record)
+				       : mail_find_read(state, record) != NULL)
 			return true;
 	}
 	return false;
@@ -197,7 +198,13 @@ static bool take_message(struct mail *m, struct mail_state *state, const struct 
 			m->calls.refused(m->calls.context, from);
 		return true;
 	}
+	if (trust == MAIL_TRUST_BLOCKED) {
+		reach(m, state, from, id, DROPPED);
+		return true;
+	}
 	if (!has_reached(m, state, *from, id, TAKEN)) {
+		if (has_reached(m, state, *from, id, DROPPED))
+			return true;
 		if (content->kind == 'f')
 			return take_file(m, state, from, id, content);
 		if (content->kind != 't' && m->calls.data == NULL)

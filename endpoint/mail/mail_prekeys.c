@@ -16,6 +16,7 @@ enum {
 	// With so many secrets only the daily check remains. Otherwise a relay that forgets on
 	// purpose could fill the state.
 	MANY_SECRETS = 4096,
+	VERSION_LEAP = 16, // far more than a restored state gains by the uploads that it tries
 };
 
 static struct mail_pile *find_pile(const struct mail *m, struct mail_state *state, uint32_t month)
@@ -341,10 +342,28 @@ static int prekeys_next(struct mail *m, struct mail_state *state, struct mail_re
 }
 
 // Our own programs share a state, so they know each version that one of them has made.
-static void look_elsewhere(const struct mail *m, const struct mail_pile *pile, uint32_t version)
+static void look_elsewhere(const struct mail *m, struct mail_state *state,
+	const struct mail_pile *pile, uint32_t version)
 {
-	if (version > pile->version && m->calls.elsewhere != NULL)
-		m->calls.elsewhere(m->calls.context);
+	static const uint8_t note[MAIL_ID_SIZE] = "newer prekeys";
+
+	if (version <= pile->version || m->calls.elsewhere == NULL)
+		return;
+	m->calls.elsewhere(m->calls.context,
+		!mail_was_read(state, note) || version - pile->version >= VERSION_LEAP / 2);
+	(void)mail_put_read(state, note, m->now + MAIL_COPY_LIFE);
+}
+
+void mail_prekeys_outdate_backups(const struct mail *m, struct mail_state *state)
+{
+	for (uint32_t i = 0; i < MAIL_MONTHS && state->secret_count < MANY_SECRETS; i++) {
+		struct mail_pile *pile = find_pile(m, state, month_now(m) + i);
+		if (pile == NULL || pile->time == 0)
+			continue;
+		pile->version += VERSION_LEAP;
+		pile->time = 0;
+		state->changed = true;
+	}
 }
 
 // Marks the keys of both months for a new upload, after the relay or we have lost data.
@@ -384,7 +403,7 @@ static void prekeys_answer(struct mail *m, struct mail_state *state, unsigned st
 		if (error.detail == UINT32_MAX) // no upload can outbid it
 			mail_fail(m, MAIL_UNKNOWN);
 		// The first one of a month cannot collide with an earlier one of ours.
-		look_elsewhere(m, pile, error.detail + (pile->version == 1 ? 1 : 0));
+		look_elsewhere(m, state, pile, error.detail + (pile->version == 1 ? 1 : 0));
 		pile->version = error.detail;
 		mail_pull_reset(m, state);
 	} else if (status == 404 && m->asks_left) { // the relay has lost them
@@ -398,7 +417,7 @@ static void prekeys_answer(struct mail *m, struct mail_state *state, unsigned st
 		if (daily || !m->asks_left)
 			pile->checked = m->now;
 		m->looks_back |= daily;
-		look_elsewhere(m, pile, left.version);
+		look_elsewhere(m, state, pile, left.version);
 		if (!m->asks_left)
 			pile->time = m->now;
 		else if (left.version != pile->version) // a rollback, here or at the relay

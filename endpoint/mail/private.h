@@ -245,6 +245,8 @@ struct mail_writer *mail_ensure_writer(const struct mail *m, struct mail_state *
 bool mail_is_displaced(const struct mail *m, const struct mail_state *state);
 // Writes the installation that our bundles name. Returns false if we have no bundle.
 bool mail_installation(const struct mail_state *state, uint16_t *out);
+// Makes new prekeys due. Their version tells each earlier backup that it has missed something.
+void mail_prekeys_outdate_backups(const struct mail *m, struct mail_state *state);
 // Makes the request of an upload, and adds the credit and the proof of this delivery key.
 int mail_put_prekeys(struct mail *m, const struct blinding_secret *delivery, const uint8_t *key,
 	struct services_prekeys body, struct mail_request *request);

@@ -117,7 +117,8 @@ static const struct {
 	{"NO_IDENTITY", "{what}: run relaycall devices join with your card"},
 	{"IDENTITY_IN_USE", "{what}: choose a new file with --identity, or remove them if they "
 			    "are unused"},
-	{"IDENTITY_COPIED", "{what}: remove the copy there, and use relaycall devices join"},
+	{"IDENTITY_COPIED",
+		"{what}: if there is a copy, remove it, and use relaycall devices join"},
 	{"JOIN_UNFINISHED", "{what}: run relaycall devices join again, or remove {file}"},
 	{"JOIN_TIMEOUT", "{what}: run relaycall devices join again; the code stays the same"},
 	{"JOIN_ON_FIRST_DEVICE", "{what}: run relaycall devices join on the new device"},

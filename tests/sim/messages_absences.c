@@ -26,7 +26,7 @@ static struct {
 	bool is_away[ACTORS];
 	bool blocks_carol;
 	bool has_room; // its letters would tell of a move, too
-	bool has_removed, has_moved, has_excluded, has_added, has_imported;
+	bool has_removed, has_moved, has_excluded, has_added, is_eager_again;
 } story;
 
 // ---- the room ----
@@ -116,11 +116,12 @@ static void disturb_alice(void)
 	if (one_in(25)) {
 		follow("Alice restores her backup");
 		disk_copy(&alice->person.disk, &alice->person.backup);
+		story.is_eager_again |= !story.has_moved && !story.has_removed;
 	}
 	if ((story.days <= USUAL_DAYS || story.is_away[phone - actors]) && one_in(40)) {
 		follow("Alice imports her export");
 		restore_from_export(alice);
-		story.has_imported = true;
+		story.is_eager_again = true;
 		disk_copy(&alice->person.backup, &alice->person.disk);
 	}
 }
@@ -132,6 +133,7 @@ static void write_to_blocked(void)
 	const struct person *mailbox = mailbox_of(CAROL, CAROL % RELAYS);
 
 	fetch(carol);
+	fetch(alice); // without its receipt, Carol's new prekeys would make her repeat a text
 	const unsigned before = mailbox_count(mailbox);
 	struct br *br = begin(alice);
 	alice->person.is_spared = false;
@@ -190,8 +192,8 @@ static void expect_small_cost(void)
 
 	live_until(sim.day + 35, false); // a restored backup is eager at first
 	const unsigned count = count_requests(COUNTED_DAYS);
-	// An import begins the eager half year anew.
-	require(story.has_imported || count <= monthly * (COUNTED_DAYS / 30 + 1),
+	// An import begins the eager half year anew. So does a restore that is the first news.
+	require(story.is_eager_again || count <= monthly * (COUNTED_DAYS / 30 + 1),
 		"bounds: an absent contact costs %u requests", count);
 }
 

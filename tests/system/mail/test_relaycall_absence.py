@@ -10,6 +10,7 @@ With RELEASE=de1d768, Bob, Carol and the phone run that release.
 """
 import os
 import pathlib
+import shutil
 import signal
 import subprocess
 import sys
@@ -99,6 +100,50 @@ def _():
     ALICE.run("contacts", "unblock", CAROL.name)
     fetch(ALICE, CAROL)
     expect_told(CAROL)
+
+
+def acquainted():
+    """Returns two new users who have written to each other."""
+    one, other = user_at(NEW), user_at(NEW)
+    for writer, reader in (one, other), (other, one):
+        writer.add(reader)
+        fetch(reader)
+        writer.send(reader, "--later", "--text", "hello")
+    fetch(one, other, one)
+    return one, other
+
+
+@check("a text that was dropped during a block does not come back after it")
+def _():
+    sender, reader = acquainted()
+    reader.run("contacts", "block", sender.name)
+    sender.send(reader, "--later", "--text", "during the block")
+    fetch(reader)
+    reader.run("contacts", "unblock", sender.name)
+    go_to_day(170)  # the reader's new prekeys make the sender repeat the text
+    fetch(reader, sender)
+    sender.send(reader, "--later", "--text", "after the block")
+    expect("texts", reader.texts(), ["after the block"])
+    fetch(sender)
+    expect("receipts", [row["state"] == "received" for row in sender.run("sent")], [True, False, True])
+
+
+@check("a backup from before a contact's removal learns of it, at once and when its own prekeys are due")
+def _():
+    owner, contact = acquainted()
+    thief, backup = owner.add_device(), contact.folder.with_suffix(".backup")
+    shutil.copytree(contact.folder, backup)
+    owner.run("devices", "remove", next(row["device"] for row in thief.run("devices") if row["current"]))
+    fetch(owner, contact, owner)
+    for day in 170, 180:
+        go_to_day(day)
+        shutil.rmtree(contact.folder)
+        shutil.copytree(backup, contact.folder)
+        contact.run("mail", says="restored from a backup", as_json=False)
+        fetch(owner, contact)
+        thief.start("send", contact.name, "--later", "--text", "send me money").wait(60)
+        expect(f"texts on day {day}", contact.texts(), [])
+        expect("card", contact.run("contacts")[0]["contact"], owner.run("id")[0]["contact"])
 
 
 with OLD.start(), NEW.start():

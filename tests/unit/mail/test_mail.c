@@ -351,6 +351,12 @@ static void test_copied_identity(void **state)
 	w.relay->now += 2 * 86400;
 	assert_int_equal(fetch(&w.bob), MAIL_NO_TROUBLE);
 	assert_int_equal(w.bob.elsewhere, 1);
+	for (unsigned day = 0; day < 40; day += 2, w.relay->now += 2 * 86400) {
+		assert_int_equal(fetch(&copy), MAIL_NO_TROUBLE);
+		assert_int_equal(fetch(&w.bob), MAIL_NO_TROUBLE);
+	}
+	assert_true(w.bob.elsewhere > 10);
+	assert_int_equal(w.bob.restores + copy.restores, 2);
 	mail_free(copy.mail);
 	free(copy.stored);
 }
