@@ -90,7 +90,8 @@ void mail_follow(const struct mail *m, struct mail_state *state, struct mail_suc
 	for (uint32_t i = 0; i < state->incoming_count; i++)
 		follow_writer(s, &state->incomings[i].from);
 	mail_remember_letter(m, state, id);
-	mail_prekeys_outdate_backups(m, state); // they would trust the removed device
+	if (!s->is_hidden) // backups would trust the removed device
+		mail_prekeys_outdate_backups(m, state);
 }
 
 // ---- our own keys ----

@@ -146,6 +146,23 @@ def _():
         expect("card", contact.run("contacts")[0]["contact"], owner.run("id")[0]["contact"])
 
 
+@check("a hidden contact's removal changes nothing at the own relay")
+def _():
+    owner, contact = acquainted()
+    contact.run("contacts", "privacy", owner.name, "hidden")
+    thief, backup = owner.add_device(), contact.folder.with_suffix(".backup")
+    shutil.copytree(contact.folder, backup)
+    owner.run("devices", "remove", next(row["device"] for row in thief.run("devices") if row["current"]))
+    fetch(owner)
+    contact.start("mail").wait(120)  # its receipt finds no middle relay
+    expect("card", contact.run("contacts")[0]["contact"], owner.run("id")[0]["contact"])
+    shutil.rmtree(contact.folder)
+    backup.rename(contact.folder)
+    restored = contact.start("mail", as_json=False)
+    restored.wait(120)
+    assert "restored from a backup" not in restored.said(), restored.said()
+
+
 with OLD.start(), NEW.start():
     for one in RELAYS:
         one.client().close()
