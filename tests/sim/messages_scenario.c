@@ -92,6 +92,16 @@ static void disturb_relay(unsigned number)
 	}
 }
 
+// A message's id expires if the person's clock and a visited relay's agree on a later year.
+static void forget_expired_ids(struct person *p)
+{
+	for (unsigned i = 0; i < RELAYS; i++)
+		if (p->skew == 365 * DAY && sim.relays[i].skew == p->skew)
+			for (unsigned n = 0; n < sim.message_count; n++)
+				if (p->disk.holds[n] == HOLDS_TAKEN)
+					p->disk.holds[n] = HOLDS_NOTHING;
+}
+
 static void end_faults(struct person *p)
 {
 	struct site *relay = &sim.relays[p->number % RELAYS];
@@ -102,6 +112,7 @@ static void end_faults(struct person *p)
 		relay->skew = 0;
 		relay->stands_at = 0;
 	}
+	forget_expired_ids(p);
 	if (sim.day < p->skewed_until || sim.day < p->away_until || sim.day < p->full_until ||
 		sim.day < relay->skewed_until || sim.day < relay->full_until)
 		p->disturbed = sim.day;
