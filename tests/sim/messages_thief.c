@@ -3,6 +3,7 @@
 // It tries all secrets on that disk, whatever the client says about them.
 //
 // wrap: mail_accept
+// wrap: mail_acknowledge
 #include "tests/sim/messages_sim.h"
 
 #include "endpoint/account/identity.h"
@@ -20,6 +21,7 @@ static struct recorded {
 	size_t size;
 	const struct person *reader; // has read a message in it; NULL: none
 	bool is_stored;              // the reader's disk knows that
+	bool lacks_file;             // a file's letter gets no receipt before the download
 	bool is_receipt;             // and it has been read
 	uint8_t message[MAIL_ID_SIZE];
 } recording[RECORDED_MAX];
@@ -48,6 +50,14 @@ void thief_set_promise(bool holds)
 	promised_from = holds ? recorded_count : RECORDED_MAX;
 }
 
+static bool owes_receipt(const struct mail_state *state, const uint8_t *message)
+{
+	for (uint32_t i = 0; i < state->owed_count; i++)
+		if (memcmp(state->oweds[i].id, message, MAIL_ID_SIZE) == 0)
+			return true;
+	return false;
+}
+
 __typeof__(mail_accept) __real_mail_accept;
 bool __wrap_mail_accept(struct mail *m, struct mail_state *state, const struct mail_person *from,
 	const uint8_t *letter_id, const struct letter_content *content)
@@ -60,11 +70,25 @@ bool __wrap_mail_accept(struct mail *m, struct mail_state *state, const struct m
 		recording[i].is_receipt = content->kind == 'r';
 		if (letter_is_message(content->kind)) {
 			recording[i].reader = sim.current;
+			recording[i].lacks_file =
+				content->kind == 'f' && !owes_receipt(state, content->id);
 			memcpy(recording[i].message, content->id, MAIL_ID_SIZE);
 		}
 		break;
 	}
 	return is_taken;
+}
+
+// The client calls this after a download.
+__typeof__(mail_acknowledge) __real_mail_acknowledge;
+void __wrap_mail_acknowledge(
+	struct mail *m, struct mail_state *state, const struct mail_person *from, const uint8_t *id)
+{
+	__real_mail_acknowledge(m, state, from, id);
+	for (unsigned i = 0; i < recorded_count; i++)
+		if (recording[i].reader == sim.current &&
+			memcmp(recording[i].message, id, MAIL_ID_SIZE) == 0)
+			recording[i].lacks_file = false;
 }
 
 void thief_replay_receipt(const struct person *owner)
@@ -204,11 +228,11 @@ static void copy_disk(struct loot *loot, struct person *p)
 			copy_book(loot, number);
 }
 
-// Returns true if the device has read this letter, or a later one with the same message.
-static bool was_read(const struct person *p, unsigned at, const uint8_t *message)
+// Returns true if the device has answered this letter, or a later one with the same message.
+static bool was_answered(const struct person *p, unsigned at, const uint8_t *message)
 {
 	for (; at < recorded_count; at++)
-		if (recording[at].reader == p &&
+		if (recording[at].reader == p && !recording[at].lacks_file &&
 			memcmp(recording[at].message, message, MAIL_ID_SIZE) == 0)
 			return true;
 	return false;
@@ -240,7 +264,7 @@ void thief_steal(struct person *p)
 			(!was_lost && letter->reader != p) ||
 			(tried++ >= TRIED && !one_in(was_lost ? 4 : 16)) || !opens(&stolen, letter))
 			continue;
-		require(!was_read(p, i, stolen.message),
+		require(!was_answered(p, i, stolen.message),
 			"theft: the disk of person %u opens the %s letter %u of an answered "
 			"message",
 			p->number, was_lost ? "lost" : "read", i);
