@@ -341,17 +341,27 @@ static int prekeys_next(struct mail *m, struct mail_state *state, struct mail_re
 	return MAIL_NOTHING;
 }
 
+// The state notes under this id that the relay has had newer prekeys of ours.
+static const uint8_t outbid_note[MAIL_ID_SIZE] = "newer prekeys";
+
 // Our own programs share a state, so they know each version that one of them has made.
 static void look_elsewhere(const struct mail *m, struct mail_state *state,
 	const struct mail_pile *pile, uint32_t version)
 {
-	static const uint8_t note[MAIL_ID_SIZE] = "newer prekeys";
-
 	if (version <= pile->version || m->calls.elsewhere == NULL)
 		return;
 	m->calls.elsewhere(m->calls.context,
-		!mail_was_read(state, note) || version - pile->version >= VERSION_LEAP / 2);
-	(void)mail_put_read(state, note, m->now + MAIL_COPY_LIFE);
+		!mail_was_read(state, outbid_note) || version - pile->version >= VERSION_LEAP / 2);
+	(void)mail_put_read(state, outbid_note, m->now + MAIL_COPY_LIFE);
+}
+
+// Returns the time from which new prekeys age. If a snapshot has brought our clock back, their
+// bundle may look older than one that senders know. The next is then due once our clock catches up.
+static uint32_t start_of_week(const struct mail *m, const struct mail_state *state)
+{
+	const bool may_be_stale = m->relay_now > m->now && mail_was_read(state, outbid_note);
+
+	return may_be_stale && m->relay_now - m->now < RENEWED ? m->relay_now - RENEWED : m->now;
 }
 
 void mail_prekeys_outdate_backups(const struct mail *m, struct mail_state *state)
@@ -419,7 +429,7 @@ static void prekeys_answer(struct mail *m, struct mail_state *state, unsigned st
 		m->looks_back |= daily;
 		look_elsewhere(m, state, pile, left.version);
 		if (!m->asks_left)
-			pile->time = m->now;
+			pile->time = start_of_week(m, state);
 		else if (left.version != pile->version) // a rollback, here or at the relay
 			renew_all(m, state);
 		else if (daily && left.items < FEW) // senders must not decide how often we pay

@@ -81,6 +81,28 @@ static void test_recipient_restored(void **state)
 	assert_int_equal(w.bob.texts, 1);
 }
 
+// A snapshot brings its clock back, so its next bundle looks older than the one that Alice knows.
+static void test_recipient_restored_with_its_clock(void **state)
+{
+	(void)state;
+	w.relay->now -= w.relay->now % MONTH;
+	fetch(&w.bob);
+	struct mail_state snapshot = load(&w.bob);
+	const uint32_t then = w.relay->now;
+	renew_bobs_prekeys();
+	assert_int_equal(say(&w.alice, &w.bob, "before"), MAIL_NO_TROUBLE);
+	fetch(&w.bob);
+	restore(&w.bob, &snapshot);
+	w.bob.clock = then;
+	fetch(&w.bob);
+	w.relay->now += 60;
+	w.bob.clock = w.relay->now;
+	fetch(&w.bob);
+	assert_int_equal(say(&w.alice, &w.bob, "after"), MAIL_NO_TROUBLE);
+	fetch(&w.bob);
+	assert_int_equal(w.bob.texts, 2);
+}
+
 // The client keeps running meanwhile, and is then away until the next month.
 static void test_relay_loses_its_store(void **state)
 {
@@ -210,6 +232,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(test_sender_restored, begin, end),
 		cmocka_unit_test_setup_teardown(test_recipient_restored, begin, end),
+		cmocka_unit_test_setup_teardown(test_recipient_restored_with_its_clock, begin, end),
 		cmocka_unit_test_setup_teardown(test_relay_loses_its_store, begin, end),
 		cmocka_unit_test_setup_teardown(
 			test_forgetful_relay_cannot_fill_the_state, begin, end),
