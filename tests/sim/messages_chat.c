@@ -10,7 +10,7 @@
 #include <stdio.h>
 
 enum { CHATTERS = 3, DEVICES = 5, BURST_MAX = 4, ABSENCE_MAX = 20, GENEROUS_DAYS = 70 };
-enum { PAUSE_MS = 2000 };
+enum { PAUSE_MS = 2000, TRIES_MAX = 10 };
 
 static struct person further_devices[DEVICES - CHATTERS], *devices[DEVICES];
 static struct {
@@ -23,12 +23,13 @@ static bool is_there(const struct person *p)
 	return sim.day >= p->away_until;
 }
 
-static void write_to(struct person *p, struct person *to)
+// Returns true if the relay has the letter.
+static bool write_to(struct person *p, struct person *to)
 {
-	const unsigned number = ledger_add(p, to);
+	const enum outcome outcome = person_send(p, ledger_add(p, to));
 
-	(void)person_send(p, number);
 	thief_end_program(p);
+	return outcome == STORED;
 }
 
 // Returns true if the device has read all that waits, and has answered.
@@ -71,7 +72,15 @@ static void write_all(void)
 	for (unsigned i = 0; i < DEVICES; i++)
 		for (unsigned to = 0; to < CHATTERS; to++)
 			if (to != devices[i]->number)
-				write_to(devices[i], &sim.people[to]);
+				(void)write_to(devices[i], &sim.people[to]);
+}
+
+// Tries again if a disk is full.
+static void write_surely(struct person *p, struct person *to)
+{
+	for (unsigned tries = 1; !write_to(p, to); tries++)
+		require(tries < TRIES_MAX, "delivery: person %u cannot write to person %u",
+			p->number, to->number);
 }
 
 static void calm_down(void)
@@ -90,7 +99,10 @@ static void greet(void)
 	write_all();
 	for (unsigned i = 0; i < CHATTERS; i++)
 		mailbox_drop(&sim.people[i], 1);
-	write_all();
+	for (unsigned i = 0; i < DEVICES; i++)
+		for (unsigned to = 0; to < CHATTERS; to++)
+			if (to != devices[i]->number)
+				write_surely(devices[i], &sim.people[to]);
 	fetch_all(3);
 	thief_set_promise(true);
 }
@@ -165,7 +177,7 @@ static void act(struct person *p)
 	if (mailbox_count(to) > 60) // one of its devices is away
 		return;
 	for (uint64_t left = dice_between(&sim.dice, 1, BURST_MAX); left > 0; left--)
-		write_to(p, to);
+		(void)write_to(p, to);
 }
 
 static void play_day(bool is_generous, bool has_restores)
