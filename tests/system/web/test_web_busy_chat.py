@@ -58,6 +58,7 @@ def _():
         chat.until(f"document.querySelectorAll('#log .received').length == {TEXTS}")
         expect("shown", [text for text in chat.texts() if text.startswith("in")], answers)
         expect("page width", chat.evaluate("document.documentElement.scrollWidth"), 390)
+        chromium.quit()
     for device in USER.devices:
         expect("another device", [row["text"] for row in device.run("mail") if "text" in row], answers)
 
