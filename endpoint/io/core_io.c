@@ -107,8 +107,8 @@ static void read_errors(struct core_socket *socket)
 
 	for (unsigned i = 0; i < ERRORS && socket->fd >= 0 && udp_socket_error(socket->fd, &error);
 		i++)
-		if (io->calls->unreachable != NULL)
-			io->calls->unreachable(io->context, socket->number, &error);
+		if (io->calls->icmp_error != NULL)
+			io->calls->icmp_error(io->context, socket->number, &error);
 }
 
 static void deliver(struct core_socket *socket, const struct endpoint_transport *source,
@@ -153,7 +153,7 @@ static bool read_batch(struct core_socket *socket)
 	struct sockaddr_storage sources[BATCH];
 	struct mmsghdr messages[BATCH] = {0};
 	struct iovec rooms[BATCH];
-	_Alignas(struct cmsghdr) uint8_t controls[BATCH][CMSG_SPACE(sizeof(int))];
+	alignas(struct cmsghdr) uint8_t controls[BATCH][CMSG_SPACE(sizeof(int))];
 
 	if (io->bulk && io->room < TOGETHER_MAX)
 		expect_together(io);

@@ -22,7 +22,7 @@ enum {
 struct uv_loop_s;
 struct core_io;
 
-// The core's callbacks. `burst`, `unreachable` and `network_changed` may be NULL.
+// The core's callbacks. `burst`, `icmp_error` and `network_changed` may be NULL.
 struct core_io_calls {
 	void (*receive)(void *context, unsigned socket, const struct endpoint_transport *source,
 		const uint8_t *data, size_t size);
@@ -30,7 +30,7 @@ struct core_io_calls {
 	// core that has used core_io_send_bulk gets these calls.
 	void (*burst)(void *context, bool begins);
 	// Reports an ICMP error. Only sockets opened with udp_socket_options.probing report them.
-	void (*unreachable)(void *context, unsigned socket, const struct udp_error *error);
+	void (*icmp_error)(void *context, unsigned socket, const struct udp_error *error);
 	// Runs when the deadline is reached. Returns the next deadline, as for core_io_deadline.
 	uint64_t (*tick)(void *context);
 	// Reports changed links, addresses or routes. The first change is reported at once. Later

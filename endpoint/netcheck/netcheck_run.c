@@ -199,7 +199,7 @@ static void receive(void *context, unsigned socket, const struct endpoint_transp
 	core_io_deadline(run->io, 0);
 }
 
-static void unreachable(void *context, unsigned socket, const struct udp_error *error)
+static void icmp_error(void *context, unsigned socket, const struct udp_error *error)
 {
 	const struct netcheck_run *run = context;
 	const struct netcheck_error told = {
@@ -270,7 +270,7 @@ static uint64_t tick(void *context)
 
 static const struct core_io_calls calls = {
 	.receive = receive,
-	.unreachable = unreachable,
+	.icmp_error = icmp_error,
 	.tick = tick,
 };
 
