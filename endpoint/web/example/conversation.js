@@ -74,7 +74,7 @@ export class Conversation {
     }).catch(tell);
   }
 
-  /** @param {Row} row @param {keyof STATES | undefined} state */
+  /** @param {Row} row @param {keyof typeof STATES | undefined} state */
   #bubble(row, state) {
     const {text, file, size} = row;
     const item = element("li", "", {id: `row ${row.id}`, className: state ? `own ${state}` : ""});

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The package's entry for Node.
-import {File as NodeFile} from "node:buffer";
 import {createCipheriv, createDecipheriv, randomFillSync} from "node:crypto";
 import {brotliDecompressSync} from "node:zlib";
 
@@ -38,6 +37,6 @@ export function open<Mode extends FileMode = "fetch">(options: Options<Mode> = {
     request: pinnedHttps,
     random: out => void randomFillSync(out),
     gcm,
-    file: (parts, name) => new NodeFile(parts, name) as unknown as File,
+    file: (parts, name) => new File(parts as BlobPart[], name),
   }, options);
 }

@@ -27,7 +27,7 @@ export interface Platform {
   store(name: string | undefined, app: string | undefined): Promise<Store>;
   /** Resolves when the reader has the whole answer. */
   request(request: HttpRequest, reader: HttpReader): Promise<void>;
-  random(out: Uint8Array): void;
+  random(out: Uint8Array<ArrayBuffer>): void;
   /** Seals or opens with AES-256-GCM. Throws if the tag is wrong. Without it, the module uses its own. */
   gcm?(seals: boolean, key: Uint8Array, nonce: Uint8Array, aad: Uint8Array, data: Uint8Array): Uint8Array;
   file(parts: Uint8Array[], name: string): File;

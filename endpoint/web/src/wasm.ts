@@ -11,7 +11,7 @@ export class Wasm {
   constructor(private readonly exports: WebAssembly.Exports) {}
 
   /** Returns a view, which the next call may detach. */
-  bytes(at: number, size?: number): Uint8Array {
+  bytes(at: number, size?: number): Uint8Array<ArrayBuffer> {
     return new Uint8Array((this.exports.memory as WebAssembly.Memory).buffer, at >>> 0, size);
   }
 
