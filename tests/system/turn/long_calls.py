@@ -90,6 +90,7 @@ def clients(stack):
         "Firefox": (fox, {"UDP": UDP, "TLS": TLS_BY_NAME}),
         "aiortc": (endless_calls.Aiortc, {"UDP": UDP, "TLS": TLS}),
         "werift": (functools.partial(endless_calls.InNode, "werift"), {"UDP": UDP, "TLS": TLS}),
+        "werift 0.24": (functools.partial(endless_calls.InNode, "werift-0.24"), {"UDP": UDP, "TLS": TLS}),
         "libjuice": (endless_calls.Libjuice, {"UDP": UDP}),
         "libnice": (endless_calls.Libnice, {"UDP": UDP, "TCP": TCP}),
         "baresip": (endless_calls.Baresip, {"UDP": UDP}),
