@@ -12,6 +12,11 @@ unshare --mount --net true 2>/dev/null || { echo "needs root and namespaces"; ex
 mount -t tmpfs -o mode=755 none /mnt
 mkdir -p /mnt/{usr/bin,dev,proc,sys,run/blindrelay,var/lib/blindrelay}
 cp build/bin/relay{-*,ctl} /mnt/usr/bin
+# A bundle is made in a root of Debian's packages. Here GCC 16 may have brought a libstdc++ that dpkg does not know.
+mkdir /mnt/info
+cp /var/lib/dpkg/info/*.list /mnt/info
+realpath "/usr/lib/$(uname -m)-linux-gnu/libstdc++.so.6" >/mnt/info/compiler.list
+mount --bind /mnt/info /var/lib/dpkg/info
 packages=$(scripts/packaging/bundle-libraries /mnt)
 for name in libc6 libsodium23 librados2; do grep -qx $name <<<"$packages" || fail "$name is not listed for the SBOM"; done
 for folder in dev sys; do mount --rbind /$folder /mnt/$folder; done
