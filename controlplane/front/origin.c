@@ -38,11 +38,11 @@ static bool choose_listen(const struct front_settings *settings, struct client *
 	const struct net_address *dialled)
 {
 	const unsigned family = client->address.family;
-	for (uint8_t i = 0; i < settings->listen_count; i++)
+	for (unsigned i = 0; i < settings->listen_count; i++)
 		if (settings->listen[i].family == family &&
 			(settings->listen[client->listen].family != family ||
 				net_address_equal(&settings->listen[i], dialled)))
-			client->listen = i;
+			client->listen = (uint8_t)i;
 	return settings->listen[client->listen].family == family;
 }
 

@@ -86,7 +86,8 @@ static void print_added(const void *context, FILE *out)
 static bool take_added(void *copy, const char *line)
 {
 	struct api_guard_rule rule = {.origin = API_GUARD_ADDED};
-	for (; rule.action < sizeof(action_names) / sizeof(*action_names); rule.action++) {
+	const uint8_t actions = sizeof(action_names) / sizeof(*action_names);
+	for (; rule.action < actions; rule.action++) {
 		const size_t length = strlen(action_names[rule.action]);
 		if (strncmp(line, action_names[rule.action], length) != 0 || line[length] != ' ' ||
 			net_prefix_parse(line + length + 1, &rule.prefix) < 0)

@@ -62,7 +62,7 @@ void queues_deal(struct dataplane *dataplane)
 		// A queue receives into the pool of its first owner, so it cannot move to another.
 		const unsigned count =
 			dataplane->buffers.count > 1 ? port->pooled_queues : port->queues;
-		for (uint16_t q = 0; q < count; q++)
+		for (unsigned q = 0; q < count; q++)
 			port->queue_owner[q] = (uint16_t)(count == workers ? q : next++ % workers);
 		for (unsigned q = count; q < PORT_QUEUES_MAX; q++)
 			port->queue_owner[q] =

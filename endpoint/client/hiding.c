@@ -77,7 +77,7 @@ bool hiding_config(struct operation *op, const struct route *route, struct hidde
 	memcpy(out->relay, its->addresses, sizeof(its->addresses));
 	if (own->address_count == 0)
 		operation_resume(
-			op, operation_fail(op, route->has_other ? ROUTE_UNUSABLE : BR_INVALID,
+			op, operation_fail(op, route->has_other ? (int)ROUTE_UNUSABLE : BR_INVALID,
 				    REASON(HIDDEN_NEEDS_RELAY)));
 	return own->address_count > 0;
 }

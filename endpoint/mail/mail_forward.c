@@ -155,8 +155,9 @@ static enum forward_result take_middles(struct mail_forward *f, const uint8_t *k
 	f->is_listed = true;
 	f->middle_count = f->detours = 0;
 	f->middle_failure = FORWARD_NO_MIDDLE;
-	for (size_t at = 0; at + MAIL_KEY_SIZE <= size && at < sizeof(f->middles);
-		at += MAIL_KEY_SIZE)
+	if (size > sizeof(f->middles))
+		size = sizeof(f->middles);
+	for (size_t at = 0; at + MAIL_KEY_SIZE <= size; at += MAIL_KEY_SIZE)
 		if (memcmp(keys + at, f->own_key, SERVICES_RELAY_ID_SIZE) != 0 &&
 			memcmp(keys + at, f->hops[1].relay_key, SERVICES_RELAY_ID_SIZE) != 0)
 			memcpy(f->middles[f->middle_count++], keys + at, MAIL_KEY_SIZE);

@@ -30,9 +30,10 @@ static bool holds_records(FILE *file)
 	char first[sizeof(mark) - 1];
 	size_t at = 0; // in the line
 
-	if (fread(first, 1, sizeof(first), file) != sizeof(first) ||
-		memcmp(first, mark, sizeof(first)) != 0)
-		rewind(file);
+	const bool is_marked = fread(first, 1, sizeof(first), file) == sizeof(first) &&
+			       memcmp(first, mark, sizeof(first)) == 0;
+	if (!is_marked && fseek(file, 0, SEEK_SET) != 0)
+		return false;
 	for (int c = getc_unlocked(file); c != EOF; c = getc_unlocked(file)) {
 		if (c == '\n')
 			at = 0;

@@ -18,7 +18,7 @@ static int16_t clip(double value)
 // ITU-T G.711: the number of a segment, four bits within it, all bits turned over.
 static int16_t mu_law(uint8_t byte)
 {
-	unsigned bits = ~byte & 0x7fu;
+	unsigned bits = ~(unsigned)byte & 0x7fu;
 	int value = (int)(((bits & 15) * 2 + 33) << (bits >> 4)) - 33;
 
 	return (int16_t)((byte & 0x80) != 0 ? value * 4 : -value * 4);

@@ -118,7 +118,7 @@ static inline void field_bytes(struct native_fields *f, const uint8_t **bytes, s
 	if (fields_writing(f)) {
 		uint8_t *to = fields_room(f, size);
 		if (to && size)
-			memcpy(to, *bytes, size);
+			memcpy(to, *bytes, size); // NOLINT(clang-analyzer-core.NonNullParamChecker)
 	} else {
 		*bytes = fields_taken(f, size);
 	}

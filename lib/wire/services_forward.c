@@ -31,6 +31,7 @@ static void field_string(struct native_fields *f, const char **text, size_t size
 	if (f->failed || !fields_require(f, fields_writing(f) || cursor_left(&f->in) >= size))
 		return;
 	const uint8_t *bytes = fields_writing(f) ? (const uint8_t *)*text : f->in.position;
+	// NOLINTNEXTLINE(clang-analyzer-core.NonNullParamChecker): the reader has `size` bytes left
 	const size_t length = strnlen((const char *)bytes, size);
 	fields_require(f, length < size);
 	field_bytes(f, &bytes, length);

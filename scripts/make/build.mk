@@ -28,17 +28,21 @@ MODE_FLAGS := -O3 $(DEBUG_INFO) -D_FORTIFY_SOURCE=2 -fstack-protector-strong
 MODE_FLAGS += $(if $(findstring clang,$(CC)),,-fno-var-tracking-assignments)
 endif
 
-# A warning stops the build only with the compilers that CI has, those of Debian 12. WERROR=1 or WERROR=0 overrides that.
-ci_compiler := $(shell $(CC) --version 2>/dev/null | grep -cE 'Debian (12|clang version 14)\.')
+# A warning stops the build only with the compilers that CI has. WERROR=1 or WERROR=0 overrides that.
+ci_compiler := $(shell $(CC) -dumpversion 2>/dev/null | grep -cE '^$(if $(findstring clang,$(CC)),22,16)\b')
 WERROR ?= $(ci_compiler)
 werror := $(if $(filter 1,$(WERROR)),-Werror)
 # CC=clang: it says of partial designated initialisers, of what is branch-free on purpose, and of headers within larger structures what gcc does not.
 WARNINGS := -Wall -Wextra -Wshadow -Wconversion $(werror) $(if $(findstring clang,$(CC)),-Wno-missing-field-initializers -Wno-bitwise-instead-of-logical -Wno-string-conversion -Wno-gnu-variable-sized-type-not-at-end)
-# Constants are enumerators here, and clang 19 warns of arithmetic with them.
-ifeq ($(findstring clang,$(CC))$(ci_compiler),clang0)
+# Constants are enumerators here, and clang warns of arithmetic with them.
+ifneq ($(findstring clang,$(CC)),)
 WARNINGS += -Wno-enum-float-conversion -Wno-enum-enum-conversion -Wno-anon-enum-enum-conversion
 endif
-CFLAGS += -std=gnu17 $(WARNINGS) $(MODE_FLAGS) -fPIE -I. -D_GNU_SOURCE -DVERSION='"$(VERSION)"' -DPREFIX='"$(PREFIX)"'
+CFLAGS += -std=gnu23 $(WARNINGS) $(MODE_FLAGS) -fPIE -I. -D_GNU_SOURCE -DVERSION='"$(VERSION)"' -DPREFIX='"$(PREFIX)"'
+# Structures are hashed, compared and sent as bytes. Without this, GCC 15 and later may leave padding and the rest of a
+# union as the stack had them. Older compilers and clang lack the option.
+zero_padding := -fzero-init-padding-bits=all
+CFLAGS += $(shell $(CC) $(zero_padding) -E -x c /dev/null >/dev/null 2>&1 && echo $(zero_padding))
 LDFLAGS += $(MODE_FLAGS) -pie -Wl,-z,relro,-z,now
 
 # What the dataplane is compiled for; MARCH=native is for this machine alone. AES: table/keyed_hash_aes.h.
@@ -124,6 +128,7 @@ $(OUT)/obj/controlplane/front/page.o: build/obj/controlplane/front/page.http
 # Objects made with one BLAKE3 do not fit those made with the other: this file changes when the choice does.
 .PHONY: always
 $(sort $(OUT)/packaged build/packaged): always
+	@scripts/check-compiler $(CC)
 	@mkdir -p $(@D)
 	@echo $(blake3) | cmp -s - $@ || echo $(blake3) >$@
 # The same for those that hold the version.
@@ -171,7 +176,7 @@ $(OUT)/obj/%.o: %.c $(OUT)/packaged
 
 build/obj/%.bpf.o: %.bpf.c
 	@mkdir -p $(@D)
-	$(call show,BPF,$<)$(CLANG) -std=gnu17 -O2 -g $(filter -ffile-prefix-map=%,$(CFLAGS)) -target bpf -mcpu=v3 -DMACHINE_$(machine) -Wall -Wextra $(werror) -I. -I/usr/include/$(shell uname -m)-linux-gnu -MMD -MP -c -o $@ $<
+	$(call show,BPF,$<)$(CLANG) -std=gnu23 -O2 -g $(filter -ffile-prefix-map=%,$(CFLAGS)) -target bpf -mcpu=v3 -DMACHINE_$(machine) -Wall -Wextra $(werror) -I. -I/usr/include/$(shell uname -m)-linux-gnu -MMD -MP -c -o $@ $<
 
 # The test page as relay-front sends it.
 build/obj/controlplane/front/page.http: controlplane/front/page/index.html controlplane/front/page/answer

@@ -19,7 +19,9 @@ wasm_c := $(wildcard endpoint/web/wasm/*.c endpoint/account/*.c endpoint/contact
 wasm_exports := malloc free $(addprefix br_,contact_change devices end error forget_relays import inbox_done name process receive relay reword send_bytes send_card send_file send_text set sync \
 	accept discard fetch queue_bytes wake wake_key woken)
 
-WASM_CC = $(CLANG) --target=wasm32-wasi -Os -mbulk-memory -ftls-model=local-exec -isystem $(wasm_sources)/include -isystem $(sodium)/include -isystem $(wasm_sources)/jansson/src -isystem $(bearssl)/inc
+# Debian's wasi-libc has its files under this name of the target, which clang calls deprecated.
+wasm_clang = $(CLANG) --target=wasm32-wasi -Wno-deprecated
+WASM_CC = $(wasm_clang) -Os -mbulk-memory -ftls-model=local-exec -isystem $(wasm_sources)/include -isystem $(sodium)/include -isystem $(wasm_sources)/jansson/src -isystem $(bearssl)/inc
 
 .PHONY: npm
 npm: ## build the package for browsers and Node into build/npm/blindrelay.tgz
@@ -52,13 +54,13 @@ $(patsubst %,build/wasm/obj/%.o,lib/crypto/blake3 lib/crypto/blake3_wide lib/wir
 	endpoint/mail/mail_state endpoint/mail/mail_store): WASM_CC += -O3
 $(patsubst %,build/wasm/obj/%.o,lib/crypto/blake3_wide endpoint/web/wasm/scan endpoint/mail/mail_state endpoint/mail/mail_store): WASM_CC += -msimd128
 build/wasm/obj/%.o: %.c $(wasm_sources)/done scripts/make/npm.mk
-	$(call show,WASM,$<)$(folder)$(WASM_CC) -std=gnu17 -Wall -Wno-bitwise-instead-of-logical $(werror) -I. -include endpoint/web/wasm/error_numbers.h \
+	$(call show,WASM,$<)$(folder)$(WASM_CC) -std=gnu23 -Wall -Wno-bitwise-instead-of-logical $(werror) -I. -include endpoint/web/wasm/error_numbers.h \
 		-D_GNU_SOURCE -MMD -MP -c -o $@ $<
 
 # The stack comes first, so that an overflow traps. seal.wasm is a benchmark's baseline.
 build/wasm/seal.wasm: build/wasm/obj/tests/interop/seal_peer.o
 build/wasm/blindrelay.wasm build/wasm/seal.wasm: $(wasm_c:%.c=build/wasm/obj/%.o) build/wasm/libraries/done
-	$(call show,LD)$(CLANG) --target=wasm32-wasi -mexec-model=reactor -o $@ $(filter %.o,$^) build/wasm/libraries/*.o \
+	$(call show,LD)$(wasm_clang) -mexec-model=reactor -o $@ $(filter %.o,$^) build/wasm/libraries/*.o \
 		-Wl,--strip-all,--fatal-warnings,--stack-first,-z,stack-size=1048576,--error-limit=0 $(wasm_exports:%=-Wl,--export=%)
 
 # npm works on a copy, so that node_modules stays out of the sources.

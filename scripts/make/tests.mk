@@ -153,11 +153,11 @@ lint: build test-dependencies ## check sources, scripts and documentation: some 
 	@$(MAKE) --no-print-directory $(jobs) perf-programs
 	@scripts/lint
 
-# make prints the commands for all objects without running them, and sed turns them into JSON. clang knows no -fno-var-tracking-assignments.
+# make prints the commands for all objects without running them, and sed turns them into JSON. It drops two options that clang lacks.
 .PHONY: compile_commands.json
 compile_commands.json: ## the compiler's command for each C file, for clangd and other tools
 	@$(MAKE) -nB V=1 $(call object,$(shell find controlplane/ dataplane/ ebpf/ endpoint/ lib/ perf/ scripts/ tests/ -name '*.c')) | \
-		sed -nE 's/ -fno-var-tracking-assignments//; s/["\\]/\\&/g; s|.* -c -o \S+ (\S+\.c)$$|{"directory": "$(CURDIR)", "file": "\1", "command": "&"},|p' | \
+		sed -nE 's/ -fno-var-tracking-assignments//; s/ $(zero_padding)//; s/["\\]/\\&/g; s|.* -c -o \S+ (\S+\.c)$$|{"directory": "$(CURDIR)", "file": "\1", "command": "&"},|p' | \
 		sed '1s/^/[/; $$s/,$$/]/' >$@
 
 # ---- tests: a line "// wrap: symbol" in a test replaces that neighbour ----
@@ -169,6 +169,8 @@ wraps = $(shell grep '^//' $(1) | grep -oE 'wrap: \w+' | sed 's/wrap: /-Wl,--wra
 archives := $(OUT)/fixtures.a $(OUT)/lab.a $(OUT)/dataplane.a $(OUT)/front.a $(OUT)/services.a $(OUT)/controlplane.a $(OUT)/relayctl.a $(OUT)/relayload.a $(OUT)/relaycall.a $(OUT)/endpoint.a $(OUT)/lib.a
 TEST_LIBS = $(DPDK_LIBS) $(BPF_LIBS) $(CONTROLPLANE_LIBS) $(SERVICES_LIBS) $(RELAYCTL_LIBS) $(RELAYCALL_LIBS)
 $(OUT)/obj/tests/%.o: CFLAGS += $(DATAPLANE_CPU) $(DPDK_CFLAGS)
+# Tests fill keys and ids with text of exactly their size.
+$(OUT)/obj/tests/%.o: CFLAGS += -Wno-unterminated-string-initialization
 
 # What they test is optimised; the tests themselves are compiled once and run once. So DPDK's inline functions are calls, and only fuzz targets
 # need to know what was covered. Races need the inline functions as they are shipped.

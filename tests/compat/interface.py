@@ -20,7 +20,7 @@ def shown(*command):
 
 
 def clang(*arguments, text):
-    command = ["clang", "-std=gnu17", "-x", "c", "-", *arguments]
+    command = ["clang-22", "-std=gnu17", "-x", "c", "-", *arguments]
     return subprocess.run(command, input=text, stdout=subprocess.PIPE, text=True, check=True).stdout
 
 

@@ -198,7 +198,8 @@ static int liar_completion(void *context, rados_callback_t callback, void **comp
 	return 0;
 }
 
-static int liar_nothing(void)
+// It stands in for functions of any type.
+__attribute__((no_sanitize("function"))) static int liar_nothing(void)
 {
 	return 0;
 }

@@ -151,7 +151,7 @@ def manual_runs():
     film = DIR / "film"
     film.write_bytes(os.urandom(1_100_000))  # large enough to try the direct way first
     for language in "c", "c++":
-        run("clang", "-x", language, "-Wall", "-Werror", "-o", DIR / "manual", source, *installed_flags())
+        run("clang-22", "-x", language, "-Wall", "-Werror", "-o", DIR / "manual", source, *installed_flags())
         program = start("peer", "manual.log", "sh", "-c", 'exec "$0" "$1" >"$2"', DIR / "manual", lab.RELAY4, DIR / "came",
                         env=dict(os.environ, LD_LIBRARY_PATH=str(INSTALLED / "lib")))
         try:

@@ -7,8 +7,8 @@ tidy=$(realpath "$(dirname "$0")/../../../scripts/lint-tidy")
 dir=$(mktemp -d)
 trap 'rm -rf "$dir"' EXIT
 mkdir -p "$dir"/{bin,one/tests}
-printf '#!/bin/sh\necho >>"%s/runs"\nexec "%s" "$@"\n' "$dir" "$(command -v clang-tidy)" >"$dir/bin/clang-tidy"
-chmod +x "$dir/bin/clang-tidy"
+printf '#!/bin/sh\necho >>"%s/runs"\nexec "%s" "$@"\n' "$dir" "$(command -v clang-tidy-22)" >"$dir/bin/clang-tidy-22"
+chmod +x "$dir/bin/clang-tidy-22"
 export PATH=$dir/bin:$PATH XDG_CACHE_HOME=$dir/cache
 
 expect() { # WHAT VERDICT RUNS FLAG...

@@ -41,7 +41,7 @@ static void assert_logged(bool journal, const char *expected)
 	say(LOG_INFO, "serving");
 	dup2(kept, STDERR_FILENO);
 	close(kept);
-	rewind(file);
+	assert_int_equal(fseek(file, 0, SEEK_SET), 0);
 	assert_true(fread(text, 1, sizeof(text) - 1, file) > 0);
 	fclose(file);
 	assert_string_equal(text, expected);

@@ -71,7 +71,7 @@ static void assert_bit_counts(const struct sealed *s, const void *part, size_t s
 	struct sealed bent = *s;
 	if (size == 0)
 		return;
-	uint8_t *at = (uint8_t *)&bent + ((const uint8_t *)part - (const uint8_t *)s);
+	uint8_t *at = (uint8_t *)&bent + ((uintptr_t)part - (uintptr_t)s);
 	at[randombytes_uniform((unsigned)size)] ^= (uint8_t)(1 << randombytes_uniform(8));
 	assert_refused(&bent);
 }
