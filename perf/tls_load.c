@@ -198,7 +198,7 @@ static void echo(struct load *load)
 {
 	static uint8_t bytes[BATCH][MIX_PAYLOAD_MAX];
 	struct sockaddr_in from[BATCH];
-	_Alignas(struct cmsghdr) uint8_t to[BATCH][CMSG_SPACE(sizeof(struct in_pktinfo))];
+	alignas(struct cmsghdr) uint8_t to[BATCH][CMSG_SPACE(sizeof(struct in_pktinfo))];
 	struct iovec parts[BATCH];
 	struct mmsghdr messages[BATCH];
 	for (unsigned i = 0; i < BATCH; i++) {

@@ -58,7 +58,7 @@ struct samples {
 };
 
 struct lane {
-	_Alignas(64) struct mapping_world *world;
+	alignas(64) struct mapping_world *world;
 	struct worker *worker;
 	struct rte_mbuf *mbufs[BURST_MAX];
 	uint64_t random;
@@ -295,7 +295,7 @@ static double timed_window(void)
 // Relays one burst within the relay and one across trunks, and runs the cipher alone.
 static void run_round(struct lane *lane, enum way way, double cycles[static PARTS])
 {
-	__typeof__(make_by_handle) *make = way == BY_HANDLE ? make_by_handle : make_by_address;
+	typeof(make_by_handle) *make = way == BY_HANDLE ? make_by_handle : make_by_address;
 	make(lane, false, lane->world->mappings);
 	cycles[NEAR] = timed(lane);
 	make(lane, true, lane->world->mappings);

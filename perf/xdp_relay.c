@@ -147,7 +147,7 @@ static size_t answer(struct server *server, const struct sockaddr_in *client,
 	return stun_finish(&b);
 }
 
-static _Noreturn void serve(struct server *server)
+[[noreturn]] static void serve(struct server *server)
 {
 	int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 	if (fd < 0 || bind(fd, (const struct sockaddr *)&server->address, sizeof(server->address)))

@@ -32,7 +32,7 @@ struct batch {
 static_assert(READS * READ_SIZE <= WRITES_SIZE, "both use it");
 
 // Empty between two calls, and without plaintext.
-static _Thread_local struct batch batch;
+static thread_local struct batch batch;
 
 static void add(struct client *client, size_t length)
 {
@@ -122,7 +122,7 @@ static void write_all(struct front *front)
 // Puts all that waits for a client into the batch. Returns false if one write cannot take it.
 static bool stage(struct front *front, struct client *client)
 {
-	static _Thread_local uint8_t plaintext[WRITE_SIZE];
+	static thread_local uint8_t plaintext[WRITE_SIZE];
 	const size_t length = client->queue.bytes;
 	if (client->state != CLIENT_OPEN || client->blocked || length == 0 ||
 		length > (client->tls ? tls_seal_room(client->tls) : WRITE_SIZE))

@@ -49,7 +49,7 @@ ssize_t client_write(struct client *client, const uint8_t *bytes, size_t length)
 
 void client_flush(struct front *front, struct client *client)
 {
-	static _Thread_local uint8_t bytes[WRITE_SIZE];
+	static thread_local uint8_t bytes[WRITE_SIZE];
 	const size_t room = client->tls ? TLS_WRITE_SIZE : WRITE_SIZE;
 	size_t length = 0;
 	ssize_t sent = 0;
@@ -275,7 +275,7 @@ ssize_t client_read(struct client *client, uint8_t *bytes, size_t room)
 void client_receive(
 	struct front *front, struct client *client, const uint8_t *received, size_t size)
 {
-	static _Thread_local uint8_t bytes[STREAM_PIECE_MAX + READ_SIZE];
+	static thread_local uint8_t bytes[STREAM_PIECE_MAX + READ_SIZE];
 	static_assert((int)PAGE_REQUEST_MAX <= (int)STREAM_PIECE_MAX, "also kept");
 	static_assert((int)READ_SIZE >= (int)TLS_READ_MIN, "room for all that is whole");
 	const size_t kept = client->partial_length;
@@ -414,7 +414,7 @@ static void begin_tls(struct front *front, struct client *client, const struct h
 // ended: no more will come, and epoll would tell so again and again.
 static void look(struct front *front, struct client *client, bool ended)
 {
-	static _Thread_local uint8_t bytes[HELLO_MAX];
+	static thread_local uint8_t bytes[HELLO_MAX];
 	struct hello hello;
 	size_t needed;
 	ssize_t length = recv(client->fd, bytes, sizeof(bytes), MSG_PEEK | MSG_DONTWAIT);

@@ -55,7 +55,7 @@ void page_publish_digests(const struct site_digests *digests)
 
 static const char *answer_json(const char *body, size_t *size)
 {
-	static _Thread_local char answer[384];
+	static thread_local char answer[384];
 	*size = (size_t)snprintf(answer, sizeof(answer),
 		"HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: %zu\r\n"
 		"Connection: close\r\nCache-Control: no-store\r\n\r\n%s",

@@ -43,7 +43,7 @@ struct tls_session {
 };
 
 // What was taken from a socket at once. Empty between two calls.
-static _Thread_local struct {
+static thread_local struct {
 	size_t at, length;
 	uint8_t bytes[INPUT_SIZE];
 } input;
@@ -399,7 +399,7 @@ static ssize_t read_records(struct tls_session *session, uint8_t *bytes)
 
 static ssize_t write_record(struct tls_session *session, const uint8_t *bytes, size_t length)
 {
-	static _Thread_local uint8_t sealed[RECORDS_CONTENT_MAX + RECORDS_ADDED_MAX];
+	static thread_local uint8_t sealed[RECORDS_CONTENT_MAX + RECORDS_ADDED_MAX];
 	if (session->gone && session->ended) // nothing may follow a fatal alert
 		return -EPIPE;
 	int result = session->pending

@@ -17,7 +17,7 @@
 
 enum { RECORD_SIZE = 16 * 1024, BUFFER_SIZE = 32 * 1024 }; // the kernel doubles a buffer's size
 
-static _Thread_local uint8_t bytes[TLS_READ_MIN];
+static thread_local uint8_t bytes[TLS_READ_MIN];
 
 // Asks for another event of each socket that is ready now.
 static bool arm(struct front *front, struct client *client, bool is_new)

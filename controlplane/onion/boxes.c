@@ -163,7 +163,7 @@ static void deliver(struct onion_core *core, const struct box_opened *opened)
 	const size_t size = native_delivered_build(out.message, sizeof(out.message), &data);
 	out.head.length = (uint16_t)size;
 	memcpy(out.head.address, data.address, sizeof(out.head.address));
-	static_assert(offsetof(__typeof__(out), message) == sizeof(out.head), "in one piece");
+	static_assert(offsetof(typeof(out), message) == sizeof(out.head), "in one piece");
 	core->boxes.deliveries[core->boxes.delivery++ % ONION_DELIVERIES] =
 		core->output.install(core->output.context, API_NATIVE_DELIVER, &out,
 			(uint32_t)(sizeof(out.head) + size));

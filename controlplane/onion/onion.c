@@ -142,7 +142,7 @@ void onion_send_trunk(struct onion_core *core, const struct api_trunk_name *trun
 	} out = {.head = {.slot = trunk->slot,
 			 .generation = trunk->generation,
 			 .length = (uint16_t)size}};
-	static_assert(offsetof(__typeof__(out), message) == sizeof(out.head), "in one piece");
+	static_assert(offsetof(typeof(out), message) == sizeof(out.head), "in one piece");
 	memcpy(out.message, message, size);
 	core->output.install(
 		core->output.context, API_TRUNK_SEND, &out, (uint32_t)(sizeof(out.head) + size));

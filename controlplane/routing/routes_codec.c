@@ -218,37 +218,37 @@ int routes_decode(const struct nlmsghdr *message, struct routes_event *out)
 	switch (message->nlmsg_type) {
 	case RTM_DELLINK:
 		out->gone = true;
-		__attribute__((fallthrough));
+		[[fallthrough]];
 	case RTM_NEWLINK:
 		out->kind = ROUTES_LINK;
 		return decode_link(message, out);
 	case RTM_DELADDR:
 		out->gone = true;
-		__attribute__((fallthrough));
+		[[fallthrough]];
 	case RTM_NEWADDR:
 		out->kind = ROUTES_ADDRESS;
 		return decode_address(message, out);
 	case RTM_DELNEXTHOP:
 		out->gone = true;
-		__attribute__((fallthrough));
+		[[fallthrough]];
 	case RTM_NEWNEXTHOP:
 		out->kind = ROUTES_NEXTHOP;
 		return routes_decode_nexthop(message, out);
 	case RTM_DELROUTE:
 		out->gone = true;
-		__attribute__((fallthrough));
+		[[fallthrough]];
 	case RTM_NEWROUTE:
 		out->kind = ROUTES_ROUTE;
 		return routes_decode_route(message, out);
 	case RTM_DELNEIGH:
 		out->gone = true;
-		__attribute__((fallthrough));
+		[[fallthrough]];
 	case RTM_NEWNEIGH:
 		out->kind = ROUTES_NEIGHBOUR;
 		return decode_neighbour(message, out);
 	case RTM_DELRULE:
 		out->gone = true;
-		__attribute__((fallthrough));
+		[[fallthrough]];
 	case RTM_NEWRULE:
 		out->kind = ROUTES_RULE;
 		return routes_rule_decode(message, &out->rule);

@@ -230,7 +230,7 @@ static void tell_devices(struct services_desk *desk, const uint8_t address[stati
 	} out = {.head = {.length = sizeof(out.message)}};
 	uint8_t transaction[NATIVE_TRANSACTION_SIZE];
 	const struct native_mail mail = {.transaction = transaction, .address = address};
-	static_assert(offsetof(__typeof__(out), message) == sizeof(out.head), "in one piece");
+	static_assert(offsetof(typeof(out), message) == sizeof(out.head), "in one piece");
 	randombytes_buf(transaction, sizeof(transaction));
 	memcpy(out.head.address, address, sizeof(out.head.address));
 	native_mail_build(out.message, sizeof(out.message), &mail);

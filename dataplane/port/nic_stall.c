@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-_Alignas(RTE_CACHE_LINE_SIZE)
+alignas(RTE_CACHE_LINE_SIZE)
 	atomic_uchar nic_stall_marks[RTE_MAX_ETHPORTS][INTERFACE_XDP_QUEUES_MAX];
 
 // What has happened since the last look.

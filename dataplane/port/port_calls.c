@@ -42,7 +42,7 @@ enum {
 
 ssize_t send(int fd, const void *data, size_t length, int flags)
 {
-	static _Thread_local unsigned tries;
+	static thread_local unsigned tries;
 	ssize_t result = syscall(SYS_sendto, fd, data, length, flags, NULL, 0);
 	bool again = result < 0 && data == NULL && (errno == EAGAIN || errno == EBUSY);
 	if (!again) {
@@ -72,7 +72,7 @@ int poll(struct pollfd *fds, nfds_t count, int timeout)
 	return (int)syscall(SYS_ppoll, fds, count, timeout < 0 ? NULL : &time, NULL, 0);
 }
 
-static _Thread_local bool combine;
+static thread_local bool combine;
 
 void port_calls_combine(bool on)
 {

@@ -44,7 +44,7 @@ static void fill_more(struct xsk_ring_prod *fill, const uint8_t *area)
 int xsk_umem__create(struct xsk_umem **umem, void *area, __u64 size, struct xsk_ring_prod *fill,
 	struct xsk_ring_cons *completed, const struct xsk_umem_config *config)
 {
-	__typeof__(&xsk_umem__create) create = dlsym(RTLD_NEXT, "xsk_umem__create");
+	typeof(&xsk_umem__create) create = dlsym(RTLD_NEXT, "xsk_umem__create");
 	// The driver reckons with buffers that follow each other without a gap.
 	if (frames) {
 		const struct rte_mempool_memhdr *memory = STAILQ_FIRST(&frames->mem_list);
@@ -62,7 +62,7 @@ int xsk_socket__create(struct xsk_socket **socket, const char *interface, __u32 
 	struct xsk_umem *umem, struct xsk_ring_cons *receive, struct xsk_ring_prod *transmit,
 	const struct xsk_socket_config *config)
 {
-	__typeof__(&xsk_socket__create) create = dlsym(RTLD_NEXT, "xsk_socket__create");
+	typeof(&xsk_socket__create) create = dlsym(RTLD_NEXT, "xsk_socket__create");
 	struct xsk_socket_config deeper;
 	if (create == NULL)
 		return -ENOSYS;

@@ -49,7 +49,7 @@ struct note {
 
 static int note_offset, ops_index;
 
-static _Thread_local struct {
+static thread_local struct {
 	uint16_t period;
 	uint16_t spared; // buffers that are dirty since this period are given out as they are
 	uint16_t ring;   // for which a driver takes buffers now, or 0
@@ -447,7 +447,7 @@ RTE_INIT(register_ops)
 int scrub_attach(struct rte_mempool *pool, struct rte_mempool *store, bool paged)
 {
 	static const struct rte_mbuf_dynfield field = {
-		.name = "scrub_note", .size = sizeof(struct note), .align = _Alignof(struct note)};
+		.name = "scrub_note", .size = sizeof(struct note), .align = alignof(struct note)};
 	if (paged && size_of(pool) > PAGE)
 		return -EMSGSIZE;
 	int offset = rte_mbuf_dynfield_register(&field);

@@ -62,7 +62,7 @@ static ssize_t read_ipv6(int fd, uint8_t *packet, size_t room)
 	struct rte_ipv6_hdr header = {
 		.vtc_flow = RTE_BE32(6u << 28), .proto = IPPROTO_ICMPV6, .hop_limits = 64};
 	struct sockaddr_in6 source;
-	_Alignas(struct cmsghdr) uint8_t control[CMSG_SPACE(sizeof(struct in6_pktinfo))] = {0};
+	alignas(struct cmsghdr) uint8_t control[CMSG_SPACE(sizeof(struct in6_pktinfo))] = {0};
 	struct iovec part = {packet + sizeof(header), room - sizeof(header)};
 	struct msghdr message = {.msg_name = &source,
 		.msg_namelen = sizeof(source),

@@ -61,7 +61,7 @@ unsigned udp_errors_read(int fd, const struct net_endpoint *at, struct rte_mempo
 
 	for (unsigned i = 0; i < most; i++) {
 		union udp_name peer = {0};
-		_Alignas(struct cmsghdr) uint8_t control[256];
+		alignas(struct cmsghdr) uint8_t control[256];
 		struct msghdr message = {.msg_name = &peer,
 			.msg_namelen = sizeof(peer),
 			.msg_control = control,

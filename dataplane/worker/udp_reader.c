@@ -23,7 +23,7 @@ enum {
 struct slot {
 	struct iovec part;
 	union udp_name name;
-	_Alignas(struct cmsghdr) uint8_t control[256];
+	alignas(struct cmsghdr) uint8_t control[256];
 	uint8_t bytes[1 << 16]; // pages that no datagram reaches take no memory
 };
 

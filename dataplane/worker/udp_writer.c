@@ -38,7 +38,7 @@ struct batch {
 	struct iovec parts[BURST_MAX];
 	struct mmsghdr messages[BURST_MAX];
 	struct envelope envelopes[BURST_MAX];
-	_Alignas(struct cmsghdr) uint8_t controls[BURST_MAX][CONTROL_SIZE];
+	alignas(struct cmsghdr) uint8_t controls[BURST_MAX][CONTROL_SIZE];
 };
 
 // ---- messages ----

@@ -15,7 +15,7 @@
 
 enum table { BY_NAME, BY_IDENTITY, BY_DELIVERY, TABLES };
 enum { POSITION = (1 << 20) - 1 }; // its bits in a slot
-_Static_assert((int)CONTACTS_MAX < POSITION, "fits");
+static_assert((int)CONTACTS_MAX < POSITION, "fits");
 
 static const void *key_of(const struct contacts_entry *entry, enum table table)
 {

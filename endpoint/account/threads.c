@@ -18,7 +18,7 @@ enum {
 	RECORD_MAX = HEADER + ENTRY * (THREADS_OF_STRANGERS + THREADS_OF_OTHERS),
 	HOUR_S = 3600,
 };
-_Static_assert(ENTRY == 132, "a stored format");
+static_assert(ENTRY == 132, "a stored format");
 
 static bool same(const uint8_t *a, const uint8_t *b)
 {

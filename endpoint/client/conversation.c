@@ -21,7 +21,7 @@ enum {
 	TAIL_MS = 500,           //   for the last words to arrive
 };
 
-_Static_assert((int)BR_FRAME_SAMPLES == VOICE_FRAME_SAMPLES, "client.h");
+static_assert((int)BR_FRAME_SAMPLES == VOICE_FRAME_SAMPLES, "client.h");
 
 void conversation_begin(struct conversation *conversation, const struct calling *calling,
 	void (*over)(void *context), void *context)

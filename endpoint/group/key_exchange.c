@@ -6,7 +6,7 @@
 
 enum { SWITCH_MS = 300, REPEAT_MS = 200, REPEAT_NARROW_MS = 400, BACKOFF_MOST = 8 };
 
-_Static_assert(
+static_assert(
 	(int)SWITCH_MS < SENDER_GRACE_MS, "listeners keep a key until its sender has switched");
 
 void key_exchange_tell(struct member *m)

@@ -36,7 +36,7 @@ struct prologue {
 	struct endpoint_peer sender, receiver;
 	uint8_t invitation[crypto_hash_sha256_BYTES];
 };
-_Static_assert(sizeof(struct prologue) == 181, "docs/protocol/client-formats.md");
+static_assert(sizeof(struct prologue) == 181, "docs/protocol/client-formats.md");
 
 struct live {
 	struct live_config config;

@@ -5,8 +5,7 @@
 #include <sodium.h>
 
 enum { VERSION_1 = 1, KIND = 'k', KIND_BOX = 'b', NONCE = 2, CIPHERTEXT = NONCE + 24 };
-_Static_assert(
-	offsetof(struct threaded, content) == MESSAGE_ID_SIZE, "the struct is the plaintext");
+static_assert(offsetof(struct threaded, content) == MESSAGE_ID_SIZE, "the struct is the plaintext");
 
 static size_t seal(uint8_t kind, const uint8_t key[static THREADS_KEY_SIZE],
 	const struct threaded *message, uint8_t *out)

@@ -129,7 +129,7 @@ void roster_show(const struct roster *roster)
 	char text[OUTPUT_STATUS_SIZE];
 	unsigned count = 1;
 
-	_Static_assert(
+	static_assert(
 		(ROSTER_SEATS + 2) * (CELL_MAX + ROSTER_TEXT_SIZE) < OUTPUT_STATUS_SIZE, "fits");
 	for (unsigned seat = 0; seat < ROSTER_SEATS; seat++)
 		if (roster->members[seat].id != 0)

@@ -14,8 +14,8 @@
 
 enum { VERSION_1 = 1, VOICE = 'V', HEADER = 10 };
 
-_Static_assert(HEADER + ENDPOINT_OFFER_NAME_MAX == ENDPOINT_OFFER_SIZE &&
-		       HEADER + ENDPOINT_TEXT_MAX == ENDPOINT_MESSAGE_MAX,
+static_assert(HEADER + ENDPOINT_OFFER_NAME_MAX == ENDPOINT_OFFER_SIZE &&
+		      HEADER + ENDPOINT_TEXT_MAX == ENDPOINT_MESSAGE_MAX,
 	"transfer.h has the sizes without the header");
 
 size_t endpoint_offer_build(uint8_t out[ENDPOINT_OFFER_SIZE], const struct endpoint_offer *offer)

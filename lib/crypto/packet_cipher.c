@@ -17,7 +17,7 @@ enum { TAG = 16, ROUNDS = 14 };
 
 struct packet_cipher {
 	struct gcm_key_data gcm;
-	_Alignas(16) uint8_t rounds[ROUNDS + 1][16];
+	alignas(16) uint8_t rounds[ROUNDS + 1][16];
 };
 
 // ---- the library ----
@@ -32,8 +32,8 @@ static void load(void)
 		RTLD_NOW | RTLD_LOCAL);
 	if (loaded == NULL)
 		return;
-	__typeof__(alloc_mb_mgr) *make = dlsym(loaded, "alloc_mb_mgr");
-	__typeof__(init_mb_mgr_auto) *init = dlsym(loaded, "init_mb_mgr_auto");
+	typeof(alloc_mb_mgr) *make = dlsym(loaded, "alloc_mb_mgr");
+	typeof(init_mb_mgr_auto) *init = dlsym(loaded, "init_mb_mgr_auto");
 	IMB_MGR *made = make != NULL && init != NULL ? make(0) : NULL;
 	if (made == NULL)
 		return;
@@ -55,9 +55,9 @@ bool packet_cipher_is_available(void)
 
 struct packet_cipher *packet_cipher_new(const uint8_t key[static 32])
 {
-	_Alignas(16) uint8_t unused[ROUNDS + 1][16];
+	alignas(16) uint8_t unused[ROUNDS + 1][16];
 	struct packet_cipher *cipher =
-		aligned_alloc(_Alignof(struct packet_cipher), sizeof(*cipher));
+		aligned_alloc(alignof(struct packet_cipher), sizeof(*cipher));
 	if (cipher == NULL)
 		return NULL;
 	IMB_AES256_GCM_PRE(library, key, &cipher->gcm);

@@ -15,7 +15,7 @@ static uint64_t paused_us; // systemd's time, while it is switched off
 
 // Each feeding begins the other turn, once no thread is left in it.
 static atomic_uint turn, checked_in[2];
-static _Thread_local atomic_uint *own_count;
+static thread_local atomic_uint *own_count;
 
 void watchdog_feed(void)
 {

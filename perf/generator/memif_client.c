@@ -54,7 +54,7 @@ static void await_message(int connection)
 // Sends a message, and waits for its answer. fd: goes with it, unless it is -1.
 static void ask(int connection, struct message message, int fd)
 {
-	_Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(fd))] = {0};
+	alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(fd))] = {0};
 	struct iovec data = {&message, sizeof(message)};
 	struct msghdr header = {.msg_iov = &data, .msg_iovlen = 1};
 	if (fd >= 0) {

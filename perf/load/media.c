@@ -52,7 +52,7 @@ static size_t send_indication(struct engine *engine, unsigned end, const struct 
 
 static size_t send_stamped(struct engine *engine, unsigned end, struct stamp stamp)
 {
-	static _Thread_local uint8_t datagram[CHANNEL_DATA_HEADER_LENGTH + MIX_PAYLOAD_MAX];
+	static thread_local uint8_t datagram[CHANNEL_DATA_HEADER_LENGTH + MIX_PAYLOAD_MAX];
 	uint8_t *payload = datagram + CHANNEL_DATA_HEADER_LENGTH;
 	const struct call *call = &engine->calls[end / 2];
 	const unsigned other = 1 - end % 2;

@@ -227,7 +227,7 @@ static bool poll_queues(void *context, struct engine *engine, bool idle)
 
 // ---- opening ----
 
-static _Noreturn void refuse(const char *what, const struct uplink *uplink, int error)
+[[noreturn]] static void refuse(const char *what, const struct uplink *uplink, int error)
 {
 	const char *advice = "leave --af-xdp out to use kernel sockets";
 	if (error == -EPERM)

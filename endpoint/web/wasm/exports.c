@@ -10,8 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-_Static_assert(BR_PROGRESS == 15 && BR_BYTES == 21 && BR_DEVICE == 25 && BR_INBOX == 29 &&
-		       BR_DEQUEUED == 33,
+static_assert(BR_PROGRESS == 15 && BR_BYTES == 21 && BR_DEVICE == 25 && BR_INBOX == 29 &&
+		      BR_DEQUEUED == 33,
 	"src/events.ts has these numbers");
 
 static int read_record(void *context, const char *name, void **data, size_t *size)
