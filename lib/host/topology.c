@@ -22,7 +22,7 @@ void topology_read_line(const char *path, char *text, int size)
 {
 	FILE *file = fopen(path, "re");
 	if (!file || !fgets(text, size, file))
-		text[0] = 0;
+		text[0] = 0; // NOLINT(clang-analyzer-core.NullDereference): fgets has failed
 	if (file)
 		fclose(file);
 	text[strcspn(text, "\n")] = 0;
