@@ -84,7 +84,8 @@ int authentication_init(struct authentication *authentication, const struct conf
 {
 	*authentication = (struct authentication){.config = config};
 	nonce_keys_init(&authentication->nonces);
-	authentication->only_md5 = config->turn.user_file[0] != 0;
+	authentication->only_md5 =
+		!config->turn.security_features || config->turn.user_file[0] != 0;
 	if ((config->turn.auth & CONFIG_AUTH_STATIC) == 0 || config->turn.user_count == 0)
 		return 0;
 	authentication->users = calloc(config->turn.user_count, sizeof(*authentication->users));
@@ -128,9 +129,11 @@ void authentication_free(struct authentication *authentication)
 
 uint32_t authentication_features(const struct authentication *authentication, bool algorithms)
 {
+	const struct config *config = authentication->config;
 	uint32_t features = algorithms ? NONCE_PASSWORD_ALGORITHMS : 0;
-	if (authentication->user_count > 0 && authentication->config->turn.user_file[0] == 0 &&
-		(authentication->config->turn.auth & (CONFIG_AUTH_REST | CONFIG_AUTH_TOKEN)) == 0)
+	if (config->turn.security_features && authentication->user_count > 0 &&
+		config->turn.user_file[0] == 0 &&
+		(config->turn.auth & (CONFIG_AUTH_REST | CONFIG_AUTH_TOKEN)) == 0)
 		features |= NONCE_USERNAME_ANONYMITY;
 	return features;
 }

@@ -24,8 +24,8 @@ struct authentication {
 	struct authentication_user *users;
 	const struct authentication_user **by_hash; // sorted
 	unsigned user_count;
-	// A user's password is known as its MD5 key only. No choice of algorithms is offered then:
-	// clients would choose SHA-256, and which user asks is not known yet.
+	// No choice of algorithms is offered. That also holds if a user's password is known only as
+	// its MD5 key: clients would choose SHA-256, and which user asks is not known yet.
 	bool only_md5;
 	struct nonce_keys nonces;
 };

@@ -233,7 +233,7 @@ struct config {
 		uint16_t relay_first, relay_last; // none of the other ports lies between them
 	} address;
 	struct {
-		unsigned enabled, udp, stun; // 0 or 1
+		unsigned enabled, udp, stun, security_features; // 0 or 1
 		char realm[CONFIG_REALM_SIZE];
 		unsigned auth; // set of enum config_auth; not empty if enabled
 		char secrets[CONFIG_SECRETS_MAX][CONFIG_SECRET_SIZE];

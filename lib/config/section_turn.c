@@ -251,6 +251,18 @@ static const struct config_key keys[] = {
 			   "advises 3600, but werift 0.24 ends its call at error 438.",
 	},
 	{
+		.name = "security-features",
+		CONFIG_CHOICE(turn.security_features, config_yes_no),
+		.usual = "no",
+		.help = "Whether the relay offers clients the SHA-256 keys and hashed user names "
+			"of "
+			"RFC 8489.",
+		.details =
+			"Clients that lack them should ignore the offer, but werift 0.29 gives "
+			"up. Without the offer, all clients use MD5 keys and plain names, as with "
+			"coturn.",
+	},
+	{
 		.name = "quota",
 		CONFIG_NUMBER(turn.quota, 0, 1000000),
 		.usual = "64",

@@ -28,7 +28,6 @@ INTENDED = [
     (r".*", "-FINGERPRINT", "we add it where the request has it; turnserver is told to add it always"),
     (r"binding.*", "-MAPPED-ADDRESS", BLIND + "; RFC 8489 clients read XOR-MAPPED-ADDRESS"),
     (r"binding.*", "-RESPONSE-ORIGIN", BLIND + "; sent when two addresses are configured (RFC 5780)"),
-    (r".*", "+PASSWORD-ALGORITHMS", "RFC 8489 9.2.4: offered with every challenge; turnserver speaks RFC 5389"),
     (r"allocate additional family", "+a second XOR-RELAYED-ADDRESS",
      "RFC 8656 number 0x8000; turnserver 4.6.1 knows the draft's 0x8032 only"),
     (r"allocate additional family ipv4", "success>error 400", "RFC 8656 7.2; as above"),

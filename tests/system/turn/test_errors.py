@@ -16,7 +16,7 @@ import lab
 from lab import check, expect
 from turn_client import *  # noqa: F403  (its constants are the vocabulary of these tests)
 
-lab.enter(turn_lines="user = bob:builder", coturn_lines="user=bob:builder")
+lab.enter(turn_lines="user = bob:builder\nsecurity-features = yes", coturn_lines="user=bob:builder")
 PEER, PEER6 = (lab.PEER4, 7000), (lab.PEER6, 7000)
 UDP_TRANSPORT = (REQUESTED_TRANSPORT, transport())
 COOKIE_BYTES = b"obMatJos2"

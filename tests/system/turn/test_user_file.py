@@ -121,7 +121,8 @@ def _():
     with_file = CONFIG.read_text()
     write(rows(*(f"user{number}" for number in range(300_000)), "jana") + "end\n")  # its reading takes a while
     try:
-        reload(re.sub("user-file = .*", "user = jana:its-password\nuser = karl:its-password", with_file))
+        reload(re.sub("user-file = .*", "user = jana:its-password\nuser = karl:its-password\nsecurity-features = yes",
+                      with_file))
         wait_for(lambda: not admits("gina"), 15, "the end of the file's users")
         plain, modern, anonymous = calls = [lab.client(user="jana", password="its-password") for _ in range(3)]
         lab.CLIENTS.clear()

@@ -76,6 +76,7 @@ static const struct change {
 	{"turn", "permission-lifetime", "7", "8", 0},
 	{"turn", "channel-lifetime", "7", "8", 0},
 	{"turn", "nonce-lifetime", "7", "8", 0},
+	{"turn", "security-features", "yes", "no", 0},
 	{"turn", "udp", "yes", "no", 0},
 	{"turn", "stun", "yes", "no", 0},
 	{"turn", "quota", "7", "8", 0},

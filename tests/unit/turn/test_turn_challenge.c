@@ -368,7 +368,8 @@ static void test_amplification(void **state)
 		memset(realm, 'r', sizeof(realm));
 		realm[length] = 0;
 		struct desk *desk =
-			desk_open("listen = 2001:db8::1\n[turn]\nauth = static\nuser = a:b\n");
+			desk_open("listen = 2001:db8::1\n[turn]\nauth = static\nuser = a:b\n"
+				  "security-features = yes\n");
 		// Longer than the configuration takes, too: the bound holds by itself.
 		memcpy(desk->config->turn.realm, realm, sizeof(realm));
 		for (unsigned variant = 0; variant < 2 * 4 * 4; variant++) {

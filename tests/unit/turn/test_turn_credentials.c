@@ -7,7 +7,7 @@
 	"[turn]\nrealm = relay.example\nauth = rest\nsecret = old secret\nsecret = new secret\n"
 #define BOTH                                                                                       \
 	"[turn]\nrealm = relay.example\nauth = static rest\nuser = alice:secret\nsecret = "        \
-	"shared\n"
+	"shared\nsecurity-features = yes\n"
 
 static void test_static_user(void **state)
 {

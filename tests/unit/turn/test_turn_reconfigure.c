@@ -106,6 +106,26 @@ static void test_realm_changed(void **state)
 	desk_close(desk);
 }
 
+// An upgrade from 0.4 withdraws the offer in the same way.
+static void test_a_call_outlasts_the_offer_of_security_features(void **state)
+{
+	(void)state;
+	struct desk *desk = desk_open(STATIC ALICE "security-features = yes\n");
+	as(desk, "alice", "in wonderland");
+	desk_challenge(desk);
+	desk->sha256 = desk->userhash = true;
+	desk_have_allocation(desk);
+	desk_reconfigure(desk, STATIC ALICE);
+	refresh(desk, 700);
+	desk_succeed(desk);
+
+	desk->client.port++;
+	desk_challenge(desk);
+	assert_memory_equal(desk->nonce, "obMatJos2AAAA", 13);
+	assert_int_equal(desk->algorithms_length, 0);
+	desk_close(desk);
+}
+
 static void test_opened_and_closed(void **state)
 {
 	(void)state;
@@ -440,6 +460,7 @@ int main(void)
 		cmocka_unit_test(test_user_added_and_removed),
 		cmocka_unit_test(test_password_changed),
 		cmocka_unit_test(test_realm_changed),
+		cmocka_unit_test(test_a_call_outlasts_the_offer_of_security_features),
 		cmocka_unit_test(test_opened_and_closed),
 		cmocka_unit_test(test_request_in_flight),
 		cmocka_unit_test(test_limits),

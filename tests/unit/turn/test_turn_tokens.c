@@ -375,7 +375,8 @@ static void names_are_not_hidden(void **state)
 {
 	(void)state;
 	struct desk *desk =
-		open_with("[turn]\nrealm = r\nauth = static token\nuser = alice:secret\n");
+		open_with("[turn]\nrealm = r\nauth = static token\nuser = alice:secret\n"
+			  "security-features = yes\n");
 	assert_memory_equal(desk->nonce, "obMatJos2gAAA", 13);
 	desk->name = "alice";
 	desk->password = "secret";
