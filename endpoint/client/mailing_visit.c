@@ -438,10 +438,9 @@ static void arrive(struct mailing *g, const uint8_t *node, const uint8_t *relay_
 	mail_visit(g->mail, node, relay_key, mailing_visit(g)->place, &g->plan.to,
 		(uint32_t)time(NULL));
 	mail_set_hops(g->mail, g->forward == NULL ? 0 : g->plan.is_hidden ? 2 : 1);
-	// Contacts drop the letters of a removed device, so a sender asks at once. After a hidden
-	// letter, the question would tell our relay whose letter it has just forwarded.
+	// Contacts drop the letters of a removed device, so a sender asks at once.
 	if (g->leaving && mailing_visit(g)->place == MAIL_OWN_KEYS)
-		(g->plan.is_hidden ? mail_recall_removal : mail_ask_removal)(g->mail);
+		mail_ask_removal(g->mail);
 	if (g->forward == NULL && mailing_visit(g)->way != PLAN_DIRECT)
 		mail_use_wallet(g->mail, own_wallet(g));
 	if (g->name_job != NULL)

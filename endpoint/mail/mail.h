@@ -263,8 +263,6 @@ void mail_visit(struct mail *mail, const uint8_t node[static SERVICES_NODE_SIZE]
 // Makes a visit of MAIL_OWN_KEYS ask whether this device has been removed. The question names the
 // card's prekey address. An account with one device does not ask.
 void mail_ask_removal(struct mail *mail);
-// Makes that visit report only a removal that the state knows already. It needs no request.
-void mail_recall_removal(struct mail *mail);
 // Sets how many relays forward our requests to the visited relay: 0 (a direct connection), 1 or 2.
 void mail_set_hops(struct mail *mail, unsigned hops);
 // Sets a text as the new message that this visit sends to the contact. The text is not copied, and

@@ -232,11 +232,6 @@ void mail_ask_removal(struct mail *m)
 	m->listing = LISTING_ASK_VERSION;
 }
 
-void mail_recall_removal(struct mail *m)
-{
-	m->listing = LISTING_RECALL;
-}
-
 static bool lists_us(const struct mail *m, const struct mail_roster *roster)
 {
 	return device_list_find(&roster->devices, m->self.delivery) < roster->devices.count;
@@ -280,17 +275,6 @@ static enum mail_standing judge_unlisted(
 	return listing != NULL && listing->number >= roster->term ? MAIL_UNLISTED : MAIL_REMOVED;
 }
 
-// Reports a removal that an earlier visit has found. A device that has joined again has another
-// key.
-static void recall_removal(
-	struct mail *m, const struct mail_state *state, const struct mail_roster *roster)
-{
-	m->listing = LISTING_CHECKED;
-	if (!lists_us(m, roster) && find_listing(m, state) != NULL &&
-		judge_unlisted(m, state, roster) == MAIL_REMOVED && m->calls.standing != NULL)
-		m->calls.standing(m->calls.context, MAIL_REMOVED);
-}
-
 // Reads the first device's bundle on a further device. The daily look buys no credit.
 static int roster_next(struct mail *m, struct mail_state *state, struct mail_request *request)
 {
@@ -302,9 +286,6 @@ static int roster_next(struct mail *m, struct mail_state *state, struct mail_req
 		(m->credit.is_held && mail_clock_beyond(m, roster->checked, MAIL_DAY))) {
 		m->listing = LISTING_CHECKED;
 	} else if (m->listing == LISTING_CHECKED) {
-		return MAIL_NOTHING;
-	} else if (m->listing == LISTING_RECALL) {
-		recall_removal(m, state, roster);
 		return MAIL_NOTHING;
 	} else if (roster->dated != 0 && !lists_us(m, roster)) { // it may have been added again
 		m->listing = LISTING_ASK_BUNDLE;

@@ -136,8 +136,8 @@ struct mail {
 	bool checks_prekeys;   // this visit has yet to ask whether the relay holds them
 	uint32_t month;        // that the last request was about
 	// Whether this further device is still listed: the first device's version tells of any
-	// removal, and its bundle then tells whose it was. A recall consults only the state.
-	enum { LISTING_CHECKED, LISTING_RECALL, LISTING_ASK_VERSION, LISTING_ASK_BUNDLE } listing;
+	// removal, and its bundle then tells whose it was.
+	enum { LISTING_CHECKED, LISTING_ASK_VERSION, LISTING_ASK_BUNDLE } listing;
 
 	struct mail_waking *waking; // NULL: the visit leaves waking alone
 

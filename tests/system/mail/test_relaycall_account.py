@@ -156,7 +156,7 @@ def _():
     expect("last text", texts("restored")[-1], "welcome back")
 
 
-@check("a device asks about its removal only after a letter that is not hidden, and then fails hidden ones, too")
+@check("the first letter of a removed device fails, also if it is hidden")
 def _():
     owner = settle("frank", OLD)
     rows("frank", "contacts", "add", "carol", CARDS["carol"])
@@ -166,10 +166,9 @@ def _():
     joining.ends(0)
     rows("removed", "mail")
     rows("frank", "devices", "remove", added[-1]["device"])
-    refusal = 1, "no longer belongs to your account"
-    for privacy, status, says in ("hidden", 0, "left for"), ("relay", *refusal), ("hidden", *refusal):
+    for privacy in "hidden", "relay":
         rows("removed", "contacts", "privacy", "carol", privacy)
-        Run("removed", "send", "carol", "--later", "--text", "hello").ends(status, says)
+        Run("removed", "send", "carol", "--later", "--text", "hello").ends(1, "no longer belongs to your account")
 
 
 @check("a device that a restored backup lacks hears that it is unlisted, but its letters count")
