@@ -224,10 +224,12 @@ bool mail_accept(struct mail *m, struct mail_state *state, const struct mail_per
 	if (content->expiry != 0 && content->expiry < mail_clock_earlier(m))
 		return true;
 	m->sender.count = 0;
-	if (m->calls.news != NULL && m->calls.news(m->calls.context, from, content, &m->sender) &&
-		letter_is_news(content->kind) && content->id != NULL)
-		owe(m, state, from, content->id, false);
+	const bool is_heard =
+		m->calls.news != NULL && m->calls.news(m->calls.context, from, content, &m->sender);
 	mail_follow(m, state, &m->sender);
+	if (is_heard && letter_is_news(content->kind) && content->id != NULL &&
+		(content->kind != 'm' || !mail_follow_is_unsafe(state, &m->sender)))
+		owe(m, state, from, content->id, false);
 	if (letter_is_message(content->kind))
 		return take_message(
 			m, state, from, content->id != NULL ? content->id : letter_id, content);
