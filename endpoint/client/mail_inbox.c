@@ -208,13 +208,18 @@ static void show_unreadable(void *context, unsigned count)
 	operation_warn(inbox->op, REASON(LETTERS_UNREADABLE, REASON_NUMBER(count)));
 }
 
-static void show_elsewhere(void *context, bool is_behind)
+static void note_behind(void *context)
 {
 	struct mail_inbox *inbox = context;
 
-	inbox->is_behind |= is_behind;
-	if (is_behind)
-		news_note_restore(inbox->op);
+	inbox->is_behind = true;
+	news_note_restore(inbox->op);
+}
+
+static void show_elsewhere(void *context)
+{
+	struct mail_inbox *inbox = context;
+
 	if (!inbox->warned)
 		operation_warn(inbox->op, REASON(IDENTITY_COPIED));
 	inbox->warned = true;
@@ -548,6 +553,7 @@ struct mail_calls mail_inbox_calls(struct mail_inbox *inbox)
 		.data = show_data,
 		.unreadable = show_unreadable,
 		.elsewhere = show_elsewhere,
+		.behind = note_behind,
 		.standing = show_standing,
 		.news = news_receive,
 		.own_keys = news_own_keys,

@@ -23,7 +23,7 @@ struct mail_inbox {
 	unsigned shown;         // texts and files since the beginning
 	bool failed;            // something could not be kept or shown, is damaged, or is lost
 	bool warned;            // of another device
-	bool is_behind;         // the state has turned out to be a backup
+	bool is_behind;         // the state may be a backup
 	bool is_removed;        // this round has found that the first device has removed this one
 	struct sent_file *sent; // the file that is left for a contact
 	char card[ENDPOINT_CONTACT_TEXT_SIZE]; // in the last letter, if a stranger has written it

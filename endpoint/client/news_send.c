@@ -118,8 +118,10 @@ bool news_make_room(struct mailing *g)
 
 struct letter_content news_move(void)
 {
+	static const uint8_t move = LETTER_MOVE;
+
 	return (struct letter_content){
-		.kind = 'm', .time = (uint32_t)time(NULL), .data = (const uint8_t *)"", .size = 1};
+		.kind = 'm', .time = (uint32_t)time(NULL), .data = &move, .size = 1};
 }
 
 bool news_may_know_card(
@@ -172,8 +174,11 @@ static void note_told(struct own_account *own, const void *context)
 
 void news_tell_move(struct mailing *g, struct own_account *own, uint8_t whom)
 {
-	const struct letter_content content = news_move();
+	static const uint8_t query = LETTER_QUERY;
+	struct letter_content content = news_move();
 
+	if ((own->untold & whom) == OWN_TELLS_RESTORE)
+		content.data = &query;
 	if ((own->untold & whom) == 0 || own->record.count == 0 ||
 		((whom & OWN_TELLS_CONTACTS) != 0 && own->replaced != 0 &&
 			!news_repeat_messages(g, own)) ||

@@ -59,6 +59,9 @@ static inline bool letter_is_message(uint8_t kind)
 	return kind == 't' || kind == 'b' || kind == 'c' || kind == 'f';
 }
 
+// The only byte of kind 'm'. A query has no new card, and just asks for a receipt with its record.
+enum letter_move { LETTER_MOVE, LETTER_QUERY };
+
 // Returns true for news that each device of a contact gets: 'm', a new card, and 'g', a room.
 static inline bool letter_is_for_contacts(uint8_t kind)
 {

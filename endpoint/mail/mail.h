@@ -163,8 +163,9 @@ struct mail_calls {
 	void (*unreadable)(void *context, unsigned count);
 	// Reports that the relay has newer prekeys of ours than the state knows. Either the state
 	// is from a backup, or a copy of it is in use, which takes some of our letters.
-	// is_behind: the state may have missed news. That is false for two copies that take turns.
-	void (*elsewhere)(void *context, bool is_behind);
+	void (*elsewhere)(void *context);
+	// Reports that the state may be a backup, which lacks news that we have confirmed since.
+	void (*behind)(void *context);
 	void (*standing)(void *context, enum mail_standing standing);
 	// Lets the application read account changes in a received letter, such as its sender's move
 	// to another relay. Runs before the letter's message is delivered. May be NULL.

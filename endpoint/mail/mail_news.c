@@ -72,6 +72,22 @@ bool mail_move_is_unconfirmed(struct mail_state *state, const struct mail_person
 	return sent != NULL;
 }
 
+struct mail_sent *mail_news_find_unsent(
+	const struct mail *m, struct mail_state *state, struct mail_walk *walk)
+{
+	struct mail_sent *sent = mail_cursors_seek(state, &m->person, MAIL_SEARCH_OPEN, 0, walk);
+
+	while (sent != NULL && (sent->kind != 'k' || sent->letters > 0 || sent->copy == NULL))
+		sent = mail_cursors_next(state, &m->person, MAIL_SEARCH_OPEN, 0, walk);
+	return sent;
+}
+
+bool mail_news_is_query(const struct mail_sent *sent)
+{
+	return sent->kind == 'm' && sent->copy != NULL && sent->copy_size == 1 &&
+	       sent->copy[0] == LETTER_QUERY;
+}
+
 bool mail_news_is_tried_once(const struct mail_sent *sent)
 {
 	return letter_is_for_contacts(sent->kind) && sent->since != 0 &&

@@ -430,6 +430,8 @@ static bool hear_part(const struct mail *m, struct mail_state *state, struct mai
 		}
 		mail_fan_out(state, sent); // the relay's answer may have been lost
 		sent = &part->sents[i];
+		if (mail_news_is_query(sent))
+			mail_outbox_settle(state, sent, MAIL_RECEIVED);
 		if (named->by_other && letter_is_news(sent->kind)) // each device needs it
 			continue;
 		// New prekeys may be a thief's, so no device gets a second letter from now on.

@@ -318,6 +318,18 @@ static void check_term(struct mail *m, struct mail_state *state, const uint8_t *
 		(void)mail_note_roster(m, state, &m->own_card, &taken);
 }
 
+// Tells the application if our last prekeys here are for an earlier month. Those of a later state
+// would be gone, too, so no version can show that this state is a backup.
+static void report_lapse(const struct mail *m, const struct mail_state *state)
+{
+	for (uint32_t i = 0; i < state->pile_count; i++)
+		if (state->piles[i].month < month_now(m) &&
+			memcmp(state->piles[i].relay_key, m->mailbox, MAIL_KEY_SIZE) == 0) {
+			m->calls.behind(m->calls.context);
+			return;
+		}
+}
+
 static int prekeys_next(struct mail *m, struct mail_state *state, struct mail_request *request)
 {
 	const bool checks =
@@ -331,6 +343,8 @@ static int prekeys_next(struct mail *m, struct mail_state *state, struct mail_re
 	for (uint32_t i = 0; i < MAIL_MONTHS && m->late_trouble == MAIL_NO_TROUBLE; i++) {
 		const uint32_t month = month_now(m) + i;
 		const struct mail_pile *pile = find_pile(m, state, month);
+		if (pile == NULL && i == 0 && !m->is_at_former && m->calls.behind != NULL)
+			report_lapse(m, state);
 		if (pile == NULL || pile->time == 0 || pile->devices != bundle_digest(m) ||
 			mail_clock_beyond(m, pile->time, RENEWED) ||
 			mail_find_secret(state, MAIL_PREKEY, pile->prekey) == NULL)
@@ -350,8 +364,11 @@ static void look_elsewhere(const struct mail *m, struct mail_state *state,
 {
 	if (version <= pile->version || m->calls.elsewhere == NULL)
 		return;
-	m->calls.elsewhere(m->calls.context,
-		!mail_was_read(state, outbid_note) || version - pile->version >= VERSION_LEAP / 2);
+	// Two copies that take turns outbid each other at each fetch.
+	if (m->calls.behind != NULL &&
+		(!mail_was_read(state, outbid_note) || version - pile->version >= VERSION_LEAP / 2))
+		m->calls.behind(m->calls.context);
+	m->calls.elsewhere(m->calls.context);
 	(void)mail_put_read(state, outbid_note, m->now + MAIL_COPY_LIFE);
 }
 

@@ -295,6 +295,11 @@ struct mail_upload *mail_find_upload(const struct mail *m, const struct mail_sta
 // Adds our record to a letter if it fits, and if the bundle's owner can and may read it.
 void mail_attach_record(
 	const struct mail *m, const struct bundle *bundle, struct letter_content *content);
+// Returns the oldest news of kind 'k' for m->person that has had no letter, even if it is not due.
+struct mail_sent *mail_news_find_unsent(
+	const struct mail *m, struct mail_state *state, struct mail_walk *walk);
+// Returns true for an unconfirmed LETTER_QUERY. The receipt of any one device answers it.
+bool mail_news_is_query(const struct mail_sent *sent);
 // Returns true for news to a contact who has confirmed none for half a year. It gets one attempt
 // before it lapses, so a contact who never returns costs one visit a month.
 bool mail_news_is_tried_once(const struct mail_sent *sent);
