@@ -161,7 +161,7 @@ static bool is_repeated(
 {
 	struct item item;
 
-	if (strcmp(mark->kind, MARK_SHARED) != 0)
+	if (s->only_limits || strcmp(mark->kind, MARK_SHARED) != 0)
 		return strcmp(mark->kind, MARK_BLOCKED) == 0;
 	read_item(book, mark->value, &item);
 	for (unsigned i = 0; i < item.count; i++) {
@@ -176,13 +176,13 @@ static bool is_repeated(
 static int choose(const struct contacts *book, const struct contacts_sharing *s, struct marks *out)
 {
 	char value[MARK_VALUE_SIZE];
-	const bool repeats =
-		s->since != 0 || !marks_has(&book->marks, MARK_ROUND, round_of(s->round, value));
+	const bool repeats = s->only_limits || s->since != 0 ||
+			     !marks_has(&book->marks, MARK_ROUND, round_of(s->round, value));
 	int result = 0;
 
 	for (size_t i = 0; result == 0 && i < book->marks.count; i++) {
 		const struct mark *mark = &book->marks.all[i];
-		if (strcmp(mark->kind, MARK_CHANGED) == 0 ||
+		if ((!s->only_limits && strcmp(mark->kind, MARK_CHANGED) == 0) ||
 			(repeats && is_repeated(book, mark, s)))
 			result = marks_set(out,
 				entry_of(book, mark->value) == NULL ? "absent" : "contact",
@@ -237,6 +237,8 @@ static int make_shared(
 				   : reason_fail(why, -ENOMEM, REASON(NO_MEMORY));
 
 	marks_free(&chosen);
+	if (s->only_limits)
+		return result;
 	marks_clear(&book->marks, MARK_CHANGED, "");
 	marks_clear(&book->marks, MARK_ROUND, "");
 	return result != 0 ? result

@@ -21,6 +21,9 @@ struct contacts_sharing {
 	// If not 0, a device has confirmed nothing since this time. contacts_share then sends a
 	// round at once, with all changes from that time on.
 	uint32_t since;
+	// If true, contacts_share sends just the blocked peers and the privacy settings, and marks
+	// nothing as sent.
+	bool only_limits;
 	size_t most; // size limit of a batch in bytes, 4,096 to CONTACTS_SHARE_MAX
 	// Queues a batch of items for the user's other devices. If `is_last` is true, no batch
 	// follows, and the callback must write the queue to disk before it returns. Returns false

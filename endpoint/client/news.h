@@ -12,6 +12,7 @@
 #define NEWS_SHARE_CONTEXT "Blindrelay 2026-12 own devices"
 #define NEWS_NAMES_CONTEXT "Blindrelay 2026-12 own names"
 enum { NEWS_SHARE_HEAD = ENDPOINT_KEY_SIZE + ACCOUNT_SIGNATURE_SIZE };
+enum { NEWS_SEAL_SIZE = ENDPOINT_KEY_SIZE + LETTER_TAG_SIZE }; // what kind 'k' adds to its content
 
 struct contacts;
 struct contacts_entry;
@@ -61,6 +62,9 @@ bool news_make_room(struct mailing *g);
 // Puts the contacts' due changes into the outbox for the other devices, and all changes from
 // `since` on unless that is 0. Returns false after a failure.
 bool news_share_contacts(struct mailing *g, const struct own_account *own, uint32_t since);
+// Puts the blocks and privacy settings into the open state, for the devices that lack the new card.
+// Returns false after a failure.
+bool news_share_limits(struct mailing *g, const struct own_account *own);
 // Makes the next round write to the contacts, whose receipts bring what a backup has missed.
 void news_note_restore(struct operation *op);
 // Puts all news into the outbox, and plans a visit if something waits for the user's other devices.
@@ -79,11 +83,15 @@ void news_repeat_lapsed(struct mailing *g);
 bool news_keys_are_due(const struct mailing *g, const struct own_account *own);
 // Replaces the keys if this round's survey allows it. Returns true if it has.
 bool news_replace_keys(struct mailing *g);
-// Puts the keys for the further devices into the outbox, once in each news_round.
+// Puts the blocks and the keys for the further devices into the outbox, once in each news_round.
 void news_tell_keys(struct mailing *g, struct own_account *own);
-// Adds a letter's keys to an update. Returns false if the letter has none for its record.
-bool news_open_keys(const struct own_account *own, const struct letter_content *content,
-	struct own_update *update);
+// Adds a letter of kind 'k' to the open state, for each further device and each card that it may be
+// using. skips_current: not for a device that has confirmed the card. Returns false without memory.
+bool news_add_sealed(struct mailing *g, const struct own_account *own, const uint8_t *plain,
+	size_t size, bool skips_current);
+// Opens such a letter. Returns its content's size, or 0 for any other letter.
+size_t news_unseal(const struct own_account *own, const struct letter_content *content,
+	uint8_t plain[static SERVICES_LETTER_MAX]);
 // Makes the messages due that contacts may have refused for their replaced keys.
 bool news_repeat_messages(struct mailing *g, const struct own_account *own);
 // Notes whether this further device can have missed new keys.

@@ -3,6 +3,9 @@
 //
 // The removed device can sign prekeys under the former identity key. So a letter of kind 'k' is
 // also sealed for the device's own key, and its reader checks the keys against the record.
+//
+// A device that has the new card shows it to the contacts at once, but gets shared changes only
+// after its new prekeys. So the blocks and privacy settings go ahead, sealed as the keys are.
 #include "endpoint/account/contacts_keys.h"
 #include "endpoint/client/mailing_visit.h"
 #include "endpoint/client/naming.h"
@@ -15,7 +18,6 @@
 enum {
 	RETRY_S = 3600,
 	SKEW_S = 86400, // between the clocks of two devices
-	TAG_SIZE = crypto_aead_xchacha20poly1305_ietf_ABYTES,
 	PLAIN_MAX = 1 + sizeof(struct keyring),
 };
 
@@ -67,43 +69,57 @@ bool news_replace_keys(struct mailing *g)
 
 // ---- the first device ----
 
-// Returns the size of the letter's data, or 0 if the device's key is invalid.
-static size_t seal(struct own_account *own, const uint8_t *device, uint8_t *out)
+// Returns false if the device's key is invalid.
+static bool seal(const uint8_t *plain, size_t size, const uint8_t *device, uint8_t *out)
 {
-	uint8_t seed[ENDPOINT_KEY_SIZE], key[PQXDH_KEY_SIZE], *plain = out + ENDPOINT_KEY_SIZE;
-	struct native_fields f = {.out = plain, .room = PLAIN_MAX};
+	uint8_t seed[ENDPOINT_KEY_SIZE], key[PQXDH_KEY_SIZE];
 
 	randombytes_buf(seed, sizeof(seed));
 	device_key(seed, out);
 	const int result = pqxdh_pair_key(seed, device, key, NULL);
+	if (result == 0)
+		crypto_aead_xchacha20poly1305_ietf_encrypt(
+			out + ENDPOINT_KEY_SIZE, NULL, plain, size, NULL, 0, NULL, nonce, key);
 	sodium_memzero(seed, sizeof(seed));
-	if (result != 0)
-		return 0;
-	field_u8(&f, &(uint8_t){(uint8_t)own_formers_served(own, (uint32_t)time(NULL))});
-	keyring_fields(&f, &own->ring);
-	const size_t size = fields_write_end(&f);
-	crypto_aead_xchacha20poly1305_ietf_encrypt(
-		plain, NULL, plain, size, NULL, 0, NULL, nonce, key);
 	sodium_memzero(key, sizeof(key));
-	return ENDPOINT_KEY_SIZE + size + TAG_SIZE;
+	return result == 0;
 }
 
-// Adds a letter for each card that a device may be using. Returns false without memory.
-static bool add_for_device(struct mail_state *state, struct own_account *own, const uint8_t *device)
+bool news_add_sealed(struct mailing *g, const struct own_account *own, const uint8_t *plain,
+	size_t size, bool skips_current)
 {
-	uint8_t data[ENDPOINT_KEY_SIZE + PLAIN_MAX + TAG_SIZE];
+	const struct device_list *devices = &account_record_last(&own->record)->devices;
+	uint8_t data[SERVICES_LETTER_MAX];
 	const struct letter_content content = {.kind = 'k',
 		.time = (uint32_t)time(NULL),
 		.data = data,
-		.size = seal(own, device, data)};
-	struct mail_person to;
+		.size = size + NEWS_SEAL_SIZE};
 	bool is_added = true;
 
-	memcpy(to.delivery, device, MAIL_KEY_SIZE);
-	for (unsigned i = 0; is_added && content.size > 0 && i < own->ring.count; i++) {
-		memcpy(to.identity, own->ring.keys[i].identity_key, MAIL_KEY_SIZE);
-		is_added = mail_add_news(state, &to, &content, 0);
+	for (unsigned at = 0; is_added && at < devices->count; at++) {
+		struct mail_person to;
+		memcpy(to.identity, own->ring.keys[0].identity_key, MAIL_KEY_SIZE);
+		memcpy(to.delivery, devices->keys[at], MAIL_KEY_SIZE);
+		if ((skips_current && !mail_move_is_unconfirmed(&g->file.state, &to)) ||
+			!seal(plain, size, to.delivery, data))
+			continue;
+		for (unsigned i = 0; is_added && i < own->ring.count; i++) {
+			memcpy(to.identity, own->ring.keys[i].identity_key, MAIL_KEY_SIZE);
+			is_added = mail_add_news(&g->file.state, &to, &content, 0);
+		}
 	}
+	return is_added;
+}
+
+static bool add_keys(struct mailing *g, struct own_account *own)
+{
+	uint8_t plain[PLAIN_MAX];
+	struct native_fields f = {.out = plain, .room = sizeof(plain)};
+
+	field_u8(&f, &(uint8_t){(uint8_t)own_formers_served(own, (uint32_t)time(NULL))});
+	keyring_fields(&f, &own->ring);
+	const bool is_added = news_add_sealed(g, own, plain, fields_write_end(&f), false);
+	sodium_memzero(plain, sizeof(plain));
 	return is_added;
 }
 
@@ -114,37 +130,34 @@ static void note_round(struct own_account *own, const void *round)
 
 void news_tell_keys(struct mailing *g, struct own_account *own)
 {
-	if (own->ring.count < 2 || own->record.count == 0 || g->op->br->state.is_further ||
-		own->keys_due != 0)
+	if (own->record.count == 0 || (own->ring.count < 2 && !own->record.has_moved) ||
+		g->op->br->state.is_further || own->keys_due != 0)
 		return;
-	const struct device_list *devices = &account_record_last(&own->record)->devices;
 	const uint32_t round = news_round(own);
-	bool is_added = true;
-	if (devices->count == 0 || own->keys_round == round || mail_file_open(&g->file) != 0)
+	if (account_record_last(&own->record)->devices.count == 0 || own->keys_round == round ||
+		mail_file_open(&g->file) != 0)
 		return;
-	for (unsigned i = 0; is_added && i < devices->count; i++)
-		is_added = add_for_device(&g->file.state, own, devices->keys[i]);
+	// Unreadable contacts must not keep the keys from the devices.
+	const bool has_limits = news_share_limits(g, own);
+	const bool is_added = own->ring.count < 2 ? has_limits : add_keys(g, own);
 	if (mail_file_close(&g->file) == 0 && is_added)
 		(void)operation_change_account(g->op, own, note_round, &round);
 }
 
 // ---- a further device ----
 
-bool news_open_keys(const struct own_account *own, const struct letter_content *content,
-	struct own_update *update)
+size_t news_unseal(const struct own_account *own, const struct letter_content *content,
+	uint8_t plain[static SERVICES_LETTER_MAX])
 {
-	uint8_t key[PQXDH_KEY_SIZE], plain[PLAIN_MAX];
-	const size_t size = content->size - ENDPOINT_KEY_SIZE - TAG_SIZE;
-	const bool opens = content->kind == 'k' && size <= PLAIN_MAX &&
+	uint8_t key[PQXDH_KEY_SIZE];
+	const bool opens = content->kind == 'k' && content->size >= NEWS_SEAL_SIZE &&
 			   pqxdh_pair_key(own->seed, content->data, key, NULL) == 0 &&
 			   crypto_aead_xchacha20poly1305_ietf_decrypt(plain, NULL, NULL,
-				   content->data + ENDPOINT_KEY_SIZE, size + TAG_SIZE, NULL, 0,
-				   nonce, key) == 0 &&
-			   own_update_parse(update, plain, size);
+				   content->data + ENDPOINT_KEY_SIZE,
+				   content->size - ENDPOINT_KEY_SIZE, NULL, 0, nonce, key) == 0;
 
 	sodium_memzero(key, sizeof(key));
-	sodium_memzero(plain, sizeof(plain));
-	return opens;
+	return opens ? content->size - NEWS_SEAL_SIZE : 0;
 }
 
 static void note_standing(struct own_account *own, const void *context)

@@ -167,7 +167,7 @@ static void adopt_relays(struct identity *identity, const void *context)
 	identity->relay_count = card->relay_count;
 }
 
-// Takes the first device's record, with its relays and its keys.
+// Takes the first device's record, with its relays and its keys. `news` is unsealed.
 static int follow_own(struct operation *op, struct own_account *own,
 	const struct account_record *record, const struct letter_content *news)
 {
@@ -179,7 +179,7 @@ static int follow_own(struct operation *op, struct own_account *own,
 
 	if (own_account_compare(own, record) < (news->kind == 'k' ? ACCOUNT_SAME : ACCOUNT_NEWER) ||
 		!account_record_verify(record, &update.card) ||
-		(!news_open_keys(own, news, &update) &&
+		(!(news->kind == 'k' && own_update_parse(&update, news->data, news->size)) &&
 			keyring_find(&own->ring, record->keys[0]) == NULL))
 		return BR_OK;
 	const bool moves = record->has_moved && strcmp(record->card, own->card) != 0 &&
@@ -198,31 +198,60 @@ static int follow_own(struct operation *op, struct own_account *own,
 }
 
 // A removed device may have the identity key, so a change needs the signature of a listed one.
-static bool hear_device(struct operation *op, const struct account_record *record,
-	const struct letter_content *news)
+static bool is_signed(const struct account_record *record, const struct letter_content *news)
 {
-	struct own_account own;
-	struct reason why;
-	int code = operation_account(op, &own);
+	return news->size >= NEWS_SHARE_HEAD && account_record_lists(record, news->data) &&
+	       account_is_signed(news->data + ENDPOINT_KEY_SIZE,
+		       news->kind == 'n' ? NEWS_NAMES_CONTEXT : NEWS_SHARE_CONTEXT,
+		       news->data + NEWS_SHARE_HEAD, news->size - NEWS_SHARE_HEAD, news->data);
+}
 
-	if (code == BR_OK && op->br->state.is_further && record->count > 0)
-		code = follow_own(op, &own, record, news);
-	own_account_wipe(&own);
-	if (code != BR_OK || (news->kind != 's' && news->kind != 'n') ||
-		news->size < NEWS_SHARE_HEAD)
-		return code == BR_OK;
-	const uint8_t *key = news->data, *items = key + NEWS_SHARE_HEAD;
+static bool merge(struct operation *op, const struct letter_content *news)
+{
+	const uint8_t *items = news->data + NEWS_SHARE_HEAD;
 	const size_t size = news->size - NEWS_SHARE_HEAD;
-	if (!account_record_lists(&own.record, key) ||
-		!account_is_signed(key + ENDPOINT_KEY_SIZE,
-			news->kind == 's' ? NEWS_SHARE_CONTEXT : NEWS_NAMES_CONTEXT, items, size,
-			key))
-		return false;
+	struct reason why;
+
 	if (news->kind == 'n')
 		return names_merge(op, items, size) == BR_OK;
 	return contacts_merge(op->contacts, items, size, &why) == 0
 		       ? true
 		       : operation_fail(op, false, why);
+}
+
+// Returns true for the blocks that go ahead of a new card. Only their letter's record may list
+// their signer, because this device takes a record with new keys only together with those.
+static bool has_limits(const struct own_account *own, const struct account_record *record,
+	const struct letter_content *news)
+{
+	struct endpoint_contact card;
+
+	return news->kind == 'k' && record->count > 0 &&
+	       own_account_compare(own, record) >= ACCOUNT_SAME && is_signed(record, news) &&
+	       account_record_verify(record, &card);
+}
+
+static bool hear_device(struct operation *op, const struct account_record *record,
+	const struct letter_content *content)
+{
+	struct letter_content news = *content;
+	uint8_t plain[SERVICES_LETTER_MAX];
+	struct own_account own;
+	bool is_heard = operation_account(op, &own) == BR_OK;
+
+	if (is_heard && news.kind == 'k') {
+		news.size = news_unseal(&own, content, plain);
+		news.data = plain;
+	}
+	if (is_heard && has_limits(&own, record, &news))
+		is_heard = merge(op, &news);
+	if (is_heard && op->br->state.is_further && record->count > 0)
+		is_heard = follow_own(op, &own, record, &news) == BR_OK;
+	own_account_wipe(&own);
+	sodium_memzero(plain, sizeof(plain));
+	if (!is_heard || (news.kind != 's' && news.kind != 'n') || news.size < NEWS_SHARE_HEAD)
+		return is_heard;
+	return is_signed(&own.record, &news) && merge(op, &news);
 }
 
 // Parses a letter's record, which a name's proof may follow. The record is empty after a failure.

@@ -217,34 +217,48 @@ struct sharing {
 	uint8_t data[NEWS_SHARE_HEAD + CONTACTS_SHARE_MAX];
 };
 
-static bool send_batch(void *context, const uint8_t *items, size_t size, bool is_last)
+static struct letter_content sign_batch(struct sharing *s, const uint8_t *items, size_t size)
 {
-	struct sharing *s = context;
-	const struct letter_content content = {.kind = s->kind,
-		.time = (uint32_t)time(NULL),
-		.data = s->data,
-		.size = NEWS_SHARE_HEAD + size};
-
+	device_key(s->own->seed, s->data);
 	account_sign(s->data + ENDPOINT_KEY_SIZE,
 		s->kind == 's' ? NEWS_SHARE_CONTEXT : NEWS_NAMES_CONTEXT, items, size,
 		s->own->seed);
 	memcpy(s->data + NEWS_SHARE_HEAD, items, size);
+	return (struct letter_content){.kind = s->kind,
+		.time = (uint32_t)time(NULL),
+		.data = s->data,
+		.size = NEWS_SHARE_HEAD + size};
+}
+
+// Returns the settings of contacts_share, for letters with so many `extra` bytes.
+static struct contacts_sharing prepare_sharing(struct sharing *s, size_t extra)
+{
+	const size_t room = SERVICES_LETTER_MAX - LETTER_FORMAT_2_OVERHEAD - NEWS_SHARE_HEAD -
+			    s->mailing->news.record_size - extra;
+	struct contacts_sharing sharing = {.now = (uint32_t)time(NULL),
+		.round = news_round(s->own),
+		.since = s->since,
+		.most = room < CONTACTS_SHARE_MAX ? room : CONTACTS_SHARE_MAX,
+		.context = s};
+
+	device_key(s->own->seed, s->data);
+	memcpy(&sharing.device, s->data, sizeof(sharing.device));
+	return sharing;
+}
+
+static bool send_batch(void *context, const uint8_t *items, size_t size, bool is_last)
+{
+	struct sharing *s = context;
+	const struct letter_content content = sign_batch(s, items, size);
+
 	return news_add_for_devices(s->mailing, s->own, &content, s->since) &&
 	       (!is_last || mail_file_close(&s->mailing->file) == 0);
 }
 
 bool news_share_contacts(struct mailing *g, const struct own_account *own, uint32_t since)
 {
-	const size_t room = SERVICES_LETTER_MAX - LETTER_FORMAT_2_OVERHEAD - NEWS_SHARE_HEAD -
-			    g->news.record_size;
-	const uint32_t now = (uint32_t)time(NULL);
 	struct sharing s = {.mailing = g, .own = own, .kind = 's', .since = since};
-	struct contacts_sharing sharing = {.now = now,
-		.round = news_round(own),
-		.since = since,
-		.most = room < CONTACTS_SHARE_MAX ? room : CONTACTS_SHARE_MAX,
-		.send = send_batch,
-		.context = &s};
+	struct contacts_sharing sharing = prepare_sharing(&s, 0);
 	const struct contacts *book;
 	struct reason why;
 
@@ -255,11 +269,33 @@ bool news_share_contacts(struct mailing *g, const struct own_account *own, uint3
 	// An arriving letter takes the locks in this order, too.
 	if (!is_due || mail_file_open(&g->file) != 0)
 		return !is_due;
-	device_key(own->seed, s.data);
-	memcpy(&sharing.device, s.data, sizeof(sharing.device));
+	sharing.send = send_batch;
 	const int result = contacts_share(g->op->contacts, &sharing, &why);
 	if (g->file.state.store != NULL)
 		(void)mail_file_close(&g->file);
+	if (result != 0 && result != -ECANCELED)
+		operation_warn(g->op, why);
+	return result == 0;
+}
+
+static bool send_limits(void *context, const uint8_t *items, size_t size, bool is_last)
+{
+	struct sharing *s = context;
+	const struct letter_content content = sign_batch(s, items, size);
+
+	(void)is_last;
+	return size == 0 || news_add_sealed(s->mailing, s->own, content.data, content.size, true);
+}
+
+bool news_share_limits(struct mailing *g, const struct own_account *own)
+{
+	struct sharing s = {.mailing = g, .own = own, .kind = 's'};
+	struct contacts_sharing sharing = prepare_sharing(&s, NEWS_SEAL_SIZE);
+	struct reason why;
+
+	sharing.send = send_limits;
+	sharing.only_limits = true;
+	const int result = contacts_share(g->op->contacts, &sharing, &why);
 	if (result != 0 && result != -ECANCELED)
 		operation_warn(g->op, why);
 	return result == 0;
@@ -279,7 +315,6 @@ static void share_names(struct mailing *g, const struct own_account *own)
 {
 	struct sharing s = {.mailing = g, .own = own, .kind = 'n'};
 
-	device_key(own->seed, s.data);
 	names_share(g->op, news_round(own), send_names, &s);
 }
 

@@ -85,11 +85,12 @@ int br_export(struct br *br, bool new_code, br_event_fn *each, void *context)
 }
 
 // Writes to all contacts, because their receipts bring the keys that they have made since the
-// export. Tells a move again, because an export lacks the outbox with its unconfirmed news.
+// export. Tells a move and the keys again, because an export lacks the outbox.
 static void note_import(struct own_account *own, const void *unused)
 {
 	forget_code(own, unused);
 	own->untold |= OWN_TELLS_IMPORT | (own->record.has_moved ? OWN_TELLS_DEVICES : 0);
+	own->keys_round = 0;
 }
 
 int br_import(struct br *br, const char *exported, const char *recovery_code)

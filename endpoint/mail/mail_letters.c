@@ -132,6 +132,10 @@ static bool choose(const struct mail *m, struct mail_state *state, struct conten
 		letter->size = write_file(m, state, out->data);
 		return letter->size > 0;
 	}
+	// A receipt has the record, too, and must not overtake the blocks that go ahead of it.
+	out->sent = m->is_at_former ? mail_news_find_unsent(m, state, &out->walk) : NULL;
+	if (out->sent != NULL)
+		return choose_copy(state, out);
 	letter->id = no_id;
 	for (const char *kind = "ra"; *kind != 0 && !is_flooded(m); kind++) {
 		letter->kind = (uint8_t)*kind;
