@@ -18,6 +18,21 @@ bool mail_lapse_awaits(const struct mail_sent *sent)
 	return (letter_is_for_contacts(sent->kind) || sent->kind == 's') && mail_sent_is_open(sent);
 }
 
+uint64_t mail_lapse_time(const struct mail_sent *sent)
+{
+	if (!mail_lapse_awaits(sent) || sent->expiry < sent->time)
+		return (uint64_t)sent->time + MAIL_COPY_LIFE;
+	return sent->time + MIN(sent->expiry - sent->time, MAIL_COPY_LIFE) / 6 * 5;
+}
+
+void mail_lapse_limit(const struct mail *m, struct mail_sent *sent)
+{
+	const uint64_t expiry = m->now + (uint64_t)m->epochs * m->epoch_seconds;
+
+	if (sent->kind == 'm' && !mail_news_is_tried_once(sent) && expiry < sent->expiry)
+		sent->expiry = (uint32_t)expiry;
+}
+
 static uint32_t find_note(const struct mail_state *state)
 {
 	uint32_t at = 0;

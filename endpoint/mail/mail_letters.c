@@ -93,6 +93,17 @@ static size_t write_owed(
 	return size;
 }
 
+struct letter_content mail_sent_content(const struct mail_sent *sent)
+{
+	const bool repeats_move = sent->kind == 'm' && sent->since != 0;
+
+	return (struct letter_content){.kind = sent->kind,
+		.time = repeats_move ? (uint32_t)sent->since : sent->time,
+		.data = sent->copy,
+		.size = sent->copy_size,
+		.id = sent->id};
+}
+
 // Takes the content from the outbox. Returns false if there is no message, or if another program
 // has just sealed it.
 static bool choose_copy(const struct mail_state *state, struct content *out)
@@ -101,11 +112,7 @@ static bool choose_copy(const struct mail_state *state, struct content *out)
 
 	if (sent == NULL || mail_find_outgoing(state, sent->letter) < state->outgoing_count)
 		return false;
-	out->letter = (struct letter_content){.kind = sent->kind,
-		.time = sent->time,
-		.data = sent->copy,
-		.size = sent->copy_size,
-		.id = sent->id};
+	out->letter = mail_sent_content(sent);
 	return true;
 }
 
@@ -163,22 +170,14 @@ static void forget_owed(
 	}
 }
 
-// Records a sealed letter and what it holds. Returns false without memory.
+// Records what a sealed letter holds. Returns false without memory.
 static bool note(struct mail *m, struct mail_state *state, const struct content *content,
-	const struct letter_ids *ids, struct mail_outgoing *letter)
+	struct mail_outgoing *letter)
 {
 	const struct mail_upload *upload = m->kind == 'f' ? mail_find_upload(m, state) : NULL;
 	struct mail_sent *sent = content->sent;
-	uint8_t hash[BLAKE3_HASH_LENGTH];
 
-	blake3_hash(letter->bytes, services_letter_size[letter->size], hash);
-	letter->to = m->person;
-	letter->time = m->now;
-	memcpy(letter->relay_key, m->relay_key, MAIL_KEY_SIZE);
-	memcpy(letter->id, hash, MAIL_ID_SIZE);
-	letter->prekey = ids->format == LETTER_FORMAT_2 ? ids->prekey : 0;
 	if (sent == NULL && !mail_is_posting(m)) {
-		letter->page = MAIL_NO_PAGE;
 		forget_owed(m, state, &content->letter);
 		return true;
 	}
@@ -195,13 +194,27 @@ static bool note(struct mail *m, struct mail_state *state, const struct content 
 	letter->fans_out = (sent->state != MAIL_STORED || letter_is_for_contacts(sent->kind)) &&
 			   sent->letters == 0;
 	letter->page = content->sent != NULL ? content->walk.page : m->page;
-	memcpy(sent->letter, hash, MAIL_ID_SIZE);
+	memcpy(sent->letter, letter->id, MAIL_ID_SIZE);
 	memcpy(sent->relay_key, m->relay_key, MAIL_KEY_SIZE);
 	return true;
 }
 
-static void seal(struct mail *m, struct mail_state *state, struct content *content,
-	const struct bundle *bundle, const struct bundle_item *item)
+static void address(
+	const struct mail *m, const struct letter_ids *ids, struct mail_outgoing *letter)
+{
+	uint8_t hash[BLAKE3_HASH_LENGTH];
+
+	blake3_hash(letter->bytes, services_letter_size[letter->size], hash);
+	letter->to = m->person;
+	letter->time = m->now;
+	memcpy(letter->relay_key, m->relay_key, MAIL_KEY_SIZE);
+	memcpy(letter->id, hash, MAIL_ID_SIZE);
+	letter->prekey = ids->format == LETTER_FORMAT_2 ? ids->prekey : 0;
+	letter->page = MAIL_NO_PAGE;
+}
+
+struct mail_outgoing *mail_seal(struct mail *m, struct mail_state *state,
+	struct letter_content content, const struct bundle *bundle, const struct bundle_item *item)
 {
 	struct mail_outgoing *letter = mail_add_outgoing(state);
 	struct mail_sealing s;
@@ -209,27 +222,39 @@ static void seal(struct mail *m, struct mail_state *state, struct content *conte
 
 	if (letter == NULL) {
 		mail_fail(m, MAIL_NO_MEMORY);
-		return;
+		return NULL;
 	}
 	bundle_choose(bundle, item, &s.keys, &s.ids);
 	s.keys.memo = m->memo;
 	mail_random(m, &s.fresh, sizeof(s.fresh));
-	mail_attach_record(m, bundle, &content->letter);
-	const uint8_t *seed = mail_choose_sender(m, bundle, &content->letter, &s.sender);
+	mail_attach_record(m, bundle, &content);
+	const uint8_t *seed = mail_choose_sender(m, bundle, &content, &s.sender);
 	if ((bundle->flags & BUNDLE_READS_FORMAT_2) != 0 &&
-		letter_size_needed(&content->letter, LETTER_FORMAT_2) <= SERVICES_LETTER_MAX)
+		letter_size_needed(&content, LETTER_FORMAT_2) <= SERVICES_LETTER_MAX)
 		s.ids.format = LETTER_FORMAT_2;
-	mail_reply_prepare(m, state, bundle, &content->letter, &s);
-	letter->size = mail_size_for(letter_size_needed(&content->letter, s.ids.format));
+	mail_reply_prepare(m, state, bundle, &content, &s);
+	letter->size = mail_size_for(letter_size_needed(&content, s.ids.format));
 	const int result = letter_write_first(letter->bytes, services_letter_size[letter->size],
-		&content->letter, &s.keys, &s.ids, &s.sender, seed, &s.fresh, &thread);
-	const struct letter_ids ids = s.ids;
+		&content, &s.keys, &s.ids, &s.sender, seed, &s.fresh, &thread);
+	address(m, &s.ids, letter);
 	sodium_memzero(&s, sizeof(s));
 	sodium_memzero(&thread, sizeof(thread));
-	if (result == 0 && note(m, state, content, &ids, letter))
+	if (result == 0)
+		return letter;
+	mail_remove_outgoing(state, state->outgoing_count - 1);
+	mail_fail(m, MAIL_BAD_KEYS);
+	return NULL;
+}
+
+static void seal(struct mail *m, struct mail_state *state, const struct content *content,
+	const struct bundle *bundle, const struct bundle_item *item)
+{
+	struct mail_outgoing *letter = mail_seal(m, state, content->letter, bundle, item);
+
+	if (letter == NULL || note(m, state, content, letter))
 		return;
 	mail_remove_outgoing(state, state->outgoing_count - 1);
-	mail_fail(m, result == 0 ? MAIL_NO_MEMORY : MAIL_BAD_KEYS);
+	mail_fail(m, MAIL_NO_MEMORY);
 }
 
 // ---- the contact's keys ----
@@ -251,6 +276,8 @@ static void take_keys(struct mail *m, struct mail_state *state, const uint8_t *b
 		mail_fail(m, MAIL_OLD_PEER);
 		return;
 	}
+	if ((taken.bundle.flags & BUNDLE_STANDS_IN) != 0) // its secrets are gone
+		mail_revoke(m, state);
 	mail_outbox_review(m, state, &taken.bundle);
 	// The relay gives the same item again for a while, but it opens one letter only.
 	const bool has_item = taken.has_item && taken.item.id != m->used_item &&
@@ -409,6 +436,8 @@ static void letters_answer(struct mail *m, struct mail_state *state, unsigned st
 {
 	if (status == 0 || !whole)
 		return; // the same again
+	if (status == 404 && m->taking)
+		mail_revoke(m, state);
 	if (status == 200 && m->taking)
 		take_keys(m, state, body, size);
 	else if (status == 200)

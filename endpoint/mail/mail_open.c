@@ -51,13 +51,23 @@ const struct mail_secret *mail_find_kem(
 	return NULL;
 }
 
+static bool is_revocation(const struct letter_ids *ids)
+{
+	return ids->format == LETTER_FORMAT_2 && (ids->prekey | ids->item | ids->last_resort) == 0;
+}
+
 static bool find_published(
 	const struct mail_state *state, const struct letter_ids *ids, struct opening *out)
 {
-	const struct mail_secret *secret = mail_find_kem(state, ids);
+	const struct mail_secret *prekey = &mail_revocation_secret, *secret = prekey;
 
-	if (secret == NULL)
+	if (!is_revocation(ids)) {
+		prekey = mail_find_secret(state, MAIL_PREKEY, ids->prekey);
+		secret = mail_find_kem(state, ids);
+	}
+	if (prekey == NULL || secret == NULL)
 		return false;
+	out->secrets.prekey = prekey->x25519;
 	out->secrets.one_time = secret->kind == MAIL_ONE_TIME ? secret->x25519 : NULL;
 	out->kem_seed = secret->kem_seed;
 	return true;
@@ -89,20 +99,21 @@ static int read_first(struct mail *m, const struct mail_state *state, const uint
 	int result = letter_read_ids(bytes, size, &owner, &o.agreement, ids);
 	if (result != 0)
 		return result;
-	const struct mail_secret *prekey = mail_find_secret(state, MAIL_PREKEY, ids->prekey);
-	if (prekey != NULL && find_published(state, ids, &o) &&
-		(!letter_has_reply_key(ids) || find_reply_secret(m, state, bytes, size, ids, &o))) {
-		o.secrets.prekey = prekey->x25519;
+	if (find_published(state, ids, &o) &&
+		(!letter_has_reply_key(ids) || find_reply_secret(m, state, bytes, size, ids, &o)))
 		result = mlkem1024_derive(public_key, &o.kem, o.kem_seed);
-	} else {
+	else
 		result = -ENOENT;
-	}
 	if (result == 0)
 		result = letter_read_first(bytes, size, &owner, &o.agreement, &o.secrets, m->part,
 			&sender, content, &reader->thread);
 	sodium_memzero(&o, sizeof(o));
 	if (result != 0)
 		return result;
+	if (is_revocation(ids) && content->kind != 'm') // all else needs ML-KEM
+		return -EBADMSG;
+	if (is_revocation(ids)) // it gets no receipt
+		content->id = NULL;
 	reader->from = mail_person_of_sender(&sender);
 	reader->begun = m->now;
 	return 0;
@@ -256,6 +267,16 @@ static bool is_invitation(const struct letter_content *content)
 	       memcmp(content->data, ROOM_ENTRIES_SCHEME, size) == 0;
 }
 
+// Returns true if a contact's first letter with this new card has expired. The waiting letters of
+// its former keys are then all younger than the card.
+static bool is_missed_card(
+	const struct mail *m, const struct mail_person *from, const struct letter_content *content)
+{
+	return content->kind == 'm' &&
+	       memcmp(from->identity, m->self.identity, MAIL_KEY_SIZE) != 0 &&
+	       (uint64_t)epoch_at(content->time, m->epoch_seconds) + m->epochs <= mail_epoch(m);
+}
+
 void mail_peek_letter(
 	struct mail *m, const struct mail_state *state, const struct services_pulled_letter *letter)
 {
@@ -265,10 +286,11 @@ void mail_peek_letter(
 
 	m->sender.count = 0;
 	if (read_first(m, state, letter->bytes, services_letter_size[letter->size], &ids, &content,
-		    &reader) == 0 &&
-		(content.kind == 'g' || is_invitation(&content))) {
-		content.kind = 'g';
-		(void)m->calls.news(m->calls.context, &reader.from, &content, &m->sender);
+		    &reader) == 0) {
+		if (is_invitation(&content))
+			content.kind = 'g';
+		if (m->previews ? is_missed_card(m, &reader.from, &content) : content.kind == 'g')
+			(void)m->calls.news(m->calls.context, &reader.from, &content, &m->sender);
 	}
 	sodium_memzero(&reader, sizeof(reader));
 	sodium_stackzero(STACK_WIPED);

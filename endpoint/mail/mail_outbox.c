@@ -146,6 +146,7 @@ void mail_outbox_stored(
 		return;
 	if (sent->state != MAIL_STORED && !mail_sent_is_diverted(sent))
 		sent->expiry = expiry(m);
+	mail_lapse_limit(m, sent);
 	mail_fan_out(state, sent);
 	sent = mail_outbox_of(state, letter);
 	const bool has_waited = sent->state != MAIL_STORED && !sent->is_unlisted &&
@@ -513,7 +514,7 @@ void mail_outbox_expire(const struct mail *m, struct mail_state *state, struct m
 		struct mail_sent *sent = &part->sents[i];
 		// Without a pull, the receipt may still wait at our relay.
 		const uint64_t grace = m->pulled || sent->state == MAIL_QUEUED ? 0 : MAIL_COPY_LIFE;
-		if (sent->copy != NULL && m->now > (uint64_t)sent->time + MAIL_COPY_LIFE) {
+		if (sent->copy != NULL && m->now > mail_lapse_time(sent)) {
 			mail_sent_wipe_copy(sent);
 			state->changed = true;
 		}

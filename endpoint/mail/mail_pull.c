@@ -3,6 +3,9 @@
 // were read are deleted with the next request, so a range is asked for until nothing comes.
 // The pair queues of a flooded epoch follow its range.
 // Queues that the relay cannot read now are passed over, and the next pull begins with them.
+//
+// After an absence that has cost letters, a preview comes first. A removed device's letter can be
+// older than the repeated news of its removal.
 #include "endpoint/mail/private.h"
 
 #include <sodium.h>
@@ -11,12 +14,15 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 static const char path[] = "/v1/letters/pull";
 
 enum {
 	MOST = 64,       // letters of an answer: at most 1 MiB
 	LOOK_BACK = 168, // epochs; with the last ones in one request
+	READ_ALL = 1,    // as the last complete pull; each number above it allows one more preview
+	PREVIEWS = 3,    // so that a link that keeps breaking still gets its letters
 };
 
 #define BACKLOG UINT32_C(0x80000000) // in mail_seen.epoch
@@ -53,14 +59,24 @@ static bool set_seen(struct mail *m, struct mail_state *state, uint32_t epoch, u
 	return true;
 }
 
+// Returns true if letters may have expired since the last complete pull.
+static bool has_missed(struct mail *m, struct mail_state *state)
+{
+	const uint64_t done = seen_of(m, state, 0);
+
+	return done > READ_ALL && done + m->epochs <= mail_epoch(m);
+}
+
 void mail_pull_reset(struct mail *m, struct mail_state *state)
 {
+	const uint64_t done = has_missed(m, state) ? seen_of(m, state, 0) : READ_ALL;
+
 	// A new store may number its letters lower than the old one did.
 	for (uint32_t i = state->seen_count; i-- > 0;)
 		if (state->seens[i].epoch < BACKLOG &&
 			memcmp(state->seens[i].relay_key, m->mailbox, MAIL_KEY_SIZE) == 0)
 			mail_remove_seen(state, i);
-	(void)set_seen(m, state, 0, 1);
+	(void)set_seen(m, state, 0, done);
 }
 
 // Up to `last` all queues were read to their end, except those from the gap on.
@@ -157,6 +173,9 @@ static void begin(struct mail *m, struct mail_state *state)
 		m->from = now - LOOK_BACK;
 	if (now - m->from > m->epochs)
 		m->from = now - m->epochs;
+	m->previews = !m->peeks && m->calls.news != NULL && has_missed(m, state);
+	if (m->previews)
+		(void)set_seen(m, state, 0, MIN(done, READ_ALL + PREVIEWS) - 1);
 }
 
 // Sends a pull whose queues have their epochs and `seen`. Adds the addresses and the proofs.
@@ -265,8 +284,14 @@ static void peek_all(struct mail *m, struct mail_state *state, const struct serv
 
 static void end_range(struct mail *m, struct mail_state *state)
 {
-	if (!m->peeks && m->gap == 0 && !m->may_be_displaced && turn_to_pairs(m, state))
+	if (!m->peeks && !m->previews && m->gap == 0 && !m->may_be_displaced &&
+		turn_to_pairs(m, state))
 		return;
+	if (m->to_epoch >= m->last && m->previews) {
+		(void)set_seen(m, state, 0, READ_ALL);
+		begin(m, state);
+		return;
+	}
 	if (m->to_epoch >= m->last)
 		complete(m, state);
 	m->from = m->to_epoch + 1;
@@ -334,7 +359,7 @@ static void pull_answer(struct mail *m, struct mail_state *state, unsigned statu
 		m->checks_prekeys = true;
 		return;
 	}
-	(m->peeks ? peek_all : open_all)(m, state, &pulled);
+	(m->peeks || m->previews ? peek_all : open_all)(m, state, &pulled);
 }
 
 static void pull_refused(struct mail *m, struct mail_state *state, unsigned status)

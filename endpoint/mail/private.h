@@ -143,6 +143,7 @@ struct mail {
 
 	// ---- queues ----
 	bool pulled, looks_back, has_waited;
+	bool previews;                 // this pass only looks for news, after a long absence
 	uint32_t from, to_epoch, last; // the range that is asked for, and the last epoch
 	uint32_t due;                  // the first epoch that no pull has read to its end
 	uint32_t gap; // the first such epoch that this visit has passed over; 0: none
@@ -285,6 +286,23 @@ void mail_reply_repeat(const struct mail *m, struct mail_state *state,
 // Wipes used and expired keys, once a day.
 void mail_reply_age(const struct mail *m, struct mail_state *state);
 
+// ---- mail_letters.c ----
+
+// Returns what a letter with this message holds. It borrows from `sent`.
+struct letter_content mail_sent_content(const struct mail_sent *sent);
+// Adds a letter for m->person to the outgoing ones, with our record and a note if they fit. item
+// may be NULL. After a failure, fails the visit and returns NULL.
+struct mail_outgoing *mail_seal(struct mail *m, struct mail_state *state,
+	struct letter_content content, const struct bundle *bundle, const struct bundle_item *item);
+
+// ---- mail_revoke.c ----
+
+// The secrets of a revocation's prekeys. They are zeros, and so are their ids.
+extern const struct mail_secret mail_revocation_secret;
+// Seals revocations if m->person has yet to hear of our new keys. Call it if that person has no
+// prekeys of its own.
+void mail_revoke(struct mail *m, struct mail_state *state);
+
 // ---- mail_upload.c ----
 
 // Returns the upload of the posted file to the visited person and relay, or NULL.
@@ -308,6 +326,10 @@ bool mail_news_is_tried_once(const struct mail_sent *sent);
 
 // Returns true for lasting news without a receipt. Such a row stays open beyond its expiry.
 bool mail_lapse_awaits(const struct mail_sent *sent);
+// Returns when a message's copy is wiped. Lasting news lapses then, before its letter expires.
+uint64_t mail_lapse_time(const struct mail_sent *sent);
+// Makes news of a new card lapse sooner if the visited relay keeps letters for less than 30 days.
+void mail_lapse_limit(const struct mail *m, struct mail_sent *sent);
 // Notes in the state that the outbox has lapsed news.
 void mail_lapse_note(struct mail_state *state);
 
@@ -387,7 +409,8 @@ void mail_pull_reset(struct mail *m, struct mail_state *state);
 // Opens a letter and acts on it. Returns false if it has to come again.
 bool mail_open_letter(
 	struct mail *m, struct mail_state *state, const struct services_pulled_letter *letter);
-// Passes a letter about a room to the callback `news`, and changes no state.
+// Passes a letter about a room to the callback `news`, and changes no state. In a preview, passes
+// a contact's new card instead.
 void mail_peek_letter(struct mail *m, const struct mail_state *state,
 	const struct services_pulled_letter *letter);
 // Returns true if a letter begins a thread, and so opens without any earlier letter. If we may
