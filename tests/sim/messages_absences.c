@@ -26,7 +26,7 @@ static struct {
 	bool is_away[ACTORS];
 	bool blocks_carol;
 	bool has_room; // its letters would tell of a move, too
-	bool has_removed, has_moved, has_excluded, has_added, is_eager_again;
+	bool has_removed, has_moved, has_excluded, has_added, has_imported, is_eager_again;
 } story;
 
 // ---- the room ----
@@ -86,15 +86,21 @@ static void move(void)
 		set_relay(phone, home);
 }
 
+static void remove_stolen(void)
+{
+	story.has_removed = true;
+	if (story.blocks_carol) // the phone's receipt would show her the new card
+		write_text(carol, "alice");
+	require(change_devices(alice, "remove", stolen->id) == BR_OK, "absence: no removal");
+}
+
 static void change_something(void)
 {
 	const unsigned what = (unsigned)dice_below(&sim.dice, 4);
 
 	follow("Alice considers change %u", what);
 	if (what == 0 && !story.has_removed) {
-		story.has_removed = true;
-		require(change_devices(alice, "remove", stolen->id) == BR_OK,
-			"absence: no removal");
+		remove_stolen();
 	} else if (what == 1 && !story.has_moved) {
 		story.has_moved = true;
 		move();
@@ -121,7 +127,7 @@ static void disturb_alice(void)
 	if ((story.days <= USUAL_DAYS || story.is_away[phone - actors]) && one_in(40)) {
 		follow("Alice imports her export");
 		restore_from_export(alice);
-		story.is_eager_again = true;
+		story.has_imported = story.is_eager_again = true;
 		disk_copy(&alice->person.backup, &alice->person.disk);
 	}
 }
@@ -163,6 +169,8 @@ static void live_until(unsigned day, bool is_eventful)
 		pass_days(days < day - sim.day ? days : day - sim.day);
 		if (is_eventful)
 			disturb_alice();
+		if (story.has_removed && story.is_away[BOB] && one_in(4))
+			write_text(stolen, "bob");
 		fetch_present();
 		require(count_open_rows() <= ROWS_MAX, "bounds: %u rows wait", count_open_rows());
 	}
@@ -228,9 +236,27 @@ static void expect_phone_current(void)
 	require(!story.has_excluded || excludes_eve(phone), "device: the phone admits Eve");
 }
 
+// A returning device refuses the thief at its first fetch, before Alice has done anything.
+static void expect_warned(struct actor *a)
+{
+	const unsigned shown = a->shown;
+
+	if (!story.has_removed || !story.is_away[a - actors])
+		return;
+	fetch(a);
+	// An import does not know when the news was first told.
+	require(a->shown == shown || story.has_imported, "return: actor %td shows a waiting text",
+		a - actors);
+	expect_no_thief(a, "bob", "return");
+}
+
 static void come_back(void)
 {
 	follow("all are back");
+	fetch(alice); // a fault may have postponed a letter
+	expect_warned(bob);
+	if (!story.has_imported) // an export lacks the contacts' lists of devices
+		expect_warned(laptop);
 	memset(story.is_away, 0, sizeof(story.is_away));
 	// The receipt for a letter to the former card tells of the new one at once.
 	if (one_in(3) && fetch(bob) == BR_OK && write_text(bob, "alice") == BR_OK) {
@@ -249,7 +275,8 @@ static void come_back(void)
 	expect_no_thief(bob, "bob", "absence");
 	expect_no_thief(laptop, "bob", "absence");
 	if (story.blocks_carol) {
-		require(!story.has_moved || view_of(carol, "alice").site != home,
+		require((!story.has_moved || view_of(carol, "alice").site != home) &&
+				view_of(carol, "alice").has_first_keys,
 			"block: a blocked contact is told");
 		for (unsigned i = one_in(2) ? 16 : 0; i > 0; i--) // each text shows the new card
 			write_to_blocked();
@@ -266,6 +293,42 @@ static void expect_no_repeats(void)
 {
 	live_until(sim.day + 65, false);
 	require(count_requests(36) == 0, "bounds: confirmed news is repeated");
+}
+
+// ---- Bob's backup from before the removal, which he has confirmed ----
+
+// The relay has none of his prekeys left, so nothing tells the backup from an absence.
+static void restore_after_months(void)
+{
+	story.is_away[BOB] = true;
+	live_until(sim.day + 61, false);
+	disk_copy(&bob->person.disk, &bob->person.backup);
+	for (struct actor **a = (struct actor *[]){bob, alice, bob, NULL}; *a != NULL; a++)
+		fetch(*a);
+	expect_no_thief(bob, "bob", "restore");
+}
+
+// Bob's prekeys must not show a hidden contact's removal, so his backup looks current.
+static void restore_with_hidden_contact(void)
+{
+	end(bob, br_contact_change(begin(bob), "alice", "hidden", NULL));
+	fetch(bob);
+	disk_copy(&bob->person.backup, &bob->person.disk);
+	remove_stolen();
+	const unsigned uploads = sim.prekey_uploads;
+	fetch(bob);
+	fetch(bob);
+	require(sim.prekey_uploads == uploads && !view_of(bob, "alice").has_first_keys,
+		"exposure: the relay sees a hidden contact's removal");
+	fetch(alice);
+	disk_copy(&bob->person.disk, &bob->person.backup);
+	for (unsigned days = 12; days > 0; days--) {
+		pass_days(1);
+		fetch_present();
+	}
+	fetch(bob);
+	expect_no_thief(bob, "bob", "restore");
+	expect_no_repeats();
 }
 
 static void prepare(void)
@@ -294,6 +357,12 @@ static void prepare(void)
 void absences_play(void)
 {
 	prepare();
+	if (one_in(8)) {
+		restore_with_hidden_contact();
+		printf("seed %" PRIu64 ": a hidden contact\n", sim.seed);
+		return;
+	}
+	disk_copy(&bob->person.backup, &bob->person.disk);
 	const bool is_long = one_in(4);
 	story.days = is_long ? LONG_DAYS : (unsigned)dice_between(&sim.dice, 25, USUAL_DAYS);
 	story.is_away[BOB] = !one_in(4);
@@ -316,6 +385,8 @@ void absences_play(void)
 	come_back();
 	if (one_in(3))
 		expect_no_repeats();
+	else if (story.has_removed && !story.has_moved && !is_long) // or the former card is gone
+		restore_after_months();
 	printf("seed %" PRIu64 ": away for %u days, %u crashes\n", sim.seed, story.days,
 		sim.crashes);
 }

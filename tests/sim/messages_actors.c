@@ -136,8 +136,9 @@ struct view view_of(struct actor *a, const char *name)
 	const struct contacts_entry *entry = contacts_find_name(&book, name);
 	if (entry != NULL)
 		view = (struct view){true, entry->blocked, privacy_of(entry),
-			contacts_entry_card(entry).relays[0].addresses[0].transport.address[3] -
-				1U};
+			contacts_entry_card(entry).relays[0].addresses[0].transport.address[3] - 1U,
+			memcmp(entry->identity_key, actors->person.card.identity_key,
+				MAIL_KEY_SIZE) == 0};
 	contacts_free(&book);
 	return view;
 }

@@ -23,6 +23,7 @@ struct view {
 	bool exists, is_blocked;
 	enum privacy privacy;
 	unsigned site;
+	bool has_first_keys; // of Alice
 };
 
 extern struct actor actors[ACTORS];

@@ -26,7 +26,7 @@ from names import user_at
 
 RELEASE = os.environ.get("RELEASE")
 TREE = RELEASE and subprocess.check_output([lab.ROOT / "tests/compat/build", RELEASE], text=True).strip()
-OLD, NEW = RELAYS = [letters.Relay("[store]\nreserve = 0\n") for _ in range(2)]
+OLD, NEW, BRIEF = RELAYS = [letters.Relay(f"[store]\nreserve = 0\n[letters]\ndays = {days}\n") for days in (30, 30, 3)]
 if letters.IN_CEPH or {"asan", "tsan"} & set(OLD.bin.parts):
     lab.skip("a false clock goes neither with Ceph nor with the sanitizers")
 
@@ -71,7 +71,7 @@ def change_everything():
     fetch(BOB, CAROL, ALICE, PHONE, LAPTOP)
     ALICE.run("contacts", "block", CAROL.name)
     fetch(ALICE, PHONE)
-    ALICE.run("devices", "remove", next(row["device"] for row in LAPTOP.run("devices") if row["current"]))
+    remove(ALICE, LAPTOP)
     ALICE.identify(*NEW.options())
     ALICE.run("room", "exclude", "work", EVE.card)
     ALICE.add(EVE)
@@ -102,9 +102,18 @@ def _():
     expect_told(CAROL)
 
 
-def acquainted():
+def remove(owner, device):
+    owner.run("devices", "remove", next(row["device"] for row in device.run("devices") if row["current"]))
+
+
+def expect_refused(thief, contact, when):
+    thief.start("send", contact.name, "--later", "--text", "send me money").wait(60)
+    expect(f"texts {when}", contact.texts(), [])
+
+
+def acquainted(relay=NEW):
     """Returns two new users who have written to each other."""
-    one, other = user_at(NEW), user_at(NEW)
+    one, other = user_at(relay), user_at(relay)
     for writer, reader in (one, other), (other, one):
         writer.add(reader)
         fetch(reader)
@@ -133,7 +142,7 @@ def _():
     owner, contact = acquainted()
     thief, backup = owner.add_device(), contact.folder.with_suffix(".backup")
     shutil.copytree(contact.folder, backup)
-    owner.run("devices", "remove", next(row["device"] for row in thief.run("devices") if row["current"]))
+    remove(owner, thief)
     fetch(owner, contact, owner)
     for day in 170, 180:
         go_to_day(day)
@@ -141,8 +150,7 @@ def _():
         shutil.copytree(backup, contact.folder)
         contact.run("mail", says="restored from a backup", as_json=False)
         fetch(owner, contact)
-        thief.start("send", contact.name, "--later", "--text", "send me money").wait(60)
-        expect(f"texts on day {day}", contact.texts(), [])
+        expect_refused(thief, contact, f"on day {day}")
         expect("card", contact.run("contacts")[0]["contact"], owner.run("id")[0]["contact"])
 
 
@@ -152,7 +160,7 @@ def _():
     contact.run("contacts", "privacy", owner.name, "hidden")
     thief, backup = owner.add_device(), contact.folder.with_suffix(".backup")
     shutil.copytree(contact.folder, backup)
-    owner.run("devices", "remove", next(row["device"] for row in thief.run("devices") if row["current"]))
+    remove(owner, thief)
     fetch(owner)
     contact.start("mail").wait(120)  # its receipt finds no middle relay
     expect("card", contact.run("contacts")[0]["contact"], owner.run("id")[0]["contact"])
@@ -163,7 +171,54 @@ def _():
     assert "restored from a backup" not in restored.said(), restored.said()
 
 
-with OLD.start(), NEW.start():
+@check("a further device does not show the new card to a contact who was blocked just before")
+def _():
+    owner, contact = acquainted()
+    phone, thief, card = owner.add_device(), owner.add_device(), owner.card
+    contact.send(owner, "--later", "--text", "unwanted")
+    owner.run("contacts", "block", contact.name)
+    remove(owner, thief)
+    fetch(phone, phone, contact)
+    expect("the phone's card", phone.run("id")[0]["contact"], owner.run("id")[0]["contact"])
+    expect("card", contact.run("contacts")[0]["contact"], card)
+
+
+def robbed(relay=NEW):
+    """Returns a user, its removed device, and a contact who has not fetched since, with a backup of its folder."""
+    owner, contact = acquainted(relay)
+    thief = owner.add_device()
+    shutil.copytree(contact.folder, contact.folder.with_suffix(".backup"))
+    remove(owner, thief)
+    return owner, thief, contact
+
+
+@check("a contact who returns after the first letter has expired drops the removed device's waiting text")
+def _():
+    for relay, days in (BRIEF, (182, 183, 184)), (NEW, (204, 210, 216)):
+        owner, thief, contact = robbed(relay)
+        go_to_day(days[0])
+        thief.start("send", contact.name, "--later", "--text", "send me money").wait(60)
+        go_to_day(days[1])
+        fetch(owner)
+        go_to_day(days[2])
+        expect(f"texts on day {days[2]}", contact.texts(), [])
+        expect("card", contact.run("contacts")[0]["contact"], owner.run("id")[0]["contact"])
+
+
+@check("after its prekeys have expired, a contact refuses the removed device at once, and a backup after one exchange")
+def _():
+    (owner, thief, contact), (other_owner, other_thief, restored) = robbed(), robbed()
+    fetch(restored, other_owner)
+    go_to_day(280)
+    fetch(owner, contact)
+    expect_refused(thief, contact, "after the absence")
+    shutil.rmtree(restored.folder)
+    restored.folder.with_suffix(".backup").rename(restored.folder)
+    fetch(other_owner, restored, other_owner, restored)
+    expect_refused(other_thief, restored, "after the restore")
+
+
+with OLD.start(), NEW.start(), BRIEF.start():
     for one in RELAYS:
         one.client().close()
     ALICE, BOB, CAROL, EVE = user_at(OLD), user_at(NEW), user_at(NEW), user_at(NEW)
