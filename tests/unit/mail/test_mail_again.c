@@ -68,6 +68,40 @@ static void test_only_a_contacts_mac_causes_a_request(void **state)
 	}
 }
 
+// Replaces the waiting letter by a text of Alice for the fixed prekeys of docs/protocol/letters.md.
+static void seal_as_revocation(void)
+{
+	static const uint8_t zeros[MLKEM1024_SEED_SIZE];
+	const struct letter_content content = {
+		.kind = 't', .data = (const uint8_t *)text, .size = 1, .id = zeros};
+	struct relay_letter *letter = &w.relay->letters[0];
+	uint8_t prekey[PQXDH_KEY_SIZE], kem[MLKEM1024_PUBLIC_SIZE];
+	struct mlkem1024_secret secret;
+	struct letter_sender sender;
+	struct thread_writer thread;
+
+	crypto_scalarmult_base(prekey, zeros);
+	assert_int_equal(mlkem1024_derive(kem, &secret, zeros), 0);
+	memcpy(&sender, &w.alice.keys, sizeof(sender));
+	assert_int_equal(
+		letter_write_first(letter->bytes, services_letter_size[letter->size], &content,
+			&(struct pqxdh_bundle){
+				.identity = w.bob.keys.identity, .prekey = prekey, .kem = kem},
+			&(struct letter_ids){.format = LETTER_FORMAT_2}, &sender,
+			w.alice.identity_seed, &(struct pqxdh_fresh){.ephemeral = {1}}, &thread),
+		0);
+}
+
+static void test_text_for_revocation_keys_is_asked_for_again(void **state)
+{
+	(void)state;
+	meet_and_write();
+	seal_as_revocation();
+	fetch(&w.bob);
+	assert_int_equal(w.bob.texts, 0);
+	assert_int_equal(w.bob.asked, 1);
+}
+
 static void test_unreadable_receipt_causes_no_request(void **state)
 {
 	(void)state;
@@ -250,6 +284,8 @@ int main(void)
 			test_unreadable_receipt_causes_no_request, begin, end),
 		cmocka_unit_test_setup_teardown(
 			test_replay_with_altered_mac_causes_no_receipt, begin, end),
+		cmocka_unit_test_setup_teardown(
+			test_text_for_revocation_keys_is_asked_for_again, begin, end),
 		cmocka_unit_test_setup_teardown(test_sender_is_told_of_lost_chunks, begin, end),
 		cmocka_unit_test_setup_teardown(test_relay_loses_its_store, begin, end),
 		cmocka_unit_test_setup_teardown(test_receipt_is_lost, begin, end),
