@@ -95,10 +95,10 @@ static size_t write_owed(
 
 struct letter_content mail_sent_content(const struct mail_sent *sent)
 {
-	const bool repeats_move = sent->kind == 'm' && sent->since != 0;
+	const bool repeats = letter_is_news(sent->kind) && sent->since != 0;
 
 	return (struct letter_content){.kind = sent->kind,
-		.time = repeats_move ? (uint32_t)sent->since : sent->time,
+		.time = repeats ? (uint32_t)sent->since : sent->time,
 		.data = sent->copy,
 		.size = sent->copy_size,
 		.id = sent->id};

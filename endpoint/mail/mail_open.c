@@ -267,13 +267,17 @@ static bool is_invitation(const struct letter_content *content)
 	       memcmp(content->data, ROOM_ENTRIES_SCHEME, size) == 0;
 }
 
-// Returns true if a contact's first letter with this new card has expired. The waiting letters of
-// its former keys are then all younger than the card.
-static bool is_missed_card(
+// Returns true for a contact's new card, or our own devices' changes, whose first letter has
+// expired. The waiting letters are then all younger than that news. Our own new keys count at any
+// age, because they end a removed device's changes.
+static bool is_missed_news(
 	const struct mail *m, const struct mail_person *from, const struct letter_content *content)
 {
-	return content->kind == 'm' &&
-	       memcmp(from->identity, m->self.identity, MAIL_KEY_SIZE) != 0 &&
+	const bool is_own = memcmp(from->identity, m->self.identity, MAIL_KEY_SIZE) == 0;
+
+	if (is_own && content->kind == 'k')
+		return true;
+	return content->kind == (is_own ? 's' : 'm') &&
 	       (uint64_t)epoch_at(content->time, m->epoch_seconds) + m->epochs <= mail_epoch(m);
 }
 
@@ -289,7 +293,7 @@ void mail_peek_letter(
 		    &reader) == 0) {
 		if (is_invitation(&content))
 			content.kind = 'g';
-		if (m->previews ? is_missed_card(m, &reader.from, &content) : content.kind == 'g')
+		if (m->previews ? is_missed_news(m, &reader.from, &content) : content.kind == 'g')
 			(void)m->calls.news(m->calls.context, &reader.from, &content, &m->sender);
 	}
 	sodium_memzero(&reader, sizeof(reader));

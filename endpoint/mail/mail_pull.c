@@ -4,8 +4,8 @@
 // The pair queues of a flooded epoch follow its range.
 // Queues that the relay cannot read now are passed over, and the next pull begins with them.
 //
-// After an absence that has cost letters, a preview comes first. A removed device's letter can be
-// older than the repeated news of its removal.
+// After an absence that has cost letters, a preview comes first. The letter of a removed device or
+// a blocked sender can be older than the repeated news that would drop it.
 #include "endpoint/mail/private.h"
 
 #include <sodium.h>

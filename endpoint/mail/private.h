@@ -410,7 +410,7 @@ void mail_pull_reset(struct mail *m, struct mail_state *state);
 bool mail_open_letter(
 	struct mail *m, struct mail_state *state, const struct services_pulled_letter *letter);
 // Passes a letter about a room to the callback `news`, and changes no state. In a preview, passes
-// a contact's new card instead.
+// missed news instead.
 void mail_peek_letter(struct mail *m, const struct mail_state *state,
 	const struct services_pulled_letter *letter);
 // Returns true if a letter begins a thread, and so opens without any earlier letter. If we may

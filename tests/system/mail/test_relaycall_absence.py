@@ -218,6 +218,21 @@ def _():
     expect_refused(other_thief, restored, "after the restore")
 
 
+@check("a device that returns after a block's first letter has expired drops the waiting text, and only that")
+def _():
+    owner, foe = acquainted()
+    phone, friend = owner.add_device(), user_at(NEW)
+    owner.run("contacts", "block", foe.name)
+    fetch(owner)
+    go_to_day(300)
+    for sender in foe, friend:
+        sender.run("send", owner.card, "--later", "--text", sender.name)
+    go_to_day(306)
+    fetch(owner)
+    go_to_day(312)
+    expect("texts", phone.texts(), [friend.name])
+
+
 with OLD.start(), NEW.start(), BRIEF.start():
     for one in RELAYS:
         one.client().close()
