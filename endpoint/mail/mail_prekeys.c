@@ -318,16 +318,14 @@ static void check_term(struct mail *m, struct mail_state *state, const uint8_t *
 		(void)mail_note_roster(m, state, &m->own_card, &taken);
 }
 
-// Tells the application if our last prekeys here are for an earlier month. Those of a later state
-// would be gone, too, so no version can show that this state is a backup.
-static void report_lapse(const struct mail *m, const struct mail_state *state)
+// Returns true if we have made prekeys for this mailbox, for a month before `month`.
+static bool has_pile_before(const struct mail *m, const struct mail_state *state, uint32_t month)
 {
 	for (uint32_t i = 0; i < state->pile_count; i++)
-		if (state->piles[i].month < month_now(m) &&
-			memcmp(state->piles[i].relay_key, m->mailbox, MAIL_KEY_SIZE) == 0) {
-			m->calls.behind(m->calls.context);
-			return;
-		}
+		if (state->piles[i].month < month &&
+			memcmp(state->piles[i].relay_key, m->mailbox, MAIL_KEY_SIZE) == 0)
+			return true;
+	return false;
 }
 
 static int prekeys_next(struct mail *m, struct mail_state *state, struct mail_request *request)
@@ -340,11 +338,14 @@ static int prekeys_next(struct mail *m, struct mail_state *state, struct mail_re
 		return mail_fail(m, MAIL_DISPLACED);
 	if (m->later_term == TERM_CLAIMED)
 		return mail_ask_bundle(m, m->namespace_id, &m->own_card, request);
+	mail_pull_ensure_start(m, state, has_pile_before(m, state, UINT32_MAX));
 	for (uint32_t i = 0; i < MAIL_MONTHS && m->late_trouble == MAIL_NO_TROUBLE; i++) {
 		const uint32_t month = month_now(m) + i;
 		const struct mail_pile *pile = find_pile(m, state, month);
-		if (pile == NULL && i == 0 && !m->is_at_former && m->calls.behind != NULL)
-			report_lapse(m, state);
+		// A later state's prekeys would have expired, too, so no version shows a backup.
+		if (pile == NULL && i == 0 && !m->is_at_former && m->calls.behind != NULL &&
+			has_pile_before(m, state, month))
+			m->calls.behind(m->calls.context);
 		if (pile == NULL || pile->time == 0 || pile->devices != bundle_digest(m) ||
 			mail_clock_beyond(m, pile->time, RENEWED) ||
 			mail_find_secret(state, MAIL_PREKEY, pile->prekey) == NULL)

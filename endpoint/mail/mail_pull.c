@@ -79,6 +79,12 @@ void mail_pull_reset(struct mail *m, struct mail_state *state)
 	(void)set_seen(m, state, 0, done);
 }
 
+void mail_pull_ensure_start(struct mail *m, struct mail_state *state, bool had_prekeys)
+{
+	if (seen_of(m, state, 0) == 0)
+		(void)set_seen(m, state, 0, had_prekeys ? READ_ALL : mail_epoch(m));
+}
+
 // Up to `last` all queues were read to their end, except those from the gap on.
 static void complete(struct mail *m, struct mail_state *state)
 {
@@ -155,8 +161,8 @@ static void take_pairs(
 
 // ---- requests ----
 
-// A letter can arrive at the end of an epoch, so the last one is asked for again. Before a first
-// pull there were no prekeys, and so no letters. While the relay's clock was behind, letters went
+// A letter can arrive at the end of an epoch, so the last one is asked for again. Before our first
+// prekeys there were no letters. While the relay's clock was behind, letters went
 // into queues that we had read by then, so we look there once a day.
 static void begin(struct mail *m, struct mail_state *state)
 {

@@ -403,6 +403,9 @@ void mail_reader_seed(
 
 // Makes the next pull read all queues of this relay from their beginning.
 void mail_pull_reset(struct mail *m, struct mail_state *state);
+// Notes where the first pull begins, because a sender publishes prekeys long before it fetches.
+// had_prekeys: an earlier release has published some, at an unknown time.
+void mail_pull_ensure_start(struct mail *m, struct mail_state *state, bool had_prekeys);
 
 // ---- mail_open.c ----
 

@@ -233,6 +233,18 @@ def _():
     expect("texts", phone.texts(), [friend.name])
 
 
+@check("a new user who writes first gets the answer at a first fetch on another day")
+def _():
+    old_hand, newcomer = user_at(NEW), user_at(NEW)
+    fetch(old_hand)
+    newcomer.add(old_hand)
+    old_hand.add(newcomer)
+    newcomer.send(old_hand, "--later", "--text", "hello")
+    old_hand.send(newcomer, "--later", "--text", "welcome")
+    go_to_day(322)
+    expect("texts", newcomer.texts(), ["welcome"])
+
+
 with OLD.start(), NEW.start(), BRIEF.start():
     for one in RELAYS:
         one.client().close()
