@@ -115,6 +115,14 @@ static void change_something(void)
 	disk_copy(&alice->person.backup, &alice->person.disk);
 }
 
+static void import_export(void)
+{
+	follow("Alice imports her export");
+	restore_from_export(alice);
+	story.has_imported = story.is_eager_again = true;
+	disk_copy(&alice->person.backup, &alice->person.disk);
+}
+
 static void disturb_alice(void)
 {
 	while (one_in(2))
@@ -124,12 +132,8 @@ static void disturb_alice(void)
 		disk_copy(&alice->person.disk, &alice->person.backup);
 		story.is_eager_again |= !story.has_moved && !story.has_removed;
 	}
-	if ((story.days <= USUAL_DAYS || story.is_away[phone - actors]) && one_in(40)) {
-		follow("Alice imports her export");
-		restore_from_export(alice);
-		story.has_imported = story.is_eager_again = true;
-		disk_copy(&alice->person.backup, &alice->person.disk);
-	}
+	if ((story.days <= USUAL_DAYS || story.is_away[phone - actors]) && one_in(40))
+		import_export();
 }
 
 // Writes to the blocked Carol and loses requests, because a repeated visit could bring her the
@@ -252,8 +256,14 @@ static void expect_warned(struct actor *a)
 
 static void come_back(void)
 {
+	// The first export changes the record, and so sends the keys anyway. The second does not.
+	for (unsigned i = story.is_away[phone - actors] && one_in(6) ? 2 : 0; i > 0; i--) {
+		fetch(alice);
+		import_export();
+	}
 	follow("all are back");
 	fetch(alice); // a fault may have postponed a letter
+	pass_days(4); // that letter has to last
 	expect_warned(bob);
 	if (!story.has_imported) // an export lacks the contacts' lists of devices
 		expect_warned(laptop);
