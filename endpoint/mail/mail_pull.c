@@ -162,8 +162,8 @@ static void take_pairs(
 // ---- requests ----
 
 // A letter can arrive at the end of an epoch, so the last one is asked for again. Before our first
-// prekeys there were no letters. While the relay's clock was behind, letters went
-// into queues that we had read by then, so we look there once a day.
+// prekeys there were no letters. While the relay's clock was behind, letters went into queues that
+// we had read by then, so we look there once a day.
 static void begin(struct mail *m, struct mail_state *state)
 {
 	const uint32_t now = mail_epoch(m), done = (uint32_t)seen_of(m, state, 0);
