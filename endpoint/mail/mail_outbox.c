@@ -149,6 +149,8 @@ void mail_outbox_stored(
 	mail_lapse_limit(m, sent);
 	mail_fan_out(state, sent);
 	sent = mail_outbox_of(state, letter);
+	if (sent == NULL) // the storage has failed while the search changed pages
+		return;
 	const bool has_waited = sent->state != MAIL_STORED && !sent->is_unlisted &&
 				memcmp(sent->id, m->id, MAIL_ID_SIZE) != 0;
 	sent->state = m->is_diverted ? MAIL_UNSURE : MAIL_STORED;
