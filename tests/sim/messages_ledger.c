@@ -102,6 +102,19 @@ void ledger_receipt(const struct br_event *event)
 			"delivery: message %u has a receipt, but has not arrived", number);
 }
 
+// Reply keys of different ages cost the next letter, however late that comes. Another device's
+// receipt may then be faster than this one's request.
+void ledger_key_lost(const struct person *at)
+{
+	sim.requests_to_resend++;
+	for (unsigned i = 0; i < sim.message_count; i++) {
+		struct message *m = &sim.messages[i];
+		m->may_lack_copies |= m->to->number == at->number &&
+				      !m->has_reached[at->is_further] &&
+				      (at->has_mixed_keys || m->from->has_mixed_keys);
+	}
+}
+
 // Returns true if an accepted message is missing, and its sender's disk still knows it.
 static bool is_owed(unsigned number)
 {

@@ -121,7 +121,8 @@ static bool on_event(void *context, const struct br_event *event)
 		const char *reason = br_event_text(event, "reason");
 		require(reason == NULL || strstr(reason, "STORAGE") != reason || p->run.stopped,
 			"%s", br_event_text(event, "description"));
-		sim.requests_to_resend += event_has(event, "reason", "LETTER_KEY_LOST");
+		if (event_has(event, "reason", "LETTER_KEY_LOST"))
+			ledger_key_lost(p);
 	}
 	return true;
 }

@@ -68,8 +68,9 @@ struct person {
 	enum privacy privacy;   // for all contacts
 	struct person *further; // a second device, with the same number; NULL: none
 	bool is_further;
-	bool is_spared;  // its programs do not crash, and lose no request
-	bool stays_open; // its next program uses the same client, unless the disk has failed
+	bool has_mixed_keys; // it has restored some of its files of reply keys
+	bool is_spared;      // its programs do not crash, and lose no request
+	bool stays_open;     // its next program uses the same client, unless the disk has failed
 	struct program run;
 	struct disk disk, backup, installed;
 	char push[2 * SERVICES_CODE_SIZE + 1];         // the payload for the next fetch, or ""
@@ -98,7 +99,7 @@ struct message {
 	enum outcome outcome;
 	bool is_file, forged, told;
 	bool has_reached[2];  // the first device, and the further one
-	bool may_lack_copies; // the sender has restored a part of its outbox
+	bool may_lack_copies; // a partial restore may have cost a device its one letter
 	bool finds_listener;
 	bool mistimed; // the sender's clock was wrong during its life
 };
@@ -158,6 +159,8 @@ size_t ledger_body(unsigned number, char out[static BODY_MAX]);
 // Checks a text or a file, and returns its number.
 unsigned ledger_arrived(const struct person *at, const struct br_event *event, const char *body);
 void ledger_receipt(const struct br_event *event);
+// Notes that a device asks for a letter again.
+void ledger_key_lost(const struct person *at);
 void ledger_check_day(void);
 void ledger_check_end(void);
 
