@@ -115,7 +115,6 @@ static void describe(struct mail_inbox *inbox, const uint8_t *identity_key,
 	const struct contacts_entry *entry = contacts_find_identity(book, identity_key);
 	out->is_contact = entry != NULL;
 	if (entry != NULL) {
-		out->is_hidden = operation_privacy(inbox->op, entry) == PRIVACY_HIDDEN;
 		memcpy(out->card.identity, identity_key, MAIL_KEY_SIZE);
 		memcpy(out->card.delivery, entry->peer.delivery_key, MAIL_KEY_SIZE);
 		out->devices = record->count > 0 ? account_record_last(record)->devices

@@ -99,7 +99,6 @@ struct mail_successor {
 	// True if the letter's sender is in our contact list. If false, the sender's former keys
 	// (`formers`) are not verified, and serve only to detect duplicate messages.
 	bool is_contact;
-	bool is_hidden; // our relay must not learn that we know this contact
 	struct mail_person card;
 	struct device_list devices;
 	unsigned count;

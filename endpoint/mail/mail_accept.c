@@ -227,8 +227,7 @@ bool mail_accept(struct mail *m, struct mail_state *state, const struct mail_per
 	const bool is_heard =
 		m->calls.news != NULL && m->calls.news(m->calls.context, from, content, &m->sender);
 	mail_follow(m, state, &m->sender);
-	if (is_heard && letter_is_news(content->kind) && content->id != NULL &&
-		(content->kind != 'm' || !mail_follow_is_unsafe(state, &m->sender)))
+	if (is_heard && letter_is_news(content->kind) && content->id != NULL)
 		owe(m, state, from, content->id, false);
 	if (letter_is_message(content->kind))
 		return take_message(

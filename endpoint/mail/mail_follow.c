@@ -69,27 +69,6 @@ static void follow_writer(const struct mail_successor *s, struct mail_person *pe
 		*person = s->card;
 }
 
-// Names a contact's card together with our newest prekeys.
-static void name_prekeys(const struct mail_state *state, const struct mail_successor *s,
-	uint8_t id[static BLAKE3_HASH_LENGTH])
-{
-	const uint32_t newest =
-		state->secret_count > 0 ? state->secrets[state->secret_count - 1].bundle : 0;
-
-	DERIVE(id, BLAKE3_HASH_LENGTH, "Blindrelay 2027-01 followed with",
-		{&s->card, sizeof(s->card)}, {&newest, sizeof(newest)});
-}
-
-bool mail_follow_is_unsafe(const struct mail_state *state, const struct mail_successor *s)
-{
-	uint8_t id[BLAKE3_HASH_LENGTH];
-
-	if (s->count == 0 || !s->is_contact)
-		return false;
-	name_prekeys(state, s, id);
-	return mail_was_read(state, id);
-}
-
 void mail_follow(const struct mail *m, struct mail_state *state, struct mail_successor *s)
 {
 	uint8_t id[BLAKE3_HASH_LENGTH];
@@ -111,13 +90,7 @@ void mail_follow(const struct mail *m, struct mail_state *state, struct mail_suc
 	for (uint32_t i = 0; i < state->incoming_count; i++)
 		follow_writer(s, &state->incomings[i].from);
 	mail_remember_letter(m, state, id);
-	// Backups would trust the removed device. New prekeys would show our relay the removal.
-	if (s->is_hidden) {
-		name_prekeys(state, s, id);
-		mail_remember_letter(m, state, id);
-	} else {
-		mail_prekeys_outdate_backups(m, state);
-	}
+	mail_prekeys_outdate_backups(m, state); // they would trust the removed device
 }
 
 // ---- our own keys ----

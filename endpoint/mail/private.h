@@ -337,9 +337,6 @@ void mail_lapse_note(struct mail_state *state);
 
 // Moves all that waits for a contact's former keys to its card, once.
 void mail_follow(const struct mail *m, struct mail_state *state, struct mail_successor *s);
-// Returns true if a backup from before this contact's new keys could still pass for current. The
-// news then gets no receipt, so the contact repeats it for our next prekeys.
-bool mail_follow_is_unsafe(const struct mail_state *state, const struct mail_successor *s);
 // Chooses the keys that a letter shows, and returns the identity's seed.
 const uint8_t *mail_choose_sender(const struct mail *m, const struct bundle *bundle,
 	const struct letter_content *content, struct letter_sender *out);
