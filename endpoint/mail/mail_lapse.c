@@ -22,7 +22,9 @@ uint64_t mail_lapse_time(const struct mail_sent *sent)
 {
 	if (!mail_lapse_awaits(sent) || sent->expiry < sent->time)
 		return (uint64_t)sent->time + MAIL_COPY_LIFE;
-	return sent->time + MIN(sent->expiry - sent->time, MAIL_COPY_LIFE) / 6 * 5;
+	const uint32_t life = MIN(sent->expiry - sent->time, MAIL_COPY_LIFE);
+	// The rest of its life is how long this device may stay off.
+	return sent->time + (mail_news_is_old(sent) ? life / 6 * 5 : life / 3);
 }
 
 void mail_lapse_limit(const struct mail *m, struct mail_sent *sent)

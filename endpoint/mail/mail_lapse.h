@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Finds the lasting news that has lapsed: it has no receipt, and its letter expires soon.
+// Finds the lasting news that has lapsed: it has no receipt, and needs a younger letter.
 //
 // Lasting news is a move, a room's record, or a change of the contacts. The client tells the
 // present state again, and only then ends the former rows. So a crash loses no news, and one row

@@ -88,10 +88,14 @@ bool mail_news_is_query(const struct mail_sent *sent)
 	       sent->copy[0] == LETTER_QUERY;
 }
 
+bool mail_news_is_old(const struct mail_sent *sent)
+{
+	return sent->since != 0 && sent->time > sent->since + EAGER_S;
+}
+
 bool mail_news_is_tried_once(const struct mail_sent *sent)
 {
-	return letter_is_for_contacts(sent->kind) && sent->since != 0 &&
-	       sent->time > sent->since + EAGER_S;
+	return letter_is_for_contacts(sent->kind) && mail_news_is_old(sent);
 }
 
 void mail_postpone_news(struct mail_state *state, const struct mail_person *to, uint32_t now)

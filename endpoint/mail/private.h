@@ -318,8 +318,10 @@ struct mail_sent *mail_news_find_unsent(
 	const struct mail *m, struct mail_state *state, struct mail_walk *walk);
 // Returns true for an unconfirmed LETTER_QUERY. The receipt of any one device answers it.
 bool mail_news_is_query(const struct mail_sent *sent);
-// Returns true for news to a contact who has confirmed none for half a year. It gets one attempt
-// before it lapses, so a contact who never returns costs one visit a month.
+// Returns true for news that has been unconfirmed for half a year. It lapses once a month.
+bool mail_news_is_old(const struct mail_sent *sent);
+// Returns true for old news to a contact. It gets one attempt before it lapses, so a contact who
+// never returns costs one visit a month.
 bool mail_news_is_tried_once(const struct mail_sent *sent);
 
 // ---- mail_lapse.c ----
