@@ -313,7 +313,7 @@ void own_account_adopt(struct own_account *own, const void *context)
 		return;
 	struct card_keys current = own->ring.keys[0];
 	if (keyring_find(&heard->ring, current.identity_key) != heard->ring.keys) {
-		own->untold |= OWN_TELLS_CONTACTS;
+		own->untold |= OWN_TELLS_CONTACTS | OWN_TELLS_KEYS;
 		own->replaced = heard->written;
 	}
 	own->ring = heard->ring;

@@ -33,6 +33,7 @@ enum {
 	OWN_TELLS_CODE = 4,
 	OWN_TELLS_IMPORT = 8,
 	OWN_TELLS_RESTORE = 16, // only the contacts who have written to us
+	OWN_TELLS_KEYS = 32,    // goes with OWN_TELLS_CONTACTS, if the new card has new keys
 };
 
 // An old mailbox of the user: one relay of a card that the user has replaced. Contacts who only
@@ -76,7 +77,7 @@ struct own_account {
 	// news_round() had at the last sending. That value changes every 25 days and with each new
 	// account record, and each change triggers a resend.
 	uint32_t keys_round;
-	uint32_t replaced; // when the keys were replaced; reset to 0 once the contacts are told
+	uint32_t replaced; // when the keys were last replaced, or 0
 	// When this device last confirmed that its copy of the user's keys is up to date, or 0 if
 	// unknown. Not used on the first device.
 	uint32_t current;

@@ -44,6 +44,7 @@ static void replace(struct own_account *own, const void *context)
 		return;
 	keyring_replace(&own->ring);
 	own->replaced = (uint32_t)time(NULL);
+	own->untold |= OWN_TELLS_KEYS;
 }
 
 bool news_replace_keys(struct mailing *g)

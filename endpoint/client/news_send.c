@@ -11,9 +11,13 @@
 #include <sodium.h>
 
 #include <errno.h>
+#include <sys/param.h>
 #include <time.h>
 
-enum { ROUND_S = 25 * 86400 }; // shorter than a letter's life
+enum {
+	ROUND_S = 25 * 86400,     // shorter than a letter's life
+	BACKDATED_S = 31 * 86400, // longer than that; still older news would be repeated seldom
+};
 
 bool news_load(struct mailing *g, const struct identity *identity, struct own_account *own)
 {
@@ -131,19 +135,17 @@ bool news_may_know_card(
 	       operation_privacy(g->op, entry) != PRIVACY_HIDDEN;
 }
 
-// A further device writes only to learn whether a contact can follow to new keys. The news for a
-// blocked contact waits in the outbox until the block ends.
+// The news for a blocked contact waits in the outbox until the block ends.
 static bool is_told(
 	const struct mailing *g, const struct contacts *book, const struct contacts_entry *entry)
 {
-	if (contacts_is_follower(book, entry->identity_key))
-		return !g->op->br->state.is_further ||
-		       (g->news.untold & (OWN_TELLS_IMPORT | OWN_TELLS_RESTORE)) != 0;
-	return (g->news.untold & (OWN_TELLS_CONTACTS | OWN_TELLS_IMPORT)) != 0 &&
-	       news_may_know_card(g, book, entry);
+	return contacts_is_follower(book, entry->identity_key) ||
+	       ((g->news.untold & (OWN_TELLS_CONTACTS | OWN_TELLS_IMPORT)) != 0 &&
+		       news_may_know_card(g, book, entry));
 }
 
-static bool add_for_contacts(struct mailing *g, const struct letter_content *content)
+static bool add_for_contacts(
+	struct mailing *g, const struct letter_content *content, uint32_t since)
 {
 	const struct contacts *book;
 	bool is_added = operation_contacts(g->op, &book) == BR_OK;
@@ -151,10 +153,25 @@ static bool add_for_contacts(struct mailing *g, const struct letter_content *con
 	g->news.has_told = true;
 	for (size_t i = 0; is_added && i < book->count; i++)
 		if (is_told(g, book, &book->entries[i]))
-			is_added = news_add_for_contact(g, &book->entries[i], content, 0) &&
+			is_added = news_add_for_contact(g, &book->entries[i], content, since) &&
 				   news_make_room(g);
 	contacts_release(book);
 	return is_added;
+}
+
+// An import and a further device repeat what the first device has told of the new keys. Their
+// letter has the time of that change, so a returning contact drops the younger waiting texts. An
+// import also needs a letter of today, by which contacts notice an export from before a move.
+static bool tell_contacts(
+	struct mailing *g, const struct own_account *own, const struct letter_content *content)
+{
+	const bool is_import = (own->untold & OWN_TELLS_IMPORT) != 0;
+	const bool passes_on = g->op->br->state.is_further && (own->untold & OWN_TELLS_KEYS) != 0;
+
+	if (own->replaced == 0 || !(is_import || passes_on))
+		return add_for_contacts(g, content, 0);
+	return add_for_contacts(g, content, MAX(own->replaced, content->time - BACKDATED_S)) &&
+	       (!is_import || add_for_contacts(g, content, 0));
 }
 
 struct told {
@@ -168,8 +185,6 @@ static void note_told(struct own_account *own, const void *context)
 
 	if (own->record.count > 0 && account_record_last(&own->record)->number == told->number)
 		own->untold &= (uint8_t)~told->whom;
-	if ((own->untold & OWN_TELLS_CONTACTS) == 0)
-		own->replaced = 0;
 }
 
 void news_tell_move(struct mailing *g, struct own_account *own, uint8_t whom)
@@ -180,13 +195,12 @@ void news_tell_move(struct mailing *g, struct own_account *own, uint8_t whom)
 	if ((own->untold & whom) == OWN_TELLS_RESTORE)
 		content.data = &query;
 	if ((own->untold & whom) == 0 || own->record.count == 0 ||
-		((whom & OWN_TELLS_CONTACTS) != 0 && own->replaced != 0 &&
-			!news_repeat_messages(g, own)) ||
+		((own->untold & whom & OWN_TELLS_KEYS) != 0 && !news_repeat_messages(g, own)) ||
 		mail_file_open(&g->file) != 0)
 		return;
 	const bool is_added = (whom & OWN_TELLS_CONTACTS) == 0
 				      ? news_add_for_devices(g, own, &content, 0)
-				      : add_for_contacts(g, &content);
+				      : tell_contacts(g, own, &content);
 	if (g->file.state.store == NULL || mail_file_close(&g->file) != 0 || !is_added)
 		return;
 	(void)operation_change_account(g->op, own, note_told,
@@ -337,7 +351,8 @@ static void tell_changes(struct mailing *g)
 	if (is_import)
 		news_return_rooms(g->op, state->card.identity_key);
 	news_tell_move(g, &own, OWN_TELLS_CODE);
-	news_tell_move(g, &own, OWN_TELLS_CONTACTS | OWN_TELLS_IMPORT | OWN_TELLS_RESTORE);
+	news_tell_move(g, &own,
+		OWN_TELLS_CONTACTS | OWN_TELLS_KEYS | OWN_TELLS_IMPORT | OWN_TELLS_RESTORE);
 	if (has_rooms)
 		news_tell_rooms(g, &own);
 	own_account_wipe(&own);
