@@ -197,10 +197,12 @@ static unsigned count_requests(unsigned days)
 }
 
 // Each month brings one attempt for the move and one for the room. If one of Bob's devices is on,
-// both get these letters, and that one gets a receipt for the room that it returns.
+// both get these letters. That one returns the room to each of Alice's devices that repeats her new
+// card, and gets a receipt each time.
 static void expect_small_cost(void)
 {
-	const unsigned monthly = story.is_away[BOB] && story.is_away[BOBS_LAPTOP] ? 2 : 5;
+	const unsigned tellers = story.has_removed && !story.is_away[phone - actors] ? 2 : 1;
+	const unsigned monthly = story.is_away[BOB] && story.is_away[BOBS_LAPTOP] ? 2 : 4 + tellers;
 
 	live_until(sim.day + 35, false); // a restored backup is eager at first
 	const unsigned count = count_requests(COUNTED_DAYS);
@@ -248,10 +250,20 @@ static void expect_warned(struct actor *a)
 	if (!story.has_removed || !story.is_away[a - actors])
 		return;
 	fetch(a);
-	// An import does not know when the news was first told.
-	require(a->shown == shown || story.has_imported, "return: actor %td shows a waiting text",
-		a - actors);
+	require(a->shown == shown, "return: actor %td shows a waiting text", a - actors);
 	expect_no_thief(a, "bob", "return");
+}
+
+// An export lacks the contacts' lists of devices, so Alice has to find Bob's laptop first.
+static void expect_laptop_found(void)
+{
+	for (unsigned days = 0; days <= 4; days++) {
+		pass_days(days > 0);
+		fetch(laptop);
+		fetch(alice);
+	}
+	fetch(laptop);
+	expect_no_thief(laptop, "bob", "return");
 }
 
 static void come_back(void)
@@ -262,10 +274,12 @@ static void come_back(void)
 		import_export();
 	}
 	follow("all are back");
-	fetch(alice); // a fault may have postponed a letter
-	pass_days(4); // that letter has to last
+	fetch(alice);                                // a fault may have postponed a letter
+	pass_days(story.days > EAGER_DAYS ? 4 : 19); // that letter has to last
+	if (story.has_imported && story.days <= EAGER_DAYS && one_in(2))
+		expect_laptop_found();
 	expect_warned(bob);
-	if (!story.has_imported) // an export lacks the contacts' lists of devices
+	if (!story.has_imported)
 		expect_warned(laptop);
 	memset(story.is_away, 0, sizeof(story.is_away));
 	// The receipt for a letter to the former card tells of the new one at once.
@@ -318,27 +332,36 @@ static void restore_after_months(void)
 	expect_no_thief(bob, "bob", "restore");
 }
 
-// Bob's prekeys must not show a hidden contact's removal, so his backup looks current.
+// The backup is as young as Bob's last weekly prekeys.
 static void restore_with_hidden_contact(void)
 {
 	end(bob, br_contact_change(begin(bob), "alice", "hidden", NULL));
 	fetch(bob);
 	disk_copy(&bob->person.backup, &bob->person.disk);
 	remove_stolen();
-	const unsigned uploads = sim.prekey_uploads;
 	fetch(bob);
-	fetch(bob);
-	require(sim.prekey_uploads == uploads && !view_of(bob, "alice").has_first_keys,
-		"exposure: the relay sees a hidden contact's removal");
 	fetch(alice);
 	disk_copy(&bob->person.disk, &bob->person.backup);
-	for (unsigned days = 12; days > 0; days--) {
-		pass_days(1);
-		fetch_present();
-	}
-	fetch(bob);
+	for (struct actor **a = (struct actor *[]){bob, alice, bob, NULL}; *a != NULL; a++)
+		fetch(*a);
 	expect_no_thief(bob, "bob", "restore");
 	expect_no_repeats();
+}
+
+// ---- only Alice's phone is in use after the removal ----
+
+static void leave_first_device_off(void)
+{
+	write_text(bob, "alice"); // the phone pins his record
+	fetch_present();
+	story.is_away[BOB] = story.is_away[BOBS_LAPTOP] = true;
+	remove_stolen();
+	fetch(phone);
+	story.is_away[alice - actors] = true;
+	live_until(sim.day + (unsigned)dice_between(&sim.dice, 35, USUAL_DAYS), false);
+	pass_days(19);
+	expect_warned(bob);
+	expect_warned(laptop);
 }
 
 static void prepare(void)
@@ -370,6 +393,11 @@ void absences_play(void)
 	if (one_in(8)) {
 		restore_with_hidden_contact();
 		printf("seed %" PRIu64 ": a hidden contact\n", sim.seed);
+		return;
+	}
+	if (one_in(8)) {
+		leave_first_device_off();
+		printf("seed %" PRIu64 ": the first device is off\n", sim.seed);
 		return;
 	}
 	disk_copy(&bob->person.backup, &bob->person.disk);

@@ -106,8 +106,17 @@ def remove(owner, device):
     owner.run("devices", "remove", next(row["device"] for row in device.run("devices") if row["current"]))
 
 
-def expect_refused(thief, contact, when):
+def leave_text(thief, contact):
     thief.start("send", contact.name, "--later", "--text", "send me money").wait(60)
+
+
+def expect_warned(contact, card):
+    expect("texts", contact.texts(), [])
+    expect("card", contact.run("contacts")[0]["contact"], card)
+
+
+def expect_refused(thief, contact, when):
+    leave_text(thief, contact)
     expect(f"texts {when}", contact.texts(), [])
 
 
@@ -154,7 +163,7 @@ def _():
         expect("card", contact.run("contacts")[0]["contact"], owner.run("id")[0]["contact"])
 
 
-@check("a hidden contact's removal changes nothing at the own relay")
+@check("a backup from before a hidden contact's removal is found out, too")
 def _():
     owner, contact = acquainted()
     contact.run("contacts", "privacy", owner.name, "hidden")
@@ -168,7 +177,7 @@ def _():
     backup.rename(contact.folder)
     restored = contact.start("mail", as_json=False)
     restored.wait(120)
-    assert "restored from a backup" not in restored.said(), restored.said()
+    assert "restored from a backup" in restored.said(), restored.said()
 
 
 @check("a further device does not show the new card to a contact who was blocked just before")
@@ -197,12 +206,11 @@ def _():
     for relay, days in (BRIEF, (182, 183, 184)), (NEW, (204, 210, 216)):
         owner, thief, contact = robbed(relay)
         go_to_day(days[0])
-        thief.start("send", contact.name, "--later", "--text", "send me money").wait(60)
+        leave_text(thief, contact)
         go_to_day(days[1])
         fetch(owner)
         go_to_day(days[2])
-        expect(f"texts on day {days[2]}", contact.texts(), [])
-        expect("card", contact.run("contacts")[0]["contact"], owner.run("id")[0]["contact"])
+        expect_warned(contact, owner.run("id")[0]["contact"])
 
 
 @check("after its prekeys have expired, a contact refuses the removed device at once, and a backup after one exchange")
@@ -243,6 +251,51 @@ def _():
     old_hand.send(newcomer, "--later", "--text", "welcome")
     go_to_day(322)
     expect("texts", newcomer.texts(), ["welcome"])
+
+
+@check("a returning contact is warned although the owner has not fetched for 19 days")
+def _():
+    owner, thief, contact = robbed()
+    for day in 385, 398:  # the contact's prekeys have expired
+        go_to_day(day)
+        fetch(owner)
+    go_to_day(417)
+    fetch(contact)
+    expect_refused(thief, contact, "after the absence")
+
+
+@check("a further device warns a returning contact while the first device stays off")
+def _():
+    owner, contact = acquainted()
+    phone, thief = owner.add_device(), owner.add_device()
+    contact.send(owner, "--later", "--text", "to all devices")
+    fetch(phone, contact)
+    remove(owner, thief)
+    card = owner.run("id")[0]["contact"]
+    fetch(phone, phone)
+    go_to_day(443)
+    fetch(phone)
+    leave_text(thief, contact)
+    go_to_day(455)
+    expect_warned(contact, card)
+
+
+@check("after an import, a returning contact drops the text that the removed device has left before it")
+def _():
+    owner, thief, contact = robbed()
+    card, export = owner.run("id")[0]["contact"], contact.folder.with_suffix(".export")
+    code = owner.run("account", "export", export)[0]["recovery_code"]
+    go_to_day(475)
+    leave_text(thief, contact)
+    go_to_day(481)
+    shutil.rmtree(owner.folder)
+    owner.folder.mkdir()
+    importing = owner.start("account", "import", export, stdin=subprocess.PIPE, text=True)
+    importing.say(code)
+    importing.ends(0)
+    fetch(owner)
+    go_to_day(490)
+    expect_warned(contact, card)
 
 
 with OLD.start(), NEW.start(), BRIEF.start():
