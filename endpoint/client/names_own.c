@@ -291,6 +291,8 @@ void names_renew_next(struct mailing *g)
 
 	if (g->name_job != NULL)
 		end_renewal(g);
+	if (g->op->changes_place && !g->announces) // the names wait for the new keys
+		return;
 	// A displaced device keeps its names, because it may take the account back.
 	while (g->result.reached && g->result.trouble != MAIL_DISPLACED &&
 		(result = take_due(g, &book)) > 0) {

@@ -34,8 +34,8 @@ bool news_load(struct mailing *g, const struct identity *identity, struct own_ac
 		g->news.may_wait = own->record.has_moved ||
 				   !sodium_is_zero(own->export_key, sizeof(own->export_key));
 		g->news.guards_names =
-			own->record.count > 0 &&
-			(own->ring.count > 1 || own->record.links[0].devices.count > 0);
+			own->record.count > 0 && (own->ring.count > 1 || own->keys_due != 0 ||
+							 own->record.links[0].devices.count > 0);
 		g->news.untold = own->untold;
 		g->inbox.warned |= (own->untold & OWN_TELLS_IMPORT) != 0; // of the replaced device
 		return true;
