@@ -230,6 +230,10 @@ static void show_standing(void *context, enum mail_standing standing)
 	struct mail_inbox *inbox = context;
 
 	static_assert(MAIL_FIRST_AWAY_DAYS == 21, "as the message says");
+	if (standing == MAIL_FORMER_TAKEN) {
+		operation_warn(inbox->op, REASON(FORMER_CARD_TAKEN));
+		return;
+	}
 	inbox->is_removed = standing == MAIL_REMOVED;
 	// This visit may have brought the keys.
 	if (state_is_own(&inbox->op->br->state, inbox->own_key))

@@ -82,6 +82,7 @@ enum mail_standing {
 	// The first device seems to be out of use: it has no prekeys at the relay, or has not
 	// renewed them for MAIL_FIRST_AWAY_DAYS.
 	MAIL_FIRST_AWAY,
+	MAIL_FORMER_TAKEN, // follows one of the above: a former card no longer lists this device
 };
 
 enum mail_trust {

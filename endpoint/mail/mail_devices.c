@@ -237,32 +237,37 @@ static bool lists_us(const struct mail *m, const struct mail_roster *roster)
 	return device_list_find(&roster->devices, m->self.delivery) < roster->devices.count;
 }
 
-static void label_listing(const struct mail *m, uint8_t out[static MAIL_KEY_SIZE])
+static void label_listing(
+	const struct mail *m, const struct mail_person *card, uint8_t out[static MAIL_KEY_SIZE])
 {
-	const struct mail_person device_and_card[] = {m->self, m->own_card};
+	struct mail_person device_and_card[] = {*card, *card};
 
+	memcpy(device_and_card[0].delivery, m->self.delivery, MAIL_KEY_SIZE);
 	blake3_hash(device_and_card, sizeof(device_and_card), out);
 }
 
-// Returns the row whose number is the last term that has listed this device, or NULL.
-static struct mail_seen *find_listing(const struct mail *m, const struct mail_state *state)
+// Returns the row whose number is the card's last term that has listed this device, or NULL. For a
+// former card, it can also be the last term that was reported.
+static struct mail_seen *find_listing(
+	const struct mail *m, const struct mail_state *state, const struct mail_person *card)
 {
 	uint8_t label[MAIL_KEY_SIZE];
 
-	label_listing(m, label);
+	label_listing(m, card, label);
 	for (uint32_t i = 0; i < state->seen_count; i++)
 		if (memcmp(state->seens[i].relay_key, label, sizeof(label)) == 0)
 			return &state->seens[i];
 	return NULL;
 }
 
-static void note_listing(const struct mail *m, struct mail_state *state, uint32_t term)
+static void note_listing(const struct mail *m, struct mail_state *state,
+	const struct mail_person *card, uint32_t term)
 {
-	struct mail_seen *listing = find_listing(m, state);
+	struct mail_seen *listing = find_listing(m, state, card);
 
 	if (listing == NULL && (listing = mail_add_seen(state)) == NULL)
 		return;
-	label_listing(m, listing->relay_key);
+	label_listing(m, card, listing->relay_key);
 	listing->number = term;
 }
 
@@ -270,9 +275,32 @@ static void note_listing(const struct mail *m, struct mail_state *state, uint32_
 static enum mail_standing judge_unlisted(
 	const struct mail *m, const struct mail_state *state, const struct mail_roster *roster)
 {
-	const struct mail_seen *listing = find_listing(m, state);
+	const struct mail_seen *listing = find_listing(m, state, &m->own_card);
 
 	return listing != NULL && listing->number >= roster->term ? MAIL_UNLISTED : MAIL_REMOVED;
+}
+
+// Returns true, once for each term, if a former card has a later list than the present one, and
+// that list lacks this device. A backup from before our keys may have taken the first place there,
+// and it cannot reach us at a card that it does not know.
+static bool finds_taken_former(const struct mail *m, struct mail_state *state, uint32_t term)
+{
+	bool is_taken = false;
+
+	for (unsigned i = 1; i < m->ring.count; i++) {
+		struct endpoint_contact former;
+		card_keys_to_card(&m->ring.keys[i], &former);
+		const struct mail_person card = mail_person_of(&former);
+		mail_archive_recall(state, card.identity);
+		const struct mail_roster *roster = mail_find_roster(state, &card);
+		const struct mail_seen *listing = find_listing(m, state, &card);
+		if (roster == NULL || roster->term <= term || lists_us(m, roster) ||
+			(listing != NULL && listing->number >= roster->term))
+			continue;
+		note_listing(m, state, &card, roster->term);
+		is_taken = true;
+	}
+	return is_taken;
 }
 
 // Reads the first device's bundle on a further device. The daily look buys no credit.
@@ -317,7 +345,7 @@ static void listing_answer(
 	(void)mail_note_roster(m, state, &m->own_card, &taken);
 	roster->checked = checked;
 	if (lists_us(m, roster))
-		note_listing(m, state, roster->term);
+		note_listing(m, state, &m->own_card, roster->term);
 	else if (m->calls.standing != NULL)
 		m->calls.standing(m->calls.context, judge_unlisted(m, state, roster));
 }
@@ -342,7 +370,7 @@ static void roster_answer(struct mail *m, struct mail_state *state, unsigned sta
 	const bool is_away = (opens && (taken.bundle.flags & BUNDLE_STANDS_IN) != 0) ||
 			     mail_clock_beyond(m, roster->dated, MAIL_FIRST_AWAY_DAYS * MAIL_DAY);
 	if (is_listed)
-		note_listing(m, state, roster->term);
+		note_listing(m, state, &m->own_card, roster->term);
 	if (is_listed && is_away)
 		m->stand_ins_left = MAIL_MONTHS;
 	if (m->calls.standing == NULL || m->is_at_former)
@@ -354,6 +382,8 @@ static void roster_answer(struct mail *m, struct mail_state *state, unsigned sta
 			opens && !is_listed ? judge_unlisted(m, state, roster) : MAIL_FIRST_AWAY);
 	else
 		m->calls.standing(m->calls.context, MAIL_LISTED);
+	if (opens && is_listed && finds_taken_former(m, state, roster->term))
+		m->calls.standing(m->calls.context, MAIL_FORMER_TAKEN);
 }
 
 const struct mail_work mail_work_roster = {.next = roster_next, .answer = roster_answer};
