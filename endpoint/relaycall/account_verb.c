@@ -86,6 +86,7 @@ static int import(const struct run *run, const char *path)
 	output_line("your identity, contacts, names and rooms are restored: run relaycall mail");
 	output_line("if you have changed relays since this export, first name the new one with "
 		    "relaycall id --relay");
+	output_line("until a contact has answered, you trust any device that it has removed since");
 	return code;
 }
 
