@@ -298,6 +298,26 @@ def _():
     expect_warned(contact, card)
 
 
+@check("a backup from before the own new keys keeps the name, and a device that was added since is told")
+def _():
+    owner, stranger = user_at(NEW), user_at(NEW)
+    owner.run("name", "claim", "returner")
+    thief, backup = owner.add_device(), owner.folder.with_suffix(".backup")
+    shutil.copytree(owner.folder, backup)
+    remove(owner, thief)
+    tablet = owner.add_device()
+    fetch(tablet, owner)
+    assert "former card" not in tablet.start("mail", as_json=False).ends(0)
+    shutil.rmtree(owner.folder)
+    backup.rename(owner.folder)
+    assert "@returner" not in owner.start("devices", "remove", "first", as_json=False).ends(0, seconds=120)
+    expect("the name's card", stranger.run("name", "find", "@returner")[0]["card"], owner.run("id")[0]["contact"])
+    for day, is_told in (492, True), (494, False):
+        go_to_day(day)
+        fetch(owner)
+        expect(f"a notice on day {day}", "former card" in tablet.start("mail", as_json=False).ends(0), is_told)
+
+
 with OLD.start(), NEW.start(), BRIEF.start():
     for one in RELAYS:
         one.client().close()
