@@ -251,7 +251,7 @@ struct mail_seen {
 	// - The string "lapsed news": the outbox has news that must be told again (mail_lapse.h).
 	// - The string "reply keys": `number` is the day of their last sweep (mail_reply.c).
 	// - The hash of this further device and its card: `number` is the last term whose list
-	//   had this device (mail_devices.c).
+	//   had this device (mail_standing.c).
 	// - The hash of a recipient: `number` says which fallback queue got our last onion-routed
 	//   letter to that recipient (mail_pairs.c).
 	uint8_t relay_key[MAIL_KEY_SIZE];
