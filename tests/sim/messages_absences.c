@@ -269,13 +269,15 @@ static void expect_laptop_found(void)
 static void come_back(void)
 {
 	// The first export changes the record, and so sends the keys anyway. The second does not.
-	for (unsigned i = story.is_away[phone - actors] && one_in(6) ? 2 : 0; i > 0; i--) {
+	const bool imports = story.is_away[phone - actors] && one_in(4);
+	for (unsigned i = imports ? 2 : 0; i > 0; i--) {
 		fetch(alice);
 		import_export();
 	}
 	follow("all are back");
-	fetch(alice);                                // a fault may have postponed a letter
-	pass_days(story.days > EAGER_DAYS ? 4 : 19); // that letter has to last
+	fetch(alice); // a fault may have postponed a letter
+	// That letter has to last. But a new round of keys would do the import's work.
+	pass_days(story.days > EAGER_DAYS || imports ? 4 : 19);
 	if (story.has_imported && story.days <= EAGER_DAYS && one_in(2))
 		expect_laptop_found();
 	expect_warned(bob);
