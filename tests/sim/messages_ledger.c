@@ -102,7 +102,7 @@ void ledger_receipt(const struct br_event *event)
 			"delivery: message %u has a receipt, but has not arrived", number);
 }
 
-// Reply keys of different ages cost the next letter, however late that comes. Another device's
+// A lost reply key costs the next letter, however late that comes. Another device's
 // receipt may then be faster than this one's request.
 void ledger_key_lost(const struct person *at)
 {
@@ -111,7 +111,7 @@ void ledger_key_lost(const struct person *at)
 		struct message *m = &sim.messages[i];
 		m->may_lack_copies |= m->to->number == at->number &&
 				      !m->has_reached[at->is_further] &&
-				      (at->has_mixed_keys || m->from->has_mixed_keys);
+				      (at->has_lost_keys || m->from->has_lost_keys);
 	}
 }
 

@@ -115,7 +115,7 @@ void person_restore_part(struct person *p)
 		memory_write(&p->disk.memory, now.name, then->data, then->size);
 		if (strcmp(now.name, "letters") == 0)
 			memcpy(p->disk.holds, p->backup.holds, MESSAGES_MAX);
-		p->has_mixed_keys |= strstr(now.name, "reply-keys") != NULL;
+		p->has_lost_keys |= strstr(now.name, "reply-keys") != NULL;
 		has_old_archive |= strstr(now.name, MAIL_ARCHIVE_PREFIX) != NULL;
 		if (strcmp(now.name, "seen") == 0)
 			memcpy(p->disk.has_seen, p->backup.has_seen, MESSAGES_MAX);

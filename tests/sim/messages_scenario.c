@@ -53,6 +53,7 @@ static bool disturb_person(struct person *p)
 		p->full_until = days_on(3);
 	if (strikes(p, 200, "has a wrong clock")) {
 		p->skew = draw_skew();
+		p->has_lost_keys |= p->skew == 365 * DAY;
 		p->skewed_until = days_on(10);
 		follow("person %u is off by %d s until day %u", p->number, p->skew,
 			p->skewed_until);

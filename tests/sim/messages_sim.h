@@ -68,9 +68,9 @@ struct person {
 	enum privacy privacy;   // for all contacts
 	struct person *further; // a second device, with the same number; NULL: none
 	bool is_further;
-	bool has_mixed_keys; // it has restored some of its files of reply keys
-	bool is_spared;      // its programs do not crash, and lose no request
-	bool stays_open;     // its next program uses the same client, unless the disk has failed
+	bool has_lost_keys; // reply keys, by a partial restore or a clock that was a year ahead
+	bool is_spared;     // its programs do not crash, and lose no request
+	bool stays_open;    // its next program uses the same client, unless the disk has failed
 	struct program run;
 	struct disk disk, backup, installed;
 	char push[2 * SERVICES_CODE_SIZE + 1];         // the payload for the next fetch, or ""
@@ -99,7 +99,8 @@ struct message {
 	enum outcome outcome;
 	bool is_file, forged, told;
 	bool has_reached[2];  // the first device, and the further one
-	bool may_lack_copies; // a partial restore may have cost a device its one letter
+	bool may_lack_copies; // a partial restore or a lost key may have cost a device its one
+			      // letter
 	bool finds_listener;
 	bool mistimed; // the sender's clock was wrong during its life
 };
