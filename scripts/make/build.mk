@@ -28,6 +28,10 @@ MODE_FLAGS := -O3 $(DEBUG_INFO) -D_FORTIFY_SOURCE=2 -fstack-protector-strong
 MODE_FLAGS += $(if $(findstring clang,$(CC)),,-fno-var-tracking-assignments)
 endif
 
+# $(call once,NAME,COMMAND) runs the command when its output is first needed, and keeps that in NAME. A plain $(shell) in
+# CFLAGS would run again for each object.
+once = $(if $(filter undefined,$(origin $(1))),$(eval $(1) := $$(shell $(2))))$($(1))
+
 # A warning stops the build only with the compilers that CI has. WERROR=1 or WERROR=0 overrides that.
 ci_compiler := $(shell $(CC) -dumpversion 2>/dev/null | grep -cE '^$(if $(findstring clang,$(CC)),22,16)\b')
 WERROR ?= $(ci_compiler)
@@ -42,7 +46,7 @@ CFLAGS += -std=gnu23 $(WARNINGS) $(MODE_FLAGS) -fPIE -I. -D_GNU_SOURCE -DVERSION
 # Structures are hashed, compared and sent as bytes. Without this, GCC 15 and later may leave padding and the rest of a
 # union as the stack had them. Older compilers and clang lack the option.
 zero_padding := -fzero-init-padding-bits=all
-CFLAGS += $(shell $(CC) $(zero_padding) -E -x c /dev/null >/dev/null 2>&1 && echo $(zero_padding))
+CFLAGS += $(call once,padding_flag,$(CC) $(zero_padding) -E -x c /dev/null >/dev/null 2>&1 && echo $(zero_padding))
 LDFLAGS += $(MODE_FLAGS) -pie -Wl,-z,relro,-z,now
 
 # What the dataplane is compiled for; MARCH=native is for this machine alone. AES: table/keyed_hash_aes.h.
@@ -63,7 +67,7 @@ $(OUT)/tests/test_ciphers: CIPHER_LIBS += -lnettle
 PKG_CONFIG ?= pkg-config
 
 # Dependencies appear only after scripts/install has run, so they are asked for lazily and once.
-pkg = $(eval $(1)_$(2) := $$(shell $(PKG_CONFIG) --$(1) $(3)))$($(1)_$(2))
+pkg = $(call once,$(1)_$(2),$(PKG_CONFIG) --$(1) $(3))
 # Its own -march would come behind ours and win.
 DPDK_CFLAGS = -isystem dataplane/x86 $(filter-out -march=%,$(subst -I/,-isystem /,$(call pkg,cflags,dpdk,libdpdk))) -DALLOW_EXPERIMENTAL_API
 DPDK_LIBS = $(call pkg,libs,dpdk,libdpdk) -lrte_net_ring $(CIPHER_LIBS)

@@ -184,7 +184,7 @@ $(OUT)/obj/tests/unit/mesh/test_mesh_months.o: CFLAGS += -O1
 $(OUT)/obj/tests/unit/fixtures/cell_relay.o: CFLAGS += $(MODE_FLAGS)
 comma := ,
 # Half of the time that clang needs to link one is its own start. gcc starts at once, and gets the sanitizers' functions by name.
-sanitizers = $(eval sanitizers := $$(shell $(CLANG) -print-file-name=libclang_rt.asan-$(machine).a))$(sanitizers)
+sanitizers = $(call once,asan_archive,$(CLANG) -print-file-name=libclang_rt.asan-$(machine).a)
 link_unit = $(if $(SANITIZE),gcc $(filter -pie -L% -Wl%,$(LDFLAGS)) -fuse-ld=lld -Wl$(comma)--whole-archive $(subst asan-,asan_static-,$(sanitizers)) \
 	$(sanitizers) -Wl$(comma)--no-whole-archive$(comma)--dynamic-list=$(sanitizers).syms -lpthread -lrt -lm -ldl,$(CC) $(LDFLAGS) -fuse-ld=lld -Wl$(comma)--threads=1)
 # The programs of all topics lie in one folder.

@@ -293,12 +293,34 @@ exit(1)"""
     assert outputs[2][-5].endswith("; SEED=7") and outputs[2][-2] == "    again: SEED=7 tests/run system/test_draws", outputs[2]
 
 
-@lab.check("compile_commands.json has a command that compiles a daemon's file, and one for each file of the tests")
-def _():
+@contextlib.contextmanager
+def unbuilt():
+    """Yields a folder with this repository's sources and without its build."""
     with tempfile.TemporaryDirectory() as folder:
         for entry in lab.ROOT.iterdir():
             if entry.name not in ("build", "compile_commands.json"):
                 pathlib.Path(folder, entry.name).symlink_to(entry)
+        yield folder
+
+
+@lab.check("make asks the compiler and pkg-config each question once, however many objects need the answer")
+def _():
+    with unbuilt() as folder:
+        for program in "gcc", "pkg-config":
+            spy = pathlib.Path(folder, "spies", program)
+            spy.parent.mkdir(exist_ok=True)
+            spy.write_text(f'#!/bin/sh\necho "{program} $*" >>asked\nexec {shutil.which(program)} "$@"\n')
+            spy.chmod(0o755)
+        subprocess.run(["make", "-n", "build/bin/relay-dataplane"], cwd=folder, check=True, stdout=subprocess.DEVNULL,
+                       env={"PATH": f"{folder}/spies:{os.environ['PATH']}"})
+        asked = collections.Counter(pathlib.Path(folder, "asked").read_text().splitlines())
+    expect("who was asked", sorted({question.split()[0] for question in asked}), ["gcc", "pkg-config"])
+    expect("repeated", {question: count for question, count in asked.items() if count > 1}, {})
+
+
+@lab.check("compile_commands.json has a command that compiles a daemon's file, and one for each file of the tests")
+def _():
+    with unbuilt() as folder:
         subprocess.run(["make", "-s", "compile_commands.json"], cwd=folder, check=True, env={"PATH": os.environ["PATH"]})
         commands = {row["file"]: row for row in json.loads(pathlib.Path(folder, "compile_commands.json").read_text())}
         sources = [*lab.ROOT.glob("tests/unit/*/test_*.c"), *lab.ROOT.glob("tests/fuzz/*.c")]
