@@ -16,6 +16,7 @@ import network
 from catalogue import ROOT, SEED
 
 GRACE = 15  # seconds in which a test that is told to end may clean up
+OVERTIME = 3  # times its limit, for a test that goes on printing
 PIPE_BYTES = 1 << 16
 
 
@@ -75,13 +76,14 @@ class Process:
         environment["PATH"] = f"{ROOT}/tests/interop/bin:{environment['PATH']}"
         environment.pop("PYTHONDONTWRITEBYTECODE", None)  # some hundred times Python would compile the same modules
         self.begin, self.limit = time.monotonic(), test.limit
+        self.printed_at = self.begin
         self.account = Account()
         with network.fresh():
             self.child = subprocess.Popen(self.account.around(test.command), cwd=ROOT, stdin=subprocess.DEVNULL,
                                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, start_new_session=True,
                                           env=environment)
         self.kill_at = None  # set when it is told to end
-        self.expired = False
+        self.expired = None  # why its time is up
         self.seconds = self.processor = None
         if nice:
             # The kernel gives each session the same share, whatever the priorities within it (sched(7), autogroup).
@@ -104,9 +106,18 @@ class Process:
             self.kill_at = time.monotonic() + GRACE
             self.signal(signal.SIGTERM)
 
+    def overdue(self):
+        """Returns why the test has to end, or None. A slow machine delays a test's output, but only a hang stops it."""
+        now = time.monotonic()
+        if now > self.printed_at + self.limit:
+            return f"printed nothing for {self.limit} s"
+        if now > self.begin + OVERTIME * self.limit:
+            return f"took longer than {OVERTIME * self.limit} s"
+        return None
+
     def goes_on(self):
-        if self.kill_at is None and self.child.poll() is None and time.monotonic() > self.begin + self.limit:
-            self.expired = True
+        if self.kill_at is None and self.child.poll() is None and (reason := self.overdue()):
+            self.expired = reason
             self.end()
         if self.kill_at is None:
             return self.child.poll() is None
@@ -122,6 +133,7 @@ class Process:
                 if select.select(open_pipes, [], [], 0.2 if open_pipes else 0.01)[0]:
                     data = os.read(pipe.fileno(), PIPE_BYTES)
                     take(data)
+                    self.printed_at = time.monotonic()
                     open_pipes = [pipe] if data else []
             self.seconds = time.monotonic() - self.begin
             self.signal(signal.SIGKILL)

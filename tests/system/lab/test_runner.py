@@ -149,7 +149,7 @@ def _():
         lab.wait_for(lambda: not child.exists(), what="the grandchild to end")
 
 
-@lab.check("a test that runs too long is told to end, and fails with its last line")
+@lab.check("a test that hangs is told to end, and fails with its last line")
 def _():
     test = "trap 'echo cleaned up; exit 0' TERM; : >ready; sleep 1000 & wait"
     for limit in 1, 4, 16, 64:  # a slow machine may end the test before it has set its trap
@@ -157,7 +157,19 @@ def _():
             code, lines = run_in(folder, "tests/run")
             if (folder / "ready").exists():
                 break
-    expect("result", (code, lines[-3]), (1, f"failed privacy/test_slow: took longer than {limit} s, after: cleaned up"))
+    expect("result", (code, lines[-3]), (1, f"failed privacy/test_slow: printed nothing for {limit} s, after: cleaned up"))
+
+
+@lab.check("a test that goes on printing may outlast its limit, but not three times its limit")
+def _():
+    for limit in 1, 4, 16:  # a slow machine may stall the test for a whole limit
+        step = "echo ok; sleep 0.1"
+        tests = {"tests/privacy/test_long": f"# light\n# limit: {limit}\nfor _ in $(seq {15 * limit}); do {step}; done",
+                 "tests/privacy/test_endless": f"# light\n# limit: {limit}\nwhile :; do {step}; done"}
+        failed = [line.partition(",")[0] for line in run(tests)[1] if line.startswith("failed ")]
+        if failed == (expected := [f"failed privacy/test_endless: took longer than {3 * limit} s"]):
+            break
+    expect("failed", failed, expected)
 
 
 @lab.check("each test has a network of its own with nothing but loopback, also without root")

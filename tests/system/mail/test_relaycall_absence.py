@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
+# limit: 300
 """An account's changes reach those who could not hear of them for 160 days (docs/users/accounts.md#long-absences).
 
 Alice blocks Carol, removes her stolen laptop, moves, excludes Eve from her room, and adds Eve as a contact. Bob and
