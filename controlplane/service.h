@@ -17,7 +17,7 @@
 //   the connection to it.
 #pragma once
 
-#include "controlplane/front/site_probe_messages.h"
+#include "front/api/site_probe_messages.h"
 #include "dataplane/api/messages.h"
 #include "lib/config/config.h"
 #include "lib/net/port_set.h"

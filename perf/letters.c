@@ -3,7 +3,7 @@
 // on disk before it counts. Baseline: a loop that only appends and syncs as many bytes, in pieces
 // as large as the store's groups were. Everything runs on one core, on the disk of the folder.
 //   letters FOLDER LETTERS
-#include "controlplane/services/store/store.h"
+#include "services/store/store.h"
 #include "lib/wire/services.h"
 
 #include <sodium.h>

@@ -3,7 +3,7 @@
 // address of its own. Baseline: librados alone, with one write of the sealed size for each letter.
 // Both sides keep as many letters in flight. Each word is a turn, and prints a line.
 //   letters_ceph CONF POOL FOLDER SECONDS objects|keys|compared|store|batches|pulls...
-#include "controlplane/services/store/rados/layout.h"
+#include "services/store/rados/layout.h"
 #include "lib/wire/services.h"
 
 #include <sodium.h>

@@ -3,7 +3,7 @@
 //
 // Scenario names: fills two stores in the folder. For each round and store it prints the us of
 // processor time for reading a random name's record, and for a whole lookup without HTTPS.
-#include "controlplane/services/store/store.h"
+#include "services/store/store.h"
 #include "lib/wire/names.h"
 
 #include <sodium.h>

@@ -7,10 +7,10 @@
 // wrap: desk_push_settings
 // wrap: desk_backlog
 // wrap: desk_pacer
-#include "controlplane/front/pacer.h"
-#include "controlplane/services/desk.h"
-#include "controlplane/services/push/p256.h"
-#include "controlplane/services/wake/private.h"
+#include "edge/pacer.h"
+#include "services/desk.h"
+#include "services/push/p256.h"
+#include "services/wake/private.h"
 #include "lib/file/file.h"
 #include "lib/host/curl_loop.h"
 

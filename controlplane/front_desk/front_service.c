@@ -3,7 +3,7 @@
 // tells how it does. The dataplane learns that it may connect. Without [front] there is no socket.
 #include "controlplane/admin/admin.h"
 #include "controlplane/admin/warnings.h"
-#include "controlplane/front/messages.h"
+#include "front/api/messages.h"
 #include "controlplane/front_desk/own_certificate.h"
 #include "controlplane/front_desk/renewal.h"
 #include "controlplane/front_desk/visitors.h"

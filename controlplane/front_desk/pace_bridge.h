@@ -5,7 +5,7 @@
 #pragma once
 
 #include "controlplane/service.h"
-#include "controlplane/front/pacer_messages.h"
+#include "front/api/pacer_messages.h"
 
 // The pacing state of one connection to relay-services or relay-front. The caller sets `context`
 // and `fd` for each new connection, and zeros the other members.

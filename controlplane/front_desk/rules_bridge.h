@@ -3,7 +3,7 @@
 // thread only.
 #pragma once
 
-#include "controlplane/front/blocklist_messages.h"
+#include "front/api/blocklist_messages.h"
 #include "controlplane/service.h"
 
 // Sends the rules over the socket `to` if they have changed. *sent holds the version of the rules

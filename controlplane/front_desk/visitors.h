@@ -3,7 +3,7 @@
 // get settings and certificates, and tell how they do. Main thread.
 #pragma once
 
-#include "controlplane/front/messages.h"
+#include "front/api/messages.h"
 #include "controlplane/front_desk/pace_bridge.h"
 #include "controlplane/front_desk/rules_bridge.h"
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What forwarded requests (controlplane/services) need of the mesh: the sender of a PARCEL, the
+// What forwarded requests (services) need of the mesh: the sender of a PARCEL, the
 // trunk to a target, and middle relays for hidden letters.
 #include "controlplane/mesh/private.h"
 

@@ -3,7 +3,7 @@
 // it. No I/O. The event loop's thread.
 #pragma once
 
-#include "controlplane/front/metrics_messages.h"
+#include "front/api/metrics_messages.h"
 #include "controlplane/metrics/series.h"
 
 // Fills all of the message but its text and its length. It may hold the probe's password.

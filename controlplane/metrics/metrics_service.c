@@ -4,7 +4,7 @@
 // debug it also writes to the log what was decided.
 #include "controlplane/admin/admin.h"
 #include "controlplane/admin/warnings.h"
-#include "controlplane/front/metrics_messages.h"
+#include "front/api/metrics_messages.h"
 #include "controlplane/link/dataplane_link.h"
 #include "controlplane/metrics/health.h"
 #include "controlplane/metrics/limits.h"

@@ -4,7 +4,7 @@
 #include "controlplane/relayctl/json.h"
 #include "controlplane/relayctl/print.h"
 #include "controlplane/relayctl/relayctl.h"
-#include "controlplane/services/store/check.h"
+#include "services/store/check.h"
 #include "lib/config/config.h"
 
 #include <errno.h>

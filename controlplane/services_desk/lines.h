@@ -3,7 +3,7 @@
 // client from another.
 #pragma once
 
-#include "controlplane/services/messages.h"
+#include "services/api/messages.h"
 
 struct admin_reply;
 struct config;

@@ -2,7 +2,7 @@
 // What relay-services needs to serve names.
 #pragma once
 
-#include "controlplane/services/messages.h"
+#include "services/api/messages.h"
 #include "lib/config/config.h"
 
 // Fills the message. Its keys derive from the relay's secret key, so a restored relay has the same.

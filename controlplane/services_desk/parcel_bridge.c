@@ -4,7 +4,7 @@
 
 #include "controlplane/link/dataplane_link.h"
 #include "controlplane/service.h"
-#include "controlplane/services/messages.h"
+#include "services/api/messages.h"
 
 #include <sys/socket.h>
 #include <uv.h>

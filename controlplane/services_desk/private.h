@@ -4,7 +4,7 @@
 
 #include "controlplane/front_desk/pace_bridge.h"
 #include "controlplane/service.h"
-#include "controlplane/services/messages.h"
+#include "services/api/messages.h"
 #include "controlplane/services_desk/parcel_bridge.h"
 #include "controlplane/services_desk/pushes.h"
 #include "lib/config/config.h"

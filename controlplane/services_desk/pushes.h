@@ -4,7 +4,7 @@
 #pragma once
 
 #include "controlplane/machine/push_keys.h"
-#include "controlplane/services/push/push_messages.h"
+#include "services/api/push_messages.h"
 
 struct admin_reply;
 struct config;

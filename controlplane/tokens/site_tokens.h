@@ -7,7 +7,7 @@
 // calls these functions.
 #pragma once
 
-#include "controlplane/services/site_messages.h"
+#include "services/api/site_messages.h"
 #include "controlplane/tokens/tokens.h"
 
 // Creates a struct tokens that keeps its data in Ceph. Returns 0 or -ENOMEM. Spending a token fails

@@ -91,20 +91,24 @@ BLAKE3_LIBS = $(call pkg,libs,blake3,libblake3)
 CFLAGS += $(BLAKE3_CFLAGS)
 endif
 
+# The C files of these folders, for an archive. The file with main() stays out, because tests link the archive too.
+sources = $(filter-out %/main.c %/relayctl.c %/relaycall.c,$(wildcard $(1:%=%/*.c)))
+
 lib_not := $(if $(filter own,$(blake3)),blake3_packaged,blake3 blake3_wide)
 lib_c := $(filter-out $(lib_not:%=lib/crypto/%.c) lib/sandbox/freed_memory.c,$(wildcard lib/*/*.c))
 # What relaycall and libendpoint may use of it: they build without the libraries of the daemons.
 client_lib_c := $(filter-out lib/config/% lib/sandbox/%,$(lib_c))
 dataplane_c := $(filter-out dataplane/main.c $(other_machines),$(wildcard dataplane/*.c dataplane/*/*.c)) $(filter-out %.bpf.c,$(wildcard ebpf/*.c))
-relayctl_c := $(filter-out controlplane/relayctl/relayctl.c,$(wildcard controlplane/relayctl/*.c controlplane/machine/*.c)) controlplane/admin/warnings.c $(wildcard controlplane/tokens/store*.c)
-guard_c := $(wildcard dataplane/api/guard_*.c)
-front_c := $(filter-out controlplane/front/main.c,$(wildcard controlplane/front/*.c))
-services_c := $(filter-out controlplane/services/main.c,$(wildcard $(patsubst %,controlplane/services/%.c,* */* */*/*)))
-controlplane_c := $(filter-out controlplane/main.c controlplane/relayctl/% controlplane/front/% controlplane/services/%,$(wildcard controlplane/*.c controlplane/*/*.c))
+relayctl_c := $(call sources,controlplane/relayctl controlplane/relayctl/* controlplane/machine) controlplane/admin/warnings.c $(wildcard controlplane/tokens/store*.c)
+edge_c := $(wildcard edge/*.c) $(wildcard dataplane/api/guard_*.c)
+front_c := $(call sources,front)
+services_c := $(call sources,services services/* services/*/*)
+controlplane_c := $(call sources,controlplane $(addprefix controlplane/,admin external front_desk guard identity keeper link machine mesh \
+	metrics onion programs registration routing services_desk site table tokens turn))
 # Of voice/ the library has what needs no device; relaycall has all of it.
-endpoint_c := $(wildcard $(patsubst %,endpoint/%/*.c,core io lan contact session behaviour agent punch paths portmap quality group phone relaymap netcheck transfer mesh stream mail quic account engine messages client)) \
+endpoint_c := $(wildcard $(patsubst %,endpoint/%/*.c,core io lan contact session behaviour agent punch paths portmap quality group phone relaymap netcheck transfer mesh stream mail quic account engine messages client client/*)) \
 	$(patsubst %,endpoint/voice/%.c,arrivals echo echo_filter echo_search encode playout receiver spectrum timescale) endpoint/reasons.c
-relaycall_c := $(filter-out endpoint/relaycall/relaycall.c $(endpoint_c),$(wildcard endpoint/relaycall/*.c endpoint/voice/*.c))
+relaycall_c := $(call sources,endpoint/relaycall) $(patsubst %,endpoint/voice/%.c,alsa audio capture playback resample speech wav wav_file wav_samples)
 relayload_c := $(filter-out perf/load/main.c %.bpf.c,$(wildcard perf/load/*.c)) controlplane/machine/netlink.c \
 	perf/generator/flow_frames.c
 bpf_c := $(wildcard ebpf/*.bpf.c)
@@ -127,7 +131,7 @@ $(OUT)/obj/dataplane/%.o $(OUT)/obj/ebpf/%.o: CFLAGS += $(DATAPLANE_CPU) $(DPDK_
 # ebpf/embed.c takes them in with .incbin, which no compiler lists as a dependency.
 $(OUT)/obj/ebpf/embed.o: $(bpf_objects)
 $(OUT)/obj/perf/load/xdp_program.o: build/obj/perf/load/xdp_program.bpf.o
-$(OUT)/obj/controlplane/front/page.o: build/obj/controlplane/front/page.http
+$(OUT)/obj/edge/page.o: build/obj/edge/page.http
 
 # Objects made with one BLAKE3 do not fit those made with the other: this file changes when the choice does.
 .PHONY: always
@@ -139,7 +143,7 @@ $(sort $(OUT)/packaged build/packaged): always
 $(OUT)/version: always
 	@mkdir -p $(@D)
 	@echo $(VERSION) | cmp -s - $@ || echo $(VERSION) >$@
-$(call object,$(shell grep -rlw --include='*.c' VERSION controlplane dataplane endpoint)): $(OUT)/version
+$(call object,$(shell grep -rlw --include='*.c' VERSION controlplane dataplane edge endpoint front services)): $(OUT)/version
 # What --version prints. Only the files with main() hold it, so a commit relinks no test. If git cannot tell, the version
 # of the last build stays. Packages are built outside the clone, and pass it in.
 ifndef FULL_VERSION
@@ -148,7 +152,7 @@ endif
 $(OUT)/full-version: always
 	@mkdir -p $(@D)
 	@echo $(FULL_VERSION) | cmp -s - $@ || echo $(FULL_VERSION) >$@
-mains := $(call object,$(shell grep -rlw --include='*.c' FULL_VERSION controlplane dataplane endpoint perf/load))
+mains := $(call object,$(shell grep -rlw --include='*.c' FULL_VERSION controlplane dataplane edge endpoint front services perf/load))
 $(mains): $(OUT)/full-version
 $(mains): CFLAGS += -DFULL_VERSION='"$(FULL_VERSION)"'
 
@@ -161,7 +165,7 @@ $(OUT)/obj/%.o: SHELL := /bin/sh
 $(OUT)/obj/lib/crypto/blake3_wide.o: CFLAGS += -Wno-psabi
 # With sanitizers, optimising these takes longer than `make test-all` gains by it.
 ifdef SANITIZE
-unoptimised := controlplane tests/fuzz $(addprefix dataplane/,port server stage steering worker) $(addprefix lib/,config file host sandbox) \
+unoptimised := controlplane edge front services tests/fuzz $(addprefix dataplane/,port server stage steering worker) $(addprefix lib/,config file host sandbox) \
 	$(addprefix endpoint/,account client contact engine group io lan messages netcheck portmap quic relaycall relaymap stream transfer)
 $(foreach place,$(unoptimised),$(OUT)/obj/$(place)/%.o): CFLAGS += -O0
 # The fast path inlines each check many times, and the sanitizers would instrument each copy.
@@ -183,17 +187,17 @@ build/obj/%.bpf.o: %.bpf.c
 	$(call show,BPF,$<)$(CLANG) -std=gnu23 -O2 -g $(filter -ffile-prefix-map=%,$(CFLAGS)) -target bpf -mcpu=v3 -DMACHINE_$(machine) -Wall -Wextra $(werror) -I. -I/usr/include/$(shell uname -m)-linux-gnu -MMD -MP -c -o $@ $<
 
 # The test page as relay-front sends it.
-build/obj/controlplane/front/page.http: controlplane/front/page/index.html controlplane/front/page/answer
+build/obj/edge/page.http: edge/page/index.html edge/page/answer
 	@mkdir -p $(@D)
-	$(call show,GEN)controlplane/front/page/answer $< >$@.new
+	$(call show,GEN)edge/page/answer $< >$@.new
 	@mv $@.new $@
 
 $(OUT)/lib.a: $(call object,$(lib_c))
 $(OUT)/client.a: $(call object,$(client_lib_c))
 $(OUT)/dataplane.a: $(call object,$(dataplane_c))
 $(OUT)/controlplane.a: $(call object,$(controlplane_c))
-$(OUT)/front.a: $(call object,$(front_c) $(guard_c))
-$(OUT)/services.a: $(call object,$(services_c) controlplane/front/page.c controlplane/front/pacer.c controlplane/front/blocklist.c $(guard_c))
+$(OUT)/front.a: $(call object,$(front_c) $(edge_c))
+$(OUT)/services.a: $(call object,$(services_c) $(edge_c))
 $(OUT)/relayctl.a: $(call object,$(relayctl_c))
 $(OUT)/endpoint.a: $(call object,$(endpoint_c))
 $(OUT)/relaycall.a: $(call object,$(relaycall_c))
@@ -224,11 +228,11 @@ $(OUT)/bin/relay-controlplane: $(OUT)/obj/controlplane/main.o $(OUT)/controlplan
 	@mkdir -p $(@D)
 	$(call show,LD)$(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(filter %.a,$^) $(CONTROLPLANE_LIBS)
 
-$(OUT)/bin/relay-front: $(OUT)/obj/controlplane/front/main.o $(OUT)/front.a $(OUT)/lib.a
+$(OUT)/bin/relay-front: $(OUT)/obj/front/main.o $(OUT)/front.a $(OUT)/lib.a
 	@mkdir -p $(@D)
 	$(call show,LD)$(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(filter %.a,$^) $(FRONT_LIBS)
 
-$(OUT)/bin/relay-services: $(OUT)/obj/controlplane/services/main.o $(OUT)/services.a $(OUT)/lib.a
+$(OUT)/bin/relay-services: $(OUT)/obj/services/main.o $(OUT)/services.a $(OUT)/lib.a
 	@mkdir -p $(@D)
 	$(call show,LD)$(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(filter %.a,$^) $(SERVICES_LIBS)
 

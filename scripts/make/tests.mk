@@ -156,7 +156,7 @@ lint: build test-dependencies ## check sources, scripts and documentation: some 
 # make prints the commands for all objects without running them, and sed turns them into JSON. It drops two options that clang lacks.
 .PHONY: compile_commands.json
 compile_commands.json: ## the compiler's command for each C file, for clangd and other tools
-	@$(MAKE) -nB V=1 $(call object,$(shell find controlplane/ dataplane/ ebpf/ endpoint/ lib/ perf/ scripts/ tests/ -name '*.c')) | \
+	@$(MAKE) -nB V=1 $(call object,$(shell find controlplane/ dataplane/ ebpf/ edge/ endpoint/ front/ lib/ perf/ scripts/ services/ tests/ -name '*.c')) | \
 		sed -nE 's/ -fno-var-tracking-assignments//; s/ $(zero_padding)//; s/["\\]/\\&/g; s|.* -c -o \S+ (\S+\.c)$$|{"directory": "$(CURDIR)", "file": "\1", "command": "&"},|p' | \
 		sed '1s/^/[/; $$s/,$$/]/' >$@
 

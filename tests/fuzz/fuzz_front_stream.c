@@ -4,7 +4,7 @@
 // the same datagram or none yet; what is enclosed again is what was read, but for the padding.
 //
 // topic: front
-#include "controlplane/front/hello.h"
+#include "front/hello.h"
 #include "lib/wire/stream.h"
 
 #include <errno.h>

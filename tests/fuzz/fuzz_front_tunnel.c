@@ -3,7 +3,7 @@
 // later bytes do not undo that, and the front itself answers only whole requests.
 //
 // topic: front
-#include "controlplane/front/page.h"
+#include "edge/page.h"
 #include "tests/fuzz/demand.h"
 
 #include <string.h>

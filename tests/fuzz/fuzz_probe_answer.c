@@ -4,7 +4,7 @@
 // that is long enough.
 //
 // topic: front
-#include "controlplane/front/probe_answer.h"
+#include "front/probe_answer.h"
 
 #include <stdlib.h>
 #include <string.h>

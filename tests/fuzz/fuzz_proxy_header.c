@@ -4,7 +4,7 @@
 // header is the same after it was written as version 1 and parsed again.
 //
 // topic: front
-#include "controlplane/front/proxy_header.h"
+#include "front/proxy_header.h"
 #include "lib/net/address_text.h"
 #include "tests/fuzz/demand.h"
 

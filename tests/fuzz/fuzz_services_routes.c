@@ -7,7 +7,7 @@
 // wrap: credit_good
 // wrap: credit_cookie_good
 // wrap: push_serves
-#include "controlplane/services/wake/private.h"
+#include "services/wake/private.h"
 #include "lib/wire/subscription.h"
 #include "tests/fuzz/demand.h"
 

@@ -10,7 +10,7 @@
 // wrap: clock_gettime
 // wrap: uv_now
 // wrap: uv_hrtime
-#include "controlplane/services/store/rados/private.h"
+#include "services/store/rados/private.h"
 #include "lib/wire/services.h"
 #include "tests/fuzz/demand.h"
 #include "tests/fuzz/lying_pool.h"

@@ -5,8 +5,8 @@
 //
 // topic: services
 // inputs: 100
-#include "controlplane/services/store/local/piles_month.h"
-#include "controlplane/services/store/local/records.h"
+#include "services/store/local/piles_month.h"
+#include "services/store/local/records.h"
 #include "tests/fuzz/demand.h"
 #include "tests/fuzz/reproducible.h"
 

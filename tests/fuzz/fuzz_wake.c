@@ -4,8 +4,8 @@
 // and no accepted text can break a header or a JSON string.
 //
 // topic: services
-#include "controlplane/services/push/ece.h"
-#include "controlplane/services/push/private.h"
+#include "services/push/ece.h"
+#include "services/push/private.h"
 #include "endpoint/mail/wake_state.h"
 #include "lib/crypto/blake3.h"
 #include "lib/wire/subscription.h"

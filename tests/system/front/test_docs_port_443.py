@@ -101,7 +101,7 @@ for title in (f"{proxy} {how}" for proxy in ("nginx", "HAProxy") for how in ("te
         passes = "passes" in title
         with running("web", "nginx", web_server(passes), 8443), running("proxy", title.split()[0].lower(), BLOCKS[title], 443):
             expect("the web server's client", browse(WEB).removeprefix("::ffff:"), lab.CLIENT4)
-            expect("the test page", browse(RELAY) == (lab.ROOT / "controlplane/front/page/index.html").read_text(), True)
+            expect("the test page", browse(RELAY) == (lab.ROOT / "edge/page/index.html").read_text(), True)
             call(lab.RELAY4, trusting())
             call(lab.RELAY6, trusting())
             expect("REGISTER", front_lab.device(port=443, tls=True, name=None).register().kind, native.REGISTERED)

@@ -144,7 +144,7 @@ def ask(request):
 @check("a browser without a call gets the test page: small, whole, and never stored")
 def _():
     head, body = ask("GET /?from=mail")
-    page = (lab.ROOT / "controlplane/front/page/index.html").read_bytes()
+    page = (lab.ROOT / "edge/page/index.html").read_bytes()
     assert head.startswith("HTTP/1.1 200 OK\r\n") and f"\r\nContent-Length: {len(page)}\r\n" in head, head
     assert "\r\nCache-Control: no-store\r\n" in head and "default-src 'none'; script-src 'sha256-" in head, head
     assert body == page and len(page) <= 20 * 1024, len(page)

@@ -30,7 +30,7 @@ HTTP = ("http/1.1",)
 LISTS = [names for count in range(4) for names in itertools.permutations(("http/1.1", "h2", "stun.turn", "webrtc"), count)]
 OFFERS = list(itertools.product(LISTS, (None, "relay.lab"), ((OLD, OLD), (OLD, NEW), (NEW, NEW))))
 LETTERS = [(HTTP, name, (least, NEW)) for name in (None, "relay.lab") for least in (NEW, OLD)]
-PAGE = (lab.ROOT / "controlplane/front/page/index.html").read_bytes()
+PAGE = (lab.ROOT / "edge/page/index.html").read_bytes()
 
 
 def offering(protocols, versions):

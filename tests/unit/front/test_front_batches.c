@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Batches of reads and writes, with an io_uring and without, and what the kernel lets that ring do.
-#include "controlplane/front/uring.c" // NOLINT(bugprone-suspicious-include): forges requests
+#include "front/uring.c" // NOLINT(bugprone-suspicious-include): forges requests
 
 #include "tests/unit/fixtures/front_world.h"
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The ClientHello that GnuTLS makes, and what becomes of it when it is cut or changed.
-#include "controlplane/front/hello.h"
+#include "front/hello.h"
 
 #include <errno.h>
 #include <setjmp.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The NUMA node of each thread of the front, and the workers that get its connections.
-#include "controlplane/front/numa.h"
+#include "front/numa.h"
 #include "tests/unit/fixtures/front_world.h"
 
 static struct topology topology;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The relay's own two clients, on a virtual clock and with a relay that is played here: they get
 // allocations, measure, count what is lost, and find out that the dataplane was restarted.
-#include "controlplane/front/probes.h"
+#include "front/probes.h"
 
 #include <sodium.h>
 

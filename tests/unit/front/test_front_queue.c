@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A slow reader loses the oldest relayed datagrams, and no answer.
-#include "controlplane/front/queue.h"
+#include "front/queue.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

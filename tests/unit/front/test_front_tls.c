@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A client by TLS, with GnuTLS at both ends of a pair of sockets.
-#include "controlplane/front/tls.h"
+#include "front/tls.h"
 
 #include "controlplane/front_desk/own_certificate.h"
 #include "lib/wire/stun.h"

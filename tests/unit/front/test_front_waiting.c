@@ -7,7 +7,7 @@
 // wrap: front_watch
 // wrap: recv
 // wrap: clock_gettime
-#include "controlplane/front/tls.h"
+#include "front/tls.h"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>

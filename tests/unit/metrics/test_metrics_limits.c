@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The table of limits against the counters of all programs, and its warnings over time.
-#include "controlplane/front/messages.h"
+#include "front/api/messages.h"
 #include "controlplane/mesh/mesh.h"
 #include "controlplane/metrics/limits.h"
 #include "controlplane/onion/onion.h"
 #include "controlplane/registration/registration.h"
-#include "controlplane/services/messages.h"
-#include "controlplane/services/push/push_messages.h"
+#include "services/api/messages.h"
+#include "services/api/push_messages.h"
 #include "controlplane/tokens/tokens.h"
 #include "controlplane/turn/turn.h"
 #include "dataplane/server/host.h"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Series for Prometheus: what each counter becomes, that there are few enough of them on the
 // largest relay, and what is told at debug.
-#include "controlplane/front/probes.h"
+#include "front/probes.h"
 #include "controlplane/metrics/limits.h"
 #include "controlplane/metrics/series.h"
 #include "dataplane/stage/stats.h"

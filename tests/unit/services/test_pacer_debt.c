@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Pushes and other bytes that cannot wait count against [node] bandwidth.
-#include "controlplane/front/pacer.h"
-#include "controlplane/services/push/private.h"
+#include "edge/pacer.h"
+#include "services/push/private.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The example of RFC 8291, origins for VAPID, and the limits of a token on a virtual clock.
-#include "controlplane/services/push/ece.h"
-#include "controlplane/services/push/private.h"
-#include "controlplane/services/wake/rations.h"
+#include "services/push/ece.h"
+#include "services/push/private.h"
+#include "services/wake/rations.h"
 #include "lib/wire/base64.h"
 
 #include <sodium.h>

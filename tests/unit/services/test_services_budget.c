@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What a source network has left at the relay runs out with time, however it came: in one piece, or
 // in many small ones.
-#include "controlplane/services/budget.h"
+#include "services/budget.h"
 
 #include <setjmp.h>
 #include <sodium.h>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Purchases that wait for the control plane.
-#include "controlplane/services/desk.h"
+#include "services/desk.h"
 
-#include "controlplane/services/tls_key.h"
+#include "services/tls_key.h"
 
 #include <errno.h>
 #include <setjmp.h>

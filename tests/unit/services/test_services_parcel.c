@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A request and its answer cross a seeded trunk that loses, repeats and reorders, on a virtual
 // clock.
-#include "controlplane/services/parcel.h"
+#include "services/parcel.h"
 
 #include "lib/crypto/mix.h"
 

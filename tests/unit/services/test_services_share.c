@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // One network floods a store for as long as letters are kept, on a virtual clock. Other floods are
 // counted. wrap: server_time wrap: server_refuse wrap: server_refuse_store wrap: desk_send_parcel
-#include "controlplane/services/server.h"
+#include "services/server.h"
 
-#include "controlplane/services/desk.h"
-#include "controlplane/services/parcel.h"
+#include "services/desk.h"
+#include "services/parcel.h"
 
 #include <setjmp.h>
 #include <sodium.h>

@@ -3,7 +3,7 @@
 // Threads grow with the cores.
 // wrap: MHD_run
 // wrap: sched_getaffinity
-#include "controlplane/services/shards.h"
+#include "services/shards.h"
 
 #include <glob.h>
 #include <sched.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Which machine of a site may trust its clock, and what the monitors say of the pool's space.
-#include "controlplane/services/store/rados/clocks.h"
+#include "services/store/rados/clocks.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

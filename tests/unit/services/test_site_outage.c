@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What a machine remembers of a partial outage: silent placement groups, and missed news.
-#include "controlplane/services/store/rados/layout.h"
-#include "controlplane/services/store/rados/missed.h"
-#include "controlplane/services/store/rados/silence.h"
+#include "services/store/rados/layout.h"
+#include "services/store/rados/missed.h"
+#include "services/store/rados/silence.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A thief has the store and all keys of the relay, and so reads each record as the store does. A
 // push token opens only if the thief also knows one of its addresses, as a contact does.
-#include "controlplane/services/wake/private.h"
+#include "services/wake/private.h"
 #include "lib/crypto/blake3.h"
 
 #include <setjmp.h>

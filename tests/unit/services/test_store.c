@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The store of letters: what is stored once, in which order it comes, what expires, and what can be
 // read afterwards. test_store_crash.c has what goes wrong.
-#include "controlplane/services/store/chain.h"
+#include "services/store/chain.h"
 #include "tests/unit/fixtures/store_world.h"
 
 #include <errno.h>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What `relayctl store check` finds in a store, while it is in use; that following its advice
 // helps; and that a store of format 1 opens.
-#include "controlplane/services/store/check.h"
+#include "services/store/check.h"
 
 #include "tests/unit/fixtures/file_world.h"
 #include "tests/unit/fixtures/pile_world.h"

@@ -6,7 +6,7 @@
 //     store -- ext4 -- loop device -- image <== thief
 //
 // Letters that wait for their owners can be read like this, which shows that the thief knows how.
-#include "controlplane/services/store/chain.h"
+#include "services/store/chain.h"
 #include "tests/unit/fixtures/file_world.h"
 #include "tests/unit/fixtures/raw_disk.h"
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A source that pays every price still leaves space in a queue for other sources.
-#include "controlplane/services/store/quota.h"
+#include "services/store/quota.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

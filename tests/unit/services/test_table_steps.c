@@ -3,7 +3,7 @@
 // wrap: letter_table_free
 // wrap: letter_index_write
 // wrap: letter_index_delete
-#include "controlplane/services/wake/rations.h"
+#include "services/wake/rations.h"
 #include "tests/unit/fixtures/store_world.h"
 
 enum { MANY = 1 << 17, MARKS = MANY / 4, DAY_MS = 86400000 };
