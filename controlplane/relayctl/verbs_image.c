@@ -3,7 +3,7 @@
 
 #include "controlplane/relayctl/audit.h"
 #include "controlplane/relayctl/control_socket.h"
-#include "controlplane/relayctl/image_update.h"
+#include "controlplane/relayctl/image/image_update.h"
 #include "controlplane/relayctl/json.h"
 #include "controlplane/relayctl/relayctl.h"
 #include "controlplane/relayctl/table.h"

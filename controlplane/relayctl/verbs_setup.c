@@ -6,7 +6,7 @@
 #include "controlplane/relayctl/json.h"
 #include "controlplane/relayctl/place.h"
 #include "controlplane/relayctl/print.h"
-#include "controlplane/relayctl/setup.h"
+#include "controlplane/relayctl/setup/setup.h"
 #include "lib/net/address_text.h"
 #include "lib/log/advice.h"
 

@@ -7,7 +7,7 @@
 //
 // topic: relayctl
 // wrap: sqlite3_open_v2
-#include "controlplane/relayctl/coturn_database.h"
+#include "controlplane/relayctl/coturn/coturn_database.h"
 #include "lib/net/ranges.h"
 #include "tests/fuzz/demand.h"
 

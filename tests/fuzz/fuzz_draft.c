@@ -4,7 +4,7 @@
 // survives being written and read, and cutting it out changes no setting.
 //
 // topic: relayctl
-#include "controlplane/relayctl/import_record.h"
+#include "controlplane/relayctl/setup/import_record.h"
 #include "lib/config/difference.h"
 #include "lib/config/draft.h"
 #include "tests/fuzz/demand.h"

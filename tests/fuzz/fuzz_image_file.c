@@ -5,7 +5,7 @@
 // topic: relayctl
 // wrap: crypto_sign_verify_detached
 // inputs: 500
-#include "controlplane/relayctl/image_place.h"
+#include "controlplane/relayctl/image/image_place.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // `relayctl setup --replace` on machines that a system test cannot make.
-#include "controlplane/relayctl/setup.h"
+#include "controlplane/relayctl/setup/setup.h"
 #include "tests/unit/fixtures/machine_facts.h"
 
 #include <stdlib.h>

@@ -7,7 +7,7 @@
 // wrap: renameat
 // wrap: fsync
 // wrap: syncfs
-#include "controlplane/relayctl/image_update.h"
+#include "controlplane/relayctl/image/image_update.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

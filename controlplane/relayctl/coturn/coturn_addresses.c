@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The addresses that coturn listens on and relays from. See coturn_import.h.
-#include "controlplane/relayctl/coturn_import.h"
+#include "controlplane/relayctl/coturn/coturn_import.h"
 
 #include "lib/net/address_text.h"
 #include "lib/net/special_ranges.h"

@@ -3,7 +3,7 @@
 // machine alive whose power fails: the kernel file of the other version goes before its root is
 // overwritten, and the new one gets its name when all of it is on the disk.
 
-#include "controlplane/relayctl/image_update.h"
+#include "controlplane/relayctl/image/image_update.h"
 
 #include "controlplane/relayctl/place.h"
 

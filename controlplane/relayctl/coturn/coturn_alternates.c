@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The servers to which coturn sends its clients. Each transport may have a list of its own. One
 // without a list uses that of alternate-server. See coturn_import.h.
-#include "controlplane/relayctl/coturn_import.h"
+#include "controlplane/relayctl/coturn/coturn_import.h"
 
 #include "lib/net/address_text.h"
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // coturn's ports and TLS. Each of its listeners takes both plain and encrypted clients. The relay
 // has fewer ports, so it takes those that clients most likely use. See coturn_import.h.
-#include "controlplane/relayctl/coturn_import.h"
+#include "controlplane/relayctl/coturn/coturn_import.h"
 
 #include "lib/net/address_text.h"
 

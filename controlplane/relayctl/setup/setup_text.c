@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The text that `setup` and `config import` write; see setup.h.
-#include "controlplane/relayctl/setup.h"
+#include "controlplane/relayctl/setup/setup.h"
 
-#include "controlplane/relayctl/import_record.h"
+#include "controlplane/relayctl/setup/import_record.h"
 #include "controlplane/relayctl/print.h"
 #include "lib/net/address_text.h"
 

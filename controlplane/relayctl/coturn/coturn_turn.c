@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Which clients coturn lets in, and how much they may do. See coturn_import.h.
-#include "controlplane/relayctl/coturn_import.h"
+#include "controlplane/relayctl/coturn/coturn_import.h"
 
 #include <stdlib.h>
 

@@ -4,7 +4,7 @@
 // labels, such as a stick with the image.
 #pragma once
 
-#include "controlplane/relayctl/image_entries.h"
+#include "controlplane/relayctl/image/image_entries.h"
 
 #include <limits.h>
 

@@ -3,7 +3,7 @@
 // starts: at first the version that runs, then the new one, and that again if the new one fails.
 #pragma once
 
-#include "controlplane/relayctl/image_place.h"
+#include "controlplane/relayctl/image/image_place.h"
 
 enum { IMAGE_ERROR_SIZE = 512 };
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The clients of coturn that the relay does not serve, as far as no single line shows them. See
 // coturn_import.h.
-#include "controlplane/relayctl/coturn_import.h"
+#include "controlplane/relayctl/coturn/coturn_import.h"
 
 #include "lib/net/address_text.h"
 

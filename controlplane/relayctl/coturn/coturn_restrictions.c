@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The options by which coturn refuses something that the relay would serve. See coturn_import.h.
-#include "controlplane/relayctl/coturn_import.h"
+#include "controlplane/relayctl/coturn/coturn_import.h"
 
 bool coturn_import_relays(const struct coturn_file *file)
 {

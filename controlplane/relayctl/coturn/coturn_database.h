@@ -2,7 +2,7 @@
 // coturn's SQLite database, as further lines of its file.
 #pragma once
 
-#include "controlplane/relayctl/coturn_import.h"
+#include "controlplane/relayctl/coturn/coturn_import.h"
 
 // Appends the users, secrets, peer rules and limits that coturn uses for the file's realm. It never
 // writes the database. If it cannot read all, it warns and sets file->incomplete.

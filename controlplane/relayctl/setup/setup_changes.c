@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Lists the lines in which the new file differs from the replaced one; see setup.h.
-#include "controlplane/relayctl/setup.h"
+#include "controlplane/relayctl/setup/setup.h"
 
 #include "controlplane/relayctl/print.h"
 

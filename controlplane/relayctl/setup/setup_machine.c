@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Decides which of the old file's lines about the machine stay; see setup.h. A line stays while it
 // fits the machine, unless the command asks for another value, or setup itself has chosen it.
-#include "controlplane/relayctl/setup.h"
+#include "controlplane/relayctl/setup/setup.h"
 
 #include "lib/net/address_text.h"
 #include "lib/net/special_ranges.h"

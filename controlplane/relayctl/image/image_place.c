@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Finds the partitions beside the one that the running root is on, by /sys.
 
-#include "controlplane/relayctl/image_place.h"
+#include "controlplane/relayctl/image/image_place.h"
 
 #include <dirent.h>
 #include <errno.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // See coturn_pem.h.
-#include "controlplane/relayctl/coturn_pem.h"
+#include "controlplane/relayctl/coturn/coturn_pem.h"
 
 #include "controlplane/machine/certificates.h"
 

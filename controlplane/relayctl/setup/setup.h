@@ -4,7 +4,7 @@
 #pragma once
 
 #include "controlplane/machine/proposal.h"
-#include "controlplane/relayctl/coturn_import.h"
+#include "controlplane/relayctl/coturn/coturn_import.h"
 #include "controlplane/relayctl/relayctl.h"
 
 #include <jansson.h>

@@ -2,9 +2,9 @@
 // Lays the lines from coturn over those of the replaced file; see setup.h. In the first import,
 // coturn's file decides. A later one is a three-way merge: it applies what has changed in coturn's
 // file since the last record, and keeps what the operator has changed.
-#include "controlplane/relayctl/setup.h"
+#include "controlplane/relayctl/setup/setup.h"
 
-#include "controlplane/relayctl/import_record.h"
+#include "controlplane/relayctl/setup/import_record.h"
 #include "lib/config/keys.h"
 
 #include <string.h>

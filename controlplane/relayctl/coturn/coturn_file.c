@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // See coturn_file.h. A key ends at a blank or =, and any run of these stands before the value.
 // Double quotes around the value are dropped. There are no comments behind a value.
-#include "controlplane/relayctl/coturn_file.h"
+#include "controlplane/relayctl/coturn/coturn_file.h"
 
 #include "lib/config/lines.h"
 

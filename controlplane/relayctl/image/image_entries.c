@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The files that systemd-boot finds, and the sections of a kernel file (PE/COFF, which UEFI reads).
 
-#include "controlplane/relayctl/image_entries.h"
+#include "controlplane/relayctl/image/image_entries.h"
 
 #include <ctype.h>
 #include <dirent.h>

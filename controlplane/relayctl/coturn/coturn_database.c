@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // See coturn_database.h.
-#include "controlplane/relayctl/coturn_database.h"
+#include "controlplane/relayctl/coturn/coturn_database.h"
 
 #include "lib/config/user_file.h"
 

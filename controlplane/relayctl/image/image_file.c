@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The lines at the beginning of an update. Nothing of them is used before the signature is checked.
 
-#include "controlplane/relayctl/image_file.h"
+#include "controlplane/relayctl/image/image_file.h"
 
 #include <errno.h>
 #include <sodium.h>

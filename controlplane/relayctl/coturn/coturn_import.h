@@ -4,7 +4,7 @@
 
 #include "controlplane/admin/warnings.h"
 #include "controlplane/machine/machine.h"
-#include "controlplane/relayctl/coturn_file.h"
+#include "controlplane/relayctl/coturn/coturn_file.h"
 #include "lib/config/draft.h"
 
 // Begins a warning that names clients or peers whom coturn serves and the relay does not.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Where coturn relays to. There allowed-peer-ip wins over denied-peer-ip, and here deny wins. So
 // the allowed addresses are cut out of the denied ranges. See coturn_import.h.
-#include "controlplane/relayctl/coturn_import.h"
+#include "controlplane/relayctl/coturn/coturn_import.h"
 
 #include "lib/net/address_text.h"
 #include "lib/net/ranges.h"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // See import_record.h.
-#include "controlplane/relayctl/import_record.h"
+#include "controlplane/relayctl/setup/import_record.h"
 
 #include "lib/config/keys.h"
 

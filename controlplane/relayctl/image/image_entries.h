@@ -5,7 +5,7 @@
 // makes blindrelay_7+2-1.efi of blindrelay_7+3.efi when it starts it, and puts files with +0 last.
 #pragma once
 
-#include "controlplane/relayctl/image_file.h"
+#include "controlplane/relayctl/image/image_file.h"
 
 #include <stdbool.h>
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // coturn's file as a source of `setup`; see setup.h.
-#include "controlplane/relayctl/setup.h"
+#include "controlplane/relayctl/setup/setup.h"
 
-#include "controlplane/relayctl/coturn_database.h"
-#include "controlplane/relayctl/coturn_pem.h"
+#include "controlplane/relayctl/coturn/coturn_database.h"
+#include "controlplane/relayctl/coturn/coturn_pem.h"
 #include "controlplane/relayctl/print.h"
 #include "lib/net/address_text.h"
 
