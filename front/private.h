@@ -132,7 +132,7 @@ struct front {
 	struct thread *self;   // NULL in the main thread
 	struct front_limits *limits;
 
-	// desk.c: the control plane (*), whose settings each thread has
+	// control.c: the control plane (*), whose settings each thread has
 	struct {
 		int fd;
 		uint64_t again_ms, told_ms;
@@ -281,7 +281,7 @@ uint64_t threads_count(const struct front *front, enum front_counter counter);
 // In one of them: the main thread has told it something.
 void threads_ready(struct front *front);
 
-// ---- desk.c ----
+// ---- control.c ----
 void desk_tick(struct front *front);
 void desk_ready(struct front *front);
 

@@ -8,7 +8,7 @@
 // wrap: desk_backlog
 // wrap: desk_pacer
 #include "edge/pacer.h"
-#include "services/desk.h"
+#include "services/control_link.h"
 #include "services/push/p256.h"
 #include "services/wake/private.h"
 #include "lib/file/file.h"

@@ -6,7 +6,7 @@
 #pragma once
 
 #include "edge/pacer.h"
-#include "services/lanes.h"
+#include "services/https_routes.h"
 
 #include <uv.h>
 

@@ -3,7 +3,7 @@
 // so the relay keeps none of them. All relays with the same relay key take them.
 #include "services/server.h"
 
-#include "services/desk.h"
+#include "services/control_link.h"
 #include "services/store/site.h"
 #include "lib/wire/native.h"
 #include "lib/wire/services_credit.h"

@@ -8,8 +8,8 @@
 #include "services/server.h"
 
 #include "services/bulk.h"
-#include "services/desk.h"
-#include "services/parcel.h"
+#include "services/control_link.h"
+#include "services/forward_flow.h"
 
 #include <sys/queue.h>
 

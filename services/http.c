@@ -4,7 +4,7 @@
 
 #include "edge/blocklist.h"
 #include "services/acceptor.h"
-#include "services/desk.h"
+#include "services/control_link.h"
 #include "services/greetings.h"
 #include "services/server.h"
 #include "services/shards.h"

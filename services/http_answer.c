@@ -2,7 +2,7 @@
 // Sends the answer to a request at the pacer's rate, and runs the steps that it waits for.
 #include "services/http_private.h"
 
-#include "services/desk.h"
+#include "services/control_link.h"
 #include "services/server.h"
 #include "services/shards.h"
 #include "services/store/site.h"

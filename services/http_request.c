@@ -3,7 +3,7 @@
 #include "services/http_private.h"
 
 #include "edge/page.h"
-#include "services/desk.h"
+#include "services/control_link.h"
 #include "services/server.h"
 #include "services/store/site.h"
 #include "services/test_page.h"

@@ -2,7 +2,7 @@
 // Letters: who may leave some, who may fetch them, and what the store says to it.
 #include "services/server.h"
 
-#include "services/site_desk.h"
+#include "services/site_sync.h"
 #include "services/store/site.h"
 #include "services/wake/wake.h"
 #include "lib/wire/native.h"

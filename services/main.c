@@ -2,10 +2,10 @@
 // relay-services: keeps letters for people who are away. It runs under a user of its own, and has
 // its settings from relay-controlplane. With other settings than before it closes everything and
 // begins anew. README.md draws the way of a letter.
-#include "services/desk.h"
+#include "services/control_link.h"
 #include "services/resolver.h"
 #include "services/server.h"
-#include "services/site_desk.h"
+#include "services/site_sync.h"
 #include "services/wake/wake.h"
 #include "lib/host/program_version.h"
 #include "lib/log/log.h"

@@ -3,7 +3,7 @@
 // draw answers all requests that wait.
 #include "services/server.h"
 
-#include "services/desk.h"
+#include "services/control_link.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -3,7 +3,7 @@
 // told at once, and then at most once a second, so that many letters make few notices.
 #include "services/server.h"
 
-#include "services/desk.h"
+#include "services/control_link.h"
 
 #include <sodium.h>
 

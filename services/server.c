@@ -2,8 +2,8 @@
 // See server.h. To add a service: a file with its functions, and its routes below.
 #include "services/server.h"
 
-#include "services/desk.h"
-#include "services/site_desk.h"
+#include "services/control_link.h"
+#include "services/site_sync.h"
 #include "services/store/site.h"
 #include "services/wake/wake.h"
 #include "lib/wire/native.h"

@@ -4,8 +4,8 @@
 // is a source of its own.
 #include "services/server.h"
 
-#include "services/desk.h"
-#include "services/parcel.h"
+#include "services/control_link.h"
+#include "services/forward_flow.h"
 #include "services/unseal.h"
 
 #include <sys/queue.h>

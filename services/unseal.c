@@ -2,7 +2,7 @@
 // See unseal.h.
 #include "services/unseal.h"
 
-#include "services/desk.h"
+#include "services/control_link.h"
 #include "services/store/site.h"
 
 #include <sodium.h>

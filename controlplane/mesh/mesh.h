@@ -12,7 +12,7 @@
 #include "lib/crypto/noise.h"
 #include "lib/wire/record.h"
 #include "lib/wire/trunk.h"
-#include "lib/wire/trunk_parcel.h"
+#include "lib/wire/trunk_forward.h"
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -10,7 +10,7 @@
 #include "controlplane/mesh/neighbours.h"
 #include "controlplane/mesh/reach.h"
 #include "controlplane/mesh/self.h"
-#include "controlplane/mesh/twins.h"
+#include "controlplane/mesh/clones.h"
 #include "controlplane/table/keyed_set.h"
 
 enum {
@@ -263,7 +263,7 @@ bool mesh_circuits_take(
 // Returns true if clients may draw this relay as a middle relay.
 bool mesh_circuits_offers(const struct mesh_core *core, const struct mesh_entry *entry);
 
-// ---- parcels.c ----
+// ---- forwarding.c ----
 
 // Hands the message to output.parcel. Returns false if it is no PARCEL.
 bool mesh_parcels_take(struct mesh_core *core, const struct mesh_relay *relay,

@@ -2,7 +2,7 @@
 // See backup_names.h.
 #include "controlplane/relayctl/backup_names.h"
 
-#include "services/store/local/piles_mend.h"
+#include "services/store/local/prekey_repair.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -6,7 +6,7 @@
 #include "dataplane/stage/native_answer.h"
 #include "dataplane/stage/trunk.h"
 #include "dataplane/table/guard_budgets.h"
-#include "lib/wire/trunk_parcel.h"
+#include "lib/wire/trunk_forward.h"
 
 static void hello(struct pass *pass, unsigned at, const uint8_t *message, size_t size)
 {

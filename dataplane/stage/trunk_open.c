@@ -8,7 +8,7 @@
 #include "dataplane/table/guard_budgets.h"
 #include "lib/wire/cell.h"
 #include "lib/wire/far_data.h"
-#include "lib/wire/trunk_parcel.h"
+#include "lib/wire/trunk_forward.h"
 
 #include <rte_prefetch.h>
 

@@ -12,7 +12,7 @@
 #include "dataplane/stage/relay_usual.h"
 #include "dataplane/stage/trunk.h"
 #include "lib/wire/cell.h"
-#include "lib/wire/trunk_parcel.h"
+#include "lib/wire/trunk_forward.h"
 
 #include <errno.h>
 

@@ -103,8 +103,8 @@ relayctl_c := $(call sources,controlplane/relayctl controlplane/relayctl/* contr
 edge_c := $(wildcard edge/*.c) $(wildcard dataplane/api/guard_*.c)
 front_c := $(call sources,front)
 services_c := $(call sources,services services/* services/*/*)
-controlplane_c := $(call sources,controlplane $(addprefix controlplane/,admin external front_desk guard identity keeper link machine mesh \
-	metrics onion programs registration routing services_desk site table tokens turn))
+controlplane_c := $(call sources,controlplane $(addprefix controlplane/,admin external front_control guard identity keeper link machine mesh \
+	metrics onion programs registration routing services_control site table tokens turn))
 # Of voice/ the library has what needs no device; relaycall has all of it.
 endpoint_c := $(wildcard $(patsubst %,endpoint/%/*.c,core io lan contact session behaviour agent punch paths portmap quality group phone relaymap netcheck transfer mesh stream mail quic account engine messages client client/*)) \
 	$(patsubst %,endpoint/voice/%.c,arrivals echo echo_filter echo_search encode playout receiver spectrum timescale) endpoint/reasons.c
@@ -216,7 +216,7 @@ endif
 
 # librados is loaded late and throws exceptions. AddressSanitizer can pass them on only if libstdc++ was there at its start.
 ifdef SANITIZE
-$(OUT)/bin/relay-services $(OUT)/bin/relayctl $(addprefix $(OUT)/tests/test_store,_files _piles _records) $(OUT)/tests/test_store: \
+$(OUT)/bin/relay-services $(OUT)/bin/relayctl $(addprefix $(OUT)/tests/test_store,_files _prekeys _records) $(OUT)/tests/test_store: \
 	LDFLAGS += -Wl,--push-state,--no-as-needed,-l:libstdc++.so.6,--pop-state
 endif
 

@@ -21,7 +21,7 @@
 #include "lib/wire/names.h"
 #include "lib/wire/sealed.h"
 #include "lib/wire/services_forward.h"
-#include "lib/wire/trunk_parcel.h"
+#include "lib/wire/trunk_forward.h"
 
 #include <assert.h>
 #include <stdint.h>

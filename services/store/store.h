@@ -37,8 +37,9 @@ enum store_news {
 	// The keys that issue clients' admission tokens may have changed. The address is unused.
 	STORE_NEWS_KEYS,
 	// Another machine tells this one the HTTPS endpoint and credentials of a remote relay
-	// (lanes.h). This data is split over STORE_NEWS_LANE_PARTS events, which arrive together.
-	// Event n has the type STORE_NEWS_LANE + n, and carries 32 bytes in place of an address.
+	// (https_routes.h). This data is split over STORE_NEWS_LANE_PARTS events, which arrive
+	// together. Event n has the type STORE_NEWS_LANE + n, and carries 32 bytes in place of an
+	// address.
 	STORE_NEWS_LANE,
 };
 enum { STORE_NEWS_LANE_PARTS = 3 };

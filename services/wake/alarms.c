@@ -11,7 +11,7 @@
 // has the address of each alarm that is not SENT, for the next process.
 #include "services/wake/private.h"
 
-#include "services/desk.h"
+#include "services/control_link.h"
 #include "lib/log/log.h"
 
 #include <search.h>

@@ -2,7 +2,7 @@
 // See wake.h. Opens, reports and closes the service.
 #include "services/wake/private.h"
 
-#include "services/desk.h"
+#include "services/control_link.h"
 
 enum { SOURCE_PLACES = 1 << 16, STACK_USED = 128 * 1024 };
 

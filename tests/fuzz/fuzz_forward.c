@@ -4,7 +4,7 @@
 // again to the same bytes, a flow sends only its own bytes, and no answer passes for the target's.
 //
 // topic: services
-#include "services/parcel.h"
+#include "services/forward_flow.h"
 #include "endpoint/mail/mail_forward.h"
 #include "lib/wire/sealed.h"
 #include "tests/fuzz/demand.h"

@@ -5,7 +5,7 @@
 //
 // topic: services
 // inputs: 100
-#include "services/store/local/piles_month.h"
+#include "services/store/local/prekey_month.h"
 #include "services/store/local/records.h"
 #include "tests/fuzz/demand.h"
 #include "tests/fuzz/reproducible.h"

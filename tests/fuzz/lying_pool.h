@@ -3,7 +3,7 @@
 // and completes each operation at once. One thread at a time may use it.
 #pragma once
 
-#include "services/store/rados/visit.h"
+#include "services/store/rados/transaction.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -2,7 +2,7 @@
 // Clients of sim-mesh. Two of different relays call each other, talk for some minutes and hang up.
 // A client repeats what is not answered, as endpoint/core does.
 #include "lib/crypto/epoch.h"
-#include "tests/sim/mesh_desk.h"
+#include "tests/sim/mesh_registrar.h"
 
 #include <sodium.h>
 #include <stdlib.h>

@@ -2,7 +2,7 @@
 // See check_prekeys.h. relay-services may write to the month at the same time.
 #include "services/store/local/check_prekeys.h"
 
-#include "services/store/local/piles_record.h"
+#include "services/store/local/prekey_record.h"
 #include "services/store/local/records.h"
 
 #include <errno.h>

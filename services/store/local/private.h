@@ -6,8 +6,8 @@
 #include "services/store/backend.h"
 #include "services/store/local/files.h"
 #include "services/store/local/part.h"
-#include "services/store/local/piles.h"
-#include "services/store/local/shelves.h"
+#include "services/store/local/prekey_batches.h"
+#include "services/store/local/record_tables.h"
 
 #include <uv.h>
 

@@ -4,7 +4,7 @@
 // and lets nothing expire. One thread at a time may call these functions.
 #pragma once
 
-#include "services/store/rados/visit.h"
+#include "services/store/rados/transaction.h"
 
 enum { CLOCKS_MAX = 256, CLOCKS_NEAR_S = 60, CLOCKS_ID_SIZE = 17 };
 

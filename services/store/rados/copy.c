@@ -4,7 +4,7 @@
 
 #include "services/store/local/chunk.h"
 #include "services/store/local/part.h"
-#include "services/store/local/piles_record.h"
+#include "services/store/local/prekey_record.h"
 #include "services/store/local/records.h"
 #include "services/store/rados/tally.h"
 #include "lib/wire/services.h"

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "services/api/site_messages.h"
-#include "services/store/rados/visit.h"
+#include "services/store/rados/transaction.h"
 #include "services/store/seal.h"
 
 #define LAYOUT_FORMAT       "blindrelay ceph store 1"

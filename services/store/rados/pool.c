@@ -2,7 +2,7 @@
 // See pool.h.
 #include "services/store/rados/pool.h"
 
-#include "services/store/rados/visit.h"
+#include "services/store/rados/transaction.h"
 #include "lib/file/file.h"
 
 #include <jansson.h>

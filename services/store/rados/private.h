@@ -130,7 +130,7 @@ int ceph_spare_renew(struct ceph_store *store);
 // Removes what has expired. Blocks.
 int ceph_sweep(struct job *job);
 
-// ---- news.c ----
+// ---- events.c ----
 
 // Watches the object `site`, again after an error. The beat calls it.
 void ceph_news_watch(struct ceph_store *store);

@@ -2,7 +2,7 @@
 // See silence.h.
 #include "services/store/rados/silence.h"
 
-#include "services/store/rados/visit.h"
+#include "services/store/rados/transaction.h"
 
 #include <stdio.h>
 

@@ -2,7 +2,7 @@
 // A client by TLS, with GnuTLS at both ends of a pair of sockets.
 #include "front/tls.h"
 
-#include "controlplane/front_desk/own_certificate.h"
+#include "controlplane/front_control/own_certificate.h"
 #include "lib/wire/stun.h"
 
 #include <gnutls/gnutls.h>

@@ -2,7 +2,7 @@
 // [node] bandwidth covers cells and chaff alike, and keeps a trunk's control messages.
 #include "dataplane/stage/pipeline.h"
 #include "dataplane/table/meters.h"
-#include "lib/wire/trunk_parcel.h"
+#include "lib/wire/trunk_forward.h"
 #include "tests/unit/fixtures/circuit_world.h"
 
 static struct meter_limits limits;

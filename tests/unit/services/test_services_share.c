@@ -3,8 +3,8 @@
 // counted. wrap: server_time wrap: server_refuse wrap: server_refuse_store wrap: desk_send_parcel
 #include "services/server.h"
 
-#include "services/desk.h"
-#include "services/parcel.h"
+#include "services/control_link.h"
+#include "services/forward_flow.h"
 
 #include <setjmp.h>
 #include <sodium.h>

@@ -4,7 +4,7 @@
 #include "services/store/check.h"
 
 #include "tests/unit/fixtures/file_world.h"
-#include "tests/unit/fixtures/pile_world.h"
+#include "tests/unit/fixtures/prekey_store.h"
 
 #include <dirent.h>
 #include <errno.h>

@@ -7,7 +7,7 @@
 //
 // test_store_crash and test_store_files_crash cut the power at other moments, without a disk.
 #include "tests/unit/fixtures/file_world.h"
-#include "tests/unit/fixtures/pile_world.h"
+#include "tests/unit/fixtures/prekey_store.h"
 #include "tests/unit/fixtures/raw_disk.h"
 
 static void open_world(struct store_world *world)

@@ -1,0 +1,491 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// relay-front as a service of the control plane: it gets its settings and certificates here, and
+// tells how it does. The dataplane learns that it may connect. Without [front] there is no socket.
+#include "controlplane/admin/admin.h"
+#include "controlplane/admin/warnings.h"
+#include "front/api/messages.h"
+#include "controlplane/front_control/own_certificate.h"
+#include "controlplane/front_control/renewal.h"
+#include "controlplane/front_control/fronts.h"
+#include "controlplane/link/dataplane_link.h"
+#include "controlplane/service.h"
+#include "lib/config/difference.h"
+#include "lib/host/listener.h"
+#include "lib/log/advice.h"
+
+#include <sodium.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+
+#include <errno.h>
+#include <pwd.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#define FRONT_USER "relay-front"
+
+enum {
+	PATIENCE_MS = 5000, // before a front that is not there is missed
+	MODE = 0666,        // any user may connect, and is then asked who it is
+	NOBODY = 65534,
+};
+
+static const char *const counter_names[] = {
+#define COUNTER_NAME(name) #name,
+	FRONT_COUNTERS(COUNTER_NAME)
+#undef COUNTER_NAME
+};
+
+struct front_desk {
+	struct service_context *context;
+	uv_poll_t listener;
+	int listen;       // -1: none
+	int listen_error; // errno of the last attempt to listen
+	bool enabled;     // [front] enabled, as of the last commit
+	bool stopped;     // the program ends
+	uid_t uid;        // of relay-front
+	struct visitors visitors;
+	struct own_certificate own;
+	struct certificates certificates, next; // next: between prepare and commit
+	struct renewal renewal;
+};
+
+// ---- certificates ----
+
+static int read_certificates(
+	struct front_desk *desk, struct certificates *out, char trouble[CERTIFICATES_TEXT_SIZE])
+{
+	const struct config *config = desk->context->config;
+	trouble[0] = '\0';
+	int result = certificates_read(config, out, trouble);
+	if (out->count == 0 && certificate_own(config, &desk->own, &out->list[0]) == 0) {
+		out->count = 1;
+		out->list[0].line = CERTIFICATE_OWN;
+		certificates_review(out->list, 1);
+	}
+	return result;
+}
+
+// For metrics. Of two for the same name the one that ends first.
+static void publish_certificates(const struct front_desk *desk)
+{
+	struct service_context *context = desk->context;
+	context->certificate_count = 0;
+	for (unsigned i = 0; i < desk->certificates.count; i++) {
+		unsigned k = 0;
+		const struct service_certificate next = desk->certificates.list[i].facts;
+		while (k < context->certificate_count &&
+			strcmp(context->certificates[k].name, next.name) != 0)
+			k++;
+		if (k == context->certificate_count)
+			context->certificates[context->certificate_count++] = next;
+		else if (next.expires_s < context->certificates[k].expires_s)
+			context->certificates[k] = next;
+	}
+}
+
+// ---- the socket ----
+
+static void on_connection(uv_poll_t *poll, int status, int events)
+{
+	struct front_desk *desk = poll->data;
+	struct ucred peer;
+	socklen_t size = sizeof(peer);
+	(void)status, (void)events;
+	int fd = accept4(desk->listen, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
+	if (fd < 0)
+		return;
+	if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) == 0 &&
+		(peer.uid == desk->uid || peer.uid == 0 || peer.uid == geteuid()))
+		visitors_add(&desk->visitors, fd);
+	else
+		close(fd);
+}
+
+// 0, or -ENAMETOOLONG.
+static int path_of(const struct front_desk *desk, struct sockaddr_un *address)
+{
+	*address = (struct sockaddr_un){.sun_family = AF_UNIX};
+	int length = snprintf(address->sun_path, sizeof(address->sun_path), "%s/front.sock",
+		desk->context->config->node.run);
+	return length < (int)sizeof(address->sun_path) ? 0 : -ENAMETOOLONG;
+}
+
+static void look_up_user(struct front_desk *desk)
+{
+	const struct passwd *user = getpwnam(FRONT_USER);
+	desk->uid = user ? user->pw_uid : NOBODY;
+}
+
+// 0 or -errno.
+static int start_listening(struct front_desk *desk)
+{
+	struct sockaddr_un address;
+	look_up_user(desk); // the dataplane is told it, also if listening fails
+	if (path_of(desk, &address) < 0)
+		return -ENAMETOOLONG;
+	unlink(address.sun_path); // control.sock shows that no other control plane runs here
+	const int fd = listener_open(address.sun_path, MODE);
+	if (fd < 0)
+		return fd;
+	const int result = uv_poll_init(desk->context->loop, &desk->listener, fd);
+	if (result < 0) {
+		close(fd);
+		return result;
+	}
+	desk->listen = fd;
+	desk->listener.data = desk;
+	desk->visitors.missed_ms = uv_now(desk->context->loop);
+	return uv_poll_start(&desk->listener, UV_READABLE, on_connection);
+}
+
+// Opens the socket if it is wanted and missing. After a failure, the next tick tries again.
+static void resume_listening(struct front_desk *desk)
+{
+	if (desk->context->config->front.enabled && !desk->stopped && desk->listen < 0 &&
+		!uv_is_closing((uv_handle_t *)&desk->listener))
+		desk->listen_error = -start_listening(desk);
+}
+
+static void listener_closed(uv_handle_t *handle)
+{
+	struct front_desk *desk = handle->data;
+	memset(handle, 0, sizeof(desk->listener));
+	resume_listening(desk);
+}
+
+static void stop_listening(struct front_desk *desk)
+{
+	struct sockaddr_un address;
+	visitors_end(&desk->visitors);
+	if (desk->listen < 0)
+		return;
+	if (path_of(desk, &address) == 0)
+		unlink(address.sun_path);
+	uv_poll_stop(&desk->listener);
+	close(desk->listen);
+	desk->listen = -1;
+	uv_close((uv_handle_t *)&desk->listener, listener_closed);
+}
+
+// ---- the dataplane ----
+
+static void tell_dataplane(struct front_desk *desk)
+{
+	const struct api_front_serve serve = {
+		.on = desk->context->config->front.enabled, .uid = desk->uid};
+	if (dataplane_link_speaks(desk->context->link, API_FRONT_SERVE))
+		dataplane_link_request(
+			desk->context->link, API_FRONT_SERVE, &serve, sizeof(serve), NULL, NULL);
+}
+
+static void connected(void *self, const struct api_hello_answer *hello, bool restarted)
+{
+	(void)hello, (void)restarted;
+	tell_dataplane(self);
+}
+
+// ---- life ----
+
+static void free_desk(void *self)
+{
+	struct front_desk *desk = self;
+	certificates_clear(&desk->certificates);
+	certificates_clear(&desk->next);
+	sodium_memzero(&desk->own, sizeof(desk->own));
+	free(desk);
+}
+
+static int open_desk(struct service_context *context, void **self, char error[SERVICE_ERROR_SIZE])
+{
+	struct front_desk *desk = calloc(1, sizeof(*desk));
+	if (!desk)
+		return -ENOMEM;
+	desk->context = context;
+	desk->listen = -1;
+	visitors_open(&desk->visitors, context, &desk->certificates);
+	*self = desk;
+	desk->enabled = context->config->front.enabled;
+	if (!desk->enabled)
+		return 0;
+	// What is wrong with a certificate keeps no client by UDP from being served.
+	char trouble[CERTIFICATES_TEXT_SIZE];
+	read_certificates(desk, &desk->certificates, trouble);
+	publish_certificates(desk);
+	int result = start_listening(desk);
+	if (result < 0) {
+		snprintf(error, SERVICE_ERROR_SIZE, "cannot make %s/front.sock: %s",
+			context->config->node.run, strerror(-result));
+		free_desk(desk);
+	}
+	return result;
+}
+
+static void stop_desk(void *self)
+{
+	((struct front_desk *)self)->stopped = true;
+	stop_listening(self);
+}
+
+static int prepare(void *self, char error[SERVICE_ERROR_SIZE])
+{
+	struct front_desk *desk = self;
+	char trouble[CERTIFICATES_TEXT_SIZE];
+	const struct config *next = desk->context->config;
+	if (!next->front.enabled)
+		return 0;
+	if (read_certificates(desk, &desk->next, trouble) == 0) {
+		if (renewal_reload(&desk->certificates, &desk->next, desk->context->remarks) < 0) {
+			certificates_clear(&desk->next);
+			snprintf(error, SERVICE_ERROR_SIZE, "[front] certificate: out of memory");
+			return -ENOMEM;
+		}
+		// Switched off, the front had none.
+		if (desk->enabled && !certificates_equal(&desk->next, &desk->certificates))
+			desk->context->renewed_key = config_key_find("front", "certificate");
+		certificates_warn(&desk->next, (uint64_t)time(NULL), desk->context->remarks);
+		return 0;
+	}
+	certificates_clear(&desk->next);
+	snprintf(error, SERVICE_ERROR_SIZE, "[front] certificate: %s", trouble);
+	return -EINVAL;
+}
+
+static void commit(void *self)
+{
+	struct front_desk *desk = self;
+	const bool on = desk->context->config->front.enabled;
+	certificates_clear(&desk->certificates);
+	desk->certificates = desk->next;
+	desk->next = (struct certificates){0};
+	publish_certificates(desk);
+	desk->renewal = (struct renewal){0};
+	if (!on)
+		stop_listening(desk);
+	resume_listening(desk);
+	visitors_tell(&desk->visitors);
+	if (on != desk->enabled)
+		tell_dataplane(desk);
+	desk->enabled = on;
+}
+
+static void abandon(void *self)
+{
+	struct front_desk *desk = self;
+	certificates_clear(&desk->next);
+}
+
+// ---- telling ----
+
+static void counters(const void *self, struct admin_reply *reply)
+{
+	const struct front_desk *desk = self;
+	if (desk->listen < 0)
+		return;
+	admin_reply_counter(
+		reply, ADMIN_COUNTER_SERVICE, visitors_connections(&desk->visitors), "connections");
+	for (unsigned i = 0; i < FRONT_COUNTER_COUNT; i++)
+		admin_reply_counter(reply, ADMIN_COUNTER_SERVICE,
+			visitors_count(&desk->visitors, i), "%s", counter_names[i]);
+}
+
+static void lines(const void *self, struct admin_reply *reply)
+{
+	const struct front_desk *desk = self;
+	if (desk->visitors.serving)
+		admin_reply_line(reply, "connections", "%u by TCP and TLS",
+			visitors_connections(&desk->visitors));
+	// No warning, because a relay for native clients needs no other certificate.
+	if (desk->certificates.count > 0 && desk->certificates.list[0].line == CERTIFICATE_OWN)
+		admin_reply_line(
+			reply, "certificate", "self-signed; browsers need [front] certificate");
+}
+
+static void write_series(const void *self, FILE *out)
+{
+	const struct front_desk *desk = self;
+	if (desk->enabled)
+		fprintf(out,
+			"# HELP blindrelay_certificates_missing Configured certificates that the "
+			"relay cannot present.\n"
+			"# TYPE blindrelay_certificates_missing gauge\n"
+			"blindrelay_certificates_missing %u\n",
+			certificates_missing(&desk->certificates));
+}
+
+static void warn_port(const struct config *config, const char *key, unsigned number, int error,
+	struct warnings *warnings)
+{
+	const bool is_metrics = number == config->front.metrics.port;
+	const bool is_services = config->services.enabled && number == config->services.listen.port;
+	if (error == EADDRINUSE && (is_metrics || is_services))
+		status_warn_priority(warnings, LOG_ERR,
+			"relay-front cannot listen on TCP port %u of [front] %s, because %s also "
+			"uses it: change one of the two ports",
+			number, key, is_metrics ? "[front] metrics" : "[services] listen");
+	else if (error == EADDRINUSE)
+		status_warn_priority(warnings, LOG_ERR,
+			"relay-front cannot listen on TCP port %u, because another program does: "
+			"\"ss -Hltnp sport = :%u\" names it; stop it, or take the port out of "
+			"[front] %s",
+			number, number, key);
+	else if (error)
+		status_warn_priority(warnings, LOG_ERR,
+			"relay-front cannot listen on TCP port %u: %s%s", number, strerror(error),
+			error == EACCES ? ADVICE("; start it with its systemd unit, which grants "
+						 "the privilege",
+						  "; choose a port above 1023, or run the "
+						  "container as root")
+					: "");
+}
+
+// Counts the connections that have an allocation. The others give way to a new client.
+static uint64_t allocations(const struct visitors *visitors)
+{
+	if (!visitors->serving)
+		return 0;
+	const uint64_t *counted = visitors->serving->report.counters;
+	const uint64_t begun =
+		counted[FRONT_COUNT_tcp_allocations] + counted[FRONT_COUNT_tls_allocations];
+	const uint64_t ended = counted[FRONT_COUNT_tcp_allocations_ended] +
+			       counted[FRONT_COUNT_tls_allocations_ended];
+	return begun > ended ? begun - ended : 0;
+}
+
+// Returns the first port that relay-front has opened, or else the first configured one.
+static uint16_t first_open_port(const struct front_desk *desk)
+{
+	const struct config *config = desk->context->config;
+	for (unsigned i = 0; desk->visitors.serving && i < FRONT_PORTS_MAX; i++)
+		if (config->front.ports[i] && !desk->visitors.serving->report.port_errors[i])
+			return (uint16_t)config->front.ports[i];
+	return (uint16_t)config->front.ports[0];
+}
+
+static void health(const void *self, struct service_health *out)
+{
+	const struct front_desk *desk = self;
+	const struct service_context *context = desk->context;
+	const uint64_t now = (uint64_t)time(NULL);
+	bool any_valid = false;
+	if (!context->config->front.enabled)
+		return;
+	for (unsigned i = 0; i < desk->certificates.count; i++) {
+		const struct certificate *one = &desk->certificates.list[i];
+		any_valid |= one->line != CERTIFICATE_OWN && one->facts.begins_s <= now &&
+			     now < one->facts.expires_s;
+	}
+	out->lacks_front = !desk->visitors.serving;
+	const bool lacks_certificate = context->config->front.certificate_count > 0 && !any_valid;
+	const unsigned files =
+		desk->visitors.serving ? desk->visitors.serving->report.connections_max : 0;
+	const bool by_files = files != 0 && files < context->config->front.connections;
+	const unsigned most = by_files ? files : context->config->front.connections;
+	out->connections.used = allocations(&desk->visitors);
+	out->connections.most = most;
+	out->connections.full = by_files ? "the relay is full: the open files of relay-front"
+					 : "the relay is full: [front] connections";
+	// The last connections stay free for probes, and for clients that are redirected.
+	out->is_crowded = allocations(&desk->visitors) >= most - most / 16;
+	out->front_port = first_open_port(desk);
+	if (visitors_are_refused(&desk->visitors) || lacks_certificate)
+		out->broken |= 1u << SITE_TLS;
+	if (visitors_are_refused(&desk->visitors))
+		out->others = "relay-front refuses its settings";
+	else if (lacks_certificate)
+		out->others = "no certificate of [front] is valid";
+	else if (allocations(&desk->visitors) >= most)
+		out->others = out->connections.full;
+}
+
+static void warn(const void *self, struct warnings *warnings)
+{
+	const struct front_desk *desk = self;
+	if (!desk->context->config->front.enabled)
+		return;
+	certificates_warn(&desk->certificates, (uint64_t)time(NULL), warnings);
+	if (visitors_are_refused(&desk->visitors))
+		status_warn_priority(warnings, LOG_ERR,
+			"relay-front does not accept the settings and certificates from "
+			"relay-controlplane, which happens if its release is too old: run %s",
+			ADVICE_RESTART("relay-front"));
+	if (!desk->visitors.serving) {
+		if (desk->listen_error)
+			status_warn_priority(warnings, LOG_ERR,
+				"clients by TCP and TLS are not served, because front.sock cannot "
+				"be made in %s: %s; check that folder",
+				desk->context->config->node.run, strerror(desk->listen_error));
+		else if (uv_now(desk->context->loop) - desk->visitors.missed_ms >= PATIENCE_MS)
+			status_warn_priority(warnings, LOG_ERR,
+				"clients by TCP and TLS are not served, because relay-front does "
+				"not run: %s",
+				ADVICE_OR_LOG("run systemctl start relay-front"));
+		return;
+	}
+	const struct front_report *report = &desk->visitors.serving->report;
+	if (report->rings_error && dataplane_link_up(desk->context->link))
+		status_warn_priority(warnings, LOG_ERR,
+			"clients by TCP and TLS are not served, because relay-front cannot reach "
+			"the dataplane (%s): if that lasts for over 5 s, restart relay-front; it "
+			"must run as %s",
+			strerror(report->rings_error), FRONT_USER);
+	if (desk->context->config->node.bandwidth && report->version && !report->takes)
+		status_warn(warnings, "relay-front is too old for [node] bandwidth: run systemctl "
+				      "reload relay-front");
+	if (desk->context->rules.count && report->version && !(report->takes & DESK_HELLO_RULES))
+		status_warn(warnings, "relay-front is too old to close blocked connections: run "
+				      "systemctl reload relay-front");
+	const unsigned threads = desk->context->config->front.threads;
+	if (report->threads && report->threads != threads)
+		status_warn(warnings,
+			"the number of threads in relay-front (%u) differs from [front] threads "
+			"(%u): %s",
+			report->threads, threads,
+			ADVICE("run \"systemctl reload relay-front\", which ends no connection",
+				"restart the container"));
+	for (unsigned i = 0; i < FRONT_PORTS_MAX; i++)
+		warn_port(desk->context->config, "port", desk->context->config->front.ports[i],
+			report->port_errors[i], warnings);
+	for (unsigned i = 0; i < FRONT_EXTRA_MAX; i++)
+		warn_port(desk->context->config, "listen",
+			desk->context->config->front.listen[i].port, report->extra_errors[i],
+			warnings);
+}
+
+static uint64_t tick(void *self)
+{
+	struct front_desk *desk = self;
+	const struct visitor *serving = desk->visitors.serving;
+	desk->context->front_threads = serving ? serving->report.threads : 0;
+	resume_listening(desk);
+	if (desk->listen >= 0 && listener_renew(desk->listen, MODE) > 0)
+		uv_poll_start(&desk->listener, UV_READABLE, on_connection);
+	if (desk->enabled && renewal_look(&desk->renewal, desk->context->config,
+				     uv_now(desk->context->loop), &desk->certificates)) {
+		publish_certificates(desk);
+		visitors_tell(&desk->visitors);
+	}
+	return LISTENER_LOOK_MS;
+}
+
+const struct service front_service = {
+	.name = "front",
+	.what = "the socket of relay-front",
+	.open = open_desk,
+	.stop = stop_desk,
+	.free = free_desk,
+	.tick = tick,
+	.connected = connected,
+	.prepare = prepare,
+	.commit = commit,
+	.abandon = abandon,
+	.counters = counters,
+	.lines = lines,
+	.series = write_series,
+	.warn = warn,
+	.health = health,
+};

@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// See clones.h.
+#include "controlplane/mesh/private.h"
+
+#include <sodium.h>
+
+// A relay dials again after 20 s of silence, and rests for a minute at most.
+enum { TURN_MS = 180000 };
+
+static bool share_address(const struct mesh_sighting *a, const struct mesh_sighting *b)
+{
+	for (unsigned i = 0; i < a->address_count; i++)
+		for (unsigned k = 0; k < b->address_count; k++)
+			if (net_address_equal(&a->addresses[i], &b->addresses[k]))
+				return true;
+	return false;
+}
+
+void mesh_twins_met(const struct mesh_core *core, struct mesh_relay *relay,
+	const struct mesh_handshake *handshake, const struct net_endpoint *at)
+{
+	struct mesh_sighting *last = &relay->twins.sightings[0], *earlier = last + 1;
+	struct mesh_sighting now = {handshake->remote.instance, core->now_ms, {at->address}, 1};
+	struct record record;
+	if (at->address.family == NET_TRUNK)
+		return;
+	// A site may dial from its home address of either family.
+	if (record_parse(handshake->record.bytes, handshake->record.size, &record) == 0)
+		for (unsigned i = 0; i < record.address_count; i++)
+			now.addresses[now.address_count++] = record.addresses[i].address;
+	if (now.instance != last->instance) {
+		if (now.instance == earlier->instance && now.at_ms - last->at_ms < TURN_MS &&
+			last->address_count > 0 && !share_address(&now, last))
+			relay->twins.seen_until_ms = now.at_ms + TURN_MS;
+		*earlier = *last;
+	}
+	*last = now;
+}
+
+void mesh_twins_tell(struct mesh_core *core, const struct mesh_relay *relay)
+{
+	uint8_t message[TRUNK_TWIN_SIZE], transaction[NATIVE_TRANSACTION_SIZE];
+	// Only the handshake that has shown it counts, so that the warning ends with the copy.
+	if (relay->twins.seen_until_ms != relay->twins.sightings[0].at_ms + TURN_MS)
+		return;
+	randombytes_buf(transaction, sizeof(transaction));
+	mesh_say(core, &relay->trunk, NULL, message,
+		trunk_twin_build(message, sizeof(message), &(struct trunk_twin){transaction}));
+}
+
+// Any stranger could send it, so only a configured peer is believed.
+bool mesh_twins_take(
+	const struct mesh_core *core, struct mesh_relay *relay, const uint8_t *message, size_t size)
+{
+	struct trunk_twin twin;
+	if (trunk_twin_parse(message, size, &twin) != 0)
+		return false;
+	if (relay->peer)
+		relay->twins.told_until_ms = core->now_ms + TURN_MS;
+	return true;
+}
+
+bool mesh_twins_is_told(const struct mesh_core *core)
+{
+	for (unsigned i = 0; i < core->relay_count; i++)
+		if (core->now_ms < core->relays[i]->twins.told_until_ms)
+			return true;
+	return false;
+}
