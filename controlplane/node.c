@@ -317,7 +317,7 @@ int node_start(struct node *node, uv_loop_t *loop, const char **what)
 	rc = open_services(node, what);
 	if (rc)
 		return rc;
-	node->desk = (struct status_desk){
+	node->desk = (struct status_sources){
 		&node->context, node->places, node->place_count, uv_hrtime() / 1000000};
 	*what = "the link to the dataplane";
 	rc = open_link(node);

@@ -35,7 +35,7 @@ struct node {
 	// Those that are open: the node's own verbs, the status, then the services.
 	struct service_place places[2 + SERVICE_COUNT];
 	size_t place_count;
-	struct status_desk desk;
+	struct status_sources desk;
 	struct admin_server *admin;
 	uv_timer_t tick;
 	struct node_tick {

@@ -34,7 +34,7 @@ struct dataplane_event;
 struct dataplane_layout;
 struct dataplane_link;
 struct node_key;
-struct parcel_sender;
+struct forward_sender;
 struct tenants;
 struct tokens;
 struct uv_loop_s;
@@ -134,10 +134,10 @@ struct service_guests {
 
 // The functions that pass forwarded requests between the trunks and the daemon relay-services. A
 // forwarded request is one that a client sends to another relay through its own relay. On a trunk,
-// the request and its answer travel in messages called parcels.
+// the request and its answer travel in FORWARD messages.
 //
 // Two services each set their own members: `mesh` and `services`.
-struct service_parcels {
+struct service_forwarding {
 	// The mesh service's state: the first argument of the next two functions, which that
 	// service also sets.
 	void *mesh;
@@ -150,7 +150,7 @@ struct service_parcels {
 	// Set by the service named `services`. `take` passes a message from another relay on to
 	// relay-services. The message is part of a forwarded request or of its answer.
 	void *services;
-	void (*take)(void *services, const struct parcel_sender *from, const uint8_t *message,
+	void (*take)(void *services, const struct forward_sender *from, const uint8_t *message,
 		size_t size);
 };
 
@@ -251,7 +251,7 @@ struct service_context {
 	const char *key_trouble;
 	struct service_calls calls;
 	struct service_circuits circuits;
-	struct service_parcels parcels;
+	struct service_forwarding forwarding;
 	struct service_guests guests;
 	// The rules that block or allow source addresses. Set by the guard service.
 	struct service_rules rules;

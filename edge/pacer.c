@@ -137,7 +137,7 @@ static void serve(struct pacer *pacer)
 	}
 }
 
-void pacer_set(struct pacer *pacer, const struct desk_pace *pace)
+void pacer_set(struct pacer *pacer, const struct control_pace *pace)
 {
 	pthread_mutex_lock(&pacer->lock);
 	pacer->rate = pace->rate;
@@ -146,14 +146,14 @@ void pacer_set(struct pacer *pacer, const struct desk_pace *pace)
 	pthread_mutex_unlock(&pacer->lock);
 }
 
-struct desk_sent pacer_tick(struct pacer *pacer)
+struct control_sent pacer_tick(struct pacer *pacer)
 {
 	pthread_mutex_lock(&pacer->lock);
 	pacer->reserve = MIN(pacer->reserve, 0) +
-			 (int64_t)(pacer->rate / RESERVE_PARTS / DESK_PACE_TICKS) + 1;
+			 (int64_t)(pacer->rate / RESERVE_PARTS / CONTROL_PACE_TICKS) + 1;
 	serve(pacer);
-	const struct desk_sent report = {
-		.type = DESK_SENT, .bytes = pacer->sent, .waits = pacer->waits};
+	const struct control_sent report = {
+		.type = CONTROL_SENT, .bytes = pacer->sent, .waits = pacer->waits};
 	pthread_mutex_unlock(&pacer->lock);
 	return report;
 }

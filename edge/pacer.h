@@ -80,10 +80,11 @@ void pacer_open(struct pacer *pacer);
 void pacer_close(struct pacer *pacer);
 // Applies a message from the control plane, which gives the rate limit and the bytes that this
 // program may send.
-void pacer_set(struct pacer *pacer, const struct desk_pace *pace);
-// Refills the transfers' guaranteed share of the bandwidth. Call it DESK_PACE_TICKS times a second.
-// Returns a report of the bytes sent so far, which the caller must pass to the control plane.
-struct desk_sent pacer_tick(struct pacer *pacer);
+void pacer_set(struct pacer *pacer, const struct control_pace *pace);
+// Refills the transfers' guaranteed share of the bandwidth. Call it CONTROL_PACE_TICKS times a
+// second. Returns a report of the bytes sent so far, which the caller must pass to the control
+// plane.
+struct control_sent pacer_tick(struct pacer *pacer);
 // Cancels a paused transfer's wait for bandwidth. The pacer will not call its `resume`.
 void pacer_cancel(struct pacer *pacer, struct pacer_flow *flow);
 // Suspends pacing if `on` is true, and restores it otherwise. Suspending resumes all paused flows,

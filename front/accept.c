@@ -105,7 +105,7 @@ static void note_error(int *noted, int error, unsigned port)
 
 static void open_missing(struct front *front)
 {
-	const struct front_settings *settings = &front->desk.settings;
+	const struct front_settings *settings = &front->control.settings;
 	int port_errors[FRONT_PORTS_MAX] = {0}, extra_errors[FRONT_EXTRA_MAX] = {0};
 	for (unsigned place = 0; place < LISTENERS_MAX; place++) {
 		const struct net_endpoint at = endpoint_at(settings, place);
@@ -151,7 +151,7 @@ static void resume_listeners(struct front *front)
 
 void accept_tick(struct front *front)
 {
-	if (!front->desk.whole || !links_accept(front)) {
+	if (!front->control.whole || !links_accept(front)) {
 		accept_close(front);
 		return;
 	}
@@ -198,7 +198,7 @@ static struct net_address read_address(const struct sockaddr_in6 *in, uint16_t *
 
 void accept_adopt(struct front *front, int fd)
 {
-	const struct front_settings *settings = &front->desk.settings;
+	const struct front_settings *settings = &front->control.settings;
 	struct sockaddr_in6 at = {0};
 	socklen_t size = sizeof(at);
 	struct net_endpoint bound = {0};
@@ -214,7 +214,7 @@ void accept_adopt(struct front *front, int fd)
 void accept_ready(struct front *front, unsigned number)
 {
 	const struct listener *listener = &front->listeners[number];
-	const struct net_endpoint at = endpoint_at(&front->desk.settings, number);
+	const struct net_endpoint at = endpoint_at(&front->control.settings, number);
 	for (unsigned i = 0; i < BATCH && listener->fd >= 0 && links_accept(front); i++) {
 		struct sockaddr_in6 from = {0};
 		socklen_t size = sizeof(from);

@@ -167,7 +167,7 @@ static ssize_t relay(
 // browser trusts.
 static bool is_local(const struct front *front, const struct client *client)
 {
-	return special_range_loopback(&front->desk.settings.listen[client->listen]);
+	return special_range_loopback(&front->control.settings.listen[client->listen]);
 }
 
 // By its first byte.

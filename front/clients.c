@@ -146,7 +146,7 @@ static struct client *choose_victim(struct front *front)
 static enum front_counter take_place(struct front *front, uint16_t prefix, bool is_proxy)
 {
 	struct front_limits *limits = front->limits;
-	const struct front_settings *settings = &front->desk.settings;
+	const struct front_settings *settings = &front->control.settings;
 	if (atomic_fetch_add(&limits->prefixes[prefix], 1) >= settings->prefix_connections &&
 		!is_proxy) {
 		atomic_fetch_sub(&limits->prefixes[prefix], 1);

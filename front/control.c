@@ -21,25 +21,25 @@ enum { AGAIN_MS = 500, REPORT_MS = 1000 };
 
 static void lose(struct front *front)
 {
-	if (front->desk.fd >= 0)
-		close(front->desk.fd);
-	front->desk.fd = -1;
-	front->desk.is_paced = false;
-	front->desk.again_ms = front->now_ms + AGAIN_MS;
-	tls_store_release(front->desk.store);
-	front->desk.store = NULL;
-	front->desk.missing = 0;
+	if (front->control.fd >= 0)
+		close(front->control.fd);
+	front->control.fd = -1;
+	front->control.is_paced = false;
+	front->control.again_ms = front->now_ms + AGAIN_MS;
+	tls_store_release(front->control.store);
+	front->control.store = NULL;
+	front->control.missing = 0;
 }
 
 static int connect_to(struct front *front)
 {
 	struct sockaddr_un address = {.sun_family = AF_UNIX};
 	snprintf(address.sun_path, sizeof(address.sun_path), "%s/front.sock", front->run);
-	front->desk.fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-	if (front->desk.fd < 0 ||
-		connect(front->desk.fd, (const struct sockaddr *)&address, sizeof(address)) != 0)
+	front->control.fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	if (front->control.fd < 0 ||
+		connect(front->control.fd, (const struct sockaddr *)&address, sizeof(address)) != 0)
 		return -errno;
-	return front_watch(front, front->desk.fd, TAG_DESK, EPOLLIN, true);
+	return front_watch(front, front->control.fd, TAG_CONTROL, EPOLLIN, true);
 }
 
 // Returns how many connections the limit on open files allows. It is exact when none is left.
@@ -48,10 +48,10 @@ static uint32_t connections_max(struct front *front)
 	const uint32_t live = front->limits->live;
 	const int limit = getdtablesize(), next = descriptor_lowest_free();
 	if (live == 0)
-		front->desk.fixed_descriptors = next;
+		front->control.fixed_descriptors = next;
 	if (next >= limit)
 		return live;
-	return MAX(live + 1, (uint32_t)MAX(limit - front->desk.fixed_descriptors, 0));
+	return MAX(live + 1, (uint32_t)MAX(limit - front->control.fixed_descriptors, 0));
 }
 
 static void report(struct front *front)
@@ -59,11 +59,11 @@ static void report(struct front *front)
 	struct front_report out = {
 		.version = FRONT_SETTINGS_VERSION,
 		.connections = front->limits->live,
-		.takes = DESK_HELLO_PACES | DESK_HELLO_RULES,
+		.takes = CONTROL_HELLO_PACES | CONTROL_HELLO_RULES,
 		.connections_max = connections_max(front),
 		.threads = front->threads,
 		.rings_error = front->dataplane.error,
-		.certificate_error = front->desk.certificate_error,
+		.certificate_error = front->control.certificate_error,
 	};
 	for (unsigned i = 0; i < FRONT_PORTS_MAX; i++)
 		out.port_errors[i] = front->port_errors[i];
@@ -71,27 +71,28 @@ static void report(struct front *front)
 		out.counters[i] = threads_count(front, i);
 	memcpy(out.extra_errors, front->extra_errors, sizeof(out.extra_errors));
 	const size_t length = front_message_length(&out, FRONT_REPORT_FIRST, sizeof(out));
-	front->desk.told_ms = front->now_ms;
-	if (send(front->desk.fd, &out, length, MSG_DONTWAIT | MSG_NOSIGNAL) < 0 && errno != EAGAIN)
+	front->control.told_ms = front->now_ms;
+	if (send(front->control.fd, &out, length, MSG_DONTWAIT | MSG_NOSIGNAL) < 0 &&
+		errno != EAGAIN)
 		lose(front);
 }
 
 static void report_sent(struct front *front)
 {
-	struct desk_sent sent;
-	for (unsigned i = 0; i < DESK_PACE_TICKS * TICK_MS / 1000; i++)
+	struct control_sent sent;
+	for (unsigned i = 0; i < CONTROL_PACE_TICKS * TICK_MS / 1000; i++)
 		sent = pacer_tick(&front->limits->pacer);
-	if (front->desk.is_paced)
-		(void)send(front->desk.fd, &sent, sizeof(sent), MSG_DONTWAIT | MSG_NOSIGNAL);
+	if (front->control.is_paced)
+		(void)send(front->control.fd, &sent, sizeof(sent), MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
-void desk_tick(struct front *front)
+void control_tick(struct front *front)
 {
 	report_sent(front);
-	if (front->desk.fd >= 0) {
-		if (front->desk.whole && front->now_ms - front->desk.told_ms >= REPORT_MS)
+	if (front->control.fd >= 0) {
+		if (front->control.whole && front->now_ms - front->control.told_ms >= REPORT_MS)
 			report(front);
-	} else if (front->now_ms >= front->desk.again_ms &&
+	} else if (front->now_ms >= front->control.again_ms &&
 		   front->handover.state != HANDOVER_LEAVES && connect_to(front) < 0) {
 		lose(front);
 	}
@@ -114,19 +115,19 @@ static bool sensible(const struct front_settings *settings)
 // All has come: what is new counts from now on.
 static void adopt(struct front *front)
 {
-	const struct front_settings *now = &front->desk.settings, *next = &front->desk.coming;
+	const struct front_settings *now = &front->control.settings, *next = &front->control.coming;
 	if (now->listen_count != next->listen_count || now->port_count != next->port_count ||
 		memcmp(now->ports, next->ports, sizeof(now->ports)) != 0 ||
 		memcmp(now->extra, next->extra, sizeof(now->extra)) != 0 ||
 		memcmp(now->listen, next->listen, sizeof(now->listen)) != 0)
 		accept_close(front);
-	front->desk.settings = front->desk.coming;
-	front->desk.whole = true;
+	front->control.settings = front->control.coming;
+	front->control.whole = true;
 	tls_store_release(front->tls);
-	front->tls = front->desk.store;
-	front->desk.store = NULL;
+	front->tls = front->control.store;
+	front->control.store = NULL;
 	if (front->threads == 0)
-		threads_start(front, front->desk.settings.more_threads + 1u);
+		threads_start(front, front->control.settings.more_threads + 1u);
 	threads_tell(front);
 	links_tick(front);
 	accept_tick(front); // at once: clients that come meanwhile would be refused
@@ -134,17 +135,17 @@ static void adopt(struct front *front)
 
 static bool begin(struct front *front, const uint8_t *bytes, size_t length)
 {
-	if (length != sizeof(front->desk.coming) && length != FRONT_SETTINGS_FIRST)
+	if (length != sizeof(front->control.coming) && length != FRONT_SETTINGS_FIRST)
 		return false;
-	front->desk.coming = (struct front_settings){0};
-	memcpy(&front->desk.coming, bytes, length);
-	if (!sensible(&front->desk.coming))
+	front->control.coming = (struct front_settings){0};
+	memcpy(&front->control.coming, bytes, length);
+	if (!sensible(&front->control.coming))
 		return false;
-	tls_store_release(front->desk.store);
-	front->desk.store = tls_store_new(front->desk.coming.tls13_only);
-	front->desk.missing = front->desk.coming.certificates;
-	front->desk.certificate_error = 0;
-	return front->desk.store != NULL;
+	tls_store_release(front->control.store);
+	front->control.store = tls_store_new(front->control.coming.tls13_only);
+	front->control.missing = front->control.coming.certificates;
+	front->control.certificate_error = 0;
+	return front->control.store != NULL;
 }
 
 static bool certificate(struct front *front, const char *bytes, size_t length)
@@ -156,45 +157,45 @@ static bool certificate(struct front *front, const char *bytes, size_t length)
 	if (length - sizeof(head) != (size_t)head.chain + head.key)
 		return false;
 	bytes += sizeof(head);
-	int result =
-		tls_store_add(front->desk.store, bytes, head.chain, bytes + head.chain, head.key);
+	int result = tls_store_add(
+		front->control.store, bytes, head.chain, bytes + head.chain, head.key);
 	if (result < 0)
-		front->desk.certificate_error = -result;
-	front->desk.missing--;
+		front->control.certificate_error = -result;
+	front->control.missing--;
 	return true;
 }
 
-void desk_ready(struct front *front)
+void control_ready(struct front *front)
 {
 	static uint8_t bytes[sizeof(struct front_certificate) + FRONT_PEM_MAX];
 	int fds[DESCRIPTORS_MAX];
 	unsigned count;
-	ssize_t length = descriptors_receive(front->desk.fd, bytes, sizeof(bytes), fds, &count);
+	ssize_t length = descriptors_receive(front->control.fd, bytes, sizeof(bytes), fds, &count);
 	if (length == -EAGAIN)
 		return;
 	if (length == sizeof(struct front_replace) && count == 1) {
 		handover_asked(front, fds[0]);
 		return;
 	}
-	if (length == sizeof(uint32_t) && bytes[0] == DESK_RULES && count == 1) {
+	if (length == sizeof(uint32_t) && bytes[0] == CONTROL_RULES && count == 1) {
 		if (!blocklist_load(fds[0]))
 			lose(front);
 		return;
 	}
 	descriptors_close(fds, count);
-	struct desk_pace pace;
+	struct control_pace pace;
 	memcpy(&pace, bytes, sizeof(pace));
-	if (length == sizeof(pace) && pace.type == DESK_PACE) {
-		front->desk.is_paced = pace.rate != 0;
+	if (length == sizeof(pace) && pace.type == CONTROL_PACE) {
+		front->control.is_paced = pace.rate != 0;
 		pacer_set(&front->limits->pacer, &pace);
 		return;
 	}
 	bool good = length > 0 &&
-		    (front->desk.missing > 0 ? certificate(front, (char *)bytes, (size_t)length)
-					     : begin(front, bytes, (size_t)length));
+		    (front->control.missing > 0 ? certificate(front, (char *)bytes, (size_t)length)
+						: begin(front, bytes, (size_t)length));
 	sodium_memzero(bytes, sizeof(bytes));
 	if (!good)
 		lose(front);
-	else if (front->desk.missing == 0)
+	else if (front->control.missing == 0)
 		adopt(front);
 }

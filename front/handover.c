@@ -107,7 +107,8 @@ static void ask(struct front *front)
 	front->handover.fd = ends[0];
 	int result = front_watch(front, ends[0], TAG_HANDOVER, EPOLLIN, true);
 	if (result == 0)
-		result = descriptors_send(front->desk.fd, &message, sizeof(message), &ends[1], 1);
+		result =
+			descriptors_send(front->control.fd, &message, sizeof(message), &ends[1], 1);
 	close(ends[1]);
 	if (result < 0)
 		fail(front, strerror(-result));
@@ -151,7 +152,7 @@ static void wait_for_all(struct front *front)
 	if (front->handover.until_ms == 0)
 		turn_to(front, HANDOVER_COMES, PATIENCE_MS);
 	const uint64_t waited_ms = front->now_ms + PATIENCE_MS - front->handover.until_ms;
-	if (front->desk.whole && links_complete(front)) {
+	if (front->control.whole && links_complete(front)) {
 		// Before that, this front would answer /ready with 503 for a healthy relay.
 		if (metrics_knows_health(front->metrics) || waited_ms >= HEALTH_MS ||
 			front->handover.alone_ms != 0)
@@ -163,8 +164,8 @@ static void wait_for_all(struct front *front)
 			"an older relay-front process still has connections; try again when they "
 			"have ended, or end them all with \"systemctl restart relay-front\"");
 	else if (front->now_ms >= front->handover.until_ms)
-		fail(front, front->desk.whole ? "the dataplane does not answer"
-					      : "relay-controlplane does not answer");
+		fail(front, front->control.whole ? "the dataplane does not answer"
+						 : "relay-controlplane does not answer");
 }
 
 // ---- the old one ----
@@ -197,7 +198,7 @@ static void leave(struct front *front)
 		accept_close(front);
 		metrics_close(front->metrics);
 		front->metrics = NULL;
-		turn_to(front, HANDOVER_LEAVES, front->desk.settings.linger * 1000ull);
+		turn_to(front, HANDOVER_LEAVES, front->control.settings.linger * 1000ull);
 		front_say(LOG_INFO,
 			"another relay-front now accepts new connections; %u connections stay with "
 			"this process",
@@ -217,7 +218,7 @@ static void come_back(struct front *front)
 		return;
 	}
 	// It has not connected to a restarted control plane, so its settings may be old.
-	front->desk.whole &= front->desk.fd >= 0;
+	front->control.whole &= front->control.fd >= 0;
 	front->handover.alone_ms = 0;
 	turn_to(front, HANDOVER_COMES, PATIENCE_MS);
 }

@@ -52,8 +52,8 @@ static void dispatch(struct front *front, const struct epoll_event *event)
 		client_ready(front, (struct client *)(uintptr_t)tag, event->events);
 	else if (tag >= TAG_LISTENERS)
 		accept_ready(front, (unsigned)(tag - TAG_LISTENERS));
-	else if (tag == TAG_DESK)
-		desk_ready(front);
+	else if (tag == TAG_CONTROL)
+		control_ready(front);
 	else if (tag == TAG_LINKS)
 		links_ready(front);
 	else if (tag == TAG_METRICS && front->metrics)
@@ -88,7 +88,7 @@ static void dispatch_all(struct front *front, const struct epoll_event *events, 
 // Returns the preferred port if it is open, else the first open one, or 0.
 static uint16_t open_port(const struct front *front, uint16_t preferred)
 {
-	const struct front_settings *settings = &front->desk.settings;
+	const struct front_settings *settings = &front->control.settings;
 	uint16_t port = 0;
 	for (unsigned i = 0; i < settings->port_count; i++)
 		if (!front->port_errors[i] && (!port || settings->ports[i] == preferred))
@@ -122,7 +122,7 @@ static void tick(struct front *front)
 		return;
 	}
 	tick_watchdog(front);
-	desk_tick(front);
+	control_tick(front);
 	links_tick(front);
 	accept_tick(front);
 	if (front->metrics)

@@ -35,7 +35,7 @@ static const struct sandbox sandbox = {
 
 static struct front front = {
 	.run = "/run/blindrelay",
-	.desk.fd = -1,
+	.control.fd = -1,
 	.dataplane.fd = -1,
 	.links.wake = -1,
 	.services = -1,

@@ -40,8 +40,8 @@ enum {
 struct metrics {
 	const char *run;
 	int epoll;
-	int desk; // -1: none
-	uint64_t desk_again_ms, informed_until_ms, page_ms, http_again_ms;
+	int control; // -1: none
+	uint64_t control_again_ms, informed_until_ms, page_ms, http_again_ms;
 	struct net_endpoint serve;     // as the control plane says
 	struct MHD_Daemon *http;       // NULL: it does not listen
 	unsigned failures;             // to listen there
@@ -242,28 +242,29 @@ static void start_http(struct metrics *metrics)
 
 // ---- the control plane ----
 
-static void lose_desk(struct metrics *metrics)
+static void lose_control(struct metrics *metrics)
 {
-	if (metrics->desk >= 0)
-		close(metrics->desk);
-	metrics->desk = -1;
-	metrics->desk_again_ms = now_ms() + AGAIN_MS;
+	if (metrics->control >= 0)
+		close(metrics->control);
+	metrics->control = -1;
+	metrics->control_again_ms = now_ms() + AGAIN_MS;
 	if (metrics->informed_until_ms > now_ms() + RESTART_MS)
 		metrics->informed_until_ms = now_ms() + RESTART_MS;
 }
 
-static void connect_desk(struct metrics *metrics)
+static void connect_control(struct metrics *metrics)
 {
 	struct sockaddr_un address = {.sun_family = AF_UNIX};
 	struct epoll_event event = {.events = EPOLLIN};
 	const struct metrics_hello hello = {METRICS_VERSION, program_version_commit()};
 	snprintf(address.sun_path, sizeof(address.sun_path), "%s/metrics.sock", metrics->run);
-	metrics->desk = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-	if (metrics->desk < 0 ||
-		connect(metrics->desk, (const struct sockaddr *)&address, sizeof(address)) != 0 ||
-		send(metrics->desk, &hello, sizeof(hello), MSG_NOSIGNAL) < 0 ||
-		epoll_ctl(metrics->epoll, EPOLL_CTL_ADD, metrics->desk, &event) != 0)
-		lose_desk(metrics);
+	metrics->control = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	if (metrics->control < 0 ||
+		connect(metrics->control, (const struct sockaddr *)&address, sizeof(address)) !=
+			0 ||
+		send(metrics->control, &hello, sizeof(hello), MSG_NOSIGNAL) < 0 ||
+		epoll_ctl(metrics->epoll, EPOLL_CTL_ADD, metrics->control, &event) != 0)
+		lose_control(metrics);
 }
 
 static bool sensible(const struct metrics_message *message, size_t length)
@@ -304,18 +305,18 @@ static void adopt(struct metrics *metrics, const struct metrics_message *message
 	make_page(metrics);
 }
 
-static void receive_desk(struct metrics *metrics)
+static void receive_control(struct metrics *metrics)
 {
 	static union {
 		struct metrics_message message;
 		struct site_plan plan;
 		uint8_t bytes[sizeof(struct metrics_message) + METRICS_TEXT_MAX];
 	} in;
-	if (metrics->desk < 0)
+	if (metrics->control < 0)
 		return;
 	int fds[DESCRIPTORS_MAX];
 	unsigned count;
-	const ssize_t length = descriptors_receive(metrics->desk, &in, sizeof(in), fds, &count);
+	const ssize_t length = descriptors_receive(metrics->control, &in, sizeof(in), fds, &count);
 	if (length == -EAGAIN)
 		return;
 	// The end of a short plan is zeros, because `in` was wiped.
@@ -325,7 +326,7 @@ static void receive_desk(struct metrics *metrics)
 	else if (length > 0 && sensible(&in.message, (size_t)length))
 		adopt(metrics, &in.message, count > 0 ? fds[0] : -1);
 	else
-		lose_desk(metrics);
+		lose_control(metrics);
 	descriptors_close(fds, count);
 	sodium_memzero(&in, sizeof(in.message));
 }
@@ -346,11 +347,11 @@ static void tick_site(struct metrics *metrics, uint64_t now)
 		page_publish_digests(site_probes_digests(metrics->site));
 	if (metrics->site && metrics->refusal)
 		site_probes_doubt_tls(metrics->site);
-	if (!metrics->site || metrics->desk < 0 || now < metrics->findings_ms + FINDINGS_MS)
+	if (!metrics->site || metrics->control < 0 || now < metrics->findings_ms + FINDINGS_MS)
 		return;
 	metrics->findings_ms = now;
 	site_probes_report(metrics->site, &findings);
-	send(metrics->desk, &findings, sizeof(findings), MSG_DONTWAIT | MSG_NOSIGNAL);
+	send(metrics->control, &findings, sizeof(findings), MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
 // ---- life ----
@@ -361,7 +362,7 @@ struct metrics *metrics_open(const char *run)
 	if (!metrics)
 		return NULL;
 	metrics->run = run;
-	metrics->desk = -1;
+	metrics->control = -1;
 	metrics->epoll = epoll_create1(EPOLL_CLOEXEC);
 	if (metrics->epoll < 0) {
 		free(metrics);
@@ -376,7 +377,7 @@ void metrics_close(struct metrics *metrics)
 	if (!metrics)
 		return;
 	stop_http(metrics);
-	lose_desk(metrics);
+	lose_control(metrics);
 	site_probes_close(metrics->site);
 	probes_close(&metrics->probes);
 	close(metrics->epoll);
@@ -407,7 +408,7 @@ void metrics_ready(struct metrics *metrics, const char *refusal)
 	metrics->refusal = refusal;
 	if (metrics->site) // takes the edges of its sockets, or the loop would not sleep
 		epoll_wait(metrics->epoll, edges, SITE_MACHINES_MAX, 0);
-	receive_desk(metrics);
+	receive_control(metrics);
 	probes_ready(&metrics->probes);
 	if (metrics->site)
 		site_probes_run(metrics->site, now_ms());
@@ -422,8 +423,8 @@ void metrics_tick(struct metrics *metrics, const char *refusal)
 {
 	const uint64_t now = now_ms();
 	metrics->refusal = refusal;
-	if (metrics->desk < 0 && now >= metrics->desk_again_ms)
-		connect_desk(metrics);
+	if (metrics->control < 0 && now >= metrics->control_again_ms)
+		connect_control(metrics);
 	if (now >= metrics->http_again_ms)
 		metrics_take_port(metrics);
 	probes_tick(&metrics->probes);

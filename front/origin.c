@@ -48,7 +48,7 @@ static bool choose_listen(const struct front_settings *settings, struct client *
 
 static void admit(struct front *front, struct client *client, const struct net_address *dialled)
 {
-	const struct front_settings *settings = &front->desk.settings;
+	const struct front_settings *settings = &front->control.settings;
 	if (special_range_loopback(&client->address)) {
 		// The client keeps its family if the relay listens on that.
 		choose_listen(settings, client, dialled);
@@ -66,7 +66,7 @@ static void admit(struct front *front, struct client *client, const struct net_a
 
 void origin_find(struct front *front, struct client *client, const struct net_address *dialled)
 {
-	if (is_proxy(&front->desk.settings, &client->address)) {
+	if (is_proxy(&front->control.settings, &client->address)) {
 		client->state = CLIENT_PROXY;
 		clients_add(front, client);
 	} else {

@@ -137,13 +137,13 @@ struct front {
 		int fd;
 		uint64_t again_ms, told_ms;
 		int fixed_descriptors; // in use when the front last had no connection
-		bool is_paced;         // the control plane wants DESK_SENT
+		bool is_paced;         // the control plane wants CONTROL_SENT
 		bool whole;            // settings and all certificates have come
 		struct front_settings settings, coming;
 		struct tls_store *store; // that is coming
 		uint32_t missing;        // certificates
 		int certificate_error;
-	} desk;
+	} control;
 
 	struct links links;
 	_Atomic bool links_broken; // a worker has written nonsense
@@ -223,7 +223,7 @@ struct front {
 
 // Tags of epoll beside pointers to clients.
 enum front_tag {
-	TAG_DESK = 1,
+	TAG_CONTROL = 1,
 	TAG_LINKS,
 	TAG_WAKE,
 	TAG_SIGNALS,
@@ -282,8 +282,8 @@ uint64_t threads_count(const struct front *front, enum front_counter counter);
 void threads_ready(struct front *front);
 
 // ---- control.c ----
-void desk_tick(struct front *front);
-void desk_ready(struct front *front);
+void control_tick(struct front *front);
+void control_ready(struct front *front);
 
 // ---- links.c ----
 void links_tick(struct front *front);

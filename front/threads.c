@@ -57,7 +57,7 @@ struct thread {
 
 static void take_settings(struct front *front, const struct order *order)
 {
-	front->desk.settings = order->settings.values;
+	front->control.settings = order->settings.values;
 	tls_store_release(front->tls);
 	front->tls = order->settings.tls;
 }
@@ -200,7 +200,7 @@ void threads_tell(struct front *front)
 {
 	for (unsigned i = 0; i < others(front); i++) {
 		const struct order order = {.kind = ORDER_SETTINGS,
-			.settings = {front->desk.settings, tls_store_hold(front->tls)}};
+			.settings = {front->control.settings, tls_store_hold(front->tls)}};
 		if (!give(&front->others[i], &order))
 			tls_store_release(front->tls);
 	}

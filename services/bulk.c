@@ -16,12 +16,12 @@ enum {
 	PORTS = 2,     // 443, then the relay's own
 	CONNECT_MS = 2500,
 	KNOWN_MS = 300000,
-	IDLE_MAX = 256, // connections, once lanes are in use
+	IDLE_MAX = 256, // connections, once HTTPS routes are in use
 	BUFFER = 256 << 10,
 };
 
 struct place {
-	struct parcel_sender relay;
+	struct forward_sender relay;
 	uint8_t pass[SERVICES_CREDIT_SIZE], tls_key[SERVICES_KEY_SIZE];
 	uint64_t heard_ms, failed_ms;
 	unsigned port; // those before it have failed
@@ -43,7 +43,7 @@ static struct place *place_of(struct bulk *bulk, const uint8_t *relay)
 	return &bulk->places[hash % PLACES];
 }
 
-void bulk_learn(struct bulk *bulk, const struct parcel_sender *from,
+void bulk_learn(struct bulk *bulk, const struct forward_sender *from,
 	const struct services_forwarded *answer)
 {
 	struct place *place = place_of(bulk, from->relay);
@@ -100,7 +100,7 @@ static size_t on_write(char *data, size_t one, size_t size, void *context)
 }
 
 static bool set_options(
-	const struct bulk *bulk, struct bulk_request *request, const struct lane_end *to)
+	const struct bulk *bulk, struct bulk_request *request, const struct https_route_end *to)
 {
 	CURL *curl = request->curl;
 	char host[NET_ENDPOINT_TEXT_SIZE], url[NET_ENDPOINT_TEXT_SIZE + 32];
@@ -127,7 +127,7 @@ static void on_turn(void *request)
 	bulk_resume(request);
 }
 
-static bool begin(struct bulk *bulk, struct bulk_request *request, const struct lane_end *to)
+static bool begin(struct bulk *bulk, struct bulk_request *request, const struct https_route_end *to)
 {
 	if (blocklist_has(&to->place.address))
 		return false;
@@ -147,23 +147,24 @@ static bool begin(struct bulk *bulk, struct bulk_request *request, const struct 
 bool bulk_begin(struct bulk *bulk, struct bulk_request *request)
 {
 	const struct place *place = place_of(bulk, request->relay);
-	struct lane_end to = {.place = place->relay.place};
+	struct https_route_end to = {.place = place->relay.place};
 	if (request->port < place->port)
 		request->port = place->port;
 	if (request->port == 0)
 		to.place.port = 443;
 	memcpy(to.pass, place->pass, sizeof(to.pass));
 	memcpy(to.tls_key, place->tls_key, sizeof(to.tls_key));
-	request->by_lane = false;
+	request->by_https_route = false;
 	return memcmp(place->relay.relay, request->relay, SERVICES_RELAY_ID_SIZE) == 0 &&
 	       place->relay.is_direct && request->port < PORTS && begin(bulk, request, &to);
 }
 
-bool bulk_begin_lane(struct bulk *bulk, struct bulk_request *request, const struct lane_end *to)
+bool bulk_begin_https_route(
+	struct bulk *bulk, struct bulk_request *request, const struct https_route_end *to)
 {
-	request->by_lane = begin(bulk, request, to);
+	request->by_https_route = begin(bulk, request, to);
 	curl_loop_keep(bulk->curl, IDLE_MAX);
-	return request->by_lane;
+	return request->by_https_route;
 }
 
 void bulk_resume(struct bulk_request *request)
@@ -209,7 +210,7 @@ static void on_done(void *context, CURL *curl, CURLcode result)
 	// A later failure can be the fault of a slow client, and must not close the port for
 	// others.
 	request->is_refused = result != CURLE_OK && request->sent == 0;
-	const bool is_closed = request->is_refused && !request->by_lane;
+	const bool is_closed = request->is_refused && !request->by_https_route;
 	request->answer = NULL;
 	bulk_end(bulk, request);
 	if (is_closed)

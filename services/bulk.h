@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Sends large forwarded requests to other relays by HTTPS, which is much faster than parcels. An
-// answer through the trunk gives the address, the TLS key and a pass. So this connects only to
-// where a relay has proven its key, and only to the ports that clients use. It also sends the
-// requests of lanes, whatever their size. On the loop's thread.
+// Sends large forwarded requests to other relays by HTTPS, which is much faster than FORWARD
+// messages. An answer through the trunk gives the address, the TLS key and a pass. So this connects
+// only to where a relay has proven its key, and only to the ports that clients use. It also sends
+// the requests of HTTPS routes, whatever their size. On the loop's thread.
 #pragma once
 
 #include "edge/pacer.h"
@@ -25,7 +25,7 @@ struct bulk_request {
 	size_t sent, answer_size;
 	uint8_t *answer;
 	unsigned port; // its number in the order of tries
-	bool is_paused, by_lane;
+	bool is_paused, by_https_route;
 	bool is_refused; // it has failed before its first byte left
 	struct pacer *pacer;
 	struct pacer_flow flow;
@@ -39,13 +39,14 @@ void bulk_close(struct bulk *bulk);
 void bulk_tick(struct bulk *bulk);
 
 // Notes what a relay has answered through its trunk.
-void bulk_learn(struct bulk *bulk, const struct parcel_sender *from,
+void bulk_learn(struct bulk *bulk, const struct forward_sender *from,
 	const struct services_forwarded *answer);
 // Begins a request. Returns false if no TCP connection to the relay is known to be possible, or if
 // the guard blocks its address.
 bool bulk_begin(struct bulk *bulk, struct bulk_request *request);
-// Begins a request through a lane. Returns false if the guard blocks its address.
-bool bulk_begin_lane(struct bulk *bulk, struct bulk_request *request, const struct lane_end *to);
+// Begins a request through an HTTPS route. Returns false if the guard blocks its address.
+bool bulk_begin_https_route(
+	struct bulk *bulk, struct bulk_request *request, const struct https_route_end *to);
 // Goes on after `ready` has grown.
 void bulk_resume(struct bulk_request *request);
 // Ends a request without a callback, if it is under way.

@@ -26,11 +26,11 @@ enum { AGAIN_MS = 200, SPENDS_MAX = 1024, BATCH = 64 };
 struct spend {
 	struct spend *next;
 	uint32_t id;
-	desk_spent spent;
+	control_spent spent;
 	void *context;
 };
 
-struct desk {
+struct control_link {
 	uv_loop_t *loop;
 	uv_timer_t again;
 	uv_poll_t poll;
@@ -38,467 +38,473 @@ struct desk {
 	bool refused;
 	struct sockaddr_un address;
 	const struct tls_key *tls;
-	struct desk_output output;
-	struct desk_settings settings; // of last time
+	struct control_output output;
+	struct services_settings settings; // of last time
 	struct handover handover;
-	struct desk_names names;
-	struct desk_push push, next_push;   // the latter waits for its settings
-	struct desk_site site, next_site;   // the same
-	int backlog;                        // -1: none
-	struct spend *spends, **spends_end; // in the order of their answers
+	struct control_names names;
+	struct control_push push, next_push; // the latter waits for its settings
+	struct control_site site, next_site; // the same
+	int backlog;                         // -1: none
+	struct spend *spends, **spends_end;  // in the order of their answers
 	unsigned spend_count;
 	uint32_t last_id;
-	unsigned handles;      // that are not closed
-	struct desk_mail mail; // of this turn of the loop
+	unsigned handles;         // that are not closed
+	struct control_mail mail; // of this turn of the loop
 	uv_prepare_t prepare;
-	uv_poll_t *mesh; // of mesh_fd; NULL: there is no socket for parcels
+	uv_poll_t *mesh; // of mesh_fd; NULL: there is no socket for FORWARD messages
 	int mesh_fd;
 	struct sealed_key key;
 	atomic_bool drains;
 	struct pacer pacer;
 	uv_timer_t pace;
-	bool is_paced; // this connection has brought DESK_PACE, so it takes DESK_SENT
+	bool is_paced; // this connection has brought CONTROL_PACE, so it takes CONTROL_SENT
 };
 
 // ---- tokens ----
 
-static void end_spend(struct desk *desk, struct spend **link, int result)
+static void end_spend(struct control_link *control, struct spend **link, int result)
 {
 	struct spend ended = **link;
 	free(*link);
 	*link = ended.next;
 	if (!ended.next)
-		desk->spends_end = link;
-	desk->spend_count--;
+		control->spends_end = link;
+	control->spend_count--;
 	ended.spent(ended.context, result);
 }
 
-void desk_cancel(struct desk *desk)
+void control_cancel(struct control_link *control)
 {
-	while (desk->spends)
-		end_spend(desk, &desk->spends, -ECANCELED);
+	while (control->spends)
+		end_spend(control, &control->spends, -ECANCELED);
 }
 
-void desk_spend(struct desk *desk, const uint8_t covered[static DESK_COVERED_SIZE],
-	const uint8_t mac[static 32], desk_spent spent, void *context)
+void control_spend(struct control_link *control, const uint8_t covered[static CONTROL_COVERED_SIZE],
+	const uint8_t mac[static 32], control_spent spent, void *context)
 {
-	struct desk_spend message = {.type = DESK_SPEND, .id = ++desk->last_id};
-	struct spend *spend = desk->spend_count < SPENDS_MAX ? malloc(sizeof(*spend)) : NULL;
+	struct control_spend message = {.type = CONTROL_SPEND, .id = ++control->last_id};
+	struct spend *spend = control->spend_count < SPENDS_MAX ? malloc(sizeof(*spend)) : NULL;
 	memcpy(message.covered, covered, sizeof(message.covered));
 	memcpy(message.mac, mac, sizeof(message.mac));
-	if (!spend || !desk_is_up(desk) ||
-		send(desk->fd, &message, sizeof(message), MSG_DONTWAIT | MSG_NOSIGNAL) < 0) {
+	if (!spend || !control_is_up(control) ||
+		send(control->fd, &message, sizeof(message), MSG_DONTWAIT | MSG_NOSIGNAL) < 0) {
 		free(spend);
 		spent(context, -EAGAIN);
 		return;
 	}
 	*spend = (struct spend){NULL, message.id, spent, context};
-	*(desk->spends ? desk->spends_end : &desk->spends) = spend;
-	desk->spends_end = &spend->next;
-	desk->spend_count++;
+	*(control->spends ? control->spends_end : &control->spends) = spend;
+	control->spends_end = &spend->next;
+	control->spend_count++;
 }
 
-static void take_spent(struct desk *desk, const struct desk_spent_message *message)
+static void take_spent(struct control_link *control, const struct control_spent_message *message)
 {
-	for (struct spend **link = &desk->spends; *link; link = &(*link)->next)
+	for (struct spend **link = &control->spends; *link; link = &(*link)->next)
 		if ((*link)->id == message->id) {
-			end_spend(desk, link, message->result);
+			end_spend(control, link, message->result);
 			return;
 		}
 }
 
 // ---- letters ----
 
-static void send_mail(struct desk *desk)
+static void send_mail(struct control_link *control)
 {
-	desk->mail.type = DESK_MAIL;
-	if (desk->fd >= 0)
-		send(desk->fd, &desk->mail, sizeof(desk->mail), MSG_DONTWAIT | MSG_NOSIGNAL);
-	sodium_memzero(&desk->mail, sizeof(desk->mail));
+	control->mail.type = CONTROL_MAIL;
+	if (control->fd >= 0)
+		send(control->fd, &control->mail, sizeof(control->mail),
+			MSG_DONTWAIT | MSG_NOSIGNAL);
+	sodium_memzero(&control->mail, sizeof(control->mail));
 }
 
-void desk_mail(struct desk *desk, const uint8_t address[static 32])
+void control_mail(struct control_link *control, const uint8_t address[static 32])
 {
-	memcpy(desk->mail.addresses[desk->mail.count++], address, 32);
-	if (desk->mail.count == DESK_MAIL_COUNT)
-		send_mail(desk);
+	memcpy(control->mail.addresses[control->mail.count++], address, 32);
+	if (control->mail.count == CONTROL_MAIL_COUNT)
+		send_mail(control);
 }
 
 static void on_prepare(uv_prepare_t *prepare)
 {
-	struct desk *desk = prepare->data;
-	if (desk->mail.count > 0)
-		send_mail(desk);
+	struct control_link *control = prepare->data;
+	if (control->mail.count > 0)
+		send_mail(control);
 }
 
-// ---- parcels ----
+// ---- FORWARD messages ----
 
-static void disconnect(struct desk *desk);
+static void disconnect(struct control_link *control);
 
-const struct sealed_key *desk_sealing_key(const struct desk *desk)
+const struct sealed_key *control_sealing_key(const struct control_link *control)
 {
-	return desk->mesh ? &desk->key : NULL;
+	return control->mesh ? &control->key : NULL;
 }
 
-void desk_send_parcel(
-	const struct desk *desk, const uint8_t *relay, const struct trunk_parcel *parcel)
+void control_send_forward(const struct control_link *control, const uint8_t *relay,
+	const struct trunk_forward *forward)
 {
-	struct desk_parcel out = {.type = DESK_PARCEL};
-	const size_t size = trunk_parcel_build(out.message, sizeof(out.message), parcel);
+	struct control_forward out = {.type = CONTROL_FORWARD};
+	const size_t size = trunk_forward_build(out.message, sizeof(out.message), forward);
 	memcpy(out.other.relay, relay, sizeof(out.other.relay));
-	if (desk->mesh)
-		send(desk->mesh_fd, &out, DESK_PARCEL_HEAD + size, MSG_DONTWAIT | MSG_NOSIGNAL);
+	if (control->mesh)
+		send(control->mesh_fd, &out, CONTROL_FORWARD_HEAD + size,
+			MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
-bool desk_drains(const struct desk *desk)
+bool control_drains(const struct control_link *control)
 {
-	return desk->drains;
+	return control->drains;
 }
 
-void desk_ask_middles(const struct desk *desk)
+void control_ask_middles(const struct control_link *control)
 {
-	const uint32_t type = DESK_MIDDLES;
-	if (desk->mesh)
-		send(desk->mesh_fd, &type, sizeof(type), MSG_DONTWAIT | MSG_NOSIGNAL);
+	const uint32_t type = CONTROL_MIDDLES;
+	if (control->mesh)
+		send(control->mesh_fd, &type, sizeof(type), MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
 static void on_mesh(uv_poll_t *poll, int status, int events)
 {
-	struct desk *desk = poll->data;
+	struct control_link *control = poll->data;
 	union {
-		struct desk_parcel parcel;
-		struct desk_middles middles;
+		struct control_forward forward;
+		struct control_middles middles;
 	} in;
 	(void)events;
-	for (unsigned i = 0; i < BATCH && desk->mesh; i++) {
+	for (unsigned i = 0; i < BATCH && control->mesh; i++) {
 		const ssize_t size =
-			status < 0 ? 0 : recv(desk->mesh_fd, &in, sizeof(in), MSG_DONTWAIT);
+			status < 0 ? 0 : recv(control->mesh_fd, &in, sizeof(in), MSG_DONTWAIT);
 		if (size < 0 && errno == EAGAIN)
 			return;
-		if (size > DESK_PARCEL_HEAD && in.parcel.type == DESK_PARCEL)
-			desk->output.parcel(desk->output.context, &in.parcel.other,
-				in.parcel.message, (size_t)size - DESK_PARCEL_HEAD);
-		else if (size == sizeof(in.middles) && in.middles.type == DESK_MIDDLES &&
+		if (size > CONTROL_FORWARD_HEAD && in.forward.type == CONTROL_FORWARD)
+			control->output.forward(control->output.context, &in.forward.other,
+				in.forward.message, (size_t)size - CONTROL_FORWARD_HEAD);
+		else if (size == sizeof(in.middles) && in.middles.type == CONTROL_MIDDLES &&
 			 in.middles.count <= SERVICES_MIDDLES_MAX)
-			desk->output.middles(desk->output.context, &in.middles);
+			control->output.middles(control->output.context, &in.middles);
 		else
-			disconnect(desk);
+			disconnect(control);
 	}
 }
 
 static void mesh_closed(uv_handle_t *handle)
 {
-	((struct desk *)handle->data)->handles--;
+	((struct control_link *)handle->data)->handles--;
 	free(handle);
 }
 
-static void close_mesh(struct desk *desk)
+static void close_mesh(struct control_link *control)
 {
-	if (!desk->mesh)
+	if (!control->mesh)
 		return;
-	uv_close((uv_handle_t *)desk->mesh, mesh_closed);
-	close(desk->mesh_fd);
-	desk->mesh = NULL;
+	uv_close((uv_handle_t *)control->mesh, mesh_closed);
+	close(control->mesh_fd);
+	control->mesh = NULL;
 }
 
 // Takes the descriptor. -1: the socket stays.
-static void take_mesh(struct desk *desk, const struct desk_mesh *mesh, int fd)
+static void take_mesh(struct control_link *control, const struct control_mesh *mesh, int fd)
 {
-	desk->key = mesh->key;
-	desk->drains = mesh->drains != 0;
+	control->key = mesh->key;
+	control->drains = mesh->drains != 0;
 	if (fd < 0)
 		return;
-	close_mesh(desk);
+	close_mesh(control);
 	uv_poll_t *poll = malloc(sizeof(*poll));
-	if (!poll || uv_poll_init(desk->loop, poll, fd) != 0) {
+	if (!poll || uv_poll_init(control->loop, poll, fd) != 0) {
 		free(poll);
 		close(fd);
-		disconnect(desk);
+		disconnect(control);
 		return;
 	}
-	desk->mesh = poll;
-	desk->mesh_fd = fd;
-	desk->handles++;
-	poll->data = desk;
+	control->mesh = poll;
+	control->mesh_fd = fd;
+	control->handles++;
+	poll->data = control;
 	uv_poll_start(poll, UV_READABLE, on_mesh);
 }
 
 // ---- bandwidth ----
 
-struct pacer *desk_pacer(struct desk *desk)
+struct pacer *control_pacer(struct control_link *control)
 {
-	return &desk->pacer;
+	return &control->pacer;
 }
 
 static void on_pace(uv_timer_t *timer)
 {
-	struct desk *desk = timer->data;
-	const struct desk_sent sent = pacer_tick(&desk->pacer);
-	if (desk->is_paced)
-		desk_send(desk, &sent, sizeof(sent));
+	struct control_link *control = timer->data;
+	const struct control_sent sent = pacer_tick(&control->pacer);
+	if (control->is_paced)
+		control_send(control, &sent, sizeof(sent));
 }
 
-static void take_pace(struct desk *desk, const struct desk_pace *pace)
+static void take_pace(struct control_link *control, const struct control_pace *pace)
 {
-	desk->is_paced = pace->rate != 0;
-	pacer_set(&desk->pacer, pace);
-	if (!desk->is_paced)
-		uv_timer_stop(&desk->pace);
-	else if (!uv_is_active((uv_handle_t *)&desk->pace))
-		uv_timer_start(&desk->pace, on_pace, 0, 1000 / DESK_PACE_TICKS);
+	control->is_paced = pace->rate != 0;
+	pacer_set(&control->pacer, pace);
+	if (!control->is_paced)
+		uv_timer_stop(&control->pace);
+	else if (!uv_is_active((uv_handle_t *)&control->pace))
+		uv_timer_start(&control->pace, on_pace, 0, 1000 / CONTROL_PACE_TICKS);
 }
 
 // ---- the connection ----
 
 static void disconnected(uv_handle_t *handle)
 {
-	struct desk *desk = handle->data;
-	close(desk->fd);
-	desk->fd = -1;
-	desk->handles--;
+	struct control_link *control = handle->data;
+	close(control->fd);
+	control->fd = -1;
+	control->handles--;
 }
 
-static void disconnect(struct desk *desk)
+static void disconnect(struct control_link *control)
 {
-	if (!desk_is_up(desk))
+	if (!control_is_up(control))
 		return;
-	desk->is_paced = false;
-	desk_cancel(desk);
-	close_mesh(desk);
-	sodium_memzero(&desk->key, sizeof(desk->key));
-	sodium_memzero(&desk->next_push, sizeof(desk->next_push));
-	desk->next_site = (struct desk_site){0};
-	uv_close((uv_handle_t *)&desk->poll, disconnected);
+	control->is_paced = false;
+	control_cancel(control);
+	close_mesh(control);
+	sodium_memzero(&control->key, sizeof(control->key));
+	sodium_memzero(&control->next_push, sizeof(control->next_push));
+	control->next_site = (struct control_site){0};
+	uv_close((uv_handle_t *)&control->poll, disconnected);
 }
 
-static void take_settings(struct desk *desk, const struct desk_settings *settings, int listener)
+static void take_settings(
+	struct control_link *control, const struct services_settings *settings, int listener)
 {
-	if (settings->version != DESK_VERSION || listener < 0) {
+	if (settings->version != CONTROL_VERSION || listener < 0) {
 		if (listener >= 0)
 			close(listener);
-		disconnect(desk);
+		disconnect(control);
 		return;
 	}
-	handover_listen(&desk->handover, listener, settings->front_uid);
-	desk->refused = false;
-	if (!desk->is_paced)
-		take_pace(desk, &(struct desk_pace){0});
-	const bool pushes_alike = memcmp(&desk->push, &desk->next_push, sizeof(desk->push)) == 0;
-	desk->push = desk->next_push;
-	sodium_memzero(&desk->next_push, sizeof(desk->next_push));
-	if (!desk->push.config.enabled)
-		backlog_move(&desk->backlog, -1);
-	const bool site_alike = memcmp(&desk->site, &desk->next_site, sizeof(desk->site)) == 0;
-	desk->site = desk->next_site;
-	desk->next_site = (struct desk_site){0};
+	handover_listen(&control->handover, listener, settings->front_uid);
+	control->refused = false;
+	if (!control->is_paced)
+		take_pace(control, &(struct control_pace){0});
+	const bool pushes_alike =
+		memcmp(&control->push, &control->next_push, sizeof(control->push)) == 0;
+	control->push = control->next_push;
+	sodium_memzero(&control->next_push, sizeof(control->next_push));
+	if (!control->push.config.enabled)
+		backlog_move(&control->backlog, -1);
+	const bool site_alike =
+		memcmp(&control->site, &control->next_site, sizeof(control->site)) == 0;
+	control->site = control->next_site;
+	control->next_site = (struct control_site){0};
 	if (pushes_alike && site_alike &&
-		memcmp(settings, &desk->settings, sizeof(*settings)) == 0) {
-		desk->output.same_settings(desk->output.context);
+		memcmp(settings, &control->settings, sizeof(*settings)) == 0) {
+		control->output.same_settings(control->output.context);
 		return;
 	}
-	desk->settings = *settings;
-	desk->output.settings(desk->output.context, settings);
+	control->settings = *settings;
+	control->output.settings(control->output.context, settings);
 }
 
-static void take_names(struct desk *desk, const struct desk_names *names)
+static void take_names(struct control_link *control, const struct control_names *names)
 {
-	if (sodium_memcmp(names, &desk->names, sizeof(*names)) != 0)
-		desk->settings.type = 0; // the settings that follow count as changed
-	desk->names = *names;
+	if (sodium_memcmp(names, &control->names, sizeof(*names)) != 0)
+		control->settings.type = 0; // the settings that follow count as changed
+	control->names = *names;
 }
 
-const struct desk_names *desk_names(const struct desk *desk)
+const struct control_names *control_names(const struct control_link *control)
 {
-	return &desk->names;
+	return &control->names;
 }
 
-union desk_message {
+union control_message {
 	uint32_t type;
-	struct desk_settings settings;
-	struct desk_names names;
-	struct desk_push push;
-	struct desk_spent_message spent;
-	struct desk_mesh mesh;
-	struct desk_pace pace;
-	struct desk_site site;
-	struct desk_token_change change;
-	struct desk_token_keys keys;
+	struct services_settings settings;
+	struct control_names names;
+	struct control_push push;
+	struct control_spent_message spent;
+	struct control_mesh mesh;
+	struct control_pace pace;
+	struct control_site site;
+	struct control_token_change change;
+	struct control_token_keys keys;
 };
 
 static void on_message(uv_poll_t *poll, int status, int events)
 {
-	struct desk *desk = poll->data;
-	union desk_message message;
+	struct control_link *control = poll->data;
+	union control_message message;
 	int passed;
 	(void)events;
 	ssize_t size =
-		status < 0 ? 0 : handover_receive(desk->fd, &message, sizeof(message), &passed);
+		status < 0 ? 0 : handover_receive(control->fd, &message, sizeof(message), &passed);
 	if (size == -EAGAIN)
 		return;
-	if (size == sizeof(message.settings) && message.type == DESK_SETTINGS) {
-		take_settings(desk, &message.settings, passed);
-	} else if (size == sizeof(message.mesh) && message.type == DESK_MESH) {
-		take_mesh(desk, &message.mesh, passed);
-	} else if (size == sizeof(message.spent) && message.type == DESK_SPENT) {
-		take_spent(desk, &message.spent);
-	} else if (size == sizeof(message.pace) && message.type == DESK_PACE) {
-		take_pace(desk, &message.pace);
-	} else if (size == sizeof(message.names) && message.type == DESK_NAMES) {
-		take_names(desk, &message.names);
-	} else if (size == sizeof(message.push) && message.type == DESK_PUSH) {
-		desk->next_push = message.push;
+	if (size == sizeof(message.settings) && message.type == CONTROL_SETTINGS) {
+		take_settings(control, &message.settings, passed);
+	} else if (size == sizeof(message.mesh) && message.type == CONTROL_MESH) {
+		take_mesh(control, &message.mesh, passed);
+	} else if (size == sizeof(message.spent) && message.type == CONTROL_SPENT) {
+		take_spent(control, &message.spent);
+	} else if (size == sizeof(message.pace) && message.type == CONTROL_PACE) {
+		take_pace(control, &message.pace);
+	} else if (size == sizeof(message.names) && message.type == CONTROL_NAMES) {
+		take_names(control, &message.names);
+	} else if (size == sizeof(message.push) && message.type == CONTROL_PUSH) {
+		control->next_push = message.push;
 		if (passed >= 0)
-			backlog_move(&desk->backlog, passed);
-	} else if ((size == sizeof(message.site) || size == DESK_SITE_SHORT) &&
-		   message.type == DESK_SITE) {
-		memcpy(&desk->next_site, &message.site, (size_t)size);
-		desk->next_site.conf[SITE_NAME_SIZE - 1] =
-			desk->next_site.pool[SITE_NAME_SIZE - 1] = '\0';
-	} else if (size == sizeof(message.change) && message.type == DESK_TOKEN_CHANGE) {
-		desk->output.token_change(desk->output.context, &message.change);
-	} else if (size == sizeof(message.keys) && message.type == DESK_TOKEN_KEYS) {
-		desk->output.token_keys(desk->output.context, &message.keys);
-	} else if (size == sizeof(message.type) && message.type == DESK_RULES) {
+			backlog_move(&control->backlog, passed);
+	} else if ((size == sizeof(message.site) || size == CONTROL_SITE_SHORT) &&
+		   message.type == CONTROL_SITE) {
+		memcpy(&control->next_site, &message.site, (size_t)size);
+		control->next_site.conf[SITE_NAME_SIZE - 1] =
+			control->next_site.pool[SITE_NAME_SIZE - 1] = '\0';
+	} else if (size == sizeof(message.change) && message.type == CONTROL_TOKEN_CHANGE) {
+		control->output.token_change(control->output.context, &message.change);
+	} else if (size == sizeof(message.keys) && message.type == CONTROL_TOKEN_KEYS) {
+		control->output.token_keys(control->output.context, &message.keys);
+	} else if (size == sizeof(message.type) && message.type == CONTROL_RULES) {
 		if (!blocklist_load(passed))
-			disconnect(desk);
-	} else if (size == sizeof(message.type) && message.type == DESK_OFF) {
-		const struct desk_report last = {
-			.type = DESK_REPORT, .commit = program_version_commit()};
-		desk_send_report(desk, &last);
-		sodium_memzero(&desk->settings, sizeof(desk->settings));
-		disconnect(desk);
-		backlog_move(&desk->backlog, -1);
-		handover_close(&desk->handover); // relay-front keeps its HTTP clients again
-		desk->output.settings(desk->output.context, NULL);
+			disconnect(control);
+	} else if (size == sizeof(message.type) && message.type == CONTROL_OFF) {
+		const struct services_report last = {
+			.type = CONTROL_REPORT, .commit = program_version_commit()};
+		control_send_report(control, &last);
+		sodium_memzero(&control->settings, sizeof(control->settings));
+		disconnect(control);
+		backlog_move(&control->backlog, -1);
+		handover_close(&control->handover); // relay-front keeps its HTTP clients again
+		control->output.settings(control->output.context, NULL);
 	} else {
-		desk->refused = !desk->settings.version;
-		disconnect(desk);
+		control->refused = !control->settings.version;
+		disconnect(control);
 	}
 	sodium_memzero(&message, size > 0 ? (size_t)size : 0);
 }
 
 static void connect_again(uv_timer_t *timer)
 {
-	struct desk *desk = timer->data;
-	struct desk_hello hello = {.type = DESK_HELLO,
-		.version = DESK_VERSION,
-		.valid_until = desk->tls->valid_until,
-		.forwards = 1 | DESK_KNOWS_NAMES | DESK_HELLO_PUSHES | DESK_HELLO_SITE |
-			    DESK_HELLO_ENTRANCES | DESK_HELLO_PACES | DESK_HELLO_BACKLOG |
-			    DESK_HELLO_RULES};
-	if (desk->fd >= 0)
+	struct control_link *control = timer->data;
+	struct control_hello hello = {.type = CONTROL_HELLO,
+		.version = CONTROL_VERSION,
+		.valid_until = control->tls->valid_until,
+		.forwards = 1 | CONTROL_KNOWS_NAMES | CONTROL_HELLO_PUSHES | CONTROL_HELLO_SITE |
+			    CONTROL_HELLO_ENTRANCES | CONTROL_HELLO_PACES | CONTROL_HELLO_BACKLOG |
+			    CONTROL_HELLO_RULES};
+	if (control->fd >= 0)
 		return;
 	int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	if (fd < 0)
 		return;
-	memcpy(hello.tls_key, desk->tls->hash, sizeof(hello.tls_key));
-	if (connect(fd, (const struct sockaddr *)&desk->address, sizeof(desk->address)) != 0 ||
+	memcpy(hello.tls_key, control->tls->hash, sizeof(hello.tls_key));
+	if (connect(fd, (const struct sockaddr *)&control->address, sizeof(control->address)) !=
+			0 ||
 		send(fd, &hello, sizeof(hello), MSG_NOSIGNAL) != sizeof(hello) ||
-		uv_poll_init(desk->loop, &desk->poll, fd) != 0) {
-		desk->refused = false;
+		uv_poll_init(control->loop, &control->poll, fd) != 0) {
+		control->refused = false;
 		close(fd);
 		return;
 	}
-	desk->fd = fd;
-	desk->handles++;
-	desk->poll.data = desk;
-	uv_poll_start(&desk->poll, UV_READABLE, on_message);
+	control->fd = fd;
+	control->handles++;
+	control->poll.data = control;
+	uv_poll_start(&control->poll, UV_READABLE, on_message);
 }
 
-bool desk_is_up(const struct desk *desk)
+bool control_is_up(const struct control_link *control)
 {
-	return desk->fd >= 0 && !uv_is_closing((const uv_handle_t *)&desk->poll);
+	return control->fd >= 0 && !uv_is_closing((const uv_handle_t *)&control->poll);
 }
 
-void desk_reconnect(struct desk *desk)
+void control_reconnect(struct control_link *control)
 {
-	disconnect(desk);
+	disconnect(control);
 }
 
-bool desk_is_refused(const struct desk *desk)
+bool control_is_refused(const struct control_link *control)
 {
-	return desk->refused;
+	return control->refused;
 }
 
-void desk_send_report(struct desk *desk, const struct desk_report *report)
+void control_send_report(struct control_link *control, const struct services_report *report)
 {
-	if (desk->fd >= 0 &&
-		send(desk->fd, report, sizeof(*report), MSG_DONTWAIT | MSG_NOSIGNAL) < 0 &&
+	if (control->fd >= 0 &&
+		send(control->fd, report, sizeof(*report), MSG_DONTWAIT | MSG_NOSIGNAL) < 0 &&
 		errno != EAGAIN)
-		disconnect(desk);
+		disconnect(control);
 }
 
-void desk_send(const struct desk *desk, const void *message, size_t size)
+void control_send(const struct control_link *control, const void *message, size_t size)
 {
-	if (desk_is_up(desk))
-		send(desk->fd, message, size, MSG_DONTWAIT | MSG_NOSIGNAL);
+	if (control_is_up(control))
+		send(control->fd, message, size, MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
-const struct desk_site *desk_site_settings(const struct desk *desk)
+const struct control_site *control_site_settings(const struct control_link *control)
 {
-	return &desk->site;
+	return &control->site;
 }
 
-const struct desk_push *desk_push_settings(const struct desk *desk)
+const struct control_push *control_push_settings(const struct control_link *control)
 {
-	return &desk->push;
+	return &control->push;
 }
 
-int desk_backlog(const struct desk *desk)
+int control_backlog(const struct control_link *control)
 {
-	return desk->backlog;
+	return control->backlog;
 }
 
 // ---- life ----
 
-int desk_open(struct uv_loop_s *loop, const char *run, const struct tls_key *tls,
-	const struct desk_output *output, struct desk **out)
+int control_open(struct uv_loop_s *loop, const char *run, const struct tls_key *tls,
+	const struct control_output *output, struct control_link **out)
 {
-	struct desk *desk = calloc(1, sizeof(*desk));
-	if (!desk)
+	struct control_link *control = calloc(1, sizeof(*control));
+	if (!control)
 		return -ENOMEM;
-	desk->loop = loop;
-	desk->fd = desk->backlog = -1;
-	desk->tls = tls;
-	desk->output = *output;
-	desk->address.sun_family = AF_UNIX;
-	if (snprintf(desk->address.sun_path, sizeof(desk->address.sun_path), "%s/desk.sock", run) >=
-		(int)sizeof(desk->address.sun_path)) {
-		free(desk);
+	control->loop = loop;
+	control->fd = control->backlog = -1;
+	control->tls = tls;
+	control->output = *output;
+	control->address.sun_family = AF_UNIX;
+	if (snprintf(control->address.sun_path, sizeof(control->address.sun_path), "%s/desk.sock",
+		    run) >= (int)sizeof(control->address.sun_path)) {
+		free(control);
 		return -ENAMETOOLONG;
 	}
-	handover_open(&desk->handover, loop, output->connection, output->context);
-	uv_timer_init(loop, &desk->again);
-	desk->again.data = desk;
-	uv_prepare_init(loop, &desk->prepare);
-	desk->prepare.data = desk;
-	uv_prepare_start(&desk->prepare, on_prepare);
-	pacer_open(&desk->pacer);
-	uv_timer_init(loop, &desk->pace);
-	desk->pace.data = desk;
-	desk->handles = 3;
-	uv_timer_start(&desk->again, connect_again, 0, AGAIN_MS);
-	*out = desk;
+	handover_open(&control->handover, loop, output->connection, output->context);
+	uv_timer_init(loop, &control->again);
+	control->again.data = control;
+	uv_prepare_init(loop, &control->prepare);
+	control->prepare.data = control;
+	uv_prepare_start(&control->prepare, on_prepare);
+	pacer_open(&control->pacer);
+	uv_timer_init(loop, &control->pace);
+	control->pace.data = control;
+	control->handles = 3;
+	uv_timer_start(&control->again, connect_again, 0, AGAIN_MS);
+	*out = control;
 	return 0;
 }
 
 static void handle_closed(uv_handle_t *handle)
 {
-	((struct desk *)handle->data)->handles--;
+	((struct control_link *)handle->data)->handles--;
 }
 
-void desk_close(struct desk *desk)
+void control_close(struct control_link *control)
 {
-	disconnect(desk);
-	uv_close((uv_handle_t *)&desk->again, handle_closed);
-	uv_close((uv_handle_t *)&desk->pace, handle_closed);
-	uv_close((uv_handle_t *)&desk->prepare, handle_closed);
-	handover_close(&desk->handover);
-	while (desk->handles > 0 || desk->handover.handles > 0)
-		uv_run(desk->loop, UV_RUN_ONCE);
-	if (desk->backlog >= 0)
-		close(desk->backlog);
-	pacer_close(&desk->pacer);
-	sodium_memzero(desk, sizeof(*desk));
-	free(desk);
+	disconnect(control);
+	uv_close((uv_handle_t *)&control->again, handle_closed);
+	uv_close((uv_handle_t *)&control->pace, handle_closed);
+	uv_close((uv_handle_t *)&control->prepare, handle_closed);
+	handover_close(&control->handover);
+	while (control->handles > 0 || control->handover.handles > 0)
+		uv_run(control->loop, UV_RUN_ONCE);
+	if (control->backlog >= 0)
+		close(control->backlog);
+	pacer_close(&control->pacer);
+	sodium_memzero(control, sizeof(*control));
+	free(control);
 }

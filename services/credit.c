@@ -170,7 +170,7 @@ bool credit_take(struct server *server, struct exchange *exchange, const uint8_t
 	const uint32_t level =
 		budget_level(&server->sources, &source, sizeof(source), now, LEVEL_HOUR);
 	if (level + cost > (room == ROOM_FILES ? LEVEL_DAY : LEVEL_LETTERS)) {
-		server_count(server, DESK_COUNT_refused_source);
+		server_count(server, SERVICES_COUNT_refused_source);
 		server_refuse(server, exchange, 429, NATIVE_REFUSED_BUSY, 60000);
 		return false;
 	}
@@ -209,7 +209,7 @@ void credit_tick(struct server *server)
 size_t credit_write_node_body(const struct server *server, const struct exchange *exchange,
 	uint8_t out[static SERVICES_NODE_SIZE])
 {
-	const struct desk_settings *settings = &server->settings;
+	const struct services_settings *settings = &server->settings;
 	uint8_t cookie[SERVICES_COOKIE_SIZE], credit[SERVICES_CREDIT_SIZE], id[ID_SIZE];
 	const bool is_open = settings->admission == NATIVE_ADMISSION_OPEN || exchange->hops > 0;
 	make_cookie(server, cookie);
@@ -222,7 +222,7 @@ size_t credit_write_node_body(const struct server *server, const struct exchange
 		.difficulty = (uint8_t)settings->difficulty,
 		.offers =
 			SERVICES_LETTERS | SERVICES_PREKEYS |
-			(desk_drains(server->desk) ? SERVICES_DRAINS : 0) |
+			(control_drains(server->control) ? SERVICES_DRAINS : 0) |
 			(server->names.settings.enabled ? SERVICES_NAMES : 0) |
 			(server->wake ? SERVICES_WAKING : 0) |
 			(server->wake && site_store_is_ceph(server->store) ? SERVICES_BUNDLES : 0) |
@@ -302,6 +302,6 @@ static void spent(void *context, int result)
 
 void credit_run_purchase(struct server *server, struct exchange *exchange)
 {
-	desk_spend(server->desk, exchange->body, exchange->body + SERVICES_TOKEN_COVERED, spent,
-		exchange);
+	control_spend(server->control, exchange->body, exchange->body + SERVICES_TOKEN_COVERED,
+		spent, exchange);
 }

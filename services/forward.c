@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // POST /v1/forward: passes a sealed request on to another relay, and returns the sealed answer. A
-// small one goes as parcels through the trunk. A large one goes by TCP while it still arrives, so
-// that both links work at once, and through the trunk if TCP fails. A lane takes both.
+// small one goes as FORWARD messages through the trunk. A large one goes by TCP while it still
+// arrives, so that both links work at once, and through the trunk if TCP fails. An HTTPS route
+// takes both.
 //
 // A thread of the HTTP server appends the body and posts its progress to the loop. The loop does
 // all else, and frees a forward after its exchange has ended.
@@ -24,7 +25,7 @@ enum {
 	TICK_MS = 20,
 	PATIENCE_MS = 24000, // after the last byte; a client waits for 30 s
 	HOP_MS = 3000,       // a middle relay gives up earlier
-	LANE_MS = 3500,      // for a small request; a site's store gives up after 2 s
+	ROUTE_MS = 3500,     // for a small request; a site's store gives up after 2 s
 	BUSY_MS = 60000,
 	CHAINS = 1 << 14,
 };
@@ -44,10 +45,10 @@ struct forward {
 	uint8_t relay[SERVICES_RELAY_ID_SIZE];
 	struct exchange outcome;  // without a connection: is charged, and holds an early answer
 	struct exchange *waiting; // NULL: the body is not whole yet
-	uint64_t until_ms, lane_until_ms;
-	bool is_active, by_trunk, may_take_lane;
+	uint64_t until_ms, https_route_until_ms;
+	bool is_active, by_trunk, may_take_https_route;
 	struct bulk_request bulk;
-	struct parcel_flow flow;
+	struct forward_flow flow;
 };
 
 struct forwards {
@@ -147,9 +148,9 @@ static void finish(struct forward *forward)
 	uint8_t *answer = outcome->answer;
 	if (forward->by_trunk) {
 		LIST_REMOVE(forward, chained);
-		desk_send_parcel(server->desk, forward->relay,
-			&(struct trunk_parcel){
-				.transaction = forward->flow.transaction, .kind = PARCEL_END});
+		control_send_forward(server->control, forward->relay,
+			&(struct trunk_forward){
+				.transaction = forward->flow.transaction, .kind = FORWARD_END});
 	}
 	if (forward->is_active)
 		LIST_REMOVE(forward, entry);
@@ -166,7 +167,7 @@ static void finish(struct forward *forward)
 
 static void fail(struct forward *forward, unsigned status, unsigned reason)
 {
-	server_count(forward->outcome.server, DESK_COUNT_forwards_failed);
+	server_count(forward->outcome.server, SERVICES_COUNT_forwards_failed);
 	// A target must not make us attach our node body.
 	server_refuse(forward->outcome.server, &forward->outcome, status,
 		reason == SERVICES_CREDIT_WANTED ? NATIVE_REFUSED_MALFORMED : reason, 0);
@@ -174,7 +175,7 @@ static void fail(struct forward *forward, unsigned status, unsigned reason)
 }
 
 // Takes the target's answer. from: NULL if it has come by TCP.
-static void take_answer(struct forward *forward, const struct parcel_sender *from,
+static void take_answer(struct forward *forward, const struct forward_sender *from,
 	const uint8_t *bytes, size_t size)
 {
 	struct server *server = forward->outcome.server;
@@ -185,9 +186,9 @@ static void take_answer(struct forward *forward, const struct parcel_sender *fro
 	}
 	if (from) {
 		bulk_learn(server->forwards->bulk, from, &answer);
-		lanes_learn(server->lanes, from, &answer);
+		https_routes_learn(server->https_routes, from, &answer);
 	} else {
-		server_count(server, DESK_COUNT_forwarded_by_tcp);
+		server_count(server, SERVICES_COUNT_forwarded_by_tcp);
 	}
 	if (answer.size == 0) {
 		fail(forward, 502, SERVICES_CONFLICT);
@@ -197,7 +198,7 @@ static void take_answer(struct forward *forward, const struct parcel_sender *fro
 	uint8_t *body = malloc(answer.size);
 	if (body)
 		memcpy(body, answer.sealed, answer.size);
-	server_count(server, DESK_COUNT_forwarded);
+	server_count(server, SERVICES_COUNT_forwarded);
 	exchange_answer(&forward->outcome, body ? 200 : 503, body, body ? answer.size : 0);
 	finish(forward);
 }
@@ -209,45 +210,45 @@ static struct actives *chain_of(const struct server *server, const uint8_t *tran
 	return &server->forwards->chains[(transaction[0] << 8 | transaction[1]) % CHAINS];
 }
 
-// Sends the parcels that are due, once the body is whole and TCP does not carry it.
-static void send_parcels(struct forward *forward)
+// Sends the FORWARD messages that are due, once the body is whole and TCP does not carry it.
+static void send_pieces(struct forward *forward)
 {
 	const struct server *server = forward->outcome.server;
 	const uint64_t now_ms = uv_now(server->loop);
-	struct trunk_parcel piece;
+	struct trunk_forward piece;
 	if (!forward->waiting || forward->bulk.curl)
 		return;
 	if (!forward->by_trunk) {
-		parcel_flow_begin(&forward->flow, forward->bytes, forward->size, now_ms);
+		forward_flow_begin(&forward->flow, forward->bytes, forward->size, now_ms);
 		struct actives *chain = chain_of(server, forward->flow.transaction);
 		LIST_INSERT_HEAD(chain, forward, chained);
 	}
 	forward->by_trunk = true;
-	while (parcel_flow_next(&forward->flow, now_ms, &piece))
-		desk_send_parcel(server->desk, forward->relay, &piece);
+	while (forward_flow_next(&forward->flow, now_ms, &piece))
+		control_send_forward(server->control, forward->relay, &piece);
 	if (forward->flow.reason != 0)
 		fail(forward, 502, forward->flow.reason);
 }
 
-void forward_take_parcel(
-	struct server *server, const struct parcel_sender *from, const struct trunk_parcel *parcel)
+void forward_take_piece(struct server *server, const struct forward_sender *from,
+	const struct trunk_forward *message)
 {
 	struct forward *forward;
-	for (forward = LIST_FIRST(chain_of(server, parcel->transaction)); forward;
+	for (forward = LIST_FIRST(chain_of(server, message->transaction)); forward;
 		forward = LIST_NEXT(forward, chained)) {
-		struct parcel_flow *flow = &forward->flow;
-		if (memcmp(flow->transaction, parcel->transaction, sizeof(flow->transaction)) !=
+		struct forward_flow *flow = &forward->flow;
+		if (memcmp(flow->transaction, message->transaction, sizeof(flow->transaction)) !=
 				0 ||
 			memcmp(forward->relay, from->relay, sizeof(forward->relay)) != 0)
 			continue;
-		parcel_flow_take(flow, parcel, uv_now(server->loop));
-		if (parcel_assembly_is_whole(&flow->answer))
+		forward_flow_take(flow, message, uv_now(server->loop));
+		if (forward_assembly_is_whole(&flow->answer))
 			take_answer(forward, from, flow->answer.bytes, flow->answer.total);
 		else
-			send_parcels(forward);
+			send_pieces(forward);
 		return;
 	}
-	lanes_take_parcel(server->lanes, from, parcel);
+	https_routes_take_forward(server->https_routes, from, message);
 }
 
 static void on_bulk_done(void *context, const uint8_t *answer, size_t size)
@@ -258,9 +259,9 @@ static void on_bulk_done(void *context, const uint8_t *answer, size_t size)
 		return;
 	}
 	// A large request can fail because its client is slow.
-	if (forward->bulk.by_lane && (forward->size <= LARGE || forward->bulk.is_refused))
-		lanes_fail(forward->outcome.server->lanes, forward->relay);
-	send_parcels(forward);
+	if (forward->bulk.by_https_route && (forward->size <= LARGE || forward->bulk.is_refused))
+		https_routes_fail(forward->outcome.server->https_routes, forward->relay);
+	send_pieces(forward);
 }
 
 static void on_timer(uv_timer_t *timer)
@@ -269,19 +270,19 @@ static void on_timer(uv_timer_t *timer)
 	for (struct forward *next, *one = LIST_FIRST(&all->active); one; one = next) {
 		next = LIST_NEXT(one, entry);
 		const bool is_late = one->waiting && uv_now(timer->loop) >= one->until_ms;
-		if (one->bulk.curl && one->bulk.by_lane && one->size <= LARGE &&
-			uv_now(timer->loop) >= one->lane_until_ms) {
+		if (one->bulk.curl && one->bulk.by_https_route && one->size <= LARGE &&
+			uv_now(timer->loop) >= one->https_route_until_ms) {
 			bulk_end(all->bulk, &one->bulk);
-			lanes_fail(one->outcome.server->lanes, one->relay);
+			https_routes_fail(one->outcome.server->https_routes, one->relay);
 		}
-		if (is_late && one->bulk.curl && !one->bulk.by_lane && one->size < SLOW)
+		if (is_late && one->bulk.curl && !one->bulk.by_https_route && one->size < SLOW)
 			bulk_avoid(all->bulk, &one->bulk);
 		if (all->drains)
 			fail(one, 503, NATIVE_REFUSED_DRAINING);
 		else if (is_late)
 			fail(one, 502, NATIVE_REFUSED_RELAY_SILENT);
 		else
-			send_parcels(one);
+			send_pieces(one);
 	}
 	if (LIST_EMPTY(&all->active))
 		uv_timer_stop(timer);
@@ -289,7 +290,7 @@ static void on_timer(uv_timer_t *timer)
 
 static void refuse_busy(const struct server *server, struct exchange *exchange)
 {
-	server_count(server, DESK_COUNT_forwards_busy);
+	server_count(server, SERVICES_COUNT_forwards_busy);
 	server_refuse(server, exchange, 429, NATIVE_REFUSED_BUSY, BUSY_MS);
 }
 
@@ -305,14 +306,14 @@ static void charge(struct server *server, struct forward *forward)
 		server_refuse(server, outcome, 400, NATIVE_REFUSED_MALFORMED, 0);
 	else if (!is_free && (!head.credit || !credit_good(server, outcome, head.credit)))
 		server_refuse(server, outcome, 401, SERVICES_CREDIT_WANTED, 0);
-	else if (server->forwards->drains || !desk_sealing_key(server->desk))
+	else if (server->forwards->drains || !control_sealing_key(server->control))
 		server_refuse(server, outcome, 503, NATIVE_REFUSED_DRAINING, 0);
 	else if (!credit_charge_target(server, outcome->source, head.relay, 0))
 		refuse_busy(server, outcome);
 	else if (credit_take(server, outcome, is_free ? NULL : head.credit,
 			 (uint32_t)(forward->size + 1023) / 1024, ROOM_NONE))
 		memcpy(forward->relay, head.relay, sizeof(forward->relay));
-	forward->may_take_lane = head.hops == 1;
+	forward->may_take_https_route = head.hops == 1;
 }
 
 static void admit(struct server *server, struct forward *forward)
@@ -334,10 +335,12 @@ static void admit(struct server *server, struct forward *forward)
 		.size = forward->size,
 		.done = on_bulk_done,
 		.context = forward};
-	const struct lane_end *lane =
-		forward->may_take_lane ? lanes_find(server->lanes, forward->relay) : NULL;
-	if (lane && bulk_begin_lane(all->bulk, &forward->bulk, lane))
-		forward->lane_until_ms = uv_now(server->loop) + LANE_MS;
+	const struct https_route_end *https_route =
+		forward->may_take_https_route
+			? https_routes_find(server->https_routes, forward->relay)
+			: NULL;
+	if (https_route && bulk_begin_https_route(all->bulk, &forward->bulk, https_route))
+		forward->https_route_until_ms = uv_now(server->loop) + ROUTE_MS;
 	else if (forward->size > LARGE)
 		(void)bulk_begin(all->bulk, &forward->bulk);
 }
@@ -354,7 +357,7 @@ static void advance(struct forward *forward, size_t size)
 	if (size > forward->bulk.ready)
 		forward->bulk.ready = size;
 	bulk_resume(&forward->bulk);
-	send_parcels(forward);
+	send_pieces(forward);
 }
 
 void forward_run(struct server *server, struct exchange *exchange)
@@ -395,7 +398,7 @@ static void on_wake(uv_async_t *wake)
 int forward_open(struct server *server)
 {
 	struct forwards *all = calloc(1, sizeof(*all));
-	struct bulk *bulk = all ? bulk_open(server->loop, desk_pacer(server->desk)) : NULL;
+	struct bulk *bulk = all ? bulk_open(server->loop, control_pacer(server->control)) : NULL;
 	if (!bulk) {
 		free(all);
 		return -ENOMEM;
@@ -406,14 +409,14 @@ int forward_open(struct server *server)
 	uv_async_init(server->loop, &all->wake, on_wake);
 	uv_timer_init(server->loop, &all->timer);
 	all->wake.data = all->timer.data = server->forwards = all;
-	server->lanes = lanes_open(server);
-	return server->lanes ? 0 : -ENOMEM;
+	server->https_routes = https_routes_open(server);
+	return server->https_routes ? 0 : -ENOMEM;
 }
 
 void forward_tick(struct server *server)
 {
 	bulk_tick(server->forwards->bulk);
-	lanes_tick(server->lanes);
+	https_routes_tick(server->https_routes);
 }
 
 void forward_drain(struct server *server)
@@ -440,8 +443,8 @@ void forward_close(struct server *server)
 		return;
 	on_wake(&all->wake);
 	bulk_close(all->bulk);
-	lanes_close(server->lanes);
-	server->lanes = NULL;
+	https_routes_close(server->https_routes);
+	server->https_routes = NULL;
 	uv_close((uv_handle_t *)&all->wake, on_closed);
 	uv_close((uv_handle_t *)&all->timer, on_closed);
 	server->forwards = NULL;

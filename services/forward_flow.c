@@ -16,7 +16,8 @@ enum {
 	BACKOFF_MAX_MS = 500,
 };
 
-bool parcel_assembly_add(struct parcel_assembly *a, const struct trunk_parcel *piece, size_t most)
+bool forward_assembly_add(
+	struct forward_assembly *a, const struct trunk_forward *piece, size_t most)
 {
 	const uint8_t bit = (uint8_t)(1u << piece->number % 8);
 	if (piece->total > most || (a->total != 0 && piece->total != a->total))
@@ -27,25 +28,26 @@ bool parcel_assembly_add(struct parcel_assembly *a, const struct trunk_parcel *p
 		a->bytes = malloc(piece->total);
 	if (!a->bytes)
 		return false;
-	memcpy(a->bytes + (size_t)piece->number * PARCEL_PIECE, piece->bytes,
-		parcel_piece_size(piece));
+	memcpy(a->bytes + (size_t)piece->number * FORWARD_PIECE, piece->bytes,
+		forward_piece_size(piece));
 	a->total = piece->total;
 	a->have[piece->number / 8] |= bit;
 	a->count++;
 	return true;
 }
 
-bool parcel_assembly_is_whole(const struct parcel_assembly *a)
+bool forward_assembly_is_whole(const struct forward_assembly *a)
 {
-	return a->count > 0 && a->count * PARCEL_PIECE >= a->total;
+	return a->count > 0 && a->count * FORWARD_PIECE >= a->total;
 }
 
-void parcel_flow_begin(struct parcel_flow *flow, const uint8_t *bytes, size_t size, uint64_t now_ms)
+void forward_flow_begin(
+	struct forward_flow *flow, const uint8_t *bytes, size_t size, uint64_t now_ms)
 {
-	*flow = (struct parcel_flow){.bytes = bytes,
+	*flow = (struct forward_flow){.bytes = bytes,
 		.total = (uint32_t)size,
 		.window = WINDOW_FIRST,
-		.threshold = PARCEL_WINDOW_MAX,
+		.threshold = FORWARD_WINDOW_MAX,
 		.timeout_ms = TIMEOUT_FIRST_MS,
 		.heard_ms = now_ms,
 		.due_ms = now_ms + TIMEOUT_FIRST_MS};
@@ -53,10 +55,10 @@ void parcel_flow_begin(struct parcel_flow *flow, const uint8_t *bytes, size_t si
 }
 
 // Marks transmissions up to `serial` as lost. The window shrinks once for each round trip.
-static void lose(struct parcel_flow *flow, uint32_t serial)
+static void lose(struct forward_flow *flow, uint32_t serial)
 {
 	for (unsigned i = 0; i < flow->flight_count; i++) {
-		struct parcel_flight *flight = &flow->flights[i];
+		struct forward_flight *flight = &flow->flights[i];
 		if (flight->serial == 0 || flight->serial > serial)
 			continue;
 		if (flight->serial > flow->recovery) {
@@ -71,9 +73,9 @@ static void lose(struct parcel_flow *flow, uint32_t serial)
 }
 
 // Returns a lost piece or a new one, or NULL if the window is full.
-static struct parcel_flight *choose(struct parcel_flow *flow)
+static struct forward_flight *choose(struct forward_flow *flow)
 {
-	struct parcel_flight *chosen = NULL;
+	struct forward_flight *chosen = NULL;
 	unsigned flying = 0;
 	for (unsigned i = 0; i < flow->flight_count; i++) {
 		if (flow->flights[i].serial != 0)
@@ -83,19 +85,19 @@ static struct parcel_flight *choose(struct parcel_flow *flow)
 	}
 	if (flying >= flow->window)
 		return NULL;
-	if (!chosen && flow->next * PARCEL_PIECE < flow->total) {
+	if (!chosen && flow->next * FORWARD_PIECE < flow->total) {
 		chosen = &flow->flights[flow->flight_count++];
-		*chosen = (struct parcel_flight){.number = (uint16_t)flow->next++};
+		*chosen = (struct forward_flight){.number = (uint16_t)flow->next++};
 	}
 	return chosen;
 }
 
-bool parcel_flow_next(struct parcel_flow *flow, uint64_t now_ms, struct trunk_parcel *out)
+bool forward_flow_next(struct forward_flow *flow, uint64_t now_ms, struct trunk_forward *out)
 {
 	const bool is_due = now_ms >= flow->due_ms;
-	if (flow->reason != 0 || parcel_assembly_is_whole(&flow->answer))
+	if (flow->reason != 0 || forward_assembly_is_whole(&flow->answer))
 		return false;
-	if (now_ms >= flow->heard_ms + PARCEL_SILENT_MS) {
+	if (now_ms >= flow->heard_ms + FORWARD_SILENT_MS) {
 		flow->reason = NATIVE_REFUSED_RELAY_SILENT;
 		return false;
 	}
@@ -105,11 +107,11 @@ bool parcel_flow_next(struct parcel_flow *flow, uint64_t now_ms, struct trunk_pa
 			flow->timeout_ms *= 2;
 		flow->due_ms = now_ms + flow->timeout_ms;
 	}
-	*out = (struct trunk_parcel){.transaction = flow->transaction,
-		.kind = PARCEL_REQUEST,
+	*out = (struct trunk_forward){.transaction = flow->transaction,
+		.kind = FORWARD_REQUEST,
 		.total = flow->total,
 		.bytes = flow->bytes};
-	struct parcel_flight *flight = choose(flow);
+	struct forward_flight *flight = choose(flow);
 	if (!flight) { // at a time-out, piece 0 asks for the answer
 		flow->has_polled |= is_due;
 		return is_due;
@@ -117,15 +119,15 @@ bool parcel_flow_next(struct parcel_flow *flow, uint64_t now_ms, struct trunk_pa
 	flight->serial = ++flow->serial;
 	flight->sent_ms = now_ms;
 	out->number = flight->number;
-	out->bytes += (size_t)flight->number * PARCEL_PIECE;
+	out->bytes += (size_t)flight->number * FORWARD_PIECE;
 	return true;
 }
 
-static void acknowledge(struct parcel_flow *flow, unsigned at, uint64_t now_ms)
+static void acknowledge(struct forward_flow *flow, unsigned at, uint64_t now_ms)
 {
-	const struct parcel_flight flight = flow->flights[at];
+	const struct forward_flight flight = flow->flights[at];
 	flow->flights[at] = flow->flights[--flow->flight_count];
-	if (flow->window < PARCEL_WINDOW_MAX &&
+	if (flow->window < FORWARD_WINDOW_MAX &&
 		(flow->window < flow->threshold || ++flow->acknowledged >= flow->window)) {
 		flow->window++;
 		flow->acknowledged = 0;
@@ -141,21 +143,22 @@ static void acknowledge(struct parcel_flow *flow, unsigned at, uint64_t now_ms)
 	flow->due_ms = now_ms + flow->timeout_ms;
 }
 
-void parcel_flow_take(struct parcel_flow *flow, const struct trunk_parcel *parcel, uint64_t now_ms)
+void forward_flow_take(
+	struct forward_flow *flow, const struct trunk_forward *message, uint64_t now_ms)
 {
-	if (parcel->kind == PARCEL_REFUSAL) {
-		flow->reason = parcel->number != 0 ? parcel->number : NATIVE_REFUSED_MALFORMED;
+	if (message->kind == FORWARD_REFUSAL) {
+		flow->reason = message->number != 0 ? message->number : NATIVE_REFUSED_MALFORMED;
 		return;
 	}
-	if (parcel->kind == PARCEL_ANSWER &&
-		!parcel_assembly_add(&flow->answer, parcel, SERVICES_FORWARDED_MAX))
+	if (message->kind == FORWARD_ANSWER &&
+		!forward_assembly_add(&flow->answer, message, SERVICES_FORWARDED_MAX))
 		return;
 	// A target that was restarted lacks acknowledged pieces, and would never answer.
-	if (parcel->kind == PARCEL_ACK && flow->has_polled && parcel->total < flow->next)
+	if (message->kind == FORWARD_ACK && flow->has_polled && message->total < flow->next)
 		return;
 	flow->heard_ms = now_ms;
-	for (unsigned i = 0; parcel->kind == PARCEL_ACK && i < flow->flight_count; i++)
-		if (flow->flights[i].number == parcel->number) {
+	for (unsigned i = 0; message->kind == FORWARD_ACK && i < flow->flight_count; i++)
+		if (flow->flights[i].number == message->number) {
 			acknowledge(flow, i, now_ms);
 			break;
 		}

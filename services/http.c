@@ -36,9 +36,9 @@ struct http {
 	struct shards *secure, *tunnels; // with TLS and without
 	struct acceptor *acceptor;       // NULL: there is no listener
 	uv_async_t wake;
-	unsigned rules;       // the blocklist_version that all visitors were judged by
+	unsigned rules;       // the blocklist_version that all clients were judged by
 	pthread_mutex_t lock; // of what follows
-	LIST_HEAD(visitors, visitor) visitors;
+	LIST_HEAD(http_clients, http_client) clients;
 	struct exchange *first, **last;
 	bool draining;
 	atomic_size_t bodies;
@@ -131,26 +131,26 @@ static enum MHD_Result admits(void *context, const struct sockaddr *address, soc
 	return MHD_NO;
 }
 
-struct visitor {
+struct http_client {
 	atomic_uint *place;
 	bool has_tls;
 	struct greeting greeting;
 	int fd;
 	const struct sockaddr *address; // libmicrohttpd's
-	LIST_ENTRY(visitor) link;
+	LIST_ENTRY(http_client) link;
 };
 
-static void end_if_blocked(const struct visitor *visitor)
+static void end_if_blocked(const struct http_client *client)
 {
-	const struct sockaddr_in *four = (const void *)visitor->address;
-	const struct sockaddr_in6 *six = (const void *)visitor->address;
+	const struct sockaddr_in *four = (const void *)client->address;
+	const struct sockaddr_in6 *six = (const void *)client->address;
 	if (!four || (four->sin_family != AF_INET && four->sin_family != AF_INET6))
 		return;
 	struct net_address address = four->sin_family == AF_INET
 					     ? net_address_v4((const uint8_t *)&four->sin_addr)
 					     : net_address_v6(six->sin6_addr.s6_addr);
 	if (blocklist_has(&address))
-		shutdown(visitor->fd, SHUT_RDWR);
+		shutdown(client->fd, SHUT_RDWR);
 	sodium_memzero(&address, sizeof(address));
 }
 
@@ -160,7 +160,7 @@ void http_end_blocked(struct http *http)
 		return;
 	http->rules = blocklist_version();
 	pthread_mutex_lock(&http->lock);
-	for (const struct visitor *one = LIST_FIRST(&http->visitors); one;
+	for (const struct http_client *one = LIST_FIRST(&http->clients); one;
 		one = LIST_NEXT(one, link))
 		end_if_blocked(one);
 	pthread_mutex_unlock(&http->lock);
@@ -170,36 +170,36 @@ static void count(void *context, struct MHD_Connection *connection, void **own,
 	enum MHD_ConnectionNotificationCode what)
 {
 	struct http *http = context;
-	struct visitor *visitor = *own;
+	struct http_client *client = *own;
 	if (what == MHD_CONNECTION_NOTIFY_STARTED) {
 		const int fd =
 			MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)
 				->connect_fd;
-		*own = visitor = malloc(sizeof(*visitor));
-		if (!visitor) {
+		*own = client = malloc(sizeof(*client));
+		if (!client) {
 			shutdown(fd, SHUT_RDWR);
 			return;
 		}
-		visitor->fd = fd;
-		visitor->address = address_of(connection);
+		client->fd = fd;
+		client->address = address_of(connection);
 		pthread_mutex_lock(&http->lock);
-		LIST_INSERT_HEAD(&http->visitors, visitor, link);
+		LIST_INSERT_HEAD(&http->clients, client, link);
 		pthread_mutex_unlock(&http->lock);
-		end_if_blocked(visitor);
-		visitor->place = &place_of(http, http_connection_source(connection))->connections;
-		atomic_fetch_add(visitor->place, 1);
-		visitor->has_tls = http_has_tls(connection);
-		if (visitor->has_tls)
-			greeting_begin(http->greetings, &visitor->greeting, connection);
-	} else if (visitor) {
+		end_if_blocked(client);
+		client->place = &place_of(http, http_connection_source(connection))->connections;
+		atomic_fetch_add(client->place, 1);
+		client->has_tls = http_has_tls(connection);
+		if (client->has_tls)
+			greeting_begin(http->greetings, &client->greeting, connection);
+	} else if (client) {
 		// The library closes the socket only after this call.
 		pthread_mutex_lock(&http->lock);
-		LIST_REMOVE(visitor, link);
+		LIST_REMOVE(client, link);
 		pthread_mutex_unlock(&http->lock);
-		if (visitor->has_tls)
-			greeting_end(&visitor->greeting);
-		atomic_fetch_sub(visitor->place, 1);
-		free(visitor);
+		if (client->has_tls)
+			greeting_end(&client->greeting);
+		atomic_fetch_sub(client->place, 1);
+		free(client);
 		*own = NULL;
 	}
 }
@@ -254,7 +254,7 @@ uint64_t http_refusals(const struct http *http)
 
 void http_drain(struct http *http)
 {
-	pacer_bypass(desk_pacer(http->config.server->desk), true);
+	pacer_bypass(control_pacer(http->config.server->control), true);
 	for (struct exchange *next, *one = take_queue(http, true); one; one = next) {
 		next = one->next;
 		exchange_answer(one, MHD_HTTP_SERVICE_UNAVAILABLE, NULL, 0);
@@ -321,7 +321,7 @@ int http_open(const struct http_config *config, struct http **out)
 	http->wake.data = http;
 	socket_address(&config->listen, &address);
 	int result = greetings_open(
-		config->loop, desk_pacer(config->server->desk), SILENT_S, &http->greetings);
+		config->loop, control_pacer(config->server->control), SILENT_S, &http->greetings);
 	if (result == 0)
 		result = open_shards(http, true, &http->secure);
 	if (result == 0)
@@ -367,6 +367,6 @@ void http_close(struct http *http)
 	shards_close(http->tunnels);
 	if (http->greetings)
 		greetings_close(http->greetings);
-	pacer_bypass(desk_pacer(http->config.server->desk), false);
+	pacer_bypass(control_pacer(http->config.server->control), false);
 	uv_close((uv_handle_t *)&http->wake, on_closed);
 }

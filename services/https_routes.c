@@ -18,9 +18,9 @@
 #include <string.h>
 
 enum {
-	LANES = 1024,
+	ROUTES = 1024,
 	WAYS = 8, // slots that one relay can take
-	BUSY = 8, // answers through the trunk before a lane is worth its handshakes
+	BUSY = 8, // answers through the trunk before an HTTPS route is worth its handshakes
 	HTTPS_PORT = 443,
 	LIFE_MS = 30000,
 	RENEW_MS = 10000,
@@ -31,22 +31,23 @@ enum {
 	STEP_MS = 2500,
 };
 
-// What the trunk has proven. The machines of a site pass it on as STORE_NEWS_LANE.
+// What the trunk has proven. The machines of a site pass it on as STORE_EVENT_HTTPS_ROUTE.
 struct notice {
 	uint8_t relay[SERVICES_RELAY_ID_SIZE], pass[SERVICES_CREDIT_SIZE];
 	struct net_endpoint home;
 	uint8_t zeros[24];
 };
-static_assert(sizeof(struct notice) == (size_t)STORE_NEWS_LANE_PARTS * 32, "crosses the pool");
+static_assert(
+	sizeof(struct notice) == (size_t)STORE_EVENT_HTTPS_ROUTE_PARTS * 32, "crosses the pool");
 
-struct lane {
+struct https_route {
 	struct notice notice;
 	uint64_t until_ms; // 0: the slot is free
 	uint64_t renew_ms, tell_ms, search_ms;
 	unsigned answers;                             // up to BUSY
 	uint8_t transaction[NATIVE_TRANSACTION_SIZE]; // of the renewal
 	bool renews;
-	struct lane_end end; // port 0: the lane is closed
+	struct https_route_end end; // port 0: the HTTPS route is closed
 	// The search for a machine.
 	CURL *curl; // NULL: none runs
 	enum step { AT_HOME, AT_ENTRANCE, AT_MACHINE } step;
@@ -55,26 +56,26 @@ struct lane {
 	size_t node_size;
 };
 
-struct lanes {
+struct https_routes {
 	struct server *server;
 	struct curl_loop *curl;
 	uint8_t key[crypto_shorthash_KEYBYTES];
 	struct notice heard;
-	struct lane all[LANES];
+	struct https_route all[ROUTES];
 };
 
-// Returns the relay's lane. Without one, returns a free slot if `adds` is set, or NULL.
-static struct lane *lane_of(struct lanes *lanes, const uint8_t *relay, bool adds)
+// Returns the relay's HTTPS route. Without one, returns a free slot if `adds` is set, or NULL.
+static struct https_route *route_of(struct https_routes *routes, const uint8_t *relay, bool adds)
 {
-	struct lane *unused = NULL;
+	struct https_route *unused = NULL;
 	uint64_t hash;
-	crypto_shorthash((uint8_t *)&hash, relay, SERVICES_RELAY_ID_SIZE, lanes->key);
+	crypto_shorthash((uint8_t *)&hash, relay, SERVICES_RELAY_ID_SIZE, routes->key);
 	for (unsigned i = 0; i < WAYS; i++) {
-		struct lane *lane = &lanes->all[(hash + i) % LANES];
-		if (lane->until_ms == 0)
-			unused = lane;
-		else if (memcmp(lane->notice.relay, relay, SERVICES_RELAY_ID_SIZE) == 0)
-			return lane;
+		struct https_route *route = &routes->all[(hash + i) % ROUTES];
+		if (route->until_ms == 0)
+			unused = route;
+		else if (memcmp(route->notice.relay, relay, SERVICES_RELAY_ID_SIZE) == 0)
+			return route;
 	}
 	return adds ? unused : NULL;
 }
@@ -83,62 +84,63 @@ static struct lane *lane_of(struct lanes *lanes, const uint8_t *relay, bool adds
 
 static size_t on_write(char *data, size_t one, size_t size, void *context)
 {
-	struct lane *lane = context;
+	struct https_route *route = context;
 	(void)one;
-	if (size > sizeof(lane->node) - lane->node_size)
+	if (size > sizeof(route->node) - route->node_size)
 		return 0;
-	memcpy(lane->node + lane->node_size, data, size);
-	lane->node_size += size;
+	memcpy(route->node + route->node_size, data, size);
+	route->node_size += size;
 	return size;
 }
 
-static void end_search(struct lanes *lanes, struct lane *lane)
+static void end_search(struct https_routes *routes, struct https_route *route)
 {
-	if (!lane->curl)
+	if (!route->curl)
 		return;
-	curl_loop_remove(lanes->curl, lane->curl);
-	curl_easy_cleanup(lane->curl);
-	lane->curl = NULL;
+	curl_loop_remove(routes->curl, route->curl);
+	curl_easy_cleanup(route->curl);
+	route->curl = NULL;
 }
 
 // Lets a relay name a private address only in the range in which it has proven its key.
-static bool may_ask(const struct lane *lane, const struct net_address *address)
+static bool may_ask(const struct https_route *route, const struct net_address *address)
 {
 	const char *range = "", *proven = "";
-	(void)special_range_denied(&lane->notice.home.address, &proven);
+	(void)special_range_denied(&route->notice.home.address, &proven);
 	return !blocklist_has(address) &&
 	       (!special_range_denied(address, &range) || strcmp(range, proven) == 0);
 }
 
-static void ask(struct lanes *lanes, struct lane *lane, enum step step, struct net_endpoint at)
+static void ask(struct https_routes *routes, struct https_route *route, enum step step,
+	struct net_endpoint at)
 {
 	char host[NET_ENDPOINT_TEXT_SIZE], url[NET_ENDPOINT_TEXT_SIZE + 32];
-	lane->search_ms = uv_now(lanes->server->loop) + CLOSED_MS;
-	lane->curl = may_ask(lane, &at.address) ? curl_easy_init() : NULL;
-	if (!lane->curl)
+	route->search_ms = uv_now(routes->server->loop) + CLOSED_MS;
+	route->curl = may_ask(route, &at.address) ? curl_easy_init() : NULL;
+	if (!route->curl)
 		return;
-	lane->step = step;
-	lane->asked = at;
-	lane->node_size = 0;
+	route->step = step;
+	route->asked = at;
+	route->node_size = 0;
 	snprintf(url, sizeof(url), "https://%s/v1/node", net_endpoint_format(&at, host));
-	curl_loop_prepare(lane->curl, url, lane);
-	curl_easy_setopt(lane->curl, CURLOPT_NOPROXY, "*");
-	curl_easy_setopt(lane->curl, CURLOPT_FORBID_REUSE, 1L);
-	curl_easy_setopt(lane->curl, CURLOPT_WRITEFUNCTION, on_write);
-	curl_easy_setopt(lane->curl, CURLOPT_WRITEDATA, lane);
-	curl_easy_setopt(lane->curl, CURLOPT_TIMEOUT_MS, (long)STEP_MS);
-	pacer_charge(desk_pacer(lanes->server->desk), PACER_HANDSHAKE);
-	curl_loop_add(lanes->curl, lane->curl);
+	curl_loop_prepare(route->curl, url, route);
+	curl_easy_setopt(route->curl, CURLOPT_NOPROXY, "*");
+	curl_easy_setopt(route->curl, CURLOPT_FORBID_REUSE, 1L);
+	curl_easy_setopt(route->curl, CURLOPT_WRITEFUNCTION, on_write);
+	curl_easy_setopt(route->curl, CURLOPT_WRITEDATA, route);
+	curl_easy_setopt(route->curl, CURLOPT_TIMEOUT_MS, (long)STEP_MS);
+	pacer_charge(control_pacer(routes->server->control), PACER_HANDSHAKE);
+	curl_loop_add(routes->curl, route->curl);
 }
 
-// Returns true if the lane's relay has signed the TLS key. Requests pin that key, so a forged
-// header can only make them fail.
-static bool is_signed(const struct lane *lane, struct services_node *node)
+// Returns true if the HTTPS route's relay has signed the TLS key. Requests pin that key, so a
+// forged header can only make them fail.
+static bool is_signed(const struct https_route *route, struct services_node *node)
 {
 	uint8_t key[SERVICES_KEY_SIZE];
-	return services_node_parse(lane->node, lane->node_size, node) == 0 &&
+	return services_node_parse(route->node, route->node_size, node) == 0 &&
 	       crypto_sign_ed25519_pk_to_curve25519(key, node->signer) == 0 &&
-	       memcmp(key, lane->notice.relay, SERVICES_RELAY_ID_SIZE) == 0 &&
+	       memcmp(key, route->notice.relay, SERVICES_RELAY_ID_SIZE) == 0 &&
 	       services_node_genuine(node, key, node->tls_key, server_time());
 }
 
@@ -151,167 +153,167 @@ static bool read_header(CURL *curl, const char *name, struct net_address *out)
 
 static void on_done(void *context, CURL *curl, CURLcode result)
 {
-	struct lanes *lanes = context;
-	struct lane *lane = NULL;
+	struct https_routes *routes = context;
+	struct https_route *route = NULL;
 	struct services_node node;
-	curl_easy_getinfo(curl, CURLINFO_PRIVATE, (char **)&lane);
-	struct net_endpoint next = lane->asked;
-	const bool is_home = lane->step == AT_HOME;
+	curl_easy_getinfo(curl, CURLINFO_PRIVATE, (char **)&route);
+	struct net_endpoint next = route->asked;
+	const bool is_home = route->step == AT_HOME;
 	const bool leads_on = read_header(
 		curl, is_home ? SERVICES_ENTRANCE_HEADER : SERVICES_MACHINE_HEADER, &next.address);
-	end_search(lanes, lane);
-	if (result != CURLE_OK || !is_signed(lane, &node)) {
-		if (is_home && next.port != lane->notice.home.port)
-			ask(lanes, lane, AT_HOME, lane->notice.home);
-	} else if (leads_on && lane->step != AT_MACHINE) {
-		ask(lanes, lane, is_home ? AT_ENTRANCE : AT_MACHINE, next);
-	} else if (lane->step != AT_ENTRANCE) {
-		lane->end.place = lane->asked;
-		memcpy(lane->end.tls_key, node.tls_key, sizeof(lane->end.tls_key));
-		lane->search_ms = uv_now(lanes->server->loop) + STAY_MS;
+	end_search(routes, route);
+	if (result != CURLE_OK || !is_signed(route, &node)) {
+		if (is_home && next.port != route->notice.home.port)
+			ask(routes, route, AT_HOME, route->notice.home);
+	} else if (leads_on && route->step != AT_MACHINE) {
+		ask(routes, route, is_home ? AT_ENTRANCE : AT_MACHINE, next);
+	} else if (route->step != AT_ENTRANCE) {
+		route->end.place = route->asked;
+		memcpy(route->end.tls_key, node.tls_key, sizeof(route->end.tls_key));
+		route->search_ms = uv_now(routes->server->loop) + STAY_MS;
 	}
 }
 
 // ---- the trunk's consent ----
 
-static struct lane *note(struct lanes *lanes, const struct notice *notice)
+static struct https_route *note(struct https_routes *routes, const struct notice *notice)
 {
-	struct lane *lane = lane_of(lanes, notice->relay, true);
-	if (!lane)
+	struct https_route *route = route_of(routes, notice->relay, true);
+	if (!route)
 		return NULL;
-	lane->notice = *notice;
-	lane->renews = false;
-	lane->until_ms = uv_now(lanes->server->loop) + LIFE_MS;
-	lane->renew_ms = uv_now(lanes->server->loop) + RENEW_MS;
-	memcpy(lane->end.pass, notice->pass, sizeof(notice->pass));
-	return lane;
+	route->notice = *notice;
+	route->renews = false;
+	route->until_ms = uv_now(routes->server->loop) + LIFE_MS;
+	route->renew_ms = uv_now(routes->server->loop) + RENEW_MS;
+	memcpy(route->end.pass, notice->pass, sizeof(notice->pass));
+	return route;
 }
 
-void lanes_learn(struct lanes *lanes, const struct parcel_sender *from,
+void https_routes_learn(struct https_routes *routes, const struct forward_sender *from,
 	const struct services_forwarded *answer)
 {
-	struct server *server = lanes->server;
+	struct server *server = routes->server;
 	struct notice notice = {.home = from->place};
 	if (!from->is_direct ||
 		!(server_has_entrance(server) || credit_pass_is_of_site(answer->pass)))
 		return;
 	memcpy(notice.relay, from->relay, sizeof(notice.relay));
 	memcpy(notice.pass, answer->pass, sizeof(notice.pass));
-	struct lane *lane = note(lanes, &notice);
-	if (!lane)
+	struct https_route *route = note(routes, &notice);
+	if (!route)
 		return;
-	lane->answers += lane->answers < BUSY;
-	if (lane->answers < BUSY || uv_now(server->loop) < lane->tell_ms)
+	route->answers += route->answers < BUSY;
+	if (route->answers < BUSY || uv_now(server->loop) < route->tell_ms)
 		return;
-	lane->tell_ms = uv_now(server->loop) + TELL_MS;
-	for (unsigned part = 0; part < STORE_NEWS_LANE_PARTS; part++)
-		site_desk_tell(
-			server, STORE_NEWS_LANE + part, (uint8_t *)&notice + (size_t)32 * part);
+	route->tell_ms = uv_now(server->loop) + TELL_MS;
+	for (unsigned part = 0; part < STORE_EVENT_HTTPS_ROUTE_PARTS; part++)
+		site_sync_tell(server, STORE_EVENT_HTTPS_ROUTE + part,
+			(uint8_t *)&notice + (size_t)32 * part);
 }
 
-void lanes_hear(struct lanes *lanes, unsigned part, const uint8_t bytes[static 32])
+void https_routes_hear(struct https_routes *routes, unsigned part, const uint8_t bytes[static 32])
 {
-	if (!lanes || part >= STORE_NEWS_LANE_PARTS)
+	if (!routes || part >= STORE_EVENT_HTTPS_ROUTE_PARTS)
 		return;
-	memcpy((uint8_t *)&lanes->heard + (size_t)32 * part, bytes, 32);
-	if (part + 1 < STORE_NEWS_LANE_PARTS)
+	memcpy((uint8_t *)&routes->heard + (size_t)32 * part, bytes, 32);
+	if (part + 1 < STORE_EVENT_HTTPS_ROUTE_PARTS)
 		return;
-	struct lane *lane = note(lanes, &lanes->heard);
-	if (lane)
-		lane->answers = BUSY;
-	sodium_memzero(&lanes->heard, sizeof(lanes->heard));
+	struct https_route *route = note(routes, &routes->heard);
+	if (route)
+		route->answers = BUSY;
+	sodium_memzero(&routes->heard, sizeof(routes->heard));
 }
 
 // Sends a greeting through the trunk. A standby tries, too, so a new holder renews at once.
-static void renew(const struct lanes *lanes, struct lane *lane)
+static void renew(const struct https_routes *routes, struct https_route *route)
 {
 	uint8_t bytes[SERVICES_FORWARD_SIZE + SEALED_GREETING_SIZE];
-	lane->renew_ms = uv_now(lanes->server->loop) + AGAIN_MS;
-	if (!lane->renews)
-		randombytes_buf(lane->transaction, sizeof(lane->transaction));
-	lane->renews = true;
+	route->renew_ms = uv_now(routes->server->loop) + AGAIN_MS;
+	if (!route->renews)
+		randombytes_buf(route->transaction, sizeof(route->transaction));
+	route->renews = true;
 	randombytes_buf(bytes, sizeof(bytes));
 	services_forward_build(bytes, SERVICES_FORWARD_SIZE,
-		&(struct services_forward){.relay = lane->notice.relay, .hops = 1});
-	desk_send_parcel(lanes->server->desk, lane->notice.relay,
-		&(struct trunk_parcel){.transaction = lane->transaction,
-			.kind = PARCEL_REQUEST,
+		&(struct services_forward){.relay = route->notice.relay, .hops = 1});
+	control_send_forward(routes->server->control, route->notice.relay,
+		&(struct trunk_forward){.transaction = route->transaction,
+			.kind = FORWARD_REQUEST,
 			.total = sizeof(bytes),
 			.bytes = bytes});
 }
 
-void lanes_take_parcel(
-	struct lanes *lanes, const struct parcel_sender *from, const struct trunk_parcel *parcel)
+void https_routes_take_forward(struct https_routes *routes, const struct forward_sender *from,
+	const struct trunk_forward *message)
 {
-	const struct lane *lane = lane_of(lanes, from->relay, false);
+	const struct https_route *route = route_of(routes, from->relay, false);
 	struct services_forwarded answer;
-	if (lane && lane->renews && parcel->kind == PARCEL_ANSWER &&
-		memcmp(lane->transaction, parcel->transaction, sizeof(lane->transaction)) == 0 &&
-		services_forwarded_parse(parcel->bytes, parcel_piece_size(parcel), &answer) == 0)
-		lanes_learn(lanes, from, &answer);
+	if (route && route->renews && message->kind == FORWARD_ANSWER &&
+		memcmp(route->transaction, message->transaction, sizeof(route->transaction)) == 0 &&
+		services_forwarded_parse(message->bytes, forward_piece_size(message), &answer) == 0)
+		https_routes_learn(routes, from, &answer);
 }
 
 // ---- use ----
 
-const struct lane_end *lanes_find(struct lanes *lanes, const uint8_t *relay)
+const struct https_route_end *https_routes_find(struct https_routes *routes, const uint8_t *relay)
 {
-	const uint64_t now_ms = uv_now(lanes->server->loop);
-	struct lane *lane = lane_of(lanes, relay, false);
-	if (!lane || lane->answers < BUSY || blocklist_has(&lane->notice.home.address))
+	const uint64_t now_ms = uv_now(routes->server->loop);
+	struct https_route *route = route_of(routes, relay, false);
+	if (!route || route->answers < BUSY || blocklist_has(&route->notice.home.address))
 		return NULL;
-	if (now_ms >= lane->renew_ms)
-		renew(lanes, lane);
-	if (!lane->curl && now_ms >= lane->search_ms)
-		ask(lanes, lane, AT_HOME,
+	if (now_ms >= route->renew_ms)
+		renew(routes, route);
+	if (!route->curl && now_ms >= route->search_ms)
+		ask(routes, route, AT_HOME,
 			(struct net_endpoint){
-				.address = lane->notice.home.address, .port = HTTPS_PORT});
-	return lane->end.place.port != 0 ? &lane->end : NULL;
+				.address = route->notice.home.address, .port = HTTPS_PORT});
+	return route->end.place.port != 0 ? &route->end : NULL;
 }
 
-void lanes_fail(struct lanes *lanes, const uint8_t *relay)
+void https_routes_fail(struct https_routes *routes, const uint8_t *relay)
 {
-	struct lane *lane = lane_of(lanes, relay, false);
-	if (!lane || lane->end.place.port == 0)
+	struct https_route *route = route_of(routes, relay, false);
+	if (!route || route->end.place.port == 0)
 		return;
-	lane->end.place.port = 0;
-	lane->search_ms = uv_now(lanes->server->loop) + CLOSED_MS;
+	route->end.place.port = 0;
+	route->search_ms = uv_now(routes->server->loop) + CLOSED_MS;
 }
 
 // ---- life ----
 
-static void expire(struct lanes *lanes, uint64_t now_ms)
+static void expire(struct https_routes *routes, uint64_t now_ms)
 {
-	for (struct lane *lane = lanes->all; lane < lanes->all + LANES; lane++)
-		if (lane->until_ms != 0 && now_ms >= lane->until_ms) {
-			end_search(lanes, lane);
-			sodium_memzero(lane, sizeof(*lane));
+	for (struct https_route *route = routes->all; route < routes->all + ROUTES; route++)
+		if (route->until_ms != 0 && now_ms >= route->until_ms) {
+			end_search(routes, route);
+			sodium_memzero(route, sizeof(*route));
 		}
 }
 
-void lanes_tick(struct lanes *lanes)
+void https_routes_tick(struct https_routes *routes)
 {
-	expire(lanes, uv_now(lanes->server->loop));
+	expire(routes, uv_now(routes->server->loop));
 }
 
-struct lanes *lanes_open(struct server *server)
+struct https_routes *https_routes_open(struct server *server)
 {
-	struct lanes *lanes = calloc(1, sizeof(*lanes));
-	if (!lanes)
+	struct https_routes *routes = calloc(1, sizeof(*routes));
+	if (!routes)
 		return NULL;
-	lanes->server = server;
-	randombytes_buf(lanes->key, sizeof(lanes->key));
-	lanes->curl = curl_loop_begin(
-		server->loop, &(struct curl_loop_calls){.done = on_done, .closed = free}, lanes);
-	if (lanes->curl)
-		return lanes;
-	free(lanes);
+	routes->server = server;
+	randombytes_buf(routes->key, sizeof(routes->key));
+	routes->curl = curl_loop_begin(
+		server->loop, &(struct curl_loop_calls){.done = on_done, .closed = free}, routes);
+	if (routes->curl)
+		return routes;
+	free(routes);
 	return NULL;
 }
 
-void lanes_close(struct lanes *lanes)
+void https_routes_close(struct https_routes *routes)
 {
-	if (!lanes)
+	if (!routes)
 		return;
-	expire(lanes, UINT64_MAX);
-	curl_loop_end(lanes->curl);
+	expire(routes, UINT64_MAX);
+	curl_loop_end(routes->curl);
 }

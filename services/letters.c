@@ -72,13 +72,13 @@ static void put_done(void *context, int result)
 				      site_store_is_ceph(server->store))) {
 			waiting_wake(server, letter->address);
 			notices_add(server, letter->address);
-			site_desk_tell(server, STORE_NEWS_LETTER, letter->address);
+			site_sync_tell(server, STORE_EVENT_LETTER, letter->address);
 		}
 		// After a crash, the sender repeats a stored letter that has caused no push.
 		if (is_new || (result == 0 && letter->result == -EEXIST))
 			wake_letter(server, &put.letters[i]);
 		if (result == 0 && letter->result == -EDQUOT && letter->price != 0)
-			server_count(server, DESK_COUNT_postage_wanted);
+			server_count(server, SERVICES_COUNT_postage_wanted);
 		if (answer)
 			answer[i] = result_of(&put.letters[i], letter);
 	}
@@ -184,7 +184,7 @@ static void tell_pulled(struct exchange *exchange, const struct store_found *fou
 	services_pull_parse(exchange->body, exchange->size, &pull);
 	for (unsigned i = 0; i < count; i++)
 		if (i == 0 || found[i].queue != found[i - 1].queue)
-			site_desk_tell(exchange->server, STORE_NEWS_PULLED,
+			site_sync_tell(exchange->server, STORE_EVENT_PULLED,
 				pull.queues[found[i].queue].address);
 }
 
@@ -199,7 +199,7 @@ static void refuse_silent(
 		.reason = NATIVE_REFUSED_BUSY, .detail = RETRY_MS, .silent = silent};
 	for (unsigned i = 0; i < count; i++)
 		silent[found[i].queue / 8] |= (uint8_t)(1u << found[i].queue % 8);
-	server_count(exchange->server, DESK_COUNT_refused_disk);
+	server_count(exchange->server, SERVICES_COUNT_refused_disk);
 	exchange->retry_ms = RETRY_MS;
 	exchange_answer(exchange, 429, body, body ? services_error_build(body, SIZE, &error) : 0);
 }
@@ -220,7 +220,8 @@ static void letters_pulled(
 		server_refuse_store(exchange->server, exchange, result);
 		return;
 	}
-	server_count(exchange->server, count > 0 ? DESK_COUNT_pulls_found : DESK_COUNT_pulls_empty);
+	server_count(exchange->server,
+		count > 0 ? SERVICES_COUNT_pulls_found : SERVICES_COUNT_pulls_empty);
 	tell_pulled(exchange, found, count);
 	answer_pull(exchange, found, count, more);
 }
@@ -243,7 +244,7 @@ void letters_run_pull(struct server *server, struct exchange *exchange)
 	struct services_pull pull;
 	services_pull_parse(exchange->body, exchange->size, &pull);
 	if (pull.wait && !waiting_add(server, exchange, &pull)) {
-		server_count(server, DESK_COUNT_waiting_full);
+		server_count(server, SERVICES_COUNT_waiting_full);
 		server_refuse(server, exchange, 429, NATIVE_REFUSED_BUSY, 10000);
 		return;
 	}

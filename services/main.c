@@ -43,7 +43,7 @@ static struct program {
 	uv_signal_t signals[2];
 	struct tls_key tls, next_tls;
 	struct server server;
-	struct desk_settings next_settings; // threads read those of the server until it closes
+	struct services_settings next_settings; // threads read those of the server until it closes
 	bool has_settings, changed, serves, renews, stops;
 	unsigned refusals; // ticks without settings
 	char trouble[STORE_ERROR_SIZE];
@@ -111,7 +111,7 @@ int gnutls_handshake(gnutls_session_t session)
 
 // ---- what the loop calls ----
 
-static void on_settings(void *context, const struct desk_settings *settings)
+static void on_settings(void *context, const struct services_settings *settings)
 {
 	(void)context;
 	if (settings)
@@ -140,36 +140,36 @@ static void on_connection(void *context, int fd, const struct net_address *clien
 		close(fd);
 }
 
-static void on_parcel(
-	void *context, const struct parcel_sender *from, const uint8_t *message, size_t size)
+static void on_forward(
+	void *context, const struct forward_sender *from, const uint8_t *message, size_t size)
 {
-	struct trunk_parcel parcel;
+	struct trunk_forward forward;
 	(void)context;
-	if (!program.serves || trunk_parcel_parse(message, size, &parcel) != 0)
+	if (!program.serves || trunk_forward_parse(message, size, &forward) != 0)
 		return;
-	if (parcel.kind == PARCEL_REQUEST || parcel.kind == PARCEL_END)
-		target_take_parcel(&program.server, from, &parcel);
+	if (forward.kind == FORWARD_REQUEST || forward.kind == FORWARD_END)
+		target_take_forward(&program.server, from, &forward);
 	else
-		forward_take_parcel(&program.server, from, &parcel);
+		forward_take_piece(&program.server, from, &forward);
 }
 
-static void on_middles(void *context, const struct desk_middles *middles)
+static void on_middles(void *context, const struct control_middles *middles)
 {
 	(void)context;
 	if (program.serves)
 		middles_answer(&program.server, middles);
 }
 
-static void on_token_change(void *context, const struct desk_token_change *change)
+static void on_token_change(void *context, const struct control_token_change *change)
 {
 	(void)context;
-	site_desk_change(&program.server, program.serves, change);
+	site_sync_change(&program.server, program.serves, change);
 }
 
-static void on_token_keys(void *context, const struct desk_token_keys *keys)
+static void on_token_keys(void *context, const struct control_token_keys *keys)
 {
 	(void)context;
-	site_desk_swap(&program.server, program.serves, keys);
+	site_sync_swap(&program.server, program.serves, keys);
 }
 
 static void on_signal(uv_signal_t *handle, int number)
@@ -183,7 +183,7 @@ static void on_signal(uv_signal_t *handle, int number)
 static void look_at_key(void)
 {
 	const uint32_t now = server_time();
-	if (!desk_is_up(program.server.desk) || !tls_key_is_old(&program.tls, now) ||
+	if (!control_is_up(program.server.control) || !tls_key_is_old(&program.tls, now) ||
 		tls_key_make(&program.next_tls, now) != 0)
 		return;
 	program.renews = true;
@@ -192,8 +192,9 @@ static void look_at_key(void)
 
 static void on_tick(uv_timer_t *timer)
 {
-	struct desk_report report = {
-		.type = DESK_REPORT, .version = DESK_VERSION, .commit = program_version_commit()};
+	struct services_report report = {.type = CONTROL_REPORT,
+		.version = CONTROL_VERSION,
+		.commit = program_version_commit()};
 	(void)timer;
 	watchdog_feed();
 	resolver_connect(program.run);
@@ -207,8 +208,8 @@ static void on_tick(uv_timer_t *timer)
 		uv_stop(&program.loop);
 	}
 	if (program.has_settings)
-		desk_send_report(program.server.desk, &report);
-	else if (desk_is_refused(program.server.desk) && ++program.refusals == PATIENCE_TICKS)
+		control_send_report(program.server.control, &report);
+	else if (control_is_refused(program.server.control) && ++program.refusals == PATIENCE_TICKS)
 		say(LOG_WARNING,
 			"relay-controlplane refuses this process: another relay-services runs, or "
 			"this process does not run as the user relay-services; trying again");
@@ -221,7 +222,7 @@ static void serve(void)
 	char trouble[STORE_ERROR_SIZE];
 	program.changed = false;
 	program.server.settings = program.next_settings;
-	program.server.names.settings = *desk_names(program.server.desk);
+	program.server.names.settings = *control_names(program.server.control);
 	watchdog_pause(); // a large store may take minutes to recover
 	program.serves = server_open(&program.server, trouble) == 0;
 	watchdog_feed();
@@ -240,7 +241,7 @@ static void use_next_key(void)
 	program.tls = program.next_tls;
 	sodium_memzero(&program.next_tls, sizeof(program.next_tls));
 	program.has_settings = program.changed = program.renews = false;
-	desk_reconnect(program.server.desk);
+	control_reconnect(program.server.control);
 }
 
 static void run(void)
@@ -261,10 +262,10 @@ static void run(void)
 static int begin(const char *path)
 {
 	static const int numbers[] = {SIGTERM, SIGINT};
-	const struct desk_output output = {.settings = on_settings,
+	const struct control_output output = {.settings = on_settings,
 		.same_settings = on_same_settings,
 		.connection = on_connection,
-		.parcel = on_parcel,
+		.forward = on_forward,
 		.middles = on_middles,
 		.token_change = on_token_change,
 		.token_keys = on_token_keys};
@@ -283,12 +284,12 @@ static int begin(const char *path)
 	}
 	uv_timer_init(&program.loop, &program.tick);
 	uv_timer_start(&program.tick, on_tick, TICK_MS, TICK_MS);
-	return desk_open(&program.loop, path, &program.tls, &output, &program.server.desk);
+	return control_open(&program.loop, path, &program.tls, &output, &program.server.control);
 }
 
 static void end(void)
 {
-	desk_close(program.server.desk);
+	control_close(program.server.control);
 	uv_close((uv_handle_t *)&program.tick, NULL);
 	uv_close((uv_handle_t *)&program.signals[0], NULL);
 	uv_close((uv_handle_t *)&program.signals[1], NULL);

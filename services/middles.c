@@ -13,7 +13,7 @@ void middles_check(const struct server *server, struct exchange *exchange)
 	(void)server, (void)exchange; // the request has no fields
 }
 
-void middles_answer(struct server *server, const struct desk_middles *middles)
+void middles_answer(struct server *server, const struct control_middles *middles)
 {
 	const size_t size = middles ? middles->count * sizeof(middles->keys[0]) : 0;
 	while (server->middles) {
@@ -28,10 +28,10 @@ void middles_answer(struct server *server, const struct desk_middles *middles)
 
 void middles_tick(struct server *server)
 {
-	if (!desk_sealing_key(server->desk))
+	if (!control_sealing_key(server->control))
 		middles_answer(server, NULL);
 	else if (server->middles)
-		desk_ask_middles(server->desk);
+		control_ask_middles(server->control);
 }
 
 void middles_run(struct server *server, struct exchange *exchange)

@@ -101,7 +101,7 @@ static bool take_ask(struct server *server, struct exchange *exchange)
 	const uint32_t burst = exchange->hops > 0 ? rate * DAY_HOURS : rate;
 	const uint64_t source = exchange->source;
 	if (budget_level(&server->names.asks, &source, sizeof(source), now, rate) >= burst) {
-		server_count(server, DESK_COUNT_names_limited);
+		server_count(server, SERVICES_COUNT_names_limited);
 		server_refuse(server, exchange, 429, NATIVE_REFUSED_BUSY, HOUR_MS / rate);
 		return false;
 	}
@@ -110,7 +110,7 @@ static bool take_ask(struct server *server, struct exchange *exchange)
 	budget_pour(&server->names.asks, &source, sizeof(source), now, rate, 1);
 	if (exchange->hops > 0)
 		exchange->cost += credit_part_of_day(burst / 2);
-	server_count(server, DESK_COUNT_names_asked);
+	server_count(server, SERVICES_COUNT_names_asked);
 	return true;
 }
 
@@ -124,8 +124,8 @@ void names_run_ask(struct server *server, struct exchange *exchange)
 
 static enum names_policy policy_of(const struct server *server, const struct names_slot *slot)
 {
-	const struct desk_names *settings = &server->names.settings;
-	for (unsigned i = 0; i < DESK_GROUPS && i < settings->group_count; i++)
+	const struct control_names *settings = &server->names.settings;
+	for (unsigned i = 0; i < CONTROL_GROUPS && i < settings->group_count; i++)
 		if (memcmp(settings->groups[i], slot->group, sizeof(slot->group)) == 0)
 			return NAMES_LAST_WRITER;
 	return NAMES_SIGNED_TRANSFER;
@@ -222,10 +222,11 @@ static void judge(void *context, int result, const struct store_record *stored);
 
 static void swapped(void *context, int result)
 {
-	static const enum desk_counter counters[] = {[NAMES_CLAIMED] = DESK_COUNT_names_claimed,
-		[NAMES_RENEWED] = DESK_COUNT_names_renewed,
-		[NAMES_TRANSFERRED] = DESK_COUNT_names_transferred,
-		[NAMES_RELEASED] = DESK_COUNT_names_released};
+	static const enum services_counter counters[] = {
+		[NAMES_CLAIMED] = SERVICES_COUNT_names_claimed,
+		[NAMES_RENEWED] = SERVICES_COUNT_names_renewed,
+		[NAMES_TRANSFERRED] = SERVICES_COUNT_names_transferred,
+		[NAMES_RELEASED] = SERVICES_COUNT_names_released};
 	struct swap *swap = context;
 	struct exchange *exchange = swap->exchange;
 	const struct names_put *put = (const void *)exchange->body;

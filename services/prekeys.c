@@ -46,10 +46,10 @@ static bool is_proven(const struct server *server, struct exchange *exchange, co
 	return reason == 0;
 }
 
-static void answer_left(struct exchange *exchange, const struct store_pile *pile)
+static void answer_left(struct exchange *exchange, const struct store_prekey_batch *batch)
 {
 	const struct services_left left = {
-		.version = pile->version, .items = (uint8_t)pile->left, .missed = pile->missed};
+		.version = batch->version, .items = (uint8_t)batch->left, .missed = batch->missed};
 	uint8_t *body = malloc(SERVICES_LEFT_SIZE);
 	exchange_answer(exchange, body ? 200 : 503, body,
 		body ? services_left_build(body, SERVICES_LEFT_SIZE, &left) : 0);
@@ -70,13 +70,13 @@ void prekeys_check_put(const struct server *server, struct exchange *exchange)
 		server_refuse(server, exchange, 403, NATIVE_REFUSED_EPOCH, server_epoch(server));
 }
 
-static void put_done(void *context, int result, const struct store_pile *pile)
+static void put_done(void *context, int result, const struct store_prekey_batch *batch)
 {
 	struct exchange *exchange = context;
 	if (result == 0)
-		answer_left(exchange, pile);
+		answer_left(exchange, batch);
 	else if (result == -ESTALE)
-		server_refuse(exchange->server, exchange, 409, SERVICES_CONFLICT, pile->version);
+		server_refuse(exchange->server, exchange, 409, SERVICES_CONFLICT, batch->version);
 	else // the store's folder may be gone
 		server_refuse_store(exchange->server, exchange, result == -ENOENT ? -EIO : result);
 }
@@ -88,15 +88,15 @@ void prekeys_run_put(struct server *server, struct exchange *exchange)
 	if (!credit_take(server, exchange, put.credit, (uint32_t)(exchange->size + 1023) / 1024,
 		    ROOM_LETTERS))
 		return;
-	const struct store_pile_put pile = {.month = put.month,
+	const struct store_prekeys_put batch = {.month = put.month,
 		.address = put.address,
 		.version = put.version,
 		.bundle = put.bundle,
 		.items = put.items,
 		.count = put.count};
-	int result = store_pile_put(server->store, &pile, put_done, exchange);
+	int result = store_prekeys_put(server->store, &batch, put_done, exchange);
 	if (result == 0)
-		server_count(server, DESK_COUNT_prekeys_put);
+		server_count(server, SERVICES_COUNT_prekeys_put);
 	else
 		server_refuse_store(server, exchange, result);
 }
@@ -111,11 +111,11 @@ void prekeys_check_left(const struct server *server, struct exchange *exchange)
 			ask.key, ask.proof);
 }
 
-static void left_done(void *context, int result, const struct store_pile *pile)
+static void left_done(void *context, int result, const struct store_prekey_batch *batch)
 {
 	struct exchange *exchange = context;
 	if (result == 0)
-		answer_left(exchange, pile);
+		answer_left(exchange, batch);
 	else
 		server_refuse_store(exchange->server, exchange, result);
 }
@@ -124,7 +124,7 @@ void prekeys_run_left(struct server *server, struct exchange *exchange)
 {
 	struct services_ask_left ask;
 	services_ask_left_parse(exchange->body, exchange->size, &ask);
-	int result = store_pile_look(server->store, ask.month, ask.address, left_done, exchange);
+	int result = store_prekeys_look(server->store, ask.month, ask.address, left_done, exchange);
 	if (result != 0)
 		server_refuse_store(server, exchange, result);
 }
@@ -160,28 +160,28 @@ static bool use_limits(struct server *server, const struct exchange *exchange,
 	return true;
 }
 
-static void answer_take(struct exchange *exchange, const struct store_pile *pile)
+static void answer_take(struct exchange *exchange, const struct store_prekey_batch *batch)
 {
 	const struct services_taken taken = {
-		.version = pile->version, .bundle = pile->bundle, .item = pile->item};
+		.version = batch->version, .bundle = batch->bundle, .item = batch->item};
 	uint8_t *body = malloc(SERVICES_TAKEN_SIZE);
 	exchange_answer(exchange, body ? 200 : 503, body,
 		body ? services_taken_build(body, SERVICES_TAKEN_SIZE, &taken) : 0);
 }
 
-static void take_done(void *context, int result, const struct store_pile *pile)
+static void take_done(void *context, int result, const struct store_prekey_batch *batch)
 {
 	struct exchange *exchange = context;
 	struct server *server = exchange->server;
 	struct services_take take;
-	const bool has_item = result == 0 && pile->item;
+	const bool has_item = result == 0 && batch->item;
 	services_take_parse(exchange->body, exchange->size, &take);
 	if (exchange->counted && !has_item)
 		use_limits(server, exchange, take.address, -1);
 	if (result == 0) {
-		server_count(
-			server, has_item ? DESK_COUNT_prekeys_taken : DESK_COUNT_prekeys_missed);
-		answer_take(exchange, pile);
+		server_count(server,
+			has_item ? SERVICES_COUNT_prekeys_taken : SERVICES_COUNT_prekeys_missed);
+		answer_take(exchange, batch);
 	} else {
 		server_refuse_store(server, exchange, result);
 	}
@@ -190,7 +190,7 @@ static void take_done(void *context, int result, const struct store_pile *pile)
 void prekeys_run_take(struct server *server, struct exchange *exchange)
 {
 	struct services_take take;
-	struct store_pile_take wanted = {.month = month_now(server)};
+	struct store_prekeys_take wanted = {.month = month_now(server)};
 	services_take_parse(exchange->body, exchange->size, &take);
 	if (!credit_take(server, exchange, take.credit, TAKE_KIB, ROOM_NONE))
 		return;
@@ -198,16 +198,16 @@ void prekeys_run_take(struct server *server, struct exchange *exchange)
 	wanted.address = take.address;
 	wanted.wants_item = exchange->counted;
 	memcpy(&wanted.who, take.credit, sizeof(wanted.who)); // the credit's id
-	int result = store_pile_take(server->store, &wanted, take_done, exchange);
+	int result = store_prekeys_take(server->store, &wanted, take_done, exchange);
 	if (result != 0)
-		take_done(exchange, result, &(struct store_pile){0});
+		take_done(exchange, result, &(struct store_prekey_batch){0});
 }
 
-static void bundle_done(void *context, int result, const struct store_pile *pile)
+static void bundle_done(void *context, int result, const struct store_prekey_batch *batch)
 {
 	struct exchange *exchange = context;
 	if (result == 0)
-		answer_take(exchange, pile);
+		answer_take(exchange, batch);
 	else
 		server_refuse_store(exchange->server, exchange, result);
 }
@@ -218,9 +218,9 @@ void prekeys_run_bundle(struct server *server, struct exchange *exchange)
 	services_take_parse(exchange->body, exchange->size, &take);
 	if (!credit_take(server, exchange, take.credit, TAKE_KIB, ROOM_NONE))
 		return;
-	const struct store_pile_take wanted = {
+	const struct store_prekeys_take wanted = {
 		.month = month_now(server), .address = take.address, .only_reads = true};
-	const int result = store_pile_take(server->store, &wanted, bundle_done, exchange);
+	const int result = store_prekeys_take(server->store, &wanted, bundle_done, exchange);
 	if (result != 0)
 		server_refuse_store(server, exchange, result);
 }

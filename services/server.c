@@ -79,11 +79,11 @@ void server_refuse(const struct server *server, struct exchange *exchange, unsig
 	uint8_t node[SERVICES_NODE_SIZE], *body = malloc(ROOM);
 	struct services_error error = {.reason = (uint16_t)reason, .detail = detail, .node = node};
 	if (status == 400)
-		server_count(server, DESK_COUNT_refused_malformed);
+		server_count(server, SERVICES_COUNT_refused_malformed);
 	else if (status == 401)
-		server_count(server, DESK_COUNT_refused_credit);
+		server_count(server, SERVICES_COUNT_refused_credit);
 	else if (status == 403)
-		server_count(server, DESK_COUNT_refused_proof);
+		server_count(server, SERVICES_COUNT_refused_proof);
 	if (reason == SERVICES_CREDIT_WANTED)
 		credit_write_node_body(server, exchange, node);
 	exchange->retry_ms = status == 429 ? detail : 0;
@@ -97,7 +97,7 @@ void server_refuse_store(const struct server *server, struct exchange *exchange,
 		server_refuse(server, exchange, 404, SERVICES_NOT_FOUND, 0);
 		return;
 	}
-	server_count(server, DESK_COUNT_refused_disk);
+	server_count(server, SERVICES_COUNT_refused_disk);
 	if (result == -ENOSPC || result == -EDQUOT)
 		server_refuse(server, exchange, 507, NATIVE_REFUSED_FULL, 0);
 	else if (result == -EAGAIN)
@@ -110,8 +110,8 @@ void server_refuse_store(const struct server *server, struct exchange *exchange,
 
 static int open_store(struct server *server, char error[static STORE_ERROR_SIZE])
 {
-	const struct desk_settings *settings = &server->settings;
-	const struct desk_site *site = desk_site_settings(server->desk);
+	const struct services_settings *settings = &server->settings;
+	const struct control_site *site = control_site_settings(server->control);
 	const uint64_t epochs = (uint64_t)settings->days * DAY_S / settings->epoch_seconds;
 	struct store_config config = {
 		.folder = settings->folder,
@@ -126,7 +126,7 @@ static int open_store(struct server *server, char error[static STORE_ERROR_SIZE]
 		.rados_conf = site->conf,
 		.rados_pool = site->pool[0] ? site->pool : NULL,
 		.epoch_seconds = settings->epoch_seconds,
-		.heard = site_desk_heard,
+		.heard = site_sync_heard,
 		.context = server,
 	};
 	memcpy(server->entrances, site->entrances, sizeof(server->entrances));
@@ -159,7 +159,7 @@ static int open_http(struct server *server, char error[static STORE_ERROR_SIZE])
 
 static void look_at_room(struct server *server)
 {
-	const struct desk_settings *settings = &server->settings;
+	const struct services_settings *settings = &server->settings;
 	const struct store_counts counts = store_counts(server->store);
 	const uint64_t files = counts.disk_bytes / 100 * settings->blobs;
 	const uint64_t all = counts.usable;
@@ -211,7 +211,7 @@ void server_close(struct server *server, bool exits)
 		http_drain(server->http);
 	if (server->http && server->waiting)
 		waiting_close(server);
-	desk_cancel(server->desk);
+	control_cancel(server->control);
 	middles_answer(server, NULL);
 	forward_drain(server);
 	target_close(server);
@@ -251,38 +251,38 @@ void server_tick(struct server *server)
 	target_tick(server);
 }
 
-void server_report(const struct server *server, struct desk_report *report)
+void server_report(const struct server *server, struct services_report *report)
 {
 	const struct store_counts counts = store_counts(server->store);
-	for (unsigned i = 0; i < DESK_COUNTER_COUNT; i++)
+	for (unsigned i = 0; i < SERVICES_COUNTER_COUNT; i++)
 		report->counters[i] = atomic_load(&server->counters[i]);
-	report->counters[DESK_COUNT_letters] = counts.letters;
-	report->counters[DESK_COUNT_letter_bytes] = counts.bytes;
-	report->counters[DESK_COUNT_stored] = counts.stored;
-	report->counters[DESK_COUNT_repeated] = counts.repeated;
-	report->counters[DESK_COUNT_queue_full] = counts.refused;
-	report->counters[DESK_COUNT_deleted] = counts.deleted;
-	report->counters[DESK_COUNT_expired] = counts.expired;
-	report->counters[DESK_COUNT_groups] = counts.groups;
-	report->counters[DESK_COUNT_names] = counts.lasting;
-	report->counters[DESK_COUNT_chunks] = counts.chunks;
-	report->counters[DESK_COUNT_chunk_bytes] = counts.chunk_bytes;
-	report->counters[DESK_COUNT_disk_free] = counts.disk_free;
-	report->counters[DESK_COUNT_disk_bytes] = counts.disk_bytes;
-	report->counters[DESK_COUNT_waiting] = waiting_count(server);
-	report->counters[DESK_COUNT_clock_jumped] = counts.clock_jumped;
-	report->counters[DESK_COUNT_sync_us] = counts.sync_us;
-	report->counters[DESK_COUNT_longest_sync_us] = counts.longest_us;
-	report->counters[DESK_COUNT_mended] = counts.mended;
-	report->counters[DESK_COUNT_failed] = counts.failed != 0;
-	report->counters[DESK_COUNT_machines] = counts.machines;
-	report->counters[DESK_COUNT_silent_parts] = counts.silent_parts;
-	report->counters[DESK_COUNT_connections] = http_connections(server->http);
-	report->counters[DESK_COUNT_http_full] = http_refusals(server->http);
+	report->counters[SERVICES_COUNT_letters] = counts.letters;
+	report->counters[SERVICES_COUNT_letter_bytes] = counts.bytes;
+	report->counters[SERVICES_COUNT_stored] = counts.stored;
+	report->counters[SERVICES_COUNT_repeated] = counts.repeated;
+	report->counters[SERVICES_COUNT_queue_full] = counts.refused;
+	report->counters[SERVICES_COUNT_deleted] = counts.deleted;
+	report->counters[SERVICES_COUNT_expired] = counts.expired;
+	report->counters[SERVICES_COUNT_groups] = counts.groups;
+	report->counters[SERVICES_COUNT_names] = counts.lasting;
+	report->counters[SERVICES_COUNT_chunks] = counts.chunks;
+	report->counters[SERVICES_COUNT_chunk_bytes] = counts.chunk_bytes;
+	report->counters[SERVICES_COUNT_disk_free] = counts.disk_free;
+	report->counters[SERVICES_COUNT_disk_bytes] = counts.disk_bytes;
+	report->counters[SERVICES_COUNT_waiting] = waiting_count(server);
+	report->counters[SERVICES_COUNT_clock_jumped] = counts.clock_jumped;
+	report->counters[SERVICES_COUNT_sync_us] = counts.sync_us;
+	report->counters[SERVICES_COUNT_longest_sync_us] = counts.longest_us;
+	report->counters[SERVICES_COUNT_mended] = counts.mended;
+	report->counters[SERVICES_COUNT_failed] = counts.failed != 0;
+	report->counters[SERVICES_COUNT_machines] = counts.machines;
+	report->counters[SERVICES_COUNT_silent_parts] = counts.silent_parts;
+	report->counters[SERVICES_COUNT_connections] = http_connections(server->http);
+	report->counters[SERVICES_COUNT_http_full] = http_refusals(server->http);
 	struct store_day days[STORE_DAYS];
-	static_assert((int)STORE_DAYS == (int)DESK_DAYS, "one for each");
+	static_assert((int)STORE_DAYS == (int)CONTROL_DAYS, "one for each");
 	store_count_days(server->store, server->settings.epoch_seconds, days);
-	for (unsigned i = 0; i < DESK_DAYS; i++) {
+	for (unsigned i = 0; i < CONTROL_DAYS; i++) {
 		report->days[i].letters = days[i].letters;
 		report->days[i].kib = days[i].kib;
 	}

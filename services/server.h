@@ -24,7 +24,7 @@
 
 #include <stdatomic.h>
 
-struct desk;
+struct control_link;
 struct notices;
 struct waiting;
 
@@ -40,11 +40,11 @@ struct room_share {
 
 struct server {
 	struct uv_loop_s *loop;
-	struct desk *desk;
+	struct control_link *control;
 	// The next members are constant while the server is open.
-	struct desk_settings settings;
+	struct services_settings settings;
 	// The IP addresses that all machines of this relay share (`entrances`), and those of this
-	// machine (`own`). Both come from struct desk_site.
+	// machine (`own`). Both come from struct control_site.
 	struct net_address entrances[2], own[2];
 	struct tls_key *tls;
 	uint16_t epochs; // for how many epochs (hours, by default) letters are kept
@@ -61,7 +61,7 @@ struct server {
 	// Tells devices of new letters by push notifications. NULL if [push] is off.
 	struct wake *wake;
 	struct forwards *forwards;
-	struct lanes *lanes;
+	struct https_routes *https_routes;
 	struct target *target;
 	struct exchange *middles; // HTTP requests that wait for the list of middle relays
 	// Tracks how much this relay has forwarded. There is one entry for each pair (source,
@@ -72,12 +72,12 @@ struct server {
 	struct room_share rooms[ROOMS]; // space limits, updated every second
 	// Counts the recent fetches of each user's one-time prekeys, to limit their rate.
 	struct budget items;
-	atomic_uint_least64_t counters[DESK_COUNTER_COUNT];
+	atomic_uint_least64_t counters[SERVICES_COUNTER_COUNT];
 };
 
 extern const struct route server_routes[];
 
-static inline void server_count(const struct server *server, enum desk_counter counter)
+static inline void server_count(const struct server *server, enum services_counter counter)
 {
 	// The counters are the only members that the HTTP server's threads change.
 	atomic_fetch_add_explicit(
@@ -88,15 +88,15 @@ static inline void server_count(const struct server *server, enum desk_counter c
 uint32_t server_time(void);
 uint32_t server_epoch(const struct server *server);
 
-// Starts serving. The caller has set the members `settings`, `desk`, `tls` and `loop`. Returns 0,
-// or a negative errno and a one-line message in `error`.
+// Starts serving. The caller has set the members `settings`, `control`, `tls` and `loop`. Returns
+// 0, or a negative errno and a one-line message in `error`.
 int server_open(struct server *server, char error[static STORE_ERROR_SIZE]);
 // Stops serving. Runs the event loop until all requests are answered, so no callback of the loop
 // may call it. Set `exits` if the process ends afterwards: waiting push notifications are then sent
 // first.
 void server_close(struct server *server, bool exits);
 void server_tick(struct server *server);
-void server_report(const struct server *server, struct desk_report *report);
+void server_report(const struct server *server, struct services_report *report);
 
 // Answers a request with the HTTP error `status` and a reason code (enum services_reason).
 //
@@ -225,15 +225,15 @@ void forward_close(struct server *server);
 void forward_tick(struct server *server);
 void forward_check(const struct server *server, struct exchange *exchange);
 void forward_run(struct server *server, struct exchange *exchange);
-void forward_take_parcel(
-	struct server *server, const struct parcel_sender *from, const struct trunk_parcel *parcel);
+void forward_take_piece(struct server *server, const struct forward_sender *from,
+	const struct trunk_forward *forward);
 
 // ---- middles.c: GET /v1/relays ----
 
 void middles_check(const struct server *server, struct exchange *exchange);
 void middles_run(struct server *server, struct exchange *exchange);
 // Answers all requests that wait for the list of middle relays. Pass NULL if no list is available.
-void middles_answer(struct server *server, const struct desk_middles *middles);
+void middles_answer(struct server *server, const struct control_middles *middles);
 void middles_tick(struct server *server);
 
 // ---- target.c: requests that other relays have forwarded ----
@@ -244,5 +244,5 @@ void target_close(struct server *server);
 void target_tick(struct server *server);
 void target_check(const struct server *server, struct exchange *exchange);
 void target_run(struct server *server, struct exchange *exchange);
-void target_take_parcel(
-	struct server *server, const struct parcel_sender *from, const struct trunk_parcel *parcel);
+void target_take_forward(struct server *server, const struct forward_sender *from,
+	const struct trunk_forward *forward);

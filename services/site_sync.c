@@ -14,33 +14,33 @@
 
 static void send_keys(struct server *server)
 {
-	struct desk_token_keys message = {.type = DESK_TOKEN_KEYS};
+	struct control_token_keys message = {.type = CONTROL_TOKEN_KEYS};
 	message.is_current = site_token_keys(server->store, &message.keys);
-	desk_send(server->desk, &message, sizeof(message));
+	control_send(server->control, &message, sizeof(message));
 	sodium_memzero(&message, sizeof(message));
 }
 
-// ---- news ----
+// ---- events ----
 
-void site_desk_heard(void *context, enum store_news news, const uint8_t *address)
+void site_sync_heard(void *context, enum store_event event, const uint8_t *address)
 {
 	struct server *server = context;
-	if (news == STORE_NEWS_LETTER) {
+	if (event == STORE_EVENT_LETTER) {
 		waiting_wake(server, address);
 		notices_add(server, address);
-	} else if (news == STORE_NEWS_PULLED) {
+	} else if (event == STORE_EVENT_PULLED) {
 		wake_pulled_address(server, address);
-	} else if (news == STORE_NEWS_KEYS) {
+	} else if (event == STORE_EVENT_KEYS) {
 		send_keys(server);
 	} else {
-		lanes_hear(server->lanes, news - STORE_NEWS_LANE, address);
+		https_routes_hear(server->https_routes, event - STORE_EVENT_HTTPS_ROUTE, address);
 	}
 }
 
-void site_desk_tell(struct server *server, enum store_news news, const uint8_t address[static 32])
+void site_sync_tell(struct server *server, enum store_event event, const uint8_t address[static 32])
 {
 	if (site_store_is_ceph(server->store))
-		site_broadcast_news(server->store, news, address);
+		site_broadcast_event(server->store, event, address);
 }
 
 // ---- tokens ----
@@ -53,8 +53,8 @@ struct request {
 
 static void answer(const struct server *server, uint32_t id, int result)
 {
-	const struct desk_token_changed message = {DESK_TOKEN_CHANGED, id, result};
-	desk_send(server->desk, &message, sizeof(message));
+	const struct control_token_changed message = {CONTROL_TOKEN_CHANGED, id, result};
+	control_send(server->control, &message, sizeof(message));
 }
 
 // Sends changed keys first, because relayctl is answered with them.
@@ -79,7 +79,7 @@ static struct request *begin(struct server *server, bool serves, uint32_t id, bo
 	return request;
 }
 
-void site_desk_change(struct server *server, bool serves, const struct desk_token_change *change)
+void site_sync_change(struct server *server, bool serves, const struct control_token_change *change)
 {
 	struct request *request =
 		begin(server, serves, change->id, change->kind == SITE_TOKEN_ISSUED);
@@ -87,7 +87,7 @@ void site_desk_change(struct server *server, bool serves, const struct desk_toke
 		done(request, -EAGAIN);
 }
 
-void site_desk_swap(struct server *server, bool serves, const struct desk_token_keys *keys)
+void site_sync_swap(struct server *server, bool serves, const struct control_token_keys *keys)
 {
 	struct request *request = begin(server, serves, keys->id, true);
 	if (request && site_token_swap(server->store, &keys->keys, done, request) != 0)

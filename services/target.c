@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Receives the requests that other relays forward: as parcels from a trunk, or by POST /v1/sealed.
-// Keys cost nothing, so a relay counts as the source network of its trunk. Only a configured peer
-// is a source of its own.
+// Receives the requests that other relays forward: as FORWARD messages from a trunk, or by POST
+// /v1/sealed. Keys cost nothing, so a relay counts as the source network of its trunk. Only a
+// configured peer is a source of its own.
 #include "services/server.h"
 
 #include "services/control_link.h"
@@ -44,7 +44,7 @@ struct arrival {
 	bool runs;
 	uint8_t *answer;
 	size_t answer_size;
-	struct parcel_assembly request;
+	struct forward_assembly request;
 };
 
 struct target {
@@ -56,7 +56,7 @@ struct target {
 
 // ---- from a trunk ----
 
-static uint64_t source_of(const struct parcel_sender *from)
+static uint64_t source_of(const struct forward_sender *from)
 {
 	uint64_t source;
 	if (!from->is_peer)
@@ -143,12 +143,12 @@ static struct arrival *admit(
 
 static void send_answer(const struct arrival *arrival)
 {
-	struct trunk_parcel piece = {.transaction = arrival->id.transaction,
-		.kind = PARCEL_ANSWER,
+	struct trunk_forward piece = {.transaction = arrival->id.transaction,
+		.kind = FORWARD_ANSWER,
 		.total = (uint32_t)arrival->answer_size};
-	for (size_t at = 0; at < arrival->answer_size; at += PARCEL_PIECE, piece.number++) {
+	for (size_t at = 0; at < arrival->answer_size; at += FORWARD_PIECE, piece.number++) {
 		piece.bytes = arrival->answer + at;
-		desk_send_parcel(arrival->server->desk, arrival->id.relay, &piece);
+		control_send_forward(arrival->server->control, arrival->id.relay, &piece);
 	}
 }
 
@@ -164,14 +164,14 @@ static void arrival_answered(void *context, uint8_t *answer, size_t size)
 
 // Adds a piece, and runs the request once it is whole. Returns 0 or the reason for a refusal.
 static unsigned add(
-	struct server *server, struct arrival *arrival, const struct trunk_parcel *piece)
+	struct server *server, struct arrival *arrival, const struct trunk_forward *piece)
 {
-	struct parcel_assembly *request = &arrival->request;
+	struct forward_assembly *request = &arrival->request;
 	if (piece->total != arrival->size ||
-		!parcel_assembly_add(request, piece, SERVICES_FORWARD_MAX))
+		!forward_assembly_add(request, piece, SERVICES_FORWARD_MAX))
 		return NATIVE_REFUSED_MALFORMED;
 	arrival->heard_ms = uv_now(server->loop);
-	if (arrival->runs || !parcel_assembly_is_whole(request))
+	if (arrival->runs || !forward_assembly_is_whole(request))
 		return 0;
 	const unsigned reason = unseal_begin(server, arrival->usage->source, request->bytes,
 		request->total, arrival_answered, arrival);
@@ -180,16 +180,16 @@ static unsigned add(
 	return reason;
 }
 
-void target_take_parcel(
-	struct server *server, const struct parcel_sender *from, const struct trunk_parcel *parcel)
+void target_take_forward(struct server *server, const struct forward_sender *from,
+	const struct trunk_forward *message)
 {
-	struct trunk_parcel reply = {.transaction = parcel->transaction, .kind = PARCEL_REFUSAL};
+	struct trunk_forward reply = {.transaction = message->transaction, .kind = FORWARD_REFUSAL};
 	struct arrival_id id;
-	memcpy(id.transaction, parcel->transaction, sizeof(id.transaction));
+	memcpy(id.transaction, message->transaction, sizeof(id.transaction));
 	memcpy(id.relay, from->relay, sizeof(id.relay));
 	struct arrival **known = tfind(&id, &server->target->by_id, compare_ids);
 	struct arrival *arrival = known ? *known : NULL;
-	if (parcel->kind == PARCEL_END) {
+	if (message->kind == FORWARD_END) {
 		if (arrival && !arrival->runs)
 			forget(arrival);
 		return;
@@ -200,16 +200,16 @@ void target_take_parcel(
 		return;
 	}
 	if (!arrival)
-		arrival = admit(server, source_of(from), &id, parcel->total);
+		arrival = admit(server, source_of(from), &id, message->total);
 	if (!arrival)
-		server_count(server, DESK_COUNT_forwards_busy);
-	reply.number = (uint16_t)(arrival ? add(server, arrival, parcel) : NATIVE_REFUSED_BUSY);
+		server_count(server, SERVICES_COUNT_forwards_busy);
+	reply.number = (uint16_t)(arrival ? add(server, arrival, message) : NATIVE_REFUSED_BUSY);
 	if (arrival && reply.number == 0) {
-		reply.kind = PARCEL_ACK;
-		reply.number = parcel->number;
+		reply.kind = FORWARD_ACK;
+		reply.number = message->number;
 		reply.total = arrival->request.count;
 	}
-	desk_send_parcel(server->desk, from->relay, &reply);
+	control_send_forward(server->control, from->relay, &reply);
 }
 
 // ---- by TCP ----
@@ -254,7 +254,7 @@ static void expire(struct target *target, uint64_t now_ms)
 {
 	for (struct arrival *next, *one = LIST_FIRST(&target->arrivals); one; one = next) {
 		next = LIST_NEXT(one, entry);
-		if (!one->runs && (now_ms > one->heard_ms + PARCEL_SILENT_MS ||
+		if (!one->runs && (now_ms > one->heard_ms + FORWARD_SILENT_MS ||
 					  now_ms > one->begun_ms + LIFE_MS))
 			forget(one);
 	}

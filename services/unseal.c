@@ -111,7 +111,7 @@ static void checked(uv_work_t *work, int status)
 unsigned unseal_begin(struct server *server, uint64_t source, const uint8_t *request, size_t size,
 	unseal_done done, void *context)
 {
-	const struct sealed_key *key = desk_sealing_key(server->desk);
+	const struct sealed_key *key = control_sealing_key(server->control);
 	struct services_forward head;
 	if (size < SERVICES_FORWARD_SIZE ||
 		services_forward_parse(request, SERVICES_FORWARD_SIZE, &head) != 0 ||
@@ -132,7 +132,7 @@ unsigned unseal_begin(struct server *server, uint64_t source, const uint8_t *req
 		.plain = plain,
 		.done = done,
 		.context = context};
-	server_count(server, DESK_COUNT_sealed_requests);
+	server_count(server, SERVICES_COUNT_sealed_requests);
 	uv_queue_work(server->loop, &job->work, open_and_check, checked);
 	return 0;
 }

@@ -17,18 +17,18 @@
 enum { FACTS_MS = 500 }; // how old what is told of the machine may be
 
 struct question {
-	struct status_desk *desk;
+	struct status_sources *sources;
 	struct admin_reply *reply;
 };
 
-static int ask(struct status_desk *desk, struct admin_reply *reply, enum api_type type,
+static int ask(struct status_sources *sources, struct admin_reply *reply, enum api_type type,
 	dataplane_callback callback)
 {
-	struct dataplane_link *link = desk->context->link;
+	struct dataplane_link *link = sources->context->link;
 	struct question *question = calloc(1, sizeof(*question));
 	if (!question)
 		return -ENOMEM;
-	*question = (struct question){desk, reply};
+	*question = (struct question){sources, reply};
 	if (dataplane_link_request(link, type, NULL, 0, callback, question))
 		return 0;
 	free(question);
@@ -73,16 +73,16 @@ static void workers(void *self, const struct admin_request *request, struct admi
 static void stats_answered(void *context, const struct dataplane_answer *answer)
 {
 	struct question *question = context;
-	const struct status_desk *desk = question->desk;
+	const struct status_sources *sources = question->sources;
 	if (!answer->last) {
 		admin_reply_item(question->reply, answer->payload, answer->size);
 		return;
 	}
-	for (size_t i = 0; !answer->result && i < desk->count; i++) {
-		const struct service *service = desk->places[i].service;
+	for (size_t i = 0; !answer->result && i < sources->count; i++) {
+		const struct service *service = sources->places[i].service;
 		admin_reply_of(question->reply, service->name);
 		if (service->counters)
-			service->counters(desk->places[i].self, question->reply);
+			service->counters(sources->places[i].self, question->reply);
 	}
 	finish(question, answer->result);
 }
@@ -99,30 +99,30 @@ static void stats(void *self, const struct admin_request *request, struct admin_
 
 static void versions(void *self, const struct admin_request *request, struct admin_reply *reply)
 {
-	const struct status_desk *desk = self;
+	const struct status_sources *sources = self;
 	struct admin_versions item = {0};
 	(void)request;
 	snprintf(item.controlplane, sizeof(item.controlplane), "%s", VERSION);
-	if (dataplane_link_up(desk->context->link))
+	if (dataplane_link_up(sources->context->link))
 		snprintf(item.dataplane, sizeof(item.dataplane), "%s",
-			desk->context->hello.program_version);
+			sources->context->hello.program_version);
 	admin_reply_item(reply, &item, sizeof(item));
 	admin_reply_end(reply, 0);
 }
 
-static void look(const struct status_desk *desk, uint64_t age_ms)
+static void look(const struct status_sources *sources, uint64_t age_ms)
 {
-	for (size_t i = 0; i < desk->count; i++)
-		if (desk->places[i].service->look)
-			desk->places[i].service->look(desk->places[i].self, age_ms);
+	for (size_t i = 0; i < sources->count; i++)
+		if (sources->places[i].service->look)
+			sources->places[i].service->look(sources->places[i].self, age_ms);
 }
 
-void status_gather(const struct status_desk *desk, uint64_t age_ms, struct warnings *warnings)
+void status_gather(const struct status_sources *sources, uint64_t age_ms, struct warnings *warnings)
 {
-	look(desk, age_ms);
-	for (size_t i = 0; i < desk->count; i++)
-		if (desk->places[i].service->warn)
-			desk->places[i].service->warn(desk->places[i].self, warnings);
+	look(sources, age_ms);
+	for (size_t i = 0; i < sources->count; i++)
+		if (sources->places[i].service->warn)
+			sources->places[i].service->warn(sources->places[i].self, warnings);
 }
 
 static void list_warnings(
@@ -139,14 +139,14 @@ static void list_warnings(
 
 // ---- status ----
 
-static void fill_configured(const struct status_desk *desk, struct admin_status *status)
+static void fill_configured(const struct status_sources *sources, struct admin_status *status)
 {
-	const struct config *config = desk->context->config;
+	const struct config *config = sources->context->config;
 	snprintf(status->name, sizeof(status->name), "%s", config->node.name);
 	snprintf(status->region, sizeof(status->region), "%s", config->node.region);
 	snprintf(status->realm, sizeof(status->realm), "%s", config->turn.realm);
 	snprintf(status->controlplane_version, sizeof(status->controlplane_version), "%s", VERSION);
-	status->controlplane_uptime_ms = uv_hrtime() / 1000000 - desk->started_ms;
+	status->controlplane_uptime_ms = uv_hrtime() / 1000000 - sources->started_ms;
 	status->auth = config->turn.enabled ? config->turn.auth : 0;
 	status->port = config->address.port;
 	status->alternate_port = config->address.alternate_port;
@@ -164,13 +164,13 @@ static void fill_configured(const struct status_desk *desk, struct admin_status 
 	status->drain_left_ms = ADMIN_NO_DEADLINE;
 }
 
-static void fill_gauges(const struct status_desk *desk, const struct api_gauges *gauges,
+static void fill_gauges(const struct status_sources *sources, const struct api_gauges *gauges,
 	struct admin_status *status)
 {
 	status->state = gauges->draining ? ADMIN_STATE_DRAINING : ADMIN_STATE_SERVING;
 	status->drain_left_ms = gauges->drain_left_ms;
 	snprintf(status->dataplane_version, sizeof(status->dataplane_version), "%s",
-		desk->context->hello.program_version);
+		sources->context->hello.program_version);
 	status->dataplane_uptime_ms = gauges->uptime_ms;
 	status->allocations = gauges->allocations;
 	status->to_peer_packets = gauges->relayed_to_peer_packets;
@@ -180,16 +180,16 @@ static void fill_gauges(const struct status_desk *desk, const struct api_gauges 
 	status->drops = gauges->drops;
 	status->mbufs_free = gauges->mbufs_free;
 	status->mbufs_total = gauges->mbufs_total;
-	status->workers = desk->context->hello.workers;
-	status->ports = desk->context->hello.ports;
+	status->workers = sources->context->hello.workers;
+	status->ports = sources->context->hello.ports;
 	status->hugepages = gauges->hugepages;
 }
 
 // As many as fit, for a relayctl that knows no other way.
-static void fill_warnings(const struct status_desk *desk, struct admin_status *status)
+static void fill_warnings(const struct status_sources *sources, struct admin_status *status)
 {
 	struct warnings warnings = {0};
-	status_gather(desk, FACTS_MS, &warnings);
+	status_gather(sources, FACTS_MS, &warnings);
 	while (status->warning_count < warnings.count &&
 		status->warning_count < ADMIN_WARNINGS_MAX) {
 		unsigned i = status->warning_count++;
@@ -199,17 +199,18 @@ static void fill_warnings(const struct status_desk *desk, struct admin_status *s
 	warnings_clear(&warnings);
 }
 
-static void tell_status(
-	const struct status_desk *desk, const struct api_gauges *gauges, struct admin_reply *reply)
+static void tell_status(const struct status_sources *sources, const struct api_gauges *gauges,
+	struct admin_reply *reply)
 {
 	struct admin_status status = {0};
-	fill_configured(desk, &status);
+	fill_configured(sources, &status);
 	if (gauges)
-		fill_gauges(desk, gauges, &status);
-	for (size_t i = 0; i < desk->count; i++)
-		if (desk->places[i].service->status)
-			desk->places[i].service->status(desk->places[i].self, gauges, &status);
-	fill_warnings(desk, &status);
+		fill_gauges(sources, gauges, &status);
+	for (size_t i = 0; i < sources->count; i++)
+		if (sources->places[i].service->status)
+			sources->places[i].service->status(
+				sources->places[i].self, gauges, &status);
+	fill_warnings(sources, &status);
 	admin_reply_item(reply, &status, sizeof(status));
 	admin_reply_end(reply, 0);
 }
@@ -221,19 +222,19 @@ static void gauges_answered(void *context, const struct dataplane_answer *answer
 	bool answered = answer->result == 0 && answer->size == sizeof(gauges);
 	if (answered)
 		memcpy(&gauges, answer->payload, sizeof(gauges));
-	tell_status(question->desk, answered ? &gauges : NULL, question->reply);
+	tell_status(question->sources, answered ? &gauges : NULL, question->reply);
 	free(question);
 }
 
 static void status(void *self, const struct admin_request *request, struct admin_reply *reply)
 {
-	const struct status_desk *desk = self;
+	const struct status_sources *sources = self;
 	(void)request;
 	// What the dataplane is asked for here is answered before the gauges.
-	look(desk, FACTS_MS);
-	for (size_t i = 0; i < desk->count; i++)
-		if (desk->places[i].service->before_status)
-			desk->places[i].service->before_status(desk->places[i].self);
+	look(sources, FACTS_MS);
+	for (size_t i = 0; i < sources->count; i++)
+		if (sources->places[i].service->before_status)
+			sources->places[i].service->before_status(sources->places[i].self);
 	if (ask(self, reply, API_GAUGES, gauges_answered))
 		tell_status(self, NULL, reply);
 }

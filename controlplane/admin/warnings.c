@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The list of warnings.h, and what of it is news for the log.
+// The list of warnings.h, and what of it is new to the log.
 #include "controlplane/admin/warnings.h"
 
 #include <ctype.h>

@@ -40,7 +40,7 @@ static const char *const counter_names[] = {
 #undef COUNTER_NAME
 };
 
-struct front_desk {
+struct front_control {
 	struct service_context *context;
 	uv_poll_t listener;
 	int listen;       // -1: none
@@ -48,7 +48,7 @@ struct front_desk {
 	bool enabled;     // [front] enabled, as of the last commit
 	bool stopped;     // the program ends
 	uid_t uid;        // of relay-front
-	struct visitors visitors;
+	struct fronts fronts;
 	struct own_certificate own;
 	struct certificates certificates, next; // next: between prepare and commit
 	struct renewal renewal;
@@ -56,13 +56,13 @@ struct front_desk {
 
 // ---- certificates ----
 
-static int read_certificates(
-	struct front_desk *desk, struct certificates *out, char trouble[CERTIFICATES_TEXT_SIZE])
+static int read_certificates(struct front_control *control, struct certificates *out,
+	char trouble[CERTIFICATES_TEXT_SIZE])
 {
-	const struct config *config = desk->context->config;
+	const struct config *config = control->context->config;
 	trouble[0] = '\0';
 	int result = certificates_read(config, out, trouble);
-	if (out->count == 0 && certificate_own(config, &desk->own, &out->list[0]) == 0) {
+	if (out->count == 0 && certificate_own(config, &control->own, &out->list[0]) == 0) {
 		out->count = 1;
 		out->list[0].line = CERTIFICATE_OWN;
 		certificates_review(out->list, 1);
@@ -71,13 +71,13 @@ static int read_certificates(
 }
 
 // For metrics. Of two for the same name the one that ends first.
-static void publish_certificates(const struct front_desk *desk)
+static void publish_certificates(const struct front_control *control)
 {
-	struct service_context *context = desk->context;
+	struct service_context *context = control->context;
 	context->certificate_count = 0;
-	for (unsigned i = 0; i < desk->certificates.count; i++) {
+	for (unsigned i = 0; i < control->certificates.count; i++) {
 		unsigned k = 0;
-		const struct service_certificate next = desk->certificates.list[i].facts;
+		const struct service_certificate next = control->certificates.list[i].facts;
 		while (k < context->certificate_count &&
 			strcmp(context->certificates[k].name, next.name) != 0)
 			k++;
@@ -92,95 +92,95 @@ static void publish_certificates(const struct front_desk *desk)
 
 static void on_connection(uv_poll_t *poll, int status, int events)
 {
-	struct front_desk *desk = poll->data;
+	struct front_control *control = poll->data;
 	struct ucred peer;
 	socklen_t size = sizeof(peer);
 	(void)status, (void)events;
-	int fd = accept4(desk->listen, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
+	int fd = accept4(control->listen, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
 	if (fd < 0)
 		return;
 	if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) == 0 &&
-		(peer.uid == desk->uid || peer.uid == 0 || peer.uid == geteuid()))
-		visitors_add(&desk->visitors, fd);
+		(peer.uid == control->uid || peer.uid == 0 || peer.uid == geteuid()))
+		fronts_add(&control->fronts, fd);
 	else
 		close(fd);
 }
 
 // 0, or -ENAMETOOLONG.
-static int path_of(const struct front_desk *desk, struct sockaddr_un *address)
+static int path_of(const struct front_control *control, struct sockaddr_un *address)
 {
 	*address = (struct sockaddr_un){.sun_family = AF_UNIX};
 	int length = snprintf(address->sun_path, sizeof(address->sun_path), "%s/front.sock",
-		desk->context->config->node.run);
+		control->context->config->node.run);
 	return length < (int)sizeof(address->sun_path) ? 0 : -ENAMETOOLONG;
 }
 
-static void look_up_user(struct front_desk *desk)
+static void look_up_user(struct front_control *control)
 {
 	const struct passwd *user = getpwnam(FRONT_USER);
-	desk->uid = user ? user->pw_uid : NOBODY;
+	control->uid = user ? user->pw_uid : NOBODY;
 }
 
 // 0 or -errno.
-static int start_listening(struct front_desk *desk)
+static int start_listening(struct front_control *control)
 {
 	struct sockaddr_un address;
-	look_up_user(desk); // the dataplane is told it, also if listening fails
-	if (path_of(desk, &address) < 0)
+	look_up_user(control); // the dataplane is told it, also if listening fails
+	if (path_of(control, &address) < 0)
 		return -ENAMETOOLONG;
 	unlink(address.sun_path); // control.sock shows that no other control plane runs here
 	const int fd = listener_open(address.sun_path, MODE);
 	if (fd < 0)
 		return fd;
-	const int result = uv_poll_init(desk->context->loop, &desk->listener, fd);
+	const int result = uv_poll_init(control->context->loop, &control->listener, fd);
 	if (result < 0) {
 		close(fd);
 		return result;
 	}
-	desk->listen = fd;
-	desk->listener.data = desk;
-	desk->visitors.missed_ms = uv_now(desk->context->loop);
-	return uv_poll_start(&desk->listener, UV_READABLE, on_connection);
+	control->listen = fd;
+	control->listener.data = control;
+	control->fronts.missed_ms = uv_now(control->context->loop);
+	return uv_poll_start(&control->listener, UV_READABLE, on_connection);
 }
 
 // Opens the socket if it is wanted and missing. After a failure, the next tick tries again.
-static void resume_listening(struct front_desk *desk)
+static void resume_listening(struct front_control *control)
 {
-	if (desk->context->config->front.enabled && !desk->stopped && desk->listen < 0 &&
-		!uv_is_closing((uv_handle_t *)&desk->listener))
-		desk->listen_error = -start_listening(desk);
+	if (control->context->config->front.enabled && !control->stopped && control->listen < 0 &&
+		!uv_is_closing((uv_handle_t *)&control->listener))
+		control->listen_error = -start_listening(control);
 }
 
 static void listener_closed(uv_handle_t *handle)
 {
-	struct front_desk *desk = handle->data;
-	memset(handle, 0, sizeof(desk->listener));
-	resume_listening(desk);
+	struct front_control *control = handle->data;
+	memset(handle, 0, sizeof(control->listener));
+	resume_listening(control);
 }
 
-static void stop_listening(struct front_desk *desk)
+static void stop_listening(struct front_control *control)
 {
 	struct sockaddr_un address;
-	visitors_end(&desk->visitors);
-	if (desk->listen < 0)
+	fronts_end(&control->fronts);
+	if (control->listen < 0)
 		return;
-	if (path_of(desk, &address) == 0)
+	if (path_of(control, &address) == 0)
 		unlink(address.sun_path);
-	uv_poll_stop(&desk->listener);
-	close(desk->listen);
-	desk->listen = -1;
-	uv_close((uv_handle_t *)&desk->listener, listener_closed);
+	uv_poll_stop(&control->listener);
+	close(control->listen);
+	control->listen = -1;
+	uv_close((uv_handle_t *)&control->listener, listener_closed);
 }
 
 // ---- the dataplane ----
 
-static void tell_dataplane(struct front_desk *desk)
+static void tell_dataplane(struct front_control *control)
 {
 	const struct api_front_serve serve = {
-		.on = desk->context->config->front.enabled, .uid = desk->uid};
-	if (dataplane_link_speaks(desk->context->link, API_FRONT_SERVE))
+		.on = control->context->config->front.enabled, .uid = control->uid};
+	if (dataplane_link_speaks(control->context->link, API_FRONT_SERVE))
 		dataplane_link_request(
-			desk->context->link, API_FRONT_SERVE, &serve, sizeof(serve), NULL, NULL);
+			control->context->link, API_FRONT_SERVE, &serve, sizeof(serve), NULL, NULL);
 }
 
 static void connected(void *self, const struct api_hello_answer *hello, bool restarted)
@@ -191,130 +191,133 @@ static void connected(void *self, const struct api_hello_answer *hello, bool res
 
 // ---- life ----
 
-static void free_desk(void *self)
+static void free_control(void *self)
 {
-	struct front_desk *desk = self;
-	certificates_clear(&desk->certificates);
-	certificates_clear(&desk->next);
-	sodium_memzero(&desk->own, sizeof(desk->own));
-	free(desk);
+	struct front_control *control = self;
+	certificates_clear(&control->certificates);
+	certificates_clear(&control->next);
+	sodium_memzero(&control->own, sizeof(control->own));
+	free(control);
 }
 
-static int open_desk(struct service_context *context, void **self, char error[SERVICE_ERROR_SIZE])
+static int open_control(
+	struct service_context *context, void **self, char error[SERVICE_ERROR_SIZE])
 {
-	struct front_desk *desk = calloc(1, sizeof(*desk));
-	if (!desk)
+	struct front_control *control = calloc(1, sizeof(*control));
+	if (!control)
 		return -ENOMEM;
-	desk->context = context;
-	desk->listen = -1;
-	visitors_open(&desk->visitors, context, &desk->certificates);
-	*self = desk;
-	desk->enabled = context->config->front.enabled;
-	if (!desk->enabled)
+	control->context = context;
+	control->listen = -1;
+	fronts_open(&control->fronts, context, &control->certificates);
+	*self = control;
+	control->enabled = context->config->front.enabled;
+	if (!control->enabled)
 		return 0;
 	// What is wrong with a certificate keeps no client by UDP from being served.
 	char trouble[CERTIFICATES_TEXT_SIZE];
-	read_certificates(desk, &desk->certificates, trouble);
-	publish_certificates(desk);
-	int result = start_listening(desk);
+	read_certificates(control, &control->certificates, trouble);
+	publish_certificates(control);
+	int result = start_listening(control);
 	if (result < 0) {
 		snprintf(error, SERVICE_ERROR_SIZE, "cannot make %s/front.sock: %s",
 			context->config->node.run, strerror(-result));
-		free_desk(desk);
+		free_control(control);
 	}
 	return result;
 }
 
-static void stop_desk(void *self)
+static void stop_control(void *self)
 {
-	((struct front_desk *)self)->stopped = true;
+	((struct front_control *)self)->stopped = true;
 	stop_listening(self);
 }
 
 static int prepare(void *self, char error[SERVICE_ERROR_SIZE])
 {
-	struct front_desk *desk = self;
+	struct front_control *control = self;
 	char trouble[CERTIFICATES_TEXT_SIZE];
-	const struct config *next = desk->context->config;
+	const struct config *next = control->context->config;
 	if (!next->front.enabled)
 		return 0;
-	if (read_certificates(desk, &desk->next, trouble) == 0) {
-		if (renewal_reload(&desk->certificates, &desk->next, desk->context->remarks) < 0) {
-			certificates_clear(&desk->next);
+	if (read_certificates(control, &control->next, trouble) == 0) {
+		if (renewal_reload(&control->certificates, &control->next,
+			    control->context->remarks) < 0) {
+			certificates_clear(&control->next);
 			snprintf(error, SERVICE_ERROR_SIZE, "[front] certificate: out of memory");
 			return -ENOMEM;
 		}
 		// Switched off, the front had none.
-		if (desk->enabled && !certificates_equal(&desk->next, &desk->certificates))
-			desk->context->renewed_key = config_key_find("front", "certificate");
-		certificates_warn(&desk->next, (uint64_t)time(NULL), desk->context->remarks);
+		if (control->enabled && !certificates_equal(&control->next, &control->certificates))
+			control->context->renewed_key = config_key_find("front", "certificate");
+		certificates_warn(&control->next, (uint64_t)time(NULL), control->context->remarks);
 		return 0;
 	}
-	certificates_clear(&desk->next);
+	certificates_clear(&control->next);
 	snprintf(error, SERVICE_ERROR_SIZE, "[front] certificate: %s", trouble);
 	return -EINVAL;
 }
 
 static void commit(void *self)
 {
-	struct front_desk *desk = self;
-	const bool on = desk->context->config->front.enabled;
-	certificates_clear(&desk->certificates);
-	desk->certificates = desk->next;
-	desk->next = (struct certificates){0};
-	publish_certificates(desk);
-	desk->renewal = (struct renewal){0};
+	struct front_control *control = self;
+	const bool on = control->context->config->front.enabled;
+	certificates_clear(&control->certificates);
+	control->certificates = control->next;
+	control->next = (struct certificates){0};
+	publish_certificates(control);
+	control->renewal = (struct renewal){0};
 	if (!on)
-		stop_listening(desk);
-	resume_listening(desk);
-	visitors_tell(&desk->visitors);
-	if (on != desk->enabled)
-		tell_dataplane(desk);
-	desk->enabled = on;
+		stop_listening(control);
+	resume_listening(control);
+	fronts_tell(&control->fronts);
+	if (on != control->enabled)
+		tell_dataplane(control);
+	control->enabled = on;
 }
 
 static void abandon(void *self)
 {
-	struct front_desk *desk = self;
-	certificates_clear(&desk->next);
+	struct front_control *control = self;
+	certificates_clear(&control->next);
 }
 
 // ---- telling ----
 
 static void counters(const void *self, struct admin_reply *reply)
 {
-	const struct front_desk *desk = self;
-	if (desk->listen < 0)
+	const struct front_control *control = self;
+	if (control->listen < 0)
 		return;
 	admin_reply_counter(
-		reply, ADMIN_COUNTER_SERVICE, visitors_connections(&desk->visitors), "connections");
+		reply, ADMIN_COUNTER_SERVICE, fronts_connections(&control->fronts), "connections");
 	for (unsigned i = 0; i < FRONT_COUNTER_COUNT; i++)
-		admin_reply_counter(reply, ADMIN_COUNTER_SERVICE,
-			visitors_count(&desk->visitors, i), "%s", counter_names[i]);
+		admin_reply_counter(reply, ADMIN_COUNTER_SERVICE, fronts_count(&control->fronts, i),
+			"%s", counter_names[i]);
 }
 
 static void lines(const void *self, struct admin_reply *reply)
 {
-	const struct front_desk *desk = self;
-	if (desk->visitors.serving)
+	const struct front_control *control = self;
+	if (control->fronts.serving)
 		admin_reply_line(reply, "connections", "%u by TCP and TLS",
-			visitors_connections(&desk->visitors));
+			fronts_connections(&control->fronts));
 	// No warning, because a relay for native clients needs no other certificate.
-	if (desk->certificates.count > 0 && desk->certificates.list[0].line == CERTIFICATE_OWN)
+	if (control->certificates.count > 0 &&
+		control->certificates.list[0].line == CERTIFICATE_OWN)
 		admin_reply_line(
 			reply, "certificate", "self-signed; browsers need [front] certificate");
 }
 
 static void write_series(const void *self, FILE *out)
 {
-	const struct front_desk *desk = self;
-	if (desk->enabled)
+	const struct front_control *control = self;
+	if (control->enabled)
 		fprintf(out,
 			"# HELP blindrelay_certificates_missing Configured certificates that the "
 			"relay cannot present.\n"
 			"# TYPE blindrelay_certificates_missing gauge\n"
 			"blindrelay_certificates_missing %u\n",
-			certificates_missing(&desk->certificates));
+			certificates_missing(&control->certificates));
 }
 
 static void warn_port(const struct config *config, const char *key, unsigned number, int error,
@@ -344,11 +347,11 @@ static void warn_port(const struct config *config, const char *key, unsigned num
 }
 
 // Counts the connections that have an allocation. The others give way to a new client.
-static uint64_t allocations(const struct visitors *visitors)
+static uint64_t allocations(const struct fronts *fronts)
 {
-	if (!visitors->serving)
+	if (!fronts->serving)
 		return 0;
-	const uint64_t *counted = visitors->serving->report.counters;
+	const uint64_t *counted = fronts->serving->report.counters;
 	const uint64_t begun =
 		counted[FRONT_COUNT_tcp_allocations] + counted[FRONT_COUNT_tls_allocations];
 	const uint64_t ended = counted[FRONT_COUNT_tcp_allocations_ended] +
@@ -357,89 +360,91 @@ static uint64_t allocations(const struct visitors *visitors)
 }
 
 // Returns the first port that relay-front has opened, or else the first configured one.
-static uint16_t first_open_port(const struct front_desk *desk)
+static uint16_t first_open_port(const struct front_control *control)
 {
-	const struct config *config = desk->context->config;
-	for (unsigned i = 0; desk->visitors.serving && i < FRONT_PORTS_MAX; i++)
-		if (config->front.ports[i] && !desk->visitors.serving->report.port_errors[i])
+	const struct config *config = control->context->config;
+	for (unsigned i = 0; control->fronts.serving && i < FRONT_PORTS_MAX; i++)
+		if (config->front.ports[i] && !control->fronts.serving->report.port_errors[i])
 			return (uint16_t)config->front.ports[i];
 	return (uint16_t)config->front.ports[0];
 }
 
 static void health(const void *self, struct service_health *out)
 {
-	const struct front_desk *desk = self;
-	const struct service_context *context = desk->context;
+	const struct front_control *control = self;
+	const struct service_context *context = control->context;
 	const uint64_t now = (uint64_t)time(NULL);
 	bool any_valid = false;
 	if (!context->config->front.enabled)
 		return;
-	for (unsigned i = 0; i < desk->certificates.count; i++) {
-		const struct certificate *one = &desk->certificates.list[i];
+	for (unsigned i = 0; i < control->certificates.count; i++) {
+		const struct certificate *one = &control->certificates.list[i];
 		any_valid |= one->line != CERTIFICATE_OWN && one->facts.begins_s <= now &&
 			     now < one->facts.expires_s;
 	}
-	out->lacks_front = !desk->visitors.serving;
+	out->lacks_front = !control->fronts.serving;
 	const bool lacks_certificate = context->config->front.certificate_count > 0 && !any_valid;
 	const unsigned files =
-		desk->visitors.serving ? desk->visitors.serving->report.connections_max : 0;
+		control->fronts.serving ? control->fronts.serving->report.connections_max : 0;
 	const bool by_files = files != 0 && files < context->config->front.connections;
 	const unsigned most = by_files ? files : context->config->front.connections;
-	out->connections.used = allocations(&desk->visitors);
+	out->connections.used = allocations(&control->fronts);
 	out->connections.most = most;
 	out->connections.full = by_files ? "the relay is full: the open files of relay-front"
 					 : "the relay is full: [front] connections";
 	// The last connections stay free for probes, and for clients that are redirected.
-	out->is_crowded = allocations(&desk->visitors) >= most - most / 16;
-	out->front_port = first_open_port(desk);
-	if (visitors_are_refused(&desk->visitors) || lacks_certificate)
+	out->is_crowded = allocations(&control->fronts) >= most - most / 16;
+	out->front_port = first_open_port(control);
+	if (fronts_are_refused(&control->fronts) || lacks_certificate)
 		out->broken |= 1u << SITE_TLS;
-	if (visitors_are_refused(&desk->visitors))
+	if (fronts_are_refused(&control->fronts))
 		out->others = "relay-front refuses its settings";
 	else if (lacks_certificate)
 		out->others = "no certificate of [front] is valid";
-	else if (allocations(&desk->visitors) >= most)
+	else if (allocations(&control->fronts) >= most)
 		out->others = out->connections.full;
 }
 
 static void warn(const void *self, struct warnings *warnings)
 {
-	const struct front_desk *desk = self;
-	if (!desk->context->config->front.enabled)
+	const struct front_control *control = self;
+	if (!control->context->config->front.enabled)
 		return;
-	certificates_warn(&desk->certificates, (uint64_t)time(NULL), warnings);
-	if (visitors_are_refused(&desk->visitors))
+	certificates_warn(&control->certificates, (uint64_t)time(NULL), warnings);
+	if (fronts_are_refused(&control->fronts))
 		status_warn_priority(warnings, LOG_ERR,
 			"relay-front does not accept the settings and certificates from "
 			"relay-controlplane, which happens if its release is too old: run %s",
 			ADVICE_RESTART("relay-front"));
-	if (!desk->visitors.serving) {
-		if (desk->listen_error)
+	if (!control->fronts.serving) {
+		if (control->listen_error)
 			status_warn_priority(warnings, LOG_ERR,
 				"clients by TCP and TLS are not served, because front.sock cannot "
 				"be made in %s: %s; check that folder",
-				desk->context->config->node.run, strerror(desk->listen_error));
-		else if (uv_now(desk->context->loop) - desk->visitors.missed_ms >= PATIENCE_MS)
+				control->context->config->node.run,
+				strerror(control->listen_error));
+		else if (uv_now(control->context->loop) - control->fronts.missed_ms >= PATIENCE_MS)
 			status_warn_priority(warnings, LOG_ERR,
 				"clients by TCP and TLS are not served, because relay-front does "
 				"not run: %s",
 				ADVICE_OR_LOG("run systemctl start relay-front"));
 		return;
 	}
-	const struct front_report *report = &desk->visitors.serving->report;
-	if (report->rings_error && dataplane_link_up(desk->context->link))
+	const struct front_report *report = &control->fronts.serving->report;
+	if (report->rings_error && dataplane_link_up(control->context->link))
 		status_warn_priority(warnings, LOG_ERR,
 			"clients by TCP and TLS are not served, because relay-front cannot reach "
 			"the dataplane (%s): if that lasts for over 5 s, restart relay-front; it "
 			"must run as %s",
 			strerror(report->rings_error), FRONT_USER);
-	if (desk->context->config->node.bandwidth && report->version && !report->takes)
+	if (control->context->config->node.bandwidth && report->version && !report->takes)
 		status_warn(warnings, "relay-front is too old for [node] bandwidth: run systemctl "
 				      "reload relay-front");
-	if (desk->context->rules.count && report->version && !(report->takes & DESK_HELLO_RULES))
+	if (control->context->rules.count && report->version &&
+		!(report->takes & CONTROL_HELLO_RULES))
 		status_warn(warnings, "relay-front is too old to close blocked connections: run "
 				      "systemctl reload relay-front");
-	const unsigned threads = desk->context->config->front.threads;
+	const unsigned threads = control->context->config->front.threads;
 	if (report->threads && report->threads != threads)
 		status_warn(warnings,
 			"the number of threads in relay-front (%u) differs from [front] threads "
@@ -448,26 +453,26 @@ static void warn(const void *self, struct warnings *warnings)
 			ADVICE("run \"systemctl reload relay-front\", which ends no connection",
 				"restart the container"));
 	for (unsigned i = 0; i < FRONT_PORTS_MAX; i++)
-		warn_port(desk->context->config, "port", desk->context->config->front.ports[i],
-			report->port_errors[i], warnings);
+		warn_port(control->context->config, "port",
+			control->context->config->front.ports[i], report->port_errors[i], warnings);
 	for (unsigned i = 0; i < FRONT_EXTRA_MAX; i++)
-		warn_port(desk->context->config, "listen",
-			desk->context->config->front.listen[i].port, report->extra_errors[i],
+		warn_port(control->context->config, "listen",
+			control->context->config->front.listen[i].port, report->extra_errors[i],
 			warnings);
 }
 
 static uint64_t tick(void *self)
 {
-	struct front_desk *desk = self;
-	const struct visitor *serving = desk->visitors.serving;
-	desk->context->front_threads = serving ? serving->report.threads : 0;
-	resume_listening(desk);
-	if (desk->listen >= 0 && listener_renew(desk->listen, MODE) > 0)
-		uv_poll_start(&desk->listener, UV_READABLE, on_connection);
-	if (desk->enabled && renewal_look(&desk->renewal, desk->context->config,
-				     uv_now(desk->context->loop), &desk->certificates)) {
-		publish_certificates(desk);
-		visitors_tell(&desk->visitors);
+	struct front_control *control = self;
+	const struct front_process *serving = control->fronts.serving;
+	control->context->front_threads = serving ? serving->report.threads : 0;
+	resume_listening(control);
+	if (control->listen >= 0 && listener_renew(control->listen, MODE) > 0)
+		uv_poll_start(&control->listener, UV_READABLE, on_connection);
+	if (control->enabled && renewal_look(&control->renewal, control->context->config,
+					uv_now(control->context->loop), &control->certificates)) {
+		publish_certificates(control);
+		fronts_tell(&control->fronts);
 	}
 	return LISTENER_LOOK_MS;
 }
@@ -475,9 +480,9 @@ static uint64_t tick(void *self)
 const struct service front_service = {
 	.name = "front",
 	.what = "the socket of relay-front",
-	.open = open_desk,
-	.stop = stop_desk,
-	.free = free_desk,
+	.open = open_control,
+	.stop = stop_control,
+	.free = free_control,
 	.tick = tick,
 	.connected = connected,
 	.prepare = prepare,

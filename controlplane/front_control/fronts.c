@@ -12,36 +12,36 @@
 
 static_assert(2 * CERTIFICATE_FILE_MAX <= FRONT_PEM_MAX, "both files fit into a message");
 
-static uint64_t now_ms(const struct visitors *visitors)
+static uint64_t now_ms(const struct fronts *fronts)
 {
-	return uv_now(visitors->context->loop);
+	return uv_now(fronts->context->loop);
 }
 
-void visitors_open(struct visitors *visitors, struct service_context *context,
+void fronts_open(struct fronts *fronts, struct service_context *context,
 	const struct certificates *certificates)
 {
-	*visitors = (struct visitors){.context = context, .certificates = certificates};
-	visitors->missed_ms = now_ms(visitors);
-	for (unsigned i = 0; i < VISITORS_MAX; i++)
-		visitors->list[i].all = visitors;
+	*fronts = (struct fronts){.context = context, .certificates = certificates};
+	fronts->missed_ms = now_ms(fronts);
+	for (unsigned i = 0; i < FRONTS_MAX; i++)
+		fronts->list[i].all = fronts;
 }
 
 // ---- going ----
 
 static void closed(uv_handle_t *handle)
 {
-	struct visitor *visitor = handle->data;
-	close(visitor->fd);
-	visitor->polls = false;
+	struct front_process *front = handle->data;
+	close(front->fd);
+	front->polls = false;
 }
 
-static bool is_here(const struct visitor *visitor)
+static bool is_here(const struct front_process *front)
 {
-	return visitor->polls && !uv_is_closing((const uv_handle_t *)&visitor->poll);
+	return front->polls && !uv_is_closing((const uv_handle_t *)&front->poll);
 }
 
 // What a front has counted stays counted, and what had begun there has ended.
-static void keep_counters(struct visitors *all, const struct front_report *report)
+static void keep_counters(struct fronts *all, const struct front_report *report)
 {
 	static const enum front_counter pairs[][2] = {
 		{FRONT_COUNT_tls_begun, FRONT_COUNT_tls_ended},
@@ -54,47 +54,47 @@ static void keep_counters(struct visitors *all, const struct front_report *repor
 		all->past[pairs[i][1]] = all->past[pairs[i][0]];
 }
 
-enum { BRIEF_MS = 2000, BRIEF_VISITS = 4 };
+enum { BRIEF_MS = 2000, BRIEF_SESSIONS = 4 };
 
-static void note_brief_visit(const struct visitor *visitor)
+static void note_brief_session(const struct front_process *front)
 {
-	struct visitors *all = visitor->all;
+	struct fronts *all = front->all;
 	const uint64_t now = now_ms(all);
-	const bool goes_on = now - visitor->came_ms < BRIEF_MS && now - all->brief_ms < BRIEF_MS;
+	const bool goes_on = now - front->came_ms < BRIEF_MS && now - all->brief_ms < BRIEF_MS;
 
-	all->brief_visits = goes_on ? all->brief_visits + 1 : 0;
+	all->brief_sessions = goes_on ? all->brief_sessions + 1 : 0;
 	all->brief_ms = now;
 }
 
-bool visitors_are_refused(const struct visitors *visitors)
+bool fronts_are_refused(const struct fronts *fronts)
 {
-	return visitors->brief_visits >= BRIEF_VISITS &&
-	       now_ms(visitors) - visitors->brief_ms < BRIEF_MS;
+	return fronts->brief_sessions >= BRIEF_SESSIONS &&
+	       now_ms(fronts) - fronts->brief_ms < BRIEF_MS;
 }
 
-static void end(struct visitor *visitor)
+static void end(struct front_process *front)
 {
-	struct visitors *all = visitor->all;
-	if (!is_here(visitor))
+	struct fronts *all = front->all;
+	if (!is_here(front))
 		return;
-	note_brief_visit(visitor);
-	keep_counters(all, &visitor->report);
-	visitor->report = (struct front_report){0};
-	visitor->pace = (struct pace_bridge){0};
-	uv_close((uv_handle_t *)&visitor->poll, closed);
-	if (all->serving != visitor)
+	note_brief_session(front);
+	keep_counters(all, &front->report);
+	front->report = (struct front_report){0};
+	front->pace = (struct pace_bridge){0};
+	uv_close((uv_handle_t *)&front->poll, closed);
+	if (all->serving != front)
 		return;
 	all->serving = NULL;
 	all->missed_ms = now_ms(all);
-	for (unsigned i = 0; i < VISITORS_MAX; i++)
+	for (unsigned i = 0; i < FRONTS_MAX; i++)
 		if (is_here(&all->list[i]))
 			all->serving = &all->list[i];
 }
 
-void visitors_end(struct visitors *visitors)
+void fronts_end(struct fronts *fronts)
 {
-	for (unsigned i = 0; i < VISITORS_MAX; i++)
-		end(&visitors->list[i]);
+	for (unsigned i = 0; i < FRONTS_MAX; i++)
+		end(&fronts->list[i]);
 }
 
 // ---- settings ----
@@ -116,10 +116,10 @@ static bool send_certificate(int fd, const struct certificate *certificate)
 	return sent;
 }
 
-static void tell(struct visitor *visitor)
+static void tell(struct front_process *front)
 {
-	const struct config *config = visitor->all->context->config;
-	const struct certificates *certificates = visitor->all->certificates;
+	const struct config *config = front->all->context->config;
+	const struct certificates *certificates = front->all->certificates;
 	struct front_settings settings = {
 		.version = FRONT_SETTINGS_VERSION,
 		.certificates = certificates->count,
@@ -148,111 +148,111 @@ static void tell(struct visitor *visitor)
 	}
 	const size_t length =
 		front_message_length(&settings, FRONT_SETTINGS_FIRST, sizeof(settings));
-	bool sent = descriptors_send(visitor->fd, &settings, length, NULL, 0) == 0;
+	bool sent = descriptors_send(front->fd, &settings, length, NULL, 0) == 0;
 	for (unsigned i = 0; i < certificates->count && sent; i++)
-		sent = send_certificate(visitor->fd, &certificates->list[i]);
-	if (!sent || !pace_bridge_announce(&visitor->pace))
-		end(visitor);
+		sent = send_certificate(front->fd, &certificates->list[i]);
+	if (!sent || !pace_bridge_announce(&front->pace))
+		end(front);
 }
 
-void visitors_tell(struct visitors *visitors)
+void fronts_tell(struct fronts *fronts)
 {
-	for (unsigned i = 0; i < VISITORS_MAX; i++)
-		if (is_here(&visitors->list[i]))
-			tell(&visitors->list[i]);
+	for (unsigned i = 0; i < FRONTS_MAX; i++)
+		if (is_here(&fronts->list[i]))
+			tell(&fronts->list[i]);
 }
 
 // ---- what they say ----
 
 // Introduces it to the other front, by the descriptor of a socket pair's end. If there is none, it
 // gets that back. After our restart either front may connect first, so `serving` does not tell.
-static void replace(struct visitor *visitor, const struct front_replace *message, int fd)
+static void replace(struct front_process *front, const struct front_replace *message, int fd)
 {
-	static_assert(VISITORS_MAX == 2, "there is only one other front");
-	const struct visitor *other = &visitor->all->list[visitor == visitor->all->list];
+	static_assert(FRONTS_MAX == 2, "there is only one other front");
+	const struct front_process *other = &front->all->list[front == front->all->list];
 	if (!is_here(other) || descriptors_send(other->fd, message, sizeof(*message), &fd, 1) != 0)
-		descriptors_send(visitor->fd, message, sizeof(*message), &fd, 1);
-	visitor->all->serving = visitor;
+		descriptors_send(front->fd, message, sizeof(*message), &fd, 1);
+	front->all->serving = front;
 }
 
-static void take_report(struct visitor *visitor, const struct front_report *report)
+static void take_report(struct front_process *front, const struct front_report *report)
 {
-	visitor->report = *report;
-	if (report->takes & DESK_HELLO_RULES)
-		rules_bridge_send(&visitor->all->context->rules, visitor->fd, &visitor->rules);
-	if (!report->takes || visitor->pace.context)
+	front->report = *report;
+	if (report->takes & CONTROL_HELLO_RULES)
+		rules_bridge_send(&front->all->context->rules, front->fd, &front->rules);
+	if (!report->takes || front->pace.context)
 		return;
-	visitor->pace = (struct pace_bridge){.context = visitor->all->context, .fd = visitor->fd};
-	if (!pace_bridge_announce(&visitor->pace))
-		end(visitor);
+	front->pace = (struct pace_bridge){.context = front->all->context, .fd = front->fd};
+	if (!pace_bridge_announce(&front->pace))
+		end(front);
 }
 
 static void on_message(uv_poll_t *poll, int status, int events)
 {
-	struct visitor *visitor = poll->data;
+	struct front_process *front = poll->data;
 	union {
 		struct front_report report;
 		struct front_replace replace;
-		struct desk_sent sent;
+		struct control_sent sent;
 	} message = {0};
 	int fds[DESCRIPTORS_MAX];
 	unsigned count = 0;
 	(void)events;
-	ssize_t length = status < 0 ? 0
-				    : descriptors_receive(
-					      visitor->fd, &message, sizeof(message), fds, &count);
+	ssize_t length =
+		status < 0 ? 0
+			   : descriptors_receive(front->fd, &message, sizeof(message), fds, &count);
 	if (length == -EAGAIN)
 		return;
 	if ((length == sizeof(message.report) || length == FRONT_REPORT_FIRST) &&
 		message.report.version == FRONT_SETTINGS_VERSION)
-		take_report(visitor, &message.report);
-	else if (length == sizeof(message.sent) && message.sent.type == DESK_SENT)
-		pace_bridge_forward_report(&visitor->pace, &message.sent);
+		take_report(front, &message.report);
+	else if (length == sizeof(message.sent) && message.sent.type == CONTROL_SENT)
+		pace_bridge_forward_report(&front->pace, &message.sent);
 	else if (length == sizeof(message.replace) && count == 1)
-		replace(visitor, &message.replace, fds[0]);
+		replace(front, &message.replace, fds[0]);
 	else
-		end(visitor);
+		end(front);
 	descriptors_close(fds, count);
 }
 
-void visitors_add(struct visitors *visitors, int fd)
+void fronts_add(struct fronts *fronts, int fd)
 {
 	const int room = 1 << 20;
-	struct visitor *visitor = visitors->list;
-	while (visitor < visitors->list + VISITORS_MAX && visitor->polls)
-		visitor++;
+	struct front_process *front = fronts->list;
+	while (front < fronts->list + FRONTS_MAX && front->polls)
+		front++;
 	// It tries again until one of them has gone.
-	if (visitor == visitors->list + VISITORS_MAX ||
-		uv_poll_init(visitors->context->loop, &visitor->poll, fd) != 0) {
+	if (front == fronts->list + FRONTS_MAX ||
+		uv_poll_init(fronts->context->loop, &front->poll, fd) != 0) {
 		close(fd);
 		return;
 	}
 	setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &room, sizeof(room));
-	visitor->fd = fd;
-	visitor->polls = true;
-	visitor->rules = 0;
-	visitor->came_ms = now_ms(visitors);
-	visitor->poll.data = visitor;
-	if (!visitors->serving)
-		visitors->serving = visitor;
-	uv_poll_start(&visitor->poll, UV_READABLE, on_message);
-	tell(visitor);
+	front->fd = fd;
+	front->polls = true;
+	front->rules = 0;
+	front->came_ms = now_ms(fronts);
+	front->poll.data = front;
+	if (!fronts->serving)
+		fronts->serving = front;
+	uv_poll_start(&front->poll, UV_READABLE, on_message);
+	tell(front);
 }
 
 // ---- telling ----
 
-uint64_t visitors_count(const struct visitors *visitors, enum front_counter counter)
+uint64_t fronts_count(const struct fronts *fronts, enum front_counter counter)
 {
-	uint64_t sum = visitors->past[counter];
-	for (unsigned i = 0; i < VISITORS_MAX; i++)
-		sum += visitors->list[i].report.counters[counter];
+	uint64_t sum = fronts->past[counter];
+	for (unsigned i = 0; i < FRONTS_MAX; i++)
+		sum += fronts->list[i].report.counters[counter];
 	return sum;
 }
 
-uint32_t visitors_connections(const struct visitors *visitors)
+uint32_t fronts_connections(const struct fronts *fronts)
 {
 	uint32_t sum = 0;
-	for (unsigned i = 0; i < VISITORS_MAX; i++)
-		sum += visitors->list[i].report.connections;
+	for (unsigned i = 0; i < FRONTS_MAX; i++)
+		sum += fronts->list[i].report.connections;
 	return sum;
 }

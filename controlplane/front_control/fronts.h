@@ -15,10 +15,10 @@
 struct certificates;
 struct service_context;
 
-enum { VISITORS_MAX = 2 };
+enum { FRONTS_MAX = 2 };
 
-struct visitor {
-	struct visitors *all;
+struct front_process {
+	struct fronts *all;
 	uv_poll_t poll;
 	int fd;
 	uint64_t came_ms;
@@ -28,28 +28,28 @@ struct visitor {
 	uint64_t rules; // the version that it has
 };
 
-struct visitors {
+struct fronts {
 	struct service_context *context;
 	const struct certificates *certificates;
-	struct visitor list[VISITORS_MAX];
-	struct visitor *serving;            // takes new connections; NULL: none does
+	struct front_process list[FRONTS_MAX];
+	struct front_process *serving;      // takes new connections; NULL: none does
 	uint64_t missed_ms;                 // since when
-	unsigned brief_visits;              // connections in a row that ended at once
+	unsigned brief_sessions;            // connections in a row that ended at once
 	uint64_t brief_ms;                  // the end of the last one
 	uint64_t past[FRONT_COUNTER_COUNT]; // of those that have gone
 };
 
-void visitors_open(struct visitors *visitors, struct service_context *context,
+void fronts_open(struct fronts *fronts, struct service_context *context,
 	const struct certificates *certificates);
 // Takes the descriptor of one that may be here.
-void visitors_add(struct visitors *visitors, int fd);
+void fronts_add(struct fronts *fronts, int fd);
 // Sends each what is in force.
-void visitors_tell(struct visitors *visitors);
-void visitors_end(struct visitors *visitors);
+void fronts_tell(struct fronts *fronts);
+void fronts_end(struct fronts *fronts);
 
 // Tells if a front keeps hanging up, as an older one does on settings that it does not know.
-bool visitors_are_refused(const struct visitors *visitors);
+bool fronts_are_refused(const struct fronts *fronts);
 
 // Of all since the start.
-uint64_t visitors_count(const struct visitors *visitors, enum front_counter counter);
-uint32_t visitors_connections(const struct visitors *visitors);
+uint64_t fronts_count(const struct fronts *fronts, enum front_counter counter);
+uint32_t fronts_connections(const struct fronts *fronts);

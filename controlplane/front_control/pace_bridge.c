@@ -14,8 +14,9 @@ static uint64_t rate_of(const struct pace_bridge *bridge)
 
 static bool allow(const struct pace_bridge *bridge, uint64_t bytes)
 {
-	const struct desk_pace pace = {
-		.type = DESK_PACE, .rate = rate_of(bridge), .until = bridge->charged.bytes + bytes};
+	const struct control_pace pace = {.type = CONTROL_PACE,
+		.rate = rate_of(bridge),
+		.until = bridge->charged.bytes + bytes};
 	return send(bridge->fd, &pace, sizeof(pace), MSG_DONTWAIT | MSG_NOSIGNAL) >= 0;
 }
 
@@ -35,7 +36,7 @@ static void answered(void *context, const struct dataplane_answer *answer)
 	bridge->is_asking = false;
 }
 
-void pace_bridge_forward_report(struct pace_bridge *bridge, const struct desk_sent *sent)
+void pace_bridge_forward_report(struct pace_bridge *bridge, const struct control_sent *sent)
 {
 	if (!bridge->context || bridge->is_asking)
 		return;

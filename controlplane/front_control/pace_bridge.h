@@ -16,7 +16,7 @@ struct pace_bridge {
 	int fd;
 	// The program's previous report, from which the newly sent bytes are computed. Its `type`
 	// is 0 until the first report arrives.
-	struct desk_sent charged;
+	struct control_sent charged;
 	bool is_asking;
 };
 
@@ -25,4 +25,4 @@ struct pace_bridge {
 bool pace_bridge_announce(const struct pace_bridge *bridge);
 // Tells the dataplane how many bytes the program has sent since its previous report. The dataplane
 // later answers with the number of bytes that the program may send, and this module forwards it.
-void pace_bridge_forward_report(struct pace_bridge *bridge, const struct desk_sent *sent);
+void pace_bridge_forward_report(struct pace_bridge *bridge, const struct control_sent *sent);

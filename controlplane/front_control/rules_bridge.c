@@ -9,7 +9,7 @@
 
 void rules_bridge_send(const struct service_rules *rules, int to, uint64_t *sent)
 {
-	const uint32_t type = DESK_RULES;
+	const uint32_t type = CONTROL_RULES;
 	const int fd = *sent != rules->version ? memfd_create("rules", MFD_CLOEXEC) : -1;
 	if (fd < 0)
 		return;

@@ -389,7 +389,7 @@ static enum mesh_verdict replace(
 }
 
 // A later record of our own key is a copy's if it names none of our addresses.
-static void look_for_twin(struct mesh_book *book, const uint8_t *key, const struct record *record,
+static void look_for_clone(struct mesh_book *book, const uint8_t *key, const struct record *record,
 	const uint8_t *data, size_t size)
 {
 	const struct mesh_entry *own = mesh_book_find(book, key, RECORD_ID_SIZE);
@@ -403,7 +403,7 @@ static void look_for_twin(struct mesh_book *book, const uint8_t *key, const stru
 				    &record->addresses[i].address, &ours.addresses[k].address))
 				return;
 	if (record_signed(data, size))
-		book->twin_ms = record->made_ms;
+		book->clone_ms = record->made_ms;
 }
 
 static enum mesh_verdict take(struct mesh_book *book, const uint8_t *data, size_t size,
@@ -423,7 +423,7 @@ static enum mesh_verdict take(struct mesh_book *book, const uint8_t *data, size_
 		(judge->proven && memcmp(judge->proven, key, RECORD_ID_SIZE) != 0))
 		return MESH_FORGED;
 	if (!judge->own && !judge->admits(judge->context, key)) {
-		look_for_twin(book, key, &record, data, size);
+		look_for_clone(book, key, &record, data, size);
 		return refuse(book, &record, key, MESH_UNWANTED);
 	}
 	struct mesh_entry *before = mesh_book_find(book, key, RECORD_ID_SIZE);

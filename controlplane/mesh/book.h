@@ -99,8 +99,8 @@ struct mesh_book {
 	struct mesh_mark *marks;  // of each of the list
 	unsigned count, room;
 	uint64_t now_ms, wall_ms, swept_ms, pardoned_ms, taken;
-	uint64_t over_ms; // wall: no record's life is over before
-	uint64_t twin_ms; // wall: when a relay elsewhere signed its record with our key; 0: never
+	uint64_t over_ms;  // wall: no record's life is over before
+	uint64_t clone_ms; // wall: when a relay elsewhere signed its record with our key; 0: never
 	struct token_bucket signatures, spare;
 	uint64_t signed_second, signed_now, signed_last; // signatures in this second, and the last
 	uint64_t verdicts[MESH_VERDICT_COUNT];

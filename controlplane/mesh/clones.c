@@ -16,10 +16,10 @@ static bool share_address(const struct mesh_sighting *a, const struct mesh_sight
 	return false;
 }
 
-void mesh_twins_met(const struct mesh_core *core, struct mesh_relay *relay,
+void mesh_clones_met(const struct mesh_core *core, struct mesh_relay *relay,
 	const struct mesh_handshake *handshake, const struct net_endpoint *at)
 {
-	struct mesh_sighting *last = &relay->twins.sightings[0], *earlier = last + 1;
+	struct mesh_sighting *last = &relay->clones.sightings[0], *earlier = last + 1;
 	struct mesh_sighting now = {handshake->remote.instance, core->now_ms, {at->address}, 1};
 	struct record record;
 	if (at->address.family == NET_TRUNK)
@@ -31,39 +31,39 @@ void mesh_twins_met(const struct mesh_core *core, struct mesh_relay *relay,
 	if (now.instance != last->instance) {
 		if (now.instance == earlier->instance && now.at_ms - last->at_ms < TURN_MS &&
 			last->address_count > 0 && !share_address(&now, last))
-			relay->twins.seen_until_ms = now.at_ms + TURN_MS;
+			relay->clones.seen_until_ms = now.at_ms + TURN_MS;
 		*earlier = *last;
 	}
 	*last = now;
 }
 
-void mesh_twins_tell(struct mesh_core *core, const struct mesh_relay *relay)
+void mesh_clones_tell(struct mesh_core *core, const struct mesh_relay *relay)
 {
-	uint8_t message[TRUNK_TWIN_SIZE], transaction[NATIVE_TRANSACTION_SIZE];
+	uint8_t message[TRUNK_CLONE_SIZE], transaction[NATIVE_TRANSACTION_SIZE];
 	// Only the handshake that has shown it counts, so that the warning ends with the copy.
-	if (relay->twins.seen_until_ms != relay->twins.sightings[0].at_ms + TURN_MS)
+	if (relay->clones.seen_until_ms != relay->clones.sightings[0].at_ms + TURN_MS)
 		return;
 	randombytes_buf(transaction, sizeof(transaction));
 	mesh_say(core, &relay->trunk, NULL, message,
-		trunk_twin_build(message, sizeof(message), &(struct trunk_twin){transaction}));
+		trunk_clone_build(message, sizeof(message), &(struct trunk_clone){transaction}));
 }
 
 // Any stranger could send it, so only a configured peer is believed.
-bool mesh_twins_take(
+bool mesh_clones_take(
 	const struct mesh_core *core, struct mesh_relay *relay, const uint8_t *message, size_t size)
 {
-	struct trunk_twin twin;
-	if (trunk_twin_parse(message, size, &twin) != 0)
+	struct trunk_clone clone;
+	if (trunk_clone_parse(message, size, &clone) != 0)
 		return false;
 	if (relay->peer)
-		relay->twins.told_until_ms = core->now_ms + TURN_MS;
+		relay->clones.told_until_ms = core->now_ms + TURN_MS;
 	return true;
 }
 
-bool mesh_twins_is_told(const struct mesh_core *core)
+bool mesh_clones_is_told(const struct mesh_core *core)
 {
 	for (unsigned i = 0; i < core->relay_count; i++)
-		if (core->now_ms < core->relays[i]->twins.told_until_ms)
+		if (core->now_ms < core->relays[i]->clones.told_until_ms)
 			return true;
 	return false;
 }

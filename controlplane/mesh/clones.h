@@ -6,7 +6,7 @@
 //     instance X at one address, instance Y at another, instance X again
 //
 // A restart never brings an earlier instance back, and a change of address keeps the instance. The
-// machines of a site take turns, but at the same address. The third relay tells both with TWIN,
+// machines of a site take turns, but at the same address. The third relay tells both with CLONE,
 // because closed relays get no records that would show them the copy.
 #pragma once
 
@@ -19,7 +19,7 @@ struct mesh_handshake;
 struct mesh_relay;
 
 // In struct mesh_relay. All zeros at the start.
-struct mesh_twins {
+struct mesh_clones {
 	// The last two instances that have proven the key, the later one first.
 	struct mesh_sighting {
 		uint64_t instance, at_ms;
@@ -32,12 +32,12 @@ struct mesh_twins {
 };
 
 // Notes a handshake in which the relay has proven its key.
-void mesh_twins_met(const struct mesh_core *core, struct mesh_relay *relay,
+void mesh_clones_met(const struct mesh_core *core, struct mesh_relay *relay,
 	const struct mesh_handshake *handshake, const struct net_endpoint *at);
-// Sends TWIN if it is due. Call it when a trunk's new keys work.
-void mesh_twins_tell(struct mesh_core *core, const struct mesh_relay *relay);
-// Returns false if the message is no TWIN.
-bool mesh_twins_take(const struct mesh_core *core, struct mesh_relay *relay, const uint8_t *message,
-	size_t size);
+// Sends CLONE if it is due. Call it when a trunk's new keys work.
+void mesh_clones_tell(struct mesh_core *core, const struct mesh_relay *relay);
+// Returns false if the message is no CLONE.
+bool mesh_clones_take(const struct mesh_core *core, struct mesh_relay *relay,
+	const uint8_t *message, size_t size);
 // Tells whether a peer has lately said that another relay uses our key.
-bool mesh_twins_is_told(const struct mesh_core *core);
+bool mesh_clones_is_told(const struct mesh_core *core);

@@ -79,7 +79,7 @@ static bool find_places(struct mesh_core *core, struct mesh_relay *relay)
 struct trunk_terms mesh_terms(const struct mesh_core *core)
 {
 	struct trunk_terms terms = {
-		.lanes = TRUNK_LANES_MAX,
+		.sequence_spaces = TRUNK_SPACES_MAX,
 		.instance = core->instance,
 		.time = core->now_ms + core->wall_offset_ms,
 	};

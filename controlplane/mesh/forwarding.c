@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What forwarded requests (services) need of the mesh: the sender of a PARCEL, the
+// What forwarded requests (services) need of the mesh: the sender of a FORWARD, the
 // trunk to a target, and middle relays for hidden letters.
 #include "controlplane/mesh/private.h"
 
@@ -30,30 +30,30 @@ static struct net_endpoint proven_place(
 	return (struct net_endpoint){0};
 }
 
-bool mesh_parcels_take(
+bool mesh_forwarding_take(
 	struct mesh_core *core, const struct mesh_relay *relay, const uint8_t *message, size_t size)
 {
-	struct trunk_parcel parcel;
-	if (trunk_parcel_parse(message, size, &parcel) != 0)
+	struct trunk_forward forward;
+	if (trunk_forward_parse(message, size, &forward) != 0)
 		return false;
-	struct parcel_sender from = {.place = proven_place(core, relay), .is_peer = relay->peer};
+	struct forward_sender from = {.place = proven_place(core, relay), .is_peer = relay->peer};
 	memcpy(from.relay, relay->id, sizeof(from.relay));
 	from.is_direct = from.place.port != 0;
 	const struct mesh_relay *carrier = from.is_direct ? NULL : mesh_carrier(core, relay);
 	if (carrier)
 		from.place = proven_place(core, carrier);
-	if (core->output.parcel)
-		core->output.parcel(core->output.context, &from, message, size);
+	if (core->output.forward)
+		core->output.forward(core->output.context, &from, message, size);
 	return true;
 }
 
-unsigned mesh_core_reach_parcels(struct mesh_core *core, const uint8_t relay[static TRUNK_ID_SIZE],
-	struct api_trunk_name *trunk)
+unsigned mesh_core_reach_forwarding(struct mesh_core *core,
+	const uint8_t relay[static TRUNK_ID_SIZE], struct api_trunk_name *trunk)
 {
 	const struct mesh_entry *entry = mesh_book_find(core->book, relay, TRUNK_ID_SIZE);
 	if (sodium_is_zero(relay, TRUNK_ID_SIZE) || (entry && entry->own))
 		return NATIVE_REFUSED_RELAY_UNKNOWN;
-	if (entry && !(entry->flags & RECORD_PARCELS))
+	if (entry && !(entry->flags & RECORD_FORWARDING))
 		return SERVICES_OLD_RELEASE;
 	return mesh_core_reach(core, relay, trunk);
 }
@@ -69,7 +69,8 @@ struct drawing {
 static bool is_middle(const void *context, const struct mesh_entry *entry)
 {
 	const struct drawing *d = context;
-	if (entry->own || !(entry->flags & RECORD_PARCELS) || !mesh_circuits_offers(d->core, entry))
+	if (entry->own || !(entry->flags & RECORD_FORWARDING) ||
+		!mesh_circuits_offers(d->core, entry))
 		return false;
 	for (unsigned i = 0; i < d->count; i++)
 		if (memcmp(d->keys[i], entry->key, RECORD_KEY_SIZE) == 0)

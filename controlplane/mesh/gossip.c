@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// See gossip.h: news. What books differ in is gossip_sum.c's.
+// See gossip.h: updates. What books differ in is gossip_sum.c's.
 #include "controlplane/mesh/gossip_private.h"
 
 #include <sodium.h>
@@ -69,7 +69,7 @@ struct mesh_link *mesh_gossip_join(
 	struct mesh_link *link = calloc(1, sizeof(*link));
 	if (!link)
 		return NULL;
-	*link = (struct mesh_link){.relay = relay, .news = neighbour, .fresh = ask};
+	*link = (struct mesh_link){.relay = relay, .gets_updates = neighbour, .fresh = ask};
 	gossip->links[gossip->link_count++] = link;
 	gossip->ask.fresh |= ask;
 	return link;
@@ -77,13 +77,13 @@ struct mesh_link *mesh_gossip_join(
 
 void mesh_gossip_befriend(struct mesh_gossip *gossip, struct mesh_link *link)
 {
-	link->news = link->fresh = gossip->ask.fresh = true;
+	link->gets_updates = link->fresh = gossip->ask.fresh = true;
 }
 
 // The last link takes the place of one that leaves.
 static void move_bits(struct mesh_gossip *gossip, unsigned from, unsigned to)
 {
-	for (unsigned i = 0; i < gossip->news_count && to < KNOWING_MAX; i++) {
+	for (unsigned i = 0; i < gossip->update_count && to < KNOWING_MAX; i++) {
 		uint64_t *knowing = &gossip->knowing[i];
 		const uint64_t knows = from < KNOWING_MAX ? *knowing >> from & 1 : 0;
 		if (from < KNOWING_MAX)
@@ -131,8 +131,9 @@ static void send_record(
 {
 	uint8_t message[GOSSIP_MESSAGE_MAX], transaction[NATIVE_TRANSACTION_SIZE];
 	randombytes_buf(transaction, sizeof(transaction));
-	const struct gossip_news news = {transaction, entry->record, entry->size};
-	mesh_gossip_send(gossip, link, message, gossip_news_build(message, sizeof(message), &news));
+	const struct gossip_update update = {transaction, entry->record, entry->size};
+	mesh_gossip_send(
+		gossip, link, message, gossip_update_build(message, sizeof(message), &update));
 }
 
 void mesh_gossip_send_have(struct mesh_gossip *gossip, const struct mesh_link *link, unsigned kind,
@@ -153,7 +154,7 @@ void mesh_gossip_send_want(struct mesh_gossip *gossip, const struct mesh_link *l
 	mesh_gossip_send(gossip, link, message, gossip_want_build(message, sizeof(message), &want));
 }
 
-// ---- news ----
+// ---- updates ----
 
 static uint32_t mark_of(const uint8_t *item)
 {
@@ -180,25 +181,26 @@ static uint64_t bit_of(unsigned link)
 	return link < KNOWING_MAX ? 1ull << link : 0;
 }
 
-// Tells a link of all news that it may not have.
-static void tell_news(struct mesh_gossip *gossip, unsigned link)
+// Tells a link of all updates that it may not have.
+static void tell_updates(struct mesh_gossip *gossip, unsigned link)
 {
-	uint8_t items[sizeof(gossip->news)];
+	uint8_t items[sizeof(gossip->updates)];
 	unsigned count = 0;
-	for (unsigned i = 0; i < gossip->news_count; i++)
+	for (unsigned i = 0; i < gossip->update_count; i++)
 		if (!(gossip->knowing[i] & bit_of(link)))
 			memcpy(items + count++ * GOSSIP_HAVE_ITEM,
-				gossip->news + i * GOSSIP_HAVE_ITEM, GOSSIP_HAVE_ITEM);
+				gossip->updates + i * GOSSIP_HAVE_ITEM, GOSSIP_HAVE_ITEM);
 	if (count > 0)
-		mesh_gossip_send_have(gossip, gossip->links[link], GOSSIP_HAVE_NEWS, items, count);
+		mesh_gossip_send_have(
+			gossip, gossip->links[link], GOSSIP_HAVE_UPDATES, items, count);
 }
 
-static void flush_news(struct mesh_gossip *gossip)
+static void flush_updates(struct mesh_gossip *gossip)
 {
-	for (unsigned i = 0; i < gossip->link_count && gossip->news_count > 0; i++)
-		if (gossip->links[i]->news)
-			tell_news(gossip, i);
-	gossip->news_count = 0;
+	for (unsigned i = 0; i < gossip->link_count && gossip->update_count > 0; i++)
+		if (gossip->links[i]->gets_updates)
+			tell_updates(gossip, i);
+	gossip->update_count = 0;
 }
 
 // Those that have told of a record have it.
@@ -206,12 +208,12 @@ static void note_knowing(
 	struct mesh_gossip *gossip, const struct mesh_link *link, const uint8_t *item)
 {
 	unsigned at = 0, i = 0;
-	while (at < gossip->news_count &&
-		memcmp(gossip->news + at * GOSSIP_HAVE_ITEM, item, GOSSIP_HAVE_ITEM) != 0)
+	while (at < gossip->update_count &&
+		memcmp(gossip->updates + at * GOSSIP_HAVE_ITEM, item, GOSSIP_HAVE_ITEM) != 0)
 		at++;
-	while (at < gossip->news_count && gossip->links[i] != link)
+	while (at < gossip->update_count && gossip->links[i] != link)
 		i++;
-	if (at < gossip->news_count)
+	if (at < gossip->update_count)
 		gossip->knowing[at] |= bit_of(i);
 }
 
@@ -221,10 +223,10 @@ static uint64_t push(struct mesh_gossip *gossip, const struct mesh_entry *entry,
 {
 	unsigned to[PUSHED_MAX], count = 0;
 	for (unsigned i = 0; i < gossip->link_count && count < PUSHED_MAX; i++)
-		if (gossip->links[i]->news && !(knowing & bit_of(i)))
+		if (gossip->links[i]->gets_updates && !(knowing & bit_of(i)))
 			to[count++] = i;
-	const bool few = count <= MESH_NEWS_TO;
-	for (unsigned sent = 0; sent < MESH_NEWS_TO && count > 0; sent++) {
+	const bool few = count <= MESH_UPDATE_TO;
+	for (unsigned sent = 0; sent < MESH_UPDATE_TO && count > 0; sent++) {
 		unsigned chosen = randombytes_uniform(count);
 		send_record(gossip, gossip->links[to[chosen]], entry);
 		knowing |= few ? 0 : bit_of(to[chosen]);
@@ -254,32 +256,32 @@ void mesh_gossip_tell(
 	const uint64_t wall_ms = gossip->book->wall_ms;
 	if (!mesh_book_tells(entry) || entry->made_ms + MESH_HAVE_MS < wall_ms)
 		return;
-	uint8_t *item = gossip->news + gossip->news_count * GOSSIP_HAVE_ITEM;
+	uint8_t *item = gossip->updates + gossip->update_count * GOSSIP_HAVE_ITEM;
 	gossip_item_write(item, entry->id, (uint32_t)(entry->made_ms / 1000));
 	uint64_t knowing = find_knowing(gossip, item, from);
-	if (entry->made_ms + MESH_NEWS_MS > wall_ms)
+	if (entry->made_ms + MESH_UPDATE_MS > wall_ms)
 		knowing = push(gossip, entry, knowing);
-	gossip->knowing[gossip->news_count] = knowing;
-	if (++gossip->news_count == GOSSIP_HAVE_MAX)
-		flush_news(gossip);
+	gossip->knowing[gossip->update_count] = knowing;
+	if (++gossip->update_count == GOSSIP_HAVE_MAX)
+		flush_updates(gossip);
 }
 
-static void take_news(
-	struct mesh_gossip *gossip, struct mesh_link *link, const struct gossip_news *news)
+static void take_update(
+	struct mesh_gossip *gossip, struct mesh_link *link, const struct gossip_update *update)
 {
 	struct mesh_judge judge = gossip->judge;
 	struct mesh_entry *entry;
 	judge.signatures = &link->signatures;
 	link->tells |= link != gossip->ask.link;
 	enum mesh_verdict verdict =
-		mesh_book_take(gossip->book, news->record, news->size, &judge, &entry);
+		mesh_book_take(gossip->book, update->record, update->size, &judge, &entry);
 	if (verdict == MESH_FORGED || verdict == MESH_MALFORMED) {
 		link->lies = true;
-		link->news = false;
+		link->gets_updates = false;
 		return;
 	}
 	if (verdict == MESH_TAKEN) {
-		gossip->recent += entry->made_ms + MESH_NEWS_MS > gossip->book->wall_ms;
+		gossip->recent += entry->made_ms + MESH_UPDATE_MS > gossip->book->wall_ms;
 		mesh_gossip_tell(gossip, entry, link);
 		gossip->output.taken(gossip->output.context, entry);
 	}
@@ -371,7 +373,7 @@ static void take_have(
 		mesh_gossip_take_list(gossip, link, have);
 	else
 		link->tells = true;
-	for (unsigned i = 0; have->kind == GOSSIP_HAVE_NEWS && i < have->count; i++) {
+	for (unsigned i = 0; have->kind == GOSSIP_HAVE_UPDATES && i < have->count; i++) {
 		const uint8_t *item = have->items + (size_t)i * GOSSIP_HAVE_ITEM;
 		note_knowing(gossip, link, item);
 		wish(gossip, link, item);
@@ -395,20 +397,20 @@ bool mesh_gossip_receive(
 	struct mesh_gossip *gossip, struct mesh_link *link, const uint8_t *message, size_t size)
 {
 	union {
-		struct gossip_news news;
+		struct gossip_update update;
 		struct gossip_have have;
 		struct gossip_want want;
 		struct gossip_sum sum;
 	} in;
 	struct native_header header;
-	if (native_header_parse(message, size, &header) != 0 || header.type < GOSSIP_NEWS ||
+	if (native_header_parse(message, size, &header) != 0 || header.type < GOSSIP_UPDATE ||
 		header.type > GOSSIP_SUM)
 		return false;
 	count_bytes(gossip, size);
 	if (link->lies)
 		return true;
-	if (gossip_news_parse(message, size, &in.news) == 0)
-		take_news(gossip, link, &in.news);
+	if (gossip_update_parse(message, size, &in.update) == 0)
+		take_update(gossip, link, &in.update);
 	else if (gossip_have_parse(message, size, &in.have) == 0)
 		take_have(gossip, link, &in.have);
 	else if (gossip_want_parse(message, size, &in.want) == 0)
@@ -420,7 +422,7 @@ bool mesh_gossip_receive(
 
 uint64_t mesh_gossip_tick(struct mesh_gossip *gossip)
 {
-	flush_news(gossip);
+	flush_updates(gossip);
 	uint64_t wishes = tick_wishes(gossip), sum = mesh_gossip_tick_sum(gossip);
 	return wishes < sum ? wishes : sum;
 }

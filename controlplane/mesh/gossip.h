@@ -5,7 +5,8 @@
 // new trunk, one neighbour is asked whether its book differs.
 //
 // So nobody has to be believed: a record that is forged shows that its sender does not check what
-// it passes on, and it is not listened to any more. Relays only get what they ask for, beside news.
+// it passes on, and it is not listened to any more. Relays only get what they ask for, beside
+// updates.
 //
 // No I/O. Messages and the time go in, messages come out. One thread.
 #pragma once
@@ -14,8 +15,8 @@
 #include "lib/wire/gossip.h"
 
 enum {
-	MESH_NEWS_TO = 4,       // neighbours that get a new record at once
-	MESH_NEWS_MS = 60000,   // age of a record up to which it does
+	MESH_UPDATE_TO = 4,     // neighbours that get a new record at once
+	MESH_UPDATE_MS = 60000, // age of a record up to which it does
 	MESH_HAVE_MS = 7200000, // and to which it is told of at all
 	MESH_WISHES_MAX = 512,  // records that others have told of
 	MESH_WISHES_LINK = 64,  // by one of them first
@@ -30,11 +31,11 @@ enum {
 
 // A trunk, as far as records go over it.
 struct mesh_link {
-	void *relay; // the caller's
-	bool news;   // is a neighbour: it is told of news, and asked
-	bool fresh;  // has not been asked yet
-	bool lies;   // has sent a forged record
-	bool tells;  // has told of news
+	void *relay;       // the caller's
+	bool gets_updates; // is a neighbour: it is told of updates, and asked
+	bool fresh;        // has not been asked yet
+	bool lies;         // has sent a forged record
+	bool tells;        // has told of updates
 	unsigned wishes;
 	struct token_bucket signatures, answers, sums;
 };
@@ -62,8 +63,8 @@ struct mesh_gossip {
 	struct mesh_judge judge;
 	struct mesh_link **links;
 	unsigned link_count, link_room;
-	unsigned news_count;
-	uint8_t news[GOSSIP_HAVE_MAX * GOSSIP_HAVE_ITEM]; // that neighbours are told of next
+	unsigned update_count;
+	uint8_t updates[GOSSIP_HAVE_MAX * GOSSIP_HAVE_ITEM]; // that neighbours are told of next
 	uint64_t knowing[GOSSIP_HAVE_MAX]; // of each: links that have it, a bit for each of 64
 	unsigned recent;                   // records taken so far that had just been made
 	unsigned wish_count;

@@ -148,7 +148,7 @@ static struct mesh_link *choose(struct mesh_gossip *gossip)
 		struct mesh_link *link = gossip->links[i];
 		if (link->fresh && !link->lies)
 			return link;
-		if (link->news && randombytes_uniform(++others) == 0)
+		if (link->gets_updates && randombytes_uniform(++others) == 0)
 			chosen = link;
 	}
 	gossip->ask.fresh = false;

@@ -261,7 +261,7 @@ void mesh_core_punt(struct mesh_core *core, const struct api_trunk_punt *punt,
 	else if (punt->kind == API_TRUNK_CONTROL &&
 		 !mesh_calls_take(core, relay, payload, punt->length) &&
 		 !mesh_circuits_take(core, relay, payload, punt->length) &&
-		 !mesh_parcels_take(core, relay, payload, punt->length) &&
+		 !mesh_forwarding_take(core, relay, payload, punt->length) &&
 		 !mesh_reach_handle_message(core, relay, punt, payload))
 		mesh_control(core, relay, payload, punt->length);
 	else if (punt->kind == API_TRUNK_UP && relay->began)
@@ -477,7 +477,7 @@ bool mesh_core_relay(const struct mesh_core *core, unsigned index, uint64_t now_
 		.trouble = relay->trouble,
 		.bye = relay->bye,
 		.since_ms = now_ms - relay->since_ms,
-		.has_twin = now_ms < relay->twins.seen_until_ms,
+		.has_clone = now_ms < relay->clones.seen_until_ms,
 	};
 	memcpy(out->id, relay->id, sizeof(out->id));
 	describe(core, relay->id, out);
@@ -503,7 +503,7 @@ void mesh_core_figures(const struct mesh_core *core, struct mesh_figures *out)
 				: minute == last + 1 ? core->gossip.traffic.bytes
 						     : 0,
 		.is_public = mesh_self_is_public(core),
-		.has_twin = mesh_self_has_twin(core),
+		.has_clone = mesh_self_has_clone(core),
 		.anchors = core->anchors.told_count,
 		.reservations = mesh_reservations(core),
 	};
@@ -513,8 +513,8 @@ void mesh_core_figures(const struct mesh_core *core, struct mesh_figures *out)
 			continue;
 		out->trunks++;
 		out->neighbours += relay->neighbour;
-		out->guests +=
-			relay->link && relay->link->news && !relay->peer && !relay->neighbour;
+		out->guests += relay->link && relay->link->gets_updates && !relay->peer &&
+			       !relay->neighbour;
 		// One that an earlier control plane has met has not told its clock.
 		out->compared += relay->met;
 		out->differing +=

@@ -32,8 +32,8 @@ struct mesh_output {
 	// configuration names it.
 	void (*circuit)(void *context, const uint8_t relay[static TRUNK_ID_SIZE], bool peer,
 		const struct api_trunk_name *trunk, const uint8_t *message, size_t size);
-	// Takes a PARCEL. NULL: they are dropped.
-	void (*parcel)(void *context, const struct parcel_sender *from, const uint8_t *message,
+	// Takes a FORWARD. NULL: they are dropped.
+	void (*forward)(void *context, const struct forward_sender *from, const uint8_t *message,
 		size_t size);
 	// The keys for boxes that our record tells: of *day and the day after it, or if they are
 	// not known, of today and tomorrow, and *day becomes today. False, or NULL: there are none.
@@ -83,9 +83,10 @@ uint64_t mesh_core_tick(struct mesh_core *core, uint64_t now_ms, uint64_t wall_m
 unsigned mesh_core_reach(struct mesh_core *core, const uint8_t relay[static TRUNK_ID_SIZE],
 	struct api_trunk_name *trunk);
 
-// Does the same for parcels. Returns SERVICES_OLD_RELEASE if the relay's record lacks their flag.
-unsigned mesh_core_reach_parcels(struct mesh_core *core, const uint8_t relay[static TRUNK_ID_SIZE],
-	struct api_trunk_name *trunk);
+// Does the same for FORWARD messages. Returns SERVICES_OLD_RELEASE if the relay's record lacks
+// their flag.
+unsigned mesh_core_reach_forwarding(struct mesh_core *core,
+	const uint8_t relay[static TRUNK_ID_SIZE], struct api_trunk_name *trunk);
 // Draws keys of relays that can be the middle relay of a hidden letter. Returns how many.
 unsigned mesh_core_middles(
 	const struct mesh_core *core, uint8_t (*keys)[RECORD_KEY_SIZE], unsigned room);
@@ -141,7 +142,7 @@ struct mesh_relay_status {
 	uint8_t bye;               // enum trunk_bye_reason
 	uint64_t since_ms;         // in this state of being up or not
 	bool proven;               // has shown its key at an address of its record, within a day
-	bool has_twin;             // two relays use its key, at two addresses
+	bool has_clone;            // two relays use its key, at two addresses
 	char name[64], region[32]; // of its record; empty without one
 };
 // The index-th relay, from 0. False: there is none.
@@ -157,7 +158,7 @@ struct mesh_figures {
 	unsigned compared, differing; // clocks of relays with a trunk; more than a minute off
 	uint64_t gossip_bytes;        // in the last whole minute, both ways
 	bool is_public;               // others reach this relay
-	bool has_twin;                // another relay has the same key
+	bool has_clone;               // another relay has the same key
 	unsigned anchors;             // by way of which they do if it is not public
 	unsigned reservations;        // of relays that this one is an anchor of
 };

@@ -85,21 +85,21 @@ static unsigned reach(void *context, const uint8_t *relay, struct api_trunk_name
 	return mesh_core_reach(mesh->core, relay, trunk);
 }
 
-// ---- parcels, with services ----
+// ---- FORWARD messages, with services ----
 
-static void take_parcel(
-	void *context, const struct parcel_sender *from, const uint8_t *message, size_t size)
+static void take_forward(
+	void *context, const struct forward_sender *from, const uint8_t *message, size_t size)
 {
 	const struct mesh *mesh = context;
-	const struct service_parcels *parcels = &mesh->context->parcels;
-	if (parcels->take)
-		parcels->take(parcels->services, from, message, size);
+	const struct service_forwarding *forwarding = &mesh->context->forwarding;
+	if (forwarding->take)
+		forwarding->take(forwarding->services, from, message, size);
 }
 
-static unsigned reach_parcels(void *context, const uint8_t *relay, struct api_trunk_name *trunk)
+static unsigned reach_forwarding(void *context, const uint8_t *relay, struct api_trunk_name *trunk)
 {
 	const struct mesh *mesh = context;
-	return mesh_core_reach_parcels(mesh->core, relay, trunk);
+	return mesh_core_reach_forwarding(mesh->core, relay, trunk);
 }
 
 static unsigned middles(void *context, uint8_t (*keys)[RECORD_KEY_SIZE], unsigned room)
@@ -137,7 +137,7 @@ static int open_mesh(struct service_context *context, void **self, char error[SE
 		.send = send_packet,
 		.call = take_call,
 		.circuit = take_circuit,
-		.parcel = take_parcel,
+		.forward = take_forward,
 		.box_keys = box_keys,
 		.blocks = blocks};
 	mesh->context = context;
@@ -148,9 +148,9 @@ static int open_mesh(struct service_context *context, void **self, char error[SE
 	}
 	reconfigure(mesh);
 	mesh_file_open(mesh);
-	context->parcels.mesh = mesh;
-	context->parcels.reach = reach_parcels;
-	context->parcels.middles = middles;
+	context->forwarding.mesh = mesh;
+	context->forwarding.reach = reach_forwarding;
+	context->forwarding.middles = middles;
 	context->calls.mesh = mesh;
 	context->calls.reach = reach;
 	context->circuits.mesh = mesh;
@@ -163,7 +163,7 @@ static int open_mesh(struct service_context *context, void **self, char error[SE
 static void free_mesh(void *self)
 {
 	struct mesh *mesh = self;
-	mesh->context->parcels.mesh = NULL;
+	mesh->context->forwarding.mesh = NULL;
 	mesh->context->calls.reach = NULL;
 	mesh->context->circuits.records = NULL;
 	mesh->context->circuits.clock = NULL;

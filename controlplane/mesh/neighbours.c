@@ -118,7 +118,7 @@ static void release(struct mesh_core *core, struct mesh_neighbour *place)
 	relay->neighbour = false;
 	relay->wanted_ms = core->now_ms;
 	if (relay->link)
-		relay->link->news = relay->peer;
+		relay->link->gets_updates = relay->peer;
 }
 
 static void look_after(struct mesh_core *core, struct mesh_neighbour *place)
@@ -208,7 +208,7 @@ static void replace_one(struct mesh_core *core)
 		release(core, oldest);
 }
 
-static bool may_be_visited(const void *context, const struct mesh_entry *entry)
+static bool may_be_dialled(const void *context, const struct mesh_entry *entry)
 {
 	const struct choice *choice = context;
 	return may_be_neighbour(context, entry) && !mesh_find(choice->core, entry->id);
@@ -221,7 +221,7 @@ static void try_one(struct mesh_core *core)
 	const struct choice choice = choice_of(core);
 	struct mesh_entry *entry = mesh_book_draw(core->book, may_be_tried, &choice);
 	if (!entry)
-		entry = mesh_book_draw(core->book, may_be_visited, &choice);
+		entry = mesh_book_draw(core->book, may_be_dialled, &choice);
 	if (!entry)
 		return;
 	entry->tried_ms = core->now_ms;
@@ -273,7 +273,8 @@ static unsigned guests(const struct mesh_core *core)
 	unsigned count = 0;
 	for (unsigned i = 0; i < core->relay_count; i++) {
 		const struct mesh_relay *relay = core->relays[i];
-		count += relay->link && relay->link->news && !relay->peer && !relay->neighbour;
+		count += relay->link && relay->link->gets_updates && !relay->peer &&
+			 !relay->neighbour;
 	}
 	return count;
 }

@@ -196,11 +196,11 @@ static void warn_clock(const struct mesh *mesh, struct warnings *warnings)
 }
 
 // Others take the two for one relay, so each handshake ends the other one's trunk.
-static void warn_twin(const struct mesh *mesh, struct warnings *warnings)
+static void warn_clone(const struct mesh *mesh, struct warnings *warnings)
 {
 	struct mesh_figures figures;
 	mesh_core_figures(mesh->core, &figures);
-	if (figures.has_twin)
+	if (figures.has_clone)
 		status_warn(warnings, "another relay has this relay's key, so both keep losing "
 				      "their trunks: if its [node] state folder is a copy, delete "
 				      "node.key there, restart its relay-controlplane, and put its "
@@ -233,13 +233,13 @@ static void warn_alone(const struct mesh *mesh, struct warnings *warnings)
 void mesh_warn_peers(const struct mesh *mesh, struct warnings *warnings)
 {
 	warn_clock(mesh, warnings);
-	warn_twin(mesh, warnings);
+	warn_clone(mesh, warnings);
 	warn_alone(mesh, warnings);
 	uint64_t now_ms = uv_now(mesh->context->loop);
 	struct mesh_relay_status relay;
 	for (unsigned i = 0; mesh_core_relay(mesh->core, i, now_ms, &relay); i++) {
 		const struct config_relay *named = find_name(mesh->context->config, relay.id);
-		if (relay.peer && relay.has_twin)
+		if (relay.peer && relay.has_clone)
 			status_warn(warnings,
 				"two relays at different addresses have the key of relay "
 				"%02x%02x%02x%02x%s%s, so its calls keep breaking: its operator "
@@ -266,11 +266,11 @@ void mesh_write_series(const void *self, FILE *out)
 				mesh->context->home != SERVICE_HOME_ELSEWHERE;
 	mesh_core_figures(mesh->core, &figures);
 	for (unsigned i = 0; mesh_core_relay(mesh->core, i, now_ms, &relay); i++)
-		count += relay.peer && relay.has_twin;
+		count += relay.peer && relay.has_clone;
 	fprintf(out,
 		"# HELP blindrelay_duplicate_keys Relay keys that are in use at two addresses.\n"
 		"# TYPE blindrelay_duplicate_keys gauge\n"
 		"blindrelay_duplicate_keys{of=\"self\"} %d\n"
 		"blindrelay_duplicate_keys{of=\"peer\"} %u\n",
-		has_trunks && figures.has_twin, count);
+		has_trunks && figures.has_clone, count);
 }

@@ -105,7 +105,7 @@ struct mesh_relay {
 	uint8_t trouble, bye;
 	uint64_t since_ms; // up, or not
 	struct mesh_calls calls;
-	struct mesh_twins twins;
+	struct mesh_clones clones;
 	uint64_t wall_offset_ms;      // its wall clock less our now_ms, if we have met
 	struct net_endpoint observed; // where it sees us
 	struct net_endpoint heard_at; // where its last message came from, if `place` does not tell
@@ -240,7 +240,7 @@ void mesh_self_met(struct mesh_core *core, struct mesh_relay *relay,
 bool mesh_self_is_public(const struct mesh_core *core);
 // Whether another relay has our key, as after a copy of the machine: by its record, by a peer's
 // word, or by a line of the configuration.
-bool mesh_self_has_twin(const struct mesh_core *core);
+bool mesh_self_has_clone(const struct mesh_core *core);
 // Something goes to an address that has not asked for it, or a trunk ends. What comes from there
 // soon does not show that we are public.
 void mesh_self_spoke(struct mesh_core *core, const struct net_address *to);
@@ -265,8 +265,8 @@ bool mesh_circuits_offers(const struct mesh_core *core, const struct mesh_entry 
 
 // ---- forwarding.c ----
 
-// Hands the message to output.parcel. Returns false if it is no PARCEL.
-bool mesh_parcels_take(struct mesh_core *core, const struct mesh_relay *relay,
+// Hands the message to output.forward. Returns false if it is no FORWARD.
+bool mesh_forwarding_take(struct mesh_core *core, const struct mesh_relay *relay,
 	const uint8_t *message, size_t size);
 
 // ---- held.c ----

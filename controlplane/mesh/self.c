@@ -18,8 +18,8 @@ enum {
 	PUBLIC_MS = 24 * 3600000,
 	MISSING_MS = 3600000, // longer than trunks keep their keys, and than clocks may differ
 	COUNTED_MS = 60000,   // between two searches for a missing relay
-	TWIN_RENEWED_MS = 10 * 60000, // after a record of a relay that has our key
-	TWIN_SHOWN_MS = 3 * TWIN_RENEWED_MS,
+	CLONE_RENEWED_MS = 10 * 60000, // after a record of a relay that has our key
+	CLONE_SHOWN_MS = 3 * CLONE_RENEWED_MS,
 };
 
 static_assert((int)MESH_SELF_CHANGE_MS > (int)MESH_BOOK_OF_KEY_MS, "no faster than others take it");
@@ -64,7 +64,8 @@ static bool may_be_here(const struct config *config, const struct net_address *a
 }
 
 // All relays may have been given the same list, so a line may be about this one.
-static bool names_twin(const struct mesh_core *core, const struct config_peer *list, unsigned count)
+static bool names_clone(
+	const struct mesh_core *core, const struct config_peer *list, unsigned count)
 {
 	for (unsigned i = 0; i < count; i++) {
 		bool here = list[i].address_count == 0;
@@ -76,16 +77,16 @@ static bool names_twin(const struct mesh_core *core, const struct config_peer *l
 	return false;
 }
 
-bool mesh_self_has_twin(const struct mesh_core *core)
+bool mesh_self_has_clone(const struct mesh_core *core)
 {
 	const struct config *config = core->config;
 	if (!config)
 		return false;
-	return (core->book->twin_ms != 0 &&
-		       core->book->wall_ms < core->book->twin_ms + TWIN_SHOWN_MS) ||
-	       mesh_twins_is_told(core) ||
-	       names_twin(core, config->federation.peers, config->federation.peer_count) ||
-	       names_twin(core, config->federation.seeds, config->federation.seed_count);
+	return (core->book->clone_ms != 0 &&
+		       core->book->wall_ms < core->book->clone_ms + CLONE_SHOWN_MS) ||
+	       mesh_clones_is_told(core) ||
+	       names_clone(core, config->federation.peers, config->federation.peer_count) ||
+	       names_clone(core, config->federation.seeds, config->federation.seed_count);
 }
 
 void mesh_self_reconfigure(struct mesh_core *core)
@@ -98,7 +99,7 @@ static uint8_t flags_of(const struct mesh_core *core)
 {
 	const struct config *config = core->config;
 	const uint8_t is_public = RECORD_PUBLIC | (config->federation.anchor ? RECORD_ANCHOR : 0);
-	return (uint8_t)((mesh_self_is_public(core) ? is_public : 0) | RECORD_PARCELS |
+	return (uint8_t)((mesh_self_is_public(core) ? is_public : 0) | RECORD_FORWARDING |
 			 (config->registration.enabled ? RECORD_REGISTERS : 0) |
 			 (config->onion.circuits > 0 ? RECORD_CIRCUITS : 0) |
 			 (sodium_is_zero(core->self.boxes, RECORD_BOXES_SIZE) ? 0 : RECORD_BOXES) |
@@ -255,8 +256,8 @@ void mesh_self_tick(struct mesh_core *core)
 	// later record.
 	bool old = self->made_ms + RENEWED_MS <= core->book->wall_ms || is_of_future(core) ||
 		   self->superseded ||
-		   (core->book->twin_ms > self->made_ms &&
-			   core->book->twin_ms + TWIN_RENEWED_MS <= core->book->wall_ms);
+		   (core->book->clone_ms > self->made_ms &&
+			   core->book->clone_ms + CLONE_RENEWED_MS <= core->book->wall_ms);
 	// The address of a host name changes without a reload.
 	self->stale |=
 		memcmp(self->external, core->config->address.external, sizeof(self->external)) != 0;
@@ -336,7 +337,7 @@ void mesh_self_met(struct mesh_core *core, struct mesh_relay *relay,
 	struct mesh_entry *entry = mesh_book_find(core->book, relay->id, sizeof(relay->id));
 
 	relay->met = true;
-	mesh_twins_met(core, relay, handshake, at);
+	mesh_clones_met(core, relay, handshake, at);
 	relay->wall_offset_ms = handshake->remote.time - core->now_ms;
 	if (!handshake->initiator && at->address.family != NET_TRUNK &&
 		!was_asked(core, relay, &at->address))

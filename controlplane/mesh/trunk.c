@@ -18,7 +18,7 @@ static uint32_t request_set(struct mesh_core *core, const struct api_trunk_name 
 	struct api_trunk_set set = {
 		.slot = trunk ? trunk->slot : API_TRUNK_NEW,
 		.generation = trunk ? trunk->generation : 0,
-		.lanes = handshake->remote.lanes,
+		.sequence_spaces = handshake->remote.sequence_spaces,
 		.instance = handshake->remote.instance,
 		.remote = place->remote,
 		.server = place->server,
@@ -187,7 +187,7 @@ void mesh_heard(struct mesh_core *core, struct mesh_relay *relay)
 	mesh_held_send(core, relay);
 	mesh_meeting_begin(core, relay);
 	mesh_transit_heard(core, relay);
-	mesh_twins_tell(core, relay);
+	mesh_clones_tell(core, relay);
 }
 
 void mesh_control(
@@ -196,7 +196,7 @@ void mesh_control(
 	struct trunk_bye bye;
 	if (relay->link && mesh_gossip_receive(&core->gossip, relay->link, message, size))
 		return;
-	if (mesh_twins_take(core, relay, message, size))
+	if (mesh_clones_take(core, relay, message, size))
 		return;
 	if (trunk_bye_parse(message, size, &bye) != 0) {
 		mesh_count(core, MESH_COUNTER_unexpected);

@@ -144,7 +144,7 @@ void lease_marks_sweep(struct lease_marks *marks, uint64_t now_ms)
 	if (now_ms < marks->sweep_ms + SWEEP_MS)
 		return;
 	marks->sweep_ms = now_ms;
-	if (keyed_set_visit_part(&marks->set, &marks->cursor, marks->set.size / SWEEP_PARTS + 1,
-		    sweep_one, marks))
+	if (keyed_set_for_each_in_part(&marks->set, &marks->cursor,
+		    marks->set.size / SWEEP_PARTS + 1, sweep_one, marks))
 		marks->cursor = 0;
 }

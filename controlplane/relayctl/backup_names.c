@@ -20,7 +20,7 @@ int backup_names_save(int from, const char *folder, const char *name)
 
 	if (snprintf(path, sizeof(path), "%s/%s", folder, name) >= (int)sizeof(path))
 		return -ENAMETOOLONG;
-	const int result = piles_copy_records(from, path, &damaged);
+	const int result = prekey_records_copy(from, path, &damaged);
 	if (damaged)
 		fputs("relayctl: the file of user names is damaged, so this backup lacks some "
 		      "names: keep the earlier backup, and check the disk (smartctl -a)\n",

@@ -155,7 +155,7 @@ static int tell_moved(const struct site *site, const struct store_moved *moved, 
 		uint64_t count;
 	} rows[] = {{"letters", "letters", moved->letters},
 		{"chunks", "chunks of files", moved->chunks},
-		{"bundles", "bundles of prekeys", moved->piles},
+		{"bundles", "bundles of prekeys", moved->prekeys},
 		{"records", "records of names and push tokens", moved->records},
 		{"tokens", "spent tokens", moved->tokens},
 		{"damaged", "damaged chunks or files, copied in part", moved->damaged}};

@@ -375,7 +375,7 @@ static void on_gateways(uv_timer_t *timer)
 {
 	struct routes *routes = timer->data;
 	if (routes->attached)
-		routes_mirror_visit_gateways(routes->mirror, resolve, routes);
+		routes_mirror_for_each_gateway(routes->mirror, resolve, routes);
 }
 
 static void on_round(uv_timer_t *timer)
@@ -386,7 +386,7 @@ static void on_round(uv_timer_t *timer)
 		dump_ended(routes, -ETIMEDOUT);
 	on_gateways(timer);
 	if (routes->attached && ++routes->rounds % CONFIRM_ROUNDS == 0)
-		routes_mirror_visit_stale(routes->mirror, ROUTES_CONFIRM_MAX, resolve, routes);
+		routes_mirror_for_each_stale(routes->mirror, ROUTES_CONFIRM_MAX, resolve, routes);
 	routes_mirror_retry(routes->mirror, RETRY_ROUTES);
 	routes_continue(routes);
 }

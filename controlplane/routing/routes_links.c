@@ -164,8 +164,8 @@ bool routes_links_judge(struct routes_links *links)
 	if (!links->changed)
 		return false;
 	memset(links->bonds, 0, sizeof(links->bonds));
-	keyed_set_visit(&links->set, note_bond, links);
-	keyed_set_visit(&links->set, judge_link, &judgement);
+	keyed_set_for_each(&links->set, note_bond, links);
+	keyed_set_for_each(&links->set, judge_link, &judgement);
 	links->changed = false;
 	return judgement.matters_changed;
 }
@@ -213,7 +213,7 @@ static void sweep_link(void *context, struct keyed_node *node)
 
 void routes_links_dump_end(struct routes_links *links)
 {
-	keyed_set_visit(&links->set, sweep_link, links);
+	keyed_set_for_each(&links->set, sweep_link, links);
 }
 
 // ---- what the dataplane is told ----
@@ -229,7 +229,7 @@ void routes_links_forget_sent(struct routes_links *links)
 {
 	links->sent = links->refused = 0;
 	links->changed = true;
-	keyed_set_visit(&links->set, forget_link, links);
+	keyed_set_for_each(&links->set, forget_link, links);
 }
 
 struct link_flush {
@@ -281,7 +281,7 @@ bool routes_links_flush(
 {
 	struct link_flush flush = {.links = links, .output = output, .deletes = deletes};
 	if (links->pending)
-		keyed_set_visit(&links->set, flush_link, &flush);
+		keyed_set_for_each(&links->set, flush_link, &flush);
 	return !flush.full;
 }
 
@@ -311,7 +311,7 @@ static void retry_link(void *context, struct keyed_node *node)
 void routes_links_retry(struct routes_links *links)
 {
 	if (links->refused)
-		keyed_set_visit(&links->set, retry_link, links);
+		keyed_set_for_each(&links->set, retry_link, links);
 	links->refused = 0;
 }
 
@@ -345,13 +345,13 @@ static void find_port(void *context, struct keyed_node *node)
 bool routes_links_port_up(struct routes_links *links, const char *name)
 {
 	struct port_search search = {.name = name};
-	keyed_set_visit(&links->set, find_port, &search);
+	keyed_set_for_each(&links->set, find_port, &search);
 	return search.up;
 }
 
 bool routes_links_port_enabled(struct routes_links *links, const char *name)
 {
 	struct port_search search = {.name = name};
-	keyed_set_visit(&links->set, find_port, &search);
+	keyed_set_for_each(&links->set, find_port, &search);
 	return search.enabled;
 }

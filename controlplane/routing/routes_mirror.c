@@ -172,7 +172,7 @@ static void list_address(void *context, struct keyed_node *node)
 size_t routes_mirror_addresses(struct routes_mirror *mirror, struct net_address *out, size_t max)
 {
 	struct address_list list = {out, max, 0};
-	keyed_set_visit(&mirror->addresses, list_address, &list);
+	keyed_set_for_each(&mirror->addresses, list_address, &list);
 	return list.count;
 }
 
@@ -308,7 +308,7 @@ unsigned routes_mirror_dump_end(struct routes_mirror *mirror, enum routes_dump d
 		routes_links_dump_end(mirror->links);
 		return 0;
 	case ROUTES_DUMP_ADDRESSES:
-		keyed_set_visit(&mirror->addresses, sweep_address, mirror);
+		keyed_set_for_each(&mirror->addresses, sweep_address, mirror);
 		return 0;
 	case ROUTES_DUMP_RULES:
 		return routes_rules_end(&mirror->rules) ? ROUTES_OF_BOTH : 0;
@@ -365,7 +365,7 @@ static void search_vrf(void *context, struct keyed_node *node)
 bool routes_mirror_in_vrf(struct routes_mirror *mirror, const struct net_address *address)
 {
 	struct vrf_search search = {mirror, address, false};
-	keyed_set_visit(&mirror->addresses, search_vrf, &search);
+	keyed_set_for_each(&mirror->addresses, search_vrf, &search);
 	return search.found;
 }
 
@@ -431,42 +431,43 @@ void routes_mirror_retry(struct routes_mirror *mirror, size_t routes)
 
 // ---- looking ----
 
-struct neighbour_visit {
+struct neighbour_walk {
 	struct routes_mirror *mirror;
-	routes_visit visit;
+	routes_callback callback;
 	void *context;
 };
 
 // Gateways have questions of their own.
-static bool visit_stale(void *context, uint32_t ifindex, const struct net_address *address)
+static bool walk_stale(void *context, uint32_t ifindex, const struct net_address *address)
 {
-	struct neighbour_visit *visit = context;
-	if (!routes_links_up(visit->mirror->links, ifindex) ||
-		routes_prefixes_has_gateway(visit->mirror->prefixes, ifindex, address))
+	struct neighbour_walk *callback = context;
+	if (!routes_links_up(callback->mirror->links, ifindex) ||
+		routes_prefixes_has_gateway(callback->mirror->prefixes, ifindex, address))
 		return false;
-	visit->visit(visit->context, ifindex, address);
+	callback->callback(callback->context, ifindex, address);
 	return true;
 }
 
-static void visit_gateway(void *context, uint32_t ifindex, const struct net_address *address)
+static void walk_gateway(void *context, uint32_t ifindex, const struct net_address *address)
 {
-	struct neighbour_visit *visit = context;
-	if (!routes_neighbours_fresh(visit->mirror->neighbours, ifindex, address) &&
-		routes_links_up(visit->mirror->links, ifindex))
-		visit->visit(visit->context, ifindex, address);
+	struct neighbour_walk *callback = context;
+	if (!routes_neighbours_fresh(callback->mirror->neighbours, ifindex, address) &&
+		routes_links_up(callback->mirror->links, ifindex))
+		callback->callback(callback->context, ifindex, address);
 }
 
-void routes_mirror_visit_stale(
-	struct routes_mirror *mirror, size_t max, routes_visit visit, void *context)
+void routes_mirror_for_each_stale(
+	struct routes_mirror *mirror, size_t max, routes_callback callback, void *context)
 {
-	struct neighbour_visit state = {mirror, visit, context};
-	routes_neighbours_visit_stale(mirror->neighbours, max, visit_stale, &state);
+	struct neighbour_walk state = {mirror, callback, context};
+	routes_neighbours_for_each_stale(mirror->neighbours, max, walk_stale, &state);
 }
 
-void routes_mirror_visit_gateways(struct routes_mirror *mirror, routes_visit visit, void *context)
+void routes_mirror_for_each_gateway(
+	struct routes_mirror *mirror, routes_callback callback, void *context)
 {
-	struct neighbour_visit state = {mirror, visit, context};
-	routes_prefixes_visit_gateways(mirror->prefixes, visit_gateway, &state);
+	struct neighbour_walk state = {mirror, callback, context};
+	routes_prefixes_for_each_gateway(mirror->prefixes, walk_gateway, &state);
 }
 
 void routes_mirror_count(const struct routes_mirror *mirror, struct routes_mirror_counts *out)

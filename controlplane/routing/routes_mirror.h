@@ -80,14 +80,15 @@ enum routes_wanted {
 enum routes_wanted routes_mirror_wanted(
 	struct routes_mirror *mirror, uint32_t ifindex, const struct net_address *address);
 
-typedef void (*routes_visit)(void *context, uint32_t ifindex, const struct net_address *address);
-// Visits up to `max` stale neighbours, which the kernel should confirm. The next call continues
-// after them.
-void routes_mirror_visit_stale(
-	struct routes_mirror *mirror, size_t max, routes_visit visit, void *context);
-// Visits each unresolved or stale gateway once, so that the kernel can resolve it before a packet
-// needs it.
-void routes_mirror_visit_gateways(struct routes_mirror *mirror, routes_visit visit, void *context);
+typedef void (*routes_callback)(void *context, uint32_t ifindex, const struct net_address *address);
+// Calls back for up to `max` stale neighbours, which the kernel should confirm. The next call
+// continues after them.
+void routes_mirror_for_each_stale(
+	struct routes_mirror *mirror, size_t max, routes_callback callback, void *context);
+// Calls back once for each unresolved or stale gateway, so that the kernel can resolve it before a
+// packet needs it.
+void routes_mirror_for_each_gateway(
+	struct routes_mirror *mirror, routes_callback callback, void *context);
 
 // Returns true once after each change of the host's addresses.
 bool routes_mirror_addresses_changed(struct routes_mirror *mirror);

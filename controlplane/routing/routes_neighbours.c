@@ -32,7 +32,7 @@ struct routes_neighbours {
 	struct ring dirty;
 	uint32_t generation;
 	size_t sent, refused;
-	size_t cursor; // where the next visit of stale ones goes on
+	size_t cursor; // where the next walk over stale ones goes on
 };
 
 struct routes_neighbours *routes_neighbours_create(void)
@@ -123,7 +123,7 @@ static void sweep(void *context, struct keyed_node *node)
 
 void routes_neighbours_dump_end(struct routes_neighbours *neighbours)
 {
-	keyed_set_visit(&neighbours->entries, sweep, neighbours);
+	keyed_set_for_each(&neighbours->entries, sweep, neighbours);
 }
 
 // ---- what the dataplane is told ----
@@ -135,7 +135,7 @@ static void mark_node(void *context, struct keyed_node *node)
 
 void routes_neighbours_judge_all(struct routes_neighbours *neighbours)
 {
-	keyed_set_visit(&neighbours->entries, mark_node, neighbours);
+	keyed_set_for_each(&neighbours->entries, mark_node, neighbours);
 }
 
 static void forget(void *context, struct keyed_node *node)
@@ -148,7 +148,7 @@ static void forget(void *context, struct keyed_node *node)
 void routes_neighbours_forget_sent(struct routes_neighbours *neighbours)
 {
 	neighbours->sent = neighbours->refused = 0;
-	keyed_set_visit(&neighbours->entries, forget, neighbours);
+	keyed_set_for_each(&neighbours->entries, forget, neighbours);
 }
 
 static bool flush_entry(struct routes_neighbours *neighbours, struct entry *entry,
@@ -212,7 +212,7 @@ static void retry(void *context, struct keyed_node *node)
 void routes_neighbours_retry(struct routes_neighbours *neighbours)
 {
 	if (neighbours->refused)
-		keyed_set_visit(&neighbours->entries, retry, neighbours);
+		keyed_set_for_each(&neighbours->entries, retry, neighbours);
 	neighbours->refused = 0;
 }
 
@@ -237,29 +237,29 @@ bool routes_neighbours_fresh(const struct routes_neighbours *neighbours, uint32_
 	return entry && !entry->gone && !entry->stale;
 }
 
-struct visit {
-	bool (*visit)(void *context, uint32_t ifindex, const struct net_address *address);
+struct callback {
+	bool (*callback)(void *context, uint32_t ifindex, const struct net_address *address);
 	void *context;
 	size_t left;
 };
 
-static void visit_stale(void *context, struct keyed_node *node)
+static void walk_stale(void *context, struct keyed_node *node)
 {
-	struct visit *visit = context;
+	struct callback *callback = context;
 	const struct entry *entry = (struct entry *)node;
 	if (!entry->gone && entry->stale &&
-		visit->visit(visit->context, entry->key.ifindex, &entry->key.address))
-		visit->left -= visit->left != 0;
+		callback->callback(callback->context, entry->key.ifindex, &entry->key.address))
+		callback->left -= callback->left != 0;
 }
 
-void routes_neighbours_visit_stale(struct routes_neighbours *neighbours, size_t max,
-	bool (*visit)(void *context, uint32_t ifindex, const struct net_address *address),
+void routes_neighbours_for_each_stale(struct routes_neighbours *neighbours, size_t max,
+	bool (*callback)(void *context, uint32_t ifindex, const struct net_address *address),
 	void *context)
 {
-	struct visit state = {visit, context, max};
+	struct callback state = {callback, context, max};
 	for (size_t i = 0; i < neighbours->entries.size && state.left; i++)
-		if (keyed_set_visit_part(
-			    &neighbours->entries, &neighbours->cursor, 1, visit_stale, &state))
+		if (keyed_set_for_each_in_part(
+			    &neighbours->entries, &neighbours->cursor, 1, walk_stale, &state))
 			neighbours->cursor = 0;
 }
 

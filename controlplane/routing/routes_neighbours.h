@@ -37,10 +37,10 @@ bool routes_neighbours_tell_again(
 // Whether it has a MAC that was confirmed lately.
 bool routes_neighbours_fresh(const struct routes_neighbours *neighbours, uint32_t ifindex,
 	const struct net_address *address);
-// Visits neighbours that were not confirmed lately, from where the last call ended, until visit
-// has returned true (it asked the kernel) max times.
-void routes_neighbours_visit_stale(struct routes_neighbours *neighbours, size_t max,
-	bool (*visit)(void *context, uint32_t ifindex, const struct net_address *address),
+// Walks over neighbours that were not confirmed lately, from where the last call ended, until
+// `callback` has returned true (it asked the kernel) max times.
+void routes_neighbours_for_each_stale(struct routes_neighbours *neighbours, size_t max,
+	bool (*callback)(void *context, uint32_t ifindex, const struct net_address *address),
 	void *context);
 
 // That the dataplane was told, and that it refused.

@@ -516,7 +516,7 @@ static void pass_on(struct routes_prefixes *prefixes, size_t *left)
 	if (!*left || prefixes->cursor == SIZE_MAX)
 		return;
 	size_t before = prefixes->cursor;
-	bool done = keyed_set_visit_part(
+	bool done = keyed_set_for_each_in_part(
 		&prefixes->entries, &prefixes->cursor, *left, mark_if_different, prefixes);
 	*left -= prefixes->cursor - before;
 	if (done)
@@ -607,9 +607,9 @@ bool routes_prefixes_has_gateway(
 	return routes_ways_has_gateway(prefixes->ways, ifindex, address);
 }
 
-void routes_prefixes_visit_gateways(struct routes_prefixes *prefixes,
-	void (*visit)(void *context, uint32_t ifindex, const struct net_address *address),
+void routes_prefixes_for_each_gateway(struct routes_prefixes *prefixes,
+	void (*callback)(void *context, uint32_t ifindex, const struct net_address *address),
 	void *context)
 {
-	routes_ways_visit_gateways(prefixes->ways, visit, context);
+	routes_ways_for_each_gateway(prefixes->ways, callback, context);
 }

@@ -73,6 +73,6 @@ bool routes_prefixes_use_link(struct routes_prefixes *prefixes, uint32_t ifindex
 bool routes_prefixes_has_gateway(const struct routes_prefixes *prefixes, uint32_t ifindex,
 	const struct net_address *address);
 // Every gateway in use on links that matter, each once.
-void routes_prefixes_visit_gateways(struct routes_prefixes *prefixes,
-	void (*visit)(void *context, uint32_t ifindex, const struct net_address *address),
+void routes_prefixes_for_each_gateway(struct routes_prefixes *prefixes,
+	void (*callback)(void *context, uint32_t ifindex, const struct net_address *address),
 	void *context);

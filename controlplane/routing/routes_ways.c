@@ -132,30 +132,30 @@ bool routes_ways_has_gateway(
 	return gateway && !LIST_EMPTY(&gateway->hops);
 }
 
-struct gateway_visit {
+struct gateway_walk {
 	struct routes_ways *ways;
-	void (*visit)(void *context, uint32_t ifindex, const struct net_address *address);
+	void (*callback)(void *context, uint32_t ifindex, const struct net_address *address);
 	void *context;
 };
 
-static void visit_gateway(void *context, struct keyed_node *node)
+static void walk_gateway(void *context, struct keyed_node *node)
 {
-	const struct gateway_visit *visit = context;
+	const struct gateway_walk *callback = context;
 	const struct gateway *gateway = (struct gateway *)node;
 	if (!LIST_EMPTY(&gateway->hops)) {
-		visit->visit(visit->context, gateway->key.ifindex, &gateway->key.address);
+		callback->callback(callback->context, gateway->key.ifindex, &gateway->key.address);
 		return;
 	}
-	keyed_set_remove(&visit->ways->gateways, node);
+	keyed_set_remove(&callback->ways->gateways, node);
 	free(node);
 }
 
-void routes_ways_visit_gateways(struct routes_ways *ways,
-	void (*visit)(void *context, uint32_t ifindex, const struct net_address *address),
+void routes_ways_for_each_gateway(struct routes_ways *ways,
+	void (*callback)(void *context, uint32_t ifindex, const struct net_address *address),
 	void *context)
 {
-	struct gateway_visit state = {ways, visit, context};
-	keyed_set_visit(&ways->gateways, visit_gateway, &state);
+	struct gateway_walk state = {ways, callback, context};
+	keyed_set_for_each(&ways->gateways, walk_gateway, &state);
 	if (ways->gateway_missing)
 		routes_ways_judge_all(ways);
 	ways->gateway_missing = false;
@@ -236,7 +236,7 @@ static void sweep_object(void *context, struct keyed_node *node)
 
 void routes_ways_nexthops_dump_end(struct routes_ways *ways)
 {
-	keyed_set_visit(&ways->objects, sweep_object, ways);
+	keyed_set_for_each(&ways->objects, sweep_object, ways);
 }
 
 static void judge_object(void *context, struct keyed_node *node)
@@ -348,7 +348,7 @@ static void search_link(void *context, struct keyed_node *node)
 bool routes_ways_use_link(struct routes_ways *ways, uint32_t ifindex)
 {
 	struct link_search search = {.ifindex = ifindex};
-	keyed_set_visit(&ways->ways, search_link, &search);
+	keyed_set_for_each(&ways->ways, search_link, &search);
 	return search.found;
 }
 
@@ -449,14 +449,14 @@ static void judge_node(void *context, struct keyed_node *node)
 
 void routes_ways_judge_all(struct routes_ways *ways)
 {
-	keyed_set_visit(&ways->ways, judge_node, ways);
+	keyed_set_for_each(&ways->ways, judge_node, ways);
 }
 
 void routes_ways_judge(struct routes_ways *ways, bool (*matters)(void *context, uint32_t ifindex),
 	void *context, struct ring *changed)
 {
 	if (ways->objects_changed)
-		keyed_set_visit(&ways->objects, judge_object, ways);
+		keyed_set_for_each(&ways->objects, judge_object, ways);
 	ways->objects_changed = false;
 	while (!ring_is_empty(&ways->unjudged)) {
 		struct way *way = (struct way *)((char *)ways->unjudged.next -

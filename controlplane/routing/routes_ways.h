@@ -83,8 +83,8 @@ void routes_ways_neighbour(
 bool routes_ways_has_gateway(
 	const struct routes_ways *ways, uint32_t ifindex, const struct net_address *address);
 // Every gateway in use on links that matter, once.
-void routes_ways_visit_gateways(struct routes_ways *ways,
-	void (*visit)(void *context, uint32_t ifindex, const struct net_address *address),
+void routes_ways_for_each_gateway(struct routes_ways *ways,
+	void (*callback)(void *context, uint32_t ifindex, const struct net_address *address),
 	void *context);
 // Whether some route leads over the link, or an object may.
 bool routes_ways_use_link(struct routes_ways *ways, uint32_t ifindex);

@@ -15,25 +15,26 @@
 
 enum { BATCH = 64, BUFFER = 1 << 20, MIDDLES_MS = 250 };
 
-struct parcel_socket {
+struct forward_socket {
 	uv_poll_t poll; // first: its address is freed
 	int fd;
 	uint64_t draw_ms; // until then `middles` is used again, because a draw reads all records
-	struct desk_middles middles;
+	struct control_middles middles;
 };
 
 // Returns 0, also while the trunk is being made, or the reason why the relay is not reached.
-static unsigned to_trunk(const struct parcel_bridge *bridge, const uint8_t *relay,
+static unsigned to_trunk(const struct forward_bridge *bridge, const uint8_t *relay,
 	const uint8_t *message, size_t size)
 {
-	const struct service_parcels *parcels = &bridge->context->parcels;
+	const struct service_forwarding *forwarding = &bridge->context->forwarding;
 	struct api_trunk_name trunk = {0};
 	struct {
 		struct api_trunk_send head;
-		uint8_t message[PARCEL_MAX];
+		uint8_t message[FORWARD_MAX];
 	} out;
-	const unsigned reason = parcels->mesh ? parcels->reach(parcels->mesh, relay, &trunk)
-					      : NATIVE_REFUSED_RELAY_UNKNOWN;
+	const unsigned reason = forwarding->mesh
+					? forwarding->reach(forwarding->mesh, relay, &trunk)
+					: NATIVE_REFUSED_RELAY_UNKNOWN;
 	if (reason != 0 || trunk.generation == 0)
 		return reason;
 	out.head = (struct api_trunk_send){
@@ -44,59 +45,60 @@ static unsigned to_trunk(const struct parcel_bridge *bridge, const uint8_t *rela
 	return 0;
 }
 
-static void to_services(const struct parcel_bridge *bridge, const void *message, size_t size)
+static void to_services(const struct forward_bridge *bridge, const void *message, size_t size)
 {
 	(void)send(bridge->socket->fd, message, size, MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
 // Overwrites a request's piece with its refusal. Returns the size, or 0 for another message.
-static size_t make_refusal(struct desk_parcel *parcel, size_t size, unsigned reason)
+static size_t make_refusal(struct control_forward *forward, size_t size, unsigned reason)
 {
 	uint8_t transaction[NATIVE_TRANSACTION_SIZE];
-	struct trunk_parcel piece;
-	if (trunk_parcel_parse(parcel->message, size, &piece) != 0 || piece.kind != PARCEL_REQUEST)
+	struct trunk_forward piece;
+	if (trunk_forward_parse(forward->message, size, &piece) != 0 ||
+		piece.kind != FORWARD_REQUEST)
 		return 0;
 	memcpy(transaction, piece.transaction, sizeof(transaction));
-	piece = (struct trunk_parcel){
-		.transaction = transaction, .kind = PARCEL_REFUSAL, .number = (uint16_t)reason};
-	return trunk_parcel_build(parcel->message, sizeof(parcel->message), &piece);
+	piece = (struct trunk_forward){
+		.transaction = transaction, .kind = FORWARD_REFUSAL, .number = (uint16_t)reason};
+	return trunk_forward_build(forward->message, sizeof(forward->message), &piece);
 }
 
 static void from_trunk(
-	void *context, const struct parcel_sender *from, const uint8_t *message, size_t size)
+	void *context, const struct forward_sender *from, const uint8_t *message, size_t size)
 {
-	const struct parcel_bridge *bridge = context;
-	struct desk_parcel parcel = {.type = DESK_PARCEL, .other = *from};
-	memcpy(parcel.message, message, size);
+	const struct forward_bridge *bridge = context;
+	struct control_forward forward = {.type = CONTROL_FORWARD, .other = *from};
+	memcpy(forward.message, message, size);
 	if (bridge->socket) {
-		to_services(bridge, &parcel, DESK_PARCEL_HEAD + size);
+		to_services(bridge, &forward, CONTROL_FORWARD_HEAD + size);
 		return;
 	}
-	size = make_refusal(&parcel, size,
+	size = make_refusal(&forward, size,
 		bridge->context->config->services.enabled ? NATIVE_REFUSED_RELAY_SILENT
 							  : (unsigned)SERVICES_NOT_SERVED);
 	if (size > 0)
-		(void)to_trunk(bridge, from->relay, parcel.message, size);
+		(void)to_trunk(bridge, from->relay, forward.message, size);
 }
 
 static void from_services(
-	const struct parcel_bridge *bridge, struct desk_parcel *parcel, size_t size)
+	const struct forward_bridge *bridge, struct control_forward *forward, size_t size)
 {
-	const unsigned reason = to_trunk(bridge, parcel->other.relay, parcel->message, size);
-	size = reason != 0 ? make_refusal(parcel, size, reason) : 0;
+	const unsigned reason = to_trunk(bridge, forward->other.relay, forward->message, size);
+	size = reason != 0 ? make_refusal(forward, size, reason) : 0;
 	if (size > 0)
-		to_services(bridge, parcel, DESK_PARCEL_HEAD + size);
+		to_services(bridge, forward, CONTROL_FORWARD_HEAD + size);
 }
 
-static void tell_middles(const struct parcel_bridge *bridge)
+static void tell_middles(const struct forward_bridge *bridge)
 {
-	const struct service_parcels *parcels = &bridge->context->parcels;
-	struct desk_middles *middles = &bridge->socket->middles;
+	const struct service_forwarding *forwarding = &bridge->context->forwarding;
+	struct control_middles *middles = &bridge->socket->middles;
 	const uint64_t now_ms = uv_now(bridge->context->loop);
-	middles->type = DESK_MIDDLES;
-	if (parcels->mesh && now_ms >= bridge->socket->draw_ms) {
+	middles->type = CONTROL_MIDDLES;
+	if (forwarding->mesh && now_ms >= bridge->socket->draw_ms) {
 		middles->count =
-			parcels->middles(parcels->mesh, middles->keys, SERVICES_MIDDLES_MAX);
+			forwarding->middles(forwarding->mesh, middles->keys, SERVICES_MIDDLES_MAX);
 		bridge->socket->draw_ms = now_ms + MIDDLES_MS;
 	}
 	to_services(bridge, middles, sizeof(*middles));
@@ -104,43 +106,43 @@ static void tell_middles(const struct parcel_bridge *bridge)
 
 static void on_readable(uv_poll_t *poll, int status, int events)
 {
-	struct parcel_bridge *bridge = poll->data;
-	struct desk_parcel parcel = {0};
+	struct forward_bridge *bridge = poll->data;
+	struct control_forward forward = {0};
 	(void)events;
 	for (unsigned i = 0; i < BATCH && bridge->socket; i++) {
 		const ssize_t size = status < 0 ? 0
-						: recv(bridge->socket->fd, &parcel, sizeof(parcel),
-							  MSG_DONTWAIT);
+						: recv(bridge->socket->fd, &forward,
+							  sizeof(forward), MSG_DONTWAIT);
 		if (size < 0 && errno == EAGAIN)
 			return;
 		// relay-services must not send other control messages under the relay's key.
-		struct trunk_parcel piece;
-		if (size > DESK_PARCEL_HEAD && parcel.type == DESK_PARCEL &&
-			trunk_parcel_parse(
-				parcel.message, (size_t)size - DESK_PARCEL_HEAD, &piece) == 0)
-			from_services(bridge, &parcel, (size_t)size - DESK_PARCEL_HEAD);
-		else if (size == sizeof(parcel.type) && parcel.type == DESK_MIDDLES)
+		struct trunk_forward piece;
+		if (size > CONTROL_FORWARD_HEAD && forward.type == CONTROL_FORWARD &&
+			trunk_forward_parse(
+				forward.message, (size_t)size - CONTROL_FORWARD_HEAD, &piece) == 0)
+			from_services(bridge, &forward, (size_t)size - CONTROL_FORWARD_HEAD);
+		else if (size == sizeof(forward.type) && forward.type == CONTROL_MIDDLES)
 			tell_middles(bridge);
 		else
-			parcel_bridge_close(bridge);
+			forward_bridge_close(bridge);
 	}
 }
 
-void parcel_bridge_begin(struct parcel_bridge *bridge, struct service_context *context)
+void forward_bridge_begin(struct forward_bridge *bridge, struct service_context *context)
 {
-	*bridge = (struct parcel_bridge){.context = context};
-	context->parcels.services = bridge;
-	context->parcels.take = from_trunk;
+	*bridge = (struct forward_bridge){.context = context};
+	context->forwarding.services = bridge;
+	context->forwarding.take = from_trunk;
 }
 
-int parcel_bridge_open(struct parcel_bridge *bridge)
+int forward_bridge_open(struct forward_bridge *bridge)
 {
 	const int buffer = BUFFER;
 	int pair[2];
-	parcel_bridge_close(bridge);
+	forward_bridge_close(bridge);
 	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, pair) != 0)
 		return -1;
-	struct parcel_socket *own = calloc(1, sizeof(*own));
+	struct forward_socket *own = calloc(1, sizeof(*own));
 	if (!own || uv_poll_init(bridge->context->loop, &own->poll, pair[0]) != 0) {
 		free(own);
 		close(pair[0]);
@@ -161,7 +163,7 @@ static void on_closed(uv_handle_t *handle)
 	free(handle);
 }
 
-void parcel_bridge_close(struct parcel_bridge *bridge)
+void forward_bridge_close(struct forward_bridge *bridge)
 {
 	if (!bridge->socket)
 		return;

@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <time.h>
 
-#define COUNTED(name) (report->counters[DESK_COUNT_##name])
+#define COUNTED(name) (report->counters[SERVICES_COUNT_##name])
 
 const char *services_room_text(uint64_t bytes, char text[static SERVICES_ROOM_SIZE])
 {
@@ -25,7 +25,7 @@ const char *services_room_text(uint64_t bytes, char text[static SERVICES_ROOM_SI
 }
 
 // False: there is nothing to tell but that.
-static bool is_there(const struct desk_report *report, struct admin_reply *reply)
+static bool is_there(const struct services_report *report, struct admin_reply *reply)
 {
 	if (!report)
 		admin_reply_line(reply, "relay-services",
@@ -38,12 +38,12 @@ static bool is_there(const struct desk_report *report, struct admin_reply *reply
 }
 
 // Those that wait, by the day on which they came.
-static void tell_days(const struct desk_report *report, struct admin_reply *reply)
+static void tell_days(const struct services_report *report, struct admin_reply *reply)
 {
 	enum { DAY_S = 86400 };
 	const time_t now = time(NULL);
 	char room[SERVICES_ROOM_SIZE];
-	for (unsigned i = 0; i < DESK_DAYS; i++) {
+	for (unsigned i = 0; i < CONTROL_DAYS; i++) {
 		const time_t then = now - (time_t)i * DAY_S;
 		struct tm utc;
 		char day[16];
@@ -55,7 +55,7 @@ static void tell_days(const struct desk_report *report, struct admin_reply *repl
 	}
 }
 
-void services_tell_queue(const struct desk_report *report, struct admin_reply *reply)
+void services_tell_queue(const struct services_report *report, struct admin_reply *reply)
 {
 	if (!is_there(report, reply))
 		return;
@@ -83,8 +83,8 @@ void services_tell_queue(const struct desk_report *report, struct admin_reply *r
 	tell_days(report, reply);
 }
 
-void services_tell_names(
-	const struct desk_report *report, const struct config *config, struct admin_reply *reply)
+void services_tell_names(const struct services_report *report, const struct config *config,
+	struct admin_reply *reply)
 {
 	if (!is_there(report, reply))
 		return;
@@ -103,8 +103,8 @@ void services_tell_names(
 						: "");
 }
 
-void services_tell_store(
-	const struct desk_report *report, const struct config *config, struct admin_reply *reply)
+void services_tell_store(const struct services_report *report, const struct config *config,
+	struct admin_reply *reply)
 {
 	char room[SERVICES_ROOM_SIZE], all[SERVICES_ROOM_SIZE];
 	if (!is_there(report, reply))

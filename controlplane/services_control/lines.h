@@ -15,8 +15,8 @@ const char *services_room_text(uint64_t bytes, char text[static SERVICES_ROOM_SI
 
 // report: NULL if relay-services is switched off, version 0 if none has come. Each adds lines to
 // the reply.
-void services_tell_queue(const struct desk_report *report, struct admin_reply *reply);
-void services_tell_names(
-	const struct desk_report *report, const struct config *config, struct admin_reply *reply);
-void services_tell_store(
-	const struct desk_report *report, const struct config *config, struct admin_reply *reply);
+void services_tell_queue(const struct services_report *report, struct admin_reply *reply);
+void services_tell_names(const struct services_report *report, const struct config *config,
+	struct admin_reply *reply);
+void services_tell_store(const struct services_report *report, const struct config *config,
+	struct admin_reply *reply);

@@ -6,13 +6,13 @@
 
 #include <strings.h>
 
-static_assert((int)CONFIG_NAMES_APPS_MAX == (int)DESK_GROUPS, "one group for each");
+static_assert((int)CONFIG_NAMES_APPS_MAX == (int)CONTROL_GROUPS, "one group for each");
 
-void names_settings_fill(struct desk_names *out, const struct config *config,
+void names_settings_fill(struct control_names *out, const struct config *config,
 	const uint8_t relay_secret[static 32], const struct record_signer *signer)
 {
 	struct names_keys keys;
-	*out = (struct desk_names){.type = DESK_NAMES,
+	*out = (struct control_names){.type = CONTROL_NAMES,
 		.enabled = config->names.enabled,
 		.asks = config->names.asks,
 		.puzzle = config->names.puzzle,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The state that the files of services_desk/ share. The event loop's thread.
+// The state that the files of services_control/ share. The event loop's thread.
 #pragma once
 
 #include "controlplane/front_control/pace_bridge.h"
@@ -14,7 +14,7 @@
 
 enum { PATIENCE_MS = 5000 }; // for relay-services to connect, and then to say hello
 
-struct services_desk {
+struct services_control {
 	struct service_context *context;
 	uv_poll_t listener, client;
 	int listen, fd, handover, backlog; // -1: none
@@ -28,33 +28,33 @@ struct services_desk {
 	// of the relay's key
 	uint8_t relay_key[32], secret[32];
 	struct record_signer signer;
-	struct parcel_bridge bridge;
+	struct forward_bridge bridge;
 	struct pace_bridge pace;
 	uint64_t rules;    // the version that relay-services has
 	uint64_t keyed_ms; // when the sealing key was made
 	struct push_keys push_keys;
-	struct desk_push_report pushes;
-	struct desk_hello hello;
-	struct desk_report report; // zeros: none has come
-	uint64_t told, busy;       // devices that learned of a letter; notices that were dropped
+	struct control_push_report pushes;
+	struct control_hello hello;
+	struct services_report report; // zeros: none has come
+	uint64_t told, busy; // devices that learned of a letter; notices that were dropped
 };
 
-static inline uint64_t now_ms(const struct services_desk *desk)
+static inline uint64_t now_ms(const struct services_control *control)
 {
-	return uv_now(desk->context->loop);
+	return uv_now(control->context->loop);
 }
 
 // ---- services_link.c ----
 
 // Accepts a connection of desk.sock, if its user may run relay-services.
 void services_link_accept(uv_poll_t *poll, int status, int events);
-void services_link_drop(struct services_desk *desk);
-// Sends the settings, or DESK_OFF.
-void services_link_instruct(struct services_desk *desk);
-// Sends a new sealing key, and the socket for parcels if there is none.
-void services_link_send_mesh(struct services_desk *desk);
+void services_link_drop(struct services_control *control);
+// Sends the settings, or CONTROL_OFF.
+void services_link_instruct(struct services_control *control);
+// Sends a new sealing key, and the socket for FORWARD messages if there is none.
+void services_link_send_mesh(struct services_control *control);
 // Returns true if relay-services is of a release that would serve a local store in place of Ceph.
-bool services_link_is_too_old(const struct services_desk *desk);
+bool services_link_is_too_old(const struct services_control *control);
 
 // ---- services_status.c: members of struct service ----
 

@@ -44,7 +44,7 @@ void pushes_clean_backlog(int backlog, const struct config *config)
 bool pushes_send_settings(
 	int fd, const struct config_push *config, const struct push_keys *keys, int backlog)
 {
-	struct desk_push message = {.type = DESK_PUSH, .config = *config};
+	struct control_push message = {.type = CONTROL_PUSH, .config = *config};
 	static_assert(sizeof(message.keys[0].text) == sizeof(keys->list[0].text), "copied whole");
 	for (unsigned i = 0; i < PUSH_APPS; i++) {
 		message.keys[i].error =
@@ -58,7 +58,7 @@ bool pushes_send_settings(
 }
 
 static void tell_provider(
-	const struct desk_push_report *report, unsigned row, struct admin_reply *reply)
+	const struct control_push_report *report, unsigned row, struct admin_reply *reply)
 {
 	char text[(PUSH_RESULT_COUNT + 2) * 40];
 	size_t at = 0;
@@ -73,7 +73,7 @@ static void tell_provider(
 	admin_reply_line(reply, providers[row], "%s", text);
 }
 
-void pushes_tell(const struct config *config, const struct desk_push_report *report,
+void pushes_tell(const struct config *config, const struct control_push_report *report,
 	struct admin_reply *reply)
 {
 	const uint64_t *counted = report->wakes;
@@ -102,7 +102,7 @@ static size_t error_number(const struct services_wake_reason *reason)
 	return push_error_number(reason->name, sizeof(reason->name));
 }
 
-void pushes_count(const struct desk_push_report *report, struct admin_reply *reply)
+void pushes_count(const struct control_push_report *report, struct admin_reply *reply)
 {
 	for (unsigned row = 0; row < PUSH_PLATFORMS; row++)
 		for (unsigned i = 0; i < PUSH_RESULT_COUNT; i++)
@@ -137,7 +137,7 @@ static void warn_of_web(struct services_wake_reason reason, struct warnings *war
 					     : "the counts of relayctl push");
 }
 
-void pushes_warn(const struct config *config, const struct desk_push_report *report,
+void pushes_warn(const struct config *config, const struct control_push_report *report,
 	struct warnings *warnings)
 {
 	if (!config->push.enabled)

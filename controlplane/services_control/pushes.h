@@ -16,12 +16,12 @@ int pushes_open_backlog(const struct config *config);
 // Empties that file if waking is off.
 void pushes_clean_backlog(int backlog, const struct config *config);
 
-// Sends DESK_PUSH, with the backlog unless it is -1. Returns false if that fails.
+// Sends CONTROL_PUSH, with the backlog unless it is -1. Returns false if that fails.
 bool pushes_send_settings(
 	int fd, const struct config_push *config, const struct push_keys *keys, int backlog);
 
-void pushes_tell(const struct config *config, const struct desk_push_report *report,
+void pushes_tell(const struct config *config, const struct control_push_report *report,
 	struct admin_reply *reply);
-void pushes_count(const struct desk_push_report *report, struct admin_reply *reply);
-void pushes_warn(const struct config *config, const struct desk_push_report *report,
+void pushes_count(const struct control_push_report *report, struct admin_reply *reply);
+void pushes_warn(const struct config *config, const struct control_push_report *report,
 	struct warnings *warnings);

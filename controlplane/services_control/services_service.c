@@ -31,28 +31,28 @@ enum {
 // ---- the sockets ----
 
 static int address_of(
-	const struct services_desk *desk, const char *name, struct sockaddr_un *address)
+	const struct services_control *control, const char *name, struct sockaddr_un *address)
 {
 	*address = (struct sockaddr_un){.sun_family = AF_UNIX};
 	int length = snprintf(address->sun_path, sizeof(address->sun_path), "%s/%s",
-		desk->context->config->node.run, name);
+		control->context->config->node.run, name);
 	return length < (int)sizeof(address->sun_path) ? 0 : -ENAMETOOLONG;
 }
 
 // Any user may connect; services_link_accept checks which one. Returns a descriptor or -errno.
-static int make_socket(const struct services_desk *desk, const char *name)
+static int make_socket(const struct services_control *control, const char *name)
 {
 	struct sockaddr_un address;
-	if (address_of(desk, name, &address) < 0)
+	if (address_of(control, name, &address) < 0)
 		return -ENAMETOOLONG;
 	unlink(address.sun_path); // control.sock shows that no other control plane runs here
 	return listener_open(address.sun_path, MODE);
 }
 
-static void remove_socket(const struct services_desk *desk, const char *name)
+static void remove_socket(const struct services_control *control, const char *name)
 {
 	struct sockaddr_un address;
-	if (address_of(desk, name, &address) == 0)
+	if (address_of(control, name, &address) == 0)
 		unlink(address.sun_path);
 }
 
@@ -62,133 +62,135 @@ static uid_t uid_of(const char *name)
 	return user ? user->pw_uid : NOBODY;
 }
 
-static int start_listening(struct services_desk *desk)
+static int start_listening(struct services_control *control)
 {
-	const int fd = make_socket(desk, "desk.sock");
+	const int fd = make_socket(control, "desk.sock");
 	if (fd < 0)
 		return fd;
-	const int result = uv_poll_init(desk->context->loop, &desk->listener, fd);
+	const int result = uv_poll_init(control->context->loop, &control->listener, fd);
 	if (result < 0) {
 		close(fd);
 		return result;
 	}
-	desk->uid = uid_of("relay-services");
-	desk->listen = fd;
-	desk->listener.data = desk;
-	return uv_poll_start(&desk->listener, UV_READABLE, services_link_accept);
+	control->uid = uid_of("relay-services");
+	control->listen = fd;
+	control->listener.data = control;
+	return uv_poll_start(&control->listener, UV_READABLE, services_link_accept);
 }
 
-static int open_handover(struct services_desk *desk)
+static int open_handover(struct services_control *control)
 {
-	const int fd = make_socket(desk, "services.sock");
+	const int fd = make_socket(control, "services.sock");
 	if (fd < 0)
 		return fd;
-	desk->uid = uid_of("relay-services"); // the user may be newer than desk.sock
-	desk->front_uid = uid_of("relay-front");
-	desk->handover = fd;
-	desk->missed_ms = now_ms(desk);
+	control->uid = uid_of("relay-services"); // the user may be newer than desk.sock
+	control->front_uid = uid_of("relay-front");
+	control->handover = fd;
+	control->missed_ms = now_ms(control);
 	return 0;
 }
 
-static void close_handover(struct services_desk *desk)
+static void close_handover(struct services_control *control)
 {
-	if (desk->handover < 0)
+	if (control->handover < 0)
 		return;
-	remove_socket(desk, "services.sock");
-	close(desk->handover);
-	desk->handover = -1;
+	remove_socket(control, "services.sock");
+	close(control->handover);
+	control->handover = -1;
 }
 
 // Opens the sockets that are wanted and missing. After a failure, the next tick tries again.
-static void resume_listening(struct services_desk *desk)
+static void resume_listening(struct services_control *control)
 {
-	if (desk->stopped)
+	if (control->stopped)
 		return;
-	desk->listen_error = desk->listen < 0 ? -start_listening(desk) : 0;
-	if (!desk->listen_error && desk->context->config->services.enabled && desk->handover < 0)
-		desk->listen_error = -open_handover(desk);
+	control->listen_error = control->listen < 0 ? -start_listening(control) : 0;
+	if (!control->listen_error && control->context->config->services.enabled &&
+		control->handover < 0)
+		control->listen_error = -open_handover(control);
 }
 
-static void stop_listening(struct services_desk *desk)
+static void stop_listening(struct services_control *control)
 {
-	close_handover(desk);
-	if (desk->listen < 0)
+	close_handover(control);
+	if (control->listen < 0)
 		return;
-	remove_socket(desk, "desk.sock");
-	uv_close((uv_handle_t *)&desk->listener, NULL);
-	close(desk->listen);
-	desk->listen = -1;
+	remove_socket(control, "desk.sock");
+	uv_close((uv_handle_t *)&control->listener, NULL);
+	close(control->listen);
+	control->listen = -1;
 }
 
 // ---- life ----
 
-static void take_key(struct services_desk *desk)
+static void take_key(struct services_control *control)
 {
 	static const char context[] = "Blindrelay 2026-12 services secret";
-	const struct node_key *key = desk->context->key;
+	const struct node_key *key = control->context->key;
 	struct blake3 state;
 	if (!key)
 		return;
-	memcpy(desk->relay_key, key->public_key, sizeof(desk->relay_key));
-	record_signer_make(&desk->signer, key->secret);
+	memcpy(control->relay_key, key->public_key, sizeof(control->relay_key));
+	record_signer_make(&control->signer, key->secret);
 	blake3_begin_derive(&state, context, sizeof(context) - 1);
 	blake3_add(&state, key->secret, sizeof(key->secret));
-	blake3_finish(&state, desk->secret, sizeof(desk->secret));
+	blake3_finish(&state, control->secret, sizeof(control->secret));
 	blake3_wipe(&state);
-	desk->context->services_secret = desk->secret;
+	control->context->services_secret = control->secret;
 }
 
-static int open_desk(struct service_context *context, void **self, char error[SERVICE_ERROR_SIZE])
+static int open_control(
+	struct service_context *context, void **self, char error[SERVICE_ERROR_SIZE])
 {
-	struct services_desk *desk = calloc(1, sizeof(*desk));
-	if (!desk)
+	struct services_control *control = calloc(1, sizeof(*control));
+	if (!control)
 		return -ENOMEM;
-	desk->context = context;
-	desk->listen = desk->fd = desk->handover = -1;
-	desk->backlog = pushes_open_backlog(context->config);
-	take_key(desk);
-	parcel_bridge_begin(&desk->bridge, context);
-	*self = desk;
+	control->context = context;
+	control->listen = control->fd = control->handover = -1;
+	control->backlog = pushes_open_backlog(context->config);
+	take_key(control);
+	forward_bridge_begin(&control->bridge, context);
+	*self = control;
 	(void)error; // status tells of a socket that is missing
-	resume_listening(desk);
+	resume_listening(control);
 	return 0;
 }
 
-static void stop_desk(void *self)
+static void stop_control(void *self)
 {
-	((struct services_desk *)self)->stopped = true;
+	((struct services_control *)self)->stopped = true;
 	services_link_drop(self);
 	stop_listening(self);
 }
 
-static void free_desk(void *self)
+static void free_control(void *self)
 {
-	struct services_desk *desk = self;
-	desk->context->parcels.take = NULL;
-	descriptors_close(&desk->backlog, 1);
-	sodium_memzero(self, sizeof(struct services_desk));
+	struct services_control *control = self;
+	control->context->forwarding.take = NULL;
+	descriptors_close(&control->backlog, 1);
+	sodium_memzero(self, sizeof(struct services_control));
 	free(self);
 }
 
 static void commit(void *self)
 {
-	struct services_desk *desk = self;
-	take_key(desk);
-	pushes_clean_backlog(desk->backlog, desk->context->config);
-	if (!desk->context->config->services.enabled)
-		close_handover(desk);
-	resume_listening(desk);
-	if (desk->greeted)
-		services_link_instruct(desk);
+	struct services_control *control = self;
+	take_key(control);
+	pushes_clean_backlog(control->backlog, control->context->config);
+	if (!control->context->config->services.enabled)
+		close_handover(control);
+	resume_listening(control);
+	if (control->greeted)
+		services_link_instruct(control);
 }
 
 static void drain(void *self, bool on)
 {
-	struct services_desk *desk = self;
-	const bool has_changed = desk->drains != on;
-	desk->drains = on;
-	if (has_changed && desk->bridge.socket)
-		services_link_send_mesh(desk);
+	struct services_control *control = self;
+	const bool has_changed = control->drains != on;
+	control->drains = on;
+	if (has_changed && control->bridge.socket)
+		services_link_send_mesh(control);
 }
 
 static void connected(void *self, const struct api_hello_answer *hello, bool restarted)
@@ -200,14 +202,14 @@ static void connected(void *self, const struct api_hello_answer *hello, bool res
 // relay-services has a copy of services.sock, and gets the new one when it connects again.
 static uint64_t tick(void *self)
 {
-	struct services_desk *desk = self;
-	resume_listening(desk);
-	if (desk->listen >= 0 && listener_renew(desk->listen, MODE) > 0)
-		uv_poll_start(&desk->listener, UV_READABLE, services_link_accept);
-	if (desk->handover >= 0 && listener_renew(desk->handover, MODE) > 0)
-		services_link_drop(desk);
-	if (desk->bridge.socket && now_ms(desk) >= desk->keyed_ms + SEALING_KEY_MS)
-		services_link_send_mesh(desk);
+	struct services_control *control = self;
+	resume_listening(control);
+	if (control->listen >= 0 && listener_renew(control->listen, MODE) > 0)
+		uv_poll_start(&control->listener, UV_READABLE, services_link_accept);
+	if (control->handover >= 0 && listener_renew(control->handover, MODE) > 0)
+		services_link_drop(control);
+	if (control->bridge.socket && now_ms(control) >= control->keyed_ms + SEALING_KEY_MS)
+		services_link_send_mesh(control);
 	return LISTENER_LOOK_MS;
 }
 
@@ -219,9 +221,9 @@ static const struct dataplane_layout answers[] = {
 const struct service services_service = {
 	.name = "services",
 	.what = "the sockets of relay-services",
-	.open = open_desk,
-	.stop = stop_desk,
-	.free = free_desk,
+	.open = open_control,
+	.stop = stop_control,
+	.free = free_control,
 	.tick = tick,
 	.connected = connected,
 	.answers = answers,

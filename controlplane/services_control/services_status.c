@@ -11,31 +11,31 @@
 
 static const char *const counter_names[] = {
 #define COUNTER_NAME(name) #name,
-	DESK_COUNTERS(COUNTER_NAME)
+	SERVICES_COUNTERS(COUNTER_NAME)
 #undef COUNTER_NAME
 };
 
 void services_status_counters(const void *self, struct admin_reply *reply)
 {
-	const struct services_desk *desk = self;
-	for (unsigned i = 0; i < DESK_COUNTER_COUNT && desk->handover >= 0; i++)
-		admin_reply_counter(reply, ADMIN_COUNTER_SERVICE, desk->report.counters[i], "%s",
+	const struct services_control *control = self;
+	for (unsigned i = 0; i < SERVICES_COUNTER_COUNT && control->handover >= 0; i++)
+		admin_reply_counter(reply, ADMIN_COUNTER_SERVICE, control->report.counters[i], "%s",
 			counter_names[i]);
-	if (desk->handover >= 0) {
-		admin_reply_counter(reply, ADMIN_COUNTER_SERVICE, desk->told, "devices_told");
-		admin_reply_counter(reply, ADMIN_COUNTER_SERVICE, desk->busy, "notices_dropped");
+	if (control->handover >= 0) {
+		admin_reply_counter(reply, ADMIN_COUNTER_SERVICE, control->told, "devices_told");
+		admin_reply_counter(reply, ADMIN_COUNTER_SERVICE, control->busy, "notices_dropped");
 		admin_reply_counter(
-			reply, ADMIN_COUNTER_SERVICE, desk->pace.charged.bytes, "paced_bytes");
+			reply, ADMIN_COUNTER_SERVICE, control->pace.charged.bytes, "paced_bytes");
 		admin_reply_counter(
-			reply, ADMIN_COUNTER_SERVICE, desk->pace.charged.waits, "paced_waits");
-		pushes_count(&desk->pushes, reply);
+			reply, ADMIN_COUNTER_SERVICE, control->pace.charged.waits, "paced_waits");
+		pushes_count(&control->pushes, reply);
 	}
 }
 
 // NULL: relay-services is switched off.
-static const struct desk_report *report_of(const struct services_desk *desk)
+static const struct services_report *report_of(const struct services_control *control)
 {
-	return desk->context->config->services.enabled ? &desk->report : NULL;
+	return control->context->config->services.enabled ? &control->report : NULL;
 }
 
 static void queue(void *self, const struct admin_request *request, struct admin_reply *reply)
@@ -47,25 +47,25 @@ static void queue(void *self, const struct admin_request *request, struct admin_
 
 static void tell_names(void *self, const struct admin_request *request, struct admin_reply *reply)
 {
-	const struct services_desk *desk = self;
+	const struct services_control *control = self;
 	(void)request;
-	services_tell_names(report_of(desk), desk->context->config, reply);
+	services_tell_names(report_of(control), control->context->config, reply);
 	admin_reply_end(reply, 0);
 }
 
 static void push(void *self, const struct admin_request *request, struct admin_reply *reply)
 {
-	const struct services_desk *desk = self;
+	const struct services_control *control = self;
 	(void)request;
-	pushes_tell(desk->context->config, &desk->pushes, reply);
+	pushes_tell(control->context->config, &control->pushes, reply);
 	admin_reply_end(reply, 0);
 }
 
 static void store(void *self, const struct admin_request *request, struct admin_reply *reply)
 {
-	const struct services_desk *desk = self;
+	const struct services_control *control = self;
 	(void)request;
-	services_tell_store(report_of(desk), desk->context->config, reply);
+	services_tell_store(report_of(control), control->context->config, reply);
 	admin_reply_end(reply, 0);
 }
 
@@ -81,29 +81,29 @@ const struct service_verb services_status_verbs[] = {
 
 void services_status_lines(const void *self, struct admin_reply *reply)
 {
-	const struct services_desk *desk = self;
-	const uint64_t *counted = desk->report.counters;
+	const struct services_control *control = self;
+	const uint64_t *counted = control->report.counters;
 	char room[SERVICES_ROOM_SIZE];
-	if (desk->report.version)
+	if (control->report.version)
 		admin_reply_line(reply, "letters",
 			"%llu letters wait to be fetched, %s; clients that wait for a letter: %llu",
-			(unsigned long long)counted[DESK_COUNT_letters],
-			services_room_text(counted[DESK_COUNT_letter_bytes], room),
-			(unsigned long long)counted[DESK_COUNT_waiting]);
+			(unsigned long long)counted[SERVICES_COUNT_letters],
+			services_room_text(counted[SERVICES_COUNT_letter_bytes], room),
+			(unsigned long long)counted[SERVICES_COUNT_waiting]);
 }
 
 void services_status_health(const void *self, struct service_health *out)
 {
-	const struct services_desk *desk = self;
-	const struct config *config = desk->context->config;
+	const struct services_control *control = self;
+	const struct config *config = control->context->config;
 	if (!config->services.enabled)
 		return;
-	out->doubts_pool = desk->report.counters[DESK_COUNT_silent_parts] != 0;
+	out->doubts_pool = control->report.counters[SERVICES_COUNT_silent_parts] != 0;
 	if (!config->front.enabled && config->services.listen.port == 0)
 		out->others = "relay-services has no TCP port";
-	else if (!desk->report.version)
+	else if (!control->report.version)
 		out->others = "relay-services does not answer";
-	else if (desk->report.trouble[0] || desk->listen_error || !desk->context->key)
+	else if (control->report.trouble[0] || control->listen_error || !control->context->key)
 		out->others = "relay-services takes no letters";
 	else
 		return;
@@ -112,48 +112,48 @@ void services_status_health(const void *self, struct service_health *out)
 
 void services_status_warn(const void *self, struct warnings *warnings)
 {
-	const struct services_desk *desk = self;
-	const struct config *config = desk->context->config;
-	push_keys_warn(&desk->push_keys, true, warnings);
-	pushes_warn(config, &desk->pushes, warnings);
+	const struct services_control *control = self;
+	const struct config *config = control->context->config;
+	push_keys_warn(&control->push_keys, true, warnings);
+	pushes_warn(config, &control->pushes, warnings);
 	if (!config->services.enabled)
 		return;
 	if (!config->front.enabled && config->services.listen.port == 0)
 		status_warn_priority(warnings, LOG_ERR,
 			"clients cannot send or fetch letters, because clients connect through "
 			"relay-front: set [front] enabled = yes, then run relayctl reload");
-	if (!desk->context->key)
+	if (!control->context->key)
 		status_warn_priority(warnings, LOG_ERR, "letters are not accepted: %s",
-			desk->context->key_trouble);
-	else if (desk->listen_error)
+			control->context->key_trouble);
+	else if (control->listen_error)
 		status_warn_priority(warnings, LOG_ERR,
 			"letters are not accepted, because desk.sock or services.sock cannot be "
 			"made in %s: %s; check that folder",
-			config->node.run, strerror(desk->listen_error));
-	else if (services_link_is_too_old(desk))
+			config->node.run, strerror(control->listen_error));
+	else if (services_link_is_too_old(control))
 		status_warn_priority(warnings, LOG_ERR,
 			"letters are not accepted, because relay-services is too old for [store] "
 			"rados: update the package blindrelay-services");
-	else if (desk->report.trouble[0])
+	else if (control->report.trouble[0])
 		status_warn_priority(
-			warnings, LOG_ERR, "letters are not accepted: %s", desk->report.trouble);
-	else if (!desk->report.version && now_ms(desk) - desk->missed_ms >= PATIENCE_MS)
+			warnings, LOG_ERR, "letters are not accepted: %s", control->report.trouble);
+	else if (!control->report.version && now_ms(control) - control->missed_ms >= PATIENCE_MS)
 		status_warn_priority(warnings, LOG_ERR,
 			"letters are not accepted, because relay-services does not run: %s",
 			ADVICE_OR_LOG("run systemctl start relay-services (package "
 				      "blindrelay-services)"));
-	if (config->node.bandwidth && desk->report.version && !desk->pace.context)
+	if (config->node.bandwidth && control->report.version && !control->pace.context)
 		status_warn(warnings, "relay-services is too old for [node] bandwidth: update the "
 				      "package blindrelay-services");
-	if (desk->report.counters[DESK_COUNT_silent_parts] && !desk->report.trouble[0])
+	if (control->report.counters[SERVICES_COUNT_silent_parts] && !control->report.trouble[0])
 		status_warn(warnings, "a part of the Ceph pool does not answer, so some letters "
 				      "are delayed: run ceph health detail");
-	if (desk->report.counters[DESK_COUNT_mended])
+	if (control->report.counters[SERVICES_COUNT_mended])
 		status_warn_priority(warnings, LOG_WARNING,
 			"files in [store] folder were damaged and have been rebuilt from the "
 			"intact data: check the disk (smartctl -a), and run relayctl store check; "
 			"a restart of relay-services ends this warning");
-	if (desk->report.counters[DESK_COUNT_clock_jumped])
+	if (control->report.counters[SERVICES_COUNT_clock_jumped])
 		status_warn_priority(warnings, LOG_WARNING,
 			"the clock differs by more than a day from the time that relay-services "
 			"last saw: if the clock is wrong, correct it within ten minutes, because "

@@ -111,7 +111,7 @@ void keyed_set_remove(struct keyed_set *set, struct keyed_node *node)
 	set->count--;
 }
 
-bool keyed_set_visit_part(struct keyed_set *set, size_t *cursor, size_t buckets,
+bool keyed_set_for_each_in_part(struct keyed_set *set, size_t *cursor, size_t buckets,
 	void (*visit)(void *context, struct keyed_node *node), void *context)
 {
 	for (; buckets && *cursor < set->size; buckets--, ++*cursor) {
@@ -125,9 +125,9 @@ bool keyed_set_visit_part(struct keyed_set *set, size_t *cursor, size_t buckets,
 	return *cursor >= set->size;
 }
 
-void keyed_set_visit(
+void keyed_set_for_each(
 	struct keyed_set *set, void (*visit)(void *context, struct keyed_node *node), void *context)
 {
 	size_t cursor = 0;
-	keyed_set_visit_part(set, &cursor, set->size, visit, context);
+	keyed_set_for_each_in_part(set, &cursor, set->size, visit, context);
 }

@@ -38,12 +38,12 @@ struct keyed_node *keyed_set_find(const struct keyed_set *set, const void *key);
 void keyed_set_insert(struct keyed_set *set, struct keyed_node *node);
 void keyed_set_remove(struct keyed_set *set, struct keyed_node *node);
 
-// Calls visit once for each entry. visit may remove and free that entry, but must not insert.
-void keyed_set_visit(struct keyed_set *set, void (*visit)(void *context, struct keyed_node *node),
-	void *context);
-// Visits a part of the set, so that a long walk can be spread over several calls. Calls `visit` for
-// the entries in the next `buckets` buckets, which hold one entry each on average. *cursor starts
-// at 0, and keeps the position. Returns true at the end of the set. The set may change between
-// calls. An entry that stays in the set is visited at least once.
-bool keyed_set_visit_part(struct keyed_set *set, size_t *cursor, size_t buckets,
-	void (*visit)(void *context, struct keyed_node *node), void *context);
+// Calls `callback` once for each entry. It may remove and free that entry, but must not insert.
+void keyed_set_for_each(struct keyed_set *set,
+	void (*callback)(void *context, struct keyed_node *node), void *context);
+// Covers a part of the set, so that a long walk can be spread over several calls. Calls `callback`
+// for the entries in the next `buckets` buckets, which hold one entry each on average. *cursor
+// starts at 0, and keeps the position. Returns true at the end of the set. The set may change
+// between calls. An entry that stays in the set is passed at least once.
+bool keyed_set_for_each_in_part(struct keyed_set *set, size_t *cursor, size_t buckets,
+	void (*callback)(void *context, struct keyed_node *node), void *context);

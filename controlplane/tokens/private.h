@@ -129,7 +129,8 @@ void tokens_count_change(struct tokens *tokens, bool spends, int result);
 
 // ---- site_tokens.c ----
 
-// Both return 0 or -EAGAIN. `done` may be NULL, and gets desk_token_changed.result or -ECANCELED.
+// Both return 0 or -EAGAIN. `done` may be NULL, and gets control_token_changed.result or
+// -ECANCELED.
 int token_site_change(struct tokens *tokens, const struct token_store_change *change,
 	tokens_done done, void *context);
 int token_site_change_keys(struct tokens *tokens, const struct token_store_change *changes,

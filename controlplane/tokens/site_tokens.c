@@ -25,7 +25,7 @@ static_assert((int)SITE_TOKEN_KEYS == (int)TOKEN_STORE_KEYS_MAX, "the same keys"
 static_assert((int)SITE_TOKEN_RETIRED == (int)TOKEN_KEY_RETIRED, "the same states");
 
 struct site_request {
-	struct desk_token_change change; // type 0: the place is free; DESK_TOKEN_KEYS: `swap`
+	struct control_token_change change; // type 0: the place is free; CONTROL_TOKEN_KEYS: `swap`
 	struct tokens_waiter waiter;
 	uint64_t began_ms;
 };
@@ -37,9 +37,9 @@ struct token_site {
 	char state[CONFIG_PATH_SIZE];
 	bool is_current, is_unmoved;
 	uint64_t opened_ms, heard_ms;
-	struct site_token_keys keys; // as they have come
-	struct desk_token_keys swap; // one change of the keys runs at a time
-	uint32_t first, unsent, end; // ids
+	struct site_token_keys keys;    // as they have come
+	struct control_token_keys swap; // one change of the keys runs at a time
+	uint32_t first, unsent, end;    // ids
 	unsigned in_flight;
 	struct site_request requests[PLACES];
 };
@@ -51,7 +51,7 @@ static void finish(struct tokens *tokens, uint32_t id, int result)
 	struct token_site *site = tokens->site;
 	struct site_request *request = &site->requests[id % PLACES];
 	const struct site_request ended = *request;
-	if (ended.change.type == DESK_TOKEN_KEYS)
+	if (ended.change.type == CONTROL_TOKEN_KEYS)
 		sodium_memzero(&site->swap, sizeof(site->swap));
 	else if (ended.change.kind != SITE_TOKEN_ISSUED)
 		tokens_count_change(tokens, ended.change.kind == SITE_TOKEN_SPEND, result);
@@ -81,9 +81,9 @@ static void give_up(struct tokens *tokens, uint64_t before_ms, int result)
 static void send_next(struct token_site *site)
 {
 	while (site->send && site->unsent != site->end && site->in_flight < IN_FLIGHT) {
-		const struct desk_token_change *change =
+		const struct control_token_change *change =
 			&site->requests[site->unsent % PLACES].change;
-		if (!(change->type == DESK_TOKEN_KEYS
+		if (!(change->type == CONTROL_TOKEN_KEYS
 				    ? site->send(site->context, &site->swap, sizeof(site->swap))
 				    : site->send(site->context, change, sizeof(*change))))
 			return;
@@ -93,7 +93,7 @@ static void send_next(struct token_site *site)
 }
 
 static int add(
-	struct tokens *tokens, struct desk_token_change change, tokens_done done, void *context)
+	struct tokens *tokens, struct control_token_change change, tokens_done done, void *context)
 {
 	struct token_site *site = tokens->site;
 	const unsigned most = change.kind == SITE_TOKEN_RETURN ? PLACES : TOKENS_WAITING_MAX;
@@ -109,7 +109,7 @@ static int add(
 int token_site_change(struct tokens *tokens, const struct token_store_change *change,
 	tokens_done done, void *context)
 {
-	struct desk_token_change message = {.type = DESK_TOKEN_CHANGE,
+	struct control_token_change message = {.type = CONTROL_TOKEN_CHANGE,
 		.kind = change->kind == TOKEN_STORE_SPEND    ? SITE_TOKEN_SPEND
 			: change->kind == TOKEN_STORE_RETURN ? SITE_TOKEN_RETURN
 							     : SITE_TOKEN_ISSUED,
@@ -145,11 +145,12 @@ int token_site_change_keys(struct tokens *tokens, const struct token_store_chang
 	struct token_site *site = tokens->site;
 	if (site->is_unmoved)
 		return -EAGAIN;
-	site->swap = (struct desk_token_keys){
-		.type = DESK_TOKEN_KEYS, .id = site->end, .keys = site->keys};
+	site->swap = (struct control_token_keys){
+		.type = CONTROL_TOKEN_KEYS, .id = site->end, .keys = site->keys};
 	for (size_t i = 0; i < count; i++)
 		apply(&site->swap.keys, &changes[i]);
-	return add(tokens, (struct desk_token_change){.type = DESK_TOKEN_KEYS}, done, context);
+	return add(
+		tokens, (struct control_token_change){.type = CONTROL_TOKEN_KEYS}, done, context);
 }
 
 // ---- relay-services ----
@@ -165,7 +166,7 @@ void tokens_site_link(struct tokens *tokens, tokens_site_send send, void *contex
 	give_up(tokens, UINT64_MAX, -EAGAIN);
 }
 
-void tokens_site_take_answer(struct tokens *tokens, const struct desk_token_changed *message)
+void tokens_site_take_answer(struct tokens *tokens, const struct control_token_changed *message)
 {
 	struct token_site *site = tokens ? tokens->site : NULL;
 	if (!site || message->id - site->first >= site->unsent - site->first ||
@@ -199,7 +200,7 @@ static void made_first_key(void *context, int result)
 	(void)context, (void)result;
 }
 
-void tokens_site_take_keys(struct tokens *tokens, const struct desk_token_keys *message)
+void tokens_site_take_keys(struct tokens *tokens, const struct control_token_keys *message)
 {
 	struct token_site *site = tokens ? tokens->site : NULL;
 	const struct site_token_keys *keys = &message->keys;

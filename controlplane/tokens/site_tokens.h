@@ -27,5 +27,5 @@ typedef bool (*tokens_site_send)(void *context, const void *message, size_t size
 // Reports that relay-services has connected, and that `send` reaches it. If `send` is NULL,
 // relay-services has disconnected, and requests in flight get -EAGAIN.
 void tokens_site_link(struct tokens *tokens, tokens_site_send send, void *context);
-void tokens_site_take_keys(struct tokens *tokens, const struct desk_token_keys *message);
-void tokens_site_take_answer(struct tokens *tokens, const struct desk_token_changed *message);
+void tokens_site_take_keys(struct tokens *tokens, const struct control_token_keys *message);
+void tokens_site_take_answer(struct tokens *tokens, const struct control_token_changed *message);

@@ -22,16 +22,17 @@ static void set_bit(struct guard_filter *filter, const struct net_prefix *prefix
 	filter->bits[bit / 64] |= UINT64_C(1) << bit % 64;
 }
 
-// Visits each block rule once for every first byte that it covers.
-static void visit_all(struct guard_filter *filter, const struct api_guard_rule *rules,
-	unsigned count, void (*visit)(struct guard_filter *filter, const struct net_prefix *prefix))
+// Passes each block rule to `callback` once for every first byte that it covers.
+static void for_each_rule(struct guard_filter *filter, const struct api_guard_rule *rules,
+	unsigned count,
+	void (*callback)(struct guard_filter *filter, const struct net_prefix *prefix))
 {
 	for (unsigned i = 0; i < count; i++) {
 		struct net_prefix prefix = rules[i].prefix;
 		if (rules[i].action != API_GUARD_BLOCK)
 			continue;
 		for (unsigned left = prefix.length < 8 ? 256u >> prefix.length : 1; left; left--) {
-			visit(filter, &prefix);
+			callback(filter, &prefix);
 			prefix.address.bytes[0]++;
 		}
 	}
@@ -42,6 +43,6 @@ void guard_filter_fill(
 {
 	memset(filter->bits, 0, sizeof(filter->bits));
 	memset(filter->wide, 0xFF, sizeof(filter->wide));
-	visit_all(filter, rules, count, widen_mask);
-	visit_all(filter, rules, count, set_bit);
+	for_each_rule(filter, rules, count, widen_mask);
+	for_each_rule(filter, rules, count, set_bit);
 }

@@ -61,8 +61,8 @@ enum {
 	API_TRUNK_WAIT = 1,
 	// Configured: trunk_bytes does not hold for it.
 	API_TRUNK_PEER = 2,
-	// All lanes leave from the listen port, because a NAT is in the way. Without it, lanes
-	// above 0 leave from the ports for STUN.
+	// All sequence spaces leave from the listen port, because a NAT is in the way. Without it,
+	// sequence spaces above 0 leave from the ports for STUN.
 	API_TRUNK_ONE_PORT = 4,
 	// Only told by API_TRUNKS: it goes by way of another trunk.
 	API_TRUNK_CARRIED = 8,
@@ -87,8 +87,9 @@ enum {
 // was answered.
 struct api_trunk_set {
 	uint32_t slot;
-	uint16_t generation; // of a live one; else 0
-	uint16_t lanes;      // of the far relay's terms: it takes frames of lanes below; 1 to 16
+	uint16_t generation;      // of a live one; else 0
+	uint16_t sequence_spaces; // from the far relay's terms: it takes frames of those below;
+				  // 1 to 16
 	uint8_t relay_id[16];
 	uint64_t instance; // of the far relay's terms
 	struct net_endpoint remote;
@@ -117,7 +118,7 @@ static_assert(sizeof(struct api_trunk_move) == 56, "wire");
 struct api_trunk {
 	uint32_t slot;
 	uint16_t generation;
-	uint16_t lanes;
+	uint16_t sequence_spaces;
 	uint8_t relay_id[16];
 	uint64_t instance;
 	uint32_t age_ms;  // of the keys that are used

@@ -17,8 +17,8 @@ enum {
 	FRAMES_LEAST = 128,
 	FRAMES_USUAL = 1024,
 	RING_BYTES = 8 << 20,
-	VISITS = 4 *
-		 PACKET_RING_BATCH, // in one call, so that a walk over clean rings takes 32 calls
+	LOOKS = 4 *
+		PACKET_RING_BATCH, // in one call, so that a walk over clean rings takes 32 calls
 	HEADERS_AHEAD = 4,
 	LINE = 64,
 };
@@ -60,7 +60,7 @@ int packet_ring_find(struct packet_ring *ring, int socket, uint32_t frame_size)
 	ring->transmit = mapping + (size_t)frames * frame_size;
 	ring->frame_size = frame_size;
 	ring->frames = frames;
-	ring->visited = 2 * frames;
+	ring->looked_at = 2 * frames;
 	return 0;
 }
 
@@ -105,12 +105,12 @@ void packet_ring_begin(struct packet_ring *ring)
 		holds_packet(frame(ring, ring->receive, ring->taken + waiting)))
 		waiting++;
 	ring->newest = ring->taken + waiting - 1;
-	ring->visited = 0;
+	ring->looked_at = 0;
 }
 
 bool packet_ring_is_wiping(const struct packet_ring *ring)
 {
-	return ring->receive && ring->visited < 2 * ring->frames;
+	return ring->receive && ring->looked_at < 2 * ring->frames;
 }
 
 // A length of 0 marks a wiped frame.
@@ -126,12 +126,12 @@ static unsigned wipe(const struct packet_ring *ring, struct tpacket2_hdr *header
 unsigned packet_ring_launder(struct packet_ring *ring, bool silent)
 {
 	unsigned wiped = 0;
-	for (unsigned i = 0; i < VISITS && wiped < PACKET_RING_BATCH && packet_ring_is_wiping(ring);
+	for (unsigned i = 0; i < LOOKS && wiped < PACKET_RING_BATCH && packet_ring_is_wiping(ring);
 		i++) {
-		uint32_t step = ring->visited++;
+		uint32_t step = ring->looked_at++;
 		if (step >= ring->frames)
 			wiped += wipe(ring, frame(ring, ring->transmit, step));
-		// From the newest backwards: those that come next are visited last.
+		// From the newest backwards: those that come next are looked at last.
 		else if (silent || step < ring->frames - PACKET_RING_DISTANCE)
 			wiped += wipe(ring,
 				frame(ring, ring->receive, ring->newest + ring->frames - step));

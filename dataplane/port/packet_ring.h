@@ -28,7 +28,7 @@ struct packet_ring {
 	uint32_t newest;
 	// How many frames wiping has checked since packet_ring_begin. Both rings are done when it
 	// reaches 2 * frames.
-	uint32_t visited;
+	uint32_t looked_at;
 };
 
 // Returns how many frames each ring should have. A large receive ring avoids loss while the worker

@@ -188,7 +188,7 @@ static bool sweep_buffer(struct rte_mbuf *mbuf, struct scrub_sweep *sweep)
 }
 
 unsigned scrub_sweep(
-	struct rte_mempool *pool, struct scrub_sweep *sweep, unsigned visits, unsigned most)
+	struct rte_mempool *pool, struct scrub_sweep *sweep, unsigned looks, unsigned most)
 {
 	const struct scrub *scrub = scrub_of(pool);
 	uint32_t first = 0; // the number of the first buffer of `scrub`
@@ -197,7 +197,7 @@ unsigned scrub_sweep(
 	sweep->left = RTE_MIN(sweep->left, first + scrub->count); // a former pool may have ended
 	struct rte_mbuf *const *buffers = scrub->buffers;
 	unsigned wiped = 0;
-	for (; sweep->left > first && visits > 0 && wiped < most; visits--) {
+	for (; sweep->left > first && looks > 0 && wiped < most; looks--) {
 		if (!ring_wipe_has_room(&sweep->wipe, buffers[0]))
 			break;
 		const uint32_t at = --sweep->left - first;

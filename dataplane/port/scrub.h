@@ -102,9 +102,9 @@ struct scrub_sweep {
 
 // Continues a search for dirty buffers in the worker's rings. It scrubs those that an earlier
 // search has met in the same place, so a NIC must have sent a packet between two searches. Looks at
-// `visits` buffers and scrubs `most` at most. Returns how many it has scrubbed.
+// `looks` buffers and scrubs `most` at most. Returns how many it has scrubbed.
 //
 // The caller must pass received packets to ring_wipe_restore, until it calls ring_wipe_forget. If a
 // zero-copy port fills a receive buffer at the moment of its scrubbing, that packet is lost.
 unsigned scrub_sweep(
-	struct rte_mempool *pool, struct scrub_sweep *sweep, unsigned visits, unsigned most);
+	struct rte_mempool *pool, struct scrub_sweep *sweep, unsigned looks, unsigned most);

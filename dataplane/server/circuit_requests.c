@@ -186,7 +186,7 @@ bool circuit_tick(struct dataplane *dataplane, struct connection *control)
 	}
 	explicit_bzero(&ended, sizeof(ended));
 	// A worker wakes main when it has sent the notices. Going on before that could fill its
-	// lane.
+	// command queue.
 	for (unsigned w = 0; w < dataplane->worker_count; w++)
 		if (dataplane->workers[w]->machine->lane.free_count < COMMAND_SLOTS)
 			return false;

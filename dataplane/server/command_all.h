@@ -10,8 +10,8 @@ struct command_request {
 	uint32_t type, id; // as of struct command
 	uint64_t connection;
 };
-// Whether every lane has a free slot.
+// Whether every command queue has a free slot.
 bool command_all_free(const struct dataplane *dataplane);
-// The same command for each worker. Every lane must have a free slot.
+// The same command for each worker. Every command queue must have a free slot.
 void command_all_submit(struct dataplane *dataplane, enum command_kind kind,
 	const struct command_request *request, const void *payload, uint32_t size);

@@ -55,20 +55,20 @@ static void close_one(int *fd)
 
 // ---- the rings ----
 
-static void lane_free(struct front_lane *lane)
+static void pair_free(struct front_ring_pair *pair)
 {
 	// What the front has not read any more.
-	if (lane->rings.memory)
-		explicit_bzero(lane->rings.ring[0].bytes, FRONT_RING),
-			explicit_bzero(lane->rings.ring[1].bytes, FRONT_RING);
-	front_unmap(&lane->rings);
+	if (pair->rings.memory)
+		explicit_bzero(pair->rings.ring[0].bytes, FRONT_RING),
+			explicit_bzero(pair->rings.ring[1].bytes, FRONT_RING);
+	front_unmap(&pair->rings);
 }
 
 static void fronts_free(struct front_place *place, unsigned workers)
 {
 	for (unsigned w = 0; place->fronts && w < workers; w++) {
 		for (unsigned i = 0; i < FRONT_THREADS_MAX; i++)
-			lane_free(&place->fronts[w].lanes[i]);
+			pair_free(&place->fronts[w].pairs[i]);
 		close_one(&place->fronts[w].wake);
 		close_one(&place->fronts[w].wake_end);
 	}
@@ -117,7 +117,7 @@ static int send_welcome(
 static void tell_keeps(const struct front_place *place, bool keeps)
 {
 	if (place->fronts)
-		place->fronts->lanes[0].rings.ring[0].ends->keeps = keeps;
+		place->fronts->pairs[0].rings.ring[0].ends->keeps = keeps;
 }
 
 // Makes the rings of one of the front's threads, and hands the front its ends.
@@ -136,19 +136,19 @@ static int thread_make(struct dataplane *dataplane, struct front_place *place, u
 	place->wake[thread] = pipes[1];
 	int result = 0;
 	for (unsigned w = 0; result == 0 && w < workers; w++) {
-		struct front_lane *lane = &place->fronts[w].lanes[thread];
+		struct front_ring_pair *pair = &place->fronts[w].pairs[thread];
 		const int memory = make_memory();
-		result = memory < 0 ? memory : front_map(memory, &lane->rings);
-		const struct front_ring *ring = &lane->rings.ring[FRONT_TO_WORKER];
+		result = memory < 0 ? memory : front_map(memory, &pair->rings);
+		const struct front_ring *ring = &pair->rings.ring[FRONT_TO_WORKER];
 		if (result == 0 && ring->ends)
 			ring->ends->worker_cpu = 1u + dataplane->workers[w]->core;
-		lane->wake_front = pipes[1];
+		pair->wake_front = pipes[1];
 		descriptors[count++] = memory;
 		descriptors[count++] = place->fronts[w].wake_end;
 	}
 	for (unsigned w = 0; result == 0 && w < workers; w++) {
 		struct worker_front *front = &place->fronts[w];
-		struct front_ring *ring = &front->lanes[thread].rings.ring[FRONT_TO_WORKER];
+		struct front_ring *ring = &front->pairs[thread].rings.ring[FRONT_TO_WORKER];
 		// The worker may be asleep already, and has not said so here.
 		front_announce_sleep(ring);
 		atomic_store_explicit(&front->threads, thread + 1, memory_order_release);

@@ -24,9 +24,9 @@ static struct trunk_care *care_of(struct dataplane *dataplane, const struct trun
 	struct trunk_care *care =
 		&dataplane->trunk.care[trunks_slot(dataplane->trunk.table, trunk)];
 	if (care->generation != trunk->generation) {
-		const struct trunk_news news = care->news;
+		const struct trunk_change changed = care->changed;
 		explicit_bzero(care, sizeof(*care));
-		care->news = news;
+		care->changed = changed;
 		care->generation = trunk->generation;
 	}
 	return care;
@@ -38,10 +38,10 @@ void trunk_note(struct dataplane *dataplane, uint32_t slot)
 	struct trunk_care *care = &server->care[slot];
 	if (slot >= server->used_to)
 		server->used_to = slot + 1;
-	if (care->news.listed)
+	if (care->changed.listed)
 		return;
-	care->news = (struct trunk_news){.next = server->news, .listed = true};
-	server->news = care;
+	care->changed = (struct trunk_change){.next = server->changed, .listed = true};
+	server->changed = care;
 }
 
 // ---- PING ----
@@ -308,7 +308,7 @@ static void look_after(struct dataplane *dataplane, struct connection *control, 
 		care->tell_up = false;
 }
 
-static void visit(struct dataplane *dataplane, struct connection *control, uint32_t slot)
+static void tend_slot(struct dataplane *dataplane, struct connection *control, uint32_t slot)
 {
 	struct trunk *trunk = &dataplane->trunk.table->trunks[slot];
 	if (!trunk->live)
@@ -319,16 +319,16 @@ static void visit(struct dataplane *dataplane, struct connection *control, uint3
 		look_after(dataplane, control, trunk);
 }
 
-static void visit_news(struct dataplane *dataplane, struct connection *control)
+static void tend_changed(struct dataplane *dataplane, struct connection *control)
 {
 	struct trunk_server *server = &dataplane->trunk;
-	struct trunk_care *next = server->news;
-	server->news = NULL;
+	struct trunk_care *next = server->changed;
+	server->changed = NULL;
 	while (next != NULL) {
 		struct trunk_care *care = next;
-		next = care->news.next;
-		care->news.listed = false;
-		visit(dataplane, control, (uint32_t)(care - server->care));
+		next = care->changed.next;
+		care->changed.listed = false;
+		tend_slot(dataplane, control, (uint32_t)(care - server->care));
 	}
 }
 
@@ -341,14 +341,14 @@ bool trunk_tick(struct dataplane *dataplane, struct connection *control)
 	trunk_chaff_tick(dataplane);
 	if (!command_all_free(dataplane))
 		return false; // the worker wakes main when it has room again
-	visit_news(dataplane, control);
+	tend_changed(dataplane, control);
 	if (server->position == 0) {
 		if (now - server->looked_ms < TRUNK_LOOK_MS)
 			return false;
 		server->looked_ms = now;
 	}
 	for (unsigned i = 0; i < TRUNK_LOOK_PART && server->position < server->used_to; i++)
-		visit(dataplane, control, server->position++);
+		tend_slot(dataplane, control, server->position++);
 	if (server->position < server->used_to)
 		return true;
 	server->position = 0;

@@ -166,8 +166,8 @@ static int set(struct connection *connection, const struct api_frame *frame)
 	int result = server_of(dataplane, &in.server, &in.remote), server = result;
 	const unsigned flags =
 		API_TRUNK_WAIT | API_TRUNK_PEER | API_TRUNK_ONE_PORT | API_TRUNK_OURS;
-	if (in.lanes < 1 || in.lanes > TRUNK_LANES_MAX || in.receive_index == 0 ||
-		in.lifetime_ms == 0 || in.lifetime_ms > TRUNK_KEYS_MS ||
+	if (in.sequence_spaces < 1 || in.sequence_spaces > TRUNK_SPACES_MAX ||
+		in.receive_index == 0 || in.lifetime_ms == 0 || in.lifetime_ms > TRUNK_KEYS_MS ||
 		(in.room != TRUNK_ROOM_LARGE && in.room != TRUNK_ROOM_SMALL) || in.flags & ~flags)
 		result = -EINVAL;
 	const struct trunk *before = trunks_named(trunks, in.slot, in.generation);
@@ -388,7 +388,7 @@ bool trunk_item(const struct dataplane *dataplane, uint32_t *position, struct ap
 	*out = (struct api_trunk){
 		.slot = *position,
 		.generation = trunk->generation,
-		.lanes = trunk->lanes,
+		.sequence_spaces = trunk->sequence_spaces,
 		.instance = trunk->instance,
 		.age_ms = ms_of(now - keys->since, trunks->hz),
 		.left_ms = ticks_left_ms(keys->deadline, now, trunks->hz),

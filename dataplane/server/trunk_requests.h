@@ -46,10 +46,10 @@ enum {
 
 // The main lcore's own state for a trunk, in addition to the table entry.
 struct trunk_care {
-	struct trunk_news {
+	struct trunk_change {
 		struct trunk_care *next;
 		bool listed;
-	} news; // link in trunk_server.news; survives when another trunk reuses the slot
+	} changed; // link in trunk_server.changed; survives when another trunk reuses the slot
 	uint16_t generation;
 	bool tell_up;    // the control plane has yet to get API_TRUNK_UP
 	uint8_t unheard; // PINGs since the last frame
@@ -68,9 +68,9 @@ struct trunk_server {
 	struct trunks *table; // NULL until trunks are first enabled
 	struct trunk_care *care;
 	uint64_t looked_ms;
-	uint32_t position;       // where the running scan of the table continues
-	uint32_t used_to;        // all live trunks are in slots below this index
-	struct trunk_care *news; // a list of the trunks that the next turn looks after
+	uint32_t position;          // where the running scan of the table continues
+	uint32_t used_to;           // all live trunks are in slots below this index
+	struct trunk_care *changed; // a list of the trunks that the next turn looks after
 	struct trunk_chaff chaff;
 };
 

@@ -135,7 +135,7 @@ static inline bool right_source(const struct pass *pass, const struct opening *o
 	       circuit->server == pass->server[o->at] && same_source(circuit->client, h);
 }
 
-// What is behind it, if this worker has a lane there. NULL: the circuit ends here.
+// What is behind it, if this worker has a sequence space there. NULL: the circuit ends here.
 static inline struct trunk_line *next_line(const struct worker *worker, uint64_t next)
 {
 	const struct trunks *trunks = trunks_of(worker);
@@ -168,7 +168,7 @@ static inline bool admit(struct pass *pass, const struct circuits *c, struct ope
 	}
 	const struct trunk_line *line = next_line(
 		pass->burst.worker, atomic_load_explicit(&circuit->next, memory_order_acquire));
-	// As it is, it can go to a worker that has a lane.
+	// As it is, it can go to a worker that has a sequence space.
 	if (o->way == CIRCUIT_AWAY && line != NULL && line->key == NULL &&
 		pass->trunk_slot[o->at] == API_TRUNK_NEW && trunk_hand_off(pass, o->at, line))
 		return false;

@@ -334,7 +334,7 @@ static __attribute__((noinline)) void aside_run(
 		hairpin_run(worker, pass.hairpin, pass.hairpin_count, now);
 }
 
-// From workers without a lane in the trunk that it is for.
+// From workers without a sequence space in the trunk that it is for.
 static __attribute__((noinline)) void seal_run(
 	struct worker *worker, struct rte_mbuf **mbufs, unsigned count, uint64_t now)
 {

@@ -95,13 +95,13 @@ typedef uint64_t trunk_pair __attribute__((vector_size(16), aligned(1), may_alia
 static inline void trunk_nonce(uint8_t out[static 16], const struct trunk_frame *frame)
 {
 	const uint64_t number = __builtin_bswap64(frame->number);
-	*(trunk_pair *)out = (trunk_pair){frame->lane | number << 32, number >> 32};
+	*(trunk_pair *)out = (trunk_pair){frame->sequence_space | number << 32, number >> 32};
 }
 static inline void trunk_header(
 	uint8_t out[static TRUNK_FRAME_HEADER], const struct trunk_frame *frame)
 {
 	const uint64_t first = TRUNK_FIRST | (uint64_t)TRUNK_FRAME << 8 |
-			       (uint64_t)frame->lane << 16 |
+			       (uint64_t)frame->sequence_space << 16 |
 			       (uint64_t)__builtin_bswap32(frame->index) << 32;
 	*(trunk_pair *)out = (trunk_pair){first, __builtin_bswap64(frame->number)};
 }
@@ -135,16 +135,17 @@ static inline bool trunk_try_charge(
 // Hands packet `at`, unchanged, to another worker if this one may not send on the trunk. Returns
 // true if it has done so. A packet that came from another worker is not handed on again.
 //
-// The other relay accepts frames from only line->lanes senders. So only the workers with an id
-// below that number may send.
+// The other relay accepts frames from only line->sequence_spaces senders. So only the workers with
+// an id below that number may send.
 static inline bool trunk_hand_off(struct pass *pass, unsigned at, const struct trunk_line *line)
 {
 	struct worker *worker = pass->burst.worker;
 	struct packet_private *private = rte_mbuf_to_priv(pass->burst.mbufs[at]);
-	if (worker->id < line->lanes || pass->handed)
+	if (worker->id < line->sequence_spaces || pass->handed)
 		return false;
 	private->flow = pass->burst.headers[at].source_port;
-	worker_hand_off(worker, worker->id % line->lanes, pass->burst.mbufs[at], pass->burst.port);
+	worker_hand_off(worker, worker->id % line->sequence_spaces, pass->burst.mbufs[at],
+		pass->burst.port);
 	return true;
 }
 

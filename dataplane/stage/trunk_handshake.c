@@ -39,11 +39,12 @@ void trunk_punt(struct pass *pass, unsigned at, struct api_trunk_punt *punt)
 	struct worker *worker = pass->burst.worker;
 	const struct headers *h = &pass->burst.headers[at];
 	worker->stats.stage[STAGE_guard].packets++;
-	// Parcels have another token bucket, so that a file cannot crowd out calls and handshakes.
-	const bool is_parcel = punt->kind == API_TRUNK_CONTROL &&
-			       trunk_is_parcel(pass_frame(pass, at) + h->payload_offset);
+	// FORWARD messages have another token bucket, so that a file cannot crowd out calls and
+	// handshakes.
+	const bool is_forward = punt->kind == API_TRUNK_CONTROL &&
+				trunk_is_forward(pass_frame(pass, at) + h->payload_offset);
 	enum guard_verdict verdict =
-		is_parcel
+		is_forward
 			? guard_punt(worker->guard, h->source, h->family, true, pass->tick)
 			: guard_punt_signed(worker->guard, h->source, h->family, false, pass->tick);
 	if (verdict != GUARD_ADMITS) {

@@ -22,12 +22,12 @@ struct opening {
 	uint8_t at;
 };
 
-// The frame has come from elsewhere than its trunk leads to. Only lane 0 tells: the others have
-// ports of their own.
+// The frame has come from elsewhere than its trunk leads to. Only sequence space 0 tells: the
+// others have ports of their own.
 static inline bool elsewhere(
 	const struct trunk_line *line, const struct headers *h, const struct trunk_frame *frame)
 {
-	return frame->lane == 0 &&
+	return frame->sequence_space == 0 &&
 	       (line->remote_port != h->source_port || line->family != h->family ||
 		       !same_source(line->remote, h));
 }
@@ -80,7 +80,7 @@ static inline __attribute__((always_inline)) void inside(
 		else
 			pass_drop(pass, o->at, DROP_trunk_budget);
 	} else if (h->payload_length >= NATIVE_HEADER_SIZE && data[0] == NATIVE_FIRST_CONTROL) {
-		if (!trunk_is_parcel(data) ||
+		if (!trunk_is_forward(data) ||
 			trunk_try_charge(pass->burst.worker, line, h->payload_length, pass->tick))
 			trunk_control(pass, o->at, o->receive->slot, line->generation, carried);
 		else
@@ -109,7 +109,7 @@ static inline __attribute__((always_inline)) void inside(
 static inline bool open_frame(
 	struct pass *pass, const struct cipher *cipher, const struct opening *o)
 {
-	if (trunk_window_has(&o->receive->windows[o->frame.lane], o->frame.number)) {
+	if (trunk_window_has(&o->receive->windows[o->frame.sequence_space], o->frame.number)) {
 		pass_drop(pass, o->at, DROP_trunk_replay);
 		return false;
 	}
@@ -130,7 +130,7 @@ static inline __attribute__((always_inline)) void take(
 {
 	struct worker *worker = pass->burst.worker;
 	struct headers *h = &pass->burst.headers[o->at];
-	struct trunk_window *window = &o->receive->windows[o->frame.lane];
+	struct trunk_window *window = &o->receive->windows[o->frame.sequence_space];
 	if (__builtin_expect(!trunk_window_take(window, o->frame.number), 0)) {
 		pass_drop(pass, o->at, DROP_trunk_replay);
 		return;
@@ -161,7 +161,8 @@ static inline __attribute__((always_inline)) bool look(struct pass *pass,
 		pass_drop(pass, at, DROP_trunk_unknown);
 		return false;
 	}
-	rte_prefetch0(trunk_window_word(&o->receive->windows[o->frame.lane], o->frame.number));
+	rte_prefetch0(
+		trunk_window_word(&o->receive->windows[o->frame.sequence_space], o->frame.number));
 	trunk_nonce(o->nonce, &o->frame);
 	o->inside = payload + TRUNK_FRAME_HEADER;
 	o->size = (uint16_t)(h->payload_length - TRUNK_FRAME_OVERHEAD);

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Frames to other relays: numbered in this worker's lane, encrypted in place, and put on their way
-// as any relayed datagram. Owner worker.
+// Frames to other relays: numbered in this worker's sequence space, encrypted in place, and put on
+// their way as any relayed datagram. Owner worker.
 //
 // Over IPv4 a frame has no UDP checksum: its tag covers all that a checksum would. Over IPv6 there
 // has to be one (RFC 8200 8.1).
 //
 // No header may tell chaff from a large cell. So every frame leaves by send_frame, and large cells
-// use lane 0 as chaff does.
+// use sequence space 0 as chaff does.
 #include "dataplane/stage/meter.h"
 #include "dataplane/stage/pipeline.h"
 #include "dataplane/stage/relay_usual.h"
@@ -46,11 +46,12 @@ static const uint8_t *listen_address(const struct worker *worker, const struct t
 	return worker->addresses->listen[line->server].bytes;
 }
 
-// Computes the IPv4 identification of the frame that was sealed last, from its lane and number.
-// The worker's counter would show whether a frame has caused packets on other wires, as cells do.
+// Computes the IPv4 identification of the frame that was sealed last, from its sequence space and
+// number. The worker's counter would show whether a frame has caused packets on other wires, as
+// cells do.
 static inline uint16_t identification_of(const struct pass *pass, const struct trunk_line *line)
 {
-	return (uint16_t)(line->number + pass->burst.worker->id * (65536u / TRUNK_LANES_MAX));
+	return (uint16_t)(line->number + pass->burst.worker->id * (65536u / TRUNK_SPACES_MAX));
 }
 
 // offset, length: of the frame in the mbuf's data. Its IP header begins here: nothing of the
@@ -180,9 +181,9 @@ static __attribute__((noinline)) void send_unusual(
 		line->family == NET_IPV4 ? 0 : DATAGRAM_COMPUTE);
 }
 
-// Hands the packet to another worker, which seals it in its own lane.
+// Hands the packet to another worker, which seals it in its own sequence space.
 static void seal_elsewhere(
-	struct pass *pass, unsigned at, const struct trunk_line *line, uint16_t lane)
+	struct pass *pass, unsigned at, const struct trunk_line *line, uint16_t sequence_space)
 {
 	struct worker *worker = pass->burst.worker;
 	const struct headers *h = &pass->burst.headers[at];
@@ -191,7 +192,7 @@ static void seal_elsewhere(
 	private->offset = h->payload_offset;
 	private->length = h->payload_length;
 	private->generation = line->generation;
-	worker_hand_off(worker, lane, pass->burst.mbufs[at], PACKET_INTO_TRUNK);
+	worker_hand_off(worker, sequence_space, pass->burst.mbufs[at], PACKET_INTO_TRUNK);
 }
 
 void trunk_seal_handed(struct pass *pass)
@@ -248,15 +249,16 @@ void stage_trunk_seal(struct pass *pass)
 		const unsigned end =
 			(unsigned)mbuf->data_off + h->payload_offset + h->payload_length;
 		// This may be the packet's second handover. It is the last, because worker 0 always
-		// has a lane.
+		// has a sequence space.
 		if (h->payload_length == CELL_LARGE_SIZE && worker->id != 0 &&
 			frame[h->payload_offset] == CELL_FIRST) {
 			seal_elsewhere(pass, at, line, 0);
 			continue;
 		}
 		if (!may_seal(line, pass->tick)) {
-			if (line->lanes != 0 && worker->id >= line->lanes && !pass->handed)
-				seal_elsewhere(pass, at, line, worker->id % line->lanes);
+			if (line->sequence_spaces != 0 && worker->id >= line->sequence_spaces &&
+				!pass->handed)
+				seal_elsewhere(pass, at, line, worker->id % line->sequence_spaces);
 			else
 				pass_drop(pass, at, DROP_trunk_down);
 			continue;
@@ -323,11 +325,11 @@ int pipeline_trunk_send(struct worker *worker, const struct api_trunk_send *send
 	if (!may_seal(line, pass.tick) ||
 		(!elsewhere && line->family == NET_TRUNK && !carrier_of(worker, line, pass.tick)))
 		return -EAGAIN;
-	// Chaff has to be dropped as cells are, and parcels carry files.
+	// Chaff has to be dropped as cells are, and FORWARD messages carry files.
 	const bool before = worker->sends_control;
 	struct native_header header;
 	worker->sends_control = native_header_parse(message, send->length, &header) == 0 &&
-				header.type != TRUNK_PARCEL;
+				header.type != TRUNK_FORWARD;
 	const int result =
 		send_message(&pass, line, elsewhere ? &send->remote : NULL, message, send->length);
 	worker->sends_control = before;

@@ -40,9 +40,9 @@ static inline WIDE __m256i first_block(const uint8_t *p, unsigned size)
 		_mm256_srai_epi32(from, 31), _mm256_permutevar8x32_epi32(words, from));
 }
 
-static inline WIDE __m128i low_half_times(__m128i lane, long long factor)
+static inline WIDE __m128i low_half_times(__m128i sequence_space, long long factor)
 {
-	return _mm_clmulepi64_si128(lane, _mm_cvtsi64_si128(factor), 0x00);
+	return _mm_clmulepi64_si128(sequence_space, _mm_cvtsi64_si128(factor), 0x00);
 }
 
 static inline WIDE uint32_t reduce(__m256i block)
@@ -50,12 +50,14 @@ static inline WIDE uint32_t reduce(__m256i block)
 	const long long k160 = 0x1751997D0, k96 = 0x0CCAA009E, k64 = 0x163CD6124;
 	const long long polynomial = 0x1DB710641, quotient = 0x1F7011641; // P and x^64 / P
 	const __m128i word = _mm_cvtsi32_si128(-1);
-	__m128i lane =
+	__m128i sequence_space =
 		_mm256_castsi256_si128(fold(block, k160, k96)) ^ _mm256_extracti128_si256(block, 1);
-	lane = low_half_times(lane, k96) ^ _mm_srli_si128(lane, 8);
-	lane = low_half_times(lane & word, k64) ^ _mm_srli_si128(lane, 4);
-	lane ^= low_half_times(low_half_times(lane & word, quotient) & word, polynomial);
-	return ~(uint32_t)_mm_extract_epi32(lane, 1);
+	sequence_space = low_half_times(sequence_space, k96) ^ _mm_srli_si128(sequence_space, 8);
+	sequence_space =
+		low_half_times(sequence_space & word, k64) ^ _mm_srli_si128(sequence_space, 4);
+	sequence_space ^=
+		low_half_times(low_half_times(sequence_space & word, quotient) & word, polynomial);
+	return ~(uint32_t)_mm_extract_epi32(sequence_space, 1);
 }
 
 WIDE uint32_t crc_avx2_fetching(

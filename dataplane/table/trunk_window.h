@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Replay window for one lane of one trunk key: records which of the last 2,048 frame numbers have
-// arrived. Unlike in IPsec and WireGuard, it has several writers. Two workers may decrypt frames of
-// one lane at once, if its packets change queues or an attacker replays a frame from another port.
-// So the window has no common upper edge. Each word names the block of numbers that it covers:
+// Replay window for one sequence space of one trunk key: records which of the last 2,048 frame
+// numbers have arrived. Unlike in IPsec and WireGuard, it has several writers. Two workers may
+// decrypt frames of one sequence space at once, if its packets change queues or an attacker replays
+// a frame from another port. So the window has no common upper edge. Each word names the block of
+// numbers that it covers:
 //
 //    number = block (32) | place in the window (6) | bit (5), and some bits above that are zero
 //    word   = block (32) | one bit for each of 32 numbers (32)

@@ -246,7 +246,7 @@ static struct trunk_set *room_for(struct trunks *trunks, struct trunk *trunk)
 static void take_terms(
 	struct trunk *trunk, const struct api_trunk_set *in, unsigned server, bool new)
 {
-	trunk->lanes = in->lanes;
+	trunk->sequence_spaces = in->sequence_spaces;
 	if (new || in->room > trunk->room)
 		trunk->room = in->room;
 	trunk->flags = in->flags;
@@ -360,9 +360,9 @@ void trunks_settled(struct trunks *trunks, struct trunk *trunk)
 
 // ---- for workers ----
 
-// Lanes above 0 leave from the ports for STUN, as far as there are some, so that the far relay's
-// card spreads them.
-static uint16_t lane_port(
+// Sequence spaces above 0 leave from the ports for STUN, as far as there are some, so that the far
+// relay's card spreads them.
+static uint16_t sequence_space_port(
 	const struct node_addresses *addresses, const struct trunk *trunk, unsigned worker)
 {
 	if (worker == 0 || worker > addresses->stun_ports || trunk->flags & API_TRUNK_ONE_PORT)
@@ -382,7 +382,8 @@ void trunks_adopt(struct trunks *trunks, unsigned worker, uint32_t slot,
 {
 	const struct trunk *trunk = &trunks->trunks[slot];
 	struct trunk_line *line = trunks_line(trunks, worker, slot);
-	const struct trunk_set *used = worker < trunk->lanes ? trunk_current_keys(trunk) : NULL;
+	const struct trunk_set *used =
+		worker < trunk->sequence_spaces ? trunk_current_keys(trunk) : NULL;
 	if (!trunk->live || line->generation != trunk->generation)
 		table_memory_wipe(line, sizeof(*line));
 	if (!trunk->live)
@@ -395,13 +396,13 @@ void trunks_adopt(struct trunks *trunks, unsigned worker, uint32_t slot,
 	memcpy(line->id, trunk->id, sizeof(line->id));
 	memcpy(line->remote, trunk->remote.address.bytes, sizeof(line->remote));
 	line->remote_port = trunk->remote.port;
-	line->source_port = lane_port(addresses, trunk, worker);
+	line->source_port = sequence_space_port(addresses, trunk, worker);
 	line->server = trunk->server;
 	line->family = trunk->remote.address.family;
 	line->hop = NEXT_HOP_NONE;
 	line->room = trunk_max_payload(trunk);
 	line->flags = (uint8_t)trunk->flags;
-	line->lanes = (uint8_t)trunk->lanes;
+	line->sequence_spaces = (uint8_t)trunk->sequence_spaces;
 	line->key = used ? &trunks->send[set_place(trunks, trunk, used)] : NULL;
 	line->index = used ? used->send_index : 0;
 	line->deadline = used ? used->deadline : 0;

@@ -49,7 +49,7 @@ struct trunk_receive {
 	uint32_t slot;
 	uint32_t deadline;  // when the key expires, in ticks
 	_Atomic bool heard; // a frame has arrived under this key
-	_Alignas(64) struct trunk_window windows[TRUNK_LANES_MAX];
+	_Alignas(64) struct trunk_window windows[TRUNK_SPACES_MAX];
 };
 
 // One worker's state of one trunk. The worker writes it. Main only reads it.
@@ -72,9 +72,9 @@ struct trunk_line {
 	uint16_t generation; // changes each time the slot is reused; 0: the slot holds no trunk
 	uint16_t room;
 	uint8_t flags; // the trunk's options, such as API_TRUNK_ONE_PORT (api/trunk_messages.h)
-	// How many workers may send on this trunk: those with ids 0 to lanes - 1. The other workers
-	// pass their packets to one of these.
-	uint8_t lanes;
+	// How many workers may send on this trunk: those with ids 0 to sequence_spaces - 1. The
+	// other workers pass their packets to one of these.
+	uint8_t sequence_spaces;
 	uint8_t reserved[6];
 	// The id of the other relay. The struct's second cache line starts here.
 	uint8_t id[TRUNK_ID_SIZE];
@@ -123,7 +123,7 @@ struct trunk {
 	bool live;
 	uint8_t server; // the trunk's local IP address, as an index into the listen addresses
 	uint16_t generation;
-	uint16_t lanes, room, flags;
+	uint16_t sequence_spaces, room, flags;
 	unsigned pending; // how many workers have yet to copy the trunk's last change
 	uint8_t id[TRUNK_ID_SIZE];
 	uint64_t instance;

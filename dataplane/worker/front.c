@@ -70,9 +70,9 @@ static struct rte_mbuf *copy_in(struct worker *worker, struct worker_front *fron
 
 // Takes FRONT_CLOSED or FRONT_KEPT.
 static void take_notice(
-	struct worker *worker, struct front_lane *lane, struct front_message m, uint64_t now)
+	struct worker *worker, struct front_ring_pair *pair, struct front_message m, uint64_t now)
 {
-	struct front_ring *back = &lane->rings.ring[FRONT_TO_CLIENT];
+	struct front_ring *back = &pair->rings.ring[FRONT_TO_CLIENT];
 	struct client_key key;
 	client_key_set(&key, m.client.bytes, m.client.family, m.client_port, 0,
 		m.listen | (unsigned)m.way << SERVER_WAY_SHIFT);
@@ -83,7 +83,7 @@ static void take_notice(
 		m.length = 0;
 		m.latency_us = worker->machine->rest.latency_us;
 		front_put(back, &m);
-		lane->told = true;
+		pair->told = true;
 	}
 }
 
@@ -99,15 +99,15 @@ static void run(struct worker *worker, unsigned way, struct gathered *gathered, 
 	gathered->count = 0;
 }
 
-static bool lane_waits(const struct front_lane *lane)
+static bool pair_waits(const struct front_ring_pair *pair)
 {
-	return !lane->broken && !front_empty(&lane->rings.ring[FRONT_TO_WORKER]);
+	return !pair->broken && !front_empty(&pair->rings.ring[FRONT_TO_WORKER]);
 }
 
-static unsigned receive(
-	struct worker *worker, struct worker_front *front, struct front_lane *lane, uint64_t now)
+static unsigned receive(struct worker *worker, struct worker_front *front,
+	struct front_ring_pair *pair, uint64_t now)
 {
-	struct front_ring *ring = &lane->rings.ring[FRONT_TO_WORKER];
+	struct front_ring *ring = &pair->rings.ring[FRONT_TO_WORKER];
 	struct gathered of[FRONT_WAYS]; // by way
 	const unsigned first = front->ways + 1u;
 	struct front_message message;
@@ -116,7 +116,7 @@ static unsigned receive(
 	int found = 0;
 	for (unsigned i = 0; i < FRONT_WAYS; i++)
 		of[i].count = 0;
-	while (count < BURST_MAX && !lane->broken &&
+	while (count < BURST_MAX && !pair->broken &&
 		(found = front_peek(ring, &message, &bytes)) > 0) {
 		count++;
 		if (!plausible(worker->addresses, &message, front->ways)) {
@@ -124,7 +124,7 @@ static unsigned receive(
 		} else if (message.kind == FRONT_CLOSED || message.kind == FRONT_KEPT) {
 			// What it has sent before comes first.
 			run(worker, message.way, &of[message.way - first], now);
-			take_notice(worker, lane, message, now);
+			take_notice(worker, pair, message, now);
 		} else {
 			struct gathered *gathered = &of[message.way - first];
 			struct rte_mbuf *mbuf = copy_in(worker, front, &message, bytes);
@@ -136,7 +136,7 @@ static unsigned receive(
 		front_release(ring, &message);
 	}
 	if (found < 0) {
-		lane->broken = true;
+		pair->broken = true;
 		worker->stats.drop[DROP_front_malformed]++;
 	}
 	for (unsigned i = 0; i < FRONT_WAYS; i++)
@@ -155,15 +155,15 @@ unsigned front_receive(struct worker *worker, struct worker_front *front, uint64
 {
 	unsigned count = 0;
 	for (unsigned i = 0; i < threads_of(front); i++)
-		if (lane_waits(&front->lanes[i]))
-			count += receive(worker, front, &front->lanes[i], now);
+		if (pair_waits(&front->pairs[i]))
+			count += receive(worker, front, &front->pairs[i], now);
 	return count;
 }
 
 bool front_has_messages(const struct worker_front *front)
 {
 	for (unsigned i = 0; i < threads_of(front); i++)
-		if (lane_waits(&front->lanes[i]))
+		if (pair_waits(&front->pairs[i]))
 			return true;
 	return false;
 }
@@ -171,14 +171,14 @@ bool front_has_messages(const struct worker_front *front)
 void front_mark_worker_asleep(struct worker_front *front)
 {
 	for (unsigned i = 0; i < threads_of(front); i++)
-		front_announce_sleep(&front->lanes[i].rings.ring[FRONT_TO_WORKER]);
+		front_announce_sleep(&front->pairs[i].rings.ring[FRONT_TO_WORKER]);
 }
 
 void front_mark_worker_awake(struct worker_front *front, bool rung)
 {
 	for (unsigned i = 0; i < threads_of(front); i++)
 		front_awake(
-			&front->lanes[i].rings.ring[FRONT_TO_WORKER], front->wake, rung && i == 0);
+			&front->pairs[i].rings.ring[FRONT_TO_WORKER], front->wake, rung && i == 0);
 }
 
 // ---- out ----
@@ -218,20 +218,20 @@ static bool describe(const struct worker *worker, const struct rte_mbuf *mbuf, u
 }
 
 // Whether the client has its share of a ring that fills up.
-static bool has_share(struct front_lane *lane, const struct front_message *m, uint32_t size)
+static bool has_share(struct front_ring_pair *pair, const struct front_message *m, uint32_t size)
 {
-	const struct front_ring *ring = &lane->rings.ring[FRONT_TO_CLIENT];
+	const struct front_ring *ring = &pair->rings.ring[FRONT_TO_CLIENT];
 	uint64_t address[2];
 	if (FRONT_RING - front_room(ring) <= FRONT_CONTENDED)
 		return true;
-	if (ring->own - lane->shares_from >= FRONT_CONTENDED) {
-		memset(lane->shares, 0, sizeof(lane->shares));
-		lane->shares_from = ring->own;
+	if (ring->own - pair->shares_from >= FRONT_CONTENDED) {
+		memset(pair->shares, 0, sizeof(pair->shares));
+		pair->shares_from = ring->own;
 	}
 	memcpy(address, m->client.bytes, sizeof(address));
 	const uint64_t mixed =
 		(address[0] ^ address[1] ^ (uint64_t)m->client_port << 40) * 0x9E3779B97F4A7C15u;
-	uint32_t *share = &lane->shares[mixed >> 32 & (FRONT_BUCKETS - 1)];
+	uint32_t *share = &pair->shares[mixed >> 32 & (FRONT_BUCKETS - 1)];
 	if (*share + size > FRONT_SHARE)
 		return false;
 	*share += size;
@@ -247,17 +247,17 @@ static enum stats_drop send_one(struct worker *worker, struct worker_front *fron
 		return DROP_front_gone;
 	if (!describe(worker, mbuf, port, &message, &payload))
 		return DROP_front_malformed;
-	struct front_lane *lane = &front->lanes[front_thread(
+	struct front_ring_pair *pair = &front->pairs[front_thread(
 		front->key, threads_of(front), &message.client, message.client_port)];
-	struct front_ring *ring = &lane->rings.ring[FRONT_TO_CLIENT];
+	struct front_ring *ring = &pair->rings.ring[FRONT_TO_CLIENT];
 	const uint32_t size = front_padded(message.length);
 	const bool data = is_data(payload, message.length);
 	if (front_room(ring) < size + (data ? FRONT_RESERVE : 0) ||
-		(data && !has_share(lane, &message, size)))
+		(data && !has_share(pair, &message, size)))
 		return DROP_front_ring_full;
 	memcpy(front_next(ring), payload, message.length);
 	front_put(ring, &message);
-	lane->told = true;
+	pair->told = true;
 	return STATS_DROP_COUNT;
 }
 
@@ -277,9 +277,9 @@ void front_transmit(struct worker *worker, struct worker_front *front, struct rt
 void front_flush(struct worker_front *front)
 {
 	for (unsigned i = 0; i < threads_of(front); i++) {
-		struct front_lane *lane = &front->lanes[i];
-		if (lane->told)
-			front_ring_bell(&lane->rings.ring[FRONT_TO_CLIENT], lane->wake_front);
-		lane->told = false;
+		struct front_ring_pair *pair = &front->pairs[i];
+		if (pair->told)
+			front_ring_bell(&pair->rings.ring[FRONT_TO_CLIENT], pair->wake_front);
+		pair->told = false;
 	}
 }

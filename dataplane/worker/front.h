@@ -36,7 +36,7 @@ enum {
 	FRONT_BUCKETS = 1024,
 };
 
-struct front_lane { // the rings to one thread of relay-front
+struct front_ring_pair { // the rings to one thread of relay-front
 	struct front_rings rings;
 	int wake_front; // the pipe that wakes that thread
 	bool broken;    // the ring from the front is corrupt, and is no longer read
@@ -60,10 +60,10 @@ struct worker_front {
 	// The key of the hash that assigns clients to the front's threads (front_thread). The main
 	// lcore writes it before it adds a second thread.
 	uint64_t key;
-	// The number of the front's threads, each with one element of `lanes`. The main lcore
+	// The number of the front's threads, each with one element of `pairs`. The main lcore
 	// writes it, and the worker reads it.
 	_Atomic uint32_t threads;
-	struct front_lane lanes[FRONT_THREADS_MAX];
+	struct front_ring_pair pairs[FRONT_THREADS_MAX];
 };
 
 // Reads up to BURST_MAX messages from each thread of relay-front, and processes them as received

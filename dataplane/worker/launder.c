@@ -74,7 +74,7 @@ static unsigned pool_batch(struct worker *worker, struct launder *launder)
 static unsigned walk(struct worker *worker, struct launder *launder)
 {
 	unsigned wiped = 0;
-	for (unsigned seen = 0; seen < LAUNDER_VISITS && launder->left && wiped < LAUNDER_BATCH / 2;
+	for (unsigned seen = 0; seen < LAUNDER_LOOKS && launder->left && wiped < LAUNDER_BATCH / 2;
 		seen += LAUNDER_BATCH)
 		wiped += pool_batch(worker, launder);
 	return wiped;
@@ -130,7 +130,7 @@ static unsigned sweep(struct worker *worker, struct launder *launder, unsigned a
 		launder->rounds_due = LAUNDER_ROUNDS;
 	}
 	const unsigned wiped =
-		scrub_sweep(worker->pool, &launder->sweep, LAUNDER_VISITS, LAUNDER_BATCH);
+		scrub_sweep(worker->pool, &launder->sweep, LAUNDER_LOOKS, LAUNDER_BATCH);
 	// A NIC reports a packet some tens of microseconds after it has written it.
 	launder->reported = tsc_now() + interval() / 2;
 	return wiped;

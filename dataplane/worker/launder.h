@@ -16,7 +16,7 @@
 // period. So the sweep writes to a receive ring only after the queue's traffic has collapsed. The
 // worker restores a packet that the sweep has overwritten (port/ring_wipe.h).
 //
-// Bounded: in each LAUNDER_INTERVAL_US, the walk and the sweep each look at LAUNDER_VISITS buffers
+// Bounded: in each LAUNDER_INTERVAL_US, the walk and the sweep each look at LAUNDER_LOOKS buffers
 // and scrub about LAUNDER_BATCH. A walk takes 0.5 s at most for the 16256 buffers of two AF_XDP
 // ports. Worker's lcore.
 #pragma once
@@ -35,7 +35,7 @@ enum {
 	LAUNDER_ROUNDS = 3, // the last one begins after a second of silence, which AF_PACKET needs
 	LAUNDER_INTERVAL_US = 1000,
 	LAUNDER_BATCH = 32,
-	LAUNDER_VISITS = 512,
+	LAUNDER_LOOKS = 512,
 	LAUNDER_BUSY = 8192, // packets of a queue in a period: twice the largest receive ring
 	// A zero-copy AF_XDP queue cannot restore packets. It gets dirty buffers only from this
 	// rate on, at which scrubbing each buffer begins to cost capacity.

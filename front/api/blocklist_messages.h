@@ -7,10 +7,10 @@
 
 enum {
 	// The message's type number. It must differ from all other types on the same sockets, such
-	// as those in enum desk_type.
-	DESK_RULES = 96,
+	// as those in enum control_type.
+	CONTROL_RULES = 96,
 	// A feature flag. A program sends it to tell the control plane that it accepts the
 	// blocklist. relay-services sends it in its hello message, and relay-front in its periodic
 	// report.
-	DESK_HELLO_RULES = 1024,
+	CONTROL_HELLO_RULES = 1024,
 };

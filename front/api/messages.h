@@ -100,8 +100,8 @@ struct front_report {
 	int32_t certificate_error; // errno if the certificates cannot be used, else 0
 	uint64_t counters[FRONT_COUNTERS_ROOM];
 	// Feature bits that say which optional messages this front accepts: bandwidth limits
-	// (DESK_HELLO_PACES) and the blocklist (DESK_HELLO_RULES). Up to release 0.3, this member
-	// was an unused counter.
+	// (CONTROL_HELLO_PACES) and the blocklist (CONTROL_HELLO_RULES). Up to release 0.3, this
+	// member was an unused counter.
 	uint32_t takes;
 	// The connections that the limit on open files allows. Releases up to 0.4 send 0.
 	uint32_t connections_max;

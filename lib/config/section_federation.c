@@ -10,7 +10,7 @@ enum {
 	TRUNKS_MAX = 16000,      // the dataplane's table has room for these and all peers
 	RESERVATIONS_MAX = 4000, // the dataplane knows ways to so many relays, and some more
 	BYTES_MIN = 2048,
-	BYTES_MAX = 1000000000, // a second's worth fits the dataplane's 31-bit purses
+	BYTES_MAX = 1000000000, // a second's worth fits the dataplane's 31-bit token buckets
 };
 
 static bool is_refused(const struct config *config, const uint8_t *key)

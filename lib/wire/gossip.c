@@ -6,14 +6,14 @@
 #include "lib/wire/native_fields.h"
 #include "lib/wire/record.h"
 
-static void news_fields(struct native_fields *f, struct gossip_news *m)
+static void update_fields(struct native_fields *f, struct gossip_update *m)
 {
 	if (!fields_writing(f))
 		m->size = cursor_left(&f->in);
 	if (fields_require(f, m->size > 0 && m->size <= RECORD_MAX))
 		field_bytes(f, &m->record, m->size);
 }
-FIELDS_MESSAGE(gossip, news, GOSSIP_NEWS)
+FIELDS_MESSAGE(gossip, update, GOSSIP_UPDATE)
 
 static void have_fields(struct native_fields *f, struct gossip_have *m)
 {

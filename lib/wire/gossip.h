@@ -2,7 +2,7 @@
 // Parses and builds the gossip messages by which relays exchange records. A record is a relay's
 // signed description of itself (record.h).
 //
-//    NEWS   carries one record
+//    UPDATE carries one record
 //    HAVE   lists records that the sender has
 //    WANT   requests records
 //    SUM    carries hashes over all the sender's records, so the receiver can find differences
@@ -17,7 +17,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum gossip_type { GOSSIP_NEWS = 131, GOSSIP_HAVE, GOSSIP_WANT, GOSSIP_SUM };
+enum gossip_type { GOSSIP_UPDATE = 131, GOSSIP_HAVE, GOSSIP_WANT, GOSSIP_SUM };
 
 enum {
 	// Size of the largest message, in bytes. It fits into one datagram between any two relays,
@@ -33,17 +33,17 @@ enum {
 	GOSSIP_SUM_SIZE = 1036,
 };
 
-struct gossip_news {
+struct gossip_update {
 	const uint8_t *transaction; // the message's transaction id, 8 bytes
 	const uint8_t *record;
 	size_t size; // bytes of `record`, 1 to RECORD_MAX; the record itself is not validated
 };
-int gossip_news_parse(const uint8_t *data, size_t size, struct gossip_news *out);
-size_t gossip_news_build(uint8_t *out, size_t room, const struct gossip_news *in);
+int gossip_update_parse(const uint8_t *data, size_t size, struct gossip_update *out);
+size_t gossip_update_build(uint8_t *out, size_t room, const struct gossip_update *in);
 
 enum gossip_have_kind {
 	// announces new records
-	GOSSIP_HAVE_NEWS,
+	GOSSIP_HAVE_UPDATES,
 	GOSSIP_HAVE_LIST, // lists records in answer to a SUM message
 };
 

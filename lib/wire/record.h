@@ -41,7 +41,7 @@ enum record_flags {
 	// The relay connects only to the relays in its configuration. Only they get its record.
 	RECORD_CLOSED = 32,
 	// Clients can send HTTP requests to this relay indirectly, with another relay as a proxy.
-	RECORD_PARCELS = 64,
+	RECORD_FORWARDING = 64,
 };
 
 struct record {

@@ -81,8 +81,8 @@ static void terms_fields(struct native_fields *f, struct trunk_terms *m)
 {
 	field_u32(f, &m->capabilities);
 	field_u32(f, &m->index);
-	field_u8(f, &m->lanes);
-	fields_require(f, m->lanes > 0 && m->lanes <= TRUNK_LANES_MAX);
+	field_u8(f, &m->sequence_spaces);
+	fields_require(f, m->sequence_spaces > 0 && m->sequence_spaces <= TRUNK_SPACES_MAX);
 	field_zero(f, 3);
 	field_u64(f, &m->instance);
 	field_u64(f, &m->time);
@@ -133,9 +133,9 @@ static void bye_fields(struct native_fields *f, struct trunk_bye *m)
 }
 FIELDS_MESSAGE(trunk, bye, TRUNK_BYE)
 
-static void twin_fields(struct native_fields *f, const struct trunk_twin *m)
+static void clone_fields(struct native_fields *f, const struct trunk_clone *m)
 {
 	(void)m;
 	field_zero(f, 4);
 }
-FIELDS_MESSAGE(trunk, twin, TRUNK_TWIN)
+FIELDS_MESSAGE(trunk, clone, TRUNK_CLONE)

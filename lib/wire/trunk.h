@@ -34,7 +34,7 @@ enum {
 	TRUNK_KEY_SIZE = 32,
 	TRUNK_TAG_SIZE = 16,
 	TRUNK_NONCE_SIZE = 12,
-	TRUNK_LANES_MAX = 16,
+	TRUNK_SPACES_MAX = 16,
 
 	// Bytes of a FRAME's header, which is authenticated but not encrypted.
 	TRUNK_FRAME_HEADER = 16,
@@ -66,7 +66,7 @@ enum {
 	TRUNK_TERMS_SIZE = 28,
 	TRUNK_PING_SIZE = 40, // bytes of a PING message without padding, and of a PONG message
 	TRUNK_BYE_SIZE = 16,
-	TRUNK_TWIN_SIZE = 16,
+	TRUNK_CLONE_SIZE = 16,
 };
 
 // The datagram's type, in its second byte.
@@ -74,7 +74,7 @@ enum trunk_type { TRUNK_FRAME, TRUNK_HELLO, TRUNK_COOKIE, TRUNK_PART, TRUNK_TRAN
 
 // Types of the control messages about a trunk itself. Such a message is allowed only inside a
 // FRAME, and begins with a struct native_header.
-enum trunk_control { TRUNK_PING = 128, TRUNK_PONG, TRUNK_BYE, TRUNK_TWIN = 151 };
+enum trunk_control { TRUNK_PING = 128, TRUNK_PONG, TRUNK_BYE, TRUNK_CLONE = 151 };
 
 enum trunk_bye_reason {
 	TRUNK_BYE_NOT_ADMITTED = 1,
@@ -88,9 +88,9 @@ enum trunk_bye_reason {
 // ---- FRAME ----
 
 struct trunk_frame {
-	// The index of the sending thread, below TRUNK_LANES_MAX. Each thread gives its frames
+	// The index of the sending thread, below TRUNK_SPACES_MAX. Each thread gives its frames
 	// their own sequence numbers.
-	uint8_t lane;
+	uint8_t sequence_space;
 	uint32_t index;
 	uint64_t number;
 };
@@ -99,7 +99,7 @@ struct trunk_frame {
 static inline bool trunk_frame_parse(const uint8_t *data, size_t size, struct trunk_frame *out)
 {
 	if (size < TRUNK_FRAME_OVERHEAD || data[0] != TRUNK_FIRST || data[1] != TRUNK_FRAME ||
-		data[2] >= TRUNK_LANES_MAX || data[3] != 0)
+		data[2] >= TRUNK_SPACES_MAX || data[3] != 0)
 		return false;
 	uint32_t index;
 	uint64_t number;
@@ -172,9 +172,9 @@ struct trunk_terms {
 	// The id that the sender has chosen for this trunk. The other relay must put it into the
 	// header of each FRAME that it sends.
 	uint32_t index;
-	// How many threads the other relay may use to send FRAMEs, 1 to TRUNK_LANES_MAX. Each
+	// How many threads the other relay may use to send FRAMEs, 1 to TRUNK_SPACES_MAX. Each
 	// thread has its own sequence numbers.
-	uint8_t lanes;
+	uint8_t sequence_spaces;
 	// A random number that changes whenever the sender's packet-forwarding daemon (the
 	// dataplane) restarts.
 	uint64_t instance;
@@ -208,8 +208,8 @@ int trunk_bye_parse(const uint8_t *data, size_t size, struct trunk_bye *out);
 size_t trunk_bye_build(uint8_t *out, size_t room, const struct trunk_bye *in);
 
 // Tells a relay that another one uses its key at another address.
-struct trunk_twin {
+struct trunk_clone {
 	const uint8_t *transaction;
 };
-int trunk_twin_parse(const uint8_t *data, size_t size, struct trunk_twin *out);
-size_t trunk_twin_build(uint8_t *out, size_t room, const struct trunk_twin *in);
+int trunk_clone_parse(const uint8_t *data, size_t size, struct trunk_clone *out);
+size_t trunk_clone_build(uint8_t *out, size_t room, const struct trunk_clone *in);

@@ -1,21 +1,21 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Messages about push notifications, between the control plane and the daemon relay-services. They
 // extend the protocol of ../messages.h, on the socket <run>/desk.sock. They are sent only if [push]
-// is enabled and relay-services has announced DESK_HELLO_PUSHES in its first message (the hello).
-// So an older release never receives them.
+// is enabled and relay-services has announced CONTROL_HELLO_PUSHES in its first message (the
+// hello). So an older release never receives them.
 #pragma once
 
 #include "lib/config/push.h"
 #include "lib/wire/services_wake.h"
 
 enum {
-	DESK_PUSH = 32, // the first of this file's message types, which extend enum desk_type
-	DESK_PUSH_REPORT,
-	// Feature bit in the hello (desk_hello.forwards): relay-services can send pushes.
-	DESK_HELLO_PUSHES = 4,
-	// Feature bit in desk_hello.forwards: relay-services can save its unsent pushes, so that
+	CONTROL_PUSH = 32, // the first of this file's message types, which extend enum control_type
+	CONTROL_PUSH_REPORT,
+	// Feature bit in the hello (control_hello.forwards): relay-services can send pushes.
+	CONTROL_HELLO_PUSHES = 4,
+	// Feature bit in control_hello.forwards: relay-services can save its unsent pushes, so that
 	// they survive its restart. The control plane provides an in-memory file for them.
-	DESK_HELLO_BACKLOG = 64,
+	CONTROL_HELLO_BACKLOG = 64,
 	// The most apps that can have a push key. Arrays of this size hold the APNs apps in the
 	// first half, and the FCM apps in the second.
 	PUSH_APPS = 2 * CONFIG_PUSH_APPS,
@@ -24,18 +24,18 @@ enum {
 };
 
 // Gives relay-services the push settings and the keys for APNs and FCM. The control plane sends it
-// before each DESK_SETTINGS. If relay-services has announced DESK_HELLO_BACKLOG, the message also
-// passes the file for unsent pushes (SCM_RIGHTS).
-struct desk_push {
+// before each CONTROL_SETTINGS. If relay-services has announced CONTROL_HELLO_BACKLOG, the message
+// also passes the file for unsent pushes (SCM_RIGHTS).
+struct control_push {
 	uint32_t type;
 	struct config_push config;
-	struct desk_push_key {
+	struct control_push_key {
 		// 0, or the errno if the control plane could not read this APNs or FCM key.
 		int32_t error;
 		char text[8192];
 	} keys[PUSH_APPS];
 };
-static_assert(sizeof(struct desk_push) == 4 + sizeof(struct config_push) + 65568,
+static_assert(sizeof(struct control_push) == 4 + sizeof(struct config_push) + 65568,
 	"crosses a process boundary");
 
 // The possible outcomes of a push. In two of them, the relay has not sent the push:
@@ -62,7 +62,7 @@ enum wake_counter { WAKE_COUNTERS(WAKE_ENUM_COUNTER) WAKE_COUNTER_COUNT };
 #define PUSH_BAD_CONTACT "BadJwtToken"
 
 // Push statistics, which relay-services sends every second.
-struct desk_push_report {
+struct control_push_report {
 	uint32_t type;
 	// The relay pauses an app's pushes after failures. This is the longest remaining pause on
 	// each platform (APNs, FCM, Web Push), in seconds. The index is enum services_platform
@@ -72,7 +72,7 @@ struct desk_push_report {
 	uint64_t wakes[WAKE_COUNTER_COUNT];
 	// The current fault of each platform (APNs, FCM, Web Push). The size of an entry must stay
 	// as in release 0.3, where the whole entry is one string.
-	struct desk_push_trouble {
+	struct control_push_trouble {
 		// Tells the operator why pushes fail on this platform. Empty if there is no fault.
 		char text[PUSH_TROUBLE_SIZE];
 		// The cause of the latest failure on this platform. For Web Push, it is set only
@@ -80,4 +80,4 @@ struct desk_push_report {
 		struct services_wake_reason reason;
 	} troubles[PUSH_PLATFORMS];
 };
-static_assert(sizeof(struct desk_push_report) == 1216, "crosses a process boundary");
+static_assert(sizeof(struct control_push_report) == 1216, "crosses a process boundary");

@@ -3,7 +3,7 @@
 // machines that act as one relay, and keep their data in Ceph.
 //
 // The messages extend the protocol of messages.h, on the socket <run>/desk.sock. They are sent only
-// if Ceph is configured ([store] rados) and relay-services has announced DESK_HELLO_SITE in its
+// if Ceph is configured ([store] rados) and relay-services has announced CONTROL_HELLO_SITE in its
 // first message (the hello). So an older release never receives them.
 //
 // Most of them concern admission tokens: anonymous single-use tickets that let a client use the
@@ -18,31 +18,32 @@
 #include <stdint.h>
 
 enum {
-	DESK_SITE = 48, // the first of this file's message types, which extend enum desk_type
-	DESK_TOKEN_CHANGE,
-	DESK_TOKEN_KEYS,
-	DESK_TOKEN_CHANGED,
-	// Feature bit in the hello (desk_hello.forwards): relay-services supports a store in Ceph.
-	DESK_HELLO_SITE = 8,
-	// Feature bit in the hello (desk_hello.forwards): relay-services accepts the members
-	// `entrances` and `own` of struct desk_site.
-	DESK_HELLO_ENTRANCES = 128,
+	CONTROL_SITE = 48, // the first of this file's message types, which extend enum control_type
+	CONTROL_TOKEN_CHANGE,
+	CONTROL_TOKEN_KEYS,
+	CONTROL_TOKEN_CHANGED,
+	// Feature bit in the hello (control_hello.forwards): relay-services supports a store in
+	// Ceph.
+	CONTROL_HELLO_SITE = 8,
+	// Feature bit in the hello (control_hello.forwards): relay-services accepts the members
+	// `entrances` and `own` of struct control_site.
+	CONTROL_HELLO_ENTRANCES = 128,
 	SITE_TOKEN_KEYS = 8,
 	SITE_NAME_SIZE = 128,
 };
 
-// The Ceph settings and the site's addresses. This message precedes each DESK_SETTINGS.
-struct desk_site {
+// The Ceph settings and the site's addresses. This message precedes each CONTROL_SETTINGS.
+struct control_site {
 	uint32_t type;
 	char conf[SITE_NAME_SIZE], pool[SITE_NAME_SIZE];
 	// The site's shared IPv4 and IPv6 address, as clients see them. Zeros if there is none.
 	struct net_address entrances[2];
 	struct net_address own[2]; // this machine's own IPv4 and IPv6 address, as clients see them
 };
-static_assert(sizeof(struct desk_site) == 340, "crosses a process boundary");
-// The size of struct desk_site without `entrances` and `own`. The control plane sends this short
-// form to an older relay-services, which does not announce DESK_HELLO_ENTRANCES.
-enum { DESK_SITE_SHORT = offsetof(struct desk_site, entrances) };
+static_assert(sizeof(struct control_site) == 340, "crosses a process boundary");
+// The size of struct control_site without `entrances` and `own`. The control plane sends this short
+// form to an older relay-services, which does not announce CONTROL_HELLO_ENTRANCES.
+enum { CONTROL_SITE_SHORT = offsetof(struct control_site, entrances) };
 
 // The site's keys for issuing admission tokens, oldest first. This struct is also the format in
 // which Ceph stores them, encrypted.
@@ -69,8 +70,8 @@ enum { SITE_TOKEN_RETIRED = 3 };
 // Carries the keys for issuing admission tokens, in either direction.
 // - relay-services reports the keys that are in Ceph, every second and after each change.
 // - The control plane asks to replace them. This is a compare-and-swap: it succeeds only if
-//   keys.version equals the version in Ceph. The answer is DESK_TOKEN_CHANGED.
-struct desk_token_keys {
+//   keys.version equals the version in Ceph. The answer is CONTROL_TOKEN_CHANGED.
+struct control_token_keys {
 	uint32_t type;
 	union {
 		// In a request from the control plane: an id, which relay-services repeats in its
@@ -82,25 +83,25 @@ struct desk_token_keys {
 	};
 	struct site_token_keys keys;
 };
-static_assert(sizeof(struct desk_token_keys) == 536, "crosses a process boundary");
+static_assert(sizeof(struct control_token_keys) == 536, "crosses a process boundary");
 
 enum site_token_kind { SITE_TOKEN_SPEND, SITE_TOKEN_RETURN, SITE_TOKEN_ISSUED };
 
 // Asks relay-services to record in Ceph that tokens were issued, spent, or returned (made spendable
 // again). The members mean the same as in struct token_store_change (tokens/store.h).
-struct desk_token_change {
+struct control_token_change {
 	uint32_t type, id;
 	uint32_t kind; // whether tokens were spent, returned or issued (enum site_token_kind)
 	uint32_t key_id, count;
 	uint8_t tag[16], mark[12];
 };
-static_assert(sizeof(struct desk_token_change) == 48, "crosses a process boundary");
+static_assert(sizeof(struct control_token_change) == 48, "crosses a process boundary");
 
 // Answers a change of tokens or keys. result is 0 or a negative errno. -EALREADY: another request
 // has already spent the token. -ESTALE: the token's key is no longer accepted, or the stored keys
 // have another version. -EAGAIN: Ceph does not answer.
-struct desk_token_changed {
+struct control_token_changed {
 	uint32_t type, id;
 	int32_t result;
 };
-static_assert(sizeof(struct desk_token_changed) == 12, "crosses a process boundary");
+static_assert(sizeof(struct control_token_changed) == 12, "crosses a process boundary");

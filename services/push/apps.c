@@ -14,7 +14,7 @@ enum {
 	DOWN_DEVICES = 5, // whose pushes fail in a row
 };
 
-static void open_app(struct push_app *app, const char *file, const struct desk_push_key *key)
+static void open_app(struct push_app *app, const char *file, const struct control_push_key *key)
 {
 	const char *text = key->text + (strncmp(key->text, "\xEF\xBB\xBF", 3) == 0 ? 3 : 0);
 	app->file = file;
@@ -32,7 +32,7 @@ static void open_app(struct push_app *app, const char *file, const struct desk_p
 			app->apns ? "signing key's .p8 file" : "service account's JSON file");
 }
 
-void push_apps_open(struct push *push, const struct desk_push *settings)
+void push_apps_open(struct push *push, const struct control_push *settings)
 {
 	const struct config_push *config = &push->config;
 	struct push_app *app = push->apps;

@@ -108,7 +108,7 @@ struct push {
 	uv_thread_t thread;
 	uv_async_t has_finished;
 	unsigned count;
-	struct desk_push_report report;
+	struct control_push_report report;
 
 	// of both threads, under the lock
 	uv_mutex_t lock;
@@ -169,7 +169,7 @@ void push_origins_end(struct push *push);
 // ---- apps.c ----
 
 // Reads the keys, before the thread starts.
-void push_apps_open(struct push *push, const struct desk_push *settings);
+void push_apps_open(struct push *push, const struct control_push *settings);
 // Returns the number of the token's first usable app from `first` on, or -1. Any thread.
 int push_apps_find(const struct push *push, const struct services_token *token, int first);
 // Tells whether a line of [push] apns has the token's topic and no usable key.

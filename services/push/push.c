@@ -123,11 +123,11 @@ bool push_send(struct push *push, const struct services_token *token, enum push_
 	return true;
 }
 
-void push_report(struct push *push, struct desk_push_report *report)
+void push_report(struct push *push, struct control_push_report *report)
 {
 	const uint64_t now_ms = uv_now(push->has_finished.loop);
 	*report = push->report;
-	report->type = DESK_PUSH_REPORT;
+	report->type = CONTROL_PUSH_REPORT;
 	uv_mutex_lock(&push->lock);
 	for (unsigned i = 0; i < PUSH_APPS; i++) {
 		const struct push_app *app = &push->apps[i];
@@ -162,7 +162,7 @@ static void on_closed(uv_handle_t *handle)
 }
 
 struct push *push_open(
-	struct uv_loop_s *loop, struct pacer *pacer, const struct desk_push *settings)
+	struct uv_loop_s *loop, struct pacer *pacer, const struct control_push *settings)
 {
 	struct push *push = calloc(1, sizeof(*push));
 	if (!push || uv_loop_init(&push->loop) != 0) {

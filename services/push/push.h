@@ -40,7 +40,7 @@ typedef void (*push_done)(void *context, struct push_outcome outcome);
 // Starts the push thread with a copy of the settings. Its HTTP requests count against the bandwidth
 // limit that `pacer` enforces. Returns NULL if memory or threads run out.
 struct push *push_open(
-	struct uv_loop_s *loop, struct pacer *pacer, const struct desk_push *settings);
+	struct uv_loop_s *loop, struct pacer *pacer, const struct control_push *settings);
 // Ends the pauses and warnings of all apps, because the operator may have fixed their cause. Pushes
 // that are queued after this call reach the provider again.
 void push_resume(struct push *push);
@@ -67,4 +67,4 @@ bool push_send(struct push *push, const struct services_token *token, enum push_
 	const uint8_t *payload, push_done done, void *context);
 // Fills in `report` with the push statistics. The caller must add the counters in report->wakes
 // afterwards.
-void push_report(struct push *push, struct desk_push_report *report);
+void push_report(struct push *push, struct control_push_report *report);

@@ -52,22 +52,22 @@ int store_pull(struct store *store, const struct store_queue *queues, unsigned c
 
 // ---- prekeys ----
 
-int store_pile_put(
-	struct store *store, const struct store_pile_put *put, store_pile_done done, void *context)
+int store_prekeys_put(struct store *store, const struct store_prekeys_put *put,
+	store_prekeys_done done, void *context)
 {
-	return store->backend->pile_put(store, put, done, context);
+	return store->backend->prekeys_put(store, put, done, context);
 }
 
-int store_pile_take(struct store *store, const struct store_pile_take *take, store_pile_done done,
-	void *context)
+int store_prekeys_take(struct store *store, const struct store_prekeys_take *take,
+	store_prekeys_done done, void *context)
 {
-	return store->backend->pile_take(store, take, done, context);
+	return store->backend->prekeys_take(store, take, done, context);
 }
 
-int store_pile_look(struct store *store, uint32_t month, const uint8_t address[static 32],
-	store_pile_done done, void *context)
+int store_prekeys_look(struct store *store, uint32_t month, const uint8_t address[static 32],
+	store_prekeys_done done, void *context)
 {
-	return store->backend->pile_look(store, month, address, done, context);
+	return store->backend->prekeys_look(store, month, address, done, context);
 }
 
 // ---- records ----

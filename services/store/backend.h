@@ -10,8 +10,8 @@
 // clang-format off
 #define STORE_FUNCTIONS(X, prefix) \
 	X(prefix, open) X(prefix, settle) X(prefix, close) X(prefix, tick) X(prefix, counts) \
-	X(prefix, count_days) X(prefix, put) X(prefix, pull) X(prefix, pile_put) \
-	X(prefix, pile_take) X(prefix, pile_look) X(prefix, get) X(prefix, swap) \
+	X(prefix, count_days) X(prefix, put) X(prefix, pull) X(prefix, prekeys_put) \
+	X(prefix, prekeys_take) X(prefix, prekeys_look) X(prefix, get) X(prefix, swap) \
 	X(prefix, file_announce) X(prefix, file_release) X(prefix, file_open) \
 	X(prefix, file_finish) X(prefix, file_size) X(prefix, file_stored) \
 	X(prefix, file_write) X(prefix, file_read) X(prefix, file_close)

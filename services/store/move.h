@@ -27,7 +27,7 @@ struct store_tokens {
 };
 
 struct store_moved {
-	uint64_t letters, chunks, piles, records, tokens;
+	uint64_t letters, chunks, prekeys, records, tokens;
 	// The number of damaged objects that were not copied, or only in part. An object is a file
 	// chunk, a user's set of prekeys, or a file of key-value records.
 	uint64_t damaged;

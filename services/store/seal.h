@@ -13,10 +13,10 @@
 enum {
 	SEAL_MARK_SIZE = 16,
 	SEAL_SIZE = 24 + 16, // bytes that encryption adds: nonce and tag
-	PILE_ITEM_ROOM = SERVICES_ITEM_SIZE + SEAL_SIZE,
+	PREKEY_ITEM_ROOM = SERVICES_ITEM_SIZE + SEAL_SIZE,
 	// The `number` to pass to seal_bytes and seal_open for a user's reusable prekeys. The
 	// user's one-time prekeys have the lower numbers.
-	PILE_BUNDLE = UINT8_MAX,
+	PREKEY_BUNDLE = UINT8_MAX,
 };
 
 // Encrypts `bytes`, and writes nonce, ciphertext and tag to `out`. Two arguments form the AEAD's

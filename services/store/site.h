@@ -21,12 +21,12 @@ bool site_doubts_clock(const struct store *store);
 // `work` has not run.
 int site_defer(struct store *store, void (*work)(void *context), store_done done, void *context);
 
-// Sends the event `news` about the recipient `address` to the site's other machines. Each of them
+// Sends the event `event` about the recipient `address` to the site's other machines. Each of them
 // passes it to its callback store_config.heard.
 //
-// Events can be lost. The store retransmits only STORE_NEWS_LETTER (a new offline message).
-void site_broadcast_news(
-	struct store *store, enum store_news news, const uint8_t address[static 32]);
+// Events can be lost. The store retransmits only STORE_EVENT_LETTER (a new offline message).
+void site_broadcast_event(
+	struct store *store, enum store_event event, const uint8_t address[static 32]);
 
 // Copies the site's keys for admission tokens, which clients present to be served, to *out. The
 // keys are those last read from Ceph. Returns false if Ceph does not answer now.
@@ -36,8 +36,8 @@ bool site_token_keys(struct store *store, struct site_token_keys *out);
 //   -EALREADY  another request has already spent the token
 //   -ESTALE    the token's key is no longer accepted
 //   -EAGAIN    Ceph does not answer
-int site_token_change(struct store *store, const struct desk_token_change *change, store_done done,
-	void *context);
+int site_token_change(struct store *store, const struct control_token_change *change,
+	store_done done, void *context);
 // Replaces the keys in Ceph that issue clients' admission tokens, by compare-and-swap. Copies
 // `keys`. Returns 0 or -EAGAIN. `done` gets 0 or a negative errno:
 //   -ESTALE  the version in Ceph differs from keys->version

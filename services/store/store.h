@@ -31,18 +31,18 @@ struct uv_loop_s;
 
 enum { STORE_ERROR_SIZE = 512, STORE_PULL_MOST = 255, STORE_SHARE_MAX = 1 << 30 };
 
-enum store_news {
-	STORE_NEWS_LETTER, // another machine has stored a letter for the address
-	STORE_NEWS_PULLED, // the recipient has fetched the address's letters from another machine
+enum store_event {
+	STORE_EVENT_LETTER, // another machine has stored a letter for the address
+	STORE_EVENT_PULLED, // the recipient has fetched the address's letters from another machine
 	// The keys that issue clients' admission tokens may have changed. The address is unused.
-	STORE_NEWS_KEYS,
+	STORE_EVENT_KEYS,
 	// Another machine tells this one the HTTPS endpoint and credentials of a remote relay
-	// (https_routes.h). This data is split over STORE_NEWS_LANE_PARTS events, which arrive
-	// together. Event n has the type STORE_NEWS_LANE + n, and carries 32 bytes in place of an
-	// address.
-	STORE_NEWS_LANE,
+	// (https_routes.h). This data is split over STORE_EVENT_HTTPS_ROUTE_PARTS events, which
+	// arrive together. Event n has the type STORE_EVENT_HTTPS_ROUTE + n, and carries 32 bytes
+	// in place of an address.
+	STORE_EVENT_HTTPS_ROUTE,
 };
-enum { STORE_NEWS_LANE_PARTS = 3 };
+enum { STORE_EVENT_HTTPS_ROUTE_PARTS = 3 };
 
 struct store_config {
 	const char *folder; // the store's folder, which is created if it is missing
@@ -60,8 +60,8 @@ struct store_config {
 	// The remaining members are for a store in Ceph (site.h).
 	const char *rados_conf, *rados_pool; // NULL: the store is local
 	uint32_t epoch_seconds;
-	// Gets the notifications of the site's other machines (site_broadcast_news). May be NULL.
-	void (*heard)(void *context, enum store_news news, const uint8_t *address);
+	// Gets the notifications of the site's other machines (site_broadcast_event). May be NULL.
+	void (*heard)(void *context, enum store_event event, const uint8_t *address);
 	void *context;
 };
 
@@ -183,23 +183,24 @@ struct store_day {
 void store_count_days(
 	const struct store *store, uint32_t epoch_seconds, struct store_day out[static STORE_DAYS]);
 
-// ---- prekeys: for each month and address, a bundle and one-time prekeys (a pile of items) ----
+// ---- prekeys: for each month and address, a bundle and one-time prekeys (a batch of items) ----
 
-struct store_pile {
+struct store_prekey_batch {
 	// Two values about the recipient's prekeys:
 	//   version  the version number that the client sent with its last upload
 	//   missed   requests that got no one-time prekey, since such keys were last uploaded
 	uint32_t version, missed;
 	unsigned left; // number of one-time prekeys that remain
-	// The recipient's reusable prekeys, SERVICES_BUNDLE_SIZE bytes. Only store_pile_take sets
-	// this.
+	// The recipient's reusable prekeys, SERVICES_BUNDLE_SIZE bytes. Only store_prekeys_take
+	// sets this.
 	const uint8_t *bundle;
 	const uint8_t *item; // a one-time prekey of SERVICES_ITEM_SIZE bytes, or NULL
 };
-// The callback that gets the result of a prekey operation. `pile` is valid until it returns.
-typedef void (*store_pile_done)(void *context, int result, const struct store_pile *pile);
+// The callback that gets the result of a prekey operation. `batch` is valid until it returns.
+typedef void (*store_prekeys_done)(
+	void *context, int result, const struct store_prekey_batch *batch);
 
-struct store_pile_put {
+struct store_prekeys_put {
 	uint32_t month;
 	const uint8_t *address; // the recipient's address, 32 bytes
 	uint32_t version;
@@ -207,12 +208,12 @@ struct store_pile_put {
 	unsigned count; // number of one-time prekeys in `items`; 0 keeps the stored ones
 };
 // Stores an address's prekeys. Borrows the buffers of `put` until `done` is called. The result is
-// -ESTALE if the stored version is at least as high; `pile` then has that version. Repeating the
+// -ESTALE if the stored version is at least as high; `batch` then has that version. Repeating the
 // same put succeeds and changes nothing.
-int store_pile_put(
-	struct store *store, const struct store_pile_put *put, store_pile_done done, void *context);
+int store_prekeys_put(struct store *store, const struct store_prekeys_put *put,
+	store_prekeys_done done, void *context);
 
-struct store_pile_take {
+struct store_prekeys_take {
 	// The month whose prekeys are wanted. If it has none, the store tries month + 1.
 	uint32_t month;
 	const uint8_t *address; // the recipient's address, 32 bytes
@@ -228,11 +229,11 @@ enum { STORE_SAME_ITEM_S = 60 };
 // Fetches a recipient's reusable prekeys, and also a one-time prekey if take->wants_item is set.
 // Each one-time prekey is handed out once, even across a crash. The result is -ENOENT if the
 // recipient has no prekeys.
-int store_pile_take(struct store *store, const struct store_pile_take *take, store_pile_done done,
-	void *context);
+int store_prekeys_take(struct store *store, const struct store_prekeys_take *take,
+	store_prekeys_done done, void *context);
 
-int store_pile_look(struct store *store, uint32_t month, const uint8_t address[static 32],
-	store_pile_done done, void *context);
+int store_prekeys_look(struct store *store, uint32_t month, const uint8_t address[static 32],
+	store_prekeys_done done, void *context);
 
 // ---- records: small values under an id ----
 

@@ -73,7 +73,7 @@ static void set_state(struct alarm *alarm, enum alarm_state state)
 {
 	const struct server *server = alarm->search.server;
 	struct wake *wake = server->wake;
-	const int fd = desk_backlog(server->desk);
+	const int fd = control_backlog(server->control);
 	if (alarm->state == SENT && state != SENT)
 		alarm->slot = backlog_add(&wake->backlog, fd, alarm->address);
 	else if (alarm->state != SENT && state == SENT)
@@ -306,7 +306,7 @@ void wake_restore(struct server *server)
 		return;
 	const uint32_t waited =
 		disk_count_open(&wake->disk_count, server->loop, server->settings.folder);
-	if (!backlog_drain(desk_backlog(server->desk), restore, server) && waited > 0) {
+	if (!backlog_drain(control_backlog(server->control), restore, server) && waited > 0) {
 		wake->counters[WAKE_abandoned] += waited;
 		log_say("relay-services", LOG_WARNING,
 			"waiting pushes lost at the last stop: %u; their letters are kept, and a "
@@ -316,19 +316,19 @@ void wake_restore(struct server *server)
 	disk_count_update(&wake->disk_count, (uint32_t)wake->counters[WAKE_waiting]);
 }
 
-static void hurry(const void *node, VISIT visit, int depth)
+static void hurry(const void *node, VISIT order, int depth)
 {
 	struct alarm *alarm = *(struct alarm *const *)node;
 	(void)depth;
-	if ((visit == postorder || visit == leaf) && alarm->state == WAITING)
+	if ((order == postorder || order == leaf) && alarm->state == WAITING)
 		wait_for(alarm, 0);
 }
 
 // Spreads the pushes to one in a millisecond.
-static void resume(const void *node, VISIT visit, void *count)
+static void resume(const void *node, VISIT order, void *count)
 {
 	struct alarm *alarm = *(struct alarm *const *)node;
-	if ((visit == postorder || visit == leaf) && alarm->is_app_paused)
+	if ((order == postorder || order == leaf) && alarm->is_app_paused)
 		wait_for(alarm, ++*(unsigned *)count);
 }
 

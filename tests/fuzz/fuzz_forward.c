@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Any bytes as a series of messages, each behind its size 2 and a step 1. A relay reads each as a
-// PARCEL and as a sealed request; a client reads it as its relay's answer. Held: a PARCEL is built
-// again to the same bytes, a flow sends only its own bytes, and no answer passes for the target's.
+// FORWARD and as a sealed request; a client reads it as its relay's answer. Held: a FORWARD is
+// built again to the same bytes, a flow sends only its own bytes, and no answer passes for the
+// target's.
 //
 // topic: services
 #include "services/forward_flow.h"
@@ -14,24 +15,24 @@
 #include <stdlib.h>
 #include <string.h>
 
-static const uint8_t request[100 * PARCEL_PIECE + 1];
+static const uint8_t request[100 * FORWARD_PIECE + 1];
 
-static void as_relay(struct parcel_flow *flow, struct parcel_assembly *assembly,
+static void as_relay(struct forward_flow *flow, struct forward_assembly *assembly,
 	const uint8_t *data, size_t size, uint64_t now_ms)
 {
-	uint8_t again[PARCEL_MAX];
-	struct trunk_parcel parcel;
-	while (parcel_flow_next(flow, now_ms, &parcel))
-		DEMAND(parcel.bytes == request + (size_t)parcel.number * PARCEL_PIECE &&
-			trunk_parcel_build(again, sizeof(again), &parcel) > 0);
-	if (trunk_parcel_parse(data, size, &parcel) != 0)
+	uint8_t again[FORWARD_MAX];
+	struct trunk_forward message;
+	while (forward_flow_next(flow, now_ms, &message))
+		DEMAND(message.bytes == request + (size_t)message.number * FORWARD_PIECE &&
+			trunk_forward_build(again, sizeof(again), &message) > 0);
+	if (trunk_forward_parse(data, size, &message) != 0)
 		return;
-	DEMAND(trunk_parcel_build(again, sizeof(again), &parcel) == size &&
+	DEMAND(trunk_forward_build(again, sizeof(again), &message) == size &&
 		memcmp(again, data, size) == 0);
-	if (parcel.kind == PARCEL_REQUEST)
-		(void)parcel_assembly_add(assembly, &parcel, SERVICES_FORWARD_MAX);
+	if (message.kind == FORWARD_REQUEST)
+		(void)forward_assembly_add(assembly, &message, SERVICES_FORWARD_MAX);
 	else
-		parcel_flow_take(flow, &parcel, now_ms);
+		forward_flow_take(flow, &message, now_ms);
 }
 
 static void as_client(struct mail_forward *forward, const uint8_t *data, size_t size, unsigned step)
@@ -68,13 +69,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	static struct mail_forward *forward;
 	static struct mail_credit credit;
-	struct parcel_flow flow;
-	struct parcel_assembly assembly = {0};
+	struct forward_flow flow;
+	struct forward_assembly assembly = {0};
 	uint64_t now_ms = 0;
 	if (forward == NULL)
 		forward = mail_forward_create(request, true, &credit, &(struct mail_calls){0});
 	mail_forward_begin(forward, request, request);
-	parcel_flow_begin(&flow, request, sizeof(request), now_ms);
+	forward_flow_begin(&flow, request, sizeof(request), now_ms);
 	as_sealed(data, size);
 	for (size_t at = 0, count = 0; at + 3 <= size; count++) {
 		const size_t told = (size_t)data[at] << 8 | data[at + 1], left = size - at - 3;

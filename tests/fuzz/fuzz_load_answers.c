@@ -45,7 +45,7 @@ static void keep(void *context, unsigned end, const struct net_endpoint *to, con
 	ports[end].length = length;
 }
 
-static void visit(struct engine *engine, uint64_t *now, unsigned seconds)
+static void run_for(struct engine *engine, uint64_t *now, unsigned seconds)
 {
 	*now += seconds * ENGINE_SECOND;
 	for (unsigned call = 0; call < CALLS; call++)
@@ -58,7 +58,7 @@ static void act(
 	const unsigned end = choice % ENDS, action = choice / ENDS % ACTIONS;
 	uint8_t answer[DATAGRAM_MAX];
 	if (action == WAIT) {
-		visit(engine, now, 1 + 60 * end);
+		run_for(engine, now, 1 + 60 * end);
 	} else if (action == SUCCEED || action == REFUSE) {
 		struct stun_builder b = stun_begin(answer, sizeof(answer), STUN_ALLOCATE,
 			action == SUCCEED ? STUN_SUCCESS : STUN_ERROR,
@@ -90,14 +90,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	memset(ports, 0, sizeof(ports));
 	struct engine *engine = engine_open(&plan, 0, CALLS, &transport);
 	engine->wanted = engine->used = CALLS;
-	visit(engine, &now, 1);
+	run_for(engine, &now, 1);
 	for (size_t at = 0; at + 2 <= size; at += 2u + data[at + 1])
 		act(engine, data[at], data + at + 2, MIN(data[at + 1], size - at - 2), &now);
 	DEMAND(engine->trial.received <= engine->trial.sent);
 
 	engine->wanted = 0;
 	for (unsigned i = 0; i < 30; i++)
-		visit(engine, &now, 1);
+		run_for(engine, &now, 1);
 	DEMAND(engine->active == 0 && engine->busy == 0 && plan.calls == 0);
 	for (unsigned end = 0; end < ENDS; end++)
 		DEMAND(!ports[end].open);

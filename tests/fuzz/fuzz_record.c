@@ -45,7 +45,7 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
 		require(gossip_##name##_build(again, size - 1, &m) == 0);                          \
 		return true;                                                                       \
 	}
-CHECK(news)
+CHECK(update)
 CHECK(have)
 CHECK(want)
 CHECK(sum)
@@ -69,8 +69,8 @@ static void send(void *context, const struct mesh_link *link, const uint8_t *mes
 {
 	(void)context, (void)link;
 	require(size <= GOSSIP_MESSAGE_MAX);
-	require(check_news(message, size) + check_have(message, size) + check_want(message, size) +
-			check_sum(message, size) ==
+	require(check_update(message, size) + check_have(message, size) +
+			check_want(message, size) + check_sum(message, size) ==
 		1);
 }
 
@@ -90,9 +90,9 @@ static void hand_in(struct mesh_gossip *gossip, struct mesh_link *link, const ui
 	size_t record_size, const uint8_t *data, size_t size)
 {
 	uint8_t message[GOSSIP_MESSAGE_MAX];
-	const struct gossip_news news = {relay.key, record, record_size};
+	const struct gossip_update update = {relay.key, record, record_size};
 	if (record_size > 0) {
-		size_t length = gossip_news_build(message, sizeof(message), &news);
+		size_t length = gossip_update_build(message, sizeof(message), &update);
 		require(mesh_gossip_receive(gossip, link, message, length));
 	}
 	mesh_gossip_receive(gossip, link, data, size);
@@ -116,7 +116,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	uint8_t record[RECORD_MAX];
 	random_state = 1;
 	size_t record_size = check_record(data, size, record);
-	require(check_news(data, size) + check_have(data, size) + check_want(data, size) +
+	require(check_update(data, size) + check_have(data, size) + check_want(data, size) +
 			check_sum(data, size) <=
 		1);
 	struct mesh_book *book = mesh_book_create();

@@ -61,12 +61,12 @@ static void pulled(
 	done(context, result);
 }
 
-static void piled(void *context, int result, const struct store_pile *pile)
+static void stored(void *context, int result, const struct store_prekey_batch *batch)
 {
-	DEMAND(pile->left <= SERVICES_ITEMS_MAX && pile->missed <= SERVICES_TAKES_MAX);
-	DEMAND(!pile->bundle || memcmp(pile->bundle, bytes, SERVICES_BUNDLE_SIZE) == 0);
-	DEMAND(!pile->item || memcmp(pile->item, bytes, SERVICES_ITEM_SIZE) == 0);
-	came += pile->item != NULL;
+	DEMAND(batch->left <= SERVICES_ITEMS_MAX && batch->missed <= SERVICES_TAKES_MAX);
+	DEMAND(!batch->bundle || memcmp(batch->bundle, bytes, SERVICES_BUNDLE_SIZE) == 0);
+	DEMAND(!batch->item || memcmp(batch->item, bytes, SERVICES_ITEM_SIZE) == 0);
+	came += batch->item != NULL;
 	done(context, result);
 }
 
@@ -94,12 +94,12 @@ static void use_letters(void)
 
 static void use_prekeys_and_records(void)
 {
-	const struct store_pile_put put = {MONTH, address, 1, bytes, bytes, 1};
-	const struct store_pile_take take = {MONTH, address, 1, true};
+	const struct store_prekeys_put put = {MONTH, address, 1, bytes, bytes, 1};
+	const struct store_prekeys_take take = {MONTH, address, 1, true};
 	const struct store_change change = {.key = {STORE_NAME}, .data = bytes, .size = 99};
-	const struct desk_token_change spend = {.kind = SITE_TOKEN_SPEND};
-	await(store_pile_put(store, &put, piled, NULL));
-	await(store_pile_take(store, &take, piled, NULL));
+	const struct control_token_change spend = {.kind = SITE_TOKEN_SPEND};
+	await(store_prekeys_put(store, &put, stored, NULL));
+	await(store_prekeys_take(store, &take, stored, NULL));
 	await(store_swap(store, &change, 1, done, NULL));
 	await(store_get(store, &change.key, got, NULL));
 	await(site_token_change(store, &spend, done, NULL));

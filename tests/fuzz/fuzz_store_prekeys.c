@@ -25,34 +25,34 @@ static size_t image_size;
 static uint32_t leading[LEADING_MAX]; // pages that are no long values
 static unsigned leading_count;
 
-static void mark_of(const struct piles_month *month, unsigned owner, uint8_t out[SEAL_MARK_SIZE])
+static void mark_of(const struct prekey_month *month, unsigned owner, uint8_t out[SEAL_MARK_SIZE])
 {
 	uint8_t address[32] = {(uint8_t)owner, (uint8_t)(owner >> 8)};
-	piles_month_mark(month, address, out);
+	prekey_month_mark(month, address, out);
 }
 
-static int put(struct piles_month *month, unsigned owner, uint32_t version, unsigned items)
+static int put(struct prekey_month *month, unsigned owner, uint32_t version, unsigned items)
 {
 	static uint8_t bundle[SERVICES_BUNDLE_SIZE], item[2 * SERVICES_ITEM_SIZE];
 	uint8_t mark[SEAL_MARK_SIZE];
-	struct pile pile;
+	struct prekey_batch batch;
 	memset(bundle, (int)owner, sizeof(bundle));
 	memset(item, (int)owner, sizeof(item));
 	mark_of(month, owner, mark);
-	return pile_put(month, mark,
-		&(struct pile_new){
+	return prekey_batch_put(month, mark,
+		&(struct prekey_batch_new){
 			.version = version, .bundle = bundle, .items = item, .count = items},
-		&pile);
+		&batch);
 }
 
 // Whether the owner has a bundle. It is no other's.
-static bool has_bundle(struct piles_month *month, unsigned owner)
+static bool has_bundle(struct prekey_month *month, unsigned owner)
 {
-	static struct pile_taken taken;
-	const struct pile_item none = {0};
+	static struct prekey_batch_taken taken;
+	const struct prekey_batch_item none = {0};
 	uint8_t mark[SEAL_MARK_SIZE];
 	mark_of(month, owner, mark);
-	if (pile_take(month, mark, &none, true, &taken) != 0)
+	if (prekey_batch_take(month, mark, &none, true, &taken) != 0)
 		return false;
 	DEMAND(taken.bundle[7] == (uint8_t)owner);
 	DEMAND(taken.item.place == 0 || taken.bytes[7] == (uint8_t)owner);
@@ -61,16 +61,16 @@ static bool has_bundle(struct piles_month *month, unsigned owner)
 
 static void make_image(void)
 {
-	struct piles_month month;
+	struct prekey_month month;
 	struct stat st;
-	DEMAND(piles_month_open(&month, folder, MONTH, &keys, true) == 0);
+	DEMAND(prekey_month_open(&month, folder, MONTH, &keys, true) == 0);
 	for (unsigned round = 1; round <= 3; round++) { // later ones free pages of earlier ones
-		DEMAND(piles_month_begin(&month, true) == 0);
+		DEMAND(prekey_month_begin(&month, true) == 0);
 		for (unsigned owner = 0; owner < OWNERS; owner += round)
 			DEMAND(put(&month, owner, round, owner % 50 == 0) == 0);
-		DEMAND(piles_month_end(&month) == 0);
+		DEMAND(prekey_month_end(&month) == 0);
 	}
-	piles_month_close(&month);
+	prekey_month_close(&month);
 	int fd = open(records, O_RDONLY);
 	DEMAND(fd >= 0 && fstat(fd, &st) == 0 && records_check(fd) == 0);
 	image_size = (size_t)st.st_size;
@@ -84,7 +84,7 @@ static void make_image(void)
 
 static void remove_folder(void)
 {
-	piles_months_remove(folder, MONTH, MONTH + 1);
+	prekey_months_remove(folder, MONTH, MONTH + 1);
 	rmdir(folder);
 }
 
@@ -123,18 +123,18 @@ static void damage(const uint8_t *data, size_t size)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	struct piles_month month;
+	struct prekey_month month;
 	bool there[OWNERS];
 	random_state = size;
 	damage(data, size);
 	for (unsigned run = 0; run < 2; run++) {
-		int r = piles_month_open(&month, folder, MONTH, &keys, true);
+		int r = prekey_month_open(&month, folder, MONTH, &keys, true);
 		if (r)
 			fprintf(stderr, "open %d\n", r);
 		DEMAND(r == 0);
 		DEMAND(size > 0 || !month.mended);
 		for (unsigned round = 0; round < 3; round++) {
-			DEMAND(piles_month_begin(&month, true) == 0);
+			DEMAND(prekey_month_begin(&month, true) == 0);
 			for (unsigned owner = round; owner < OWNERS; owner += 7) {
 				const bool has = has_bundle(&month, owner);
 				DEMAND(run == 0 || has == there[owner]);
@@ -143,9 +143,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 			}
 			for (unsigned owner = round; run == 0 && owner < OWNERS; owner += 35)
 				there[owner] = put(&month, owner, 9, 1) == 0;
-			DEMAND(piles_month_end(&month) == 0);
+			DEMAND(prekey_month_end(&month) == 0);
 		}
-		piles_month_close(&month);
+		prekey_month_close(&month);
 	}
 	return 0;
 }

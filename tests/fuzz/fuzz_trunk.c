@@ -38,7 +38,7 @@ CHECK(terms)
 CHECK(ping)
 CHECK(pong)
 CHECK(bye)
-CHECK(twin)
+CHECK(clone)
 CHECK(call)
 CHECK(answer)
 CHECK(join)
@@ -65,12 +65,13 @@ static void check_formats(const uint8_t *data, size_t size)
 	require(is_frame + check_hello(data, size) + check_cookie(data, size) +
 			check_part(data, size) + check_transit(data, size) +
 			check_ping(data, size) + check_pong(data, size) + check_bye(data, size) +
-			check_twin(data, size) + check_call(data, size) + check_answer(data, size) +
-			check_join(data, size) + check_reserve(data, size) +
-			check_reserved(data, size) + check_meet(data, size) +
-			check_create(data, size) + check_created(data, size) +
-			check_extend(data, size) + check_extended(data, size) +
-			check_records(data, size) + check_recorded(data, size) <=
+			check_clone(data, size) + check_call(data, size) +
+			check_answer(data, size) + check_join(data, size) +
+			check_reserve(data, size) + check_reserved(data, size) +
+			check_meet(data, size) + check_create(data, size) +
+			check_created(data, size) + check_extend(data, size) +
+			check_extended(data, size) + check_records(data, size) +
+			check_recorded(data, size) <=
 		1);
 	check_terms(data, size);
 	check_grant(data, size);

@@ -148,7 +148,7 @@ static void open_trunk(void)
 {
 	struct api_trunk_set set = {
 		.slot = API_TRUNK_NEW,
-		.lanes = 1,
+		.sequence_spaces = 1,
 		.relay_id = {9},
 		.remote = at(far_relay, 3478),
 		.server = at(own, 3478),

@@ -13,7 +13,7 @@ enum { LIAR_ENTRIES = 256, LIAR_KEYS = 16 };
 
 // The key "" holds the data of an object.
 static struct liar_entry {
-	char object[VISIT_NAME_SIZE], key[VISIT_KEY_SIZE];
+	char object[TRANSACTION_NAME_SIZE], key[TRANSACTION_KEY_SIZE];
 	uint8_t *bytes;
 	size_t size;
 } liar_entries[LIAR_ENTRIES];

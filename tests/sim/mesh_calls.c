@@ -10,7 +10,7 @@
 
 enum {
 	CALLS = 4096,
-	DESKS_MAX = 32,
+	REGISTRARS_MAX = 32,
 	RING_S = 30, // until a caller gives up
 	TALK_S = 60,
 	SAY_S = 5,
@@ -20,7 +20,7 @@ enum {
 };
 
 struct person {
-	struct desk *desk;
+	struct registrar *registrar;
 	struct net_endpoint at;
 	struct blinding_secret secret;
 	uint8_t key[BLINDING_KEY_SIZE], address[EPOCH_ADDRESS_SIZE], ephemeral[32];
@@ -51,15 +51,15 @@ static bool judging;
 void calls_begin(void)
 {
 	const unsigned most = mesh_options.relays / 10;
-	desk_count = most < DESKS_MAX ? most : DESKS_MAX;
-	desks = calloc(desk_count, sizeof(*desks));
-	for (unsigned i = 0; i < desk_count;) {
+	registrar_count = most < REGISTRARS_MAX ? most : REGISTRARS_MAX;
+	registrars = calloc(registrar_count, sizeof(*registrars));
+	for (unsigned i = 0; i < registrar_count;) {
 		struct node *node = &nodes[dice_between(&chance, SEEDS, mesh_options.relays - 1)];
-		if (node->desk || node->lie != HONEST ||
+		if (node->registrar || node->lie != HONEST ||
 			llabs(node->clock_ms) >= MESH_BOOK_EARLY_MS)
 			continue;
-		desks[i].node = node;
-		node->desk = &desks[i++];
+		registrars[i].node = node;
+		node->registrar = &registrars[i++];
 	}
 }
 
@@ -67,8 +67,8 @@ void calls_end(void)
 {
 	for (unsigned i = 0; i < call_count; i++)
 		free(calls[i]);
-	free(desks);
-	desks = NULL;
+	free(registrars);
+	registrars = NULL;
 }
 
 // ---- messages ----
@@ -88,7 +88,7 @@ static void build_open(struct call *call)
 	static const uint8_t cookie[NATIVE_COOKIE_SIZE];
 	dice_fill(&chance, transaction, sizeof(transaction));
 	const struct native_open_at open = {.transaction = transaction,
-		.relay = call->who[1].desk->node->key.public_key,
+		.relay = call->who[1].registrar->node->key.public_key,
 		.open = {.transaction = transaction,
 			.cookie = cookie,
 			.open_id = call->open_id,
@@ -131,14 +131,14 @@ static struct person *person_at(const struct net_endpoint *at)
 	return &calls[number]->who[at->port];
 }
 
-bool client_invited(
-	const struct desk *desk, const uint8_t *address, const uint8_t *message, size_t size)
+bool client_invited(const struct registrar *registrar, const uint8_t *address,
+	const uint8_t *message, size_t size)
 {
 	struct native_invite invite;
 	for (unsigned i = 0; i < call_count; i++) {
 		struct call *call = calls[i];
 		struct person *callee = &call->who[1];
-		if (callee->desk != desk || memcmp(callee->address, address, 32) != 0)
+		if (callee->registrar != registrar || memcmp(callee->address, address, 32) != 0)
 			continue;
 		if (native_invite_parse(message, size, &invite) != 0 ||
 			memcmp(invite.open_id, call->open_id, NATIVE_OPEN_ID_SIZE) != 0)
@@ -193,7 +193,7 @@ static void say(struct call *call, unsigned by)
 	struct person *who = &call->who[by];
 	struct word word = {.by = by, .number = ++who->said};
 	memcpy(word.open_id, call->open_id, sizeof(word.open_id));
-	if (!desk_says(who->desk, &who->handle, &word, sizeof(word)))
+	if (!registrar_says(who->registrar, &who->handle, &word, sizeof(word)))
 		who->closed = true; // its relay knows of no such handle
 	else if (call->judged)
 		call_figures.words++;
@@ -263,9 +263,9 @@ static bool is_cut_off(const struct node *to)
 
 static void finish(struct call *call, bool opened)
 {
-	const struct node *to = call->who[1].desk->node;
+	const struct node *to = call->who[1].registrar->node;
 	const bool lost = !opened && is_cut_off(to);
-	const bool hard = call->judged && !lost && !has_way(call->who[0].desk->node, to);
+	const bool hard = call->judged && !lost && !has_way(call->who[0].registrar->node, to);
 	call->over = true;
 	call_figures.cut_off += call->judged && lost;
 	call_figures.hard += hard;
@@ -274,7 +274,7 @@ static void finish(struct call *call, bool opened)
 	call_figures.refused += !opened && call->refused;
 	for (unsigned i = 0; i < 2; i++)
 		if (call->who[i].opened)
-			desk_closes(call->who[i].desk, &call->who[i].handle);
+			registrar_closes(call->who[i].registrar, &call->who[i].handle);
 }
 
 static void step(void *object, uint64_t second)
@@ -285,14 +285,14 @@ static void step(void *object, uint64_t second)
 		struct person *who = &call->who[i];
 		if ((!who->opened || who->again) && who->size > 0 &&
 			!dice_chance(&chance, CLIENT_LOSS))
-			desk_punt(who->desk, &who->at, who->message, who->size);
+			registrar_punt(who->registrar, &who->at, who->message, who->size);
 		who->again = false;
 		if (who->opened && !who->closed && second % SAY_S == 0)
 			say(call, i);
 		else if (who->opened && !who->closed && second % (2 * SAY_S) == 1)
-			who->closed = !desk_keeps(who->desk, &who->handle);
+			who->closed = !registrar_keeps(who->registrar, &who->handle);
 	}
-	const struct node *from = call->who[0].desk->node, *to = call->who[1].desk->node;
+	const struct node *from = call->who[0].registrar->node, *to = call->who[1].registrar->node;
 	if (call->both_us == 0 && now > call->since_us + RING_S * (uint64_t)CLOCK_S) {
 		if (call->judged && has_way(from, to))
 			mesh_fail("relay %u has a way to relay %u, but no call gets there in %d s",
@@ -309,7 +309,8 @@ static void step(void *object, uint64_t second)
 		clock_after(CLOCK_S, step, call, second + 1);
 }
 
-static void make_person(struct person *who, struct desk *desk, unsigned number, unsigned side)
+static void make_person(
+	struct person *who, struct registrar *registrar, unsigned number, unsigned side)
 {
 	uint8_t seed[BLINDING_SEED_SIZE], secret[32];
 	static const uint8_t namespace_id[EPOCH_NAMESPACE_SIZE];
@@ -319,15 +320,15 @@ static void make_person(struct person *who, struct desk *desk, unsigned number, 
 	blinding_secret_expand(&who->secret, seed);
 	blinding_secret_public(who->key, &who->secret);
 	epoch_address(who->address, namespace_id, who->key, 0);
-	who->desk = desk;
+	who->registrar = registrar;
 	const uint8_t at[4] = {100, 64, (uint8_t)(number / 256), (uint8_t)number};
 	who->at = (struct net_endpoint){.address = net_address_v4(at), .port = (uint16_t)side};
 }
 
 void calls_one(void)
 {
-	struct desk *a = &desks[dice_below(&chance, desk_count)];
-	struct desk *b = &desks[dice_below(&chance, desk_count)];
+	struct registrar *a = &registrars[dice_below(&chance, registrar_count)];
+	struct registrar *b = &registrars[dice_below(&chance, registrar_count)];
 	if (a == b || !a->core || !b->core || call_count == CALLS)
 		return;
 	struct call *call = calls[call_count] = calloc(1, sizeof(*call));
@@ -369,12 +370,12 @@ void calls_check(void)
 		struct pair *ends[2];
 		uint8_t own[NATIVE_HANDLE_SIZE];
 		for (unsigned k = 0; k < 2; k++)
-			ends[k] = desk_pair_of(call->who[k].desk, call->open_id);
+			ends[k] = registrar_pair_of(call->who[k].registrar, call->open_id);
 		if (!ends[0] || !ends[1])
 			mesh_fail("a call has %d pairs", !!ends[0] + !!ends[1]);
 		for (unsigned k = 0; k < 2; k++) {
 			const struct native_handle handle = {ends[k]->generation,
-				(uint32_t)(ends[k] - call->who[k].desk->pairs) * 2 + 1 - k};
+				(uint32_t)(ends[k] - call->who[k].registrar->pairs) * 2 + 1 - k};
 			native_handle_write(own, &handle);
 			if (memcmp(ends[1 - k]->far.far_handle, own, sizeof(own)) != 0)
 				mesh_fail("two relays do not agree on a pair of handles");
@@ -391,16 +392,17 @@ void calls_check_over(void)
 	if (call_figures.hard_opened * 1000ull + 1000 < call_figures.hard * (uint64_t)HARD_LEAST)
 		mesh_fail("of %u calls that need a relay between, %u got there", call_figures.hard,
 			call_figures.hard_opened);
-	for (unsigned i = 0; i < desk_count; i++) {
-		const struct desk *desk = &desks[i];
+	for (unsigned i = 0; i < registrar_count; i++) {
+		const struct registrar *registrar = &registrars[i];
 		struct registration_usage usage = {0};
-		if (desk->core)
-			registration_core_usage(desk->core, &usage);
+		if (registrar->core)
+			registration_core_usage(registrar->core, &usage);
 		for (unsigned k = 0; k < PAIRS; k++)
-			if (desk->pairs[k].live)
+			if (registrar->pairs[k].live)
 				mesh_fail("relay %u has a pair of handles of a call that is over",
-					desk->node->number);
+					registrar->node->number);
 		if (usage.in_flight > 0)
-			mesh_fail("relay %u still has the address of a client", desk->node->number);
+			mesh_fail("relay %u still has the address of a client",
+				registrar->node->number);
 	}
 }

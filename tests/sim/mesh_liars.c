@@ -27,13 +27,13 @@ void liar_sends(struct node *node, const struct api_trunk_send *send)
 {
 	uint8_t message[TRUNK_ROOM_LARGE];
 	const size_t size = send->length;
-	const bool gossip = size > 16 && ((const uint8_t *)(send + 1))[2] >= GOSSIP_NEWS &&
+	const bool gossip = size > 16 && ((const uint8_t *)(send + 1))[2] >= GOSSIP_UPDATE &&
 			    ((const uint8_t *)(send + 1))[2] <= GOSSIP_SUM;
 	struct reach_reserved reserved;
 	memcpy(message, send + 1, size);
 	if (node->lie == SILENT && gossip)
 		return;
-	if (node->lie == FORGES && message[2] == GOSSIP_NEWS)
+	if (node->lie == FORGES && message[2] == GOSSIP_UPDATE)
 		message[size - 1 - dice_below(&chance, 64)] ^= 1;
 	if (node->lie == INVENTS && message[2] == GOSSIP_HAVE)
 		dice_fill(&chance, message + 16, size - 16);
@@ -57,8 +57,8 @@ void liar_sends(struct node *node, const struct api_trunk_send *send)
 bool node_tells(struct node *node, const uint8_t *record, size_t size)
 {
 	uint8_t message[GOSSIP_MESSAGE_MAX];
-	const struct gossip_news news = {cookie, record, size};
-	size_t length = gossip_news_build(message, sizeof(message), &news);
+	const struct gossip_update update = {cookie, record, size};
+	size_t length = gossip_update_build(message, sizeof(message), &update);
 	unsigned begin = (unsigned)dice_below(&chance, node->plane.trunk_count + 1);
 	for (unsigned i = 0; i < node->plane.trunk_count; i++) {
 		const unsigned slot = (begin + i) % node->plane.trunk_count;
@@ -143,7 +143,7 @@ void sybil_takes(struct sybil *sybil, const struct net_endpoint *from, const uin
 {
 	struct trunk_hello hello;
 	struct trunk_part part;
-	const struct trunk_terms terms = {.index = 1, .lanes = 1, .instance = 1};
+	const struct trunk_terms terms = {.index = 1, .sequence_spaces = 1, .instance = 1};
 	if (frame)
 		return;
 	if (trunk_hello_parse(bytes, size, &hello) == 0) {

@@ -19,8 +19,8 @@
 enum {
 	JOIN_S = 60,   // all relays start within
 	KNOWN_S = 240, // and know each other so long after that
-	NEWS = 12,     // records whose way is measured
-	NEWS_S = 10,   // the longest that one may take
+	UPDATE = 12,   // records whose way is measured
+	UPDATE_S = 10, // the longest that one may take
 	STORM_S = 1800,
 	SPLIT_S = 3600,
 	HEALED_S = 30, // after a split, until all but 20 of 1000 know what was new
@@ -46,7 +46,7 @@ struct mesh_options mesh_options = {.seed = 1, .relays = 1000, .sybils = NO_NODE
 static const char *phase;
 
 static struct {
-	double joined_s, news_s, news_worst_s, healed_s, healed_all_s;
+	double joined_s, update_s, update_worst_s, healed_s, healed_all_s;
 	unsigned gossip, stopped, started, moved, restarted;
 } figures;
 
@@ -236,16 +236,16 @@ static void join(void)
 	check_books();
 }
 
-static void tell_news(void)
+static void tell_updates(void)
 {
 	enter("news");
-	for (unsigned i = 0; i < NEWS; i++) {
+	for (unsigned i = 0; i < UPDATE; i++) {
 		struct node *one = any_known();
 		publish(one);
-		double taken = until_known(&one, 1, 0, NEWS_S);
-		figures.news_s += taken / NEWS;
-		if (taken > figures.news_worst_s)
-			figures.news_worst_s = taken;
+		double taken = until_known(&one, 1, 0, UPDATE_S);
+		figures.update_s += taken / UPDATE;
+		if (taken > figures.update_worst_s)
+			figures.update_worst_s = taken;
 		pass(5);
 	}
 }
@@ -350,7 +350,7 @@ static void write_texts(void)
 	texts_begin();
 	for (unsigned second = 0; second < OVER_S; second++) {
 		struct node *node = dice_below(&chance, 2) ? texts_relay() : any();
-		if (second % LOSE_EACH_S == 0 && !node->desk && may_change(node)) {
+		if (second % LOSE_EACH_S == 0 && !node->registrar && may_change(node)) {
 			node_restart_core(node);
 			figures.restarted++;
 		}
@@ -398,7 +398,7 @@ static void calm(void)
 			continue;
 		bytes += nodes[i].core->gossip.traffic.last;
 		for (unsigned k = 0; k < nodes[i].core->gossip.link_count; k++)
-			links += nodes[i].core->gossip.links[k]->news;
+			links += nodes[i].core->gossip.links[k]->gets_updates;
 	}
 	figures.gossip = (unsigned)(bytes / (links + 1));
 	if (figures.gossip > GOSSIP_MOST)
@@ -410,7 +410,7 @@ static void print_figures(void)
 	printf("seed %llu, %u relays, %u Sybils: joined %.0f s, news %.1f s (%.1f), healed %.1f s "
 	       "(%.0f), gossip %u bytes/min, %u/1000 Sybils, calls %u (%.1f s)\n",
 		(unsigned long long)mesh_options.seed, mesh_options.relays, mesh_options.sybils,
-		figures.joined_s, figures.news_s, figures.news_worst_s, figures.healed_s,
+		figures.joined_s, figures.update_s, figures.update_worst_s, figures.healed_s,
 		figures.healed_all_s, figures.gossip, sybil_share(), call_figures.opened,
 		call_figures.slowest_s);
 	if (mesh_options.quiet)
@@ -509,7 +509,7 @@ int main(int count, char **arguments)
 	world_begin();
 	weather = (struct mesh_weather){.loss = 20000, .doubled = 10000, .late = 10000};
 	join();
-	tell_news();
+	tell_updates();
 	storm();
 	split();
 	calm();

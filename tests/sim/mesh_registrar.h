@@ -21,7 +21,7 @@ struct pair {
 	uint32_t lifetime_ms;
 };
 
-struct desk {
+struct registrar {
 	struct node *node;
 	struct registration_core *core; // NULL: no control plane runs
 	struct pair pairs[PAIRS];
@@ -30,24 +30,24 @@ struct desk {
 	unsigned life;
 };
 
-extern struct desk *desks;
-extern unsigned desk_count;
+extern struct registrar *registrars;
+extern unsigned registrar_count;
 
 // ---- a client's side; false: there is no such pair ----
 
-void desk_punt(
-	struct desk *desk, const struct net_endpoint *from, const uint8_t *message, size_t size);
-bool desk_says(
-	struct desk *desk, const struct native_handle *handle, const void *word, size_t size);
-bool desk_keeps(struct desk *desk, const struct native_handle *handle);
-void desk_closes(struct desk *desk, const struct native_handle *handle);
-struct pair *desk_pair_of(struct desk *desk, const uint8_t *open_id);
-void desk_look(struct desk *desk); // ends silent pairs
+void registrar_punt(struct registrar *registrar, const struct net_endpoint *from,
+	const uint8_t *message, size_t size);
+bool registrar_says(struct registrar *registrar, const struct native_handle *handle,
+	const void *word, size_t size);
+bool registrar_keeps(struct registrar *registrar, const struct native_handle *handle);
+void registrar_closes(struct registrar *registrar, const struct native_handle *handle);
+struct pair *registrar_pair_of(struct registrar *registrar, const uint8_t *open_id);
+void registrar_look(struct registrar *registrar); // ends silent pairs
 
 // ---- mesh_calls.c: what clients get ----
 
 void client_hears(const struct net_endpoint *client, const uint8_t *message, size_t size);
 void client_gets(const struct net_endpoint *client, const uint8_t *word, size_t size);
 // To all devices of an address. False: there is none here.
-bool client_invited(
-	const struct desk *desk, const uint8_t *address, const uint8_t *message, size_t size);
+bool client_invited(const struct registrar *registrar, const uint8_t *address,
+	const uint8_t *message, size_t size);

@@ -29,7 +29,7 @@ enum lie {
 	LIES,
 };
 
-struct desk;
+struct registrar;
 struct onion;
 
 // What comes to a relay at one turn of it: datagrams, one behind the other.
@@ -57,7 +57,7 @@ struct node {
 	struct played_dataplane plane;
 	uint8_t kept[1200]; // a message to be repeated
 	size_t kept_size;
-	struct desk *desk;               // for clients; NULL: it has none
+	struct registrar *registrar;     // for clients; NULL: it has none
 	struct onion *onion;             // once a circuit or a box has led here
 	struct onion_box_keys box_keys;  // until its onion core has them
 	uint8_t old[OLD][TRUNK_ID_SIZE]; // relays that it has known for more than a week
@@ -145,13 +145,13 @@ extern uint64_t signatures_checked, handshakes_real; // really
 
 void calls_begin(void); // chooses relays with clients
 void calls_end(void);
-void desk_start(struct node *node); // with the node's control plane
-void desk_stop(struct node *node);
-void desk_forget(struct node *node); // its dataplane has ended
-void desk_takes_call(struct node *node, const uint8_t *relay, const struct api_trunk_name *trunk,
-	const uint8_t *message, size_t size);
-void desk_takes_data(struct node *node, uint32_t slot, const uint8_t *bytes, size_t size);
-void desk_trunks_changed(struct node *node); // pairs end with their trunk
+void registrar_start(struct node *node); // with the node's control plane
+void registrar_stop(struct node *node);
+void registrar_forget(struct node *node); // its dataplane has ended
+void registrar_takes_call(struct node *node, const uint8_t *relay,
+	const struct api_trunk_name *trunk, const uint8_t *message, size_t size);
+void registrar_takes_data(struct node *node, uint32_t slot, const uint8_t *bytes, size_t size);
+void registrar_trunks_changed(struct node *node); // pairs end with their trunk
 // Two clients of different relays begin a call, which ends by itself.
 void calls_one(void);
 unsigned calls_live(void);

@@ -128,7 +128,7 @@ static void make_talkers(bool some_silent)
 		talker->silent = some_silent && i > 0 && dice_chance(&chance, SILENT_SHARE);
 		honest += !talker->silent;
 		mesh_gossip_begin(&talker->gossip, talker->book, &judge, &output);
-		// Books are compared each minute; this is about news.
+		// Books are compared each minute; this is about updates.
 		talker->gossip.ask.next_ms = UINT64_MAX;
 		clock_after(dice_below(&chance, TICK_MS * (uint64_t)CLOCK_MS), tick, talker, 0);
 	}

@@ -297,7 +297,7 @@ void texts_begin(void)
 		struct person *person = &people[i];
 		do
 			person->own = any_good(600000);
-		while (person->own->desk);
+		while (person->own->registrar);
 		person->line = line_open(person->own, person, person_takes);
 		dice_fill(&chance, person->address, sizeof(person->address));
 		person->due_ms = now_ms() + dice_below(&chance, PAUSE_S * 1000);

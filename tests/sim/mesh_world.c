@@ -86,8 +86,8 @@ static bool leaves_work(const struct node *node, const uint8_t *bytes, size_t si
 {
 	const struct mesh_gossip *gossip = &node->core->gossip;
 	const bool gossips = size > 2 && bytes[0] == NATIVE_FIRST_CONTROL &&
-			     bytes[2] >= GOSSIP_NEWS && bytes[2] <= GOSSIP_SUM;
-	return !gossips || gossip->news_count + gossip->wish_count > 0 || gossip->ask.link;
+			     bytes[2] >= GOSSIP_UPDATE && bytes[2] <= GOSSIP_SUM;
+	return !gossips || gossip->update_count + gossip->wish_count > 0 || gossip->ask.link;
 }
 
 static void punt(void *owner, unsigned kind, const struct net_endpoint *from, uint32_t slot,
@@ -153,7 +153,7 @@ static void take_data(void *owner, uint32_t slot, const uint8_t *bytes, size_t s
 		punt(node, API_TRUNK_CONTROL, &node->plane.trunks[slot].set.remote, slot, bytes,
 			size);
 	else
-		desk_takes_data(node, slot, bytes, size);
+		registrar_takes_data(node, slot, bytes, size);
 }
 
 static const struct played_doors doors = {.now_ms = now_ms,
@@ -224,7 +224,7 @@ static void look(void *object, uint64_t life)
 		const struct net_endpoint from = trunk->set.remote;
 		punt(node, API_TRUNK_ENDED, &from, i, NULL, 0);
 		node->plane.trunks[i].live = false;
-		desk_trunks_changed(node);
+		registrar_trunks_changed(node);
 	}
 	clock_after(LOOK_S * (uint64_t)CLOCK_S, look, node, life);
 }
@@ -241,7 +241,7 @@ static uint32_t install(void *context, enum api_type type, const void *payload, 
 	}
 	const uint32_t id = played_request(&node->plane, type, payload);
 	if (type == API_TRUNK_END || type == API_TRUNK_SET)
-		desk_trunks_changed(node);
+		registrar_trunks_changed(node);
 	return id;
 }
 
@@ -254,7 +254,7 @@ static void send_packet(void *context, const struct api_packet_send *send, const
 static void take_call(void *context, const uint8_t *relay, const struct api_trunk_name *trunk,
 	const uint8_t *message, size_t size)
 {
-	desk_takes_call(context, relay, trunk, message, size);
+	registrar_takes_call(context, relay, trunk, message, size);
 }
 
 static void take_circuit(void *context, const uint8_t *relay, bool peer,
@@ -284,7 +284,7 @@ static void start_core(struct node *node)
 	mesh_core_reconfigure(node->core, node->config, &node->key, now_ms());
 	mesh_core_connected(node->core, &hello, now_ms());
 	schedule(node, 0);
-	desk_start(node);
+	registrar_start(node);
 }
 
 // The service keeps a file over restarts.
@@ -295,7 +295,7 @@ static void stop_core(struct node *node)
 	node->file = realloc(node->file, MESH_CORE_FILE_MAX);
 	node->file_size = mesh_core_write(node->core, node->file);
 	node->file = realloc(node->file, node->file_size);
-	desk_stop(node);
+	registrar_stop(node);
 	onions_stop(node);
 	mesh_core_free(node->core);
 	node->core = NULL;
@@ -322,7 +322,7 @@ void node_start(struct node *node)
 void node_stop(struct node *node)
 {
 	stop_core(node);
-	desk_forget(node);
+	registrar_forget(node);
 	onions_forget(node);
 	node->runs = false;
 	played_end(&node->plane);

@@ -269,14 +269,14 @@ static int check_chunks_of(struct checking *checking, int blobs, uint32_t epoch,
 	return check_chunks(checking, blobs, epoch);
 }
 
-static int check_month(struct checking *checking, int piles, uint32_t month, uint32_t part)
+static int check_month(struct checking *checking, int prekeys, uint32_t month, uint32_t part)
 {
 	struct chain_keys keys;
 	(void)part;
 	if (!chain_month_keys(&checking->chain, month, &keys))
 		return 0;
 	const uint64_t before = checking->total->damaged_prekeys;
-	int result = check_prekeys(piles, month, &keys, checking->total);
+	int result = check_prekeys(prekeys, month, &keys, checking->total);
 	sodium_memzero(&keys, sizeof(keys));
 	if (checking->total->damaged_prekeys > before)
 		tell(checking,
@@ -288,12 +288,12 @@ static int check_month(struct checking *checking, int piles, uint32_t month, uin
 }
 
 // Checks the pages alone, because the keys of lasting records are not in the store.
-static int check_shelf(struct checking *checking, int shelves, uint32_t month, uint32_t part)
+static int check_record_table(struct checking *checking, int tables, uint32_t month, uint32_t part)
 {
 	char name[32];
 	(void)part;
 	snprintf(name, sizeof(name), "%u/records", month);
-	const int fd = openat(shelves, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+	const int fd = openat(tables, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
 	if (fd < 0)
 		return errno == ENOENT ? 0 : -errno;
 	const int result = records_read(fd, NULL, NULL);
@@ -373,7 +373,7 @@ static int check_store(struct checking *checking, char error[static STORE_ERROR_
 	if (result == 0)
 		result = check_all(checking, "piles", false, check_month);
 	if (result == 0)
-		result = check_all(checking, "records", false, check_shelf);
+		result = check_all(checking, "records", false, check_record_table);
 	if (result != 0)
 		snprintf(error, STORE_ERROR_SIZE, "cannot read all of %s: %s", checking->path,
 			strerror(-result));

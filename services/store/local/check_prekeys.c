@@ -22,24 +22,24 @@ struct month {
 static void check_record(void *context, const struct record_found *record)
 {
 	struct month *month = context;
-	struct pile_record pile;
+	struct prekey_record batch;
 	uint8_t bytes[SERVICES_BUNDLE_SIZE], item[SERVICES_ITEM_SIZE];
 	if (record->key_size != SEAL_MARK_SIZE)
 		return;
 	month->found.bytes += record->value_size;
-	if (!pile_record_read(&pile, record->value, record->value_size) ||
-		!seal_open(
-			month->keys, record->key, PILE_BUNDLE, pile.bundle, sizeof(bytes), bytes)) {
+	if (!prekey_record_read(&batch, record->value, record->value_size) ||
+		!seal_open(month->keys, record->key, PREKEY_BUNDLE, batch.bundle, sizeof(bytes),
+			bytes)) {
 		month->found.damaged_prekeys++;
 		return;
 	}
 	month->found.bundles++;
-	for (unsigned i = pile.taken; i < pile.count; i++) {
-		const bool is_whole =
-			pile_read_item(month->items, month->keys, record->key, &pile, i, item);
+	for (unsigned i = batch.taken; i < batch.count; i++) {
+		const bool is_whole = prekey_batch_read_item(
+			month->items, month->keys, record->key, &batch, i, item);
 		month->found.items += is_whole;
 		month->found.damaged_prekeys += !is_whole;
-		month->found.bytes += PILE_ITEM_ROOM;
+		month->found.bytes += PREKEY_ITEM_ROOM;
 	}
 }
 
@@ -63,12 +63,12 @@ static int read_month(int folder, const struct chain_keys *keys, struct store_ch
 }
 
 int check_prekeys(
-	int piles, uint32_t month, const struct chain_keys *keys, struct store_checked *total)
+	int prekeys, uint32_t month, const struct chain_keys *keys, struct store_checked *total)
 {
 	struct store_checked found = {0};
 	char name[16];
 	snprintf(name, sizeof(name), "%u", month);
-	const int folder = openat(piles, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
+	const int folder = openat(prekeys, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
 	if (folder < 0)
 		return errno == ENOENT ? 0 : -errno;
 	int result = read_month(folder, keys, &found);

@@ -5,6 +5,6 @@
 #include "services/store/check.h"
 #include "services/store/chain.h"
 
-// piles: descriptor of the folder with the months. Adds what it finds. 0 or a negative errno.
+// prekeys: descriptor of the folder with the months. Adds what it finds. 0 or a negative errno.
 int check_prekeys(
-	int piles, uint32_t month, const struct chain_keys *keys, struct store_checked *total);
+	int prekeys, uint32_t month, const struct chain_keys *keys, struct store_checked *total);

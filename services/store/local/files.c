@@ -212,10 +212,11 @@ void files_start(struct local_store *store, struct pool_job *job)
 
 // ---- what is there ----
 
-typedef void (*visit)(struct local_store *store, int folder, const char *name, const void *context);
+typedef void (*file_action)(
+	struct local_store *store, int folder, const char *name, const void *context);
 
-static int visit_all(
-	struct local_store *store, const char *name, visit function, const void *context)
+static int for_each_file(
+	struct local_store *store, const char *name, file_action function, const void *context)
 {
 	int fd = openat(store->files.folder, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
 	DIR *folder = fd < 0 ? NULL : fdopendir(fd);
@@ -275,7 +276,7 @@ static void remove_epoch(struct local_store *store, uint32_t epoch)
 {
 	char name[16];
 	snprintf(name, sizeof(name), "%u", epoch);
-	visit_all(store, name, remove_file, NULL);
+	for_each_file(store, name, remove_file, NULL);
 	unlinkat(store->files.folder, name, AT_REMOVEDIR);
 }
 
@@ -289,7 +290,7 @@ static void load_epoch(struct local_store *store, int folder, const char *name, 
 	if (files_add_epoch(store, epoch) == -ESTALE)
 		remove_epoch(store, epoch);
 	else
-		visit_all(store, name, load_chunk, &epoch);
+		for_each_file(store, name, load_chunk, &epoch);
 }
 
 int files_open(struct local_store *store)
@@ -304,8 +305,8 @@ int files_open(struct local_store *store)
 		(mkdirat(files->folder, unfinished, 0700) != 0 && errno != EEXIST) ||
 		fsync(files->folder) != 0)
 		return -errno;
-	int result = visit_all(store, unfinished, load_unfinished, NULL);
-	return result ? result : visit_all(store, ".", load_epoch, NULL);
+	int result = for_each_file(store, unfinished, load_unfinished, NULL);
+	return result ? result : for_each_file(store, ".", load_epoch, NULL);
 }
 
 uint32_t files_newest(const struct files *files)
@@ -353,7 +354,7 @@ static void clean(struct pool_job *job)
 	const struct cleaning *cleaning = (const struct cleaning *)job;
 	for (unsigned i = 0; i < cleaning->expired_count; i++)
 		remove_epoch(job->store, cleaning->expired[i]);
-	visit_all(job->store, unfinished, remove_old, &cleaning->before);
+	for_each_file(job->store, unfinished, remove_old, &cleaning->before);
 }
 
 static void cleaned(struct pool_job *job)

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The prekeys of one month on disk: for each address a bundle and a pile of one-time items.
+// The prekeys of one month on disk: for each address a bundle and a batch of one-time items.
 //
-//     piles/MONTH/records   LMDB: from an address's mark to its bundle, and where its pile is
-//     piles/MONTH/items     a place for each pile
+//     piles/MONTH/records   LMDB: from an address's mark to its bundle, and where its batch is
+//     piles/MONTH/items     a place for each batch
 //
-// A new pile gets a new place, and its record names it once the items are on disk. So what a crash
+// A new batch gets a new place, and its record names it once the items are on disk. So what a crash
 // interrupts has changed nothing. Taking an item counts up a number in the record.
 //
 // All functions block, and one thread at a time calls them.
@@ -14,7 +14,7 @@
 
 #include <lmdb.h>
 
-struct piles_month {
+struct prekey_month {
 	uint32_t number;
 	MDB_env *env; // NULL: it is not open
 	MDB_dbi records;
@@ -26,14 +26,14 @@ struct piles_month {
 	struct chain_keys keys;
 };
 
-// What is known of a pile.
-struct pile {
+// What is known of a batch.
+struct prekey_batch {
 	uint32_t version, missed;
-	uint32_t freed; // the place that a new pile has left; 0: none
+	uint32_t freed; // the place that a new batch has left; 0: none
 	unsigned left;  // items
 };
 
-struct pile_new {
+struct prekey_batch_new {
 	uint32_t version;
 	const uint8_t *bundle, *items; // as in struct services_prekeys
 	unsigned count;
@@ -41,42 +41,42 @@ struct pile_new {
 
 // folder: where the months are. -ENOENT: there is none; with `make` it is made. The keys are
 // copied.
-int piles_month_open(struct piles_month *month, const char *folder, uint32_t number,
+int prekey_month_open(struct prekey_month *month, const char *folder, uint32_t number,
 	const struct chain_keys *keys, bool make);
-void piles_month_close(struct piles_month *month);
+void prekey_month_close(struct prekey_month *month);
 // Deletes the months from `first` to before `end`, none of which may be open.
-void piles_months_remove(const char *folder, uint32_t first, uint32_t end);
+void prekey_months_remove(const char *folder, uint32_t first, uint32_t end);
 // Returns the negative errno for a code of LMDB.
-int piles_error(int code);
+int prekey_batches_error(int code);
 
 // The functions below come between these two. The end returns 0 when everything is on disk; else
 // nothing has changed.
-int piles_month_begin(struct piles_month *month, bool writes);
-int piles_month_end(struct piles_month *month);
+int prekey_month_begin(struct prekey_month *month, bool writes);
+int prekey_month_end(struct prekey_month *month);
 
-void piles_month_mark(const struct piles_month *month, const uint8_t address[static 32],
+void prekey_month_mark(const struct prekey_month *month, const uint8_t address[static 32],
 	uint8_t out[static SEAL_MARK_SIZE]);
 // -ENOENT: nothing was left for that address.
-int pile_look(
-	struct piles_month *month, const uint8_t mark[static SEAL_MARK_SIZE], struct pile *out);
+int prekey_batch_look(struct prekey_month *month, const uint8_t mark[static SEAL_MARK_SIZE],
+	struct prekey_batch *out);
 // -ESTALE: the version is not higher; `out` has the last one. The same again changes nothing.
-int pile_put(struct piles_month *month, const uint8_t mark[static SEAL_MARK_SIZE],
-	const struct pile_new *put, struct pile *out);
+int prekey_batch_put(struct prekey_month *month, const uint8_t mark[static SEAL_MARK_SIZE],
+	const struct prekey_batch_new *put, struct prekey_batch *out);
 // After the end: its room is given back.
-void pile_free(const struct piles_month *month, uint32_t place);
+void prekey_batch_free(const struct prekey_month *month, uint32_t place);
 
-struct pile_item {
-	uint32_t place; // of its pile; 0: there is none
+struct prekey_batch_item {
+	uint32_t place; // of its batch; 0: there is none
 	unsigned number;
 };
 
-struct pile_taken {
-	struct pile pile;
-	struct pile_item item;
+struct prekey_batch_taken {
+	struct prekey_batch batch;
+	struct prekey_batch_item item;
 	uint8_t bundle[SERVICES_BUNDLE_SIZE], bytes[SERVICES_ITEM_SIZE]; // of the item
 };
-// again: an item that the same taker got before, or zeros. If its pile is still there, it is that
+// again: an item that the same taker got before, or zeros. If its batch is still there, it is that
 // one. wants_item: else it is the next one. If nothing can be written,
 // no new one leaves.
-int pile_take(struct piles_month *month, const uint8_t mark[static SEAL_MARK_SIZE],
-	const struct pile_item *again, bool wants_item, struct pile_taken *out);
+int prekey_batch_take(struct prekey_month *month, const uint8_t mark[static SEAL_MARK_SIZE],
+	const struct prekey_batch_item *again, bool wants_item, struct prekey_batch_taken *out);

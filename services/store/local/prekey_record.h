@@ -9,23 +9,23 @@
 #include <assert.h>
 #include <sys/types.h>
 
-enum { PILE_PLACE_SIZE = 43 * 4096 };
-static_assert(PILE_ITEM_ROOM * SERVICES_ITEMS_MAX <= PILE_PLACE_SIZE, "a pile has room");
+enum { BATCH_PLACE_SIZE = 43 * 4096 };
+static_assert(PREKEY_ITEM_ROOM * SERVICES_ITEMS_MAX <= BATCH_PLACE_SIZE, "a batch has room");
 
-struct pile_record {
+struct prekey_record {
 	uint32_t version, missed;
 	uint32_t place; // slot of the one-time prekeys in the file `items`, counted from 1
 	uint8_t count, taken, zero[2];
 	uint8_t bundle[SERVICES_BUNDLE_SIZE + SEAL_SIZE];
 };
-static_assert(sizeof(struct pile_record) == 2104, "on disk");
+static_assert(sizeof(struct prekey_record) == 2104, "on disk");
 
 // Copies a record out of an LMDB value. Returns false if it is malformed.
-bool pile_record_read(struct pile_record *out, const void *value, size_t size);
+bool prekey_record_read(struct prekey_record *out, const void *value, size_t size);
 
-off_t pile_position(uint32_t place, unsigned number);
+off_t prekey_batch_position(uint32_t place, unsigned number);
 // Reads and decrypts the one-time prekey `number` from the file with the descriptor `items`.
 // Returns false if that fails.
-bool pile_read_item(int items, const struct chain_keys *keys,
-	const uint8_t mark[static SEAL_MARK_SIZE], const struct pile_record *record,
+bool prekey_batch_read_item(int items, const struct chain_keys *keys,
+	const uint8_t mark[static SEAL_MARK_SIZE], const struct prekey_record *record,
 	unsigned number, uint8_t out[static SERVICES_ITEM_SIZE]);

@@ -14,7 +14,7 @@
 enum { PATH_SIZE = 512 };
 static const size_t map_size = (size_t)1 << 38; // addresses only; the file grows as it fills
 
-int piles_open_records(const char *name, MDB_env **out)
+int prekey_records_open(const char *name, MDB_env **out)
 {
 	int code = mdb_env_create(out);
 	if (code == 0)
@@ -42,12 +42,12 @@ static void move_record(void *context, const struct record_found *found)
 }
 
 // All at once, so that a crash leaves the old file or the new one.
-int piles_copy_records(int from, const char *to, bool *damaged)
+int prekey_records_copy(int from, const char *to, bool *damaged)
 {
 	struct moving moving = {0};
 	MDB_env *env = NULL;
 	int result = 0;
-	moving.code = piles_open_records(to, &env);
+	moving.code = prekey_records_open(to, &env);
 	if (moving.code == 0)
 		moving.code = mdb_txn_begin(env, NULL, 0, &moving.txn);
 	if (moving.code == 0)
@@ -68,7 +68,7 @@ int piles_copy_records(int from, const char *to, bool *damaged)
 	return result ? result : moving.code > 0 ? -moving.code : moving.code ? -EIO : 0;
 }
 
-int piles_mend(const char *path, bool *mended)
+int prekey_repair(const char *path, bool *mended)
 {
 	char name[PATH_SIZE], new_name[PATH_SIZE];
 	struct stat st;
@@ -81,7 +81,7 @@ int piles_mend(const char *path, bool *mended)
 	if (result == -EBADMSG) {
 		*mended = true;
 		unlink(new_name);
-		result = piles_copy_records(fd, new_name, mended);
+		result = prekey_records_copy(fd, new_name, mended);
 		if (result == 0 && rename(new_name, name) != 0)
 			result = -errno;
 	}

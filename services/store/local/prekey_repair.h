@@ -13,10 +13,10 @@
 
 // Checks and repairs the records in the month's folder `path`. Sets *mended if they were damaged.
 // Returns 0 or a negative errno.
-int piles_mend(const char *path, bool *mended);
+int prekey_repair(const char *path, bool *mended);
 // Copies the intact records from the LMDB file with the descriptor `from` to the missing or empty
 // file `to`. Another process may write to `from` meanwhile. Sets *damaged if records were left out.
 // Returns 0 or a negative errno.
-int piles_copy_records(int from, const char *to, bool *damaged);
+int prekey_records_copy(int from, const char *to, bool *damaged);
 // Opens an LMDB file of records. Returns LMDB's result code.
-int piles_open_records(const char *name, MDB_env **out);
+int prekey_records_open(const char *name, MDB_env **out);

@@ -71,8 +71,8 @@ struct local_store {
 	uint64_t entries_synced_ms;
 	uv_prepare_t prepare; // before the loop waits, what has been gathered goes on its way
 
-	struct piles piles;
-	struct shelves shelves;
+	struct prekey_batches prekeys;
+	struct record_tables tables;
 	struct files files;
 	struct spares spares;
 	struct store_times times;

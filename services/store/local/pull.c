@@ -70,7 +70,7 @@ struct wish {
 	size_t room;
 };
 
-static int visit(struct pull *pull, const struct wish *wish, struct part *part, uint32_t at)
+static int read_entry(struct pull *pull, const struct wish *wish, struct part *part, uint32_t at)
 {
 	const struct store_entry *entry =
 		part->state == PART_SORTED ? &part->index.entries[at] : &part->table.entries[at];
@@ -92,7 +92,7 @@ static int visit(struct pull *pull, const struct wish *wish, struct part *part, 
 	return 0;
 }
 
-static int visit_index(struct pull *pull, const struct wish *wish, struct part *part,
+static int scan_index(struct pull *pull, const struct wish *wish, struct part *part,
 	const uint8_t mark[static ENTRY_MARK_SIZE])
 {
 	const struct letter_index *index = &part->index;
@@ -104,12 +104,12 @@ static int visit_index(struct pull *pull, const struct wish *wish, struct part *
 		i++)
 		if (entry_live(&index->entries[i]) &&
 			memcmp(index->entries[i].mark, mark, ENTRY_MARK_SIZE) == 0)
-			result = visit(pull, wish, part, i);
+			result = read_entry(pull, wish, part, i);
 	return result;
 }
 
 // The chain begins with the newest letter, and the oldest is wanted first.
-static int visit_table(struct pull *pull, const struct wish *wish, struct part *part,
+static int scan_table(struct pull *pull, const struct wish *wish, struct part *part,
 	const uint8_t mark[static ENTRY_MARK_SIZE])
 {
 	// Only the loop's thread uses it. [letters] count is 4096 at most.
@@ -124,11 +124,11 @@ static int visit_table(struct pull *pull, const struct wish *wish, struct part *
 			numbers[count++] = n;
 	}
 	while (count > 0 && result == 0 && !pull->more)
-		result = visit(pull, wish, part, numbers[--count] - 1);
+		result = read_entry(pull, wish, part, numbers[--count] - 1);
 	return result;
 }
 
-static int visit_queue(struct pull *pull, const struct wish *wish)
+static int scan_queue(struct pull *pull, const struct wish *wish)
 {
 	struct local_store *store = pull->store;
 	const uint32_t epoch = wish->queue->epoch;
@@ -143,8 +143,8 @@ static int visit_queue(struct pull *pull, const struct wish *wish)
 		if (!is_near && !(part->epoch == store->arrival && store->now < store->arrival))
 			continue;
 		part_mark(part, wish->queue->address, mark);
-		result = part->state == PART_SORTED ? visit_index(pull, wish, part, mark)
-						    : visit_table(pull, wish, part, mark);
+		result = part->state == PART_SORTED ? scan_index(pull, wish, part, mark)
+						    : scan_table(pull, wish, part, mark);
 	}
 	return result;
 }
@@ -271,7 +271,7 @@ int local_pull(struct store *base, const struct store_queue *queues, unsigned co
 		// What was seen in the other queues is deleted all the same.
 		const bool more = pull->more;
 		pull->more = false;
-		result = visit_queue(pull, &wish);
+		result = scan_queue(pull, &wish);
 		pull->more |= more;
 	}
 	if (result == 0)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A shelf holds the records of one month, or the lasting ones. Its files are opened, checked and
-// committed like a month of prekeys.
+// A record table holds the records of one month, or the lasting ones. Its files are opened, checked
+// and committed like a month of prekeys.
 //
 //     records/MONTH/records   LMDB: from the mark of kind and id to the sealed record
 //
@@ -11,15 +11,16 @@
 #include "services/store/local/prekey_month.h"
 #include "services/store/store.h"
 
-struct shelf {
-	struct piles_month files;
+struct record_table {
+	struct prekey_month files;
 	uint8_t swept[SEAL_MARK_SIZE]; // the next sweep starts here
 };
 
 // Returns the size of the data, -ENOENT, or -EBADMSG for a damaged record.
-int shelf_get(
-	struct shelf *shelf, const struct store_key *key, uint32_t now_s, struct plain_record *out);
+int record_table_get(struct record_table *table, const struct store_key *key, uint32_t now_s,
+	struct plain_record *out);
 // Returns 0, -ESTALE, or an error of the disk. Without `grows`, a new record gets -ENOSPC.
-int shelf_swap(struct shelf *shelf, const struct store_change *change, uint32_t now_s, bool grows);
+int record_table_swap(
+	struct record_table *table, const struct store_change *change, uint32_t now_s, bool grows);
 // Deletes the expired ones among the next few records.
-void shelf_sweep(struct shelf *shelf, uint32_t now_s);
+void record_table_sweep(struct record_table *table, uint32_t now_s);

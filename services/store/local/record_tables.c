@@ -15,8 +15,8 @@
 
 enum { WAITING_MAX = 1 << 15 };
 
-struct shelves_call {
-	struct shelves_call *next;
+struct record_tables_call {
+	struct record_tables_call *next;
 	size_t size; // of the allocation
 	void *context;
 	int result;
@@ -27,105 +27,108 @@ struct shelves_call {
 	struct store_change changes[];
 };
 
-static void *data_of(struct shelves_call *call)
+static void *data_of(struct record_tables_call *call)
 {
 	return &call->changes[call->count];
 }
 
 // ---- on a thread ----
 
-static int open_shelf(struct local_store *store, struct shelf *shelf, uint32_t month, bool make)
+static int open_record_table(
+	struct local_store *store, struct record_table *table, uint32_t month, bool make)
 {
-	struct shelves *shelves = &store->shelves;
-	struct chain_keys keys = shelves->lasting_keys;
-	const uint32_t first = shelves->chain.month;
+	struct record_tables *tables = &store->tables;
+	struct chain_keys keys = tables->lasting_keys;
+	const uint32_t first = tables->chain.month;
 	if (month != STORE_LASTING)
-		chain_record_keys(&shelves->chain, month > first ? month : first, &keys);
-	int result = piles_month_open(&shelf->files, shelves->folder, month, &keys, make);
-	shelves->mended += shelf->files.mended;
+		chain_record_keys(&tables->chain, month > first ? month : first, &keys);
+	int result = prekey_month_open(&table->files, tables->folder, month, &keys, make);
+	tables->mended += table->files.mended;
 	sodium_memzero(&keys, sizeof(keys));
 	return result == 0 && make && fsync(store->folder) != 0 ? -errno : result;
 }
 
-// Opens a shelf and begins its transaction. Returns -ENOENT if there is none.
-static int use_shelf(struct local_store *store, uint32_t month, bool make, struct shelf **out)
+// Opens a record table and begins its transaction. Returns -ENOENT if there is none.
+static int use_record_table(
+	struct local_store *store, uint32_t month, bool make, struct record_table **out)
 {
-	struct shelves *shelves = &store->shelves;
+	struct record_tables *tables = &store->tables;
 	const bool lasts = month == STORE_LASTING;
-	struct shelf *shelf = &shelves->open[lasts ? 0 : 1 + month % (SHELVES_OPEN - 1)];
-	*out = shelf;
-	if (!lasts && (month < shelves->oldest || month > shelves->month + STORE_MONTHS_AHEAD))
+	struct record_table *table = &tables->open[lasts ? 0 : 1 + month % (TABLES_OPEN - 1)];
+	*out = table;
+	if (!lasts && (month < tables->oldest || month > tables->month + STORE_MONTHS_AHEAD))
 		return make ? -ERANGE : -ENOENT;
-	if (shelf->files.env && shelf->files.number != month) {
-		if (shelf->files.txn)
+	if (table->files.env && table->files.number != month) {
+		if (table->files.txn)
 			return -EAGAIN;
-		piles_month_close(&shelf->files);
+		prekey_month_close(&table->files);
 	}
-	int result = shelf->files.env ? 0 : open_shelf(store, shelf, month, make);
-	if (result == 0 && !shelf->files.txn)
-		result = piles_month_begin(&shelf->files, shelves->writes);
+	int result = table->files.env ? 0 : open_record_table(store, table, month, make);
+	if (result == 0 && !table->files.txn)
+		result = prekey_month_begin(&table->files, tables->writes);
 	return result;
 }
 
-static int carry_out(struct local_store *store, struct shelves_call *call)
+static int carry_out(struct local_store *store, struct record_tables_call *call)
 {
-	const struct shelves *shelves = &store->shelves;
-	int result = call->got || shelves->writes ? 0 : -EIO;
+	const struct record_tables *tables = &store->tables;
+	int result = call->got || tables->writes ? 0 : -EIO;
 	for (unsigned i = 0; i < call->count && result == 0; i++) {
 		const struct store_change *change = &call->changes[i];
-		struct shelf *shelf;
-		result = use_shelf(store, change->key.month, !call->got, &shelf);
+		struct record_table *table;
+		result = use_record_table(store, change->key.month, !call->got, &table);
 		if (result == 0 && call->got)
-			result = shelf_get(shelf, &change->key, shelves->now_s, data_of(call));
+			result =
+				record_table_get(table, &change->key, tables->now_s, data_of(call));
 		else if (result == 0)
-			result = shelf_swap(shelf, change, shelves->now_s, shelves->grows);
+			result = record_table_swap(table, change, tables->now_s, tables->grows);
 	}
 	return result;
 }
 
-static void remove_old(struct shelves *shelves)
+static void remove_old(struct record_tables *tables)
 {
-	for (unsigned i = 1; i < SHELVES_OPEN; i++)
-		if (shelves->open[i].files.number < shelves->oldest)
-			piles_month_close(&shelves->open[i].files);
-	piles_months_remove(shelves->folder, STORE_LASTING + 1, shelves->oldest);
-	shelves->cleaned = shelves->oldest;
+	for (unsigned i = 1; i < TABLES_OPEN; i++)
+		if (tables->open[i].files.number < tables->oldest)
+			prekey_month_close(&tables->open[i].files);
+	prekey_months_remove(tables->folder, STORE_LASTING + 1, tables->oldest);
+	tables->cleaned = tables->oldest;
 }
 
 static void sweep(struct local_store *store, uint32_t month)
 {
-	struct shelf *shelf;
-	if (use_shelf(store, month, false, &shelf) == 0)
-		shelf_sweep(shelf, store->shelves.now_s);
+	struct record_table *table;
+	if (use_record_table(store, month, false, &table) == 0)
+		record_table_sweep(table, store->tables.now_s);
 }
 
 static void work_on(uv_work_t *work)
 {
 	struct local_store *store = work->data;
-	struct shelves *shelves = &store->shelves;
+	struct record_tables *tables = &store->tables;
 	MDB_stat lasting;
-	shelves->result = 0;
-	if (shelves->cleaned != shelves->oldest)
-		remove_old(shelves);
-	for (struct shelves_call *call = shelves->calls; call; call = call->next)
+	tables->result = 0;
+	if (tables->cleaned != tables->oldest)
+		remove_old(tables);
+	for (struct record_tables_call *call = tables->calls; call; call = call->next)
 		call->result = carry_out(store, call);
-	if (shelves->sweeps) {
+	if (tables->sweeps) {
 		sweep(store, STORE_LASTING);
-		sweep(store, shelves->month);
+		sweep(store, tables->month);
 	}
-	for (unsigned i = 0; i < SHELVES_OPEN; i++) {
-		struct piles_month *files = &shelves->open[i].files;
-		const int result = files->txn ? piles_month_end(files) : 0;
+	for (unsigned i = 0; i < TABLES_OPEN; i++) {
+		struct prekey_month *files = &tables->open[i].files;
+		const int result = files->txn ? prekey_month_end(files) : 0;
 		if (result != 0)
-			shelves->result = result;
+			tables->result = result;
 	}
-	if (shelves->open[0].files.env && mdb_env_stat(shelves->open[0].files.env, &lasting) == 0)
-		shelves->lasting = lasting.ms_entries;
+	if (tables->open[0].files.env && mdb_env_stat(tables->open[0].files.env, &lasting) == 0)
+		tables->lasting = lasting.ms_entries;
 }
 
 // ---- on the loop ----
 
-static void answer(struct shelves_call *call, int result)
+static void answer(struct record_tables_call *call, int result)
 {
 	const struct plain_record *found = data_of(call);
 	if (!call->got)
@@ -142,64 +145,66 @@ static void answer(struct shelves_call *call, int result)
 static void worked(uv_work_t *work, int status)
 {
 	struct local_store *store = work->data;
-	struct shelves *shelves = &store->shelves;
-	const int result = status ? status : shelves->result;
-	store->counts.mended += shelves->mended;
-	store->counts.lasting = shelves->lasting;
-	shelves->mended = 0;
-	sodium_memzero(&shelves->chain, sizeof(shelves->chain));
+	struct record_tables *tables = &store->tables;
+	const int result = status ? status : tables->result;
+	store->counts.mended += tables->mended;
+	store->counts.lasting = tables->lasting;
+	tables->mended = 0;
+	sodium_memzero(&tables->chain, sizeof(tables->chain));
 	if (result != 0 && result != -ENOSPC && result != -ENOMEM && !store_is_full(store))
 		store->counts.failed = -result;
 	// A get fails with its group, because it may have seen a change that is not on disk.
-	for (struct shelves_call *call = shelves->calls, *next; call; call = next) {
+	for (struct record_tables_call *call = tables->calls, *next; call; call = next) {
 		next = call->next;
 		answer(call, result ? result : call->result);
 	}
-	shelves->calls = NULL;
-	shelves->working = false;
+	tables->calls = NULL;
+	tables->working = false;
 	store->busy--;
 }
 
-void shelves_send(struct local_store *store)
+void record_tables_send(struct local_store *store)
 {
-	struct shelves *shelves = &store->shelves;
-	if (shelves->working || (!shelves->first && !shelves->sweep_due))
+	struct record_tables *tables = &store->tables;
+	if (tables->working || (!tables->first && !tables->sweep_due))
 		return;
-	shelves->month = services_month(store->now);
-	shelves->oldest = piles_oldest_month(store);
-	shelves->calls = shelves->first;
-	shelves->first = NULL;
-	shelves->last = &shelves->first;
-	shelves->waiting = 0;
-	shelves->chain = store->chain;
-	shelves->now_s = uv_now(store->loop) < store->settled_ms ? 0 : (uint32_t)time(NULL);
-	shelves->writes = !store->counts.failed;
-	shelves->grows = !store_is_full(store);
-	shelves->sweeps = shelves->sweep_due && shelves->writes;
-	shelves->sweep_due = false;
-	shelves->working = true;
-	shelves->work.data = store;
+	tables->month = services_month(store->now);
+	tables->oldest = prekey_oldest_month(store);
+	tables->calls = tables->first;
+	tables->first = NULL;
+	tables->last = &tables->first;
+	tables->waiting = 0;
+	tables->chain = store->chain;
+	tables->now_s = uv_now(store->loop) < store->settled_ms ? 0 : (uint32_t)time(NULL);
+	tables->writes = !store->counts.failed;
+	tables->grows = !store_is_full(store);
+	tables->sweeps = tables->sweep_due && tables->writes;
+	tables->sweep_due = false;
+	tables->working = true;
+	tables->work.data = store;
 	store->busy++;
-	uv_queue_work(store->loop, &shelves->work, work_on, worked);
+	uv_queue_work(store->loop, &tables->work, work_on, worked);
 }
 
-static struct shelves_call *add(struct shelves *shelves, unsigned count, size_t size, void *context)
+static struct record_tables_call *add(
+	struct record_tables *tables, unsigned count, size_t size, void *context)
 {
-	size += sizeof(struct shelves_call) + count * sizeof(struct store_change);
-	struct shelves_call *call = shelves->waiting < WAITING_MAX ? malloc(size) : NULL;
+	size += sizeof(struct record_tables_call) + count * sizeof(struct store_change);
+	struct record_tables_call *call = tables->waiting < WAITING_MAX ? malloc(size) : NULL;
 	if (!call)
 		return NULL;
-	*call = (struct shelves_call){.size = size, .context = context, .count = count};
-	*shelves->last = call;
-	shelves->last = &call->next;
-	shelves->waiting += count;
+	*call = (struct record_tables_call){.size = size, .context = context, .count = count};
+	*tables->last = call;
+	tables->last = &call->next;
+	tables->waiting += count;
 	return call;
 }
 
 int local_get(struct store *base, const struct store_key *key, store_got got, void *context)
 {
 	struct local_store *store = (struct local_store *)base;
-	struct shelves_call *call = add(&store->shelves, 1, sizeof(struct plain_record), context);
+	struct record_tables_call *call =
+		add(&store->tables, 1, sizeof(struct plain_record), context);
 	if (!call)
 		return -EAGAIN;
 	call->got = got;
@@ -219,7 +224,7 @@ int local_swap(struct store *base, const struct store_change *changes, unsigned 
 			return -EMSGSIZE;
 		size += changes[i].size;
 	}
-	struct shelves_call *call = add(&store->shelves, count, size, context);
+	struct record_tables_call *call = add(&store->tables, count, size, context);
 	if (!call)
 		return -EAGAIN;
 	call->done = done;
@@ -235,26 +240,26 @@ int local_swap(struct store *base, const struct store_change *changes, unsigned 
 
 // ---- life ----
 
-int shelves_open(struct local_store *store, const char *folder)
+int record_tables_open(struct local_store *store, const char *folder)
 {
-	struct shelves *shelves = &store->shelves;
+	struct record_tables *tables = &store->tables;
 	char *path;
 	if (asprintf(&path, "%s/records", folder) < 0)
 		return -ENOMEM;
-	shelves->folder = path;
-	shelves->last = &shelves->first;
-	for (unsigned i = 0; i < SHELVES_OPEN; i++)
-		shelves->open[i].files.items = -1;
-	chain_lasting_keys(store->config.lasting_secret, &shelves->lasting_keys);
+	tables->folder = path;
+	tables->last = &tables->first;
+	for (unsigned i = 0; i < TABLES_OPEN; i++)
+		tables->open[i].files.items = -1;
+	chain_lasting_keys(store->config.lasting_secret, &tables->lasting_keys);
 	return 0;
 }
 
-void shelves_close(struct local_store *store)
+void record_tables_close(struct local_store *store)
 {
-	struct shelves *shelves = &store->shelves;
-	for (unsigned i = 0; shelves->folder && i < SHELVES_OPEN; i++)
-		piles_month_close(&shelves->open[i].files);
-	free(shelves->folder);
-	sodium_memzero(shelves, sizeof(*shelves));
+	struct record_tables *tables = &store->tables;
+	for (unsigned i = 0; tables->folder && i < TABLES_OPEN; i++)
+		prekey_month_close(&tables->open[i].files);
+	free(tables->folder);
+	sodium_memzero(tables, sizeof(*tables));
 	sodium_memzero(store->config.lasting_secret, sizeof(store->config.lasting_secret));
 }

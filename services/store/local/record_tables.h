@@ -8,22 +8,22 @@
 #include <uv.h>
 
 // The lasting records, the last month, this one, and those ahead.
-enum { SHELVES_OPEN = 3 + STORE_MONTHS_AHEAD };
+enum { TABLES_OPEN = 3 + STORE_MONTHS_AHEAD };
 
 struct local_store;
-struct shelves_call; // record_tables.c
+struct record_tables_call; // record_tables.c
 
-struct shelves {
+struct record_tables {
 	char *folder;
 	struct chain_keys lasting_keys;
-	struct shelves_call *first, **last;
+	struct record_tables_call *first, **last;
 	unsigned waiting; // records
 	bool working, sweep_due;
 	uv_work_t work;
 	// The thread owns these while it works.
-	struct shelves_call *calls;
+	struct record_tables_call *calls;
 	struct chain chain;
-	struct shelf open[SHELVES_OPEN];
+	struct record_table open[TABLES_OPEN];
 	uint32_t now_s;                  // 0: the clock has jumped, so nothing expires
 	uint32_t month, oldest, cleaned; // now; earlier ones are over; earlier ones are deleted
 	bool writes, grows, sweeps;
@@ -32,7 +32,7 @@ struct shelves {
 	int result;
 };
 
-int shelves_open(struct local_store *store, const char *folder);
-void shelves_close(struct local_store *store);
+int record_tables_open(struct local_store *store, const char *folder);
+void record_tables_close(struct local_store *store);
 // Starts the collected requests, and a sweep if one is due.
-void shelves_send(struct local_store *store);
+void record_tables_send(struct local_store *store);

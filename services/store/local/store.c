@@ -263,8 +263,8 @@ static int open_letters(struct local_store *store, const char *path, bool is_new
 static void on_prepare(uv_prepare_t *prepare)
 {
 	store_group_send(prepare->data);
-	piles_send(prepare->data);
-	shelves_send(prepare->data);
+	prekey_batches_send(prepare->data);
+	record_tables_send(prepare->data);
 }
 
 static void close_fd(int fd)
@@ -281,8 +281,8 @@ static void free_store(struct local_store *store)
 	}
 	free(store->parts);
 	store_group_close(store);
-	piles_close(store);
-	shelves_close(store);
+	prekey_batches_close(store);
+	record_tables_close(store);
 	files_close(store);
 	chain_close(&store->chain);
 	close_fd(store->spares.folder);
@@ -334,8 +334,8 @@ int local_open(const struct store_config *config, struct uv_loop_s *loop, uint32
 	if (result == 0 && (result = files_open(store)) != 0)
 		fail(error, result, "cannot open %s/blobs: %s", config->folder, strerror(-result));
 	if (result == 0 &&
-		(store_group_open(store) != 0 || piles_open(store, config->folder) != 0 ||
-			shelves_open(store, config->folder) != 0))
+		(store_group_open(store) != 0 || prekey_batches_open(store, config->folder) != 0 ||
+			record_tables_open(store, config->folder) != 0))
 		result = fail(error, -ENOMEM, "out of memory");
 	if (result != 0) {
 		free_store(store);
@@ -369,13 +369,13 @@ void local_settle(struct store *base)
 	struct local_store *store = (struct local_store *)base;
 	store->closing = true;
 	store_group_send(store);
-	piles_send(store);
-	shelves_send(store);
+	prekey_batches_send(store);
+	record_tables_send(store);
 	while (store->busy > 0) {
 		uv_run(store->loop, UV_RUN_ONCE);
 		store_group_send(store);
-		piles_send(store);
-		shelves_send(store);
+		prekey_batches_send(store);
+		record_tables_send(store);
 	}
 }
 
@@ -396,7 +396,7 @@ void local_tick(struct store *base, uint32_t epoch)
 	store_clean(store);
 	files_tick(store);
 	store_times_tick(store);
-	store->shelves.sweep_due = true;
+	store->tables.sweep_due = true;
 }
 
 void local_count_days(

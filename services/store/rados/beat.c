@@ -40,7 +40,7 @@ static int read_id(struct ceph_store *store, char *trouble)
 }
 
 // Makes the site in an empty pool. Of two machines that try at once, one gets -ECANCELED.
-static int found_site(struct ceph_store *store, struct visit *site, char *trouble)
+static int found_site(struct ceph_store *store, struct transaction *site, char *trouble)
 {
 	struct member *member = &store->member;
 	if (member->state == MEMBER_JOINED)
@@ -57,13 +57,13 @@ static int found_site(struct ceph_store *store, struct visit *site, char *troubl
 		return pool_fail(trouble, result, "cannot make %s/chain: %s; check that folder",
 			store->folder, strerror(-result));
 	member_make_facts(&member->chain, store->config.epoch_seconds, &store->facts);
-	visit_keep(site, "format");
+	transaction_keep(site, "format");
 	member_set_facts(site, &store->lasting, &store->facts, &member->chain);
-	result = visits_write(&store->pool, site, 1);
+	result = transactions_write(&store->pool, site, 1);
 	return result == 0 || result == -ECANCELED ? result : pool_explain(trouble, result);
 }
 
-static int check_site(struct ceph_store *store, struct visit *site, char *trouble)
+static int check_site(struct ceph_store *store, struct transaction *site, char *trouble)
 {
 	struct member *member = &store->member;
 	int result = member_read_facts(
@@ -99,11 +99,11 @@ static int check_site(struct ceph_store *store, struct visit *site, char *troubl
 // Holds the folder's lock only after success, so that relayctl can move or join meanwhile.
 static int attach(struct ceph_store *store, char *trouble)
 {
-	struct visit site;
+	struct transaction site;
 	layout_want_site(&site);
-	int result = visits_read(&store->pool, &site, 1);
+	int result = transactions_read(&store->pool, &site, 1);
 	if (result == -EAGAIN) {
-		visits_end(&site, 1);
+		transactions_end(&site, 1);
 		result = ceph_spare_read(store, &site);
 	}
 	if (result != 0)
@@ -112,7 +112,7 @@ static int attach(struct ceph_store *store, char *trouble)
 		result = member_open(&store->member, store->folder, trouble);
 	if (result == 0)
 		result = check_site(store, &site, trouble);
-	visits_end(&site, 1);
+	transactions_end(&site, 1);
 	if (result == 0 && store->member.state != MEMBER_JOINED)
 		result = member_join(&store->member, trouble);
 	if (result == 0)
@@ -132,12 +132,13 @@ struct site {
 };
 
 // Takes the values that `site` and its spare both have.
-static int take_values(
-	struct ceph_store *store, const struct visit *visit, struct site_token_keys *tokens)
+static int take_values(struct ceph_store *store, const struct transaction *transaction,
+	struct site_token_keys *tokens)
 {
 	uint32_t wide_month;
-	if (layout_site_value(visit, &store->lasting, SITE_WIDE_MONTH, &wide_month) == -EBADMSG ||
-		layout_site_value(visit, &store->lasting, SITE_TOKENS, tokens) == -EBADMSG)
+	if (layout_site_value(transaction, &store->lasting, SITE_WIDE_MONTH, &wide_month) ==
+			-EBADMSG ||
+		layout_site_value(transaction, &store->lasting, SITE_TOKENS, tokens) == -EBADMSG)
 		return -EBADMSG;
 	if (wide_month != 0)
 		store->wide_month = wide_month;
@@ -148,32 +149,32 @@ static int take_values(
 static bool read_spare(struct ceph_store *store)
 {
 	struct site_token_keys tokens;
-	struct visit spare;
+	struct transaction spare;
 	const bool is_read =
 		ceph_spare_read(store, &spare) == 0 && take_values(store, &spare, &tokens) == 0;
-	visits_end(&spare, 1);
+	transactions_end(&spare, 1);
 	sodium_memzero(&tokens, sizeof(tokens));
 	return is_read;
 }
 
-static int read_site(struct ceph_store *store, struct visit *visit, struct site *out)
+static int read_site(struct ceph_store *store, struct transaction *transaction, struct site *out)
 {
-	layout_want_site(visit);
-	const int result = visits_read(&store->pool, visit, 1);
+	layout_want_site(transaction);
+	const int result = transactions_read(&store->pool, transaction, 1);
 	if (result != 0)
 		return result;
-	layout_site_value(visit, &store->lasting, SITE_TALLY, &out->tally);
-	if (take_values(store, visit, &out->tokens) != 0)
+	layout_site_value(transaction, &store->lasting, SITE_TALLY, &out->tally);
+	if (take_values(store, transaction, &out->tokens) != 0)
 		return -EBADMSG;
-	return layout_site_value(visit, &store->lasting, SITE_PROGRESS, &out->progress);
+	return layout_site_value(transaction, &store->lasting, SITE_PROGRESS, &out->progress);
 }
 
 // Advances the site to the epoch `believed`, and adds our counts.
 static int update_site(struct ceph_store *store, uint32_t believed, struct site *site)
 {
 	struct site_progress *progress = &site->progress;
-	struct visit visit;
-	int result = read_site(store, &visit, site);
+	struct transaction transaction;
+	int result = read_site(store, &transaction, site);
 	const struct tally before = site->tally;
 	const bool advances = believed > progress->now;
 	if (advances && progress->now == 0) // a new site has nothing to sweep
@@ -187,14 +188,15 @@ static int update_site(struct ceph_store *store, uint32_t believed, struct site 
 	const uint64_t expired = tally_expire(&site->tally,
 		tally_day_of(progress->oldest, store->config.epoch_seconds), &site->tokens);
 	if (result == 0 && (advances || memcmp(&before, &site->tally, sizeof(before)) != 0)) {
-		layout_keep_site_value(&visit, SITE_PROGRESS);
-		layout_keep_site_value(&visit, SITE_TALLY);
+		layout_keep_site_value(&transaction, SITE_PROGRESS);
+		layout_keep_site_value(&transaction, SITE_TALLY);
 		if (advances)
-			layout_set_site_value(&visit, &store->lasting, SITE_PROGRESS, progress);
-		layout_set_site_value(&visit, &store->lasting, SITE_TALLY, &site->tally);
-		result = visits_write(&store->pool, &visit, 1);
+			layout_set_site_value(
+				&transaction, &store->lasting, SITE_PROGRESS, progress);
+		layout_set_site_value(&transaction, &store->lasting, SITE_TALLY, &site->tally);
+		result = transactions_write(&store->pool, &transaction, 1);
 	}
-	visits_end(&visit, 1);
+	transactions_end(&transaction, 1);
 	pthread_mutex_lock(&store->lock);
 	if (result == 0) {
 		store->site = site->tally;
@@ -216,9 +218,9 @@ static int exchange(struct ceph_store *store, uint32_t believed, struct site_pro
 	for (unsigned i = 0; i < TRIES && result == -ECANCELED; i++)
 		result = update_site(store, believed, &site);
 	if (result == -ECANCELED) { // the next beat adds our counts
-		struct visit visit;
-		result = read_site(store, &visit, &site);
-		visits_end(&visit, 1);
+		struct transaction transaction;
+		result = read_site(store, &transaction, &site);
+		transactions_end(&transaction, 1);
 	}
 	*out = site.progress;
 	sodium_memzero(&site, sizeof(site));
@@ -323,16 +325,16 @@ static void look_at_space(struct ceph_store *store)
 // Returns true if one of some objects in random placement groups answers.
 static bool answers_partly(struct ceph_store *store)
 {
-	struct visit visits[PROBES];
+	struct transaction transactions[PROBES];
 	bool answers = false;
 	for (unsigned i = 0; i < PROBES; i++) {
-		visit_begin(&visits[i], "probe-%u", randombytes_random());
-		visit_want(&visits[i], "none");
+		transaction_begin(&transactions[i], "probe-%u", randombytes_random());
+		transaction_want(&transactions[i], "none");
 	}
-	visits_read(&store->pool, visits, PROBES);
+	transactions_read(&store->pool, transactions, PROBES);
 	for (unsigned i = 0; i < PROBES; i++)
-		answers |= visits[i].result == 0;
-	visits_end(visits, PROBES);
+		answers |= transactions[i].result == 0;
+	transactions_end(transactions, PROBES);
 	return answers;
 }
 
@@ -375,7 +377,7 @@ static int beat(struct ceph_store *store, bool *has_site, bool *has_spare, char 
 	if (result != 0)
 		return result;
 	if (*has_site)
-		ceph_news_watch(store);
+		ceph_events_watch(store);
 	look_at_space(store);
 	explain_clock(store, verdict, trouble);
 	return verdict;
@@ -389,7 +391,7 @@ static int connect_pool(struct ceph_store *store, char *trouble)
 		store->answers = store->site_answers = store->knows_tokens = false;
 		if (pool->users > 0)
 			return pool_explain(trouble, -EAGAIN);
-		ceph_news_close(store);
+		ceph_events_close(store);
 		pool_close(pool);
 		store->notifying = 0;
 	}
@@ -419,7 +421,7 @@ void ceph_beat(struct ceph_store *store, char trouble[static STORE_ERROR_SIZE])
 		store->offset_ms =
 			clocks->own.trusted * INT64_C(1000) - (int64_t)clocks->trusted_ms;
 	store->running = clocks_running(clocks);
-	store->recent = clocks_recent(clocks, NEWS_KEPT_S);
+	store->recent = clocks_recent(clocks, EVENTS_KEPT_S);
 	store->answers = result >= 0;
 	store->site_answers = result >= 0 && has_site;
 	store->knows_tokens = result >= 0 && (has_site || has_spare);

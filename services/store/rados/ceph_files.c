@@ -45,15 +45,15 @@ static bool is_writer(const struct ceph_file *file)
 	return sodium_memcmp(file->header.writer, file->asker, CHUNK_MARK_SIZE) == 0;
 }
 
-// Begins the visit. Returns 0, -ENOENT or an error of the pool.
-static int read_chunk(struct ceph_file *file, struct visit *visit)
+// Begins the transaction. Returns 0, -ENOENT or an error of the pool.
+static int read_chunk(struct ceph_file *file, struct transaction *transaction)
 {
-	layout_chunk(visit, file->epoch, file->id);
-	visit_want(visit, CHUNK_HEADER_KEY);
-	visit_want(visit, CHUNK_WRITTEN_KEY);
-	const int result = visits_read(&file->store->pool, visit, 1);
-	const struct visit_value header = visit_value(visit, CHUNK_HEADER_KEY);
-	const struct visit_value written = visit_value(visit, CHUNK_WRITTEN_KEY);
+	layout_chunk(transaction, file->epoch, file->id);
+	transaction_want(transaction, CHUNK_HEADER_KEY);
+	transaction_want(transaction, CHUNK_WRITTEN_KEY);
+	const int result = transactions_read(&file->store->pool, transaction, 1);
+	const struct transaction_value header = transaction_value(transaction, CHUNK_HEADER_KEY);
+	const struct transaction_value written = transaction_value(transaction, CHUNK_WRITTEN_KEY);
 	if (result != 0 || header.size != sizeof(file->header) ||
 		written.size != sizeof(file->written))
 		return result ? result : -ENOENT;
@@ -67,14 +67,14 @@ static int read_chunk(struct ceph_file *file, struct visit *visit)
 }
 
 // Ends an earlier request that still writes, on whichever machine.
-static int take_over(struct ceph_file *file, struct visit *visit)
+static int take_over(struct ceph_file *file, struct transaction *transaction)
 {
 	if (is_whole(file))
 		return 0;
 	randombytes_buf(file->written.writer, sizeof(file->written.writer));
-	visit_keep(visit, CHUNK_WRITTEN_KEY);
-	visit_set(visit, CHUNK_WRITTEN_KEY, &file->written, sizeof(file->written));
-	return visits_write(&file->store->pool, visit, 1);
+	transaction_keep(transaction, CHUNK_WRITTEN_KEY);
+	transaction_set(transaction, CHUNK_WRITTEN_KEY, &file->written, sizeof(file->written));
+	return transactions_write(&file->store->pool, transaction, 1);
 }
 
 static void count(const struct ceph_file *file, int64_t chunks)
@@ -86,10 +86,10 @@ static void count(const struct ceph_file *file, int64_t chunks)
 
 static int list(const struct ceph_file *file, bool is_listed)
 {
-	struct visit index;
+	struct transaction index;
 	layout_list_chunk(&index, file->epoch, file->id, is_listed);
-	const int result = visits_write(&file->store->pool, &index, 1);
-	visits_end(&index, 1);
+	const int result = transactions_write(&file->store->pool, &index, 1);
+	transactions_end(&index, 1);
 	return result;
 }
 
@@ -97,14 +97,14 @@ static int list(const struct ceph_file *file, bool is_listed)
 
 static int open_file(struct ceph_file *file, bool writes)
 {
-	struct visit visit;
-	int result = read_chunk(file, &visit);
+	struct transaction transaction;
+	int result = read_chunk(file, &transaction);
 	if (result == 0 && writes)
-		result = is_writer(file) ? take_over(file, &visit) : -ENOENT;
+		result = is_writer(file) ? take_over(file, &transaction) : -ENOENT;
 	else if (result == 0 &&
 		 (!is_whole(file) || seal_chunk_reader(&file->header, file->asker) < 0))
 		result = -ENOENT;
-	visits_end(&visit, 1);
+	transactions_end(&transaction, 1);
 	return result;
 }
 
@@ -147,18 +147,19 @@ int ceph_file_write(struct store_file *opened, uint8_t block[static STORE_BLOCK_
 {
 	struct ceph_file *file = (struct ceph_file *)opened;
 	struct chunk_written next = file->written;
-	struct visit visit;
+	struct transaction transaction;
 	if (file->failed == 0 && is_whole(file))
 		file->failed = -EFBIG;
 	if (file->failed != 0)
 		return file->failed;
 	seal_block(file->key, next.blocks, block);
-	layout_chunk(&visit, file->epoch, file->id);
-	visit_expect(&visit, CHUNK_WRITTEN_KEY, &file->written, sizeof(file->written));
-	visit_set_data(&visit, (uint64_t)next.blocks++ * STORE_BLOCK_ROOM, block, STORE_BLOCK_ROOM);
-	visit_set(&visit, CHUNK_WRITTEN_KEY, &next, sizeof(next));
-	const int result = visits_write(&file->store->pool, &visit, 1);
-	visits_end(&visit, 1);
+	layout_chunk(&transaction, file->epoch, file->id);
+	transaction_expect(&transaction, CHUNK_WRITTEN_KEY, &file->written, sizeof(file->written));
+	transaction_set_data(
+		&transaction, (uint64_t)next.blocks++ * STORE_BLOCK_ROOM, block, STORE_BLOCK_ROOM);
+	transaction_set(&transaction, CHUNK_WRITTEN_KEY, &next, sizeof(next));
+	const int result = transactions_write(&file->store->pool, &transaction, 1);
+	transactions_end(&transaction, 1);
 	if (result == 0)
 		file->written = next;
 	return file->failed = result == -ECANCELED ? -ESTALE : result;
@@ -168,14 +169,15 @@ int ceph_file_read(
 	const struct store_file *opened, uint32_t number, uint8_t block[static STORE_BLOCK_ROOM])
 {
 	const struct ceph_file *file = (const struct ceph_file *)opened;
-	struct visit visit;
-	layout_chunk(&visit, file->epoch, file->id);
-	visit_want_data(&visit, (uint64_t)number * STORE_BLOCK_ROOM, block, STORE_BLOCK_ROOM);
-	int result = visits_read(&file->store->pool, &visit, 1);
-	if (result == 0 &&
-		(visit.data_size != STORE_BLOCK_ROOM || !seal_block_open(file->key, number, block)))
+	struct transaction transaction;
+	layout_chunk(&transaction, file->epoch, file->id);
+	transaction_want_data(
+		&transaction, (uint64_t)number * STORE_BLOCK_ROOM, block, STORE_BLOCK_ROOM);
+	int result = transactions_read(&file->store->pool, &transaction, 1);
+	if (result == 0 && (transaction.data_size != STORE_BLOCK_ROOM ||
+				   !seal_block_open(file->key, number, block)))
 		result = -EBADMSG;
-	visits_end(&visit, 1);
+	transactions_end(&transaction, 1);
 	return result;
 }
 
@@ -243,7 +245,7 @@ static bool has_room(struct ceph_store *store, uint32_t size)
 }
 
 // Lists the chunk first, so that the sweep finds it whatever fails.
-static int make(struct file_job *job, struct visit *visit)
+static int make(struct file_job *job, struct transaction *transaction)
 {
 	struct ceph_file *file = &job->file;
 	file->header = job->announced;
@@ -251,10 +253,10 @@ static int make(struct file_job *job, struct visit *visit)
 	int result = has_room(file->store, file->header.size) ? list(file, true) : -ENOSPC;
 	if (result != 0)
 		return result;
-	visit_keep(visit, CHUNK_HEADER_KEY);
-	visit_set(visit, CHUNK_HEADER_KEY, &file->header, sizeof(file->header));
-	visit_set(visit, CHUNK_WRITTEN_KEY, &file->written, sizeof(file->written));
-	result = visits_write(&file->store->pool, visit, 1);
+	transaction_keep(transaction, CHUNK_HEADER_KEY);
+	transaction_set(transaction, CHUNK_HEADER_KEY, &file->header, sizeof(file->header));
+	transaction_set(transaction, CHUNK_WRITTEN_KEY, &file->written, sizeof(file->written));
+	result = transactions_write(&file->store->pool, transaction, 1);
 	job->is_new = result == 0;
 	if (job->is_new)
 		count(file, 1);
@@ -265,16 +267,16 @@ static int run_announce(struct job *job)
 {
 	struct file_job *own = (struct file_job *)job;
 	struct ceph_file *file = &own->file;
-	struct visit visit;
-	int result = read_chunk(file, &visit);
+	struct transaction transaction;
+	int result = read_chunk(file, &transaction);
 	if (result == -ENOENT)
-		result = make(own, &visit);
+		result = make(own, &transaction);
 	else if (result == 0)
 		result = is_writer(file) && file->header.size == own->announced.size &&
 					 file->header.readers == own->announced.readers
-				 ? take_over(file, &visit)
+				 ? take_over(file, &transaction)
 				 : -EEXIST;
-	visits_end(&visit, 1);
+	transactions_end(&transaction, 1);
 	return result;
 }
 
@@ -293,7 +295,7 @@ int ceph_file_announce(
 	return jobs_add(&store->jobs, &job->job);
 }
 
-static int release(struct ceph_file *file, struct visit *visit)
+static int release(struct ceph_file *file, struct transaction *transaction)
 {
 	struct chunk_header *header = &file->header;
 	const int reader = seal_chunk_reader(header, file->asker);
@@ -303,12 +305,12 @@ static int release(struct ceph_file *file, struct visit *visit)
 		memset(header->reader[reader], 0, CHUNK_MARK_SIZE);
 	const bool goes = is_writer(file) ||
 			  sodium_is_zero((const uint8_t *)header->reader, sizeof(header->reader));
-	visit_keep(visit, CHUNK_HEADER_KEY);
+	transaction_keep(transaction, CHUNK_HEADER_KEY);
 	if (goes)
-		visit_remove(visit);
+		transaction_remove(transaction);
 	else
-		visit_set(visit, CHUNK_HEADER_KEY, header, sizeof(*header));
-	const int result = visits_write(&file->store->pool, visit, 1);
+		transaction_set(transaction, CHUNK_HEADER_KEY, header, sizeof(*header));
+	const int result = transactions_write(&file->store->pool, transaction, 1);
 	if (result == 0 && goes) {
 		count(file, -1);
 		list(file, false); // after a failure, the sweep removes the entry
@@ -319,11 +321,11 @@ static int release(struct ceph_file *file, struct visit *visit)
 static int run_release(struct job *job)
 {
 	struct ceph_file *file = &((struct file_job *)job)->file;
-	struct visit visit;
-	int result = read_chunk(file, &visit);
+	struct transaction transaction;
+	int result = read_chunk(file, &transaction);
 	if (result == 0)
-		result = release(file, &visit);
-	visits_end(&visit, 1);
+		result = release(file, &transaction);
+	transactions_end(&transaction, 1);
 	return result;
 }
 

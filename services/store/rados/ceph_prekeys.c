@@ -9,170 +9,173 @@
 #include <stdlib.h>
 #include <time.h>
 
-struct pile_job {
+struct prekey_batch_job {
 	struct job job;
 	uint32_t month;
 	uint8_t address[32];
-	struct store_pile_put put;
+	struct store_prekeys_put put;
 	uint64_t who;
 	bool wants_item, only_reads;
-	store_pile_done done;
+	store_prekeys_done done;
 	void *context;
 	// Of this run.
 	struct chain_keys keys;
 	uint8_t mark[SEAL_MARK_SIZE];
-	struct pile_state state;
+	struct prekey_batch_state state;
 	bool has_bundle, has_item;
-	uint8_t sealed[PILE_BUNDLE_ROOM], bundle[SERVICES_BUNDLE_SIZE], item[SERVICES_ITEM_SIZE];
+	uint8_t sealed[PREKEY_BUNDLE_ROOM], bundle[SERVICES_BUNDLE_SIZE], item[SERVICES_ITEM_SIZE];
 };
 
-// Begins the visit, and reads state and bundle. Returns 0, -ENOENT, -ERANGE if the month has no
-// keys, or an error of the pool.
-static int read_pile(struct pile_job *pile, uint32_t month, struct visit *visit)
+// Begins the transaction, and reads state and bundle. Returns 0, -ENOENT, -ERANGE if the month has
+// no keys, or an error of the pool.
+static int read_prekey_batch(
+	struct prekey_batch_job *batch, uint32_t month, struct transaction *transaction)
 {
-	*visit = (struct visit){0};
-	pile->state = (struct pile_state){0};
-	pile->has_bundle = pile->has_item = false;
-	if (!ceph_month_keys(pile->job.store, month, false, &pile->keys))
+	*transaction = (struct transaction){0};
+	batch->state = (struct prekey_batch_state){0};
+	batch->has_bundle = batch->has_item = false;
+	if (!ceph_month_keys(batch->job.store, month, false, &batch->keys))
 		return -ERANGE;
-	crypto_shorthash_siphashx24(pile->mark, pile->address, 32, pile->keys.mark);
-	layout_pile(visit, month, pile->mark);
-	visit_want(visit, PILE_KEY);
-	visit_want_data(visit, 0, pile->sealed, sizeof(pile->sealed));
-	const int result = visits_read(&pile->job.store->pool, visit, 1);
-	const struct visit_value state = visit_value(visit, PILE_KEY);
-	if (result != 0 || state.size != sizeof(pile->state))
+	crypto_shorthash_siphashx24(batch->mark, batch->address, 32, batch->keys.mark);
+	layout_prekey_batch(transaction, month, batch->mark);
+	transaction_want(transaction, BATCH_KEY);
+	transaction_want_data(transaction, 0, batch->sealed, sizeof(batch->sealed));
+	const int result = transactions_read(&batch->job.store->pool, transaction, 1);
+	const struct transaction_value state = transaction_value(transaction, BATCH_KEY);
+	if (result != 0 || state.size != sizeof(batch->state))
 		return result ? result : -ENOENT;
-	memcpy(&pile->state, state.bytes, state.size);
-	pile->has_bundle = pile->state.count <= SERVICES_ITEMS_MAX &&
-			   pile->state.taken <= pile->state.count &&
-			   pile->state.missed <= SERVICES_TAKES_MAX &&
-			   visit->data_size == sizeof(pile->sealed) &&
-			   seal_open(&pile->keys, pile->mark, PILE_BUNDLE, pile->sealed,
-				   sizeof(pile->bundle), pile->bundle);
-	if (!pile->has_bundle) // the owner replaces a damaged pile when it next asks
-		pile->state = (struct pile_state){0};
-	return pile->has_bundle ? 0 : -ENOENT;
+	memcpy(&batch->state, state.bytes, state.size);
+	batch->has_bundle = batch->state.count <= SERVICES_ITEMS_MAX &&
+			    batch->state.taken <= batch->state.count &&
+			    batch->state.missed <= SERVICES_TAKES_MAX &&
+			    transaction->data_size == sizeof(batch->sealed) &&
+			    seal_open(&batch->keys, batch->mark, PREKEY_BUNDLE, batch->sealed,
+				    sizeof(batch->bundle), batch->bundle);
+	if (!batch->has_bundle) // the owner replaces a damaged batch when it next asks
+		batch->state = (struct prekey_batch_state){0};
+	return batch->has_bundle ? 0 : -ENOENT;
 }
 
 static int run_look(struct job *job)
 {
-	struct pile_job *pile = (struct pile_job *)job;
-	struct visit visit;
-	const int result = read_pile(pile, pile->month, &visit);
-	visits_end(&visit, 1);
+	struct prekey_batch_job *batch = (struct prekey_batch_job *)job;
+	struct transaction transaction;
+	const int result = read_prekey_batch(batch, batch->month, &transaction);
+	transactions_end(&transaction, 1);
 	return result == -ERANGE ? -ENOENT : result;
 }
 
 // ---- putting ----
 
-static int write_pile(struct pile_job *pile, struct visit *visit)
+static int write_prekey_batch(struct prekey_batch_job *batch, struct transaction *transaction)
 {
-	const struct store_pile_put *put = &pile->put;
-	const size_t size = PILE_BUNDLE_ROOM + (size_t)put->count * PILE_ITEM_ROOM;
+	const struct store_prekeys_put *put = &batch->put;
+	const size_t size = PREKEY_BUNDLE_ROOM + (size_t)put->count * PREKEY_ITEM_ROOM;
 	uint8_t *bytes = malloc(size);
 	if (!bytes)
 		return -EAGAIN;
-	seal_bytes(&pile->keys, pile->mark, PILE_BUNDLE, put->bundle, SERVICES_BUNDLE_SIZE, bytes);
+	seal_bytes(
+		&batch->keys, batch->mark, PREKEY_BUNDLE, put->bundle, SERVICES_BUNDLE_SIZE, bytes);
 	for (size_t i = 0; i < put->count; i++)
-		seal_bytes(&pile->keys, pile->mark, (unsigned)i,
+		seal_bytes(&batch->keys, batch->mark, (unsigned)i,
 			put->items + i * SERVICES_ITEM_SIZE, SERVICES_ITEM_SIZE,
-			bytes + PILE_BUNDLE_ROOM + i * PILE_ITEM_ROOM);
+			bytes + PREKEY_BUNDLE_ROOM + i * PREKEY_ITEM_ROOM);
 	if (put->count > 0)
-		pile->state = (struct pile_state){.count = put->count};
-	pile->state.version = put->version;
-	visit_keep(visit, PILE_KEY);
-	visit_set(visit, PILE_KEY, &pile->state, sizeof(pile->state));
-	visit_set_data(visit, 0, bytes, size);
+		batch->state = (struct prekey_batch_state){.count = put->count};
+	batch->state.version = put->version;
+	transaction_keep(transaction, BATCH_KEY);
+	transaction_set(transaction, BATCH_KEY, &batch->state, sizeof(batch->state));
+	transaction_set_data(transaction, 0, bytes, size);
 	if (put->count > 0)
-		visit_truncate(visit, size);
+		transaction_truncate(transaction, size);
 	free(bytes);
-	return visits_write(&pile->job.store->pool, visit, 1);
+	return transactions_write(&batch->job.store->pool, transaction, 1);
 }
 
 static int run_put(struct job *job)
 {
-	struct pile_job *pile = (struct pile_job *)job;
-	const struct store_pile_put *put = &pile->put;
-	struct visit visit;
-	int result = read_pile(pile, pile->month, &visit);
-	if (result == 0 && put->version <= pile->state.version)
-		result = put->version == pile->state.version && memcmp(put->bundle, pile->bundle,
-									sizeof(pile->bundle)) == 0
+	struct prekey_batch_job *batch = (struct prekey_batch_job *)job;
+	const struct store_prekeys_put *put = &batch->put;
+	struct transaction transaction;
+	int result = read_prekey_batch(batch, batch->month, &transaction);
+	if (result == 0 && put->version <= batch->state.version)
+		result = put->version == batch->state.version && memcmp(put->bundle, batch->bundle,
+									 sizeof(batch->bundle)) == 0
 				 ? 0
 				 : -ESTALE;
 	else if (result == 0 || result == -ENOENT)
-		result = write_pile(pile, &visit);
-	visits_end(&visit, 1);
+		result = write_prekey_batch(batch, &transaction);
+	transactions_end(&transaction, 1);
 	return result == -ERANGE ? -ENOENT : result;
 }
 
 // ---- taking ----
 
-// Hashes the minute in, so that the pile holds no time.
-static uint64_t taker_of(const struct pile_job *pile, uint64_t minutes_ago)
+// Hashes the minute in, so that the batch holds no time.
+static uint64_t taker_of(const struct prekey_batch_job *batch, uint64_t minutes_ago)
 {
-	uint64_t input[4] = {pile->who, (uint64_t)time(NULL) / STORE_SAME_ITEM_S - minutes_ago};
+	uint64_t input[4] = {batch->who, (uint64_t)time(NULL) / STORE_SAME_ITEM_S - minutes_ago};
 	uint64_t hash;
-	memcpy(&input[2], pile->mark, sizeof(pile->mark));
+	memcpy(&input[2], batch->mark, sizeof(batch->mark));
 	crypto_shorthash(
-		(uint8_t *)&hash, (const uint8_t *)input, sizeof(input), pile->keys.digest);
+		(uint8_t *)&hash, (const uint8_t *)input, sizeof(input), batch->keys.digest);
 	return hash;
 }
 
-// Reads the state again, because an item of a newer pile would decrypt, too.
-static int read_item(struct pile_job *pile, const struct visit *first, unsigned number)
+// Reads the state again, because an item of a newer batch would decrypt, too.
+static int read_item(
+	struct prekey_batch_job *batch, const struct transaction *first, unsigned number)
 {
-	const struct visit_value before = visit_value(first, PILE_KEY);
-	uint8_t sealed[PILE_ITEM_ROOM];
-	struct visit visit;
-	visit_begin(&visit, "%s", first->name);
-	visit_want(&visit, PILE_KEY);
-	visit_want_data(&visit, PILE_BUNDLE_ROOM + (uint64_t)number * PILE_ITEM_ROOM, sealed,
-		sizeof(sealed));
-	int result = visits_read(&pile->job.store->pool, &visit, 1);
-	const struct visit_value state = visit_value(&visit, PILE_KEY);
+	const struct transaction_value before = transaction_value(first, BATCH_KEY);
+	uint8_t sealed[PREKEY_ITEM_ROOM];
+	struct transaction transaction;
+	transaction_begin(&transaction, "%s", first->name);
+	transaction_want(&transaction, BATCH_KEY);
+	transaction_want_data(&transaction,
+		PREKEY_BUNDLE_ROOM + (uint64_t)number * PREKEY_ITEM_ROOM, sealed, sizeof(sealed));
+	int result = transactions_read(&batch->job.store->pool, &transaction, 1);
+	const struct transaction_value state = transaction_value(&transaction, BATCH_KEY);
 	if (result == 0 &&
 		(state.size != before.size || memcmp(state.bytes, before.bytes, state.size) != 0))
 		result = -ECANCELED;
-	pile->has_item =
-		result == 0 && visit.data_size == sizeof(sealed) &&
-		seal_open(&pile->keys, pile->mark, number, sealed, sizeof(pile->item), pile->item);
-	visits_end(&visit, 1);
+	batch->has_item = result == 0 && transaction.data_size == sizeof(sealed) &&
+			  seal_open(&batch->keys, batch->mark, number, sealed, sizeof(batch->item),
+				  batch->item);
+	transactions_end(&transaction, 1);
 	return result;
 }
 
-static int take(struct pile_job *pile, struct visit *visit)
+static int take(struct prekey_batch_job *batch, struct transaction *transaction)
 {
-	struct pile_state *state = &pile->state;
-	const uint64_t taker = taker_of(pile, 0), earlier = taker_of(pile, 1);
+	struct prekey_batch_state *state = &batch->state;
+	const uint64_t taker = taker_of(batch, 0), earlier = taker_of(batch, 1);
 	for (unsigned i = 0; i < state->taken; i++)
 		if (state->takers[i] == taker || state->takers[i] == earlier)
-			return read_item(pile, visit, i);
-	if (pile->wants_item && state->taken < state->count) {
-		const int result = read_item(pile, visit, state->taken);
+			return read_item(batch, transaction, i);
+	if (batch->wants_item && state->taken < state->count) {
+		const int result = read_item(batch, transaction, state->taken);
 		if (result != 0)
 			return result;
 		state->takers[state->taken++] = taker;
 	}
-	if (!pile->has_item && state->missed < SERVICES_TAKES_MAX)
+	if (!batch->has_item && state->missed < SERVICES_TAKES_MAX)
 		state->missed++;
-	visit_keep(visit, PILE_KEY);
-	visit_set(visit, PILE_KEY, state, sizeof(*state));
-	return visits_write(&pile->job.store->pool, visit, 1);
+	transaction_keep(transaction, BATCH_KEY);
+	transaction_set(transaction, BATCH_KEY, state, sizeof(*state));
+	return transactions_write(&batch->job.store->pool, transaction, 1);
 }
 
 static int run_take(struct job *job)
 {
-	struct pile_job *pile = (struct pile_job *)job;
+	struct prekey_batch_job *batch = (struct prekey_batch_job *)job;
 	int result = -ENOENT;
 	// The taker's clock may be ahead.
 	for (uint32_t i = 0; i < 2 && (result == -ENOENT || result == -ERANGE); i++) {
-		struct visit visit;
-		result = read_pile(pile, pile->month + i, &visit);
-		if (result == 0 && !pile->only_reads)
-			result = take(pile, &visit);
-		visits_end(&visit, 1);
+		struct transaction transaction;
+		result = read_prekey_batch(batch, batch->month + i, &transaction);
+		if (result == 0 && !batch->only_reads)
+			result = take(batch, &transaction);
+		transactions_end(&transaction, 1);
 	}
 	return result == -ERANGE ? -ENOENT : result;
 }
@@ -181,61 +184,63 @@ static int run_take(struct job *job)
 
 static void ran(struct job *job)
 {
-	const struct pile_job *pile = (struct pile_job *)job;
+	const struct prekey_batch_job *batch = (struct prekey_batch_job *)job;
 	const bool gives = job->run == run_take && job->result == 0;
-	pile->done(pile->context, job->result,
-		&(struct store_pile){.version = pile->state.version,
-			.missed = pile->state.missed,
-			.left = pile->state.count - pile->state.taken,
-			.bundle = gives ? pile->bundle : NULL,
-			.item = gives && pile->has_item ? pile->item : NULL});
+	batch->done(batch->context, job->result,
+		&(struct store_prekey_batch){.version = batch->state.version,
+			.missed = batch->state.missed,
+			.left = batch->state.count - batch->state.taken,
+			.bundle = gives ? batch->bundle : NULL,
+			.item = gives && batch->has_item ? batch->item : NULL});
 }
 
-static struct pile_job *make_job(struct store *store, int (*run)(struct job *job), uint32_t month,
-	const uint8_t *address, store_pile_done done, void *context)
+static struct prekey_batch_job *make_job(struct store *store, int (*run)(struct job *job),
+	uint32_t month, const uint8_t *address, store_prekeys_done done, void *context)
 {
-	struct pile_job *pile = ceph_request((struct ceph_store *)store, sizeof(*pile), run, ran);
-	if (!pile)
+	struct prekey_batch_job *batch =
+		ceph_request((struct ceph_store *)store, sizeof(*batch), run, ran);
+	if (!batch)
 		return NULL;
-	pile->job.lane = jobs_lane(address);
-	pile->month = month;
-	memcpy(pile->address, address, sizeof(pile->address));
-	pile->done = done;
-	pile->context = context;
-	return pile;
+	batch->job.queue_tag = jobs_queue_tag(address);
+	batch->month = month;
+	memcpy(batch->address, address, sizeof(batch->address));
+	batch->done = done;
+	batch->context = context;
+	return batch;
 }
 
-static int add(struct pile_job *pile)
+static int add(struct prekey_batch_job *batch)
 {
-	return pile ? jobs_add(&pile->job.store->jobs, &pile->job) : -EAGAIN;
+	return batch ? jobs_add(&batch->job.store->jobs, &batch->job) : -EAGAIN;
 }
 
-int ceph_pile_put(
-	struct store *store, const struct store_pile_put *put, store_pile_done done, void *context)
+int ceph_prekeys_put(struct store *store, const struct store_prekeys_put *put,
+	store_prekeys_done done, void *context)
 {
 	if (ceph_is_full((struct ceph_store *)store))
 		return -ENOSPC;
-	struct pile_job *pile = make_job(store, run_put, put->month, put->address, done, context);
-	if (pile)
-		pile->put = *put;
-	return add(pile);
+	struct prekey_batch_job *batch =
+		make_job(store, run_put, put->month, put->address, done, context);
+	if (batch)
+		batch->put = *put;
+	return add(batch);
 }
 
-int ceph_pile_take(struct store *store, const struct store_pile_take *wanted, store_pile_done done,
-	void *context)
+int ceph_prekeys_take(struct store *store, const struct store_prekeys_take *wanted,
+	store_prekeys_done done, void *context)
 {
-	struct pile_job *pile =
+	struct prekey_batch_job *batch =
 		make_job(store, run_take, wanted->month, wanted->address, done, context);
-	if (pile) {
-		pile->who = wanted->who;
-		pile->wants_item = wanted->wants_item;
-		pile->only_reads = wanted->only_reads;
+	if (batch) {
+		batch->who = wanted->who;
+		batch->wants_item = wanted->wants_item;
+		batch->only_reads = wanted->only_reads;
 	}
-	return add(pile);
+	return add(batch);
 }
 
-int ceph_pile_look(struct store *store, uint32_t month, const uint8_t address[static 32],
-	store_pile_done done, void *context)
+int ceph_prekeys_look(struct store *store, uint32_t month, const uint8_t address[static 32],
+	store_prekeys_done done, void *context)
 {
 	return add(make_job(store, run_look, month, address, done, context));
 }

@@ -15,7 +15,7 @@ enum { WINDOW = 3 }; // epochs in which a queue gets letters
 // The letters of a queue from one epoch.
 struct source {
 	struct letter_place place;
-	unsigned queue, visit;
+	unsigned queue, transaction;
 	uint64_t top; // the upper half of their numbers
 	unsigned seen, seen_kib;
 };
@@ -43,7 +43,7 @@ struct pull {
 		// Of this run.
 		struct letter_shard shard;
 		enum split split;
-		const struct visit *parent; // NULL: it is not read
+		const struct transaction *parent; // NULL: it is not read
 	} queues[];
 };
 
@@ -51,8 +51,8 @@ struct pull {
 struct search {
 	struct pull *pull;
 	struct source *sources; // by queue
-	struct visit *visits;
-	unsigned source_count, visit_count;
+	struct transaction *transactions;
+	unsigned source_count, transaction_count;
 	struct candidate chosen[STORE_PULL_MOST];
 	unsigned count;
 	size_t size;
@@ -68,7 +68,7 @@ static void add_source(struct search *search, unsigned queue, uint32_t epoch, bo
 	const struct wanted *wanted = &search->pull->queues[queue];
 	struct source *source = &search->sources[search->source_count];
 	struct chain_keys keys;
-	char key[VISIT_KEY_SIZE];
+	char key[TRANSACTION_KEY_SIZE];
 	if (!ceph_epoch_keys(store, epoch, &keys))
 		return;
 	*source = (struct source){.place = {.epoch = epoch, .is_moved = is_moved},
@@ -77,22 +77,23 @@ static void add_source(struct search *search, unsigned queue, uint32_t epoch, bo
 	crypto_shorthash_siphashx24(source->place.mark, wanted->address, 32, keys.mark);
 	sodium_memzero(&keys, sizeof(keys));
 	if (is_moved)
-		layout_moved_letters(&search->visits[search->visit_count++], &source->place);
-	source->visit = search->visit_count - 1;
-	visit_want(&search->visits[source->visit],
+		layout_moved_letters(
+			&search->transactions[search->transaction_count++], &source->place);
+	source->transaction = search->transaction_count - 1;
+	transaction_want(&search->transactions[source->transaction],
 		layout_letter_key(LETTER_HEAD, &source->place, 0, key));
 	search->source_count++;
 }
 
-// Begins the visit to the queue's parent or child. Returns NULL if its epochs have expired.
-static struct visit *add_object(struct search *search, unsigned queue, bool of_child)
+// Begins the transaction on the queue's parent or child. Returns NULL if its epochs have expired.
+static struct transaction *add_object(struct search *search, unsigned queue, bool of_child)
 {
 	const struct wanted *wanted = &search->pull->queues[queue];
-	struct visit *visit = &search->visits[search->visit_count++];
-	layout_letters(visit, wanted->shard, of_child);
+	struct transaction *transaction = &search->transactions[search->transaction_count++];
+	layout_letters(transaction, wanted->shard, of_child);
 	for (uint32_t i = 0; i < WINDOW; i++)
 		add_source(search, queue, wanted->queue.epoch - 1 + i, false);
-	return visit->count > 0 ? visit : NULL;
+	return transaction->count > 0 ? transaction : NULL;
 }
 
 // Reads a child only if its parent was closed before this run. Otherwise the pull could return a
@@ -105,10 +106,10 @@ static void add_sources(struct search *search, unsigned queue)
 	const uint32_t epoch = wanted->queue.epoch;
 	wanted->shard = layout_letter_shard(&store->lasting, wanted->address);
 	wanted->split = store->splits[wanted->shard.parent];
-	struct visit *parent =
+	struct transaction *parent =
 		wanted->split == SPLIT_DRAINED ? NULL : add_object(search, queue, false);
 	if (parent)
-		visit_want(parent, SPLIT_KEY);
+		transaction_want(parent, SPLIT_KEY);
 	wanted->parent = parent;
 	if (wanted->split != SPLIT_NONE)
 		add_object(search, queue, true);
@@ -127,7 +128,7 @@ static void list_silent(const struct search *search)
 	struct pull *pull = search->pull;
 	for (unsigned i = 0; i < search->source_count && pull->count < SERVICES_PULL_COUNT; i++) {
 		const struct source *source = &search->sources[i];
-		if (search->visits[source->visit].result != 0 &&
+		if (search->transactions[source->transaction].result != 0 &&
 			(pull->count == 0 || pull->found[pull->count - 1].queue != source->queue))
 			pull->found[pull->count++] = (struct store_found){.queue = source->queue};
 	}
@@ -139,7 +140,8 @@ static void list_silent(const struct search *search)
 static int read_heads(struct search *search)
 {
 	const struct pull *pull = search->pull;
-	int result = visits_read(&pull->job.store->pool, search->visits, search->visit_count);
+	int result = transactions_read(
+		&pull->job.store->pool, search->transactions, search->transaction_count);
 	if (result == -EAGAIN)
 		list_silent(search);
 	for (const struct wanted *one = pull->queues; one < pull->queues + pull->queue_count; one++)
@@ -150,15 +152,15 @@ static int read_heads(struct search *search)
 	return result;
 }
 
-static struct visit_value head_of(const struct search *search, const struct source *source)
+static struct transaction_value head_of(const struct search *search, const struct source *source)
 {
-	char key[VISIT_KEY_SIZE];
-	return visit_value(&search->visits[source->visit],
+	char key[TRANSACTION_KEY_SIZE];
+	return transaction_value(&search->transactions[source->transaction],
 		layout_letter_key(LETTER_HEAD, &source->place, 0, key));
 }
 
 // Returns false behind the last entry. Entries are sorted by their counters.
-static bool entry_at(struct visit_value head, size_t i, struct head_entry *out)
+static bool entry_at(struct transaction_value head, size_t i, struct head_entry *out)
 {
 	if (i >= head.size / sizeof(*out))
 		return false;
@@ -171,30 +173,31 @@ static bool entry_at(struct visit_value head, size_t i, struct head_entry *out)
 
 static void keep_head(struct search *search, struct source *source)
 {
-	const struct visit_value head = head_of(search, source);
+	const struct transaction_value head = head_of(search, source);
 	const uint64_t seen = search->pull->queues[source->queue].queue.seen;
 	struct head_entry entry;
-	char key[VISIT_KEY_SIZE];
+	char key[TRANSACTION_KEY_SIZE];
 	for (; entry_at(head, source->seen, &entry) && (source->top | entry.counter) <= seen;
 		source->seen++)
 		source->seen_kib += 1u << 2 * entry.size;
 	if (source->seen > 0)
-		visit_keep(&search->visits[source->visit],
+		transaction_keep(&search->transactions[source->transaction],
 			layout_letter_key(LETTER_HEAD, &source->place, 0, key));
 }
 
 static void shorten_head(struct search *search, const struct source *source)
 {
-	const struct visit_value head = head_of(search, source);
+	const struct transaction_value head = head_of(search, source);
 	const size_t gone = source->seen * sizeof(struct head_entry);
-	struct visit *visit = &search->visits[source->visit];
+	struct transaction *transaction = &search->transactions[source->transaction];
 	struct head_entry entry;
-	char key[VISIT_KEY_SIZE];
+	char key[TRANSACTION_KEY_SIZE];
 	for (size_t i = 0; i < source->seen && entry_at(head, i, &entry); i++)
-		visit_set(visit, layout_letter_key(LETTER_BODY, &source->place, entry.counter, key),
-			NULL, 0);
+		transaction_set(transaction,
+			layout_letter_key(LETTER_BODY, &source->place, entry.counter, key), NULL,
+			0);
 	if (gone > 0)
-		visit_set(visit, layout_letter_key(LETTER_HEAD, &source->place, 0, key),
+		transaction_set(transaction, layout_letter_key(LETTER_HEAD, &source->place, 0, key),
 			head.bytes + gone, head.size - gone);
 }
 
@@ -205,10 +208,11 @@ static int delete_seen(struct search *search)
 		keep_head(search, &search->sources[i]);
 	for (unsigned i = 0; i < search->source_count; i++)
 		shorten_head(search, &search->sources[i]);
-	const int result = visits_write(&store->pool, search->visits, search->visit_count);
+	const int result =
+		transactions_write(&store->pool, search->transactions, search->transaction_count);
 	for (unsigned i = 0; i < search->source_count; i++) {
 		const struct source *source = &search->sources[i];
-		if (source->seen == 0 || search->visits[source->visit].result != 0)
+		if (source->seen == 0 || search->transactions[source->transaction].result != 0)
 			continue;
 		search->pull->deleted += source->seen;
 		ceph_count(store, source->place.epoch,
@@ -226,7 +230,7 @@ static bool next_letter(const struct search *search, const struct source *first,
 {
 	out->source = NULL;
 	for (const struct source *source = first; source < end; source++) {
-		const struct visit_value head = head_of(search, source);
+		const struct transaction_value head = head_of(search, source);
 		struct head_entry entry;
 		size_t i = source->seen;
 		while (entry_at(head, i, &entry) && (source->top | entry.counter) <= after)
@@ -262,15 +266,15 @@ static void choose(struct search *search)
 }
 
 // Passes over a letter that is damaged, or that another pull has deleted meanwhile.
-static size_t open_letter(
-	struct pull *pull, const struct candidate *letter, const struct visit *visit, uint8_t *out)
+static size_t open_letter(struct pull *pull, const struct candidate *letter,
+	const struct transaction *transaction, uint8_t *out)
 {
 	const struct letter_place *place = &letter->source->place;
 	const size_t size = services_letter_size[letter->entry.size];
 	struct chain_keys keys;
-	char key[VISIT_KEY_SIZE];
-	const struct visit_value sealed = visit_value(
-		visit, layout_letter_key(LETTER_BODY, place, letter->entry.counter, key));
+	char key[TRANSACTION_KEY_SIZE];
+	const struct transaction_value sealed = transaction_value(
+		transaction, layout_letter_key(LETTER_BODY, place, letter->entry.counter, key));
 	const bool is_whole =
 		sealed.size == size + SEAL_SIZE &&
 		ceph_epoch_keys(pull->job.store, place->epoch, &keys) &&
@@ -288,27 +292,28 @@ static size_t open_letter(
 static int read_chosen(struct search *search)
 {
 	struct pull *pull = search->pull;
-	struct visit *visits = calloc(search->visit_count, sizeof(*visits));
-	char key[VISIT_KEY_SIZE];
+	struct transaction *transactions = calloc(search->transaction_count, sizeof(*transactions));
+	char key[TRANSACTION_KEY_SIZE];
 	free(pull->bodies);
 	uint8_t *at = pull->bodies = malloc(search->size);
-	if (!visits || !at) {
-		free(visits);
+	if (!transactions || !at) {
+		free(transactions);
 		return -EAGAIN;
 	}
-	for (unsigned i = 0; i < search->visit_count; i++)
-		visit_begin(&visits[i], "%s", search->visits[i].name);
+	for (unsigned i = 0; i < search->transaction_count; i++)
+		transaction_begin(&transactions[i], "%s", search->transactions[i].name);
 	for (const struct candidate *one = search->chosen; one < search->chosen + search->count;
 		one++)
-		visit_want(&visits[one->source->visit],
+		transaction_want(&transactions[one->source->transaction],
 			layout_letter_key(
 				LETTER_BODY, &one->source->place, one->entry.counter, key));
-	const int result = visits_read(&pull->job.store->pool, visits, search->visit_count);
+	const int result =
+		transactions_read(&pull->job.store->pool, transactions, search->transaction_count);
 	for (unsigned i = 0; i < search->count && result == 0; i++)
-		at += open_letter(
-			pull, &search->chosen[i], &visits[search->chosen[i].source->visit], at);
-	visits_end(visits, search->visit_count);
-	free(visits);
+		at += open_letter(pull, &search->chosen[i],
+			&transactions[search->chosen[i].source->transaction], at);
+	transactions_end(transactions, search->transaction_count);
+	free(transactions);
 	return result;
 }
 
@@ -320,8 +325,8 @@ static int run(struct job *job)
 	const size_t most = (size_t)pull->queue_count * (3 * WINDOW + job->store->facts.late_count);
 	struct search search = {.pull = pull,
 		.sources = calloc(most + 1, sizeof(*search.sources)),
-		.visits = calloc(most + 1, sizeof(*search.visits))};
-	int result = search.sources && search.visits ? 0 : -EAGAIN;
+		.transactions = calloc(most + 1, sizeof(*search.transactions))};
+	int result = search.sources && search.transactions ? 0 : -EAGAIN;
 	for (unsigned i = 0; i < pull->queue_count && result == 0; i++)
 		add_sources(&search, i);
 	if (result == 0)
@@ -336,9 +341,9 @@ static int run(struct job *job)
 			break;
 		result = read_chosen(&search);
 	}
-	if (search.visits)
-		visits_end(search.visits, search.visit_count);
-	free(search.visits);
+	if (search.transactions)
+		transactions_end(search.transactions, search.transaction_count);
+	free(search.transactions);
 	free(search.sources);
 	return result;
 }

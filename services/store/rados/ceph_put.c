@@ -35,7 +35,7 @@ struct put {
 // The digests and the head of the epoch of arrival, while letters are added to them.
 struct queue {
 	struct letter_place places[EPOCHS];
-	struct visit_value digests[EPOCHS];
+	struct transaction_value digests[EPOCHS];
 	uint64_t counter;
 	struct head_entry *head;
 	size_t listed;
@@ -49,23 +49,24 @@ static void place_of(
 }
 
 // Returns the number of the parent. A write to a parent depends on its missing SPLIT_KEY.
-static unsigned want(
-	const struct put *put, const uint8_t *address, struct visit *visit, bool *is_child)
+static unsigned want(const struct put *put, const uint8_t *address, struct transaction *transaction,
+	bool *is_child)
 {
 	struct letter_place place;
-	char key[VISIT_KEY_SIZE];
+	char key[TRANSACTION_KEY_SIZE];
 	const struct letter_shard shard = layout_letter_shard(&put->job.store->lasting, address);
 	*is_child = put->job.store->splits[shard.parent] != SPLIT_NONE;
-	layout_letters(visit, shard, *is_child);
+	layout_letters(transaction, shard, *is_child);
 	if (!*is_child)
-		visit_want(visit, SPLIT_KEY);
+		transaction_want(transaction, SPLIT_KEY);
 	for (unsigned at = 0; at < EPOCHS; at++) {
 		if (!put->has_keys[at])
 			continue;
 		place_of(put, at, address, &place);
-		visit_want(visit, layout_letter_key(LETTER_DIGESTS, &place, 0, key));
+		transaction_want(transaction, layout_letter_key(LETTER_DIGESTS, &place, 0, key));
 		if (at == AROUND)
-			visit_want(visit, layout_letter_key(LETTER_HEAD, &place, 0, key));
+			transaction_want(
+				transaction, layout_letter_key(LETTER_HEAD, &place, 0, key));
 	}
 	return shard.parent;
 }
@@ -84,7 +85,7 @@ static bool is_repeated(
 {
 	uint8_t digest[DIGEST_SIZE];
 	for (unsigned at = 0; at < EPOCHS; at++) {
-		const struct visit_value *known = &queue->digests[at];
+		const struct transaction_value *known = &queue->digests[at];
 		if (known->size <= DIGEST_SIZE)
 			continue;
 		digest_of(put, at, letter, digest);
@@ -107,24 +108,24 @@ static int judge(const struct put *put, const struct queue *queue, struct store_
 }
 
 // Copies what was read. Returns the digests of the epoch of arrival, or NULL without memory.
-static uint8_t *read_queue(
-	const struct put *put, const uint8_t *address, const struct visit *visit, struct queue *out)
+static uint8_t *read_queue(const struct put *put, const uint8_t *address,
+	const struct transaction *transaction, struct queue *out)
 {
-	char key[VISIT_KEY_SIZE];
+	char key[TRANSACTION_KEY_SIZE];
 	for (unsigned at = 0; at < EPOCHS; at++) {
 		uint64_t counter = 0;
 		if (!put->has_keys[at])
 			continue;
 		place_of(put, at, address, &out->places[at]);
-		out->digests[at] = visit_value(
-			visit, layout_letter_key(LETTER_DIGESTS, &out->places[at], 0, key));
+		out->digests[at] = transaction_value(
+			transaction, layout_letter_key(LETTER_DIGESTS, &out->places[at], 0, key));
 		if (out->digests[at].size >= sizeof(counter))
 			memcpy(&counter, out->digests[at].bytes, sizeof(counter));
 		out->counter = counter > out->counter ? counter : out->counter;
 	}
-	const struct visit_value own = out->digests[AROUND];
-	const struct visit_value head =
-		visit_value(visit, layout_letter_key(LETTER_HEAD, &out->places[AROUND], 0, key));
+	const struct transaction_value own = out->digests[AROUND];
+	const struct transaction_value head = transaction_value(
+		transaction, layout_letter_key(LETTER_HEAD, &out->places[AROUND], 0, key));
 	uint8_t *digests = calloc(own.size / DIGEST_SIZE + put->count + 2, DIGEST_SIZE);
 	out->listed = head.size / sizeof(*out->head);
 	out->head = calloc(out->listed + put->count, sizeof(*out->head));
@@ -134,7 +135,8 @@ static uint8_t *read_queue(
 	}
 	if (own.size > 0)
 		memcpy(digests, own.bytes, own.size);
-	out->digests[AROUND] = (struct visit_value){digests, own.size ? own.size : DIGEST_SIZE};
+	out->digests[AROUND] =
+		(struct transaction_value){digests, own.size ? own.size : DIGEST_SIZE};
 	if (out->listed > 0)
 		memcpy(out->head, head.bytes, out->listed * sizeof(*out->head));
 	return digests;
@@ -146,21 +148,22 @@ static bool is_for(const struct put *put, unsigned i, const uint8_t *address)
 }
 
 // Judges the letters for one address, and prepares the write of those that are new.
-static int add_letters(struct put *put, const uint8_t *address, struct visit *visit, bool is_child)
+static int add_letters(
+	struct put *put, const uint8_t *address, struct transaction *transaction, bool is_child)
 {
 	struct queue queue = {.counter = is_child ? CHILD_COUNTERS : 0};
-	char key[VISIT_KEY_SIZE];
+	char key[TRANSACTION_KEY_SIZE];
 	const struct letter_place *place = &queue.places[AROUND];
-	uint8_t *digests = read_queue(put, address, visit, &queue);
+	uint8_t *digests = read_queue(put, address, transaction, &queue);
 	const size_t before = queue.listed;
 	for (unsigned i = 0; digests && i < put->count; i++) {
 		struct store_letter *letter = &put->letters[i];
 		if (!is_for(put, i, address) || (letter->result = judge(put, &queue, letter)) != 0)
 			continue;
-		for (unsigned k = 0; k < visit->count && queue.listed == before; k++)
-			visit_keep(visit, visit->keys[k].key);
+		for (unsigned k = 0; k < transaction->count && queue.listed == before; k++)
+			transaction_keep(transaction, transaction->keys[k].key);
 		struct head_entry entry = {(uint32_t)++queue.counter, letter->size};
-		layout_set_letter(visit, &put->keys[AROUND], place, entry, letter->body);
+		layout_set_letter(transaction, &put->keys[AROUND], place, entry, letter->body);
 		digest_of(put, AROUND, letter, digests + queue.digests[AROUND].size);
 		queue.digests[AROUND].size += DIGEST_SIZE;
 		entry.size += letter->charged * SERVICES_LETTER_SIZES;
@@ -174,10 +177,10 @@ static int add_letters(struct put *put, const uint8_t *address, struct visit *vi
 			((queue.listed > count ? queue.listed : count) + 1) * DIGEST_SIZE;
 		const size_t dropped = size > most ? size - most : 0;
 		memcpy(digests + dropped, &queue.counter, sizeof(queue.counter));
-		visit_set(visit, layout_letter_key(LETTER_DIGESTS, place, 0, key),
+		transaction_set(transaction, layout_letter_key(LETTER_DIGESTS, place, 0, key),
 			digests + dropped, size - dropped);
-		visit_set(visit, layout_letter_key(LETTER_HEAD, place, 0, key), queue.head,
-			queue.listed * sizeof(*queue.head));
+		transaction_set(transaction, layout_letter_key(LETTER_HEAD, place, 0, key),
+			queue.head, queue.listed * sizeof(*queue.head));
 	}
 	const int result = digests ? 0 : -EAGAIN;
 	free(digests);
@@ -205,7 +208,7 @@ static int run(struct job *job)
 	struct put *put = (struct put *)job;
 	struct pool *pool = &job->store->pool;
 	const uint8_t *addresses[SERVICES_PUT_COUNT];
-	struct visit visits[SERVICES_PUT_COUNT];
+	struct transaction transactions[SERVICES_PUT_COUNT];
 	unsigned parents[SERVICES_PUT_COUNT], count = 0;
 	bool is_child[SERVICES_PUT_COUNT];
 	put->first = job->store->now - AROUND;
@@ -220,22 +223,23 @@ static int run(struct job *job)
 		if (put->is_done[i] || known < count)
 			continue;
 		addresses[count] = put->letters[i].address;
-		parents[count] = want(put, addresses[count], &visits[count], &is_child[count]);
+		parents[count] =
+			want(put, addresses[count], &transactions[count], &is_child[count]);
 		count++;
 	}
-	int result = visits_read(pool, visits, count);
+	int result = transactions_read(pool, transactions, count);
 	for (unsigned i = 0; i < count; i++)
-		if (ceph_note_split(job->store, parents[i], &visits[i]) && result == 0)
+		if (ceph_note_split(job->store, parents[i], &transactions[i]) && result == 0)
 			result = -ECANCELED;
 	for (unsigned i = 0; i < count && result == 0; i++)
-		result = add_letters(put, addresses[i], &visits[i], is_child[i]);
+		result = add_letters(put, addresses[i], &transactions[i], is_child[i]);
 	if (result == 0) {
-		result = visits_write(pool, visits, count);
+		result = transactions_write(pool, transactions, count);
 		for (unsigned i = 0; i < count; i++)
-			if (visits[i].result == 0)
+			if (transactions[i].result == 0)
 				finish(put, addresses[i]);
 	}
-	visits_end(visits, count);
+	transactions_end(transactions, count);
 	return result;
 }
 
@@ -266,7 +270,7 @@ int ceph_put(struct store *base, struct store_letter *letters, unsigned count, s
 	struct put *put = ceph_request(store, sizeof(*put), run, ran);
 	if (!put)
 		return -EAGAIN;
-	put->job.lane = count > 0 ? jobs_lane(letters[0].address) : 0;
+	put->job.queue_tag = count > 0 ? jobs_queue_tag(letters[0].address) : 0;
 	put->letters = letters;
 	put->count = count;
 	put->began_ms = jobs_now_ms();

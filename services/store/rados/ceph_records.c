@@ -13,7 +13,7 @@
 struct slot {
 	struct chain_keys keys;
 	uint8_t mark[SEAL_MARK_SIZE];
-	char key[VISIT_KEY_SIZE];
+	char key[TRANSACTION_KEY_SIZE];
 };
 
 struct records_job {
@@ -33,22 +33,23 @@ struct records_job {
 
 // Returns false if the month has no keys.
 static bool want(struct ceph_store *store, const struct store_key *key, struct slot *slot,
-	struct visit *visit)
+	struct transaction *transaction)
 {
 	if (key->month == STORE_LASTING)
 		slot->keys = store->lasting;
 	else if (!ceph_month_keys(store, key->month, true, &slot->keys))
 		return false;
 	seal_record_mark(&slot->keys, key, slot->mark);
-	layout_record(visit, key->month, store->wide_month, slot->mark, slot->key);
-	visit_want(visit, slot->key);
+	layout_record(transaction, key->month, store->wide_month, slot->mark, slot->key);
+	transaction_want(transaction, slot->key);
 	return true;
 }
 
 // Returns the size of the data, -ENOENT or -EBADMSG.
-static int open_record(struct records_job *job, const struct slot *slot, const struct visit *visit)
+static int open_record(
+	struct records_job *job, const struct slot *slot, const struct transaction *transaction)
 {
-	const struct visit_value value = visit_value(visit, slot->key);
+	const struct transaction_value value = transaction_value(transaction, slot->key);
 	return value.size == 0 ? -ENOENT
 			       : seal_record_open(&slot->keys, slot->mark, value.bytes, value.size,
 					 job->now_s, &job->record);
@@ -57,30 +58,30 @@ static int open_record(struct records_job *job, const struct slot *slot, const s
 static int run_get(struct job *job)
 {
 	struct records_job *get = (struct records_job *)job;
-	struct visit visit;
+	struct transaction transaction;
 	struct slot slot;
-	if (!want(job->store, &get->changes[0].change.key, &slot, &visit))
+	if (!want(job->store, &get->changes[0].change.key, &slot, &transaction))
 		return -ENOENT;
-	int result = visits_read(&job->store->pool, &visit, 1);
+	int result = transactions_read(&job->store->pool, &transaction, 1);
 	if (result == 0)
-		result = open_record(get, &slot, &visit);
-	visits_end(&visit, 1);
+		result = open_record(get, &slot, &transaction);
+	transactions_end(&transaction, 1);
 	return result;
 }
 
 // ---- swapping ----
 
 static int prepare(struct records_job *swap, const struct store_change *change,
-	const struct slot *slot, struct visit *visit)
+	const struct slot *slot, struct transaction *transaction)
 {
 	uint8_t sealed[SEALED_RECORD_MAX];
-	if (visit->result != 0) // a silent object holds up no other
+	if (transaction->result != 0) // a silent object holds up no other
 		return 0;
-	const int size = open_record(swap, slot, visit);
+	const int size = open_record(swap, slot, transaction);
 	const uint32_t version = size < 0 ? 0 : swap->record.version;
 	if (change->expected != STORE_ANY_VERSION && change->expected != version)
 		return -ESTALE;
-	if (change->size == 0 && visit_value(visit, slot->key).size == 0)
+	if (change->size == 0 && transaction_value(transaction, slot->key).size == 0)
 		return 0;
 	// A new push token comes with the same 720 addresses, and a renewal with the same token.
 	if (change->key.kind != STORE_NAME && size > 0 && (size_t)size == change->size &&
@@ -88,46 +89,47 @@ static int prepare(struct records_job *swap, const struct store_change *change,
 		return 0;
 	if (change->size > 0 && version == 0 && ceph_is_full(swap->job.store))
 		return -ENOSPC;
-	visit_keep(visit, slot->key);
-	visit_set(visit, slot->key, sealed,
+	transaction_keep(transaction, slot->key);
+	transaction_set(transaction, slot->key, sealed,
 		change->size ? seal_record(&slot->keys, slot->mark, change, version, sealed) : 0);
 	return 0;
 }
 
 // Makes the changes from `first` on that can run in parallel: one that expects a version, or many
-// that do not. slots and visits have room for all.
-static int make_changes(
-	struct records_job *swap, struct change *first, struct slot *slots, struct visit *visits)
+// that do not. slots and transactions have room for all.
+static int make_changes(struct records_job *swap, struct change *first, struct slot *slots,
+	struct transaction *transactions)
 {
 	struct ceph_store *store = swap->job.store;
 	const size_t left = (size_t)(swap->changes + swap->count - first);
 	size_t count = 0, prepared = 0;
 	int refusal = 0;
 	do {
-		if (!want(store, &first[count].change.key, &slots[count], &visits[count]))
+		if (!want(store, &first[count].change.key, &slots[count], &transactions[count]))
 			refusal = -ERANGE;
 	} while (refusal == 0 && ++count < left && !first[count].is_made &&
 		 first->change.expected == STORE_ANY_VERSION &&
 		 first[count].change.expected == STORE_ANY_VERSION);
-	const int unread = visits_read(&store->pool, visits, count);
+	const int unread = transactions_read(&store->pool, transactions, count);
 	for (; prepared < count; prepared++) {
-		const int own =
-			prepare(swap, &first[prepared].change, &slots[prepared], &visits[prepared]);
+		const int own = prepare(
+			swap, &first[prepared].change, &slots[prepared], &transactions[prepared]);
 		if (own != 0) {
 			refusal = own;
 			break;
 		}
 	}
-	const int result = visits_write(&store->pool, visits, prepared);
+	const int result = transactions_write(&store->pool, transactions, prepared);
 	for (size_t i = 0; i < prepared; i++) {
 		const struct store_change *change = &first[i].change;
-		first[i].is_made = visits[i].result == 0;
+		first[i].is_made = transactions[i].result == 0;
 		if (first[i].is_made && change->key.month == STORE_LASTING)
-			ceph_count_lasting(
-				store, (change->size > 0) -
-					       (visit_value(&visits[i], slots[i].key).size > 0));
+			ceph_count_lasting(store,
+				(change->size > 0) -
+					(transaction_value(&transactions[i], slots[i].key).size >
+						0));
 	}
-	visits_end(visits, count);
+	transactions_end(transactions, count);
 	return unread ? unread : result ? result : refusal;
 }
 
@@ -135,15 +137,15 @@ static int run_swap(struct job *job)
 {
 	struct records_job *swap = (struct records_job *)job;
 	struct slot *slots = calloc(swap->count + 1, sizeof(*slots));
-	struct visit *visits = calloc(swap->count + 1, sizeof(*visits));
-	int result = slots && visits ? 0 : -EAGAIN;
+	struct transaction *transactions = calloc(swap->count + 1, sizeof(*transactions));
+	int result = slots && transactions ? 0 : -EAGAIN;
 	for (unsigned i = 0; i < swap->count && result == 0; i++)
 		if (!swap->changes[i].is_made)
-			result = make_changes(swap, &swap->changes[i], slots, visits);
+			result = make_changes(swap, &swap->changes[i], slots, transactions);
 	if (slots)
 		sodium_memzero(slots, swap->count * sizeof(*slots));
 	free(slots);
-	free(visits);
+	free(transactions);
 	return result;
 }
 
@@ -178,7 +180,7 @@ static struct records_job *make_job(struct store *store, int (*run)(struct job *
 
 static int add(struct records_job *job)
 {
-	job->job.lane = job->count > 0 ? jobs_lane(job->changes[0].change.key.id) : 0;
+	job->job.queue_tag = job->count > 0 ? jobs_queue_tag(job->changes[0].change.key.id) : 0;
 	return jobs_add(&job->job.store->jobs, &job->job);
 }
 

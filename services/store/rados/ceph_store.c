@@ -111,9 +111,10 @@ bool ceph_month_keys(
 	return is_known;
 }
 
-bool ceph_note_split(struct ceph_store *store, unsigned parent, const struct visit *visit)
+bool ceph_note_split(
+	struct ceph_store *store, unsigned parent, const struct transaction *transaction)
 {
-	const struct visit_value value = visit_value(visit, SPLIT_KEY);
+	const struct transaction_value value = transaction_value(transaction, SPLIT_KEY);
 	if (value.size > 0)
 		store->splits[parent] =
 			value.bytes[0] == SPLIT_DRAINED ? SPLIT_DRAINED : SPLIT_CLOSED;
@@ -231,12 +232,12 @@ static void ran_beat(struct job *job)
 	struct ceph_store *store = job->store;
 	memcpy(store->trouble, ((struct beat *)job)->trouble, sizeof(store->trouble));
 	store->beats = false;
-	ceph_news_catch_up(store);
+	ceph_events_catch_up(store);
 	ceph_tokens_catch_up(store);
 	if (!store->sweeps && store->site_answers && ceph_serves(store))
 		store->sweeps = start(store, sizeof(*job), ceph_sweep, swept);
 	if (store->config.heard && !store->closing)
-		store->config.heard(store->config.context, STORE_NEWS_KEYS, NULL);
+		store->config.heard(store->config.context, STORE_EVENT_KEYS, NULL);
 	if (store->beats_again)
 		ceph_start_beat(store);
 }
@@ -276,8 +277,8 @@ int ceph_open(const struct store_config *config, struct uv_loop_s *loop, uint32_
 	store->member = (struct member){.folder = -1, .format = -1, .chain.fd = -1};
 	store->now = epoch;
 	pthread_mutex_init(&store->lock, NULL);
-	uv_timer_init(loop, &store->news_timer);
-	store->news_timer.data = store;
+	uv_timer_init(loop, &store->events_timer);
+	store->events_timer.data = store;
 	const int result = jobs_open(&store->jobs, loop);
 	if (result != 0) {
 		ceph_close(&store->base);
@@ -317,14 +318,14 @@ static void on_timer_closed(uv_handle_t *handle)
 void ceph_close(struct store *base)
 {
 	struct ceph_store *store = (struct ceph_store *)base;
-	uv_loop_t *loop = store->news_timer.loop;
+	uv_loop_t *loop = store->events_timer.loop;
 	ceph_settle(base);
 	if (store->site_answers) // adds the last changes to the site's counts
 		ceph_beat(store, store->trouble);
-	ceph_news_close(store);
+	ceph_events_close(store);
 	pool_close(&store->pool);
 	member_close(&store->member);
-	uv_close((uv_handle_t *)&store->news_timer, on_timer_closed);
+	uv_close((uv_handle_t *)&store->events_timer, on_timer_closed);
 	uv_run(loop, UV_RUN_NOWAIT);
 	uv_run(loop, UV_RUN_NOWAIT);
 }

@@ -11,7 +11,7 @@ enum { REMOVED_AT_ONCE = 64 };
 
 struct token_job {
 	struct job job;
-	struct desk_token_change change;
+	struct control_token_change change;
 	struct site_token_keys keys; // of a swap
 	store_done done;
 	void *context;
@@ -48,12 +48,12 @@ static struct site_token_key *find(struct site_token_keys *keys, uint32_t id)
 	return NULL;
 }
 
-// Begins the visit.
-static int read_keys(
-	struct ceph_store *store, struct visit *site, bool of_spare, struct site_token_keys *out)
+// Begins the transaction.
+static int read_keys(struct ceph_store *store, struct transaction *site, bool of_spare,
+	struct site_token_keys *out)
 {
 	(of_spare ? layout_want_spare : layout_want_site)(site);
-	const int result = visits_read(&store->pool, site, 1);
+	const int result = transactions_read(&store->pool, site, 1);
 	if (layout_site_value(site, &store->lasting, SITE_TOKENS, out) == -EBADMSG ||
 		(result == 0 && site->is_missing))
 		return -EIO;
@@ -61,12 +61,13 @@ static int read_keys(
 	return result;
 }
 
-static int write_keys(struct ceph_store *store, struct visit *site, struct site_token_keys *keys)
+static int write_keys(
+	struct ceph_store *store, struct transaction *site, struct site_token_keys *keys)
 {
 	keys->writes++;
 	layout_keep_site_value(site, SITE_TOKENS);
 	layout_set_site_value(site, &store->lasting, SITE_TOKENS, keys);
-	const int result = visits_write(&store->pool, site, 1);
+	const int result = transactions_write(&store->pool, site, 1);
 	if (result == 0)
 		ceph_tokens_note(store, keys);
 	return result;
@@ -75,21 +76,21 @@ static int write_keys(struct ceph_store *store, struct visit *site, struct site_
 static int run_issued(struct job *job)
 {
 	struct token_job *own = (struct token_job *)job;
-	struct visit site;
+	struct transaction site;
 	int result = read_keys(job->store, &site, false, &own->keys);
 	struct site_token_key *key = find(&own->keys, own->change.key_id);
 	if (result == 0 && key)
 		key->issued += own->change.count;
 	if (result == 0)
 		result = key ? write_keys(job->store, &site, &own->keys) : -ESTALE;
-	visits_end(&site, 1);
+	transactions_end(&site, 1);
 	return result;
 }
 
 static int run_swap(struct job *job)
 {
 	struct site_token_keys stored, next = ((struct token_job *)job)->keys;
-	struct visit site;
+	struct transaction site;
 	int result = read_keys(job->store, &site, false, &stored);
 	if (result == 0 && stored.version != next.version)
 		result = -ESTALE;
@@ -102,7 +103,7 @@ static int run_swap(struct job *job)
 	next.writes = stored.writes;
 	if (result == 0)
 		result = write_keys(job->store, &site, &next);
-	visits_end(&site, 1);
+	transactions_end(&site, 1);
 	sodium_memzero(&stored, sizeof(stored));
 	sodium_memzero(&next, sizeof(next));
 	return result;
@@ -112,7 +113,7 @@ static int run_swap(struct job *job)
 static int run_removal(struct job *job)
 {
 	const struct site_token_keys *keys = &((struct token_job *)job)->keys;
-	struct visit visits[REMOVED_AT_ONCE];
+	struct transaction transactions[REMOVED_AT_ONCE];
 	int result = ceph_spare_renew(job->store); // check_key may read only the spare
 	for (unsigned at = 0; at < keys->count * TOKEN_SHARDS && result == 0;
 		at += REMOVED_AT_ONCE) {
@@ -120,11 +121,13 @@ static int run_removal(struct job *job)
 		if (key->state != SITE_TOKEN_RETIRED || job->store->closing)
 			continue;
 		for (unsigned i = 0; i < REMOVED_AT_ONCE; i++) {
-			visit_begin(&visits[i], "tokens.%08x.%u", key->id, at % TOKEN_SHARDS + i);
-			visit_remove(&visits[i]);
+			transaction_begin(
+				&transactions[i], "tokens.%08x.%u", key->id, at % TOKEN_SHARDS + i);
+			transaction_remove(&transactions[i]);
 		}
-		result = visits_write_present(&job->store->pool, visits, REMOVED_AT_ONCE);
-		visits_end(visits, REMOVED_AT_ONCE);
+		result = transactions_write_present(
+			&job->store->pool, transactions, REMOVED_AT_ONCE);
+		transactions_end(transactions, REMOVED_AT_ONCE);
 	}
 	return result;
 }
@@ -135,11 +138,11 @@ static int run_removal(struct job *job)
 // this check follows the write: a token that was spent into the emptied set is refused here.
 static int check_key(struct token_job *job)
 {
-	struct visit site;
+	struct transaction site;
 	const int result =
 		read_keys(job->job.store, &site, !job->job.store->site_answers, &job->keys);
 	const struct site_token_key *key = find(&job->keys, job->change.key_id);
-	visits_end(&site, 1);
+	transactions_end(&site, 1);
 	return result ? result : key && key->state != SITE_TOKEN_RETIRED ? 0 : -ESTALE;
 }
 
@@ -148,11 +151,11 @@ static int run_issued_by_spare(struct job *job)
 	return check_key((struct token_job *)job);
 }
 
-static int change_token(struct token_job *job, struct visit *visit, const char *key)
+static int change_token(struct token_job *job, struct transaction *transaction, const char *key)
 {
 	struct ceph_store *store = job->job.store;
-	const struct desk_token_change *change = &job->change;
-	const struct visit_value value = visit_value(visit, key);
+	const struct control_token_change *change = &job->change;
+	const struct transaction_value value = transaction_value(transaction, key);
 	const bool spends = change->kind == SITE_TOKEN_SPEND;
 	struct spent_token token = {0};
 	if (value.size == sizeof(token))
@@ -165,9 +168,9 @@ static int change_token(struct token_job *job, struct visit *visit, const char *
 			      sodium_memcmp(token.mark, change->mark, sizeof(token.mark)) != 0))
 		return -EALREADY;
 	token.times = spends ? token.times + 1 : token.times - 1;
-	visit_keep(visit, key);
-	visit_set(visit, key, &token, token.times > 0 ? sizeof(token) : 0);
-	const int result = visits_write(&store->pool, visit, 1);
+	transaction_keep(transaction, key);
+	transaction_set(transaction, key, &token, token.times > 0 ? sizeof(token) : 0);
+	const int result = transactions_write(&store->pool, transaction, 1);
 	pthread_mutex_lock(&store->lock);
 	if (result == 0)
 		tally_add_spent(
@@ -179,14 +182,14 @@ static int change_token(struct token_job *job, struct visit *visit, const char *
 static int run_change(struct job *job)
 {
 	struct token_job *own = (struct token_job *)job;
-	char key[VISIT_KEY_SIZE];
-	struct visit visit;
-	layout_token(&visit, own->change.key_id, own->change.tag, key);
-	visit_want(&visit, key);
-	int result = visits_read(&job->store->pool, &visit, 1);
+	char key[TRANSACTION_KEY_SIZE];
+	struct transaction transaction;
+	layout_token(&transaction, own->change.key_id, own->change.tag, key);
+	transaction_want(&transaction, key);
+	int result = transactions_read(&job->store->pool, &transaction, 1);
 	if (result == 0)
-		result = change_token(own, &visit, key);
-	visits_end(&visit, 1);
+		result = change_token(own, &transaction, key);
+	transactions_end(&transaction, 1);
 	return result;
 }
 
@@ -201,7 +204,7 @@ static void ran(struct job *job)
 	struct token_job *removal =
 		has_swapped ? ceph_job(store, sizeof(*own), run_removal, NULL) : NULL;
 	if (has_swapped)
-		site_broadcast_news(&store->base, STORE_NEWS_KEYS, no_address);
+		site_broadcast_event(&store->base, STORE_EVENT_KEYS, no_address);
 	if (removal) {
 		removal->keys = own->keys;
 		jobs_add(&store->jobs, &removal->job);
@@ -225,15 +228,15 @@ static struct token_job *make_job(
 	const bool can_run = run == run_swap ? store->site_answers : store->knows_tokens;
 	struct token_job *job = can_run ? ceph_job(store, sizeof(*job), run, ran) : NULL;
 	if (job) {
-		job->job.lane = run == run_swap || run == run_issued;
+		job->job.queue_tag = run == run_swap || run == run_issued;
 		job->done = done;
 		job->context = context;
 	}
 	return job;
 }
 
-int site_token_change(
-	struct store *store, const struct desk_token_change *change, store_done done, void *context)
+int site_token_change(struct store *store, const struct control_token_change *change,
+	store_done done, void *context)
 {
 	const bool has_site = ((struct ceph_store *)store)->site_answers;
 	struct token_job *job = make_job(store,

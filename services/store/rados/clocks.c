@@ -115,23 +115,25 @@ enum clock_verdict clocks_judge(struct clocks *clocks, uint32_t now_s, uint64_t 
 
 // Returns the key under which a machine that knows splits repeats its entry. Release 0.3 ignores
 // this key, so the copy differs after a downgrade.
-static const char *copy_key(const char *id, char out[static VISIT_KEY_SIZE])
+static const char *copy_key(const char *id, char out[static TRANSACTION_KEY_SIZE])
 {
-	snprintf(out, VISIT_KEY_SIZE, "~%.*s", CLOCKS_ID_SIZE - 1, id);
+	snprintf(out, TRANSACTION_KEY_SIZE, "~%.*s", CLOCKS_ID_SIZE - 1, id);
 	return out;
 }
 
-static void set_entry(struct visit *visit, const char *id, const void *entry, size_t size)
+static void set_entry(
+	struct transaction *transaction, const char *id, const void *entry, size_t size)
 {
-	char key[VISIT_KEY_SIZE];
-	visit_set(visit, id, entry, size);
-	visit_set(visit, copy_key(id, key), entry, size);
+	char key[TRANSACTION_KEY_SIZE];
+	transaction_set(transaction, id, entry, size);
+	transaction_set(transaction, copy_key(id, key), entry, size);
 }
 
-static bool knows_splits(const struct visit *visit, const struct clock_member *member)
+static bool knows_splits(const struct transaction *transaction, const struct clock_member *member)
 {
-	char key[VISIT_KEY_SIZE];
-	const struct visit_value copy = visit_value(visit, copy_key(member->id, key));
+	char key[TRANSACTION_KEY_SIZE];
+	const struct transaction_value copy =
+		transaction_value(transaction, copy_key(member->id, key));
 	return copy.size == sizeof(member->entry) &&
 	       memcmp(copy.bytes, &member->entry, copy.size) == 0;
 }
@@ -149,14 +151,14 @@ static void note_silence(const struct clocks *clocks, struct clock_member *membe
 	}
 }
 
-static void take_entries(struct clocks *clocks, const struct visit *visit)
+static void take_entries(struct clocks *clocks, const struct transaction *transaction)
 {
 	struct clock_member read[CLOCKS_MAX] = {0};
 	struct clock_entry own = {0};
 	bool all_split = true;
 	unsigned count = 0;
-	for (unsigned i = 0; i < visit->count && i < CLOCKS_MAX; i++) {
-		const struct visit_key *key = &visit->keys[i];
+	for (unsigned i = 0; i < transaction->count && i < CLOCKS_MAX; i++) {
+		const struct transaction_key *key = &transaction->keys[i];
 		if (key->value.size != sizeof(own) || strlen(key->key) != CLOCKS_ID_SIZE - 1)
 			continue;
 		if (strcmp(key->key, clocks->id) == 0) {
@@ -166,7 +168,7 @@ static void take_entries(struct clocks *clocks, const struct visit *visit)
 		memcpy(read[count].id, key->key, CLOCKS_ID_SIZE);
 		memcpy(&read[count].entry, key->value.bytes, sizeof(own));
 		note_silence(clocks, &read[count]);
-		all_split &= knows_splits(visit, &read[count]);
+		all_split &= knows_splits(transaction, &read[count]);
 		count++;
 	}
 	memcpy(clocks->others, read, sizeof(read));
@@ -180,8 +182,8 @@ static void take_entries(struct clocks *clocks, const struct visit *visit)
 }
 
 // Writes our entry to both objects, and removes machines that are gone.
-static void set_entries(
-	const struct clocks *clocks, struct visit *first, struct visit *spare, bool forgets)
+static void set_entries(const struct clocks *clocks, struct transaction *first,
+	struct transaction *spare, bool forgets)
 {
 	set_entry(first, clocks->id, &clocks->own, sizeof(clocks->own));
 	for (unsigned i = 0; i < clocks->count && forgets; i++)
@@ -189,30 +191,31 @@ static void set_entries(
 			!follows(clocks->own.time, clocks->others[i].entry.trusted, DAY_S))
 			set_entry(first, clocks->others[i].id, NULL, 0);
 	for (unsigned i = 0; i < spare->count && !clocks->uses_spare; i++)
-		if (visit_value(first, spare->keys[i].key).size == 0)
-			visit_set(spare, spare->keys[i].key, NULL, 0);
-	visit_set(spare, clocks->id, &clocks->own, sizeof(clocks->own));
+		if (transaction_value(first, spare->keys[i].key).size == 0)
+			transaction_set(spare, spare->keys[i].key, NULL, 0);
+	transaction_set(spare, clocks->id, &clocks->own, sizeof(clocks->own));
 }
 
 int clocks_exchange(struct clocks *clocks, struct pool *pool, uint32_t epochs)
 {
-	struct visit visits[2], *first = &visits[0], *spare = &visits[1];
+	struct transaction transactions[2], *first = &transactions[0], *spare = &transactions[1];
 	enum clock_verdict verdict = CLOCK_COMPARES;
-	visit_begin(first, CLOCKS_OBJECT);
-	visit_scan(first, "", 2 * CLOCKS_MAX);
-	visit_begin(spare, SPARE CLOCKS_OBJECT);
-	visit_scan(spare, "", CLOCKS_MAX);
-	visits_read(pool, visits, 2);
+	transaction_begin(first, CLOCKS_OBJECT);
+	transaction_scan(first, "", 2 * CLOCKS_MAX);
+	transaction_begin(spare, SPARE CLOCKS_OBJECT);
+	transaction_scan(spare, "", CLOCKS_MAX);
+	transactions_read(pool, transactions, 2);
 	clocks->uses_spare = first->result == -EAGAIN && spare->count > 0;
-	const struct visit *used = clocks->uses_spare ? spare : first;
+	const struct transaction *used = clocks->uses_spare ? spare : first;
 	if (used->result == 0) {
 		take_entries(clocks, used);
 		clocks->own.epochs = epochs;
 		verdict = clocks_judge(clocks, (uint32_t)time(NULL), jobs_now_ms());
 		set_entries(clocks, first, spare, verdict == CLOCK_TRUSTED);
-		visits_write(pool, visits, 2); // skips a visit whose read has failed
+		transactions_write(
+			pool, transactions, 2); // skips a transaction whose read has failed
 	}
 	const int result = used->result;
-	visits_end(visits, 2);
+	transactions_end(transactions, 2);
 	return result != 0 ? result : (int)verdict;
 }

@@ -19,16 +19,17 @@
 
 int copy_flush(struct copy *copy)
 {
-	const int result = copy->result ? 0 : visits_write(copy->pool, copy->batch, copy->count);
+	const int result =
+		copy->result ? 0 : transactions_write(copy->pool, copy->batch, copy->count);
 	if (result != 0)
 		copy->result = pool_explain(copy->error, result);
-	visits_end(copy->batch, copy->count);
+	transactions_end(copy->batch, copy->count);
 	copy->count = 0;
 	copy->bytes = 0;
 	return copy->result;
 }
 
-struct visit *copy_next(struct copy *copy, size_t bytes)
+struct transaction *copy_next(struct copy *copy, size_t bytes)
 {
 	if (copy->count == COPY_BATCH || copy->bytes > COPY_BATCH_BYTES)
 		copy_flush(copy);
@@ -56,7 +57,7 @@ static int open_in(struct copy *copy, const char *folder, const char *name, cons
 
 typedef void (*copy_one)(struct copy *copy, const char *name, void *context);
 
-// Visits the entries of a folder in the order of their numbers.
+// Goes through the entries of a folder in the order of their numbers.
 static void each_in(struct copy *copy, const char *folder, copy_one function, void *context)
 {
 	struct dirent **entries = NULL;
@@ -102,7 +103,7 @@ static void write_heads(struct copy *copy, struct epoch *epoch)
 {
 	struct head_entry *head = malloc((epoch->count + 1) * sizeof(*head));
 	struct letter_place place = {.epoch = epoch->number, .is_moved = true};
-	char key[VISIT_KEY_SIZE];
+	char key[TRANSACTION_KEY_SIZE];
 	if (!head)
 		cannot_read(copy, "letters", "", -ENOMEM);
 	if (epoch->count > 0)
@@ -113,9 +114,9 @@ static void write_heads(struct copy *copy, struct epoch *epoch)
 		while (at < epoch->count &&
 			!memcmp(epoch->letters[at].mark, place.mark, SEAL_MARK_SIZE))
 			head[count++] = epoch->letters[at++].entry;
-		struct visit *visit = copy_next(copy, 0);
-		layout_moved_letters(visit, &place);
-		visit_set(visit, layout_letter_key(LETTER_HEAD, &place, 0, key), head,
+		struct transaction *transaction = copy_next(copy, 0);
+		layout_moved_letters(transaction, &place);
+		transaction_set(transaction, layout_letter_key(LETTER_HEAD, &place, 0, key), head,
 			count * sizeof(*head));
 	}
 	free(head);
@@ -142,9 +143,9 @@ static void copy_letter(
 	struct listed *listed = &epoch->letters[epoch->count++];
 	memcpy(listed->mark, header.mark, sizeof(listed->mark));
 	listed->entry = (struct head_entry){header.counter, header.size};
-	struct visit *visit = copy_next(copy, 0);
-	layout_moved_letters(visit, &place);
-	layout_set_letter(visit, &part->keys, &place, listed->entry, letter + sizeof(header));
+	struct transaction *transaction = copy_next(copy, 0);
+	layout_moved_letters(transaction, &place);
+	layout_set_letter(transaction, &part->keys, &place, listed->entry, letter + sizeof(header));
 	count_day(copy, part->epoch, (struct tally_day){.letters = 1, .kib = 1 << 2 * header.size});
 	copy->moved->letters++;
 }
@@ -226,17 +227,17 @@ static int copy_blocks(
 	if (!block)
 		return -ENOMEM;
 	layout_list_chunk(copy_next(copy, 0), epoch, mark, true);
-	struct visit *visit = copy_next(copy, chunk->header.size);
-	layout_chunk(visit, epoch, mark);
+	struct transaction *transaction = copy_next(copy, chunk->header.size);
+	layout_chunk(transaction, epoch, mark);
 	while (written.blocks < chunk->blocks &&
 		(result = chunk_read(chunk, written.blocks, block)) == 0) {
 		seal_block(chunk->key, written.blocks, block);
-		visit_set_data(visit, (uint64_t)written.blocks++ * CHUNK_SEALED_SIZE, block,
-			CHUNK_SEALED_SIZE);
+		transaction_set_data(transaction, (uint64_t)written.blocks++ * CHUNK_SEALED_SIZE,
+			block, CHUNK_SEALED_SIZE);
 	}
 	free(block);
-	visit_set(visit, CHUNK_HEADER_KEY, &chunk->header, sizeof(chunk->header));
-	visit_set(visit, CHUNK_WRITTEN_KEY, &written, sizeof(written));
+	transaction_set(transaction, CHUNK_HEADER_KEY, &chunk->header, sizeof(chunk->header));
+	transaction_set(transaction, CHUNK_WRITTEN_KEY, &written, sizeof(written));
 	count_day(copy, epoch,
 		(struct tally_day){.chunks = 1, .chunk_kib = chunk->header.size / 1024});
 	copy->moved->chunks++;
@@ -285,48 +286,49 @@ struct month {
 	int items; // descriptor
 };
 
-static void copy_pile(void *context, const struct record_found *found)
+static void copy_prekey_batch(void *context, const struct record_found *found)
 {
 	const struct month *month = context;
 	struct copy *copy = month->copy;
-	struct pile_record record;
-	uint8_t item[PILE_ITEM_ROOM];
+	struct prekey_record record;
+	uint8_t item[PREKEY_ITEM_ROOM];
 	if (found->key_size != SEAL_MARK_SIZE || copy->result != 0)
 		return;
-	if (!pile_record_read(&record, found->value, found->value_size)) {
+	if (!prekey_record_read(&record, found->value, found->value_size)) {
 		copy->moved->damaged++;
 		return;
 	}
-	const struct pile_state state = {.version = record.version,
+	const struct prekey_batch_state state = {.version = record.version,
 		.missed = record.missed,
 		.count = record.count,
 		.taken = record.taken};
-	struct visit *visit = copy_next(copy, (size_t)record.count * PILE_ITEM_ROOM);
-	layout_pile(visit, month->number, found->key);
-	visit_set(visit, PILE_KEY, &state, sizeof(state));
-	visit_set_data(visit, 0, record.bundle, sizeof(record.bundle));
+	struct transaction *transaction = copy_next(copy, (size_t)record.count * PREKEY_ITEM_ROOM);
+	layout_prekey_batch(transaction, month->number, found->key);
+	transaction_set(transaction, BATCH_KEY, &state, sizeof(state));
+	transaction_set_data(transaction, 0, record.bundle, sizeof(record.bundle));
 	for (unsigned i = record.taken; i < record.count; i++) {
-		const ssize_t size =
-			pread(month->items, item, sizeof(item), pile_position(record.place, i));
+		const ssize_t size = pread(
+			month->items, item, sizeof(item), prekey_batch_position(record.place, i));
 		if (size < 0)
 			cannot_read(copy, "piles", "", -errno);
 		if (size == sizeof(item))
-			visit_set_data(visit, PILE_BUNDLE_ROOM + (uint64_t)i * PILE_ITEM_ROOM, item,
+			transaction_set_data(transaction,
+				PREKEY_BUNDLE_ROOM + (uint64_t)i * PREKEY_ITEM_ROOM, item,
 				sizeof(item));
 	}
-	copy->moved->piles++;
+	copy->moved->prekeys++;
 }
 
 static void copy_record(void *context, const struct record_found *found)
 {
 	const struct month *month = context;
 	struct copy *copy = month->copy;
-	char key[VISIT_KEY_SIZE];
+	char key[TRANSACTION_KEY_SIZE];
 	if (found->key_size != SEAL_MARK_SIZE || copy->result != 0)
 		return;
-	struct visit *visit = copy_next(copy, 0);
-	layout_record(visit, month->number, 0, found->key, key);
-	visit_set(visit, key, found->value, found->value_size);
+	struct transaction *transaction = copy_next(copy, 0);
+	layout_record(transaction, month->number, 0, found->key, key);
+	transaction_set(transaction, key, found->value, found->value_size);
 	copy->tally.lasting += month->number == STORE_LASTING;
 	copy->moved->records++;
 }
@@ -335,7 +337,7 @@ static void copy_record(void *context, const struct record_found *found)
 static void copy_month(struct copy *copy, const char *name, void *context)
 {
 	const char *folder = context;
-	const bool has_piles = strcmp(folder, "piles") == 0;
+	const bool has_prekeys = strcmp(folder, "piles") == 0;
 	struct month month = {.copy = copy};
 	char rest;
 	if (sscanf(name, "%u%c", &month.number, &rest) != 1 ||
@@ -344,8 +346,9 @@ static void copy_month(struct copy *copy, const char *name, void *context)
 	const int records = open_in(copy, folder, name, "records");
 	if (records < 0)
 		return;
-	month.items = has_piles ? open_in(copy, folder, name, "items") : -1;
-	const int result = records_read(records, has_piles ? copy_pile : copy_record, &month);
+	month.items = has_prekeys ? open_in(copy, folder, name, "items") : -1;
+	const int result =
+		records_read(records, has_prekeys ? copy_prekey_batch : copy_record, &month);
 	copy->moved->damaged += result == -EBADMSG;
 	if (result != 0 && result != -EBADMSG)
 		cannot_read(copy, folder, name, result);

@@ -17,13 +17,14 @@ struct copy {
 	struct store_moved *moved;
 	char *error; // STORE_ERROR_SIZE
 	int result;  // the first error, which ends the copy
-	struct visit batch[COPY_BATCH];
+	struct transaction batch[COPY_BATCH];
 	unsigned count;
 	size_t bytes;
 };
 
-// Returns the next visit of the batch, which the caller begins. bytes: about what it will write.
-struct visit *copy_next(struct copy *copy, size_t bytes);
+// Returns the next transaction of the batch, which the caller begins. bytes: about what it will
+// write.
+struct transaction *copy_next(struct copy *copy, size_t bytes);
 // Writes the batch. Returns copy->result.
 int copy_flush(struct copy *copy);
 // Copies letters, chunks, prekeys and records. Returns copy->result.

@@ -12,9 +12,9 @@
 
 enum { STACK_SIZE = 512 << 10, BACK_OFF_US = 500, BACK_OFF_STEPS = 6 };
 
-unsigned jobs_lane(const uint8_t bytes[static 32])
+unsigned jobs_queue_tag(const uint8_t bytes[static 32])
 {
-	return 1 + (unsigned)(bytes[30] << 8 | bytes[31]) % (JOBS_LANES - 1);
+	return 1 + (unsigned)(bytes[30] << 8 | bytes[31]) % (JOBS_QUEUE_TAGS - 1);
 }
 
 static void append(struct job_list *list, struct job *job)
@@ -62,10 +62,10 @@ static int run(struct job *job)
 	}
 }
 
-static void leave_lane(struct jobs *jobs, unsigned number)
+static void leave_queue_tag(struct jobs *jobs, unsigned number)
 {
-	struct job *next = take(&jobs->lanes[number].waiting);
-	jobs->lanes[number].is_busy = next != NULL;
+	struct job *next = take(&jobs->queue_tags[number].waiting);
+	jobs->queue_tags[number].is_busy = next != NULL;
 	if (next)
 		prepend(&jobs->waiting, next); // this thread takes it
 }
@@ -84,8 +84,8 @@ static void *work(void *context)
 		job->result = run(job);
 		sodium_stackzero(32 << 10);
 		pthread_mutex_lock(&jobs->lock);
-		if (job->lane)
-			leave_lane(jobs, job->lane);
+		if (job->queue_tag)
+			leave_queue_tag(jobs, job->queue_tag);
 		append(&jobs->finished, job);
 		uv_async_send(&jobs->wake);
 	}
@@ -95,14 +95,14 @@ static void *work(void *context)
 
 int jobs_add(struct jobs *jobs, struct job *job)
 {
-	struct job_lane *lane = &jobs->lanes[job->lane];
+	struct job_queue_tag *queue_tag = &jobs->queue_tags[job->queue_tag];
 	pthread_mutex_lock(&jobs->lock);
 	const bool is_taken = !jobs->refuses && (jobs->count < JOBS_MAX || !job->deadline_ms);
 	jobs->count += is_taken;
-	if (is_taken && job->lane && lane->is_busy) {
-		append(&lane->waiting, job);
+	if (is_taken && job->queue_tag && queue_tag->is_busy) {
+		append(&queue_tag->waiting, job);
 	} else if (is_taken) {
-		lane->is_busy = job->lane != 0;
+		queue_tag->is_busy = job->queue_tag != 0;
 		(job->deadline_ms ? append : prepend)(&jobs->waiting, job);
 		pthread_cond_signal(&jobs->has_work);
 	}

@@ -10,7 +10,7 @@
 #include <stdint.h>
 #include <time.h>
 
-enum { JOBS_THREADS_A_CORE = 32, JOBS_THREADS = 256, JOBS_LANES = 4096, JOBS_MAX = 8192 };
+enum { JOBS_THREADS_A_CORE = 32, JOBS_THREADS = 256, JOBS_QUEUE_TAGS = 4096, JOBS_MAX = 8192 };
 
 struct ceph_store;
 
@@ -23,8 +23,8 @@ struct job {
 	int (*run)(struct job *job);
 	void (*ran)(struct job *job); // on the loop; the job is wiped and freed afterwards
 	int result;                   // -EAGAIN: its time was over
-	// Jobs of one lane run one after the other, so they do not cancel each other's writes.
-	unsigned lane;        // 0: none
+	// Jobs of one queue tag run one after the other, so they do not cancel each other's writes.
+	unsigned queue_tag;   // 0: none
 	uint64_t deadline_ms; // 0: none, and it runs before the others
 };
 
@@ -39,10 +39,10 @@ struct jobs {
 	pthread_mutex_t lock; // of what follows
 	pthread_cond_t has_work;
 	struct job_list waiting, finished;
-	struct job_lane {
+	struct job_queue_tag {
 		struct job_list waiting;
 		bool is_busy;
-	} lanes[JOBS_LANES];
+	} queue_tags[JOBS_QUEUE_TAGS];
 	unsigned count; // from jobs_add until they are answered
 	bool refuses, ends;
 };
@@ -55,8 +55,8 @@ static inline uint64_t jobs_now_ms(void)
 	return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 }
 
-// Returns the lane for some bytes that are evenly distributed.
-unsigned jobs_lane(const uint8_t bytes[static 32]);
+// Returns the queue tag for some bytes that are evenly distributed.
+unsigned jobs_queue_tag(const uint8_t bytes[static 32]);
 
 // Returns 0 or a negative errno. jobs_close follows in both cases.
 int jobs_open(struct jobs *jobs, uv_loop_t *loop);

@@ -40,42 +40,43 @@ static const uint8_t site_mark[SEAL_MARK_SIZE] = SITE_OBJECT;
 // Release 0.3 checks the format only at its start, but stops serving when `progress` is missing.
 static const char split_progress[] = "progress.2";
 
-bool layout_has_format(const struct visit *site, const char *format)
+bool layout_has_format(const struct transaction *site, const char *format)
 {
-	const struct visit_value value = visit_value(site, "format");
+	const struct transaction_value value = transaction_value(site, "format");
 	return value.size > 0 && value.size == strlen(format) &&
 	       memcmp(value.bytes, format, value.size) == 0;
 }
 
-static const char *key_of(const struct visit *site, enum site_value which)
+static const char *key_of(const struct transaction *site, enum site_value which)
 {
 	return which == SITE_PROGRESS && layout_has_format(site, LAYOUT_FORMAT_SPLIT)
 		       ? split_progress
 		       : values[which].key;
 }
 
-void layout_want_site(struct visit *visit)
+void layout_want_site(struct transaction *transaction)
 {
-	visit_begin(visit, SITE_OBJECT);
-	visit_want(visit, "format");
-	visit_want(visit, split_progress);
+	transaction_begin(transaction, SITE_OBJECT);
+	transaction_want(transaction, "format");
+	transaction_want(transaction, split_progress);
 	for (unsigned i = 0; i < SITE_VALUES; i++)
-		visit_want(visit, values[i].key);
+		transaction_want(transaction, values[i].key);
 }
 
-void layout_want_spare(struct visit *visit)
+void layout_want_spare(struct transaction *transaction)
 {
-	visit_begin(visit, SPARE SITE_OBJECT);
-	visit_want(visit, "format");
-	visit_want(visit, values[SITE_FACTS].key);
-	visit_want(visit, values[SITE_TOKENS].key);
-	visit_want(visit, values[SITE_WIDE_MONTH].key);
+	transaction_begin(transaction, SPARE SITE_OBJECT);
+	transaction_want(transaction, "format");
+	transaction_want(transaction, values[SITE_FACTS].key);
+	transaction_want(transaction, values[SITE_TOKENS].key);
+	transaction_want(transaction, values[SITE_WIDE_MONTH].key);
 }
 
-int layout_site_value(const struct visit *visit, const struct chain_keys *lasting,
+int layout_site_value(const struct transaction *transaction, const struct chain_keys *lasting,
 	enum site_value which, void *out)
 {
-	const struct visit_value value = visit_value(visit, key_of(visit, which));
+	const struct transaction_value value =
+		transaction_value(transaction, key_of(transaction, which));
 	const size_t size = values[which].size;
 	memset(out, 0, size);
 	if (value.size == 0)
@@ -86,29 +87,30 @@ int layout_site_value(const struct visit *visit, const struct chain_keys *lastin
 		       : -EBADMSG;
 }
 
-void layout_keep_site_value(struct visit *visit, enum site_value which)
+void layout_keep_site_value(struct transaction *transaction, enum site_value which)
 {
-	visit_keep(visit, key_of(visit, which));
+	transaction_keep(transaction, key_of(transaction, which));
 }
 
-void layout_set_site_value(struct visit *visit, const struct chain_keys *lasting,
+void layout_set_site_value(struct transaction *transaction, const struct chain_keys *lasting,
 	enum site_value which, const void *value)
 {
 	uint8_t sealed[sizeof(struct tally) + SEAL_SIZE]; // the largest
 	seal_bytes(lasting, site_mark, which, value, values[which].size, sealed);
-	visit_set(visit, key_of(visit, which), sealed, values[which].size + SEAL_SIZE);
+	transaction_set(
+		transaction, key_of(transaction, which), sealed, values[which].size + SEAL_SIZE);
 }
 
-void layout_allow_splits(
-	struct visit *site, const struct chain_keys *lasting, const struct site_progress *progress)
+void layout_allow_splits(struct transaction *site, const struct chain_keys *lasting,
+	const struct site_progress *progress)
 {
 	uint8_t sealed[sizeof(*progress) + SEAL_SIZE];
 	seal_bytes(lasting, site_mark, SITE_PROGRESS, (const uint8_t *)progress, sizeof(*progress),
 		sealed);
 	layout_keep_site_value(site, SITE_PROGRESS);
-	visit_set(site, "format", LAYOUT_FORMAT_SPLIT, strlen(LAYOUT_FORMAT_SPLIT));
-	visit_set(site, values[SITE_PROGRESS].key, NULL, 0);
-	visit_set(site, split_progress, sealed, sizeof(sealed));
+	transaction_set(site, "format", LAYOUT_FORMAT_SPLIT, strlen(LAYOUT_FORMAT_SPLIT));
+	transaction_set(site, values[SITE_PROGRESS].key, NULL, 0);
+	transaction_set(site, split_progress, sealed, sizeof(sealed));
 	// All machines have a month to read this before any may write a record of that month.
 	const uint32_t wide_month = services_month(progress->now) + STORE_MONTHS_AHEAD + 2;
 	layout_set_site_value(site, lasting, SITE_WIDE_MONTH, &wide_month);
@@ -125,79 +127,81 @@ struct letter_shard layout_letter_shard(
 		shard_of(hash, LETTER_SHARDS), shard_of(hash + 2, LETTER_CHILDREN)};
 }
 
-void layout_letters(struct visit *visit, struct letter_shard shard, bool of_child)
+void layout_letters(struct transaction *transaction, struct letter_shard shard, bool of_child)
 {
 	if (of_child)
-		visit_begin(visit, "letters.%u.%u", shard.parent, shard.child);
+		transaction_begin(transaction, "letters.%u.%u", shard.parent, shard.child);
 	else
-		visit_begin(visit, "letters.%u", shard.parent);
+		transaction_begin(transaction, "letters.%u", shard.parent);
 }
 
-void layout_moved_letters(struct visit *visit, const struct letter_place *place)
+void layout_moved_letters(struct transaction *transaction, const struct letter_place *place)
 {
-	visit_begin(visit, "letters.%u", shard_of(place->mark, LETTER_SHARDS));
+	transaction_begin(transaction, "letters.%u", shard_of(place->mark, LETTER_SHARDS));
 }
 
 const char *layout_letter_key(char kind, const struct letter_place *place, uint32_t counter,
-	char out[static VISIT_KEY_SIZE])
+	char out[static TRANSACTION_KEY_SIZE])
 {
 	char mark[HEX_SIZE], number[9] = "";
 	if (kind == LETTER_BODY)
 		snprintf(number, sizeof(number), "%08x", counter);
-	snprintf(out, VISIT_KEY_SIZE, "%c%08x%c%s%s", kind, place->epoch,
+	snprintf(out, TRANSACTION_KEY_SIZE, "%c%08x%c%s%s", kind, place->epoch,
 		place->is_moved ? 'm' : '.', hex(place->mark, mark), number);
 	return out;
 }
 
-void layout_set_letter(struct visit *visit, const struct chain_keys *keys,
+void layout_set_letter(struct transaction *transaction, const struct chain_keys *keys,
 	const struct letter_place *place, struct head_entry entry, const uint8_t *body)
 {
 	uint8_t sealed[SERVICES_LETTER_MAX + SEAL_SIZE];
-	char key[VISIT_KEY_SIZE];
+	char key[TRANSACTION_KEY_SIZE];
 	const size_t size = services_letter_size[entry.size];
 	seal_bytes(keys, place->mark, entry.counter, body, size, sealed);
-	visit_set(visit, layout_letter_key(LETTER_BODY, place, entry.counter, key), sealed,
-		size + SEAL_SIZE);
+	transaction_set(transaction, layout_letter_key(LETTER_BODY, place, entry.counter, key),
+		sealed, size + SEAL_SIZE);
 }
 
 // ---- prekeys, records and tokens ----
 
-void layout_pile(struct visit *visit, uint32_t month, const uint8_t mark[static SEAL_MARK_SIZE])
+void layout_prekey_batch(
+	struct transaction *transaction, uint32_t month, const uint8_t mark[static SEAL_MARK_SIZE])
 {
 	char text[HEX_SIZE];
-	visit_begin(visit, "pile.%u.%s", month, hex(mark, text));
+	transaction_begin(transaction, "pile.%u.%s", month, hex(mark, text));
 }
 
-void layout_record(struct visit *visit, uint32_t month, uint32_t wide_month,
-	const uint8_t mark[static SEAL_MARK_SIZE], char key[static VISIT_KEY_SIZE])
+void layout_record(struct transaction *transaction, uint32_t month, uint32_t wide_month,
+	const uint8_t mark[static SEAL_MARK_SIZE], char key[static TRANSACTION_KEY_SIZE])
 {
 	const bool is_wide = wide_month != 0 && month >= wide_month;
-	visit_begin(visit, "records.%u.%u", month,
+	transaction_begin(transaction, "records.%u.%u", month,
 		shard_of(mark,
 			month == STORE_LASTING ? LASTING_SHARDS : (1u + is_wide) * MONTH_SHARDS));
 	hex(mark, key);
 }
 
-void layout_token(struct visit *visit, uint32_t key_id, const uint8_t tag[static 16],
-	char key[static VISIT_KEY_SIZE])
+void layout_token(struct transaction *transaction, uint32_t key_id, const uint8_t tag[static 16],
+	char key[static TRANSACTION_KEY_SIZE])
 {
-	visit_begin(visit, "tokens.%08x.%u", key_id, shard_of(tag, TOKEN_SHARDS));
+	transaction_begin(transaction, "tokens.%08x.%u", key_id, shard_of(tag, TOKEN_SHARDS));
 	hex(tag, key);
 }
 
 // ---- chunks ----
 
-void layout_chunk(struct visit *visit, uint32_t epoch, const uint8_t mark[static CHUNK_MARK_SIZE])
+void layout_chunk(
+	struct transaction *transaction, uint32_t epoch, const uint8_t mark[static CHUNK_MARK_SIZE])
 {
 	char text[HEX_SIZE];
-	visit_begin(visit, "chunk.%08x.%s", epoch, hex(mark, text));
+	transaction_begin(transaction, "chunk.%08x.%s", epoch, hex(mark, text));
 }
 
-void layout_list_chunk(struct visit *visit, uint32_t epoch,
+void layout_list_chunk(struct transaction *transaction, uint32_t epoch,
 	const uint8_t mark[static CHUNK_MARK_SIZE], bool is_listed)
 {
-	struct visit chunk;
+	struct transaction chunk;
 	layout_chunk(&chunk, epoch, mark);
-	visit_begin(visit, "chunks.%u", shard_of(mark, LETTER_SHARDS));
-	visit_set(visit, chunk.name, "1", is_listed);
+	transaction_begin(transaction, "chunks.%u", shard_of(mark, LETTER_SHARDS));
+	transaction_set(transaction, chunk.name, "1", is_listed);
 }

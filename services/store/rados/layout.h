@@ -80,18 +80,18 @@ struct tally {
 };
 static_assert(sizeof(struct tally) == 2696, "stored");
 
-void layout_want_site(struct visit *visit);
-void layout_want_spare(struct visit *visit);
-bool layout_has_format(const struct visit *site, const char *format);
+void layout_want_site(struct transaction *transaction);
+void layout_want_spare(struct transaction *transaction);
+bool layout_has_format(const struct transaction *site, const char *format);
 // Adds the change to LAYOUT_FORMAT_SPLIT to the write.
-void layout_allow_splits(
-	struct visit *site, const struct chain_keys *lasting, const struct site_progress *progress);
+void layout_allow_splits(struct transaction *site, const struct chain_keys *lasting,
+	const struct site_progress *progress);
 // Returns 0, -ENOENT and zeros, or -EBADMSG.
-int layout_site_value(const struct visit *visit, const struct chain_keys *lasting,
+int layout_site_value(const struct transaction *transaction, const struct chain_keys *lasting,
 	enum site_value which, void *out);
 // Makes the write depend on the value that was read.
-void layout_keep_site_value(struct visit *visit, enum site_value which);
-void layout_set_site_value(struct visit *visit, const struct chain_keys *lasting,
+void layout_keep_site_value(struct transaction *transaction, enum site_value which);
+void layout_set_site_value(struct transaction *transaction, const struct chain_keys *lasting,
 	enum site_value which, const void *value);
 
 // ---- letters ----
@@ -127,36 +127,38 @@ struct letter_shard {
 };
 struct letter_shard layout_letter_shard(
 	const struct chain_keys *lasting, const uint8_t address[static 32]);
-// Begins a visit to one of the two.
-void layout_letters(struct visit *visit, struct letter_shard shard, bool of_child);
-void layout_moved_letters(struct visit *visit, const struct letter_place *place);
+// Begins a transaction on one of the two.
+void layout_letters(struct transaction *transaction, struct letter_shard shard, bool of_child);
+void layout_moved_letters(struct transaction *transaction, const struct letter_place *place);
 // Returns `out`. `counter` counts only for LETTER_BODY.
 const char *layout_letter_key(char kind, const struct letter_place *place, uint32_t counter,
-	char out[static VISIT_KEY_SIZE]);
+	char out[static TRANSACTION_KEY_SIZE]);
 // Seals a letter, and adds it to the write. The caller lists it in the head.
-void layout_set_letter(struct visit *visit, const struct chain_keys *keys,
+void layout_set_letter(struct transaction *transaction, const struct chain_keys *keys,
 	const struct letter_place *place, struct head_entry entry, const uint8_t *body);
 
 // ---- prekeys: the data of the object is the sealed bundle, and then the sealed items ----
 
-#define PILE_KEY "state"
-enum { PILE_BUNDLE_ROOM = SERVICES_BUNDLE_SIZE + SEAL_SIZE };
+#define BATCH_KEY "state"
+enum { PREKEY_BUNDLE_ROOM = SERVICES_BUNDLE_SIZE + SEAL_SIZE };
 
-struct pile_state {
+struct prekey_batch_state {
 	uint32_t version, missed, count, taken;
 	uint64_t takers[SERVICES_ITEMS_MAX]; // keyed hashes of taker and minute, for each item
 };
-static_assert(sizeof(struct pile_state) == 816, "stored");
+static_assert(sizeof(struct prekey_batch_state) == 816, "stored");
 
-void layout_pile(struct visit *visit, uint32_t month, const uint8_t mark[static SEAL_MARK_SIZE]);
+void layout_prekey_batch(
+	struct transaction *transaction, uint32_t month, const uint8_t mark[static SEAL_MARK_SIZE]);
 
 // ---- records and tokens ----
 
-// These begin the visit, and write the key. wide_month: SITE_WIDE_MONTH, or 0 if there is none.
-void layout_record(struct visit *visit, uint32_t month, uint32_t wide_month,
-	const uint8_t mark[static SEAL_MARK_SIZE], char key[static VISIT_KEY_SIZE]);
-void layout_token(struct visit *visit, uint32_t key_id, const uint8_t tag[static 16],
-	char key[static VISIT_KEY_SIZE]);
+// These begin the transaction, and write the key. wide_month: SITE_WIDE_MONTH, or 0 if there is
+// none.
+void layout_record(struct transaction *transaction, uint32_t month, uint32_t wide_month,
+	const uint8_t mark[static SEAL_MARK_SIZE], char key[static TRANSACTION_KEY_SIZE]);
+void layout_token(struct transaction *transaction, uint32_t key_id, const uint8_t tag[static 16],
+	char key[static TRANSACTION_KEY_SIZE]);
 
 struct spent_token {
 	uint8_t mark[12];
@@ -176,7 +178,8 @@ struct chunk_written {
 static_assert(sizeof(struct chunk_written) == 20, "stored");
 
 // epoch: that of the chunk's keys.
-void layout_chunk(struct visit *visit, uint32_t epoch, const uint8_t mark[static CHUNK_MARK_SIZE]);
-// Begins a visit that lists the chunk in the index, or takes it out.
-void layout_list_chunk(struct visit *visit, uint32_t epoch,
+void layout_chunk(struct transaction *transaction, uint32_t epoch,
+	const uint8_t mark[static CHUNK_MARK_SIZE]);
+// Begins a transaction that lists the chunk in the index, or takes it out.
+void layout_list_chunk(struct transaction *transaction, uint32_t epoch,
 	const uint8_t mark[static CHUNK_MARK_SIZE], bool is_listed);

@@ -137,20 +137,20 @@ bool member_chain_fits(const struct chain *chain, const struct site_facts *facts
 	       sodium_memcmp(check, facts->check, sizeof(check)) == 0;
 }
 
-void member_set_facts(struct visit *site, const struct chain_keys *lasting,
+void member_set_facts(struct transaction *site, const struct chain_keys *lasting,
 	const struct site_facts *facts, const struct chain *chain)
 {
 	const struct site_progress progress = {
 		.oldest = chain->epoch, .shard = LETTER_SHARDS, .swept_month = chain->month};
-	visit_set(site, "format", LAYOUT_FORMAT, strlen(LAYOUT_FORMAT));
+	transaction_set(site, "format", LAYOUT_FORMAT, strlen(LAYOUT_FORMAT));
 	layout_set_site_value(site, lasting, SITE_FACTS, facts);
 	layout_set_site_value(site, lasting, SITE_PROGRESS, &progress);
 }
 
-int member_read_facts(const struct visit *site, const struct chain_keys *lasting,
+int member_read_facts(const struct transaction *site, const struct chain_keys *lasting,
 	uint32_t epoch_seconds, struct site_facts *out, char error[static STORE_ERROR_SIZE])
 {
-	if (visit_value(site, "format").size == 0)
+	if (transaction_value(site, "format").size == 0)
 		return -ENOENT;
 	if (!layout_has_format(site, LAYOUT_FORMAT) &&
 		!layout_has_format(site, LAYOUT_FORMAT_SPLIT))

@@ -32,9 +32,9 @@ int member_join(struct member *member, char error[static STORE_ERROR_SIZE]);
 // Fills the facts of a new site with this chain.
 void member_make_facts(const struct chain *chain, uint32_t epoch_seconds, struct site_facts *out);
 // Adds format, facts and first progress to the write of `site`.
-void member_set_facts(struct visit *site, const struct chain_keys *lasting,
+void member_set_facts(struct transaction *site, const struct chain_keys *lasting,
 	const struct site_facts *facts, const struct chain *chain);
-// Reads the facts from a visit to `site`. -ENOENT, without a line: the pool has no site.
-int member_read_facts(const struct visit *site, const struct chain_keys *lasting,
+// Reads the facts from a transaction on `site`. -ENOENT, without a line: the pool has no site.
+int member_read_facts(const struct transaction *site, const struct chain_keys *lasting,
 	uint32_t epoch_seconds, struct site_facts *out, char error[static STORE_ERROR_SIZE]);
 bool member_chain_fits(const struct chain *chain, const struct site_facts *facts);

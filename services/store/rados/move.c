@@ -37,18 +37,18 @@ struct mover {
 static int open_site(struct mover *mover)
 {
 	const struct store_config *config = mover->config;
-	struct visit site;
+	struct transaction site;
 	chain_lasting_keys(config->lasting_secret, &mover->lasting);
 	int result = pool_open(
 		&mover->pool, config->rados_conf, config->rados_pool, TIMEOUT_MS, mover->error);
 	if (result != 0)
 		return result;
 	layout_want_site(&site);
-	result = visits_read(&mover->pool, &site, 1);
+	result = transactions_read(&mover->pool, &site, 1);
 	result = result ? pool_explain(mover->error, result)
 			: member_read_facts(&site, &mover->lasting, config->epoch_seconds,
 				  &mover->facts, mover->error);
-	visits_end(&site, 1);
+	transactions_end(&site, 1);
 	mover->has_site = result == 0;
 	return result == -ENOENT ? 0 : result;
 }
@@ -93,12 +93,12 @@ static void end(struct mover *mover)
 	free(mover);
 }
 
-// Writes the visit to `site`, and ends it.
-static int write_site(struct mover *mover, struct visit *site, int result)
+// Writes the transaction on `site`, and ends it.
+static int write_site(struct mover *mover, struct transaction *site, int result)
 {
 	if (result == 0)
-		result = visits_write(&mover->pool, site, 1);
-	visits_end(site, 1);
+		result = transactions_write(&mover->pool, site, 1);
+	transactions_end(site, 1);
 	if (result == -ECANCELED)
 		return pool_fail(mover->error, result,
 			"another machine has changed the Ceph pool meanwhile: run this command "
@@ -111,10 +111,10 @@ static int write_site(struct mover *mover, struct visit *site, int result)
 static int copy_token(void *taker, uint32_t key_id, const uint8_t tag[static 16], const void *value)
 {
 	struct copy *copy = taker;
-	char key[VISIT_KEY_SIZE];
-	struct visit *visit = copy_next(copy, 0);
-	layout_token(visit, key_id, tag, key);
-	visit_set(visit, key, value, sizeof(struct spent_token));
+	char key[TRANSACTION_KEY_SIZE];
+	struct transaction *transaction = copy_next(copy, 0);
+	layout_token(transaction, key_id, tag, key);
+	transaction_set(transaction, key, value, sizeof(struct spent_token));
 	tally_add_spent(&copy->tally, key_id, 1);
 	copy->moved->tokens++;
 	return copy->result;
@@ -134,14 +134,14 @@ static int give_token_keys(struct mover *mover, const struct site_token_keys *lo
 {
 	struct site_token_keys keys = *local;
 	struct tally tally;
-	struct visit site;
+	struct transaction site;
 	keys.version = 1;
 	keys.writes = 1;
 	layout_want_site(&site);
-	const int result = visits_read(&mover->pool, &site, 1);
+	const int result = transactions_read(&mover->pool, &site, 1);
 	layout_site_value(&site, &mover->lasting, SITE_TALLY, &tally);
 	memcpy(tally.tokens, mover->copy.tally.tokens, sizeof(tally.tokens));
-	visit_expect(&site, "tokens", NULL, 0);
+	transaction_expect(&site, "tokens", NULL, 0);
 	layout_set_site_value(&site, &mover->lasting, SITE_TOKENS, &keys);
 	layout_set_site_value(&site, &mover->lasting, SITE_TALLY, &tally);
 	sodium_memzero(&keys, sizeof(keys));
@@ -152,15 +152,15 @@ static int move_tokens(struct mover *mover, const struct store_tokens *tokens)
 {
 	struct copy *copy = &mover->copy;
 	struct site_token_keys keys;
-	struct visit site;
+	struct transaction site;
 	if (tokens->keys.count == 0)
 		return 0;
 	layout_want_site(&site);
-	int result = visits_read(&mover->pool, &site, 1);
+	int result = transactions_read(&mover->pool, &site, 1);
 	const bool has_keys =
 		layout_site_value(&site, &mover->lasting, SITE_TOKENS, &keys) != -ENOENT;
 	const bool has_others = has_keys && !shares_key(&keys, &tokens->keys);
-	visits_end(&site, 1);
+	transactions_end(&site, 1);
 	sodium_memzero(&keys, sizeof(keys));
 	if (result != 0 || has_others)
 		return result ? pool_explain(mover->error, result) : 0;
@@ -180,15 +180,15 @@ static int move_tokens(struct mover *mover, const struct store_tokens *tokens)
 
 static int announce_move(struct mover *mover)
 {
-	struct visit site;
+	struct transaction site;
 	member_make_facts(&mover->member.chain, mover->config->epoch_seconds, &mover->copy.facts);
 	mover->copy.facts.is_moving = 1;
-	visit_begin(&site, SITE_OBJECT);
+	transaction_begin(&site, SITE_OBJECT);
 	site.is_missing = true;
 	if (!mover->has_site)
-		visit_expect(&site, "format", NULL, 0);
+		transaction_expect(&site, "format", NULL, 0);
 	member_set_facts(&site, &mover->lasting, &mover->copy.facts, &mover->member.chain);
-	visit_set(&site, "tokens", NULL, 0);
+	transaction_set(&site, "tokens", NULL, 0);
 	return write_site(mover, &site, 0);
 }
 
@@ -201,8 +201,8 @@ static bool is_data(const void *context, const char *name)
 static int write_facts(
 	struct mover *mover, const struct site_facts *facts, const struct tally *tally)
 {
-	struct visit site;
-	visit_begin(&site, SITE_OBJECT);
+	struct transaction site;
+	transaction_begin(&site, SITE_OBJECT);
 	layout_set_site_value(&site, &mover->lasting, SITE_FACTS, facts);
 	if (tally)
 		layout_set_site_value(&site, &mover->lasting, SITE_TALLY, tally);

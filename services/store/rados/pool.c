@@ -138,7 +138,7 @@ static int connect_to(struct pool *pool, const char *conf, const char *name, cha
 			"relay-controlplane",
 			name);
 	if (result != 0)
-		return pool_explain(error, visit_error(result));
+		return pool_explain(error, transaction_error(result));
 	librados.ioctx_set_namespace(io, POOL_NAMESPACE);
 	pool->io = io;
 	pool->is_blocklisted = false;
@@ -231,7 +231,7 @@ int pool_space(struct pool *pool, const char *name, uint64_t letter_bytes, struc
 		*out = pool_space_parse(json, size, name, letter_bytes);
 	librados.buffer_free(json);
 	librados.buffer_free(status);
-	return visit_error(result);
+	return transaction_error(result);
 }
 
 // ---- listing ----
@@ -242,20 +242,21 @@ static int remove_page(struct pool *pool, rados_object_list_cursor *at,
 	const void *context)
 {
 	rados_object_list_item items[REMOVED_AT_ONCE] = {0};
-	struct visit visits[REMOVED_AT_ONCE];
+	struct transaction transactions[REMOVED_AT_ONCE];
 	unsigned count = 0;
 	const int listed =
 		librados.object_list(pool->io, *at, end, REMOVED_AT_ONCE, NULL, 0, items, at);
 	if (listed < 0)
-		return visit_error(listed);
+		return transaction_error(listed);
 	for (int i = 0; i < listed; i++) {
-		visit_begin(&visits[count], "%.*s", (int)items[i].oid_length, items[i].oid);
-		if (goes(context, visits[count].name))
-			visit_remove(&visits[count++]);
+		transaction_begin(
+			&transactions[count], "%.*s", (int)items[i].oid_length, items[i].oid);
+		if (goes(context, transactions[count].name))
+			transaction_remove(&transactions[count++]);
 	}
 	librados.object_list_free((size_t)listed, items);
-	const int result = visits_write_present(pool, visits, count);
-	visits_end(visits, count);
+	const int result = transactions_write_present(pool, transactions, count);
+	transactions_end(transactions, count);
 	return result;
 }
 

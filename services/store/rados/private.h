@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What the files of this folder share. Each request of store.h becomes a job, which visits objects
-// on a thread. The beat is a job that runs once a second, and decides whether requests are taken.
+// What the files of this folder share. Each request of store.h becomes a job, which runs
+// transactions on objects on a thread. The beat is a job that runs once a second, and decides
+// whether requests are taken.
 #pragma once
 
 #include "services/store/backend.h"
@@ -13,9 +14,9 @@
 
 #include <stdatomic.h>
 
-enum { NEWS_MAX = 1024, NEWS_KEPT_S = 900 };
+enum { EVENTS_MAX = 1024, EVENTS_KEPT_S = 900 };
 
-struct news_item {
+struct event_item {
 	uint8_t kind, address[32];
 };
 
@@ -25,7 +26,7 @@ struct ceph_store {
 	struct store_config config;
 	char folder[SITE_NAME_SIZE], conf[SITE_NAME_SIZE], name[SITE_NAME_SIZE];
 	struct chain_keys lasting;
-	uint64_t instance; // tells our own news from that of others
+	uint64_t instance; // tells our own events from those of others
 	struct jobs jobs;
 
 	// The beat writes these. `facts` stays the same once `answers` has been true.
@@ -41,7 +42,7 @@ struct ceph_store {
 
 	// The sweep writes these.
 	unsigned swept_shard; // of the lasting records
-	char swept_key[VISIT_KEY_SIZE];
+	char swept_key[TRANSACTION_KEY_SIZE];
 	unsigned swept_slice; // of the monthly sweep
 
 	// Any thread writes these.
@@ -50,10 +51,10 @@ struct ceph_store {
 	// The loop writes these.
 	bool beats, beats_again, sweeps;
 	char trouble[STORE_ERROR_SIZE];
-	uv_timer_t news_timer;
-	unsigned news_count;
+	uv_timer_t events_timer;
+	unsigned event_count;
 	atomic_uint notifying; // notifications in flight
-	struct news_item news[NEWS_MAX];
+	struct event_item events[EVENTS_MAX];
 	atomic_uint now; // epoch
 	atomic_bool closing;
 
@@ -63,12 +64,12 @@ struct ceph_store {
 	atomic_bool knows_tokens;  // and `site` or its spare
 	atomic_uint wide_month;    // SITE_WIDE_MONTH
 	atomic_bool may_split;     // all machines know LAYOUT_FORMAT_SPLIT
-	atomic_uint recent;        // machines of the last NEWS_KEPT_S
+	atomic_uint recent;        // machines of the last EVENTS_KEPT_S
 	atomic_bool is_outvoted;   // by the last verdict on the clock
 	_Atomic int64_t offset_ms; // of the trusted clock against jobs_now_ms
 	atomic_uint running;       // machines
 
-	struct desk_token_change uncounted; // issued while `site` was silent; on the loop
+	struct control_token_change uncounted; // issued while `site` was silent; on the loop
 
 	pthread_mutex_t lock; // of what follows
 	struct chain chain;   // a copy without the file
@@ -107,8 +108,9 @@ void ceph_tally(const struct ceph_store *store, struct tally *out);
 void ceph_count(struct ceph_store *store, uint32_t epoch, struct tally_day change);
 void ceph_count_lasting(struct ceph_store *store, int64_t change);
 
-// Notes the SPLIT_KEY that a visit to a parent has read. Returns true if the parent is split.
-bool ceph_note_split(struct ceph_store *store, unsigned parent, const struct visit *visit);
+// Notes the SPLIT_KEY that a transaction on a parent has read. Returns true if the parent is split.
+bool ceph_note_split(
+	struct ceph_store *store, unsigned parent, const struct transaction *transaction);
 
 // Starts a beat now, or after the one that runs. Only the loop may call it.
 void ceph_start_beat(struct ceph_store *store);
@@ -120,9 +122,9 @@ void ceph_beat(struct ceph_store *store, char trouble[static STORE_ERROR_SIZE]);
 
 // ---- spare.c: these block ----
 
-// Begins the visit, and reads the spare of `site`. Returns -EAGAIN if there is none.
-int ceph_spare_read(struct ceph_store *store, struct visit *spare);
-// Makes the spare equal to `site`. Returns as visits_write does.
+// Begins the transaction, and reads the spare of `site`. Returns -EAGAIN if there is none.
+int ceph_spare_read(struct ceph_store *store, struct transaction *spare);
+// Makes the spare equal to `site`. Returns as transactions_write does.
 int ceph_spare_renew(struct ceph_store *store);
 
 // ---- sweep.c ----
@@ -133,11 +135,11 @@ int ceph_sweep(struct job *job);
 // ---- events.c ----
 
 // Watches the object `site`, again after an error. The beat calls it.
-void ceph_news_watch(struct ceph_store *store);
-// Repeats news that a machine has missed, if that machine is back. The loop calls it each beat.
-void ceph_news_catch_up(struct ceph_store *store);
+void ceph_events_watch(struct ceph_store *store);
+// Repeats events that a machine has missed, if that machine is back. The loop calls it each beat.
+void ceph_events_catch_up(struct ceph_store *store);
 // Ends the watch. Its callback may run until the pool is closed.
-void ceph_news_close(struct ceph_store *store);
+void ceph_events_close(struct ceph_store *store);
 
 // ---- ceph_tokens.c ----
 

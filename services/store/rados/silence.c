@@ -20,7 +20,7 @@ static void mix(uint32_t state[static 3])
 unsigned silence_part(const char *name)
 {
 	enum { BLOCK = 12 };
-	char text[sizeof(POOL_NAMESPACE) + VISIT_NAME_SIZE];
+	char text[sizeof(POOL_NAMESPACE) + TRANSACTION_NAME_SIZE];
 	uint32_t state[3] = {0x9e3779b9, 0x9e3779b9, 0};
 	snprintf(text, sizeof(text), POOL_NAMESPACE "\037%s", name);
 	const size_t size = strlen(text), whole = size - size % BLOCK;

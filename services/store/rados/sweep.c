@@ -22,87 +22,92 @@ enum {
 
 // ---- each epoch: letters and chunks ----
 
-static void remove_before(struct visit *visit, char kind, uint32_t epoch)
+static void remove_before(struct transaction *transaction, char kind, uint32_t epoch)
 {
 	const char first[] = {kind, '\0'};
 	char end[16];
 	snprintf(end, sizeof(end), "%c%08x", kind, epoch);
-	visit_remove_keys(visit, first, end);
+	transaction_remove_keys(transaction, first, end);
 }
 
-// Sweeps objects of letters whose visits have begun. closes: they are parents that are to be split.
+// Sweeps objects of letters whose transactions have begun. closes: they are parents that are to be
+// split.
 static void sweep_objects(struct pool *pool, const struct site_progress *progress,
-	struct visit *visits, unsigned count, bool closes)
+	struct transaction *transactions, unsigned count, bool closes)
 {
 	for (unsigned i = 0; i < count; i++)
-		visit_scan(&visits[i], "", 1); // a read costs less than a write that finds nothing
-	visits_read(pool, visits, count);
-	for (struct visit *visit = visits; visit < visits + count; visit++) {
-		const uint8_t split =
-			visit_value(visit, SPLIT_KEY).size > 0 ? SPLIT_DRAINED : SPLIT_CLOSED;
-		if (visit->count > 0) {
-			remove_before(visit, LETTER_DIGESTS, progress->now - DIGEST_EPOCHS);
-			remove_before(visit, LETTER_HEAD, progress->oldest);
-			remove_before(visit, LETTER_BODY, progress->oldest);
+		transaction_scan(&transactions[i], "",
+			1); // a read costs less than a write that finds nothing
+	transactions_read(pool, transactions, count);
+	for (struct transaction *transaction = transactions; transaction < transactions + count;
+		transaction++) {
+		const uint8_t split = transaction_value(transaction, SPLIT_KEY).size > 0
+					      ? SPLIT_DRAINED
+					      : SPLIT_CLOSED;
+		if (transaction->count > 0) {
+			remove_before(transaction, LETTER_DIGESTS, progress->now - DIGEST_EPOCHS);
+			remove_before(transaction, LETTER_HEAD, progress->oldest);
+			remove_before(transaction, LETTER_BODY, progress->oldest);
 		}
 		if (closes)
-			visit_set(visit, SPLIT_KEY, &split, sizeof(split));
+			transaction_set(transaction, SPLIT_KEY, &split, sizeof(split));
 	}
-	visits_write_present(pool, visits, count);
-	visits_end(visits, count);
+	transactions_write_present(pool, transactions, count);
+	transactions_end(transactions, count);
 }
 
 static void sweep_letters(
 	struct ceph_store *store, const struct site_progress *progress, bool splits)
 {
-	struct visit visits[PAGE];
+	struct transaction transactions[PAGE];
 	for (unsigned i = 0; i < AT_ONCE; i++)
-		layout_letters(&visits[i], (struct letter_shard){progress->shard + i, 0}, false);
-	sweep_objects(&store->pool, progress, visits, AT_ONCE, splits);
+		layout_letters(
+			&transactions[i], (struct letter_shard){progress->shard + i, 0}, false);
+	sweep_objects(&store->pool, progress, transactions, AT_ONCE, splits);
 	static_assert(AT_ONCE * LETTER_CHILDREN % PAGE == 0, "whole pages");
 	for (unsigned i = 0; splits && i < AT_ONCE * LETTER_CHILDREN && !store->closing; i++) {
 		const struct letter_shard shard = {
 			progress->shard + i / LETTER_CHILDREN, i % LETTER_CHILDREN};
-		layout_letters(&visits[i % PAGE], shard, true);
+		layout_letters(&transactions[i % PAGE], shard, true);
 		if (i % PAGE == PAGE - 1)
-			sweep_objects(&store->pool, progress, visits, PAGE, false);
+			sweep_objects(&store->pool, progress, transactions, PAGE, false);
 	}
 }
 
 // Removes the chunks that one page of an index lists before `end`. Returns true if more may follow.
-static bool remove_chunks(struct pool *pool, struct visit *index, const char *end)
+static bool remove_chunks(struct pool *pool, struct transaction *index, const char *end)
 {
-	struct visit chunks[PAGE];
+	struct transaction chunks[PAGE];
 	unsigned count = 0, removed = 0;
 	for (; count < index->count && strcmp(index->keys[count].key, end) < 0; count++) {
-		visit_begin(&chunks[count], "%s", index->keys[count].key);
-		visit_remove(&chunks[count]);
+		transaction_begin(&chunks[count], "%s", index->keys[count].key);
+		transaction_remove(&chunks[count]);
 	}
-	visits_write_present(pool, chunks, count);
+	transactions_write_present(pool, chunks, count);
 	for (unsigned i = 0; i < count; i++)
 		if (chunks[i].result == 0 || chunks[i].result == -ECANCELED) {
-			visit_set(index, index->keys[i].key, NULL, 0);
+			transaction_set(index, index->keys[i].key, NULL, 0);
 			removed++;
 		}
-	visits_end(chunks, count);
-	return visits_write_present(pool, index, 1) == 0 && count == PAGE && removed > 0;
+	transactions_end(chunks, count);
+	return transactions_write_present(pool, index, 1) == 0 && count == PAGE && removed > 0;
 }
 
 static void sweep_chunks(struct ceph_store *store, const struct site_progress *progress)
 {
-	struct visit indexes[AT_ONCE];
-	char end[VISIT_KEY_SIZE];
+	struct transaction indexes[AT_ONCE];
+	char end[TRANSACTION_KEY_SIZE];
 	snprintf(end, sizeof(end), "chunk.%08x", progress->oldest);
 	for (bool has_more = true; has_more && !store->closing;) {
 		has_more = false;
 		for (unsigned i = 0; i < AT_ONCE; i++) {
-			visit_begin(&indexes[i], "chunks.%u", progress->shard + i);
-			visit_scan(&indexes[i], "", PAGE);
+			transaction_begin(&indexes[i], "chunks.%u", progress->shard + i);
+			transaction_scan(&indexes[i], "", PAGE);
 		}
-		visits_read(&store->pool, indexes, AT_ONCE);
+		transactions_read(&store->pool, indexes, AT_ONCE);
 		for (unsigned i = 0; i < AT_ONCE && !store->closing; i++)
 			has_more |= remove_chunks(&store->pool, &indexes[i], end);
-		visits_end(indexes, AT_ONCE);
+		transactions_end(indexes, AT_ONCE);
 	}
 }
 
@@ -141,14 +146,14 @@ static void sweep_month(struct ceph_store *store, const struct site_progress *pr
 static int sweep_lasting(struct ceph_store *store, uint32_t now_s)
 {
 	struct plain_record record;
-	struct visit visit;
+	struct transaction transaction;
 	bool goes[PAGE] = {0};
 	int64_t gone = 0;
-	visit_begin(&visit, "records.%u.%u", STORE_LASTING, store->swept_shard);
-	visit_scan(&visit, store->swept_key, PAGE);
-	int result = visits_read(&store->pool, &visit, 1);
-	for (unsigned i = 0; i < visit.count; i++) {
-		const struct visit_key *key = &visit.keys[i];
+	transaction_begin(&transaction, "records.%u.%u", STORE_LASTING, store->swept_shard);
+	transaction_scan(&transaction, store->swept_key, PAGE);
+	int result = transactions_read(&store->pool, &transaction, 1);
+	for (unsigned i = 0; i < transaction.count; i++) {
+		const struct transaction_key *key = &transaction.keys[i];
 		uint8_t mark[SEAL_MARK_SIZE] = {0};
 		goes[i] = sodium_hex2bin(mark, sizeof(mark), key->key, strlen(key->key), NULL, NULL,
 				  NULL) == 0 &&
@@ -156,22 +161,22 @@ static int sweep_lasting(struct ceph_store *store, uint32_t now_s)
 				  now_s, &record) == -ENOENT;
 		gone += goes[i];
 		if (goes[i])
-			visit_keep(&visit, key->key);
+			transaction_keep(&transaction, key->key);
 	}
-	for (unsigned i = 0; i < visit.count; i++)
+	for (unsigned i = 0; i < transaction.count; i++)
 		if (goes[i])
-			visit_set(&visit, visit.keys[i].key, NULL, 0);
+			transaction_set(&transaction, transaction.keys[i].key, NULL, 0);
 	if (result == 0)
-		result = visits_write(&store->pool, &visit, 1);
+		result = transactions_write(&store->pool, &transaction, 1);
 	if (result == 0)
 		ceph_count_lasting(store, -gone);
 	if (result != -ECANCELED) {
-		const bool has_more = visit.more && visit.count > 0;
+		const bool has_more = transaction.more && transaction.count > 0;
 		snprintf(store->swept_key, sizeof(store->swept_key), "%s",
-			has_more ? visit.keys[visit.count - 1].key : "");
+			has_more ? transaction.keys[transaction.count - 1].key : "");
 		store->swept_shard = (store->swept_shard + !has_more) % LASTING_SHARDS;
 	}
-	visits_end(&visit, 1);
+	transactions_end(&transaction, 1);
 	sodium_memzero(&record, sizeof(record));
 	return result;
 }
@@ -184,12 +189,12 @@ struct cursor {
 	bool splits;
 };
 
-// Begins the visit.
-static int read_cursor(struct ceph_store *store, struct visit *site, struct cursor *out)
+// Begins the transaction.
+static int read_cursor(struct ceph_store *store, struct transaction *site, struct cursor *out)
 {
 	*out = (struct cursor){0};
 	layout_want_site(site);
-	int result = visits_read(&store->pool, site, 1);
+	int result = transactions_read(&store->pool, site, 1);
 	if (result == 0)
 		result = layout_site_value(site, &store->lasting, SITE_PROGRESS, &out->progress);
 	layout_site_value(site, &store->lasting, SITE_LISTING, &out->listing);
@@ -223,7 +228,7 @@ static int note_step(
 	struct ceph_store *store, const struct cursor *before, const struct cursor *after)
 {
 	struct cursor now;
-	struct visit site;
+	struct transaction site;
 	int result = read_cursor(store, &site, &now);
 	if (result == 0) {
 		if (now.splits == before->splits &&
@@ -241,9 +246,9 @@ static int note_step(
 		layout_keep_site_value(&site, SITE_LISTING);
 		layout_set_site_value(&site, &store->lasting, SITE_PROGRESS, &now.progress);
 		layout_set_site_value(&site, &store->lasting, SITE_LISTING, &now.listing);
-		result = visits_write(&store->pool, &site, 1);
+		result = transactions_write(&store->pool, &site, 1);
 	}
-	visits_end(&site, 1);
+	transactions_end(&site, 1);
 	return result;
 }
 
@@ -258,16 +263,16 @@ static bool is_crowded(struct ceph_store *store)
 static bool advance(struct ceph_store *store)
 {
 	struct cursor before;
-	struct visit site;
+	struct transaction site;
 	const int result = read_cursor(store, &site, &before);
 	struct cursor after = before;
 	const bool grows = result == 0 && !before.splits && store->may_split && is_crowded(store);
 	if (grows) {
 		after.progress.shard = 0; // the new round splits each parent
 		layout_allow_splits(&site, &store->lasting, &after.progress);
-		visits_write(&store->pool, &site, 1);
+		transactions_write(&store->pool, &site, 1);
 	}
-	visits_end(&site, 1);
+	transactions_end(&site, 1);
 	if (result != 0 || grows || !step(store, &after) || store->closing)
 		return false;
 	const int noted = note_step(store, &before, &after);

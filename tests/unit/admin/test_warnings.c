@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The list of warnings, and what of it is news for the log.
+// The list of warnings, and what of it is new to the log.
 #include "controlplane/admin/warnings.h"
 
 #include <setjmp.h>
@@ -85,7 +85,7 @@ static void test_what_comes_and_goes_is_no_line(void **state)
 	}
 }
 
-static void test_a_count_that_changes_is_no_news(void **state)
+static void test_a_count_that_changes_is_not_logged_again(void **state)
 {
 	(void)state;
 	look("refused 8 links", "may take (40) ports: add 1-2", NULL);
@@ -150,7 +150,7 @@ int main(void)
 		CLEAN(test_logged_once_and_once_when_gone),
 		CLEAN(test_what_is_wrong_at_start_is_logged_at_once),
 		CLEAN(test_what_comes_and_goes_is_no_line),
-		CLEAN(test_a_count_that_changes_is_no_news),
+		CLEAN(test_a_count_that_changes_is_not_logged_again),
 		CLEAN(test_names_with_numbers_are_told_apart),
 		CLEAN(test_several_that_differ_in_a_number_only),
 		CLEAN(test_what_passes_by_itself_is_not_logged),

@@ -13,7 +13,7 @@ static int without_ring(void **state)
 {
 	front_set_up(state);
 	struct front *front = *state;
-	front->desk.settings.connections = front->desk.settings.prefix_connections = CLIENTS;
+	front->control.settings.connections = front->control.settings.prefix_connections = CLIENTS;
 	for (unsigned i = 0; i < CLIENTS; i++) {
 		int fds[2];
 		assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds), 0);

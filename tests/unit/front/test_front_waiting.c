@@ -96,8 +96,8 @@ static int with_store(void **state)
 	crowd.front = *state;
 	crowd.count = crowd.handshakes = 0;
 	crowd.step_ns = 625000; // 80 in a tick
-	crowd.front->desk.settings.connections = 100000;
-	crowd.front->desk.settings.prefix_connections = 4096;
+	crowd.front->control.settings.connections = 100000;
+	crowd.front->control.settings.prefix_connections = 4096;
 	crowd.front->tls = (struct tls_store *)&store; // not looked into
 	return 0;
 }

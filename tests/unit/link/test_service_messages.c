@@ -8,13 +8,13 @@
 
 #include <cmocka.h>
 
-enum { KNOCK = 900, PARCEL };
+enum { KNOCK = 900, FORWARD };
 
 struct knock {
 	uint32_t times;
 };
 
-struct parcel {
+struct forward {
 	uint16_t reserved, length;
 };
 
@@ -24,14 +24,14 @@ static void take_knock(void *self, const void *message, const uint8_t *packet)
 	*(unsigned *)self += ((const struct knock *)message)->times;
 }
 
-static void take_parcel(void *self, const void *message, const uint8_t *packet)
+static void take_forward(void *self, const void *message, const uint8_t *packet)
 {
-	*(unsigned *)self += packet[((const struct parcel *)message)->length - 1];
+	*(unsigned *)self += packet[((const struct forward *)message)->length - 1];
 }
 
 static const struct dataplane_event door_events[] = {
 	DATAPLANE_EVENT(KNOCK, struct knock, take_knock),
-	DATAPLANE_PACKET_EVENT(PARCEL, struct parcel, take_parcel),
+	DATAPLANE_PACKET_EVENT(FORWARD, struct forward, take_forward),
 	{0},
 };
 static const struct dataplane_event dog_events[] = {
@@ -45,7 +45,7 @@ static const struct service_place house[] = {{&door, &at_door}, {&wall, NULL}, {
 
 static const struct knock knock = {3};
 static const struct {
-	struct parcel parcel;
+	struct forward forward;
 	uint8_t packet[4];
 } post = {{.length = 2}, {0, 40}};
 
@@ -54,7 +54,7 @@ static void test_an_event_reaches_all_that_take_it(void **state)
 	(void)state;
 	at_door = at_dog = 0;
 	assert_true(service_messages_deliver(house, 3, KNOCK, &knock, sizeof(knock)));
-	assert_true(service_messages_deliver(house, 3, PARCEL, &post, sizeof(post.parcel) + 2));
+	assert_true(service_messages_deliver(house, 3, FORWARD, &post, sizeof(post.forward) + 2));
 	assert_int_equal(at_door, 43);
 	assert_int_equal(at_dog, 3);
 }
@@ -66,9 +66,9 @@ static void test_a_wrong_size_or_type_reaches_no_service(void **state)
 	for (uint32_t size = 0; size <= sizeof(post); size++) {
 		if (size != sizeof(knock))
 			assert_false(service_messages_deliver(house, 3, KNOCK, &post, size));
-		if (size != sizeof(post.parcel) + 2)
-			assert_false(service_messages_deliver(house, 3, PARCEL, &post, size));
-		assert_false(service_messages_deliver(house, 3, PARCEL + 1, &post, size));
+		if (size != sizeof(post.forward) + 2)
+			assert_false(service_messages_deliver(house, 3, FORWARD, &post, size));
+		assert_false(service_messages_deliver(house, 3, FORWARD + 1, &post, size));
 		assert_false(service_messages_deliver(house, 3, 0, &post, size));
 	}
 	assert_int_equal(at_door + at_dog, 0);

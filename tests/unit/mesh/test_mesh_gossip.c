@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Relays that tell each other of records, on a virtual clock: how news get around, how books become
-// the same, and what a liar can cause. Each message takes 20 ms, and a test may lose some.
+// Relays that tell each other of records, on a virtual clock: how updates get around, how books
+// become the same, and what a liar can cause. Each message takes 20 ms, and a test may lose some.
 #include "controlplane/mesh/gossip.h"
 #include "controlplane/mesh/gossip_private.h"
 #include "tests/unit/fixtures/record_make.h"
@@ -19,7 +19,7 @@ struct node {
 	struct mesh_book *book;
 	struct mesh_gossip gossip;
 	struct mesh_link *links[NODES]; // to each other one
-	unsigned sent[4], news;         // messages by type; records that were new
+	unsigned sent[4], learned;      // messages by type; records that were new
 	uint64_t bytes;
 };
 
@@ -45,7 +45,7 @@ static void send(void *context, const struct mesh_link *link, const uint8_t *mes
 		.to = (unsigned)(to - nodes),
 		.size = size};
 	memcpy(new->bytes, message, size);
-	from->sent[message[2] - GOSSIP_NEWS]++;
+	from->sent[message[2] - GOSSIP_UPDATE]++;
 	from->bytes += size;
 	if (loses && loses(new))
 		return;
@@ -56,7 +56,7 @@ static void taken(void *context, const struct mesh_entry *entry)
 {
 	struct node *node = context;
 	(void)entry;
-	node->news++;
+	node->learned++;
 }
 
 static bool admits(void *context, const uint8_t *id)
@@ -189,7 +189,7 @@ static void make_ring(void)
 	run(30000, NULL);
 }
 
-static void news_get_around_at_once(void **state)
+static void updates_get_around_at_once(void **state)
 {
 	(void)state;
 	make_ring();
@@ -197,19 +197,19 @@ static void news_get_around_at_once(void **state)
 	assert_true(run(200, all_know_the_first));
 	run(3000, NULL);
 	for (unsigned i = 0; i < NODES; i++)
-		assert_int_equal(nodes[i].news, i != 0);
+		assert_int_equal(nodes[i].learned, i != 0);
 }
 
-static bool loses_news(const struct message *message)
+static bool loses_updates(const struct message *message)
 {
-	return message->bytes[2] == GOSSIP_NEWS && now_ms < 1031000;
+	return message->bytes[2] == GOSSIP_UPDATE && now_ms < 1031000;
 }
 
 static void a_lost_record_is_asked_for(void **state)
 {
 	(void)state;
 	make_ring();
-	loses = loses_news;
+	loses = loses_updates;
 	publish(0);
 	run(1000, NULL);
 	assert_false(all_know_the_first());
@@ -272,10 +272,10 @@ static void who_passes_a_forgery_on_is_not_heard_any_more(void **state)
 	struct record record = record_at(0x09090909, WALL + now_ms);
 	join(0, 1);
 	size_t size = record_build(bytes, sizeof(bytes), &record, &nodes[2].relay.signer);
-	const struct gossip_news news = {bytes, bytes, size};
+	const struct gossip_update update = {bytes, bytes, size};
 	for (unsigned i = 0; i < 1000; i++) {
 		bytes[size - 1]++;
-		receive(0, 1, message, gossip_news_build(message, sizeof(message), &news));
+		receive(0, 1, message, gossip_update_build(message, sizeof(message), &update));
 	}
 	assert_true(nodes[0].links[1]->lies);
 	assert_int_equal(nodes[0].book->signed_now, 1);
@@ -287,7 +287,7 @@ static void told_of_nothing(void **state)
 {
 	(void)state;
 	uint8_t message[GOSSIP_MESSAGE_MAX], items[GOSSIP_HAVE_MAX * GOSSIP_HAVE_ITEM];
-	const struct gossip_have have = {items, GOSSIP_HAVE_NEWS, GOSSIP_HAVE_MAX, items};
+	const struct gossip_have have = {items, GOSSIP_HAVE_UPDATES, GOSSIP_HAVE_MAX, items};
 	join(0, 1);
 	for (unsigned i = 0; i < 50; i++) {
 		randombytes_buf(items, sizeof(items));
@@ -345,7 +345,7 @@ static void endless_lists_keep_no_neighbour_waiting(void **state)
 			&nodes[1].gossip, nodes[1].links[0], GOSSIP_HAVE_LIST, item, 1);
 		run(1000, NULL);
 	}
-	assert_int_equal(nodes[0].news, 1);
+	assert_int_equal(nodes[0].learned, 1);
 }
 
 static int sodium(void **state)
@@ -359,7 +359,7 @@ static int sodium(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		TEST(news_get_around_at_once),
+		TEST(updates_get_around_at_once),
 		TEST(a_lost_record_is_asked_for),
 		TEST(a_relay_that_joins_gets_the_whole_book),
 		TEST(the_newer_record_wins_on_both_sides),

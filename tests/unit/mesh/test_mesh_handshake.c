@@ -27,8 +27,11 @@ static void make_side(struct side *side, uint32_t index)
 	memset(side, 0, sizeof(*side));
 	randombytes_buf(side->key.secret, sizeof(side->key.secret));
 	crypto_scalarmult_base(side->key.public_key, side->key.secret);
-	side->terms = (struct trunk_terms){
-		.capabilities = 5, .index = index, .lanes = 3, .instance = index + 1, .time = 99};
+	side->terms = (struct trunk_terms){.capabilities = 5,
+		.index = index,
+		.sequence_spaces = 3,
+		.instance = index + 1,
+		.time = 99};
 }
 
 // Up to message 1 in alice's hands, and bob waiting.
@@ -85,7 +88,7 @@ static void check_agreed(unsigned room)
 	assert_int_equal(alice.handshake.remote.index, 2000);
 	assert_int_equal(bob.handshake.remote.index, 1000);
 	assert_int_equal(bob.handshake.remote.instance, 1001);
-	assert_int_equal(alice.handshake.remote.lanes, 3);
+	assert_int_equal(alice.handshake.remote.sequence_spaces, 3);
 }
 
 static void two_relays_prove_themselves(void **state)

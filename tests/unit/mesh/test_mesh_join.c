@@ -391,11 +391,11 @@ static void an_address_of_a_private_network_is_not_taken(void **state)
 	assert_null(entry_of(1, 0));
 }
 
-static bool has_twin(unsigned i)
+static bool has_clone(unsigned i)
 {
 	struct mesh_figures figures;
 	mesh_core_figures(world.relays[i].core, &figures);
-	return figures.has_twin;
+	return figures.has_clone;
 }
 
 // a gets such a record from others, signed with its own key.
@@ -416,35 +416,35 @@ static void a_copied_key_is_noticed(void **state)
 	join_all();
 	run(5000, NULL);
 	tell_of_own_key(0xC0000001); // its own place: made before a crash
-	assert_false(has_twin(0));
+	assert_false(has_clone(0));
 	run(5000, NULL);
 	tell_of_own_key(0xC0000105);
-	assert_true(has_twin(0));
-	assert_false(has_twin(1));
-	const uint64_t told_ms = world.relays[0].core->book->twin_ms;
+	assert_true(has_clone(0));
+	assert_false(has_clone(1));
+	const uint64_t told_ms = world.relays[0].core->book->clone_ms;
 	run(11 * 60000, NULL);
 	assert_true(entry_of(1, 0)->made_ms > told_ms); // others find it here again
-	assert_true(has_twin(0));
+	assert_true(has_clone(0));
 	run(20 * 60000, NULL);
-	assert_false(has_twin(0)); // the copy has a key of its own now
+	assert_false(has_clone(0)); // the copy has a key of its own now
 }
 
 static void a_copied_key_is_noticed_in_the_configuration(void **state)
 {
 	(void)state;
 	start(0, "mode = closed\npeer = %a 192.0.0.1\npeer = %b 192.0.1.1\n"); // as all have it
-	assert_false(has_twin(0));
+	assert_false(has_clone(0));
 	reconfigure(0, "mode = closed\npeer = %a 192.0.0.77\n");
-	assert_true(has_twin(0));
+	assert_true(has_clone(0));
 	reconfigure(0, "mode = closed\npeer = %a 11.0.0.1\n"); // perhaps the outside of its NAT
-	assert_false(has_twin(0));
+	assert_false(has_clone(0));
 }
 
 #define PEERS "mode = closed\npeer = %a 192.0.0.1\npeer = %b 192.0.1.1\n"
 
 static bool all_know_of_copy(void)
 {
-	return has_twin(0) && has_twin(2) && status_of(1, 0).has_twin;
+	return has_clone(0) && has_clone(2) && status_of(1, 0).has_clone;
 }
 
 // c is a copy of a, at another address.
@@ -459,16 +459,16 @@ static void a_copied_key_is_noticed_in_a_closed_mesh(void **state)
 	assert_true(run(90000, all_know_of_copy));
 	for (unsigned s = 0; s < 1500; s += 5) {
 		run(5000, NULL);
-		assert_true(all_know_of_copy() && !has_twin(1));
+		assert_true(all_know_of_copy() && !has_clone(1));
 	}
 	reconfigure(2, "mode = off\n");
 	run(240000, NULL);
-	assert_false(has_twin(0) || status_of(1, 0).has_twin);
+	assert_false(has_clone(0) || status_of(1, 0).has_clone);
 }
 
 static bool has_false_alarm(void)
 {
-	return has_twin(0) || has_twin(2) || status_of(1, 0).has_twin;
+	return has_clone(0) || has_clone(2) || status_of(1, 0).has_clone;
 }
 
 // a moves to the machine c. Later it returns to its first machine, with a new dataplane.

@@ -35,7 +35,7 @@ static void no_step_leaves_a_secret(void **state)
 	(void)state;
 	static struct mesh_handshake a, b;
 	static struct mesh_keys keys;
-	const struct trunk_terms terms = {.index = 1, .lanes = 1, .instance = 1};
+	const struct trunk_terms terms = {.index = 1, .sequence_spaces = 1, .instance = 1};
 	mesh_handshake_begin(&a, &world.relays[0].key, world.relays[1].key.public_key, &terms);
 	assert_int_equal(mesh_handshake_cookie(&a, &(struct trunk_cookie){.versions = {1, 1}}), 0);
 	key_watch_stack();

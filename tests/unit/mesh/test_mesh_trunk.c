@@ -277,7 +277,7 @@ static void a_forgotten_trunk_is_found_again(void **state)
 	assert_trunk(0, 1);
 }
 
-// Lanes above 0 leave from other ports, which a NAT would not let in.
+// Sequence spaces above 0 leave from other ports, which a NAT would not let in.
 static void a_relay_behind_a_nat_gets_all_from_one_port(void **state)
 {
 	(void)state;

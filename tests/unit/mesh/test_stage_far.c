@@ -424,9 +424,9 @@ static void say(unsigned relay, size_t size)
 	network();
 }
 
-// A worker above the far relay's lanes hands over what its clients send, once. What it has to say
-// itself, main says.
-static void workers_without_a_lane_hand_over(void **state)
+// A worker above the far relay's sequence spaces hands over what its clients send, once. What it
+// has to say itself, main says.
+static void workers_without_a_sequence_space_hand_over(void **state)
 {
 	(void)state;
 	relays_open(0);
@@ -434,7 +434,7 @@ static void workers_without_a_lane_hand_over(void **state)
 	struct worker *worker = &world.workers[A];
 	struct trunk_line *line = trunks_line(relays[A].trunks, 1, relays[A].trunk.slot);
 	line->key = NULL;
-	line->lanes = 1;
+	line->sequence_spaces = 1;
 	worker->id = 1;
 	send_data(0, &call.client[0], 160);
 	assert_int_equal(world.handed_count, 1);
@@ -660,7 +660,7 @@ static void copies_change_workers_and_obey_the_limit_of_the_trunk(void **state)
 		struct worker *worker = &world.workers[B];
 		struct trunk_line *line = trunks_line(relays[B].trunks, 1, relays[B].trunk.slot);
 		line->key = NULL;
-		line->lanes = 1;
+		line->sequence_spaces = 1;
 		worker->id = 1;
 		send_to_far_seat();
 		assert_int_equal(world.handed_count, 1);
@@ -711,7 +711,7 @@ int main(void)
 		cmocka_unit_test(data_waits_for_the_far_handle),
 		cmocka_unit_test(nobody_else_uses_a_far_handle),
 		cmocka_unit_test(what_is_too_long_for_the_trunk_is_told),
-		cmocka_unit_test(workers_without_a_lane_hand_over),
+		cmocka_unit_test(workers_without_a_sequence_space_hand_over),
 		cmocka_unit_test(keepalives_are_passed_on),
 		cmocka_unit_test(a_close_ends_both_pairs),
 		cmocka_unit_test(a_lost_closed_is_said_again),

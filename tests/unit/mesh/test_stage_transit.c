@@ -20,7 +20,7 @@ static struct api_trunk_set keys_between(unsigned relay, unsigned other, unsigne
 	const unsigned later = relay > other;
 	struct api_trunk_set set = {
 		.slot = API_TRUNK_NEW,
-		.lanes = TRUNK_LANES_MAX,
+		.sequence_spaces = TRUNK_SPACES_MAX,
 		.remote = relay_at(other, 0),
 		.server = relay_at(relay, 0),
 		.receive_index = 5000 + 2 * pair + later,
@@ -149,15 +149,15 @@ static void a_packet_with_little_headroom_crosses(void **state)
 	relays_close();
 }
 
-// Of C's workers only number 0 has a lane in the trunk to B. Another one opens the frame.
-static void a_worker_without_a_lane_hands_it_over(void **state)
+// Of C's workers only number 0 has a sequence space in the trunk to B. Another one opens the frame.
+static void a_worker_without_a_sequence_space_hands_it_over(void **state)
 {
 	(void)state;
 	three_open();
 	const struct net_endpoint to = party(CALLEE, 0);
 	struct worker *worker = &world.workers[C];
 	struct trunk *trunk = &relays[C].trunks->trunks[from_c[B].slot];
-	trunk->lanes = 1;
+	trunk->sequence_spaces = 1;
 	settle(C, trunk);
 	lease_at_b(1, 0, &to);
 	for (unsigned i = 0; i < 3; i++) {
@@ -413,7 +413,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_letter_crosses_a_third_relay),
 		cmocka_unit_test(a_packet_with_little_headroom_crosses),
-		cmocka_unit_test(a_worker_without_a_lane_hands_it_over),
+		cmocka_unit_test(a_worker_without_a_sequence_space_hands_it_over),
 		cmocka_unit_test(the_third_relay_reads_and_changes_nothing),
 		cmocka_unit_test(hops_and_budgets_bound_it),
 		cmocka_unit_test(unknown_relays_are_the_control_planes),

@@ -459,7 +459,7 @@ static void without_settings_the_first_byte_is_unknown(void **state)
 }
 
 // Both relays share the code for nonce and additional data, so a round trip cannot check them.
-static void frames_of_another_cipher_open_in_every_lane(void **state)
+static void frames_of_another_cipher_open_in_every_sequence_space(void **state)
 {
 	(void)state;
 	relays_open(0);
@@ -468,22 +468,24 @@ static void frames_of_another_cipher_open_in_every_lane(void **state)
 	const uint8_t chaff[32] = {TRUNK_CHAFF};
 	struct aes256gcm cipher;
 	assert_int_equal(aes256gcm_begin(&cipher, keys.send_key), 0);
-	for (uint8_t lane = 0; lane < TRUNK_LANES_MAX; lane++) {
-		const struct trunk_frame frame = {lane, keys.send_index, 0x010203040506};
+	for (uint8_t sequence_space = 0; sequence_space < TRUNK_SPACES_MAX; sequence_space++) {
+		const struct trunk_frame frame = {sequence_space, keys.send_index, 0x010203040506};
 		uint8_t nonce[TRUNK_NONCE_SIZE];
 		trunk_frame_write(message, &frame);
 		trunk_frame_nonce(nonce, &frame);
 		aes256gcm_seal(&cipher, nonce, message, TRUNK_FRAME_HEADER, chaff, sizeof(chaff),
 			message + TRUNK_FRAME_HEADER);
 		send_to_relay(B, &from, message, sizeof(chaff) + TRUNK_FRAME_OVERHEAD);
-		assert_int_equal(world.workers[B].stats.event[EVENT_trunk_chaff], lane + 1);
+		assert_int_equal(
+			world.workers[B].stats.event[EVENT_trunk_chaff], sequence_space + 1);
 	}
 	aes256gcm_end(&cipher);
 	relays_close();
 }
 
-// Workers share a trunk's key and count their own frames, so the lane keeps their nonces apart.
-static void each_worker_seals_in_its_own_lane(void **state)
+// Workers share a trunk's key and count their own frames, so the sequence space keeps their nonces
+// apart.
+static void each_worker_seals_in_its_own_sequence_space(void **state)
 {
 	(void)state;
 	relays_open(0);
@@ -492,7 +494,7 @@ static void each_worker_seals_in_its_own_lane(void **state)
 		world.workers[A].id = id;
 		const struct carried c = frame_from_a(10);
 		assert_true(trunk_frame_parse(c.payload, c.size, &frame));
-		assert_int_equal(frame.lane, id);
+		assert_int_equal(frame.sequence_space, id);
 	}
 	relays_close();
 }
@@ -514,8 +516,8 @@ int main(void)
 		cmocka_unit_test(main_hears_pings_and_other_places),
 		cmocka_unit_test(a_stranger_among_relays_has_a_budget),
 		cmocka_unit_test(without_settings_the_first_byte_is_unknown),
-		cmocka_unit_test(frames_of_another_cipher_open_in_every_lane),
-		cmocka_unit_test(each_worker_seals_in_its_own_lane),
+		cmocka_unit_test(frames_of_another_cipher_open_in_every_sequence_space),
+		cmocka_unit_test(each_worker_seals_in_its_own_sequence_space),
 	};
 	return cmocka_run_group_tests(tests, world_setup, NULL);
 }

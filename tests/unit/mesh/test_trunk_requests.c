@@ -70,10 +70,10 @@ static void what_is_no_trunk_is_refused(void **state)
 {
 	(void)state;
 	struct api_trunk_set set = keys(0, 0);
-	set.lanes = 0;
+	set.sequence_spaces = 0;
 	assert_int_equal(refused(&set), -EINVAL);
 	set = keys(0, 0);
-	set.lanes = 17;
+	set.sequence_spaces = 17;
 	assert_int_equal(refused(&set), -EINVAL);
 	set = keys(0, 0);
 	set.room = 1400;
@@ -129,9 +129,9 @@ static void nothing_of_a_key_stays_behind(void **state)
 	assert_int_not_equal(next.generation, name.generation);
 	// Nor in what has been a command.
 	for (unsigned w = 0; w < 2; w++) {
-		const struct command_lane *lane = &bench->dataplane.workers[w]->machine->lane;
-		assert_null(memmem(lane->slots, COMMAND_SLOTS * sizeof(*lane->slots), set.send_key,
-			sizeof(set.send_key)));
+		const struct command_lane *commands = &bench->dataplane.workers[w]->machine->lane;
+		assert_null(memmem(commands->slots, COMMAND_SLOTS * sizeof(*commands->slots),
+			set.send_key, sizeof(set.send_key)));
 	}
 }
 

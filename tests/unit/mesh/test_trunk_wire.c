@@ -215,7 +215,7 @@ static void frames(void **state)
 	trunk_frame_write(data, &frame);
 	assert_memory_equal(data, expected, sizeof(expected));
 	assert_true(trunk_frame_parse(data, sizeof(data), &read));
-	assert_int_equal(read.lane, 7);
+	assert_int_equal(read.sequence_space, 7);
 	assert_int_equal(read.index, frame.index);
 	assert_int_equal(read.number, frame.number);
 	assert_false(trunk_frame_parse(data, sizeof(data) - 1, &read));
@@ -225,7 +225,7 @@ static void frames(void **state)
 	data[3] = 1;
 	assert_false(trunk_frame_parse(data, sizeof(data), &read));
 	data[3] = 0;
-	data[2] = TRUNK_LANES_MAX;
+	data[2] = TRUNK_SPACES_MAX;
 	assert_false(trunk_frame_parse(data, sizeof(data), &read));
 }
 

@@ -84,7 +84,7 @@ static void test_each_limit_has_a_row_and_each_row_a_counter(void **state)
 	add(ADMIN_COUNTER_SERVICE, "front_", NAMES(FRONT_COUNTERS));
 	add(ADMIN_COUNTER_SERVICE, "mesh_", NAMES(MESH_COUNTERS));
 	add(ADMIN_COUNTER_SERVICE, "onion_", NAMES(ONION_COUNTERS));
-	add(ADMIN_COUNTER_SERVICE, "services_", NAMES(DESK_COUNTERS));
+	add(ADMIN_COUNTER_SERVICE, "services_", NAMES(SERVICES_COUNTERS));
 	add(ADMIN_COUNTER_SERVICE, "services_wakes_", NAMES(WAKE_COUNTERS));
 	for (size_t i = 0; i < totals.count; i++) {
 		struct api_counter *counter = &totals.list[i];

@@ -40,7 +40,7 @@ static void only_control_messages_pass_a_full_trunk(void **state)
 {
 	static const uint8_t messages[][TRUNK_PING_SIZE] = {
 		{NATIVE_FIRST_CONTROL, NATIVE_VERSION, TRUNK_PING},
-		{NATIVE_FIRST_CONTROL, NATIVE_VERSION, TRUNK_PARCEL}, {TRUNK_CHAFF}};
+		{NATIVE_FIRST_CONTROL, NATIVE_VERSION, TRUNK_FORWARD}, {TRUNK_CHAFF}};
 	(void)state;
 	circuits_open(0);
 	exhaust(A);

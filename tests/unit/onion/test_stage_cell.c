@@ -186,8 +186,8 @@ static void pass_by_worker_1(void)
 	pipeline_handed(worker, world.handed, 1, world.now);
 }
 
-// Of relay B's workers only number 0 has lanes in its trunks.
-static void a_worker_without_a_lane_hands_cells_over(void **state)
+// Of relay B's workers only number 0 has sequence spaces in its trunks.
+static void a_worker_without_a_sequence_space_hands_cells_over(void **state)
 {
 	(void)state;
 	const struct net_endpoint client = party(CALLER, 0);
@@ -195,7 +195,7 @@ static void a_worker_without_a_lane_hands_cells_over(void **state)
 	circuit_build(CELL_SMALL, 3, &client);
 	for (unsigned to = A; to <= C; to += C) {
 		struct trunk *trunk = &relays[B].trunks->trunks[circuit.trunk[B][to].slot];
-		trunk->lanes = 1;
+		trunk->sequence_spaces = 1;
 		settle(B, trunk);
 	}
 	for (unsigned i = 0; i < 3; i++) {
@@ -346,7 +346,7 @@ int main(void)
 		cmocka_unit_test(an_empty_cell_shows_the_path),
 		cmocka_unit_test(a_paced_circuit_answers_in_turn),
 		cmocka_unit_test(voice_does_not_fill_a_large_one),
-		cmocka_unit_test(a_worker_without_a_lane_hands_cells_over),
+		cmocka_unit_test(a_worker_without_a_sequence_space_hands_cells_over),
 		cmocka_unit_test(a_cell_counts_once),
 		cmocka_unit_test(a_burst_keeps_its_cells_apart),
 		cmocka_unit_test(nothing_else_goes_in_or_out),

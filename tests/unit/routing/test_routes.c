@@ -385,11 +385,11 @@ static void test_unconfirmed(void **state)
 	apply(bench, route_event("10.0.0.0/8", 0, "192.0.2.1@4"));
 	flush(bench);
 	struct net_address gateway = address("192.0.2.1"), old = address("192.0.2.7");
-	routes_mirror_visit_gateways(bench->mirror, ask, &asked);
+	routes_mirror_for_each_gateway(bench->mirror, ask, &asked);
 	assert_int_equal(asked.count, 1);
 	assert_true(net_address_equal(&asked.addresses[0], &gateway));
 	asked.count = 0;
-	routes_mirror_visit_stale(bench->mirror, 8, ask, &asked);
+	routes_mirror_for_each_stale(bench->mirror, 8, ask, &asked);
 	assert_int_equal(asked.count, 1);
 	assert_true(net_address_equal(&asked.addresses[0], &old));
 	// There is no neighbour to ask over a link that is down.
@@ -398,8 +398,8 @@ static void test_unconfirmed(void **state)
 	apply(bench, down);
 	flush(bench);
 	asked.count = 0;
-	routes_mirror_visit_gateways(bench->mirror, ask, &asked);
-	routes_mirror_visit_stale(bench->mirror, 8, ask, &asked);
+	routes_mirror_for_each_gateway(bench->mirror, ask, &asked);
+	routes_mirror_for_each_stale(bench->mirror, 8, ask, &asked);
 	assert_int_equal(asked.count, 0);
 }
 

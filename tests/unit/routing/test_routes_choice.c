@@ -72,12 +72,12 @@ static void test_replacement_takes_the_first_place(void **state)
 static void test_routes_that_look_alike(void **state)
 {
 	struct bench *bench = *state;
-	struct routes_event twin = route_event("10.0.0.0/8", 5, "192.0.2.1@2");
-	twin.route.identity = 7;
+	struct routes_event duplicate = route_event("10.0.0.0/8", 5, "192.0.2.1@2");
+	duplicate.route.identity = 7;
 	apply(bench, route_event("10.0.0.0/8", 5, "192.0.2.1@2"));
 	apply(bench, route_event("10.0.0.0/8", 5, "192.0.2.2@2"));
-	apply(bench, twin);
-	apply_gone(bench, twin);
+	apply(bench, duplicate);
+	apply_gone(bench, duplicate);
 	expect_hops(bench, "10.0.0.0/8", "192.0.2.1@2");
 	apply_gone(bench, route_event("10.0.0.0/8", 5, "192.0.2.1@2"));
 	expect_hops(bench, "10.0.0.0/8", "192.0.2.2@2");

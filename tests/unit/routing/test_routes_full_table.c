@@ -181,7 +181,7 @@ static void test_dead_gateway_is_asked_for_once(void **state)
 	struct full *full = *state;
 	struct asked asked = {0};
 	double begin = now_ms();
-	routes_mirror_visit_gateways(full->mirror, ask, &asked);
+	routes_mirror_for_each_gateway(full->mirror, ask, &asked);
 	printf("gateways looked at in %.2f ms\n", now_ms() - begin);
 	assert_int_equal(asked.gateway, 2);
 	for (unsigned i = 10; i < 250; i++) {
@@ -191,7 +191,7 @@ static void test_dead_gateway_is_asked_for_once(void **state)
 		give(full, stale, false);
 	}
 	for (unsigned round = 0; round < 8; round++)
-		routes_mirror_visit_stale(full->mirror, 40, ask, &asked);
+		routes_mirror_for_each_stale(full->mirror, 40, ask, &asked);
 	assert_true(asked.others >= 240 && asked.others < 8 * 60);
 }
 

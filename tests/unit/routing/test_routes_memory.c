@@ -105,7 +105,7 @@ static void assert_all_known(struct bench *bench)
 {
 	const struct net_address gateway = address("192.0.2.77");
 	struct routes_mirror_counts counts;
-	routes_mirror_visit_gateways(bench->mirror, ask, NULL);
+	routes_mirror_for_each_gateway(bench->mirror, ask, NULL);
 	flush(bench);
 	routes_mirror_count(bench->mirror, &counts);
 	assert_int_equal(counts.links, 2);

@@ -178,7 +178,7 @@ ssize_t __wrap_recvmsg(int fd, struct msghdr *header, int flags)
 
 // ---- the control plane around it ----
 
-struct desk {
+struct fixture {
 	uv_loop_t loop;
 	uv_timer_t deadline;
 	struct routes *routes;
@@ -190,18 +190,18 @@ struct desk {
 
 static uint32_t emit(void *context, enum api_type type, const void *payload, uint32_t size)
 {
-	struct desk *desk = context;
+	struct fixture *fixture = context;
 	(void)size;
 	if (type == API_ROUTE_SET) {
-		desk->sets++;
-		desk->gateway = ((const struct api_route *)payload)->hops[0].gateway;
+		fixture->sets++;
+		fixture->gateway = ((const struct api_route *)payload)->hops[0].gateway;
 	}
-	return ++desk->last_id;
+	return ++fixture->last_id;
 }
 
 static void synced(void *context)
 {
-	((struct desk *)context)->synced++;
+	((struct fixture *)context)->synced++;
 }
 
 static void addresses(void *context, const struct net_address *list, size_t count)
@@ -217,79 +217,79 @@ static void too_late(uv_timer_t *timer)
 	fail_msg("waited %d s", SECONDS);
 }
 
-static void run_until(struct desk *desk, const unsigned *value, unsigned wanted)
+static void run_until(struct fixture *fixture, const unsigned *value, unsigned wanted)
 {
-	uv_timer_start(&desk->deadline, too_late, SECONDS * 1000, 0);
+	uv_timer_start(&fixture->deadline, too_late, SECONDS * 1000, 0);
 	while (*value < wanted)
-		uv_run(&desk->loop, UV_RUN_ONCE);
-	uv_timer_stop(&desk->deadline);
+		uv_run(&fixture->loop, UV_RUN_ONCE);
+	uv_timer_stop(&fixture->deadline);
 }
 
 static int set_up(void **state)
 {
-	struct desk *desk = calloc(1, sizeof(*desk));
-	assert_non_null(desk);
+	struct fixture *fixture = calloc(1, sizeof(*fixture));
+	assert_non_null(fixture);
 	memset(&kernel, 0, sizeof(kernel));
 	const struct routes_owner owner = {
-		.context = desk, .emit = emit, .synced = synced, .addresses = addresses};
-	uv_loop_init(&desk->loop);
-	uv_timer_init(&desk->loop, &desk->deadline);
-	assert_int_equal(routes_open(&desk->loop, &owner, &desk->routes), 0);
-	routes_attach(desk->routes, &(const char[ROUTES_NAME_SIZE]){"r0"}, 1);
-	run_until(desk, &desk->synced, 1);
+		.context = fixture, .emit = emit, .synced = synced, .addresses = addresses};
+	uv_loop_init(&fixture->loop);
+	uv_timer_init(&fixture->loop, &fixture->deadline);
+	assert_int_equal(routes_open(&fixture->loop, &owner, &fixture->routes), 0);
+	routes_attach(fixture->routes, &(const char[ROUTES_NAME_SIZE]){"r0"}, 1);
+	run_until(fixture, &fixture->synced, 1);
 	assert_int_equal(kernel.dumps, ROUTES_DUMPS);
-	*state = desk;
+	*state = fixture;
 	return 0;
 }
 
 static int tear_down(void **state)
 {
-	struct desk *desk = *state;
-	routes_close(desk->routes);
-	uv_close((uv_handle_t *)&desk->deadline, NULL);
-	uv_run(&desk->loop, UV_RUN_DEFAULT);
-	assert_int_equal(uv_loop_close(&desk->loop), 0);
+	struct fixture *fixture = *state;
+	routes_close(fixture->routes);
+	uv_close((uv_handle_t *)&fixture->deadline, NULL);
+	uv_run(&fixture->loop, UV_RUN_DEFAULT);
+	assert_int_equal(uv_loop_close(&fixture->loop), 0);
 	close(kernel.ours);
-	free(desk);
+	free(fixture);
 	return 0;
 }
 
 static void test_any_error_reads_all_again(void **state)
 {
-	struct desk *desk = *state;
+	struct fixture *fixture = *state;
 	static const int errors[] = {ENOBUFS, ENOMEM, EIO, EFAULT};
 	for (size_t i = 0; i < sizeof(errors) / sizeof(errors[0]); i++) {
 		kernel.dumps = 0;
 		kernel.error = errors[i];
 		report_route("192.0.2.1");
-		run_until(desk, &kernel.dumps, ROUTES_DUMPS);
+		run_until(fixture, &kernel.dumps, ROUTES_DUMPS);
 	}
-	assert_int_equal(routes_counters(desk->routes)->overruns, 4);
+	assert_int_equal(routes_counters(fixture->routes)->overruns, 4);
 }
 
 // Routing daemons count their requests from 1, too.
 static void test_a_change_with_the_number_of_a_dump(void **state)
 {
-	struct desk *desk = *state;
+	struct fixture *fixture = *state;
 	struct net_address gateway;
 	report_route("192.0.2.1");
-	run_until(desk, &desk->sets, 1);
+	run_until(fixture, &fixture->sets, 1);
 	kernel.replaces = true;
 	kernel.error = ENOBUFS; // all is read again
 	report_route("192.0.2.1");
-	run_until(desk, &desk->sets, 2);
+	run_until(fixture, &fixture->sets, 2);
 	assert_int_equal(net_address_parse("192.0.2.2", &gateway), 0);
-	assert_true(net_address_equal(&desk->gateway, &gateway));
+	assert_true(net_address_equal(&fixture->gateway, &gateway));
 }
 
 static void test_an_interrupted_call_is_no_error(void **state)
 {
-	struct desk *desk = *state;
+	struct fixture *fixture = *state;
 	kernel.dumps = 0;
 	kernel.error = EINTR;
 	report_route("192.0.2.1");
-	run_until(desk, &desk->sets, 1);
-	assert_int_equal(routes_counters(desk->routes)->overruns, 0);
+	run_until(fixture, &fixture->sets, 1);
+	assert_int_equal(routes_counters(fixture->routes)->overruns, 0);
 	assert_int_equal(kernel.dumps, 0);
 }
 
@@ -301,61 +301,61 @@ static struct api_neighbour_wanted wanted(unsigned host)
 
 static void test_strangers_delay_no_gateway_and_no_newcomer(void **state)
 {
-	struct desk *desk = *state;
+	struct fixture *fixture = *state;
 	report_route("192.0.2.1");
-	run_until(desk, &desk->sets, 1);
+	run_until(fixture, &fixture->sets, 1);
 	// The first reason to ask is the route itself.
-	run_until(desk, &kernel.resolved, 1);
+	run_until(fixture, &kernel.resolved, 1);
 	// Dead addresses of one client take all that there is for new ones.
 	for (unsigned host = 1; host <= 2000; host++) {
 		struct api_neighbour_wanted dead = wanted(host);
-		routes_neighbour_wanted(desk->routes, &dead);
+		routes_neighbour_wanted(fixture->routes, &dead);
 	}
-	assert_true(routes_counters(desk->routes)->wanted_limited >= 1000);
+	assert_true(routes_counters(fixture->routes)->wanted_limited >= 1000);
 	struct api_neighbour_wanted gateway = {.ifindex = PORT};
 	assert_int_equal(net_address_parse("192.0.2.1", &gateway.address), 0);
 	unsigned before = kernel.resolved;
-	routes_neighbour_wanted(desk->routes, &gateway);
+	routes_neighbour_wanted(fixture->routes, &gateway);
 	assert_int_equal(kernel.resolved, before + 1);
 	assert_true(net_address_equal(&kernel.asked, &gateway.address));
 	// Once a second is enough.
-	routes_neighbour_wanted(desk->routes, &gateway);
+	routes_neighbour_wanted(fixture->routes, &gateway);
 	assert_int_equal(kernel.resolved, before + 1);
 }
 
 static void test_dead_addresses_leave_room_for_new_ones(void **state)
 {
-	struct desk *desk = *state;
+	struct fixture *fixture = *state;
 	// Two seconds of a client that goes on sending to 150 dead addresses.
 	uint64_t end = uv_hrtime() + 2100000000u;
 	while (uv_hrtime() < end) {
 		for (unsigned host = 1; host <= 150; host++) {
 			struct api_neighbour_wanted dead = wanted(host);
-			routes_neighbour_wanted(desk->routes, &dead);
+			routes_neighbour_wanted(fixture->routes, &dead);
 		}
 		usleep(10000);
 	}
 	unsigned before = kernel.resolved;
 	for (unsigned host = 1001; host <= 1150; host++) {
 		struct api_neighbour_wanted fresh = wanted(host);
-		routes_neighbour_wanted(desk->routes, &fresh);
+		routes_neighbour_wanted(fixture->routes, &fresh);
 	}
 	assert_int_equal(kernel.resolved, before + 150);
 }
 
 static void test_refused_route_is_sent_again(void **state)
 {
-	struct desk *desk = *state;
+	struct fixture *fixture = *state;
 	report_route("192.0.2.1");
-	run_until(desk, &desk->sets, 1);
+	run_until(fixture, &fixture->sets, 1);
 	struct routes_mirror_counts counts;
-	routes_answered(desk->routes, desk->last_id, -ENOSPC);
-	routes_count(desk->routes, &counts);
+	routes_answered(fixture->routes, fixture->last_id, -ENOSPC);
+	routes_count(fixture->routes, &counts);
 	assert_int_equal(counts.refused, 1);
 	assert_int_equal(counts.prefixes, 0);
-	run_until(desk, &desk->sets, 2);
-	routes_answered(desk->routes, desk->last_id, 0);
-	routes_count(desk->routes, &counts);
+	run_until(fixture, &fixture->sets, 2);
+	routes_answered(fixture->routes, fixture->last_id, 0);
+	routes_count(fixture->routes, &counts);
 	assert_int_equal(counts.refused, 0);
 	assert_int_equal(counts.prefixes, 1);
 }

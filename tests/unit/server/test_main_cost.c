@@ -163,7 +163,7 @@ static void pong_comes(void)
 	turn();
 }
 
-static void a_trunk_has_news(void **state)
+static void a_trunk_has_changed(void **state)
 {
 	(void)state;
 	cost_is_flat(add_trunks, pong_comes, TRUNKS);
@@ -230,7 +230,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(a_circuit_is_found, begin, down),
 		cmocka_unit_test_setup_teardown(circuits_are_swept_in_parts, begin, down),
-		cmocka_unit_test_setup_teardown(a_trunk_has_news, begin, down),
+		cmocka_unit_test_setup_teardown(a_trunk_has_changed, begin, down),
 		cmocka_unit_test_setup_teardown(chaff_is_answered, begin, down),
 		cmocka_unit_test_setup_teardown(each_trunk_gets_chaff_and_pings, begin, down),
 		cmocka_unit_test_setup_teardown(a_room_is_opened, begin, down),

@@ -500,7 +500,7 @@ static void ends_wait_for_room(void **state)
 
 // ---- nothing stays ----
 
-static bool lanes_hold(const void *what, size_t size)
+static bool sequence_spaces_hold(const void *what, size_t size)
 {
 	for (unsigned w = 0; w < bench->dataplane.worker_count; w++)
 		if (memmem(bench->dataplane.workers[w]->machine->lane.slots,
@@ -535,11 +535,11 @@ static void used_messages_are_wiped(void **state)
 	assert_false(connection_holds(control, in.end[0].key, 8));
 	bench->dataplane.drain.ended = true;
 	native_expire(&bench->dataplane);
-	assert_true(lanes_hold(in.end[1].client.address.bytes, 8)); // on its way
+	assert_true(sequence_spaces_hold(in.end[1].client.address.bytes, 8)); // on its way
 	bench_work(64);
 	assert_int_equal(closed_count, 2);
-	assert_false(lanes_hold(in.end[1].client.address.bytes, 8));
-	assert_false(lanes_hold(told[0].closed.proof, 8));
+	assert_false(sequence_spaces_hold(in.end[1].client.address.bytes, 8));
+	assert_false(sequence_spaces_hold(told[0].closed.proof, 8));
 }
 
 static void a_paced_circuit_gets_no_seat(void **state)

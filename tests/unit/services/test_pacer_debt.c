@@ -8,21 +8,21 @@
 
 #include <cmocka.h>
 
-enum { RATE = 1000000, EACH_TICK = RATE / 10 / DESK_PACE_TICKS + 1 };
+enum { RATE = 1000000, EACH_TICK = RATE / 10 / CONTROL_PACE_TICKS + 1 };
 
 static void a_debt_is_reported_as_calls_leave_room(void **state)
 {
 	(void)state;
 	struct pacer pacer;
 	pacer_open(&pacer);
-	pacer_set(&pacer, &(struct desk_pace){.rate = RATE});
+	pacer_set(&pacer, &(struct control_pace){.rate = RATE});
 	assert_true(pacer_try_charge(&pacer, 60000));
 	assert_false(pacer_try_charge(&pacer, 1));
 	assert_false(pacer_is_overdrawn(&pacer));
 	pacer_charge(&pacer, 40000);
 	assert_true(pacer_is_overdrawn(&pacer));
 	assert_int_equal(pacer_tick(&pacer).bytes, EACH_TICK);
-	pacer_set(&pacer, &(struct desk_pace){.rate = RATE, .until = RATE});
+	pacer_set(&pacer, &(struct control_pace){.rate = RATE, .until = RATE});
 	assert_int_equal(pacer_tick(&pacer).bytes, 105000);
 	assert_true(pacer_try_charge(&pacer, 1));
 	pacer_close(&pacer);
@@ -39,7 +39,7 @@ static void a_push_request_is_charged(void **state)
 
 	push.pacer = &pacer;
 	pacer_open(&pacer);
-	pacer_set(&pacer, &(struct desk_pace){.rate = RATE, .until = RATE});
+	pacer_set(&pacer, &(struct control_pace){.rate = RATE, .until = RATE});
 	curl_easy_setopt(job.curl, CURLOPT_URL, "file:///dev/null");
 	curl_easy_setopt(job.curl, CURLOPT_UPLOAD, 1L);
 	curl_easy_setopt(job.curl, CURLOPT_READDATA, file);

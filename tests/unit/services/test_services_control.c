@@ -26,12 +26,12 @@ static void spent(void *context, int result)
 static void test_all_are_answered_when_the_link_ends(void **state)
 {
 	static const struct tls_key tls;
-	static const uint8_t covered[DESK_COVERED_SIZE], mac[32];
-	char folder[] = "/tmp/desk-XXXXXX";
+	static const uint8_t covered[CONTROL_COVERED_SIZE], mac[32];
+	char folder[] = "/tmp/control-XXXXXX";
 	struct sockaddr_un address = {.sun_family = AF_UNIX};
 	const int listener = socket(AF_UNIX, SOCK_SEQPACKET, 0);
 	int before = 0, meanwhile = 0;
-	struct desk *desk;
+	struct control_link *control;
 	uv_loop_t loop;
 	(void)state;
 	assert_non_null(mkdtemp(folder));
@@ -39,19 +39,20 @@ static void test_all_are_answered_when_the_link_ends(void **state)
 	assert_int_equal(bind(listener, (struct sockaddr *)&address, sizeof(address)), 0);
 	assert_int_equal(listen(listener, 1), 0);
 	assert_int_equal(uv_loop_init(&loop), 0);
-	assert_int_equal(desk_open(&loop, folder, &tls, &(struct desk_output){0}, &desk), 0);
+	assert_int_equal(
+		control_open(&loop, folder, &tls, &(struct control_output){0}, &control), 0);
 	uv_run(&loop, UV_RUN_NOWAIT);
 	unlink(address.sun_path);
 	rmdir(folder);
-	assert_true(desk_is_up(desk));
+	assert_true(control_is_up(control));
 
-	desk_spend(desk, covered, mac, spent, &before);
-	desk_reconnect(desk);
-	desk_spend(desk, covered, mac, spent, &meanwhile);
+	control_spend(control, covered, mac, spent, &before);
+	control_reconnect(control);
+	control_spend(control, covered, mac, spent, &meanwhile);
 	uv_run(&loop, UV_RUN_NOWAIT);
 	assert_int_equal(before, -ECANCELED);
 	assert_int_equal(meanwhile, -EAGAIN);
-	desk_close(desk);
+	control_close(control);
 	close(listener);
 	assert_int_equal(uv_loop_close(&loop), 0);
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // One network floods a store for as long as letters are kept, on a virtual clock. Other floods are
-// counted. wrap: server_time wrap: server_refuse wrap: server_refuse_store wrap: desk_send_parcel
+// counted. wrap: server_time wrap: server_refuse wrap: server_refuse_store wrap:
+// control_send_forward
 #include "services/server.h"
 
 #include "services/control_link.h"
@@ -148,48 +149,48 @@ static void a_pull_that_may_not_wait_is_counted(void **state)
 	refusal = 0;
 	letters_run_pull(&server, &last);
 	assert_int_equal(refusal, 429);
-	assert_int_equal(server.counters[DESK_COUNT_waiting_full], 1);
+	assert_int_equal(server.counters[SERVICES_COUNT_waiting_full], 1);
 	for (unsigned i = 0; i < MOST; i++)
 		waiting_remove(&waiters[i]);
 	free(server.waiting);
 }
 
-__typeof__(desk_send_parcel) __wrap_desk_send_parcel;
-void __wrap_desk_send_parcel(
-	const struct desk *desk, const uint8_t *relay, const struct trunk_parcel *parcel)
+__typeof__(control_send_forward) __wrap_control_send_forward;
+void __wrap_control_send_forward(const struct control_link *control, const uint8_t *relay,
+	const struct trunk_forward *message)
 {
-	(void)desk, (void)relay;
-	refusal = parcel->kind == PARCEL_REFUSAL ? parcel->number : 0;
+	(void)control, (void)relay;
+	refusal = message->kind == FORWARD_REFUSAL ? message->number : 0;
 }
 
 static void a_forwarded_request_beyond_the_share_is_counted(void **state)
 {
 	enum { MOST = 128 };
-	static const uint8_t bytes[PARCEL_PIECE];
+	static const uint8_t bytes[FORWARD_PIECE];
 	uv_loop_t loop = {0};
 	(void)state;
 	server = (struct server){.loop = &loop};
 	assert_int_equal(target_open(&server), 0);
 	for (uint64_t i = 0; i <= MOST; i++) {
-		const struct trunk_parcel piece = {.transaction = (const uint8_t *)&i,
-			.kind = PARCEL_REQUEST,
-			.total = 2 * PARCEL_PIECE,
+		const struct trunk_forward piece = {.transaction = (const uint8_t *)&i,
+			.kind = FORWARD_REQUEST,
+			.total = 2 * FORWARD_PIECE,
 			.bytes = bytes};
-		target_take_parcel(&server, &(struct parcel_sender){.is_peer = 1}, &piece);
+		target_take_forward(&server, &(struct forward_sender){.is_peer = 1}, &piece);
 		assert_int_equal(refusal, i == MOST ? NATIVE_REFUSED_BUSY : 0);
-		assert_int_equal(server.counters[DESK_COUNT_forwards_busy], i == MOST);
+		assert_int_equal(server.counters[SERVICES_COUNT_forwards_busy], i == MOST);
 	}
 	target_close(&server);
 }
 
 static void begin_request(uint64_t number)
 {
-	static const uint8_t bytes[PARCEL_PIECE];
-	target_take_parcel(&server,
-		&(struct parcel_sender){.is_peer = 1, .relay = {0, (uint8_t)(number / 100)}},
-		&(struct trunk_parcel){.transaction = (const uint8_t *)&number,
-			.kind = PARCEL_REQUEST,
-			.total = 2 * PARCEL_PIECE,
+	static const uint8_t bytes[FORWARD_PIECE];
+	target_take_forward(&server,
+		&(struct forward_sender){.is_peer = 1, .relay = {0, (uint8_t)(number / 100)}},
+		&(struct trunk_forward){.transaction = (const uint8_t *)&number,
+			.kind = FORWARD_REQUEST,
+			.total = 2 * FORWARD_PIECE,
 			.bytes = bytes});
 }
 

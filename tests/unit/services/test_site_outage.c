@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What a machine remembers of a partial outage: silent placement groups, and missed news.
+// What a machine remembers of a partial outage: silent placement groups, and missed events.
 #include "services/store/rados/layout.h"
 #include "services/store/rados/missed.h"
 #include "services/store/rados/silence.h"
@@ -47,7 +47,7 @@ static void test_few_threads_wait_for_a_silent_part(void **state)
 	assert_true(silence_admits(&silence, 7, 1000, &(bool){false}));
 }
 
-static void test_news_is_repeated_for_each_returning_machine(void **state)
+static void test_events_are_repeated_for_each_returning_machine(void **state)
 {
 	struct missed missed = {0};
 	uint8_t address[32] = {1};
@@ -74,7 +74,7 @@ int main(void)
 		cmocka_unit_test(test_parts_follow_placement_groups),
 		cmocka_unit_test(test_a_spare_is_in_another_group),
 		cmocka_unit_test(test_few_threads_wait_for_a_silent_part),
-		cmocka_unit_test(test_news_is_repeated_for_each_returning_machine),
+		cmocka_unit_test(test_events_are_repeated_for_each_returning_machine),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

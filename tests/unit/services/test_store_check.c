@@ -60,9 +60,9 @@ static void fill(void)
 		assert_int_equal(file_announce(&world, number, WORLD_EPOCH, 1, 1), 0);
 		assert_int_equal(file_put(&world, number, WORLD_EPOCH, 6 - 2 * number), 0);
 	}
-	assert_int_equal(pile_leave(&world, 1, MONTH, 1, 0, 20), 0);
-	assert_int_equal(pile_leave(&world, 2, MONTH, 1, 100, 3), 0);
-	assert_int_equal(pile_get(&world, 1, 7, true), 0);
+	assert_int_equal(prekey_batch_leave(&world, 1, MONTH, 1, 0, 20), 0);
+	assert_int_equal(prekey_batch_leave(&world, 2, MONTH, 1, 100, 3), 0);
+	assert_int_equal(prekey_batch_get(&world, 1, 7, true), 0);
 }
 
 static int setup(void **state)
@@ -207,20 +207,20 @@ static void test_damaged_records(void **state)
 {
 	(void)state;
 	for (unsigned who = 10; who < 200; who++)
-		assert_int_equal(pile_leave(&world, who, MONTH, 1, 0, 0), 0);
+		assert_int_equal(prekey_batch_leave(&world, who, MONTH, 1, 0, 0), 0);
 	for (off_t page = 2; store_counts(world.store).mended == 0; page++) {
 		world_close(&world);
 		damage_leaf(page * 4096); // it may be free
 		open_world();
-		pile_left(&world, 10, MONTH);
+		prekey_batch_left(&world, 10, MONTH);
 	}
 	unsigned left = 0, lost = 0;
 	for (unsigned who = 10; who < 200; who++) {
-		const int result = pile_left(&world, who, MONTH);
+		const int result = prekey_batch_left(&world, who, MONTH);
 		assert_true(result == 0 || result == -ENOENT);
 		left += result == 0;
 		lost += result != 0;
-		assert_int_equal(pile_leave(&world, who, MONTH, 2, who, 1), 0);
+		assert_int_equal(prekey_batch_leave(&world, who, MONTH, 2, who, 1), 0);
 	}
 	assert_int_equal(store_counts(world.store).mended, 1);
 	assert_true(left > 0 && lost > 0);
@@ -262,8 +262,8 @@ static void write_store(const char *folder)
 	assert_int_equal(file_announce(&world, 1, WORLD_EPOCH, 0, 2), 0);
 	assert_int_equal(file_put(&world, 1, WORLD_EPOCH, 1), 0);
 	assert_int_equal(file_release(&world, 1, WORLD_EPOCH, 2), 0);
-	assert_int_equal(pile_leave(&world, 1, MONTH, 3, 0, 4), 0);
-	assert_int_equal(pile_get(&world, 1, 7, true), 0);
+	assert_int_equal(prekey_batch_leave(&world, 1, MONTH, 3, 0, 4), 0);
+	assert_int_equal(prekey_batch_get(&world, 1, 7, true), 0);
 	world_close(&world);
 	snprintf(command, sizeof(command), "cp -r %s/. %s", world.folder, folder);
 	assert_int_equal(system(command), 0);
@@ -290,10 +290,10 @@ static void test_format_1(void **state)
 	assert_true(world_found(&world, 0, 6));
 	assert_int_equal(file_get(&world, 1, WORLD_EPOCH, 1), 0);
 	assert_int_equal(file_get(&world, 1, WORLD_EPOCH, 2), -ENOENT);
-	assert_int_equal(pile_left(&world, 1, MONTH), 0);
-	assert_int_equal(got.pile.version, 3);
-	assert_int_equal(got.pile.left, 3);
-	assert_int_equal(pile_get(&world, 1, 8, true), 0);
+	assert_int_equal(prekey_batch_left(&world, 1, MONTH), 0);
+	assert_int_equal(got.batch.version, 3);
+	assert_int_equal(got.batch.left, 3);
+	assert_int_equal(prekey_batch_get(&world, 1, 8, true), 0);
 	assert_int_equal(got.bundle, 3);
 	assert_int_equal(got.item, 1);
 }

@@ -74,11 +74,11 @@ static void test_file(void **state)
 static void test_prekeys(void **state)
 {
 	struct store_world *world = *state;
-	assert_int_equal(pile_leave(world, 1, MONTH, 1, 0, 3), 0);
-	assert_int_equal(pile_get(world, 1, 7, true), 0);
+	assert_int_equal(prekey_batch_leave(world, 1, MONTH, 1, 0, 3), 0);
+	assert_int_equal(prekey_batch_get(world, 1, 7, true), 0);
 	assert_int_equal(got.item, 0);
 	cut_power(world);
-	assert_int_equal(pile_get(world, 1, 8, true), 0);
+	assert_int_equal(prekey_batch_get(world, 1, 8, true), 0);
 	assert_int_equal(got.bundle, 1);
 	assert_int_equal(got.item, 1);
 }

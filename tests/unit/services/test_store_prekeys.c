@@ -14,17 +14,17 @@ static struct store_world world;
 
 static int put(unsigned who, uint32_t month, uint32_t version, unsigned first, unsigned count)
 {
-	return pile_leave(&world, who, month, version, first, count);
+	return prekey_batch_leave(&world, who, month, version, first, count);
 }
 
 static int take(unsigned who, uint64_t taker, bool wants_item)
 {
-	return pile_get(&world, who, taker, wants_item);
+	return prekey_batch_get(&world, who, taker, wants_item);
 }
 
 static int look(unsigned who, uint32_t month)
 {
-	return pile_left(&world, who, month);
+	return prekey_batch_left(&world, who, month);
 }
 
 static int begin(void **state)
@@ -55,7 +55,7 @@ static void test_taking(void **state)
 		assert_int_equal(take(1, 100 + (uint64_t)i, true), 0);
 		assert_int_equal(got.item, 10 + i);
 		assert_int_equal(got.bundle, 5);
-		assert_int_equal(got.pile.version, 5);
+		assert_int_equal(got.batch.version, 5);
 		assert_int_equal(take(1, 100, true), 0); // the first one asks again
 		assert_int_equal(got.item, 10);
 	}
@@ -63,8 +63,8 @@ static void test_taking(void **state)
 	assert_int_equal(got.item, -1);
 	assert_int_equal(got.bundle, 5);
 	assert_int_equal(look(1, MONTH), 0);
-	assert_int_equal(got.pile.left, 0);
-	assert_int_equal(got.pile.missed, 1);
+	assert_int_equal(got.batch.left, 0);
+	assert_int_equal(got.batch.missed, 1);
 	assert_int_equal(look(1, MONTH + 1), -ENOENT);
 	alarm(60); // the key of that month would take four billion hashes
 	assert_int_equal(look(1, UINT32_MAX), -ENOENT);
@@ -76,32 +76,32 @@ static void test_versions(void **state)
 	(void)state;
 	assert_int_equal(put(1, MONTH, 5, 10, 3), 0);
 	assert_int_equal(put(1, MONTH, 4, 20, 3), -ESTALE);
-	assert_int_equal(got.pile.version, 5);
+	assert_int_equal(got.batch.version, 5);
 	assert_int_equal(take(1, 100, true), 0);
 	assert_int_equal(put(1, MONTH, 5, 10, 3), 0); // repeated: the item does not come back
-	assert_int_equal(got.pile.left, 2);
+	assert_int_equal(got.batch.left, 2);
 	assert_int_equal(put(1, MONTH, 6, 0, 0), 0); // another bundle for the same items
 	assert_int_equal(take(1, 101, true), 0);
 	assert_int_equal(got.bundle, 6);
 	assert_int_equal(got.item, 11);
 	assert_int_equal(put(1, MONTH, 7, 20, 100), 0);
-	assert_int_equal(got.pile.left, 100);
+	assert_int_equal(got.batch.left, 100);
 	assert_int_equal(take(1, 101, true), 0); // what it got before is gone
 	assert_int_equal(got.item, 20);
 	assert_int_equal(take(1, 102, false), 0); // over a limit
 	assert_int_equal(got.item, -1);
 	assert_int_equal(look(1, MONTH), 0);
-	assert_int_equal(got.pile.left, 99);
-	assert_int_equal(got.pile.missed, 1);
+	assert_int_equal(got.batch.left, 99);
+	assert_int_equal(got.batch.missed, 1);
 }
 
 // Many requests that are carried out together.
-static void many_answered(void *context, int result, const struct store_pile *pile)
+static void many_answered(void *context, int result, const struct store_prekey_batch *batch)
 {
 	unsigned *seen = context;
 	assert_int_equal(result, 0);
-	assert_non_null(pile->item);
-	seen[pile->item[1]]++;
+	assert_non_null(batch->item);
+	seen[batch->item[1]]++;
 	world.count++;
 }
 
@@ -114,9 +114,9 @@ static void test_at_once(void **state)
 	letter_address(1, address);
 	world.count = 0;
 	for (uint64_t i = 0; i < 100; i++) {
-		const struct store_pile_take wanted = {
+		const struct store_prekeys_take wanted = {
 			.month = MONTH, .address = address, .who = i, .wants_item = true};
-		assert_int_equal(store_pile_take(world.store, &wanted, many_answered, seen), 0);
+		assert_int_equal(store_prekeys_take(world.store, &wanted, many_answered, seen), 0);
 	}
 	while (world.count < 100)
 		uv_run(&world.loop, UV_RUN_ONCE);
@@ -124,7 +124,8 @@ static void test_at_once(void **state)
 		assert_int_equal(seen[i], 1);
 }
 
-// Takes items and tells their numbers. The pile has to last for all rounds, so it ends with `most`.
+// Takes items and tells their numbers. The batch has to last for all rounds, so it ends with
+// `most`.
 static void take_until_killed(int out, unsigned round, unsigned most)
 {
 	char error[STORE_ERROR_SIZE];
@@ -171,8 +172,8 @@ static void test_kill(void **state)
 	}
 	assert_int_equal(world_open(&world, error), 0);
 	assert_int_equal(look(1, MONTH), 0);
-	// At most one item for each kill has left the pile without an answer.
-	assert_in_range(ITEMS - got.pile.left, told, told + 8);
+	// At most one item for each kill has left the batch without an answer.
+	assert_in_range(ITEMS - got.batch.left, told, told + 8);
 }
 
 static void copy(const char *from, const char *to)
@@ -197,7 +198,7 @@ static void test_month_ends(void **state)
 	world_tick(&world, (MONTH + 1) * 720);
 	assert_int_equal(look(1, MONTH), -ENOENT);
 	assert_int_equal(look(1, MONTH + 1), 0);
-	assert_int_equal(got.pile.version, 2);
+	assert_int_equal(got.batch.version, 2);
 	assert_false(world_has_month(&world, "piles", MONTH));
 	assert_true(world_has_month(&world, "piles", MONTH + 1));
 }

@@ -16,7 +16,7 @@ enum { MANY = 300, PENDING = 1 };
 
 static uv_loop_t loop;
 static struct tokens *tokens;
-static struct desk_token_keys keys; // the last that were sent
+static struct control_token_keys keys; // the last that were sent
 static uint32_t sent[MANY];
 static unsigned sent_count;
 static const uint8_t nonce[NATIVE_TOKEN_NONCE_SIZE];
@@ -26,7 +26,7 @@ static bool take(void *context, const void *message, size_t size)
 	(void)context;
 	if (size == sizeof(keys))
 		memcpy(&keys, message, size);
-	sent[sent_count++] = ((const struct desk_token_change *)message)->id;
+	sent[sent_count++] = ((const struct control_token_change *)message)->id;
 	return true;
 }
 
@@ -39,7 +39,7 @@ static void done(void *context, int result)
 static void answer(unsigned at, int result)
 {
 	tokens_site_take_answer(
-		tokens, &(struct desk_token_changed){.id = sent[at], .result = result});
+		tokens, &(struct control_token_changed){.id = sent[at], .result = result});
 }
 
 static void give_keys(bool is_current)
@@ -58,7 +58,7 @@ static int spend(uint32_t key_id, int *result)
 static int begin(void **state)
 {
 	(void)state;
-	keys = (struct desk_token_keys){0};
+	keys = (struct control_token_keys){0};
 	uv_loop_init(&loop);
 	assert_int_equal(tokens_open_site(&loop, "/nonexistent", 1000, &tokens), 0);
 	tokens_site_link(tokens, take, NULL);
@@ -112,7 +112,7 @@ static void test_link_ends(void **state)
 	assert_int_equal(spend(id, &results[0]), -EAGAIN);
 	// Allocations that were bought go on, also if the next relay-services does not reach Ceph.
 	tokens_site_link(tokens, take, NULL);
-	tokens_site_take_keys(tokens, &(struct desk_token_keys){0});
+	tokens_site_take_keys(tokens, &(struct control_token_keys){0});
 	assert_int_equal(tokens_key(tokens, id, nonce, true, key), 0);
 }
 

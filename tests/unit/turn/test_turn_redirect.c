@@ -32,7 +32,7 @@ static void test_the_redirect_names_the_external_address_and_the_same_port(void 
 	desk_close(desk);
 }
 
-// The desk has no store of tokens, so a look at the credential would end with 401.
+// The fixture has no store of tokens, so a look at the credential would end with 401.
 static void test_users_of_tokens_and_tenants_are_redirected_before_they_pay(void **state)
 {
 	(void)state;
