@@ -60,11 +60,6 @@ void dataplane_session_free(struct dataplane_session *session)
 	free(session);
 }
 
-bool dataplane_session_ready(const struct dataplane_session *session)
-{
-	return session->phase == SESSION_READY;
-}
-
 uint32_t dataplane_session_version(const struct dataplane_session *session)
 {
 	return session->phase == SESSION_READY ? session->version : 0;

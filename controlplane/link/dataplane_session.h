@@ -73,8 +73,6 @@ bool dataplane_session_begin(struct dataplane_session *session, uint64_t now_ms)
 // Ends the connection. Wipes unsent messages, and fails pending requests with -ENOTCONN. Their
 // callbacks cannot make new requests.
 void dataplane_session_end(struct dataplane_session *session);
-// Returns true if the connection's handshake has succeeded, and the connection has not ended.
-bool dataplane_session_ready(const struct dataplane_session *session);
 // Returns the negotiated API version, or 0 if the session is not ready.
 uint32_t dataplane_session_version(const struct dataplane_session *session);
 

@@ -79,11 +79,6 @@ static inline uint32_t flow_table_bucket(const struct flow_table *table, uint64_
 	return (uint32_t)hash & table->mask;
 }
 
-static inline void flow_table_prefetch(const struct flow_table *table, uint64_t hash)
-{
-	__builtin_prefetch(&table->buckets[flow_table_bucket(table, hash)]);
-}
-
 // Candidates of both buckets, first bucket first. Returns how many.
 static inline unsigned flow_table_candidates(
 	const struct flow_table *table, uint64_t hash, uint32_t out[static 2 * FLOW_TABLE_SLOTS])

@@ -109,15 +109,3 @@ void config_key_copy(unsigned key, struct config *to, const struct config *from)
 	copy_part(to, from, &row->value);
 	copy_part(to, from, &row->count);
 }
-
-static bool part_covers(const struct config_part *part, size_t offset)
-{
-	return offset >= part->offset && offset - part->offset < part->size;
-}
-
-bool config_key_covers(unsigned key, size_t offset)
-{
-	const struct config_key *row = config_key_row(key);
-
-	return part_covers(&row->value, offset) || part_covers(&row->count, offset);
-}

@@ -22,6 +22,3 @@ void config_key_digest(unsigned key, const struct config *config, const uint8_t 
 // Takes the value over from another configuration. Not for users, who lie outside of the struct
 // (asserted). External addresses follow their listen addresses when those are taken over.
 void config_key_copy(unsigned key, struct config *to, const struct config *from);
-
-// Whether the byte at that offset of struct config belongs to the key. For tests.
-bool config_key_covers(unsigned key, size_t offset);

@@ -36,11 +36,6 @@ static inline uint16_t headers_number(const uint8_t *p)
 	return __builtin_bswap16(headers_load16(p));
 }
 
-static inline unsigned headers_plain_family(unsigned payload_offset)
-{
-	return payload_offset < HEADERS_PLAIN_IPV6 ? NET_IPV4 : NET_IPV6;
-}
-
 // Reads a plain frame, whose payload is at `offset`. The compiler loads only what the caller uses.
 static inline __attribute__((always_inline)) void headers_plain_fields(
 	const uint8_t *frame, size_t offset, unsigned family, struct headers *out)

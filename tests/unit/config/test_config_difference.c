@@ -2,6 +2,7 @@
 // Differences of two configurations: every key of the file has a row, every member of struct config
 // belongs to exactly one, and a changed value is noticed by its own key and no other.
 #include "lib/config/difference.h"
+#include "lib/config/schema.h"
 #include "tests/unit/fixtures/config_text.h"
 
 #include <sodium.h>
@@ -13,6 +14,11 @@
 #include <stdlib.h>
 
 #include <cmocka.h>
+
+static bool part_covers(const struct config_part *part, size_t offset)
+{
+	return offset >= part->offset && offset - part->offset < part->size;
+}
 
 // A line per key: its value in one file and in the other. NULL: not given there.
 static const struct change {
@@ -268,7 +274,8 @@ static void test_every_member_belongs_to_one_key(void **state)
 	for (size_t offset = 0; offset < sizeof(*config); offset++) {
 		unsigned owners = 0;
 		for (unsigned key = 0; key < config_keys(); key++)
-			owners += config_key_covers(key, offset);
+			owners += part_covers(&config_key_row(key)->value, offset) ||
+				  part_covers(&config_key_row(key)->count, offset);
 		if (bytes[offset] == 0xFF && owners != 1)
 			fail_msg("byte %zu of struct config belongs to %u keys: a new member wants "
 				 "a row in lib/config/section_*.c",

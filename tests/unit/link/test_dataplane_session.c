@@ -57,7 +57,7 @@ static int session_set_up(void **state)
 	struct bench *bench = *state;
 	assert_int_equal(take_output(bench), 1);
 	assert_int_equal(receive(bench, add_hello(empty(), 1, 7)), 0);
-	assert_true(dataplane_session_ready(bench->session));
+	assert_int_not_equal(dataplane_session_version(bench->session), 0);
 	return 0;
 }
 
@@ -114,7 +114,7 @@ static void test_refused(void **state)
 	assert_int_equal(
 		receive(bench, add(empty(), 2, API_HELLO, &hello, sizeof(hello))), -ECONNREFUSED);
 	assert_int_equal(bench->seen.refusal, -EPROTO);
-	assert_false(dataplane_session_ready(bench->session));
+	assert_int_equal(dataplane_session_version(bench->session), 0);
 }
 
 // The version that the session offers now; its hello is taken.
@@ -147,7 +147,6 @@ static void test_older_dataplane_is_offered_its_version(void **state)
 		assert_int_equal(offered(bench, &id), version - 1);
 	}
 	assert_int_equal(receive(bench, add(empty(), id, API_HELLO, &hello, sizeof(hello))), 0);
-	assert_true(dataplane_session_ready(bench->session));
 	assert_int_equal(dataplane_session_version(bench->session), 2);
 	// The next one may be a newer one.
 	dataplane_session_end(bench->session);
