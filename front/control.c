@@ -7,12 +7,12 @@
 #include "lib/host/descriptors.h"
 #include "edge/blocklist.h"
 #include "front/tls.h"
+#include "lib/host/listener.h"
 
 #include <sodium.h>
 #include <sys/epoll.h>
 #include <sys/param.h>
 #include <sys/socket.h>
-#include <sys/un.h>
 
 #include <errno.h>
 #include <stdio.h>
@@ -33,12 +33,9 @@ static void lose(struct front *front)
 
 static int connect_to(struct front *front)
 {
-	struct sockaddr_un address = {.sun_family = AF_UNIX};
-	snprintf(address.sun_path, sizeof(address.sun_path), "%s/front.sock", front->run);
-	front->control.fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-	if (front->control.fd < 0 ||
-		connect(front->control.fd, (const struct sockaddr *)&address, sizeof(address)) != 0)
-		return -errno;
+	front->control.fd = listener_connect(front->run, "front.sock");
+	if (front->control.fd < 0)
+		return front->control.fd;
 	return front_watch(front, front->control.fd, TAG_CONTROL, EPOLLIN, true);
 }
 

@@ -6,11 +6,11 @@
 #include "front/numa.h"
 #include "dataplane/api/keeper.h"
 #include "lib/host/descriptors.h"
+#include "lib/host/listener.h"
 
 #include <sodium.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
-#include <sys/un.h>
 
 #include <errno.h>
 #include <stdio.h>
@@ -125,12 +125,9 @@ static void lose(struct front *front, int error)
 
 static int connect_to(struct front *front)
 {
-	struct sockaddr_un address = {.sun_family = AF_UNIX};
-	snprintf(address.sun_path, sizeof(address.sun_path), "%s/rings.sock", front->run);
-	front->dataplane.fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-	if (front->dataplane.fd < 0 ||
-		connect(front->dataplane.fd, (const struct sockaddr *)&address, sizeof(address)))
-		return -errno;
+	front->dataplane.fd = listener_connect(front->run, "rings.sock");
+	if (front->dataplane.fd < 0)
+		return front->dataplane.fd;
 	return front_watch(front, front->dataplane.fd, TAG_LINKS, EPOLLIN, true);
 }
 

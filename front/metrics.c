@@ -6,6 +6,7 @@
 #include "edge/page.h"
 #include "front/probes.h"
 #include "front/site_probes.h"
+#include "lib/host/listener.h"
 #include "lib/log/log.h"
 #include "lib/net/address_text.h"
 #include "lib/host/descriptors.h"
@@ -15,7 +16,6 @@
 #include <sodium.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
-#include <sys/un.h>
 
 #include <errno.h>
 #include <netinet/in.h>
@@ -254,14 +254,10 @@ static void lose_control(struct metrics *metrics)
 
 static void connect_control(struct metrics *metrics)
 {
-	struct sockaddr_un address = {.sun_family = AF_UNIX};
 	struct epoll_event event = {.events = EPOLLIN};
 	const struct metrics_hello hello = {METRICS_VERSION, program_version_commit()};
-	snprintf(address.sun_path, sizeof(address.sun_path), "%s/metrics.sock", metrics->run);
-	metrics->control = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	metrics->control = listener_connect(metrics->run, "metrics.sock");
 	if (metrics->control < 0 ||
-		connect(metrics->control, (const struct sockaddr *)&address, sizeof(address)) !=
-			0 ||
 		send(metrics->control, &hello, sizeof(hello), MSG_NOSIGNAL) < 0 ||
 		epoll_ctl(metrics->epoll, EPOLL_CTL_ADD, metrics->control, &event) != 0)
 		lose_control(metrics);

@@ -6,10 +6,10 @@
 #include "front/private.h"
 
 #include "lib/host/descriptors.h"
+#include "lib/host/listener.h"
 
 #include <sys/epoll.h>
 #include <sys/socket.h>
-#include <sys/un.h>
 
 #include <errno.h>
 #include <stdio.h>
@@ -23,11 +23,8 @@ static void lose(struct front *front)
 
 static int connect_to(struct front *front)
 {
-	struct sockaddr_un address = {.sun_family = AF_UNIX};
-	snprintf(address.sun_path, sizeof(address.sun_path), "%s/services.sock", front->run);
-	front->services = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-	if (front->services >= 0 &&
-		connect(front->services, (const struct sockaddr *)&address, sizeof(address)) == 0)
+	front->services = listener_connect(front->run, "services.sock");
+	if (front->services >= 0)
 		return 0;
 	lose(front);
 	return -ENOTCONN;

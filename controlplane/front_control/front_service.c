@@ -16,7 +16,6 @@
 #include <sodium.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/un.h>
 
 #include <errno.h>
 #include <pwd.h>
@@ -106,15 +105,6 @@ static void on_connection(uv_poll_t *poll, int status, int events)
 		close(fd);
 }
 
-// 0, or -ENAMETOOLONG.
-static int path_of(const struct front_control *control, struct sockaddr_un *address)
-{
-	*address = (struct sockaddr_un){.sun_family = AF_UNIX};
-	int length = snprintf(address->sun_path, sizeof(address->sun_path), "%s/front.sock",
-		control->context->config->node.run);
-	return length < (int)sizeof(address->sun_path) ? 0 : -ENAMETOOLONG;
-}
-
 static void look_up_user(struct front_control *control)
 {
 	const struct passwd *user = getpwnam(FRONT_USER);
@@ -124,12 +114,9 @@ static void look_up_user(struct front_control *control)
 // 0 or -errno.
 static int start_listening(struct front_control *control)
 {
-	struct sockaddr_un address;
 	look_up_user(control); // the dataplane is told it, also if listening fails
-	if (path_of(control, &address) < 0)
-		return -ENAMETOOLONG;
-	unlink(address.sun_path); // control.sock shows that no other control plane runs here
-	const int fd = listener_open(address.sun_path, MODE);
+	// control.sock shows that no other control plane runs here.
+	const int fd = listener_replace(control->context->config->node.run, "front.sock", MODE);
 	if (fd < 0)
 		return fd;
 	const int result = uv_poll_init(control->context->loop, &control->listener, fd);
@@ -160,12 +147,10 @@ static void listener_closed(uv_handle_t *handle)
 
 static void stop_listening(struct front_control *control)
 {
-	struct sockaddr_un address;
 	fronts_end(&control->fronts);
 	if (control->listen < 0)
 		return;
-	if (path_of(control, &address) == 0)
-		unlink(address.sun_path);
+	listener_remove(control->context->config->node.run, "front.sock");
 	uv_poll_stop(&control->listener);
 	close(control->listen);
 	control->listen = -1;

@@ -24,7 +24,6 @@ enum {
 
 struct keeper {
 	struct service_context *context;
-	char path[CONFIG_PATH_SIZE * 2];
 	int listener, connection; // -1: none
 	uv_poll_t listening;
 	uv_poll_t *talking; // of the connection
@@ -204,10 +203,8 @@ static int open_keeper(struct service_context *context, void **self, char error[
 		return -ENOMEM;
 	keeper->context = context;
 	keeper->connection = keeper->ledger = -1;
-	snprintf(
-		keeper->path, sizeof(keeper->path), "%s/" KEEPER_SOCKET, context->config->node.run);
-	unlink(keeper->path);
-	const int fd = keeper->listener = listener_open(keeper->path, MODE);
+	const int fd = keeper->listener =
+		listener_replace(context->config->node.run, KEEPER_SOCKET, MODE);
 	const int result = fd < 0 ? fd : uv_poll_init(context->loop, &keeper->listening, fd);
 	if (result) {
 		descriptors_close(&keeper->listener, 1);
@@ -229,7 +226,7 @@ static void stop(void *self)
 	release(keeper);
 	uv_close((uv_handle_t *)&keeper->listening, NULL);
 	descriptors_close(&keeper->listener, 1);
-	unlink(keeper->path);
+	listener_remove(keeper->context->config->node.run, KEEPER_SOCKET);
 }
 
 static uint64_t tick(void *self)

@@ -17,7 +17,6 @@
 #include <sodium.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/un.h>
 
 #include <errno.h>
 #include <inttypes.h>
@@ -360,27 +359,14 @@ static void on_connection(uv_poll_t *poll, int status, int events)
 	hurry(metrics);
 }
 
-static int path_of(const struct metrics *metrics, struct sockaddr_un *address)
-{
-	*address = (struct sockaddr_un){.sun_family = AF_UNIX};
-	int length = snprintf(address->sun_path, sizeof(address->sun_path), "%s/metrics.sock",
-		metrics->context->config->node.run);
-	return length < (int)sizeof(address->sun_path) ? 0 : -ENAMETOOLONG;
-}
-
 static int start_listening(struct metrics *metrics)
 {
-	struct sockaddr_un address;
 	const struct passwd *user = getpwnam(FRONT_USER);
-	int result = path_of(metrics, &address);
 	metrics->uid = user ? user->pw_uid : NOBODY;
-	if (result < 0)
-		return result;
-	unlink(address.sun_path); // of an earlier one
-	const int fd = listener_open(address.sun_path, MODE);
+	const int fd = listener_replace(metrics->context->config->node.run, "metrics.sock", MODE);
 	if (fd < 0)
 		return fd;
-	result = uv_poll_init(metrics->context->loop, &metrics->listener, fd);
+	const int result = uv_poll_init(metrics->context->loop, &metrics->listener, fd);
 	if (result < 0) {
 		close(fd);
 		return result;
@@ -410,12 +396,10 @@ static int open_metrics(
 static void stop_metrics(void *self)
 {
 	struct metrics *metrics = self;
-	struct sockaddr_un address;
 	metrics->stopped = true;
 	sodium_memzero(metrics->told, sizeof(metrics->told));
 	if (metrics->listen >= 0) {
-		if (path_of(metrics, &address) == 0)
-			unlink(address.sun_path);
+		listener_remove(metrics->context->config->node.run, "metrics.sock");
 		uv_close((uv_handle_t *)&metrics->listener, NULL);
 		close(metrics->listen);
 	}

@@ -13,7 +13,6 @@
 
 #include <sodium.h>
 #include <sys/socket.h>
-#include <sys/un.h>
 
 #include <errno.h>
 #include <pwd.h>
@@ -30,30 +29,11 @@ enum {
 
 // ---- the sockets ----
 
-static int address_of(
-	const struct services_control *control, const char *name, struct sockaddr_un *address)
-{
-	*address = (struct sockaddr_un){.sun_family = AF_UNIX};
-	int length = snprintf(address->sun_path, sizeof(address->sun_path), "%s/%s",
-		control->context->config->node.run, name);
-	return length < (int)sizeof(address->sun_path) ? 0 : -ENAMETOOLONG;
-}
-
 // Any user may connect; services_link_accept checks which one. Returns a descriptor or -errno.
 static int make_socket(const struct services_control *control, const char *name)
 {
-	struct sockaddr_un address;
-	if (address_of(control, name, &address) < 0)
-		return -ENAMETOOLONG;
-	unlink(address.sun_path); // control.sock shows that no other control plane runs here
-	return listener_open(address.sun_path, MODE);
-}
-
-static void remove_socket(const struct services_control *control, const char *name)
-{
-	struct sockaddr_un address;
-	if (address_of(control, name, &address) == 0)
-		unlink(address.sun_path);
+	// control.sock shows that no other control plane runs here.
+	return listener_replace(control->context->config->node.run, name, MODE);
 }
 
 static uid_t uid_of(const char *name)
@@ -94,7 +74,7 @@ static void close_handover(struct services_control *control)
 {
 	if (control->handover < 0)
 		return;
-	remove_socket(control, "services.sock");
+	listener_remove(control->context->config->node.run, "services.sock");
 	close(control->handover);
 	control->handover = -1;
 }
@@ -115,7 +95,7 @@ static void stop_listening(struct services_control *control)
 	close_handover(control);
 	if (control->listen < 0)
 		return;
-	remove_socket(control, "desk.sock");
+	listener_remove(control->context->config->node.run, "desk.sock");
 	uv_close((uv_handle_t *)&control->listener, NULL);
 	close(control->listen);
 	control->listen = -1;

@@ -15,7 +15,6 @@
 #include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/un.h>
 
 #include <errno.h>
 #include <fcntl.h>
@@ -314,28 +313,16 @@ void front_server_tick(struct dataplane *dataplane, uint64_t now_ms)
 
 // ---- the socket ----
 
-static int address_of(const struct dataplane *dataplane, struct sockaddr_un *address)
-{
-	*address = (struct sockaddr_un){.sun_family = AF_UNIX};
-	int length = snprintf(address->sun_path, sizeof(address->sun_path), "%s/rings.sock",
-		dataplane->config->node.run);
-	return length < (int)sizeof(address->sun_path) ? 0 : -ENAMETOOLONG;
-}
-
 static int listen_on(struct dataplane *dataplane)
 {
 	struct front_server *server = &dataplane->front;
-	struct sockaddr_un address;
-	int result = address_of(dataplane, &address);
-	if (result < 0)
-		return result;
 	// Workers write into the front's pipe, which may have lost its reader.
 	signal(SIGPIPE, SIG_IGN);
-	unlink(address.sun_path); // [node] run is ours alone (socket_claim)
-	const int fd = listener_open(address.sun_path, MODE);
+	// [node] run is ours alone (socket_claim).
+	const int fd = listener_replace(dataplane->config->node.run, "rings.sock", MODE);
 	if (fd < 0)
 		return fd;
-	result = watch(server, fd, FRONT_EPOLL_LISTEN);
+	const int result = watch(server, fd, FRONT_EPOLL_LISTEN);
 	if (result < 0) {
 		close(fd);
 		return result;
@@ -353,9 +340,8 @@ void front_server_keep(struct dataplane *dataplane)
 
 static void stop_listening(struct dataplane *dataplane)
 {
-	struct sockaddr_un address;
-	if (dataplane->front.listen >= 0 && address_of(dataplane, &address) == 0)
-		unlink(address.sun_path);
+	if (dataplane->front.listen >= 0)
+		listener_remove(dataplane->config->node.run, "rings.sock");
 	close_one(&dataplane->front.listen);
 }
 

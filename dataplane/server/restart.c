@@ -9,12 +9,12 @@
 #include "dataplane/server/summary.h"
 #include "dataplane/stage/restore.h"
 #include "lib/host/descriptors.h"
+#include "lib/host/listener.h"
 #include "lib/host/sparse_memory.h"
 
 #include <rte_launch.h>
 
 #include <sys/mman.h>
-#include <sys/un.h>
 
 #include <errno.h>
 #include <fcntl.h>
@@ -32,16 +32,11 @@ enum {
 // Returns a connection, or -1. The keeper must be a user that may control the dataplane.
 static int connect_keeper(const struct config *config)
 {
-	struct sockaddr_un address = {.sun_family = AF_UNIX};
 	struct ucred peer;
 	socklen_t size = sizeof(peer);
-	if (snprintf(address.sun_path, sizeof(address.sun_path), "%s/" KEEPER_SOCKET,
-		    config->node.run) >= (int)sizeof(address.sun_path))
-		return -1;
-	int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-	if (fd >= 0 && (connect(fd, (const struct sockaddr *)&address, sizeof(address)) != 0 ||
-			       getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) != 0 ||
-			       (peer.uid != 0 && peer.uid != geteuid())))
+	int fd = listener_connect(config->node.run, KEEPER_SOCKET);
+	if (fd < 0 || getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) != 0 ||
+		(peer.uid != 0 && peer.uid != geteuid()))
 		descriptors_close(&fd, 1);
 	return fd;
 }

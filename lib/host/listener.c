@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -33,6 +34,45 @@ int listener_open(const char *path, mode_t mode)
 	}
 	close(fd);
 	return result;
+}
+
+// Returns false if the path is too long.
+static bool address_of(const char *folder, const char *name, struct sockaddr_un *out)
+{
+	*out = (struct sockaddr_un){.sun_family = AF_UNIX};
+	return snprintf(out->sun_path, sizeof(out->sun_path), "%s/%s", folder, name) <
+	       (int)sizeof(out->sun_path);
+}
+
+int listener_replace(const char *folder, const char *name, mode_t mode)
+{
+	struct sockaddr_un address;
+	if (!address_of(folder, name, &address))
+		return -ENAMETOOLONG;
+	unlink(address.sun_path);
+	return listener_open(address.sun_path, mode);
+}
+
+void listener_remove(const char *folder, const char *name)
+{
+	struct sockaddr_un address;
+	if (address_of(folder, name, &address))
+		unlink(address.sun_path);
+}
+
+int listener_connect(const char *folder, const char *name)
+{
+	struct sockaddr_un address;
+	if (!address_of(folder, name, &address))
+		return -ENAMETOOLONG;
+	const int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	if (fd < 0)
+		return -errno;
+	if (connect(fd, (const struct sockaddr *)&address, sizeof(address)) == 0)
+		return fd;
+	const int error = -errno;
+	close(fd);
+	return error;
 }
 
 bool listener_is_stale(const char *path)
