@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What the files of this room share: the store on disk, the keys in memory and the tokens
+// What the files of this folder share: the store on disk, the keys in memory and the tokens
 // themselves. Private to controlplane/tokens and its tests. The loop's thread, where nothing else
 // is said.
 #pragma once

@@ -26,7 +26,7 @@ struct footprint ports_footprint_with(
 	const struct dataplane *dataplane, unsigned index, const struct footprint_port *shape);
 // Returns what decides a port's need of buffers.
 struct footprint_port ports_shape(const struct port *port);
-// They as the steering room sees them.
+// They as steering/ sees them.
 struct steering_relay ports_steering(struct dataplane *dataplane);
 
 // Takes all ports down.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What the files of this room share. All of it belongs to the event loop's thread, but for jobs on
-// threads of the loop's pool, which touch only what their struct says.
+// What the files of this folder share. All of it belongs to the event loop's thread, but for jobs
+// on threads of the loop's pool, which touch only what their struct says.
 #pragma once
 
 #include "services/store/backend.h"
