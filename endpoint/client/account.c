@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Reads the identity and the contacts for an operation. See operation.h.
-#include "endpoint/client/gate.h"
-#include "endpoint/client/hiding.h"
 #include "endpoint/client/private.h"
 
 #include "endpoint/account/contacts_keys.h"
@@ -217,7 +215,7 @@ void operation_check_loan(struct operation *op)
 		operation_warn(op, REASON(LOAN_NO_LETTERS));
 }
 
-int operation_find_contact(struct operation *op, const char *word, unsigned flags)
+int operation_load_contact(struct operation *op, const char *word, unsigned flags)
 {
 	struct reason why;
 	const struct contacts *contacts;
@@ -256,7 +254,7 @@ int operation_find_contact(struct operation *op, const char *word, unsigned flag
 	if (!known &&
 		memcmp(op->self.identity_key, op->contact.identity_key, ENDPOINT_KEY_SIZE) == 0)
 		operation_warn(op, REASON(OWN_CARD));
-	return (op->flags & BR_HIDDEN) != 0 ? hiding_prepare(op) : gate_prepare(op);
+	return BR_OK;
 }
 
 static int check_folder(struct operation *op, const char *folder)

@@ -7,6 +7,7 @@
 #include "endpoint/client/conversation.h"
 #include "endpoint/client/crossing.h"
 #include "endpoint/client/gate.h"
+#include "endpoint/client/lookup.h"
 #include "endpoint/client/mail_watch.h"
 #include "endpoint/client/nearby.h"
 #include "endpoint/client/presence.h"

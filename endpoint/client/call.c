@@ -12,6 +12,7 @@
 #include "endpoint/client/crossing.h"
 #include "endpoint/client/gate.h"
 #include "endpoint/client/gate_words.h"
+#include "endpoint/client/lookup.h"
 #include "endpoint/client/mail_file.h"
 #include "endpoint/client/hiding.h"
 #include "endpoint/client/nearby.h"
@@ -548,7 +549,7 @@ static void on_sought(struct operation *op)
 static int find_contact(struct outgoing *o, const char *to)
 {
 	struct operation *op = &o->op;
-	const int code = operation_find_contact(op, to, op->flags);
+	const int code = gate_find_contact(op, to, op->flags);
 
 	o->message = (struct route_message){
 		.from = &op->self, .to = &op->contact, .flags = BR_HIDDEN | BR_NOW};

@@ -4,6 +4,7 @@
 
 #include "endpoint/client/admission.h"
 #include "endpoint/client/gate.h"
+#include "endpoint/client/lookup.h"
 #include "endpoint/client/nearby.h"
 #include "endpoint/phone/phone_contact.h"
 #include "endpoint/phone/phone_streams.h"

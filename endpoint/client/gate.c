@@ -3,6 +3,8 @@
 #include "endpoint/client/gate.h"
 
 #include "endpoint/client/gate_words.h"
+#include "endpoint/client/hiding.h"
+#include "endpoint/client/lookup.h"
 #include "endpoint/io/relay_names.h"
 #include "endpoint/contact/contact_address.h"
 #include "endpoint/messages/route.h"
@@ -53,6 +55,15 @@ int gate_prepare(struct operation *op)
 			    (its->card.has_key && op->self.relay_count > 0);
 	}
 	return reachable ? BR_OK : gate_words_refuse(op, BR_INVALID);
+}
+
+int gate_find_contact(struct operation *op, const char *word, unsigned flags)
+{
+	const int code = operation_load_contact(op, word, flags);
+
+	if (code != BR_OK)
+		return code;
+	return (op->flags & BR_HIDDEN) != 0 ? hiding_prepare(op) : gate_prepare(op);
 }
 
 // ---- phones ----

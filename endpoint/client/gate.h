@@ -8,6 +8,9 @@
 // Narrows the contact's entries of op->relays to what op->privacy allows. Fails if no relay of the
 // contact can be reached then.
 int gate_prepare(struct operation *op);
+// Prepares the operation for the recipient `word`, which is a contact's name or a card. Calls
+// operation_load_contact, and then applies the privacy setting to the relays.
+int gate_find_contact(struct operation *op, const char *word, unsigned flags);
 // Narrows the configuration of a phone. listening: it takes calls of all contacts.
 void gate_configure(struct operation *op, bool listening, struct phone_config *config);
 // Puts a new phone under the gate. callee: NULL if there is none, or it is no contact.

@@ -2,6 +2,7 @@
 // See lending.h. Request and grant are SETUPs for loans, with the relay's id as their body.
 #include "endpoint/client/lending.h"
 
+#include "endpoint/client/lookup.h"
 #include "endpoint/client/nearby.h"
 #include "endpoint/client/private.h"
 #include "endpoint/core/transport.h"

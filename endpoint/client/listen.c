@@ -5,6 +5,7 @@
 #include "endpoint/client/cover.h"
 #include "endpoint/client/direct_inbox.h"
 #include "endpoint/client/incoming.h"
+#include "endpoint/client/lookup.h"
 #include "endpoint/client/mail_watch.h"
 #include "endpoint/client/private.h"
 #include "endpoint/client/short_text.h"

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Looks up the relays of an operation without blocking the loop. See operation.h.
+// See lookup.h.
+#include "endpoint/client/lookup.h"
+
 #include "endpoint/client/lending.h"
 
 #include <stdio.h>

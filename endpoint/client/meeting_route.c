@@ -5,6 +5,7 @@
 #include "endpoint/client/gate.h"
 #include "endpoint/client/gate_words.h"
 #include "endpoint/client/hiding.h"
+#include "endpoint/client/lookup.h"
 #include "endpoint/client/meeting.h"
 #include "endpoint/client/twins.h"
 #include "endpoint/core/room_seat.h"

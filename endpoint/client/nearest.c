@@ -3,6 +3,8 @@
 // one becomes the second, so cards that were handed out stay good.
 #include "endpoint/client/nearest.h"
 
+#include "endpoint/client/lookup.h"
+
 #include "endpoint/relaymap/relaymap_driver.h"
 
 #include <string.h>

@@ -263,10 +263,10 @@ int operation_contacts(struct operation *op, const struct contacts **out);
 void operation_copy_relays(struct operation_relay *to, const struct endpoint_contact *card);
 // Loads the user's card into op->self, and the user's relays into op->relays.
 int operation_find_self(struct operation *op);
-// Prepares the operation for the recipient `word`, which is a contact's name or a card. Loads the
-// recipient's card into op->contact, the user's card into op->self, and the relays of both into
-// op->relays. Also sets op->flags and op->privacy.
-int operation_find_contact(struct operation *op, const char *word, unsigned flags);
+// Loads the card of the recipient `word` into op->contact, the user's card into op->self, and the
+// relays of both into op->relays. Also sets op->flags and op->privacy. It applies no privacy
+// setting to the relays, so operations call gate_find_contact instead.
+int operation_load_contact(struct operation *op, const char *word, unsigned flags);
 // Warns the user if the client reaches the relays through a proxy on the LAN (br_lan), but this
 // operation cannot use that proxy. Set op->lan before the call.
 void operation_check_loan(struct operation *op);
@@ -283,24 +283,3 @@ int operation_prepare_listening(struct operation *op);
 // true if they allow the LAN with any contact.
 bool operation_may_use_lan(const struct operation *op, const struct contacts *book,
 	const struct contacts_entry *entry);
-
-// ---- lookup.c ----
-
-// Returns which of two relays (0 or 1) has `at` as its first IP address and port, or -1 if neither
-// has.
-// first: 0 searches the user's two relays, and OPERATION_ITS searches the contact's.
-int operation_relay_at(
-	const struct operation *op, unsigned first, const struct endpoint_transport *at);
-// Starts a stage that resolves the host names of relays, and then calls `done`. The results replace
-// those of any earlier lookup.
-// set: a bit mask of the relays to resolve. Bit n selects op->relays[n].
-// patient: if true, retries until one relay resolves. If false, tries once, and also resolves the
-// STUN server op->stun.
-void operation_lookup(
-	struct operation *op, unsigned set, bool patient, void (*done)(struct operation *op));
-// Resolves the relays in `set` in parallel with the current stage. Retries until one resolves, and
-// then calls `done`. The current stage must not use op->timer, and must call
-// operation_lookup_cancel before it ends.
-void operation_lookup_beside(
-	struct operation *op, unsigned set, void (*done)(struct operation *op));
-void operation_lookup_cancel(struct operation *op);

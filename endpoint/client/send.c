@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // br_send_text and br_send_file: run the transports that messages/route.h chooses.
 #include "endpoint/client/admission.h"
+#include "endpoint/client/gate.h"
+#include "endpoint/client/lookup.h"
 #include "endpoint/client/send_covered.h"
 #include "endpoint/client/gate_words.h"
 #include "endpoint/client/introduction.h"
@@ -147,7 +149,7 @@ static int give_up(struct sending *s, int code)
 // Sets the contact, and checks the flags against its settings. text NULL: it is a file.
 static int find_contact(struct operation *op, const char *to, unsigned flags, const char *text)
 {
-	const int code = operation_find_contact(op, to, flags);
+	const int code = gate_find_contact(op, to, flags);
 
 	if (code != BR_OK)
 		return code;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Stands in for the parts of the client that need UDP. Each message here has BR_LATER, so no live
 // transport runs, and no request has to leave bandwidth for a call.
+#include "endpoint/client/lookup.h"
 #include "endpoint/client/mail_yield.h"
 #include "endpoint/client/presence.h"
 #include "endpoint/client/send_covered.h"
