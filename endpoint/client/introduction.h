@@ -15,9 +15,3 @@ void introduction_note(struct operation *op);
 // Notes a receipt of this identity.
 void introduction_confirm(
 	struct operation *op, const struct contacts *book, const uint8_t *identity_key);
-
-// Returns true if the application hears nothing of sent letters of this kind.
-static inline bool introduction_hides(const struct operation *op, uint8_t kind)
-{
-	return op->settings.introduce && kind == 'c';
-}

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Opens and closes a client, and turns its loop.
+#include "endpoint/client/identity_handlers.h"
 #include "endpoint/client/private.h"
 
 #include "endpoint/client/link.h"
@@ -21,6 +22,7 @@ static int create(struct br **out, br_event_fn *event, void *context)
 	}
 	br->event = event;
 	br->context = context;
+	br->mail_handlers = &identity_handlers;
 	br->base.br = br;
 	br->base.settings = settings_default;
 	TAILQ_INIT(&br->operations);

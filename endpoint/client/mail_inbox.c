@@ -5,9 +5,8 @@
 #include "lib/file/file.h"
 #include "endpoint/account/contacts_keys.h"
 #include "endpoint/account/trust.h"
-#include "endpoint/client/introduction.h"
+#include "endpoint/client/mail_handlers.h"
 #include "endpoint/client/mail_words.h"
-#include "endpoint/client/news.h"
 #include "endpoint/client/private.h"
 #include "endpoint/client/arrival.h"
 #include "endpoint/client/call_loop.h"
@@ -112,8 +111,9 @@ static void report_receipt(void *context, const struct mail_sent *sent)
 	struct mail_inbox *inbox = context;
 
 	if (load_contacts(inbox) && (sent->state == MAIL_RECEIVED || sent->received != 0))
-		introduction_confirm(inbox->op, inbox->contacts, sent->to.identity);
-	if (!introduction_hides(inbox->op, sent->kind))
+		inbox->op->br->mail_handlers->note_receipt(
+			inbox->op, inbox->contacts, sent->to.identity);
+	if (!outbox_hides(inbox->op, sent->kind))
 		arrival_deliver(inbox->op, (struct br_event){.type = BR_RECEIPT,
 						   .fields = outbox_fields(inbox->contacts, sent)});
 }
@@ -122,7 +122,7 @@ static void report_dequeued(void *context, const struct mail_sent *sent)
 {
 	struct mail_inbox *inbox = context;
 
-	if (!introduction_hides(inbox->op, sent->kind) && load_contacts(inbox))
+	if (!outbox_hides(inbox->op, sent->kind) && load_contacts(inbox))
 		operation_emit(inbox->op, (struct br_event){.type = BR_DEQUEUED,
 						  .fields = outbox_fields(inbox->contacts, sent)});
 }
@@ -213,7 +213,7 @@ static void note_behind(void *context)
 	struct mail_inbox *inbox = context;
 
 	inbox->is_behind = true;
-	news_note_restore(inbox->op);
+	inbox->op->br->mail_handlers->note_restore(inbox->op);
 }
 
 static void show_elsewhere(void *context)
@@ -237,7 +237,7 @@ static void show_standing(void *context, enum mail_standing standing)
 	inbox->is_removed = standing == MAIL_REMOVED;
 	// This visit may have brought the keys.
 	if (state_is_own(&inbox->op->br->state, inbox->own_key))
-		news_note_standing(inbox->op, standing);
+		inbox->op->br->mail_handlers->note_standing(inbox->op, standing);
 	if (standing == MAIL_LISTED || standing == MAIL_KEYS_MISSED || inbox->op->changes_place)
 		return;
 	if (standing == MAIL_FIRST_AWAY)
@@ -265,7 +265,8 @@ static bool take_grant(
 		operation_warn(inbox->op, reason_of_storage(result, error));
 		inbox->failed = true;
 	} else if (content != NULL) { // the record may be our own now
-		(void)news_receive(inbox, from, content, &(struct mail_successor){0});
+		(void)inbox->op->br->mail_handlers->receive(
+			inbox, from, content, &(struct mail_successor){0});
 	}
 	return result == 0;
 }
@@ -559,8 +560,8 @@ struct mail_calls mail_inbox_calls(struct mail_inbox *inbox)
 		.elsewhere = show_elsewhere,
 		.behind = note_behind,
 		.standing = show_standing,
-		.news = news_receive,
-		.own_keys = news_own_keys,
+		.news = inbox->op->br->mail_handlers->receive,
+		.own_keys = inbox->op->br->mail_handlers->own_keys,
 		.announced = show_announced,
 		.grant = take_grant,
 		.dequeued = report_dequeued,

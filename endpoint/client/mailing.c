@@ -158,11 +158,11 @@ static void plan_letters(struct mailing *g)
 	// A removed device can give a name away until it has moved, so names do not wait for
 	// contacts.
 	if (plan->at == plan->count && g->news.has_replaced)
-		names_renew_next(g);
+		g->handlers->renew_next_name(g);
 	if (plan->at == plan->count && goes_on && g->name_job == NULL)
 		add_owed(g);
 	if (plan->at == plan->count && !g->leaving && g->waking.goal == WAKING_RENEW)
-		names_renew_next(g);
+		g->handlers->renew_next_name(g);
 }
 
 static void begin_visit(struct mailing *g)
@@ -239,7 +239,7 @@ static bool plan_new_card(struct mailing *g)
 {
 	const bool had_replaced = g->news.has_replaced;
 
-	g->news.has_replaced = news_replace_keys(g);
+	g->news.has_replaced = g->handlers->replace_keys(g);
 	if (g->news.has_replaced)
 		g->result = (struct mailing_result){0};
 	const bool is_own_change = g->news.has_replaced || g->op->is_further;
@@ -262,7 +262,7 @@ static void add_owed(struct mailing *g)
 		return;
 	// News waits until a new relay works, and until a backup has proven to be current.
 	if (g->result.served && !g->has_told_devices)
-		news_plan_devices(g);
+		g->handlers->plan_devices(g);
 	g->has_told_devices = true;
 	// News for thousands of contacts takes minutes, and our own letters must not wait for that.
 	if (g->plan.count == 0 && (g->news.may_wait || g->inbox.is_behind) && !g->announces &&
@@ -314,11 +314,11 @@ static bool refresh_account(struct mailing *g)
 	if (operation_identity(g->op, &identity) != BR_OK)
 		return false;
 	choose_relays(g, &identity);
-	if (news_load(g, &identity, &own)) {
+	if (g->handlers->load_account(g, &identity, &own)) {
 		g->news.formers_left = own.former_count;
-		news_tell_move(g, &own, OWN_TELLS_DEVICES);
-		news_tell_keys(g, &own);
-		g->news.needs_keys = news_keys_are_due(g, &own);
+		g->handlers->tell_move(g, &own, OWN_TELLS_DEVICES);
+		g->handlers->tell_keys(g, &own);
+		g->news.needs_keys = g->handlers->keys_are_due(g, &own);
 		has_new_keys = keyring_find(&own.ring, g->news.own_key) != own.ring.keys &&
 			       own.ring.count > 1;
 		memcpy(g->news.own_key, own.ring.keys[0].identity_key, MAIL_KEY_SIZE);
@@ -337,7 +337,7 @@ static bool refresh_account(struct mailing *g)
 static void plan_mailbox(struct mailing *g)
 {
 	mail_plan_clear(&g->plan);
-	if (!news_plan_former(g))
+	if (!g->handlers->plan_former(g))
 		mail_plan_add_own(&g->plan, MAIL_OWN);
 }
 
@@ -436,7 +436,7 @@ void mailing_name(struct mailing *g, struct name_job *job, unsigned patience_ms)
 	begin_round(g, true, patience_ms);
 	g->name_job = job;
 	g->until_ms = host_now_ms() + patience_ms;
-	if (!naming_plan(g)) {
+	if (!g->handlers->plan_name(g)) {
 		g->result.code = BR_UNREACHABLE;
 		g->result.why = REASON(NAME_NEEDS_OWN_RELAY);
 	}
@@ -527,13 +527,14 @@ struct mailing *mailing_open(struct operation *op, const struct identity *identi
 		return NULL;
 	}
 	g->op = op;
+	g->handlers = op->br->mail_handlers;
 	g->done = done;
 	g->context = context;
 	g->inbox.op = g->file.op = op;
 	g->waking.storage = op->storage;
 	choose_relays(g, identity);
 	struct own_account own;
-	if (news_load(g, identity, &own))
+	if (g->handlers->load_account(g, identity, &own))
 		own_account_wipe(&own);
 	timer_init(&g->timer, op->host, g);
 	timer_init(&g->deadline, op->host, g);

@@ -55,7 +55,8 @@ static void create_core(
 
 	memcpy(g->inbox.own_key, g->op->br->state.card.identity_key, MAIL_KEY_SIZE);
 	// Another program may have replaced the keys, and a letter needs their record.
-	if ((g->op->br->state.has_new_keys || g->name_job != NULL) && news_load(g, identity, &own))
+	if ((g->op->br->state.has_new_keys || g->name_job != NULL) &&
+		g->handlers->load_account(g, identity, &own))
 		keys = keyring_find(&own.ring, g->news.is_at_former
 						       ? g->plan.to.identity_key
 						       : own.ring.keys[0].identity_key);
@@ -68,7 +69,7 @@ static void create_core(
 				      .delivery_seed = identity->delivery_seed},
 		calls);
 	if (keys != NULL && g->name_job != NULL)
-		names_guard(g, &own);
+		g->handlers->guard_name(g, &own);
 	if (g->mail != NULL && keys != NULL)
 		mail_set_keyring(g->mail, &own.ring);
 	own_account_wipe(&own);
@@ -96,7 +97,7 @@ bool mailing_begin_core(struct mailing *g)
 	if (g->mail == NULL)
 		return false;
 	mail_use_memo(g->mail, &g->op->br->memo);
-	news_set_record(g);
+	g->handlers->set_record(g);
 	if (g->announces || g->peeks)
 		mail_skip_fetching(g->mail, g->peeks);
 	if (g->news.is_at_former)

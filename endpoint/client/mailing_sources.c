@@ -30,7 +30,7 @@ void mailing_plan_source(struct mailing *g)
 		if (may_have_file(g, &plan->own[g->next_source]))
 			plan->visits[plan->count++] =
 				(struct plan_visit){MAIL_FILES, PLAN_OWN, g->next_source, 0};
-	if (plan->count > 0 || !news_load(g, NULL, &own))
+	if (plan->count > 0 || !g->handlers->load_account(g, NULL, &own))
 		return;
 	while (plan->count == 0 && g->next_source < plan->own_count + own.former_count) {
 		const struct own_former *former = &own.formers[g->next_source++ - plan->own_count];

@@ -574,7 +574,7 @@ void visit_start(struct mailing *g)
 	if (limit_ms != UINT64_MAX)
 		timer_start(&g->deadline, on_deadline, limit_ms);
 	if (visit->way == PLAN_DIRECT && g->name_job != NULL)
-		naming_report_exposure(g);
+		g->handlers->report_name_exposure(g);
 	else if (visit->way == PLAN_DIRECT && !g->news.is_at_former)
 		report_exposure(g);
 	g->pace.since_ms = now_ms;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "endpoint/client/mail_file.h"
+#include "endpoint/client/mail_handlers.h"
 #include "endpoint/client/mail_inbox.h"
 #include "endpoint/client/mail_pace.h"
 #include "endpoint/client/mail_patience.h"
@@ -10,9 +11,28 @@
 #include "endpoint/client/mail_words.h"
 #include "endpoint/client/mail_yield.h"
 #include "endpoint/client/mailing.h"
-#include "endpoint/client/naming.h"
-#include "endpoint/client/news.h"
 #include "endpoint/client/connections.h"
+#include "endpoint/mail/mail_name.h"
+
+// The account's state in a round.
+struct news {
+	uint8_t record[ACCOUNT_RECORD_MAX + sizeof(struct name_proof)];
+	size_t record_size;
+	uint8_t untold;
+	bool has_told; // this mailing has put news for the contacts into the outbox
+	bool may_wait; // for contacts, after a new card or an import
+	bool has_warned;
+	bool guards_names; // another device or a recovery code exists, or has existed
+	uint8_t own_key[ENDPOINT_KEY_SIZE]; // the identity key for which the round was planned
+	bool needs_keys, is_displaced, has_replaced; // in this round
+	struct mail_survey survey;
+	bool is_last_visit;
+	bool is_needed;        // a contact or a device knows only the visited former mailbox
+	bool wakes_former;     // the visited former mailbox has a push subscription
+	unsigned formers_left; // in this round
+	bool is_at_former, former_failed, had_failed; // in this visit, and in the one before
+	unsigned shown;                               // messages before that visit
+};
 
 struct mailing {
 	struct operation *op;
@@ -72,6 +92,8 @@ struct mailing {
 	uint64_t size;
 	uint8_t identity[MAIL_KEY_SIZE]; // of the file
 	bool sealed;                     // at the relay, or on its way there
+
+	const struct mail_handlers *handlers; // those of the client
 };
 
 static inline const struct plan_visit *mailing_visit(const struct mailing *g)

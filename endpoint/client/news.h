@@ -17,25 +17,7 @@ enum { NEWS_SEAL_SIZE = ENDPOINT_KEY_SIZE + LETTER_TAG_SIZE }; // what kind 'k' 
 struct contacts;
 struct contacts_entry;
 struct mailing;
-
-struct news {
-	uint8_t record[ACCOUNT_RECORD_MAX + sizeof(struct name_proof)];
-	size_t record_size;
-	uint8_t untold;
-	bool has_told; // this mailing has put news for the contacts into the outbox
-	bool may_wait; // for contacts, after a new card or an import
-	bool has_warned;
-	bool guards_names; // another device or a recovery code exists, or has existed
-	uint8_t own_key[ENDPOINT_KEY_SIZE]; // the identity key for which the round was planned
-	bool needs_keys, is_displaced, has_replaced; // in this round
-	struct mail_survey survey;
-	bool is_last_visit;
-	bool is_needed;        // a contact or a device knows only the visited former mailbox
-	bool wakes_former;     // the visited former mailbox has a push subscription
-	unsigned formers_left; // in this round
-	bool is_at_former, former_failed, had_failed; // in this visit, and in the one before
-	unsigned shown;                               // messages before that visit
-};
+struct rooms;
 
 // ---- news_send.c ----
 
@@ -113,3 +95,21 @@ bool news_receive(void *context, const struct mail_person *from,
 	const struct letter_content *content, struct mail_successor *sender);
 // Follows the records that a new contact has shown as a stranger.
 void news_recall_stranger(struct operation *op, const uint8_t *identity_key);
+
+// ---- news_rooms.c ----
+
+// Returns true if the user has signed a change that absent members still need.
+bool rooms_are_urgent(const struct rooms *rooms);
+// Puts such changes into the outbox for the members, and all changes for the user's other devices.
+void news_tell_rooms(struct mailing *g, const struct own_account *own);
+// Adds the records of the own rooms that admit this contact to the open state. contact NULL: all
+// records, for the user's other devices. Returns false without memory.
+bool news_repeat_rooms(struct mailing *g, const struct own_account *own, const struct rooms *rooms,
+	const struct contacts_entry *contact, uint32_t since);
+// Merges a letter of kind 'g'. Only a device of the user can add a room in this way. A room's
+// owner, if it is a contact, can replace that room.
+bool news_hear_room(
+	struct operation *op, const uint8_t *sender, const struct letter_content *content);
+// Makes the records of an owner's rooms due, because the owner may have restored a backup. A
+// contact's records go to that contact, and the user's own to the members.
+void news_return_rooms(struct operation *op, const uint8_t *owner);

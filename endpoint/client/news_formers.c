@@ -5,6 +5,7 @@
 // of prekeys, and by that of the last letter.
 #include "endpoint/account/contacts_keys.h"
 #include "endpoint/client/mailing_visit.h"
+#include "endpoint/client/news.h"
 #include "endpoint/client/private.h"
 
 #include <time.h>

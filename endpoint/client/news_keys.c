@@ -9,6 +9,7 @@
 #include "endpoint/account/contacts_keys.h"
 #include "endpoint/client/mailing_visit.h"
 #include "endpoint/client/naming.h"
+#include "endpoint/client/news.h"
 #include "endpoint/client/private.h"
 
 #include <sodium.h>

@@ -4,6 +4,7 @@
 // A repetition is made from the present state. So a removed contact, device or room ends it.
 #include "endpoint/account/contacts_keys.h"
 #include "endpoint/client/mailing_visit.h"
+#include "endpoint/client/news.h"
 #include "endpoint/client/private.h"
 #include "endpoint/client/rooms.h"
 #include "endpoint/mail/mail_lapse.h"

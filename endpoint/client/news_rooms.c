@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Sends and takes the records of rooms in letters. See rooms.h.
+// Sends and takes the records of rooms in letters. See news.h.
 #include "endpoint/account/contacts_keys.h"
 #include "endpoint/client/mailing_visit.h"
+#include "endpoint/client/news.h"
 #include "endpoint/client/private.h"
 #include "endpoint/client/rooms.h"
 

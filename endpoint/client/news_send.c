@@ -5,6 +5,8 @@
 #include "endpoint/account/contacts_follow.h"
 #include "endpoint/account/contacts_share.h"
 #include "endpoint/client/mailing_visit.h"
+#include "endpoint/client/naming.h"
+#include "endpoint/client/news.h"
 #include "endpoint/client/private.h"
 #include "endpoint/client/rooms.h"
 

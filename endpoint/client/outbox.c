@@ -3,7 +3,6 @@
 #include "endpoint/client/outbox.h"
 
 #include "endpoint/client/arrival.h"
-#include "endpoint/client/introduction.h"
 #include "endpoint/client/mail_file.h"
 #include "endpoint/client/mail_words.h"
 #include "endpoint/client/private.h"
@@ -90,7 +89,7 @@ int outbox_list(struct br *br, outbox_fn *each, void *context)
 	(void)operation_contacts(op, &book); // without it, each recipient is "unknown"
 	for (const struct mail_sent *sent;
 		more && (sent = mail_walk_next(&file.state, &walk)) != NULL;) {
-		if (sent->is_unlisted || introduction_hides(op, sent->kind))
+		if (sent->is_unlisted || outbox_hides(op, sent->kind))
 			continue;
 		more = each(context, book, sent);
 	}

@@ -16,3 +16,9 @@ typedef bool outbox_fn(void *context, const struct contacts *book, const struct 
 // Calls `each` for each message that was sent as a letter, until `each` returns false. These are
 // the messages that br_outbox lists.
 int outbox_list(struct br *br, outbox_fn *each, void *context);
+
+// Returns true if the application hears nothing of sent letters of this kind.
+static inline bool outbox_hides(const struct operation *op, uint8_t kind)
+{
+	return op->settings.introduce && kind == 'c';
+}

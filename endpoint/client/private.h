@@ -101,6 +101,7 @@ struct br {
 	const char *reworded[REASON_COUNT];
 	enum reason_code reason; // the code of the last failure, which `error` describes
 	char error[REASON_SIZE], card[ENDPOINT_CONTACT_TEXT_SIZE];
+	const struct mail_handlers *mail_handlers; // the mailbox's calls for accounts and names
 };
 
 // Returns a copy of `text` that is valid until br_close, or NULL.

@@ -4,6 +4,7 @@
 
 #include "endpoint/client/mail_round.h"
 #include "endpoint/client/nearest.h"
+#include "endpoint/client/news.h"
 #include "endpoint/client/private.h"
 
 #include <sodium.h>

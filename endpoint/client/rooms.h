@@ -66,24 +66,3 @@ json_t *rooms_list_people(const struct rooms *rooms, const struct room_record *r
 // Signs the user's decision. person: PERSON or PERSON=NAME, as br_room_change takes it.
 int rooms_decide(struct rooms *rooms, struct room_record *record, const char *person,
 	enum room_standing standing);
-
-// ---- news_rooms.c ----
-
-struct mailing;
-struct letter_content;
-
-// Returns true if the user has signed a change that absent members still need.
-bool rooms_are_urgent(const struct rooms *rooms);
-// Puts such changes into the outbox for the members, and all changes for the user's other devices.
-void news_tell_rooms(struct mailing *g, const struct own_account *own);
-// Adds the records of the own rooms that admit this contact to the open state. contact NULL: all
-// records, for the user's other devices. Returns false without memory.
-bool news_repeat_rooms(struct mailing *g, const struct own_account *own, const struct rooms *rooms,
-	const struct contacts_entry *contact, uint32_t since);
-// Merges a letter of kind 'g'. Only a device of the user can add a room in this way. A room's
-// owner, if it is a contact, can replace that room.
-bool news_hear_room(
-	struct operation *op, const uint8_t *sender, const struct letter_content *content);
-// Makes the records of an owner's rooms due, because the owner may have restored a backup. A
-// contact's records go to that contact, and the user's own to the members.
-void news_return_rooms(struct operation *op, const uint8_t *owner);

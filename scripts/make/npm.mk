@@ -10,7 +10,7 @@ bearssl := $(wasm_sources)/bearssl
 wasm_c := $(wildcard endpoint/web/wasm/*.c endpoint/account/*.c endpoint/contact/*.c endpoint/engine/*.c endpoint/client/nam*.c endpoint/client/news*.c) \
 	$(wildcard $(patsubst %,lib/%.c,wire/services* wire/app_id wire/names wire/base64 wire/sealed wire/subscription wire/token* net/address*)) \
 	$(filter-out %/https.c %/tcp_pace.c %/tls_key.c,$(wildcard endpoint/mail/*.c)) \
-	$(patsubst %,endpoint/client/%.c,account admission arrival call_loop connections contacts device_join device_operation device_remove event failure gate gate_words hiding id_set inbox introduction loop rooms_owner rooms_store mail_file mail_inbox \
+	$(patsubst %,endpoint/client/%.c,account admission arrival call_loop connections contacts device_join device_operation device_remove event failure gate gate_words hiding id_set identity_handlers inbox introduction loop rooms_owner rooms_store mail_file mail_inbox \
 		mail_pace mailing_core mailing_sources online waiting_files \
 		mail_patience mail_plan mail_round mail_watch mail_words mailing mailing_visit entrance operation outbox purse recovery send send_later send_queue sending \
 		settings sync twins mailing_wake waking) \
