@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Opens and closes a client, and turns its loop.
-#include "endpoint/client/identity_handlers.h"
-#include "endpoint/client/private.h"
+#include "endpoint/client/identity/identity_handlers.h"
+#include "endpoint/client/base/private.h"
 
-#include "endpoint/client/link.h"
+#include "endpoint/client/relay/link.h"
 
 #include <search.h>
 #include <sodium.h>

@@ -7,13 +7,13 @@ wasm_sources := build/wasm/sources
 sodium := $(wasm_sources)/libsodium/src/libsodium
 bearssl := $(wasm_sources)/bearssl
 
-wasm_c := $(wildcard endpoint/web/wasm/*.c endpoint/account/*.c endpoint/contact/*.c endpoint/engine/*.c endpoint/client/nam*.c endpoint/client/news*.c) \
+wasm_c := $(wildcard endpoint/web/wasm/*.c endpoint/account/*.c endpoint/contact/*.c endpoint/engine/*.c) \
 	$(wildcard $(patsubst %,lib/%.c,wire/services* wire/app_id wire/names wire/base64 wire/sealed wire/subscription wire/token* net/address*)) \
 	$(filter-out %/https.c %/tcp_pace.c %/tls_key.c,$(wildcard endpoint/mail/*.c)) \
-	$(patsubst %,endpoint/client/%.c,account admission arrival call_loop connections contacts device_join device_operation device_remove event failure gate gate_words hiding id_set identity_handlers inbox introduction loop rooms_owner rooms_store mail_file mail_inbox \
-		mail_pace mailing_core mailing_sources online waiting_files \
-		mail_patience mail_plan mail_round mail_watch mail_words mailing mailing_visit entrance operation outbox purse recovery send send_later send_queue sending \
-		settings sync twins mailing_wake waking) \
+	$(filter-out %/presence.c %/mail_yield.c %/slices.c,$(wildcard $(patsubst %,endpoint/client/%/*.c,base mailbox identity))) \
+	$(patsubst %,endpoint/client/%.c,loop $(addprefix relay/,entrance gate gate_words hiding token_file) \
+		$(addprefix store/,arrival inbox rooms_owner rooms_store) $(addprefix receive/,mail_watch sync waiting_files) \
+		$(addprefix send/,send send_later send_queue sending)) \
 	$(patsubst %,endpoint/%.c,core/token_files messages/route messages/seen reasons transfer/offer) \
 	$(filter-out %_packaged.c %/aes256gcm.c,$(wildcard lib/crypto/*.c))
 wasm_exports := malloc free $(addprefix br_,contact_change devices end error forget_relays import inbox_done name process receive relay reword send_bytes send_card send_file send_text set sync \

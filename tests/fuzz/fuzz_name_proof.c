@@ -4,7 +4,7 @@
 //
 // topic: mail
 // inputs: 300
-#include "endpoint/client/naming.h"
+#include "endpoint/client/identity/naming.h"
 #include "lib/wire/record.h"
 #include "tests/fuzz/demand.h"
 #include "tests/unit/fixtures/memory_storage.h"

@@ -3,8 +3,8 @@
 // id, as after lost confirmations, and prints each outcome as JSON.
 //
 //     memory_peer RELAY RECEIVER'S-CARD RECEIVER'S-IDENTITY LARGE-FILE SMALL-FILE
-#include "endpoint/client/private.h"
-#include "endpoint/client/sending.h"
+#include "endpoint/client/base/private.h"
+#include "endpoint/client/send/sending.h"
 #include "tests/unit/fixtures/memory_storage.h"
 
 static struct br *br;

@@ -7,7 +7,7 @@
 // wrap: mail_store_open
 #include "tests/sim/messages_sim.h"
 
-#include "endpoint/client/mailing_visit.h"
+#include "endpoint/client/mailbox/mailing_dialog.h"
 
 #include <sodium.h>
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The functions of client.h that take callbacks, with those of imports.h filled in.
-#include "endpoint/client/arrival.h"
-#include "endpoint/client/outbox.h"
-#include "endpoint/client/private.h"
+#include "endpoint/client/store/arrival.h"
+#include "endpoint/client/mailbox/outbox.h"
+#include "endpoint/client/base/private.h"
 #include "endpoint/web/wasm/imports.h"
 
 #include <errno.h>

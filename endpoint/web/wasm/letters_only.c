@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Stands in for the parts of the client that need UDP. Each message here has BR_LATER, so no live
 // transport runs, and no request has to leave bandwidth for a call.
-#include "endpoint/client/lookup.h"
-#include "endpoint/client/mail_yield.h"
-#include "endpoint/client/presence.h"
-#include "endpoint/client/send_covered.h"
+#include "endpoint/client/relay/lookup.h"
+#include "endpoint/client/mailbox/mail_yield.h"
+#include "endpoint/client/base/presence.h"
+#include "endpoint/client/send/send_covered.h"
 
 const struct sending_transport send_direct, send_by_lan, send_by_relay, send_by_box,
 	send_by_circuit;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Files in JavaScript's memory, behind the functions that the client uses for files on disk. The
 // path of a sent or received file is HANDLE/NAME. The file of tokens is a record.
-#include "endpoint/client/operation.h"
-#include "endpoint/client/sent_file.h"
+#include "endpoint/client/base/operation.h"
+#include "endpoint/client/store/sent_file.h"
 #include "endpoint/io/file_storage.h"
 #include "endpoint/web/wasm/imports.h"
 #include "lib/file/file.h"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The addresses that an operation keeps of a contact's card, and the setting for a caller.
-#include "endpoint/client/gate.h"
+#include "endpoint/client/relay/gate.h"
 #include "endpoint/account/private.h"
 
 #include <setjmp.h>

@@ -2,8 +2,8 @@
 // An open client parses its contacts only after a change, and misses no change.
 // wrap: contact_parse_stored wrap: file_private_read
 #include "endpoint/account/trust.h"
-#include "endpoint/client/arrival.h"
-#include "endpoint/client/private.h"
+#include "endpoint/client/store/arrival.h"
+#include "endpoint/client/base/private.h"
 #include "endpoint/contact/stored_card.h"
 #include "lib/file/file.h"
 #include "tests/unit/fixtures/memory_storage.h"

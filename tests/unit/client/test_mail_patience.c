@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // How long relaycall waits for a relay that keeps letters, and how often it asks meanwhile.
-#include "endpoint/client/mail_patience.h"
+#include "endpoint/client/mailbox/mail_patience.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -8,9 +8,9 @@
 // wrap: timer_start
 // wrap: twins_update
 // wrap: operation_has_devices
-#include "endpoint/client/mail_watch.h"
+#include "endpoint/client/receive/mail_watch.h"
 
-#include "endpoint/client/presence.h"
+#include "endpoint/client/base/presence.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A file that is fetched in slices beside a call, on a virtual clock: a slice keeps the voice
 // waiting for less than 30 ms, and the file still gets a share of the line.
-#include "endpoint/client/slices.h"
+#include "endpoint/client/mailbox/slices.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -2,7 +2,7 @@
 // Calls that ring, on a virtual clock: the caller's time holds, and it learns truly why nobody
 // answers. Calls also begin where large packets vanish.
 #include "endpoint/phone/ringing.h"
-#include "endpoint/client/crossing.h"
+#include "endpoint/client/call/crossing.h"
 #include "tests/unit/fixtures/phone_pair.h"
 
 static size_t longest;         // datagram that does not vanish

@@ -6,7 +6,7 @@
 //     alice -- 0 --> relay -- 1 --> bob         each part may lose datagrams, or be narrow
 //     alice <-- 3 -- relay <-- 2 -- bob
 #include "endpoint/phone/private.h"
-#include "endpoint/client/quality_words.h"
+#include "endpoint/client/call/quality_words.h"
 #include "tests/unit/fixtures/phone_world.h"
 
 #include <setjmp.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The test stands at the relay of a room of two. On its clock, an open microphone costs time.
-#include "endpoint/client/meeting.h"
+#include "endpoint/client/room/meeting.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
