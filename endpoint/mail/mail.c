@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// See mail.h. What all visits share: the list of works, cookies and credit, errors.
+// See mail.h. What all dialogs share: the list of works, cookies and credit, errors.
 #include "endpoint/mail/private.h"
 
 #include "lib/wire/native.h"
@@ -14,7 +14,7 @@ enum {
 	UNANSWERED_MAX = 3,
 	STEP_PARTS = 8,   // of MAIL_HASHED bytes that one step hashes
 	BUSY_S = 60,      // if the relay does not say how long
-	RESENDS_MAX = 32, // in one visit, so that they do not fill the contact's queue
+	RESENDS_MAX = 32, // in one dialog, so that they do not fill the contact's queue
 };
 
 static const struct mail_work *const own_works[] = {&mail_work_survey, &mail_work_prekeys,
@@ -156,7 +156,7 @@ static int buy_next(struct mail *m, struct mail_state *state, struct mail_reques
 {
 	(void)state;
 	const enum mail_step step = mail_credit_buy(&m->credit, &m->calls, request, &m->trouble);
-	if (m->wallet != NULL) // the token is on its way, so no other visit may offer it
+	if (m->wallet != NULL) // the token is on its way, so no other dialog may offer it
 		m->wallet->own.keeps_token = false;
 	return (int)step;
 }
@@ -294,14 +294,14 @@ void mail_answer(struct mail *m, struct mail_state *state, uint32_t now, unsigne
 // ---- beginning and end ----
 
 // Files go on where they are then, with what was hashed of them.
-static bool is_same_visit(const struct mail *m, const uint8_t relay_key[static MAIL_KEY_SIZE],
+static bool is_same_dialog(const struct mail *m, const uint8_t relay_key[static MAIL_KEY_SIZE],
 	const struct mail_work *const *works, const struct mail_person *to)
 {
 	return m->works == works && memcmp(m->relay_key, relay_key, MAIL_KEY_SIZE) == 0 &&
 	       mail_same_person(&m->card, to);
 }
 
-void mail_visit(struct mail *m, const uint8_t node[static SERVICES_NODE_SIZE],
+void mail_begin_dialog(struct mail *m, const uint8_t node[static SERVICES_NODE_SIZE],
 	const uint8_t relay_key[static MAIL_KEY_SIZE], enum mail_place place,
 	const struct endpoint_contact *to, uint32_t now)
 {
@@ -322,13 +322,13 @@ void mail_visit(struct mail *m, const uint8_t node[static SERVICES_NODE_SIZE],
 		m->to = *to;
 		person = mail_person_of(to);
 	}
-	if (!is_same_visit(m, relay_key, works[place], &person)) {
+	if (!is_same_dialog(m, relay_key, works[place], &person)) {
 		m->open = false;
 		m->deleted = 0;
 		mail_hash_begin(&m->hash);
 	}
 	m->person = m->card = person;
-	m->devices_visited = 0;
+	m->devices_served = 0;
 	m->knows_devices = false;
 	m->skips_device = m->is_at_former;
 	if (memcmp(m->relay_key, relay_key, MAIL_KEY_SIZE) != 0)

@@ -4,14 +4,14 @@
 // uses a struct mail. Times are seconds since 1970.
 //
 // Terms:
-// - visit: a series of requests to one relay
+// - dialog: a series of requests to one relay
 // - letter: a message in the encrypted form that a relay stores
 // - receipt: the recipient's confirmation of a message
 // - prekeys: public keys that a user uploads, so that others can encrypt letters to that user
 // - card: a user's public keys and relays
 // - account record: a signed description of a user's account
 // - first device: the device that manages a user's other devices
-// - state: the data that the client keeps on disk between visits (struct mail_state)
+// - state: the data that the client keeps on disk between dialogs (struct mail_state)
 // - outbox: the state's list of outgoing messages
 #pragma once
 
@@ -223,7 +223,7 @@ struct mail *mail_create(const struct mail_owner *owner, const struct mail_calls
 void mail_free(struct mail *mail);
 // Lets `mail` cache results that later letters need again. The cache must stay valid.
 void mail_use_memo(struct mail *mail, struct memo *memo);
-// Tells the core which of the user's devices it runs on. Call it before the first visit.
+// Tells the core which of the user's devices it runs on. Call it before the first dialog.
 void mail_set_devices(struct mail *mail, const struct devices *devices);
 // Returns the device list of the user with this card, or NULL if `state` has none. The list omits
 // the device that manages the account. For a contact, first call mail_archive_recall to load the
@@ -234,42 +234,42 @@ struct mail_roster *mail_find_roster(
 const struct device_list *mail_devices_of(
 	const struct mail_state *state, const struct mail_person *card);
 
-// Selects which relay a visit goes to, and what the visit does there.
+// Selects which relay a dialog goes to, and what the dialog does there.
 enum mail_place {
 	// Our own relay: upload prekeys, then fetch letters, then fetch files.
 	MAIL_OWN,
 	MAIL_OWN_KEYS, // our own relay: only upload prekeys
 	// A contact's relay: upload the file given to mail_post_file, if any. Then send messages,
-	// receipts and retransmissions. Pass the contact's card to mail_visit as `to`.
+	// receipts and retransmissions. Pass the contact's card to mail_begin_dialog as `to`.
 	MAIL_CONTACT,
 	// Our own relay: upload prekeys, and check that the relay still has the earlier ones.
 	MAIL_OWN_CHECKED,
 	// Our previous relay, after a move: fetch letters and files, tell our other devices of the
-	// move, and upload prekeys. Pass our own card to mail_visit as `to`.
+	// move, and upload prekeys. Pass our own card to mail_begin_dialog as `to`.
 	MAIL_FORMER,
 	// A relay that we have moved away from: only fetch letters and files. Pass our own card to
-	// mail_visit as `to`.
+	// mail_begin_dialog as `to`.
 	MAIL_LEFT,
 	// Like MAIL_OWN, but with the keys that we had before a key rotation, because some contacts
-	// still use them. Pass our old card to mail_visit as `to`.
+	// still use them. Pass our old card to mail_begin_dialog as `to`.
 	MAIL_FORMER_KEYS,
 	MAIL_FILES, // our present or former relay: only fetch files
 };
-// Begins a visit; mail_next then builds its requests. `node` is the relay's answer to GET /v1/node,
-// and `place` selects the work to do. After a broken connection, call this function again. The
-// visit then resumes from the stored state, even in another process.
-void mail_visit(struct mail *mail, const uint8_t node[static SERVICES_NODE_SIZE],
+// Begins a dialog; mail_next then builds its requests. `node` is the relay's answer to GET
+// /v1/node, and `place` selects the work to do. After a broken connection, call this function
+// again. The dialog then resumes from the stored state, even in another process.
+void mail_begin_dialog(struct mail *mail, const uint8_t node[static SERVICES_NODE_SIZE],
 	const uint8_t relay_key[static MAIL_KEY_SIZE], enum mail_place place,
 	const struct endpoint_contact *to, uint32_t now);
-// Makes a visit of MAIL_OWN_KEYS ask whether this device has been removed. The question names the
+// Makes a MAIL_OWN_KEYS dialog ask whether this device has been removed. The question names the
 // card's prekey address. An account with one device does not ask.
 void mail_ask_removal(struct mail *mail);
-// Sets how many relays forward our requests to the visited relay: 0 (a direct connection), 1 or 2.
+// Sets how many relays forward our requests to the dialog's relay: 0 (a direct connection), 1 or 2.
 void mail_set_hops(struct mail *mail, unsigned hops);
-// Sets a text as the new message that this visit sends to the contact. The text is not copied, and
+// Sets a text as the new message that this dialog sends to the contact. The text is not copied, and
 // must stay valid.
 void mail_post_text(struct mail *mail, const char *text);
-// Sets `data` as the new message that this visit sends. `data` is not copied, and must stay valid.
+// Sets `data` as the new message that this dialog sends. `data` is not copied, and must stay valid.
 // `kind` gives its type (letter.h):
 // - 't': text
 // - 'b': binary data
@@ -296,16 +296,16 @@ bool mail_post_is_recorded(struct mail *mail, struct mail_state *state);
 // Ends the attempt to send the message of the last mail_post_* call. Changes `state`, so call it
 // inside a storage transaction (mail_store_open to mail_store_close). Returns:
 // - MAIL_STORED: a relay has the message; see mail_posted_expiry.
-// - MAIL_UNSURE: a relay may have the message, and later visits keep trying to send it.
+// - MAIL_UNSURE: a relay may have the message, and later dialogs keep trying to send it.
 // - MAIL_REFUSED: no relay has the message. Once `state` is saved, the message is never sent.
 enum mail_sent_state mail_post_end(struct mail *mail, struct mail_state *state);
 
-// Runs the next step of the visit. Changes `state`, so call it inside a storage transaction
+// Runs the next step of the dialog. Changes `state`, so call it inside a storage transaction
 // (mail_store_open to mail_store_close). Returns:
 // - MAIL_ASK: write the state to disk, send *request, and pass the response to mail_answer. Then
 //   call mail_next again.
 // - MAIL_AGAIN: a long computation has paused. Call again; the event loop may run first.
-// - MAIL_DONE or MAIL_FAILED: the visit is over.
+// - MAIL_DONE or MAIL_FAILED: the dialog is over.
 enum mail_step mail_next(
 	struct mail *mail, struct mail_state *state, uint32_t now, struct mail_request *request);
 // Handles the answer to the last request. `status` is the HTTP status, or 0 if no answer came; the
@@ -334,7 +334,7 @@ uint32_t mail_posted_expiry(const struct mail *mail);
 // Returns the bytes transferred of the current upload or download.
 uint64_t mail_progress(const struct mail *mail);
 
-// Adds a message to the outbox, for the next visit to the recipient's relay. Adds nothing if a
+// Adds a message to the outbox, for the next dialog with the recipient's relay. Adds nothing if a
 // message with the same id is already pending. Sets *until to the message's expiry time. Returns 0,
 // -EMSGSIZE or -ENOMEM.
 int mail_queue(struct mail_state *state, const struct mail_person *to,
@@ -345,7 +345,7 @@ bool mail_has_queued(struct mail_state *state, const struct mail_person *to);
 bool mail_has_unexpired_queued(
 	struct mail_state *state, const struct mail_person *to, uint32_t now);
 // Wipes expired messages from the outbox, and reports them to the callback mail_calls.expired. Each
-// visit does the same, so call this function only if no relay has answered.
+// dialog does the same, so call this function only if no relay has answered.
 void mail_expire(struct mail *mail, struct mail_state *state, uint32_t now);
 
 // Sets the account record to attach to our letters. `record` is not copied, and must stay valid.
@@ -360,12 +360,12 @@ void mail_show_record(struct mail *mail);
 // contacts may still use them, and a public user name may still be registered to them.
 void mail_set_keyring(struct mail *mail, const struct keyring *ring);
 // Asks the core to check whether the user's other devices run software that can handle a key
-// rotation. Each MAIL_OWN visit then starts with that check. The result goes to *survey, which the
+// rotation. Each MAIL_OWN dialog then starts with that check. The result goes to *survey, which the
 // caller must zero and keep valid.
 void mail_survey_devices(struct mail *mail, struct mail_survey *survey);
-// Makes later visits leave our incoming letters and files at the relay.
-// - If `peeks` is false, visits skip fetching, but do all their other work.
-// - If `peeks` is true, visits do only one thing: they pass waiting letters about group calls to
+// Makes later dialogs leave our incoming letters and files at the relay.
+// - If `peeks` is false, dialogs skip fetching, but do all their other work.
+// - If `peeks` is true, dialogs do only one thing: they pass waiting letters about group calls to
 //   the callback mail_calls.news, which must be set.
 void mail_skip_fetching(struct mail *mail, bool peeks);
 // Schedules each message that was sent at or after `since`, and has no receipt, to be sent again in
@@ -389,8 +389,8 @@ void mail_postpone_news(struct mail_state *state, const struct mail_person *to, 
 
 // Returns true if we have something to send to this person's relay: a queued message, a receipt, or
 // a retransmission.
-bool mail_needs_visit(struct mail_state *state, const struct mail_person *to, uint32_t now);
-// Calls `each` with every identity key for which mail_needs_visit may be true. It may also pass
+bool mail_needs_dialog(struct mail_state *state, const struct mail_person *to, uint32_t now);
+// Calls `each` with every identity key for which mail_needs_dialog may be true. It may also pass
 // other keys, and may pass a key several times.
 void mail_each_pending(struct mail_state *state, uint32_t now,
 	void (*each)(void *context, const uint8_t *identity), void *context);

@@ -337,12 +337,12 @@ void mail_archive_recall(struct mail_state *state, const uint8_t identity[static
 
 // The identities that stay in the state.
 struct pinned {
-	const uint8_t *own, *visited;
+	const uint8_t *own, *served;
 };
 
 static bool is_pinned(const struct pinned *pinned, const uint8_t *identity)
 {
-	return same_key(identity, pinned->own) || same_key(identity, pinned->visited);
+	return same_key(identity, pinned->own) || same_key(identity, pinned->served);
 }
 
 // Returns the newest identity beyond the recent rows, or NULL.
@@ -380,9 +380,9 @@ static void move_people(struct mail_state *state, unsigned number, const struct 
 }
 
 void mail_archive_people(struct mail_state *state, const uint8_t own[static MAIL_KEY_SIZE],
-	const uint8_t visited[static MAIL_KEY_SIZE])
+	const uint8_t served[static MAIL_KEY_SIZE])
 {
-	const struct pinned pinned = {own, visited};
+	const struct pinned pinned = {own, served};
 
 	if (state->store == NULL)
 		return;

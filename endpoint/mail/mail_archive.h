@@ -20,7 +20,7 @@ void mail_archive_reads(struct mail_state *state);
 void mail_archive_cursors(struct mail_state *state);
 // Archives the oldest people, except for these two identities.
 void mail_archive_people(struct mail_state *state, const uint8_t own[static MAIL_KEY_SIZE],
-	const uint8_t visited[static MAIL_KEY_SIZE]);
+	const uint8_t served[static MAIL_KEY_SIZE]);
 
 // Calls `each` for every identity whose reminder or cursor is due, in the state or in the archive.
 // Reads only the archive parts that have such an identity.

@@ -105,7 +105,7 @@ static void age_archive(void *context, struct mail_state *part)
 		mail_remove_cursor(part, part->cursor_count - 1);
 }
 
-// Ages the pages and the archive at the first visit and at the first pull of each day, and other
+// Ages the pages and the archive at the first dialog and at the first pull of each day, and other
 // messages always.
 static void age_outbox(struct mail *m, struct mail_state *state)
 {

@@ -47,7 +47,7 @@ struct mail_wallet *mail_wallet_at(
 // Returns false if the key was already marked.
 bool mail_wallet_use_item(struct mail_wallet *wallet, uint32_t item);
 // Makes `mail` pay for its requests from `wallet`, and store newly bought credits there. Call it
-// after mail_visit. The wallet is not copied, and must stay valid.
+// after mail_begin_dialog. The wallet is not copied, and must stay valid.
 void mail_use_wallet(struct mail *mail, struct mail_wallet *wallet);
 
 // Stores the relay's cookie and its price for a credit in *credit. `node` is the relay's answer to

@@ -10,7 +10,7 @@
 #include <string.h>
 
 // A contact chooses the keys in its letters, and each one costs us a request.
-enum { VISITED_MAX = 2 * DEVICES_FURTHER_MAX };
+enum { SERVED_MAX = 2 * DEVICES_FURTHER_MAX };
 
 // ---- lists ----
 
@@ -138,7 +138,7 @@ void mail_fan_out(struct mail_state *state, const struct mail_sent *sent)
 	sodium_memzero(&original, sizeof(original));
 }
 
-// ---- the devices of a visit, in the order of their keys ----
+// ---- the devices of a dialog, in the order of their keys ----
 
 struct search {
 	const struct mail_person *card, *after;
@@ -179,7 +179,7 @@ static bool search(struct mail_state *state, struct search *s, uint32_t now)
 	return s->found;
 }
 
-bool mail_needs_visit(struct mail_state *state, const struct mail_person *to, uint32_t now)
+bool mail_needs_dialog(struct mail_state *state, const struct mail_person *to, uint32_t now)
 {
 	mail_archive_recall(state, to->identity);
 	return mail_outbox_waits(state, to, now) ||
@@ -201,10 +201,10 @@ static int devices_next(struct mail *m, struct mail_state *state, struct mail_re
 		.after = mail_is_at_device(m) ? &m->person : NULL};
 
 	(void)request;
-	if (mail_is_posting(m) || m->devices_visited == VISITED_MAX || !search(state, &s, m->now))
+	if (mail_is_posting(m) || m->devices_served == SERVED_MAX || !search(state, &s, m->now))
 		return MAIL_NOTHING;
 	m->person = s.best;
-	m->devices_visited++;
+	m->devices_served++;
 	m->skips_device = false;
 	return MAIL_RESTART;
 }

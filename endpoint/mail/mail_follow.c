@@ -9,7 +9,7 @@
 
 #include <string.h>
 
-// Drops the message's sealed letter, and makes the next visit seal another.
+// Drops the message's sealed letter, and makes the next dialog seal another.
 static void seal_again(struct mail_state *state, struct mail_sent *sent)
 {
 	const uint32_t at = mail_find_outgoing(state, sent->letter);

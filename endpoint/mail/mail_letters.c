@@ -28,7 +28,7 @@ static bool is_flooded(const struct mail *m)
 	       memcmp(m->flooded, m->person.delivery, MAIL_KEY_SIZE) == 0;
 }
 
-// Returns true if the message is in a pair queue, and this visit can do no better.
+// Returns true if the message is in a pair queue, and this dialog can do no better.
 static bool stays_diverted(const struct mail *m, const struct mail_sent *sent)
 {
 	return sent != NULL && mail_sent_is_diverted(sent) &&
@@ -447,7 +447,7 @@ static void letters_answer(struct mail *m, struct mail_state *state, unsigned st
 	else if (m->kind != 0 || m->is_at_former || mail_has_queued(state, &m->person) ||
 		 !mail_outbox_postpone(m, state))
 		mail_fail(m, MAIL_NO_KEYS);
-	// One device must not hold up the others. The next visit tries it again.
+	// One device must not hold up the others. The next dialog tries it again.
 	m->skips_device = m->trouble != MAIL_NO_TROUBLE && mail_is_at_device(m);
 	if (m->skips_device)
 		m->trouble = MAIL_NO_TROUBLE;

@@ -336,7 +336,7 @@ static void refused(struct mail *m, struct mail_state *state, unsigned status)
 	}
 }
 
-void mail_visit_name(struct mail *m, struct name_job *job)
+void mail_set_name_job(struct mail *m, struct name_job *job)
 {
 	static const struct mail_work work = {next, answer, refused};
 	static const struct mail_work *const works[] = {&work, NULL};

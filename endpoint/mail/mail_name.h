@@ -86,9 +86,9 @@ struct name_job {
 };
 
 // Makes `mail` run this job in place of its usual work with messages. Call it right after
-// mail_visit. The job is not copied, and must stay valid. After a broken connection, call both
-// functions again to continue the job.
-void mail_visit_name(struct mail *mail, struct name_job *job);
+// mail_begin_dialog. The job is not copied, and must stay valid. After a broken connection, call
+// both functions again to continue the job.
+void mail_set_name_job(struct mail *mail, struct name_job *job);
 // Returns true if the record that the relay has returned names job->guard as the name's recovery
 // key.
 bool name_job_shows_guard(const struct name_job *job);

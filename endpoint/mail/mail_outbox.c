@@ -250,7 +250,7 @@ static bool is_due_here(const struct mail *m, const struct mail_sent *sent)
 	       (m->resends_left > 0 || sent->letters == 0) && !is_withheld(m, sent);
 }
 
-// Returns `sent` or the next message of the walk that is due at the visited relay, or NULL.
+// Returns `sent` or the next message of the walk that is due at the dialog's relay, or NULL.
 static struct mail_sent *skip_to_due(const struct mail *m, struct mail_state *state,
 	struct mail_walk *walk, struct mail_sent *sent)
 {

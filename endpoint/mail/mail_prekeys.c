@@ -460,7 +460,7 @@ static void prekeys_answer(struct mail *m, struct mail_state *state, unsigned st
 	state->changed = true;
 }
 
-// Lets the visit go on if the relay's disk is full, because fetching letters frees space there.
+// Lets the dialog go on if the relay's disk is full, because fetching letters frees space there.
 // A fetch also goes on if the store does not answer for the prekeys. The first of several devices
 // then cannot tell whose queue this is, and takes only the letters that it can open.
 static void prekeys_refused(struct mail *m, struct mail_state *state, unsigned status)

@@ -97,7 +97,7 @@ static int remind_next(struct mail *m, struct mail_state *state, struct mail_req
 	return MAIL_NOTHING;
 }
 
-// Plans the next reminder. A refusal does not fail the visit.
+// Plans the next reminder. A refusal does not fail the dialog.
 static void note_status(struct mail *m, struct mail_state *state, unsigned status)
 {
 	struct mail_writer *writer = mail_ensure_writer(m, state);

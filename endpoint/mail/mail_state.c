@@ -345,7 +345,7 @@ static void *allocate_table(struct native_fields *f, uint32_t count, size_t size
 	return items;
 }
 
-// flatten: each step of a visit reads and writes all tables.
+// flatten: each step of a dialog reads and writes all tables.
 #define X(name, plural)                                                                            \
 	__attribute__((flatten)) static void name##_table(                                         \
 		struct native_fields *f, struct mail_state *state)                                 \

@@ -342,5 +342,5 @@ void mail_add_waking(struct mail *m, struct mail_waking *waking)
 	if (waking->goal == WAKING_RENEW)
 		return;
 	m->works = waking->goal == WAKING_RING ? ring_works : subscribe_works;
-	m->aged = true; // messages expire in visits that can report it
+	m->aged = true; // messages expire in dialogs that can report it
 }

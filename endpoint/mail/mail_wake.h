@@ -65,7 +65,7 @@ struct mail_waking {
 };
 
 // Adds the push requests that `waking` describes to a connection with a relay. Call it after
-// mail_visit, which schedules the normal requests, such as fetching messages.
+// mail_begin_dialog, which schedules the normal requests, such as fetching messages.
 //
 // If waking->goal is WAKING_RENEW (a routine renewal), the normal requests run too. With any other
 // goal, they are dropped. However, each goal except WAKING_RING still uploads our prekeys if they

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A visit of a relay is a list of works. The first that has something to do makes the next request,
-// and gets its answer.
+// A dialog with a relay is a list of works. The first that has something to do makes the next
+// request, and gets its answer.
 #pragma once
 
 #include "endpoint/mail/mail.h"
@@ -77,7 +77,7 @@ struct mail {
 	bool has_new_keys, skips_fetching, peeks, shows_record;
 	struct mail_successor sender; // of the letter that is read
 
-	// ---- of the visit ----
+	// ---- of the dialog ----
 	const struct mail_work *const *works, *current;
 	bool aged; // mail_age has run
 	bool is_at_former, is_at_own;
@@ -86,7 +86,7 @@ struct mail {
 	struct endpoint_contact to;
 	struct mail_person card;   // the same one
 	struct mail_person person; // its device that is served now
-	unsigned devices_visited;
+	unsigned devices_served;
 	bool knows_devices; // the card's bundle was read
 	bool skips_device;  // `person` takes no letter now
 	struct mail_credit credit;
@@ -121,32 +121,32 @@ struct mail {
 	uint32_t leaving_epoch;          // of its address
 	bool is_diverted;                // it goes to the pair queue
 	bool is_surplus;                 // that queue is beyond our share of the recipient's pull
-	uint8_t flooded[MAIL_KEY_SIZE];  // the device whose queue this visit has found flooded
+	uint8_t flooded[MAIL_KEY_SIZE];  // the device whose queue this dialog has found flooded
 	uint32_t flooded_epoch;
-	unsigned resends_left; // in this visit
+	unsigned resends_left; // in this dialog
 	struct mail_postage postage;
 
-	struct name_job *name_job; // of mail_visit_name
+	struct name_job *name_job; // of mail_set_name_job
 
 	// ---- prekeys ----
 	bool asks_left;
 	enum { TERM_OURS, TERM_CLAIMED, TERM_UNPROVEN } later_term; // in the relay's version
 	unsigned stand_ins_left;                                    // months
 	bool may_be_displaced; // the prekeys are silent, so the queue may be another device's
-	bool checks_prekeys;   // this visit has yet to ask whether the relay holds them
+	bool checks_prekeys;   // this dialog has yet to ask whether the relay holds them
 	uint32_t month;        // that the last request was about
 	// Whether this further device is still listed: the first device's version tells of any
 	// removal, and its bundle then tells whose it was.
 	enum { LISTING_CHECKED, LISTING_ASK_VERSION, LISTING_ASK_BUNDLE } listing;
 
-	struct mail_waking *waking; // NULL: the visit leaves waking alone
+	struct mail_waking *waking; // NULL: the dialog leaves waking alone
 
 	// ---- queues ----
 	bool pulled, looks_back, has_waited;
 	bool previews;                 // this pass only looks for news, after a long absence
 	uint32_t from, to_epoch, last; // the range that is asked for, and the last epoch
 	uint32_t due;                  // the first epoch that no pull has read to its end
-	uint32_t gap; // the first such epoch that this visit has passed over; 0: none
+	uint32_t gap; // the first such epoch that this dialog has passed over; 0: none
 	bool is_passed[SERVICES_PULL_COUNT]; // for each epoch of the range
 	uint8_t asked[SERVICES_PULL_COUNT];  // for each queue of the request: its epoch less `from`
 	uint16_t asked_count;
@@ -167,7 +167,7 @@ struct mail {
 	bool deletes; // the open file's chunks
 	uint32_t deleted;
 	bool has_skipped;
-	uint8_t skipped[MAIL_ID_SIZE]; // this file and those before it wait for the next visit
+	uint8_t skipped[MAIL_ID_SIZE]; // this file and those before it wait for the next dialog
 
 	uint8_t *part; // CHUNK_PART or MAIL_HASHED bytes
 	uint8_t *body; // MAIL_BODY_MAX
@@ -237,7 +237,7 @@ bool mail_open_bundle(const struct mail *m, const struct mail_person *owner, con
 // Opens the answer for m->person, refuses an outdated bundle, and notes its time and its devices.
 enum mail_trouble mail_take_bundle(struct mail *m, struct mail_state *state, const uint8_t *body,
 	size_t size, struct mail_taken *out);
-// Returns the record of m->person at the visited relay, which may be new. NULL: no memory.
+// Returns the record of m->person at the dialog's relay, which may be new. NULL: no memory.
 struct mail_writer *mail_ensure_writer(const struct mail *m, struct mail_state *state);
 
 // ---- mail_prekeys.c ----
@@ -291,7 +291,7 @@ void mail_reply_age(const struct mail *m, struct mail_state *state);
 // Returns what a letter with this message holds. It borrows from `sent`.
 struct letter_content mail_sent_content(const struct mail_sent *sent);
 // Adds a letter for m->person to the outgoing ones, with our record and a note if they fit. item
-// may be NULL. After a failure, fails the visit and returns NULL.
+// may be NULL. After a failure, fails the dialog and returns NULL.
 struct mail_outgoing *mail_seal(struct mail *m, struct mail_state *state,
 	struct letter_content content, const struct bundle *bundle, const struct bundle_item *item);
 
@@ -305,7 +305,7 @@ void mail_revoke(struct mail *m, struct mail_state *state);
 
 // ---- mail_upload.c ----
 
-// Returns the upload of the posted file to the visited person and relay, or NULL.
+// Returns the upload of the posted file to the dialog's person and relay, or NULL.
 struct mail_upload *mail_find_upload(const struct mail *m, const struct mail_state *state);
 
 // ---- mail_news.c ----
@@ -321,7 +321,7 @@ bool mail_news_is_query(const struct mail_sent *sent);
 // Returns true for news that has been unconfirmed for half a year. It lapses once a month.
 bool mail_news_is_old(const struct mail_sent *sent);
 // Returns true for old news to a contact. It gets one attempt before it lapses, so a contact who
-// never returns costs one visit a month.
+// never returns costs one dialog a month.
 bool mail_news_is_tried_once(const struct mail_sent *sent);
 
 // ---- mail_lapse.c ----
@@ -330,7 +330,7 @@ bool mail_news_is_tried_once(const struct mail_sent *sent);
 bool mail_lapse_awaits(const struct mail_sent *sent);
 // Returns when a message's copy is wiped. Lasting news lapses then, before its letter expires.
 uint64_t mail_lapse_time(const struct mail_sent *sent);
-// Makes news of a new card lapse sooner if the visited relay keeps letters for less than 30 days.
+// Makes news of a new card lapse sooner if the dialog's relay keeps letters for less than 30 days.
 void mail_lapse_limit(const struct mail *m, struct mail_sent *sent);
 // Notes in the state that the outbox has lapsed news.
 void mail_lapse_note(struct mail_state *state);
@@ -383,12 +383,12 @@ bool mail_remind_is_due(const struct mail_state *state, const struct mail_person
 
 // ---- mail_devices.c ----
 
-// Returns true while the visit serves a further device of the contact.
+// Returns true while the dialog serves a further device of the contact.
 bool mail_is_at_device(const struct mail *m);
 // Returns the card that lists this device, or NULL.
 const struct mail_person *mail_card_of(
 	const struct mail_state *state, const struct mail_person *device);
-// Notes the devices in a card's bundle. taken NULL: the list stays. Fails the visit without
+// Notes the devices in a card's bundle. taken NULL: the list stays. Fails the dialog without
 // memory.
 struct mail_roster *mail_note_roster(struct mail *m, struct mail_state *state,
 	const struct mail_person *card, const struct mail_taken *taken);
@@ -477,23 +477,23 @@ struct mail_sent *mail_outbox_add(
 // Records that the relay has stored a letter.
 void mail_outbox_stored(
 	const struct mail *m, struct mail_state *state, const struct mail_outgoing *letter);
-// Returns a message for which the visited contact's prekeys are needed now, or NULL.
+// Returns a message for which the prekeys of the dialog's contact are needed now, or NULL.
 struct mail_sent *mail_outbox_due(
 	const struct mail *m, struct mail_state *state, struct mail_walk *walk);
 // Decides from the contact's bundle which messages are sent again, and postpones the others.
 void mail_outbox_review(
 	const struct mail *m, struct mail_state *state, const struct bundle *bundle);
-// Postpones all that is due for the visited contact, who has no prekeys here. Returns false if a
+// Postpones all that is due for the dialog's contact, who has no prekeys here. Returns false if a
 // new receipt stays due for the next round: a new sender leaves its prekeys after its first letter.
 bool mail_outbox_postpone(const struct mail *m, struct mail_state *state);
-// Makes the messages due that lie at the visited relay, which has lost its store.
+// Makes the messages due that lie at the dialog's relay, which has lost its store.
 void mail_outbox_store_lost(const struct mail *m, struct mail_state *state);
 // Acts on receipts, or on requests to send again.
 void mail_outbox_hear(const struct mail *m, struct mail_state *state,
 	const struct mail_person *from, const struct letter_content *content);
 // Expires the messages of `part`, which is the state or one of its pages.
 void mail_outbox_expire(const struct mail *m, struct mail_state *state, struct mail_state *part);
-// Does what mail_needs_visit does, for one device.
+// Does what mail_needs_dialog does, for one device.
 bool mail_outbox_waits(struct mail_state *state, const struct mail_person *to, uint32_t now);
 // Returns the place of a sealed letter, or outgoing_count.
 uint32_t mail_find_outgoing(const struct mail_state *state, const uint8_t *letter_id);

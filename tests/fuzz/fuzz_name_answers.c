@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A relay alters its answers about a name, and stamps them. Held: each visit ends, no other
+// A relay alters its answers about a name, and stamps them. Held: each dialog ends, no other
 // identity is found, and no altered record passes names_check.
 // Input: action, number of the answer (4: the card before it is sealed), offset 2, bytes to XOR.
 //
@@ -42,7 +42,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		return 0;
 	if (relay.now == 0) {
 		name_relay_make(&relay, 1);
-		claim = name_visit(&relay, 1, NAME_CLAIM);
+		claim = name_dialog(&relay, 1, NAME_CLAIM);
 		DEMAND(claim.outcome == NAME_DONE);
 		relay.meddle = meddle;
 	}
@@ -57,7 +57,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		name_owner_secret(&owner, (const uint8_t[32]){1}, &claim.output);
 		names_sign(&relay.record, &owner);
 	}
-	const struct name_job job = name_visit(&relay, 1, data[0] % (NAME_RENEW + 1));
+	const struct name_job job = name_dialog(&relay, 1, data[0] % (NAME_RENEW + 1));
 	const struct endpoint_contact card = name_person(1);
 	if (job.action == NAME_FIND && job.outcome == NAME_DONE)
 		DEMAND(memcmp(job.found.identity_key, card.identity_key, ENDPOINT_KEY_SIZE) == 0);

@@ -26,7 +26,7 @@ static void check_request(const struct mail_request *request)
 		services_wake_test_parse(request->body, request->size, &test) == 0);
 }
 
-static void visit(struct mail_waking *waking, const uint8_t *data, size_t size)
+static void dialog(struct mail_waking *waking, const uint8_t *data, size_t size)
 {
 	static const unsigned statuses[] = {200, 0, 204, 401, 404, 409, 429, 507};
 	static const struct mail_work *const works[] = {&mail_work_wake, NULL};
@@ -47,7 +47,7 @@ static void visit(struct mail_waking *waking, const uint8_t *data, size_t size)
 			.signer = any,
 			.tls_key = any,
 			.signature = any});
-	mail_visit(mail, node, any, MAIL_OWN, NULL, now);
+	mail_begin_dialog(mail, node, any, MAIL_OWN, NULL, now);
 	mail->works = works;
 	mail->waking = waking;
 	mail->aged = true;
@@ -82,7 +82,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	memcpy(relay->filed, data + 6, sizeof(relay->filed));
 	const struct wake_state before = state;
 	DEMAND(wake_state_close(&storage, &state, waking.error) == 0);
-	visit(&waking, data, size);
+	dialog(&waking, data, size);
 	DEMAND(wake_state_read(&storage, &state, waking.error) == 0);
 	DEMAND(memcmp(state.token, before.token, sizeof(state.token)) == 0);
 	memory_clear(&memory);

@@ -62,7 +62,7 @@ struct user {
 	bool stays; // the former place still receives after a move
 	unsigned unreached,
 		unheard;  // bits of the mesh's relays: all to them, or from them, is lost
-	unsigned visited; // the same bits: it has sent there, other than STUN
+	unsigned sent_to; // the same bits: it has sent there, other than STUN
 	uint64_t tick_at, ticks;
 	unsigned registered; // relays
 

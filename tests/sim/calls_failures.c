@@ -294,7 +294,7 @@ static void begin_call(void)
 
 static void end_call(void)
 {
-	if ((play.users[0].visited & ~(3u << CALLERS)) != 0)
+	if ((play.users[0].sent_to & ~(3u << CALLERS)) != 0)
 		sim_fail(0, 1, "has shown its address to a foreign relay");
 	if (is_hidden() && hops_middle() == CALLERS)
 		sim_fail(0, 1, "has its first relay in the middle of a circuit");

@@ -399,7 +399,7 @@ void calls_send(struct user *user, unsigned base, const struct endpoint_transpor
 	trace(TRACE_SENT, user->number, "", &to, data, size);
 	check_leaks(user, data, size);
 	if (calls_mesh_number(&to) >= 0 && data[0] > 3)
-		user->visited |= 1u << calls_mesh_number(&to);
+		user->sent_to |= 1u << calls_mesh_number(&to);
 	if (!is_relay(&to)) {
 		check_caps(user, &to);
 		calls_counts[CALLS_direct]++;

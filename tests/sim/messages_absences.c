@@ -136,7 +136,7 @@ static void disturb_alice(void)
 		import_export();
 }
 
-// Writes to the blocked Carol and loses requests, because a repeated visit could bring her the
+// Writes to the blocked Carol and loses requests, because a repeated dialog could bring her the
 // news.
 static void write_to_blocked(void)
 {

@@ -264,7 +264,7 @@ void __wrap_blake3_hash(const void *data, size_t size, uint8_t *out)
 	memcpy(out + crypto_onetimeauth_BYTES, out, crypto_onetimeauth_BYTES);
 }
 
-// Skips the scratch buffer that each visit wipes before it frees it.
+// Skips the scratch buffer that each dialog wipes before it frees it.
 void __wrap_sodium_memzero(void *data, size_t size)
 {
 	if (size > 0 && size != MAIL_HASHED)

@@ -87,7 +87,7 @@ static struct mailbox_answer serve(unsigned site, unsigned hops, const struct ma
 	}
 	if (strncmp(request->path, "/v1/names", strlen("/v1/names")) == 0)
 		return names_ask(request);
-	struct person *owner = p->run.visited;
+	struct person *owner = p->run.mailbox_owner;
 	require(owner->number % RELAYS == site, "delivery: a request goes to the wrong relay");
 	require(p->privacy != PRIVACY_HIDDEN || owner->number == p->number || hops == 2,
 		"exposure: person %u is hidden, but uses no middle relay", p->number);
@@ -115,7 +115,7 @@ static void on_sent(void *context)
 	const bool is_lost = !sim.current->is_spared && one_in(30);
 	struct mailbox_answer answer = {0};
 
-	require(run->requests++ < REQUESTS_MAX, "bounds: a visit does not end");
+	require(run->requests++ < REQUESTS_MAX, "bounds: a dialog does not end");
 	if (program_is_online(sim.current) && (!is_lost || one_in(2)))
 		answer = serve(https->site, 0, &https->request);
 	if (!is_lost && answer.status != 0) {

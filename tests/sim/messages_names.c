@@ -139,7 +139,7 @@ struct mailbox_answer names_ask(const struct mail_request *request)
 	return (struct mailbox_answer){kept.status, kept.bytes, kept.size};
 }
 
-void names_note_visit(const struct name_job *done)
+void names_note_dialog(const struct name_job *done)
 {
 	follow("person %u does %d with name %td: outcome %d", job.who, job.action, job.name - names,
 		done->outcome);

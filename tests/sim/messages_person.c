@@ -183,11 +183,11 @@ static void check_outcome(const struct person *p, unsigned number, bool follows_
 	else if (p->run.is_offline && !p->run.stopped)
 		require(m->outcome == QUEUED, "queue: message %u is not queued", number);
 	if ((m->flags & BR_NOW) != 0)
-		require(!p->run.has_visited_recipient, "route: message %u must not be a letter",
+		require(!p->run.has_dialog_with_recipient, "route: message %u must not be a letter",
 			number);
 	else if (was_calm(p) && !m->finds_listener)
-		require(p->run.has_visited_recipient, "route: message %u does not become a letter",
-			number);
+		require(p->run.has_dialog_with_recipient,
+			"route: message %u does not become a letter", number);
 	if ((m->flags & BR_LATER) != 0)
 		require(!is_live, "route: message %u has to be a letter", number);
 	else if (m->finds_listener && was_calm(p) && was_calm(m->to) && !follows_queued &&
@@ -277,8 +277,8 @@ bool person_call(struct person *p, struct person *callee)
 	program_expect(run, br_set(run->br, "timeout", NULL));
 	// A relay with another time refuses the caller, which can end the call before its push.
 	const bool is_refused =
-		run->visited != NULL &&
+		run->mailbox_owner != NULL &&
 		relay_clock(&sim.relays[p->number % RELAYS]) != sim.now + (uint32_t)p->skew;
 	return program_end(p) && !run->has_lost_request && !is_refused &&
-	       (run->has_visited_recipient || was_calm(p));
+	       (run->has_dialog_with_recipient || was_calm(p));
 }

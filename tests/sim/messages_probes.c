@@ -2,7 +2,7 @@
 // Looks below client.h, for the checks and attacks that no application could make. The probes also
 // tell the relays' model whose mailbox a request is for, because addresses hide that.
 //
-// wrap: mail_visit
+// wrap: mail_begin_dialog
 // wrap: mailing_end_waking
 // wrap: mail_store_open
 #include "tests/sim/messages_sim.h"
@@ -11,7 +11,7 @@
 
 #include <sodium.h>
 
-// ---- visits ----
+// ---- dialogs ----
 
 static struct person *owner_of(const struct endpoint_contact *card)
 {
@@ -21,8 +21,8 @@ static struct person *owner_of(const struct endpoint_contact *card)
 	return sim.current; // it writes to a device that joins, or asks for a name
 }
 
-__typeof__(mail_visit) __real_mail_visit;
-void __wrap_mail_visit(struct mail *mail, const uint8_t *node, const uint8_t *key,
+__typeof__(mail_begin_dialog) __real_mail_begin_dialog;
+void __wrap_mail_begin_dialog(struct mail *mail, const uint8_t *node, const uint8_t *key,
 	enum mail_place place, const struct endpoint_contact *contact, uint32_t now)
 {
 	struct person *p = sim.current, *owner = place == MAIL_CONTACT ? owner_of(contact) : p;
@@ -37,31 +37,31 @@ void __wrap_mail_visit(struct mail *mail, const uint8_t *node, const uint8_t *ke
 		"exposure: person %u connects to the relay of person %u", p->number, owner->number);
 	if (owner != p && run->message != NULL && run->message->forged)
 		mail->self = mail_person_of(&run->message->from->card);
-	if (run->visited != owner)
+	if (run->mailbox_owner != owner)
 		run->watch = waking_watch(owner);
-	run->visited = owner;
-	run->has_visited_recipient |= owner == run->recipient;
+	run->mailbox_owner = owner;
+	run->has_dialog_with_recipient |= owner == run->recipient;
 	mailbox_connect(owner);
-	__real_mail_visit(mail, node, key, place, contact, now);
+	__real_mail_begin_dialog(mail, node, key, place, contact, now);
 }
 
 __typeof__(mailing_end_waking) __real_mailing_end_waking;
 void __wrap_mailing_end_waking(struct mailing *g)
 {
 	struct person *p = sim.current;
-	const struct person *owner = sim.plays_accounts ? NULL : p->run.visited;
+	const struct person *owner = sim.plays_accounts ? NULL : p->run.mailbox_owner;
 
 	if (g->name_job != NULL)
-		names_note_visit(g->name_job);
+		names_note_dialog(g->name_job);
 	else if (owner == p && !p->is_further && !p->is_spared && p->run.recipient == NULL &&
-		 mailing_visit(g)->place != MAIL_CONTACT)
-		waking_note_visit(p, &g->waking);
+		 mailing_dialog(g)->place != MAIL_CONTACT)
+		waking_note_dialog(p, &g->waking);
 	else if (owner != NULL && p->run.recipient == NULL)
 		waking_expect_silence(p->run.watch, p);
 	if (owner != NULL)
-		follow("person %u has visited the mailbox of person %u%s", p->number, owner->number,
+		follow("person %u has been at the mailbox of person %u%s", p->number, owner->number,
 			p->run.stopped ? ", stopped" : "");
-	p->run.visited = NULL;
+	p->run.mailbox_owner = NULL;
 	__real_mailing_end_waking(g);
 }
 

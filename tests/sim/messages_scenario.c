@@ -93,7 +93,7 @@ static void disturb_relay(unsigned number)
 	}
 }
 
-// A message's id expires if the person's clock and a visited relay's agree on a later year.
+// A message's id expires if the person's clock and a reached relay's agree on a later year.
 static void forget_expired_ids(struct person *p)
 {
 	for (unsigned i = 0; i < RELAYS; i++)

@@ -30,7 +30,7 @@ struct disk {
 	bool has_seen[MESSAGES_MAX]; // the same for live texts, and the record `seen`
 };
 
-// A person's pushes before a visit at its mailbox.
+// A person's pushes before a dialog with its mailbox.
 struct wake_watch {
 	const struct person *owner;
 	unsigned wakes;
@@ -53,9 +53,9 @@ struct program {
 
 	// ---- what has happened ----
 	bool stopped; // by `fault`
-	bool has_crashed, has_lost_request, has_declined, has_receipt, has_visited_recipient;
+	bool has_crashed, has_lost_request, has_declined, has_receipt, has_dialog_with_recipient;
 	unsigned requests, last_taken;
-	struct person *visited; // the owner of the mailbox that it is at
+	struct person *mailbox_owner; // the owner of the mailbox that it is at
 	struct wake_watch watch;
 	char device_code[DEVICE_CODE_SIZE];
 	uint8_t holds[MESSAGES_MAX];
@@ -177,7 +177,7 @@ void site_make_all(void);
 // Returns the relay behind an address, and checks that the running client may send to it.
 unsigned site_reach(const struct endpoint_transport *address);
 void mailbox_node(unsigned site, uint8_t *node);
-// Begins a visit.
+// Begins a dialog.
 void mailbox_connect(const struct person *owner);
 struct mailbox_answer mailbox_ask(struct person *owner, const struct mail_request *request);
 void mailbox_lose(const struct person *owner);
@@ -270,7 +270,7 @@ bool person_call(struct person *p, struct person *callee);
 
 void names_disturb(unsigned relay, bool backs_up, bool loses, bool restores);
 struct mailbox_answer names_ask(const struct mail_request *request);
-void names_note_visit(const struct name_job *done);
+void names_note_dialog(const struct name_job *done);
 void names_play_day(void);
 
 // ---- messages_waking.c ----
@@ -278,12 +278,12 @@ void names_play_day(void);
 struct mailbox_answer waking_ask(const struct person *owner, const struct mail_request *request);
 void waking_note_letter(const struct person *owner, const struct mail_request *request);
 void waking_disturb(const struct person *owner, bool backs_up, bool loses, bool restores);
-// Checks what a visit at the own relay reports.
-void waking_note_visit(struct person *p, const struct mail_waking *waking);
+// Checks what a dialog with the own relay reports.
+void waking_note_dialog(struct person *p, const struct mail_waking *waking);
 struct wake_watch waking_watch(const struct person *owner);
 void waking_expect_push(struct wake_watch watch);
-// Fails if a visitor has caused a push, and has never written a message to that person.
-void waking_expect_silence(struct wake_watch watch, const struct person *visitor);
+// Fails if a sender has caused a push, and has never written a message to that person.
+void waking_expect_silence(struct wake_watch watch, const struct person *sender);
 // Plays an app before its daily fetch: it subscribes, stops, takes a push, and calls.
 void waking_play(struct person *p);
 

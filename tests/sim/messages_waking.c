@@ -227,7 +227,7 @@ static void check_active(struct person *p)
 	}
 }
 
-void waking_note_visit(struct person *p, const struct mail_waking *waking)
+void waking_note_dialog(struct person *p, const struct mail_waking *waking)
 {
 	struct sleeper *s = &sleepers[p->number];
 	const uint32_t now = clock_at(p);
@@ -268,14 +268,14 @@ void waking_expect_push(struct wake_watch watch)
 		"waking: person %u is not woken", watch.owner->number);
 }
 
-void waking_expect_silence(struct wake_watch watch, const struct person *visitor)
+void waking_expect_silence(struct wake_watch watch, const struct person *sender)
 {
 	bool has_written = false;
 
 	if (sleepers[watch.owner->number].wakes == watch.wakes)
 		return;
 	for (unsigned i = 0; i < sim.message_count; i++)
-		has_written |= sim.messages[i].from == visitor && sim.messages[i].to == watch.owner;
+		has_written |= sim.messages[i].from == sender && sim.messages[i].to == watch.owner;
 	require(has_written, "waking: a receipt wakes person %u", watch.owner->number);
 }
 

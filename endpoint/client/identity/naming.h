@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Names in the client. A job of endpoint/mail/mail_name.h visits the name's relay as a letter
-// visits a contact's, so forwarding and the privacy settings apply.
+// Names in the client. A job of endpoint/mail/mail_name.h goes to the name's relay as a letter
+// goes to a contact's, so forwarding and the privacy settings apply.
 #pragma once
 
 #include "endpoint/account/name_book.h"
@@ -22,9 +22,9 @@ struct naming {
 int naming_prepare(struct operation *op, struct naming *naming, const char *name);
 // Runs the stage. It emits BR_NAME, or a notice of the failure.
 void naming_begin(struct operation *op, struct naming *naming);
-// Adds the visits for g->name_job. Returns false if the privacy settings allow none.
+// Adds the dialogs for g->name_job. Returns false if the privacy settings allow none.
 bool naming_plan(struct mailing *g);
-// Tells the user that the visit goes straight to the name's relay.
+// Tells the user that the dialog goes straight to the name's relay.
 void naming_report_exposure(struct mailing *g);
 // Emits BR_NAME.
 void naming_emit(
@@ -52,7 +52,7 @@ bool names_own_proof(
 void names_guard(struct mailing *g, struct own_account *own);
 // Makes the next renewals take back the names that another device has given away.
 void names_plan_reclaims(struct operation *op);
-// Ends the last renewal of a round, and adds the visits of the next one that is due.
+// Ends the last renewal of a round, and adds the dialogs for the next one that is due.
 void names_renew_next(struct mailing *g);
 // Returns the key of a name in a table of the book, under any address of its relay, or NULL.
 const char *names_find(const struct operation *op, json_t *table, const struct name_address *name);

@@ -24,7 +24,7 @@ struct rooms;
 // Reads the account into *own and g->news. identity NULL: reads that, too. Returns false after a
 // failure. Otherwise the caller wipes *own.
 bool news_load(struct mailing *g, const struct identity *identity, struct own_account *own);
-// Gives the core the record for this visit. A person who has never answered gets a name's proof,
+// Gives the core the record for this dialog. A person who has never answered gets a name's proof,
 // too.
 void news_set_record(struct mailing *g);
 // Puts a move into the outbox, unless that is done. whom: OWN_TELLS_*.
@@ -49,7 +49,8 @@ bool news_share_contacts(struct mailing *g, const struct own_account *own, uint3
 bool news_share_limits(struct mailing *g, const struct own_account *own);
 // Makes the next round write to the contacts, whose receipts bring what a backup has missed.
 void news_note_restore(struct operation *op);
-// Puts all news into the outbox, and plans a visit if something waits for the user's other devices.
+// Puts all news into the outbox, and plans a dialog if something waits for the user's other
+// devices.
 void news_plan_devices(struct mailing *g);
 
 // Returns a number that changes with the record, and before a letter expires.
@@ -84,8 +85,8 @@ const struct card_keys *news_own_keys(void *context, const struct keyring *ring,
 
 // ---- news_formers.c ----
 
-// Notes the outcome of a former mailbox's visit, and plans the next one. Returns false if none is
-// left.
+// Notes the outcome of the dialog with a former mailbox, and plans the next one. Returns false if
+// none is left.
 bool news_plan_former(struct mailing *g);
 
 // ---- news_receive.c ----

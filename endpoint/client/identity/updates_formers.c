@@ -20,7 +20,7 @@ static uint32_t since(uint32_t then)
 	return now > then ? now - then : 0;
 }
 
-static void note_visit(struct own_account *own, const void *context)
+static void note_dialog(struct own_account *own, const void *context)
 {
 	const struct mailing *g = context;
 	struct own_former *former = &own->formers[g->news.formers_left];
@@ -39,7 +39,7 @@ static void note_visit(struct own_account *own, const void *context)
 	const uint32_t pause = PAUSE_MIN_S + since(former->failed);
 	if (former->failed != 0)
 		former->retry = now + (pause < most ? pause : most);
-	if (g->news.is_last_visit && former->used != now)
+	if (g->news.is_last_dialog && former->used != now)
 		own_formers_drop(own, g->news.formers_left);
 }
 
@@ -51,8 +51,8 @@ static void end_former(struct mailing *g, struct own_account *own)
 		operation_emit_reason(g->op, BR_NOTICE, NULL, REASON(FORMER_CARD_TAKEN));
 	if (g->news.former_failed || former->failed != 0 || g->inbox.shown > g->news.shown ||
 		g->news.is_needed || g->news.is_displaced != former->is_taken ||
-		g->news.is_last_visit)
-		(void)operation_change_account(g->op, own, note_visit, g);
+		g->news.is_last_dialog)
+		(void)operation_change_account(g->op, own, note_dialog, g);
 }
 
 // Returns true if a contact with a released program may still use these keys.
@@ -88,7 +88,7 @@ static bool awaits_device(struct mailing *g, const struct own_account *own)
 	return awaits;
 }
 
-// Returns false if the mailbox gets no visit now.
+// Returns false if the mailbox gets no dialog now.
 static bool plan(struct mailing *g, const struct own_account *own, const struct own_former *former)
 {
 	const uint32_t now = (uint32_t)time(NULL);
@@ -110,7 +110,7 @@ static bool plan(struct mailing *g, const struct own_account *own, const struct 
 	const uint32_t served_s = is_own ? OWN_SERVED_S : LEFT_S;
 	if (since(former->used) >= served_s && former->failed == 0 && awaits_device(g, own))
 		g->news.is_needed = true;
-	g->news.is_last_visit = since(former->used) > served_s + READ_S;
+	g->news.is_last_dialog = since(former->used) > served_s + READ_S;
 	if (since(former->used) >= served_s && !g->news.is_needed)
 		place = MAIL_LEFT;
 	mail_plan_add_former(&g->plan, &card, place);

@@ -57,7 +57,7 @@ void news_set_record(struct mailing *g)
 	const struct contacts *book;
 
 	mail_set_record(g->mail, g->news.record, size, 0);
-	if (size == 0 || g->plan.at == g->plan.count || mailing_visit(g)->place != MAIL_CONTACT ||
+	if (size == 0 || g->plan.at == g->plan.count || mailing_dialog(g)->place != MAIL_CONTACT ||
 		operation_contacts(g->op, &book) != BR_OK)
 		return;
 	const struct contacts_entry *entry = contacts_find_identity(book, g->plan.to.identity_key);
@@ -370,7 +370,7 @@ void news_plan_devices(struct mailing *g)
 	if (!state->has_devices || mail_file_read(&g->file) != 0)
 		return;
 	const struct mail_person card = mail_person_of(&state->card);
-	const bool waits = mail_needs_visit(&g->file.state, &card, (uint32_t)time(NULL));
+	const bool waits = mail_needs_dialog(&g->file.state, &card, (uint32_t)time(NULL));
 	if (mail_file_close(&g->file) != 0 || !waits)
 		return;
 	struct endpoint_contact to = state->card;

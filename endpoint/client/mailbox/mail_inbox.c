@@ -235,7 +235,7 @@ static void show_standing(void *context, enum mail_standing standing)
 		return;
 	}
 	inbox->is_removed = standing == MAIL_REMOVED;
-	// This visit may have brought the keys.
+	// This dialog may have brought the keys.
 	if (state_is_own(&inbox->op->br->state, inbox->own_key))
 		inbox->op->br->mail_handlers->note_standing(inbox->op, standing);
 	if (standing == MAIL_LISTED || standing == MAIL_KEYS_MISSED || inbox->op->changes_place)

@@ -13,7 +13,7 @@
 // Zeros and the op: empty.
 struct mail_inbox {
 	struct operation *op;
-	uint8_t own_key[MAIL_KEY_SIZE]; // the identity key of the visited mailbox
+	uint8_t own_key[MAIL_KEY_SIZE]; // the identity key of the dialog's mailbox
 	struct inbox file;              // the one that comes
 	bool open;
 	struct grant grant; // takes the place of that file on a device that joins
@@ -45,5 +45,5 @@ bool mail_inbox_wants(const struct mail_inbox *inbox, const struct mail_incoming
 json_t *mail_inbox_offer(struct mail_inbox *inbox, const struct mail_incoming *file);
 // Emits BR_PROGRESS for the file that comes.
 void mail_inbox_progress(const struct mail_inbox *inbox);
-// Ends a visit. The part of an incoming file stays.
+// Ends a dialog. The part of an incoming file stays.
 void mail_inbox_end(struct mail_inbox *inbox);

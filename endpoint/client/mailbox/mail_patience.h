@@ -9,10 +9,10 @@
 struct mail_patience {
 	unsigned usual_ms; // with a relay that is silent from the beginning
 
-	// ---- of a visit ----
+	// ---- of a dialog ----
 	bool has_other;                  // the contact has another relay to try
 	bool reached;                    // the relay
-	uint64_t heard_ms;               // from it, or when the visit began
+	uint64_t heard_ms;               // from it, or when the dialog began
 	unsigned retry_ms;               // until the next try, if there is no answer
 	bool put_off;                    // it is busy, and gets the rest of a file later
 	uint64_t put_off_at, put_off_ms; // with so much of the file there, and for how long

@@ -17,7 +17,7 @@ void mail_plan_clear(struct mail_plan *plan)
 void mail_plan_add_own(struct mail_plan *plan, enum mail_place place)
 {
 	for (unsigned own = 0; own < plan->own_count; own++)
-		plan->visits[plan->count++] = (struct plan_visit){place, PLAN_OWN, own, 0};
+		plan->dialogs[plan->count++] = (struct plan_dialog){place, PLAN_OWN, own, 0};
 }
 
 unsigned mail_plan_find_own(
@@ -36,14 +36,14 @@ void mail_plan_add_former(
 	const unsigned own = mail_plan_find_own(plan, card->relays);
 
 	plan->to = *card;
-	plan->visits[plan->count++] = own < plan->own_count
-					      ? (struct plan_visit){place, PLAN_OWN, own, 0}
-					      : (struct plan_visit){place, PLAN_DIRECT, 0, 0};
+	plan->dialogs[plan->count++] = own < plan->own_count
+					       ? (struct plan_dialog){place, PLAN_OWN, own, 0}
+					       : (struct plan_dialog){place, PLAN_DIRECT, 0, 0};
 }
 
 static void add(struct mail_plan *plan, enum plan_way way, unsigned own, unsigned its)
 {
-	plan->visits[plan->count++] = (struct plan_visit){MAIL_CONTACT, way, own, its};
+	plan->dialogs[plan->count++] = (struct plan_dialog){MAIL_CONTACT, way, own, its};
 }
 
 static void add_relay(struct mail_plan *plan, enum plan_way way, unsigned its)
@@ -79,13 +79,13 @@ bool mail_plan_add_contact(
 unsigned mail_plan_next(const struct mail_plan *plan)
 {
 	for (unsigned at = plan->at + 1; at < plan->count; at++) {
-		const struct plan_visit *visit = &plan->visits[at];
-		if (visit->way != PLAN_DIRECT && plan->is_down[visit->own])
+		const struct plan_dialog *dialog = &plan->dialogs[at];
+		if (dialog->way != PLAN_DIRECT && plan->is_down[dialog->own])
 			continue;
-		if (visit->place != MAIL_CONTACT ||
-			(!plan->is_settled[visit->its] &&
-				(visit->way != PLAN_RETRIED ||
-					plan->was_silent[visit->own][visit->its])))
+		if (dialog->place != MAIL_CONTACT ||
+			(!plan->is_settled[dialog->its] &&
+				(dialog->way != PLAN_RETRIED ||
+					plan->was_silent[dialog->own][dialog->its])))
 			return at;
 	}
 	return plan->count;
@@ -94,35 +94,35 @@ unsigned mail_plan_next(const struct mail_plan *plan)
 bool mail_plan_has_other(const struct mail_plan *plan)
 {
 	const unsigned next = mail_plan_next(plan);
-	return next < plan->count && plan->visits[next].place == plan->visits[plan->at].place;
+	return next < plan->count && plan->dialogs[next].place == plan->dialogs[plan->at].place;
 }
 
 const struct endpoint_contact_relay *mail_plan_relay(const struct mail_plan *plan)
 {
-	const struct plan_visit *visit = &plan->visits[plan->at];
-	return visit->way == PLAN_DIRECT ? &plan->to.relays[visit->its] : &plan->own[visit->own];
+	const struct plan_dialog *dialog = &plan->dialogs[plan->at];
+	return dialog->way == PLAN_DIRECT ? &plan->to.relays[dialog->its] : &plan->own[dialog->own];
 }
 
 bool mail_plan_postpone(struct mail_plan *plan)
 {
-	const struct plan_visit current = plan->visits[plan->at];
+	const struct plan_dialog current = plan->dialogs[plan->at];
 	unsigned last = plan->at;
 	for (unsigned at = last + 1; at < plan->count; at++) {
-		const struct plan_visit *visit = &plan->visits[at];
-		if (visit->place == MAIL_CONTACT && visit->its > current.its &&
-			!plan->is_settled[visit->its] &&
-			(visit->way <= PLAN_FORWARDED || visit->way == current.way))
+		const struct plan_dialog *dialog = &plan->dialogs[at];
+		if (dialog->place == MAIL_CONTACT && dialog->its > current.its &&
+			!plan->is_settled[dialog->its] &&
+			(dialog->way <= PLAN_FORWARDED || dialog->way == current.way))
 			last = at;
 	}
 	if (last == plan->at || plan->has_postponed)
 		return false;
-	// Each visit of this relay up to there changes places with one of the other relay.
-	for (unsigned at = plan->at; at < last && plan->visits[at].its == current.its &&
-				     plan->visits[last].its != current.its;
+	// Each dialog with this relay up to there changes places with one of the other relay.
+	for (unsigned at = plan->at; at < last && plan->dialogs[at].its == current.its &&
+				     plan->dialogs[last].its != current.its;
 		at++, last--) {
-		const struct plan_visit moved = plan->visits[at];
-		plan->visits[at] = plan->visits[last];
-		plan->visits[last] = moved;
+		const struct plan_dialog moved = plan->dialogs[at];
+		plan->dialogs[at] = plan->dialogs[last];
+		plan->dialogs[last] = moved;
 	}
 	plan->has_postponed = true;
 	return true;

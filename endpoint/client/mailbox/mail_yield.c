@@ -36,7 +36,7 @@ void mail_yield_begin(struct mail_yield *y, const struct operation *op)
 	timer_init(&y->timer, op->host, y);
 }
 
-void mail_yield_visit(struct mail_yield *y, struct https *https)
+void mail_yield_dialog(struct mail_yield *y, struct https *https)
 {
 	y->https = https;
 	y->talks = y->fetches = y->unsliced = false;

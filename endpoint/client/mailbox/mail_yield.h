@@ -36,7 +36,7 @@ struct mail_yield {
 
 void mail_yield_begin(struct mail_yield *yield, const struct operation *op);
 // Sets the relay connection for later requests. NULL: none.
-void mail_yield_visit(struct mail_yield *yield, struct https *https);
+void mail_yield_dialog(struct mail_yield *yield, struct https *https);
 // Sends an HTTPS request to the relay. If the request is a download that must be throttled,
 // requests only its first slice.
 void mail_yield_send(struct mail_yield *yield, const struct mail_request *request);

@@ -17,7 +17,7 @@
 
 enum { REFETCH_MS = 10000 };
 
-static void begin_visit(struct mailing *g);
+static void begin_dialog(struct mailing *g);
 static void add_owed(struct mailing *g);
 static bool refresh_account(struct mailing *g);
 static void plan_mailbox(struct mailing *g);
@@ -54,7 +54,7 @@ static void expire_offline(struct mailing *g)
 
 static void finish(struct mailing *g)
 {
-	visit_close(g);
+	dialog_close(g);
 	if (!g->leaving && !g->downloads && !g->peeks && !g->result.reached)
 		expire_offline(g);
 	timer_start(&g->timer, on_finished, 0);
@@ -64,7 +64,7 @@ static void finish(struct mailing *g)
 // left. Receipts for what has come follow in the same round.
 void mailing_next(struct mailing *g)
 {
-	visit_close(g);
+	dialog_close(g);
 	if (g->waking.goal != WAKING_RING)
 		mailing_end_post(g);
 	mailing_end_core(g);
@@ -72,11 +72,11 @@ void mailing_next(struct mailing *g)
 	do
 		g->plan.at = mail_plan_next(&g->plan);
 	while (g->plan.at < g->plan.count && g->leaving &&
-		(g->sealed == (mailing_visit(g)->place == MAIL_CONTACT) || visit_is_needless(g)));
-	begin_visit(g);
+		(g->sealed == (mailing_dialog(g)->place == MAIL_CONTACT) || dialog_is_needless(g)));
+	begin_dialog(g);
 }
 
-// Reports once why the queued texts for the visited contact have not left. Reports the same for
+// Reports once why the queued texts for the dialog's contact have not left. Reports the same for
 // other letters if the client may not go to that relay itself.
 static void report_stalled(struct mailing *g, struct reason why)
 {
@@ -88,7 +88,7 @@ static void report_stalled(struct mailing *g, struct reason why)
 		return;
 	const bool has_queued = mail_has_queued(&g->file.state, &to);
 	if (mail_file_close(&g->file) != 0 ||
-		(!has_queued && mailing_visit(g)->way != PLAN_FORWARDED))
+		(!has_queued && mailing_dialog(g)->way != PLAN_FORWARDED))
 		return;
 	id_set_add(&g->stalled, to.identity);
 	operation_warn(
@@ -111,7 +111,7 @@ static void postpone_news(struct mailing *g)
 void mailing_give_up(struct mailing *g, int code, enum mail_trouble trouble, struct reason why)
 {
 	g->news.is_displaced |= trouble == MAIL_DISPLACED;
-	if (mailing_visit(g)->place == MAIL_FORMER_KEYS &&
+	if (mailing_dialog(g)->place == MAIL_FORMER_KEYS &&
 		(trouble == MAIL_NO_TROUBLE || trouble == MAIL_BUSY || trouble == MAIL_PARTLY)) {
 		g->result.code = code; // so a listener tries again soon
 		g->result.trouble = trouble;
@@ -121,7 +121,7 @@ void mailing_give_up(struct mailing *g, int code, enum mail_trouble trouble, str
 			operation_emit_reason(
 				g->op, BR_NOTICE, NULL, REASON_FROM(why, FORMER_RELAY_FAILS));
 		g->news.former_failed = true;
-	} else if (g->leaving == (mailing_visit(g)->place == MAIL_CONTACT)) {
+	} else if (g->leaving == (mailing_dialog(g)->place == MAIL_CONTACT)) {
 		g->result.code = code;
 		g->result.trouble = trouble;
 		g->result.why = why;
@@ -139,14 +139,14 @@ static bool is_done(struct mailing *g)
 {
 	const struct mail_person person = mail_person_of(&g->plan.to);
 
-	if (g->leaving || mailing_visit(g)->place != MAIL_CONTACT || mail_file_open(&g->file) != 0)
+	if (g->leaving || mailing_dialog(g)->place != MAIL_CONTACT || mail_file_open(&g->file) != 0)
 		return false;
-	const bool waits = mail_needs_visit(&g->file.state, &person, (uint32_t)time(NULL));
+	const bool waits = mail_needs_dialog(&g->file.state, &person, (uint32_t)time(NULL));
 	(void)mail_file_close(&g->file);
 	return !waits;
 }
 
-// Plans the further visits of a round of letters.
+// Plans the further dialogs of a round of letters.
 static void plan_letters(struct mailing *g)
 {
 	struct mail_plan *plan = &g->plan;
@@ -165,7 +165,7 @@ static void plan_letters(struct mailing *g)
 		g->handlers->renew_next_name(g);
 }
 
-static void begin_visit(struct mailing *g)
+static void begin_dialog(struct mailing *g)
 {
 	if (g->downloads)
 		mailing_plan_source(g);
@@ -174,7 +174,7 @@ static void begin_visit(struct mailing *g)
 	if (g->plan.at == g->plan.count)
 		finish(g);
 	else
-		visit_start(g);
+		dialog_start(g);
 }
 
 // ---- which relays ----
@@ -206,7 +206,7 @@ static bool skips_move(struct mailing *g, const struct endpoint_contact *to, enu
 	if (!id_set_has(&g->unreached, g->destination))
 		return false;
 	mail_postpone_news(&g->file.state, &person, (uint32_t)time(NULL));
-	return !mail_needs_visit(&g->file.state, &person, (uint32_t)time(NULL));
+	return !mail_needs_dialog(&g->file.state, &person, (uint32_t)time(NULL));
 }
 
 static void plan_contact(struct mailing *g, const struct contacts *book)
@@ -227,7 +227,7 @@ static void plan_contact(struct mailing *g, const struct contacts *book)
 		const struct mail_person person = mail_person_of(&to);
 		const enum privacy privacy = operation_privacy(g->op, entry);
 		mail_archive_people(state, g->op->br->state.card.identity_key, person.identity);
-		if (mail_needs_visit(state, &person, now) && !lan_card_has_no_relay(&to) &&
+		if (mail_needs_dialog(state, &person, now) && !lan_card_has_no_relay(&to) &&
 			!skips_move(g, &to, privacy))
 			(void)mail_plan_add_contact(&g->plan, &to, privacy);
 	}
@@ -243,7 +243,7 @@ static bool plan_new_card(struct mailing *g)
 	if (g->news.has_replaced)
 		g->result = (struct mailing_result){0};
 	const bool is_own_change = g->news.has_replaced || g->op->is_further;
-	// Another program's new keys may have cut the visit of the former card short.
+	// Another program's new keys may have cut the dialog for the former card short.
 	if (had_replaced || (!is_own_change && g->op->br->state.has_new_keys && refresh_account(g)))
 		plan_mailbox(g);
 	else if (is_own_change && refresh_account(g))
@@ -251,7 +251,7 @@ static bool plan_new_card(struct mailing *g)
 	return g->plan.count > 0;
 }
 
-// Replaces the finished visits by those of the next contact for whom something waits.
+// Replaces the finished dialogs by those for the next contact for whom something waits.
 static void add_owed(struct mailing *g)
 {
 	const struct contacts *book;
@@ -347,7 +347,7 @@ void mailing_fetch(struct mailing *g, unsigned patience_ms)
 	g->inbox.defers = g->op->defers_files;
 	(void)refresh_account(g);
 	plan_mailbox(g);
-	begin_visit(g);
+	begin_dialog(g);
 }
 
 void mailing_download(struct mailing *g, const uint8_t *file, bool streams, unsigned patience_ms)
@@ -363,7 +363,7 @@ void mailing_download(struct mailing *g, const uint8_t *file, bool streams, unsi
 	g->inbox.wanted = file;
 	g->inbox.streams = streams;
 	g->inbox.is_quiet = file == NULL;
-	begin_visit(g);
+	begin_dialog(g);
 }
 
 void mailing_announce(struct mailing *g, const uint8_t *senior, unsigned patience_ms)
@@ -378,7 +378,7 @@ void mailing_peek(struct mailing *g, unsigned patience_ms)
 	begin_round(g, false, patience_ms);
 	g->peeks = true;
 	mail_plan_add_own(&g->plan, MAIL_OWN);
-	begin_visit(g);
+	begin_dialog(g);
 }
 
 // Our own keys go along, so that receipts and answers find some.
@@ -395,7 +395,7 @@ static void leave(struct mailing *g, const uint8_t *id, const struct endpoint_co
 		g->result.code = BR_UNREACHABLE;
 		g->result.why = REASON(MAIL_NEEDS_OWN_RELAY);
 	}
-	begin_visit(g);
+	begin_dialog(g);
 }
 
 void mailing_leave_text(struct mailing *g, const uint8_t id[static MAIL_ID_SIZE],
@@ -440,7 +440,7 @@ void mailing_name(struct mailing *g, struct name_job *job, unsigned patience_ms)
 		g->result.code = BR_UNREACHABLE;
 		g->result.why = REASON(NAME_NEEDS_OWN_RELAY);
 	}
-	begin_visit(g);
+	begin_dialog(g);
 }
 
 void mailing_subscribe(struct mailing *g, enum mail_waking_goal goal, unsigned patience_ms)
@@ -449,7 +449,7 @@ void mailing_subscribe(struct mailing *g, enum mail_waking_goal goal, unsigned p
 	g->waking.goal = goal;
 	g->next_contact = SIZE_MAX;
 	mail_plan_add_own(&g->plan, MAIL_OWN_KEYS);
-	begin_visit(g);
+	begin_dialog(g);
 }
 
 void mailing_publish(struct mailing *g, unsigned patience_ms)
@@ -457,7 +457,7 @@ void mailing_publish(struct mailing *g, unsigned patience_ms)
 	begin_round(g, false, patience_ms);
 	g->next_contact = SIZE_MAX;
 	mail_plan_add_own(&g->plan, MAIL_OWN_CHECKED);
-	begin_visit(g);
+	begin_dialog(g);
 }
 
 void mailing_ring(struct mailing *g, const struct endpoint_contact *contact, enum privacy privacy,
@@ -468,7 +468,7 @@ void mailing_ring(struct mailing *g, const struct endpoint_contact *contact, enu
 	g->until_ms = host_now_ms() + limit_ms;
 	id_set_add(&g->exposed, contact->identity_key); // the call has reported that
 	(void)mail_plan_add_contact(&g->plan, contact, privacy);
-	begin_visit(g);
+	begin_dialog(g);
 }
 
 struct mailing_result mailing_interrupt(struct mailing *g)
@@ -546,7 +546,7 @@ void mailing_close(struct mailing *g)
 {
 	if (g == NULL)
 		return;
-	visit_close(g);
+	dialog_close(g);
 	mailing_end_core(g);
 	id_set_clear(&g->unreached);
 	id_set_clear(&g->stalled);

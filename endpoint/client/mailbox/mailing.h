@@ -61,9 +61,9 @@ void mailing_leave_file(struct mailing *mailing, const uint8_t id[static MAIL_ID
 	uint64_t size, unsigned patience_ms);
 // Does a job at the relay of a name. The job stays where it is, and gets the outcome.
 void mailing_name(struct mailing *mailing, struct name_job *job, unsigned patience_ms);
-// Visits our own relays for waking alone. No other round may follow this one or the next.
+// Goes to our own relays for waking alone. No other round may follow this one or the next.
 void mailing_subscribe(struct mailing *mailing, enum mail_waking_goal goal, unsigned patience_ms);
-// Visits our own relays for prekeys and the list of devices alone.
+// Goes to our own relays for prekeys and the list of devices alone.
 void mailing_publish(struct mailing *mailing, unsigned patience_ms);
 // Works as mailing_fetch, but leaves our letters at the relay. No other round may follow. senior:
 // NULL, or the signing seed that takes the account and its names back from another device. Borrows

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Makes and ends the protocol core for letters (struct mail), once for each visit of a relay. The
-// core holds the user's secret keys, so it lives no longer than the visit.
+// Makes and ends the protocol core for letters (struct mail), once for each dialog with a relay.
+// The core holds the user's secret keys, so it lives no longer than the dialog.
 #include "endpoint/client/mailbox/mailing_dialog.h"
 
 #include "endpoint/client/base/private.h"
@@ -46,7 +46,7 @@ static uint32_t digest_of(const struct identity *identity)
 	return devices_digest(&identity->devices) + card;
 }
 
-// Makes the core with the keys of the visited mailbox.
+// Makes the core with the keys of the dialog's mailbox.
 static void create_core(
 	struct mailing *g, struct identity *identity, const struct mail_calls *calls)
 {
@@ -123,7 +123,7 @@ bool mailing_drop_outdated_core(struct mailing *g)
 {
 	char error[IDENTITY_ERROR_SIZE];
 	struct identity identity;
-	const bool is_outdated = mailing_visit(g)->place != MAIL_CONTACT && !g->downloads &&
+	const bool is_outdated = mailing_dialog(g)->place != MAIL_CONTACT && !g->downloads &&
 				 identity_read(&identity, g->op->storage, error) == 0 &&
 				 digest_of(&identity) != g->devices;
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// One visit of a relay: connects, sends the core's requests, forwarded or not, and retries.
+// One dialog with a relay: connects, sends the core's requests, forwarded or not, and retries.
 #include "endpoint/client/mailbox/mailing_dialog.h"
 
 #include "endpoint/client/store/arrival.h"
@@ -14,7 +14,7 @@
 #include <time.h>
 
 enum {
-	LEAST_MS = 1000,      // for a visit, after earlier ones have used up the time-out
+	LEAST_MS = 1000,      // for a dialog, after earlier ones have used up the time-out
 	PUBLISHED_MS = 60000, // until a letter checks our prekeys again
 	DOUBTED_MS = 4000,    // for a relay that the mesh has found silent, or a former one
 	ANSWER_MS = 1500,     // for which files pause after a request for letters
@@ -25,23 +25,23 @@ static void go_on(struct mailing *g, const struct https_answer *answer);
 
 static bool is_forwarded(const struct mailing *g)
 {
-	return mailing_visit(g)->way == PLAN_FORWARDED || mailing_visit(g)->way == PLAN_RETRIED;
+	return mailing_dialog(g)->way == PLAN_FORWARDED || mailing_dialog(g)->way == PLAN_RETRIED;
 }
 
 static const struct endpoint_contact_relay *its_relay(const struct mailing *g)
 {
-	return &g->plan.to.relays[mailing_visit(g)->its];
+	return &g->plan.to.relays[mailing_dialog(g)->its];
 }
 
 static struct mail_wallet *own_wallet(const struct mailing *g)
 {
-	return &g->op->br->wallets[mailing_visit(g)->own];
+	return &g->op->br->wallets[mailing_dialog(g)->own];
 }
 
 // Notes that another way to the same relay would change nothing.
 static void settle(struct mailing *g)
 {
-	g->plan.is_settled[mailing_visit(g)->its] = true;
+	g->plan.is_settled[mailing_dialog(g)->its] = true;
 }
 
 // ---- letters before files ----
@@ -76,17 +76,17 @@ static void on_paused(void *context)
 		go_on(g, NULL);
 }
 
-// ---- what outlasts a visit ----
+// ---- what outlasts a dialog ----
 
-// Returns the subject of the visit's connection, or NULL if no other visit may share it.
+// Returns the subject of the dialog's connection, or NULL if no other dialog may share it.
 static const uint8_t *subject_of(const struct mailing *g)
 {
 	static const uint8_t own_mailbox[MAIL_KEY_SIZE];
 
-	if (g->name_job == NULL && (mailing_visit(g)->place == MAIL_OWN ||
-					   mailing_visit(g)->place == MAIL_FORMER_KEYS))
+	if (g->name_job == NULL && (mailing_dialog(g)->place == MAIL_OWN ||
+					   mailing_dialog(g)->place == MAIL_FORMER_KEYS))
 		return own_mailbox;
-	if (g->name_job != NULL || mailing_visit(g)->place != MAIL_CONTACT || g->plan.is_hidden)
+	if (g->name_job != NULL || mailing_dialog(g)->place != MAIL_CONTACT || g->plan.is_hidden)
 		return NULL;
 	return is_forwarded(g) ? its_relay(g)->key : g->plan.to.identity_key;
 }
@@ -96,8 +96,8 @@ static void keep_for_later(struct mailing *g)
 	struct br *br = g->op->br;
 
 	if (g->leaving && g->waking.goal == WAKING_RENEW && !g->inbox.is_removed &&
-		mailing_visit(g)->place == MAIL_OWN_KEYS)
-		br->published[mailing_visit(g)->own] = (struct client_published){
+		mailing_dialog(g)->place == MAIL_OWN_KEYS)
+		br->published[mailing_dialog(g)->own] = (struct client_published){
 			*mail_plan_relay(&g->plan), host_now_ms() + PUBLISHED_MS};
 	if (subject_of(g) == NULL || is_forwarded(g) != (g->forward != NULL))
 		return;
@@ -105,11 +105,11 @@ static void keep_for_later(struct mailing *g)
 	g->connection = NULL;
 }
 
-bool visit_is_needless(const struct mailing *g)
+bool dialog_is_needless(const struct mailing *g)
 {
-	const struct client_published *last = &g->op->br->published[mailing_visit(g)->own];
+	const struct client_published *last = &g->op->br->published[mailing_dialog(g)->own];
 
-	return mailing_visit(g)->place == MAIL_OWN_KEYS && host_now_ms() < last->until_ms &&
+	return mailing_dialog(g)->place == MAIL_OWN_KEYS && host_now_ms() < last->until_ms &&
 	       contact_relay_equals(&last->relay, mail_plan_relay(&g->plan));
 }
 
@@ -131,7 +131,7 @@ static bool wants_entrance(const struct mailing *g)
 // Without a key, an impostor on one network could name an entrance that follows the user to others.
 static bool remembers_entrance(const struct mailing *g)
 {
-	return mailing_visit(g)->way != PLAN_DIRECT && mail_plan_relay(&g->plan)->has_key;
+	return mailing_dialog(g)->way != PLAN_DIRECT && mail_plan_relay(&g->plan)->has_key;
 }
 
 static bool on_entrance(void *context, struct endpoint_contact_address *out)
@@ -174,13 +174,13 @@ static void retry(
 		timer_start(&g->timer, on_retry, (uint64_t)after_ms);
 }
 
-static void end_visit(struct mailing *g)
+static void end_dialog(struct mailing *g)
 {
 	const enum mail_trouble trouble = mail_trouble(g->mail);
 
 	if (trouble == MAIL_NO_TROUBLE) {
-		g->result.served |= mailing_visit(g)->place == MAIL_OWN ||
-				    mailing_visit(g)->place == MAIL_OWN_CHECKED;
+		g->result.served |= mailing_dialog(g)->place == MAIL_OWN ||
+				    mailing_dialog(g)->place == MAIL_OWN_CHECKED;
 		if (g->leaving && mail_posted_expiry(g->mail) != 0)
 			g->result.code = BR_OK;
 		keep_for_later(g);
@@ -189,7 +189,7 @@ static void end_visit(struct mailing *g)
 		return;
 	}
 	struct reason why = mail_words_trouble(
-		trouble, mailing_visit(g)->place == MAIL_CONTACT && g->name_job == NULL);
+		trouble, mailing_dialog(g)->place == MAIL_CONTACT && g->name_job == NULL);
 	if (trouble == MAIL_TOKEN_WANTED && !g->at_own)
 		why = REASON(TOKEN_WANTED_BY_FAR_RELAY);
 	if (trouble == MAIL_UNREAD && g->inbox.sent != NULL) {
@@ -230,7 +230,7 @@ static bool begin_step(struct mailing *g, const struct https_answer *answer)
 static void miss(struct mailing *g, bool may_recover, enum mail_trouble trouble, struct reason why)
 {
 	if (is_forwarded(g)) {
-		g->plan.is_down[mailing_visit(g)->own] = g->forward == NULL;
+		g->plan.is_down[mailing_dialog(g)->own] = g->forward == NULL;
 		g->unpassed = why;
 		may_recover &= g->patience.reached || !mail_plan_has_other(&g->plan);
 	}
@@ -241,8 +241,8 @@ static void miss(struct mailing *g, bool may_recover, enum mail_trouble trouble,
 		BR_UNREACHABLE, trouble, why);
 }
 
-// Tells the core that its request has no answer, if it has made one. Returns false if the visit has
-// ended.
+// Tells the core that its request has no answer, if it has made one. Returns false if the dialog
+// has ended.
 static bool hear_nothing(struct mailing *g)
 {
 	if ((g->forward != NULL && !mail_forward_is_posted(g->forward)) ||
@@ -267,12 +267,12 @@ static void fail_forward(struct mailing *g, enum forward_result failure)
 {
 	if ((failure == FORWARD_UNKNOWN || failure == FORWARD_OWN_BUSY) && returns_home(g))
 		return;
-	const struct plan_visit *visit = mailing_visit(g);
+	const struct plan_dialog *dialog = mailing_dialog(g);
 	const bool may_recover =
 		failure == FORWARD_SILENT || failure == FORWARD_BUSY ||
 		failure == FORWARD_OWN_BUSY || failure == FORWARD_MIDDLE_FAILS ||
 		(failure == FORWARD_UNKNOWN && g->patience.reached); // its control plane restarts
-	g->plan.was_silent[visit->own][visit->its] = may_recover && g->patience.usual_ms > 1;
+	g->plan.was_silent[dialog->own][dialog->its] = may_recover && g->patience.usual_ms > 1;
 	g->result.has_outage |= may_recover;
 	if (failure == FORWARD_NOT_SERVED)
 		settle(g);
@@ -284,19 +284,19 @@ static void fail_forward(struct mailing *g, enum forward_result failure)
 
 static void note_online(const struct mailing *g, bool answers)
 {
-	if (mailing_visit(g)->way != PLAN_DIRECT)
-		online_note(g->op, mailing_visit(g)->own, g->plan.own_count, answers);
+	if (mailing_dialog(g)->way != PLAN_DIRECT)
+		online_note(g->op, mailing_dialog(g)->own, g->plan.own_count, answers);
 }
 
 static void on_trouble(void *context, enum https_trouble trouble, const char *text)
 {
 	static const char subject[] = "the relay";
 	struct mailing *g = user_of(context);
-	const struct plan_visit *visit = mailing_visit(g);
+	const struct plan_dialog *dialog = mailing_dialog(g);
 	char named[REASON_SIZE];
 	if (trouble == HTTPS_BROKEN && returns_home(g))
 		return;
-	if (visit->way != PLAN_OWN && !g->news.is_at_former) {
+	if (dialog->way != PLAN_OWN && !g->news.is_at_former) {
 		const bool has_subject = strncmp(text, subject, sizeof(subject) - 1) == 0;
 		snprintf(named, sizeof(named), "%s%s%s",
 			is_forwarded(g) ? "your relay" : "the contact's relay",
@@ -319,7 +319,7 @@ static void on_deadline(void *context)
 {
 	struct mailing *g = context;
 	const bool is_own = g->news.is_at_former ||
-			    (g->forward == NULL && mailing_visit(g)->way != PLAN_DIRECT);
+			    (g->forward == NULL && mailing_dialog(g)->way != PLAN_DIRECT);
 	g->result.has_outage = true;
 	miss(g, false, MAIL_NO_TROUBLE,
 		is_own ? REASON(OWN_RELAY_TIMEOUT)
@@ -379,8 +379,8 @@ static void go_on(struct mailing *g, const struct https_answer *answer)
 		return;
 	const enum mail_step step = ask_core(g, answer, &request);
 	if (g->mail == NULL) {
-		visit_close(g);
-		visit_start(g);
+		dialog_close(g);
+		dialog_start(g);
 	} else if (step == MAIL_ASK && g->forward != NULL) {
 		mail_forward_post(g->forward, &request, host_now_ms());
 		(void)go_on_forwarding(g);
@@ -399,7 +399,7 @@ static void go_on(struct mailing *g, const struct https_answer *answer)
 	} else if (step == MAIL_NOTHING) {
 		give_up_unwritten(g);
 	} else {
-		end_visit(g);
+		end_dialog(g);
 	}
 }
 
@@ -419,14 +419,14 @@ static void arrive(struct mailing *g, const uint8_t *node, const uint8_t *relay_
 	// The contact cannot register at a relay that drains, and would learn of the letter late.
 	if (!g->patience.reached && services_node_parse(node, SERVICES_NODE_SIZE, &parsed) == 0 &&
 		(parsed.offers & SERVICES_DRAINS) != 0 && mail_plan_postpone(&g->plan)) {
-		visit_close(g);
-		visit_start(g);
+		dialog_close(g);
+		dialog_start(g);
 		return;
 	}
 	if (g->name_job == NULL || g->name_job->action != NAME_FIND)
 		timer_stop(&g->deadline);
 	g->at_own = g->plan.own_count == 0 ||
-		    (g->forward == NULL && mailing_visit(g)->way != PLAN_DIRECT);
+		    (g->forward == NULL && mailing_dialog(g)->way != PLAN_DIRECT);
 	for (size_t i = 0; i < g->plan.own_count; i++) // a card can give our relay another name
 		g->at_own |= g->plan.own[i].has_key &&
 			     memcmp(g->plan.own[i].key, relay_key, MAIL_KEY_SIZE) == 0;
@@ -435,16 +435,16 @@ static void arrive(struct mailing *g, const uint8_t *node, const uint8_t *relay_
 		mailing_give_up(g, BR_ERROR, MAIL_NO_MEMORY, REASON(NO_MEMORY));
 		return;
 	}
-	mail_visit(g->mail, node, relay_key, mailing_visit(g)->place, &g->plan.to,
+	mail_begin_dialog(g->mail, node, relay_key, mailing_dialog(g)->place, &g->plan.to,
 		(uint32_t)time(NULL));
 	mail_set_hops(g->mail, g->forward == NULL ? 0 : g->plan.is_hidden ? 2 : 1);
 	// Contacts drop the letters of a removed device, so a sender asks at once.
-	if (g->leaving && mailing_visit(g)->place == MAIL_OWN_KEYS)
+	if (g->leaving && mailing_dialog(g)->place == MAIL_OWN_KEYS)
 		mail_ask_removal(g->mail);
-	if (g->forward == NULL && mailing_visit(g)->way != PLAN_DIRECT)
+	if (g->forward == NULL && mailing_dialog(g)->way != PLAN_DIRECT)
 		mail_use_wallet(g->mail, own_wallet(g));
 	if (g->name_job != NULL)
-		mail_visit_name(g->mail, g->name_job);
+		mail_set_name_job(g->mail, g->name_job);
 	if (!g->downloads && (!g->news.is_at_former || g->news.wakes_former))
 		mail_add_waking(g->mail, &g->waking);
 	g->patience.reached = true;
@@ -468,7 +468,7 @@ static void on_ready(void *context, const uint8_t *node, const uint8_t *relay_ke
 	note_online(g, true);
 	mail_pace_begin(&g->pace, host_now_ms());
 	if (is_forwarded(g))
-		g->plan.is_down[mailing_visit(g)->own] = false;
+		g->plan.is_down[mailing_dialog(g)->own] = false;
 	if (!is_forwarded(g) || (!g->plan.is_hidden && g->forward == NULL &&
 					memcmp(relay_key, its_relay(g)->key, MAIL_KEY_SIZE) == 0)) {
 		arrive(g, node, relay_key);
@@ -479,7 +479,7 @@ static void on_ready(void *context, const uint8_t *node, const uint8_t *relay_ke
 		operation_warn(g->op, REASON(HIDDEN_SAME_RELAY));
 	if (g->forward == NULL)
 		g->forward = mail_forward_create(its_relay(g)->key, g->plan.is_hidden,
-			&g->credits[mailing_visit(g)->own], &calls);
+			&g->credits[mailing_dialog(g)->own], &calls);
 	if (g->forward == NULL) {
 		settle(g);
 		mailing_give_up(g, BR_ERROR, MAIL_NO_MEMORY, REASON(NO_MEMORY));
@@ -487,7 +487,7 @@ static void on_ready(void *context, const uint8_t *node, const uint8_t *relay_ke
 	}
 	struct mail_credit *kept = &mail_wallet_at(own_wallet(g), relay_key)->forwarding;
 	if (kept->is_held || kept->keeps_token)
-		g->credits[mailing_visit(g)->own] = *kept;
+		g->credits[mailing_dialog(g)->own] = *kept;
 	mail_forward_begin(g->forward, node, relay_key);
 	go_on(g, NULL);
 }
@@ -500,7 +500,7 @@ static bool unseal(struct mailing *g, struct https_answer *answer)
 			? FORWARD_OWN_BUSY
 			: mail_forward_answer(g->forward, (uint32_t)time(NULL), host_now_ms(),
 				  &answer->status, &answer->body, &answer->size);
-	own_wallet(g)->forwarding = g->credits[mailing_visit(g)->own];
+	own_wallet(g)->forwarding = g->credits[mailing_dialog(g)->own];
 	if (result == FORWARD_GOES_ON)
 		go_on(g, NULL);
 	else if (result == FORWARD_READY)
@@ -542,40 +542,41 @@ static void report_exposure(struct mailing *g)
 			       LETTERS_EXPOSED, arrival_name(g->op, &from, name)));
 }
 
-void visit_start(struct mailing *g)
+void dialog_start(struct mailing *g)
 {
 	static const struct https_calls calls = {.ready = on_ready,
 		.answer = on_answer,
 		.trouble = on_trouble,
 		.entrance = on_entrance,
 		.named = on_named};
-	const struct plan_visit *visit = mailing_visit(g);
+	const struct plan_dialog *dialog = mailing_dialog(g);
 	const bool has_other = mail_plan_has_other(&g->plan);
 	const uint64_t now_ms = host_now_ms();
 	struct endpoint_contact_relay relay = *mail_plan_relay(&g->plan);
-	if (visit->way == PLAN_OWN && visit->place == MAIL_CONTACT && its_relay(g)->has_key) {
+	if (dialog->way == PLAN_OWN && dialog->place == MAIL_CONTACT && its_relay(g)->has_key) {
 		relay.has_key = true;
 		memcpy(relay.key, its_relay(g)->key, sizeof(relay.key));
 	}
 	// Keys and receipts only go along, and the next round tries again. So they get no long
 	// wait.
 	const bool goes_along =
-		g->news.is_at_former || g->leaving != (visit->place == MAIL_CONTACT);
+		g->news.is_at_former || g->leaving != (dialog->place == MAIL_CONTACT);
 	mail_patience_begin(
 		&g->patience, endpoint_driver_now().monotonic_ms, has_other || goes_along);
 	uint64_t limit_ms = UINT64_MAX;
-	if (g->until_ms != 0 && visit->place == MAIL_CONTACT)
+	if (g->until_ms != 0 && dialog->place == MAIL_CONTACT)
 		limit_ms = (g->until_ms > now_ms + LEAST_MS ? g->until_ms - now_ms : LEAST_MS) /
 			   (has_other ? 2 : 1);
-	if (visit->way == PLAN_DIRECT && g->plan.was_silent[0][visit->its] && limit_ms > DOUBTED_MS)
+	if (dialog->way == PLAN_DIRECT && g->plan.was_silent[0][dialog->its] &&
+		limit_ms > DOUBTED_MS)
 		limit_ms = DOUBTED_MS;
 	if (g->news.is_at_former)
 		limit_ms = DOUBTED_MS;
 	if (limit_ms != UINT64_MAX)
 		timer_start(&g->deadline, on_deadline, limit_ms);
-	if (visit->way == PLAN_DIRECT && g->name_job != NULL)
+	if (dialog->way == PLAN_DIRECT && g->name_job != NULL)
 		g->handlers->report_name_exposure(g);
-	else if (visit->way == PLAN_DIRECT && !g->news.is_at_former)
+	else if (dialog->way == PLAN_DIRECT && !g->news.is_at_former)
 		report_exposure(g);
 	g->pace.since_ms = now_ms;
 	claim_link(g, true);
@@ -585,14 +586,14 @@ void visit_start(struct mailing *g)
 		mailing_give_up(g, BR_ERROR, MAIL_NO_MEMORY, REASON(NO_MEMORY));
 		return;
 	}
-	mail_yield_visit(&g->yield, g->connection->https);
+	mail_yield_dialog(&g->yield, g->connection->https);
 }
 
-void visit_close(struct mailing *g)
+void dialog_close(struct mailing *g)
 {
 	timer_stop(&g->timer);
 	timer_stop(&g->deadline);
-	mail_yield_visit(&g->yield, NULL);
+	mail_yield_dialog(&g->yield, NULL);
 	connections_drop(g->connection);
 	mail_forward_free(g->forward);
 	g->connection = NULL;

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What mailing.c, which runs a round, shares with mailing_visit.c, which runs one visit of a relay.
+// What mailing.c, which runs a round, shares with mailing_dialog.c, which runs one dialog with a
+// relay.
 #pragma once
 
 #include "endpoint/client/mailbox/mail_file.h"
@@ -26,12 +27,12 @@ struct news {
 	uint8_t own_key[ENDPOINT_KEY_SIZE]; // the identity key for which the round was planned
 	bool needs_keys, is_displaced, has_replaced; // in this round
 	struct mail_survey survey;
-	bool is_last_visit;
-	bool is_needed;        // a contact or a device knows only the visited former mailbox
-	bool wakes_former;     // the visited former mailbox has a push subscription
+	bool is_last_dialog;
+	bool is_needed;        // a contact or a device knows only the dialog's former mailbox
+	bool wakes_former;     // the dialog's former mailbox has a push subscription
 	unsigned formers_left; // in this round
-	bool is_at_former, former_failed, had_failed; // in this visit, and in the one before
-	unsigned shown;                               // messages before that visit
+	bool is_at_former, former_failed, had_failed; // in this dialog, and in the one before
+	unsigned shown;                               // messages before that dialog
 };
 
 struct mailing {
@@ -55,7 +56,7 @@ struct mailing {
 	size_t next_contact; // in the book: those before it have had their receipts
 	uint8_t pending[CONTACTS_MAX / 8 + 1]; // a bit for each contact for whom something may wait
 	struct id_set unreached;               // hashes of contacts' relays and settings
-	uint8_t destination[MAIL_KEY_SIZE];    // that hash of the visited contact
+	uint8_t destination[MAIL_KEY_SIZE];    // that hash of the dialog's contact
 	uint64_t refetch_ms;                   // when our own relays come between the contacts
 	bool has_told_devices;
 	bool announces, peeks;
@@ -63,11 +64,11 @@ struct mailing {
 	struct mail_plan plan;
 	uint64_t until_ms;      // for reaching a relay of the contact; 0: no limit
 	struct reason unpassed; // why our relays have not forwarded
-	bool at_own;            // the visit talks to a relay of ours
-	struct endpoint_contact_address entrance; // of the visit's relay, if has_entrance
+	bool at_own;            // the dialog talks to a relay of ours
+	struct endpoint_contact_address entrance; // of the dialog's relay, if has_entrance
 	bool has_entrance, tries_entrance;        // the second: for this connection
-	struct mail_forward *forward;             // of the visit; NULL: it is not forwarded
-	struct kept_https *connection;            // of the visit
+	struct mail_forward *forward;             // of the dialog; NULL: it is not forwarded
+	struct kept_https *connection;            // of the dialog
 	struct mail_yield yield;
 	struct mail_waking waking;
 	struct mail_patience patience;
@@ -81,7 +82,7 @@ struct mailing {
 	unsigned next_source; // counts our relays, and then the former ones
 
 	// ---- names ----
-	struct name_job *name_job; // the visits are for this job; NULL: for letters
+	struct name_job *name_job; // the dialogs are for this job; NULL: for letters
 	struct name_job renewal;
 	uint32_t renewal_until; // when that name ends
 
@@ -96,9 +97,9 @@ struct mailing {
 	const struct mail_handlers *handlers; // those of the client
 };
 
-static inline const struct plan_visit *mailing_visit(const struct mailing *g)
+static inline const struct plan_dialog *mailing_dialog(const struct mailing *g)
 {
-	return &g->plan.visits[g->plan.at];
+	return &g->plan.dialogs[g->plan.at];
 }
 
 // ---- mailing_core.c ----
@@ -108,7 +109,7 @@ bool mailing_begin_core(struct mailing *g);
 // Ends g->mail and returns true if another program has changed our devices or keys since it was
 // made.
 bool mailing_drop_outdated_core(struct mailing *g);
-// Records what the visited relay has done with the outgoing message. A refused message may go to
+// Records what the dialog's relay has done with the outgoing message. A refused message may go to
 // the next relay.
 void mailing_end_post(struct mailing *g);
 // Frees g->mail, if it exists.
@@ -116,25 +117,25 @@ void mailing_end_core(struct mailing *g);
 
 // ---- mailing.c ----
 
-// Ends the visit, and begins the next one.
+// Ends the dialog, and begins the next one.
 void mailing_next(struct mailing *g);
 // Does the same after a failure.
 void mailing_give_up(struct mailing *g, int code, enum mail_trouble trouble, struct reason why);
 
 // ---- mailing_sources.c ----
 
-// Plans the visit of the next relay that may have a file for this round, if there is one.
+// Plans the dialog with the next relay that may have a file for this round, if there is one.
 void mailing_plan_source(struct mailing *g);
 
 // ---- mailing_wake.c ----
 
-// Reports g->waking at the end of a visit, and clears it for the next.
+// Reports g->waking at the end of a dialog, and clears it for the next.
 void mailing_end_waking(struct mailing *g);
 
-// ---- mailing_visit.c ----
+// ---- mailing_dialog.c ----
 
-// Returns true if the visit would only leave prekeys where this client has just done so.
-bool visit_is_needless(const struct mailing *g);
-void visit_start(struct mailing *g);
+// Returns true if the dialog would only leave prekeys where this client has just done so.
+bool dialog_is_needless(const struct mailing *g);
+void dialog_start(struct mailing *g);
 // Closes the connection, if there is one.
-void visit_close(struct mailing *g);
+void dialog_close(struct mailing *g);

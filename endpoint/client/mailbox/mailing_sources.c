@@ -28,8 +28,8 @@ void mailing_plan_source(struct mailing *g)
 	g->news.is_at_former = false;
 	for (; plan->count == 0 && g->next_source < plan->own_count; g->next_source++)
 		if (may_have_file(g, &plan->own[g->next_source]))
-			plan->visits[plan->count++] =
-				(struct plan_visit){MAIL_FILES, PLAN_OWN, g->next_source, 0};
+			plan->dialogs[plan->count++] =
+				(struct plan_dialog){MAIL_FILES, PLAN_OWN, g->next_source, 0};
 	if (plan->count > 0 || !g->handlers->load_account(g, NULL, &own))
 		return;
 	while (plan->count == 0 && g->next_source < plan->own_count + own.former_count) {

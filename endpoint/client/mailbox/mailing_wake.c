@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Reports what a visit has done about waking.
+// Reports what a dialog has done about waking.
 #include "endpoint/client/mailbox/mailing_dialog.h"
 
 static const struct meaning {
@@ -32,7 +32,7 @@ static void emit(struct mailing *g, const char *state, struct reason why)
 {
 	operation_emit(g->op, (struct br_event){.type = BR_WAKING,
 				      .fields = json_pack("{s:s,s:s,s:i,s:I}", "event", "waking",
-					      "state", state, "relay", (int)mailing_visit(g)->own,
+					      "state", state, "relay", (int)mailing_dialog(g)->own,
 					      "until", (json_int_t)g->waking.until),
 				      .why = &why});
 }

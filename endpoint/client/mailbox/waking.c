@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// br_wake_key, br_wake and br_woken: each changes the record `waking`, and then visits our relays.
+// br_wake_key, br_wake and br_woken: each changes the record `waking`, and then tells our relays.
 #include "endpoint/client/mailbox/mail_file.h"
 #include "endpoint/client/mailbox/mail_round.h"
 #include "lib/wire/subscription.h"

@@ -34,7 +34,7 @@ void mail_yield_begin(struct mail_yield *yield, const struct operation *op)
 	(void)yield, (void)op;
 }
 
-void mail_yield_visit(struct mail_yield *yield, struct https *https)
+void mail_yield_dialog(struct mail_yield *yield, struct https *https)
 {
 	yield->https = https;
 }

@@ -30,20 +30,20 @@ static void test_receipt(void **state)
 	assert_int_equal(state_of(&w.alice, 0), MAIL_STORED);
 	fetch(&w.bob);
 	struct mail_state bobs = load(&w.bob);
-	assert_true(mail_needs_visit(&bobs, &w.alice.keys, w.relay->now));
+	assert_true(mail_needs_dialog(&bobs, &w.alice.keys, w.relay->now));
 	assert_true(
-		mail_needs_visit(&bobs, &w.alice.keys, w.relay->now - 10)); // Bob's clock is slow
+		mail_needs_dialog(&bobs, &w.alice.keys, w.relay->now - 10)); // Bob's clock is slow
 	mail_state_free(&bobs);
-	assert_int_equal(visit(&w.bob, MAIL_CONTACT, &w.alice, 0), MAIL_NO_TROUBLE);
+	assert_int_equal(dialog(&w.bob, MAIL_CONTACT, &w.alice, 0), MAIL_NO_TROUBLE);
 	fetch(&w.alice);
 	assert_int_equal(w.alice.receipts, 1);
 	assert_int_equal(state_of(&w.alice, 0), MAIL_RECEIVED);
 	bobs = load(&w.bob);
-	assert_false(mail_needs_visit(&bobs, &w.alice.keys, w.relay->now));
+	assert_false(mail_needs_dialog(&bobs, &w.alice.keys, w.relay->now));
 	mail_state_free(&bobs);
 }
 
-// The answer and the receipt go in one visit, with the first keys that Bob takes of Alice.
+// The answer and the receipt go in one dialog, with the first keys that Bob takes of Alice.
 static void test_answer_with_receipt(void **state)
 {
 	(void)state;
@@ -74,10 +74,10 @@ static void test_receipt_before_keys(void **state)
 	fetch(&w.bob);
 	say(&w.alice, &w.bob, "hello");
 	fetch(&w.bob);
-	visit(&w.bob, MAIL_CONTACT, &w.alice, 0);
+	dialog(&w.bob, MAIL_CONTACT, &w.alice, 0);
 	fetch(&w.alice);
 	assert_int_equal(w.alice.receipts, 0);
-	assert_int_equal(visit(&w.bob, MAIL_CONTACT, &w.alice, 0), MAIL_NO_TROUBLE);
+	assert_int_equal(dialog(&w.bob, MAIL_CONTACT, &w.alice, 0), MAIL_NO_TROUBLE);
 	fetch(&w.alice);
 	assert_int_equal(w.alice.receipts, 1);
 }
@@ -126,10 +126,10 @@ static void test_repeated(void **state)
 	(void)state;
 	fetch(&w.bob);
 	mail_post_text(w.alice.mail, "once");
-	visit(&w.alice, MAIL_CONTACT, &w.bob, 2); // keys, letter
+	dialog(&w.alice, MAIL_CONTACT, &w.bob, 2); // keys, letter
 	assert_int_equal(state_of(&w.alice, 0), MAIL_UNSURE);
 	begin_core(&w.alice);
-	assert_int_equal(visit(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_NO_TROUBLE);
+	assert_int_equal(dialog(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_NO_TROUBLE);
 	assert_int_equal(state_of(&w.alice, 0), MAIL_STORED);
 	assert_int_equal(w.relay->letter_count, 1);
 	fetch(&w.bob);
@@ -144,11 +144,11 @@ static void test_repeated_an_hour_later(void **state)
 	say(&w.alice, &w.bob, "first");
 	fetch(&w.bob);
 	mail_post_text(w.alice.mail, "once");
-	visit(&w.alice, MAIL_CONTACT, &w.bob, 2); // keys, letter
+	dialog(&w.alice, MAIL_CONTACT, &w.bob, 2); // keys, letter
 	fetch(&w.bob);
 	assert_int_equal(w.bob.texts, 2);
 	w.relay->now += 3600;
-	assert_int_equal(visit(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_NO_TROUBLE);
+	assert_int_equal(dialog(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_NO_TROUBLE);
 	assert_int_equal(w.relay->letter_count, 1);
 	fetch(&w.bob);
 	assert_int_equal(w.relay->letter_count, 0);
@@ -162,12 +162,12 @@ static void test_other_relay(void **state)
 	(void)state;
 	fetch(&w.bob);
 	mail_post_text(w.alice.mail, "hello");
-	visit(&w.alice, MAIL_CONTACT, &w.bob, 2); // keys, letter
+	dialog(&w.alice, MAIL_CONTACT, &w.bob, 2); // keys, letter
 	assert_int_equal(state_of(&w.alice, 0), MAIL_UNSURE);
 	w.relay->letter_count = w.relay->bundle_count = 0;
 	memset(w.relay->key, 8, sizeof(w.relay->key));
 	fetch(&w.bob);
-	assert_int_equal(visit(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_NO_TROUBLE);
+	assert_int_equal(dialog(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_NO_TROUBLE);
 	assert_int_equal(state_of(&w.alice, 0), MAIL_STORED);
 	fetch(&w.bob);
 	assert_int_equal(w.bob.texts, 1);
@@ -204,7 +204,7 @@ static void test_queue_full(void **state)
 	assert_string_equal(w.bob.text, "found");
 }
 
-// A letter that was refused goes with the next visit, and only once.
+// A letter that was refused goes with the next dialog, and only once.
 static void test_relay_refuses(void **state)
 {
 	static const struct {
@@ -217,12 +217,12 @@ static void test_relay_refuses(void **state)
 	assert_int_equal(say(&w.alice, &w.bob, "first"), MAIL_NO_TROUBLE);
 	for (unsigned i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
 		mail_post_text(w.alice.mail, "later");
-		visit(&w.alice, MAIL_CONTACT, &w.bob, 2); // it is sealed,
-		w.relay->letter_count--;                  // and lost on its way
+		dialog(&w.alice, MAIL_CONTACT, &w.bob, 2); // it is sealed,
+		w.relay->letter_count--;                   // and lost on its way
 		w.relay->refuses = cases[i].status;
-		assert_int_equal(visit(&w.alice, MAIL_CONTACT, &w.bob, 0), cases[i].trouble);
+		assert_int_equal(dialog(&w.alice, MAIL_CONTACT, &w.bob, 0), cases[i].trouble);
 		w.relay->refuses = 0;
-		assert_int_equal(visit(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_NO_TROUBLE);
+		assert_int_equal(dialog(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_NO_TROUBLE);
 	}
 	fetch(&w.bob);
 	assert_int_equal(w.bob.texts, 1 + sizeof(cases) / sizeof(cases[0]));

@@ -136,7 +136,7 @@ static void test_sender_is_told_of_lost_chunks(void **state)
 	meet();
 	w.alice.sent = photo;
 	mail_post_file(w.alice.mail, "photo.jpg", sizeof(photo), namespace_id);
-	assert_int_equal(visit(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_NO_TROUBLE);
+	assert_int_equal(dialog(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_NO_TROUBLE);
 	free(w.relay->chunks[--w.relay->chunk_count].bytes);
 	w.bob.has_folder = true;
 	for (unsigned day = 0; day <= 32; day += 16, w.relay->now += 16 * DAY)
@@ -169,7 +169,7 @@ static void test_repeated_file_is_confirmed_only_when_kept(void **state)
 	(void)state;
 	meet();
 	mail_post_file(w.alice.mail, "photo.jpg", 0, namespace_id);
-	visit(&w.alice, MAIL_CONTACT, &w.bob, 0);
+	dialog(&w.alice, MAIL_CONTACT, &w.bob, 0);
 	w.relay->now += 8 * DAY;
 	exchange_twice();
 	assert_int_equal(w.relay->last_number, 2);
@@ -224,9 +224,9 @@ static void test_refusal_after_lost_answer_is_unsure(void **state)
 	(void)state;
 	meet();
 	mail_post_text(w.alice.mail, text);
-	visit(&w.alice, MAIL_CONTACT, &w.bob, 2); // keys, letter
+	dialog(&w.alice, MAIL_CONTACT, &w.bob, 2); // keys, letter
 	w.relay->disk_full = true;
-	assert_int_equal(visit(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_DISK_FULL);
+	assert_int_equal(dialog(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_DISK_FULL);
 	assert_int_equal(end_post(&w.alice), MAIL_UNSURE);
 	w.relay->disk_full = false;
 	assert_delivered_once();
@@ -253,7 +253,7 @@ static void test_callers_id_arrives_once(void **state)
 		w.alice.stored_size = 0;
 		mail_post_text(w.alice.mail, text);
 		mail_post_id(w.alice.mail, namespace_id);
-		visit(&w.alice, MAIL_CONTACT, &w.bob, 0);
+		dialog(&w.alice, MAIL_CONTACT, &w.bob, 0);
 	}
 	assert_int_equal(w.relay->letter_count, 2);
 	fetch(&w.alice);

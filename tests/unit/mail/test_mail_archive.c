@@ -154,7 +154,7 @@ static void test_own_devices_stay_and_reminders_return(void **unused)
 	state = load(&w.alice);
 	assert_non_null(mail_find_roster(&state, &w.alice.keys));
 	assert_int_equal(state.writer_count, 0);
-	assert_true(mail_needs_visit(&state, &w.bob.keys, w.relay->now));
+	assert_true(mail_needs_dialog(&state, &w.bob.keys, w.relay->now));
 	save(&w.alice, &state);
 }
 

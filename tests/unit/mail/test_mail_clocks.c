@@ -16,7 +16,7 @@ static void test_recipient_leaves_on_any_day(void **state)
 	(void)state;
 	w.relay->now = w.relay->now / MONTH * MONTH + 26 * DAY + 1000;
 	for (unsigned day = 0; day < 34; day++) {
-		assert_int_equal(visit(&w.bob, MAIL_OWN_KEYS, NULL, 0), MAIL_NO_TROUBLE);
+		assert_int_equal(dialog(&w.bob, MAIL_OWN_KEYS, NULL, 0), MAIL_NO_TROUBLE);
 		w.alice.stored_size = w.relay->letter_count = 0;
 		w.relay->now += DAY;
 		assert_int_equal(say(&w.alice, &w.bob, "have a good trip"), MAIL_NO_TROUBLE);

@@ -22,11 +22,11 @@ static void test_file(void **state)
 	fetch(&w.alice);
 	// Interrupted at both ends, the sender with its program.
 	mail_post_file(w.alice.mail, "photo.jpg", PHOTO, which);
-	visit(&w.alice, MAIL_CONTACT, &w.bob, 5);
+	dialog(&w.alice, MAIL_CONTACT, &w.bob, 5);
 	begin_core(&w.alice);
 	mail_post_file(w.alice.mail, "photo.jpg", PHOTO, which);
 	w.relay->break_at = 3 * SERVICES_BLOCK_SIZE;
-	assert_int_equal(visit(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_NO_TROUBLE);
+	assert_int_equal(dialog(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_NO_TROUBLE);
 	assert_int_equal(w.relay->letter_count, 1);
 	assert_true(w.relay->chunk_count < 8);
 
@@ -35,7 +35,7 @@ static void test_file(void **state)
 	w.bob.has_folder = true;
 	w.relay->break_at = 10 * SERVICES_BLOCK_SIZE + 100;
 	begin_core(&w.bob);
-	visit(&w.bob, MAIL_OWN, NULL, 4);
+	dialog(&w.bob, MAIL_OWN, NULL, 4);
 	begin_core(&w.bob);
 	w.bob.have -= 77; // the last bytes did not reach the disk
 	w.bob.read_again = 0;
@@ -46,7 +46,7 @@ static void test_file(void **state)
 	assert_int_equal(w.bob.file_size, PHOTO);
 	assert_memory_equal(w.bob.file, photo, PHOTO);
 	assert_int_equal(w.relay->chunk_count, 0); // deleted
-	visit(&w.bob, MAIL_CONTACT, &w.alice, 0);
+	dialog(&w.bob, MAIL_CONTACT, &w.alice, 0);
 	fetch(&w.alice);
 	assert_int_equal(state_of(&w.alice, 0), MAIL_RECEIVED);
 	free(photo);
@@ -66,7 +66,7 @@ static void test_no_block_leaves_with_two_contents(void **state)
 	for (unsigned restarts = 0; restarts < 2; restarts++) {
 		mail_post_file(w.alice.mail, "photo.jpg", PHOTO, which);
 		w.relay->break_at = 3 * SERVICES_BLOCK_SIZE;
-		visit(&w.alice, MAIL_CONTACT, &w.bob, 3); // devices, the chunk, its blocks
+		dialog(&w.alice, MAIL_CONTACT, &w.bob, 3); // devices, the chunk, its blocks
 		const struct relay_chunk *chunk = &w.relay->chunks[w.relay->chunk_count - 1];
 		assert_int_equal(chunk->stored, 3 * SERVICES_BLOCK_SIZE);
 		photo[(size_t)10 * SERVICES_BLOCK_SIZE] ^= 1;
@@ -74,11 +74,11 @@ static void test_no_block_leaves_with_two_contents(void **state)
 			begin_core(&w.alice);
 			mail_post_file(w.alice.mail, "photo.jpg", PHOTO, which);
 		}
-		assert_int_equal(visit(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_UNREAD);
+		assert_int_equal(dialog(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_UNREAD);
 		assert_int_equal(chunk->stored, 3 * SERVICES_BLOCK_SIZE);
 
 		mail_post_file(w.alice.mail, "photo.jpg", PHOTO, which);
-		assert_int_equal(visit(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_NO_TROUBLE);
+		assert_int_equal(dialog(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_NO_TROUBLE);
 		assert_int_equal(chunk->stored, 3 * SERVICES_BLOCK_SIZE); // the key is another one
 		w.bob.have = 0;
 		w.relay->now += 60; // until then the relay repeats its one-time key
@@ -100,14 +100,14 @@ static void test_upload_of_an_earlier_release_goes_on(void **state)
 	fetch(&w.bob);
 	mail_post_file(w.alice.mail, "photo.jpg", PHOTO, which);
 	w.relay->break_at = 3 * SERVICES_BLOCK_SIZE;
-	visit(&w.alice, MAIL_CONTACT, &w.bob, 3);
+	dialog(&w.alice, MAIL_CONTACT, &w.bob, 3);
 	struct mail_state alices = load(&w.alice);
 	memcpy(alices.uploads[0].file, which, sizeof(which));
 	alices.changed = true;
 	save(&w.alice, &alices);
 	begin_core(&w.alice);
 	mail_post_file(w.alice.mail, "photo.jpg", PHOTO, which);
-	assert_int_equal(visit(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_NO_TROUBLE);
+	assert_int_equal(dialog(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_NO_TROUBLE);
 	w.bob.has_folder = true;
 	fetch(&w.bob);
 	assert_memory_equal(w.bob.file, photo, PHOTO);
@@ -125,7 +125,7 @@ static void test_lost_file(void **state)
 	make_photo(photo);
 	fetch(&w.bob);
 	mail_post_file(w.alice.mail, "photo.jpg", PHOTO, which);
-	assert_int_equal(visit(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_NO_TROUBLE);
+	assert_int_equal(dialog(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_NO_TROUBLE);
 	while (w.relay->chunk_count > 0)
 		free(w.relay->chunks[--w.relay->chunk_count].bytes);
 	w.bob.has_folder = true;
@@ -145,13 +145,13 @@ static void test_file_at_other_relay(void **state)
 	(void)state;
 	fetch(&w.bob);
 	mail_post_file(w.alice.mail, "photo.jpg", 0, which);
-	visit(&w.alice, MAIL_CONTACT, &w.bob, 3); // devices, keys, letter
+	dialog(&w.alice, MAIL_CONTACT, &w.bob, 3); // devices, keys, letter
 	w.relay->letter_count = 0;
 	memset(w.relay->key, 8, sizeof(w.relay->key));
-	assert_int_equal(visit(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_NO_TROUBLE);
+	assert_int_equal(dialog(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_NO_TROUBLE);
 	assert_int_equal(w.relay->letter_count, 0);
 	memset(w.relay->key, 9, sizeof(w.relay->key));
-	assert_int_equal(visit(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_NO_TROUBLE);
+	assert_int_equal(dialog(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_NO_TROUBLE);
 	assert_int_equal(w.relay->letter_count, 1);
 }
 
@@ -167,12 +167,12 @@ static void test_file_takes_a_day(void **state)
 	fetch(&w.bob);
 	for (unsigned i = 0; i < 2; i++) {
 		mail_post_file(w.alice.mail, "photo.jpg", PHOTO, which);
-		assert_int_equal(visit(&w.alice, MAIL_CONTACT, &w.bob, 3), MAIL_NO_TROUBLE);
+		assert_int_equal(dialog(&w.alice, MAIL_CONTACT, &w.bob, 3), MAIL_NO_TROUBLE);
 		w.relay->now += 23 * 3600;
 		if (i == 0)
 			begin_core(&w.alice);
 	}
-	assert_int_equal(visit(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_TOO_SLOW);
+	assert_int_equal(dialog(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_TOO_SLOW);
 	assert_int_equal(w.relay->letter_count, 0);
 	free(photo);
 }
@@ -184,7 +184,7 @@ static void test_empty_file(void **state)
 	(void)state;
 	fetch(&w.bob);
 	mail_post_file(w.alice.mail, "photo.jpg", 0, which);
-	assert_int_equal(visit(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_NO_TROUBLE);
+	assert_int_equal(dialog(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_NO_TROUBLE);
 	w.bob.has_folder = true;
 	assert_int_equal(fetch(&w.bob), MAIL_NO_TROUBLE);
 	assert_int_equal(w.bob.files, 1);
@@ -195,10 +195,10 @@ static void leave_file(uint64_t size)
 	static const uint8_t which[32] = {6};
 
 	mail_post_file(w.alice.mail, "photo.jpg", size, which);
-	assert_int_equal(visit(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_NO_TROUBLE);
+	assert_int_equal(dialog(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_NO_TROUBLE);
 }
 
-// The visit ends, and one more file is not lost: its letter waits at the relay.
+// The dialog ends, and one more file is not lost: its letter waits at the relay.
 static void test_table_of_files_is_full(void **state)
 {
 	(void)state;

@@ -68,7 +68,7 @@ static void test_crash_after_each_request(void **state)
 	for (unsigned steps = sized(7, 1), texts = 1; steps <= 33;
 		steps += steps == 7 ? 23 : sized(3, 1), texts++) {
 		say_diverted("hello");
-		visit(&w.bob, MAIL_OWN, NULL, steps);
+		dialog(&w.bob, MAIL_OWN, NULL, steps);
 		begin_core(&w.bob);
 		fetch(&w.bob);
 		assert_int_equal(w.bob.texts, texts);
@@ -241,7 +241,7 @@ static void test_a_pull_yields_for_each_key_and_proof(void **state)
 
 	(void)state;
 	say_diverted("hello");
-	visit(&w.bob, MAIL_OWN, NULL, 10);
+	dialog(&w.bob, MAIL_OWN, NULL, 10);
 	struct mail_state stored = load(&w.bob);
 	stored.store = &store;
 	assert_int_equal(mail_next(w.bob.mail, &stored, clock_of(&w.bob), &request), MAIL_ASK);

@@ -86,7 +86,7 @@ static void test_silent_prekeys_leave_the_letters_of_a_successor(void **state)
 	successor.stored_size = 0;
 	begin_core(&successor);
 	mail_set_devices(successor.mail, &(struct devices){.term = 2});
-	assert_int_equal(visit(&successor, MAIL_OWN_KEYS, NULL, 0), MAIL_NO_TROUBLE);
+	assert_int_equal(dialog(&successor, MAIL_OWN_KEYS, NULL, 0), MAIL_NO_TROUBLE);
 	assert_int_equal(say(&w.alice, &w.bob, "for the successor"), MAIL_NO_TROUBLE);
 	assert_int_equal(w.relay->letter_count, 2);
 

@@ -33,7 +33,7 @@ static void meddle(unsigned number, const struct mail_request *request, struct n
 		*reply = kept;
 	if (fault == RIVAL) {
 		fault = NOTHING;
-		name_visit(&relay, 9, NAME_CLAIM);
+		name_dialog(&relay, 9, NAME_CLAIM);
 	}
 }
 
@@ -46,17 +46,18 @@ static int begin(void **state)
 	return 0;
 }
 
-#define VISIT(who, action, wanted) assert_int_equal(name_visit(&relay, who, action).outcome, wanted)
+#define DIALOG(who, action, wanted)                                                                \
+	assert_int_equal(name_dialog(&relay, who, action).outcome, wanted)
 
 static void test_lost_answers(void **state)
 {
 	for (target = KEY; target <= PUT; target++) {
 		begin(state);
 		fault = LOSE;
-		VISIT(1, NAME_CLAIM, NAME_DONE);
-		VISIT(1, NAME_GIVE, NAME_DONE);
-		VISIT(2, NAME_CLAIM, NAME_DONE);
-		VISIT(2, NAME_RELEASE, NAME_DONE);
+		DIALOG(1, NAME_CLAIM, NAME_DONE);
+		DIALOG(1, NAME_GIVE, NAME_DONE);
+		DIALOG(2, NAME_CLAIM, NAME_DONE);
+		DIALOG(2, NAME_RELEASE, NAME_DONE);
 		assert_int_equal(names_number(relay.record.number), 4);
 	}
 }
@@ -67,25 +68,25 @@ static void test_altered_answers(void **state)
 	fault = FLIP;
 	for (target = KEY; target <= PUT; target++)
 		for (offset = 0; offset < sizeof(struct names_answer); offset += 67)
-			VISIT(1, NAME_CLAIM, NAME_FORGED);
+			DIALOG(1, NAME_CLAIM, NAME_FORGED);
 }
 
 static void test_replayed_answer(void **state)
 {
 	(void)state;
-	VISIT(1, NAME_CLAIM, NAME_DONE);
+	DIALOG(1, NAME_CLAIM, NAME_DONE);
 	target = FIND;
 	fault = KEEP;
-	VISIT(2, NAME_FIND, NAME_DONE);
+	DIALOG(2, NAME_FIND, NAME_DONE);
 	fault = REPLAY;
-	VISIT(2, NAME_FIND, NAME_FORGED);
+	DIALOG(2, NAME_FIND, NAME_FORGED);
 }
 
 static void test_keys_of_another_relay(void **state)
 {
 	(void)state;
 	relay.key[3] ^= 1;
-	VISIT(2, NAME_FIND, NAME_FORGED);
+	DIALOG(2, NAME_FIND, NAME_FORGED);
 }
 
 static void test_rival(void **state)
@@ -93,25 +94,25 @@ static void test_rival(void **state)
 	(void)state;
 	target = FIND;
 	fault = RIVAL;
-	VISIT(1, NAME_CLAIM, NAME_TAKEN);
+	DIALOG(1, NAME_CLAIM, NAME_TAKEN);
 }
 
 static void test_relay_that_never_stores(void **state)
 {
 	(void)state;
 	fault = STALL;
-	VISIT(1, NAME_CLAIM, NAME_BUSY);
+	DIALOG(1, NAME_CLAIM, NAME_BUSY);
 }
 
 static void test_monthly_renewal(void **state)
 {
 	(void)state;
 	for (unsigned day = 0; day <= 60; day += 10, relay.now += 10 * DAY_S) {
-		VISIT(1, NAME_RENEW, NAME_DONE);
+		DIALOG(1, NAME_RENEW, NAME_DONE);
 		assert_int_equal(names_number(relay.record.number), 1 + day / 30);
 	}
-	VISIT(1, NAME_RELEASE, NAME_DONE);
-	VISIT(1, NAME_RENEW, NAME_MISSING);
+	DIALOG(1, NAME_RELEASE, NAME_DONE);
+	DIALOG(1, NAME_RENEW, NAME_MISSING);
 }
 
 int main(void)

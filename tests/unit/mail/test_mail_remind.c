@@ -46,7 +46,7 @@ static void refuse_after(unsigned minutes, unsigned status)
 {
 	w.relay->now += minutes * 60;
 	w.relay->refuses = status;
-	assert_int_equal(visit(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_NO_TROUBLE);
+	assert_int_equal(dialog(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_NO_TROUBLE);
 	w.relay->refuses = 0;
 }
 
@@ -61,15 +61,15 @@ static void test_busy_and_old_relays(void **state)
 
 static void test_relay_that_has_left_the_card(void **state)
 {
-	unsigned visits = 0;
+	unsigned dialogs = 0;
 	struct mail_state alices = load(&w.alice);
 	(void)state;
 	alices.writers[0].relay_key[0] ^= 1;
 	alices.changed = true;
 	save(&w.alice, &alices);
 	for (unsigned hour = 0; hour < 23; hour++, w.relay->now += 3600)
-		visits += exchange(&w.alice);
-	assert_int_equal(visits, 6);
+		dialogs += exchange(&w.alice);
+	assert_int_equal(dialogs, 6);
 	assert_int_equal(w.relay->reminders, 0);
 }
 

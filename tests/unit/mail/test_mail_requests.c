@@ -24,7 +24,7 @@ static bool sends_again(const char *order)
 	}
 	save(&w.alice, &state);
 	assert_int_equal(w.alice.receipts, 1);
-	assert_int_equal(visit(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_NO_TROUBLE);
+	assert_int_equal(dialog(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_NO_TROUBLE);
 	return w.relay->letter_count == 2;
 }
 

@@ -38,7 +38,7 @@ static void test_sender_restored(void **state)
 		struct mail_state snapshot = load(&w.alice);
 		say(&w.alice, &w.bob, i == 0 ? "one" : "two");
 		mail_post_file(w.alice.mail, "photo.jpg", 0, which);
-		visit(&w.alice, MAIL_CONTACT, &w.bob, 0);
+		dialog(&w.alice, MAIL_CONTACT, &w.bob, 0);
 		restore(&w.alice, &snapshot);
 	}
 	assert_int_equal(w.relay->letter_count, 2 * 3); // text, receipt, file

@@ -9,7 +9,7 @@
 #include "endpoint/mail/bundle.h"
 #include "endpoint/mail/private.h"
 
-// Searches the stack after each step of the fixture's visits.
+// Searches the stack after each step of the fixture's dialogs.
 #define mail_next(...)                                                                             \
 	({                                                                                         \
 		const enum mail_step next = mail_next(__VA_ARGS__);                                \
@@ -247,7 +247,7 @@ static void a_prekey_is_wiped_31_days_after_it_was_replaced(void **state)
 		struct mail_request request;
 		struct mail_state bobs = load(&w.bob);
 		relay_node(w.relay, node);
-		mail_visit(w.bob.mail, node, w.relay->key, MAIL_CONTACT, &w.alice.contact,
+		mail_begin_dialog(w.bob.mail, node, w.relay->key, MAIL_CONTACT, &w.alice.contact,
 			w.relay->now);
 		mail_next(w.bob.mail, &bobs, w.relay->now, &request);
 		save(&w.bob, &bobs);
@@ -278,7 +278,7 @@ static void a_file_has_new_keys_and_is_checked(void **state)
 	fetch(&w.bob);
 	for (which[0] = 0; which[0] < 2; which[0]++) {
 		mail_post_file(w.alice.mail, "photo.jpg", sizeof(photo), which);
-		assert_int_equal(visit(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_NO_TROUBLE);
+		assert_int_equal(dialog(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_NO_TROUBLE);
 	}
 	const struct relay_chunk *chunks = w.relay->chunks;
 	assert_int_equal(w.relay->chunk_count, 2);

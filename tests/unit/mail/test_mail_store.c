@@ -162,13 +162,13 @@ static void test_crash_after_each_write(void **state)
 		memory_copy_all(&memory, &queued);
 		w.relay->letter_count = 0;
 		crash_at = writes + write;
-		visit(&w.alice, MAIL_CONTACT, &w.bob, 0);
+		dialog(&w.alice, MAIL_CONTACT, &w.bob, 0);
 		if (writes < crash_at)
 			break;
 		memory_copy_all(&memory, &backup);
 		w.relay->letter_count = letters_then;
 		begin_core(&w.alice);
-		visit(&w.alice, MAIL_CONTACT, &w.bob, 0);
+		dialog(&w.alice, MAIL_CONTACT, &w.bob, 0);
 		assert_int_equal(w.relay->letter_count, TEXTS);
 	}
 	crash_at = 0;
@@ -187,12 +187,12 @@ static void test_two_programs_seal_a_text_once(void **state)
 	w.relay->bundles[0].items = 0;
 	second.mail = NULL;
 	begin_core(&second);
-	visit(&second, MAIL_CONTACT, &w.bob, 1);
+	dialog(&second, MAIL_CONTACT, &w.bob, 1);
 	struct mail_request request;
 	struct mail_state loaded = load(&second);
 	assert_int_equal(mail_next(second.mail, &loaded, w.relay->now, &request), MAIL_ASK);
 	save(&second, &loaded);
-	visit(&w.alice, MAIL_CONTACT, &w.bob, 2); // seals while the second one waits for prekeys
+	dialog(&w.alice, MAIL_CONTACT, &w.bob, 2); // seals while the second one waits for prekeys
 	const unsigned status = relay_answer(w.relay, &request, &size, &broken);
 	loaded = load(&second);
 	mail_answer(second.mail, &loaded, w.relay->now, status, w.relay->answer, size, true);
@@ -205,10 +205,10 @@ static void test_refusals_leave_texts_queued(void **state)
 {
 	(void)state;
 	w.relay->offers ^= SERVICES_LETTERS;
-	assert_int_equal(visit(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_NOT_OFFERED);
+	assert_int_equal(dialog(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_NOT_OFFERED);
 	w.relay->offers ^= SERVICES_LETTERS;
 	w.relay->refuses = 404;
-	assert_int_equal(visit(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_NO_KEYS);
+	assert_int_equal(dialog(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_NO_KEYS);
 	w.relay->refuses = 0;
 	w.relay->queue_full = true;
 	assert_int_equal(say(&w.alice, &w.bob, "refused"), MAIL_QUEUE_FULL);

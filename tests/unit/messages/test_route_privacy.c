@@ -81,7 +81,7 @@ static void no_failure_widens_the_setting(void **state)
 	}
 }
 
-static void a_trunk_to_the_second_relay_comes_before_a_visit_to_the_first(void **state)
+static void a_trunk_to_the_second_relay_comes_before_a_dialog_with_the_first(void **state)
 {
 	const struct endpoint_contact from = {.relay_count = 1};
 	const struct endpoint_contact to = {
@@ -100,7 +100,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(no_failure_widens_the_setting),
-		cmocka_unit_test(a_trunk_to_the_second_relay_comes_before_a_visit_to_the_first),
+		cmocka_unit_test(a_trunk_to_the_second_relay_comes_before_a_dialog_with_the_first),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
