@@ -94,9 +94,10 @@ static int touch(struct contacts *book, const uint8_t *key, struct reason *why)
 
 static int mark_blocked(struct contacts *book, const char *form, bool blocked, struct reason *why)
 {
-	const bool is_news =
+	const bool is_shared_change =
 		book->is_shared && (blocked || marks_has(&book->marks, MARK_BLOCKED, form));
-	const int result = is_news ? contacts_mark(book, MARK_CHANGED, form, true, why) : 0;
+	const int result =
+		is_shared_change ? contacts_mark(book, MARK_CHANGED, form, true, why) : 0;
 
 	return result != 0 ? result : contacts_mark(book, MARK_BLOCKED, form, blocked, why);
 }

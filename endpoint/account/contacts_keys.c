@@ -146,7 +146,7 @@ static int make_known(
 		book, MARK_KNOWS, pair_of(change->identity_key, change->context, value), true, why);
 }
 
-static bool is_news(
+static bool is_change(
 	const struct contacts *book, const struct contacts_change *change, bool is_current)
 {
 	const uint8_t *key = change->identity_key;
@@ -173,7 +173,7 @@ int contacts_note_known(struct contacts_store *store, const uint8_t *identity_ke
 
 	if (result != 0)
 		return reason_refine_storage(why, result);
-	const bool changes = is_news(book, &change, is_current);
+	const bool changes = is_change(book, &change, is_current);
 	contacts_release(book);
 	return changes ? contacts_apply(store, &change, true, why) : 0;
 }

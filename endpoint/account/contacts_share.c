@@ -66,7 +66,7 @@ static void raise_version(struct item *item, struct version version)
 }
 
 // Returns true if `a` has a change that `b` lacks.
-static bool has_news(const struct item *a, const struct item *b)
+static bool has_change(const struct item *a, const struct item *b)
 {
 	for (unsigned i = 0; i < a->count; i++)
 		if (a->versions[i].time > time_of(b, a->versions[i].device))
@@ -345,8 +345,8 @@ static int merge_item(
 		return 0;
 	read_item(book, item->form, &own);
 	const bool is_ahead =
-		has_news(&own, item) || marks_has(&book->marks, MARK_CHANGED, item->form);
-	const bool is_behind = has_news(item, &own);
+		has_change(&own, item) || marks_has(&book->marks, MARK_CHANGED, item->form);
+	const bool is_behind = has_change(item, &own);
 	if (is_ahead && !is_behind)
 		return 0;
 	// Equal versions differ after a restored file, or a change by an earlier release.

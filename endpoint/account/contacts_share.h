@@ -16,7 +16,7 @@ struct contacts_sharing {
 	uint32_t now;
 	// When this number changes, contacts_share sends the recent changes, the blocked peers and
 	// the privacy settings again. The caller changes it periodically, before undelivered
-	// messages expire (news_round in client/identity/updates.h).
+	// messages expire (updates_round in client/identity/updates.h).
 	uint32_t round;
 	// If not 0, a device has confirmed nothing since this time. contacts_share then sends a
 	// round at once, with all changes from that time on.

@@ -74,8 +74,8 @@ struct own_account {
 
 	uint32_t keys_due; // when to replace the keys after a device's removal; 0: not due
 	// Tells when to resend the user's keys to the other devices. Holds the value that
-	// news_round() had at the last sending. That value changes every 25 days and with each new
-	// account record, and each change triggers a resend.
+	// updates_round() had at the last sending. That value changes every 25 days and with each
+	// new account record, and each change triggers a resend.
 	uint32_t keys_round;
 	uint32_t replaced; // when the keys were last replaced, or 0
 	// When this device last confirmed that its copy of the user's keys is up to date, or 0 if

@@ -77,7 +77,7 @@ bool core_measure_measured(struct endpoint *e, const struct room_measured *m)
 			continue;
 		e->unmeasured = 0;
 		e->measures = true;
-		call->room.news = (struct room_seat_news){m->present, m->layers};
+		call->room.report = (struct room_seat_report){m->present, m->layers};
 		core_live_kept(e, call);
 		core_event(e, &(struct endpoint_event){
 				      .type = ENDPOINT_MEASURED,

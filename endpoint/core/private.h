@@ -281,7 +281,7 @@ struct call {
 		uint32_t epoch; // of ENTER's first key
 		uint32_t want;
 		uint8_t layer;
-		struct room_seat_news news;
+		struct room_seat_report report;
 	} room;
 };
 

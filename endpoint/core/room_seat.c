@@ -105,7 +105,7 @@ int room_seat_enter(struct endpoint *endpoint, const uint8_t seed[static ENDPOIN
 // If JOIN got lost in the trunk, the room's relay cannot answer. Another ENTER repeats it.
 static bool lacks_join(const struct call *call)
 {
-	return call->room.far && call->room.news.present == 0 && call->next_measure == 1 &&
+	return call->room.far && call->room.report.present == 0 && call->next_measure == 1 &&
 	       call->request.due == ENDPOINT_NEVER;
 }
 
@@ -127,8 +127,8 @@ void room_seat_measure(struct endpoint *endpoint, uint64_t id, uint32_t want, un
 	core_leave(endpoint);
 }
 
-struct room_seat_news room_seat_news(struct endpoint *endpoint, uint64_t id)
+struct room_seat_report room_seat_report(struct endpoint *endpoint, uint64_t id)
 {
 	const struct call *call = core_call_find(endpoint, id);
-	return call != NULL ? call->room.news : (struct room_seat_news){0};
+	return call != NULL ? call->room.report : (struct room_seat_report){0};
 }

@@ -9,7 +9,7 @@
 #include "endpoint/endpoint.h"
 
 // The state of the room, from the relay's last answer to room_seat_measure.
-struct room_seat_news {
+struct room_seat_report {
 	uint32_t present; // a bit for each occupied seat
 	// Members can send their audio in several qualities, called layers. Bit n is set if another
 	// member wants to receive layer n.
@@ -32,4 +32,4 @@ int room_seat_enter(struct endpoint *endpoint, const uint8_t seed[static ENDPOIN
 // Call it regularly: it also renews our membership, which is needed once an hour by default.
 void room_seat_measure(struct endpoint *endpoint, uint64_t call, uint32_t want, unsigned layer,
 	struct endpoint_time now);
-struct room_seat_news room_seat_news(struct endpoint *endpoint, uint64_t call);
+struct room_seat_report room_seat_report(struct endpoint *endpoint, uint64_t call);

@@ -146,7 +146,7 @@ void group_trust_changed(struct group *g, uint64_t now)
 }
 
 // Returns true while a member who was here before us may still tell of a removal.
-static bool awaits_news(const struct group *g)
+static bool awaits_update(const struct group *g)
 {
 	const uint64_t waited = g->now - g->seated_at;
 	bool awaits = g->answer_of == 0 && waited < OWNER_MS;
@@ -175,7 +175,7 @@ void admit_tick(struct group *g)
 	const unsigned wait_ms = group_is_owner(g, g->self.public_key) ? 0 : ASK_MS;
 
 	if (!g->briefed) {
-		if (awaits_news(g))
+		if (awaits_update(g))
 			return;
 		g->briefed = true;
 		admit_review(g);

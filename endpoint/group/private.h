@@ -157,7 +157,7 @@ void greeting_tick(struct group *g, struct member *m);
 void admit_proven(struct group *g, struct member *m);
 // Notes the verdict of an owner that runs release 0.3.
 void admit_note_owners(struct group *g, const uint8_t *identity, bool in);
-// Returns the standing that a member gets if no further news comes.
+// Returns the standing that a member gets if no further update comes.
 enum group_standing admit_merit(const struct group *g, const struct member *m);
 void admit_record_changed(struct group *g);
 // Applies contacts and verdicts to all members.

@@ -95,7 +95,7 @@ static void answer(struct group *g, struct member *m, const struct group_word *a
 }
 
 static void take_page(
-	struct group *g, struct member *m, const struct group_word *page, bool is_news)
+	struct group *g, struct member *m, const struct group_word *page, bool has_changed)
 {
 	m->record.is_answered = true;
 	m->record.confirmed = MAX(m->record.confirmed, page->echo);
@@ -104,7 +104,7 @@ static void take_page(
 	m->record.tries = 0;
 	m->record.fetch_at = m->record.tell_at = 0;
 	m->record.position = page->version;
-	if (is_news)
+	if (has_changed)
 		g->fetch_at = g->now + FETCH_MS;
 	if (page->version <= page->position || page->version >= ROOM_ENTRIES_MAX) {
 		m->record.fetched = m->record.fetching;

@@ -51,9 +51,9 @@ static uint64_t tick(void *context)
 }
 
 // Boxes keep no state at the relay, so the next one just takes the new transport.
-static void on_way(void *context, const struct relay_way_news *news)
+static void on_way(void *context, const struct relay_way_report *report)
 {
-	(void)news;
+	(void)report;
 	box_way_wake(context);
 }
 

@@ -113,21 +113,21 @@ static uint64_t tick(void *context)
 	return next(base);
 }
 
-static void on_way(void *context, const struct relay_way_news *news)
+static void on_way(void *context, const struct relay_way_report *report)
 {
 	struct driver_base *base = context;
 
-	relay_way_keep(&base->way, news);
+	relay_way_keep(&base->way, report);
 	if (base->way_told != NULL)
-		base->way_told(base->way_context, news);
-	if (news->way == RELAY_WAY_NONE)
+		base->way_told(base->way_context, report);
+	if (report->way == RELAY_WAY_NONE)
 		return;
 	if (base->hidden != NULL) {
-		hidden_moved(base->hidden, &news->relay, now());
+		hidden_moved(base->hidden, &report->relay, now());
 		base->due = 0;
 		core_io_deadline(base->io, 0);
 	}
-	base->moved(base, news);
+	base->moved(base, report);
 }
 
 // ---- opening and closing ----

@@ -13,7 +13,7 @@
 #include "endpoint/io/relay_detour.h"
 #include "endpoint/mesh/hidden.h"
 
-typedef void driver_way_fn(void *context, const struct relay_way_news *news);
+typedef void driver_way_fn(void *context, const struct relay_way_report *report);
 
 struct driver_base {
 	struct core_io *io;
@@ -28,7 +28,7 @@ struct driver_base {
 	struct relay_detour *detour;
 	// The latest switch between UDP and TLS for a relay's traffic. Until the first switch, its
 	// relay address is empty (family 0).
-	struct relay_way_news way;
+	struct relay_way_report way;
 	driver_way_fn *moved;
 	// Optional callback that the driver's owner may set. It reports each switch between UDP and
 	// TLS for a relay, before the core learns of the switch.

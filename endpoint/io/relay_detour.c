@@ -37,7 +37,7 @@ struct reached {
 
 struct relay_detour {
 	struct core_io *io;
-	void (*told)(void *context, const struct relay_way_news *news);
+	void (*told)(void *context, const struct relay_way_report *report);
 	void *context;
 	struct reached reached[RELAYS_MAX];
 	uint64_t due; // of the timer
@@ -60,20 +60,20 @@ static struct reached *find(struct relay_detour *detour, const struct endpoint_t
 
 // ---- what is to be done ----
 
-void relay_way_keep(struct relay_way_news *last, const struct relay_way_news *news)
+void relay_way_keep(struct relay_way_report *last, const struct relay_way_report *report)
 {
 	const bool tells_less =
-		news->way == RELAY_WAY_NONE && news->failure.why == CONNECTION_NO_WAY &&
+		report->way == RELAY_WAY_NONE && report->failure.why == CONNECTION_NO_WAY &&
 		last->way == RELAY_WAY_NONE && last->failure.why != CONNECTION_NO_WAY &&
-		!transport_same(&last->relay, &news->relay);
+		!transport_same(&last->relay, &report->relay);
 
 	if (!tells_less)
-		*last = *news;
+		*last = *report;
 }
 
 static void tell(struct reached *r, enum relay_way way, const struct relay_stream_failure *failure)
 {
-	const struct relay_way_news news = {
+	const struct relay_way_report report = {
 		.way = way,
 		.relay = r->relay,
 		.port = way == RELAY_WAY_TLS ? relay_stream_port(r->stream) : 0,
@@ -83,7 +83,7 @@ static void tell(struct reached *r, enum relay_way way, const struct relay_strea
 	};
 	r->lost = way == RELAY_WAY_NONE && (r->lost || r->suspected);
 	r->suspected = false;
-	r->detour->told(r->detour->context, &news);
+	r->detour->told(r->detour->context, &report);
 }
 
 static void probe(struct reached *r)
@@ -289,7 +289,7 @@ static const struct core_io_detour beneath = {
 // ---- making and closing ----
 
 struct relay_detour *relay_detour_begin(struct core_io *io,
-	void (*told)(void *context, const struct relay_way_news *news), void *context)
+	void (*told)(void *context, const struct relay_way_report *report), void *context)
 {
 	struct relay_detour *detour = calloc(1, sizeof(*detour));
 

@@ -11,11 +11,11 @@ struct relay_detour;
 enum relay_way {
 	RELAY_WAY_UDP, // UDP works again
 	RELAY_WAY_TLS,
-	RELAY_WAY_NONE, // neither UDP nor TLS works; relay_way_news.failure says why
+	RELAY_WAY_NONE, // neither UDP nor TLS works; relay_way_report.failure says why
 };
 
 // Reports that the transport to one relay has changed.
-struct relay_way_news {
+struct relay_way_report {
 	enum relay_way way;
 	struct endpoint_transport relay;
 	uint16_t port; // the TCP port of the TLS connection
@@ -26,15 +26,15 @@ struct relay_way_news {
 	struct relay_stream_failure failure;
 };
 
-// Saves the report `news` in *last. Exception: if *last holds a more specific error for a different
+// Saves `report` in *last. Exception: if *last holds a more specific error for a different
 // relay address, a "no route" error does not overwrite it.
-void relay_way_keep(struct relay_way_news *last, const struct relay_way_news *news);
+void relay_way_keep(struct relay_way_report *last, const struct relay_way_report *report);
 
 // Enables the TLS fallback on `io`. Returns NULL if out of memory. The loop calls `told` whenever
 // the transport to a relay changes. A switch between UDP and TLS changes the source address or port
 // that the relay sees.
 struct relay_detour *relay_detour_begin(struct core_io *io,
-	void (*told)(void *context, const struct relay_way_news *news), void *context);
+	void (*told)(void *context, const struct relay_way_report *report), void *context);
 // Starts to probe each relay in use over UDP, and falls back to TLS if the probes get no answer.
 // Call it when a voice call loses frames. Accepts NULL.
 void relay_detour_suspect(struct relay_detour *detour);

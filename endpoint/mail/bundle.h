@@ -31,7 +31,7 @@ int bundle_month_make(struct bundle_month *out,
 enum bundle_flag {
 	BUNDLE_WANTS_WAKING = 1,
 	BUNDLE_READS_FORMAT_2 = 2,
-	BUNDLE_READS_RECORDS = 4, // and news; the bundle states its term
+	BUNDLE_READS_RECORDS = 4, // and updates; the bundle states its term
 	BUNDLE_STANDS_IN = 8,     // a further device has made it for the first one
 	BUNDLE_IS_FORMER = 16,    // its card has replaced keys
 	BUNDLE_READS_NOTES = 32,  // about reply keys; the bundle names its installation

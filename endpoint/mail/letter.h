@@ -41,7 +41,7 @@ enum {
 };
 
 struct letter_content {
-	uint8_t kind;    // a message, news, 'r' receipt, 'a' request to send again, 'd' grant
+	uint8_t kind;    // a message, an update, 'r' receipt, 'a' request to send again, 'd' grant
 	uint32_t time;   // s since 1970
 	uint32_t expiry; // s since 1970; 0: none
 	const uint8_t *data;
@@ -62,7 +62,8 @@ static inline bool letter_is_message(uint8_t kind)
 // The only byte of kind 'm'. A query has no new card, and just asks for a receipt with its record.
 enum letter_move { LETTER_MOVE, LETTER_QUERY };
 
-// Returns true for news that each device of a contact gets: 'm', a new card, and 'g', a room.
+// Returns true for an account update that each device of a contact gets: 'm', a new card, and 'g',
+// a room.
 static inline bool letter_is_for_contacts(uint8_t kind)
 {
 	return kind == 'm' || kind == 'g';
@@ -70,7 +71,7 @@ static inline bool letter_is_for_contacts(uint8_t kind)
 
 // Returns true for those kinds, and for what the user's devices tell each other: 's' contacts,
 // 'n' names and 'k' keys.
-static inline bool letter_is_news(uint8_t kind)
+static inline bool letter_is_update(uint8_t kind)
 {
 	return letter_is_for_contacts(kind) || kind == 's' || kind == 'n' || kind == 'k';
 }

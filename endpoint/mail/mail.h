@@ -94,7 +94,7 @@ enum mail_trust {
 	MAIL_TRUST_UNDECIDED,
 };
 
-// Describes a letter's sender who has changed to new keys. The callback mail_calls.news fills it
+// Describes a letter's sender who has changed to new keys. The callback mail_calls.update fills it
 // in. `card` holds the new keys, and `devices` the new device list.
 struct mail_successor {
 	// True if the letter's sender is in our contact list. If false, the sender's former keys
@@ -164,14 +164,14 @@ struct mail_calls {
 	// Reports that the relay has newer prekeys of ours than the state knows. Either the state
 	// is from a backup, or a copy of it is in use, which takes some of our letters.
 	void (*elsewhere)(void *context);
-	// Reports that the state may be a backup, which lacks news that we have confirmed since.
+	// Reports that the state may be a backup, which lacks updates that we have confirmed since.
 	void (*behind)(void *context);
 	void (*standing)(void *context, enum mail_standing standing);
 	// Lets the application read account changes in a received letter, such as its sender's move
 	// to another relay. Runs before the letter's message is delivered. May be NULL.
 	// - Return true to acknowledge the change. Otherwise the sender announces it again.
 	// - If the sender has changed keys, write the new and former keys to *sender.
-	bool (*news)(void *context, const struct mail_person *from,
+	bool (*update)(void *context, const struct mail_person *from,
 		const struct letter_content *content, struct mail_successor *sender);
 	// Returns true if `identity` is an old key that a contact no longer uses. May be NULL.
 	bool (*is_retired)(void *context, const uint8_t *identity);
@@ -366,26 +366,28 @@ void mail_survey_devices(struct mail *mail, struct mail_survey *survey);
 // Makes later dialogs leave our incoming letters and files at the relay.
 // - If `peeks` is false, dialogs skip fetching, but do all their other work.
 // - If `peeks` is true, dialogs do only one thing: they pass waiting letters about group calls to
-//   the callback mail_calls.news, which must be set.
+//   the callback mail_calls.update, which must be set.
 void mail_skip_fetching(struct mail *mail, bool peeks);
 // Schedules each message that was sent at or after `since`, and has no receipt, to be sent again in
 // a new letter.
 void mail_repeat_since(struct mail_state *state, uint32_t since);
 // Stops resending the messages in the outbox. Each message expires unless its receipt arrives.
 void mail_abandon_all(struct mail_state *state);
-// Puts news about our account, such as a move to another relay, into the outbox for this person.
-// since: 0, or that of the lapsed news that it repeats (mail_lapse.h). Returns false if out of
+// Puts an update about our account, such as a move to another relay, into the outbox for this
+// person.
+//
+// since: 0, or that of the lapsed update that it repeats (mail_lapse.h). Returns false if out of
 // memory.
-bool mail_add_news(struct mail_state *state, const struct mail_person *to,
+bool mail_add_update(struct mail_state *state, const struct mail_person *to,
 	const struct letter_content *content, uint32_t since);
-// Returns true if the outbox has news of a move for `to`, without a receipt.
+// Returns true if the outbox has an update about a move for `to`, without a receipt.
 bool mail_move_is_unconfirmed(struct mail_state *state, const struct mail_person *to);
 // Stores the device list from a person's account record. Returns false if out of memory.
 bool mail_note_devices(struct mail_state *state, const struct mail_person *card,
 	const struct device_list *devices);
 // Delays the next attempt to tell `to` of a move or a room. Call it when the relay of `to` is
 // unreachable. The delay doubles each time, up to a day.
-void mail_postpone_news(struct mail_state *state, const struct mail_person *to, uint32_t now);
+void mail_postpone_updates(struct mail_state *state, const struct mail_person *to, uint32_t now);
 
 // Returns true if we have something to send to this person's relay: a queued message, a receipt, or
 // a retransmission.

@@ -224,10 +224,10 @@ bool mail_accept(struct mail *m, struct mail_state *state, const struct mail_per
 	if (content->expiry != 0 && content->expiry < mail_clock_earlier(m))
 		return true;
 	m->sender.count = 0;
-	const bool is_heard =
-		m->calls.news != NULL && m->calls.news(m->calls.context, from, content, &m->sender);
+	const bool is_heard = m->calls.update != NULL &&
+			      m->calls.update(m->calls.context, from, content, &m->sender);
 	mail_follow(m, state, &m->sender);
-	if (is_heard && letter_is_news(content->kind) && content->id != NULL)
+	if (is_heard && letter_is_update(content->kind) && content->id != NULL)
 		owe(m, state, from, content->id, false);
 	if (letter_is_message(content->kind))
 		return take_message(

@@ -111,7 +111,7 @@ static void add_copy(struct mail_state *state, const struct mail_sent *sent, con
 		.state = MAIL_STORED,
 		.time = sent->time,
 		.expiry = sent->expiry,
-		.since = letter_is_news(sent->kind) ? sent->since : 0,
+		.since = letter_is_update(sent->kind) ? sent->since : 0,
 		.is_unlisted = true};
 	memcpy(copy->to.delivery, device, MAIL_KEY_SIZE);
 	memcpy(copy->id, sent->id, MAIL_ID_SIZE);

@@ -99,7 +99,7 @@ static void repeat(void *since, struct mail_state *state, struct mail_state *par
 {
 	for (uint32_t i = 0; i < part->sent_count; i++) {
 		struct mail_sent *sent = &part->sents[i];
-		if (sent->copy != NULL && !letter_is_news(sent->kind) &&
+		if (sent->copy != NULL && !letter_is_update(sent->kind) &&
 			sent->time >= *(const uint32_t *)since) {
 			seal_again(state, sent);
 			part->changed = true;

@@ -24,14 +24,14 @@ uint64_t mail_lapse_time(const struct mail_sent *sent)
 		return (uint64_t)sent->time + MAIL_COPY_LIFE;
 	const uint32_t life = MIN(sent->expiry - sent->time, MAIL_COPY_LIFE);
 	// The rest of its life is how long this device may stay off.
-	return sent->time + (mail_news_is_old(sent) ? life / 6 * 5 : life / 3);
+	return sent->time + (mail_update_is_old(sent) ? life / 6 * 5 : life / 3);
 }
 
 void mail_lapse_limit(const struct mail *m, struct mail_sent *sent)
 {
 	const uint64_t expiry = m->now + (uint64_t)m->epochs * m->epoch_seconds;
 
-	if (sent->kind == 'm' && !mail_news_is_tried_once(sent) && expiry < sent->expiry)
+	if (sent->kind == 'm' && !mail_update_is_tried_once(sent) && expiry < sent->expiry)
 		sent->expiry = (uint32_t)expiry;
 }
 

@@ -95,7 +95,7 @@ static size_t write_owed(
 
 struct letter_content mail_sent_content(const struct mail_sent *sent)
 {
-	const bool repeats = letter_is_news(sent->kind) && sent->since != 0;
+	const bool repeats = letter_is_update(sent->kind) && sent->since != 0;
 
 	return (struct letter_content){.kind = sent->kind,
 		.time = repeats ? (uint32_t)sent->since : sent->time,
@@ -140,7 +140,7 @@ static bool choose(const struct mail *m, struct mail_state *state, struct conten
 		return letter->size > 0;
 	}
 	// A receipt has the record, too, and must not overtake the blocks that go ahead of it.
-	out->sent = m->is_at_former ? mail_news_find_unsent(m, state, &out->walk) : NULL;
+	out->sent = m->is_at_former ? mail_update_find_unsent(m, state, &out->walk) : NULL;
 	if (out->sent != NULL)
 		return choose_copy(state, out);
 	letter->id = no_id;
@@ -347,9 +347,10 @@ static int put_letter(struct mail *m, struct mail_state *state, struct mail_outg
 	if (!mail_postage_attach(m, &put.letters[0]))
 		return MAIL_AGAIN;
 	static const uint8_t no_wake[SERVICES_WAKE_FIELD_SIZE] = {SERVICES_NO_WAKE};
-	// A browser has to show each push, and a receipt or news shows nothing. Only a relay that
-	// wakes is told. A device gets no letters for a new card until it has fetched the keys.
-	const bool is_quiet = sent == NULL || (letter_is_news(sent->kind) &&
+	// A browser has to show each push, and a receipt or an update shows nothing. Only a relay
+	// that wakes is told. A device gets no letters for a new card until it has fetched the
+	// keys.
+	const bool is_quiet = sent == NULL || (letter_is_update(sent->kind) &&
 						      !(sent->kind == 'k' && m->is_at_former));
 	if ((m->offers & SERVICES_WAKING) != 0 && is_quiet)
 		put.letters[0].wake = no_wake;

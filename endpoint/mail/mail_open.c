@@ -268,9 +268,9 @@ static bool is_invitation(const struct letter_content *content)
 }
 
 // Returns true for a contact's new card, or our own devices' changes, whose first letter has
-// expired. The waiting letters are then all younger than that news. Our own new keys count at any
+// expired. The waiting letters are then all younger than that update. Our own new keys count at any
 // age, because they end a removed device's changes.
-static bool is_missed_news(
+static bool is_missed_update(
 	const struct mail *m, const struct mail_person *from, const struct letter_content *content)
 {
 	const bool is_own = memcmp(from->identity, m->self.identity, MAIL_KEY_SIZE) == 0;
@@ -293,8 +293,8 @@ void mail_peek_letter(
 		    &reader) == 0) {
 		if (is_invitation(&content))
 			content.kind = 'g';
-		if (m->previews ? is_missed_news(m, &reader.from, &content) : content.kind == 'g')
-			(void)m->calls.news(m->calls.context, &reader.from, &content, &m->sender);
+		if (m->previews ? is_missed_update(m, &reader.from, &content) : content.kind == 'g')
+			(void)m->calls.update(m->calls.context, &reader.from, &content, &m->sender);
 	}
 	sodium_memzero(&reader, sizeof(reader));
 	sodium_stackzero(STACK_WIPED);

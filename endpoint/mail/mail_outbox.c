@@ -29,7 +29,7 @@ static uint32_t next_check(const struct mail *m, const struct mail_sent *sent)
 {
 	const uint32_t age = m->now > sent->time + MAIL_DAY ? m->now - sent->time : MAIL_DAY;
 
-	if (mail_news_is_tried_once(sent))
+	if (mail_update_is_tried_once(sent))
 		return MAIL_NEVER;
 	return m->now + (age < MAIL_PAUSE_MAX ? age : MAIL_PAUSE_MAX);
 }
@@ -158,7 +158,7 @@ void mail_outbox_stored(
 		m->calls.dequeued(m->calls.context, sent);
 	sent->prekey = letter->prekey;
 	sent->next = next_check(m, sent);
-	if (sent->copy != NULL && !letter_is_news(sent->kind))
+	if (sent->copy != NULL && !letter_is_update(sent->kind))
 		mail_remind_plan(m, state, sent);
 	if (m->is_diverted && m->is_surplus) { // the next epoch brings a new share
 		sent->next = m->now + m->epoch_seconds - m->relay_now % m->epoch_seconds;
@@ -234,7 +234,7 @@ static bool can_resend_here(const struct mail *m, const struct mail_sent *sent)
 	       (sent->kind != 'f' || memcmp(sent->relay_key, m->relay_key, MAIL_KEY_SIZE) == 0);
 }
 
-// Keeps news from a blocked or removed contact, also if the user writes to that person.
+// Keeps updates from a blocked or removed contact, also if the user writes to that person.
 static bool is_withheld(const struct mail *m, const struct mail_sent *sent)
 {
 	return letter_is_for_contacts(sent->kind) &&
@@ -272,7 +272,7 @@ static bool may_be_lost(const struct mail_sent *sent, const struct bundle *bundl
 {
 	// A contact that has gone back to format 1 would show a second letter, too.
 	const unsigned needed =
-		letter_is_news(sent->kind) ? BUNDLE_READS_RECORDS : BUNDLE_READS_FORMAT_2;
+		letter_is_update(sent->kind) ? BUNDLE_READS_RECORDS : BUNDLE_READS_FORMAT_2;
 
 	return (bundle->flags & needed) != 0 && sent->prekey != bundle->prekey_id;
 }
@@ -433,9 +433,9 @@ static bool hear_part(const struct mail *m, struct mail_state *state, struct mai
 		}
 		mail_fan_out(state, sent); // the relay's answer may have been lost
 		sent = &part->sents[i];
-		if (mail_news_is_query(sent))
+		if (mail_update_is_query(sent))
 			mail_outbox_settle(state, sent, MAIL_RECEIVED);
-		if (named->by_other && letter_is_news(sent->kind)) // each device needs it
+		if (named->by_other && letter_is_update(sent->kind)) // each device needs it
 			continue;
 		// New prekeys may be a thief's, so no device gets a second letter from now on.
 		// A request that came before this receipt is still answered.

@@ -5,7 +5,7 @@
 // Queues that the relay cannot read now are passed over, and the next pull begins with them.
 //
 // After an absence that has cost letters, a preview comes first. The letter of a removed device or
-// a blocked sender can be older than the repeated news that would drop it.
+// a blocked sender can be older than the repeated update that would drop it.
 #include "endpoint/mail/private.h"
 
 #include <sodium.h>
@@ -179,7 +179,7 @@ static void begin(struct mail *m, struct mail_state *state)
 		m->from = now - LOOK_BACK;
 	if (now - m->from > m->epochs)
 		m->from = now - m->epochs;
-	m->previews = !m->peeks && m->calls.news != NULL && has_missed(m, state);
+	m->previews = !m->peeks && m->calls.update != NULL && has_missed(m, state);
 	if (m->previews)
 		(void)set_seen(m, state, 0, MIN(done, READ_ALL + PREVIEWS) - 1);
 }

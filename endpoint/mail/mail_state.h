@@ -153,7 +153,8 @@ struct mail_sent {
 	uint32_t time, expiry, received;
 	union {
 		uint64_t size; // of a message
-		// For news that repeats unconfirmed news: when that was first told. Otherwise 0.
+		// For an update that repeats an unconfirmed one: when that was first told.
+		// Otherwise 0.
 		uint64_t since;
 	};
 	// For a file, its name. For a text message, the first characters, which are wiped when a
@@ -180,8 +181,8 @@ struct mail_sent {
 	uint8_t *copy;
 	uint16_t copy_size;
 	// If true, the user's list of sent messages omits this entry. That is so for copies to a
-	// recipient's additional devices, and for internal messages, such as the news that we have
-	// moved to another relay.
+	// recipient's additional devices, and for internal messages, such as the update about our
+	// move to another relay.
 	bool is_unlisted;
 };
 
@@ -248,7 +249,8 @@ struct mail_seen {
 	// - The string "archive": the row is a timer for one group of archived contacts
 	//   (mail_store.h). `epoch` is the group's number. `number` is the time of the group's next
 	//   task, such as a reminder.
-	// - The string "lapsed news": the outbox has news that must be told again (mail_lapse.h).
+	// - The string "lapsed news": the outbox has an update that must be told again
+	// (mail_lapse.h).
 	// - The string "reply keys": `number` is the day of their last sweep (mail_reply.c).
 	// - The hash of this further device and its card: `number` is the last term whose list
 	//   had this device (mail_standing.c).

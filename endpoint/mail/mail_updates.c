@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Sends the account's record and its news: moves, and changes for the user's other devices.
+// Sends the account's record and its updates: moves, and changes for the user's other devices.
 //
-// News enters the outbox like a device's copy: unlisted, and due for its first letter. So it is
-// sent again until its receipt, holds up no text, and waits for a recipient that can read it.
+// An update enters the outbox like a device's copy: unlisted, and due for its first letter. So it
+// is sent again until its receipt, holds up no text, and waits for a recipient that can read it.
 #include "endpoint/mail/private.h"
 
 #include <sodium.h>
@@ -31,7 +31,7 @@ void mail_attach_record(
 
 	// The card names our relay, which a hidden letter keeps from its recipient.
 	if (m->hops == 2 && !m->shows_record && !is_answer &&
-		(!letter_is_news(content->kind) || content->kind == 'g'))
+		(!letter_is_update(content->kind) || content->kind == 'g'))
 		return;
 	if ((bundle->flags & BUNDLE_READS_RECORDS) == 0 ||
 		LETTER_FORMAT_2_OVERHEAD + content->size + m->record_size > room)
@@ -43,7 +43,7 @@ void mail_attach_record(
 		content->record_size += m->record_extra;
 }
 
-bool mail_add_news(struct mail_state *state, const struct mail_person *to,
+bool mail_add_update(struct mail_state *state, const struct mail_person *to,
 	const struct letter_content *content, uint32_t since)
 {
 	struct mail_sent *sent = mail_add_sent(state);
@@ -72,7 +72,7 @@ bool mail_move_is_unconfirmed(struct mail_state *state, const struct mail_person
 	return sent != NULL;
 }
 
-struct mail_sent *mail_news_find_unsent(
+struct mail_sent *mail_update_find_unsent(
 	const struct mail *m, struct mail_state *state, struct mail_walk *walk)
 {
 	struct mail_sent *sent = mail_cursors_seek(state, &m->person, MAIL_SEARCH_OPEN, 0, walk);
@@ -82,23 +82,23 @@ struct mail_sent *mail_news_find_unsent(
 	return sent;
 }
 
-bool mail_news_is_query(const struct mail_sent *sent)
+bool mail_update_is_query(const struct mail_sent *sent)
 {
 	return sent->kind == 'm' && sent->copy != NULL && sent->copy_size == 1 &&
 	       sent->copy[0] == LETTER_QUERY;
 }
 
-bool mail_news_is_old(const struct mail_sent *sent)
+bool mail_update_is_old(const struct mail_sent *sent)
 {
 	return sent->since != 0 && sent->time > sent->since + EAGER_S;
 }
 
-bool mail_news_is_tried_once(const struct mail_sent *sent)
+bool mail_update_is_tried_once(const struct mail_sent *sent)
 {
-	return letter_is_for_contacts(sent->kind) && mail_news_is_old(sent);
+	return letter_is_for_contacts(sent->kind) && mail_update_is_old(sent);
 }
 
-void mail_postpone_news(struct mail_state *state, const struct mail_person *to, uint32_t now)
+void mail_postpone_updates(struct mail_state *state, const struct mail_person *to, uint32_t now)
 {
 	struct mail_walk walk;
 
@@ -108,7 +108,7 @@ void mail_postpone_news(struct mail_state *state, const struct mail_person *to, 
 			continue;
 		sent->next = now + PAUSE_MIN +
 			     (now - sent->time < MAIL_DAY ? now - sent->time : MAIL_DAY);
-		if (mail_news_is_tried_once(sent))
+		if (mail_update_is_tried_once(sent))
 			sent->next = MAIL_NEVER;
 		state->changed = true;
 	}

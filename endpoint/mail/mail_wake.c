@@ -108,7 +108,7 @@ static int ask_put(struct mail *m, const struct wake_state *state, const struct 
 		return settle(m, WAKING_ACTIVE);
 	}
 	if (w->is_checked || filed == 0) {
-		w->is_news |= first == now;
+		w->is_notable |= first == now;
 		// A letter of a month's last hour may be pushed in the next month.
 		first -= first % SERVICES_MONTH_EPOCHS == 0;
 		w->filed = (uint32_t)number_min(number_min(end, first + SERVICES_WAKE_COUNT),
@@ -171,7 +171,7 @@ static int wake_next(struct mail *m, struct mail_state *letters, struct mail_req
 		return settle(m, result == -ENOENT ? WAKING_UNUSED : WAKING_UNREAD);
 	blake3_hash(state.token, sizeof(state.token), w->token_hash);
 	const int step = decide(m, &state, request);
-	w->is_news |= step == MAIL_ASK && w->asked != WAKING_ASKED_PUT;
+	w->is_notable |= step == MAIL_ASK && w->asked != WAKING_ASKED_PUT;
 	return wake_state_close(w->storage, &state, w->error) == 0 ? step
 								   : settle(m, WAKING_UNREAD);
 }

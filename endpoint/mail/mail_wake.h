@@ -40,7 +40,7 @@ struct mail_waking {
 	enum mail_waking_outcome outcome;
 	// True if there is something to tell the user. A routine renewal of the subscription leaves
 	// it false.
-	bool is_news;
+	bool is_notable;
 	// When our push subscription ends, in seconds since 1970. Valid only if it is active.
 	uint32_t until;
 	char error[RECORD_ERROR_SIZE];

@@ -143,7 +143,7 @@ struct mail {
 
 	// ---- queues ----
 	bool pulled, looks_back, has_waited;
-	bool previews;                 // this pass only looks for news, after a long absence
+	bool previews;                 // this pass only looks for updates, after a long absence
 	uint32_t from, to_epoch, last; // the range that is asked for, and the last epoch
 	uint32_t due;                  // the first epoch that no pull has read to its end
 	uint32_t gap; // the first such epoch that this dialog has passed over; 0: none
@@ -308,31 +308,33 @@ void mail_revoke(struct mail *m, struct mail_state *state);
 // Returns the upload of the posted file to the dialog's person and relay, or NULL.
 struct mail_upload *mail_find_upload(const struct mail *m, const struct mail_state *state);
 
-// ---- mail_news.c ----
+// ---- mail_updates.c ----
 
 // Adds our record to a letter if it fits, and if the bundle's owner can and may read it.
 void mail_attach_record(
 	const struct mail *m, const struct bundle *bundle, struct letter_content *content);
-// Returns the oldest news of kind 'k' for m->person that has had no letter, even if it is not due.
-struct mail_sent *mail_news_find_unsent(
+// Returns the oldest update of kind 'k' for m->person that has had no letter, even if it is not
+// due.
+struct mail_sent *mail_update_find_unsent(
 	const struct mail *m, struct mail_state *state, struct mail_walk *walk);
 // Returns true for an unconfirmed LETTER_QUERY. The receipt of any one device answers it.
-bool mail_news_is_query(const struct mail_sent *sent);
-// Returns true for news that has been unconfirmed for half a year. It lapses once a month.
-bool mail_news_is_old(const struct mail_sent *sent);
-// Returns true for old news to a contact. It gets one attempt before it lapses, so a contact who
-// never returns costs one dialog a month.
-bool mail_news_is_tried_once(const struct mail_sent *sent);
+bool mail_update_is_query(const struct mail_sent *sent);
+// Returns true for an update that has been unconfirmed for half a year. It lapses once a month.
+bool mail_update_is_old(const struct mail_sent *sent);
+// Returns true for an old update to a contact. It gets one attempt before it lapses, so a contact
+// who never returns costs one dialog a month.
+bool mail_update_is_tried_once(const struct mail_sent *sent);
 
 // ---- mail_lapse.c ----
 
-// Returns true for lasting news without a receipt. Such a row stays open beyond its expiry.
+// Returns true for a lasting update without a receipt. Such a row stays open beyond its expiry.
 bool mail_lapse_awaits(const struct mail_sent *sent);
-// Returns when a message's copy is wiped. Lasting news lapses then, before its letter expires.
+// Returns when a message's copy is wiped. A lasting update lapses then, before its letter expires.
 uint64_t mail_lapse_time(const struct mail_sent *sent);
-// Makes news of a new card lapse sooner if the dialog's relay keeps letters for less than 30 days.
+// Makes an update about a new card lapse sooner if the dialog's relay keeps letters for less than
+// 30 days.
 void mail_lapse_limit(const struct mail *m, struct mail_sent *sent);
-// Notes in the state that the outbox has lapsed news.
+// Notes in the state that the outbox has a lapsed update.
 void mail_lapse_note(struct mail_state *state);
 
 // ---- mail_follow.c ----
@@ -411,8 +413,8 @@ void mail_pull_ensure_start(struct mail *m, struct mail_state *state, bool had_p
 // Opens a letter and acts on it. Returns false if it has to come again.
 bool mail_open_letter(
 	struct mail *m, struct mail_state *state, const struct services_pulled_letter *letter);
-// Passes a letter about a room to the callback `news`, and changes no state. In a preview, passes
-// missed news instead.
+// Passes a letter about a room to the callback `update`, and changes no state. In a preview, passes
+// missed updates instead.
 void mail_peek_letter(struct mail *m, const struct mail_state *state,
 	const struct services_pulled_letter *letter);
 // Returns true if a letter begins a thread, and so opens without any earlier letter. If we may

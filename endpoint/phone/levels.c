@@ -290,7 +290,7 @@ void levels_answered(struct talk *talk, const uint8_t *body, size_t size)
 
 // ---- time ----
 
-static enum phone_quality_why why(enum law_news news)
+static enum phone_quality_why why(enum law_change change)
 {
 	static const enum phone_quality_why is[] = {
 		[LAW_QUEUED] = PHONE_QUALITY_NARROW,
@@ -300,7 +300,7 @@ static enum phone_quality_why why(enum law_news news)
 		[LAW_ROSE] = PHONE_QUALITY_WIDE,
 		[LAW_ASKED] = PHONE_QUALITY_ASKED,
 	};
-	return is[news];
+	return is[change];
 }
 
 static struct law_input input(const struct talk *talk)
@@ -385,21 +385,21 @@ void levels_tick(struct talk *talk)
 	tell_paths(talk, &in);
 	levels->others = 0;
 	const bool rising = levels->law.rise_at != 0;
-	const enum law_news news = law_step(&levels->law, &in, now);
+	const enum law_change change = law_step(&levels->law, &in, now);
 	const bool first = !levels->told;
 	levels->told = true;
 	if (levels->law.ready)
 		propose(talk);
-	else if (rising && levels->law.rise_at == 0 && news != LAW_ROSE)
+	else if (rising && levels->law.rise_at == 0 && change != LAW_ROSE)
 		cancel(talk);
 	// Both ends rise at that time, not at the next step of each.
 	if (levels->law.rise_at > now && levels->law.rise_at < levels->step_at)
 		levels->step_at = levels->law.rise_at;
-	if (news != LAW_SAME) {
-		levels->why = why(news);
+	if (change != LAW_SAME) {
+		levels->why = why(change);
 		judging_changed(talk);
 	}
-	if (judging_tick(talk, &in) || news != LAW_SAME || first)
+	if (judging_tick(talk, &in) || change != LAW_SAME || first)
 		tell(talk);
 }
 

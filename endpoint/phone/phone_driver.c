@@ -170,7 +170,7 @@ static const struct core_io_calls calls = {
 	.network_changed = network_changed,
 };
 
-static void on_way(void *context, const struct relay_way_news *news)
+static void on_way(void *context, const struct relay_way_report *news)
 {
 	struct phone_driver *driver = context;
 

@@ -222,7 +222,7 @@ static void fall_below(struct law *law, uint32_t limit, unsigned lowest, uint64_
 }
 
 // To what is below the limit.
-enum law_news law_fall(
+enum law_change law_fall(
 	struct law *law, const struct law_input *input, uint32_t limit, uint64_t now_ms)
 {
 	const unsigned level = law->level;
@@ -343,16 +343,17 @@ static uint32_t safe_rate(const struct law *law, const struct law_input *input, 
 
 // If much is queued, the lowest level empties the queue soonest. What comes through meanwhile shows
 // which one fits.
-static enum law_news fall_and_drain(struct law *law, const struct law_input *input, uint64_t now_ms)
+static enum law_change fall_and_drain(
+	struct law *law, const struct law_input *input, uint64_t now_ms)
 {
 	const bool much = now_ms >= law->drain_at && drain_needed(&law->path, input->rtt_ms);
 	const bool copies = law->copies;
 	const unsigned level = law->level;
 	const uint32_t safe = safe_rate(law, input, now_ms);
-	const enum law_news news = law_fall(law, input, safe, now_ms);
+	const enum law_change change = law_fall(law, input, safe, now_ms);
 
-	if (news == LAW_SAME || !much || level < DRAIN_LEVEL || level == input->lowest)
-		return news;
+	if (change == LAW_SAME || !much || level < DRAIN_LEVEL || level == input->lowest)
+		return change;
 	drain_begin(&law->drain, safe / SAFE * 100, now_ms);
 	law->drained_level = (uint8_t)level;
 	law->drained_copies = copies;
@@ -361,7 +362,7 @@ static enum law_news fall_and_drain(struct law *law, const struct law_input *inp
 	return LAW_QUEUED;
 }
 
-static enum law_news end_drain(struct law *law, const struct law_input *input, uint64_t now_ms)
+static enum law_change end_drain(struct law *law, const struct law_input *input, uint64_t now_ms)
 {
 	const uint64_t begun_at = law->drain.begun_at;
 	const uint32_t carried = drain_step(&law->drain, &law->path, input->rtt_ms, now_ms);
@@ -387,7 +388,7 @@ static enum law_news end_drain(struct law *law, const struct law_input *input, u
 	return LAW_QUEUED;
 }
 
-static enum law_news obey(struct law *law, const struct law_input *input, uint64_t now_ms)
+static enum law_change obey(struct law *law, const struct law_input *input, uint64_t now_ms)
 {
 	if (law->level > input->highest)
 		law_set_level(law, input->highest, now_ms);
@@ -432,13 +433,13 @@ static void consider_rise(struct law *law, const struct law_input *input, uint64
 		     now_ms >= law->still_at + law->wait_ms[law->level + 1];
 }
 
-enum law_news law_step(struct law *law, const struct law_input *input, uint64_t now_ms)
+enum law_change law_step(struct law *law, const struct law_input *input, uint64_t now_ms)
 {
-	enum law_news news = obey(law, input, now_ms);
+	enum law_change change = obey(law, input, now_ms);
 
 	measure(law, input, now_ms);
-	if (news != LAW_SAME)
-		return news;
+	if (change != LAW_SAME)
+		return change;
 	if (probing(law, now_ms)) {
 		if (law->level >= input->highest) {
 			law_cancel_rise(law, now_ms); // somebody wants no more since
@@ -470,7 +471,7 @@ enum law_news law_step(struct law *law, const struct law_input *input, uint64_t 
 			       ? LAW_SAME
 			       : LAW_DROPPED;
 	}
-	news = law_consider_loss(law, input, now_ms);
+	change = law_consider_loss(law, input, now_ms);
 	consider_rise(law, input, now_ms);
-	return news;
+	return change;
 }

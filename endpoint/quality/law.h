@@ -35,7 +35,7 @@ struct law_input {
 	unsigned lowest;  // lowest level that both ends support
 };
 
-enum law_news {
+enum law_change {
 	LAW_SAME,
 	LAW_QUEUED, // the level fell, because a queue has formed
 	// The sender has reduced its bit rate because of packet loss: it has lowered the level, or
@@ -142,7 +142,7 @@ struct law {
 void law_start(struct law *law, unsigned level, uint64_t now_ms);
 // Updates law->level and law->copies from the receiver's latest report, and returns what has
 // changed. Call it every LAW_EVERY_MS.
-enum law_news law_step(struct law *law, const struct law_input *input, uint64_t now_ms);
+enum law_change law_step(struct law *law, const struct law_input *input, uint64_t now_ms);
 // Schedules a rise to the next quality level at the time at_ms. The probe starts LAW_PROBE_MS
 // before that time. If a rise is already scheduled, the earlier time wins. Has no effect at the
 // highest level.

@@ -11,7 +11,7 @@
 uint32_t law_rate(const struct law *law, uint64_t now_ms);
 void law_set_level(struct law *law, unsigned level, uint64_t now_ms);
 // To a level below the limit.
-enum law_news law_fall(
+enum law_change law_fall(
 	struct law *law, const struct law_input *input, uint32_t limit, uint64_t now_ms);
 
 // ---- law_loss.c ----
@@ -20,4 +20,4 @@ enum law_news law_fall(
 void law_judge(struct law *law, unsigned missing, uint64_t now_ms);
 // Whether less arrives since then.
 bool law_is_dropped(struct law *law, uint64_t now_ms);
-enum law_news law_consider_loss(struct law *law, const struct law_input *input, uint64_t now_ms);
+enum law_change law_consider_loss(struct law *law, const struct law_input *input, uint64_t now_ms);

@@ -33,7 +33,7 @@ void law_judge(struct law *law, unsigned missing, uint64_t now_ms)
 	law->missing_sum = law->missing_steps = 0;
 }
 
-static enum law_news copies_on(struct law *law, const struct law_input *input, uint64_t now_ms)
+static enum law_change copies_on(struct law *law, const struct law_input *input, uint64_t now_ms)
 {
 	const uint32_t limit = law->ceiling != 0 ? law->ceiling : UINT32_MAX;
 	unsigned level = law->level;
@@ -53,7 +53,7 @@ static enum law_news copies_on(struct law *law, const struct law_input *input, u
 	return LAW_LOSSY;
 }
 
-static enum law_news consider_copies(
+static enum law_change consider_copies(
 	struct law *law, const struct law_input *input, uint64_t now_ms)
 {
 	if (law->missing_256 < LOSSY * PERCENT || bottleneck_queue(&law->path) >= COPIES_QUEUE_MS)
@@ -101,7 +101,7 @@ bool law_is_dropped(struct law *law, uint64_t now_ms)
 
 // A queue that is always full delays all frames alike, so it may not be seen. Then less gets lost
 // at a lower level.
-static enum law_news try_lower(struct law *law, const struct law_input *input, uint64_t now_ms)
+static enum law_change try_lower(struct law *law, const struct law_input *input, uint64_t now_ms)
 {
 	const unsigned level = law->level, smooth = law->missing_256 / 256;
 	const uint32_t ceiling = law->ceiling;
@@ -140,7 +140,7 @@ static bool is_chance(const struct law *law, uint64_t now_ms)
 	return 2 * arrived < by_chance + by_queue;
 }
 
-static enum law_news judge_lower(struct law *law, const struct law_input *input, uint64_t now_ms)
+static enum law_change judge_lower(struct law *law, const struct law_input *input, uint64_t now_ms)
 {
 	if (now_ms < law->trial_at + TRIAL_FROM_MS)
 		return LAW_SAME;
@@ -157,10 +157,10 @@ static enum law_news judge_lower(struct law *law, const struct law_input *input,
 	return LAW_ROSE;
 }
 
-enum law_news law_consider_loss(struct law *law, const struct law_input *input, uint64_t now_ms)
+enum law_change law_consider_loss(struct law *law, const struct law_input *input, uint64_t now_ms)
 {
-	const enum law_news news = law->trial_at != 0 ? judge_lower(law, input, now_ms)
-						      : try_lower(law, input, now_ms);
+	const enum law_change change = law->trial_at != 0 ? judge_lower(law, input, now_ms)
+							  : try_lower(law, input, now_ms);
 
-	return news != LAW_SAME ? news : consider_copies(law, input, now_ms);
+	return change != LAW_SAME ? change : consider_copies(law, input, now_ms);
 }

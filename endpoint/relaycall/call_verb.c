@@ -84,7 +84,7 @@ static const char *microphone_hint(const struct run *run)
 			  : "; type mute to turn the microphone off";
 }
 
-static void print_news(const struct call_run *c, const struct br_event *event)
+static void print_update(const struct call_run *c, const struct br_event *event)
 {
 	const char *what = br_event_text(event, "event"),
 		   *text = br_event_text(event, "description");
@@ -181,7 +181,7 @@ static void on_event(struct run *run, const struct br_event *event)
 	if (run->options->json)
 		output_json(output_fields(event));
 	else
-		print_news(c, event);
+		print_update(c, event);
 }
 
 // ---- the verbs ----

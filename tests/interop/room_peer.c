@@ -81,11 +81,11 @@ static void on_event(void *context, const struct endpoint_event *event)
 		eavesdrop(event->data, event->size);
 		group_receive(group, event->data, event->size, now);
 	} else if (event->type == ENDPOINT_MEASURED) {
-		const struct room_seat_news news = room_seat_news(core, call);
+		const struct room_seat_report report = room_seat_report(core, call);
 		group_measured(group,
 			&(struct judge_reading){
 				.asked_ms = event->measured.asked_ms, .answered_ms = now},
-			news.present, news.layers);
+			report.present, report.layers);
 	} else if (event->type == ENDPOINT_ENDED) {
 		exit(1);
 	}

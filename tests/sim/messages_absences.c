@@ -137,7 +137,7 @@ static void disturb_alice(void)
 }
 
 // Writes to the blocked Carol and loses requests, because a repeated dialog could bring her the
-// news.
+// update.
 static void write_to_blocked(void)
 {
 	const struct person *mailbox = mailbox_of(CAROL, CAROL % RELAYS);
@@ -148,7 +148,7 @@ static void write_to_blocked(void)
 	struct br *br = begin(alice);
 	alice->person.is_spared = false;
 	finish(alice, br_send_text(br, "carol", "0", BR_LATER, &alice->person.run.id));
-	require(mailbox_count(mailbox) <= before + 1, "block: a blocked contact gets news");
+	require(mailbox_count(mailbox) <= before + 1, "block: a blocked contact gets an update");
 }
 
 static unsigned count_open_rows(void)
@@ -206,7 +206,7 @@ static void expect_small_cost(void)
 
 	live_until(sim.day + 35, false); // a restored backup is eager at first
 	const unsigned count = count_requests(COUNTED_DAYS);
-	// An import begins the eager half year anew. So does a restore that is the first news.
+	// An import begins the eager half year anew. So does a restore that is the first update.
 	require(story.is_eager_again || count <= monthly * (COUNTED_DAYS / 30 + 1),
 		"bounds: an absent contact costs %u requests", count);
 }
@@ -314,11 +314,11 @@ static void come_back(void)
 	expect_no_thief(carol, "carol", "block");
 }
 
-// Confirmed news must not be told again.
+// A confirmed update must not be told again.
 static void expect_no_repeats(void)
 {
 	live_until(sim.day + 65, false);
-	require(count_requests(36) == 0, "bounds: confirmed news is repeated");
+	require(count_requests(36) == 0, "bounds: a confirmed update is repeated");
 }
 
 // ---- Bob's backup from before the removal, which he has confirmed ----

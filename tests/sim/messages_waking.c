@@ -242,7 +242,7 @@ void waking_note_dialog(struct person *p, const struct mail_waking *waking)
 		s->from = now;
 		s->until = waking->until;
 	}
-	require(waking->outcome != WAKING_OFF || !(waking->is_news || s->was_woken) ||
+	require(waking->outcome != WAKING_OFF || !(waking->is_notable || s->was_woken) ||
 			month_of(p, services_month(now / EPOCH_SECONDS))->token <= 0,
 		"waking: person %u is told \"off\", but the relay has the token", p->number);
 	s->was_woken = false;

@@ -295,7 +295,7 @@ static void silent(struct answering *a, size_t number)
 	char way[WAY_WORDS_SIZE];
 
 	way_words_trouble(&a->op, &phone_driver_base(a->calling.driver)->way, way);
-	if (number >= PHONE_CORES_MAX || !way_words_is_news(&a->silence[number], way))
+	if (number >= PHONE_CORES_MAX || !way_words_has_changed(&a->silence[number], way))
 		return;
 	a->seen_as[number][0] = 0; // so that people are told when the relay is back
 	operation_warn(&a->op, REASON(RELAY_SILENT_YET, relay_text(a, number), way));

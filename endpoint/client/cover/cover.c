@@ -145,7 +145,7 @@ static bool send_text(const struct flow *f, struct cover_text *text, const struc
 {
 	const struct hidden_boxes *boxes = box_way_boxes(f->way);
 	const struct cover_request *request = &text->request;
-	struct cover_reply reply = {.news = COVER_LEFT};
+	struct cover_reply reply = {.status = COVER_LEFT};
 	uint8_t message[THREADED_BOX_SIZE];
 	struct box_relay relay;
 	bool near;
@@ -165,7 +165,7 @@ static bool send_text(const struct flow *f, struct cover_text *text, const struc
 		return true;
 	}
 	if (text->tries == 0)
-		cover_text_reply(text, &(struct cover_reply){.news = COVER_NO_PATH});
+		cover_text_reply(text, &(struct cover_reply){.status = COVER_NO_PATH});
 	return false;
 }
 
@@ -209,7 +209,7 @@ static void on_due(void *context)
 
 	send_box(f, text);
 	if (text != NULL && text->tries == 0 && all_failed(c))
-		cover_text_reply(text, &(struct cover_reply){.news = COVER_NO_PATH});
+		cover_text_reply(text, &(struct cover_reply){.status = COVER_NO_PATH});
 	if (host_now_ms() >= f->read_ms)
 		read_records(f);
 	const double now = (double)host_now_ms();

@@ -15,10 +15,10 @@ struct cover_request {
 	struct boxed_text text;
 };
 
-enum cover_news { COVER_LEFT = 1, COVER_CONFIRMED, COVER_NO_PATH };
+enum cover_status { COVER_LEFT = 1, COVER_CONFIRMED, COVER_NO_PATH };
 
 struct cover_reply {
-	uint8_t news;
+	uint8_t status;
 	uint8_t near; // COVER_LEFT: as hidden_boxes_path tells it
 	uint8_t count;
 	char names[CELL_HOPS_MAX][64];

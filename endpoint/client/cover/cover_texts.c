@@ -55,7 +55,7 @@ struct cover_text *cover_texts_next(struct cover_texts *texts, uint64_t now_ms)
 void cover_text_reply(struct cover_text *text, const struct cover_reply *reply)
 {
 	(void)send(text->fd, reply, sizeof(*reply), MSG_NOSIGNAL); // the sender has a time-out
-	if (reply->news != COVER_LEFT)
+	if (reply->status != COVER_LEFT)
 		text->due_ms = ENDPOINT_NEVER;
 }
 
@@ -65,7 +65,7 @@ bool cover_texts_confirm(struct cover_texts *texts, const uint8_t *message, size
 		struct cover_text *text = &texts->texts[i];
 		if (text->tries > 0 &&
 			boxed_text_is_confirmed(&text->request.text, message, size)) {
-			cover_text_reply(text, &(struct cover_reply){.news = COVER_CONFIRMED});
+			cover_text_reply(text, &(struct cover_reply){.status = COVER_CONFIRMED});
 			drop(texts, text);
 			return true;
 		}

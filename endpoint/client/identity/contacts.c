@@ -149,7 +149,7 @@ int br_contact_change(struct br *br, const char *name, const char *action, const
 	if (result == 0 && card != NULL && state_is_own(&br->state, contact.identity_key))
 		operation_emit_reason(op, BR_NOTICE, NULL, REASON(OWN_CARD_STORED, name));
 	if (result == 0 && strcmp(action, "add") == 0)
-		news_recall_stranger(op, contact.identity_key);
+		updates_recall_stranger(op, contact.identity_key);
 	if (result == 0) // receipts may have become due
 		return br_accept(br, br->receiver);
 	return operation_fail(op,

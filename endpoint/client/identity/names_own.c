@@ -133,7 +133,7 @@ void names_guard(struct mailing *g, struct own_account *own)
 	struct name_job *job = g->name_job;
 	struct card_keys senior = {0};
 
-	job->has_guard = g->news.guards_names;
+	job->has_guard = g->updates.guards_names;
 	job->reclaims |= job->action == NAME_CLAIM && own->ring.count > 1;
 	memcpy(job->guard, own->record.links[0].signer, ENDPOINT_KEY_SIZE);
 	memcpy(senior.identity_seed, g->senior != NULL ? g->senior : own->seed, ENDPOINT_KEY_SIZE);
@@ -226,7 +226,7 @@ static int take_due(struct mailing *g, struct name_book *book)
 	struct name_job *job = &g->renewal;
 
 	*job = (struct name_job){
-		.action = NAME_RENEW, .wants_proof = true, .has_guard = g->news.guards_names};
+		.action = NAME_RENEW, .wants_proof = true, .has_guard = g->updates.guards_names};
 	int result = name_book_open(book, g->op->storage, false);
 	if (result != 0)
 		return result;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Reads the relays that the user has left, and the cards with replaced keys. See news.h.
+// Reads the relays that the user has left, and the cards with replaced keys. See updates.h.
 //
 // Senders stop when the prekeys there have expired. So reading outlasts the last upload by the life
 // of prekeys, and by that of the last letter.
@@ -23,35 +23,35 @@ static uint32_t since(uint32_t then)
 static void note_dialog(struct own_account *own, const void *context)
 {
 	const struct mailing *g = context;
-	struct own_former *former = &own->formers[g->news.formers_left];
+	struct own_former *former = &own->formers[g->updates.formers_left];
 	const uint32_t now = (uint32_t)time(NULL);
 	const uint32_t most = g->patience.reached ? PAUSE_REACHED_S : DAY_S;
 
-	if (g->news.formers_left >= own->former_count)
+	if (g->updates.formers_left >= own->former_count)
 		return;
-	former->is_taken = g->news.is_displaced;
-	if (g->inbox.shown > g->news.shown || g->news.is_needed)
+	former->is_taken = g->updates.is_displaced;
+	if (g->inbox.shown > g->updates.shown || g->updates.is_needed)
 		former->used = now;
-	if (!g->news.former_failed)
+	if (!g->updates.former_failed)
 		former->failed = former->retry = 0;
 	else if (former->failed == 0)
 		former->failed = now;
 	const uint32_t pause = PAUSE_MIN_S + since(former->failed);
 	if (former->failed != 0)
 		former->retry = now + (pause < most ? pause : most);
-	if (g->news.is_last_dialog && former->used != now)
-		own_formers_drop(own, g->news.formers_left);
+	if (g->updates.is_last_dialog && former->used != now)
+		own_formers_drop(own, g->updates.formers_left);
 }
 
 static void end_former(struct mailing *g, struct own_account *own)
 {
-	const struct own_former *former = &own->formers[g->news.formers_left];
+	const struct own_former *former = &own->formers[g->updates.formers_left];
 
-	if (g->news.is_displaced && (!former->is_taken || g->announces))
+	if (g->updates.is_displaced && (!former->is_taken || g->announces))
 		operation_emit_reason(g->op, BR_NOTICE, NULL, REASON(FORMER_CARD_TAKEN));
-	if (g->news.former_failed || former->failed != 0 || g->inbox.shown > g->news.shown ||
-		g->news.is_needed || g->news.is_displaced != former->is_taken ||
-		g->news.is_last_dialog)
+	if (g->updates.former_failed || former->failed != 0 || g->inbox.shown > g->updates.shown ||
+		g->updates.is_needed || g->updates.is_displaced != former->is_taken ||
+		g->updates.is_last_dialog)
 		(void)operation_change_account(g->op, own, note_dialog, g);
 }
 
@@ -100,37 +100,37 @@ static bool plan(struct mailing *g, const struct own_account *own, const struct 
 	const bool is_own = mail_plan_find_own(&g->plan, card.relays) < g->plan.own_count;
 	if (keys == NULL || (!is_own && former->retry > now && former->retry <= now + DAY_S))
 		return false;
-	g->news.is_needed =
+	g->updates.is_needed =
 		is_own && since(former->used) > OWN_SERVED_S / 2 && is_needed(g, &own->ring, keys);
 	// The record "waking" has room for two cards, and released programs know the oldest.
-	g->news.wakes_former =
+	g->updates.wakes_former =
 		is_own && own_formers_served(own, now) >> (keys - own->ring.keys) == 1;
-	g->news.had_failed = former->failed != 0;
+	g->updates.had_failed = former->failed != 0;
 	enum mail_place place = is_own ? MAIL_FORMER_KEYS : MAIL_FORMER;
 	const uint32_t served_s = is_own ? OWN_SERVED_S : LEFT_S;
 	if (since(former->used) >= served_s && former->failed == 0 && awaits_device(g, own))
-		g->news.is_needed = true;
-	g->news.is_last_dialog = since(former->used) > served_s + READ_S;
-	if (since(former->used) >= served_s && !g->news.is_needed)
+		g->updates.is_needed = true;
+	g->updates.is_last_dialog = since(former->used) > served_s + READ_S;
+	if (since(former->used) >= served_s && !g->updates.is_needed)
 		place = MAIL_LEFT;
 	mail_plan_add_former(&g->plan, &card, place);
 	return true;
 }
 
-bool news_plan_former(struct mailing *g)
+bool updates_plan_former(struct mailing *g)
 {
-	const bool was_at_former = g->news.is_at_former;
+	const bool was_at_former = g->updates.is_at_former;
 	struct own_account own;
 
-	g->news.is_at_former = false;
-	if ((!was_at_former && g->news.formers_left == 0) || !news_load(g, NULL, &own))
+	g->updates.is_at_former = false;
+	if ((!was_at_former && g->updates.formers_left == 0) || !updates_load(g, NULL, &own))
 		return false;
 	if (was_at_former)
 		end_former(g, &own);
-	while (!g->news.is_at_former && g->news.formers_left > 0)
-		g->news.is_at_former = plan(g, &own, &own.formers[--g->news.formers_left]);
+	while (!g->updates.is_at_former && g->updates.formers_left > 0)
+		g->updates.is_at_former = plan(g, &own, &own.formers[--g->updates.formers_left]);
 	own_account_wipe(&own);
-	g->news.former_failed = g->news.is_displaced = false;
-	g->news.shown = g->inbox.shown;
-	return g->news.is_at_former;
+	g->updates.former_failed = g->updates.is_displaced = false;
+	g->updates.shown = g->inbox.shown;
+	return g->updates.is_at_former;
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Replaces the account's keys after a removal, and brings them to the other devices. See news.h.
+// Replaces the account's keys after a removal, and brings them to the other devices. See updates.h.
 //
 // The removed device can sign prekeys under the former identity key. So a letter of kind 'k' is
 // also sealed for the device's own key, and its reader checks the keys against the record.
@@ -26,7 +26,7 @@ static const uint8_t nonce[crypto_aead_xchacha20poly1305_ietf_NPUBBYTES]; // eac
 
 // ---- replacing ----
 
-bool news_keys_are_due(const struct mailing *g, const struct own_account *own)
+bool updates_keys_are_due(const struct mailing *g, const struct own_account *own)
 {
 	const uint32_t now = (uint32_t)time(NULL);
 
@@ -48,13 +48,13 @@ static void replace(struct own_account *own, const void *context)
 	own->untold |= OWN_TELLS_KEYS;
 }
 
-bool news_replace_keys(struct mailing *g)
+bool updates_replace_keys(struct mailing *g)
 {
-	const struct mail_survey survey = g->news.survey;
+	const struct mail_survey survey = g->updates.survey;
 	struct own_account own;
 
-	g->news.survey = (struct mail_survey){0};
-	if (!survey.is_done || (g->news.is_displaced && g->senior == NULL))
+	g->updates.survey = (struct mail_survey){0};
+	if (!survey.is_done || (g->updates.is_displaced && g->senior == NULL))
 		return false;
 	if (survey.outdated[0] == 0)
 		names_plan_reclaims(g->op);
@@ -87,7 +87,7 @@ static bool seal(const uint8_t *plain, size_t size, const uint8_t *device, uint8
 	return result == 0;
 }
 
-bool news_add_sealed(struct mailing *g, const struct own_account *own, const uint8_t *plain,
+bool updates_add_sealed(struct mailing *g, const struct own_account *own, const uint8_t *plain,
 	size_t size, bool skips_current)
 {
 	const struct device_list *devices = &account_record_last(&own->record)->devices;
@@ -95,7 +95,7 @@ bool news_add_sealed(struct mailing *g, const struct own_account *own, const uin
 	const struct letter_content content = {.kind = 'k',
 		.time = (uint32_t)time(NULL),
 		.data = data,
-		.size = size + NEWS_SEAL_SIZE};
+		.size = size + UPDATES_SEAL_SIZE};
 	bool is_added = true;
 
 	for (unsigned at = 0; is_added && at < devices->count; at++) {
@@ -107,7 +107,7 @@ bool news_add_sealed(struct mailing *g, const struct own_account *own, const uin
 			continue;
 		for (unsigned i = 0; is_added && i < own->ring.count; i++) {
 			memcpy(to.identity, own->ring.keys[i].identity_key, MAIL_KEY_SIZE);
-			is_added = mail_add_news(&g->file.state, &to, &content, 0);
+			is_added = mail_add_update(&g->file.state, &to, &content, 0);
 		}
 	}
 	return is_added;
@@ -120,7 +120,7 @@ static bool add_keys(struct mailing *g, struct own_account *own)
 
 	field_u8(&f, &(uint8_t){(uint8_t)own_formers_served(own, (uint32_t)time(NULL))});
 	keyring_fields(&f, &own->ring);
-	const bool is_added = news_add_sealed(g, own, plain, fields_write_end(&f), false);
+	const bool is_added = updates_add_sealed(g, own, plain, fields_write_end(&f), false);
 	sodium_memzero(plain, sizeof(plain));
 	return is_added;
 }
@@ -130,17 +130,17 @@ static void note_round(struct own_account *own, const void *round)
 	own->keys_round = *(const uint32_t *)round;
 }
 
-void news_tell_keys(struct mailing *g, struct own_account *own)
+void updates_tell_keys(struct mailing *g, struct own_account *own)
 {
 	if (own->record.count == 0 || (own->ring.count < 2 && !own->record.has_moved) ||
 		g->op->br->state.is_further || own->keys_due != 0)
 		return;
-	const uint32_t round = news_round(own);
+	const uint32_t round = updates_round(own);
 	if (account_record_last(&own->record)->devices.count == 0 || own->keys_round == round ||
 		mail_file_open(&g->file) != 0)
 		return;
 	// Unreadable contacts must not keep the keys from the devices.
-	const bool has_limits = news_share_limits(g, own);
+	const bool has_limits = updates_share_limits(g, own);
 	const bool is_added = own->ring.count < 2 ? has_limits : add_keys(g, own);
 	if (mail_file_close(&g->file) == 0 && is_added)
 		(void)operation_change_account(g->op, own, note_round, &round);
@@ -148,18 +148,18 @@ void news_tell_keys(struct mailing *g, struct own_account *own)
 
 // ---- a further device ----
 
-size_t news_unseal(const struct own_account *own, const struct letter_content *content,
+size_t updates_unseal(const struct own_account *own, const struct letter_content *content,
 	uint8_t plain[static SERVICES_LETTER_MAX])
 {
 	uint8_t key[PQXDH_KEY_SIZE];
-	const bool opens = content->kind == 'k' && content->size >= NEWS_SEAL_SIZE &&
+	const bool opens = content->kind == 'k' && content->size >= UPDATES_SEAL_SIZE &&
 			   pqxdh_pair_key(own->seed, content->data, key, NULL) == 0 &&
 			   crypto_aead_xchacha20poly1305_ietf_decrypt(plain, NULL, NULL,
 				   content->data + ENDPOINT_KEY_SIZE,
 				   content->size - ENDPOINT_KEY_SIZE, NULL, 0, nonce, key) == 0;
 
 	sodium_memzero(key, sizeof(key));
-	return opens ? content->size - NEWS_SEAL_SIZE : 0;
+	return opens ? content->size - UPDATES_SEAL_SIZE : 0;
 }
 
 static void note_standing(struct own_account *own, const void *context)
@@ -174,21 +174,21 @@ static void note_standing(struct own_account *own, const void *context)
 		own->current = now;
 }
 
-void news_note_standing(struct operation *op, enum mail_standing standing)
+void updates_note_standing(struct operation *op, enum mail_standing standing)
 {
 	char error[RECORD_ERROR_SIZE];
 	struct own_account own;
 
 	if (standing == MAIL_KEYS_MISSED && !op->changes_place)
 		operation_warn(op, REASON(KEYS_MISSED));
-	// news_load reports an unusable account.
+	// updates_load reports an unusable account.
 	if (standing != MAIL_UNLISTED && standing != MAIL_REMOVED)
 		(void)own_account_change(
 			&own, op->storage, (uint32_t)time(NULL), note_standing, &standing, error);
 	own_account_wipe(&own);
 }
 
-bool news_repeat_messages(struct mailing *g, const struct own_account *own)
+bool updates_repeat_messages(struct mailing *g, const struct own_account *own)
 {
 	if (mail_file_open(&g->file) != 0)
 		return false;
@@ -198,7 +198,7 @@ bool news_repeat_messages(struct mailing *g, const struct own_account *own)
 
 // ---- the keys that a contact knows ----
 
-const struct card_keys *news_own_keys(void *context, const struct keyring *ring,
+const struct card_keys *updates_own_keys(void *context, const struct keyring *ring,
 	const uint8_t *identity_key, bool reads_records, bool has_record)
 {
 	struct operation *op = ((struct mail_inbox *)context)->op;

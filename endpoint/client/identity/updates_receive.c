@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Acts on the records and the news in letters of contacts, strangers and own devices. See news.h.
+// Acts on the records and the account updates in letters of contacts, strangers and own devices.
+// See updates.h.
 #include "endpoint/client/identity/updates.h"
 
 #include "endpoint/account/contacts_follow.h"
@@ -148,7 +149,7 @@ static void hear_again(void *op, const struct account_record *record)
 	(void)hear_contact(op, record, false);
 }
 
-void news_recall_stranger(struct operation *op, const uint8_t *identity_key)
+void updates_recall_stranger(struct operation *op, const uint8_t *identity_key)
 {
 	char error[RECORD_ERROR_SIZE];
 
@@ -166,19 +167,20 @@ static void adopt_relays(struct identity *identity, const void *context)
 	identity->relay_count = card->relay_count;
 }
 
-// Takes the first device's record, with its relays and its keys. `news` is unsealed.
+// Takes the first device's record, with its relays and its keys. `letter` is unsealed.
 static int follow_own(struct operation *op, struct own_account *own,
-	const struct account_record *record, const struct letter_content *news)
+	const struct account_record *record, const struct letter_content *letter)
 {
 	struct own_update update = {
-		.record = record, .written = news->time, .now = (uint32_t)time(NULL)};
+		.record = record, .written = letter->time, .now = (uint32_t)time(NULL)};
 	struct identity identity = {.storage = op->storage};
 	char error[RECORD_ERROR_SIZE];
 	int code = BR_OK;
 
-	if (own_account_compare(own, record) < (news->kind == 'k' ? ACCOUNT_SAME : ACCOUNT_NEWER) ||
+	if (own_account_compare(own, record) <
+			(letter->kind == 'k' ? ACCOUNT_SAME : ACCOUNT_NEWER) ||
 		!account_record_verify(record, &update.card) ||
-		(!(news->kind == 'k' && own_update_parse(&update, news->data, news->size)) &&
+		(!(letter->kind == 'k' && own_update_parse(&update, letter->data, letter->size)) &&
 			keyring_find(&own->ring, record->keys[0]) == NULL))
 		return BR_OK;
 	const bool moves = record->has_moved && strcmp(record->card, own->card) != 0 &&
@@ -197,21 +199,22 @@ static int follow_own(struct operation *op, struct own_account *own,
 }
 
 // A removed device may have the identity key, so a change needs the signature of a listed one.
-static bool is_signed(const struct account_record *record, const struct letter_content *news)
+static bool is_signed(const struct account_record *record, const struct letter_content *letter)
 {
-	return news->size >= NEWS_SHARE_HEAD && account_record_lists(record, news->data) &&
-	       account_is_signed(news->data + ENDPOINT_KEY_SIZE,
-		       news->kind == 'n' ? NEWS_NAMES_CONTEXT : NEWS_SHARE_CONTEXT,
-		       news->data + NEWS_SHARE_HEAD, news->size - NEWS_SHARE_HEAD, news->data);
+	return letter->size >= UPDATES_SHARE_HEAD && account_record_lists(record, letter->data) &&
+	       account_is_signed(letter->data + ENDPOINT_KEY_SIZE,
+		       letter->kind == 'n' ? UPDATES_NAMES_CONTEXT : UPDATES_SHARE_CONTEXT,
+		       letter->data + UPDATES_SHARE_HEAD, letter->size - UPDATES_SHARE_HEAD,
+		       letter->data);
 }
 
-static bool merge(struct operation *op, const struct letter_content *news)
+static bool merge(struct operation *op, const struct letter_content *letter)
 {
-	const uint8_t *items = news->data + NEWS_SHARE_HEAD;
-	const size_t size = news->size - NEWS_SHARE_HEAD;
+	const uint8_t *items = letter->data + UPDATES_SHARE_HEAD;
+	const size_t size = letter->size - UPDATES_SHARE_HEAD;
 	struct reason why;
 
-	if (news->kind == 'n')
+	if (letter->kind == 'n')
 		return names_merge(op, items, size) == BR_OK;
 	return contacts_merge(op->contacts, items, size, &why) == 0
 		       ? true
@@ -221,36 +224,37 @@ static bool merge(struct operation *op, const struct letter_content *news)
 // Returns true for the blocks that go ahead of a new card. Only their letter's record may list
 // their signer, because this device takes a record with new keys only together with those.
 static bool has_limits(const struct own_account *own, const struct account_record *record,
-	const struct letter_content *news)
+	const struct letter_content *letter)
 {
 	struct endpoint_contact card;
 
-	return news->kind == 'k' && record->count > 0 &&
-	       own_account_compare(own, record) >= ACCOUNT_SAME && is_signed(record, news) &&
+	return letter->kind == 'k' && record->count > 0 &&
+	       own_account_compare(own, record) >= ACCOUNT_SAME && is_signed(record, letter) &&
 	       account_record_verify(record, &card);
 }
 
 static bool hear_device(struct operation *op, const struct account_record *record,
 	const struct letter_content *content)
 {
-	struct letter_content news = *content;
+	struct letter_content letter = *content;
 	uint8_t plain[SERVICES_LETTER_MAX];
 	struct own_account own;
 	bool is_heard = operation_account(op, &own) == BR_OK;
 
-	if (is_heard && news.kind == 'k') {
-		news.size = news_unseal(&own, content, plain);
-		news.data = plain;
+	if (is_heard && letter.kind == 'k') {
+		letter.size = updates_unseal(&own, content, plain);
+		letter.data = plain;
 	}
-	if (is_heard && has_limits(&own, record, &news))
-		is_heard = merge(op, &news);
+	if (is_heard && has_limits(&own, record, &letter))
+		is_heard = merge(op, &letter);
 	if (is_heard && op->br->state.is_further && record->count > 0)
-		is_heard = follow_own(op, &own, record, &news) == BR_OK;
+		is_heard = follow_own(op, &own, record, &letter) == BR_OK;
 	own_account_wipe(&own);
 	sodium_memzero(plain, sizeof(plain));
-	if (!is_heard || (news.kind != 's' && news.kind != 'n') || news.size < NEWS_SHARE_HEAD)
+	if (!is_heard || (letter.kind != 's' && letter.kind != 'n') ||
+		letter.size < UPDATES_SHARE_HEAD)
 		return is_heard;
-	return is_signed(&own.record, &news) && merge(op, &news);
+	return is_signed(&own.record, &letter) && merge(op, &letter);
 }
 
 // Parses a letter's record, which a name's proof may follow. The record is empty after a failure.
@@ -266,7 +270,7 @@ static void parse(const struct letter_content *content, struct account_record *o
 		out->count = 0;
 }
 
-bool news_receive(void *context, const struct mail_person *from,
+bool updates_receive(void *context, const struct mail_person *from,
 	const struct letter_content *content, struct mail_successor *sender)
 {
 	struct mail_inbox *inbox = context;
@@ -278,7 +282,7 @@ bool news_receive(void *context, const struct mail_person *from,
 	if (memcmp(from->identity, inbox->own_key, MAIL_KEY_SIZE) == 0 ||
 		(op->joins && record.count > 0 && state_is_own(&op->br->state, record.keys[0])))
 		return hear_device(op, &record, content) &&
-		       (content->kind != 'g' || news_hear_room(op, from->identity, content));
+		       (content->kind != 'g' || updates_hear_room(op, from->identity, content));
 	if (record.count > 0 && memcmp(from->identity, record.keys[0], MAIL_KEY_SIZE) != 0)
 		record.count = 0;
 	const bool is_heard = record.count > 0 && hear_contact(op, &record, content->kind == 'm');
@@ -291,6 +295,6 @@ bool news_receive(void *context, const struct mail_person *from,
 	if (inbox->card[0] != 0)
 		remember_stranger(op, &record);
 	if (is_heard && content->kind == 'm')
-		news_return_rooms(op, from->identity);
-	return content->kind == 'g' ? news_hear_room(op, from->identity, content) : is_heard;
+		updates_return_rooms(op, from->identity);
+	return content->kind == 'g' ? updates_hear_room(op, from->identity, content) : is_heard;
 }

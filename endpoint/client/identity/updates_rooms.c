@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Sends and takes the records of rooms in letters. See news.h.
+// Sends and takes the records of rooms in letters. See updates.h.
 #include "endpoint/account/contacts_keys.h"
 #include "endpoint/client/mailbox/mailing_dialog.h"
 #include "endpoint/client/identity/updates.h"
@@ -33,8 +33,8 @@ static bool add_for_person(struct mailing *g, const struct contacts *book, const
 
 	// The record would tell a hidden contact of a move, which the account keeps from it.
 	return contact == NULL || (to->only != NULL && contact != to->only) ||
-	       (g->news.may_wait && !news_may_know_card(g, book, contact)) ||
-	       news_add_for_contact(g, contact, content, to->since);
+	       (g->updates.may_wait && !updates_may_know_card(g, book, contact)) ||
+	       updates_add_for_contact(g, contact, content, to->since);
 }
 
 // Writes to the members of an own room, or to the owner of another.
@@ -66,7 +66,7 @@ static bool add_record(struct mailing *g, const struct own_account *own, const s
 			.time = (uint32_t)time(NULL),
 			.data = (const uint8_t *)text,
 			.size = strlen(text)};
-		is_added = (!to->has_devices || news_add_for_devices(g, own, &content, 0)) &&
+		is_added = (!to->has_devices || updates_add_for_devices(g, own, &content, 0)) &&
 			   (!to->has_people || add_for_members(g, rooms, record, &content, to));
 	} while (is_added && position < record->count);
 	sodium_memzero(text, sizeof(text));
@@ -78,7 +78,7 @@ static uint64_t shared_mark(
 	const struct mailing *g, const struct own_account *own, const struct room *room)
 {
 	return g->op->br->state.has_devices && own->record.count > 0
-		       ? room_record_weight(&room->record) + news_round(own)
+		       ? room_record_weight(&room->record) + updates_round(own)
 		       : room->shared;
 }
 
@@ -105,7 +105,7 @@ static bool is_due(const struct mailing *g, const struct own_account *own)
 	return rooms_close(&rooms, code) == BR_OK && due;
 }
 
-void news_tell_rooms(struct mailing *g, const struct own_account *own)
+void updates_tell_rooms(struct mailing *g, const struct own_account *own)
 {
 	struct rooms rooms;
 
@@ -118,8 +118,8 @@ void news_tell_rooms(struct mailing *g, const struct own_account *own)
 	(void)rooms_close(&rooms, mail_file_close(&g->file) == 0 && is_added ? BR_OK : BR_ERROR);
 }
 
-bool news_repeat_rooms(struct mailing *g, const struct own_account *own, const struct rooms *rooms,
-	const struct contacts_entry *contact, uint32_t since)
+bool updates_repeat_rooms(struct mailing *g, const struct own_account *own,
+	const struct rooms *rooms, const struct contacts_entry *contact, uint32_t since)
 {
 	const struct audience to = {.has_devices = contact == NULL,
 		.has_people = contact != NULL,
@@ -137,7 +137,7 @@ bool news_repeat_rooms(struct mailing *g, const struct own_account *own, const s
 	return is_added;
 }
 
-bool news_hear_room(
+bool updates_hear_room(
 	struct operation *op, const uint8_t *sender, const struct letter_content *content)
 {
 	char text[ROOM_INVITATION_SIZE];
@@ -171,7 +171,7 @@ bool news_hear_room(
 	return rooms_close(&rooms, code) == BR_OK && confirms;
 }
 
-void news_return_rooms(struct operation *op, const uint8_t *owner)
+void updates_return_rooms(struct operation *op, const uint8_t *owner)
 {
 	struct rooms rooms;
 

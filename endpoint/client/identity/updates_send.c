@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Puts moves and changes of the contacts into the outbox. See news.h.
+// Puts moves and changes of the contacts into the outbox. See updates.h.
 //
-// The outbox is written before the note that the news is told, so a crash only repeats news.
+// The outbox is written before the note that an update is told, so a crash only repeats it.
 #include "endpoint/account/contacts_follow.h"
 #include "endpoint/account/contacts_share.h"
 #include "endpoint/client/mailbox/mailing_dialog.h"
@@ -18,10 +18,10 @@
 
 enum {
 	ROUND_S = 25 * 86400,     // shorter than a letter's life
-	BACKDATED_S = 31 * 86400, // longer than that; still older news would be repeated seldom
+	BACKDATED_S = 31 * 86400, // longer than that; still older updates would be repeated seldom
 };
 
-bool news_load(struct mailing *g, const struct identity *identity, struct own_account *own)
+bool updates_load(struct mailing *g, const struct identity *identity, struct own_account *own)
 {
 	char error[RECORD_ERROR_SIZE];
 	struct identity read;
@@ -32,49 +32,50 @@ bool news_load(struct mailing *g, const struct identity *identity, struct own_ac
 		&g->op->br->state.card, (uint32_t)time(NULL), error);
 	identity_wipe(&read);
 	if (result == 0) {
-		g->news.record_size = account_record_write(&own->record, g->news.record);
-		g->news.may_wait = own->record.has_moved ||
-				   !sodium_is_zero(own->export_key, sizeof(own->export_key));
-		g->news.guards_names =
+		g->updates.record_size = account_record_write(&own->record, g->updates.record);
+		g->updates.may_wait = own->record.has_moved ||
+				      !sodium_is_zero(own->export_key, sizeof(own->export_key));
+		g->updates.guards_names =
 			own->record.count > 0 && (own->ring.count > 1 || own->keys_due != 0 ||
 							 own->record.links[0].devices.count > 0);
-		g->news.untold = own->untold;
+		g->updates.untold = own->untold;
 		g->inbox.warned |= (own->untold & OWN_TELLS_IMPORT) != 0; // of the replaced device
 		return true;
 	}
 	own_account_wipe(own);
 	// The state of letters reports a storage that takes nothing.
-	if (!g->news.has_warned && result != -ENOSPC &&
+	if (!g->updates.has_warned && result != -ENOSPC &&
 		!record_is_missing(g->op->storage, OWN_ACCOUNT_RECORD))
 		operation_emit_reason(g->op, BR_NOTICE, NULL, REASON(ACCOUNT_UNUSABLE, error));
-	g->news.has_warned = true;
+	g->updates.has_warned = true;
 	return false;
 }
 
-void news_set_record(struct mailing *g)
+void updates_set_record(struct mailing *g)
 {
-	const size_t size = g->news.record_size;
+	const size_t size = g->updates.record_size;
 	const struct contacts *book;
 
-	mail_set_record(g->mail, g->news.record, size, 0);
+	mail_set_record(g->mail, g->updates.record, size, 0);
 	if (size == 0 || g->plan.at == g->plan.count || mailing_dialog(g)->place != MAIL_CONTACT ||
 		operation_contacts(g->op, &book) != BR_OK)
 		return;
 	const struct contacts_entry *entry = contacts_find_identity(book, g->plan.to.identity_key);
 	if (entry == NULL || !contacts_is_follower(book, entry->identity_key)) {
-		if (names_own_proof(g->op, &g->plan.to, (void *)(g->news.record + size)))
-			mail_set_record(g->mail, g->news.record, size, sizeof(struct name_proof));
-	} else if (g->leaving && (g->news.untold & ~OWN_TELLS_RESTORE) == OWN_TELLS_CODE) {
+		if (names_own_proof(g->op, &g->plan.to, (void *)(g->updates.record + size)))
+			mail_set_record(
+				g->mail, g->updates.record, size, sizeof(struct name_proof));
+	} else if (g->leaving && (g->updates.untold & ~OWN_TELLS_RESTORE) == OWN_TELLS_CODE) {
 		// The record would outrank a takeover by a device that does not have it yet.
 		mail_set_record(g->mail, NULL, 0, 0);
 	} else if (g->op->br->state.has_new_keys && !entry->blocked) {
 		mail_show_record(
-			g->mail); // a message may overtake the news, which has the card, too
+			g->mail); // a message may overtake the update, which has the card, too
 	}
 	contacts_release(book);
 }
 
-uint32_t news_round(const struct own_account *own)
+uint32_t updates_round(const struct own_account *own)
 {
 	const struct account_link *link = account_record_last(&own->record);
 	uint32_t signature;
@@ -83,38 +84,38 @@ uint32_t news_round(const struct own_account *own)
 	return (uint32_t)time(NULL) / ROUND_S + signature;
 }
 
-bool news_add_for_devices(struct mailing *g, const struct own_account *own,
+bool updates_add_for_devices(struct mailing *g, const struct own_account *own,
 	const struct letter_content *content, uint32_t since)
 {
 	const struct device_list *devices = &account_record_last(&own->record)->devices;
 	struct mail_person to = mail_person_of(&g->op->br->state.card);
 	uint8_t key[ENDPOINT_KEY_SIZE];
 	bool is_added = g->op->br->state.is_further
-				? mail_add_news(&g->file.state, &to, content, since)
+				? mail_add_update(&g->file.state, &to, content, since)
 				: mail_note_devices(&g->file.state, &to, devices);
 
 	device_key(own->seed, key);
 	for (unsigned i = 0; is_added && i < devices->count; i++) {
 		memcpy(to.delivery, devices->keys[i], MAIL_KEY_SIZE);
 		is_added = memcmp(to.delivery, key, sizeof(key)) == 0 ||
-			   mail_add_news(&g->file.state, &to, content, since);
+			   mail_add_update(&g->file.state, &to, content, since);
 	}
 	return is_added;
 }
 
-bool news_add_for_contact(struct mailing *g, const struct contacts_entry *entry,
+bool updates_add_for_contact(struct mailing *g, const struct contacts_entry *entry,
 	const struct letter_content *content, uint32_t since)
 {
 	struct mail_person to;
 
 	memcpy(to.identity, entry->identity_key, MAIL_KEY_SIZE);
 	memcpy(to.delivery, entry->peer.delivery_key, MAIL_KEY_SIZE);
-	g->news.has_told = true;
+	g->updates.has_told = true;
 	// A blocked contact has had no chance to confirm.
-	return mail_add_news(&g->file.state, &to, content, entry->blocked ? 0 : since);
+	return mail_add_update(&g->file.state, &to, content, entry->blocked ? 0 : since);
 }
 
-bool news_make_room(struct mailing *g)
+bool updates_make_room(struct mailing *g)
 {
 	return g->file.state.sent_count < MAIL_TABLE_MAX / 2 ||
 	       (mail_file_close(&g->file) == 0 && mail_file_open(&g->file) == 0);
@@ -122,7 +123,7 @@ bool news_make_room(struct mailing *g)
 
 // ---- moves ----
 
-struct letter_content news_move(void)
+struct letter_content updates_move(void)
 {
 	static const uint8_t move = LETTER_MOVE;
 
@@ -130,20 +131,20 @@ struct letter_content news_move(void)
 		.kind = 'm', .time = (uint32_t)time(NULL), .data = &move, .size = 1};
 }
 
-bool news_may_know_card(
+bool updates_may_know_card(
 	const struct mailing *g, const struct contacts *book, const struct contacts_entry *entry)
 {
 	return contacts_is_follower(book, entry->identity_key) ||
 	       operation_privacy(g->op, entry) != PRIVACY_HIDDEN;
 }
 
-// The news for a blocked contact waits in the outbox until the block ends.
+// The update for a blocked contact waits in the outbox until the block ends.
 static bool is_told(
 	const struct mailing *g, const struct contacts *book, const struct contacts_entry *entry)
 {
 	return contacts_is_follower(book, entry->identity_key) ||
-	       ((g->news.untold & (OWN_TELLS_CONTACTS | OWN_TELLS_IMPORT)) != 0 &&
-		       news_may_know_card(g, book, entry));
+	       ((g->updates.untold & (OWN_TELLS_CONTACTS | OWN_TELLS_IMPORT)) != 0 &&
+		       updates_may_know_card(g, book, entry));
 }
 
 static bool add_for_contacts(
@@ -152,11 +153,11 @@ static bool add_for_contacts(
 	const struct contacts *book;
 	bool is_added = operation_contacts(g->op, &book) == BR_OK;
 
-	g->news.has_told = true;
+	g->updates.has_told = true;
 	for (size_t i = 0; is_added && i < book->count; i++)
 		if (is_told(g, book, &book->entries[i]))
-			is_added = news_add_for_contact(g, &book->entries[i], content, since) &&
-				   news_make_room(g);
+			is_added = updates_add_for_contact(g, &book->entries[i], content, since) &&
+				   updates_make_room(g);
 	contacts_release(book);
 	return is_added;
 }
@@ -189,19 +190,19 @@ static void note_told(struct own_account *own, const void *context)
 		own->untold &= (uint8_t)~told->whom;
 }
 
-void news_tell_move(struct mailing *g, struct own_account *own, uint8_t whom)
+void updates_tell_move(struct mailing *g, struct own_account *own, uint8_t whom)
 {
 	static const uint8_t query = LETTER_QUERY;
-	struct letter_content content = news_move();
+	struct letter_content content = updates_move();
 
 	if ((own->untold & whom) == OWN_TELLS_RESTORE)
 		content.data = &query;
 	if ((own->untold & whom) == 0 || own->record.count == 0 ||
-		((own->untold & whom & OWN_TELLS_KEYS) != 0 && !news_repeat_messages(g, own)) ||
+		((own->untold & whom & OWN_TELLS_KEYS) != 0 && !updates_repeat_messages(g, own)) ||
 		mail_file_open(&g->file) != 0)
 		return;
 	const bool is_added = (whom & OWN_TELLS_CONTACTS) == 0
-				      ? news_add_for_devices(g, own, &content, 0)
+				      ? updates_add_for_devices(g, own, &content, 0)
 				      : tell_contacts(g, own, &content);
 	if (g->file.state.store == NULL || mail_file_close(&g->file) != 0 || !is_added)
 		return;
@@ -215,7 +216,7 @@ static void mark_restored(struct own_account *own, const void *unused)
 	own->untold |= OWN_TELLS_RESTORE;
 }
 
-void news_note_restore(struct operation *op)
+void updates_note_restore(struct operation *op)
 {
 	struct own_account own;
 
@@ -230,29 +231,29 @@ struct sharing {
 	const struct own_account *own;
 	uint8_t kind;
 	uint32_t since;
-	uint8_t data[NEWS_SHARE_HEAD + CONTACTS_SHARE_MAX];
+	uint8_t data[UPDATES_SHARE_HEAD + CONTACTS_SHARE_MAX];
 };
 
 static struct letter_content sign_batch(struct sharing *s, const uint8_t *items, size_t size)
 {
 	device_key(s->own->seed, s->data);
 	account_sign(s->data + ENDPOINT_KEY_SIZE,
-		s->kind == 's' ? NEWS_SHARE_CONTEXT : NEWS_NAMES_CONTEXT, items, size,
+		s->kind == 's' ? UPDATES_SHARE_CONTEXT : UPDATES_NAMES_CONTEXT, items, size,
 		s->own->seed);
-	memcpy(s->data + NEWS_SHARE_HEAD, items, size);
+	memcpy(s->data + UPDATES_SHARE_HEAD, items, size);
 	return (struct letter_content){.kind = s->kind,
 		.time = (uint32_t)time(NULL),
 		.data = s->data,
-		.size = NEWS_SHARE_HEAD + size};
+		.size = UPDATES_SHARE_HEAD + size};
 }
 
 // Returns the settings of contacts_share, for letters with so many `extra` bytes.
 static struct contacts_sharing prepare_sharing(struct sharing *s, size_t extra)
 {
-	const size_t room = SERVICES_LETTER_MAX - LETTER_FORMAT_2_OVERHEAD - NEWS_SHARE_HEAD -
-			    s->mailing->news.record_size - extra;
+	const size_t room = SERVICES_LETTER_MAX - LETTER_FORMAT_2_OVERHEAD - UPDATES_SHARE_HEAD -
+			    s->mailing->updates.record_size - extra;
 	struct contacts_sharing sharing = {.now = (uint32_t)time(NULL),
-		.round = news_round(s->own),
+		.round = updates_round(s->own),
 		.since = s->since,
 		.most = room < CONTACTS_SHARE_MAX ? room : CONTACTS_SHARE_MAX,
 		.context = s};
@@ -267,11 +268,11 @@ static bool send_batch(void *context, const uint8_t *items, size_t size, bool is
 	struct sharing *s = context;
 	const struct letter_content content = sign_batch(s, items, size);
 
-	return news_add_for_devices(s->mailing, s->own, &content, s->since) &&
+	return updates_add_for_devices(s->mailing, s->own, &content, s->since) &&
 	       (!is_last || mail_file_close(&s->mailing->file) == 0);
 }
 
-bool news_share_contacts(struct mailing *g, const struct own_account *own, uint32_t since)
+bool updates_share_contacts(struct mailing *g, const struct own_account *own, uint32_t since)
 {
 	struct sharing s = {.mailing = g, .own = own, .kind = 's', .since = since};
 	struct contacts_sharing sharing = prepare_sharing(&s, 0);
@@ -300,13 +301,14 @@ static bool send_limits(void *context, const uint8_t *items, size_t size, bool i
 	const struct letter_content content = sign_batch(s, items, size);
 
 	(void)is_last;
-	return size == 0 || news_add_sealed(s->mailing, s->own, content.data, content.size, true);
+	return size == 0 ||
+	       updates_add_sealed(s->mailing, s->own, content.data, content.size, true);
 }
 
-bool news_share_limits(struct mailing *g, const struct own_account *own)
+bool updates_share_limits(struct mailing *g, const struct own_account *own)
 {
 	struct sharing s = {.mailing = g, .own = own, .kind = 's'};
-	struct contacts_sharing sharing = prepare_sharing(&s, NEWS_SEAL_SIZE);
+	struct contacts_sharing sharing = prepare_sharing(&s, UPDATES_SEAL_SIZE);
 	struct reason why;
 
 	sharing.send = send_limits;
@@ -331,7 +333,7 @@ static void share_names(struct mailing *g, const struct own_account *own)
 {
 	struct sharing s = {.mailing = g, .own = own, .kind = 'n'};
 
-	names_share(g->op, news_round(own), send_names, &s);
+	names_share(g->op, updates_round(own), send_names, &s);
 }
 
 static void tell_changes(struct mailing *g)
@@ -340,33 +342,33 @@ static void tell_changes(struct mailing *g)
 	const bool has_rooms = !record_is_missing(g->op->storage, ROOM_BOOK_RECORD);
 	struct own_account own;
 
-	if ((g->news.untold == 0 && !g->inbox.is_behind && !state->has_devices && !has_rooms) ||
-		!news_load(g, NULL, &own))
+	if ((g->updates.untold == 0 && !g->inbox.is_behind && !state->has_devices && !has_rooms) ||
+		!updates_load(g, NULL, &own))
 		return;
-	// An export lacks the outbox with its unconfirmed news, so an import tells everything
+	// An export lacks the outbox with its unconfirmed updates, so an import tells everything
 	// again.
 	const bool is_import = (own.untold & OWN_TELLS_IMPORT) != 0;
 	if (state->has_devices && own.record.count > 0) {
-		(void)news_share_contacts(g, &own, is_import ? 1 : 0);
+		(void)updates_share_contacts(g, &own, is_import ? 1 : 0);
 		share_names(g, &own);
 	}
 	if (is_import)
-		news_return_rooms(g->op, state->card.identity_key);
-	news_tell_move(g, &own, OWN_TELLS_CODE);
-	news_tell_move(g, &own,
+		updates_return_rooms(g->op, state->card.identity_key);
+	updates_tell_move(g, &own, OWN_TELLS_CODE);
+	updates_tell_move(g, &own,
 		OWN_TELLS_CONTACTS | OWN_TELLS_KEYS | OWN_TELLS_IMPORT | OWN_TELLS_RESTORE);
 	if (has_rooms)
-		news_tell_rooms(g, &own);
+		updates_tell_rooms(g, &own);
 	own_account_wipe(&own);
 }
 
-void news_plan_devices(struct mailing *g)
+void updates_plan_devices(struct mailing *g)
 {
 	const struct state *state = &g->op->br->state;
 
 	tell_changes(g);
 	if (!g->announces) // it has fetched no receipts
-		news_repeat_lapsed(g);
+		updates_repeat_lapsed(g);
 	if (!state->has_devices || mail_file_read(&g->file) != 0)
 		return;
 	const struct mail_person card = mail_person_of(&state->card);

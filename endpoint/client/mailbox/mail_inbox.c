@@ -560,7 +560,7 @@ struct mail_calls mail_inbox_calls(struct mail_inbox *inbox)
 		.elsewhere = show_elsewhere,
 		.behind = note_behind,
 		.standing = show_standing,
-		.news = inbox->op->br->mail_handlers->receive,
+		.update = inbox->op->br->mail_handlers->receive,
 		.own_keys = inbox->op->br->mail_handlers->own_keys,
 		.announced = show_announced,
 		.grant = take_grant,

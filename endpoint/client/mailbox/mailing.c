@@ -36,7 +36,7 @@ static void on_finished(void *context)
 		result.code = BR_ERROR;
 	result.has_files = g->inbox.has_deferred;
 	result.is_removed = g->inbox.is_removed;
-	result.is_displaced = g->news.is_displaced;
+	result.is_displaced = g->updates.is_displaced;
 	g->inbox.shown = 0;
 	g->inbox.failed = g->inbox.has_deferred = g->inbox.is_removed = false;
 	g->busy = false;
@@ -96,38 +96,39 @@ static void report_stalled(struct mailing *g, struct reason why)
 			       REASON_VALUES(arrival_name(g->op, &from, name))));
 }
 
-// Keeps news from trying an unreachable contact at each fetch.
-static void postpone_news(struct mailing *g)
+// Keeps an update from trying an unreachable contact at each fetch.
+static void postpone_updates(struct mailing *g)
 {
 	const struct mail_person to = mail_person_of(&g->plan.to);
 
 	if (!g->result.served || mail_file_open(&g->file) != 0)
 		return;
-	mail_postpone_news(&g->file.state, &to, (uint32_t)time(NULL));
+	mail_postpone_updates(&g->file.state, &to, (uint32_t)time(NULL));
 	(void)mail_file_close(&g->file);
 }
 
 // What went wrong counts, but not with keys that are left on the way, or with receipts.
 void mailing_give_up(struct mailing *g, int code, enum mail_trouble trouble, struct reason why)
 {
-	g->news.is_displaced |= trouble == MAIL_DISPLACED;
+	g->updates.is_displaced |= trouble == MAIL_DISPLACED;
 	if (mailing_dialog(g)->place == MAIL_FORMER_KEYS &&
 		(trouble == MAIL_NO_TROUBLE || trouble == MAIL_BUSY || trouble == MAIL_PARTLY)) {
 		g->result.code = code; // so a listener tries again soon
 		g->result.trouble = trouble;
 		g->result.why = why;
-	} else if (g->news.is_at_former && !g->downloads) {
-		if (!g->news.had_failed && trouble != MAIL_DISPLACED && trouble != MAIL_NOT_OFFERED)
+	} else if (g->updates.is_at_former && !g->downloads) {
+		if (!g->updates.had_failed && trouble != MAIL_DISPLACED &&
+			trouble != MAIL_NOT_OFFERED)
 			operation_emit_reason(
 				g->op, BR_NOTICE, NULL, REASON_FROM(why, FORMER_RELAY_FAILS));
-		g->news.former_failed = true;
+		g->updates.former_failed = true;
 	} else if (g->leaving == (mailing_dialog(g)->place == MAIL_CONTACT)) {
 		g->result.code = code;
 		g->result.trouble = trouble;
 		g->result.why = why;
 	} else if (!g->leaving && g->name_job == NULL && !mail_plan_has_other(&g->plan)) {
 		report_stalled(g, why);
-		postpone_news(g);
+		postpone_updates(g);
 		if (code == BR_UNREACHABLE && g->result.served)
 			id_set_add(&g->unreached, g->destination);
 	}
@@ -150,14 +151,14 @@ static bool is_done(struct mailing *g)
 static void plan_letters(struct mailing *g)
 {
 	struct mail_plan *plan = &g->plan;
-	if (plan->at == plan->count && g->news.is_at_former)
+	if (plan->at == plan->count && g->updates.is_at_former)
 		plan_mailbox(g);
 	if (plan->at < plan->count && g->name_job == NULL && is_done(g))
 		plan->at = plan->count;
 	const bool goes_on = plan->at > 0 && !g->leaving;
 	// A removed device can give a name away until it has moved, so names do not wait for
 	// contacts.
-	if (plan->at == plan->count && g->news.has_replaced)
+	if (plan->at == plan->count && g->updates.has_replaced)
 		g->handlers->renew_next_name(g);
 	if (plan->at == plan->count && goes_on && g->name_job == NULL)
 		add_owed(g);
@@ -205,7 +206,7 @@ static bool skips_move(struct mailing *g, const struct endpoint_contact *to, enu
 	g->destination[0] ^= (uint8_t)privacy;
 	if (!id_set_has(&g->unreached, g->destination))
 		return false;
-	mail_postpone_news(&g->file.state, &person, (uint32_t)time(NULL));
+	mail_postpone_updates(&g->file.state, &person, (uint32_t)time(NULL));
 	return !mail_needs_dialog(&g->file.state, &person, (uint32_t)time(NULL));
 }
 
@@ -237,12 +238,12 @@ static void plan_contact(struct mailing *g, const struct contacts *book)
 // their prekeys first, so that the other devices find their list.
 static bool plan_new_card(struct mailing *g)
 {
-	const bool had_replaced = g->news.has_replaced;
+	const bool had_replaced = g->updates.has_replaced;
 
-	g->news.has_replaced = g->handlers->replace_keys(g);
-	if (g->news.has_replaced)
+	g->updates.has_replaced = g->handlers->replace_keys(g);
+	if (g->updates.has_replaced)
 		g->result = (struct mailing_result){0};
-	const bool is_own_change = g->news.has_replaced || g->op->is_further;
+	const bool is_own_change = g->updates.has_replaced || g->op->is_further;
 	// Another program's new keys may have cut the dialog for the former card short.
 	if (had_replaced || (!is_own_change && g->op->br->state.has_new_keys && refresh_account(g)))
 		plan_mailbox(g);
@@ -260,12 +261,13 @@ static void add_owed(struct mailing *g)
 	g->unpassed = REASON(UNSPECIFIED);
 	if (!g->has_told_devices && g->next_contact == 0 && plan_new_card(g))
 		return;
-	// News waits until a new relay works, and until a backup has proven to be current.
+	// Updates wait until a new relay works, and until a backup has proven to be current.
 	if (g->result.served && !g->has_told_devices)
 		g->handlers->plan_devices(g);
 	g->has_told_devices = true;
-	// News for thousands of contacts takes minutes, and our own letters must not wait for that.
-	if (g->plan.count == 0 && (g->news.may_wait || g->inbox.is_behind) && !g->announces &&
+	// Updates for thousands of contacts take minutes, and our own letters must not wait for
+	// that.
+	if (g->plan.count == 0 && (g->updates.may_wait || g->inbox.is_behind) && !g->announces &&
 		g->next_contact > 0 && g->next_contact != SIZE_MAX && g->result.served &&
 		host_now_ms() >= g->refetch_ms) {
 		g->refetch_ms = UINT64_MAX;
@@ -273,7 +275,7 @@ static void add_owed(struct mailing *g)
 	} else if (g->next_contact == 0 || g->refetch_ms == UINT64_MAX) {
 		g->refetch_ms = host_now_ms() + REFETCH_MS;
 	}
-	if (g->plan.count > 0 || (g->announces && !g->news.has_told) ||
+	if (g->plan.count > 0 || (g->announces && !g->updates.has_told) ||
 		operation_contacts(g->op, &book) != BR_OK)
 		return;
 	if (g->next_contact < book->count && mail_file_open(&g->file) == 0) {
@@ -287,10 +289,10 @@ static void begin_round(struct mailing *g, bool leaving, unsigned patience_ms)
 {
 	g->busy = true;
 	g->leaving = leaving;
-	g->sealed = g->has_told_devices = g->news.is_displaced = false;
+	g->sealed = g->has_told_devices = g->updates.is_displaced = false;
 	id_set_clear(&g->unreached);
 	g->next_contact = 0;
-	g->news.survey = (struct mail_survey){0};
+	g->updates.survey = (struct mail_survey){0};
 	memset(g->plan.is_down, 0, sizeof(g->plan.is_down));
 	g->patience.usual_ms = patience_ms;
 	mail_plan_clear(&g->plan);
@@ -315,13 +317,13 @@ static bool refresh_account(struct mailing *g)
 		return false;
 	choose_relays(g, &identity);
 	if (g->handlers->load_account(g, &identity, &own)) {
-		g->news.formers_left = own.former_count;
+		g->updates.formers_left = own.former_count;
 		g->handlers->tell_move(g, &own, OWN_TELLS_DEVICES);
 		g->handlers->tell_keys(g, &own);
-		g->news.needs_keys = g->handlers->keys_are_due(g, &own);
-		has_new_keys = keyring_find(&own.ring, g->news.own_key) != own.ring.keys &&
+		g->updates.needs_keys = g->handlers->keys_are_due(g, &own);
+		has_new_keys = keyring_find(&own.ring, g->updates.own_key) != own.ring.keys &&
 			       own.ring.count > 1;
-		memcpy(g->news.own_key, own.ring.keys[0].identity_key, MAIL_KEY_SIZE);
+		memcpy(g->updates.own_key, own.ring.keys[0].identity_key, MAIL_KEY_SIZE);
 		own_account_wipe(&own);
 	}
 	identity_wipe(&identity);

@@ -57,7 +57,7 @@ static void create_core(
 	// Another program may have replaced the keys, and a letter needs their record.
 	if ((g->op->br->state.has_new_keys || g->name_job != NULL) &&
 		g->handlers->load_account(g, identity, &own))
-		keys = keyring_find(&own.ring, g->news.is_at_former
+		keys = keyring_find(&own.ring, g->updates.is_at_former
 						       ? g->plan.to.identity_key
 						       : own.ring.keys[0].identity_key);
 	if (keys != NULL) {
@@ -100,10 +100,10 @@ bool mailing_begin_core(struct mailing *g)
 	g->handlers->set_record(g);
 	if (g->announces || g->peeks)
 		mail_skip_fetching(g->mail, g->peeks);
-	if (g->news.is_at_former)
+	if (g->updates.is_at_former)
 		return true;
-	if (g->news.needs_keys)
-		mail_survey_devices(g->mail, &g->news.survey);
+	if (g->updates.needs_keys)
+		mail_survey_devices(g->mail, &g->updates.survey);
 	mail_wait(g->mail, g->wait_s);
 	g->wait_s = 0;
 	if (!g->leaving || g->sealed || g->name_job != NULL || g->waking.goal == WAKING_RING)

@@ -296,7 +296,7 @@ static void on_trouble(void *context, enum https_trouble trouble, const char *te
 	char named[REASON_SIZE];
 	if (trouble == HTTPS_BROKEN && returns_home(g))
 		return;
-	if (dialog->way != PLAN_OWN && !g->news.is_at_former) {
+	if (dialog->way != PLAN_OWN && !g->updates.is_at_former) {
 		const bool has_subject = strncmp(text, subject, sizeof(subject) - 1) == 0;
 		snprintf(named, sizeof(named), "%s%s%s",
 			is_forwarded(g) ? "your relay" : "the contact's relay",
@@ -318,7 +318,7 @@ static void on_trouble(void *context, enum https_trouble trouble, const char *te
 static void on_deadline(void *context)
 {
 	struct mailing *g = context;
-	const bool is_own = g->news.is_at_former ||
+	const bool is_own = g->updates.is_at_former ||
 			    (g->forward == NULL && mailing_dialog(g)->way != PLAN_DIRECT);
 	g->result.has_outage = true;
 	miss(g, false, MAIL_NO_TROUBLE,
@@ -445,10 +445,10 @@ static void arrive(struct mailing *g, const uint8_t *node, const uint8_t *relay_
 		mail_use_wallet(g->mail, own_wallet(g));
 	if (g->name_job != NULL)
 		mail_set_name_job(g->mail, g->name_job);
-	if (!g->downloads && (!g->news.is_at_former || g->news.wakes_former))
+	if (!g->downloads && (!g->updates.is_at_former || g->updates.wakes_former))
 		mail_add_waking(g->mail, &g->waking);
 	g->patience.reached = true;
-	if (mail_trouble(g->mail) == MAIL_NO_TROUBLE && !g->news.is_at_former)
+	if (mail_trouble(g->mail) == MAIL_NO_TROUBLE && !g->updates.is_at_former)
 		g->result.reached = true;
 	go_on(g, NULL);
 }
@@ -560,7 +560,7 @@ void dialog_start(struct mailing *g)
 	// Keys and receipts only go along, and the next round tries again. So they get no long
 	// wait.
 	const bool goes_along =
-		g->news.is_at_former || g->leaving != (dialog->place == MAIL_CONTACT);
+		g->updates.is_at_former || g->leaving != (dialog->place == MAIL_CONTACT);
 	mail_patience_begin(
 		&g->patience, endpoint_driver_now().monotonic_ms, has_other || goes_along);
 	uint64_t limit_ms = UINT64_MAX;
@@ -570,13 +570,13 @@ void dialog_start(struct mailing *g)
 	if (dialog->way == PLAN_DIRECT && g->plan.was_silent[0][dialog->its] &&
 		limit_ms > DOUBTED_MS)
 		limit_ms = DOUBTED_MS;
-	if (g->news.is_at_former)
+	if (g->updates.is_at_former)
 		limit_ms = DOUBTED_MS;
 	if (limit_ms != UINT64_MAX)
 		timer_start(&g->deadline, on_deadline, limit_ms);
 	if (dialog->way == PLAN_DIRECT && g->name_job != NULL)
 		g->handlers->report_name_exposure(g);
-	else if (dialog->way == PLAN_DIRECT && !g->news.is_at_former)
+	else if (dialog->way == PLAN_DIRECT && !g->updates.is_at_former)
 		report_exposure(g);
 	g->pace.since_ms = now_ms;
 	claim_link(g, true);

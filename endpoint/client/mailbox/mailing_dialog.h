@@ -16,11 +16,11 @@
 #include "endpoint/mail/mail_name.h"
 
 // The account's state in a round.
-struct news {
+struct updates {
 	uint8_t record[ACCOUNT_RECORD_MAX + sizeof(struct name_proof)];
 	size_t record_size;
 	uint8_t untold;
-	bool has_told; // this mailing has put news for the contacts into the outbox
+	bool has_told; // this mailing has put updates for the contacts into the outbox
 	bool may_wait; // for contacts, after a new card or an import
 	bool has_warned;
 	bool guards_names; // another device or a recovery code exists, or has existed
@@ -44,7 +44,7 @@ struct mailing {
 	uint32_t devices;                        // a digest of the identity that it was made from
 	struct mail_file file;
 	struct mail_inbox inbox;
-	struct news news;
+	struct updates updates;
 	struct id_set stalled; // contacts whose queued texts were reported
 	struct id_set exposed; // contacts whose relays were reported to see us
 	struct timer timer, deadline;

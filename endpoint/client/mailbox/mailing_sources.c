@@ -25,7 +25,7 @@ void mailing_plan_source(struct mailing *g)
 	struct own_account own;
 
 	mail_plan_clear(plan);
-	g->news.is_at_former = false;
+	g->updates.is_at_former = false;
 	for (; plan->count == 0 && g->next_source < plan->own_count; g->next_source++)
 		if (may_have_file(g, &plan->own[g->next_source]))
 			plan->dialogs[plan->count++] =
@@ -39,6 +39,6 @@ void mailing_plan_source(struct mailing *g)
 			may_have_file(g, card.relays))
 			mail_plan_add_former(plan, &card, MAIL_FILES);
 	}
-	g->news.is_at_former = plan->count > 0;
+	g->updates.is_at_former = plan->count > 0;
 	own_account_wipe(&own);
 }

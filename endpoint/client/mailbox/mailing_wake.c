@@ -46,15 +46,15 @@ static void report(struct mailing *g)
 
 	if (!w->has_missed)
 		why = add_answer(why, &w->reason);
-	else if (!g->news.is_at_former)
+	else if (!g->updates.is_at_former)
 		emit(g, "failed", add_answer(REASON(PUSH_MISSED), &w->reason));
 	if (w->goal != WAKING_RENEW && has_failed) {
 		g->result.code = meaning->code;
 		g->result.why = why;
 	}
 	g->result.wakes |= w->outcome != WAKING_UNSETTLED && !has_failed;
-	if (meaning->state == NULL || g->news.is_at_former || w->goal == WAKING_GET_KEY ||
-		(w->goal == WAKING_RENEW && !w->is_news &&
+	if (meaning->state == NULL || g->updates.is_at_former || w->goal == WAKING_GET_KEY ||
+		(w->goal == WAKING_RENEW && !w->is_notable &&
 			(!has_failed || w->outcome == WAKING_NOT_OFFERED)))
 		return;
 	emit(g, meaning->state, why);

@@ -101,8 +101,8 @@ static void fetch(struct mail_watch *w)
 		timer_start(&w->timer, on_due, EVERY_MS);
 }
 
-// That the relay is silent, or keeps nothing, is no news here: the registration tells the first,
-// and nobody has asked for the second.
+// That the relay is silent, or keeps nothing, is not reported here: the registration tells the
+// first, and nobody has asked for the second.
 static void tell_trouble(struct mail_watch *w, const struct mailing_result *result)
 {
 	if (result->trouble == w->told)
@@ -223,7 +223,7 @@ static void on_polled(void *context, const struct mailing_result *result)
 	const bool has_failed =
 		result->code != BR_OK && !(result->served && result->code == BR_UNREACHABLE);
 
-	if (!has_failed && w->lost_ms > 0) // the next outage is news again
+	if (!has_failed && w->lost_ms > 0) // the next outage is reported again
 		id_set_clear(&op->br->told);
 	if (result->why.code != REASON_UNSPECIFIED && w->lost_ms == 0)
 		operation_warn(op, result->why);

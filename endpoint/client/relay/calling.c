@@ -110,11 +110,11 @@ static void on_resolved(
 			c->phone, (size_t)(again - c->again), addresses, count, phone_driver_now());
 }
 
-static void on_way(void *context, const struct relay_way_news *news)
+static void on_way(void *context, const struct relay_way_report *report)
 {
 	struct calling *c = context;
 	if (!c->ending && !c->sends_files)
-		way_words_tell(c->op, news);
+		way_words_tell(c->op, report);
 }
 
 static void on_event(void *context, const struct phone_event *event)

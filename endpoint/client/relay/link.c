@@ -76,12 +76,12 @@ static void on_event(void *context, const struct endpoint_event *event)
 		timer_start(&link->timer, on_withdrawn, 0);
 }
 
-static void on_way(void *context, const struct relay_way_news *news)
+static void on_way(void *context, const struct relay_way_report *report)
 {
 	const struct link *link = context;
 
 	if (link->user.way != NULL)
-		link->user.way(link->user.context, news);
+		link->user.way(link->user.context, report);
 }
 
 static bool take_token(void *context, struct endpoint_token *out)

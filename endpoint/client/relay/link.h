@@ -20,7 +20,7 @@ enum { LINK_LEASE_S = 20 };
 struct link_user {
 	void *context;
 	void (*event)(void *context, const struct endpoint_event *event);
-	void (*way)(void *context, const struct relay_way_news *news);
+	void (*way)(void *context, const struct relay_way_report *report);
 	bool (*token)(void *context, struct endpoint_token *out);
 };
 

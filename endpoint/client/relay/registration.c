@@ -92,8 +92,9 @@ void registration_begin_phone(struct phone *phone, uint64_t seed)
 	phone_listen(phone, phone_driver_now());
 }
 
-void registration_report(struct operation *op, const char *relay, const struct relay_way_news *way,
-	const struct endpoint_event *event, char seen_as[static REGISTRATION_SEEN_SIZE])
+void registration_report(struct operation *op, const char *relay,
+	const struct relay_way_report *way, const struct endpoint_event *event,
+	char seen_as[static REGISTRATION_SEEN_SIZE])
 {
 	char seen[REGISTRATION_SEEN_SIZE], text[OPERATION_TEXT_SIZE] = "";
 

@@ -23,5 +23,6 @@ enum { REGISTRATION_SEEN_SIZE = 64 };
 
 // Emits BR_REGISTERED for a new lease or a new address. Only a new address has a description.
 // seen_as: the last address that was reported, or "".
-void registration_report(struct operation *op, const char *relay, const struct relay_way_news *way,
-	const struct endpoint_event *event, char seen_as[static REGISTRATION_SEEN_SIZE]);
+void registration_report(struct operation *op, const char *relay,
+	const struct relay_way_report *way, const struct endpoint_event *event,
+	char seen_as[static REGISTRATION_SEEN_SIZE]);

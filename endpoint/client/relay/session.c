@@ -134,7 +134,7 @@ bool session_trouble(struct session_relay *relay, const struct endpoint_event *e
 		way_words_trouble(
 			relay->session->op, &endpoint_driver_base(relay->driver)->way, way);
 		if (patient) {
-			if (way_words_is_news(&relay->silence, way))
+			if (way_words_has_changed(&relay->silence, way))
 				operation_warn(relay->session->op,
 					REASON(RELAY_SILENT_YET, relay->text, way));
 			return false;
@@ -158,11 +158,11 @@ bool session_trouble(struct session_relay *relay, const struct endpoint_event *e
 	return final && (!patient || hopeless) && give_up(relay);
 }
 
-static void on_way(void *context, const struct relay_way_news *news)
+static void on_way(void *context, const struct relay_way_report *report)
 {
 	const struct session *s = ((const struct session_relay *)context)->session;
 	if (!s->ending)
-		way_words_tell(s->op, news);
+		way_words_tell(s->op, report);
 }
 
 static void on_due(void *context)

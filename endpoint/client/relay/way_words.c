@@ -7,20 +7,20 @@
 #include <stdio.h>
 #include <string.h>
 
-void way_words_tell(struct operation *op, const struct relay_way_news *news)
+void way_words_tell(struct operation *op, const struct relay_way_report *report)
 {
 	char way[WAY_WORDS_SIZE];
 
-	if (news->way == RELAY_WAY_TLS)
-		operation_warn(op, REASON(UDP_BLOCKED, REASON_NUMBER(news->port),
-					   news->by_proxy ? ", through the proxy" : ""));
-	else if (news->way == RELAY_WAY_UDP)
+	if (report->way == RELAY_WAY_TLS)
+		operation_warn(op, REASON(UDP_BLOCKED, REASON_NUMBER(report->port),
+					   report->by_proxy ? ", through the proxy" : ""));
+	else if (report->way == RELAY_WAY_UDP)
 		operation_warn(op, REASON(UDP_WORKS_AGAIN));
-	else if (news->in_call)
-		operation_warn(op, REASON(VOICE_BLOCKED, way_words_trouble(op, news, way)));
+	else if (report->in_call)
+		operation_warn(op, REASON(VOICE_BLOCKED, way_words_trouble(op, report, way)));
 }
 
-const char *way_words_trouble(const struct operation *op, const struct relay_way_news *news,
+const char *way_words_trouble(const struct operation *op, const struct relay_way_report *report,
 	char text[static WAY_WORDS_SIZE])
 {
 	char why[RELAY_STREAM_WORDS_SIZE];
@@ -29,13 +29,13 @@ const char *way_words_trouble(const struct operation *op, const struct relay_way
 	if (op->borrows)
 		snprintf(text, WAY_WORDS_SIZE,
 			": check that a contact lends you an uplink, and that this uplink works");
-	else if (news->relay.family != 0 && news->way == RELAY_WAY_NONE)
+	else if (report->relay.family != 0 && report->way == RELAY_WAY_NONE)
 		snprintf(text, WAY_WORDS_SIZE, " by UDP, and %s",
-			relay_stream_words(&news->failure, why));
+			relay_stream_words(&report->failure, why));
 	return text;
 }
 
-bool way_words_is_news(struct way_words_silence *silence, const char *trouble)
+bool way_words_has_changed(struct way_words_silence *silence, const char *trouble)
 {
 	if (silence->told && strcmp(silence->trouble, trouble) == 0)
 		return false;
@@ -44,7 +44,7 @@ bool way_words_is_news(struct way_words_silence *silence, const char *trouble)
 	return true;
 }
 
-const char *way_words_name(const struct relay_way_news *news)
+const char *way_words_name(const struct relay_way_report *report)
 {
-	return news->way == RELAY_WAY_TLS ? "tls" : "udp";
+	return report->way == RELAY_WAY_TLS ? "tls" : "udp";
 }

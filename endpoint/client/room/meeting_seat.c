@@ -171,7 +171,7 @@ void meeting_seat_changed(struct seat *s)
 static void measured(struct seat *s, const struct endpoint_event *event)
 {
 	struct meeting *m = s->meeting;
-	const struct room_seat_news news = room_seat_news(s->session.relays[0].core, s->call);
+	const struct room_seat_report report = room_seat_report(s->session.relays[0].core, s->call);
 	const struct judge_reading reading = {
 		.asked_ms = event->measured.asked_ms,
 		.answered_ms = host_now_ms(),
@@ -184,13 +184,13 @@ static void measured(struct seat *s, const struct endpoint_event *event)
 
 	s->unanswered = 0;
 	s->answered_at = reading.answered_ms;
-	s->present = (unsigned)__builtin_popcount(news.present);
+	s->present = (unsigned)__builtin_popcount(report.present);
 	if (s != m->talking)
 		return;
 	if (m->told_silence)
 		operation_warn(&m->op, REASON(RELAY_ANSWERS_AGAIN));
 	m->told_silence = false;
-	group_measured(m->group, &reading, news.present, news.layers);
+	group_measured(m->group, &reading, report.present, report.layers);
 }
 
 void meeting_seat_event(struct seat *s, const struct endpoint_event *event)

@@ -96,9 +96,9 @@ static void on_reply(uv_poll_t *poll, int status, int events)
 		return;
 	if (size != sizeof(reply))
 		give_up(h, REASON(COVER_LISTENER_ENDED));
-	else if (reply.news == COVER_LEFT)
+	else if (reply.status == COVER_LEFT)
 		note_path(h, &reply);
-	else if (reply.news == COVER_CONFIRMED)
+	else if (reply.status == COVER_CONFIRMED)
 		confirmed(h);
 	else
 		finish(h, uncovered(h->sending, ROUTE_UNUSABLE, REASON(COVER_NO_PATH)));

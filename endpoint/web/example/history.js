@@ -75,18 +75,18 @@ export const titleOf = chat => chat.name ?? chat.provenName ?? `Stranger-${chat.
 /** @param {number} count @returns {Promise<Chat[]>} */
 export const newestChats = count => query("chats", chats => chats.index("age").getAll(null, count));
 
-/** Returns the stored chat with this news in it. @param {Chat} news @returns {Promise<Chat>} */
-export async function findChat(news) {
+/** Returns the stored chat with this update in it. @param {Chat} update @returns {Promise<Chat>} */
+export async function findChat(update) {
   /** @type {Chat | undefined} */
-  const old = await query("chats", chats => chats.index("name").get(news.name ?? ""))
-    ?? await query("chats", chats => chats.get(news.peer));
-  const known = Object.fromEntries(Object.entries(news).filter(([, value]) => value !== undefined));
-  return {...old, ...known, peer: (old ?? news).peer};
+  const old = await query("chats", chats => chats.index("name").get(update.name ?? ""))
+    ?? await query("chats", chats => chats.get(update.peer));
+  const known = Object.fromEntries(Object.entries(update).filter(([, value]) => value !== undefined));
+  return {...old, ...known, peer: (old ?? update).peer};
 }
 
-/** @param {Chat} news */
-export async function keepChat(news) {
-  const chat = ordered(await findChat(news));
+/** @param {Chat} update */
+export async function keepChat(update) {
+  const chat = ordered(await findChat(update));
   await query("chats", chats => chats.put(chat), "readwrite");
 }
 

@@ -34,7 +34,7 @@ static void test_standing_relay_keeps_no_key_alive(void **state)
 	const struct relay_bundle old = w.relay->bundles[0];
 	set_own_clocks(w.relay->now + 8 * DAY);
 	fetch(&w.bob);
-	assert_int_equal(say(&w.alice, &w.bob, "news"), MAIL_NO_TROUBLE);
+	assert_int_equal(say(&w.alice, &w.bob, "text"), MAIL_NO_TROUBLE);
 	mail_open_letter(w.bob.mail, &stolen,
 		&(struct services_pulled_letter){.size = 1, .bytes = w.relay->letters[0].bytes});
 	assert_int_equal(w.bob.texts, 0);
@@ -43,7 +43,7 @@ static void test_standing_relay_keeps_no_key_alive(void **state)
 	assert_int_equal(w.bob.texts, 1);
 	assert_null(memmem(w.bob.stored, w.bob.stored_size, stolen.secrets[0].x25519, 32));
 	w.relay->bundles[0] = old;
-	assert_int_equal(say(&w.alice, &w.bob, "news"), MAIL_BAD_KEYS);
+	assert_int_equal(say(&w.alice, &w.bob, "text"), MAIL_BAD_KEYS);
 	mail_state_free(&stolen);
 }
 
@@ -52,9 +52,9 @@ static void test_relay_serves_one_bundle_for_ever(void **state)
 	(void)state;
 	fetch(&w.bob);
 	set_own_clocks(w.relay->now + 91 * DAY);
-	assert_int_equal(say(&w.alice, &w.bob, "news"), MAIL_NO_TROUBLE);
+	assert_int_equal(say(&w.alice, &w.bob, "text"), MAIL_NO_TROUBLE);
 	w.alice.clock++;
-	assert_int_equal(say(&w.alice, &w.bob, "news"), MAIL_OLD_KEYS);
+	assert_int_equal(say(&w.alice, &w.bob, "text"), MAIL_OLD_KEYS);
 }
 
 static void test_relay_was_a_year_ahead(void **state)

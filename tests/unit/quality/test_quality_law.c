@@ -163,14 +163,14 @@ static void step(struct link *l)
 	static const char *const words[] = {
 		"", "queued", "dropped", "lossy", "clean", "rose", "asked"};
 	unsigned before = l->law.level;
-	enum law_news news = law_step(&l->law, &l->input, l->now_ms);
+	enum law_change change = law_step(&l->law, &l->input, l->now_ms);
 
 	if (l->law.level != before && l->changes < CHANGES)
 		l->changed_at[l->changes++] = l->now_ms;
 	l->falls += l->law.level < before;
-	if (news != LAW_SAME && getenv("FOLLOW") != NULL)
+	if (change != LAW_SAME && getenv("FOLLOW") != NULL)
 		printf("%7.1f s  %-8s level %u%s, queue %u ms, missing %u %%\n",
-			(double)l->now_ms / 1000, words[news], l->law.level,
+			(double)l->now_ms / 1000, words[change], l->law.level,
 			l->law.copies ? " with copies" : "", l->input.queue_ms,
 			l->input.missing / 2);
 	if (l->law.ready)
