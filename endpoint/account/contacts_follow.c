@@ -194,15 +194,15 @@ static int retire_all(
 static int absorb(
 	struct contacts *book, struct contacts_entry *entry, const uint8_t *key, struct reason *why)
 {
-	const struct contacts_entry *twin = contacts_find_identity(book, key);
+	const struct contacts_entry *duplicate = contacts_find_identity(book, key);
 	char value[MARK_VALUE_SIZE];
 
-	if (twin == NULL)
+	if (duplicate == NULL)
 		return 0;
-	entry->hidden |= twin->hidden;
-	entry->covered |= twin->covered;
-	const bool is_relayed = twin->relayed;
-	const int result = contacts_drop(book, twin, why);
+	entry->hidden |= duplicate->hidden;
+	entry->covered |= duplicate->covered;
+	const bool is_relayed = duplicate->relayed;
+	const int result = contacts_drop(book, duplicate, why);
 	return result < 0 ? result
 			  : contacts_mark(book, MARK_RELAY, marks_key(key, value), is_relayed, why);
 }

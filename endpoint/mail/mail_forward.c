@@ -64,7 +64,7 @@ static size_t address_to(const struct mail_forward *f, unsigned hop, uint8_t *bu
 	const struct services_forward forward = {
 		.credit = hop == 0 && f->greeted > 0 ? f->credit->bytes : NULL,
 		.relay = f->hops[hop].relay_key,
-		// A lane may end at a machine without trunks, or with a fault.
+		// An HTTPS route may end at a machine without trunks, or with a fault.
 		.hops = f->hop_count == 1 && f->attempts == 1};
 	write_head(buffer, "POST", "/v1/forward", "");
 	services_forward_build(buffer + FORWARD_AT, SERVICES_FORWARD_SIZE, &forward);

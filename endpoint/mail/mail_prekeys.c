@@ -19,12 +19,13 @@ enum {
 	VERSION_LEAP = 16, // far more than a restored state gains by the uploads that it tries
 };
 
-static struct mail_pile *find_pile(const struct mail *m, struct mail_state *state, uint32_t month)
+static struct mail_prekey_batch *find_batch(
+	const struct mail *m, struct mail_state *state, uint32_t month)
 {
-	for (uint32_t i = 0; i < state->pile_count; i++)
-		if (state->piles[i].month == month &&
-			memcmp(state->piles[i].relay_key, m->mailbox, MAIL_KEY_SIZE) == 0)
-			return &state->piles[i];
+	for (uint32_t i = 0; i < state->prekey_batch_count; i++)
+		if (state->prekey_batches[i].month == month &&
+			memcmp(state->prekey_batches[i].relay_key, m->mailbox, MAIL_KEY_SIZE) == 0)
+			return &state->prekey_batches[i];
 	return NULL;
 }
 
@@ -82,8 +83,8 @@ static uint8_t bundle_flags(const struct mail *m)
 	       (is_former(m) ? BUNDLE_IS_FORMER : 0);
 }
 
-// Returns what a pile notes of its bundle. Release 0.3 notes the digest alone, so an upgrade and a
-// downgrade both replace the bundle's flags.
+// Returns what a prekey batch notes of its bundle. Release 0.3 notes the digest alone, so an
+// upgrade and a downgrade both replace the bundle's flags.
 static uint32_t bundle_digest(const struct mail *m)
 {
 	return m->devices_digest ^ (uint32_t)(bundle_flags(m) & ~BUNDLE_READS_FORMAT_2) << 16;
@@ -127,8 +128,8 @@ static uint32_t bundle_time(const struct mail *m, const struct mail_state *state
 {
 	uint32_t time = mail_clock_earlier(m);
 
-	for (uint32_t i = 0; i < state->pile_count; i++) {
-		const uint32_t dated = state->piles[i].dated;
+	for (uint32_t i = 0; i < state->prekey_batch_count; i++) {
+		const uint32_t dated = state->prekey_batches[i].dated;
 		if (dated > time && dated <= (uint64_t)mail_clock_later(m) + MAIL_DAY)
 			time = dated;
 	}
@@ -171,9 +172,9 @@ static void replace_secrets(const struct mail *m, struct mail_state *state, uint
 }
 
 static bool make_bundle(struct mail *m, struct mail_state *state, const struct bundle_month *month,
-	struct mail_pile *pile, uint8_t *sealed)
+	struct mail_prekey_batch *batch, uint8_t *sealed)
 {
-	const uint32_t number = pile->month;
+	const uint32_t number = batch->month;
 	struct bundle bundle = {.flags = bundle_flags(m), .time = bundle_time(m, state)};
 	uint8_t nonce[BUNDLE_NONCE_SIZE];
 	uint16_t installation = 0;
@@ -184,13 +185,13 @@ static bool make_bundle(struct mail *m, struct mail_state *state, const struct b
 	bundle.device_count = m->others.count;
 	static_assert(sizeof(bundle.devices) == sizeof(m->others.keys), "one limit");
 	memcpy(bundle.devices, m->others.keys, sizeof(bundle.devices));
-	pile->devices = bundle_digest(m);
-	replace_secrets(m, state, pile->prekey);
+	batch->devices = bundle_digest(m);
+	replace_secrets(m, state, batch->prekey);
 	bundle.prekey_id = make_secret(m, state, MAIL_PREKEY, number, 0, bundle.prekey, NULL);
-	pile->prekey = bundle.prekey_id;
-	pile->dated = bundle.time;
+	batch->prekey = bundle.prekey_id;
+	batch->dated = bundle.time;
 	bundle.last_resort_id = make_secret(
-		m, state, MAIL_LAST_RESORT, number, pile->prekey, NULL, bundle.last_resort);
+		m, state, MAIL_LAST_RESORT, number, batch->prekey, NULL, bundle.last_resort);
 	if (bundle.last_resort_id == 0)
 		return false;
 	bundle_set_term(&bundle, m->term);
@@ -202,13 +203,13 @@ static bool make_bundle(struct mail *m, struct mail_state *state, const struct b
 }
 
 static bool make_item(struct mail *m, struct mail_state *state, const struct bundle_month *month,
-	const struct mail_pile *pile, uint8_t *sealed)
+	const struct mail_prekey_batch *batch, uint8_t *sealed)
 {
 	struct bundle_item item;
 	uint8_t nonce[BUNDLE_NONCE_SIZE];
 
 	item.id = make_secret(
-		m, state, MAIL_ONE_TIME, pile->month, pile->prekey, item.one_time, item.kem);
+		m, state, MAIL_ONE_TIME, batch->month, batch->prekey, item.one_time, item.kem);
 	mail_random(m, nonce, sizeof(nonce));
 	return bundle_item_seal(sealed, &item, month, m->identity_seed, nonce) == 0;
 }
@@ -216,36 +217,36 @@ static bool make_item(struct mail *m, struct mail_state *state, const struct bun
 static int upload(
 	struct mail *m, struct mail_state *state, uint32_t number, struct mail_request *request)
 {
-	struct mail_pile *pile = find_pile(m, state, number);
+	struct mail_prekey_batch *batch = find_batch(m, state, number);
 	uint8_t *const items = m->part, *const bundle = m->part + ITEMS * SERVICES_ITEM_SIZE;
 	struct bundle_month month;
 	static_assert(ITEMS * SERVICES_ITEM_SIZE + SERVICES_BUNDLE_SIZE <= MAIL_HASHED, "room");
 
 	if (!m->credit.is_held)
 		return MAIL_ASK_FOR_CREDIT;
-	if (pile == NULL ? m->devices_digest != 0 : pile->devices != bundle_digest(m))
+	if (batch == NULL ? m->devices_digest != 0 : batch->devices != bundle_digest(m))
 		mail_pull_reset(m, state); // our queue may be another one
-	if (pile == NULL)
-		pile = mail_add_pile(state);
-	if (pile == NULL)
+	if (batch == NULL)
+		batch = mail_add_prekey_batch(state);
+	if (batch == NULL)
 		return mail_fail(m, MAIL_NO_MEMORY);
-	memcpy(pile->relay_key, m->mailbox, MAIL_KEY_SIZE);
-	pile->month = number;
+	memcpy(batch->relay_key, m->mailbox, MAIL_KEY_SIZE);
+	batch->month = number;
 	// A term's first version is that of a stand-in.
 	const uint32_t least = (m->term << MAIL_TERM_SHIFT) + (m->others.count > 0);
-	if (pile->version < least)
-		pile->version = least;
-	pile->version++;
-	pile->time = 0;
+	if (batch->version < least)
+		batch->version = least;
+	batch->version++;
+	batch->time = 0;
 	bool made = bundle_month_make(&month, m->namespace_id, m->self.delivery, number) == 0 &&
-		    make_bundle(m, state, &month, pile, bundle);
+		    make_bundle(m, state, &month, batch, bundle);
 	for (unsigned i = 0; made && i < ITEMS; i++)
-		made = make_item(m, state, &month, pile, items + i * SERVICES_ITEM_SIZE);
+		made = make_item(m, state, &month, batch, items + i * SERVICES_ITEM_SIZE);
 	if (!made)
 		return mail_fail(m, MAIL_NO_MEMORY);
 	const struct services_prekeys body = {.month = number,
 		.address = month.address,
-		.version = pile->version,
+		.version = batch->version,
 		.count = ITEMS,
 		.bundle = bundle,
 		.items = items};
@@ -319,11 +320,11 @@ static void check_term(struct mail *m, struct mail_state *state, const uint8_t *
 }
 
 // Returns true if we have made prekeys for this mailbox, for a month before `month`.
-static bool has_pile_before(const struct mail *m, const struct mail_state *state, uint32_t month)
+static bool has_batch_before(const struct mail *m, const struct mail_state *state, uint32_t month)
 {
-	for (uint32_t i = 0; i < state->pile_count; i++)
-		if (state->piles[i].month < month &&
-			memcmp(state->piles[i].relay_key, m->mailbox, MAIL_KEY_SIZE) == 0)
+	for (uint32_t i = 0; i < state->prekey_batch_count; i++)
+		if (state->prekey_batches[i].month < month &&
+			memcmp(state->prekey_batches[i].relay_key, m->mailbox, MAIL_KEY_SIZE) == 0)
 			return true;
 	return false;
 }
@@ -338,19 +339,19 @@ static int prekeys_next(struct mail *m, struct mail_state *state, struct mail_re
 		return mail_fail(m, MAIL_DISPLACED);
 	if (m->later_term == TERM_CLAIMED)
 		return mail_ask_bundle(m, m->namespace_id, &m->own_card, request);
-	mail_pull_ensure_start(m, state, has_pile_before(m, state, UINT32_MAX));
+	mail_pull_ensure_start(m, state, has_batch_before(m, state, UINT32_MAX));
 	for (uint32_t i = 0; i < MAIL_MONTHS && m->late_trouble == MAIL_NO_TROUBLE; i++) {
 		const uint32_t month = month_now(m) + i;
-		const struct mail_pile *pile = find_pile(m, state, month);
+		const struct mail_prekey_batch *batch = find_batch(m, state, month);
 		// A later state's prekeys would have expired, too, so no version shows a backup.
-		if (pile == NULL && i == 0 && !m->is_at_former && m->calls.behind != NULL &&
-			has_pile_before(m, state, month))
+		if (batch == NULL && i == 0 && !m->is_at_former && m->calls.behind != NULL &&
+			has_batch_before(m, state, month))
 			m->calls.behind(m->calls.context);
-		if (pile == NULL || pile->time == 0 || pile->devices != bundle_digest(m) ||
-			mail_clock_beyond(m, pile->time, RENEWED) ||
-			mail_find_secret(state, MAIL_PREKEY, pile->prekey) == NULL)
+		if (batch == NULL || batch->time == 0 || batch->devices != bundle_digest(m) ||
+			mail_clock_beyond(m, batch->time, RENEWED) ||
+			mail_find_secret(state, MAIL_PREKEY, batch->prekey) == NULL)
 			return upload(m, state, month, request);
-		if (i == 0 && (checks || mail_clock_beyond(m, pile->checked, MAIL_DAY)))
+		if (i == 0 && (checks || mail_clock_beyond(m, batch->checked, MAIL_DAY)))
 			return ask_left(m, month, request);
 	}
 	return MAIL_NOTHING;
@@ -361,13 +362,13 @@ static const uint8_t outbid_note[MAIL_ID_SIZE] = "newer prekeys";
 
 // Our own programs share a state, so they know each version that one of them has made.
 static void look_elsewhere(const struct mail *m, struct mail_state *state,
-	const struct mail_pile *pile, uint32_t version)
+	const struct mail_prekey_batch *batch, uint32_t version)
 {
-	if (version <= pile->version || m->calls.elsewhere == NULL)
+	if (version <= batch->version || m->calls.elsewhere == NULL)
 		return;
 	// Two copies that take turns outbid each other at each fetch.
-	if (m->calls.behind != NULL &&
-		(!mail_was_read(state, outbid_note) || version - pile->version >= VERSION_LEAP / 2))
+	if (m->calls.behind != NULL && (!mail_was_read(state, outbid_note) ||
+					       version - batch->version >= VERSION_LEAP / 2))
 		m->calls.behind(m->calls.context);
 	m->calls.elsewhere(m->calls.context);
 	(void)mail_put_read(state, outbid_note, m->now + MAIL_COPY_LIFE);
@@ -385,11 +386,11 @@ static uint32_t start_of_week(const struct mail *m, const struct mail_state *sta
 void mail_prekeys_outdate_backups(const struct mail *m, struct mail_state *state)
 {
 	for (uint32_t i = 0; i < MAIL_MONTHS && state->secret_count < MANY_SECRETS; i++) {
-		struct mail_pile *pile = find_pile(m, state, month_now(m) + i);
-		if (pile == NULL || pile->time == 0)
+		struct mail_prekey_batch *batch = find_batch(m, state, month_now(m) + i);
+		if (batch == NULL || batch->time == 0)
 			continue;
-		pile->version += VERSION_LEAP;
-		pile->time = 0;
+		batch->version += VERSION_LEAP;
+		batch->time = 0;
 		state->changed = true;
 	}
 }
@@ -404,9 +405,9 @@ static void renew_all(struct mail *m, struct mail_state *state)
 	mail_pull_reset(m, state);
 	mail_outbox_store_lost(m, state);
 	for (uint32_t i = 0; i < MAIL_MONTHS; i++) {
-		struct mail_pile *pile = find_pile(m, state, m->month + i);
-		if (pile != NULL)
-			pile->time = 0;
+		struct mail_prekey_batch *batch = find_batch(m, state, m->month + i);
+		if (batch != NULL)
+			batch->time = 0;
 	}
 }
 
@@ -415,7 +416,7 @@ static void renew_all(struct mail *m, struct mail_state *state)
 static void prekeys_answer(struct mail *m, struct mail_state *state, unsigned status,
 	const uint8_t *body, size_t size, bool whole)
 {
-	struct mail_pile *pile = find_pile(m, state, m->month);
+	struct mail_prekey_batch *batch = find_batch(m, state, m->month);
 	struct services_error error;
 	struct services_left left;
 
@@ -423,7 +424,7 @@ static void prekeys_answer(struct mail *m, struct mail_state *state, unsigned st
 		check_term(m, state, body, size);
 		return;
 	}
-	if (status == 0 || !whole || pile == NULL)
+	if (status == 0 || !whole || batch == NULL)
 		return;
 	if (status == 409 && services_error_parse(body, size, &error) == 0) {
 		if (claims_term(m, error.detail))
@@ -431,31 +432,31 @@ static void prekeys_answer(struct mail *m, struct mail_state *state, unsigned st
 		if (error.detail == UINT32_MAX) // no upload can outbid it
 			mail_fail(m, MAIL_UNKNOWN);
 		// The first one of a month cannot collide with an earlier one of ours.
-		look_elsewhere(m, state, pile, error.detail + (pile->version == 1 ? 1 : 0));
-		pile->version = error.detail;
+		look_elsewhere(m, state, batch, error.detail + (batch->version == 1 ? 1 : 0));
+		batch->version = error.detail;
 		mail_pull_reset(m, state);
 	} else if (status == 404 && m->asks_left) { // the relay has lost them
 		renew_all(m, state);
 	} else if (status == 404) { // it takes none: tomorrow again
-		pile->time = pile->checked = m->now;
+		batch->time = batch->checked = m->now;
 	} else if (status != 200 || services_left_parse(body, size, &left) != 0) {
 		mail_fail(m, MAIL_UNKNOWN);
 	} else if (!claims_term(m, left.version)) {
-		const bool daily = m->asks_left && mail_clock_beyond(m, pile->checked, MAIL_DAY);
+		const bool daily = m->asks_left && mail_clock_beyond(m, batch->checked, MAIL_DAY);
 		if (daily || !m->asks_left)
-			pile->checked = m->now;
+			batch->checked = m->now;
 		m->looks_back |= daily;
-		look_elsewhere(m, state, pile, left.version);
+		look_elsewhere(m, state, batch, left.version);
 		if (!m->asks_left)
-			pile->time = start_of_week(m, state);
-		else if (left.version != pile->version) // a rollback, here or at the relay
+			batch->time = start_of_week(m, state);
+		else if (left.version != batch->version) // a rollback, here or at the relay
 			renew_all(m, state);
 		else if (daily && left.items < FEW) // senders must not decide how often we pay
-			pile->time = 0;
+			batch->time = 0;
 		else if (!daily)
 			return; // nothing has changed, so the state's file is not written
-		if (left.version > pile->version)
-			pile->version = left.version;
+		if (left.version > batch->version)
+			batch->version = left.version;
 	}
 	state->changed = true;
 }
@@ -465,7 +466,7 @@ static void prekeys_answer(struct mail *m, struct mail_state *state, unsigned st
 // then cannot tell whose queue this is, and takes only the letters that it can open.
 static void prekeys_refused(struct mail *m, struct mail_state *state, unsigned status)
 {
-	const struct mail_pile *pile = find_pile(m, state, m->month);
+	const struct mail_prekey_batch *batch = find_batch(m, state, m->month);
 
 	if (status == 429 && m->later_term != TERM_CLAIMED && m->is_at_own) {
 		m->may_be_displaced = !m->is_further && m->devices_digest != 0;
@@ -477,8 +478,8 @@ static void prekeys_refused(struct mail *m, struct mail_state *state, unsigned s
 	m->late_trouble = m->trouble;
 	m->trouble = MAIL_NO_TROUBLE;
 	// The secrets of refused uploads would fill the state.
-	for (uint32_t i = state->secret_count; pile != NULL && pile->time == 0 && i-- > 0;)
-		if (!m->asks_left && state->secrets[i].bundle == pile->prekey)
+	for (uint32_t i = state->secret_count; batch != NULL && batch->time == 0 && i-- > 0;)
+		if (!m->asks_left && state->secrets[i].bundle == batch->prekey)
 			mail_remove_secret(state, i);
 }
 

@@ -142,7 +142,7 @@ static void secret_fields(struct native_fields *f, struct mail_secret *s)
 	field_array(f, s->kem_seed, MLKEM1024_SEED_SIZE);
 }
 
-static void pile_fields(struct native_fields *f, struct mail_pile *p)
+static void prekey_batch_fields(struct native_fields *f, struct mail_prekey_batch *p)
 {
 	field_array(f, p->relay_key, MAIL_KEY_SIZE);
 	field_u32(f, &p->month);
@@ -306,8 +306,8 @@ static void resend_fields(struct native_fields *f, struct mail_sent *s)
 
 static void version_2_fields(struct native_fields *f, struct mail_state *state)
 {
-	for (uint32_t i = 0; i < state->pile_count; i++)
-		field_u32(f, &state->piles[i].dated);
+	for (uint32_t i = 0; i < state->prekey_batch_count; i++)
+		field_u32(f, &state->prekey_batches[i].dated);
 	for (uint32_t i = 0; i < state->outgoing_count; i++) {
 		field_u32(f, &state->outgoings[i].time);
 		field_u32(f, &state->outgoings[i].unanswered);
@@ -320,8 +320,8 @@ static void version_2_fields(struct native_fields *f, struct mail_state *state)
 
 static void migrate_version_1(struct mail_state *state)
 {
-	for (uint32_t i = 0; i < state->pile_count; i++)
-		state->piles[i].dated = state->piles[i].time;
+	for (uint32_t i = 0; i < state->prekey_batch_count; i++)
+		state->prekey_batches[i].dated = state->prekey_batches[i].time;
 	for (uint32_t i = 0; i < state->outgoing_count; i++)
 		state->outgoings[i].unanswered = 1;
 	for (uint32_t i = 0; i < state->sent_count; i++)
@@ -386,8 +386,8 @@ static void migrate_version_2(struct mail_state *state)
 
 static void version_4_fields(struct native_fields *f, struct mail_state *state)
 {
-	for (uint32_t i = 0; i < state->pile_count; i++)
-		field_u32(f, &state->piles[i].devices);
+	for (uint32_t i = 0; i < state->prekey_batch_count; i++)
+		field_u32(f, &state->prekey_batches[i].devices);
 	for (uint32_t i = 0; i < state->outgoing_count; i++)
 		field_bool(f, &state->outgoings[i].fans_out);
 	for (uint32_t i = 0; i < state->sent_count; i++)

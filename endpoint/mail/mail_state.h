@@ -54,7 +54,7 @@ struct mail_secret {
 };
 
 // Describes the bundle of prekeys that we have uploaded to one of our relays for one month.
-struct mail_pile {
+struct mail_prekey_batch {
 	uint8_t relay_key[MAIL_KEY_SIZE];
 	uint32_t month, version;
 	uint32_t prekey; // id of the bundle's main prekey
@@ -298,7 +298,7 @@ struct mail_roster {
 #define MAIL_TABLES(X) MAIL_VERSION_1_TABLES(X) X(cursor, cursors) X(roster, rosters)
 #define MAIL_VERSION_1_TABLES(X)                                                                   \
 	X(secret, secrets)                                                                         \
-	X(pile, piles)                                                                             \
+	X(prekey_batch, prekey_batches)                                                            \
 	X(writer, writers)                                                                         \
 	X(reader, readers)                                                                         \
 	X(read, reads)                                                                             \

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The rules for records of docs/protocol/client-formats.md. The desk is the first device, and lists a phone
+// The rules for records of docs/protocol/client-formats.md. The desktop is the first device, and lists a phone
 // and a stolen laptop. The relay shows the contact any record that exists, in any order, or none.
-// The recovery code stands to the desk as the desk stands to the laptop. -DWITHOUT=N leaves rule N out.
+// The recovery code stands to the desktop as the desktop stands to the laptop. -DWITHOUT=N leaves rule N out.
 #ifndef WITHOUT
 #define WITHOUT 0
 #endif
@@ -9,7 +9,7 @@
 #define LAPTOP 2
 #define RECORDS 5
 
-// The desk's link has `term`, and lists the laptop in term 0. heir: the signer of a second link,
+// The desktop's link has `term`, and lists the laptop in term 0. heir: the signer of a second link,
 // which has `heir_term`. is_safe: the card has keys that the thief lacks.
 typedef Record { bool foreign; bool by_thief; bool is_safe; bit heir_term; byte term; byte heir; byte number }
 Record made[RECORDS];
@@ -35,7 +35,7 @@ inline publish(f, t, s, m, h, e, n) {
 #define ACCEPTS(r) ((WITHOUT == 1 || !made[r].foreign) && (WITHOUT == 2 || IS_LISTED(r)) && \
 	(WITHOUT == 7 || !IS_RETIRED(r)) && IS_HIGHER(r))
 
-active proctype desk() {
+active proctype desktop() {
 end:	do
 	:: atomic { count < RECORDS && !has_taken_over -> // a move, or the laptop's removal
 		if :: term = 1 :: skip fi;
@@ -73,7 +73,7 @@ active proctype relay_and_contact() {
 end:	do
 	:: atomic {
 		do :: shown + 1 < count -> shown++ :: break od;
-		// The phone cannot undo a thief's removal that came first. The desk can.
+		// The phone cannot undo a thief's removal that came first. The desktop can.
 		has_heard = has_heard || (made[shown].is_safe &&
 			(made[shown].term == 1 || !made[held].by_thief || !made[held].heir_term));
 		if :: ACCEPTS(shown) -> held_term = TERM(shown); held = shown :: else fi;

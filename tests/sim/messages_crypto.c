@@ -36,7 +36,7 @@
 
 #include <string.h>
 
-enum { KEY = 32, NONCE = 24, LANES = 8 };
+enum { KEY = 32, NONCE = 24, WORDS = 8 };
 
 __typeof__(crypto_aead_xchacha20poly1305_ietf_encrypt)
 	__real_crypto_aead_xchacha20poly1305_ietf_encrypt;
@@ -248,19 +248,19 @@ void __wrap_blake3_hash(const void *data, size_t size, uint8_t *out)
 		__real_blake3_hash(data, size, out);
 		return;
 	}
-	uint64_t lanes[2 * LANES] = {size}; // the second half takes the rest
+	uint64_t words[2 * WORDS] = {size}; // the second half takes the rest
 	const uint8_t *at = data;
-	for (; size >= sizeof(lanes) / 2; size -= sizeof(lanes) / 2) {
+	for (; size >= sizeof(words) / 2; size -= sizeof(words) / 2) {
 #pragma GCC unroll 8
-		for (unsigned i = 0; i < LANES; i++, at += sizeof(lanes[0])) {
+		for (unsigned i = 0; i < WORDS; i++, at += sizeof(words[0])) {
 			uint64_t word;
 			memcpy(&word, at, sizeof(word));
-			lanes[i] = ((lanes[i] << 29 | lanes[i] >> 35) ^ word) * 0x9E3779B97F4A7C15u;
+			words[i] = ((words[i] << 29 | words[i] >> 35) ^ word) * 0x9E3779B97F4A7C15u;
 		}
 	}
 	if (size > 0)
-		memcpy(lanes + LANES, at, size);
-	crypto_onetimeauth(out, (const uint8_t *)lanes, sizeof(lanes), key);
+		memcpy(words + WORDS, at, size);
+	crypto_onetimeauth(out, (const uint8_t *)words, sizeof(words), key);
 	memcpy(out + crypto_onetimeauth_BYTES, out, crypto_onetimeauth_BYTES);
 }
 

@@ -180,7 +180,7 @@ static bool opens(struct loot *loot, const struct recorded *letter)
 
 static struct reply_key *add_key(struct loot *loot)
 {
-	require(loot->key_count < KEYS_MAX, "bounds: reply keys pile up");
+	require(loot->key_count < KEYS_MAX, "bounds: reply keys accumulate");
 	return &loot->keys[loot->key_count++];
 }
 

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// See twins.h.
+// See children.h.
 #include "endpoint/client/base/children.h"
 
 #include "endpoint/client/base/private.h"
 
 #include <time.h>
 
-struct operation *twins_next(const struct operation *op, const struct operation *after)
+struct operation *children_next(const struct operation *op, const struct operation *after)
 {
 	struct operation *other =
 		after != NULL ? TAILQ_NEXT(after, link) : TAILQ_FIRST(&op->br->operations);
@@ -16,9 +16,9 @@ struct operation *twins_next(const struct operation *op, const struct operation 
 	return other;
 }
 
-void twins_stop(const struct operation *op)
+void children_stop(const struct operation *op)
 {
-	for (struct operation *other = NULL; (other = twins_next(op, other)) != NULL;)
+	for (struct operation *other = NULL; (other = children_next(op, other)) != NULL;)
 		if (!other->stopped)
 			client_stop(other);
 }
@@ -30,33 +30,33 @@ static unsigned bit_of(const struct keyring *ring, const struct operation *op)
 	return keys != NULL ? 1U << (keys - ring->keys) : 0;
 }
 
-void *twins_create(struct operation *leader, const struct operation_kind *kind)
+void *children_create(struct operation *leader, const struct operation_kind *kind)
 {
-	struct operation *twin = operation_create(leader->br, kind, NULL);
+	struct operation *child = operation_create(leader->br, kind, NULL);
 
-	if (twin == NULL)
+	if (child == NULL)
 		return NULL;
-	leader->has_twins = true;
-	twin->leader = leader;
-	twin->settings = leader->settings;
-	twin->media_host = leader->media_host;
-	return twin;
+	leader->has_children = true;
+	child->leader = leader;
+	child->settings = leader->settings;
+	child->media_host = leader->media_host;
+	return child;
 }
 
-static void start_twin(struct operation *leader, const struct card_keys *keys)
+static void start_child(struct operation *leader, const struct card_keys *keys)
 {
-	struct operation *twin = twins_create(leader, leader->kind);
+	struct operation *child = children_create(leader, leader->kind);
 
-	if (twin == NULL)
+	if (child == NULL)
 		return;
-	twin->sound = leader->sound;
-	twin->stun = leader->stun;
-	const int code = operation_prepare_listening(twin);
-	card_keys_to_card(keys, &twin->self);
-	(void)operation_submit(twin, code, NULL);
+	child->sound = leader->sound;
+	child->stun = leader->stun;
+	const int code = operation_prepare_listening(child);
+	card_keys_to_card(keys, &child->self);
+	(void)operation_submit(child, code, NULL);
 }
 
-void twins_update(struct operation *leader)
+void children_update(struct operation *leader)
 {
 	struct own_account own;
 
@@ -66,13 +66,13 @@ void twins_update(struct operation *leader)
 		return;
 	unsigned missing =
 		own_formers_served(&own, (uint32_t)time(NULL)) & ~bit_of(&own.ring, leader);
-	for (struct operation *twin = NULL; (twin = twins_next(leader, twin)) != NULL;) {
-		if ((missing & bit_of(&own.ring, twin)) == 0 && !twin->stopped)
-			client_stop(twin);
-		missing &= ~bit_of(&own.ring, twin);
+	for (struct operation *child = NULL; (child = children_next(leader, child)) != NULL;) {
+		if ((missing & bit_of(&own.ring, child)) == 0 && !child->stopped)
+			client_stop(child);
+		missing &= ~bit_of(&own.ring, child);
 	}
 	for (unsigned i = 0; i < own.ring.count; i++)
 		if ((missing >> i & 1) != 0)
-			start_twin(leader, &own.ring.keys[i]);
+			start_child(leader, &own.ring.keys[i]);
 	own_account_wipe(&own);
 }

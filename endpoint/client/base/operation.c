@@ -8,11 +8,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-// Each running message takes a device's place at the relay. Files leave one lane to texts.
-enum { LANES_MAX = 4 };
+// Each running message takes a device's place at the relay. Files leave one queue to texts.
+enum { QUEUES_MAX = 4 };
 
-struct lanes {
-	const struct operation *running[LANES_MAX];
+struct queues {
+	const struct operation *running[QUEUES_MAX];
 	unsigned count, files;
 };
 
@@ -55,41 +55,41 @@ static void retire(struct operation *op)
 {
 	struct br *br = op->br;
 
-	// A twin that has taken the one message or call of the setting "once" ends its leader.
+	// A child that has taken the one message or call of the setting "once" ends its leader.
 	const bool ends_leader = op->leader != NULL && op->settings.once && !op->stopped &&
 				 op->code != BR_UNREACHABLE;
 	if (ends_leader) {
-		op->leader->twin_code = op->code;
+		op->leader->child_code = op->code;
 		op->leader->notice = op->notice;
 	}
-	if (op->twin_code != BR_OK)
-		op->code = op->twin_code;
-	if (ends_leader || op->has_twins)
-		twins_stop(op);
-	if (op->has_twins && twins_next(op, NULL) != NULL)
+	if (op->child_code != BR_OK)
+		op->code = op->child_code;
+	if (ends_leader || op->has_children)
+		children_stop(op);
+	if (op->has_children && children_next(op, NULL) != NULL)
 		return;
 	TAILQ_REMOVE(&br->operations, op, link);
 	br->operation_count--;
 	if (op->leader == NULL)
 		report_done(op);
 	timer_close(&op->timer, destroy);
-	work_soon(br); // its lane is free
+	work_soon(br); // its queue is free
 }
 
-static bool take_lane(struct lanes *lanes, const struct operation *op)
+static bool take_queue(struct queues *queues, const struct operation *op)
 {
-	if (op->lane == 0)
+	if (op->queue_tag == 0)
 		return true;
-	const bool is_file = op->lane == ENDPOINT_OFFER_FILE;
-	if (lanes->count == LANES_MAX || (is_file && lanes->files == LANES_MAX - 1))
+	const bool is_file = op->queue_tag == ENDPOINT_OFFER_FILE;
+	if (queues->count == QUEUES_MAX || (is_file && queues->files == QUEUES_MAX - 1))
 		return false;
-	for (unsigned i = 0; i < lanes->count; i++)
-		if (lanes->running[i]->lane == op->lane &&
-			memcmp(lanes->running[i]->contact.identity_key, op->contact.identity_key,
+	for (unsigned i = 0; i < queues->count; i++)
+		if (queues->running[i]->queue_tag == op->queue_tag &&
+			memcmp(queues->running[i]->contact.identity_key, op->contact.identity_key,
 				ENDPOINT_KEY_SIZE) == 0)
 			return false;
-	lanes->files += is_file;
-	lanes->running[lanes->count++] = op;
+	queues->files += is_file;
+	queues->running[queues->count++] = op;
 	return true;
 }
 
@@ -127,7 +127,7 @@ void client_stop_all(struct br *br)
 			continue;
 		op->stopped = true;
 		op->queues_at_stop = (op->flags & BR_QUEUE) != 0;
-		// A message waits for its lane, which keeps the order in the outbox.
+		// A message waits for its queue, which keeps the order in the outbox.
 		if (!op->queues_at_stop || op->state != OPERATION_NEW)
 			client_stop(op);
 	}
@@ -142,7 +142,7 @@ void client_fetch_now(struct br *br)
 static void on_work(void *context)
 {
 	struct br *br = context;
-	struct lanes lanes = {0};
+	struct queues queues = {0};
 	struct operation *op, *next;
 
 	// One in each turn, because an answer may cause the next one.
@@ -154,10 +154,10 @@ static void on_work(void *context)
 	}
 	for (op = TAILQ_FIRST(&br->operations); op != NULL; op = TAILQ_NEXT(op, link))
 		if (op->state != OPERATION_NEW)
-			(void)take_lane(&lanes, op);
+			(void)take_queue(&queues, op);
 	for (op = TAILQ_FIRST(&br->operations); op != NULL; op = next) {
 		next = TAILQ_NEXT(op, link);
-		if (op->state == OPERATION_NEW && take_lane(&lanes, op)) {
+		if (op->state == OPERATION_NEW && take_queue(&queues, op)) {
 			op->state = OPERATION_RUNS;
 			op->kind->start(op);
 		} else if (op->state == OPERATION_RESUMES) {

@@ -96,7 +96,7 @@ struct operation {
 	struct contacts_store *contacts;
 	br_id id;
 	// The parent operation, or NULL. Only a listener has children: it starts one for each
-	// additional card of the user, to receive under that card's keys (twins.h).
+	// additional card of the user, to receive under that card's keys (children.h).
 	struct operation *leader;
 	const struct operation_kind *kind;
 	struct settings settings;
@@ -122,19 +122,20 @@ struct operation {
 	struct operation_relay relays[OPERATION_RELAYS];
 	// The STUN server, for a call that may use a direct peer-to-peer path.
 	struct operation_relay stun;
-	// Serializes operations: those with the same `lane` value and the same contact run one
+	// Serializes operations: those with the same `queue_tag` and the same contact run one
 	// after another. The value is an arbitrary tag. 0: the operation waits for no other.
-	char lane;
+	char queue_tag;
 	// code: the result of the last stage.
-	// twin_code: if not BR_OK, this operation ends with this result instead. A listener gets it
-	// from one of its child operations, which listen under the user's other cards (twins.h).
-	int code, twin_code;
+	// child_code: if not BR_OK, this operation ends with this result instead. A listener gets
+	// it from one of its child operations, which listen under the user's other cards
+	// (children.h).
+	int code, child_code;
 	// The operation has fetched letters from one of the user's two relays, but could not reach
 	// the other relay.
 	bool partial;
-	bool has_twins;
+	bool has_children;
 	bool quiet; // if set, operation_fail emits no BR_NOTICE
-	// The operation has spent a single-use token for admission to a relay (purse.h).
+	// The operation has spent a single-use token for admission to a relay (token_file.h).
 	bool spent_token;
 	// Do not download files while fetching letters. mailing_download gets them later.
 	bool defers_files;
@@ -197,7 +198,7 @@ int operation_submit(struct operation *op, int code, br_id *id);
 // Ends the current stage with the result `code`. The stage must have closed its libuv handles.
 void operation_resume(struct operation *op, int code);
 // Queues the operation to run again from its `start` callback. It first waits for earlier
-// operations with the same op->lane and contact. Call it only from `resume`.
+// operations with the same op->queue_tag and contact. Call it only from `resume`.
 void operation_restart(struct operation *op);
 // Ends the operation with the result `code`. Call it only from `resume`.
 void operation_finish(struct operation *op, int code);

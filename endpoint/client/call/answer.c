@@ -177,11 +177,11 @@ static enum crossing_verdict judge(const struct answering *a, struct caller *cal
 		&caller->crossing, a->op.self.identity_key, key, calls, hears, host_now_ms());
 }
 
-static bool is_twin_busy(const struct answering *a)
+static bool is_child_busy(const struct answering *a)
 {
-	for (const struct operation *op = NULL; (op = twins_next(&a->op, op)) != NULL;) {
-		const struct answering *twin = (const struct answering *)op;
-		if (twin->talking != 0 || twin->ringing != 0)
+	for (const struct operation *op = NULL; (op = children_next(&a->op, op)) != NULL;) {
+		const struct answering *child = (const struct answering *)op;
+		if (child->talking != 0 || child->ringing != 0)
 			return true;
 	}
 	return false;
@@ -191,7 +191,7 @@ static void decide_held(struct answering *a)
 {
 	const uint64_t current = a->talking != 0 ? a->talking : a->ringing;
 	const enum crossing_verdict verdict =
-		is_twin_busy(a) || (current != 0 && !is_same_caller(a, &a->held_caller))
+		is_child_busy(a) || (current != 0 && !is_same_caller(a, &a->held_caller))
 			? CROSSING_BUSY
 			: judge(a, &a->held_caller);
 

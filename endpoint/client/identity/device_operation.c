@@ -254,7 +254,7 @@ static int prepare(struct job *j, const char *action, const char *argument)
 		return operation_fail(&j->op, BR_INVALID, REASON(BAD_DEVICE_ACTION));
 	if (!joins && record_is_missing(j->op.storage, "identity"))
 		return operation_fail(&j->op, BR_INVALID, REASON(NO_IDENTITY));
-	j->op.lane = 'd';
+	j->op.queue_tag = 'd';
 	j->next = list_begin;
 	int code = joins ? device_join_prepare(j, argument) : look(j, false);
 	if (code == BR_OK)

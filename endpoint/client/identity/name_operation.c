@@ -50,7 +50,7 @@ static int prepare(struct name_operation *n, const char *action, const char *nam
 		job->action++;
 	if (job->action > NAME_RELEASE || (job->action == NAME_GIVE) != (to != NULL))
 		return operation_fail(&n->op, BR_INVALID, REASON(BAD_NAME_ACTION));
-	n->op.lane = job->action == NAME_FIND ? 0 : '@';
+	n->op.queue_tag = job->action == NAME_FIND ? 0 : '@';
 	const int code = naming_prepare(&n->op, &n->naming, name);
 	return code == BR_OK && to != NULL ? find_heir(&n->op, job, to) : code;
 }

@@ -86,7 +86,7 @@ bool mailing_begin_core(struct mailing *g)
 		return false;
 	calls.read_sent = read_sent;
 	if (g->op->settings.tokens != NULL && (g->at_own || !own_wants_tokens(g))) {
-		calls.token = g->at_own ? purse_take : purse_take_foreign;
+		calls.token = g->at_own ? token_file_take : token_file_take_foreign;
 		calls.token_context = g->op;
 	}
 	g->devices = digest_of(&identity);

@@ -457,7 +457,7 @@ static void on_ready(void *context, const uint8_t *node, const uint8_t *relay_ke
 {
 	struct mailing *g = user_of(context);
 	const struct mail_calls calls = {
-		.token = g->op->settings.tokens != NULL ? purse_take : NULL,
+		.token = g->op->settings.tokens != NULL ? token_file_take : NULL,
 		.token_context = g->op};
 	if (wants_entrance(g) && !g->tries_entrance) {
 		timer_start(&g->timer, on_retry, 0);

@@ -131,7 +131,7 @@ int br_wake(struct br *br, const char *subscription, br_id *id)
 
 	if (w == NULL)
 		return BR_ERROR;
-	w->op.lane = 'w';
+	w->op.queue_tag = 'w';
 	w->removes = subscription == NULL;
 	return submit(w,
 		w->removes ? NULL

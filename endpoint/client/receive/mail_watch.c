@@ -70,12 +70,12 @@ static void on_look(void *context)
 	if (!state_has_new_keys(state) || state_is_own(state, w->own_key))
 		return;
 	memcpy(w->own_key, state->card.identity_key, MAIL_KEY_SIZE);
-	twins_update(w->op);
+	children_update(w->op);
 }
 
 static void follow_keys(struct mail_watch *w)
 {
-	twins_update(w->op);
+	children_update(w->op);
 	if (operation_has_devices(w->op))
 		timer_repeat(&w->look, on_look, LOOK_MS);
 }

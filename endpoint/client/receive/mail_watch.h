@@ -12,7 +12,7 @@ struct mail_watch {
 	struct mailing *downloads;               // NULL: no file has come yet
 	bool has_files;                          // for its next round
 	void (*hurry)(struct mail_watch *watch); // begins a round of letters
-	struct mail_watch *leader;               // fetches for a twin; else NULL
+	struct mail_watch *leader;               // fetches for a child; else NULL
 	struct timer timer, look;
 	uint8_t own_key[MAIL_KEY_SIZE]; // the identity key at the last look
 	struct operation *op;
@@ -33,7 +33,7 @@ struct mail_watch {
 bool mail_watch_begin(struct mail_watch *watch, struct operation *op,
 	const struct identity *identity, bool listens, void (*shown)(void *context, bool kept),
 	void *context);
-// Makes a twin pass its notices on.
+// Makes a child pass its notices on.
 void mail_watch_join(struct mail_watch *watch, struct mail_watch *leader);
 // Runs the loop of br_receive as a stage. A further call drops its round, and begins one that does
 // not wait.

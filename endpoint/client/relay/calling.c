@@ -222,7 +222,7 @@ static int begin(struct calling *c, struct phone_config *config)
 	if (!c->sends_files && !c->op->settings.cover_call && (c->op->flags & BR_COVER) == 0)
 		phone_allow_forking(c->phone, has_devices);
 	nearby_attach(c->op, c->phone);
-	phone_limit_tokens(c->phone, purse_take_at);
+	phone_limit_tokens(c->phone, token_file_take_at);
 	gate_attach(
 		c->op, c->phone, contacts_find_identity(c->contacts, c->op->contact.identity_key));
 	if (c->sends_files)
@@ -262,7 +262,7 @@ bool calling_begin(struct calling *calling, struct operation *op, bool listening
 	memcpy(config.identity_seed, identity.identity_seed, ENDPOINT_KEY_SIZE);
 	memcpy(config.delivery_seed, identity.delivery_seed, ENDPOINT_KEY_SIZE);
 	if (o->tokens != NULL) {
-		config.token = purse_take;
+		config.token = token_file_take;
 		config.token_context = op;
 	}
 	gate_configure(op, listening, &config);

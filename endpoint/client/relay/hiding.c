@@ -69,7 +69,7 @@ bool hiding_config(struct operation *op, const struct route *route, struct hidde
 		.relay_count = its->address_count,
 		.hasty = route->has_other,
 		.limit_ms = limit_ms(op, route),
-		.token = op->settings.tokens != NULL ? purse_take : NULL,
+		.token = op->settings.tokens != NULL ? token_file_take : NULL,
 		.token_context = op};
 	memcpy(out->own_key, own->key, sizeof(out->own_key));
 	memcpy(out->own, own->addresses, sizeof(own->addresses));

@@ -207,7 +207,7 @@ static bool take_token(void *context, struct endpoint_token *out)
 {
 	const struct session_relay *relay = context;
 	const struct phone_relay at = {.addresses = {relay->config.relays[0]}, .address_count = 1};
-	return purse_take_at(relay->session->op, &at, out);
+	return token_file_take_at(relay->session->op, &at, out);
 }
 
 // Returns 0 or a negative errno.

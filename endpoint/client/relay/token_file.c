@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// See purse.h.
+// See token_file.h.
 #include "endpoint/client/relay/token_file.h"
 
 #include "lib/file/file.h"
@@ -15,7 +15,7 @@
 #include <string.h>
 #include <stdio.h>
 
-enum { PURSE_MAX = 1024 * 1024 };
+enum { TOKEN_FILE_MAX = 1024 * 1024 };
 
 // Returns true if the token may go to this kind of relay. A token does not name its relay, so we
 // note the keys of those that our own relays were shown.
@@ -39,15 +39,15 @@ static bool may_show(struct operation *op, const struct endpoint_token *token, b
 	return true;
 }
 
-struct purse {
+struct token_file {
 	const char *path, *text;
 	size_t size;
 };
 
 static int store(void *context)
 {
-	const struct purse *purse = context;
-	return file_replace(purse->path, purse->text, purse->size, 0600);
+	const struct token_file *file = context;
+	return file_replace(file->path, file->text, file->size, 0600);
 }
 
 // Lets calls go on only during the write, so that none of them takes the same token.
@@ -58,7 +58,7 @@ static int take(struct operation *op, bool is_foreign, bool may_nest, char *text
 	size_t size;
 
 	call_loop_yield(op->br);
-	int result = file_read(path, text, PURSE_MAX, &size);
+	int result = file_read(path, text, TOKEN_FILE_MAX, &size);
 	if (result != 0)
 		return operation_fail(op, result, REASON(FILE_UNREADABLE, path, strerror(-result)));
 	result = endpoint_tokens_next(text, &size, 0, out);
@@ -71,7 +71,7 @@ static int take(struct operation *op, bool is_foreign, bool may_nest, char *text
 		return operation_fail(op, -EPERM, REASON(TOKENS_OF_OWN_RELAY));
 	}
 	call_loop_allow(op->br, may_nest && op->media_host == op->host);
-	result = call_loop_wait(op->br, store, &(struct purse){path, text, size});
+	result = call_loop_wait(op->br, store, &(struct token_file){path, text, size});
 	if (result != 0) {
 		sodium_memzero(out, sizeof(*out));
 		return operation_fail(
@@ -82,24 +82,24 @@ static int take(struct operation *op, bool is_foreign, bool may_nest, char *text
 
 static bool take_for(struct operation *op, bool is_foreign, struct endpoint_token *out)
 {
-	char *text = malloc(PURSE_MAX);
+	char *text = malloc(TOKEN_FILE_MAX);
 	if (text == NULL)
 		return false;
 	const bool may_nest = call_loop_allow(op->br, false);
 	const int result = take(op, is_foreign, may_nest, text, out);
 	call_loop_allow(op->br, may_nest);
-	sodium_memzero(text, PURSE_MAX);
+	sodium_memzero(text, TOKEN_FILE_MAX);
 	free(text);
 	op->spent_token |= result == 0;
 	return result == 0;
 }
 
-bool purse_take(void *context, struct endpoint_token *out)
+bool token_file_take(void *context, struct endpoint_token *out)
 {
 	return take_for(context, false, out);
 }
 
-bool purse_take_foreign(void *context, struct endpoint_token *out)
+bool token_file_take_foreign(void *context, struct endpoint_token *out)
 {
 	return take_for(context, true, out);
 }
@@ -131,7 +131,7 @@ static bool is_own(const struct operation *op, const struct phone_relay *relay)
 	return false;
 }
 
-bool purse_take_at(void *context, const struct phone_relay *relay, struct endpoint_token *out)
+bool token_file_take_at(void *context, const struct phone_relay *relay, struct endpoint_token *out)
 {
 	return take_for(context, !is_own(context, relay), out);
 }

@@ -6,8 +6,8 @@
 #include "endpoint/phone/phone.h"
 
 // For endpoint_config.token; context: the operation. Reports what is wrong.
-bool purse_take(void *context, struct endpoint_token *out);
+bool token_file_take(void *context, struct endpoint_token *out);
 // Does the same for a relay that is not ours, but refuses the tokens of our own relays.
-bool purse_take_foreign(void *context, struct endpoint_token *out);
+bool token_file_take_foreign(void *context, struct endpoint_token *out);
 // Does the one or the other for `relay`.
-bool purse_take_at(void *context, const struct phone_relay *relay, struct endpoint_token *out);
+bool token_file_take_at(void *context, const struct phone_relay *relay, struct endpoint_token *out);

@@ -368,7 +368,7 @@ struct seat *meeting_route_start(struct meeting *m, const struct endpoint_contac
 	static const struct operation_kind kind = {
 		.size = sizeof(struct seat), .start = start, .resume = resume};
 	const unsigned timeout_s = m->op.settings.timeout_s;
-	struct seat *s = twins_create(&m->op, &kind);
+	struct seat *s = children_create(&m->op, &kind);
 
 	if (s == NULL)
 		return NULL;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A meeting's seat at one of the room's relays. It tries the routes of messages/route.h in rounds,
-// until it is stopped. It is a twin of the meeting (twins.h), so that it has stages of its own.
+// until it is stopped. It is a child of the meeting (children.h), so that it has stages of its own.
 #pragma once
 
 #include "endpoint/client/relay/session.h"

@@ -220,7 +220,7 @@ void meeting_seat_leave(struct meeting *m, int code)
 
 void meeting_seat_resume(struct operation *op)
 {
-	twins_stop(op);
+	children_stop(op);
 	operation_finish(op, op->code);
 }
 

@@ -252,7 +252,7 @@ static int check_flags(struct operation *op, unsigned flags)
 		return operation_fail(op, BR_INVALID, REASON(BAD_SEND_FLAGS));
 	if (__builtin_popcount(flags & EXCLUSIVE) > 1)
 		return operation_fail(op, BR_INVALID, REASON(EXCLUSIVE_FLAGS));
-	if ((flags & BR_BY_ADDRESS) != 0 && op->lane != ENDPOINT_OFFER_TEXT)
+	if ((flags & BR_BY_ADDRESS) != 0 && op->queue_tag != ENDPOINT_OFFER_TEXT)
 		return operation_fail(op, BR_INVALID, REASON(BY_ADDRESS_NO_FILES));
 	return BR_OK;
 }
@@ -292,7 +292,7 @@ static int submit(struct br *br, const char *to, uint8_t letter_kind, const char
 	s->file.fd = s->file.writes = -1;
 	s->kind = letter_kind;
 	s->offer.size = size;
-	s->op.lane = (char)what;
+	s->op.queue_tag = (char)what;
 	memcpy(s->id, s->op.settings.message_id, sizeof(s->id));
 	memset(br->base.settings.message_id, 0, sizeof(s->id));
 	if (sodium_is_zero(s->id, sizeof(s->id)))

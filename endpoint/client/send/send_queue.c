@@ -68,7 +68,7 @@ static bool has_used_letters(struct sending *s)
 
 	if (mail_file_read(&file) != 0)
 		return false;
-	const bool has_used = file.state.pile_count > 0 || file.state.writer_count > 0;
+	const bool has_used = file.state.prekey_batch_count > 0 || file.state.writer_count > 0;
 	return mail_file_close(&file) == 0 && has_used;
 }
 

@@ -6,7 +6,7 @@
 // wrap: mailing_close
 // wrap: presence_announce
 // wrap: timer_start
-// wrap: twins_update
+// wrap: children_update
 // wrap: operation_has_devices
 #include "endpoint/client/receive/mail_watch.h"
 
@@ -34,7 +34,7 @@ bool __wrap_mailing_busy(const struct mailing *mailing);
 void __wrap_mailing_close(struct mailing *mailing);
 int __wrap_presence_announce(const char *identity, uint64_t what);
 void __wrap_timer_start(struct timer *timer, timer_fn *run, uint64_t after);
-void __wrap_twins_update(struct operation *leader);
+void __wrap_children_update(struct operation *leader);
 bool __wrap_operation_has_devices(const struct operation *op);
 
 struct mailing *__wrap_mailing_open(struct operation *op, const struct identity *identity,
@@ -76,7 +76,7 @@ void __wrap_timer_start(struct timer *timer, timer_fn *run, uint64_t after)
 	played.next_ms = after;
 }
 
-void __wrap_twins_update(struct operation *leader)
+void __wrap_children_update(struct operation *leader)
 {
 	(void)leader;
 }

@@ -38,7 +38,7 @@ static struct mail_state make(void)
 		.x25519 = {4},
 		.kem_seed = {5}};
 	*mail_add_secret(&s) = (struct mail_secret){.kind = MAIL_PREKEY, .id = 6};
-	*mail_add_pile(&s) = (struct mail_pile){.relay_key = {7},
+	*mail_add_prekey_batch(&s) = (struct mail_prekey_batch){.relay_key = {7},
 		.month = 8,
 		.version = 9,
 		.prekey = 10,
@@ -112,7 +112,7 @@ static void assert_made(const struct mail_state *seen)
 
 	assert_int_equal(seen->secret_count, 2);
 	assert_int_equal(seen->secrets[0].kem_seed[0], 5);
-	assert_int_equal(seen->piles[0].checked, 12);
+	assert_int_equal(seen->prekey_batches[0].checked, 12);
 	assert_int_equal(seen->writers[0].reminder.message[0], 18);
 	assert_int_equal(seen->readers[0].thread.count, THREAD_AHEAD + 1);
 	assert_int_equal(seen->reads[0].until, 23);
@@ -173,14 +173,14 @@ static void test_fields_of_version_2(void **unused)
 	size_t size;
 
 	(void)unused;
-	made.piles[0].dated = 60;
+	made.prekey_batches[0].dated = 60;
 	made.outgoings[0].time = 61;
 	made.oweds[0].asks = true;
 	made.sents[0].letters = 62;
 	assert_true(mail_sent_keep_copy(&made.sents[0], (const uint8_t *)"copy", 4));
 	assert_int_equal(mail_state_write(&made, &bytes, &size), 0);
 	assert_int_equal(mail_state_read(&read, bytes, size), 0);
-	assert_int_equal(read.piles[0].dated, 60);
+	assert_int_equal(read.prekey_batches[0].dated, 60);
 	assert_int_equal(read.outgoings[0].time, 61);
 	assert_true(read.oweds[0].asks);
 	assert_int_equal(read.sents[0].letters, 62);

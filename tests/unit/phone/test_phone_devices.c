@@ -8,7 +8,7 @@
 
 enum { SEEDS = 48 };
 
-static struct town_user *twin;
+static struct town_user *sibling;
 static uint64_t farther_ms[TOWN_USERS][TOWN_RELAYS];
 static bool drops_first_answer;
 
@@ -35,17 +35,17 @@ static void make_town(uint64_t seed, bool at_once)
 	town_begin(&t, seed);
 	alice = town_user_make(&t, 0, seed / 2 % 2 ? &cone : &symmetric, relays);
 	bob = town_user_make(&t, 1, &cone, relays);
-	t.users[2].twin = true;
-	twin = town_user_make(&t, 2, &cone, relays);
+	t.users[2].is_sibling = true;
+	sibling = town_user_make(&t, 2, &cone, relays);
 	phone_listen(bob->phone, town_time(&t));
-	phone_listen(twin->phone, town_time(&t));
+	phone_listen(sibling->phone, town_time(&t));
 	town_run(&t, 2000);
 	t.direct_cut = seed / 2 % 2 == 0;
 	for (unsigned i = 0; i < TOWN_USERS * TOWN_RELAYS; i++)
 		farther_ms[i % TOWN_USERS][i / TOWN_USERS] = town_random(&t.random_state) % 12;
 	drops_first_answer = seed / 4 % 2;
 	t.look = vary;
-	bob->answers = twin->answers = at_once;
+	bob->answers = sibling->answers = at_once;
 }
 
 static void call_both(uint64_t seed, bool at_once)
@@ -64,8 +64,8 @@ static bool has_call(const struct town_user *user)
 static struct town_user *the_only_one(void)
 {
 	assert_true(has_call(alice));
-	assert_int_equal(has_call(bob) + has_call(twin), 1);
-	return has_call(bob) ? bob : twin;
+	assert_int_equal(has_call(bob) + has_call(sibling), 1);
+	return has_call(bob) ? bob : sibling;
 }
 
 static void assert_talks(struct town_user *device)
@@ -114,7 +114,7 @@ static void call_devices(uint64_t seed, bool at_once, bool forks)
 {
 	make_town(seed, at_once);
 	phone_allow_forking(bob->phone, has_devices);
-	phone_allow_forking(twin->phone, has_devices);
+	phone_allow_forking(sibling->phone, has_devices);
 	phone_allow_forking(alice->phone, forks ? has_devices : NULL);
 	call(alice, bob);
 	if (forks) {
@@ -139,10 +139,10 @@ static void both_ring_and_either_can_answer_late(void **state)
 	for (uint64_t seed = 1; seed <= sized(8, SEEDS / 2); seed++) {
 		call_devices(seed, false, true);
 		town_run(&t, seed % 3 * 25000);
-		assert_true(has_call(bob) && has_call(twin));
-		struct town_user *device = seed % 5 < 2 ? bob : twin;
+		assert_true(has_call(bob) && has_call(sibling));
+		struct town_user *device = seed % 5 < 2 ? bob : sibling;
 		assert_int_equal(phone_answer(device->phone, device->call, town_time(&t)), 0);
-		assert_ends(device == bob ? twin : bob, PHONE_END_TAKEN, 1000);
+		assert_ends(device == bob ? sibling : bob, PHONE_END_TAKEN, 1000);
 		assert_talks(device);
 		end(state);
 	}
@@ -172,9 +172,9 @@ static void each_end_of_a_forked_call_stops_both(void **state)
 			phone_hangup(alice->phone, alice->call, town_time(&t));
 		else
 			assert_ends(alice, why, why == PHONE_END_NO_ANSWER ? 60000 : 1000);
-		assert_ends(twin, PHONE_END_CANCELLED, 500);
+		assert_ends(sibling, PHONE_END_CANCELLED, 500);
 		town_run(&t, 500);
-		assert_false(has_call(bob) || has_call(twin));
+		assert_false(has_call(bob) || has_call(sibling));
 		end(state);
 	}
 }
