@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What the files of this room share.
+// What the files of this folder share.
 #pragma once
 
 #include "endpoint/behaviour/discover.h"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The inside of the room: what its files share. One file, one job:
+// The inside of the folder: what its files share. One file, one job:
 //
 //     portmap.c      the face: which mapping counts, what is told, networks that were seen
 //     asking.c       one router, from the first question until all handles are closed
