@@ -126,7 +126,7 @@ static void content_fields(struct native_fields *f, struct letter_content *conte
 		field_zero(f, room - (size_t)content_size(content));
 }
 
-static void write_content(uint8_t *out, size_t room, const struct letter_content *content)
+void letter_write_content(uint8_t *out, size_t room, const struct letter_content *content)
 {
 	struct native_fields f = {.out = out, .room = room};
 	struct letter_content copy = *content;
@@ -225,7 +225,8 @@ int letter_write_first(uint8_t *letter, size_t size, const struct letter_content
 	const size_t room = size - AT_CONTENT - LETTER_TAG_SIZE - layout->mac_size;
 	if (layout->id_size > 0)
 		memcpy(letter + AT_CONTENT, content->id, layout->id_size);
-	write_content(letter + AT_CONTENT + layout->id_size, room - layout->id_size, content);
+	letter_write_content(
+		letter + AT_CONTENT + layout->id_size, room - layout->id_size, content);
 	seal(letter, AT_CONTENT, room, bundle->identity, step.key);
 	sodium_memzero(secret, sizeof(secret));
 	sodium_memzero(&step, sizeof(step));
@@ -313,24 +314,6 @@ int letter_read_first(const uint8_t *letter, size_t size, const struct letter_ow
 }
 
 // ---- the next ones ----
-
-int letter_write_next(uint8_t *letter, size_t size, const struct letter_content *content,
-	struct thread_writer *thread)
-{
-	struct thread_step step;
-
-	if (size < LETTER_NEXT_OVERHEAD || content->size > size - LETTER_NEXT_OVERHEAD)
-		return -EMSGSIZE;
-	thread_writer_next(thread, &step);
-	uint8_t *const at = letter + THREAD_TAG_SIZE;
-	const size_t room = size - THREAD_TAG_SIZE - LETTER_TAG_SIZE;
-	memcpy(letter, step.tag, THREAD_TAG_SIZE);
-	write_content(at, room, content);
-	crypto_aead_xchacha20poly1305_ietf_encrypt(
-		at, NULL, at, room, letter, THREAD_TAG_SIZE, NULL, nonce, step.key);
-	sodium_memzero(&step, sizeof(step));
-	return 0;
-}
 
 int letter_read_next(const uint8_t *letter, size_t size, struct thread_reader *thread,
 	uint8_t *plain, struct letter_content *content)

@@ -136,12 +136,11 @@ int letter_read_first(const uint8_t *letter, size_t size, const struct letter_ow
 int letter_read_sender(const uint8_t *letter, size_t size, const struct letter_owner *owner,
 	const struct pqxdh *agreement, struct letter_sender *sender);
 
+// Writes a letter's content in plain, padded to `room` bytes. The content must fit.
+void letter_write_content(uint8_t *out, size_t room, const struct letter_content *content);
+
 // ---- later letters of a thread ----
 
-// Writes a letter as release 0.2 does, for tests of the reader. Never call it with a thread that
-// was stored: after a rollback of the disk, its key and nonce would be used twice.
-int letter_write_next(uint8_t *letter, size_t size, const struct letter_content *content,
-	struct thread_writer *thread);
 // Decrypts a later letter of a thread. Returns -ENOENT if it belongs to another thread or was read
 // before. Returns -EBADMSG if it is altered; an intact copy can still be read.
 int letter_read_next(const uint8_t *letter, size_t size, struct thread_reader *thread,

@@ -355,11 +355,6 @@ void mail_begin_dialog(struct mail *m, const uint8_t node[static SERVICES_NODE_S
 	m->resends_left = mail_is_posting(m) ? 0 : RESENDS_MAX;
 }
 
-void mail_post_text(struct mail *m, const char *text)
-{
-	mail_post_data(m, 't', text, strlen(text));
-}
-
 void mail_post_data(struct mail *m, uint8_t kind, const char *data, size_t size)
 {
 	m->kind = kind;

@@ -266,9 +266,6 @@ void mail_begin_dialog(struct mail *mail, const uint8_t node[static SERVICES_NOD
 void mail_ask_removal(struct mail *mail);
 // Sets how many relays forward our requests to the dialog's relay: 0 (a direct connection), 1 or 2.
 void mail_set_hops(struct mail *mail, unsigned hops);
-// Sets a text as the new message that this dialog sends to the contact. The text is not copied, and
-// must stay valid.
-void mail_post_text(struct mail *mail, const char *text);
 // Sets `data` as the new message that this dialog sends. `data` is not copied, and must stay valid.
 // `kind` gives its type (letter.h):
 // - 't': text
@@ -325,8 +322,8 @@ void mail_limit_piece(struct mail *mail, uint32_t bytes);
 enum mail_trouble mail_trouble(const struct mail *mail);
 // Returns the seconds to wait after MAIL_BUSY.
 uint32_t mail_busy_seconds(const struct mail *mail);
-// Returns true while the new message of mail_post_text, mail_post_data or mail_post_file still
-// waits to be encrypted and sent. No relay has that message yet.
+// Returns true while the new message of mail_post_data or mail_post_file still waits to be
+// encrypted and sent. No relay has that message yet.
 bool mail_is_posting(const struct mail *mail);
 // Returns until when the relay keeps the message that a mail_post_* function has set. Returns 0 if
 // the relay has not stored it.

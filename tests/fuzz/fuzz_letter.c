@@ -5,6 +5,7 @@
 // topic: mail
 #include "endpoint/mail/letter.h"
 #include "tests/fuzz/demand.h"
+#include "tests/unit/fixtures/later_letter.h"
 
 #include <errno.h>
 #include <sodium.h>

@@ -3,6 +3,7 @@
 // stolen from either side opens none of before. And that all parts count: no flipped bit passes.
 #include "endpoint/mail/letter.h"
 #include "tests/unit/fixtures/mlkem_random.h"
+#include "tests/unit/fixtures/later_letter.h"
 
 #include <sodium.h>
 

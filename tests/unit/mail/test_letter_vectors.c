@@ -4,6 +4,7 @@
 #include "endpoint/mail/bundle.h"
 #include "endpoint/mail/chunks.h"
 #include "tests/vectors/letters.h"
+#include "tests/unit/fixtures/later_letter.h"
 
 #include <sodium.h>
 

@@ -125,7 +125,7 @@ static void test_repeated(void **state)
 {
 	(void)state;
 	fetch(&w.bob);
-	mail_post_text(w.alice.mail, "once");
+	post_text(w.alice.mail, "once");
 	dialog(&w.alice, MAIL_CONTACT, &w.bob, 2); // keys, letter
 	assert_int_equal(state_of(&w.alice, 0), MAIL_UNSURE);
 	begin_core(&w.alice);
@@ -143,7 +143,7 @@ static void test_repeated_an_hour_later(void **state)
 	fetch(&w.bob);
 	say(&w.alice, &w.bob, "first");
 	fetch(&w.bob);
-	mail_post_text(w.alice.mail, "once");
+	post_text(w.alice.mail, "once");
 	dialog(&w.alice, MAIL_CONTACT, &w.bob, 2); // keys, letter
 	fetch(&w.bob);
 	assert_int_equal(w.bob.texts, 2);
@@ -161,7 +161,7 @@ static void test_other_relay(void **state)
 {
 	(void)state;
 	fetch(&w.bob);
-	mail_post_text(w.alice.mail, "hello");
+	post_text(w.alice.mail, "hello");
 	dialog(&w.alice, MAIL_CONTACT, &w.bob, 2); // keys, letter
 	assert_int_equal(state_of(&w.alice, 0), MAIL_UNSURE);
 	w.relay->letter_count = w.relay->bundle_count = 0;
@@ -216,7 +216,7 @@ static void test_relay_refuses(void **state)
 	fetch(&w.bob);
 	assert_int_equal(say(&w.alice, &w.bob, "first"), MAIL_NO_TROUBLE);
 	for (unsigned i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-		mail_post_text(w.alice.mail, "later");
+		post_text(w.alice.mail, "later");
 		dialog(&w.alice, MAIL_CONTACT, &w.bob, 2); // it is sealed,
 		w.relay->letter_count--;                   // and lost on its way
 		w.relay->refuses = cases[i].status;

@@ -223,7 +223,7 @@ static void test_refusal_after_lost_answer_is_unsure(void **state)
 {
 	(void)state;
 	meet();
-	mail_post_text(w.alice.mail, text);
+	post_text(w.alice.mail, text);
 	dialog(&w.alice, MAIL_CONTACT, &w.bob, 2); // keys, letter
 	w.relay->disk_full = true;
 	assert_int_equal(dialog(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_DISK_FULL);
@@ -251,7 +251,7 @@ static void test_callers_id_arrives_once(void **state)
 	meet();
 	for (unsigned i = 0; i < 2; i++) {
 		w.alice.stored_size = 0;
-		mail_post_text(w.alice.mail, text);
+		post_text(w.alice.mail, text);
 		mail_post_id(w.alice.mail, namespace_id);
 		dialog(&w.alice, MAIL_CONTACT, &w.bob, 0);
 	}

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Each letter begins a new thread: what that means for restored disks, prekeys and older senders.
 #include "tests/unit/fixtures/mail_world.h"
+#include "tests/unit/fixtures/later_letter.h"
 
 enum { DAY = 86400, MONTH = RELAY_EPOCHS * 3600 };
 

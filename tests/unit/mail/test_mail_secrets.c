@@ -18,6 +18,7 @@
 	})
 #define mail_answer(...) (mail_answer(__VA_ARGS__), key_watch_stack())
 #include "tests/unit/fixtures/mail_world.h"
+#include "tests/unit/fixtures/later_letter.h"
 
 #include <errno.h>
 
