@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Captures a video call of Chromium and one of Firefox through the relay, and prints the shapes of their packets.
 
@@ -11,14 +11,12 @@ import json
 import pathlib
 import statistics
 import struct
-import sys
 import time
 from typing import Any
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tests/system"))
-import browser  # noqa: E402
-import firefox  # noqa: E402
-import lab  # noqa: E402
+import browser
+import firefox
+import lab
 
 WARM_UP, SECONDS = 15, 10
 OPUS = 109, 111  # payload types of Firefox and Chromium

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """What does a packet cost one thread of relayload, with kernel sockets and with AF_XDP? Needs root and `make build`.
 
@@ -12,11 +12,9 @@ import os
 import pathlib
 import statistics
 import subprocess
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "tests/system"))
-import lab  # noqa: E402
+import lab
 
 CALLS, ROUNDS, SECONDS = 800, 5, 3
 WAYS = {"kernel sockets": "", "AF_XDP": "--af-xdp c0"}

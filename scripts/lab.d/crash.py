@@ -1,14 +1,11 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Kills the lab's dataplane in the middle of two calls, and shows that they go on."""
-import pathlib
 import signal
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent.parent / "tests/system"))
-import lab  # noqa: E402
-import restart_lab  # noqa: E402
+import lab
+import restart_lab
 
 
 def main() -> None:

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """make site: calls through a site of three relays, a rolling upgrade, and the death of a machine.
 
@@ -6,13 +6,11 @@ With a terminal, the traffic then goes on until Ctrl-C, for an hour at most. Wit
 round. The exit code is 0 only if no call failed or lost a packet during the upgrade, and calls and letters outlived the death.
 """
 import os
-import pathlib
 import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent.parent / "tests/system"))
-import lab  # noqa: E402
-import site_lab  # noqa: E402
+import lab
+import site_lab
 
 CALLS, CALL_SECONDS, LIVE_SECONDS = 12, 4, 3600
 

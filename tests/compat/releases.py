@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """The programs of each release, built from the history, meet those of today: make test-long T=releases.
 
@@ -18,7 +18,6 @@ import sys
 import tempfile
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "system"))
 import calls  # noqa: E402
 import lab  # noqa: E402
 import mesh_lab  # noqa: E402

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Calls by UDP and TLS outlast an upgrade from release 0.4 and its rollback, on a NIC that steers by RSS:
 make test-long T=releases. system/nic_lab.py has the topology.
@@ -13,10 +13,8 @@ import pathlib
 import random
 import signal
 import subprocess
-import sys
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "system"))
 import lab  # noqa: E402
 import nic_lab  # noqa: E402
 import nic_tcp  # noqa: E402

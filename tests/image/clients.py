@@ -6,7 +6,7 @@ import socket
 import ssl
 import subprocess
 
-from machine import PATIENCE, wait_for
+from tests.image.machine import PATIENCE, wait_for
 
 RELAY, CLIENT, PEER, GATEWAY = "11.77.93.1", "11.77.93.201", "11.77.93.202", "11.77.93.254"
 USER, SECRET = "zwetschge-7731", "0123456789abcdef0123456789abcdef"

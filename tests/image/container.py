@@ -10,7 +10,7 @@ import socket
 import subprocess
 import threading
 
-from machine import PATIENCE, Machine, answers, partition, run, wait_for
+from tests.image.machine import PATIENCE, Machine, answers, partition, run, wait_for
 
 # What needs a kernel or a disk of its own. The container's console is the only one.
 SYSTEM = ("fstab=no", "systemd.wants=relay-menu@console.service", *(f"systemd.mask={unit}" for unit in (

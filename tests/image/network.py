@@ -10,8 +10,8 @@ import subprocess
 import threading
 import time
 
-from clients import CLIENT, CLIENT6, CLIENT_MAC, GATEWAY, PEER, RELAY
-from machine import run
+from tests.image.clients import CLIENT, CLIENT6, CLIENT_MAC, GATEWAY, PEER, RELAY
+from tests.image.machine import run
 
 TAP, MAC = "relay-card", "52:54:00:17:33:01"
 NTP_TO_UNIX = 2208988800

@@ -4,13 +4,13 @@ import contextlib
 import socket
 
 import authority
-from clients import GATEWAY, NAME, RELAY, TURN, files_of_node, takes_ssh
-from container import Container
-from machine import wait_for
-from network import connect
+from tests.image.clients import GATEWAY, NAME, RELAY, TURN, files_of_node, takes_ssh
+from tests.image.container import Container
+from tests.image.machine import wait_for
+from tests.image.network import connect
 from pebble import PORT, Pebble
 from test_update import disk_with, update
-from versions import Versions
+from tests.image.versions import Versions
 
 HERE = "10.0.2.2"
 LINES = "journalctl -q -o cat -t relayctl RELAYCTL_ACTION='certificate renew'"

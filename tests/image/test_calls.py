@@ -3,10 +3,10 @@
 import contextlib
 
 import deployed_calls
-from clients import CLIENT, CLIENT_MAC, GATEWAY, PEER, RELAY, SECRET, USER, call, files_of_node, takes_letters
-from container import Container
-from machine import run, wait_for
-from network import add_addresses
+from tests.image.clients import CLIENT, CLIENT_MAC, GATEWAY, PEER, RELAY, SECRET, USER, call, files_of_node, takes_letters
+from tests.image.container import Container
+from tests.image.machine import run, wait_for
+from tests.image.network import add_addresses
 
 # Names and line ends as other systems make them, and a mistake. The relay finds its port and address by itself.
 FILES = {

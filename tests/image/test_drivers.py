@@ -2,7 +2,7 @@
 """What ConnectX and E810 need of the image. QEMU has neither NIC, so soft-RoCE stands in for the device of a ConnectX."""
 import shlex
 
-from machine import INTERFACE
+from tests.image.machine import INTERFACE
 
 DDP = "/lib/firmware/intel/ice/ddp/ice.pkg"
 # udev loads the modules by these names: ConnectX-6 Dx, its RDMA function, and E810-C.

@@ -7,11 +7,11 @@ import os
 import random
 import shutil
 
-from clients import SECRET
-from machine import CONFIGURATION, partition, wait_for
+from tests.image.clients import SECRET
+from tests.image.machine import CONFIGURATION, partition, wait_for
 from test_menu import MENU, Person
 from test_update import disk_with, install, update, versions_of
-from versions import Versions
+from tests.image.versions import Versions
 
 DELETED = b"a deleted file, in the last free block of the state"
 PROMPT = "Recovery key (not shown): "

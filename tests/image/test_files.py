@@ -6,10 +6,10 @@ import json
 import pathlib
 import sys
 
-from clients import GATEWAY, RELAY, check_node, files_of_node, leave_letter
-from container import Container
-from machine import run, wait_for
-from network import add_addresses
+from tests.image.clients import GATEWAY, RELAY, check_node, files_of_node, leave_letter
+from tests.image.container import Container
+from tests.image.machine import run, wait_for
+from tests.image.network import add_addresses
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "scripts/lab.d"))
 from ceph import Ceph  # noqa: E402

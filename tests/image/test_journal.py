@@ -2,10 +2,10 @@
 """The appliance sends its journal to the collector that the operator's files name."""
 import contextlib
 
-from clients import takes_ssh
+from tests.image.clients import takes_ssh
 from collector import Collector, client_files
-from container import Container
-from machine import wait_for
+from tests.image.container import Container
+from tests.image.machine import wait_for
 
 HERE, PORT = "10.0.2.2", 19532
 

@@ -3,8 +3,8 @@
 import contextlib
 import subprocess
 
-from container import Container
-from machine import PATIENCE
+from tests.image.container import Container
+from tests.image.machine import PATIENCE
 
 MENU = "5  restart the machine"
 

@@ -4,7 +4,7 @@ import os
 import shutil
 import time
 
-from machine import partition, wait_for
+from tests.image.machine import partition, wait_for
 
 
 def test_takes_its_configuration_from_a_stick(machine):

@@ -4,10 +4,10 @@ import os
 import subprocess
 import threading
 
-from clients import check_node, files_of_node, leave_letter, takes_ssh
-from machine import Skipped, partition, run, wait_for
-from network import connect
-from versions import BLOCK, Versions
+from tests.image.clients import check_node, files_of_node, leave_letter, takes_ssh
+from tests.image.machine import Skipped, partition, run, wait_for
+from tests.image.network import connect
+from tests.image.versions import BLOCK, Versions
 
 
 def install(machine, file):

@@ -6,7 +6,7 @@ import pathlib
 import re
 import subprocess
 
-from machine import partition, run
+from tests.image.machine import partition, run
 
 PARTS = pathlib.Path(__file__).resolve().parents[2] / "scripts/packaging/image.d"
 BLOCK = 4096

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Runs the files and the command of the arm64 container on an emulated machine, with pages of 16 KiB and a counter of 25 MHz.
 tests/arm64 builds what it needs.
@@ -11,15 +11,13 @@ import json
 import os
 import pathlib
 import subprocess
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system"))
-import lab  # noqa: E402
-import native  # noqa: E402
-import native_lab  # noqa: E402
-from deployed_calls import Calls  # noqa: E402
-from lab import check, expect, wait_for  # noqa: E402
+import lab
+import native
+import native_lab
+from deployed_calls import Calls
+from lab import check, expect, wait_for
 
 lab.enter(listen="v4")
 ARM, ROUTER, CONFIG = "11.0.4.1", "11.0.4.2", "/etc/blindrelay/blindrelay.conf"

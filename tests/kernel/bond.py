@@ -17,10 +17,9 @@ import subprocess
 import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "system"))
-import lab  # noqa: E402
-from lab import check, expect  # noqa: E402
-from turn_client import REQUESTED_ADDRESS_FAMILY, Client, u8x4  # noqa: E402
+import lab
+from lab import check, expect
+from turn_client import REQUESTED_ADDRESS_FAMILY, Client, u8x4
 
 FOLDER = pathlib.Path(lab.LAB_DIR)
 CONFIG = FOLDER / "bond.conf"

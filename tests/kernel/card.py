@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """A relay on a card, as `relayctl setup` configures it: calls flow with pauses, the dataplane is killed and started again, and
 afterwards its memory holds no address. Runs in the machines of tests/kernel/matrix.
@@ -16,7 +16,7 @@ from guest import check_tls_and_a_letter, give_to_vfio, lay_network, open_channe
 import lab
 import relay_peer
 from lab import check, expect
-from search import Search
+from tests.privacy.search import Search
 
 BURST, BURSTS = 50, 40  # a call's packets both ways go once through all frames of a queue
 

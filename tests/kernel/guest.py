@@ -9,13 +9,11 @@ import pathlib
 import re
 import signal
 import subprocess
-import sys
 
-sys.path[:0] = [str(pathlib.Path(__file__).resolve().parent.parent / folder) for folder in ("system", "privacy")]
-import lab  # noqa: E402
-from deployed_calls import Calls  # noqa: E402
-from front_lab import Stream  # noqa: E402
-from turn_client import REQUESTED_ADDRESS_FAMILY, Client, Silence, u8x4  # noqa: E402
+import lab
+from deployed_calls import Calls
+from front_lab import Stream
+from turn_client import REQUESTED_ADDRESS_FAMILY, Client, Silence, u8x4
 
 WORDS = os.environ["CHECKS"].split()
 RELAY, ROUTER, CLIENT, PEER = "11.0.0.1", "11.0.0.2", "185.233.147.211", "91.199.173.137"

@@ -52,7 +52,7 @@ bond() {
 
 bond_members() {
 	ip -n "$LAB_NAME-relay" link del r0 2>/dev/null || true
-	LAB_NAME=$LAB_NAME LAB_DIR=$LAB_DIR LAB_BIN=$LAB_BIN /usr/bin/python3 tests/kernel/bond.py
+	LAB_NAME=$LAB_NAME LAB_DIR=$LAB_DIR LAB_BIN=$LAB_BIN tests/python3 tests/kernel/bond.py
 }
 
 vlan() {

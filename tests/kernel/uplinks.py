@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Four workers on two pci ports with DPDK's real drivers: steering, a VLAN, jumbo frames, and a reset of the first NIC.
 Runs in the machines of tests/kernel/matrix. The second NIC is virtio with RSS.

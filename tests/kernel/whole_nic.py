@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """What `relayctl setup --cards` writes starts and serves, after the appliance's script has prepared hugepages and NICs.
 Runs in the machines of tests/kernel/matrix. CHECKS has words:

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """An af_xdp port on a NIC with more queues than workers, under the kernel's own driver. guest.py has the topology.
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Installs the Helm chart, and calls through its pod. tests/packages/kubernetes runs this on the node."""
 import json

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """An operator changes a site under calls by UDP and TLS: a new secret, a new certificate, a file with a typo, an upgrade and
 its rollback. No call ends, and each step shows in the journal. tests/packages/site has the topology, and runs this at its client.
@@ -7,20 +7,18 @@ its rollback. No call ends, and each step shows in the journal. tests/packages/s
 """
 import concurrent.futures
 import json
-import pathlib
 import re
 import ssl
 import subprocess
 import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system"))
-import authority  # noqa: E402
-import lab  # noqa: E402
-from deployed_calls import DeployedCall  # noqa: E402
-from front_lab import Stream  # noqa: E402
-from lab import check, expect, wait_for  # noqa: E402
-from site_lab import alternate  # noqa: E402
-from turn_client import Client, rest_credentials  # noqa: E402
+import authority
+import lab
+from deployed_calls import DeployedCall
+from front_lab import Stream
+from lab import check, expect, wait_for
+from site_lab import alternate
+from turn_client import Client, rest_credentials
 
 SSH, VERSION, LATER = sys.argv[1:]
 MACHINES = {"a": "11.0.0.11", "b": "11.0.0.12"}

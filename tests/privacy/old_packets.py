@@ -12,7 +12,7 @@ import typing
 
 import lab
 import turn_client
-from search import Search
+from tests.privacy.search import Search
 
 MARK = b"\x7fOLD-PACKET"
 LONG, SHORT = MARK * 100, b"short"

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 # topic: front
@@ -7,19 +7,16 @@ docs/protocol/privacy.md admits it, and only with a timer that runs out in the t
 
     client 185.233.147.211 == UDP, TCP, TLS ==> relay == UDP ==> peer 91.199.173.137
 """
-import pathlib
 import re
 import shutil
 import socket
 import ssl
 import struct
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "system"))
-import front_lab  # noqa: E402
-import lab  # noqa: E402
-import restart_lab  # noqa: E402
-from lab import check, expect, wait_for  # noqa: E402
+import front_lab
+import lab
+import restart_lab
+from lab import check, expect, wait_for
 
 lab.enter(front_lines="enabled = yes", services_lines="enabled = yes")
 if lab.coturn():

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 # topic: front
@@ -12,13 +12,11 @@ import hmac
 import os
 import pathlib
 import re
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "system"))
-import front_lab  # noqa: E402
-import lab  # noqa: E402
-from lab import expect  # noqa: E402
-from search import Search, until  # noqa: E402
+import front_lab
+import lab
+from lab import expect
+from tests.privacy.search import Search, until
 
 lab.enter(front_lines="enabled = yes\nproxy = 11.0.0.4")
 if lab.coturn():

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 # topic: server
@@ -6,13 +6,11 @@
 waits 30 s."""
 import os
 import pathlib
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "system"))
-import lab  # noqa: E402
-from lab import check, expect, wait_for  # noqa: E402
-from restart_lab import Call, await_status, configure, ledgers, restart, run, start  # noqa: E402
-from search import Search  # noqa: E402
+import lab
+from lab import check, expect, wait_for
+from restart_lab import Call, await_status, configure, ledgers, restart, run, start
+from tests.privacy.search import Search
 
 lab.enter(front_lines="enabled = yes\nmetrics = no")
 SEARCH = Search([lab.CLIENT4, lab.PEER4])

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 # topic: turn
@@ -10,14 +10,11 @@ has had a copy of Bob's address, and wipes it.
 # limit: 240
 import json
 import os
-import pathlib
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "system"))
-import lab  # noqa: E402
-from lab import expect  # noqa: E402
-from search import Search, until  # noqa: E402
-from turn_client import Client  # noqa: E402
+import lab
+from lab import expect
+from tests.privacy.search import Search, until
+from turn_client import Client
 
 lab.enter(workers=2)
 BOB, CHANNEL, PATIENCE = "185.233.147.211", 0x4000, 90

@@ -1,19 +1,16 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 # topic: rooms
 """No daemon holds the address of a member that has left, nor a key or a frame of a room that has ended."""
 import os
-import pathlib
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "system"))
-import lab  # noqa: E402
-import native_lab  # noqa: E402
-from lab import expect  # noqa: E402
-from native_keys import Owner  # noqa: E402
-from room_member import Member  # noqa: E402
-from search import Search, until  # noqa: E402
+import lab
+import native_lab
+from lab import expect
+from native_keys import Owner
+from room_member import Member
+from tests.privacy.search import Search, until
 
 lab.enter()
 if lab.coturn():

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 # topic: services
@@ -12,19 +12,17 @@ it, which shows that it can.
 import os
 import pathlib
 import re
-import sys
 import threading
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "system"))
-import lab  # noqa: E402
-import letter_files  # noqa: E402
-import letters  # noqa: E402
-import prekeys  # noqa: E402
-from lab import expect  # noqa: E402
-from native_keys import sodium  # noqa: E402
-from native_lab import counted  # noqa: E402
-from search import Search  # noqa: E402
+import lab
+import letter_files
+import letters
+import prekeys
+from lab import expect
+from native_keys import sodium
+from native_lab import counted
+from tests.privacy.search import Search
 
 lab.enter(front_lines="enabled = yes", services_lines="enabled = yes")
 if lab.coturn():

@@ -1,16 +1,12 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 # topic: turn
 """A tenant is billed, and no daemon keeps its user's name. The dataplane never keeps the tenant's secret."""
-import pathlib
-import sys
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "system"))
-import lab  # noqa: E402
-from lab import expect  # noqa: E402
-from search import Search, until  # noqa: E402
-from turn_client import rest_credentials  # noqa: E402
+import lab
+from lab import expect
+from tests.privacy.search import Search, until
+from turn_client import rest_credentials
 
 lab.enter(auth="rest")
 if lab.coturn():

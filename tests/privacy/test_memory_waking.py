@@ -1,18 +1,14 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 # topic: services
 """Three minutes after devices were woken, the memory of relay-services holds no token, key or address of theirs.
 While a push hangs the search does find its token, which shows that it can."""
-import pathlib
-import sys
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "system"))
-import lab  # noqa: E402
-import letters  # noqa: E402
-import waking  # noqa: E402
-from push_provider import HANG, Device, Provider  # noqa: E402
-from search import Search  # noqa: E402
+import lab
+import letters
+import waking
+from push_provider import HANG, Device, Provider
+from tests.privacy.search import Search
 
 waking.isolate()
 with letters.Relay() as relay:

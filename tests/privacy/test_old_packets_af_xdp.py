@@ -1,14 +1,11 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # topic: port
 """old_packets.py on af_xdp. The calls have no channel, so the channel cache relays none of their packets."""
 import json
-import pathlib
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "system"))
-import lab  # noqa: E402
-import old_packets  # noqa: E402
+import lab
+from tests.privacy import old_packets
 
 lab.enter(port="af_xdp", workers=1)
 

@@ -1,18 +1,15 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # needs: build/tests/nic.so
 # topic: port
 """old_packets.py on a modelled NIC that holds buffers in its rings (tests/nic/rings.h)."""
 import os
-import pathlib
 import random
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "system"))
-import lab  # noqa: E402
-import nic_lab  # noqa: E402
-import old_packets  # noqa: E402
-import turn_client  # noqa: E402
+import lab
+import nic_lab
+from tests.privacy import old_packets
+import turn_client
 
 os.environ["NIC_RINGS"] = "1"
 DRAW = random.Random(1)

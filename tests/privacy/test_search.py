@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 # topic: turn
@@ -8,7 +8,7 @@ import mmap
 import os
 import struct
 
-from search import Search
+from tests.privacy.search import Search
 
 page = mmap.mmap(-1, mmap.PAGESIZE)
 START = ctypes.addressof(ctypes.c_char.from_buffer(page))

@@ -6,8 +6,7 @@ import os
 import pathlib
 import re
 
-import quick
-import twins
+from . import quick, twins
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 SEED = os.environ.get("SEED", "1")  # the tests read it themselves

@@ -12,8 +12,8 @@ import tempfile
 import time
 import zlib
 
-import network
-from catalogue import ROOT, SEED
+from . import network
+from .catalogue import ROOT, SEED
 
 GRACE = 15  # seconds in which a test that is told to end may clean up
 OVERTIME = 3  # times its limit, for a test that goes on printing

@@ -12,7 +12,7 @@ import tempfile
 import threading
 import time
 
-from catalogue import ROOT, SEED
+from .catalogue import ROOT, SEED
 
 RUNS_KEPT = 30  # folders of logs
 COSTLIEST = 20  # a run of more tests than this lists so many by processor time

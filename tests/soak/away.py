@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """A file to somebody who is away, with everything on its way interrupted: make away SIZE=5G
 
@@ -18,9 +18,8 @@ import sys
 import threading
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "system"))
-import calls  # noqa: E402
-import lab  # noqa: E402
+import calls
+import lab
 
 INTERRUPTIONS = 8   # of each way
 PATIENCE = 600      # s without a byte

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """A file goes from one person to another while they talk, and all around it fails: make direct SIZE=4G
 
@@ -13,12 +13,11 @@ import subprocess
 import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "system"))
-import calls  # noqa: E402
-import lab  # noqa: E402
-import pairs  # noqa: E402
-import quality_lab  # noqa: E402
-from away import size_of, write_file  # noqa: E402
+import calls
+import lab
+import pairs
+import quality_lab
+from tests.soak.away import size_of, write_file
 
 EVENTS = 4      # what happens after a fifth, two fifths... of the file
 PATIENCE = 120  # s without a byte

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """A relay with mixed traffic while everything around it fails, all drawn from a seed: make soak T=MINUTES SEED=n
 
@@ -10,19 +10,17 @@ nobody is there, with the memory that they had (beliefs.py), and serve again. sh
 """
 import argparse
 import os
-import pathlib
 import random
 import sys
 import threading
 import time
 import traceback
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "system"))
-import beliefs  # noqa: E402
-import lives  # noqa: E402
-import events  # noqa: E402
-import lab  # noqa: E402
-import short_lifetimes  # noqa: E402
+from tests.soak import beliefs
+from tests.soak import lives
+from tests.soak import events
+import lab
+import short_lifetimes
 
 LIVES = [lives.turn_life] * 6 + [lives.native_life] * 2  # one thread each
 LIFETIME_MS = 8000

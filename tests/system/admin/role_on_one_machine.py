@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """The Ansible role on one machine, without ssh or an image. `make test-long T=ansible` runs this, then tests/packages/fleet.
 
@@ -12,10 +12,9 @@ import signal
 import subprocess
 import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-import lab  # noqa: E402
-from journal_lab import CLONE_NEWNS  # noqa: E402
-from lab import check, expect, wait_for  # noqa: E402
+import lab
+from journal_lab import CLONE_NEWNS
+from lab import check, expect, wait_for
 
 lab.enter(front_lines="enabled = yes")
 if lab.coturn():

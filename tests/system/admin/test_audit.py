@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """Each administrative action leaves one line in the journal, and no field of it names a client.
@@ -14,10 +14,8 @@ import shlex
 import shutil
 import signal
 import subprocess
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import journal_lab
 import lab
 from lab import check, expect, wait_for

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """`relayctl status` and the metrics tell where the file and the installed programs differ from what runs, until that is gone.
@@ -6,9 +6,7 @@
     file, installed programs ==> relay ==> relayctl status, http://127.0.0.1:9478
 """
 import pathlib
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import health_lab
 import lab
 import restart_lab

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """The appliance's script sends the journal to a collector, by TLS and to no other server. tests/image has its unit.
@@ -10,10 +10,8 @@ import contextlib
 import os
 import pathlib
 import subprocess
-import sys
 import tempfile
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import authority
 import journal_lab
 import lab

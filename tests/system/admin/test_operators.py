@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """What scripts and operators are told: the exit code of `status`, lines and credentials that cannot be meant, and sockets that
@@ -7,10 +7,8 @@ import json
 import pathlib
 import shutil
 import socket
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import front_lab
 import lab
 import letters

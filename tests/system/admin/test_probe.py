@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """relayctl probe names what is wrong with a relay. Each of its addresses has another fault, so the probes run side by side.
@@ -13,10 +13,8 @@ import pathlib
 import shlex
 import socket
 import struct
-import sys
 import threading
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import authority
 import lab
 from lab import check, expect, wait_for

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 # limit: 600
@@ -21,18 +21,17 @@ import socket
 import subprocess
 import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import expect
 
 lab.enter(profile="everything", bin="build/asan/bin", hugepages="no")
 if lab.coturn():
     lab.skip("turnserver does not reload")
-import config_walk
-import relay_probes
-from config_walk import SCHEMA, is_on
-from noise_hfs import KeyPair
-from walk_calls import Calls
+import config_walk  # noqa: E402
+import relay_probes  # noqa: E402
+from config_walk import SCHEMA, is_on  # noqa: E402
+from noise_hfs import KeyPair  # noqa: E402
+from walk_calls import Calls  # noqa: E402
 
 SEED = int(os.environ.get("SEED", 1))
 RANDOM = random.Random(SEED)

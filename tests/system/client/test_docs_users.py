@@ -1,17 +1,14 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """People type each command of the pages on names, devices, accounts and rooms, and get the result that the page names.
 
   a: everybody -- near relay == mesh == far relay
 """
-import pathlib
 import re
 import shlex
 import subprocess
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from clients import Lab, Person
 from lab import check, expect

@@ -1,16 +1,13 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 # needs: build/asan/tests/application
 """Texts arrive once although their receiver crashes, finds no place at the relay, or cannot write."""
 import fcntl
 import os
-import pathlib
 import resource
 import signal
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from clients import Application, Lab, Person
 from lab import check, expect

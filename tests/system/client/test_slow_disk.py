@@ -1,14 +1,11 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 # needs: build/asan/tests/application
 """A call goes on while its client waits for the disk, and nothing leaves before it is stored."""
 import contextlib
 import fcntl
-import pathlib
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import people
 from clients import Application, Lab, Person

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """Draws files for turnserver, and compares it with the relay after `config import`. SEED=7 draws other files.
@@ -12,13 +12,10 @@ import contextlib
 import importlib
 import itertools
 import os
-import pathlib
 import random
 import sqlite3
 import ssl
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import front_lab
 import lab
 from lab import expect

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """`relayctl config import`: turnserver runs with a file of coturn/, then the relay with what was made of it. The same clients
 get the same answers. The files have the keys of four kinds of installation.
@@ -10,14 +10,11 @@ import contextlib
 import importlib
 import json
 import os
-import pathlib
 import re
 import shutil
 import sqlite3
 import subprocess
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import front_lab
 import lab
 from lab import check, expect

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Options that change what clients meet: turnserver runs with them, then the relay with the imported file.
 
@@ -7,13 +7,10 @@
 # light
 import importlib
 import itertools
-import pathlib
 import ssl
 import subprocess
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import front_lab
 import lab
 from lab import check, expect

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Chromium calls with the snippets of docs/operators/webrtc.md, while the relay's machine has the ruleset of
 docs/operators/firewall.md."""
@@ -8,10 +8,8 @@ import json
 import pathlib
 import re
 import socket
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import browser
 import lab
 from lab import check, expect

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """The channel cache on real AF_XDP ports: the XDP program relays a channel's packets, and the relay counts, blocks,
@@ -9,9 +9,7 @@ follows neighbours and ends them as if a worker did.
 import json
 import pathlib
 import re
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import check, expect
 from turn_client import IPV4, IPV6, REQUESTED_ADDRESS_FAMILY, u8x4

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # limit: 600
 """Each kind of message, under each privacy setting, in each situation of exposure_table.py.
@@ -17,7 +17,6 @@ import re
 import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import exposure_lab
 import lab
 import lan_lab

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """The test page blames the side that is at fault. BROWSER=firefox takes Firefox ESR in place of Chromium.
 `make test-long T=health` runs both.
@@ -8,15 +8,13 @@
 import contextlib
 import os
 import pathlib
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-import browser  # noqa: E402
-import firefox  # noqa: E402
-import lab  # noqa: E402
-from health_lab import configured, enter, wait_for_calls  # noqa: E402
-from lab import check, expect  # noqa: E402
-from turn_client import Client  # noqa: E402
+import browser
+import firefox
+import lab
+from health_lab import configured, enter, wait_for_calls
+from lab import check, expect
+from turn_client import Client
 
 enter("port = 443 3478")
 DIR, CONFIG = pathlib.Path(lab.LAB_DIR), pathlib.Path(lab.LAB_CONFIG)

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Floods of connections, of TLS handshakes and of connections that say nothing, while calls by UDP go on: none of their
 packets is lost, and clients of other networks still get in.
@@ -7,14 +7,11 @@ packets is lost, and clients of other networks still get in.
 """
 # light
 # limit: 60
-import pathlib
 import select
 import socket
 import ssl
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import front_lab
 import lab
 from lab import busy_seconds, check, expect, stays, wait_for

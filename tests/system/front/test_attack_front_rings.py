@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """relay-front speaks TLS with strangers. Should one of them take it over, he has its end of the rings. What he writes there
 must not reach clients by UDP, and must not hold up the dataplane.
@@ -10,12 +10,9 @@ must not reach clients by UDP, and must not hold up the dataplane.
 # sanitizers
 import mmap
 import os
-import pathlib
 import socket
 import struct
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import check, expect, wait_for
 from native_lab import counted

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Requests that never end, that are too long, and connections by the thousand, against relay-services. Other clients are served
 all the while.
@@ -7,16 +7,13 @@ all the while.
 """
 # light
 import os
-import pathlib
 import resource
 import signal
 import socket
 import ssl
 import subprocess
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import letters
 from lab import busy_seconds, check, expect, run_checks, timed, wait_for
 from letters import STORED, WRONG_SIZE, Refused

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Runs each recipe of docs/operators/port-443.md as the page has it. Only the folder of the certificates is another one.
 
@@ -13,10 +13,8 @@ import os
 import pathlib
 import re
 import socket
-import sys
 import textwrap
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import front_lab
 import lab
 import letters

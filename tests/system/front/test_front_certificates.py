@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Which certificate a client gets, how the relay follows renewed files, and what it says of faulty ones.
 
@@ -12,14 +12,12 @@ import re
 import socket
 import ssl
 import subprocess
-import sys
 import time
 import urllib.request
 
 from cryptography import x509
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import front_lab
 import lab
 from authority import CA, ISSUER, ROOT, Certificate, trusting

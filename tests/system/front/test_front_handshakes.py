@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Both TLS servers agree only on keys with forward secrecy (RFC 8489 6.2.3), and send an alert when they refuse (RFC 8446 6.2).
 
@@ -13,9 +13,7 @@ import re
 import socket
 import ssl
 import subprocess
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import front_lab
 import lab
 from lab import check, expect, wait_for

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """`systemctl reload relay-front`: a new front takes over, and no connection ends and no message is lost meanwhile.
 
@@ -13,10 +13,8 @@ import pathlib
 import re
 import signal
 import socket
-import sys
 from concurrent.futures import ThreadPoolExecutor, wait
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import front_lab
 import health_lab
 import lab

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """TURN, the native protocol, letters and the test page share port 443, with every ALPN list, server name and TLS version.
 
@@ -9,13 +9,10 @@
 # sanitizers
 import http.client
 import itertools
-import pathlib
 import re
 import socket
 import ssl
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import front_lab
 import lab
 import native

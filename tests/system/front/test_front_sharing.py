@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """The threads of relay-front share no lock and no written cache line while they relay packets. interop/shared_lines.c traces
 the memory accesses of the shipped program and its libraries.
@@ -13,9 +13,7 @@ import platform
 import re
 import signal
 import ssl
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import front_lab
 import lab
 from lab import check, expect, wait_for

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """A client by TCP or TLS that reads nothing loses its own packets, and nobody else's. What it gets later is whole.
 
@@ -6,11 +6,8 @@
     peer == 50 packets/s =================================> clients that do
 """
 # light
-import pathlib
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import front_lab
 import lab
 from lab import check, expect

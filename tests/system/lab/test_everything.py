@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # limit: 400
 """Real clients use relays that have every feature on, before and after the daemons restart.
@@ -14,9 +14,7 @@ import json
 import pathlib
 import re
 import ssl
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import browser
 import calls
 import lab

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """The shell of `make lab`: a script from standard input, a terminal with Ctrl-C, and networks that are none.
@@ -6,13 +6,11 @@
     scripts/lab shell: [client == relay -- peer]     DELAY=10 scripts/lab shell: [a == core == b, relay]
 """
 import os
-import pathlib
 import pty
 import signal
 import subprocess
 import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import expect
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 # needs: build/tests/test_blake3
@@ -17,7 +17,6 @@ import subprocess
 import sys
 import tempfile
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import expect
 
@@ -129,8 +128,7 @@ def _():
 
 @lab.check("each test of this repository has a name of its own, and a topic that has a folder")
 def _():
-    sys.path.insert(0, str(lab.ROOT / "tests/runner"))
-    import catalogue
+    from tests.runner import catalogue
     sources = [*lab.ROOT.glob("tests/unit/**/test_*.c"), *lab.ROOT.glob("tests/system/**/test_*.[ps][yh]")]
     expect("outside a topic's folder", [path.name for path in sources if path.parents[2].name != "tests"], [])
     counts = collections.Counter((path.parents[1].name, path.stem) for path in sources)
@@ -200,8 +198,8 @@ def _():
 
 @lab.check("each test is in one suite, each name in their lists is a test, and CI runs each test with some build")
 def _():
-    import catalogue
-    import quick
+    from tests.runner import catalogue
+    from tests.runner import quick
     tests = catalogue.everything(built=False)
     expect("in none or several",
            [test.name for test in tests if sum(map(test.answers_to, ("quick", "rest", "twins"))) != 1], [])

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 # limit: 240
@@ -6,10 +6,6 @@
 
     a == bridge == b     IPv4 alone          c, d: link-local IPv6 alone == bridge == e -- router -- relay
 """
-import pathlib
-import sys
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import calls
 import lab
 import lan_lab

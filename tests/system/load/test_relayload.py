@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """relayload against the relay and against coturn. The loads are tiny, and no check needs a trial to be on time.
 
@@ -9,10 +9,8 @@ import json
 import pathlib
 import signal
 import subprocess
-import sys
 import xml.etree.ElementTree
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import check, expect
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """The relayed ports include all ports that the kernel gives to the machine's own sockets, and none is reserved.
@@ -6,9 +6,7 @@
     proxy, media server, the relay's probe --> relay (on the same machine) --> peer
 """
 import pathlib
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import front_lab
 import health_lab
 import lab

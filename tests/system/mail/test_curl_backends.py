@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """relaycall exchanges letters with each installed TLS backend of libcurl. A server with another TLS key is asked for
@@ -14,10 +14,8 @@ import select
 import socket
 import ssl
 import subprocess
-import sys
 import threading
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import letters
 from curl_shim import shim
 from lab import check, expect, patient, run_checks

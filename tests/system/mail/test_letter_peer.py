@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """The second implementation of letters makes the vectors that are kept in tests/vectors. The unit test
@@ -6,7 +6,6 @@ test_letter_vectors holds endpoint/mail to them."""
 import pathlib
 import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 try:
     import letter_peer
 except ImportError as error:

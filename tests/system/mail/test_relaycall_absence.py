@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 # limit: 300
@@ -10,13 +10,10 @@ Alice's phone are off until their letters and their prekeys have expired. sim-me
 With RELEASE=de1d768, Bob, Carol and the phone run that release.
 """
 import os
-import pathlib
 import shutil
 import signal
 import subprocess
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import letters
 import names

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """An account keeps the promises of docs/users/accounts.md. sim-messages --accounts plays the thieves and the months.
@@ -6,12 +6,9 @@
   a: everybody -- old relay == mesh == new relay, and a third one for hidden letters
 """
 import json
-import pathlib
 import re
 import subprocess
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import mesh_lab
 import pairs

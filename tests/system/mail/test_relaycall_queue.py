@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """send --queue: text messages wait in the outbox while no relay answers.
@@ -7,11 +7,9 @@
 """
 import contextlib
 import pathlib
-import sys
 from collections.abc import Iterator
 from typing import Any
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import calls
 import clients
 import lab

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """A thief records Bob's letters at the relay, and copies his files. Its reader follows docs/protocol/letters.md.
@@ -10,10 +10,8 @@ import ctypes
 import pathlib
 import re
 import struct
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import calls
 import lab
 import letter_peer as peer

@@ -1,16 +1,13 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """relaycall wake: bob subscribes at both of his relays, and alice writes to him."""
 import functools
 import json
 import os
-import pathlib
 import shutil
 import subprocess
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import letters
 import waking
 from lab import check, expect, run_checks, wait_for

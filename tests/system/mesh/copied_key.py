@@ -1,17 +1,13 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """A copy of a machine joins a closed mesh. The original, the copy and their peer report it, until the copy has a key of its own.
 
     original ==== peer ==== copy
 """
-import pathlib
-import sys
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-import health_lab  # noqa: E402
-import lab  # noqa: E402
-import pairs  # noqa: E402
-from lab import check, expect, wait_for  # noqa: E402
+import health_lab
+import lab
+import pairs
+from lab import check, expect, wait_for
 
 pairs.enter("a=none", relays=3, quiet=1, front_lines="enabled = yes\nmetrics = 127.0.0.1:9478")
 ORIGINAL, PEER, COPY = RELAYS = [pairs.relay(number) for number in (1, 2, 3)]

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """The steps of docs/operators/stolen-key.md, in their order: `make test-long T=stolen`.
 
@@ -12,15 +12,13 @@ import json
 import pathlib
 import re
 import shutil
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-import lab  # noqa: E402
-import mesh_lab  # noqa: E402
-import pairs  # noqa: E402
-import people  # noqa: E402
-from lab import check, expect  # noqa: E402
-from people import Run, waits  # noqa: E402
+import lab
+import mesh_lab
+import pairs
+import people
+from lab import check, expect
+from people import Run, waits
 
 pairs.enter("a=none", relays=3, front_lines="enabled = yes", services_lines="enabled = yes", quiet=1)
 OLD, NEW, OTHER = RELAYS = [pairs.relay(number) for number in (1, 2, 3)]

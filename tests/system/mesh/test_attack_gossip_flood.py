@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Relays that flood this one with records: forged, and of thousands of keys. It still learns of an honest one, and serves
 clients meanwhile.
@@ -12,9 +12,7 @@ import json
 import os
 import pathlib
 import struct
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import native_lab
 from lab import expect

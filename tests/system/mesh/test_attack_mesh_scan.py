@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """A relay that names places of others aims next to nothing at them: neither by MEET, nor by records.
 
@@ -13,10 +13,8 @@ import ipaddress
 import os
 import pathlib
 import struct
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import native
 import native_lab

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Two relays behind NATs reach each other by way of a public one, and then without it.
 
@@ -9,12 +9,9 @@ Each relay is in the LAN of its client's router. No port is open there.
 # light
 import base64
 import itertools
-import pathlib
 import subprocess
-import sys
 import threading
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import native
 import native_lab

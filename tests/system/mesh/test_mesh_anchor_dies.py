@@ -1,14 +1,11 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """A call by way of an anchor goes on by way of the other one when that dies.
 
     a -- relay 3 -- NAT ==08== relay 1 ==08== NAT -- relay 4 -- b
                         ==08== relay 2 ==08==
 """
-import pathlib
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 # light
 import lab
 import pairs

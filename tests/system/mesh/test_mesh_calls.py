@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """Two people call each other, of whom each reaches only his own relay.
@@ -9,10 +9,7 @@ Their voice goes through the trunk between both relays, or directly. In the midd
 keys are renewed, and the direct path is cut.
 """
 import os
-import pathlib
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import calls
 import lab
 import pairs

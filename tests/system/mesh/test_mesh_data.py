@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Data by address from a client of one relay to a client of another, over the trunk between both.
 
@@ -9,11 +9,8 @@ While it flows, control planes are killed and keys are renewed, and nothing is l
 # light
 import base64
 import os
-import pathlib
-import sys
 import threading
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import native
 import native_lab

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Four relays form a mesh. The last to join knows one seed only, and reaches clients of all others, also after one has moved.
 Relays that a message or a call does not concern learn nothing of it.
@@ -8,11 +8,8 @@ Relays that a message or a call does not concern learn nothing of it.
 # light
 import base64
 import json
-import pathlib
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import native
 import native_lab

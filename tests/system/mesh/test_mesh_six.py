@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Six relays find each other by one seed, and the last to join calls a client of the first.
 
@@ -8,10 +8,7 @@
 The first to join is behind a NAT and has IPv4 only. The last has IPv6 only, so no two of their addresses fit.
 """
 # light
-import pathlib
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import pairs
 from mesh_lab import join, key, listen_at, move_behind, talk, told, wall

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """What operators see identifies no client: metrics, the log at debug and the report are searched while clients talk, by UDP,
 TCP, TLS and the native protocol. The report also tells no secret and no address of the relay, wherever they stood.
@@ -12,23 +12,18 @@ import http.client
 import os
 import pathlib
 import re
-import sys
 import time
 import urllib.parse
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "privacy"))
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import front_lab
 import lab
 from lab import check, endpoint, expect, wait_for
+from tests.privacy.search import Search
 from native import call
 from native_lab import arrived, registered
 
 lab.enter(auth="static rest", node_lines="log = debug", front_lines="enabled = yes\nmetrics = 127.0.0.1:9478",
           turn_lines="# secret = secret-of-last-year", relay_ports="50000-50999")
-
-from search import Search
 
 HOSTS = lab.CLIENT4, lab.CLIENT6, lab.PEER4, lab.PEER6
 FOLDER = pathlib.Path(lab.LAB_DIR)

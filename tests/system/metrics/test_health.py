@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """/ready agrees with what a client finds, and a limit that refuses a client shows in a warning and a series.
 `make test-long T=health` sets LONG=1, which adds the checks that restart programs or wait for timers.
@@ -13,9 +13,7 @@ import re
 import resource
 import signal
 import socket
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import authority
 import front_lab
 import lab

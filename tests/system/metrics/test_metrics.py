@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """What operators see: metrics, health and the relay's own probe, by HTTP on the relay's machine.
 
@@ -15,10 +15,8 @@ import pathlib
 import re
 import socket
 import subprocess
-import sys
 import urllib.parse
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import front_lab
 import lab
 import restart_lab

@@ -1,10 +1,6 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """The health probe begins while the kernel still checks the IPv6 listen address for duplicates, as after a boot."""
-import pathlib
-import sys
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from health_lab import series
 from lab import check, expect

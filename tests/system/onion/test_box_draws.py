@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Hidden texts in a mesh of four relays that share a network. A box needs all four, whatever the client's random draws bring.
 
@@ -6,10 +6,7 @@ cover_lab.py has the topology. A rule on the client's host takes the chance out 
 """
 # light
 import contextlib
-import pathlib
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import calls
 import cover_lab
 import lab

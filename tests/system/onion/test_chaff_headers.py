@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 # sanitizers
@@ -13,14 +13,11 @@ The far relay is played, so the test can open each captured frame and knows its 
 import base64
 import collections
 import os
-import pathlib
 import random
 import socket
 import struct
 import subprocess
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import native_lab
 from lab import expect

@@ -1,13 +1,10 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Cover traffic, seen on the device's wire. cover_lab.py has the topology. `make bench` judges the packets' times."""
 # light
 # limit: 300
-import pathlib
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import calls
 import cover_lab
 import lab

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """A hidden call: by a circuit over three relays, both hear each other, and no relay has the addresses of both.
 
@@ -11,17 +11,14 @@ import json
 import os
 import pathlib
 import subprocess
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import calls
 import lab
 import pairs
 from lab import expect
 from mesh_lab import counted, hang_up, join, key, people, ring, talk, told
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "privacy"))
-from search import Search
+from tests.privacy.search import Search
 
 pairs.enter("a=none/v6 b=none/v6", relays=4, front_lines="enabled = yes")
 if lab.coturn():

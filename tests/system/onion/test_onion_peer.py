@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """The second implementation of cells and boxes opens what it makes, over five relays, and makes what is kept in
@@ -6,7 +6,6 @@ tests/vectors. test_onion_peer, a unit test, opens that and makes the same bytes
 import pathlib
 import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 try:
     import onion_peer
 except ImportError as error:

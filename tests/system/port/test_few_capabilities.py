@@ -1,12 +1,10 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """The relay serves by af_packet without CAP_NET_ADMIN and CAP_BPF, as in a container with Docker's default capabilities."""
 import pathlib
 import re
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import check, endpoint, expect, receive
 from restart_lab import Call, silence

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """A floating address (VRRP): the relay listens on an address that another machine has now. When the address comes, clients
@@ -6,10 +6,6 @@ are served there without a restart, and when it returns after it was away, its c
 
     client == relay (11.0.0.1 always; 11.0.0.9 comes and goes) == peer
 """
-import pathlib
-import sys
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import check, endpoint, expect, receive
 

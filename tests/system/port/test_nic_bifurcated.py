@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # needs: build/tests/nic.so
 # light
@@ -13,16 +13,14 @@ import shutil
 import signal
 import socket
 import subprocess
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
-import lab  # noqa: E402
-import nic_lab  # noqa: E402
-import turn_client as turn  # noqa: E402
-from lab import check, expect  # noqa: E402
-from nic_lab import LISTEN, ip  # noqa: E402
-from numbered_stream import Stream  # noqa: E402
+import lab
+import nic_lab
+import turn_client as turn
+from lab import check, expect
+from nic_lab import LISTEN, ip
+from numbered_stream import Stream
 
 DRAW = random.Random(os.environ.get("SEED", "1"))
 FAMILIES = {4: socket.AF_INET, 6: socket.AF_INET6}

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # needs: build/tests/nic.so
 # limit: 300
@@ -7,18 +7,15 @@
 The modelled NICs hold buffers in their rings (tests/nic/rings.h).
 """
 import os
-import pathlib
 import re
 import socket
-import sys
 
-sys.path[:0] = [str(pathlib.Path(__file__).resolve().parents[1]), str(pathlib.Path(__file__).resolve().parents[2] / "privacy")]
-import lab  # noqa: E402
-import nic_lab  # noqa: E402
-import old_packets  # noqa: E402
-import turn_client as turn  # noqa: E402
-from lab import check, expect  # noqa: E402
-from numbered_stream import Stream  # noqa: E402
+import lab
+import nic_lab
+from tests.privacy import old_packets
+import turn_client as turn
+from lab import check, expect
+from numbered_stream import Stream
 
 os.environ["NIC_RINGS"] = "1"
 CABLES = "cable", "cable1"

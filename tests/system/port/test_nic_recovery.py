@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # needs: build/tests/nic.so
 # light
@@ -10,14 +10,12 @@ import random
 import re
 import signal
 import socket
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
-import lab  # noqa: E402
-import nic_lab  # noqa: E402
-import turn_client as turn  # noqa: E402
-from lab import check, expect  # noqa: E402
+import lab
+import nic_lab
+import turn_client as turn
+from lab import check, expect
 
 NETWORKS = "11.0.0", "11.0.1"
 PORTS = iter(random.Random(os.environ.get("SEED", "1")).sample(range(1024, 65536), 2000))

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # needs: build/tests/nic.so
 # light
@@ -8,20 +8,17 @@
 tests/kernel/whole_nic.py shows that, and VLANs, with real drivers.
 """
 import os
-import pathlib
 import random
 import re
 import signal
 import socket
 import subprocess
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
-import lab  # noqa: E402
-import nic_lab  # noqa: E402
-import turn_client as turn  # noqa: E402
-from lab import check, expect  # noqa: E402
-from nic_lab import ip  # noqa: E402
+import lab
+import nic_lab
+import turn_client as turn
+from lab import check, expect
+from nic_lab import ip
 
 RELAY = nic_lab.LISTEN[4]
 OWN_MAC, VRRP_MAC = "02:00:00:00:07:07", "00:00:5e:00:01:01"

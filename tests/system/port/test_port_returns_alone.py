@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 # limit: 300
@@ -14,14 +14,12 @@ import signal
 import socket
 import stat
 import subprocess
-import sys
 import time
 
-sys.path[:0] = [str(pathlib.Path(__file__).resolve().parents[1]), str(pathlib.Path(__file__).resolve().parents[2] / "privacy")]
 import lab
 from lab import check, endpoint, expect, receive
 from numbered_stream import Stream
-from search import Search
+from tests.privacy.search import Search
 
 LONG = os.environ.get("LONG")
 if LONG and "LAB_DIR" not in os.environ and "LAB_PORT" not in os.environ:

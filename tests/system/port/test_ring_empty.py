@@ -1,15 +1,12 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """More packets come than an AF_XDP port has buffers for, while its worker is away: the kernel finds the ring of free buffers
 empty and drops the rest. Then the port goes on as before."""
 import os
-import pathlib
 import signal
 import subprocess
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import check, endpoint, expect, receive
 

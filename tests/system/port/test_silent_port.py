@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """The calls that wake the kernel for an AF_XDP port fail, come late, or say "again" for ever. Packets then lie in the
 transmit ring and are counted as sent. The relay wakes the kernel again, and opens a port anew that stays silent.
@@ -15,10 +15,8 @@ import shutil
 import signal
 import socket
 import subprocess
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import check, endpoint, expect, receive
 

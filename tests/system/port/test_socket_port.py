@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """An ordinary user runs the relay on loopback with `port = socket`: two workers, 64 KiB of locked memory, 256 open files."""
@@ -11,10 +11,8 @@ import shutil
 import signal
 import socket
 import subprocess
-import sys
 import tempfile
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import check, endpoint, expect, wait_for
 from turn_client import IPV6, REQUESTED_ADDRESS_FAMILY, Client, u8x4

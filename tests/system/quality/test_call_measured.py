@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 # quiet
@@ -10,12 +10,9 @@ The times are printed for `make bench B=real-time`.
 The relay's host also routes between the two, so a direct path exists.
 """
 import os
-import pathlib
 import signal
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import calls
 import lab
 

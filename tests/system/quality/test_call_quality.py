@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """A call adapts to what the network carries, and relaycall says what it does and why: the caller's uplink is cut to 40 kbit/s,
@@ -10,11 +10,8 @@ depends on a quiet machine: test_quality_law, test_phone_levels and test_quality
                relay                carries the second one
 """
 import json
-import pathlib
 import subprocess
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import calls
 import lab
 import pairs

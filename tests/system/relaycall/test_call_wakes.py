@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """A call wakes a sleeping contact, whose relay does not see the caller.
@@ -6,12 +6,9 @@
   a -- own relay == mesh, with a middle relay == far relay -- b, and the push provider
 """
 import json
-import pathlib
-import sys
 import time
 import urllib.request
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import mesh_lab
 import pairs

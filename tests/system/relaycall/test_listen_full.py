@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """Senders stall and take all slots of `relaycall listen`. Their calls stay open, but a firewall drops the data.
@@ -7,10 +7,8 @@
 """
 import os
 import pathlib
-import sys
 from unittest import mock
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import calls
 import lab
 

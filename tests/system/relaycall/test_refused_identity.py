@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """A refused identity ends `relaycall send`. Carol has Bob's delivery key, and an identity key of her own.
@@ -7,9 +7,7 @@
 """
 import pathlib
 import re
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import calls
 import lab
 from lab import check, expect

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """A relay that repeats what it has delivered makes nothing ring or appear twice, also in a program that began later.
@@ -6,14 +6,11 @@
     alice, carol (client) 11.0.0.2 == 11.0.0.1 relay == bob (peer), whose packets the test records and repeats
 """
 import os
-import pathlib
 import signal
 import socket
 import subprocess
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import calls
 import lab
 import spoof

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """Standard input and folders arrive whole, and the sender's temporary copy holds no plaintext.
@@ -9,10 +9,8 @@ import contextlib
 import os
 import pathlib
 import subprocess
-import sys
 import tarfile
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import calls
 import lab
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 # limit: 240
@@ -7,11 +7,8 @@
     a, b (cone) == core == relay 2
                      +---- 150 ms towards it ---- relay 1, which lists relay 2
 """
-import pathlib
 import subprocess
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import calls
 import lab
 import lan_lab

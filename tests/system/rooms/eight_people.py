@@ -1,17 +1,14 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Eight people behind eight kinds of NAT talk in one room: f by TLS, g hidden, h on 28 kbit/s. For make test-long."""
-import pathlib
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-import calls  # noqa: E402
-import lab  # noqa: E402
-import mesh_lab  # noqa: E402
-import pairs  # noqa: E402
-from lab import expect  # noqa: E402
-from room_lab import done, heard, join, leave, members, remove_eavesdropper, together  # noqa: E402
+import calls
+import lab
+import mesh_lab
+import pairs
+from lab import expect
+from room_lab import done, heard, join, leave, members, remove_eavesdropper, together
 
 pairs.enter("a=cone b=symmetric c=full-cone d=double-nat e=symmetric-block f=tcp-only g=address-restricted h=eim", delay=10,
             relays=4, front_lines="enabled = yes")

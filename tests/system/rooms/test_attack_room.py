@@ -1,14 +1,11 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 # needs: build/tests/room_peer
 """Attacks a room at a real relay (docs/protocol/client-formats.md): entering without the card, amplification, and listening
 after a removal."""
-import pathlib
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import calls
 import lab
 import native

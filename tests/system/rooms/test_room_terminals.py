@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 # limit: 240
@@ -7,11 +7,8 @@
 Each meeting is a check, and finds what the earlier ones have stored. With RELEASE=0fc4315, a member of that release takes part.
 """
 import os
-import pathlib
 import subprocess
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import names
 import pairs

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """Members enter a room at relay 3 through their own relays. Relay 2 reaches relay 3 only by transit.
@@ -9,10 +9,7 @@
 """
 import base64
 import os
-import pathlib
-import sys
 
-sys.path[:0] = [str(pathlib.Path(__file__).resolve().parents[2] / name) for name in ("system", "privacy")]
 import lab
 import native
 import native_lab
@@ -22,7 +19,7 @@ from mesh_lab import counted, move_behind, wall
 from native_keys import Owner
 from native_lab import arrived
 from room_member import ALL, NO_ROOMS, RELAY_UNKNOWN, SEATS, Member
-from search import Search
+from tests.privacy.search import Search
 
 pairs.enter("a=cone b=cone c=cone", relays=3, registration_lines="rooms = 4\nseats = 3")
 if lab.coturn():

@@ -1,15 +1,12 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """What `ip route` and `ip rule` say of the relay's packets is what the relay does with them.
 
 The topology is the lab's (scripts/lab.d/lab.sh) with two IPv4 listen addresses: 11.0.0.1 and 11.0.0.3. The peer 11.0.3.9 is
 behind 11.0.1.2; a packet to it that leaves towards 11.0.0.2 is seen in the client's namespace."""
-import pathlib
 import socket
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import turn_client
 from lab import check, expect, wait_for

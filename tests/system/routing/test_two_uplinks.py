@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """Media spreads over two equal uplinks, leaves one whose cable is pulled, and comes back to it.
@@ -10,13 +10,10 @@
 The ports are of the type tap. As with a whole NIC, only the dataplane sees their links."""
 import fcntl
 import os
-import pathlib
 import re
 import socket
 import struct
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import check, expect, wait_for
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """The seccomp filter of each running daemon forbids what docs/protocol/sandbox.md says. A child of the test loads a
 copy of it and tries. The child is root, so only the filter can refuse it."""
@@ -8,10 +8,8 @@ import os
 import pathlib
 import signal
 import socket
-import sys
 import threading
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import seccomp_filters
 from lab import check, expect, wait_for

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """However a daemon is started, either all of its threads are confined when it reports to be ready, or it ends and says why."""
 # light
@@ -11,10 +11,8 @@ import re
 import select
 import socket
 import subprocess
-import sys
 import tempfile
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import seccomp_filters
 from lab import check, expect, wait_for

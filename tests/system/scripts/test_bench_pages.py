@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """perf/run writes only valid figures into README.md and docs/operators/performance.md, each with its machine and commit,
@@ -13,8 +13,7 @@ import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 sys.dont_write_bytecode = True
-sys.path.insert(0, str(ROOT / "perf"))
-from report import origin, pages, reading, sizing
+from report import origin, pages, reading, sizing  # noqa: E402
 
 FIGURES = {
     "fast": {"value": 934786, "baseline": 398014, "ratio": 2.314, "min": 2.2, "max": 2.4, "limit": ["generator"],

@@ -1,14 +1,12 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """perf/staircase.py finds the loss-free rate of a made-up device, and names what limits it. No clock, no traffic."""
-import pathlib
 import random
 import sys
 
 sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "perf"))
-from staircase import STEP, Staircase
+from staircase import STEP, Staircase  # noqa: E402
 
 
 def climbed(first, device, generator, pause=None):

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 # limit: 240
@@ -13,17 +13,14 @@ import pathlib
 import shutil
 import ssl
 import subprocess
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import check, expect
+from tests.compat.interface import interface
 
 lab.enter(tables="usual")
 if lab.coturn():
     lab.skip("turnserver knows nothing of the native protocol")
-sys.path.append(str(lab.ROOT / "tests/compat"))
-from interface import interface  # noqa: E402  (needs the line above)
 
 RELEASES = sorted(path.parent for path in (lab.ROOT / "tests/compat").glob("*/interface"))
 DIR = pathlib.Path(lab.LAB_DIR)

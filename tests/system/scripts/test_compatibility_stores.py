@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 # limit: 300
@@ -16,12 +16,10 @@ import pathlib
 import re
 import signal
 import subprocess
-import sys
 import time
 
 import rados
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import ceph_lab
 import lab
 import letters

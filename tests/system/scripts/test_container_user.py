@@ -1,16 +1,13 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """The container's command as an ordinary user on a read-only root. tests/packages/ runs the real image."""
 import http.client
 import json
 import os
-import pathlib
 import signal
 import subprocess
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import check, expect, wait_for
 from local_relay import FOLDER, run

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """An ordinary user starts `blindrelay-node local` as it is installed, and pastes what it prints."""
@@ -7,9 +7,7 @@ import pathlib
 import re
 import signal
 import socket
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import turn_client
 from lab import check, expect

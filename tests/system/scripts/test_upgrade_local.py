@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """`relay-upgrade --local` and the rules for needrestart replace all four daemons, and the calls go on. A shell script stands in
@@ -9,9 +9,7 @@ for systemd. Like systemd, it stops all units of a command before it starts any.
 import os
 import pathlib
 import subprocess
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import restart_lab
 from lab import check, expect

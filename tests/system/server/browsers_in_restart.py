@@ -1,15 +1,13 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Chromium and Firefox talk on by UDP, TCP and TLS through a crash and a restart of the dataplane. ICE never restarts."""
 import pathlib
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-import browser  # noqa: E402
-import endless_calls  # noqa: E402
-import firefox  # noqa: E402
-import lab  # noqa: E402
-from restart_lab import restart  # noqa: E402
+import browser
+import endless_calls
+import firefox
+import lab
+from restart_lab import restart
 
 lab.enter(workers=2, front_lines="enabled = yes")
 DIR = pathlib.Path(lab.LAB_DIR)

@@ -1,12 +1,8 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Calls on memif ports survive a crash and a restart. Part of `make test-long T=restarts`, because testpmd takes a core."""
-import pathlib
-import sys
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-import lab  # noqa: E402
-from restart_lab import Call, await_status, run, start  # noqa: E402
+import lab
+from restart_lab import Call, await_status, run, start
 
 lab.enter(port="memif", offload="off", front_lines="enabled = yes")
 calls = [Call(transport, channel) for transport in ("udp", "tcp", "tls") for channel in (True, False)]

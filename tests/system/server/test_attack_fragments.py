@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Attacks, row "fragment floods": what comes in fragments goes through the kernel's reassembly and one thread of the
 relay. Neither beginnings without an end nor a flood of whole datagrams in fragments costs a live call a packet, takes
@@ -6,12 +6,9 @@ memory, or keeps other networks' fragments out for good.
 
     attacker (raw socket, forged sources) -- 40,000 frames, then 80,000 --> relay <--> client with a live channel
 """
-import pathlib
 import socket
 import struct
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import check, endpoint, expect, receive, wait_for
 from turn_client import *  # noqa: F403

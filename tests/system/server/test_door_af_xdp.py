@@ -1,13 +1,10 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """What the ports do not bring, the kernel gives to the relay: datagrams in fragments, and many datagrams of one call.
 
     client -- 1,469 to 9,000 bytes, in fragments --> relay (IPv4 and IPv6, translation between them) --> peer, and back
 """
-import pathlib
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 # light
 # sanitizers
 import lab

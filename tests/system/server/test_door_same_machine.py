@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Programs on the relay's own machine, as small installations have them (a media server, a SIP switch): they use the
 relay as its clients, and clients reach them as their peers where [peers] allow names the address.
@@ -8,12 +8,9 @@ relay as its clients, and clients reach them as their peers where [peers] allow 
 # light
 # sanitizers
 import os
-import pathlib
 import signal
 import struct
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import check, endpoint, expect, receive
 from native import call

@@ -1,10 +1,7 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """As test_door_af_xdp.py, on TAP ports: what is the kernel's reaches it by the exception TAPs."""
-import pathlib
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 # light
 import lab
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 # needs: build/tests/scarce-memory.so
@@ -15,13 +15,12 @@ import os
 import pathlib
 import struct
 import subprocess
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import native
 import native_lab
 from lab import check, expect
+from tests.soak import beliefs
 from turn_client import *  # noqa: F403
 
 LIBRARY = lab.ROOT / "build/tests/scarce-memory.so"
@@ -30,8 +29,6 @@ if lab.coturn():
     lab.skip("turnserver's memory is its own matter")
 if "asan" in lab.LAB_BIN:
     lab.skip("the sanitizer has its own malloc")
-sys.path.insert(0, str(lab.ROOT / "tests/soak"))
-import beliefs
 
 
 class Scarcity:

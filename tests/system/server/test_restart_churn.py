@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """The dataplane is killed at seeded moments while clients come and go. No confirmed mapping is lost, and no ended one returns.
@@ -14,11 +14,9 @@ import os
 import pathlib
 import random
 import signal
-import sys
 import threading
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import letters
 import relay_peer

@@ -1,13 +1,10 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """Calls survive the dataplane on the socket port, where the control plane holds a copy of each socket."""
 import os
-import pathlib
 import resource
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import check, expect, wait_for
 from restart_lab import Call, await_status, configure, new_keeper, restart, run, silence, start

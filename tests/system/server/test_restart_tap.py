@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """A port's kernel interface outlasts the dataplane. A `pci` port has the same TAP as the `tap` ports here."""
@@ -6,9 +6,7 @@ import contextlib
 import pathlib
 import shutil
 import subprocess
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import check, expect, wait_for
 from restart_lab import Call, configure, run, silence, start

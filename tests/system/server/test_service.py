@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """The dataplane and its service manager, which this test plays as sd_notify(3) and systemd.service(5) describe it:
@@ -20,7 +20,6 @@ import tempfile
 import threading
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]

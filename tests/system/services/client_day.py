@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Counts what a day of relaycall costs a site, for the sizing in docs/operators/sites.md. `make test-long T=ceph`.
 
@@ -9,14 +9,12 @@ import collections
 import json
 import pathlib
 import re
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-import ceph_lab  # noqa: E402
-import shared_store  # noqa: E402
-import waking  # noqa: E402
-from lab import check, expect, run_checks, wait_for  # noqa: E402
-from push_provider import Device, Provider  # noqa: E402
+import ceph_lab
+import shared_store
+import waking
+from lab import check, expect, run_checks, wait_for
+from push_provider import Device, Provider
 
 waking.isolate()
 TEXTS, DAY_S, USERS = 20, 86400, {"alice": "bob", "bob": "alice"}

@@ -1,18 +1,15 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """A pool's space as Ceph's manager reports it, and moves that are killed at any moment. `make test-long T=ceph`."""
-import pathlib
 import subprocess
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-import ceph_lab  # noqa: E402
-import letters  # noqa: E402
-from lab import check, expect, run_checks, wait_for  # noqa: E402
-from letter_files import Chunk  # noqa: E402
-from letters import STORED  # noqa: E402
-from shared_store import Machine, letter, refusal  # noqa: E402
+import ceph_lab
+import letters
+from lab import check, expect, run_checks, wait_for
+from letter_files import Chunk
+from letters import STORED
+from shared_store import Machine, letter, refusal
 
 CEPH = ceph_lab.cluster()
 

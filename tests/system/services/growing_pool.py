@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Three machines of release 0.3.0 are upgraded under load. Then the pool splits its objects, while machines are killed.
 `make test-long T=ceph`.
@@ -11,20 +11,18 @@ import http.client
 import pathlib
 import random
 import subprocess
-import sys
 import threading
 
 import rados
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-import ceph_lab  # noqa: E402
-import lab  # noqa: E402
-import letters  # noqa: E402
-import shared_store  # noqa: E402
-import waking  # noqa: E402
-from lab import check, expect, run_checks, wait_for  # noqa: E402
-from push_provider import Device, Provider  # noqa: E402
-from shared_store import Machine, letter  # noqa: E402
+import ceph_lab
+import lab
+import letters
+import shared_store
+import waking
+from lab import check, expect, run_checks, wait_for
+from push_provider import Device, Provider
+from shared_store import Machine, letter
 
 OLD = pathlib.Path(subprocess.check_output([lab.ROOT / "tests/compat/build", "0fc4315"], text=True).strip(), "build/bin")
 waking.isolate()

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Two machines share a pool of which one placement group of 32 hangs, or that blocklists them. `make test-long T=ceph`.
 
@@ -8,21 +8,18 @@ import concurrent.futures
 import contextlib
 import json
 import os
-import pathlib
 import re
 import signal
-import sys
 
 import rados
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-import ceph_lab  # noqa: E402
-import letters  # noqa: E402
-import shared_store  # noqa: E402
-import waking  # noqa: E402
-from lab import check, expect, run_checks, wait_for  # noqa: E402
-from push_provider import Device, Provider  # noqa: E402
-from shared_store import Machine, letter, refusal, spend  # noqa: E402
+import ceph_lab
+import letters
+import shared_store
+import waking
+from lab import check, expect, run_checks, wait_for
+from push_provider import Device, Provider
+from shared_store import Machine, letter, refusal, spend
 
 waking.isolate()
 LINES = "[tokens]\nissue = yes\n"

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """One network floods a queue, and then the relay. Letters of others are taken all the same. (A full disk:
 test_letters_disk.py.)
@@ -8,11 +8,8 @@ test_letters_disk.py.)
 """
 # light
 import os
-import pathlib
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import letter_files
 import letters
 import postage

@@ -1,14 +1,11 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """A sender, who knows the address, tries to read or empty its queue. 10,000 tries, no success."""
 # light
 import os
-import pathlib
 import random
 import struct
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import letters
 from lab import expect
 from letters import NOT_THE_KEY, SIGNATURE, Refused

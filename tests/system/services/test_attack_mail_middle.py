@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """A man in the middle ends the client's TLS connection, and begins another one to the relay. The client
 notices from the first answer, because the relay's key signs the TLS key, and sends nothing more.
@@ -14,7 +14,6 @@ import pathlib
 import socket
 import ssl
 import struct
-import sys
 import tempfile
 import threading
 import time
@@ -24,7 +23,6 @@ from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat, PublicFormat
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import letters
 from lab import check, expect, run_checks
 from native_keys import SODIUM

@@ -1,15 +1,12 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """A thief has recorded what an owner sent, and sends it again: later, to another path, with another body, to another
 relay; and spends a token twice."""
 # light
 import os
-import pathlib
 import struct
 import subprocess
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import letters
 import token_client
 from lab import check, expect, run_checks, wait_for

@@ -1,13 +1,10 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Strangers try to list, guess and steal names. Claims race each other, and the relay is killed."""
 # light
 import os
-import pathlib
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import letters
 import names
 from lab import check, expect, run_checks, wait_for

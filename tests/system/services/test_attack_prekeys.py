@@ -1,11 +1,8 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Strangers with a contact card try to use up somebody's one-time keys, and to bring back old ones. First contact works all the
 while."""
-import pathlib
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 # light
 import letters
 import prekeys

@@ -1,17 +1,14 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """relayctl store backup and restore, as an operator uses them whose relay is gone: the new one has the same key."""
 # light
 import json
 import os
-import pathlib
 import re
 import shutil
 import signal
 import subprocess
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import letters
 from lab import check, expect, run_checks, wait_for
 

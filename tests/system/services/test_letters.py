@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Letters for people who are away, between real programs. A client that was written from docs/protocol/services.md
 puts and pulls.
@@ -13,15 +13,12 @@ KILLS=100 kills relay-services that often, at random moments, instead of 6 times
 # sanitizers
 import http.client
 import os
-import pathlib
 import random
 import shutil
 import socket
-import sys
 import threading
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import letters
 from lab import check, expect, run_checks, wait_for
 from letters import ALREADY_THERE, QUEUE_FULL, STORED, Refused

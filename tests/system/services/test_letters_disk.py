@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """relay-services on a disk that fills up, and on one that fails, while letters come and go. The disk is small, and mounted for
 this test alone.
@@ -13,10 +13,8 @@ import os
 import pathlib
 import shutil
 import subprocess
-import sys
 import threading
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import letters
 import prekeys

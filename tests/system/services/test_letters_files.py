@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Files for people who are away, between real programs. A client that was written from docs/protocol/services.md leaves chunks in
 pieces and fetches them, while connections break and relay-services is killed.
@@ -10,15 +10,12 @@ KILLS=100 kills relay-services that often, at random moments, instead of 4 times
 # sanitizers
 import http.client
 import os
-import pathlib
 import random
 import socket
 import struct
-import sys
 import threading
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import ceph_lab
 import letter_files
 import letters

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # limit: 300
 # light
@@ -10,14 +10,11 @@
 import base64
 import contextlib
 import os
-import pathlib
 import re
 import ssl
-import sys
 import time
 from unittest import mock
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import forwarding
 import lab
 import letter_files

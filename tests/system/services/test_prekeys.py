@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Keys for first letters, between real programs. A client that was written from docs/protocol/services.md leaves and takes them.
 
@@ -9,14 +9,11 @@
 # sanitizers
 import http.client
 import os
-import pathlib
 import random
 import struct
-import sys
 import threading
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import letters
 import prekeys
 from lab import check, expect, run_checks, wait_for

@@ -1,15 +1,12 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """A relay loses its memory while pushes wait. It reports their number, and the sender's next fetch wakes the device."""
 import json
-import pathlib
 import shutil
 import signal
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import letters
 import waking
 from lab import check, expect, run_checks, wait_for

@@ -1,15 +1,12 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 # sanitizers
 """A waiting push survives the end of relay-services. No other device is woken, and no disk gets the address."""
-import pathlib
 import signal
 import struct
 import subprocess
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import letters
 import waking
 from lab import check, expect, run_checks, wait_for

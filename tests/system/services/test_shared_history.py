@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Clients write through all machines of a site while machines and OSDs are killed, paused and cut off, and one clock is a year
 ahead. Then the whole history is checked.
@@ -13,14 +13,11 @@ LONG=1: three OSDs with BlueStore, and 60 faults. Else one OSD in memory, which 
 import contextlib
 import itertools
 import os
-import pathlib
 import random
 import signal
 import subprocess
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import shared_store
 import waking
 from ceph_lab import Ceph

@@ -1,16 +1,13 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """A store in Ceph whose operator makes mistakes, and whose users pay with tokens."""
 # light
 # limit: 300
 import contextlib
-import pathlib
 import shutil
 import signal
 import subprocess
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import ceph_lab
 import lab
 import shared_store

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """The way of docs/operators/ceph.md: a relay moves its store into Ceph, two more machines join, and each serves what
 the others took.
@@ -11,13 +11,10 @@ the others took.
 import contextlib
 import json
 import os
-import pathlib
 import signal
 import subprocess
-import sys
 import threading
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import ceph_lab
 import letters
 import names

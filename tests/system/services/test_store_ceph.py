@@ -1,15 +1,12 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """The unit tests of the store run against a real Ceph, under the sanitizers: one monitor and one OSD on loopback."""
 # light
 # limit: 400
 # needs: build/asan/tests/test_store build/asan/tests/test_store_%
 import os
-import pathlib
 import subprocess
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 from ceph_lab import ROOT, new_pool
 from lab import check, run_checks
 

@@ -1,14 +1,11 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """No time of a file or folder of the store falls into a client's visit: not of birth, access, modification or change."""
 # light
 import os
-import pathlib
 import signal
 import subprocess
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import letter_files
 import letters
 from lab import check, expect, run_checks, wait_for

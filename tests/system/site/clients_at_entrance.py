@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Real clients call through an entrance: with each value of [turn] redirect.
 The test fails if the table of docs/operators/sites.md says something else. `make test-long T=site`.
@@ -9,17 +9,15 @@ import contextlib
 import json
 import os
 import pathlib
-import sys
 
 import aioice
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
-import agent_peers  # noqa: E402
-import browser  # noqa: E402
-import firefox  # noqa: E402
-import lab  # noqa: E402
-import site_lab  # noqa: E402
-from lab import check, expect  # noqa: E402
+import agent_peers
+import browser
+import firefox
+import lab
+import site_lab
+from lab import check, expect
 
 lab.enter(site=3, site_bfd=5000, turn_lines="channels = rfc5766\nquota = 0\nprefix-quota = 0\nredirect = both")
 MACHINES, DIR, ENTRANCE, ECHO = site_lab.machines(), pathlib.Path(lab.LAB_DIR), lab.ENTRANCE4, site_lab.Echo()

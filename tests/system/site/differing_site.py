@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """The machines of a site (scripts/lab.d/site.sh) report each way in which they differ, and only that. test_site.py has one case.
 
@@ -6,14 +6,11 @@
 """
 import hashlib
 import json
-import pathlib
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
-import lab  # noqa: E402
-import site_lab  # noqa: E402
-from lab import check, expect  # noqa: E402
-from site_lab import wait_for_differences  # noqa: E402
+import lab
+import site_lab
+from lab import check, expect
+from site_lab import wait_for_differences
 
 lab.enter(site=2, site_bfd=5000, site_delay=0, auth="static rest")
 ONE, TWO = site_lab.machines()

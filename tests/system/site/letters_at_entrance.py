@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Users whose cards name the home address spread their letters over all machines. `make test-long T=ceph`.
 
@@ -11,17 +11,15 @@ import json
 import pathlib
 import re
 import subprocess
-import sys
 import threading
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
-import authority  # noqa: E402
-import browser  # noqa: E402
-import lab  # noqa: E402
-import site_lab  # noqa: E402
-from curl_shim import shim  # noqa: E402
-from lab import check, expect  # noqa: E402
-from site_lab import relaycall  # noqa: E402
+import authority
+import browser
+import lab
+import site_lab
+from curl_shim import shim
+from lab import check, expect
+from site_lab import relaycall
 
 lab.enter(site=3, site_osds=1, site_bfd=5000, site_delay=0)
 MACHINES = site_lab.machines()

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """The history checker on the old site. Each daemon and link of the home address's holder is half broken in turn. New clients
 of every kind must be served again within 15 s, and nothing may be lost. No watchdog helps, because the lab has none.
@@ -10,24 +10,22 @@ of every kind must be served again within 15 s, and nothing may be lost. No watc
 import concurrent.futures
 import contextlib
 import functools
-import pathlib
 import re
 import struct
 import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
-import front_lab  # noqa: E402
-import history  # noqa: E402
-import lab  # noqa: E402
-import letters  # noqa: E402
-import native  # noqa: E402
-import old_site  # noqa: E402
-import shared_store  # noqa: E402
-import site_faults  # noqa: E402
-import site_lab  # noqa: E402
-import turn_client  # noqa: E402
-from lab import expect, wait_for  # noqa: E402
+import front_lab
+import history
+import lab
+import letters
+import native
+import old_site
+import shared_store
+import site_faults
+import site_lab
+import turn_client
+from lab import expect, wait_for
 
 old_site.enter(site_bfd=1000, dataplane_lines="allocations = 128", front_lines="enabled = yes\nconnections = 128")
 PROMISED_S, WATCHED_S, SLOW_S = 15, 21, 2

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Each machine of a site gets certificates for the entrance's name, wherever the router sends the challenges. They last
 for three minutes, so they really become due. Each check builds on those before it. `make test-long T=acme`.
@@ -7,19 +7,16 @@ for three minutes, so they really become due. Each check builds on those before 
 """
 import contextlib
 import json
-import pathlib
 import re
 import shutil
 import subprocess
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
-import acme_lab  # noqa: E402
-import health_lab  # noqa: E402
-import lab  # noqa: E402
-import site_lab  # noqa: E402
-from lab import check, expect, wait_for  # noqa: E402
+import acme_lab
+import health_lab
+import lab
+import site_lab
+from lab import check, expect, wait_for
 
 lab.enter(site=3, site_bfd=5000, site_delay=0)
 NAME, LIFETIME = "relay.example.org", 180

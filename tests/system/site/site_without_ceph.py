@@ -1,19 +1,16 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """A site whose TURN clients pay with tokens, before and while its Ceph is cut off. `make test-long T=site`.
 
     client, peer ==== router ==== relay, relay2, relay3 ==== Ceph
 """
-import pathlib
 import subprocess
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
-import lab  # noqa: E402
-import site_lab  # noqa: E402
-import token_client  # noqa: E402
-import turn_client  # noqa: E402
-from lab import check, expect, wait_for  # noqa: E402
+import lab
+import site_lab
+import token_client
+import turn_client
+from lab import check, expect, wait_for
 
 lab.enter(site=3, site_osds=1, auth="token")
 MACHINES = site_lab.machines()

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 # limit: 300
@@ -8,22 +8,20 @@
 """
 import contextlib
 import json
-import pathlib
 import re
 import signal
 import subprocess
 import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
-import front_lab  # noqa: E402
-import health_lab  # noqa: E402
-import lab  # noqa: E402
-import native  # noqa: E402
-import native_lab  # noqa: E402
-import site_faults  # noqa: E402
-import site_lab  # noqa: E402
-import turn_client  # noqa: E402
-from lab import check, expect, wait_for  # noqa: E402
+import front_lab
+import health_lab
+import lab
+import native
+import native_lab
+import site_faults
+import site_lab
+import turn_client
+from lab import check, expect, wait_for
 
 # Slow BFD, so that a busy machine does not look dead.
 lab.enter(site=2, site_bfd=5000, site_delay=0)

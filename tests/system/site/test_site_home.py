@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 # limit: 300
@@ -10,18 +10,16 @@ address in the place of keepalived, so that both machines can hold it at once.
 import base64
 import json
 import os
-import pathlib
 import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
-import lab  # noqa: E402
-import native  # noqa: E402
-import native_lab  # noqa: E402
-import relay_peer  # noqa: E402
-import relay_record  # noqa: E402
-import site_lab  # noqa: E402
-from lab import check, expect, wait_for  # noqa: E402
-from noise_hfs import KeyPair  # noqa: E402
+import lab
+import native
+import native_lab
+import relay_peer
+import relay_record
+import site_lab
+from lab import check, expect, wait_for
+from noise_hfs import KeyPair
 
 SECRET = bytes(range(32))
 FAR_KEY = base64.b64encode(KeyPair(SECRET).public).decode()

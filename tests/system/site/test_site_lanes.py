@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # limit: 600
 """Letters between a site and another relay pass a standby, in both directions. Only the standby announces the entrance.
@@ -10,14 +10,12 @@ import contextlib
 import os
 import pathlib
 import signal
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
-import lab  # noqa: E402
-import site_lab  # noqa: E402
-from lab import check, expect, wait_for  # noqa: E402
-from site_lab import relaycall  # noqa: E402
+import lab
+import site_lab
+from lab import check, expect, wait_for
+from site_lab import relaycall
 
 lab.enter(site=2, site_osds=1, site_bfd=5000, site_delay=0, site_keepalived="no", federation_lines="mode = open")
 (HOLDER, STANDBY), FAR = site_lab.machines(), site_lab.Machine(9)

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 # limit: 300
@@ -8,15 +8,12 @@ the router moves its flows to the other one for a while.
     client, peer ==== router ==== tap port, TAP relay0: relay, relay2
 """
 import errno
-import pathlib
 import signal
 import socket
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
-import lab  # noqa: E402
-import site_lab  # noqa: E402
-from lab import check, expect, wait_for  # noqa: E402
+import lab
+import site_lab
+from lab import check, expect, wait_for
 
 lab.enter(site=2, port="tap", site_bfd=2000, site_delay=0, site_keepalived="no")
 ONE, TWO = site_lab.machines()

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """An OSD holds none of the queues that a site always probes, as half of a hundred OSDs would. `make test-long T=ceph`.
 
@@ -10,15 +10,13 @@ import json
 import os
 import pathlib
 import re
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
-import lab  # noqa: E402
-import old_site  # noqa: E402
-import site_lab  # noqa: E402
-from lab import check, expect, wait_for  # noqa: E402
-from shared_store import letter, refusal  # noqa: E402
+import lab
+import old_site
+import site_lab
+from lab import check, expect, wait_for
+from shared_store import letter, refusal
 
 GROUPS = 64
 lab.enter(site=2, site_osds=2, site_groups=GROUPS, site_bfd=5000, site_delay=0)

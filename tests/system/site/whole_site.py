@@ -1,19 +1,16 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """A site with Ceph and the default timers: upgraded under load, and with machines that die. `make test-long T=site`.
 
     client, peer ==== router ==== relay, relay2, relay3
 """
 import os
-import pathlib
 import signal
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
-import lab  # noqa: E402
-import site_lab  # noqa: E402
-from lab import check, expect, wait_for  # noqa: E402
+import lab
+import site_lab
+from lab import check, expect, wait_for
 
 lab.enter(site=3, site_osds=3, site_delay=10, federation_lines="mode = open", turn_lines="quota = 0\nprefix-quota = 0")
 MACHINES = site_lab.machines()

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """[node] bandwidth covers rooms, native calls, letters, downloads, TLS handshakes and the test page.
 A slow machine only widens the bounds.
@@ -14,10 +14,8 @@ import os
 import pathlib
 import socket
 import struct
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import front_lab
 import lab
 import letter_files

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """A relay behind 1:1 NAT, as on most clouds: the machine has one address, the world sees another. Clients and peers only
@@ -10,9 +10,7 @@ relay itself sees nothing but its own address.
 import pathlib
 import re
 import subprocess
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import native
 import native_lab

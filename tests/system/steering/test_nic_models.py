@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # needs: build/tests/nic.so
 # light
@@ -9,16 +9,13 @@ LONG=1 runs each profile with 1, 4, 11, 16 and 32 workers, and with IPv4, IPv6 a
 """
 import itertools
 import os
-import pathlib
 import random
 import select
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
-import lab  # noqa: E402
-import nic_lab  # noqa: E402
-import turn_client as turn  # noqa: E402
+import lab
+import nic_lab
+import turn_client as turn
 
 FAMILY_CODES = {4: turn.IPV4, 6: turn.IPV6}
 CLIENTS, BATCH, SHARE_MAX = 2000, 100, 1.3

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # needs: build/tests/nic.so
 # light
@@ -9,14 +9,11 @@ LONG=1 runs each profile that has a TAP, with IPv4, IPv6 and both.
 """
 import itertools
 import os
-import pathlib
 import random
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
-import lab  # noqa: E402
-import nic_lab  # noqa: E402
-import nic_tcp  # noqa: E402
+import lab
+import nic_lab
+import nic_tcp
 
 WORKERS, CONNECTIONS, SHARE_MAX, OTHER_PORT = 16, 2000, 1.3, 8080
 SMALL = [("i40e", (4,))]

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """Tokens are spent at the relay that has issued them, and one operator's closed mesh serves hidden contacts.
@@ -6,11 +6,8 @@
   alice, dave -- relay 1 == closed mesh of three, by token == relay 2 -- bob        erin -- relay 4, open and alone
 """
 import os
-import pathlib
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import mesh_lab
 import pairs

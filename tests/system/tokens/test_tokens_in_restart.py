@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """A crash of the dataplane costs native clients no token, and their callers are not told that they are absent.
@@ -6,11 +6,8 @@
   a: alice, carol -- a relay that admits by token -- b: bob, who talks with alice; dave, who waits
 """
 import os
-import pathlib
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import pairs
 import people

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Real clients talk through the relay for 70 minutes, side by side: `make test-long T=clients`. MINUTES sets another length.
 
@@ -20,12 +20,11 @@ import pathlib
 import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-import browser  # noqa: E402
-import endless_calls  # noqa: E402
-import firefox  # noqa: E402
-import lab  # noqa: E402
-from lab import expect  # noqa: E402
+import browser
+import endless_calls
+import firefox
+import lab
+from lab import expect
 
 lab.enter(auth="rest", front_lines="enabled = yes", coturn_tls="yes")
 DIR = pathlib.Path(lab.LAB_DIR)

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Chromium and Firefox call themselves through the relay, and the relay's test page tells whether that works. Both check the
 relay's certificate. front/page_verdicts.py has the page's other verdicts.
@@ -14,11 +14,9 @@ import hmac
 import json
 import pathlib
 import re
-import sys
 import time
 import urllib.parse
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import browser
 import firefox
 import lab

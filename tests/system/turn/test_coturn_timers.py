@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Drawn calls of 70 minutes run side by side through turnserver, and then through the relay with the imported file.
 Each request that turnserver grants, and each packet that it carries, has to succeed with the relay, too.
@@ -15,11 +15,8 @@ import collections
 import concurrent.futures
 import importlib
 import os
-import pathlib
 import platform
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import timed_calls
 from lab import check, expect

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Two of GStreamer's webrtcbin that may only use relayed candidates exchange messages through the relay, by UDP and by TCP.
 
@@ -17,10 +17,8 @@ import re
 import socket
 import struct
 import subprocess
-import sys
 import tempfile
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import check, expect
 

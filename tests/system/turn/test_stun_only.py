@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """[turn] enabled = no: the relay answers STUN, relays by no protocol, and is healthy. A reload switches both ways."""
 # light
@@ -6,9 +6,7 @@
 import http.client
 import pathlib
 import re
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import front_lab
 import lab
 import native

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """[turn] user-file: who gets an allocation after each change of the file.
 `make test-long T=coturn` sets LONG=1, which adds a million users and PostgreSQL.
@@ -17,7 +17,6 @@ import sys
 import tempfile
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import check, expect, wait_for
 from turn_client import PASSWORD_ALGORITHMS, REFRESH, long_term_key

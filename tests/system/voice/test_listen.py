@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # computes
 """listen.py hears the same as the same, whenever it comes and however loud it is, and hears what is missing or dull."""
@@ -9,7 +9,6 @@ import tempfile
 
 import numpy
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import listen
 
 FAILED = []

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 # needs: build/tests/sound-device
@@ -15,9 +15,7 @@ import contextlib
 import os
 import pathlib
 import subprocess
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import numpy
 from sound_server import RATE, SoundServer

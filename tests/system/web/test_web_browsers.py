@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # limit: 400
 # needs: build/npm/blindrelay.tgz
@@ -7,9 +7,7 @@ import hashlib
 import json
 import pathlib
 import shutil
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import browser
 import chat_page
 import firefox

@@ -1,17 +1,14 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # limit: 600
 # needs: build/npm/blindrelay.tgz build/tests/busy_peer
 """The busy user runs the example chat in Chromium at a phone's width. web_lab.py draws the network.
 TEXTS go each way, after a history of MESSAGES."""
 import os
-import pathlib
 import subprocess
-import sys
 import types
 import urllib.parse
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import browser
 import busy_user
 import chat_page

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # limit: 240
 # needs: build/npm/blindrelay.tgz
@@ -8,12 +8,9 @@ import functools
 import http.server
 import json
 import os
-import pathlib
 import subprocess
-import sys
 import threading
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import browser
 import firefox
 import lab

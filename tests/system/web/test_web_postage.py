@@ -1,15 +1,12 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 # limit: 300
 # needs: build/npm/blindrelay.tgz
 """A bot writes to bob, who is offline, until it is refused. Other users of its IP address and its relay still reach bob.
 The relays have their default limits. web_lab.py draws the network."""
-import pathlib
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import people
 import web_lab

@@ -1,15 +1,12 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 # needs: build/npm/blindrelay.tgz
 """The manual's service worker runs in Node, under Safari's rule: the third push that shows nothing ends the subscription."""
 import json
-import pathlib
 import re
 import subprocess
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import letters
 import waking
 from lab import ROOT, check, expect, run_checks, wait_for

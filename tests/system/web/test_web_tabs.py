@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # limit: 300
 # needs: build/npm/blindrelay.tgz
@@ -6,11 +6,8 @@
 import functools
 import http.server
 import json
-import pathlib
-import sys
 import threading
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import browser
 import lab
 import people

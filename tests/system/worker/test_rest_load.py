@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """idle = sleep: live calls lose nothing while the worker falls asleep and wakes.
@@ -10,12 +10,9 @@ high rates.
     10 clients == ChannelData ==> relay (AF_XDP) --> 10 peers, and back
 """
 import itertools
-import pathlib
 import random
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import expect
 
