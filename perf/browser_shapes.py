@@ -14,9 +14,8 @@ import struct
 import time
 from typing import Any
 
-import browser
-import firefox
 import lab
+from fixtures import browser, firefox
 
 WARM_UP, SECONDS = 15, 10
 OPUS = 109, 111  # payload types of Firefox and Chromium

@@ -10,8 +10,8 @@ import json
 import pathlib
 from typing import Any
 
-import browser
 import numpy
+from fixtures import browser
 
 PAGE = pathlib.Path(__file__).with_name("chromium_call.html")
 OPEN = "new Promise(done => files.readyState === 'open' ? done() : files.addEventListener('open', done))"

@@ -5,7 +5,7 @@ import signal
 import time
 
 import lab
-import restart_lab
+from fixtures import restart_lab
 
 
 def main() -> None:

@@ -196,7 +196,7 @@ lab_site_ceph() {
 	hash ceph ceph-mon ceph-osd || lab_die "this site needs Ceph: make site-dependencies"
 	lab_namespace ceph
 	lab_site_attach ceph e0 10.0.7.100/24
-	lab_spawn ceph ceph env "TMPDIR=$LAB_DIR" /usr/bin/python3 "$LAB_ROOT/scripts/lab.d/ceph.py" 10.0.7.100 "$LAB_SITE_OSDS" "$LAB_DIR/ceph.conf"
+	lab_spawn ceph ceph env "TMPDIR=$LAB_DIR" /usr/bin/python3 "$LAB_ROOT/tests/system/fixtures/ceph.py" 10.0.7.100 "$LAB_SITE_OSDS" "$LAB_DIR/ceph.conf"
 	lab_wait 180 Ceph lab_site_has_ceph && lab_alive ceph || lab_die "Ceph did not start: $(tail -n 3 "$LAB_DIR/ceph.log")"
 }
 

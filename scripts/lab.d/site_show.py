@@ -10,7 +10,7 @@ import sys
 import time
 
 import lab
-import site_lab
+from fixtures import site_lab
 
 CALLS, CALL_SECONDS, LIVE_SECONDS = 12, 4, 3600
 

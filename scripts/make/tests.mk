@@ -200,9 +200,9 @@ $(OUT)/flow-mutants/%: $(OUT)/flow-mutants/%.c $(OUT)/tests/$(JUDGE)
 	$(call show,LD)$(link_unit) $(CFLAGS) $(DATAPLANE_CPU) $(DPDK_CFLAGS) -O1 -w $(call wraps,$(call unit_source,$(JUDGE))) -o $@ $< \
 		$(call object,$(call unit_source,$(JUDGE)) tests/unit/fixtures/seed.c) -Wl,--start-group $(archives) -Wl,--end-group -Wl,--as-needed -lcmocka $(TEST_LIBS)
 
-$(OUT)/tests/controlplane-without-clmul: $(call object,controlplane/main.c tests/system/without_clmul.c) $(OUT)/controlplane.a $(OUT)/lib.a
+$(OUT)/tests/controlplane-without-clmul: $(call object,controlplane/main.c tests/system/admin/without_clmul.c) $(OUT)/controlplane.a $(OUT)/lib.a
 	@mkdir -p $(@D)
-	$(call show,LD)$(CC) $(LDFLAGS) $(call wraps,tests/system/without_clmul.c) -o $@ $^ $(CONTROLPLANE_LIBS)
+	$(call show,LD)$(CC) $(LDFLAGS) $(call wraps,tests/system/admin/without_clmul.c) -o $@ $^ $(CONTROLPLANE_LIBS)
 
 $(OUT)/tests/sim: $(call object,$(sim_c)) $(archives)
 	@mkdir -p $(@D)

@@ -20,13 +20,12 @@ import tempfile
 HERE = pathlib.Path(__file__).resolve().parent
 import calls  # noqa: E402
 import lab  # noqa: E402
-import mesh_lab  # noqa: E402
 import native  # noqa: E402
 import native_lab  # noqa: E402
 import pairs  # noqa: E402
-import room_member  # noqa: E402
+from fixtures import mesh_lab, room_member  # noqa: E402
+from fixtures.push_provider import Device, Provider  # noqa: E402
 from lab import expect  # noqa: E402
-from push_provider import Device, Provider  # noqa: E402
 
 WITHOUT_TRUNKS = "7c0f666"
 RELEASES = WITHOUT_TRUNKS, "83f1c05", "24132ca", "0fc4315", "de1d768"

@@ -1,7 +1,7 @@
 #!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Calls by UDP and TLS outlast an upgrade from release 0.4 and its rollback, on a NIC that steers by RSS:
-make test-long T=releases. system/nic_lab.py has the topology.
+make test-long T=releases. system/fixtures/nic_lab.py has the topology.
 
 The two versions give the NIC different keys and tables. So packets of running calls come to other workers afterwards.
 TREE names a tree in which the release is built already.
@@ -16,11 +16,10 @@ import subprocess
 
 HERE = pathlib.Path(__file__).resolve().parent
 import lab  # noqa: E402
-import nic_lab  # noqa: E402
-import nic_tcp  # noqa: E402
 import turn_client as turn  # noqa: E402
-from deployed_calls import DeployedCall  # noqa: E402
-from front_lab import Stream  # noqa: E402
+from fixtures import nic_lab, nic_tcp  # noqa: E402
+from fixtures.deployed_calls import DeployedCall  # noqa: E402
+from fixtures.front_lab import Stream  # noqa: E402
 from lab import expect  # noqa: E402
 
 TREE = os.environ.get("TREE") or subprocess.check_output([HERE / "build", "de1d768"], text=True).strip()

@@ -3,13 +3,13 @@
 import contextlib
 import socket
 
-import authority
+from fixtures import authority
+from fixtures.pebble import PORT, Pebble
+from test_update import disk_with, update
 from tests.image.clients import GATEWAY, NAME, RELAY, TURN, files_of_node, takes_ssh
 from tests.image.container import Container
 from tests.image.machine import wait_for
 from tests.image.network import connect
-from pebble import PORT, Pebble
-from test_update import disk_with, update
 from tests.image.versions import Versions
 
 HERE = "10.0.2.2"

@@ -2,7 +2,7 @@
 """Calls through a relay that took its files from the firmware of a virtual machine, and what they leave behind."""
 import contextlib
 
-import deployed_calls
+from fixtures import deployed_calls
 from tests.image.clients import CLIENT, CLIENT_MAC, GATEWAY, PEER, RELAY, SECRET, USER, call, files_of_node, takes_letters
 from tests.image.container import Container
 from tests.image.machine import run, wait_for

@@ -9,11 +9,11 @@ import mmap
 import os
 import time
 
+from fixtures.deployed_calls import Calls
+from test_calls import traces
 from tests.image.clients import CLIENT, GATEWAY, RELAY, SECRET, call, takes_ssh
-from deployed_calls import Calls
 from tests.image.machine import partition, wait_for
 from tests.image.network import tap
-from test_calls import traces
 
 CARD, BONDED, SSH = "52:54:00:77:93:01", "52:54:00:77:93:02", "52:54:00:12:34:56"
 FILES = {

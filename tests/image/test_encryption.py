@@ -7,10 +7,10 @@ import os
 import random
 import shutil
 
-from tests.image.clients import SECRET
-from tests.image.machine import CONFIGURATION, partition, wait_for
 from test_menu import MENU, Person
 from test_update import disk_with, install, update, versions_of
+from tests.image.clients import SECRET
+from tests.image.machine import CONFIGURATION, partition, wait_for
 from tests.image.versions import Versions
 
 DELETED = b"a deleted file, in the last free block of the state"

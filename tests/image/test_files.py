@@ -3,16 +3,12 @@
 import base64
 import contextlib
 import json
-import pathlib
-import sys
 
+from fixtures.ceph import Ceph
 from tests.image.clients import GATEWAY, RELAY, check_node, files_of_node, leave_letter
 from tests.image.container import Container
 from tests.image.machine import run, wait_for
 from tests.image.network import add_addresses
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "scripts/lab.d"))
-from ceph import Ceph  # noqa: E402
 
 NETWORK = f"""version: 1
 config:

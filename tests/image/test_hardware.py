@@ -3,10 +3,10 @@
 import re
 import shutil
 
+from test_menu import MENU, Person
 from tests.image.clients import CLIENT6, RELAY6, call, check_node, files_of_node, leave_letter
 from tests.image.machine import FIRMWARE, partition, run
 from tests.image.network import MAC, connect
-from test_menu import MENU, Person
 from tests.image.versions import PARTS
 
 KERNEL, LOADER = "::EFI/Linux/blindrelay_1.efi", "::EFI/BOOT/BOOTX64.EFI"

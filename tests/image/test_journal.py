@@ -2,8 +2,8 @@
 """The appliance sends its journal to the collector that the operator's files name."""
 import contextlib
 
+from fixtures.collector import Collector, client_files
 from tests.image.clients import takes_ssh
-from collector import Collector, client_files
 from tests.image.container import Container
 from tests.image.machine import wait_for
 

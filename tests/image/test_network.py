@@ -6,11 +6,11 @@
 """
 import contextlib
 
+from test_menu import Person
 from tests.image.clients import PEER, RELAY, call, files_of_node, takes_letters, takes_ssh
 from tests.image.container import Container
 from tests.image.machine import answers, run, wait_for
 from tests.image.network import add_addresses, dhcp_and_dns
-from test_menu import Person
 
 NEXT, ADMIN = "11.77.93.7", "10.9.0.1"
 

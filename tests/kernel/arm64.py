@@ -16,7 +16,7 @@ import time
 import lab
 import native
 import native_lab
-from deployed_calls import Calls
+from fixtures.deployed_calls import Calls
 from lab import check, expect, wait_for
 
 lab.enter(listen="v4")

@@ -11,10 +11,10 @@ import pathlib
 import re
 import time
 
-from guest import CLIENT, CONFIG, DAEMONS, PEER, RELAY, ROUTER, WORDS, check_calls_survive
-from guest import check_tls_and_a_letter, give_to_vfio, lay_network, open_channel, serves, shell, start, wait_until_it_serves
 import lab
-import relay_peer
+from fixtures import relay_peer
+from guest import (CLIENT, CONFIG, DAEMONS, PEER, RELAY, ROUTER, WORDS, check_calls_survive, check_tls_and_a_letter, give_to_vfio,
+                   lay_network, open_channel, serves, shell, start, wait_until_it_serves)
 from lab import check, expect
 from tests.privacy.search import Search
 

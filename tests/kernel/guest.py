@@ -11,8 +11,8 @@ import signal
 import subprocess
 
 import lab
-from deployed_calls import Calls
-from front_lab import Stream
+from fixtures.deployed_calls import Calls
+from fixtures.front_lab import Stream
 from turn_client import REQUESTED_ADDRESS_FAMILY, Client, Silence, u8x4
 
 WORDS = os.environ["CHECKS"].split()

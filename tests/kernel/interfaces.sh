@@ -5,7 +5,7 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 . tests/system/lab.sh
-. tests/system/interfaces.sh
+. tests/system/port/interfaces.sh
 
 # master KIND NAME [OPTION...]: both ends of the wire become its members, so that LACP finds a partner.
 master() {

@@ -20,11 +20,10 @@ import pathlib
 import random
 import subprocess
 
-from guest import CONFIG, LOG, RELAY, RELAY6, ROUTER, ROUTER6, WORDS, answers, check_if, find_nic
-from guest import give_to_vfio, lay_network, pci_address, report_reset, says, serves, shell, start, start_dataplane
-from guest import stop_dataplane, wait_until_it_serves
 import lab
-import nic_lab
+from fixtures import nic_lab
+from guest import (CONFIG, LOG, RELAY, RELAY6, ROUTER, ROUTER6, WORDS, answers, check_if, find_nic, give_to_vfio, lay_network,
+                   pci_address, report_reset, says, serves, shell, start, start_dataplane, stop_dataplane, wait_until_it_serves)
 from lab import check, expect
 from steady_traffic import Traffic
 from turn_client import REQUESTED_ADDRESS_FAMILY, Client, u8x4

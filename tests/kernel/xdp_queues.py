@@ -15,7 +15,7 @@ import signal
 
 import guest
 import lab
-from front_lab import Stream
+from fixtures.front_lab import Stream
 from guest import CLIENT, CONFIG, DAEMONS, PEER, RELAY, WORDS, shell
 from turn_client import Client
 

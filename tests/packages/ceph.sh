@@ -4,7 +4,7 @@
 
 ceph=
 start_ceph() { # $work/ceph.conf is then the file for [store] rados, and the pool is "site"
-	ip netns exec "$net-client" python3 scripts/lab.d/ceph.py 11.0.0.2 1 "$work/ceph.conf" &
+	ip netns exec "$net-client" python3 tests/system/fixtures/ceph.py 11.0.0.2 1 "$work/ceph.conf" &
 	ceph=$!
 	wait_for 180 test -e "$work/ceph.conf" || fail "Ceph does not start"
 }

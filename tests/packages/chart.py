@@ -11,8 +11,8 @@ import time
 import cluster
 import lab
 from cluster import NODE, WORK, Pod, get, run
-from deployed_calls import Calls
-from front_lab import Stream
+from fixtures.deployed_calls import Calls
+from fixtures.front_lab import Stream
 from lab import check, expect, wait_for
 from turn_client import Client, rest_credentials
 

@@ -12,12 +12,12 @@ import ssl
 import subprocess
 import sys
 
-import authority
 import lab
-from deployed_calls import DeployedCall
-from front_lab import Stream
+from fixtures import authority
+from fixtures.deployed_calls import DeployedCall
+from fixtures.front_lab import Stream
+from fixtures.site_lab import alternate
 from lab import check, expect, wait_for
-from site_lab import alternate
 from turn_client import Client, rest_credentials
 
 SSH, VERSION, LATER = sys.argv[1:]

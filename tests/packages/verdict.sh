@@ -21,7 +21,7 @@ need() { # PROGRAM...
 }
 
 calls_survive() { # SCENARIO NAMESPACE PID [COMMAND]: see deployed_calls.py
-	ip netns exec "$2" tests/system/deployed_calls.py "$1" "${@:3}" || fail "calls do not survive the dataplane ($1)"
+	ip netns exec "$2" tests/system/fixtures/deployed_calls.py "$1" "${@:3}" || fail "calls do not survive the dataplane ($1)"
 	say "calls by UDP, TCP and TLS survive the dataplane"
 }
 

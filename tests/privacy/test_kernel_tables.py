@@ -13,9 +13,8 @@ import socket
 import ssl
 import struct
 
-import front_lab
 import lab
-import restart_lab
+from fixtures import front_lab, restart_lab
 from lab import check, expect, wait_for
 
 lab.enter(front_lines="enabled = yes", services_lines="enabled = yes")

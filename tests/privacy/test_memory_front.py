@@ -13,8 +13,8 @@ import os
 import pathlib
 import re
 
-import front_lab
 import lab
+from fixtures import front_lab
 from lab import expect
 from tests.privacy.search import Search, until
 

@@ -8,8 +8,8 @@ import os
 import pathlib
 
 import lab
+from fixtures.restart_lab import Call, await_status, configure, ledgers, restart, run, start
 from lab import check, expect, wait_for
-from restart_lab import Call, await_status, configure, ledgers, restart, run, start
 from tests.privacy.search import Search
 
 lab.enter(front_lines="enabled = yes\nmetrics = no")

@@ -23,13 +23,13 @@ import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "system"))
 import lab  # noqa: E402
-import relay_peer  # noqa: E402
+from fixtures import relay_peer  # noqa: E402
 import short_lifetimes  # noqa: E402
 from lab import expect  # noqa: E402
 from native import *  # noqa: E402, F403
 from native_lab import *  # noqa: E402, F403
-from relay_calls import JOIN, CallingPeer, accept, new_handle  # noqa: E402
-from relay_peer import BYE, PING  # noqa: E402
+from fixtures.relay_calls import JOIN, CallingPeer, accept, new_handle  # noqa: E402
+from fixtures.relay_peer import BYE, PING  # noqa: E402
 from search import Search, until  # noqa: E402
 
 lab.enter()

@@ -7,9 +7,9 @@ import os
 
 import lab
 import native_lab
+from fixtures.room_member import Member
 from lab import expect
 from native_keys import Owner
-from room_member import Member
 from tests.privacy.search import Search, until
 
 lab.enter()

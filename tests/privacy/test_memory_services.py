@@ -16,9 +16,7 @@ import threading
 import time
 
 import lab
-import letter_files
-import letters
-import prekeys
+from fixtures import letter_files, letters, prekeys
 from lab import expect
 from native_keys import sodium
 from native_lab import counted

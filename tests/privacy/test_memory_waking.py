@@ -5,9 +5,8 @@
 """Three minutes after devices were woken, the memory of relay-services holds no token, key or address of theirs.
 While a push hangs the search does find its token, which shows that it can."""
 import lab
-import letters
-import waking
-from push_provider import HANG, Device, Provider
+from fixtures import letters, waking
+from fixtures.push_provider import HANG, Device, Provider
 from tests.privacy.search import Search
 
 waking.isolate()

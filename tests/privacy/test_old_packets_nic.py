@@ -7,9 +7,9 @@ import os
 import random
 
 import lab
-import nic_lab
-from tests.privacy import old_packets
 import turn_client
+from fixtures import nic_lab
+from tests.privacy import old_packets
 
 os.environ["NIC_RINGS"] = "1"
 DRAW = random.Random(1)

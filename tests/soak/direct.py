@@ -16,7 +16,7 @@ import time
 import calls
 import lab
 import pairs
-import quality_lab
+from fixtures import quality_lab
 from tests.soak.away import size_of, write_file
 
 EVENTS = 4      # what happens after a fifth, two fifths... of the file

@@ -16,11 +16,9 @@ import threading
 import time
 import traceback
 
-from tests.soak import beliefs
-from tests.soak import lives
-from tests.soak import events
 import lab
 import short_lifetimes
+from tests.soak import beliefs, events, lives
 
 LIVES = [lives.turn_life] * 6 + [lives.native_life] * 2  # one thread each
 LIFETIME_MS = 8000

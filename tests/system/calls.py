@@ -8,11 +8,11 @@ import os
 import subprocess
 import wave
 
-import clients
+from fixtures import clients
 import compare_speech
 import lab
 import numpy
-from clients.run import BUILDS, HOSTS as PLACES, RUNS, close_all, on  # noqa: F401
+from fixtures.clients.run import BUILDS, HOSTS as PLACES, RUNS, close_all, on  # noqa: F401
 
 PLACES.update({"alice": "client", "bob": "peer", "carol": "client", "nowhere": "client", **PLACES})
 CARDS = {}

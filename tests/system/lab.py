@@ -17,7 +17,7 @@ import sys
 import time
 import traceback
 
-import seed  # noqa: F401
+from fixtures import seed  # noqa: F401
 from turn_client import Client, Silence
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Made by tests/system/letter_peer.py: SHA-256 of its prekeys, letters and chunks.
+// Made by tests/system/fixtures/letter_peer.py: SHA-256 of its prekeys, letters and chunks.
 #pragma once
 
 static const struct letter_vector {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Made by tests/system/onion_peer.py: cells and boxes over five relays, and a handshake.
+// Made by tests/system/fixtures/onion_peer.py: cells and boxes over five relays, and a handshake.
 #pragma once
 
 static const char away_first[] =

@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 // SPDX-License-Identifier: BSD-3-Clause
-// Runs tests/system/endless_call.js with a WebRTC library for Node, as a program of peer_program.py.
+// Runs tests/system/fixtures/endless_call.js with a WebRTC library for Node, as a program of peer_program.py.
 //
 //     {"wish": "start", "library": name, "server": RTCIceServer}
 //     {"wish": "status"}    is answered by the event "status", with the call's last report
@@ -9,7 +9,7 @@ const path = require("node:path");
 const readline = require("node:readline");
 const vm = require("node:vm");
 
-const talk = vm.runInThisContext(fs.readFileSync(path.join(__dirname, "../../system/endless_call.js"), "utf8"));
+const talk = vm.runInThisContext(fs.readFileSync(path.join(__dirname, "../../system/fixtures/endless_call.js"), "utf8"));
 let status;
 
 readline.createInterface({input: process.stdin}).on("line", line => {

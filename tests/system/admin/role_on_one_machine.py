@@ -13,7 +13,7 @@ import subprocess
 import sys
 
 import lab
-from journal_lab import CLONE_NEWNS
+from fixtures.journal_lab import CLONE_NEWNS
 from lab import check, expect, wait_for
 
 lab.enter(front_lines="enabled = yes")

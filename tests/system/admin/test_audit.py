@@ -16,8 +16,8 @@ import signal
 import subprocess
 import time
 
-import journal_lab
 import lab
+from fixtures import journal_lab
 from lab import check, expect, wait_for
 
 lab.enter(quiet=1, auth="static rest token", turn_lines="tenant = acme secret=the-secret-of-this-tenant")

@@ -9,13 +9,12 @@ import os
 import pathlib
 import shutil
 
-import front_lab
 import lab
-import letters
 import native
 import native_lab
+from fixtures import front_lab, letters
+from fixtures.restart_lab import Call, ask, await_status, restart, run
 from lab import check, expect, wait_for
-from restart_lab import Call, ask, await_status, restart, run
 from turn_client import rest_credentials
 
 lab.enter(cache=1, workers=2, auth="static rest", front_lines="enabled = yes\nthreads = 2\nmetrics = no",

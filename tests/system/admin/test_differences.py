@@ -7,9 +7,8 @@
 """
 import pathlib
 
-import health_lab
 import lab
-import restart_lab
+from fixtures import health_lab, restart_lab
 from lab import check, expect, wait_for
 
 lab.enter(listen="v4", auth="static rest", front_lines="enabled = yes\nmetrics = 127.0.0.1:9478", services_lines="enabled = yes")

@@ -12,10 +12,9 @@ import pathlib
 import subprocess
 import tempfile
 
-import authority
-import journal_lab
 import lab
-from collector import Collector, client_files
+from fixtures import authority, journal_lab
+from fixtures.collector import Collector, client_files
 from lab import check, expect, wait_for
 
 SCRIPT = lab.ROOT / "scripts/packaging/image.d/root/usr/lib/blindrelay-image/journal-upload"

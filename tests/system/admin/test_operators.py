@@ -9,9 +9,8 @@ import shutil
 import socket
 import time
 
-import front_lab
 import lab
-import letters
+from fixtures import front_lab, letters
 from lab import check, expect, wait_for
 from native_keys import sodium
 from turn_client import rest_credentials

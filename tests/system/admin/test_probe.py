@@ -15,11 +15,11 @@ import socket
 import struct
 import threading
 
-import authority
 import lab
+from fixtures import authority
+from fixtures.waking import FAKETIME
 from lab import check, expect, wait_for
 from turn_client import rest_credentials
-from waking import FAKETIME
 
 GOOD, NO_EXTERNAL, WRONG, CLOSED, WRONG_AND_CLOSED, MUTE, RENUMBERED, DROPPED, REJECTED = (f"11.9.0.{n}" for n in range(1, 10))
 EXTERNALS = {n: f" external=11.9.0.{n}" for n in (1, 4, 6, 7)} | {2: "", 3: " external=11.9.9.3", 5: " external=11.9.9.5"}

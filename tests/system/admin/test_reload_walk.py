@@ -27,11 +27,10 @@ from lab import expect
 lab.enter(profile="everything", bin="build/asan/bin", hugepages="no")
 if lab.coturn():
     lab.skip("turnserver does not reload")
-import config_walk  # noqa: E402
-import relay_probes  # noqa: E402
-from config_walk import SCHEMA, is_on  # noqa: E402
+from fixtures import config_walk, relay_probes  # noqa: E402
+from fixtures.config_walk import SCHEMA, is_on  # noqa: E402
+from fixtures.walk_calls import Calls  # noqa: E402
 from noise_hfs import KeyPair  # noqa: E402
-from walk_calls import Calls  # noqa: E402
 
 SEED = int(os.environ.get("SEED", 1))
 RANDOM = random.Random(SEED)

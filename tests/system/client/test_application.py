@@ -11,7 +11,7 @@ import subprocess
 
 import calls
 import lab
-from clients import Application, Person
+from fixtures.clients import Application, Person
 from lab import check, expect
 
 lab.enter(registration_lines="keepalive = 2", front_lines="enabled = yes", services_lines="enabled = yes\n[names]\npuzzle = 8")

@@ -9,15 +9,13 @@ import ctypes
 import os
 import re
 
-import busy_user
 import lab
 import pairs
-import people
-import web_lab
-from busy_user import BusyUser
-from clients import Application
+from fixtures import busy_user, people, web_lab
+from fixtures.busy_user import BusyUser
+from fixtures.clients import Application
+from fixtures.web_lab import Node, bob
 from lab import check, expect
-from web_lab import Node, bob
 
 IN_ACCESS, IN_OPEN, IN_MOVE = 1, 0x20, 0xc0
 _, BOB = web_lab.enter(busy_user.EASY_NAMES)

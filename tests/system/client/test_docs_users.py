@@ -10,7 +10,7 @@ import shlex
 import subprocess
 
 import lab
-from clients import Lab, Person
+from fixtures.clients import Lab, Person
 from lab import check, expect
 
 NEAR, FAR = Lab("a=none", relays=2, services="\n[names]\npuzzle = 8").relays

@@ -8,8 +8,8 @@
 """
 import lab
 import pairs
-import people
-from clients import Application, Capture, Lab, Person
+from fixtures import people
+from fixtures.clients import Application, Capture, Lab, Person
 from lab import check, expect
 
 REGISTER, CREATE, BR_UNREACHABLE = bytes([4, 1, 3, 0]), bytes([4, 1, 22, 0]), 3

@@ -9,7 +9,7 @@ import resource
 import signal
 
 import lab
-from clients import Application, Lab, Person
+from fixtures.clients import Application, Lab, Person
 from lab import check, expect
 
 PLACES = 8

@@ -7,8 +7,8 @@ import contextlib
 import fcntl
 
 import lab
-import people
-from clients import Application, Lab, Person
+from fixtures import people
+from fixtures.clients import Application, Lab, Person
 from lab import check, expect
 
 RELAY, = Lab("a=cone b=none", relays=1).relays

@@ -16,15 +16,15 @@ import random
 import sqlite3
 import ssl
 
-import front_lab
 import lab
+from fixtures import front_lab
 from lab import expect
 from turn_client import BINDING, REQUESTED_ADDRESS_FAMILY, Client, Silence, build, rest_credentials
 
 lab.enter(quiet=1, second=1)
 if lab.coturn():
     lab.skip("it starts turnserver itself")
-servers = importlib.import_module("coturn_lab")
+servers = importlib.import_module("fixtures.coturn_lab")
 SEED, FILES = int(os.environ.get("SEED", 1)), 3
 ADDRESSES = [lab.RELAY4, lab.RELAY4B, lab.RELAY6, lab.RELAY6B, "11.0.1.1", "127.0.0.1"]
 SECRETS = ["the-secret-of-the-file", "the-secret-of-the-database"]

@@ -15,15 +15,15 @@ import shutil
 import sqlite3
 import subprocess
 
-import front_lab
 import lab
+from fixtures import front_lab
 from lab import check, expect
 from turn_client import LIFETIME, Client, Silence, long_term_key, rest_credentials, u32
 
 lab.enter(listen="v4", quiet=1)
 if lab.coturn():
     lab.skip("it starts turnserver itself")
-servers = importlib.import_module("coturn_lab")
+servers = importlib.import_module("fixtures.coturn_lab")
 DIR, OLD, NEW, relayctl = servers.DIR, servers.OLD, servers.NEW, servers.relayctl
 FILES = lab.ROOT / "tests/system/coturn"
 PEERS = [lab.PEER4, lab.PEER4B, "10.0.0.6", "10.0.0.7", "10.0.0.8", "192.168.1.1", "11.0.3.9", "11.0.3.10", "11.0.3.14",

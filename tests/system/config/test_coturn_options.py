@@ -11,15 +11,15 @@ import ssl
 import subprocess
 import time
 
-import front_lab
 import lab
+from fixtures import front_lab
 from lab import check, expect
 from turn_client import ALLOCATE, BINDING, REFRESH, Client, Silence, build, rest_credentials
 
 lab.enter(listen="v4", quiet=1)
 if lab.coturn():
     lab.skip("it starts turnserver itself")
-servers = importlib.import_module("coturn_lab")
+servers = importlib.import_module("fixtures.coturn_lab")
 SECRET = "0123456789abcdef0123456789abcdef"
 SOURCE_PORTS = itertools.count(20000)
 

@@ -10,8 +10,8 @@ import re
 import socket
 import time
 
-import browser
 import lab
+from fixtures import browser
 from lab import check, expect
 
 lab.enter(auth="rest", front_lines="enabled = yes")

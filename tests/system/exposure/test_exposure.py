@@ -17,16 +17,14 @@ import re
 import sys
 import time
 
-import exposure_lab
 import lab
-import lan_lab
 import pairs
-import people
-from clients import Person
-from exposure_lab import KEYS, RELAYS, address, addresses
-from exposure_table import CONTACT, ROLES, SITUATIONS, choose
+from fixtures import exposure_lab, lan_lab, people
+from fixtures.clients import Person
+from fixtures.exposure_lab import KEYS, RELAYS, address, addresses
+from fixtures.exposure_table import CONTACT, ROLES, SITUATIONS, choose
+from fixtures.push_provider import Device
 from lab import expect
-from push_provider import Device
 
 TIMEOUT_S, FAILING_TIMEOUT_S = 30, 4
 GRACE_S = 6  # to start and end a program on a busy machine

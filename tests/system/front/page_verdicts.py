@@ -9,10 +9,9 @@ import contextlib
 import os
 import pathlib
 
-import browser
-import firefox
 import lab
-from health_lab import configured, enter, wait_for_calls
+from fixtures import browser, firefox
+from fixtures.health_lab import configured, enter, wait_for_calls
 from lab import check, expect
 from turn_client import Client
 

@@ -16,11 +16,8 @@ import shutil
 import socket
 import subprocess
 
-import acme_lab
-import front_lab
 import lab
-import numbered_stream
-import pebble
+from fixtures import acme_lab, front_lab, numbered_stream, pebble
 from lab import check, expect, wait_for
 
 lab.enter(front_lines="enabled = yes")

@@ -12,8 +12,8 @@ import socket
 import ssl
 import time
 
-import front_lab
 import lab
+from fixtures import front_lab
 from lab import busy_seconds, check, expect, stays, wait_for
 from native_lab import counted
 from steady_traffic import Traffic

@@ -14,9 +14,9 @@ import ssl
 import subprocess
 import time
 
-import letters
+from fixtures import letters
+from fixtures.letters import STORED, WRONG_SIZE, Refused
 from lab import busy_seconds, check, expect, run_checks, timed, wait_for
-from letters import STORED, WRONG_SIZE, Refused
 
 SHARE, SILENT_S, BODIES_MIB = 2048, 30, 256
 LONGEST = 36 + 64 * (68 + 16320)  # of a request that leaves letters

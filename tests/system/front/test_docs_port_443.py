@@ -15,11 +15,10 @@ import re
 import socket
 import textwrap
 
-import front_lab
 import lab
-import letters
 import native
-from authority import ISSUER, Certificate, trusting
+from fixtures import front_lab, letters
+from fixtures.authority import ISSUER, Certificate, trusting
 from lab import check, expect, wait_for
 
 lab.enter(front_lines="enabled = yes", services_lines="enabled = yes\n[letters]\ncount = 4")

@@ -16,9 +16,9 @@ import ssl
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
-import front_lab
 import lab
 import native
+from fixtures import front_lab
 from lab import check, expect, wait_for
 from native_lab import registered
 from turn_client import ALLOCATE, BINDING, REFRESH, REQUEST, REQUESTED_TRANSPORT, build, parse, transport

@@ -18,9 +18,9 @@ import urllib.request
 from cryptography import x509
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
 
-import front_lab
 import lab
-from authority import CA, ISSUER, ROOT, Certificate, trusting
+from fixtures import front_lab
+from fixtures.authority import CA, ISSUER, ROOT, Certificate, trusting
 from lab import check, expect, wait_for
 
 FRONT = "enabled = yes\nthreads = 2\nmetrics = 127.0.0.1:9478"

@@ -9,8 +9,8 @@ import pathlib
 import resource
 import time
 
-import front_lab
 import lab
+from fixtures import front_lab
 
 lab.enter(front_lines="enabled = yes\nthreads = 1")
 if lab.coturn():

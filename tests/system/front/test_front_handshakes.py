@@ -14,8 +14,8 @@ import socket
 import ssl
 import subprocess
 
-import front_lab
 import lab
+from fixtures import front_lab
 from lab import check, expect, wait_for
 
 lab.enter(listen="v4", front_lines="enabled = yes", services_lines="enabled = yes")

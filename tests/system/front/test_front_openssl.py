@@ -11,8 +11,8 @@ import pathlib
 import subprocess
 import tempfile
 
-import front_lab
 import lab
+from fixtures import front_lab
 from lab import check, expect, wait_for
 from steady_traffic import Traffic
 

@@ -12,9 +12,9 @@ import itertools
 import json
 import socket
 
-import front_lab
 import lab
-from front_lab import proxy_header
+from fixtures import front_lab
+from fixtures.front_lab import proxy_header
 from lab import check, expect, wait_for
 from turn_client import BINDING, build, parse
 

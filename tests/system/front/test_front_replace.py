@@ -15,11 +15,9 @@ import signal
 import socket
 from concurrent.futures import ThreadPoolExecutor, wait
 
-import front_lab
-import health_lab
 import lab
 import native
-import restart_lab
+from fixtures import front_lab, health_lab, restart_lab
 from lab import check, expect, wait_for
 from native_lab import registered
 from steady_traffic import Traffic

@@ -13,9 +13,9 @@ import re
 import socket
 import ssl
 
-import front_lab
 import lab
 import native
+from fixtures import front_lab
 from lab import check, expect, wait_for
 from turn_client import BINDING, REQUEST, build
 

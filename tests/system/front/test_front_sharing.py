@@ -14,8 +14,8 @@ import re
 import signal
 import ssl
 
-import front_lab
 import lab
+from fixtures import front_lab
 from lab import check, expect, wait_for
 
 THREADS, CLIENTS = 3, 42  # a thread gets none of them once in eight million runs

@@ -8,8 +8,8 @@
 # light
 import time
 
-import front_lab
 import lab
+from fixtures import front_lab
 from lab import check, expect
 from native_lab import counted
 from steady_traffic import Traffic

@@ -11,8 +11,8 @@ import os
 import pathlib
 import re
 
-import front_lab
 import lab
+from fixtures import front_lab
 from lab import check, expect, wait_for
 from native_lab import counted
 

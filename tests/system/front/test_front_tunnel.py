@@ -10,8 +10,8 @@ import http.client
 import os
 import pathlib
 
-import front_lab
 import lab
+from fixtures import front_lab
 from lab import check, expect, wait_for
 
 lab.enter(front_lines="enabled = yes", services_lines="enabled = yes")

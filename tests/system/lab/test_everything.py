@@ -15,16 +15,12 @@ import pathlib
 import re
 import ssl
 
-import browser
 import calls
 import lab
-import lan_lab
-import mesh_lab
 import pairs
-import people
-import room_lab
+from fixtures import browser, lan_lab, mesh_lab, people, room_lab
+from fixtures.push_provider import Device, Provider
 from lab import check, expect
-from push_provider import Device, Provider
 
 pairs.enter("a=none/v6 b=none/v6 c=cone d=@c", relays=3, profile="everything")
 if lab.coturn():

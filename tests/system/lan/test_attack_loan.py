@@ -14,14 +14,11 @@ import time
 
 import calls
 import lab
-import lan_lab
-import mesh_lab
 import native
 import pairs
-import people
-import room_lab
+from fixtures import lan_lab, mesh_lab, people, room_lab
+from fixtures.lan_peer import Peer
 from lab import check, expect
-from lan_peer import Peer
 
 pairs.enter("a=cone b=@a e=@a f=@a c=cone")
 if lab.coturn():

@@ -8,12 +8,10 @@
 """
 import calls
 import lab
-import lan_lab
-import mesh_lab
 import pairs
-import people
-from clients import Person
-from clients.run import BUILDS
+from fixtures import lan_lab, mesh_lab, people
+from fixtures.clients import Person
+from fixtures.clients.run import BUILDS
 from lab import check, expect
 
 RULES = """table inet host {

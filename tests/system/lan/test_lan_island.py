@@ -10,10 +10,8 @@ import subprocess
 
 import calls
 import lab
-import lan_lab
-import mesh_lab
 import pairs
-import people
+from fixtures import lan_lab, mesh_lab, people
 from lab import check, expect
 
 pairs.enter("a=cone b=@a c=cone d=@c")

@@ -10,12 +10,10 @@ import collections
 
 import calls
 import lab
-import lan_lab
-import mesh_lab
 import pairs
-import people
+from fixtures import lan_lab, mesh_lab, people
+from fixtures.lan_peer import HERE, SEEK, SETUP, Peer, identity_key
 from lab import check, expect
-from lan_peer import HERE, SEEK, SETUP, Peer, identity_key
 
 pairs.enter("a=cone b=@a e=@a")
 lab.AFTER_CHECK.append(calls.end)

@@ -7,11 +7,10 @@
 """
 import pathlib
 
-import front_lab
-import health_lab
 import lab
 import native
 import native_lab
+from fixtures import front_lab, health_lab
 from lab import check, endpoint, expect, receive
 from turn_client import Client
 

@@ -16,8 +16,8 @@ import ssl
 import subprocess
 import threading
 
-import letters
-from curl_shim import shim
+from fixtures import letters
+from fixtures.curl_shim import shim
 from lab import check, expect, patient, run_checks
 
 RELAY = letters.Relay().start()

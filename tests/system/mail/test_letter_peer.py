@@ -7,7 +7,7 @@ import pathlib
 import sys
 
 try:
-    import letter_peer
+    from fixtures import letter_peer
 except ImportError as error:
     print(f"python3-cryptography is not installed: {error}")
     sys.exit(77)

@@ -11,8 +11,8 @@ import re
 
 import lab
 import pairs
-import people
-from people import QUIET, Run, waits
+from fixtures import people
+from fixtures.people import QUIET, Run, waits
 
 pairs.enter("a=cone b=cone", delay=2, front_lines="enabled = yes", services_lines="enabled = yes")
 people.meet(alice="a", bob="b")

@@ -14,8 +14,8 @@ import socket
 
 import calls
 import lab
-import letters
 import native_keys
+from fixtures import letters
 from lab import check, expect
 
 lab.enter(front_lines="enabled = yes", services_lines="enabled = yes")

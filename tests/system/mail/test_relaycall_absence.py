@@ -15,12 +15,11 @@ import signal
 import subprocess
 
 import lab
-import letters
-import names
-from clients import Person
-from clients.run import BUILDS
+from fixtures import letters, names
+from fixtures.clients import Person
+from fixtures.clients.run import BUILDS
+from fixtures.names import user_at
 from lab import check, expect
-from names import user_at
 
 RELEASE = os.environ.get("RELEASE")
 TREE = RELEASE and subprocess.check_output([lab.ROOT / "tests/compat/build", RELEASE], text=True).strip()

@@ -13,14 +13,13 @@ import pathlib
 import re
 
 import lab
-import mesh_lab
 import pairs
-import people
+from fixtures import mesh_lab, people
+from fixtures.people import QUIET, Run, waits
+from fixtures.push_provider import Device, Provider
+from fixtures.terminals import Terminal
 from lab import check, expect
 from native_keys import blake3_keyed
-from people import QUIET, Run, waits
-from push_provider import Device, Provider
-from terminals import Terminal
 
 pairs.enter("a=none b=none", relays=3, front_lines="enabled = yes", services_lines="enabled = yes", quiet=1)
 if lab.coturn():

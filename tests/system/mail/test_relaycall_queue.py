@@ -11,8 +11,8 @@ from collections.abc import Iterator
 from typing import Any
 
 import calls
-import clients
 import lab
+from fixtures import clients
 from lab import check, expect
 
 lab.enter(front_lines="enabled = yes", services_lines="enabled = yes")

@@ -14,13 +14,12 @@ import re
 import subprocess
 
 import lab
-import mesh_lab
 import pairs
-import people
-from clients.run import BUILDS
+from fixtures import mesh_lab, people
+from fixtures.clients.run import BUILDS
+from fixtures.people import QUIET, Run, waits
+from fixtures.push_provider import Device, Provider
 from lab import check, expect
-from people import QUIET, Run, waits
-from push_provider import Device, Provider
 
 OLD = os.environ.get("RELEASE") and subprocess.check_output([lab.ROOT / "tests/compat/build", os.environ["RELEASE"]], text=True)
 pairs.enter("a=none b=none", relays=2, front_lines="enabled = yes", services_lines="enabled = yes", quiet=1)

@@ -14,9 +14,8 @@ import time
 
 import calls
 import lab
-import letter_peer as peer
-import letters
 import mlkem
+from fixtures import letter_peer as peer, letters
 from lab import check, expect
 from native_keys import blake3, blake3_keyed, sodium
 

@@ -8,10 +8,9 @@ import os
 import shutil
 import subprocess
 
-import letters
-import waking
+from fixtures import letters, waking
+from fixtures.push_provider import HANG, Device, Provider, error
 from lab import check, expect, run_checks, wait_for
-from push_provider import HANG, Device, Provider, error
 
 waking.isolate()
 FIRST, SECOND = letters.Relay(), letters.Relay()

@@ -4,9 +4,9 @@
 
     original ==== peer ==== copy
 """
-import health_lab
 import lab
 import pairs
+from fixtures import health_lab
 from lab import check, expect, wait_for
 
 pairs.enter("a=none", relays=3, quiet=1, front_lines="enabled = yes\nmetrics = 127.0.0.1:9478")

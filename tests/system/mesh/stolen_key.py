@@ -14,11 +14,10 @@ import re
 import shutil
 
 import lab
-import mesh_lab
 import pairs
-import people
+from fixtures import mesh_lab, people
+from fixtures.people import Run, waits
 from lab import check, expect
-from people import Run, waits
 
 pairs.enter("a=none", relays=3, front_lines="enabled = yes", services_lines="enabled = yes", quiet=1)
 OLD, NEW, OTHER = RELAYS = [pairs.relay(number) for number in (1, 2, 3)]

@@ -20,8 +20,8 @@ from lab import expect
 
 lab.enter()
 try:
-    from relay_calls import JOIN, CallingPeer, accept, new_handle
-    from relay_peer import PING
+    from fixtures.relay_calls import JOIN, CallingPeer, accept, new_handle
+    from fixtures.relay_peer import PING
 except ImportError as missing:
     lab.skip(f"python3-cryptography is not installed: {missing}")
 KEY = base64.b64decode(lab.status()["registration"]["relay_key"])

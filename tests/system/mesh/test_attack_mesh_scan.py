@@ -22,8 +22,8 @@ from lab import expect
 
 lab.enter()
 try:
-    import relay_peer
-    import relay_record
+    from fixtures import relay_peer
+    from fixtures import relay_record
 except ImportError as missing:
     lab.skip(f"python3-cryptography is not installed: {missing}")
 CONFIG = pathlib.Path(os.environ["LAB_DIR"], "blindrelay.conf")

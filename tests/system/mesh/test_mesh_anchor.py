@@ -16,8 +16,8 @@ import lab
 import native
 import native_lab
 import pairs
+from fixtures.mesh_lab import join, key, move_behind, talk, told, wall
 from lab import expect
-from mesh_lab import join, key, move_behind, talk, told, wall
 
 pairs.enter("a=cone b=cone", relays=3)
 if lab.coturn():

@@ -9,8 +9,8 @@
 # light
 import lab
 import pairs
+from fixtures.mesh_lab import hang_up, join, key, move_behind, ring, told, wall
 from lab import expect
-from mesh_lab import hang_up, join, key, move_behind, ring, told, wall
 
 pairs.enter("a=cone b=cone", relays=4)
 if lab.coturn():

@@ -14,7 +14,7 @@ import calls
 import lab
 import pairs
 import short_lifetimes
-import trunks
+from fixtures import trunks
 from lab import expect
 
 # Voice finds no direct way between the first two.

@@ -6,8 +6,8 @@ import json
 
 import lab
 import pairs
+from fixtures.mesh_lab import key, told
 from lab import check, expect, wait_for
-from mesh_lab import key, told
 
 pairs.enter("a=none", relays=2, quiet=1)
 FIRST, SECOND = pairs.relay(1), pairs.relay(2)

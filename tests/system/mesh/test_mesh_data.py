@@ -16,7 +16,7 @@ import native
 import native_lab
 import pairs
 import short_lifetimes
-import trunks
+from fixtures import trunks
 from lab import expect
 
 pairs.enter("a=none b=none", relays=2)

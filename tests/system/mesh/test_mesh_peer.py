@@ -20,9 +20,9 @@ from native_lab import registered
 
 lab.enter()
 try:
-    import relay_peer
-    import relay_record
-    from relay_peer import Peer, Silence
+    from fixtures import relay_peer
+    from fixtures import relay_record
+    from fixtures.relay_peer import Peer, Silence
 except ImportError as missing:
     lab.skip(f"python3-cryptography is not installed: {missing}")
 CONFIG = pathlib.Path(os.environ["LAB_DIR"], "blindrelay.conf")

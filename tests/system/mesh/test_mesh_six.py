@@ -11,7 +11,7 @@ The first to join is behind a NAT and has IPv4 only. The last has IPv6 only, so 
 
 import lab
 import pairs
-from mesh_lab import join, key, listen_at, move_behind, talk, told, wall
+from fixtures.mesh_lab import join, key, listen_at, move_behind, talk, told, wall
 
 pairs.enter("a=cone b=cone c=none/v6", relays=6)
 if lab.coturn():

@@ -15,12 +15,12 @@ import re
 import time
 import urllib.parse
 
-import front_lab
 import lab
+from fixtures import front_lab
 from lab import check, endpoint, expect, wait_for
-from tests.privacy.search import Search
 from native import call
 from native_lab import arrived, registered
+from tests.privacy.search import Search
 
 lab.enter(auth="static rest", node_lines="log = debug", front_lines="enabled = yes\nmetrics = 127.0.0.1:9478",
           turn_lines="# secret = secret-of-last-year", relay_ports="50000-50999")

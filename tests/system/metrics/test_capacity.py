@@ -7,11 +7,11 @@ import pathlib
 import re
 import signal
 
-import front_lab
 import lab
 import native_lab
 import turn_client
-from health_lab import configured
+from fixtures import front_lab
+from fixtures.health_lab import configured
 from lab import check, expect
 
 lab.enter(port="af_xdp", listen="v4", workers=3, dataplane_lines="mappings = 64", front_lines="enabled = yes\nmetrics = no")

@@ -14,12 +14,11 @@ import resource
 import signal
 import socket
 
-import authority
-import front_lab
 import lab
 import native_lab
 import turn_client
-from health_lab import configured, enter, get, series, wait_for_calls, wait_for_ready
+from fixtures import authority, front_lab
+from fixtures.health_lab import configured, enter, get, series, wait_for_calls, wait_for_ready
 from lab import check, expect, wait_for
 
 enter("port = 443 3478\nthreads = 2", second=1)

@@ -17,9 +17,8 @@ import socket
 import subprocess
 import urllib.parse
 
-import front_lab
 import lab
-import restart_lab
+from fixtures import front_lab, restart_lab
 from lab import check, expect, wait_for
 
 lab.enter(front_lines="enabled = yes\nmetrics = 127.0.0.1:9478", services_lines="enabled = yes", workers=2)

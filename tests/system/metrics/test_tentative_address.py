@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """The health probe begins while the kernel still checks the IPv6 listen address for duplicates, as after a boot."""
 import lab
-from health_lab import series
+from fixtures.health_lab import series
 from lab import check, expect
 
 lab.enter(listen="v6", port="socket", front_lines="enabled = yes\nmetrics = 127.0.0.1:9478")

@@ -8,9 +8,9 @@ cover_lab.py has the topology. A rule on the client's host takes the chance out 
 import contextlib
 
 import calls
-import cover_lab
 import lab
-from cover_lab import listen, send, stop
+from fixtures import cover_lab
+from fixtures.cover_lab import listen, send, stop
 from lab import expect
 
 cover_lab.begin(delay_ms=5)

@@ -24,8 +24,8 @@ from lab import expect
 
 lab.enter(workers=2, port="af_packet")  # which has a queue for each worker
 try:
-    import onion_peer
-    import relay_peer
+    from fixtures import onion_peer
+    from fixtures import relay_peer
     from noise_hfs import Handshake, KeyPair
 except ImportError as missing:
     lab.skip(f"python3-cryptography is not installed: {missing}")

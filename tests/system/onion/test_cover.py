@@ -6,10 +6,10 @@
 import time
 
 import calls
-import cover_lab
 import lab
 import pairs
-from cover_lab import listen, says, send, stop
+from fixtures import cover_lab
+from fixtures.cover_lab import listen, says, send, stop
 from lab import expect
 
 RELAYS = cover_lab.begin(delay_ms=5)

@@ -15,8 +15,8 @@ import subprocess
 import calls
 import lab
 import pairs
+from fixtures.mesh_lab import counted, hang_up, join, key, people, ring, talk, told
 from lab import expect
-from mesh_lab import counted, hang_up, join, key, people, ring, talk, told
 
 from tests.privacy.search import Search
 

@@ -7,7 +7,7 @@ import pathlib
 import sys
 
 try:
-    import onion_peer
+    from fixtures import onion_peer
 except ImportError as error:
     print(f"python3-cryptography is not installed: {error}")
     sys.exit(77)

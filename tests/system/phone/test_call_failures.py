@@ -9,9 +9,9 @@ import time
 import calls
 import lab
 import pairs
-from clients import Person
+from fixtures.clients import Person
+from fixtures.room_lab import join, leave, meet_again
 from lab import check, expect
-from room_lab import join, leave, meet_again
 
 pairs.enter("a=cone+cone b=cone", relays=4, front_lines="enabled = yes")
 if lab.coturn():

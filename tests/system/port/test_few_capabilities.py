@@ -6,8 +6,8 @@ import pathlib
 import re
 
 import lab
+from fixtures.restart_lab import Call, silence
 from lab import check, endpoint, expect, receive
-from restart_lab import Call, silence
 
 lab.enter(port="af_packet")
 if lab.coturn():

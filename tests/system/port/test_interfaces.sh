@@ -8,7 +8,7 @@ set -euo pipefail
 [ "$(id -u)" = 0 ] || skip "namespaces need root"
 [ "$RELAY" != coturn ] || skip "turnserver has no ports"
 
-. "$(dirname "${BASH_SOURCE[0]}")/../interfaces.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/interfaces.sh"
 
 queues_that_are_not_combined() {
 	wire numrxqueues 4 numtxqueues 4

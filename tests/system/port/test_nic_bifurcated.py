@@ -16,11 +16,11 @@ import subprocess
 import time
 
 import lab
-import nic_lab
 import turn_client as turn
+from fixtures import nic_lab
+from fixtures.nic_lab import LISTEN, ip
+from fixtures.numbered_stream import Stream
 from lab import check, expect
-from nic_lab import LISTEN, ip
-from numbered_stream import Stream
 
 DRAW = random.Random(os.environ.get("SEED", "1"))
 FAMILIES = {4: socket.AF_INET, 6: socket.AF_INET6}

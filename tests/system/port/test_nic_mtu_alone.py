@@ -11,11 +11,11 @@ import re
 import socket
 
 import lab
-import nic_lab
-from tests.privacy import old_packets
 import turn_client as turn
+from fixtures import nic_lab
+from fixtures.numbered_stream import Stream
 from lab import check, expect
-from numbered_stream import Stream
+from tests.privacy import old_packets
 
 os.environ["NIC_RINGS"] = "1"
 CABLES = "cable", "cable1"

@@ -13,8 +13,8 @@ import socket
 import time
 
 import lab
-import nic_lab
 import turn_client as turn
+from fixtures import nic_lab
 from lab import check, expect
 
 NETWORKS = "11.0.0", "11.0.1"

@@ -15,10 +15,10 @@ import socket
 import subprocess
 
 import lab
-import nic_lab
 import turn_client as turn
+from fixtures import nic_lab
+from fixtures.nic_lab import ip
 from lab import check, expect
-from nic_lab import ip
 
 RELAY = nic_lab.LISTEN[4]
 OWN_MAC, VRRP_MAC = "02:00:00:00:07:07", "00:00:5e:00:01:01"

@@ -17,8 +17,8 @@ import subprocess
 import time
 
 import lab
+from fixtures.numbered_stream import Stream
 from lab import check, endpoint, expect, receive
-from numbered_stream import Stream
 from tests.privacy.search import Search
 
 LONG = os.environ.get("LONG")

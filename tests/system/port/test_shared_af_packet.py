@@ -3,7 +3,7 @@
 # light
 """The checks of shared_machine.py with ports of the kind af_packet."""
 import lab
-import shared_machine
+from fixtures import shared_machine
 
 shared_machine.enter(port="af_packet", workers=2)
 shared_machine.own_interface_checks()

@@ -4,7 +4,7 @@
 # sanitizers
 """The checks of shared_machine.py with ports of the kind af_xdp."""
 import lab
-import shared_machine
+from fixtures import shared_machine
 
 shared_machine.enter(port="af_xdp")
 shared_machine.own_interface_checks()

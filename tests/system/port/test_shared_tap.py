@@ -3,7 +3,7 @@
 # light
 """The checks of shared_machine.py with ports of the kind tap."""
 import lab
-import shared_machine
+from fixtures import shared_machine
 
 shared_machine.enter(port="tap")
 lab.run_checks()

@@ -15,7 +15,7 @@ import subprocess
 import calls
 import lab
 import pairs
-import quality_lab
+from fixtures import quality_lab
 
 pairs.enter("a=cone b=none", delay=25)
 if lab.coturn():

@@ -85,7 +85,7 @@ echo "lines: by call, by address, over both families"
 # ---- files ----
 
 for size in 0 1 1190 1000000; do
-	"$LAB_ROOT/tests/system/seed.py" file $size >"$LAB_DIR/file.$size"
+	"$LAB_ROOT/tests/system/fixtures/seed.py" file $size >"$LAB_DIR/file.$size"
 	expect 0 "$size bytes" call alice send "$bob" "$LAB_DIR/file.$size"
 	heard "file .*/file.$size, $size bytes"
 	cmp "$LAB_DIR/file.$size" "$LAB_DIR/in/file.$size" || fail "what arrived is not what was sent"
@@ -100,7 +100,7 @@ echo "files: 0 bytes to 1 MB, $(cat "$LAB_DIR/sent.json")"
 
 # ---- another address in the middle of a file; the control plane is killed meanwhile ----
 
-"$LAB_ROOT/tests/system/seed.py" large 30000000 >"$LAB_DIR/large"
+"$LAB_ROOT/tests/system/fixtures/seed.py" large 30000000 >"$LAB_DIR/large"
 call alice send "$bob" "$LAB_DIR/large" >"$LAB_DIR/large.log" 2>&1 &
 LARGE=$!
 part_grows() { [ "$(cat "$LAB_DIR"/in/.relaycall-* 2>/dev/null | wc -c)" -gt "$1" ]; }

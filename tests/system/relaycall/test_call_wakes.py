@@ -10,12 +10,11 @@ import time
 import urllib.request
 
 import lab
-import mesh_lab
 import pairs
-import people
+from fixtures import mesh_lab, people
+from fixtures.people import QUIET, Run
+from fixtures.push_provider import Device, Provider, error
 from lab import check, expect
-from people import QUIET, Run
-from push_provider import Device, Provider, error
 
 pairs.enter("a=none b=none", relays=3, front_lines="enabled = yes\nmetrics = 127.0.0.1:9478",
             services_lines="enabled = yes", quiet=1)

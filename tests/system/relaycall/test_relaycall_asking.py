@@ -11,9 +11,9 @@ import time
 import lab
 import numpy
 import pairs
-import people
-from people import QUIET, Run, waits
-from sound_server import RATE, SoundServer
+from fixtures import people
+from fixtures.people import QUIET, Run, waits
+from fixtures.sound_server import RATE, SoundServer
 
 pairs.enter("a=cone b=cone", delay=2)
 people.meet(alice="a", bob="b", carol="a", dora="a", emil="b")

@@ -4,7 +4,7 @@
 # Contacts as people meet them: a card as text and as a QR code that a reader reads; contacts noted and used,
 # refused when the key is another one, accepted on purpose; and folders and disks that are in the way.
 # shellcheck disable=SC2154 # person.sh sets program, dir and failed
-. "$(dirname "$0")/../person.sh" relaycall
+. "$(dirname "$0")/person.sh" relaycall
 
 # person NAME [OPTION...]: their card.
 person() {
@@ -13,7 +13,7 @@ person() {
 	"$program" --identity "$dir/$name" id "$@" 2>/dev/null
 }
 
-key=$(tests/system/seed.py key 32 | base64)
+key=$(tests/system/fixtures/seed.py key 32 | base64)
 cd "$dir" || exit 1
 
 # ---- QR codes ----

@@ -4,7 +4,7 @@
 # relaycall as a person without a network meets it: usage errors say what is wrong and exit 2, the
 # identity file is made once, kept to its owner, and refused when it is damaged. Needs no namespaces.
 # shellcheck disable=SC2154 # person.sh sets program, dir and failed
-. "$(dirname "$0")/../person.sh" relaycall
+. "$(dirname "$0")/person.sh" relaycall
 
 expect 0 "usage: relaycall" --help
 expect 0 "relaycall " --version

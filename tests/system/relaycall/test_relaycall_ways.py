@@ -11,8 +11,8 @@ import json
 
 import lab
 import pairs
-import people
-from people import QUIET, Run, waits
+from fixtures import people
+from fixtures.people import QUIET, Run, waits
 
 pairs.enter("a=cone b=cone n=nat64", delay=2, relays=2)
 people.meet("--second-relay", pairs.relay(2).address4, alice="a", bob="b")

@@ -5,7 +5,7 @@
 # an unreachable control plane says what to do and exits 3, `config check` names file and line. Needs
 # no namespaces.
 # shellcheck disable=SC2154 # person.sh sets program, dir and failed
-. "$(dirname "$0")/../person.sh" relayctl
+. "$(dirname "$0")/../relaycall/person.sh" relayctl
 umask 077
 
 expect 0 "usage: relayctl" --help

@@ -11,12 +11,10 @@ import subprocess
 
 import calls
 import lab
-import lan_lab
-import mesh_lab
 import pairs
-import people
+from fixtures import lan_lab, mesh_lab, people
+from fixtures.lan_lab import ip
 from lab import check, expect
-from lan_lab import ip
 
 pairs.enter("a=cone b=cone c=cone", relays=2, front_lines="enabled = yes")
 if lab.coturn():

@@ -5,10 +5,10 @@ import time
 
 import calls
 import lab
-import mesh_lab
 import pairs
+from fixtures import mesh_lab
+from fixtures.room_lab import done, heard, join, leave, members, remove_eavesdropper, together
 from lab import expect
-from room_lab import done, heard, join, leave, members, remove_eavesdropper, together
 
 pairs.enter("a=cone b=symmetric c=full-cone d=double-nat e=symmetric-block f=tcp-only g=address-restricted h=eim", delay=10,
             relays=4, front_lines="enabled = yes")

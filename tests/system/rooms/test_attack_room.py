@@ -9,11 +9,11 @@ import time
 import calls
 import lab
 import native
+from fixtures.room_lab import done, join, leave, remove_eavesdropper, together
+from fixtures.room_member import Member, copies, three
 from lab import check, expect
 from native_keys import Owner
 from native_lab import counted, device, registered, settle, take
-from room_lab import done, join, leave, remove_eavesdropper, together
-from room_member import Member, copies, three
 
 lab.enter()
 calls.begin()

@@ -8,9 +8,9 @@ import contextlib
 import calls
 import lab
 import pairs
-from clients import Person
+from fixtures.clients import Person
+from fixtures.room_lab import join, leave, meet_again
 from lab import check, expect
-from room_lab import join, leave, meet_again
 
 pairs.enter("a=cone b=cone c=cone", relays=2)
 if lab.coturn():

@@ -13,10 +13,10 @@ import subprocess
 
 import calls
 import lab
-import mesh_lab
 import pairs
+from fixtures import mesh_lab
+from fixtures.room_lab import done, join, leave, members, together
 from lab import check, expect
-from room_lab import done, join, leave, members, together
 
 OLD = os.environ.get("RELEASE") and subprocess.check_output([lab.ROOT / "tests/compat/build", os.environ["RELEASE"]], text=True)
 pairs.enter("a=none", relays=2, front_lines="enabled = yes", services_lines="enabled = yes", quiet=1)

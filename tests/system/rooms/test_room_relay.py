@@ -6,10 +6,10 @@ import os
 
 import lab
 import native
+from fixtures.room_member import ALL, NO_ROOMS, ROOM_FULL, SEATS, Member, copies, three
 from lab import check, expect
 from native_keys import Owner
 from native_lab import arrived, configure, counted, registered, registration
-from room_member import ALL, NO_ROOMS, ROOM_FULL, SEATS, Member, copies, three
 
 lab.enter(registration_lines="rooms = 100\nseats = 40")
 if lab.coturn():

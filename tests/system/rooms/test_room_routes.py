@@ -8,11 +8,11 @@ import base64
 import calls
 import lab
 import pairs
-from clients import Person
+from fixtures.clients import Person
+from fixtures.people import QUIET
+from fixtures.room_lab import join, leave, meet_again
 from lab import check, expect
 from native_keys import blake3
-from people import QUIET
-from room_lab import join, leave, meet_again
 
 pairs.enter("a=cone b=cone", relays=4)
 if lab.coturn():

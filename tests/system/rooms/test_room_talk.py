@@ -5,9 +5,9 @@
 """People meet in a room with relaycall. alice owns it, bob is her contact, and carol is a stranger."""
 import calls
 import lab
+from fixtures.room_lab import done, hear, heard, join, leave, members, take_turns, together
 from lab import check, expect
 from native_lab import configure, counted
-from room_lab import done, hear, heard, join, leave, members, take_turns, together
 
 lab.enter(registration_lines="epoch = 4\nrooms = 9")
 calls.begin()

@@ -10,11 +10,10 @@ import os
 import subprocess
 
 import lab
-import names
 import pairs
-import people
-from people import QUIET, Run
-from terminals import Terminal
+from fixtures import names, people
+from fixtures.people import QUIET, Run
+from fixtures.terminals import Terminal
 
 OLD = os.environ.get("RELEASE") and subprocess.check_output([lab.ROOT / "tests/compat/build", os.environ["RELEASE"]], text=True)
 pairs.enter("a=cone b=cone")

@@ -14,11 +14,11 @@ import lab
 import native
 import native_lab
 import pairs
+from fixtures.mesh_lab import counted, move_behind, wall
+from fixtures.room_member import ALL, NO_ROOMS, RELAY_UNKNOWN, SEATS, Member
 from lab import check, expect
-from mesh_lab import counted, move_behind, wall
 from native_keys import Owner
 from native_lab import arrived
-from room_member import ALL, NO_ROOMS, RELAY_UNKNOWN, SEATS, Member
 from tests.privacy.search import Search
 
 pairs.enter("a=cone b=cone c=cone", relays=3, registration_lines="rooms = 4\nseats = 3")

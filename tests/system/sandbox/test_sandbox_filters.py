@@ -11,9 +11,9 @@ import socket
 import threading
 
 import lab
-import seccomp_filters
+from fixtures import seccomp_filters
+from fixtures.seccomp_filters import call, outcome
 from lab import check, expect, wait_for
-from seccomp_filters import call, outcome
 
 lab.enter(listen="v4", front_lines="enabled = yes", services_lines="enabled = yes")
 if lab.coturn():

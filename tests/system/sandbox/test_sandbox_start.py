@@ -14,7 +14,7 @@ import subprocess
 import tempfile
 
 import lab
-import seccomp_filters
+from fixtures import seccomp_filters
 from lab import check, expect, wait_for
 
 lab.enter(listen="v4", workers=2, port="af_packet", hugepages="no")

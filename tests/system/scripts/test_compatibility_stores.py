@@ -20,14 +20,11 @@ import time
 
 import rados
 
-import ceph_lab
 import lab
-import letters
-import shared_store
 import token_client
-import waking
+from fixtures import ceph_lab, letters, shared_store, waking
+from fixtures.push_provider import Device, Provider
 from lab import check, expect
-from push_provider import Device, Provider
 
 waking.isolate()
 PLACE, PUSH_TOKEN = ("127.0.0.1", 20000), "ab" * 32

@@ -9,8 +9,8 @@ import signal
 import subprocess
 
 import lab
+from fixtures.local_relay import FOLDER, run
 from lab import check, expect, wait_for
-from local_relay import FOLDER, run
 from turn_client import Client
 
 run("ip link add r0 up type veth peer name c0 && ip link set c0 up && ip address add 11.0.0.1/24 dev r0", who=[])

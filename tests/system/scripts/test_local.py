@@ -10,8 +10,8 @@ import socket
 
 import lab
 import turn_client
+from fixtures.local_relay import HOME, Relay, run
 from lab import check, expect
-from local_relay import HOME, Relay, run
 
 
 def udp(address="127.0.0.1", port=0):

@@ -7,8 +7,8 @@ import shutil
 import subprocess
 
 import lab
+from fixtures.local_relay import DOCKER, FOLDER, HOW, USER, run
 from lab import check, expect
-from local_relay import DOCKER, FOLDER, HOW, USER, run
 
 for part in "scripts", "build/bin":  # the user may be unable to reach the checkout
     shutil.copytree(lab.ROOT / part, FOLDER / part)

@@ -11,7 +11,7 @@ import pathlib
 import subprocess
 
 import lab
-import restart_lab
+from fixtures import restart_lab
 from lab import check, expect
 
 lab.enter(front_lines="enabled = yes", services_lines="enabled = yes")

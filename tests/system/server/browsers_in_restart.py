@@ -3,11 +3,9 @@
 """Chromium and Firefox talk on by UDP, TCP and TLS through a crash and a restart of the dataplane. ICE never restarts."""
 import pathlib
 
-import browser
-import endless_calls
-import firefox
 import lab
-from restart_lab import restart
+from fixtures import browser, endless_calls, firefox
+from fixtures.restart_lab import restart
 
 lab.enter(workers=2, front_lines="enabled = yes")
 DIR = pathlib.Path(lab.LAB_DIR)

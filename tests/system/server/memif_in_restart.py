@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Calls on memif ports survive a crash and a restart. Part of `make test-long T=restarts`, because testpmd takes a core."""
 import lab
-from restart_lab import Call, await_status, run, start
+from fixtures.restart_lab import Call, await_status, run, start
 
 lab.enter(port="memif", offload="off", front_lines="enabled = yes")
 calls = [Call(transport, channel) for transport in ("udp", "tcp", "tls") for channel in (True, False)]

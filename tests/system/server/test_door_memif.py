@@ -7,6 +7,6 @@ not fit its frames, so this is about IPv6."""
 import lab
 
 lab.enter(port="memif", offload="off")
-import large_datagrams  # noqa: E402,F401
+from fixtures import large_datagrams  # noqa: E402,F401
 
 lab.run_checks("IPv6:")

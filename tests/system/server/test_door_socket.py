@@ -7,6 +7,6 @@
 import lab
 
 lab.enter(port="socket", workers=2)
-import large_datagrams  # noqa: E402,F401
+from fixtures import large_datagrams  # noqa: E402,F401
 
 lab.run_checks()

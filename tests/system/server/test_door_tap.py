@@ -6,6 +6,6 @@
 import lab
 
 lab.enter(port="tap", workers=2)
-import large_datagrams  # noqa: E402,F401
+from fixtures import large_datagrams  # noqa: E402,F401
 
 lab.run_checks()

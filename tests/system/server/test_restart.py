@@ -9,10 +9,10 @@ import re
 import signal
 import socket
 
-import front_lab
 import lab
+from fixtures import front_lab
+from fixtures.restart_lab import Call, ask, await_status, closed_ports, configure, ledgers, new_keeper, restart, run, start
 from lab import check, expect, wait_for
-from restart_lab import Call, ask, await_status, closed_ports, configure, ledgers, new_keeper, restart, run, start
 from turn_client import REFRESH, parse, rest_credentials
 
 SECRET = "a-secret-of-the-tenant"

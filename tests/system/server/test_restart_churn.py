@@ -18,10 +18,9 @@ import threading
 import time
 
 import lab
-import letters
-import relay_peer
+from fixtures import letters, relay_peer
+from fixtures.restart_lab import Call, await_status, ledgers, new_keeper, run, start
 from lab import expect
-from restart_lab import Call, await_status, ledgers, new_keeper, run, start
 from turn_client import Client
 
 lab.enter(workers=2, turn_lines="quota = 0\nprefix-quota = 0", guard_lines="punts = 1000000\npunts-with-allocation = 1000000",

@@ -6,8 +6,8 @@ import os
 import resource
 
 import lab
+from fixtures.restart_lab import Call, await_status, configure, new_keeper, restart, run, silence, start
 from lab import check, expect, wait_for
-from restart_lab import Call, await_status, configure, new_keeper, restart, run, silence, start
 
 lab.enter(port="socket", workers=2, front_lines="enabled = yes\nthreads = 2\nmetrics = no")
 

@@ -8,8 +8,8 @@ import shutil
 import subprocess
 
 import lab
+from fixtures.restart_lab import Call, configure, run, silence, start
 from lab import check, expect, wait_for
-from restart_lab import Call, configure, run, silence, start
 
 lab.enter(port="tap", workers=2, front_lines="enabled = yes\nmetrics = no")
 DATAPLANE = '"$LAB_BIN/relay-dataplane" -c "$LAB_CONFIG"'

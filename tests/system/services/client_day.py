@@ -10,11 +10,9 @@ import json
 import pathlib
 import re
 
-import ceph_lab
-import shared_store
-import waking
+from fixtures import ceph_lab, shared_store, waking
+from fixtures.push_provider import Device, Provider
 from lab import check, expect, run_checks, wait_for
-from push_provider import Device, Provider
 
 waking.isolate()
 TEXTS, DAY_S, USERS = 20, 86400, {"alice": "bob", "bob": "alice"}

@@ -4,12 +4,11 @@
 import subprocess
 import time
 
-import ceph_lab
-import letters
+from fixtures import ceph_lab, letters
+from fixtures.letter_files import Chunk
+from fixtures.letters import STORED
+from fixtures.shared_store import Machine, letter, refusal
 from lab import check, expect, run_checks, wait_for
-from letter_files import Chunk
-from letters import STORED
-from shared_store import Machine, letter, refusal
 
 CEPH = ceph_lab.cluster()
 

@@ -15,14 +15,11 @@ import threading
 
 import rados
 
-import ceph_lab
 import lab
-import letters
-import shared_store
-import waking
+from fixtures import ceph_lab, letters, shared_store, waking
+from fixtures.push_provider import Device, Provider
+from fixtures.shared_store import Machine, letter
 from lab import check, expect, run_checks, wait_for
-from push_provider import Device, Provider
-from shared_store import Machine, letter
 
 OLD = pathlib.Path(subprocess.check_output([lab.ROOT / "tests/compat/build", "0fc4315"], text=True).strip(), "build/bin")
 waking.isolate()

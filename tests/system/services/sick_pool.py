@@ -13,13 +13,10 @@ import signal
 
 import rados
 
-import ceph_lab
-import letters
-import shared_store
-import waking
+from fixtures import ceph_lab, letters, shared_store, waking
+from fixtures.push_provider import Device, Provider
+from fixtures.shared_store import Machine, letter, refusal, spend
 from lab import check, expect, run_checks, wait_for
-from push_provider import Device, Provider
-from shared_store import Machine, letter, refusal, spend
 
 waking.isolate()
 LINES = "[tokens]\nissue = yes\n"

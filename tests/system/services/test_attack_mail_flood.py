@@ -10,11 +10,9 @@ test_letters_disk.py.)
 import os
 import time
 
-import letter_files
-import letters
-import postage
+from fixtures import letter_files, letters, postage
+from fixtures.letters import ALREADY_THERE, QUEUE_FULL, STORED, Refused
 from lab import check, expect, run_checks, wait_for
-from letters import ALREADY_THERE, QUEUE_FULL, STORED, Refused
 
 BUSY = 429, 12
 RELAY = letters.Relay("source-mib = 1\n[letters]\ncount = 16\nkib = 128\n").start()

@@ -6,9 +6,9 @@ import os
 import random
 import struct
 
-import letters
+from fixtures import letters
+from fixtures.letters import NOT_THE_KEY, SIGNATURE, Refused
 from lab import expect
-from letters import NOT_THE_KEY, SIGNATURE, Refused
 
 TRIES = 10000
 AT_ONCE = 20  # queues of a request: the first wrong one ends it

@@ -7,10 +7,10 @@ import os
 import struct
 import subprocess
 
-import letters
 import token_client
+from fixtures import letters
+from fixtures.letters import CREDIT_WANTED, SIGNATURE, Refused
 from lab import check, expect, run_checks, wait_for
-from letters import CREDIT_WANTED, SIGNATURE, Refused
 
 PUZZLE, TOKEN_BAD, TOKEN_SPENT = 7, 9, 10
 RELAY = letters.Relay().start()

@@ -5,11 +5,10 @@
 import os
 import time
 
-import letters
-import names
+from fixtures import letters, names
+from fixtures.letters import Refused
+from fixtures.names import NONE, OFFER, RELEASE, Name
 from lab import check, expect, run_checks, wait_for
-from letters import Refused
-from names import NONE, OFFER, RELEASE, Name
 
 ASKS, KILLS = 40, 10
 SIGNATURE = 403, letters.SIGNATURE

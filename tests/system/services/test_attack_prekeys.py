@@ -4,10 +4,9 @@
 while."""
 
 # light
-import letters
-import prekeys
+from fixtures import letters, prekeys
+from fixtures.letters import Refused
 from lab import expect
-from letters import Refused
 
 OF_A_SOURCE, OF_ALL, ITEMS = 6, 30, 60
 

@@ -9,12 +9,10 @@ import signal
 import socket
 import subprocess
 
-import authority
-import letters
-import waking
+from fixtures import authority, letters, waking
+from fixtures.push_provider import Device, Provider, listen
+from fixtures.waking import LATER, OK, PUBLIC, REJECTED, Sleeper
 from lab import check, expect, run_checks, wait_for
-from push_provider import Device, Provider, listen
-from waking import LATER, OK, PUBLIC, REJECTED, Sleeper
 
 INTERNAL = "10.1.2.3", "192.168.7.7", "100.64.7.7", "fd00::7", "64:ff9b::a01:203", "11.0.0.10"
 waking.isolate(*INTERNAL, "11.0.0.11", "11.0.0.12")

@@ -10,11 +10,10 @@ import copy
 import pathlib
 import signal
 
-import letters
-import waking
+from fixtures import letters, waking
+from fixtures.push_provider import HANG, Device, Provider, b64, error, unb64
+from fixtures.waking import GONE, LATER, NO_KEY, OK, REJECTED, UNKNOWN, WRONG_CODE, Sleeper
 from lab import check, expect, run_checks, wait_for
-from push_provider import HANG, Device, Provider, b64, error, unb64
-from waking import GONE, LATER, NO_KEY, OK, REJECTED, UNKNOWN, WRONG_CODE, Sleeper
 
 PROXY = "11.0.0.10"
 waking.isolate(PROXY)

@@ -9,7 +9,7 @@ import shutil
 import signal
 import subprocess
 
-import letters
+from fixtures import letters
 from lab import check, expect, run_checks, wait_for
 
 RELAY = letters.Relay("[registration]\nadmission = token\n").start("controlplane")

@@ -9,12 +9,9 @@ import json
 import os
 import time
 
-import letter_peer
-import letters
-import names
-import waking
+from fixtures import letter_peer, letters, names, waking
+from fixtures.push_provider import Device, Provider
 from lab import check, expect, run_checks, wait_for
-from push_provider import Device, Provider
 
 waking.isolate()
 RELAY, SECOND = letters.Relay(), letters.Relay()

@@ -19,9 +19,9 @@ import socket
 import threading
 import time
 
-import letters
+from fixtures import letters
+from fixtures.letters import ALREADY_THERE, QUEUE_FULL, STORED, Refused
 from lab import check, expect, run_checks, wait_for
-from letters import ALREADY_THERE, QUEUE_FULL, STORED, Refused
 
 KILLS = int(os.environ.get("KILLS", "6"))
 RELAY = letters.Relay("[letters]\ncount = 8\nkib = 64\n").start()

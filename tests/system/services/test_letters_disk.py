@@ -16,10 +16,9 @@ import subprocess
 import threading
 
 import lab
-import letters
-import prekeys
+from fixtures import letters, prekeys
+from fixtures.letters import STORED, Refused
 from lab import check, expect, run_checks, wait_for
-from letters import STORED, Refused
 
 CLONE_NEWNS = 0x20000
 MIB = 1 << 20

@@ -16,11 +16,9 @@ import struct
 import threading
 import time
 
-import ceph_lab
-import letter_files
-import letters
+from fixtures import ceph_lab, letter_files, letters
+from fixtures.letter_files import BLOCK, CONFLICT, Chunk
 from lab import check, expect, run_checks, wait_for
-from letter_files import BLOCK, CONFLICT, Chunk
 
 KILLS = int(os.environ.get("KILLS", "4"))
 FAKETIME = "/usr/lib/x86_64-linux-gnu/faketime/libfaketime.so.1"

@@ -15,18 +15,11 @@ import ssl
 import time
 from unittest import mock
 
-import forwarding
 import lab
-import letter_files
-import letter_peer
-import letters
-import mesh_lab
 import pairs
-import people
-import postage
-import waking
+from fixtures import forwarding, letter_files, letter_peer, letters, mesh_lab, people, postage, waking
+from fixtures.people import Run
 from lab import check, expect
-from people import Run
 
 pairs.enter("a=none b=none", relays=3, front_lines="enabled = yes", services_lines="enabled = yes", quiet=1)
 if lab.coturn():

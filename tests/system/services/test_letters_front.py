@@ -12,11 +12,10 @@ import os
 import pathlib
 import time
 
-import front_lab
 import lab
-import letters
 import native
 import native_lab
+from fixtures import front_lab, letters
 from lab import check, expect, wait_for
 from native_keys import sodium
 

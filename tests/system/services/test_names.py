@@ -9,13 +9,11 @@ import shutil
 import signal
 import subprocess
 
-import ceph_lab
-import letters
-import names
 import token_client
-from clients import Person
+from fixtures import ceph_lab, letters, names
+from fixtures.clients import Person
+from fixtures.names import user_at
 from lab import ROOT, check, expect, patient, run_checks, wait_for
-from names import user_at
 
 LINES = "[store]\nreserve = 0\n[names]\npuzzle = 8\nlast-writer = Org.Example.Open\n"
 RELAY = letters.Relay(LINES)

@@ -14,11 +14,10 @@ import struct
 import threading
 import time
 
-import letters
-import prekeys
+from fixtures import letters, prekeys
+from fixtures.letters import Refused
+from fixtures.prekeys import CONFLICT, WRONG_EPOCH, month_key, month_of, new_credit
 from lab import check, expect, run_checks, wait_for
-from letters import Refused
-from prekeys import CONFLICT, WRONG_EPOCH, month_key, month_of, new_credit
 
 RELAY = letters.Relay().start()
 KILLS = 4

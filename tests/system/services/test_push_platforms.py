@@ -8,11 +8,10 @@
 """
 import struct
 
-import letters
-import waking
+from fixtures import letters, waking
+from fixtures.push_provider import CONTACT, KEY_ID, TEAM, TOPIC, RESET, Device, Provider, error
+from fixtures.waking import GONE, LATER, OK, REJECTED, Sleeper, counted
 from lab import check, expect, run_checks, wait_for
-from push_provider import CONTACT, KEY_ID, TEAM, TOPIC, RESET, Device, Provider, error
-from waking import GONE, LATER, OK, REJECTED, Sleeper, counted
 
 PROXY, DEVELOPMENT = "11.0.0.10", "11.0.0.11"
 waking.isolate(PROXY, DEVELOPMENT)

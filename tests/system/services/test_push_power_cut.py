@@ -7,10 +7,9 @@ import shutil
 import signal
 import time
 
-import letters
-import waking
+from fixtures import letters, waking
+from fixtures.push_provider import Device, Provider, error
 from lab import check, expect, run_checks, wait_for
-from push_provider import Device, Provider, error
 
 waking.isolate()
 RELAY = letters.Relay()

@@ -6,11 +6,10 @@
 """Pushes reach the imitated providers, and each of their errors has its effect. The clock of relay-services jumps."""
 import time
 
-import letters
-import waking
+from fixtures import letters, waking
+from fixtures.push_provider import HANG, RESET, Device, Provider, error
+from fixtures.waking import GONE, LATER, OK, UNKNOWN, Sleeper, counted
 from lab import check, expect, run_checks, wait_for
-from push_provider import HANG, RESET, Device, Provider, error
-from waking import GONE, LATER, OK, UNKNOWN, Sleeper, counted
 
 waking.isolate()
 RELAY = letters.Relay()

@@ -7,11 +7,10 @@ import signal
 import struct
 import subprocess
 
-import letters
-import waking
+from fixtures import letters, waking
+from fixtures.push_provider import Device, Provider, error
+from fixtures.waking import Sleeper, counted
 from lab import check, expect, run_checks, wait_for
-from push_provider import Device, Provider, error
-from waking import Sleeper, counted
 
 waking.isolate()
 RELAY = letters.Relay()

@@ -18,11 +18,10 @@ import signal
 import subprocess
 import time
 
-import shared_store
-import waking
-from ceph_lab import Ceph
-from history import Traffic
-from shared_store import Machine
+from fixtures import shared_store, waking
+from fixtures.ceph_lab import Ceph
+from fixtures.history import Traffic
+from fixtures.shared_store import Machine
 
 LONG = bool(os.environ.get("LONG"))
 DICE = random.Random(int(os.environ.get("SEED", "1")))

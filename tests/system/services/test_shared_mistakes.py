@@ -8,13 +8,12 @@ import shutil
 import signal
 import subprocess
 
-import ceph_lab
 import lab
-import shared_store
-from clients import Person
+from fixtures import ceph_lab, shared_store
+from fixtures.clients import Person
+from fixtures.names import days_later, user_at
+from fixtures.shared_store import Machine, clock
 from lab import check, expect, patient, run_checks, wait_for
-from names import days_later, user_at
-from shared_store import Machine, clock
 
 STACK = contextlib.ExitStack()
 CEPH, POOL = ceph_lab.cluster(), ceph_lab.new_pool().split()[1]

@@ -15,17 +15,12 @@ import signal
 import subprocess
 import threading
 
-import ceph_lab
-import letters
-import names
-import prekeys
-import shared_store
-import waking
+from fixtures import ceph_lab, letters, names, prekeys, shared_store, waking
+from fixtures.letter_files import BLOCK, Chunk
+from fixtures.letters import ALREADY_THERE, STORED
+from fixtures.push_provider import Device, Provider
+from fixtures.shared_store import BUSY, TOKEN_BAD, TOKEN_SPENT, Machine, cookies, letter, refusal, spend
 from lab import check, expect, run_checks, wait_for
-from letter_files import BLOCK, Chunk
-from letters import ALREADY_THERE, STORED
-from push_provider import Device, Provider
-from shared_store import BUSY, TOKEN_BAD, TOKEN_SPENT, Machine, cookies, letter, refusal, spend
 
 waking.isolate()
 STACK = contextlib.ExitStack()

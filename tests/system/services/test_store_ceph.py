@@ -7,7 +7,7 @@
 import os
 import subprocess
 
-from ceph_lab import ROOT, new_pool
+from fixtures.ceph_lab import ROOT, new_pool
 from lab import check, run_checks
 
 for NAME in "test_store", "test_store_files", "test_store_piles", "test_store_records":

@@ -6,8 +6,7 @@ import os
 import signal
 import subprocess
 
-import letter_files
-import letters
+from fixtures import letter_files, letters
 from lab import check, expect, run_checks, wait_for
 
 RELAY = letters.Relay().start()

@@ -13,10 +13,8 @@ import pathlib
 import aioice
 
 import agent_peers
-import browser
-import firefox
 import lab
-import site_lab
+from fixtures import browser, firefox, site_lab
 from lab import check, expect
 
 lab.enter(site=3, site_bfd=5000, turn_lines="channels = rfc5766\nquota = 0\nprefix-quota = 0\nredirect = both")

@@ -8,9 +8,9 @@ import hashlib
 import json
 
 import lab
-import site_lab
+from fixtures import site_lab
+from fixtures.site_lab import wait_for_differences
 from lab import check, expect
-from site_lab import wait_for_differences
 
 lab.enter(site=2, site_bfd=5000, site_delay=0, auth="static rest")
 ONE, TWO = site_lab.machines()

@@ -13,13 +13,11 @@ import re
 import subprocess
 import threading
 
-import authority
-import browser
 import lab
-import site_lab
-from curl_shim import shim
+from fixtures import authority, browser, site_lab
+from fixtures.curl_shim import shim
+from fixtures.site_lab import relaycall
 from lab import check, expect
-from site_lab import relaycall
 
 lab.enter(site=3, site_osds=1, site_bfd=5000, site_delay=0)
 MACHINES = site_lab.machines()

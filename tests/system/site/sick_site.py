@@ -15,16 +15,10 @@ import struct
 import sys
 import time
 
-import front_lab
-import history
 import lab
-import letters
 import native
-import old_site
-import shared_store
-import site_faults
-import site_lab
 import turn_client
+from fixtures import front_lab, history, letters, old_site, shared_store, site_faults, site_lab
 from lab import expect, wait_for
 
 old_site.enter(site_bfd=1000, dataplane_lines="allocations = 128", front_lines="enabled = yes\nconnections = 128")

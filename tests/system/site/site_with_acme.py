@@ -12,10 +12,8 @@ import shutil
 import subprocess
 import time
 
-import acme_lab
-import health_lab
 import lab
-import site_lab
+from fixtures import acme_lab, health_lab, site_lab
 from lab import check, expect, wait_for
 
 lab.enter(site=3, site_bfd=5000, site_delay=0)

@@ -7,9 +7,9 @@
 import subprocess
 
 import lab
-import site_lab
 import token_client
 import turn_client
+from fixtures import site_lab
 from lab import check, expect, wait_for
 
 lab.enter(site=3, site_osds=1, auth="token")

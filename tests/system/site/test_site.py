@@ -13,14 +13,11 @@ import signal
 import subprocess
 import sys
 
-import front_lab
-import health_lab
 import lab
 import native
 import native_lab
-import site_faults
-import site_lab
 import turn_client
+from fixtures import front_lab, health_lab, site_faults, site_lab
 from lab import check, expect, wait_for
 
 # Slow BFD, so that a busy machine does not look dead.

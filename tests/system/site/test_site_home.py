@@ -15,9 +15,7 @@ import sys
 import lab
 import native
 import native_lab
-import relay_peer
-import relay_record
-import site_lab
+from fixtures import relay_peer, relay_record, site_lab
 from lab import check, expect, wait_for
 from noise_hfs import KeyPair
 

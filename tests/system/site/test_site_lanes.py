@@ -13,9 +13,9 @@ import signal
 import time
 
 import lab
-import site_lab
+from fixtures import site_lab
+from fixtures.site_lab import relaycall
 from lab import check, expect, wait_for
-from site_lab import relaycall
 
 lab.enter(site=2, site_osds=1, site_bfd=5000, site_delay=0, site_keepalived="no", federation_lines="mode = open")
 (HOLDER, STANDBY), FAR = site_lab.machines(), site_lab.Machine(9)

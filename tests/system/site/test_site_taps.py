@@ -12,7 +12,7 @@ import signal
 import socket
 
 import lab
-import site_lab
+from fixtures import site_lab
 from lab import check, expect, wait_for
 
 lab.enter(site=2, port="tap", site_bfd=2000, site_delay=0, site_keepalived="no")

@@ -13,10 +13,9 @@ import re
 import time
 
 import lab
-import old_site
-import site_lab
+from fixtures import old_site, site_lab
+from fixtures.shared_store import letter, refusal
 from lab import check, expect, wait_for
-from shared_store import letter, refusal
 
 GROUPS = 64
 lab.enter(site=2, site_osds=2, site_groups=GROUPS, site_bfd=5000, site_delay=0)

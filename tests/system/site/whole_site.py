@@ -9,7 +9,7 @@ import signal
 import time
 
 import lab
-import site_lab
+from fixtures import site_lab
 from lab import check, expect, wait_for
 
 lab.enter(site=3, site_osds=3, site_delay=10, federation_lines="mode = open", turn_lines="quota = 0\nprefix-quota = 0")

@@ -16,15 +16,13 @@ import socket
 import struct
 import time
 
-import front_lab
 import lab
-import letter_files
-import letters
 import native
+from fixtures import front_lab, letter_files, letters
+from fixtures.room_member import SEATS, Member
 from lab import check, expect, wait_for
 from native_keys import Owner, sodium
 from native_lab import counted, registered, settle, take
-from room_member import SEATS, Member
 
 lab.enter(workers=2, front_lines="enabled = yes\nmetrics = 127.0.0.1:9478", services_lines="enabled = yes")
 if lab.coturn():

@@ -14,8 +14,8 @@ import select
 import time
 
 import lab
-import nic_lab
 import turn_client as turn
+from fixtures import nic_lab
 
 FAMILY_CODES = {4: turn.IPV4, 6: turn.IPV6}
 CLIENTS, BATCH, SHARE_MAX = 2000, 100, 1.3

@@ -12,8 +12,7 @@ import os
 import random
 
 import lab
-import nic_lab
-import nic_tcp
+from fixtures import nic_lab, nic_tcp
 
 WORKERS, CONNECTIONS, SHARE_MAX, OTHER_PORT = 16, 2000, 1.3, 8080
 SMALL = [("i40e", (4,))]

@@ -15,7 +15,7 @@ import shutil
 import calls
 import lab
 import pairs
-from connect_proxy import Proxy
+from fixtures.connect_proxy import Proxy
 from lab import check, expect
 
 pairs.enter("alice=tcp-only bob=cone", delay=5, front_lines="enabled = yes", services_lines="enabled = yes")

@@ -9,11 +9,10 @@ import os
 import time
 
 import lab
-import mesh_lab
 import pairs
-import people
+from fixtures import mesh_lab, people
+from fixtures.people import Run
 from lab import check, expect
-from people import Run
 
 pairs.enter("a=none b=none", relays=4, registration_lines="admission = token", front_lines="enabled = yes",
             services_lines="enabled = yes", quiet=1)

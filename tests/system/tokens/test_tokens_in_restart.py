@@ -10,9 +10,9 @@ import time
 
 import lab
 import pairs
-import people
+from fixtures import people
+from fixtures.people import QUIET, Run
 from lab import check, expect
-from people import QUIET, Run
 
 # Near the edge of an epoch, a client needs a token for its next address. So the test runs in the middle of one.
 EPOCH = int(os.environ.setdefault("EPOCH_S", str(next(s for s in range(7200, 86400) if 0.45 < time.time() % s / s < 0.5))))

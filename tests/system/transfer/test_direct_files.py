@@ -17,7 +17,7 @@ import subprocess
 import calls
 import lab
 import pairs
-import quality_lab
+from fixtures import quality_lab
 
 pairs.enter("a=cone b=cone s=@a")
 RELAY = pairs.relay()

@@ -20,10 +20,8 @@ import pathlib
 import sys
 import time
 
-import browser
-import endless_calls
-import firefox
 import lab
+from fixtures import browser, endless_calls, firefox
 from lab import expect
 
 lab.enter(auth="rest", front_lines="enabled = yes", coturn_tls="yes")

@@ -11,7 +11,7 @@ import pathlib
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-import front_lab
+from fixtures import front_lab
 import lab
 
 lab.enter(front_lines="enabled = yes")

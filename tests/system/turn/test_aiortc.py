@@ -17,7 +17,7 @@ import lab
 
 lab.enter()
 
-import aiortc_call  # noqa: E402  (only inside the lab)
+from fixtures import aiortc_call  # noqa: E402  (only inside the lab)
 import av
 from aiortc import RTCConfiguration, RTCIceServer, RTCPeerConnection
 from aiortc.mediastreams import AudioStreamTrack

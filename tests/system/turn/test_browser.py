@@ -17,10 +17,9 @@ import re
 import time
 import urllib.parse
 
-import browser
-import firefox
 import lab
-from browser import ANSWER, ways
+from fixtures import browser, firefox
+from fixtures.browser import ANSWER, ways
 from lab import check, expect
 
 lab.enter(auth="static rest", second=1, front_lines="enabled = yes")

@@ -18,10 +18,10 @@ import os
 import platform
 
 import lab
-import timed_calls
+from fixtures import timed_calls
+from fixtures.stepped_clock import SteppedClock
+from fixtures.timed_calls import CLOSED
 from lab import check, expect
-from stepped_clock import SteppedClock
-from timed_calls import CLOSED
 from turn_client import ALLOCATE, REQUESTED_TRANSPORT, build, transport
 
 if platform.machine() != "x86_64":
@@ -29,7 +29,7 @@ if platform.machine() != "x86_64":
 lab.enter(listen="v4", quiet=1)
 if lab.coturn():
     lab.skip("it starts turnserver itself")
-servers = importlib.import_module("coturn_lab")
+servers = importlib.import_module("fixtures.coturn_lab")
 SECRET = "0123456789abcdef0123456789abcdef"
 FIRST = int(os.environ.get("SEED", 1))
 SEEDS = range(FIRST, FIRST + int(os.environ.get("SEEDS", 60)))

@@ -9,8 +9,8 @@
 import json
 import pathlib
 
-import front_lab
 import lab
+from fixtures import front_lab
 from lab import check, expect, wait_for
 from turn_client import IPV4, IPV6, REQUESTED_ADDRESS_FAMILY, u8x4
 

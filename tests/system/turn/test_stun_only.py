@@ -7,9 +7,9 @@ import http.client
 import pathlib
 import re
 
-import front_lab
 import lab
 import native
+from fixtures import front_lab
 from lab import check, expect, wait_for
 from turn_client import BINDING, Client, Silence, build
 

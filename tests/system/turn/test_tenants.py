@@ -14,8 +14,8 @@ import pathlib
 import re
 import time
 
-import front_lab
 import lab
+from fixtures import front_lab
 from lab import check, expect, wait_for
 from turn_client import rest_credentials
 

@@ -9,7 +9,7 @@ import tempfile
 
 import numpy
 
-import listen
+from fixtures import listen
 
 FAILED = []
 

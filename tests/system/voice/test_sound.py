@@ -18,7 +18,7 @@ import subprocess
 
 import lab
 import numpy
-from sound_server import RATE, SoundServer
+from fixtures.sound_server import RATE, SoundServer
 
 SECONDS = 12
 TONE_HZ = 440

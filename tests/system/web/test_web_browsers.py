@@ -8,17 +8,12 @@ import json
 import pathlib
 import shutil
 
-import browser
-import chat_page
-import firefox
 import lab
 import pairs
-import people
-import push_provider
-import web_lab
-from chat_page import ORIGIN, URL, Chat
+from fixtures import browser, chat_page, firefox, people, push_provider, web_lab
+from fixtures.chat_page import ORIGIN, URL, Chat
+from fixtures.web_lab import TEXT, bob, bobs_mail
 from lab import check, expect
-from web_lab import TEXT, bob, bobs_mail
 
 OPTIONS, BOB = web_lab.enter()
 FOLDER = people.folder("browser")

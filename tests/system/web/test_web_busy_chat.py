@@ -9,16 +9,12 @@ import subprocess
 import types
 import urllib.parse
 
-import browser
-import busy_user
-import chat_page
 import lab
 import pairs
-import people
-import web_lab
+from fixtures import browser, busy_user, chat_page, people, web_lab
+from fixtures.waking import FAKETIME
+from fixtures.web_lab import bob
 from lab import check, expect
-from waking import FAKETIME
-from web_lab import bob
 
 TEXTS, MESSAGES = int(os.environ.get("TEXTS", 5)), int(os.environ.get("MESSAGES", 500))
 _, BOB = web_lab.enter(busy_user.EASY_NAMES)

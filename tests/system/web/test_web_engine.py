@@ -11,11 +11,10 @@ import subprocess
 
 import lab
 import pairs
-import people
-import web_lab
-from clients.run import IDENTITIES
+from fixtures import people, web_lab
+from fixtures.clients.run import IDENTITIES
+from fixtures.web_lab import Node, bob
 from lab import check, expect
-from web_lab import Node, bob
 
 OPTIONS, BOB = web_lab.enter()
 OPTIONS["timeout"] = 60

@@ -11,12 +11,11 @@ import os
 import subprocess
 import threading
 
-import browser
-import firefox
 import lab
-from chat_page import PHOTO, Chat
+from fixtures import browser, firefox
+from fixtures.chat_page import PHOTO, Chat
+from fixtures.local_relay import FOLDER, Relay, run
 from lab import check, expect
-from local_relay import FOLDER, Relay, run
 
 # Browsers gather no candidates without a network. This one leads nowhere.
 run("ip link add d0 up type veth peer name d1 && ip link set d1 up && ip address add 192.168.7.2/24 dev d0 &&"

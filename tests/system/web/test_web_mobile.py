@@ -10,12 +10,11 @@ import time
 
 import lab
 import pairs
-import people
-import web_lab
-from clients import Application, Person
+from fixtures import people, web_lab
+from fixtures.clients import Application, Person
+from fixtures.web_lab import Node, bob, bobs_mail
 from lab import check, expect
 from native_keys import blake3
-from web_lab import Node, bob, bobs_mail
 
 OPTIONS, BOB = web_lab.enter()
 OPTIONS["timeout"] = 60

@@ -18,15 +18,11 @@ import ssl
 import subprocess
 import threading
 
-import authority
-import front_lab
 import lab
-import mesh_lab
 import pairs
-import people
-import web_lab
+from fixtures import authority, front_lab, mesh_lab, people, web_lab
+from fixtures.web_lab import TEXT, Node, bob, bobs_mail
 from lab import check, expect
-from web_lab import TEXT, Node, bob, bobs_mail
 
 OPTIONS, BOB = web_lab.enter(by_npm=True)
 OPTIONS["timeout"] = 30

@@ -8,10 +8,9 @@ The relays have their default limits. web_lab.py draws the network."""
 import time
 
 import lab
-import people
-import web_lab
+from fixtures import people, web_lab
+from fixtures.web_lab import Node, bobs_mail, relaycall
 from lab import check, expect
-from web_lab import Node, bobs_mail, relaycall
 
 OPTIONS, BOB = web_lab.enter()
 OPTIONS["timeout"] = 60

@@ -7,10 +7,9 @@ import json
 import re
 import subprocess
 
-import letters
-import waking
+from fixtures import letters, waking
+from fixtures.push_provider import Device, Provider, b64, error
 from lab import ROOT, check, expect, run_checks, wait_for
-from push_provider import Device, Provider, b64, error
 
 waking.isolate()
 RELAY, APP = letters.Relay(), "org.example.chat"

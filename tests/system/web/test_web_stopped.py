@@ -9,10 +9,9 @@ import pathlib
 import signal
 
 import lab
-import people
-import web_lab
+from fixtures import people, web_lab
+from fixtures.web_lab import Node
 from lab import check, expect
-from web_lab import Node
 
 OPTIONS, BOB = web_lab.enter()
 OPTIONS["timeout"] = 60

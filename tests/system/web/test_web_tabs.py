@@ -8,12 +8,10 @@ import http.server
 import json
 import threading
 
-import browser
 import lab
-import people
-import web_lab
+from fixtures import browser, people, web_lab
+from fixtures.web_lab import bob
 from lab import check, expect
-from web_lab import bob
 
 OPTIONS, BOB = web_lab.enter()
 FOLDER = people.folder("browser")

@@ -8,8 +8,8 @@ import select
 import signal
 import socket
 
-import front_lab
 import lab
+from fixtures import front_lab
 from lab import check, expect, wait_for
 from native_lab import counted
 from turn_client import Client
