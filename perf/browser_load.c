@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// relayload's engine (load/engine.h) on AF_XDP, for call_search.py. One core with kernel sockets
-// cannot fill a core of the relay.
+// relayload's engine (relayload/engine.h) on AF_XDP, for call_search.py. One core with kernel
+// sockets cannot fill a core of the relay.
 //
 //   browser_load NAMESPACE IPV4:PORT [IPV6]:PORT SECRET TENANTS PAIRED (INTERFACE RELAY-MAC)...
 //
@@ -12,8 +12,8 @@
 #include "perf/generator/af_xdp_port.h"
 #include "perf/generator/call_ends.h"
 #include "perf/generator/fail.h"
-#include "perf/load/engine.h"
-#include "perf/load/verdict.h"
+#include "perf/relayload/engine.h"
+#include "perf/relayload/verdict.h"
 
 #include <rte_ethdev.h>
 #include <sodium.h>

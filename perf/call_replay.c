@@ -3,9 +3,9 @@
 //
 //   call_replay SOCKET MAC SOCKET MAC IPV4:PORT [IPV6]:PORT SECRET TENANTS
 //
-// relayload's engine (load/engine.h) sets the calls up and makes their packets. It is too slow to
-// fill a core of the relay, so its packets are recorded and played in a loop (generator/replay.h).
-// Each line of input is a step, and prints a line of JSON:
+// relayload's engine (relayload/engine.h) sets the calls up and makes their packets. It is too slow
+// to fill a core of the relay, so its packets are recorded and played in a loop
+// (generator/replay.h). Each line of input is a step, and prints a line of JSON:
 //
 //   calls=N    begins or ends calls until N are up, then records and verifies their packets
 //   verify     the same with the calls that are up; at first there are 100
@@ -17,8 +17,8 @@
 #include "perf/generator/fail.h"
 #include "perf/generator/flow_check.h"
 #include "perf/generator/replay.h"
-#include "perf/load/private.h"
-#include "perf/load/verdict.h"
+#include "perf/relayload/private.h"
+#include "perf/relayload/verdict.h"
 
 #include <sodium.h>
 #include <sys/param.h>

@@ -14,7 +14,7 @@
 #include "perf/generator/thread_times.h"
 #include "perf/generator/tls_connection.h"
 #include "perf/generator/turn_session.h"
-#include "perf/load/mix.h"
+#include "perf/relayload/mix.h"
 
 #include <arpa/inet.h>
 #include <fcntl.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The addresses of the ends of relayload's calls (load/engine.h), for generators that write whole
-// frames. End n has 11.64.x.y or 2a00:b10c:64:x00::y, with x = n % 256 and y = n / 256 + 1.
+// The addresses of the ends of relayload's calls (relayload/engine.h), for generators that write
+// whole frames. End n has 11.64.x.y or 2a00:b10c:64:x00::y, with x = n % 256 and y = n / 256 + 1.
 #pragma once
 
 #include "lib/net/address.h"

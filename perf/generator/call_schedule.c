@@ -3,7 +3,7 @@
 #include "perf/generator/call_schedule.h"
 
 #include "perf/generator/fail.h"
-#include "perf/load/mix.h"
+#include "perf/relayload/mix.h"
 
 #include <stdlib.h>
 

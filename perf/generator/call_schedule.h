@@ -19,5 +19,5 @@ struct call_schedule {
 };
 
 // Each call sends 50 packets of 172 bytes a second. With is_mix, calls have the rates and sizes of
-// browsers (load/mix.h), and the packets of a video frame are due at the same time.
+// browsers (relayload/mix.h), and the packets of a video frame are due at the same time.
 struct call_schedule call_schedule_make(unsigned calls, bool is_mix);

@@ -5,7 +5,7 @@
 
 #include "lib/wire/channel_data.h"
 #include "perf/generator/fail.h"
-#include "perf/load/mix.h"
+#include "perf/relayload/mix.h"
 #include "perf/world/carrier.h"
 
 #include <rte_jhash.h>

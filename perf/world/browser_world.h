@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The browsers' mix (load/mix.h) in a world of a carrier's server. Each client has a random worker,
-// as RSS gives it. So two clients of one call may need a hand-off. A peer's packets come to the
-// owner.
+// The browsers' mix (relayload/mix.h) in a world of a carrier's server. Each client has a random
+// worker, as RSS gives it. So two clients of one call may need a hand-off. A peer's packets come to
+// the owner.
 #pragma once
 
 #include "perf/world/mapping_world.h"

@@ -109,7 +109,7 @@ controlplane_c := $(call sources,controlplane $(addprefix controlplane/,admin ex
 endpoint_c := $(wildcard $(patsubst %,endpoint/%/*.c,core io lan contact session behaviour agent punch paths portmap quality group phone relaymap netcheck transfer mesh stream mail quic account engine messages client client/*)) \
 	$(patsubst %,endpoint/voice/%.c,arrivals echo echo_filter echo_search encode playout receiver spectrum timescale) endpoint/reasons.c
 relaycall_c := $(call sources,endpoint/relaycall) $(patsubst %,endpoint/voice/%.c,alsa audio capture playback resample speech wav wav_file wav_samples)
-relayload_c := $(filter-out perf/load/main.c %.bpf.c,$(wildcard perf/load/*.c)) controlplane/machine/netlink.c \
+relayload_c := $(filter-out perf/relayload/main.c %.bpf.c,$(wildcard perf/relayload/*.c)) controlplane/machine/netlink.c \
 	perf/generator/flow_frames.c
 bpf_c := $(wildcard ebpf/*.bpf.c)
 
@@ -130,7 +130,7 @@ client: $(OUT)/bin/relaycall $(OUT)/lib/$(libendpoint)
 $(OUT)/obj/dataplane/%.o $(OUT)/obj/ebpf/%.o: CFLAGS += $(DATAPLANE_CPU) $(DPDK_CFLAGS)
 # ebpf/embed.c takes them in with .incbin, which no compiler lists as a dependency.
 $(OUT)/obj/ebpf/embed.o: $(bpf_objects)
-$(OUT)/obj/perf/load/xdp_program.o: build/obj/perf/load/xdp_program.bpf.o
+$(OUT)/obj/perf/relayload/xdp_program.o: build/obj/perf/relayload/xdp_program.bpf.o
 $(OUT)/obj/edge/page.o: build/obj/edge/page.http
 
 # Objects made with one BLAKE3 do not fit those made with the other: this file changes when the choice does.
@@ -152,7 +152,7 @@ endif
 $(OUT)/full-version: always
 	@mkdir -p $(@D)
 	@echo $(FULL_VERSION) | cmp -s - $@ || echo $(FULL_VERSION) >$@
-mains := $(call object,$(shell grep -rlw --include='*.c' FULL_VERSION controlplane dataplane edge endpoint front services perf/load))
+mains := $(call object,$(shell grep -rlw --include='*.c' FULL_VERSION controlplane dataplane edge endpoint front services perf/relayload))
 $(mains): $(OUT)/full-version
 $(mains): CFLAGS += -DFULL_VERSION='"$(FULL_VERSION)"'
 
@@ -244,7 +244,7 @@ $(OUT)/bin/relaycall: $(OUT)/obj/endpoint/relaycall/relaycall.o $(OUT)/relaycall
 	@mkdir -p $(@D)
 	$(call show,LD)$(CC) $(LDFLAGS) -o $@ $^ $(RELAYCALL_LIBS)
 
-$(OUT)/bin/relayload: $(OUT)/obj/perf/load/main.o $(OUT)/relayload.a $(OUT)/client.a
+$(OUT)/bin/relayload: $(OUT)/obj/perf/relayload/main.o $(OUT)/relayload.a $(OUT)/client.a
 	@mkdir -p $(@D)
 	$(call show,LD)$(CC) $(LDFLAGS) -o $@ $^ $(BPF_LIBS) -lmnl -ljansson -lm $(CLIENT_LIBS)
 

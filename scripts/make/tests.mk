@@ -290,13 +290,13 @@ build/secrets/%: build/obj/tests/secrets/%.o build/endpoint.a build/lib.a
 	$(call show,LD)$(CC) $(LDFLAGS) $(call wraps,tests/secrets/$*.c) -o $@ $^ $(LIB_LIBS)
 
 # relayload runs on any CPU, and without DPDK.
-$(call object,$(filter-out perf/load/% $(relayload_c),$(wildcard perf/*.c perf/*/*.c))): CFLAGS += $(DATAPLANE_CPU) $(DPDK_CFLAGS)
+$(call object,$(filter-out perf/relayload/% $(relayload_c),$(wildcard perf/*.c perf/*/*.c))): CFLAGS += $(DATAPLANE_CPU) $(DPDK_CFLAGS)
 generator_o := $(patsubst %.c,build/obj/%.o,$(filter-out %/call_schedule.c %/look_ups.c %/ring_ports.c %/browser_world.c,$(wildcard perf/generator/*.c perf/world/*.c)))
 build/perf/path: build/obj/perf/world/look_ups.o
-build/perf/tls_load: build/obj/perf/generator/call_schedule.o build/obj/perf/load/mix.o
+build/perf/tls_load: build/obj/perf/generator/call_schedule.o build/obj/perf/relayload/mix.o
 build/perf/counts build/perf/loop build/perf/nic: build/obj/perf/world/ring_ports.o
 build/perf/counts build/perf/loop build/perf/nic: private LDFLAGS += $(call wraps,perf/world/ring_ports.c)
-build/perf/counts build/perf/loop build/perf/nic: build/obj/perf/world/browser_world.o build/obj/perf/load/mix.o
+build/perf/counts build/perf/loop build/perf/nic: build/obj/perf/world/browser_world.o build/obj/perf/relayload/mix.o
 build/perf/%: build/obj/perf/%.o $(generator_o) build/dataplane.a build/lib.a
 	@mkdir -p $(@D)
 	$(call show,LD)$(CC) $(LDFLAGS) $(call wraps,perf/$*.c) -o $@ $(filter %.o,$^) -Wl,--start-group $(perf_archives) build/dataplane.a build/lib.a -Wl,--end-group -Wl,--as-needed $(DATAPLANE_LIBS) $(LIB_LIBS) -lm

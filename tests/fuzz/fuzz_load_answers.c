@@ -5,7 +5,7 @@
 // The input is a list of an action, a length, and so many bytes.
 //
 // topic: load
-#include "perf/load/private.h"
+#include "perf/relayload/private.h"
 #include "tests/fuzz/demand.h"
 
 #include <sodium.h>

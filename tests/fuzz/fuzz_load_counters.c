@@ -3,7 +3,7 @@
 // share is a percentage, also after an earlier reading is subtracted.
 //
 // topic: load
-#include "perf/load/relay_counters.h"
+#include "perf/relayload/relay_counters.h"
 #include "tests/fuzz/demand.h"
 
 #include <string.h>

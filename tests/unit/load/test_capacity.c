@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // relayload's search against servers of known capacity, its verdicts, and its mix.
-#include "perf/load/capacity.h"
+#include "perf/relayload/capacity.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

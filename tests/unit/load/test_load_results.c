@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What relayload concludes from the speed of its link, and from the counters of both machines.
-#include "perf/load/results.h"
+#include "perf/relayload/results.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

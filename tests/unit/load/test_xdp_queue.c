@@ -2,7 +2,7 @@
 // An AF_XDP socket of relayload whose buffers for sending run out. Needs root.
 //
 //     xdp_queue [near] ==veth== [far] packet socket
-#include "perf/load/xdp_queue.h"
+#include "perf/relayload/xdp_queue.h"
 
 #include <arpa/inet.h>
 #include <linux/if_packet.h>
