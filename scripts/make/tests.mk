@@ -22,7 +22,8 @@ lab_c := $(filter-out tests/lab/wire_main.c,$(wildcard tests/lab/*.c)) $(patsubs
 fixtures_c := $(wildcard tests/interop/turn/*.c) tests/interop/candidate_text.c tests/unit/fixtures/cell_relay.c
 fixtures_c += $(wildcard tests/nic/nic_*.c)
 peers := $(patsubst tests/interop/%.c,$(OUT)/tests/%,$(wildcard tests/interop/*_peer.c))
-perf_c := $(wildcard perf/*.c)
+perf_c := $(wildcard perf/*.c perf/micro/*.c perf/traffic/*.c perf/xdp/xdp_*.c)
+perf_programs := $(addprefix build/perf/,$(basename $(notdir $(perf_c))))
 
 chosen = $(patsubst %,'%',$(or $(T),quick))
 
@@ -86,7 +87,7 @@ else
 fuzz-programs:
 	@$(MAKE) --no-print-directory SANITIZE=1 fuzz-programs
 endif
-perf-programs: $(patsubst perf/%.c,build/perf/%,$(perf_c)) build/obj/perf/xdp/channels.bpf.o
+perf-programs: $(perf_programs) build/obj/perf/xdp/channels.bpf.o
 
 .PHONY: fuzz
 fuzz: test-dependencies ## fuzz one target for long: F=name, TIME=600 seconds
@@ -297,9 +298,12 @@ build/perf/tls_load: build/obj/perf/generator/call_schedule.o build/obj/perf/rel
 build/perf/counts build/perf/loop build/perf/nic: build/obj/perf/world/ring_ports.o
 build/perf/counts build/perf/loop build/perf/nic: private LDFLAGS += $(call wraps,perf/world/ring_ports.c)
 build/perf/counts build/perf/loop build/perf/nic: build/obj/perf/world/browser_world.o build/obj/perf/relayload/mix.o
-build/perf/%: build/obj/perf/%.o $(generator_o) build/dataplane.a build/lib.a
+# The programs of all folders lie in build/perf.
+perf_source = $(filter %/$(notdir $(1)).c,$(perf_c))
+$(foreach program,$(perf_programs),$(eval $(program): $(patsubst %.c,build/obj/%.o,$(call perf_source,$(program)))))
+build/perf/%: $(generator_o) build/dataplane.a build/lib.a
 	@mkdir -p $(@D)
-	$(call show,LD)$(CC) $(LDFLAGS) $(call wraps,perf/$*.c) -o $@ $(filter %.o,$^) -Wl,--start-group $(perf_archives) build/dataplane.a build/lib.a -Wl,--end-group -Wl,--as-needed $(DATAPLANE_LIBS) $(LIB_LIBS) -lm
+	$(call show,LD)$(CC) $(LDFLAGS) $(call wraps,$(call perf_source,$@)) -o $@ $(filter %.o,$^) -Wl,--start-group $(perf_archives) build/dataplane.a build/lib.a -Wl,--end-group -Wl,--as-needed $(DATAPLANE_LIBS) $(LIB_LIBS) -lm
 build/perf/browser_load build/perf/call_replay: perf_archives = build/relayload.a
 build/perf/browser_load build/perf/call_replay: build/relayload.a
 build/perf/box: perf_archives = build/controlplane.a
@@ -307,15 +311,15 @@ build/perf/box: build/controlplane.a
 build/perf/cell_load: perf_archives = build/endpoint.a
 build/perf/cell_load: build/endpoint.a
 
-build/perf/outbox: build/obj/perf/outbox.o build/endpoint.a build/lib.a
+build/perf/outbox: build/obj/perf/micro/outbox.o build/endpoint.a build/lib.a
 	@mkdir -p $(@D)
 	$(call show,LD)$(CC) $(LDFLAGS) -o $@ $^ $(LIB_LIBS) -lgnutls -lcmocka
 
-build/perf/push: build/obj/perf/push.o build/obj/lib/sandbox/freed_memory.o build/services.a build/lib.a
+build/perf/push: build/obj/perf/micro/push.o build/obj/lib/sandbox/freed_memory.o build/services.a build/lib.a
 	@mkdir -p $(@D)
-	$(call show,LD)$(CC) $(LDFLAGS) $(call wraps,perf/push.c) -o $@ $^ $(SERVICES_LIBS)
+	$(call show,LD)$(CC) $(LDFLAGS) $(call wraps,perf/micro/push.c) -o $@ $^ $(SERVICES_LIBS)
 
-build/perf/letters build/perf/letters_ceph build/perf/names: build/perf/%: build/obj/perf/%.o build/services.a build/lib.a
+build/perf/letters build/perf/letters_ceph build/perf/names: build/perf/%: build/obj/perf/micro/%.o build/services.a build/lib.a
 	@mkdir -p $(@D)
 	$(call show,LD)$(CC) $(LDFLAGS) -o $@ $^ $(SERVICES_LIBS)
 

@@ -1,12 +1,12 @@
 #!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
-"""perf/staircase.py finds the loss-free rate of a made-up device, and names what limits it. No clock, no traffic."""
+"""perf/harness/staircase.py finds the loss-free rate of a made-up device, and names what limits it. No clock, no traffic."""
 import random
 import sys
 
 sys.dont_write_bytecode = True
-from staircase import STEP, Staircase  # noqa: E402
+from harness.staircase import STEP, Staircase  # noqa: E402
 
 
 def climbed(first, device, generator, pause=None):

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """What parts of a packet's way take by themselves. Of a look-up: the cycles in which memory gives the cache lines that a
-packet needs, with nothing to compute (perf/lines.c). Packets wait for 64 of them at once, as in the worker's look-up."""
+packet needs, with nothing to compute (perf/micro/lines.c). Packets wait for 64 of them at once, as in the worker's look-up."""
 import json
 import os
 

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Senders of letters by HTTPS (perf/letters_trial.sh), from one thread. Each connection posts one
-// letter of 960 bytes to a new address, waits for the answer, and posts the next. Any answer but
-// "stored" ends the program. Prints one JSON line, with the core time of the server's threads.
+// Senders of letters by HTTPS (perf/harness/letters_trial.sh), from one thread. Each connection
+// posts one letter of 960 bytes to a new address, waits for the answer, and posts the next. Any
+// answer but "stored" ends the program. Prints one JSON line, with the core time of the server's
+// threads.
 #include "lib/net/address_text.h"
 #include "lib/wire/services.h"
 #include "perf/generator/fail.h"

@@ -10,11 +10,9 @@ import os
 import pathlib
 import statistics
 
-import coturn
-import labs
 import rig
-import slices
-from staircase import Staircase, climb, holds
+from harness import coturn, labs, slices
+from harness.staircase import Staircase, climb, holds
 
 FEWEST, MOST = 100, 10_000  # calls
 SECONDS, ROUGH_SECONDS = 2, 0.5
@@ -51,7 +49,7 @@ def rough_calls(lab: labs.Lab) -> float:
 
 def try_coturn(paired: int) -> float:
     """Returns the packets/s that coturn carries in its present mode."""
-    with labs.started("browser_trial.sh", "coturn", str(paired)) as lab:
+    with labs.started("harness/browser_trial.sh", "coturn", str(paired)) as lab:
         first = lab.trial(f"{FEWEST} {ROUGH_SECONDS}")
         if not first["failure"]:
             return float(rough_calls(lab) * first["natural_rate"] / FEWEST)
@@ -82,7 +80,7 @@ def measure(name: str, paired: int) -> None:
     with contextlib.ExitStack() as stack:
         up, calls = {}, {}
         for system in "coturn", *PORTS:
-            up[system] = stack.enter_context(labs.started("browser_trial.sh", system, str(paired)))
+            up[system] = stack.enter_context(labs.started("harness/browser_trial.sh", system, str(paired)))
             calls[system] = rough_calls(up[system])
         rounds = slices.rounds(rig.ROUNDS, lambda words: one_round(words, up, calls))
 

@@ -11,7 +11,7 @@ server=$1
 export RELAY=blindrelay LAB_PROFILE='' LAB_IDLE=sleep LAB_FRONT_LINES='enabled = yes' LAB_SERVICES_LINES='enabled = yes'
 shift
 ulimit -n "$(ulimit -Hn)"
-. "$(dirname "${BASH_SOURCE[0]}")/lab_cores.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../lab_cores.sh"
 
 listens() { lab_in relay ss -Hltn "sport = :443" | grep -q .; }
 

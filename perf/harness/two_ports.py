@@ -11,8 +11,8 @@ import os
 import pathlib
 from collections.abc import Iterator
 
-import paired
 import rig
+from harness import paired
 
 PORTS = range(2)
 NETWORKS4, NETWORKS6 = ("11.0.0.", "11.0.4."), ("2a00:b10c:1::", "2a00:b10c:5::")

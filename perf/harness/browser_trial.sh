@@ -12,7 +12,7 @@ system=$1 paired=$2
 if [ "$system" = coturn ]; then export RELAY=coturn; else export LAB_PORT=$system; fi
 export LAB_AUTH=rest LAB_SECRET=queen-of-hearts-and-her-tarts LAB_TABLES=usual LIMIT_SECONDS=3600
 export LAB_COTURN_LINES="no-software-attribute"$'\n'"${COTURN_OPTIONS:-relay-threads=1}"
-. "$(dirname "${BASH_SOURCE[0]}")/lab_cores.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../lab_cores.sh"
 
 # coturn has a socket for each allocation.
 ulimit -n "$(ulimit -Hn)"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Clients by TLS for a TURN server (perf/tls_trial.sh). Each comes from a /24 of its own. Prints
-// a JSON line for each trial, with the core time that the server's threads took.
+// Clients by TLS for a TURN server (perf/harness/tls_trial.sh). Each comes from a /24 of its own.
+// Prints a JSON line for each trial, with the core time that the server's threads took.
 //
 //   calls N   connects N clients. Then each line of input, "CALLS SECONDS [mix]", is a trial: so
 //             many of them send (call_schedule.h), and their peers return it. The rest is silent

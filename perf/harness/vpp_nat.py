@@ -10,7 +10,7 @@ import pathlib
 import re
 
 import rig
-import two_ports
+from harness import two_ports
 
 PROGRAM = os.environ.get("VPP", "")
 OUTSIDE = "13.0.0.1"

@@ -13,7 +13,7 @@ export LAB_GUARD_LINES=$'punts = 4000000\npunts-with-allocation = 4000000\npunts
 export LAB_COTURN_LINES="no-software-attribute"$'\n'"${COTURN_OPTIONS:-relay-threads=1}"
 shift
 ulimit -n "$(ulimit -Hn)"
-. "$(dirname "${BASH_SOURCE[0]}")/lab_cores.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../lab_cores.sh"
 server_up
 # The clients' prefixes are all in this namespace.
 ip -n "$NS_CLIENT" route add local 11.64.0.0/11 dev lo

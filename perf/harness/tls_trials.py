@@ -2,7 +2,7 @@
 """Trials of calls by TLS in a lab of tls_trial.sh, and the core time that they took."""
 from typing import Any
 
-import labs
+from harness import labs
 
 Line = dict[str, Any]
 DELAY_US, LATE_US = 40000, 20000  # the most that 99 % of the packets may take to return, and to be sent
