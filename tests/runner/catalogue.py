@@ -6,7 +6,7 @@ import os
 import pathlib
 import re
 
-from . import quick, twins
+from . import quick, variants
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 SEED = os.environ.get("SEED", "1")  # the tests read it themselves
@@ -16,7 +16,7 @@ PATIENCE = 20  # times its limit, for a test that runs on what the others leave
 BESIDE = "computes"  # the kind of such a test
 TSAN_LAB = "build/tsan/lab"
 TSAN_OPTIONS = f"halt_on_error=1 suppressions='{ROOT}/tests/runner/tsan-suppressions'"
-TWINS = {"system": quick.names(*twins.SHIPPED.values()), "asan": quick.names(*twins.SANITIZED.values())}
+TWINS = {"system": quick.names(*variants.SHIPPED.values()), "asan": quick.names(*variants.SANITIZED.values())}
 # What any system test may start.
 LAB_NEEDS = "build/bin/%", "build/lib/%", "build/tests/wire", "build/tests/distinct-draws.so"
 
