@@ -16,7 +16,7 @@
 #include <rte_eal.h>
 #include <rte_mbuf.h>
 
-// A worker of 16 has about so many of 750,000 mappings. STRIDE is a prime, so it visits them all.
+// A worker of 16 has about so many of 750,000 mappings. STRIDE is a prime, so it reaches them all.
 enum { MAPPINGS = 48000, STRIDE = 7919, SEED = 1, BURSTS = 4, PACKETS_PER_SECOND = 100000 };
 enum { VOICE = 160, VIDEO = 1200 }; // application bytes
 

@@ -57,7 +57,7 @@ struct samples {
 	double *cycles[PARTS];
 };
 
-struct lane {
+struct runner {
 	alignas(64) struct mapping_world *world;
 	struct worker *worker;
 	struct rte_mbuf *mbufs[BURST_MAX];
@@ -176,21 +176,21 @@ static uint8_t *payload_of(struct rte_mbuf *mbuf)
 		HEADERS_ETHERNET_LENGTH + HEADERS_IPV4_LENGTH + HEADERS_UDP_LENGTH);
 }
 
-static uint32_t any(struct lane *lane, uint32_t count)
+static uint32_t any(struct runner *runner, uint32_t count)
 {
-	return (uint32_t)(random_next(&lane->random) % count);
+	return (uint32_t)(random_next(&runner->random) % count);
 }
 
 // A client's datagram by address; across a trunk the relay's id stands where data would begin.
-static void make_by_address(struct lane *lane, bool far, uint32_t clients)
+static void make_by_address(struct runner *runner, bool far, uint32_t clients)
 {
 	for (unsigned i = 0; i < BURST_MAX; i++) {
-		const uint32_t at = any(lane, clients);
-		world_frame(lane->world, 0, at, WORLD_ADDRESS,
-			far ? SIZE + (unsigned)TRUNK_ID_SIZE : SIZE, lane->mbufs[i]);
+		const uint32_t at = any(runner, clients);
+		world_frame(runner->world, 0, at, WORLD_ADDRESS,
+			far ? SIZE + (unsigned)TRUNK_ID_SIZE : SIZE, runner->mbufs[i]);
 		if (!far)
 			continue;
-		uint8_t *payload = payload_of(lane->mbufs[i]);
+		uint8_t *payload = payload_of(runner->mbufs[i]);
 		payload[1] = FAR_DATA_VERSION;
 		payload[2] = 2;
 		id_of(at % TRUNKS, payload + FAR_DATA_RELAY);
@@ -198,13 +198,13 @@ static void make_by_address(struct lane *lane, bool far, uint32_t clients)
 }
 
 // A client's datagram by handle.
-static void make_by_handle(struct lane *lane, bool far, uint32_t clients)
+static void make_by_handle(struct runner *runner, bool far, uint32_t clients)
 {
 	for (unsigned i = 0; i < BURST_MAX; i++) {
-		const uint32_t at = any(lane, clients);
-		world_frame(lane->world, 0, at, WORLD_HANDLE, SIZE, lane->mbufs[i]);
+		const uint32_t at = any(runner, clients);
+		world_frame(runner->world, 0, at, WORLD_HANDLE, SIZE, runner->mbufs[i]);
 		if (far)
-			native_handle_write(payload_of(lane->mbufs[i]), &far_callers[at]);
+			native_handle_write(payload_of(runner->mbufs[i]), &far_callers[at]);
 	}
 }
 
@@ -230,15 +230,15 @@ static double per_packet(uint64_t start)
 	return (double)(rte_rdtsc_precise() - start) / BURST_MAX;
 }
 
-static double timed(struct lane *lane)
+static double timed(struct runner *runner)
 {
 	finished = 0;
 	const uint64_t start = rte_rdtsc_precise();
-	pipeline_run(lane->worker, 0, lane->mbufs, BURST_MAX, lane->world->now);
+	pipeline_run(runner->worker, 0, runner->mbufs, BURST_MAX, runner->world->now);
 	const double cycles = per_packet(start);
 	if (finished != BURST_MAX)
 		lost("lost");
-	memcpy(lane->mbufs, out, sizeof(out));
+	memcpy(runner->mbufs, out, sizeof(out));
 	return cycles;
 }
 
@@ -293,42 +293,42 @@ static double timed_window(void)
 }
 
 // Relays one burst within the relay and one across trunks, and runs the cipher alone.
-static void run_round(struct lane *lane, enum way way, double cycles[static PARTS])
+static void run_round(struct runner *runner, enum way way, double cycles[static PARTS])
 {
 	typeof(make_by_handle) *make = way == BY_HANDLE ? make_by_handle : make_by_address;
-	make(lane, false, lane->world->mappings);
-	cycles[NEAR] = timed(lane);
-	make(lane, true, lane->world->mappings);
-	cycles[TO] = timed(lane);
-	turn_round(lane->mbufs);
-	cycles[FROM] = timed(lane);
-	timed_alone(lane->worker->id, lane->mbufs, &cycles[SEAL], &cycles[OPEN]);
+	make(runner, false, runner->world->mappings);
+	cycles[NEAR] = timed(runner);
+	make(runner, true, runner->world->mappings);
+	cycles[TO] = timed(runner);
+	turn_round(runner->mbufs);
+	cycles[FROM] = timed(runner);
+	timed_alone(runner->worker->id, runner->mbufs, &cycles[SEAL], &cycles[OPEN]);
 }
 
 // Follows run_round, whose packets it sums.
-static void run_apart(struct lane *lane, double cycles[static PARTS])
+static void run_apart(struct runner *runner, double cycles[static PARTS])
 {
-	cycles[CHECKSUM] = timed_checksum(lane->mbufs);
+	cycles[CHECKSUM] = timed_checksum(runner->mbufs);
 	cycles[WINDOW] = timed_window();
 	// The first burst brings code and line into the cache.
 	for (unsigned i = 0; i < 2; i++) {
-		make_by_handle(lane, false, 1);
-		cycles[HOP] = timed(lane);
+		make_by_handle(runner, false, 1);
+		cycles[HOP] = timed(runner);
 	}
 }
 
 // Meets nearly every device once, so that its next hop is known.
-static void warm_up(struct lane *lane, enum way way)
+static void warm_up(struct runner *runner, enum way way)
 {
 	double cycles[PARTS];
-	for (unsigned r = 0; r < lane->world->mappings / BURST_MAX * 8; r++)
-		run_round(lane, way, cycles);
+	for (unsigned r = 0; r < runner->world->mappings / BURST_MAX * 8; r++)
+		run_round(runner, way, cycles);
 }
 
 static void keep(
-	const struct lane *lane, struct samples *samples, const double cycles[static PARTS])
+	const struct runner *runner, struct samples *samples, const double cycles[static PARTS])
 {
-	if (samples->count == lane->rounds)
+	if (samples->count == runner->rounds)
 		return;
 	for (unsigned p = 0; p < PARTS; p++)
 		samples->cycles[p][samples->count] = cycles[p];
@@ -349,15 +349,15 @@ static double median(const struct samples *samples, enum part part)
 
 // ---- one worker ----
 
-static void run_one(struct lane *lane, enum way way)
+static void run_one(struct runner *runner, enum way way)
 {
-	struct samples *samples = &lane->samples[way][ALONE];
+	struct samples *samples = &runner->samples[way][ALONE];
 	double cycles[PARTS];
-	warm_up(lane, way);
-	while (samples->count < lane->rounds) {
-		run_round(lane, way, cycles);
-		run_apart(lane, cycles);
-		keep(lane, samples, cycles);
+	warm_up(runner, way);
+	while (samples->count < runner->rounds) {
+		run_round(runner, way, cycles);
+		run_apart(runner, cycles);
+		keep(runner, samples, cycles);
 	}
 	for (unsigned p = 0; p < PARTS; p++)
 		printf(",\"%s_%s\":%.1f", way_names[way], part_names[p], median(samples, p));
@@ -368,33 +368,33 @@ static void run_one(struct lane *lane, enum way way)
 static enum way shared_way;
 static _Atomic unsigned unfinished; // workers that need more samples
 
-static enum turn turn_of(const struct lane *lane)
+static enum turn turn_of(const struct runner *runner)
 {
 	const uint64_t slice = rte_rdtsc() / (rte_get_tsc_hz() / SLICES_A_SECOND);
 	if (slice % 2 == 1)
 		return TOGETHER;
-	return slice / 2 % WORKERS == lane->worker->id ? ALONE : RESTING;
+	return slice / 2 % WORKERS == runner->worker->id ? ALONE : RESTING;
 }
 
 // Goes on until the other worker has its samples, too. A round counts if it ends in its turn.
 static int take_turns(void *argument)
 {
-	struct lane *lane = argument;
-	struct samples *samples = lane->samples[shared_way];
+	struct runner *runner = argument;
+	struct samples *samples = runner->samples[shared_way];
 	double cycles[PARTS] = {0};
 	bool done = false;
 	while (atomic_load(&unfinished) > 0) {
-		const enum turn turn = turn_of(lane);
+		const enum turn turn = turn_of(runner);
 		if (turn == RESTING) {
 			rte_pause();
 			continue;
 		}
-		run_round(lane, shared_way, cycles);
+		run_round(runner, shared_way, cycles);
 		// Both turns keep samples of the same time, though TOGETHER comes twice as often.
-		if (done || turn_of(lane) != turn)
+		if (done || turn_of(runner) != turn)
 			continue;
-		keep(lane, &samples[turn], cycles);
-		done = samples[TOGETHER].count == lane->rounds;
+		keep(runner, &samples[turn], cycles);
+		done = samples[TOGETHER].count == runner->rounds;
 		if (done)
 			atomic_fetch_sub(&unfinished, 1);
 	}
@@ -402,54 +402,54 @@ static int take_turns(void *argument)
 }
 
 // Returns the packets a second of two parts in a row: with both workers, or the mean of each alone.
-static double rate(
-	const struct lane *lanes, enum way way, enum turn turn, enum part first, enum part second)
+static double rate(const struct runner *runners, enum way way, enum turn turn, enum part first,
+	enum part second)
 {
 	double sum = 0;
 	for (unsigned w = 0; w < WORKERS; w++) {
-		const struct samples *samples = &lanes[w].samples[way][turn];
+		const struct samples *samples = &runners[w].samples[way][turn];
 		sum += (double)rte_get_tsc_hz() /
 		       (median(samples, first) + median(samples, second));
 	}
 	return turn == TOGETHER ? sum : sum / WORKERS;
 }
 
-static void run_two(struct lane *lanes, enum way way)
+static void run_two(struct runner *runners, enum way way)
 {
-	warm_up(&lanes[0], way);
+	warm_up(&runners[0], way);
 	shared_way = way;
 	unfinished = WORKERS;
 	if (rte_eal_remote_launch(
-		    take_turns, &lanes[1], rte_get_next_lcore(rte_get_main_lcore(), 1, 1)) != 0)
+		    take_turns, &runners[1], rte_get_next_lcore(rte_get_main_lcore(), 1, 1)) != 0)
 		lost("without a second worker");
-	take_turns(&lanes[0]);
+	take_turns(&runners[0]);
 	rte_eal_mp_wait_lcore();
 	for (enum turn turn = ALONE; turn < TURNS; turn++) {
 		const char *name = turn == ALONE ? "one" : "two";
 		printf(",\"%s_%s\":%.0f,\"%s_cipher_%s\":%.0f", way_names[way], name,
-			rate(lanes, way, turn, TO, FROM), way_names[way], name,
-			rate(lanes, way, turn, SEAL, OPEN));
+			rate(runners, way, turn, TO, FROM), way_names[way], name,
+			rate(runners, way, turn, SEAL, OPEN));
 	}
 }
 
 // ---- the program ----
 
-static void lane_open(struct lane *lane, struct mapping_world *world, unsigned worker,
+static void runner_open(struct runner *runner, struct mapping_world *world, unsigned worker,
 	struct rte_mempool *pool, unsigned rounds)
 {
-	*lane = (struct lane){.world = world,
+	*runner = (struct runner){.world = world,
 		.worker = world->workers[worker],
 		.random = 88172645463325252u + worker,
 		.rounds = rounds};
-	lane->worker->leases = world->native->leases;
-	lane->worker->handles = world->native->handles;
-	lane->worker->native = &world->native->settings;
-	if (rte_pktmbuf_alloc_bulk(pool, lane->mbufs, BURST_MAX))
+	runner->worker->leases = world->native->leases;
+	runner->worker->handles = world->native->handles;
+	runner->worker->native = &world->native->settings;
+	if (rte_pktmbuf_alloc_bulk(pool, runner->mbufs, BURST_MAX))
 		lost("without a buffer");
 	for (unsigned way = 0; way < WAYS; way++)
 		for (unsigned turn = 0; turn < TURNS; turn++)
 			for (unsigned p = 0; p < PARTS; p++)
-				if ((lane->samples[way][turn].cycles[p] =
+				if ((runner->samples[way][turn].cycles[p] =
 						    calloc(rounds, sizeof(double))) == NULL)
 					lost("without memory");
 }
@@ -458,7 +458,7 @@ int main(int argc, char **argv)
 {
 	static struct mapping_world world;
 	static struct native_world native;
-	static struct lane lanes[WORKERS];
+	static struct runner runners[WORKERS];
 	int used = rte_eal_init(argc, argv);
 	if (used < 0)
 		return 1;
@@ -482,14 +482,14 @@ int main(int argc, char **argv)
 	open_trunks(&world, &native.settings);
 	open_calls(&native, &world);
 	for (unsigned w = 0; w < workers; w++)
-		lane_open(&lanes[w], &world, w, pool, rounds);
+		runner_open(&runners[w], &world, w, pool, rounds);
 	printf("{\"workers\":%u", workers);
 	// One way after the other, so that neither's tables push the other's out of the caches.
 	for (enum way way = BY_ADDRESS; way < WAYS; way++)
 		if (workers == 1)
-			run_one(&lanes[0], way);
+			run_one(&runners[0], way);
 		else
-			run_two(lanes, way);
+			run_two(runners, way);
 	printf("}\n");
 	trunks_free(trunks);
 	free(far_callers);

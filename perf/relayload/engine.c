@@ -12,7 +12,7 @@
 enum {
 	BURST = 32,
 	POLLS = 16,    // in a turn at most, so that a flood cannot hold the loop
-	ROUND_MS = 32, // each call is visited once in this time
+	ROUND_MS = 32, // each call is checked once in this time
 	BACKLOG_MS = 10,
 	SILENCE_MS = 5000,
 };
@@ -61,19 +61,19 @@ void engine_receive(
 		signalling_take_probe(engine, end, now);
 }
 
-// Receives, and visits some calls once a millisecond. Returns the time.
+// Receives, and checks some calls once a millisecond. Returns the time.
 static uint64_t turn(struct engine *engine, bool idle)
 {
 	for (unsigned i = 0; i < POLLS; i++)
 		if (!engine->transport.poll(engine->transport.context, engine, idle && i == 0))
 			break;
 	const uint64_t now = engine_now();
-	if (now < engine->visit_due)
+	if (now < engine->check_due)
 		return now;
-	engine->visit_due = now + ENGINE_MS;
+	engine->check_due = now + ENGINE_MS;
 	for (unsigned i = 0; i < howmany(engine->used, ROUND_MS); i++) {
-		signalling_visit(engine, engine->next_visited, now);
-		engine->next_visited = (engine->next_visited + 1) % engine->used;
+		signalling_check(engine, engine->next_checked, now);
+		engine->next_checked = (engine->next_checked + 1) % engine->used;
 	}
 	return now;
 }
@@ -123,7 +123,7 @@ const struct engine_trial *engine_settle(struct engine *engine, unsigned calls)
 		trial->natural_rate += mix_rate(kind->firefox[0], kind->video) +
 				       mix_rate(kind->firefox[1], kind->video);
 	}
-	// A whole round of visits finds the refreshes that became due since the last trial.
+	// A whole round of checks finds the refreshes that became due since the last trial.
 	const uint64_t earliest = engine_now() + 2 * ROUND_MS * ENGINE_MS;
 	while (!engine->plan->stop)
 		if (turn(engine, true) >= earliest && is_settled(engine))
@@ -168,10 +168,10 @@ void engine_run(struct engine *engine, double seconds, double rate)
 	const struct engine_transport *transport = &engine->transport;
 	const uint64_t dropped = transport->dropped(transport->context);
 	offer(engine, seconds, rate > 0 ? rate : (double)trial->natural_rate);
-	// This counts visits and not time, so a pause of this thread does not look like loss.
+	// This counts checks and not time, so a pause of this thread does not look like loss.
 	for (unsigned ms = 0; ms < engine->plan->late_ms && trial->received < trial->sent &&
 			      !engine->plan->stop;) {
-		const uint64_t due = engine->visit_due;
+		const uint64_t due = engine->check_due;
 		ms += turn(engine, true) >= due;
 	}
 	trial->dropped_here = transport->dropped(transport->context) - dropped;

@@ -57,9 +57,9 @@ struct engine {
 	unsigned live;         // calls that send media
 	unsigned busy;         // calls that are neither idle nor in PHASE_LIVE
 	unsigned abandoned;    // allocations that could not be deleted
-	unsigned next_visited, next_replaced;
+	unsigned next_checked, next_replaced;
 	uint32_t lifetime; // seconds; the shortest that the server has granted
-	uint64_t visit_due, setup_due, last_answer;
+	uint64_t check_due, setup_due, last_answer;
 	uint64_t random;
 	uint16_t trial_number;
 	char realm[TURN_REALM_SIZE];
@@ -84,7 +84,7 @@ static inline const struct net_endpoint *end_server(const struct engine *engine,
 }
 
 // Does what is due for a call: begins, refreshes or ends it, or repeats its requests.
-void signalling_visit(struct engine *engine, unsigned call, uint64_t now);
+void signalling_check(struct engine *engine, unsigned call, uint64_t now);
 // Ends a call in PHASE_LIVE. If it is still wanted, it begins again on new ports.
 void signalling_hang_up(struct engine *engine, unsigned call, uint64_t now);
 void signalling_take_answer(

@@ -219,7 +219,7 @@ static void retry(struct engine *engine, unsigned number, uint64_t now)
 	}
 }
 
-void signalling_visit(struct engine *engine, unsigned number, uint64_t now)
+void signalling_check(struct engine *engine, unsigned number, uint64_t now)
 {
 	const struct call *call = &engine->calls[number];
 	const bool wanted = number < engine->wanted, failed = engine->trial.failure.kind;

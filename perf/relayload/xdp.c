@@ -33,7 +33,7 @@ struct port {
 };
 
 // What one thread owns.
-struct lane {
+struct xdp_thread {
 	struct xdp *xdp;
 	unsigned index;
 	struct port *ports; // of each end
@@ -51,7 +51,7 @@ struct xdp {
 	size_t stride;            // bytes of `buffers` for each queue
 	struct xdp_queue *queues; // each is its thread's
 	struct handoff *rings;    // [lender * threads + borrower]
-	struct lane lanes[XDP_THREADS_MAX];
+	struct xdp_thread per_thread[XDP_THREADS_MAX];
 	atomic_uint next_port[2][SOCKETS_SOURCES_MAX]; // all threads: rw
 };
 
@@ -65,8 +65,8 @@ static uint32_t *owner_of(const struct xdp *xdp, bool ipv6, unsigned source, uin
 // The kernel's own choice would use less than half of an address's ports.
 static int open_port(void *context, unsigned end, bool ipv6, struct net_endpoint *local)
 {
-	struct lane *lane = context;
-	struct xdp *xdp = lane->xdp;
+	struct xdp_thread *thread = context;
+	struct xdp *xdp = thread->xdp;
 	const unsigned source = end / 2 % xdp->sources[ipv6].count;
 	struct net_endpoint at = {.address = xdp->sources[ipv6].addresses[source]};
 	int fd = -EADDRINUSE;
@@ -77,18 +77,18 @@ static int open_port(void *context, unsigned end, bool ipv6, struct net_endpoint
 	}
 	if (fd < 0)
 		return fd;
-	lane->ports[end] = (struct port){fd, at.port, (uint8_t)source};
-	lane->owners[end] = owner_of(xdp, ipv6, source, at.port);
+	thread->ports[end] = (struct port){fd, at.port, (uint8_t)source};
+	thread->owners[end] = owner_of(xdp, ipv6, source, at.port);
 	__atomic_store_n(
-		lane->owners[end], 1 + end * XDP_THREADS_MAX + lane->index, __ATOMIC_RELAXED);
+		thread->owners[end], 1 + end * XDP_THREADS_MAX + thread->index, __ATOMIC_RELAXED);
 	return 0;
 }
 
 static void close_port(void *context, unsigned end)
 {
-	const struct lane *lane = context;
-	__atomic_store_n(lane->owners[end], 0, __ATOMIC_RELAXED);
-	close(lane->ports[end].fd);
+	const struct xdp_thread *thread = context;
+	__atomic_store_n(thread->owners[end], 0, __ATOMIC_RELAXED);
+	close(thread->ports[end].fd);
 }
 
 // Returns what open_port() has noted for a frame's destination, or 0.
@@ -109,13 +109,13 @@ static uint32_t find_owner(const struct xdp *xdp, const struct headers *h)
 static void send_datagram(void *context, unsigned end, const struct net_endpoint *to,
 	const uint8_t *data, size_t length)
 {
-	const struct lane *lane = context;
-	const struct xdp *xdp = lane->xdp;
-	struct xdp_queue *queue = &xdp->queues[lane->index];
+	const struct xdp_thread *thread = context;
+	const struct xdp *xdp = thread->xdp;
+	struct xdp_queue *queue = &xdp->queues[thread->index];
 	const bool ipv6 = to->address.family == NET_IPV6;
 	const struct net_endpoint from = {
-		.address = xdp->sources[ipv6].addresses[lane->ports[end].source],
-		.port = lane->ports[end].number};
+		.address = xdp->sources[ipv6].addresses[thread->ports[end].source],
+		.port = thread->ports[end].number};
 	const uint16_t vlan = xdp->vlans[ipv6];
 	const unsigned tag_length = vlan ? HEADERS_VLAN_LENGTH : 0;
 	uint8_t *frame = xdp_queue_take_buffer(queue);
@@ -134,8 +134,8 @@ static void send_datagram(void *context, unsigned end, const struct net_endpoint
 
 static uint64_t count_unsent(void *context)
 {
-	const struct lane *lane = context;
-	return lane->xdp->queues[lane->index].unsent;
+	const struct xdp_thread *thread = context;
+	return thread->xdp->queues[thread->index].unsent;
 }
 
 // ---- receiving ----
@@ -146,7 +146,7 @@ static struct handoff *ring_of(const struct xdp *xdp, unsigned lender, unsigned 
 }
 
 // Puts a queue's datagrams into the rings to their threads, this one included. Returns how many.
-static unsigned sort_frames(const struct lane *lane, struct xdp_queue *queue)
+static unsigned sort_frames(const struct xdp_thread *thread, struct xdp_queue *queue)
 {
 	struct xdp_queue_frame frames[XDP_QUEUE_BURST];
 	const unsigned count = xdp_queue_receive(queue, frames);
@@ -155,12 +155,12 @@ static unsigned sort_frames(const struct lane *lane, struct xdp_queue *queue)
 		uint32_t owner = 0;
 		if (headers_parse(frames[i].bytes, frames[i].length, &h) == HEADERS_UDP &&
 			h.payload_length)
-			owner = find_owner(lane->xdp, &h);
+			owner = find_owner(thread->xdp, &h);
 		if (owner-- == 0) {
 			xdp_queue_free(queue, frames[i].bytes);
 			continue;
 		}
-		struct handoff *ring = ring_of(lane->xdp, lane->index, owner % XDP_THREADS_MAX);
+		struct handoff *ring = ring_of(thread->xdp, thread->index, owner % XDP_THREADS_MAX);
 		*handoff_at(ring, ring->written++) =
 			(struct handoff_datagram){frames[i].bytes + h.payload_offset,
 				owner / XDP_THREADS_MAX, h.payload_length};
@@ -206,18 +206,18 @@ static unsigned borrow(struct handoff *ring, struct engine *engine, uint64_t now
 
 static bool poll_queues(void *context, struct engine *engine, bool idle)
 {
-	const struct lane *lane = context;
-	const struct xdp *xdp = lane->xdp;
+	const struct xdp_thread *thread = context;
+	const struct xdp *xdp = thread->xdp;
 	unsigned most = 0;
-	for (unsigned q = lane->index; q < xdp->queue_count; q += xdp->threads) {
+	for (unsigned q = thread->index; q < xdp->queue_count; q += xdp->threads) {
 		xdp_queue_flush(&xdp->queues[q]);
-		const unsigned count = sort_frames(lane, &xdp->queues[q]);
+		const unsigned count = sort_frames(thread, &xdp->queues[q]);
 		most = MAX(most, count);
 	}
 	const uint64_t now = engine_now();
 	for (unsigned other = 0; other < xdp->threads; other++) {
-		lend(xdp, ring_of(xdp, lane->index, other));
-		const unsigned count = borrow(ring_of(xdp, other, lane->index), engine, now);
+		lend(xdp, ring_of(xdp, thread->index, other));
+		const unsigned count = borrow(ring_of(xdp, other, thread->index), engine, now);
 		most = MAX(most, count);
 	}
 	if (idle && most == 0)
@@ -285,7 +285,7 @@ static void open_queues(struct xdp *xdp, const struct uplink *uplink)
 	}
 }
 
-static void open_lanes(struct xdp *xdp, unsigned room)
+static void open_threads(struct xdp *xdp, unsigned room)
 {
 	const unsigned rings = xdp->threads * xdp->threads,
 		       places = power_of_two_from(
@@ -298,8 +298,8 @@ static void open_lanes(struct xdp *xdp, unsigned room)
 			(struct handoff){.places = take(places, sizeof(struct handoff_datagram)),
 				.mask = places - 1};
 	for (unsigned i = 0; i < xdp->threads; i++)
-		xdp->lanes[i] = (struct lane){xdp, i, take(2 * room, sizeof(struct port)),
-			take(2 * room, sizeof(uint32_t *))};
+		xdp->per_thread[i] = (struct xdp_thread){xdp, i,
+			take(2 * room, sizeof(struct port)), take(2 * room, sizeof(uint32_t *))};
 	// The server may still have the allocations of a run that was killed.
 	for (unsigned i = 0; i < 2 * SOCKETS_SOURCES_MAX; i++)
 		xdp->next_port[i % 2][i / 2] = randombytes_uniform(PORTS);
@@ -325,7 +325,7 @@ struct xdp *xdp_open(const struct uplink *uplink, const struct sockets_sources s
 		      "the MTU is above 1500, lower it",
 			uplink->name);
 	open_queues(xdp, uplink);
-	open_lanes(xdp, room);
+	open_threads(xdp, room);
 	// Many drivers reset the NIC for an XDP program.
 	if (!uplink_wait(uplink, &plan->stop) && !plan->stop)
 		errx(1, "%s has no carrier; check its link", uplink->name);
@@ -341,8 +341,8 @@ void xdp_close(struct xdp *xdp)
 	for (unsigned i = 0; i < xdp->threads * xdp->threads; i++)
 		free(xdp->rings[i].places);
 	for (unsigned i = 0; i < xdp->threads; i++) {
-		free(xdp->lanes[i].ports);
-		free(xdp->lanes[i].owners);
+		free(xdp->per_thread[i].ports);
+		free(xdp->per_thread[i].owners);
 	}
 	free(xdp->rings);
 	free(xdp->queues);
@@ -351,8 +351,8 @@ void xdp_close(struct xdp *xdp)
 
 struct engine_transport xdp_transport(struct xdp *xdp, unsigned engine)
 {
-	return (struct engine_transport){&xdp->lanes[engine], open_port, close_port, send_datagram,
-		poll_queues, count_unsent};
+	return (struct engine_transport){&xdp->per_thread[engine], open_port, close_port,
+		send_datagram, poll_queues, count_unsent};
 }
 
 uint64_t xdp_overflows(const struct xdp *xdp)

@@ -16,7 +16,7 @@ PATIENCE = 20  # times its limit, for a test that runs on what the others leave
 BESIDE = "computes"  # the kind of such a test
 TSAN_LAB = "build/tsan/lab"
 TSAN_OPTIONS = f"halt_on_error=1 suppressions='{ROOT}/tests/runner/tsan-suppressions'"
-TWINS = {"system": quick.names(*variants.SHIPPED.values()), "asan": quick.names(*variants.SANITIZED.values())}
+VARIANTS = {"system": quick.names(*variants.SHIPPED.values()), "asan": quick.names(*variants.SANITIZED.values())}
 # What any system test may start.
 LAB_NEEDS = "build/bin/%", "build/lib/%", "build/tests/wire", "build/tests/distinct-draws.so"
 
@@ -39,9 +39,9 @@ class Test:
         return self.name.partition("/")[0]
 
     def suite(self):
-        """Returns "quick" for a test of `make test`, "rest" for one that `make test-all` adds, and "twins" for the others."""
-        if self.path.stem in TWINS.get(self.folder(), ()):
-            return "twins"
+        """Returns "quick" for a test of `make test`, "rest" for one that `make test-all` adds, and "variants" for the others."""
+        if self.path.stem in VARIANTS.get(self.folder(), ()):
+            return "variants"
         listed = self.path.stem in quick.names(*quick.LOOPBACK.values(), *quick.LAB.values())
         return "quick" if self.folder() == "unit" or listed and self.folder() in ("system", "privacy") else "rest"
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The runs that only `make test-long T=twins` has. CI runs each of these tests with another build."""
+"""The runs that only `make test-long T=variants` has. CI runs each of these tests with another build."""
 
 # CI runs these system tests only with a sanitizer build. A test does not belong here if it is in the quick suite, if it has
 # a check that such a build leaves out, or if it alone tries a feature within the sandbox, which such a build widens.

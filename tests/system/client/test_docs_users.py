@@ -63,12 +63,12 @@ def with_code(person, code, words):
 @check("names.md")
 def _():
     alice, bob, carol = people("alice", "bob", "carol")
-    visitor = Person("a", FAR)
+    newcomer = Person("a", FAR)
     with Page("names.md") as page:
         alice.run(*page.next("name claim"))
         expect("her names", column(alice.run(*page.next("name")), "name"), ["@alice"])
         bob.run(*page.next("send @"), "--later")
-        visitor.run(*page.next("send '@", ("relay.example.org", NEAR.address4), ("KEY", NEAR.key())), "--later")
+        newcomer.run(*page.next("send '@", ("relay.example.org", NEAR.address4), ("KEY", NEAR.key())), "--later")
         expect("texts", alice.texts(), ["hello"] * 2)
         alice.run(*page.next("name give"))
         carol.run("name", "claim", "alice")

@@ -202,11 +202,11 @@ def _():
     from tests.runner import quick
     tests = catalogue.everything(built=False)
     expect("in none or several",
-           [test.name for test in tests if sum(map(test.answers_to, ("quick", "rest", "twins"))) != 1], [])
-    twins, in_ci = ({(test.is_system(), test.path.stem) for test in tests if test.suite() in suites}
-                    for suites in (["twins"], ["quick", "rest"]))
-    expect("twins that CI lacks", sorted(twins - in_ci), [])
-    expect("unknown twins", sorted(set().union(*catalogue.TWINS.values()) - {name for _, name in twins}), [])
+           [test.name for test in tests if sum(map(test.answers_to, ("quick", "rest", "variants"))) != 1], [])
+    variants, in_ci = ({(test.is_system(), test.path.stem) for test in tests if test.suite() in suites}
+                       for suites in (["variants"], ["quick", "rest"]))
+    expect("variants that CI lacks", sorted(variants - in_ci), [])
+    expect("unknown variants", sorted(set().union(*catalogue.VARIANTS.values()) - {name for _, name in variants}), [])
     listed = quick.names(*quick.LOOPBACK.values(), *quick.LAB.values(), quick.PRIVILEGED_UNITS)
     expect("unknown", sorted(listed - {test.path.stem for test in tests if test.answers_to("quick")}), [])
     needs = {need for test in tests if test.answers_to("quick") for need in test.needs}

@@ -4,7 +4,7 @@
 # limit: 300
 """Several devices of one identity keep the promises of docs/users/devices.md.
 
-  a: alice -- own relay == mesh == far relay -- b: Bob's desk, phone and tablet, and the push provider
+  a: alice -- own relay == mesh == far relay -- b: Bob's desktop, phone and tablet, and the push provider
 """
 import base64
 import json
@@ -33,7 +33,7 @@ for one in RELAYS:
 lab.wait_for(lambda: all(mesh_lab.told(one, "mesh")["records"] == 2 for one in RELAYS), 30, "the mesh")
 lab.wait_for(lambda: "accepted" in FAR.ctl("push").stdout, 10, "relay-services")
 lab.AFTER_CHECK.append(people.close_all)
-ALL, IDS = ("desk", "phone", "tablet"), {}
+ALL, IDS = ("desktop", "phone", "tablet"), {}
 
 
 def rows(who, *arguments):
@@ -61,7 +61,7 @@ def ask_to_join(who):
     return run, code
 
 
-def join(who, first="desk"):
+def join(who, first="desktop"):
     run, code = ask_to_join(who)
     Run(first, "devices", "add", code).ends(0, IDS[who])
     run.ends(0)
@@ -81,22 +81,22 @@ def tell(text, *reached):
         expect(who, texts(who), [text])
 
 
-BOB = person("desk", "b", FAR)
+BOB = person("desktop", "b", FAR)
 CARDS = {who: person(who, "a", OWN) for who in ("alice", "hider", "filer", "pest")}
 for name, its_card in CARDS.items():
     rows(name, "contacts", "add", "bob", BOB)
-    rows("desk", "contacts", "add", name, its_card)
-rows("desk", "contacts", "block", "pest")
+    rows("desktop", "contacts", "add", name, its_card)
+rows("desktop", "contacts", "block", "pest")
 rows("hider", "contacts", "privacy", "bob", "hidden")
 
 
 @check("a device joins beside a running listener, and each transport then gives way to letters")
 def _():
-    desk = waits("desk", "listen", "--dir", people.folder("desk"))
+    desktop = waits("desktop", "listen", "--dir", people.folder("desktop"))
     Run("hider", "--json", "send", "bob", "--text", "a thread for boxes").ends(0, '"result":"sent"')
     join("phone")
     expect("card", rows("phone", "id")[0]["contact"], BOB)
-    expect("contacts", rows("phone", "contacts"), rows("desk", "contacts"))
+    expect("contacts", rows("phone", "contacts"), rows("desktop", "contacts"))
     phone = waits("phone", "listen", "--dir", people.folder("phone"))
     large = people.file("large", 1_200_000)
     sends = [Run("pest", "send", "bob", "--later", "--text", "blocked"), Run("alice", "send", "bob", "--text", "not live"),
@@ -104,10 +104,10 @@ def _():
     for send in sends:
         send.ends(0, "left for bob", seconds=90)
     rows("alice", "send", "bob", "--now", "--text", "first alone")
-    for who, run in ("desk", desk), ("phone", phone):
+    for who, run in ("desktop", desktop), ("phone", phone):
         said = run.says("not live").says("not boxed").says("large").said()
         expect(said, [said.count(text) for text in ("not live", "not boxed", "first alone", "blocked", "relaycall:")],
-               [1, 1, who == "desk", 0, 0])
+               [1, 1, who == "desktop", 0, 0])
         run.close()
         expect("left over", rows(who, "mail", "--dir", people.place(who)), [])
         expect("files", os.listdir(people.place(who)), ["large"])
@@ -119,25 +119,25 @@ def _():
     run, code = ask_to_join("tablet")
     run.interrupt().ends(130)
     Run("tablet", "id").ends(1, "has not finished joining")
-    Run("desk", "devices", "add", CARDS["alice"]).ends(2, "not a device code")
-    Run("desk", "devices", "add", code[:-3]).ends(2, "incomplete")
+    Run("desktop", "devices", "add", CARDS["alice"]).ends(2, "not a device code")
+    Run("desktop", "devices", "add", code[:-3]).ends(2, "incomplete")
     Run("alice", "devices", "add", code).ends(2, "another card")
     Run("phone", "devices", "add", code).ends(2, "only the first device")
     Run("alice", "devices", "join", BOB).ends(2, "another identity")
-    Run("desk", "devices", "join", BOB).ends(2, "first device")
-    with open(people.place("desk.id.contacts"), "a") as book:
+    Run("desktop", "devices", "join", BOB).ends(2, "first device")
+    with open(people.place("desktop.id.contacts"), "a") as book:
         book.write("# a book of several letters\n" * 1500)
-    rows("desk", "devices", "add", f"\ufeff {code[:50]}\r\n{code[50:]} ")
-    tell("meanwhile", "desk", "phone")
+    rows("desktop", "devices", "add", f"\ufeff {code[:50]}\r\n{code[50:]} ")
+    tell("meanwhile", "desktop", "phone")
     Run("tablet", "devices", "join", BOB).ends(0, "has joined")
-    rows("desk", "devices", "add", code)
+    rows("desktop", "devices", "add", code)
     rows("alice", "mail")
     expect("tablet", texts("tablet"), ["meanwhile"])
-    expect("book", people.place("tablet.id.contacts").read_text(), people.place("desk.id.contacts").read_text())
+    expect("book", people.place("tablet.id.contacts").read_text(), people.place("desktop.id.contacts").read_text())
     expect("list", [(row["device"], row["current"]) for row in rows("tablet", "devices")],
            [("first", False), (IDS["phone"], False), (IDS["tablet"], True)])
-    expect("the grant is no message", rows("desk", "sent"), [])
-    assert b"identity-seed" not in people.place("desk.id.letters").read_bytes()
+    expect("the grant is no message", rows("desktop", "sent"), [])
+    assert b"identity-seed" not in people.place("desktop.id.letters").read_bytes()
 
 
 @check("one receipt is enough, wipes the text, and no new installation gets it")
@@ -146,7 +146,7 @@ def _():
     tell("a secret", "tablet")
     rows("alice", "mail")
     expect("outbox", [row["state"] for row in rows("alice", "sent")[before:]], ["received"])
-    for who in "desk", "phone":
+    for who in "desktop", "phone":
         people.place(f"{who}.id.letters").unlink()
         Run(who, "mail").ends(0, "asked to send it again")
     rows("alice", "mail")
@@ -178,7 +178,7 @@ def _():
 
 @check("a call rings on all devices, also on one that it has to wake")
 def _():
-    for who, awake in ("alice", ("desk", "phone")), ("filer", ()):  # the second caller has not seen the tablet listed
+    for who, awake in ("alice", ("desktop", "phone")), ("filer", ()):  # the second caller has not seen the tablet listed
         device = subscribe("tablet")
         others = [waits(one, "answer", "--silent", *QUIET, terminal=True) for one in awake]
         caller = Run(who, "call", "bob", *QUIET, "--duration", "1")
@@ -193,12 +193,12 @@ def _():
 
 @check("a removed device gets nothing and is told so, until it is added again")
 def _():
-    desk = waits("desk", "listen", "--dir", people.place("desk"))
-    rows("alice", "send", "bob", people.file("busy", 20_000_000))  # the listener's visit has begun with the old list
-    Run("desk", "devices", "remove", f" {IDS['tablet'].upper()}\r").ends(0, "your card are new")
-    desk.says("busy", seconds=60)
+    desktop = waits("desktop", "listen", "--dir", people.place("desktop"))
+    rows("alice", "send", "bob", people.file("busy", 20_000_000))  # the listener's session has begun with the old list
+    Run("desktop", "devices", "remove", f" {IDS['tablet'].upper()}\r").ends(0, "your card are new")
+    desktop.says("busy", seconds=60)
     rows("alice", "send", "bob", "--text", "two")
-    desk.says("two").close()
+    desktop.says("two").close()
     expect("texts", [[row["text"] for row in rows(who, "mail", "--dir", people.place(who + "-files")) if "text" in row]
                      for who in ALL], [[], ["two"], []])
     Run("tablet", "devices").ends(0, "does not list this device")
@@ -208,22 +208,22 @@ def _():
 
 @check("another device takes the first place, and the earlier one does not take it back")
 def _():
-    tell("before", "desk", "tablet")
+    tell("before", "desktop", "tablet")
     Run("phone", "devices", "remove", "first").ends(0, "before")
     rows("alice", "send", "bob", "--text", "after")
-    Run("desk", "mail").ends(1, "another device has become the first")
+    Run("desktop", "mail").ends(1, "another device has become the first")
     expect("texts", [texts("phone"), texts("tablet")], [["after"]] * 2)
-    join("desk", first="phone")
+    join("desktop", first="phone")
     tell("all again", *ALL)
 
 
 @check("of two devices that take the first place at once, one stays, and gets its own pushes")
 def _():
-    runs = [Run(who, "devices", "remove", "first") for who in ("desk", "tablet")]
+    runs = [Run(who, "devices", "remove", "first") for who in ("desktop", "tablet")]
     for run in runs:
         run.process.wait(60)
     expect("exits", sorted(Run(who, "devices").process.wait(60) for who in ALL), [0, 1, 1])
-    join("phone", first="desk" if Run("desk", "devices").process.wait(60) == 0 else "tablet")
+    join("phone", first="desktop" if Run("desktop", "devices").process.wait(60) == 0 else "tablet")
     device = subscribe("phone")
     Run("phone", "devices", "remove", "first").ends(0, "test push")
     rows("phone", "wake", "push", device.next().payload)

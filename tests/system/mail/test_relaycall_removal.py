@@ -4,7 +4,7 @@
 # limit: 400
 """A removed device loses the account, and all others keep it (docs/users/accounts.md#new-keys).
 
-  a: Alice's desk, phone and laptop; Bob; Olga, who never hears of it -- relay -- b: the push provider
+  a: Alice's desktop, phone and laptop; Bob; Olga, who never hears of it -- relay -- b: the push provider
 
 With RELEASE=0fc4315, Olga and one device run that release.
 """
@@ -90,19 +90,19 @@ def owner_of_name():
     return found
 
 
-FIRST = person("desk")
+FIRST = person("desktop")
 person("finder")
 for name in "bob", "olga", "foe":
-    rows("desk", "contacts", "add", name, person(name))
+    rows("desktop", "contacts", "add", name, person(name))
     rows(name, "contacts", "add", "alice", FIRST)
-IDS = {name: join(name, "desk", FIRST) for name in ("phone", "laptop")}
+IDS = {name: join(name, "desktop", FIRST) for name in ("phone", "laptop")}
 rows("laptop", "name", "claim", "alice")
-rows("desk", "room", "new", "team")
-ROOM = rows("desk", "room")[0]["card"]
+rows("desktop", "room", "new", "team")
+ROOM = rows("desktop", "room")[0]["card"]
 rows("foe", "contacts", "block", "alice")
 rows("bob", "contacts", "privacy", "alice", "relay")
-write("desk", "bob", "hello")
-for name in "laptop", "bob", "desk", "phone":
+write("desktop", "bob", "hello")
+for name in "laptop", "bob", "desktop", "phone":
     rows(name, "mail")
 
 
@@ -110,19 +110,19 @@ for name in "laptop", "bob", "desk", "phone":
 def _():
     write("bob", "alice", "waits")
     write("phone", "bob", "before")
-    Run("desk", "devices", "remove", IDS["laptop"]).ends(0, "your card are new")
+    Run("desktop", "devices", "remove", IDS["laptop"]).ends(0, "your card are new")
     write("phone", "bob", "under former keys")
     said = Run("bob", "mail").ends(0, "alice has removed a device")
     expect(said, ["before" in said, "under former keys" in said], [True, False])
     expect("phone", texts("phone"), [("bob", "waits")])
     expect("bob", texts("bob"), [("alice", "under former keys")])
-    expect("desk", texts("desk"), [("bob", "waits")])
+    expect("desktop", texts("desktop"), [("bob", "waits")])
     expect("repeats", [texts("phone"), texts("bob")], [[], []])
     expect("outboxes", [row["state"] for who in ("bob", "phone") for row in rows(who, "sent")], ["received"] * 3)
-    assert card("desk") != FIRST
-    expect("cards", [card("phone"), owner_of_name()], [card("desk")] * 2)
-    expect("contact", [(row["contact"], row["privacy"]) for row in rows("bob", "contacts")], [(card("desk"), "relay")])
-    write("desk", "foe", "still blocked")
+    assert card("desktop") != FIRST
+    expect("cards", [card("phone"), owner_of_name()], [card("desktop")] * 2)
+    expect("contact", [(row["contact"], row["privacy"]) for row in rows("bob", "contacts")], [(card("desktop"), "relay")])
+    write("desktop", "foe", "still blocked")
     expect("foe", texts("foe"), [])
 
 
@@ -144,7 +144,7 @@ def _():
 @check("a room keeps its owner, and excludes the removed device")
 def _():
     bob = Run("bob", "room", "join", ROOM, "--auto", *QUIET, as_json=True)
-    Run("desk", "room", "join", "team", *QUIET)
+    Run("desktop", "room", "join", "team", *QUIET)
     expect("owner", [bob.event("joined")[field] for field in ("name", "owner")], ["alice", True])
     Run("laptop", "room", "join", ROOM, *QUIET)
     expect("thief", bob.event("removed")["owner"], False)
@@ -153,8 +153,8 @@ def _():
 @check("the former card still takes letters, live texts and calls, beside the new one")
 def _():
     write("olga", "alice", "a letter")
-    expect("letters", [texts("desk"), texts("phone")], [[("olga", "a letter")]] * 2)
-    listener = waits("desk", "listen", "--once", relays=2)
+    expect("letters", [texts("desktop"), texts("phone")], [[("olga", "a letter")]] * 2)
+    listener = waits("desktop", "listen", "--once", relays=2)
     rows("olga", "send", "alice", "--now", "--text", "live")
     listener.ends(0, "live")
     phone = waits("phone", "answer", "--auto", *QUIET, relays=2)
@@ -165,23 +165,23 @@ def _():
 
 
 def released():
-    for who in "desk", "phone":
+    for who in "desktop", "phone":
         write(who, "olga", who)
-    expect("letters", texts("olga"), [("alice", "desk"), ("alice", "phone")])
+    expect("letters", texts("olga"), [("alice", "desktop"), ("alice", "phone")])
     expect("receipt", rows("olga", "sent")[0]["state"], "received")
-    rows("desk", "mail")
-    expect("receipt", rows("desk", "sent")[-1]["state"], "received")
+    rows("desktop", "mail")
+    expect("receipt", rows("desktop", "sent")[-1]["state"], "received")
     olga = waits("olga", "listen", "--once")
     rows("phone", "send", "olga", "--now", "--text", "with a name's proof")
     olga.ends(0, "alice: with a name")
     olga = waits("olga", "answer", "--auto", "--once", *QUIET)
     call("phone", "olga").ends(0)
     olga.ends(0, "alice is calling")
-    before = card("desk")
-    antique = join("antique", "desk", before)
-    Run("desk", "devices", "remove", join("spare", "desk", before)).ends(0, f"device {antique} cannot")
-    expect("card", card("desk"), before)
-    Run("desk", "devices", "remove", antique).ends(0, "your card are new")
+    before = card("desktop")
+    antique = join("antique", "desktop", before)
+    Run("desktop", "devices", "remove", join("spare", "desktop", before)).ends(0, f"device {antique} cannot")
+    expect("card", card("desktop"), before)
+    Run("desktop", "devices", "remove", antique).ends(0, "your card are new")
     rows("phone", "mail")
 
 
@@ -191,9 +191,9 @@ if OLD:
 
 @check("a removed device comes back, a running listener follows new keys, and a sleeping device is woken for them")
 def _():
-    join("laptop", "desk", card("desk"))
+    join("laptop", "desktop", card("desktop"))
     rows("laptop", "mail")
-    expect("card", card("laptop"), card("desk"))
+    expect("card", card("laptop"), card("desktop"))
     expect("the thief's text", texts("bob"), [])
     device = Device(PROVIDER, "web")
     people.place("subscription").write_text(json.dumps(device.subscription))
@@ -201,28 +201,28 @@ def _():
     rows("phone", "wake", "push", device.next().payload)
     rows("phone", "wake", "push", device.next().payload)  # the test of the former card
     cards = 3 if OLD else 2
-    desk = waits("desk", "answer", "--auto", *QUIET, relays=cards)
-    rows("desk", "devices", "remove", IDS["laptop"])
+    desktop = waits("desktop", "answer", "--auto", *QUIET, relays=cards)
+    rows("desktop", "devices", "remove", IDS["laptop"])
     rows("phone", "wake", "push", device.next().payload)
-    expect("card", card("phone"), card("desk"))
+    expect("card", card("phone"), card("desktop"))
     rows("bob", "mail")
-    desk.says("registered at", cards + 1, seconds=30)
+    desktop.says("registered at", cards + 1, seconds=30)
     call("bob", "alice").ends(0)
     rows("phone", "wake", "off")
 
 
 @check("the first device takes the account and the name back from a thief who was faster")
 def _():
-    join("laptop", "desk", card("desk"))
+    join("laptop", "desktop", card("desktop"))
     rows("laptop", "mail")
     rows("laptop", "devices", "remove", "first")
     for who in "phone", "bob":
         rows(who, "mail")
     expect("stolen", [card("phone"), owner_of_name()], [card("laptop")] * 2)
-    rows("desk", "devices", "remove", "first")
+    rows("desktop", "devices", "remove", "first")
     for who in "phone", "bob":
         rows(who, "mail")
-    expect("cards", [card("phone"), rows("bob", "contacts")[0]["contact"], owner_of_name()], [card("desk")] * 3)
+    expect("cards", [card("phone"), rows("bob", "contacts")[0]["contact"], owner_of_name()], [card("desktop")] * 3)
 
 
 def give_away(who):
@@ -238,44 +238,44 @@ def make_names_due(who):
 
 @check("a removal takes back a name that the thief has given away, but not the owner's own gift")
 def _():
-    stolen = join("tablet", "desk", card("desk"))
+    stolen = join("tablet", "desktop", card("desktop"))
     give_away("tablet")
-    make_names_due("desk")
-    Run("desk", "mail").ends(0, "you can take it back")
-    rows("desk", "devices", "remove", stolen)
+    make_names_due("desktop")
+    Run("desktop", "mail").ends(0, "you can take it back")
+    rows("desktop", "devices", "remove", stolen)
     Run("foe", "name", "claim", "alice").ends(4)
-    expect("taken back", owner_of_name(), card("desk"))
-    stolen = join("pad", "desk", card("desk"))
+    expect("taken back", owner_of_name(), card("desktop"))
+    stolen = join("pad", "desktop", card("desktop"))
     rows("pad", "name", "give", "alice", card("foe"))
-    make_names_due("desk")
-    Run("desk", "mail").ends(0, "has offered @alice")
+    make_names_due("desktop")
+    Run("desktop", "mail").ends(0, "has offered @alice")
     rows("pad", "name", "release", "alice")
-    for who in "pad", "desk":
+    for who in "pad", "desktop":
         rows(who, "mail")
-    expect("released", rows("desk", "name"), [])
-    rows("desk", "devices", "remove", stolen)
-    expect("after a release", owner_of_name(), card("desk"))
-    give_away("desk")
-    rows("desk", "devices", "remove", join("watch", "desk", card("desk")))
+    expect("released", rows("desktop", "name"), [])
+    rows("desktop", "devices", "remove", stolen)
+    expect("after a release", owner_of_name(), card("desktop"))
+    give_away("desktop")
+    rows("desktop", "devices", "remove", join("watch", "desktop", card("desktop")))
     expect("a gift", owner_of_name(), card("foe"))
-    rows("foe", "name", "give", "alice", card("desk"))
-    rows("desk", "name", "claim", "alice")
+    rows("foe", "name", "give", "alice", card("desktop"))
+    rows("desktop", "name", "claim", "alice")
 
 
 @check("the recovery code is not on the first device, and outranks its thief")
 def _():
-    code = rows("desk", "account", "export", people.place("export"))[0]["recovery_code"]
-    expect("second export", rows("desk", "account", "export", people.place("later")), [{}])
+    code = rows("desktop", "account", "export", people.place("export"))[0]["recovery_code"]
+    expect("second export", rows("desktop", "account", "export", people.place("later")), [{}])
     people.HOSTS["new"] = "a"
     typed("new", code, "account", "import", people.place("later")).ends(0)
-    for who in "desk", "new":
+    for who in "desktop", "new":
         assert bytes.fromhex(code.replace("-", "")) not in people.place(f"{who}.id.account").read_bytes()
-    rows("desk", "devices", "remove", IDS["phone"])
-    give_away("desk")
+    rows("desktop", "devices", "remove", IDS["phone"])
+    give_away("desktop")
     make_names_due("new")
     typed("new", code[::-1], "devices", "recover").ends(2, "cannot sign")
     typed("new", code, "devices", "recover").ends(0, "your card are new")
-    write("desk", "bob", "from the thief")
+    write("desktop", "bob", "from the thief")
     write("new", "bob", "from the owner")
     expect("texts", texts("bob"), [("alice", "from the owner")])
     expect("cards", [rows("bob", "contacts")[0]["contact"], owner_of_name()], [card("new")] * 2)

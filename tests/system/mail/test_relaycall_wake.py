@@ -155,7 +155,7 @@ def _():
     BROWSER.answers = [error("web", 403, "BadJwtToken")]
     alice("send", "bob", "--later", "--text", "missed")
     BROWSER.next()
-    expect("the letter", wait_for(lambda: failures(bob("mail")), 10, "the news"),
+    expect("the letter", wait_for(lambda: failures(bob("mail")), 10, "the report"),
            [("failed", "PUSH_MISSED", "BadJwtToken (HTTP 403)")])
     expect("once more", failures(bob("mail")), [])
 
@@ -165,7 +165,7 @@ def _():
     restart()
     BROWSER.answers = [error("web", 410)]
     wakes("three")
-    wait_for(lambda: states(bob("mail")) == {0: "gone"}, 10, "the news")
+    wait_for(lambda: states(bob("mail")) == {0: "gone"}, 10, "the report")
     subscribe(bob, BROWSER.subscription)
     expect("states", states(bob("wake", "push", BROWSER.next().payload)), {0: "active"})
 

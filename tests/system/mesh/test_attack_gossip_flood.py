@@ -51,7 +51,7 @@ def counted(*names):
 
 
 def tell(peer, record):
-    peer.send(peer.seal(peer.control(relay_record.NEWS, record)))
+    peer.send(peer.seal(peer.control(relay_record.UPDATE, record)))
 
 
 def knows(record):
@@ -59,7 +59,7 @@ def knows(record):
     asking = make("peer")
     asking.send(asking.seal(asking.control(relay_record.WANT, bytes([0, 1, 0, 0]) + relay_record.convert(record[4:36])[:8])))
     try:
-        return asking.take_control(relay_record.NEWS, 1)[12:] == record
+        return asking.take_control(relay_record.UPDATE, 1)[12:] == record
     except relay_peer.Silence:
         return False
 

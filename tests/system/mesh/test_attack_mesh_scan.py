@@ -144,7 +144,7 @@ def _():
 @lab.check("a record leads to a few HELLOs, also when clients ask for its relay")
 def _():
     teller, signer = anchor(), relay_record.Signer()
-    teller.send(teller.seal(teller.control(relay_record.NEWS, relay_record.build(signer, [VICTIMS[0].getsockname()[:2]]))))
+    teller.send(teller.seal(teller.control(relay_record.UPDATE, relay_record.build(signer, [VICTIMS[0].getsockname()[:2]]))))
     client = native_lab.device()
     client.solicit()
     for _ in range(100):

@@ -81,7 +81,7 @@ def _():
     pong = peer.take_control(relay_peer.PONG)
     expect("the time of PONG", pong[12:20], struct.pack(">Q", 7))
     data = bytes([native.BY_ADDRESS, 2, 7, 0]) + device.address + b"by another relay"
-    frame = peer.seal(data, lane=3)
+    frame = peer.seal(data, sequence_space=3)
     peer.send(frame)
     got = device.receive(lambda message: message.get("address") == device.address)
     expect("delivered", got["payload"], b"by another relay")
@@ -147,14 +147,14 @@ def _():
     transaction = os.urandom(8)
     peer.send(peer.seal(bytes([4, 1, relay_record.SUM, 0]) + transaction + relay_record.sums(transaction, [peer.record])))
     listed = peer.take_control(relay_record.HAVE)
-    while listed[12] == 0:  # news
+    while listed[12] == 0:  # updates
         listed = peer.take_control(relay_record.HAVE)
     expect("HAVE", (listed[12:16], listed[16:24]), (bytes([1, 0, 0, 1]), KEY[:8]))
     peer.send(peer.seal(peer.control(relay_record.WANT, bytes([0, 1, 0, 0]) + KEY[:8])))
-    expect("NEWS", peer.take_control(relay_record.NEWS)[12:], peer.remote_record)
+    expect("UPDATE", peer.take_control(relay_record.UPDATE)[12:], peer.remote_record)
     # The record of a third relay gets here by way of this one.
     other.dial()
-    expect("news of another relay", peer.take_control(relay_record.NEWS)[12:], other.record)
+    expect("an update of another relay", peer.take_control(relay_record.UPDATE)[12:], other.record)
     mesh = json.loads(lab.relayctl("-j", "mesh").stdout)
     # The relay itself is in 11.0.0.0/16, too.
     expect("relayctl mesh", (mesh["records"], mesh["largest_network"]), (2, 2))

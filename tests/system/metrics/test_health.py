@@ -178,7 +178,7 @@ def _():
 
 @check("a front that hangs up on longer settings, as release 0.2 does, draws an error and 503")
 def _():
-    def visit():
+    def connect_once():
         with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as sock:
             sock.connect(str(DIR / "run/front.sock"))
             sock.recv(65536)
@@ -187,12 +187,12 @@ def _():
         return "relay-front does not accept the settings" in str(lab.status()["warnings"])
 
     def is_refused():
-        visit()
+        connect_once()
         status, text = get("/ready")
         return status == 503 and "refuses its settings" in text and is_told()
     wait_for_ready()
-    visit()
-    expect("after one visit", is_told(), False)
+    connect_once()
+    expect("after one connection", is_told(), False)
     wait_for(is_refused, 20, lambda: get("/ready"))
     wait_for_ready()
     expect("afterwards", is_told(), False)

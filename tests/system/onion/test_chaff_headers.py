@@ -3,7 +3,7 @@
 # light
 # sanitizers
 # needs: build/tests/observer_peer
-"""No header of a frame tells chaff from a cell: not Ethernet, IP or UDP, and not the trunk's lane or number.
+"""No header of a frame tells chaff from a cell: not Ethernet, IP or UDP, and not the trunk's sequence space or number.
 
     client: relay_peer.py ==08== relay with two workers
                         ^ capture
@@ -70,7 +70,7 @@ def capture(family, own, relay):
             # In a longer circuit, a cell makes the worker send on another wire too. No counter may show that.
             sender.sendto(BINDING, peer.place)
         asks = onion_peer.cell_away(LARGE, handle, [(key, number)], b"", bytes(CELL_SIZE)) if wants_cell else CHAFF_ASKS
-        sender.sendto(peer.seal(asks, lane=1), peer.place)
+        sender.sendto(peer.seal(asks, sequence_space=1), peer.place)
         inside = None
         while inside in (None, CHAFF_ASKS):
             packet = wire.recv(2048)
@@ -116,7 +116,7 @@ def _():
     observe(6, lab.CLIENT6, lab.RELAY6)
 
 
-# With its address in the configuration, a peer gets frames of further lanes from other ports.
+# With its address in the configuration, a peer gets frames of further sequence spaces from other ports.
 PEERS = [f"peer = {base64.b64encode(KeyPair(SECRETS[family]).public).decode()} {address}:{PORT}"
          for family, address in ((4, lab.CLIENT4), (6, f"[{lab.CLIENT6}]"))]
 with open(lab.LAB_CONFIG, "a", encoding="utf-8") as config:

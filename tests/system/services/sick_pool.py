@@ -172,7 +172,7 @@ def _():
         try:
             wait_for(lambda: len(watchers()) == 1, 30, "Ceph to drop the watch")
             yield
-            watchers()  # takes longer than A collects news
+            watchers()  # takes longer than A collects events
         finally:
             B.processes["services"].send_signal(signal.SIGCONT)
     wait_for(lambda: len(watchers()) == 2, 30, "both watches")
@@ -203,10 +203,10 @@ def _():
             return True
     context = ADMIN.open_ioctx("p")
     context.set_namespace(ceph_lab.NAMESPACE)
-    piles = [f"pile.1.{number}" for number in range(200)]
-    for name in piles:
+    batches = [f"pile.1.{number}" for number in range(200)]
+    for name in batches:
         context.write_full(name, b"expired")
-    readable = [name for name in piles if group_of(name) != group_of(OTHER)]
+    readable = [name for name in batches if group_of(name) != group_of(OTHER)]
     with hanging(OTHER):
         for machine in A, B:
             machine.kill()
@@ -215,9 +215,9 @@ def _():
         wait_for(lambda: not left(readable), 200, "the readable objects to go")
         for machine in A, B:
             machine.kill()
-    assert left(piles), "no object was in the hanging group"
+    assert left(batches), "no object was in the hanging group"
     A.start("services", **shared_store.clock("+31d"))
-    wait_for(lambda: not left(piles), 60, "the rest to go")
+    wait_for(lambda: not left(batches), 60, "the rest to go")
 
 
 with STACK:

@@ -164,7 +164,7 @@ def _():
     head = b"POST /v1/forward HTTP/1.1\r\nHost: relay\r\nContent-Length: %d\r\n\r\n" % size
     sender.connection.sock.sendall(head + (sender.credit + KEYS[FAR][:16]).ljust(size, b"\0"))
     try:
-        lab.wait_for(lambda: dropped() > before + 8 or seen.path.stat().st_size > 200, 30, "the chunk's parcels")
+        lab.wait_for(lambda: dropped() > before + 8 or seen.path.stat().st_size > 200, 30, "the chunk's forwarded requests")
         expect("packets to the blocked relay", len(seen.packets()), 0)
     finally:
         sender.close()

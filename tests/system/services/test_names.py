@@ -279,10 +279,10 @@ def _():
 
 @check("where the last writer wins, the loser is told, and does not take the name back")
 def _():
-    first, second = (owner_of("desk", "org.example.open") for _ in range(2))
+    first, second = (owner_of("desktop", "org.example.open") for _ in range(2))
     go_to_day(4)
     first.run("mail", says="not your name any more")
-    expect("card", card_of("desk", "org.example.open"), second.card)
+    expect("card", card_of("desktop", "org.example.open"), second.card)
 
 
 @check("the recovery code takes a name back for 7 days, and no longer")

@@ -51,9 +51,9 @@ class Before:
         client.until_whole(self.whole, 4 * BLOCK)
         client.announce(self.half)
         client.leave(self.half, 0, 2 * BLOCK)
-        self.pile, self.items = prekeys.month_key(owner, prekeys.month_of(client)), prekeys.items(3)
-        prekeys.put(client, self.pile, prekeys.month_of(client), 7, os.urandom(prekeys.BUNDLE), self.items)
-        prekeys.take(client, self.pile.address)
+        self.batch, self.items = prekeys.month_key(owner, prekeys.month_of(client)), prekeys.items(3)
+        prekeys.put(client, self.batch, prekeys.month_of(client), 7, os.urandom(prekeys.BUNDLE), self.items)
+        prekeys.take(client, self.batch.address)
         self.name = names.Name(client, "moved")
         self.record = self.name.record(owner)
         expect("claim", self.name.put(self.record), 200)
@@ -61,7 +61,7 @@ class Before:
         self.cookies, self.tokens = cookies(client, 2), A.issue(3)
         spend(client, self.tokens[0], self.cookies[0])
         SECRETS.extend([self.queue.address, self.queue.address[16:], *self.letters, self.whole.id, self.whole.data,
-                        self.whole.readers[0], self.pile.address, *self.items, self.record[40:], self.sleeper.key.address,
+                        self.whole.readers[0], self.batch.address, *self.items, self.record[40:], self.sleeper.key.address,
                         self.tokens[0].start[4:], (A.store / "chain").read_bytes()[12:44]])
 
 
@@ -117,7 +117,7 @@ def _():
     expect("the file", client.fetch(OLD.whole) == (200, OLD.whole.data), True)
     expect("the unfinished one", (client.announce(OLD.half), client.leave(OLD.half, 2 * BLOCK)), (2 * BLOCK, (204, b"")))
     expect("its data", client.fetch(OLD.half) == (200, OLD.half.data), True)
-    expect("the next prekey", prekeys.take(client, OLD.pile.address)[::2], (7, OLD.items[1]))
+    expect("the next prekey", prekeys.take(client, OLD.batch.address)[::2], (7, OLD.items[1]))
     expect("the name", names.Name(client, "moved").find(), OLD.record)
     OLD.sleeper.relay = b
     OLD.sleeper.letter().next()

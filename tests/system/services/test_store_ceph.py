@@ -10,7 +10,7 @@ import subprocess
 from fixtures.ceph_lab import ROOT, new_pool
 from lab import check, run_checks
 
-for NAME in "test_store", "test_store_files", "test_store_piles", "test_store_records":
+for NAME in "test_store", "test_store_files", "test_store_prekeys", "test_store_records":
     @check(f"{NAME} with the store in Ceph")
     def _(name=NAME):
         pool = dict(zip(("RADOS_CONF", "RADOS_POOL"), new_pool().split()))

@@ -1,6 +1,6 @@
 #!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""No time of a file or folder of the store falls into a client's visit: not of birth, access, modification or change."""
+"""No time of a file or folder of the store falls into a client's session: not of birth, access, modification or change."""
 # light
 import os
 import signal
@@ -23,7 +23,7 @@ def next_tick():
     return now()
 
 
-def visit():
+def run_session():
     """Leaves and fetches letters and a file. Returns the time that this took, as a range."""
     RELAY.client().close()
     begin, client = next_tick(), letter_files.Client(RELAY.key(), RELAY.place)
@@ -48,13 +48,13 @@ def telling(span):
 
 @check("while the relay runs")
 def _():
-    span = visit()
+    span = run_session()
     wait_for(lambda: not telling(span), 15, lambda: telling(span))
 
 
 @check("after it has stopped")
 def _():
-    span = visit()
+    span = run_session()
     RELAY.kill("services", signal.SIGTERM)
     expect("times", telling(span), [])
 

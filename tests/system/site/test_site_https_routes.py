@@ -3,7 +3,7 @@
 # limit: 600
 """Letters between a site and another relay pass a standby, in both directions. Only the standby announces the entrance.
 
-    alice ==> entrance: standby ==== lane ==== far <== bob
+    alice ==> entrance: standby ==== route === far <== bob
               home:     holder  ==== trunk ===='
 """
 import contextlib
@@ -46,15 +46,15 @@ def count(machine, name):
     return machine.told("stats")["services"][f"services_{name}"]
 
 
-def open_lanes():
+def open_routes():
     names = "forwarded", "sealed_requests"
     before = {name: count(STANDBY, name) for name in names}
-    wait_for(lambda: exchange("alice") or all(count(STANDBY, name) > before[name] + 9 for name in names), 60, "both lanes")
+    wait_for(lambda: exchange("alice") or all(count(STANDBY, name) > before[name] + 9 for name in names), 60, "both HTTPS routes")
 
 
 @check("the standby forwards texts and files, and receives them")
 def _():
-    open_lanes()
+    open_routes()
     path = pathlib.Path(lab.LAB_SITE_DIR, "file")
     path.write_bytes(os.urandom(3 << 20))
     for sender, reader in OTHER.items():
@@ -63,15 +63,15 @@ def _():
         assert (path.parent / reader / "file").read_bytes() == path.read_bytes()
 
 
-@check("letters take the trunk while the standby hangs, and the lanes return")
+@check("letters take the trunk while the standby hangs, and the HTTPS routes return")
 def _():
     with frozen(STANDBY):
         exchange("bob")
-    open_lanes()
+    open_routes()
 
 
 if os.environ.get("LONG"):
-    @check("lanes last for longer than one answer through the trunk, and spare the holder")
+    @check("HTTPS routes last for longer than one answer through the trunk, and spare the holder")
     def _():
         def counts():
             loop_ns = int(pathlib.Path(f"/proc/{STANDBY.pid('services')}/schedstat").read_text().split()[0])
@@ -80,9 +80,9 @@ if os.environ.get("LONG"):
         while time.monotonic() < end:
             for sender in OTHER:
                 exchange(sender)
-        by_trunk, by_lane, loop_ns = (now - then for now, then in zip(counts(), before))
-        print(f"        {by_trunk} requests at the holder, {by_lane} at the standby; {loop_ns / by_lane / 1000:.0f} us each")
-        assert by_trunk * 20 < by_lane
+        by_trunk, by_route, loop_ns = (now - then for now, then in zip(counts(), before))
+        print(f"        {by_trunk} requests at the holder, {by_route} at the standby; {loop_ns / by_route / 1000:.0f} us each")
+        assert by_trunk * 20 < by_route
 
     @check("a relay follows a site to a public entrance, but not to a private one")
     def _():
@@ -91,24 +91,24 @@ if os.environ.get("LONG"):
             lab.run_in("far", "nft", "flush ruleset; add table ip seen; add chain ip seen out { type filter hook output "
                        f"priority 0; }}; add rule ip seen out ip daddr {address} counter drop")
             HOLDER.reload(line, f"{line} external={address}")
-            STANDBY.run("lab_stop services; lab_services_start")  # ends the lane
+            STANDBY.run("lab_stop services; lab_services_start")  # ends the HTTPS route
             for _ in range(15):
                 exchange("bob")
                 time.sleep(1)
             expect(address, "packets 0 " not in lab.run_in("far", "nft", "list ruleset").stdout, is_asked)
             HOLDER.reload(f" external={address}", "")
 
-    @check("a refused relay loses its lane")
+    @check("a refused relay loses its HTTPS route")
     def _():
         def is_refused():
             try:
                 relaycall("bob", "send", "alice", "--later", "--text", "unwanted", "--timeout", "3")
             except AssertionError as error:
                 return str(error)
-        open_lanes()
+        open_routes()
         expect("the failure before the refusal", is_refused(), None)
         HOLDER.reload("mode = open", f"mode = open\nrefuse = {key_of(FAR)}")
-        print("       ", wait_for(is_refused, 45, "the lane to end"))
+        print("       ", wait_for(is_refused, 45, "the HTTPS route to end"))
 
 
 HOLDER.run("lab_stop bird")

@@ -113,7 +113,7 @@ def _():
     assert 4 * len(chunk.data) <= most(), "the downloads have exceeded the limit"
 
 
-def visit(protocol, wants_page=False):
+def open_tls(protocol, wants_page=False):
     """Returns the page's status, or else the bytes of the handshake. ALPN chooses the program."""
     context = front_lab.unchecked()
     context.set_alpn_protocols([protocol])
@@ -126,14 +126,14 @@ def visit(protocol, wants_page=False):
 
 def check_handshakes(protocol, count, debt):
     most = limit(120)
-    came = sum(visit(protocol) for _ in range(count))
+    came = sum(open_tls(protocol) for _ in range(count))
     assert count * 400 < came <= most() + debt, f"{came} bytes passed, of {most() + debt:.0f}"
 
 
 def check_page(protocol):
     limit(64)
-    expect("the first page", visit(protocol, True), 200)
-    wait_for(lambda: visit(protocol, True) == 503, 10, "a refusal")
+    expect("the first page", open_tls(protocol, True), 200)
+    wait_for(lambda: open_tls(protocol, True) == 503, 10, "a refusal")
 
 
 @check("relay-services holds its handshakes and the test page to the limit")
@@ -141,7 +141,7 @@ def _():
     check_handshakes(SERVICES, 40, 0)
     check_page(SERVICES)
     limit(0)
-    wait_for(lambda: visit(SERVICES, True) == 200, 10, "the page")
+    wait_for(lambda: open_tls(SERVICES, True) == 200, 10, "the page")
 
 
 @check("so does relay-front")
@@ -149,7 +149,7 @@ def _():
     check_page(FRONT)
     check_handshakes(FRONT, 95, 34000)  # the pages have used the other half of the highest debt
     limit(0)
-    wait_for(lambda: visit(FRONT, True) == 200, 10, "the page")
+    wait_for(lambda: open_tls(FRONT, True) == 200, 10, "the page")
 
 
 @check("waiting downloads and handshakes survive the end of the limit, and do not block new settings")
@@ -162,7 +162,7 @@ def _():
         answer = client.connection.getresponse()
         head = answer.read(3000)
         with concurrent.futures.ThreadPoolExecutor(20) as pool:
-            handshakes = [pool.submit(visit, SERVICES) for _ in range(20)]
+            handshakes = [pool.submit(open_tls, SERVICES) for _ in range(20)]
             next(concurrent.futures.as_completed(handshakes))
             limit(kbit, more)
         if kbit == 0:
