@@ -62,7 +62,7 @@ static void open_trunk(struct bench *b)
 	struct net_endpoint peer;
 	struct api_trunk_set set = {
 		.slot = API_TRUNK_NEW,
-		.lanes = TRUNK_LANES_MAX,
+		.sequence_spaces = TRUNK_SPACES_MAX,
 		.receive_index = 1,
 		.send_index = 1,
 		.receive_key = {1},

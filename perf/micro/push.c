@@ -4,9 +4,9 @@
 // `web-again` measures the second push to each device. perf/scenarios/push runs it.
 //
 //     push web|web-again|apns|bare|floor URL CA-FILE APNS-KEY STORE
-// wrap: desk_push_settings
-// wrap: desk_backlog
-// wrap: desk_pacer
+// wrap: control_push_settings
+// wrap: control_backlog
+// wrap: control_pacer
 #include "edge/pacer.h"
 #include "services/control_link.h"
 #include "services/push/p256.h"
@@ -20,33 +20,33 @@
 
 enum { DEVICES = 10000, AT_ONCE = 100 };
 
-static struct desk_push settings = {.config = {.enabled = 1,
-					    .apns = {{.team = "TEAM123456",
-						    .key_id = "KEY1234567",
-						    .topics = " org.example.chat"}},
-					    .apns_count = 1}};
+static struct control_push settings = {.config = {.enabled = 1,
+					       .apns = {{.team = "TEAM123456",
+						       .key_id = "KEY1234567",
+						       .topics = " org.example.chat"}},
+					       .apns_count = 1}};
 static struct curl_loop *transfers;
 static unsigned running;
 
-const struct desk_push *__wrap_desk_push_settings(const struct desk *desk)
+const struct control_push *__wrap_control_push_settings(const struct control_link *control)
 {
-	(void)desk;
+	(void)control;
 	return &settings;
 }
 
-int __wrap_desk_backlog(const struct desk *desk)
+int __wrap_control_backlog(const struct control_link *control)
 {
 	static int fd = -1;
-	(void)desk;
+	(void)control;
 	if (fd < 0)
 		fd = memfd_create("pushes", MFD_CLOEXEC);
 	return fd;
 }
 
-struct pacer *__wrap_desk_pacer(struct desk *desk)
+struct pacer *__wrap_control_pacer(struct control_link *control)
 {
 	static struct pacer unlimited;
-	(void)desk;
+	(void)control;
 	return &unlimited;
 }
 
@@ -100,7 +100,7 @@ static clock_t wake_all(const char *folder, uint8_t platform, uint64_t rounds)
 	const struct store_config config = {.folder = folder, .epochs = 1, .count = 1, .kib = 16};
 	char error[STORE_ERROR_SIZE] = "no memory";
 	clock_t used = 0;
-	struct desk_push_report report;
+	struct control_push_report report;
 	server.loop = uv_default_loop();
 	if (store_open(&config, server.loop, server_epoch(&server), &server.store, error) != 0 ||
 		wake_open(&server) != 0 || !server.wake)

@@ -89,7 +89,7 @@ static void open_trunks(struct mapping_world *world, struct native_settings *set
 		struct net_endpoint peer;
 		struct api_trunk_set set = {
 			.slot = API_TRUNK_NEW,
-			.lanes = TRUNK_LANES_MAX,
+			.sequence_spaces = TRUNK_SPACES_MAX,
 			.receive_index = i + 1,
 			.send_index = i + 1,
 			.receive_key = {(uint8_t)(i + 1)},
