@@ -73,20 +73,21 @@ static void end_spend(struct control_link *control, struct spend **link, int res
 	ended.spent(ended.context, result);
 }
 
-void control_cancel(struct control_link *control)
+void control_link_cancel(struct control_link *control)
 {
 	while (control->spends)
 		end_spend(control, &control->spends, -ECANCELED);
 }
 
-void control_spend(struct control_link *control, const uint8_t covered[static CONTROL_COVERED_SIZE],
-	const uint8_t mac[static 32], control_spent spent, void *context)
+void control_link_spend(struct control_link *control,
+	const uint8_t covered[static CONTROL_COVERED_SIZE], const uint8_t mac[static 32],
+	control_spent spent, void *context)
 {
 	struct control_spend message = {.type = CONTROL_SPEND, .id = ++control->last_id};
 	struct spend *spend = control->spend_count < SPENDS_MAX ? malloc(sizeof(*spend)) : NULL;
 	memcpy(message.covered, covered, sizeof(message.covered));
 	memcpy(message.mac, mac, sizeof(message.mac));
-	if (!spend || !control_is_up(control) ||
+	if (!spend || !control_link_is_up(control) ||
 		send(control->fd, &message, sizeof(message), MSG_DONTWAIT | MSG_NOSIGNAL) < 0) {
 		free(spend);
 		spent(context, -EAGAIN);
@@ -118,7 +119,7 @@ static void send_mail(struct control_link *control)
 	sodium_memzero(&control->mail, sizeof(control->mail));
 }
 
-void control_mail(struct control_link *control, const uint8_t address[static 32])
+void control_link_mail(struct control_link *control, const uint8_t address[static 32])
 {
 	memcpy(control->mail.addresses[control->mail.count++], address, 32);
 	if (control->mail.count == CONTROL_MAIL_COUNT)
@@ -136,12 +137,12 @@ static void on_prepare(uv_prepare_t *prepare)
 
 static void disconnect(struct control_link *control);
 
-const struct sealed_key *control_sealing_key(const struct control_link *control)
+const struct sealed_key *control_link_sealing_key(const struct control_link *control)
 {
 	return control->mesh ? &control->key : NULL;
 }
 
-void control_send_forward(const struct control_link *control, const uint8_t *relay,
+void control_link_send_forward(const struct control_link *control, const uint8_t *relay,
 	const struct trunk_forward *forward)
 {
 	struct control_forward out = {.type = CONTROL_FORWARD};
@@ -152,12 +153,12 @@ void control_send_forward(const struct control_link *control, const uint8_t *rel
 			MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
-bool control_drains(const struct control_link *control)
+bool control_link_drains(const struct control_link *control)
 {
 	return control->drains;
 }
 
-void control_ask_middles(const struct control_link *control)
+void control_link_ask_middles(const struct control_link *control)
 {
 	const uint32_t type = CONTROL_MIDDLES;
 	if (control->mesh)
@@ -227,7 +228,7 @@ static void take_mesh(struct control_link *control, const struct control_mesh *m
 
 // ---- bandwidth ----
 
-struct pacer *control_pacer(struct control_link *control)
+struct pacer *control_link_pacer(struct control_link *control)
 {
 	return &control->pacer;
 }
@@ -237,7 +238,7 @@ static void on_pace(uv_timer_t *timer)
 	struct control_link *control = timer->data;
 	const struct control_sent sent = pacer_tick(&control->pacer);
 	if (control->is_paced)
-		control_send(control, &sent, sizeof(sent));
+		control_link_send(control, &sent, sizeof(sent));
 }
 
 static void take_pace(struct control_link *control, const struct control_pace *pace)
@@ -262,10 +263,10 @@ static void disconnected(uv_handle_t *handle)
 
 static void disconnect(struct control_link *control)
 {
-	if (!control_is_up(control))
+	if (!control_link_is_up(control))
 		return;
 	control->is_paced = false;
-	control_cancel(control);
+	control_link_cancel(control);
 	close_mesh(control);
 	sodium_memzero(&control->key, sizeof(control->key));
 	sodium_memzero(&control->next_push, sizeof(control->next_push));
@@ -312,7 +313,7 @@ static void take_names(struct control_link *control, const struct control_names 
 	control->names = *names;
 }
 
-const struct control_names *control_names(const struct control_link *control)
+const struct control_names *control_link_names(const struct control_link *control)
 {
 	return &control->names;
 }
@@ -369,7 +370,7 @@ static void on_message(uv_poll_t *poll, int status, int events)
 	} else if (size == sizeof(message.type) && message.type == CONTROL_OFF) {
 		const struct services_report last = {
 			.type = CONTROL_REPORT, .commit = program_version_commit()};
-		control_send_report(control, &last);
+		control_link_send_report(control, &last);
 		sodium_memzero(&control->settings, sizeof(control->settings));
 		disconnect(control);
 		backlog_move(&control->backlog, -1);
@@ -411,22 +412,22 @@ static void connect_again(uv_timer_t *timer)
 	uv_poll_start(&control->poll, UV_READABLE, on_message);
 }
 
-bool control_is_up(const struct control_link *control)
+bool control_link_is_up(const struct control_link *control)
 {
 	return control->fd >= 0 && !uv_is_closing((const uv_handle_t *)&control->poll);
 }
 
-void control_reconnect(struct control_link *control)
+void control_link_reconnect(struct control_link *control)
 {
 	disconnect(control);
 }
 
-bool control_is_refused(const struct control_link *control)
+bool control_link_is_refused(const struct control_link *control)
 {
 	return control->refused;
 }
 
-void control_send_report(struct control_link *control, const struct services_report *report)
+void control_link_send_report(struct control_link *control, const struct services_report *report)
 {
 	if (control->fd >= 0 &&
 		send(control->fd, report, sizeof(*report), MSG_DONTWAIT | MSG_NOSIGNAL) < 0 &&
@@ -434,30 +435,30 @@ void control_send_report(struct control_link *control, const struct services_rep
 		disconnect(control);
 }
 
-void control_send(const struct control_link *control, const void *message, size_t size)
+void control_link_send(const struct control_link *control, const void *message, size_t size)
 {
-	if (control_is_up(control))
+	if (control_link_is_up(control))
 		send(control->fd, message, size, MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
-const struct control_site *control_site_settings(const struct control_link *control)
+const struct control_site *control_link_site_settings(const struct control_link *control)
 {
 	return &control->site;
 }
 
-const struct control_push *control_push_settings(const struct control_link *control)
+const struct control_push *control_link_push_settings(const struct control_link *control)
 {
 	return &control->push;
 }
 
-int control_backlog(const struct control_link *control)
+int control_link_backlog(const struct control_link *control)
 {
 	return control->backlog;
 }
 
 // ---- life ----
 
-int control_open(struct uv_loop_s *loop, const char *run, const struct tls_key *tls,
+int control_link_open(struct uv_loop_s *loop, const char *run, const struct tls_key *tls,
 	const struct control_output *output, struct control_link **out)
 {
 	struct control_link *control = calloc(1, sizeof(*control));
@@ -493,7 +494,7 @@ static void handle_closed(uv_handle_t *handle)
 	((struct control_link *)handle->data)->handles--;
 }
 
-void control_close(struct control_link *control)
+void control_link_close(struct control_link *control)
 {
 	disconnect(control);
 	uv_close((uv_handle_t *)&control->again, handle_closed);

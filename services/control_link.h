@@ -38,8 +38,8 @@ struct control_output {
 	// relay.
 	void (*forward)(void *context, const struct forward_sender *from, const uint8_t *message,
 		size_t size);
-	// Handles the answer to control_ask_middles: a list of relays through which clients may
-	// forward requests.
+	// Handles the answer to control_link_ask_middles: a list of relays through which clients
+	// may forward requests.
 	void (*middles)(void *context, const struct control_middles *middles);
 	// Handles the control plane's request to record a change of admission tokens in Ceph: they
 	// were issued, spent or made spendable again. If the relay runs on several machines, they
@@ -52,55 +52,58 @@ struct control_output {
 
 // Starts connecting to the control plane. A lost connection is reopened automatically. `run` is the
 // directory that holds desk.sock. Returns 0, -ENOMEM or -ENAMETOOLONG.
-int control_open(struct uv_loop_s *loop, const char *run, const struct tls_key *tls,
+int control_link_open(struct uv_loop_s *loop, const char *run, const struct tls_key *tls,
 	const struct control_output *output, struct control_link **out);
 // Closes the connection. This runs the event loop, so no callback of the loop may call it.
-void control_close(struct control_link *control);
-bool control_is_up(const struct control_link *control);
+void control_link_close(struct control_link *control);
+bool control_link_is_up(const struct control_link *control);
 // Reconnects to the control plane. Call it after this daemon's TLS key has changed. On each new
 // connection, the control plane signs that key to prove to clients that it belongs to this relay.
 // The signature arrives with the next settings.
-void control_reconnect(struct control_link *control);
+void control_link_reconnect(struct control_link *control);
 // Returns true if the control plane closed the last connection without sending settings.
-bool control_is_refused(const struct control_link *control);
+bool control_link_is_refused(const struct control_link *control);
 
 // Asks the control plane to verify a client's admission token and mark it as used.
 // - covered: the first bytes of the client's request.
 // - mac: the client's MAC over those bytes, which proves that it has the token.
 // - spent: gets the result exactly once, normally later. If the control plane cannot be asked,
 //   `spent` gets -EAGAIN before this function returns.
-void control_spend(struct control_link *control, const uint8_t covered[static CONTROL_COVERED_SIZE],
-	const uint8_t mac[static 32], control_spent spent, void *context);
-// Cancels all pending checks of admission tokens (control_spend). Their callbacks get -ECANCELED.
-void control_cancel(struct control_link *control);
+void control_link_spend(struct control_link *control,
+	const uint8_t covered[static CONTROL_COVERED_SIZE], const uint8_t mac[static 32],
+	control_spent spent, void *context);
+// Cancels all pending checks of admission tokens (control_link_spend). Their callbacks get
+// -ECANCELED.
+void control_link_cancel(struct control_link *control);
 // Asks the control plane to notify a recipient's online devices of a new letter (offline message).
 // `address` identifies the recipient. Does nothing while the control plane is not connected.
-void control_mail(struct control_link *control, const uint8_t address[static 32]);
-void control_send_report(struct control_link *control, const struct services_report *report);
+void control_link_mail(struct control_link *control, const uint8_t address[static 32]);
+void control_link_send_report(struct control_link *control, const struct services_report *report);
 // Sends a message to the control plane, without a guarantee of delivery.
-void control_send(const struct control_link *control, const void *message, size_t size);
+void control_link_send(const struct control_link *control, const void *message, size_t size);
 // Returns the latest Ceph settings, which are zeros if data is stored on the local disk.
-const struct control_site *control_site_settings(const struct control_link *control);
+const struct control_site *control_link_site_settings(const struct control_link *control);
 // Returns the latest settings for push notifications, which are zeros if they are turned off.
-const struct control_push *control_push_settings(const struct control_link *control);
+const struct control_push *control_link_push_settings(const struct control_link *control);
 // Returns the descriptor of the file that lists the push notifications still to be sent
 // (wake/backlog.h), or -1. The next iteration of the event loop may replace the descriptor.
-int control_backlog(const struct control_link *control);
+int control_link_backlog(const struct control_link *control);
 
 // Returns this relay's key for decrypting the requests that other relays forward to it. Returns
 // NULL while forwarding is unavailable, as when the control plane is disconnected.
-const struct sealed_key *control_sealing_key(const struct control_link *control);
+const struct sealed_key *control_link_sealing_key(const struct control_link *control);
 // Sends a piece of a forwarded request, or of its answer, to another relay. The piece can be lost.
-void control_send_forward(const struct control_link *control, const uint8_t *relay,
+void control_link_send_forward(const struct control_link *control, const uint8_t *relay,
 	const struct trunk_forward *forward);
 // Asks the control plane for a list of relays through which clients may forward requests. The
 // callback control_output.middles gets the list, unless a message is lost.
-void control_ask_middles(const struct control_link *control);
+void control_link_ask_middles(const struct control_link *control);
 
 // Returns true if the relay is draining: it takes no new clients. Any thread may call it.
-bool control_drains(const struct control_link *control);
+bool control_link_drains(const struct control_link *control);
 // Returns the settings of the name service (the directory of user names), which are zeros until the
 // control plane has sent them.
-const struct control_names *control_names(const struct control_link *control);
-// Returns the rate limiter for the data that relay-services sends. It is valid until control_close.
-struct pacer *control_pacer(struct control_link *control);
+const struct control_names *control_link_names(const struct control_link *control);
+// Returns the rate limiter for the data that relay-services sends. It is valid until
+// control_link_close.
+struct pacer *control_link_pacer(struct control_link *control);

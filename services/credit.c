@@ -222,7 +222,7 @@ size_t credit_write_node_body(const struct server *server, const struct exchange
 		.difficulty = (uint8_t)settings->difficulty,
 		.offers =
 			SERVICES_LETTERS | SERVICES_PREKEYS |
-			(control_drains(server->control) ? SERVICES_DRAINS : 0) |
+			(control_link_drains(server->control) ? SERVICES_DRAINS : 0) |
 			(server->names.settings.enabled ? SERVICES_NAMES : 0) |
 			(server->wake ? SERVICES_WAKING : 0) |
 			(server->wake && site_store_is_ceph(server->store) ? SERVICES_BUNDLES : 0) |
@@ -302,6 +302,6 @@ static void spent(void *context, int result)
 
 void credit_run_purchase(struct server *server, struct exchange *exchange)
 {
-	control_spend(server->control, exchange->body, exchange->body + SERVICES_TOKEN_COVERED,
+	control_link_spend(server->control, exchange->body, exchange->body + SERVICES_TOKEN_COVERED,
 		spent, exchange);
 }

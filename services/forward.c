@@ -148,7 +148,7 @@ static void finish(struct forward *forward)
 	uint8_t *answer = outcome->answer;
 	if (forward->by_trunk) {
 		LIST_REMOVE(forward, chained);
-		control_send_forward(server->control, forward->relay,
+		control_link_send_forward(server->control, forward->relay,
 			&(struct trunk_forward){
 				.transaction = forward->flow.transaction, .kind = FORWARD_END});
 	}
@@ -225,7 +225,7 @@ static void send_pieces(struct forward *forward)
 	}
 	forward->by_trunk = true;
 	while (forward_flow_next(&forward->flow, now_ms, &piece))
-		control_send_forward(server->control, forward->relay, &piece);
+		control_link_send_forward(server->control, forward->relay, &piece);
 	if (forward->flow.reason != 0)
 		fail(forward, 502, forward->flow.reason);
 }
@@ -306,7 +306,7 @@ static void charge(struct server *server, struct forward *forward)
 		server_refuse(server, outcome, 400, NATIVE_REFUSED_MALFORMED, 0);
 	else if (!is_free && (!head.credit || !credit_good(server, outcome, head.credit)))
 		server_refuse(server, outcome, 401, SERVICES_CREDIT_WANTED, 0);
-	else if (server->forwards->drains || !control_sealing_key(server->control))
+	else if (server->forwards->drains || !control_link_sealing_key(server->control))
 		server_refuse(server, outcome, 503, NATIVE_REFUSED_DRAINING, 0);
 	else if (!credit_charge_target(server, outcome->source, head.relay, 0))
 		refuse_busy(server, outcome);
@@ -398,7 +398,8 @@ static void on_wake(uv_async_t *wake)
 int forward_open(struct server *server)
 {
 	struct forwards *all = calloc(1, sizeof(*all));
-	struct bulk *bulk = all ? bulk_open(server->loop, control_pacer(server->control)) : NULL;
+	struct bulk *bulk =
+		all ? bulk_open(server->loop, control_link_pacer(server->control)) : NULL;
 	if (!bulk) {
 		free(all);
 		return -ENOMEM;

@@ -254,7 +254,7 @@ uint64_t http_refusals(const struct http *http)
 
 void http_drain(struct http *http)
 {
-	pacer_bypass(control_pacer(http->config.server->control), true);
+	pacer_bypass(control_link_pacer(http->config.server->control), true);
 	for (struct exchange *next, *one = take_queue(http, true); one; one = next) {
 		next = one->next;
 		exchange_answer(one, MHD_HTTP_SERVICE_UNAVAILABLE, NULL, 0);
@@ -320,8 +320,8 @@ int http_open(const struct http_config *config, struct http **out)
 	uv_async_init(config->loop, &http->wake, on_wake);
 	http->wake.data = http;
 	socket_address(&config->listen, &address);
-	int result = greetings_open(
-		config->loop, control_pacer(config->server->control), SILENT_S, &http->greetings);
+	int result = greetings_open(config->loop, control_link_pacer(config->server->control),
+		SILENT_S, &http->greetings);
 	if (result == 0)
 		result = open_shards(http, true, &http->secure);
 	if (result == 0)
@@ -367,6 +367,6 @@ void http_close(struct http *http)
 	shards_close(http->tunnels);
 	if (http->greetings)
 		greetings_close(http->greetings);
-	pacer_bypass(control_pacer(http->config.server->control), false);
+	pacer_bypass(control_link_pacer(http->config.server->control), false);
 	uv_close((uv_handle_t *)&http->wake, on_closed);
 }

@@ -110,7 +110,7 @@ static ssize_t read_buffer(struct exchange *exchange, size_t at, uint8_t *out, s
 // connection waits.
 static bool pace_head(struct exchange *exchange)
 {
-	struct pacer *pacer = control_pacer(exchange->server->control);
+	struct pacer *pacer = control_link_pacer(exchange->server->control);
 	if (pacer->rate != 0 && exchange->answer && HEAD_SIZE + exchange->answer_size > PACER_LEAST)
 		exchange->read = read_buffer;
 	const size_t size = HEAD_SIZE + (exchange->read ? 0 : exchange->answer_size);
@@ -124,7 +124,7 @@ static ssize_t read_answer(void *context, uint64_t at, char *out, size_t room)
 {
 	struct exchange *exchange = context;
 	const size_t left = exchange->answer_size - at;
-	room = pacer_allow(control_pacer(exchange->server->control), &exchange->flow,
+	room = pacer_allow(control_link_pacer(exchange->server->control), &exchange->flow,
 		left < room ? left : room);
 	if (room == 0)
 		return 0;
@@ -225,6 +225,6 @@ enum MHD_Result exchange_respond(struct exchange *exchange)
 
 enum MHD_Result exchange_refuse_early(struct exchange *exchange)
 {
-	pacer_charge(control_pacer(exchange->server->control), HEAD_SIZE);
+	pacer_charge(control_link_pacer(exchange->server->control), HEAD_SIZE);
 	return respond(exchange);
 }

@@ -168,8 +168,8 @@ enum MHD_Result http_request_handle(void *context, struct MHD_Connection *connec
 	struct exchange *exchange = *own;
 	(void)version;
 	if (!exchange && test_page_is_requested(method, path) &&
-		pacer_try_charge(
-			control_pacer(http_settings(http)->server->control), front_page_length))
+		pacer_try_charge(control_link_pacer(http_settings(http)->server->control),
+			front_page_length))
 		return test_page_send(connection) ? MHD_YES : MHD_NO;
 	if (!exchange)
 		return begin(http, connection, path, method, own);

@@ -129,7 +129,7 @@ static void ask(struct https_routes *routes, struct https_route *route, enum ste
 	curl_easy_setopt(route->curl, CURLOPT_WRITEFUNCTION, on_write);
 	curl_easy_setopt(route->curl, CURLOPT_WRITEDATA, route);
 	curl_easy_setopt(route->curl, CURLOPT_TIMEOUT_MS, (long)STEP_MS);
-	pacer_charge(control_pacer(routes->server->control), PACER_HANDSHAKE);
+	pacer_charge(control_link_pacer(routes->server->control), PACER_HANDSHAKE);
 	curl_loop_add(routes->curl, route->curl);
 }
 
@@ -235,7 +235,7 @@ static void renew(const struct https_routes *routes, struct https_route *route)
 	randombytes_buf(bytes, sizeof(bytes));
 	services_forward_build(bytes, SERVICES_FORWARD_SIZE,
 		&(struct services_forward){.relay = route->notice.relay, .hops = 1});
-	control_send_forward(routes->server->control, route->notice.relay,
+	control_link_send_forward(routes->server->control, route->notice.relay,
 		&(struct trunk_forward){.transaction = route->transaction,
 			.kind = FORWARD_REQUEST,
 			.total = sizeof(bytes),

@@ -183,7 +183,7 @@ static void on_signal(uv_signal_t *handle, int number)
 static void look_at_key(void)
 {
 	const uint32_t now = server_time();
-	if (!control_is_up(program.server.control) || !tls_key_is_old(&program.tls, now) ||
+	if (!control_link_is_up(program.server.control) || !tls_key_is_old(&program.tls, now) ||
 		tls_key_make(&program.next_tls, now) != 0)
 		return;
 	program.renews = true;
@@ -208,8 +208,9 @@ static void on_tick(uv_timer_t *timer)
 		uv_stop(&program.loop);
 	}
 	if (program.has_settings)
-		control_send_report(program.server.control, &report);
-	else if (control_is_refused(program.server.control) && ++program.refusals == PATIENCE_TICKS)
+		control_link_send_report(program.server.control, &report);
+	else if (control_link_is_refused(program.server.control) &&
+		 ++program.refusals == PATIENCE_TICKS)
 		say(LOG_WARNING,
 			"relay-controlplane refuses this process: another relay-services runs, or "
 			"this process does not run as the user relay-services; trying again");
@@ -222,7 +223,7 @@ static void serve(void)
 	char trouble[STORE_ERROR_SIZE];
 	program.changed = false;
 	program.server.settings = program.next_settings;
-	program.server.names.settings = *control_names(program.server.control);
+	program.server.names.settings = *control_link_names(program.server.control);
 	watchdog_pause(); // a large store may take minutes to recover
 	program.serves = server_open(&program.server, trouble) == 0;
 	watchdog_feed();
@@ -241,7 +242,7 @@ static void use_next_key(void)
 	program.tls = program.next_tls;
 	sodium_memzero(&program.next_tls, sizeof(program.next_tls));
 	program.has_settings = program.changed = program.renews = false;
-	control_reconnect(program.server.control);
+	control_link_reconnect(program.server.control);
 }
 
 static void run(void)
@@ -284,12 +285,13 @@ static int begin(const char *path)
 	}
 	uv_timer_init(&program.loop, &program.tick);
 	uv_timer_start(&program.tick, on_tick, TICK_MS, TICK_MS);
-	return control_open(&program.loop, path, &program.tls, &output, &program.server.control);
+	return control_link_open(
+		&program.loop, path, &program.tls, &output, &program.server.control);
 }
 
 static void end(void)
 {
-	control_close(program.server.control);
+	control_link_close(program.server.control);
 	uv_close((uv_handle_t *)&program.tick, NULL);
 	uv_close((uv_handle_t *)&program.signals[0], NULL);
 	uv_close((uv_handle_t *)&program.signals[1], NULL);

@@ -28,10 +28,10 @@ void middles_answer(struct server *server, const struct control_middles *middles
 
 void middles_tick(struct server *server)
 {
-	if (!control_sealing_key(server->control))
+	if (!control_link_sealing_key(server->control))
 		middles_answer(server, NULL);
 	else if (server->middles)
-		control_ask_middles(server->control);
+		control_link_ask_middles(server->control);
 }
 
 void middles_run(struct server *server, struct exchange *exchange)

@@ -63,7 +63,7 @@ void notices_add(struct server *server, const uint8_t address[static EPOCH_ADDRE
 		*place = (uint16_t)notices->count;
 		notice->again = false;
 		memmove(notice->address, address, sizeof(notice->address));
-		control_mail(server->control, address);
+		control_link_mail(server->control, address);
 	}
 }
 

@@ -111,7 +111,7 @@ void server_refuse_store(const struct server *server, struct exchange *exchange,
 static int open_store(struct server *server, char error[static STORE_ERROR_SIZE])
 {
 	const struct services_settings *settings = &server->settings;
-	const struct control_site *site = control_site_settings(server->control);
+	const struct control_site *site = control_link_site_settings(server->control);
 	const uint64_t epochs = (uint64_t)settings->days * DAY_S / settings->epoch_seconds;
 	struct store_config config = {
 		.folder = settings->folder,
@@ -211,7 +211,7 @@ void server_close(struct server *server, bool exits)
 		http_drain(server->http);
 	if (server->http && server->waiting)
 		waiting_close(server);
-	control_cancel(server->control);
+	control_link_cancel(server->control);
 	middles_answer(server, NULL);
 	forward_drain(server);
 	target_close(server);

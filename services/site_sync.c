@@ -16,7 +16,7 @@ static void send_keys(struct server *server)
 {
 	struct control_token_keys message = {.type = CONTROL_TOKEN_KEYS};
 	message.is_current = site_token_keys(server->store, &message.keys);
-	control_send(server->control, &message, sizeof(message));
+	control_link_send(server->control, &message, sizeof(message));
 	sodium_memzero(&message, sizeof(message));
 }
 
@@ -54,7 +54,7 @@ struct request {
 static void answer(const struct server *server, uint32_t id, int result)
 {
 	const struct control_token_changed message = {CONTROL_TOKEN_CHANGED, id, result};
-	control_send(server->control, &message, sizeof(message));
+	control_link_send(server->control, &message, sizeof(message));
 }
 
 // Sends changed keys first, because relayctl is answered with them.

@@ -148,7 +148,7 @@ static void send_answer(const struct arrival *arrival)
 		.total = (uint32_t)arrival->answer_size};
 	for (size_t at = 0; at < arrival->answer_size; at += FORWARD_PIECE, piece.number++) {
 		piece.bytes = arrival->answer + at;
-		control_send_forward(arrival->server->control, arrival->id.relay, &piece);
+		control_link_send_forward(arrival->server->control, arrival->id.relay, &piece);
 	}
 }
 
@@ -209,7 +209,7 @@ void target_take_forward(struct server *server, const struct forward_sender *fro
 		reply.number = message->number;
 		reply.total = arrival->request.count;
 	}
-	control_send_forward(server->control, from->relay, &reply);
+	control_link_send_forward(server->control, from->relay, &reply);
 }
 
 // ---- by TCP ----

@@ -111,7 +111,7 @@ static void checked(uv_work_t *work, int status)
 unsigned unseal_begin(struct server *server, uint64_t source, const uint8_t *request, size_t size,
 	unseal_done done, void *context)
 {
-	const struct sealed_key *key = control_sealing_key(server->control);
+	const struct sealed_key *key = control_link_sealing_key(server->control);
 	struct services_forward head;
 	if (size < SERVICES_FORWARD_SIZE ||
 		services_forward_parse(request, SERVICES_FORWARD_SIZE, &head) != 0 ||

@@ -112,22 +112,22 @@ void keyed_set_remove(struct keyed_set *set, struct keyed_node *node)
 }
 
 bool keyed_set_for_each_in_part(struct keyed_set *set, size_t *cursor, size_t buckets,
-	void (*visit)(void *context, struct keyed_node *node), void *context)
+	void (*callback)(void *context, struct keyed_node *node), void *context)
 {
 	for (; buckets && *cursor < set->size; buckets--, ++*cursor) {
 		struct keyed_node *node = set->buckets[*cursor];
 		while (node) {
 			struct keyed_node *next = node->next;
-			visit(context, node);
+			callback(context, node);
 			node = next;
 		}
 	}
 	return *cursor >= set->size;
 }
 
-void keyed_set_for_each(
-	struct keyed_set *set, void (*visit)(void *context, struct keyed_node *node), void *context)
+void keyed_set_for_each(struct keyed_set *set,
+	void (*callback)(void *context, struct keyed_node *node), void *context)
 {
 	size_t cursor = 0;
-	keyed_set_for_each_in_part(set, &cursor, set->size, visit, context);
+	keyed_set_for_each_in_part(set, &cursor, set->size, callback, context);
 }

@@ -4,9 +4,9 @@
 // `web-again` measures the second push to each device. perf/scenarios/push runs it.
 //
 //     push web|web-again|apns|bare|floor URL CA-FILE APNS-KEY STORE
-// wrap: control_push_settings
-// wrap: control_backlog
-// wrap: control_pacer
+// wrap: control_link_push_settings
+// wrap: control_link_backlog
+// wrap: control_link_pacer
 #include "edge/pacer.h"
 #include "services/control_link.h"
 #include "services/push/p256.h"
@@ -28,13 +28,13 @@ static struct control_push settings = {.config = {.enabled = 1,
 static struct curl_loop *transfers;
 static unsigned running;
 
-const struct control_push *__wrap_control_push_settings(const struct control_link *control)
+const struct control_push *__wrap_control_link_push_settings(const struct control_link *control)
 {
 	(void)control;
 	return &settings;
 }
 
-int __wrap_control_backlog(const struct control_link *control)
+int __wrap_control_link_backlog(const struct control_link *control)
 {
 	static int fd = -1;
 	(void)control;
@@ -43,7 +43,7 @@ int __wrap_control_backlog(const struct control_link *control)
 	return fd;
 }
 
-struct pacer *__wrap_control_pacer(struct control_link *control)
+struct pacer *__wrap_control_link_pacer(struct control_link *control)
 {
 	static struct pacer unlimited;
 	(void)control;

@@ -93,7 +93,7 @@ struct services_settings {
 static_assert(sizeof(struct services_settings) == 360, "crosses a process boundary");
 
 // CONTROL_KNOWS_NAMES is a feature bit in control_hello.forwards: relay-services accepts struct
-// control_names.
+// control_link_names.
 enum { CONTROL_KNOWS_NAMES = 2, CONTROL_GROUPS = 16 };
 // The settings of the name service, which is the directory of user names. The control plane sends
 // them before CONTROL_SETTINGS, if relay-services has announced CONTROL_KNOWS_NAMES.
@@ -130,8 +130,8 @@ struct control_spent_message {
 };
 static_assert(sizeof(struct control_spent_message) == 16, "crosses a process boundary");
 
-// struct control_mail lists recipients that have new letters, so that the control plane notifies
-// their online devices. One message holds up to CONTROL_MAIL_COUNT recipients' addresses.
+// struct control_mail lists recipients that have new letters, so that the control plane
+// notifies their online devices. One message holds up to CONTROL_MAIL_COUNT recipients' addresses.
 enum { CONTROL_MAIL_COUNT = 60 };
 struct control_mail {
 	uint32_t type, count;

@@ -73,7 +73,7 @@ static void set_state(struct alarm *alarm, enum alarm_state state)
 {
 	const struct server *server = alarm->search.server;
 	struct wake *wake = server->wake;
-	const int fd = control_backlog(server->control);
+	const int fd = control_link_backlog(server->control);
 	if (alarm->state == SENT && state != SENT)
 		alarm->slot = backlog_add(&wake->backlog, fd, alarm->address);
 	else if (alarm->state != SENT && state == SENT)
@@ -306,7 +306,7 @@ void wake_restore(struct server *server)
 		return;
 	const uint32_t waited =
 		disk_count_open(&wake->disk_count, server->loop, server->settings.folder);
-	if (!backlog_drain(control_backlog(server->control), restore, server) && waited > 0) {
+	if (!backlog_drain(control_link_backlog(server->control), restore, server) && waited > 0) {
 		wake->counters[WAKE_abandoned] += waited;
 		log_say("relay-services", LOG_WARNING,
 			"waiting pushes lost at the last stop: %u; their letters are kept, and a "

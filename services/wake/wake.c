@@ -38,7 +38,7 @@ void wake_derive(const struct server *server, const char *label, const void *inp
 
 int wake_open(struct server *server)
 {
-	const struct control_push *settings = control_push_settings(server->control);
+	const struct control_push *settings = control_link_push_settings(server->control);
 	if (!settings->config.enabled)
 		return 0;
 	struct wake *wake = server->wake = calloc(1, sizeof(*wake));
@@ -46,7 +46,7 @@ int wake_open(struct server *server)
 		return -ENOMEM;
 	wake->config = settings->config;
 	rations_open(&wake->rations);
-	wake->push = push_open(server->loop, control_pacer(server->control), settings);
+	wake->push = push_open(server->loop, control_link_pacer(server->control), settings);
 	return wake->push ? budget_open(&wake->tests, SOURCE_PLACES) : -ENOMEM;
 }
 
@@ -87,6 +87,6 @@ void wake_tick(struct server *server)
 	push_report(wake->push, &report);
 	memcpy(report.wakes, wake->counters, sizeof(report.wakes));
 	report.wakes[WAKE_full] += wake->rations.refusals;
-	control_send(server->control, &report, sizeof(report));
+	control_link_send(server->control, &report, sizeof(report));
 	sodium_stackzero(STACK_USED); // parsed tokens are copies
 }

@@ -49,7 +49,7 @@ static void run_for(struct engine *engine, uint64_t *now, unsigned seconds)
 {
 	*now += seconds * ENGINE_SECOND;
 	for (unsigned call = 0; call < CALLS; call++)
-		signalling_visit(engine, call, *now);
+		signalling_check(engine, call, *now);
 }
 
 static void act(

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Fills an identity's storage for the busy user (tests/system/busy_user.py).
+// Fills an identity's storage for the busy user (tests/system/fixtures/busy_user.py).
 //
 //     busy_peer contacts IDENTITY SEED COUNT   appends contacts at the identity's relays
 //     busy_peer sent IDENTITY SEED COUNT       appends confirmed texts to the first 1,000 of them

@@ -238,7 +238,7 @@ static void join(void)
 
 static void tell_updates(void)
 {
-	enter("news");
+	enter("updates");
 	for (unsigned i = 0; i < UPDATE; i++) {
 		struct node *one = any_known();
 		publish(one);
@@ -407,7 +407,8 @@ static void calm(void)
 
 static void print_figures(void)
 {
-	printf("seed %llu, %u relays, %u Sybils: joined %.0f s, news %.1f s (%.1f), healed %.1f s "
+	printf("seed %llu, %u relays, %u Sybils: joined %.0f s, updates %.1f s (%.1f), healed %.1f "
+	       "s "
 	       "(%.0f), gossip %u bytes/min, %u/1000 Sybils, calls %u (%.1f s)\n",
 		(unsigned long long)mesh_options.seed, mesh_options.relays, mesh_options.sybils,
 		figures.joined_s, figures.update_s, figures.update_worst_s, figures.healed_s,

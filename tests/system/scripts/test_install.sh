@@ -228,7 +228,7 @@ done
 # The client's page names each constant and each setting.
 while read -r word; do
 	grep -qw -- "$word" "$dir/usr/share/man/man3/endpoint_client.3" || wrong "endpoint_client(3) lacks $word"
-done < <(grep -o 'BR_[A-Z_]*' endpoint/client.h | sort -u; sed -n 's/^\t{"\([a-z-]*\)", .*/\1/p' endpoint/client/settings.c)
+done < <(grep -o 'BR_[A-Z_]*' endpoint/client.h | sort -u; sed -n 's/^\t{"\([a-z-]*\)", .*/\1/p' endpoint/client/base/settings.c)
 exported=$(nm -D --defined-only "$dir/usr/lib/libendpoint.so" | awk '{print $3}' | grep -vE '^(br|endpoint|phone|voice|LIBENDPOINT)_')
 [ -z "$exported" ] || wrong "libendpoint.so shows what is nobody else's: $exported"
 if command -v g++ >/dev/null; then

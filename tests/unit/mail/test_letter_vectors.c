@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// endpoint/mail writes the same bytes as tests/system/letter_peer.py, and opens them. A round trip
-// alone would pass if writer and reader left the same input out of a key.
+// endpoint/mail writes the same bytes as tests/system/fixtures/letter_peer.py, and opens them. A
+// round trip alone would pass if writer and reader left the same input out of a key.
 #include "endpoint/mail/bundle.h"
 #include "endpoint/mail/chunks.h"
 #include "tests/vectors/letters.h"

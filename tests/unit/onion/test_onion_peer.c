@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Cells and boxes of another implementation, tests/system/onion_peer.py: what it makes opens here
-// at each of five relays, and here the same bytes are made from the same keys. So are the
-// messages and keys of a circuit's handshake.
+// Cells and boxes of another implementation, tests/system/fixtures/onion_peer.py: what it makes
+// opens here at each of five relays, and here the same bytes are made from the same keys. So are
+// the messages and keys of a circuit's handshake.
 #include "lib/wire/box.h"
 #include "lib/wire/onion_handshake.h"
 #include "tests/unit/fixtures/cell_relay.h"

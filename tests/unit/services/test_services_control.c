@@ -40,19 +40,19 @@ static void test_all_are_answered_when_the_link_ends(void **state)
 	assert_int_equal(listen(listener, 1), 0);
 	assert_int_equal(uv_loop_init(&loop), 0);
 	assert_int_equal(
-		control_open(&loop, folder, &tls, &(struct control_output){0}, &control), 0);
+		control_link_open(&loop, folder, &tls, &(struct control_output){0}, &control), 0);
 	uv_run(&loop, UV_RUN_NOWAIT);
 	unlink(address.sun_path);
 	rmdir(folder);
-	assert_true(control_is_up(control));
+	assert_true(control_link_is_up(control));
 
-	control_spend(control, covered, mac, spent, &before);
-	control_reconnect(control);
-	control_spend(control, covered, mac, spent, &meanwhile);
+	control_link_spend(control, covered, mac, spent, &before);
+	control_link_reconnect(control);
+	control_link_spend(control, covered, mac, spent, &meanwhile);
 	uv_run(&loop, UV_RUN_NOWAIT);
 	assert_int_equal(before, -ECANCELED);
 	assert_int_equal(meanwhile, -EAGAIN);
-	control_close(control);
+	control_link_close(control);
 	close(listener);
 	assert_int_equal(uv_loop_close(&loop), 0);
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // One network floods a store for as long as letters are kept, on a virtual clock. Other floods are
 // counted. wrap: server_time wrap: server_refuse wrap: server_refuse_store wrap:
-// control_send_forward
+// control_link_send_forward
 #include "services/server.h"
 
 #include "services/control_link.h"
@@ -155,8 +155,8 @@ static void a_pull_that_may_not_wait_is_counted(void **state)
 	free(server.waiting);
 }
 
-__typeof__(control_send_forward) __wrap_control_send_forward;
-void __wrap_control_send_forward(const struct control_link *control, const uint8_t *relay,
+__typeof__(control_link_send_forward) __wrap_control_link_send_forward;
+void __wrap_control_link_send_forward(const struct control_link *control, const uint8_t *relay,
 	const struct trunk_forward *message)
 {
 	(void)control, (void)relay;
