@@ -158,14 +158,6 @@ static struct relaymap_entry entry_of(const struct relaymap *map, const struct m
 	return entry;
 }
 
-bool relaymap_best(const struct relaymap *map, struct relaymap_entry *out)
-{
-	if (map->chosen == NULL)
-		return false;
-	*out = entry_of(map, map->chosen);
-	return true;
-}
-
 size_t relaymap_list(
 	const struct relaymap *map, struct relaymap_entry out[static RELAYMAP_RELAYS_MAX])
 {

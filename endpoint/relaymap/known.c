@@ -7,14 +7,6 @@
 
 #include <errno.h>
 
-struct map_relay *map_find(struct relaymap *map, uint32_t id)
-{
-	for (unsigned i = 0; i < RELAYMAP_RELAYS_MAX; i++)
-		if (id != 0 && map->relays[i].id == id)
-			return &map->relays[i];
-	return NULL;
-}
-
 // And whom it alone has named.
 void map_forget(struct relaymap *map, struct map_relay *relay)
 {

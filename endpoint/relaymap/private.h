@@ -124,7 +124,6 @@ bool map_address_allowed(struct relaymap *map, const struct endpoint_transport *
 
 // ---- known.c ----
 
-struct map_relay *map_find(struct relaymap *map, uint32_t id);
 // The known relay with this key, or else with one of these addresses; NULL: there is none.
 struct map_relay *map_known_as(struct relaymap *map, const struct relaymap_relay *is);
 // True, and noted, when the relay is known under another key.

@@ -89,18 +89,6 @@ uint64_t relaymap_tick(struct relaymap *map, uint64_t now)
 	return map_leave(map);
 }
 
-uint64_t relaymap_deadline(const struct relaymap *map)
-{
-	return map->deadline;
-}
-
-void relaymap_measure(struct relaymap *map, uint64_t now)
-{
-	map_enter(map, now);
-	map_measure_all(map);
-	map_leave(map);
-}
-
 void relaymap_network_changed(struct relaymap *map, uint64_t now)
 {
 	map_enter(map, now);

@@ -3,7 +3,7 @@
 // I/O: datagrams and time go in, datagrams and events come out; relaymap_driver.h runs it on libuv.
 //
 //     relaymap_create -> relaymap_add (our own first, then those of contacts' cards)
-//     -> RELAYMAP_CHOSEN, RELAYMAP_SETTLED -> relaymap_best, relaymap_list
+//     -> RELAYMAP_CHOSEN, RELAYMAP_SETTLED -> relaymap_list
 //
 // Each relay is asked by STUN, three times within a quarter of a second, and again every three
 // minutes and at once on another network; its round trip is the shortest of the last three. Our own
@@ -107,8 +107,7 @@ struct relaymap_output {
 	bool (*send)(void *context, const struct endpoint_transport *destination,
 		const uint8_t *data, size_t size);
 	void (*event)(void *context, const struct relaymap_event *event); // NULL: nobody listens
-	// The time of the next relaymap_tick is another one now (ms). NULL: the owner asks
-	// relaymap_deadline.
+	// The time of the next relaymap_tick is another one now (ms). May be NULL.
 	void (*deadline)(void *context, uint64_t at);
 };
 
@@ -130,8 +129,6 @@ int64_t relaymap_add(struct relaymap *map, enum relaymap_source source,
 // The host is on another network: what was measured is void, the choice stays for
 // RELAYMAP_SILENT_MS until it answers.
 void relaymap_network_changed(struct relaymap *map, uint64_t now);
-// Measures all now: somebody doubts the choice, or wants to see fresh numbers.
-void relaymap_measure(struct relaymap *map, uint64_t now);
 
 // A datagram came in. True: it was an answer to the map (whether it was good or not). data may be
 // anything, of any size.
@@ -139,10 +136,7 @@ bool relaymap_receive(struct relaymap *map, const struct endpoint_transport *sou
 	const uint8_t *data, size_t size, uint64_t now);
 // Does what is due and returns the next deadline (ms). Calling too often is fine.
 uint64_t relaymap_tick(struct relaymap *map, uint64_t now);
-uint64_t relaymap_deadline(const struct relaymap *map);
 
-// The relay to use. False: none has answered yet.
-bool relaymap_best(const struct relaymap *map, struct relaymap_entry *out);
 // All of them, by round trip, those that do not answer last. Returns how many.
 size_t relaymap_list(
 	const struct relaymap *map, struct relaymap_entry out[static RELAYMAP_RELAYS_MAX]);

@@ -118,11 +118,6 @@ void audio_source_close(struct audio_source *source)
 		source->close(source);
 }
 
-unsigned audio_source_underruns(const struct audio_source *source)
-{
-	return source->underruns;
-}
-
 // ---- sinks ----
 
 static int write_wav(struct audio_sink *sink, const int16_t pcm[static VOICE_FRAME_SAMPLES])
@@ -193,11 +188,6 @@ int audio_sink_write(struct audio_sink *sink, const int16_t pcm[static VOICE_FRA
 int audio_sink_close(struct audio_sink *sink)
 {
 	return sink != NULL ? sink->close(sink) : 0;
-}
-
-unsigned audio_sink_underruns(const struct audio_sink *sink)
-{
-	return sink->underruns;
 }
 
 int audio_source_trouble(const struct audio_source *source)

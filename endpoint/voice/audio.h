@@ -50,10 +50,6 @@ int audio_sink_write(struct audio_sink *sink, const int16_t pcm[static VOICE_FRA
 // Finishes what it writes; the same results. NULL is allowed.
 int audio_sink_close(struct audio_sink *sink);
 
-// How often a device had no sound for us in time (source) or ran dry (sink).
-unsigned audio_source_underruns(const struct audio_source *source);
-unsigned audio_sink_underruns(const struct audio_sink *sink);
-
 // What a device is gone for, a negative errno; 0: it is there. It is opened again each second until
 // it is back; meanwhile a source gives silence.
 int audio_source_trouble(const struct audio_source *source);

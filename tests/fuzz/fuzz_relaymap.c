@@ -12,6 +12,7 @@
 #include "lib/wire/stun.h"
 #include "tests/fuzz/demand.h"
 #include "tests/fuzz/reproducible.h"
+#include "tests/unit/fixtures/relaymap_inside.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -7,6 +7,7 @@
 // Told: added {result}, chosen {name}, settled, list {relays, counters}, closed.
 #include "endpoint/relaymap/relaymap_driver.h"
 #include "tests/interop/io.h"
+#include "tests/unit/fixtures/relaymap_inside.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -8,6 +8,7 @@
 // Closes with "underruns N" and, of a device that failed, "error TEXT".
 #include "endpoint/voice/beat.h"
 #include "endpoint/voice/audio.h"
+#include "endpoint/voice/private.h"
 
 #include <uv.h>
 
@@ -74,8 +75,7 @@ int main(int count, char **words)
 	uv_timer_init(&run.loop, &run.timer);
 	uv_timer_start(&run.timer, tick, 0, 0);
 	uv_run(&run.loop, UV_RUN_DEFAULT);
-	printf("underruns %u\n",
-		plays ? audio_sink_underruns(run.sink) : audio_source_underruns(run.source));
+	printf("underruns %u\n", plays ? run.sink->underruns : run.source->underruns);
 	if (run.error == 0)
 		run.error = plays ? audio_sink_trouble(run.sink) : audio_source_trouble(run.source);
 	if (run.error != 0 || run.ended)

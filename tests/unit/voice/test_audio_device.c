@@ -12,6 +12,7 @@
 // wrap: snd_pcm_poll_descriptors
 // wrap: snd_pcm_poll_descriptors_revents
 #include "endpoint/voice/audio.h"
+#include "endpoint/voice/private.h"
 #include "endpoint/voice/wav.h"
 
 #include <alsa/asoundlib.h>
@@ -243,7 +244,7 @@ static void null_device(void **state)
 		// It can always be read, and must not keep the loop for itself.
 		uv_run(&loop, UV_RUN_NOWAIT);
 	}
-	assert_int_equal(audio_source_underruns(source), 0);
+	assert_int_equal(source->underruns, 0);
 	audio_source_close(source);
 	assert_int_equal(audio_sink_close(sink), 0);
 }
@@ -306,7 +307,7 @@ static void recording(void **state)
 		}
 	}
 	assert_int_equal(device.polled, 200);
-	assert_int_equal(audio_source_underruns(source), 0);
+	assert_int_equal(source->underruns, 0);
 	// A clock that is a thousandth too fast, then too slow: nothing is missing.
 	for (int i = 0; i < 4000; i++) {
 		record(i < 2000 ? VOICE_FRAME_SAMPLES + 1 : VOICE_FRAME_SAMPLES - 1);
@@ -317,18 +318,18 @@ static void recording(void **state)
 			last = pcm[j];
 		}
 	}
-	assert_int_equal(audio_source_underruns(source), 0);
+	assert_int_equal(source->underruns, 0);
 	// Nothing for a while is silence, and the device is taken up again after an overrun.
 	for (int i = 0; i < 10; i++)
 		assert_true(audio_source_read(source, pcm));
-	assert_int_equal(audio_source_underruns(source), 1);
+	assert_int_equal(source->underruns, 1);
 	assert_int_equal(pcm[500], 0);
 	device.error = -EPIPE;
 	for (int i = 0; i < 10; i++) {
 		record(VOICE_FRAME_SAMPLES);
 		assert_true(audio_source_read(source, pcm));
 	}
-	assert_int_equal(audio_source_underruns(source), 2);
+	assert_int_equal(source->underruns, 2);
 	assert_true(abs(pcm[500]) + abs(pcm[560]) > 0);
 	audio_source_close(source);
 	uv_run(&loop, UV_RUN_NOWAIT);
@@ -355,9 +356,9 @@ static void recording_in_lumps(void **state)
 				record(lumps[i]);
 			assert_true(audio_source_read(source, pcm));
 			if (tick == 25)
-				before = audio_source_underruns(source);
+				before = source->underruns;
 		}
-		assert_int_equal(audio_source_underruns(source), before);
+		assert_int_equal(source->underruns, before);
 		assert_in_range(before, 0, 1);
 		audio_source_close(source);
 		uv_run(&loop, UV_RUN_NOWAIT);
@@ -385,7 +386,7 @@ static void recording_from_the_start(void **state)
 				assert_true(audio_source_read(source, pcm));
 				assert_true(tick < 6 || abs(pcm[500]) + abs(pcm[560]) > 0);
 			}
-			assert_int_equal(audio_source_underruns(source), 0);
+			assert_int_equal(source->underruns, 0);
 			audio_source_close(source);
 			uv_run(&loop, UV_RUN_NOWAIT);
 			device_end();
@@ -576,7 +577,7 @@ static void playing(void **state)
 	device.error = -EPIPE;
 	device.queued = 0;
 	assert_int_equal(audio_sink_write(sink, pcm), 0);
-	assert_int_equal(audio_sink_underruns(sink), 1);
+	assert_int_equal(sink->underruns, 1);
 	assert_in_range(device.queued, 3 * VOICE_FRAME_SAMPLES, device.room);
 	// It takes nothing for long: the oldest is lost.
 	for (int i = 0; i < 20; i++)
