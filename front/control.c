@@ -83,7 +83,7 @@ static void report_sent(struct front *front)
 		(void)send(front->control.fd, &sent, sizeof(sent), MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
-void control_tick(struct front *front)
+void front_control_tick(struct front *front)
 {
 	report_sent(front);
 	if (front->control.fd >= 0) {
@@ -162,7 +162,7 @@ static bool certificate(struct front *front, const char *bytes, size_t length)
 	return true;
 }
 
-void control_ready(struct front *front)
+void front_control_ready(struct front *front)
 {
 	static uint8_t bytes[sizeof(struct front_certificate) + FRONT_PEM_MAX];
 	int fds[DESCRIPTORS_MAX];

@@ -53,7 +53,7 @@ static void dispatch(struct front *front, const struct epoll_event *event)
 	else if (tag >= TAG_LISTENERS)
 		accept_ready(front, (unsigned)(tag - TAG_LISTENERS));
 	else if (tag == TAG_CONTROL)
-		control_ready(front);
+		front_control_ready(front);
 	else if (tag == TAG_LINKS)
 		links_ready(front);
 	else if (tag == TAG_METRICS && front->metrics)
@@ -122,7 +122,7 @@ static void tick(struct front *front)
 		return;
 	}
 	tick_watchdog(front);
-	control_tick(front);
+	front_control_tick(front);
 	links_tick(front);
 	accept_tick(front);
 	if (front->metrics)

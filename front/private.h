@@ -282,8 +282,8 @@ uint64_t threads_count(const struct front *front, enum front_counter counter);
 void threads_ready(struct front *front);
 
 // ---- control.c ----
-void control_tick(struct front *front);
-void control_ready(struct front *front);
+void front_control_tick(struct front *front);
+void front_control_ready(struct front *front);
 
 // ---- links.c ----
 void links_tick(struct front *front);
