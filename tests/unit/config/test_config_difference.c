@@ -15,11 +15,6 @@
 
 #include <cmocka.h>
 
-static bool part_covers(const struct config_part *part, size_t offset)
-{
-	return offset >= part->offset && offset - part->offset < part->size;
-}
-
 // A line per key: its value in one file and in the other. NULL: not given there.
 static const struct change {
 	const char *section, *key, *before, *after;
@@ -234,6 +229,11 @@ static void test_every_key_has_a_row_and_a_line(void **state)
 }
 
 #if defined(__GNUC__) && !defined(__clang__)
+static bool part_covers(const struct config_part *part, size_t offset)
+{
+	return offset >= part->offset && offset - part->offset < part->size;
+}
+
 // What is neither padding nor part of a key would change without anybody noticing. gcc 12 misses
 // padding in a struct this large, so it is asked section by section; between two sections there is
 // nothing but padding.
