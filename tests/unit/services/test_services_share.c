@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // One network floods a store for as long as letters are kept, on a virtual clock. Other floods are
-// counted. wrap: server_time wrap: server_refuse wrap: server_refuse_store wrap:
-// control_link_send_forward
+// counted.
+// wrap: server_time wrap: server_refuse wrap: server_refuse_store
+// wrap: control_link_send_forward
 #include "services/server.h"
 
 #include "services/control_link.h"
