@@ -3,65 +3,12 @@
 // trunk. What one client sends reaches the other under that one's own handle, what either relay
 // ends is ended at both, and nobody else can use a handle.
 #include "dataplane/table/meters.h"
-#include "dataplane/table/rooms.h"
-#include "tests/unit/fixtures/trunk_wires.h"
+#include "tests/unit/fixtures/far_call.h"
 
 static const uint8_t voice[1500] = {0x80, 0x60, 1, 2, 3, 4, 5, [170] = 0xAB, [1231] = 0xCD};
 static const uint8_t no_cookie[12];
-static uint8_t message[2048];
 
 // ---- a call ----
-
-// Side 0 is the caller's, at A; side 1 the callee's, at B.
-static struct call {
-	struct net_endpoint client[2];
-	struct native_handle handle[2]; // of the client
-	struct native_handle far[2];    // of the other end of the same pair, in the trunk
-	uint8_t key[2][16];
-} call;
-
-static struct net_endpoint in_trunk(unsigned relay, const struct native_handle *far)
-{
-	struct net_endpoint client = {.address.family = NET_TRUNK};
-	struct api_trunk_place place = {
-		.slot = relays[relay].trunk.slot, .generation = relays[relay].trunk.generation};
-	if (far != NULL)
-		native_handle_write(place.far_handle, far);
-	memcpy(client.address.bytes, &place, sizeof(place));
-	return client;
-}
-
-static int pair_install(unsigned relay, const struct net_endpoint *far)
-{
-	static unsigned count;
-	struct api_handles_install in = {.lifetime_ms = 60000};
-	struct api_handles_installed out;
-	const struct net_endpoint *client = &call.client[relay];
-	memcpy(in.open_id, &(uint32_t){++count}, 4);
-	randombytes_buf(call.key[relay], 16);
-	in.end[relay].client = *client;
-	in.end[relay].server = relay_at(relay, client->address.family == NET_IPV6);
-	memcpy(in.end[relay].key, call.key[relay], 16);
-	in.end[!relay].client = *far;
-	const int result = handles_install(
-		relays[relay].handles, &relays[relay].addresses, &in, false, world.now, &out);
-	if (result == 0) {
-		call.handle[relay] =
-			(struct native_handle){out.generation[relay], out.index[relay]};
-		call.far[relay] = (struct native_handle){out.generation[!relay], out.index[!relay]};
-	}
-	return result;
-}
-
-static int join_b(const struct native_handle *far)
-{
-	uint8_t reason;
-	struct api_handles_join join = {
-		.slot = relays[B].trunk.slot, .generation = relays[B].trunk.generation};
-	native_handle_write(join.handle, &call.far[B]);
-	native_handle_write(join.far_handle, far);
-	return handles_far_join(relays[B].handles, &join, &reason);
-}
 
 // As the control planes do it: B first, then A, then B hears of A's.
 static void call_open(unsigned caller, unsigned callee)
@@ -414,16 +361,6 @@ static void a_lost_closed_is_said_again(void **state)
 	relays_close();
 }
 
-// What another implementation may say instead of CLOSED.
-static void say(unsigned relay, size_t size)
-{
-	const struct api_trunk_send send = {.slot = relays[relay].trunk.slot,
-		.generation = relays[relay].trunk.generation,
-		.length = (uint16_t)size};
-	assert_int_equal(pipeline_trunk_send(&world.workers[relay], &send, message, world.now), 0);
-	network();
-}
-
 // A worker above the far relay's sequence spaces hands over what its clients send, once. What it
 // has to say itself, main says.
 static void workers_without_a_sequence_space_hand_over(void **state)
@@ -614,93 +551,6 @@ static void voice_passes_the_limit_beside_a_flood_in_its_trunk(void **state)
 	relays_close();
 }
 
-// ---- rooms ----
-
-static struct native_handle seat_at_b(const struct api_handle_end *member, uint8_t open_id)
-{
-	const struct api_room_seat seat = {.enter = {.open_id = {open_id},
-						   .member = *member,
-						   .lifetime_ms = 60000,
-						   .rooms_max = 1}};
-	struct api_room_entered out;
-	assert_int_equal(
-		rooms_enter(relays[B].handles, &relays[B].addresses, &seat, false, world.now, &out),
-		0);
-	return (struct native_handle){out.generation, out.index};
-}
-
-// The room is at B. Side 0 has seat 0 through A, and side 1 has seat 1.
-static void room_open(unsigned family)
-{
-	relays_open(family);
-	call.client[0] = party(CALLER, family);
-	call.client[1] = party(CALLEE, 0);
-	call.far[B] = seat_at_b(&(struct api_handle_end){.client = in_trunk(B, NULL)}, 1);
-	call.handle[1] = seat_at_b(
-		&(struct api_handle_end){.client = call.client[1], .server = relay_at(B, 0)}, 2);
-	const struct net_endpoint far = in_trunk(A, &call.far[B]);
-	assert_int_equal(pair_install(A, &far), 0);
-	assert_int_equal(join_b(&call.far[A]), 0);
-	forget();
-}
-
-static void send_to_far_seat(void)
-{
-	static const uint8_t frame[ROOM_PAYLOAD_MAX] = {ROOM_FIRST, 0, 1, 1};
-	send_to_relay(B, &call.client[1], message,
-		data_make(message, &call.handle[1], frame, sizeof(frame)));
-	network();
-}
-
-static void copies_change_workers_and_obey_the_limit_of_the_trunk(void **state)
-{
-	(void)state;
-	for (unsigned family = 0; family < 2; family++) {
-		room_open(family);
-		struct worker *worker = &world.workers[B];
-		struct trunk_line *line = trunks_line(relays[B].trunks, 1, relays[B].trunk.slot);
-		line->key = NULL;
-		line->sequence_spaces = 1;
-		worker->id = 1;
-		send_to_far_seat();
-		assert_int_equal(world.handed_count, 1);
-		worker->id = 0;
-		pipeline_handed(worker, world.handed, 1, world.now);
-		network();
-		assert_int_equal(arrived_one(&call.client[0])->size,
-			NATIVE_BY_HANDLE_HEADER + ROOM_PAYLOAD_MAX);
-		forget();
-		trunks_line(relays[B].trunks, 0, relays[B].trunk.slot)->flags = 0;
-		relays[B].native.trunk_bytes = ROOM_PAYLOAD_MAX;
-		send_to_far_seat();
-		assert_only_dropped(B, trunk_budget);
-		relays_close();
-	}
-}
-
-static void the_relay_of_a_room_answers_each_measure_once(void **state)
-{
-	(void)state;
-	room_open(1);
-	uint8_t cookie[12];
-	struct room_measured answer;
-	const struct net_endpoint *from = &call.client[0];
-	const struct cookie_holder holder = {from->address.bytes, from->port, from->address.family};
-	cookie_make(&relays[A].native, &holder, world.now, cookie);
-	const struct room_measure ask = {transaction, cookie, call.handle[0], 2, 1, true};
-	send_to_relay(A, from, message, room_measure_build(message, sizeof(message), &ask));
-	network();
-	const struct arrived *a = arrived_one(from);
-	assert_int_equal(room_measured_parse(a->payload, a->size, &answer), 0);
-	assert_int_equal(answer.present, 3);
-	answer = (struct room_measured){
-		.transaction = transaction, .has_handle = true, .handle = call.far[A]};
-	forget();
-	say(B, room_measured_build(message, sizeof(message), &answer));
-	assert_only_dropped(A, handle_unknown);
-	relays_close();
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -720,8 +570,6 @@ int main(void)
 		cmocka_unit_test(a_client_moves),
 		cmocka_unit_test(new_keys_and_places_change_nothing),
 		cmocka_unit_test(without_the_trunk_data_is_dropped),
-		cmocka_unit_test(copies_change_workers_and_obey_the_limit_of_the_trunk),
-		cmocka_unit_test(the_relay_of_a_room_answers_each_measure_once),
 	};
 	return sodium_init() < 0 ? 1 : cmocka_run_group_tests(tests, world_setup, NULL);
 }
