@@ -7,16 +7,6 @@
 // What Ethernet needs beside a frame's header: preamble, checksum and the gap to the next frame.
 enum { ETHERNET_OVERHEAD = 8 + 4 + 12 };
 
-// The first bytes of a payload. The rest is zero.
-struct stamp {
-	uint8_t rtp[4]; // looks like RTP, and not like STUN
-	uint32_t tag;
-	uint16_t trial, length;
-	uint32_t probe;
-	uint64_t time;
-	uint64_t number; // counts the engine's packets in the trial
-};
-
 // Returns the next number of xorshift64*.
 static uint64_t draw(struct engine *engine)
 {
@@ -124,15 +114,6 @@ static void count_arrival(
 		trial->received++;
 		histogram_add(&trial->latency, now - stamp->time);
 	}
-}
-
-long media_number(const uint8_t *payload, size_t length)
-{
-	struct stamp stamp;
-	if (length < sizeof(stamp))
-		return -1;
-	memcpy(&stamp, payload, sizeof(stamp));
-	return (long)stamp.number;
 }
 
 bool media_take(

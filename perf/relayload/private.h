@@ -91,11 +91,19 @@ void signalling_take_answer(
 	struct engine *engine, unsigned end, const struct stun_message *answer, uint64_t now);
 void signalling_take_probe(struct engine *engine, unsigned end, uint64_t now);
 
+// The first bytes of a payload. The rest is zero.
+struct stamp {
+	uint8_t rtp[4]; // looks like RTP, and not like STUN
+	uint32_t tag;
+	uint16_t trial, length;
+	uint32_t probe;
+	uint64_t time;
+	uint64_t number; // counts the engine's packets in the trial
+};
+
 // Sends a packet of a random call. At least one must be live.
 void media_send(struct engine *engine, uint64_t now);
 void media_send_probe(struct engine *engine, unsigned end);
-// Returns which packet of its trial a payload is, from 0, or -1 if it is too short.
-long media_number(const uint8_t *payload, size_t length);
 // Counts a payload that has come to an end. Returns true if it is the other end's probe.
 bool media_take(
 	struct engine *engine, unsigned end, const uint8_t *payload, size_t length, uint64_t now);

@@ -99,6 +99,16 @@ static uint64_t count_dropped(void *context)
 
 // ---- steps ----
 
+// Returns which packet of its trial a payload is, from 0, or -1 if it is too short.
+static long stamped_number(const uint8_t *payload, size_t length)
+{
+	struct stamp stamp;
+	if (length < sizeof(stamp))
+		return -1;
+	memcpy(&stamp, payload, sizeof(stamp));
+	return (long)stamp.number;
+}
+
 static long number_of(const uint8_t *frame, size_t length)
 {
 	struct headers h;
@@ -109,11 +119,11 @@ static long number_of(const uint8_t *frame, size_t length)
 		return -1;
 	const uint8_t *payload = frame + h.payload_offset;
 	if (channel_data_parse(payload, h.payload_length, CALL_CHANNEL, &channel) == 0)
-		return media_number(channel.payload, channel.length);
+		return stamped_number(channel.payload, channel.length);
 	if (stun_parse(payload, h.payload_length, &message) == 0 &&
 		stun_find(&message, STUN_DATA_ATTRIBUTE, &data))
-		return media_number(data.value, data.length);
-	return media_number(payload, h.payload_length);
+		return stamped_number(data.value, data.length);
+	return stamped_number(payload, h.payload_length);
 }
 
 static void use_calls(struct generator *g, unsigned calls)
