@@ -46,6 +46,8 @@ def numbers(figure: Figure) -> dict[str, str]:
     ours, theirs = (figure.get(key) in ("generator", ["generator"]) for key in ("limit", "baseline_limit"))
     bound = "" if ours == theirs or figure["ratio"] is None else "at least " if ours else "at most "
     ratio = figure["value"] / figure["baseline"] if figure.get("baseline") else figure["ratio"]
+    if figure.get("baseline") and figure["min"] is not None:  # a result has three decimals, so a small figure is inexact
+        ratio = min(max(ratio, figure["min"]), figure["max"])
     return {"value": "at least " * ours + rounded(figure["value"]),
             "baseline": "at least " * theirs + rounded(figure.get("baseline")),
             "ratio": bound + rounded(ratio), "program": figure.get("baseline_is", "").split(",")[0]}
