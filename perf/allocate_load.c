@@ -95,6 +95,12 @@ static int error_code(const struct stun_message *m)
 	return (int)code;
 }
 
+// A repeated deletion finds no allocation if only the first answer was lost (RFC 8656 8.3).
+static bool deleted_before(const struct client *client, int code)
+{
+	return client->step == TURN_STEP_DELETE && client->tries > 1 && code == 437;
+}
+
 static void keep_sample(
 	struct load *load, const struct client *client, const uint8_t *data, size_t length)
 {
@@ -117,9 +123,10 @@ static int answer(void *context, struct client *client, const uint8_t *payload, 
 		return CLIENTS_STRAY;
 	if (m.class != STUN_SUCCESS) {
 		int code = error_code(&m);
-		if (!challenge || code != 401)
+		if (challenge && code == 401)
+			take_nonce(load, client->index, &m);
+		else if (!deleted_before(client, code))
 			return code;
-		take_nonce(load, client->index, &m);
 	} else if (challenge) {
 		return ERROR_WITHOUT_CODE;
 	}
