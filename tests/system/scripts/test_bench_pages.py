@@ -229,10 +229,11 @@ def readme_prose_matches_own_results():
     results = reading.read_results(str(ROOT / "perf/results"))
     figures = reading.figures_of(results)
     readme = " ".join((ROOT / "README.md").read_text().split())
+    makes = (" ".join(results[name]["machine"]["cpu"].replace("(R)", "").split()[:2]) for name in ("calls", "vpp"))
     for words in (pages.filled("One core relays {value} browser calls on a DPDK port.", figures["calls"]),
                   pages.filled("it forwards {value} packets/s, where the NAT44-ED of {program} forwards {baseline}.",
                                figures["vpp-100K"]),
-                  f"{results['calls']['machine']['cpu']} virtual machine"):
+                  *(f"{make} virtual machine" for make in makes)):
         assert words in readme, f"README.md differs from perf/results; it should say: {words}"
 
 
