@@ -193,6 +193,28 @@ static bool is_end_mark(struct span line)
 	return (cut_word(&line, "\"end\"") || cut_word(&line, "end")) && line.length == 0;
 }
 
+// Reads the next row, as config_lines_next reads a line. A quoted name may hold line ends (RFC
+// 4180), and the text behind them must not count as other rows. A quote that nothing closes
+// does not reach beyond its line.
+static bool next_row(struct config_lines *lines, struct span *row)
+{
+	if (!config_lines_next(lines, &row->text, &row->length))
+		return false;
+	if (row->length == 0 || row->text[0] != '"')
+		return true;
+	const char *quote = row->text;
+	do {
+		quote = memchr(quote + 1, '"', (size_t)(lines->end - quote - 1));
+		if (quote == NULL || quote + 1 == lines->end)
+			return true;
+	} while (*++quote == '"');
+	struct span line;
+	while (is_among(*quote, ":,;| \t") && lines->position <= quote &&
+		config_lines_next(lines, &line.text, &line.length))
+		row->length = (size_t)(line.text + line.length - row->text);
+	return true;
+}
+
 // ---- the file ----
 
 static int fail(char *trouble, int result, const char *text)
@@ -207,7 +229,7 @@ static void add_lines(struct user_table *table, struct config_lines lines, char 
 	unsigned first_number = 0, skipped = 0, seen = 0;
 	struct span line;
 
-	while (config_lines_next(&lines, &line.text, &line.length)) {
+	while (next_row(&lines, &line)) {
 		line.length = typed_visible_length(line.text, line.length);
 		cut(&line, ",; \t"); // a spreadsheet fills each row with empty cells
 		if (line.length == 0 || is_decoration(line))
@@ -249,7 +271,7 @@ static int parse_utf8(const char *text, size_t length, struct user_table *out, c
 	if (user_table_init(out, count) != 0)
 		return fail(trouble, -ENOMEM, "out of memory");
 	add_lines(out, lines, trouble);
-	return out->count > 0 ? 0 : -EINVAL;
+	return out->count > 0 || out->is_whole ? 0 : -EINVAL;
 }
 
 int user_file_parse(const char *bytes, size_t length, struct user_table *out,

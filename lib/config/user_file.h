@@ -25,8 +25,8 @@ struct user_table {
 };
 
 // Both fill *out, which the caller clears. `trouble` gets a cause and its remedy, or an empty text.
-// It names no user. They return 0 if the table has a user, even if lines were skipped. Else they
-// return a negative errno: -EAGAIN if the file has changed during the reading.
+// It names no user. They return 0 if the file is whole or has a user, even if lines were skipped.
+// Else they return a negative errno: -EAGAIN if the file has changed during the reading.
 int user_file_read(
 	const char *path, struct user_table *out, char trouble[static USER_FILE_TROUBLE_SIZE]);
 int user_file_parse(const char *bytes, size_t length, struct user_table *out,

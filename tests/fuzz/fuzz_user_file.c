@@ -37,7 +37,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct user_table table;
 	const int result = user_file_parse((const char *)data, size, &table, trouble);
 
-	DEMAND((result == 0) == (table.count > 0) && table.count < table.size);
+	DEMAND((result == 0) == (table.count > 0 || table.is_whole) && table.count < table.size);
 	DEMAND(trouble[0] != 0 || (result == 0 && table.is_whole));
 	user_table_clear(&table);
 	parse_with_good_user(data, size);

@@ -213,7 +213,8 @@ static void read_exported(struct reader *reader, const struct config *old)
 		return;
 	reader->old = old;
 	reader->file->is_exported =
-		user_file_read(old->turn.user_file, &reader->exported, trouble) == 0;
+		user_file_read(old->turn.user_file, &reader->exported, trouble) == 0 &&
+		reader->exported.count > 0;
 	if (trouble[0] != 0)
 		status_warn(
 			reader->warnings, "[turn] user-file %s: %s", old->turn.user_file, trouble);

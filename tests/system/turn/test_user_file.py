@@ -111,6 +111,22 @@ def _():
     expect("after a restart with half a file", (admits("gina"), "half-written" in warning()), (True, True))
 
 
+@check("text inside a quoted name is no row, and a stray quote hides no other row")
+def _():
+    write(f'"x\n{rows("forged")}"",""y",{key("x")}\n"stray,{key("stray")}\n{rows("olga")}"paul",{key("paul")}\nend\n')
+    wait_for_user("paul")
+    expect("the others", (admits("olga"), admits("forged"), "skipped lines: 1" in warning()), (True, False, True))
+
+
+@check("a whole file without users removes the last one")
+def _():
+    write("name,hmackey\nend\n")
+    wait_for_warning("has no user")
+    expect("the last user", (admits("paul"), "earlier users stay" in warning()), (False, False))
+    write(rows("gina") + "end\n")
+    wait_for_user("gina")
+
+
 @check("calls go on when a reload moves their users from the configuration into the file")
 def _():
     def reload(text):
