@@ -41,8 +41,7 @@ static void release_port(struct turn_core *core, struct turn_allocation *allocat
 {
 	if (allocation->pool[slot] == TURN_NO_POOL)
 		return;
-	relay_pool_change(&core->pools[allocation->pool[slot]], allocation->port[slot],
-		RELAY_PORT_ALLOCATED, RELAY_PORT_FREE);
+	relay_pool_give_back(&core->pools[allocation->pool[slot]], allocation->port[slot]);
 	allocation->pool[slot] = TURN_NO_POOL;
 }
 

@@ -66,6 +66,7 @@ struct turn_core {
 	struct peer_rules peers;
 	struct relay_pool pools[CONFIG_LISTEN_MAX]; // one per own listen address, same order
 	unsigned pool_count;
+	uint64_t next_rest_step_ms;       // when relay_pool_step is due
 	struct turn_steering steering[2]; // [0] IPv4, [1] IPv6
 	struct quota credential_quota, prefix_quota;
 	struct id_table allocations; // id -> struct turn_allocation

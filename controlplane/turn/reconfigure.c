@@ -100,6 +100,7 @@ void turn_core_reconfigure(struct turn_core *core, struct turn_change *change)
 			struct relay_pool pool = core->pools[i];
 			core->pools[i] = change->pools[i];
 			turn_pool_steer(core, &core->pools[i]);
+			relay_pool_inherit_rest(&core->pools[i], &pool);
 			change->pools[i] = pool;
 		}
 	}

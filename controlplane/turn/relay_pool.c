@@ -6,19 +6,31 @@
 #include <errno.h>
 #include <sodium.h>
 #include <stdlib.h>
+#include <string.h>
 
 // Order matters: EVEN and BOTH are neighbours, so all pairs with a free even port are one interval.
 enum { CLASS_NONE = 0, CLASS_EVEN = 1, CLASS_BOTH = 2, CLASS_ODD = 3 };
+
+// REST_AGAIN: a snapshot has taken the resting port, and it was given back once more.
+enum rest { REST_NONE, REST_QUEUED, REST_AGAIN };
+
+// With fewer ports to draw from, a home takes back those that have rested for one step.
+enum { CHOICES_ENOUGH = 64 };
 
 static uint32_t index_of(const struct relay_pool *pool, uint16_t port)
 {
 	return (uint32_t)port - (pool->first & ~1u);
 }
 
+static bool can_be_drawn(const struct relay_pool *pool, uint32_t index)
+{
+	return pool->state[index] == RELAY_PORT_FREE && pool->rest.state[index] == REST_NONE;
+}
+
 static unsigned class_of(const struct relay_pool *pool, uint32_t pair)
 {
-	bool even = pool->state[pair * 2] == RELAY_PORT_FREE;
-	bool odd = pool->state[pair * 2 + 1] == RELAY_PORT_FREE;
+	bool even = can_be_drawn(pool, pair * 2);
+	bool odd = can_be_drawn(pool, pair * 2 + 1);
 	if (even)
 		return odd ? CLASS_BOTH : CLASS_EVEN;
 	return odd ? CLASS_ODD : CLASS_NONE;
@@ -61,6 +73,58 @@ static void set_state(struct relay_pool *pool, uint32_t index, enum relay_port_s
 	move_class(pool, index / 2, before, class_of(pool, index / 2));
 }
 
+static void set_rest(struct relay_pool *pool, uint32_t index, enum rest rest)
+{
+	const unsigned before = class_of(pool, index / 2);
+	pool->rest.state[index] = (uint8_t)rest;
+	move_class(pool, index / 2, before, class_of(pool, index / 2));
+	if (rest == REST_QUEUED)
+		pool->rest.queue[pool->rest.added++ % (pool->pairs * 2)] = (uint16_t)index;
+}
+
+// Ends the rest of the ports that were queued before pool->rest.added had this value.
+static void wake_until(struct relay_pool *pool, uint64_t added)
+{
+	while (pool->rest.removed < added) {
+		const uint32_t index = pool->rest.queue[pool->rest.removed++ % (pool->pairs * 2)];
+		set_rest(pool, index,
+			pool->rest.state[index] == REST_AGAIN ? REST_QUEUED : REST_NONE);
+	}
+}
+
+void relay_pool_give_back(struct relay_pool *pool, uint16_t port)
+{
+	if (!relay_pool_change(pool, port, RELAY_PORT_ALLOCATED, RELAY_PORT_FREE))
+		return;
+	const uint32_t index = index_of(pool, port);
+	set_rest(pool, index, pool->rest.state[index] == REST_NONE ? REST_QUEUED : REST_AGAIN);
+}
+
+void relay_pool_inherit_rest(struct relay_pool *pool, const struct relay_pool *earlier)
+{
+	for (uint64_t i = earlier->rest.removed; i < earlier->rest.added; i++) {
+		const uint16_t port = (uint16_t)((earlier->first & ~1u) +
+						 earlier->rest.queue[i % (earlier->pairs * 2)]);
+		if (relay_pool_state(pool, port) == RELAY_PORT_FREE)
+			set_rest(pool, index_of(pool, port), REST_QUEUED);
+	}
+}
+
+void relay_pool_step(struct relay_pool *pool)
+{
+	uint64_t *before = pool->rest.added_before;
+	memmove(before + 1, before, RELAY_REST_STEPS * sizeof(*before));
+	before[0] = pool->rest.added;
+	wake_until(pool, before[RELAY_REST_STEPS]);
+}
+
+bool relay_pool_wake(struct relay_pool *pool)
+{
+	const uint64_t resting = pool->rest.added - pool->rest.removed;
+	wake_until(pool, pool->rest.added - resting / 2);
+	return resting > 0;
+}
+
 // Lays the permutation out anew: a counting sort by home and class.
 static void group(struct relay_pool *pool, uint32_t homes)
 {
@@ -92,8 +156,10 @@ int relay_pool_init(
 	pool->place = calloc(pool->pairs, sizeof(*pool->place));
 	pool->state = calloc((size_t)pool->pairs * 2, sizeof(*pool->state));
 	pool->home = calloc(pool->pairs, sizeof(*pool->home));
+	pool->rest.state = calloc((size_t)pool->pairs * 2, sizeof(*pool->rest.state));
+	pool->rest.queue = calloc((size_t)pool->pairs * 2, sizeof(*pool->rest.queue));
 	if (pool->order == NULL || pool->place == NULL || pool->state == NULL ||
-		pool->home == NULL) {
+		pool->home == NULL || pool->rest.state == NULL || pool->rest.queue == NULL) {
 		relay_pool_free(pool);
 		return -ENOMEM;
 	}
@@ -110,6 +176,8 @@ void relay_pool_free(struct relay_pool *pool)
 	free(pool->place);
 	free(pool->state);
 	free(pool->home);
+	free(pool->rest.state);
+	free(pool->rest.queue);
 	*pool = (struct relay_pool){0};
 }
 
@@ -203,6 +271,8 @@ static uint32_t own_choices(
 	*home = pool->homes == 1 ? 0 : worker;
 	if (*home >= pool->homes)
 		return 0;
+	if (choices_of(pool, *home, wish).total < CHOICES_ENOUGH)
+		wake_until(pool, pool->rest.added_before[1]);
 	if (choices_of(pool, *home, wish).total == 0)
 		*home += pool->homes;
 	return choices_of(pool, *home, wish).total;

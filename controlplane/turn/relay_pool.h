@@ -17,6 +17,10 @@
 //
 // Each home has a second group for the ports to avoid, which the kernel may give to other programs.
 // A draw takes from it only if the home's first group is empty.
+//
+// Rest. Peers go on sending to a port after its call has ended (RFC 6888 REQ-8). So such a port is
+// free, but is not drawn for two minutes. It waits in a queue, and its pair's class counts it as
+// taken. If a home has few ports left, 30 s are enough: a WebRTC peer stops by then (RFC 7675).
 #pragma once
 
 #include "lib/net/address.h"
@@ -39,6 +43,8 @@ enum {
 	RELAY_POOL_PAIRS = 32768,  // of all ports there are
 	RELAY_POOL_GROUPS_MAX = 2 * RELAY_POOL_HOMES_MAX,
 	RELAY_HOME_NOBODY = 0xFF,
+	RELAY_REST_STEP_MS = 30000,
+	RELAY_REST_STEPS = 4,
 };
 
 struct relay_pool {
@@ -53,6 +59,13 @@ struct relay_pool {
 	uint32_t start[RELAY_POOL_GROUPS_MAX * RELAY_PAIR_CLASSES + 1];
 	uint32_t count[RELAY_PORT_STATES];
 	uint64_t avoided_version;
+	struct {
+		uint8_t *state;  // enum rest per port of all pairs
+		uint16_t *queue; // a ring of indexes into `state`, with a place for each
+		uint64_t added, removed;
+		uint64_t added_before[RELAY_REST_STEPS +
+				      1]; // `added` at the last steps, latest first
+	} rest;
 };
 
 // first <= last, host order. 0 or -ENOMEM.
@@ -79,6 +92,15 @@ int relay_pool_take(struct relay_pool *pool, bool even, unsigned worker, uint16_
 // A random pair with both halves free: the even port becomes allocated, the next one reserved.
 // 0, 1 or -ENOSPC as above.
 int relay_pool_take_pair(struct relay_pool *pool, unsigned worker, uint16_t *even_port);
+// Frees an allocated port, and lets it rest.
+void relay_pool_give_back(struct relay_pool *pool, uint16_t port);
+// Lets a free port rest if it does so in the pool of an earlier range.
+void relay_pool_inherit_rest(struct relay_pool *pool, const struct relay_pool *earlier);
+// Ends the rests that are over. Call it each RELAY_REST_STEP_MS, or later.
+void relay_pool_step(struct relay_pool *pool);
+// Ends the rest of the older half of the resting ports, for a draw that has failed. Returns false
+// if no port rests.
+bool relay_pool_wake(struct relay_pool *pool);
 // Whether a port of the range is as good for this worker as any.
 bool relay_pool_is_home(const struct relay_pool *pool, uint16_t port, unsigned worker);
 // Moves one port from state `from` to state `to`; false when it is not in `from` (or not in the

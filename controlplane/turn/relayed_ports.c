@@ -94,7 +94,7 @@ static unsigned list_pools(const struct turn_core *core, const struct turn_reque
 
 // Takes a port of one family. Returns 0 or an error code. The first pass looks for a port that
 // steers to the worker. It changes only between public addresses, because the same peers reach
-// those.
+// those. The second pass takes any port, and a resting one last.
 static unsigned take_port(struct turn_core *core, const struct turn_request *request, unsigned slot,
 	struct turn_allocation *allocation)
 {
@@ -107,8 +107,12 @@ static unsigned take_port(struct turn_core *core, const struct turn_request *req
 		for (unsigned i = 0; i < count; i++) {
 			if (pass == 0 && i > 0 && !(may_change && is_public(core, pools[i])))
 				continue;
-			const int result = draw_unused(core, &core->pools[pools[i]], request,
-				pass > 0, &allocation->port[slot]);
+			struct relay_pool *pool = &core->pools[pools[i]];
+			int result;
+			do
+				result = draw_unused(
+					core, pool, request, pass > 0, &allocation->port[slot]);
+			while (result < 0 && pass > 0 && relay_pool_wake(pool));
 			if (result < 0)
 				continue;
 			if (result > 0)

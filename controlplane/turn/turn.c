@@ -83,8 +83,9 @@ static void forget_allocations(struct turn_core *core)
 	for (unsigned i = 0; i < core->pool_count; i++) {
 		struct relay_pool *pool = &core->pools[i];
 		for (uint32_t port = pool->first; port <= pool->last; port++) {
-			enum relay_port_state state = relay_pool_state(pool, (uint16_t)port);
-			relay_pool_change(pool, (uint16_t)port, state, RELAY_PORT_FREE);
+			relay_pool_give_back(pool, (uint16_t)port);
+			relay_pool_change(
+				pool, (uint16_t)port, RELAY_PORT_RESERVED, RELAY_PORT_FREE);
 		}
 	}
 	id_table_clear(&core->allocations);
@@ -452,7 +453,14 @@ uint64_t turn_core_tick(struct turn_core *core, uint64_t now_ms)
 		&core->reservations, now_ms, over, sizeof(over) / sizeof(over[0]));
 	for (size_t i = 0; i < count; i++)
 		turn_reservation_release(core, &over[i]);
+	if (now_ms >= core->next_rest_step_ms) {
+		core->next_rest_step_ms = now_ms + RELAY_REST_STEP_MS;
+		for (unsigned i = 0; i < core->pool_count; i++)
+			relay_pool_step(&core->pools[i]);
+	}
 	uint64_t next = turn_in_flight_give_up(&core->in_flight, now_ms);
+	if (core->next_rest_step_ms < next)
+		next = core->next_rest_step_ms;
 	if (core->reservations.next_expiry_ms < next)
 		next = core->reservations.next_expiry_ms;
 	uint64_t rotation = core->authentication.nonces.made_ms + NONCE_LIFETIME_MS;
