@@ -179,7 +179,8 @@ static bool within_quota(struct turn_core *core, const struct turn_request *requ
 	const struct reservation *held = reservations_find(&core->reservations, request->token);
 	bool own_credential = held != NULL && held->credential_tag == request->credential_tag;
 	bool own_prefix = held != NULL && held->prefix_tag == request->prefix_tag;
-	if (!own_credential &&
+	const bool is_exempt = request->is_shared && core->config->turn.quota == CONFIG_QUOTA_AUTO;
+	if (!own_credential && !is_exempt &&
 		!quota_allows(&core->credential_quota, request->credential_tag, more)) {
 		turn_count(core, TURN_COUNTER_over_quota);
 		return false;
@@ -369,6 +370,8 @@ void turn_allocate(struct turn_core *core, struct turn_call *call)
 	}
 	if (!request->authenticated)
 		request->flags |= API_ALLOCATION_OPEN;
+	if (core->config->turn.icmp_errors)
+		request->flags |= API_ALLOCATION_ICMP_ERRORS;
 	if (request->reserve_next)
 		request->flags |= API_ALLOCATION_HAS_RESERVATION;
 	struct turn_allocation *allocation = new_allocation(core, request);

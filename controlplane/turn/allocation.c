@@ -22,6 +22,8 @@ int turn_lifetime(const struct turn_core *core, struct turn_call *call, bool *ze
 	const bool is_granted =
 		asked > (call->request.tenant == API_TENANT_PROBE ? 0 : TURN_DEFAULT_LIFETIME_S);
 	call->request.lifetime_s = is_granted ? asked : TURN_DEFAULT_LIFETIME_S;
+	if (call->request.lifetime_s > call->lifetime_max_s)
+		call->request.lifetime_s = (uint32_t)call->lifetime_max_s;
 	return 0;
 }
 

@@ -370,6 +370,7 @@ static bool identify(const struct authentication *authentication,
 		return false;
 	if (user != NULL) {
 		result->failure = AUTHENTICATION_WRONG_PASSWORD;
+		result->is_shared = true;
 		attempt->name = user->user.name;
 		attempt->name_length = user->name_length;
 		const struct stun_key *key =
@@ -412,8 +413,8 @@ static bool identify(const struct authentication *authentication,
 		return false;
 	result->rest_user = rest.user;
 	result->rest_user_length = rest.user_length;
-	result->expired = rest.expiry <= input->wall_s;
-	result->endless = rest.expiry > REST_NAME_TIME_MAX;
+	result->is_shared = rest.user_length == attempt->name_length;
+	result->expiry_s = rest.expiry;
 	return true;
 }
 

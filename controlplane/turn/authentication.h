@@ -74,8 +74,8 @@ struct authentication_result {
 	bool by_token;                       // of key_id and nonce
 	uint32_t key_id;
 	uint8_t nonce[TOKEN_NONCE_SIZE];
-	bool expired;        // a genuine REST credential whose time is over; error is 0 then
-	bool endless;        // one whose expiry has more than ten digits, as milliseconds have
+	uint64_t expiry_s;   // of a genuine REST credential, in UNIX time; error is 0 also after it
+	bool is_shared;      // many clients may have the name: a `user` line, or an expiry alone
 	struct stun_key key; // wipe with stun_key_wipe; of the credential, also with error 438
 	enum authentication_integrity integrity; // for replies
 	// The credential's name; borrows the message or the configuration.

@@ -100,6 +100,7 @@ struct turn_call {
 	const struct stun_message *message;
 	const struct api_allocation_context *context; // allocation_id 0: none
 	uint64_t now_ms;
+	uint64_t lifetime_max_s; // what the credential allows; not 0
 	bool is_plain_tcp;
 };
 
@@ -113,6 +114,12 @@ bool turn_is_from_relay(const struct turn_core *core, const struct turn_request 
 static inline void turn_count(struct turn_core *core, enum turn_counter counter)
 {
 	core->counters[counter]++;
+}
+
+static inline uint32_t turn_user_quota(const struct config *config)
+{
+	return config->turn.quota == CONFIG_QUOTA_AUTO ? CONFIG_QUOTA_OF_PERSON
+						       : config->turn.quota;
 }
 
 // Notes the counters when a minute is over. Returns when the next one is.

@@ -91,7 +91,7 @@ void turn_core_reconfigure(struct turn_core *core, struct turn_change *change)
 	core->authentication.nonces = earlier.nonces;
 	change->authentication = earlier; // freed below
 	peer_rules_reconfigure(&core->peers, config);
-	core->credential_quota.limit = config->turn.quota;
+	core->credential_quota.limit = turn_user_quota(config);
 	core->prefix_quota.limit = config->turn.prefix_quota;
 	if (change->other_ports) {
 		peer_rules_earlier_ports(&core->peers, core->pools[0].first, core->pools[0].last);

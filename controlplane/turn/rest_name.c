@@ -15,9 +15,13 @@ static bool read_number(const char *text, size_t length, uint64_t *out)
 	return length > 0 && length <= DIGITS_MAX;
 }
 
-static bool is_time(uint64_t number)
+// Returns the number of the units in a second, for a time from 2001 to 2286. Else UINT64_MAX.
+static uint64_t unit_of(uint64_t number)
 {
-	return number >= UINT64_C(1000000000) && number <= REST_NAME_TIME_MAX;
+	for (uint64_t unit = 1; unit <= 1000000; unit *= 1000)
+		if (number / unit >= UINT64_C(1000000000) && number / unit <= REST_NAME_TIME_MAX)
+			return unit;
+	return UINT64_MAX;
 }
 
 bool rest_name_parse(const char *name, size_t length, struct rest_name *out)
@@ -30,7 +34,7 @@ bool rest_name_parse(const char *name, size_t length, struct rest_name *out)
 	uint64_t first_number, last_number;
 	bool has_first = read_number(name, first_length, &first_number);
 	bool has_last = last > 0 && read_number(name + last, length - last, &last_number);
-	if (has_first && (is_time(first_number) || !has_last || !is_time(last_number))) {
+	if (has_first && (!has_last || unit_of(first_number) <= unit_of(last_number))) {
 		size_t behind = first_length < length ? first_length + 1 : length;
 		*out = (struct rest_name){first_number, name + behind, length - behind};
 	} else if (has_last) {
@@ -38,6 +42,8 @@ bool rest_name_parse(const char *name, size_t length, struct rest_name *out)
 	} else {
 		return false;
 	}
+	if (unit_of(out->expiry) != UINT64_MAX)
+		out->expiry /= unit_of(out->expiry);
 	if (out->user_length == 0) {
 		out->user = name;
 		out->user_length = length;

@@ -5,7 +5,8 @@
 //
 // The first field is the expiry if it is a number of ten digits, as every time from 2001 to 2286
 // is. So no NAME can turn an "EXPIRY:NAME" into the other order. Else the last field is the expiry
-// if it is such a number, and else whichever of the two is a number.
+// if it is such a number. The same follows for milliseconds, which have 13 digits, and for
+// microseconds, which have 16. Else the expiry is whichever of the two is a number.
 #pragma once
 
 #include <stdbool.h>

@@ -5,6 +5,7 @@
 #include "controlplane/turn/turn.h"
 
 #include "controlplane/turn/private.h"
+#include "controlplane/turn/rest_name.h"
 #include "controlplane/turn/stun_reply.h"
 #include "dataplane/api/ways.h"
 #include "lib/net/special_ranges.h"
@@ -24,7 +25,7 @@ struct turn_core *turn_core_create(const struct config *config, const struct tur
 	core->config = config;
 	core->output = *output;
 	peer_rules_init(&core->peers, config);
-	quota_init(&core->credential_quota, config->turn.quota);
+	quota_init(&core->credential_quota, turn_user_quota(config));
 	quota_init(&core->prefix_quota, config->turn.prefix_quota);
 	core->credential_quota.told_apart = TURN_TAG_USER_BITS;
 	id_table_init(&core->allocations, sizeof(struct turn_allocation));
@@ -253,6 +254,23 @@ static bool names_probe(const struct turn_core *core, const struct turn_call *ca
 	       name.length == strlen(user) && sodium_memcmp(name.value, user, name.length) == 0;
 }
 
+// Limits the lifetime by the expiry of a REST credential. Returns false if it is too late for this
+// request. An expired credential serves only its own allocation, for [turn] credential-grace.
+static bool take_expiry(
+	struct turn_core *core, struct turn_call *call, uint64_t expiry_s, uint64_t wall_s)
+{
+	const uint64_t end_s = expiry_s + core->config->turn.credential_grace;
+	const bool is_own = call->context->allocation_id != 0 &&
+			    call->context->credential_tag == call->request.credential_tag;
+
+	if (wall_s >= (is_own ? end_s : expiry_s))
+		return false;
+	if (expiry_s > REST_NAME_TIME_MAX && call->request.method == STUN_ALLOCATE)
+		turn_count(core, TURN_COUNTER_endless_credentials);
+	call->lifetime_max_s = end_s - wall_s;
+	return true;
+}
+
 // True when the request may go on; otherwise it has been answered.
 static bool authenticate(struct turn_core *core, struct turn_call *call, uint64_t wall_s)
 {
@@ -292,13 +310,8 @@ static bool authenticate(struct turn_core *core, struct turn_call *call, uint64_
 		choose_tenant(core, call, &result);
 		request->credential_tag =
 			credential_tag(core, call->context, &result, request->tenant);
-		if (result.endless && request->method == STUN_ALLOCATE)
-			turn_count(core, TURN_COUNTER_endless_credentials);
-		// A credential that was good when the allocation was made goes on serving it, and
-		// nothing else: a call does not end because its credential did.
-		if (result.expired &&
-			(call->context->allocation_id == 0 ||
-				call->context->credential_tag != request->credential_tag)) {
+		request->is_shared = result.is_shared;
+		if (result.rest_user != NULL && !take_expiry(core, call, result.expiry_s, wall_s)) {
 			request->authenticated = false;
 			result.error = 401;
 			turn_count(core, TURN_COUNTER_expired_credentials);
@@ -376,6 +389,7 @@ void turn_core_punt(struct turn_core *core, const struct api_punt *punt, const u
 	struct turn_call call = {.message = &message,
 		.context = &punt->allocation,
 		.now_ms = now_ms,
+		.lifetime_max_s = UINT64_MAX,
 		.is_plain_tcp = punt->is_plain_tcp != 0,
 		.request = {.client = punt->source,
 			.server = punt->destination,

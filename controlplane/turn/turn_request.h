@@ -30,6 +30,7 @@ struct turn_request {
 	enum authentication_integrity integrity;
 	struct stun_key key;
 	uint64_t credential_tag; // 0: open
+	bool is_shared;          // many clients may have its name
 	uint64_t prefix_tag;
 	uint16_t tenant; // its number
 	bool tenant_lacks_number;

@@ -16,10 +16,8 @@ void turn_warnings_gather(const struct turn_core *core, struct warnings *warning
 	if (endless)
 		status_warn(warnings,
 			"%llu credentials of the last %d minutes never expire, because their time "
-			"seems "
-			"to be in milliseconds: have the application server write seconds, then "
-			"change "
-			"[turn] secret",
+			"is centuries ahead: have the application server write seconds of UNIX "
+			"time, then change [turn] secret",
 			(unsigned long long)endless, TURN_RECENT_MINUTES);
 	if (turn_core_recent(core, TURN_COUNTER_allocate_ok) ||
 		turn_core_recent(core, TURN_COUNTER_refresh_ok))

@@ -10,10 +10,11 @@
 enum { API_PERMISSIONS_MAX = 32 };
 
 // Flags of an allocation, chosen by the control plane, given back in every punt's context; the
-// dataplane reads only the tenant, from API_TENANT_SHIFT on.
+// dataplane reads only API_ALLOCATION_ICMP_ERRORS, and the tenant from API_TENANT_SHIFT on.
 enum {
 	API_ALLOCATION_HAS_RESERVATION = 1, // EVEN-PORT with R was granted
 	API_ALLOCATION_OPEN = 2,            // made without authentication
+	API_ALLOCATION_ICMP_ERRORS = 4,     // its client gets Data indications with ICMP
 };
 
 // ---- installs ----

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // ICMP errors about datagrams that left from a relayed address: a Data indication with ICMP to the
-// client (RFC 8656 11.5). The router that sent the error needs no permission; the peer that the
-// quoted datagram was sent to does. Owner worker.
+// client (RFC 8656 11.5), if its allocation has API_ALLOCATION_ICMP_ERRORS. The router that sent
+// the error needs no permission; the peer that the quoted datagram was sent to does. Owner worker.
 #include "dataplane/stage/data_indication.h"
 #include "dataplane/stage/kernel.h"
 #include "dataplane/stage/path_mtu.h"
@@ -79,6 +79,9 @@ void stage_icmp_error(struct pass *pass, bool hand_off)
 			continue;
 		}
 		path_mtu_of_peer(pass, slot, h->family, &q);
-		indicate(pass, at, a, &q);
+		if (a->api_flags & API_ALLOCATION_ICMP_ERRORS)
+			indicate(pass, at, a, &q);
+		else
+			pass_drop(pass, at, DROP_icmp_errors_off);
 	}
 }

@@ -186,6 +186,10 @@ struct config_machines {
 };
 
 // Each member has a row in the section_*.c of its section, with its range, default and meaning.
+// [turn] quota = auto: a name that stands for one person has CONFIG_QUOTA_OF_PERSON allocations,
+// and a shared name has no limit.
+enum { CONFIG_QUOTA_OF_PERSON = 64, CONFIG_QUOTA_MAX = 1000000, CONFIG_QUOTA_AUTO };
+
 struct config {
 	struct {
 		char name[CONFIG_NAME_SIZE];
@@ -233,7 +237,7 @@ struct config {
 		uint16_t relay_first, relay_last; // none of the other ports lies between them
 	} address;
 	struct {
-		unsigned enabled, udp, stun, security_features; // 0 or 1
+		unsigned enabled, udp, stun, security_features, icmp_errors; // 0 or 1
 		char realm[CONFIG_REALM_SIZE];
 		unsigned auth; // set of enum config_auth; not empty if enabled
 		char secrets[CONFIG_SECRETS_MAX][CONFIG_SECRET_SIZE];
@@ -251,10 +255,11 @@ struct config {
 		uint16_t channel_last; // the highest channel number that clients may bind
 		// Seconds. A nonce_lifetime of 0: as long as the client's allocation.
 		unsigned max_lifetime, permission_lifetime, channel_lifetime, nonce_lifetime;
-		unsigned quota;          // 0: no limit
-		unsigned prefix_quota;   // 0: no limit
-		unsigned total_quota;    // 0: no limit
-		unsigned default_family; // NET_UNSPECIFIED: auto; see config_default_family
+		unsigned credential_grace; // seconds that an allocation may outlive its credential
+		unsigned quota;            // 0: no limit; or CONFIG_QUOTA_AUTO
+		unsigned prefix_quota;     // 0: no limit
+		unsigned total_quota;      // 0: no limit
+		unsigned default_family;   // NET_UNSPECIFIED: auto; see config_default_family
 		unsigned alternate_count;
 		struct config_alternate alternates[CONFIG_ALTERNATES_MAX];
 	} turn;

@@ -4,6 +4,26 @@
 #include "lib/config/parser.h"
 #include "lib/config/printer.h"
 #include "lib/config/turn_values.h"
+#include "lib/config/typed.h"
+
+#include <string.h>
+
+static void parse_quota(struct config_parser *parser, const char *value)
+{
+	if (typed_same_name("auto", value, strlen(value)))
+		parser->config->turn.quota = CONFIG_QUOTA_AUTO;
+	else
+		config_parse_plain(parser, value);
+}
+
+static void print_quota(const struct config *config, unsigned item, struct config_printer *out)
+{
+	(void)item;
+	if (config->turn.quota == CONFIG_QUOTA_AUTO)
+		out->text(out, "auto");
+	else
+		out->number(out, config->turn.quota);
+}
 
 static void parse_allocation_bandwidth(struct config_parser *parser, const char *value)
 {
@@ -119,15 +139,16 @@ static const struct config_key keys[] = {
 			"- `token`: a [token](#tokens) of this relay for each allocation.\n"
 			"- `open`: no proof. Everybody may relay, so use `open` only in closed "
 			"networks and tests.",
-		.details = "With `rest`, the user name is `EXPIRY:NAME`, `NAME:EXPIRY` or "
-			   "`EXPIRY`. The expiry is in seconds of UNIX time. The password is the "
-			   "base64 text of HMAC-SHA1 over the user name, keyed with a `secret`. If "
-			   "`NAME` can consist of ten digits, use `EXPIRY:NAME`, because the relay "
-			   "reads ten leading digits as the expiry. A credential whose expiry is "
-			   "in milliseconds stays valid for thousands of years.\n\n"
-			   "With `token`, the user name is `t.` and the base64url text of key id "
-			   "and nonce. The password is the base64url text of the token's key. A "
-			   "second Allocate with the same token gets error 486.",
+		.details =
+			"With `rest`, the user name is `EXPIRY:NAME`, `NAME:EXPIRY` or "
+			"`EXPIRY`. The expiry is UNIX time in seconds, or in milliseconds if it "
+			"has 13 digits, or in microseconds with 16. The password is the "
+			"base64 text of HMAC-SHA1 over the user name, keyed with a `secret`. If "
+			"`NAME` can consist of ten digits, use `EXPIRY:NAME` and seconds, "
+			"because the relay takes the first field of ten digits for the expiry.\n\n"
+			"With `token`, the user name is `t.` and the base64url text of key id "
+			"and nonce. The password is the base64url text of the token's key. A "
+			"second Allocate with the same token gets error 486.",
 	},
 	{
 		.name = "secret",
@@ -225,6 +246,16 @@ static const struct config_key keys[] = {
 		.help = "Longest lifetime of an allocation.",
 	},
 	{
+		.name = "credential-grace",
+		CONFIG_NUMBER(turn.credential_grace, 0, 3650 * 86400),
+		.unit = &config_seconds,
+		.usual = "86400",
+		.help = "How long an allocation can go on after its `rest` credential has expired.",
+		.details =
+			"An expired credential never gets a new allocation. For a stream that "
+			"runs for weeks, give its credential a later expiry, or raise this value.",
+	},
+	{
 		.name = "permission-lifetime",
 		CONFIG_NUMBER(turn.permission_lifetime, 1, CONFIG_LIFETIME_MAX),
 		.unit = &config_seconds,
@@ -263,12 +294,30 @@ static const struct config_key keys[] = {
 			"coturn.",
 	},
 	{
+		.name = "icmp-errors",
+		CONFIG_CHOICE(turn.icmp_errors, config_yes_no),
+		.usual = "no",
+		.help = "Whether a client gets a Data indication for each ICMP error about its "
+			"packets to a peer.",
+		.details = "RFC 8656 asks for these indications, but pion stops reading at the "
+			   "first one. The relay learns path MTUs with either value. A change "
+			   "applies to new allocations.",
+	},
+	{
 		.name = "quota",
-		CONFIG_NUMBER(turn.quota, 0, 1000000),
-		.usual = "64",
-		.help = "Maximum number of allocations of one user. 0: no limit.",
-		.details = "All `rest` credentials with the same name count as one user. Each "
-			   "credential without a name counts as a separate user.",
+		CONFIG_NUMBER(turn.quota, 0, CONFIG_QUOTA_MAX),
+		.parse = parse_quota,
+		.print = print_quota,
+		.usual = "auto",
+		.values = "`auto`, or 0 to 1000000",
+		.help = "Maximum number of allocations of one user. 0: no limit.\n\n"
+			"With `auto`, a name that stands for one person has 64. That is the `NAME` "
+			"of a `rest` credential, or a user of `user-file`. A `user` line and a "
+			"`rest` credential without a name have no limit, because many clients may "
+			"share them.",
+		.details = "A number applies to each user. All `rest` credentials with the same "
+			   "name count as one user. Each credential without a name counts as a "
+			   "separate user.",
 	},
 	{
 		.name = "prefix-quota",

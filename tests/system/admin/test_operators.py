@@ -47,9 +47,9 @@ def _():
     expect("reload", lab.relayctl("reload").returncode, 0)
 
 
-@check("credentials whose expiry is in milliseconds are served, counted and warned of")
+@check("credentials whose expiry is centuries ahead are served, counted and warned of")
 def _():
-    for now, count in (time.time(), 0), (time.time() * 1000, 1):
+    for now, count in (time.time(), 0), (time.time() * 100, 1):
         user, password = rest_credentials(lab.LAB_SECRET, now=now)
         expect("Allocate", lab.client(user=user, password=password).allocate().code, 0)
         expect("warnings", len(warned("1 credentials of the last 5 minutes never expire")), count)

@@ -10,7 +10,9 @@ At the end the relay's namespace is a cloud provider's, and the machine behind i
 
     client, peer == switch == r0 relay (11.0.0.9 <-> 10.0.0.5) v1 == v0 cloud machine
 """
+import base64
 import contextlib
+import hmac
 import json
 import os
 import pathlib
@@ -18,6 +20,7 @@ import re
 import socket
 import struct
 import subprocess
+import time
 
 import lab
 from lab import expect
@@ -158,6 +161,43 @@ def a_new_relay_serves():
     machine.serve()
     talks(machine, lab.RELAY4)
     lab.wait_for(lambda: machine.status()["warnings"] == [], 10, f"no warning: {machine.status()['warnings']}")
+
+
+def signed_in(name):
+    """Returns a client with a REST credential of this name, from the secret that setup has made."""
+    secret = re.search(r"(?m)^secret = (\S+)", machine.read("/etc/blindrelay/blindrelay.conf"))[1]
+    password = base64.b64encode(hmac.digest(secret.encode(), str(name).encode(), "sha1")).decode()
+    return lab.client(user=str(name), password=password)
+
+
+@lab.check("with that file, an expiry in milliseconds counts")
+def _():
+    codes = [signed_in(f"{int(time.time() + ahead) * 1000}:alice").allocate().code for ahead in (3600, -3600)]
+    expect("an hour before and after it", codes, [0, 401])
+
+
+@lab.check("with that file, a client gets no indication of an ICMP error")
+def _():
+    def dropped():
+        return re.search(r"icmp_errors_off +1\b", machine.run("relayctl", "stats").stdout)
+    client, peer = signed_in(int(time.time()) + 3600), lab.udp("peer", lab.PEER4)
+    expect("codes", (client.allocate().code, client.permit((lab.PEER4, 9)).code), (0, 0))
+    client.send((lab.PEER4, 9), b"to a closed port")
+    lab.wait_for(dropped, 10, "the ICMP error")
+    peer.sendto(b"after it", client.relayed[0])
+    expect("the first message", client.receive(), ("data", lab.endpoint(peer), b"after it"))
+    peer.close()
+
+
+@lab.check("with that file, a meeting shares a name, and the next one gets other ports")
+def _():
+    name, ports = int(time.time()) + 3600, set()
+    for _ in range(6):
+        meeting = [signed_in(name) for _ in range(70)]
+        expect("codes", [client.allocate().code for client in meeting], [0] * 70)
+        ports |= {client.relayed[0][1] for client in meeting}
+        lab.release()
+    expect("different ports", len(ports), 420)
 
 
 @lab.check("the commands that credential and the pages print work with that file")

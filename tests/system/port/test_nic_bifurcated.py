@@ -116,7 +116,7 @@ def has_fallen_back(relay, logged, shown, driver="af_xdp"):
 
 @check("the port takes only the relay's whole datagrams; the kernel keeps TCP, other UDP, fragments and ICMP")
 def _():
-    with nic_lab.Relay("mlx5", 2, (4, 6), settings=["[address]", "relay-ports = 50001-50998"]) as relay:
+    with nic_lab.Relay("mlx5", 2, (4, 6), settings=["icmp-errors = yes", "[address]", "relay-ports = 50001-50998"]) as relay:
         expect("the port", [port(relay)[key] for key in ("driver", "kernel_interface", "exception_tap")],
                ["mlx5_pci", "eth0", False])
         for family in 4, 6:
@@ -285,7 +285,8 @@ def second_serves(relay, driver, size=100):
 
 @check("a NIC that is missing at the start becomes a DPDK port when its interface is up, with its MTU and ICMP errors")
 def _():
-    with nic_lab.Relay("mlx5", 2, (4,), memory=768, mtu=3000, uplinks=2, late=True, keep_calls="yes") as relay:
+    with nic_lab.Relay("mlx5", 2, (4,), memory=768, mtu=3000, uplinks=2, late=True, keep_calls="yes",
+                       settings=["icmp-errors = yes"]) as relay:
         call = begin_call(relay)
         with undisturbed(relay, call):
             relay.plug_in(1)

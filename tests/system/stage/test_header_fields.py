@@ -17,7 +17,7 @@ import lab
 from lab import check, endpoint, expect, receive
 from turn_client import *  # noqa: F403
 
-lab.enter()
+lab.enter(turn_lines="icmp-errors = yes")
 IP_MTU_DISCOVER, PMTU_NEVER, PMTU_ALWAYS = 10, 0, 2
 MARKS = 0xB8, 0xB9, 0xBA, 0xBB, 0x02, 0x00  # DSCP EF with each ECN codepoint, ECT(0) alone, nothing
 

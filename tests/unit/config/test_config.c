@@ -46,7 +46,7 @@ static void test_minimal_file_gets_documented_defaults(void **state)
 	assert_string_equal(c->turn.realm, "relay");
 	assert_int_equal(c->turn.channel_last, 0x4FFF);
 	assert_int_equal(c->turn.max_lifetime, 3600);
-	assert_int_equal(c->turn.quota, 64);
+	assert_int_equal(c->turn.quota, CONFIG_QUOTA_AUTO);
 	assert_int_equal(c->turn.prefix_quota, 2048);
 	assert_int_equal(c->turn.default_family, NET_UNSPECIFIED);
 	assert_int_equal(c->peers.allow_count, 0);

@@ -222,7 +222,7 @@ static void test_attack_path_mtu(void **state)
 	}
 }
 
-// The client hears of it as ever, and from then on by ICMP about its own packets.
+// The client gets no indication by default. It hears of the MTU by ICMP about its next packet.
 static void a_peer_behind_a_smaller_path(void **state)
 {
 	(void)state;
@@ -240,9 +240,7 @@ static void a_peer_behind_a_smaller_path(void **state)
 		run(&f);
 		assert_arrives(ip_of(family) + 8 + 1396);
 		too_big(0, 1340, 28 + 20 * family);
-		assert_int_equal(world.workers[0].stats.event[EVENT_icmp_relayed], 1);
-		struct seen s = seen_one();
-		assert_int_equal(s.destination.port, 40000);
+		assert_dropped(icmp_errors_off);
 		world_clear();
 		run(&f);
 		assert_refused(family, 1344);

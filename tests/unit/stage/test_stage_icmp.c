@@ -87,8 +87,10 @@ static void run_error(const struct error *e)
 
 static void open_permitted(unsigned c, unsigned p)
 {
+	struct api_allocation_install a = allocation_for(c, 1);
+	a.flags = API_ALLOCATION_ICMP_ERRORS;
 	world_open();
-	assert_int_equal(install_allocation_for(0, c, 1), 0);
+	assert_int_equal(install(0, API_ALLOCATION_INSTALL, &a, sizeof(a)), 0);
 	assert_int_equal(install_permission(0, 1, world_peer[p]), 0);
 	world_clear();
 }

@@ -180,6 +180,10 @@ static void test_rest_order(void **state)
 		{"1800003600:1000000123", true},  // a customer's number that could be a time
 		{"1799999999:1900000000", false}, // no name makes an expired credential live on
 		{"1799999999:x:1900000000", false}, {"1800003600000:bob", true}, // milliseconds
+		{"1799999999000:bob", false}, {"bob:1799999999000", false},
+		{"1799999999000", false}, {"1001:1800003600000", true},
+		{"1799999999000:4915112345678", false}, {"1800003600000000:bob", true},
+		{"1799999999000000:bob", false}, // microseconds
 	};
 	struct desk *desk = desk_open(REST);
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
@@ -264,6 +268,32 @@ static void test_refusals_are_counted_by_cause(void **state)
 	desk_close(desk);
 }
 
+static void test_an_allocation_ends_after_its_credential(void **state)
+{
+	(void)state;
+	static const struct {
+		const char *lines;
+		unsigned grace;
+	} cases[] = {{REST, 86400}, {REST "credential-grace = 30d\n", 30 * 86400},
+		{REST "credential-grace = 0\n", 0}};
+	char password[29];
+	stun_rest_password("new secret", "1800000100:u", 12, password);
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		struct desk *desk = desk_open(cases[i].lines);
+		log_in(desk, "1800000100:u", password);
+		desk_have_allocation(desk);
+		assert_int_equal(desk_u32(desk, STUN_LIFETIME), cases[i].grace ? 600 : 100);
+		desk->wall_s = 1800000100 + cases[i].grace - 7;
+		desk_request(desk, STUN_REFRESH);
+		desk_succeed(desk);
+		assert_int_equal(desk_u32(desk, STUN_LIFETIME), 7);
+		desk->wall_s += 7;
+		desk_request(desk, STUN_REFRESH);
+		desk_refuse(desk, 401);
+		desk_close(desk);
+	}
+}
+
 // A call outlives its credential, but nothing new begins with it.
 static void test_rest_expiry_of_a_live_allocation(void **state)
 {
@@ -343,6 +373,7 @@ int main(void)
 		cmocka_unit_test(test_hashed_user),
 		cmocka_unit_test(test_refusals_are_counted_by_cause),
 		cmocka_unit_test(test_rest_expiry_of_a_live_allocation),
+		cmocka_unit_test(test_an_allocation_ends_after_its_credential),
 		cmocka_unit_test(test_other_users_allocation),
 		cmocka_unit_test(test_the_relays_own_client),
 	};

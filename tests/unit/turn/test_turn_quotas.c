@@ -309,6 +309,29 @@ static void test_credential_quota(void **state)
 	desk_close(desk);
 }
 
+static void test_the_default_quota_spares_shared_names(void **state)
+{
+	(void)state;
+	static const struct {
+		const char *name, *quota;
+		unsigned code; // of the 65th allocation
+	} cases[] = {{"1800003600:bob", "", 486}, {"1800003600", "", 0}, {"1800003600:", "", 0},
+		{"stream", "", 0}, {"1800003600", "quota = 64", 486},
+		{"stream", "quota = 64", 486}};
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		char lines[200], password[29];
+		stun_rest_password("shared", cases[i].name, strlen(cases[i].name), password);
+		snprintf(lines, sizeof(lines),
+			"[turn]\nauth = rest static\nsecret = shared\nuser = stream:%s\n%s",
+			password, cases[i].quota);
+		struct desk *desk = desk_open(lines);
+		for (unsigned n = 0; n < 64; n++)
+			allocate_as(desk, cases[i].name, password, 0);
+		allocate_as(desk, cases[i].name, password, cases[i].code);
+		desk_close(desk);
+	}
+}
+
 static void test_reservation_counts(void **state)
 {
 	(void)state;
@@ -643,6 +666,7 @@ int main(void)
 		cmocka_unit_test(test_refusals_are_counted_by_setting),
 		cmocka_unit_test(test_prefix_quota),
 		cmocka_unit_test(test_credential_quota),
+		cmocka_unit_test(test_the_default_quota_spares_shared_names),
 		cmocka_unit_test(test_quota_counts_users_across_rest_credentials),
 		cmocka_unit_test(test_allocation_tagged_by_whole_name_stays_its_users),
 		cmocka_unit_test(test_reservation_counts),
