@@ -113,8 +113,9 @@ void client_take(
 	if (client->state != CLIENT_OPEN)
 		return;
 	if (!native && first == FIRST_STUN_RESPONSE) {
+		if (!requests_note_answer(client, datagram, length, front->now_ms))
+			return;
 		learn_lifetime(front, client, datagram, length);
-		requests_answered(client, datagram, length);
 	}
 	uint8_t *at =
 		queue_add(&client->queue, (uint32_t)frame.before + length + (uint32_t)frame.behind,
@@ -154,7 +155,7 @@ static ssize_t relay(
 		links_send(front, client, FRONT_DATAGRAM, piece.datagram, piece.length);
 		if (client->kind == STREAM_TURN && piece.datagram[0] == 0 &&
 			piece.datagram[1] < REQUESTS_END)
-			requests_keep(client, piece.datagram, piece.length);
+			requests_keep(client, piece.datagram, piece.length, front->now_ms);
 		count(front, FRONT_COUNT_received);
 		client->deadline_ms = front->now_ms + SILENT_MS;
 		bytes += piece.size;

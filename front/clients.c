@@ -305,6 +305,8 @@ static void judge(struct front *front, struct client *client)
 		clients_end(front, client,
 			client->state == CLIENT_NEW ? FRONT_COUNT_closed_unknown
 						    : FRONT_COUNT_closed_silent);
+	else
+		requests_repeat(front, client);
 }
 
 void clients_tick(struct front *front)

@@ -67,7 +67,6 @@ bool gap_work(struct front *front)
 		if (!links_have_room(front, client))
 			return false; // until the next tick at the latest
 		links_send(front, client, FRONT_KEPT, NULL, 0);
-		requests_repeat(front, client);
 	}
 	return front->gap.unnamed > 0;
 }

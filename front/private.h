@@ -16,8 +16,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-struct metrics;     // metrics.h
-struct tls_session; // tls.h
+struct kept_request; // requests.c
+struct metrics;      // metrics.h
+struct tls_session;  // tls.h
 struct tls_store;
 struct thread; // threads.c
 struct uring;  // uring.h
@@ -28,6 +29,7 @@ enum {
 	FIRST_MS = 10000,   // until the first message
 	SILENT_MS = 60000,  // without an allocation
 	STUCK_MS = 30000,   // nothing could be sent
+	REQUEST_MS = 39500, // until a client gives a request up (RFC 8489 6.2.2)
 	PREFIXES = 1 << 16, // places of counters; two prefixes may share one
 	// Listeners: one for each listen address and port, then those of [front] listen.
 	LISTENERS_OF_PORTS = FRONT_LISTEN_MAX * FRONT_PORTS_MAX,
@@ -68,8 +70,8 @@ struct client {
 	bool once;     // epoll tells of each segment once (EPOLLET)
 	bool proxied;  // the address is from a PROXY header
 	bool pins;     // it wants the TLS key of relay-services, so a tunnel would look forged
-	uint16_t requests_length;
-	uint8_t *requests; // that have no answer yet (requests.c); NULL: none
+	uint16_t requests_cost;        // of `requests`, in bytes
+	struct kept_request *requests; // the oldest first; NULL: none
 	struct queue queue;
 	uint64_t deadline_ms;  // of silence
 	uint64_t until_ms;     // of its allocation; 0: it has none
@@ -323,10 +325,13 @@ void gap_end(struct front *front);
 bool gap_work(struct front *front);
 
 // ---- requests.c ----
-void requests_keep(struct client *client, const uint8_t *request, size_t length);
-// Forgets the request that this STUN response answers.
-void requests_answered(struct client *client, const uint8_t *response, size_t length);
-void requests_repeat(struct front *front, const struct client *client);
+// Copies a STUN message of the client, if it is a request that the relay answers.
+void requests_keep(struct client *client, const uint8_t *bytes, size_t length, uint64_t now_ms);
+// Stops the repeats of this STUN response's request. Returns false if that has its answer already.
+[[nodiscard]] bool requests_note_answer(
+	struct client *client, const uint8_t *response, size_t length, uint64_t now_ms);
+// Sends the requests again that are due, and forgets those that the client has given up.
+void requests_repeat(struct front *front, struct client *client);
 void requests_clear(struct client *client);
 
 // ---- services.c ----

@@ -2,7 +2,6 @@
 // Allocate (RFC 8656 7.2): the checks in the RFC's order, ports and quotas taken, the install, and
 // the reply once the dataplane has it. Whatever fails on the way gives everything back.
 #include "controlplane/turn/private.h"
-#include "dataplane/api/ways.h"
 #include "controlplane/turn/external_address.h"
 #include "controlplane/turn/stun_reply.h"
 
@@ -347,10 +346,9 @@ void turn_allocate(struct turn_core *core, struct turn_call *call)
 		answer_existing(core, call);
 		return;
 	}
-	// A client by UDP asks again, and then finds all live allocations counted. A 508 would send
-	// it away for good. One by TCP asks only once: its request waits in the dataplane, unless
-	// that is an earlier one.
-	if (!core->ready && !core->draining && !way_is_front(request->server.reserved)) {
+	// The client or relay-front asks again, and then finds all live allocations counted. A 508
+	// would send the client away for good.
+	if (!core->ready && !core->draining) {
 		turn_count(core, TURN_COUNTER_allocate_delayed);
 		return;
 	}
@@ -360,7 +358,7 @@ void turn_allocate(struct turn_core *core, struct turn_call *call)
 	unsigned code = read_wishes(core, call);
 	// 508 while draining, not 486: the limit is the server's, and a client told 508 tries
 	// another server, told 486 it blames its own quota.
-	if (code == 0 && (core->draining || !core->ready))
+	if (code == 0 && core->draining)
 		code = 508;
 	if (code == 0 && !within_quota(core, request))
 		code = 486;

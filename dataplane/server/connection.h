@@ -54,7 +54,6 @@ struct connection {
 	uint32_t armed;       // socket.c's: epoll events asked for
 	unsigned outstanding; // commands at workers
 	struct connection_stream stream;
-	bool counted; // the peer has received a complete snapshot
 	uint8_t *in;  // API_DATAGRAM_MAX
 	uint32_t in_length, in_position;
 	struct connection_queue out;

@@ -159,7 +159,6 @@ void request_snapshot_continue(struct connection *connection)
 	if (stream->worker == dataplane->worker_count) {
 		connection_append(connection, stream->id, API_SNAPSHOT, NULL, 0, NULL, 0);
 		memset(stream, 0, sizeof(*stream));
-		connection->counted = true;
 		return;
 	}
 	struct worker_machine *machine = dataplane->workers[stream->worker]->machine;

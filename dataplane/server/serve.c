@@ -163,7 +163,6 @@ void serve_close(struct serve *serve)
 	front_server_close(serve->dataplane);
 	host_close(serve->dataplane);
 	socket_close(&serve->api);
-	unanswered_free(&serve->unanswered);
 	for (unsigned v6 = 0; v6 < 2; v6++)
 		if (serve->icmp[v6] >= 0)
 			close(serve->icmp[v6]);
@@ -217,11 +216,7 @@ static unsigned take_punts(struct serve *serve, unsigned worker)
 		const struct packet_private *private = rte_mbuf_to_priv(mbufs[i]);
 		const void *event = rte_pktmbuf_mtod(mbufs[i], const void *);
 		const uint32_t length = rte_pktmbuf_data_len(mbufs[i]);
-		if (private->kind == PACKET_PUNT && way_is_front(port_way(private->port)) &&
-			!(control && control->counted))
-			unanswered_keep(&serve->unanswered, event, length);
-		else if (control &&
-			 !connection_event(control, punt_type(private->kind), event, length))
+		if (control && !connection_event(control, punt_type(private->kind), event, length))
 			serve->dataplane->punts_dropped[worker]++;
 		// No worker reaches this thread's cache. A scrubbing pool needs no help with that.
 		if (!scrub_is_attached(mbufs[i]->pool))
@@ -302,8 +297,6 @@ static bool worker_has_something(const struct worker_machine *machine)
 static unsigned take_all(struct serve *serve)
 {
 	unsigned count = 0;
-	if (serve->api.server.control && serve->api.server.control->counted)
-		unanswered_tell(&serve->unanswered, serve->api.server.control);
 	for (unsigned w = 0; w < serve->dataplane->worker_count; w++) {
 		struct worker_machine *machine = serve->dataplane->workers[w]->machine;
 		count += take_commands(serve, machine);

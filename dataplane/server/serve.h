@@ -6,7 +6,6 @@
 
 #include "dataplane/server/sharing.h"
 #include "dataplane/server/socket.h"
-#include "dataplane/server/unanswered.h"
 #include "dataplane/server/watch.h"
 
 struct dataplane;
@@ -23,7 +22,6 @@ struct serve {
 	// still exist.
 	uint64_t sockets_ms;
 	uint64_t links_ms; // time of the next check of the ports' link states
-	struct unanswered unanswered;
 	// True after SIGINT: the dataplane ends all relayed sessions when it exits. SIGTERM leaves
 	// this false, so that the next dataplane process can continue the sessions.
 	bool stops_for_good;

@@ -399,9 +399,10 @@ static void test_draining_and_not_ready(void **state)
 	assert_int_equal(desk_send(desk), 0);
 	assert_int_equal(desk->installed, installed);
 	assert_int_equal(turn_core_counter(desk->core, TURN_COUNTER_allocate_delayed), 1);
-	desk->server.reserved = 1; // by TCP, where nothing is repeated
+	desk->server.reserved = 1; // by TCP, where relay-front repeats it
 	desk_allocate(desk);
-	desk_refuse(desk, 508);
+	assert_int_equal(desk_send(desk), 0);
+	assert_int_equal(turn_core_counter(desk->core, TURN_COUNTER_allocate_delayed), 2);
 	desk->server.reserved = 0;
 	desk->context = live;
 	desk_request(desk, STUN_REFRESH);
