@@ -17,7 +17,7 @@ enum {
 	WARN_MS = 60000,
 	BACKLOG = 1024,
 	BATCH = 64,
-	UNSENT = 16 * 1024, // bytes that wait in the kernel instead of here
+	UNSENT = 16 * 1024, // bytes of HTTP that wait in the kernel; datagrams have unsent.h
 };
 
 static socklen_t write_address(

@@ -125,6 +125,7 @@ static bool stage(struct front *front, struct client *client)
 	static thread_local uint8_t plaintext[WRITE_SIZE];
 	const size_t length = client->queue.bytes;
 	if (client->state != CLIENT_OPEN || client->blocked || length == 0 ||
+		length > client->unasked ||
 		length > (client->tls ? tls_seal_room(client->tls) : WRITE_SIZE))
 		return false;
 	if (batch.count == URING_BATCH || batch.used + length + TLS_SEAL_ADDS > WRITES_SIZE)

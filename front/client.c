@@ -6,6 +6,8 @@
 #include "edge/page.h"
 #include "front/proxy_header.h"
 #include "front/tls.h"
+#include "front/unsent.h"
+#include "lib/net/number.h"
 #include "lib/net/special_ranges.h"
 #include "lib/wire/stun.h"
 
@@ -43,18 +45,38 @@ ssize_t client_write(struct client *client, const uint8_t *bytes, size_t length)
 {
 	if (client->tls)
 		return tls_write(client->tls, bytes, length);
-	ssize_t sent = send(client->fd, bytes, length, MSG_DONTWAIT | MSG_NOSIGNAL);
+	ssize_t sent = send(client->fd, bytes, length, UNSENT_FLAGS);
 	return sent < 0 ? -errno : sent;
+}
+
+void client_expire(struct front *front, struct client *client)
+{
+	count_more(
+		front, FRONT_COUNT_slow_reader_drops, queue_expire(&client->queue, front->now_ms));
+}
+
+// Returns how many bytes the next write may take from the queue, where they can still be dropped.
+// It asks the kernel only for a burst or a full socket.
+static size_t find_room(struct client *client)
+{
+	const size_t most = client->tls ? TLS_WRITE_SIZE : WRITE_SIZE;
+	if (client->state != CLIENT_OPEN ||
+		(!client->blocked && client->queue.bytes <= client->unasked))
+		return most;
+	const size_t room = unsent_room(client->fd);
+	if (room > 0)
+		client->unasked = (uint16_t)number_min(room, UNASKED_MAX);
+	return number_min(room, most);
 }
 
 void client_flush(struct front *front, struct client *client)
 {
 	static thread_local uint8_t bytes[WRITE_SIZE];
-	const size_t room = client->tls ? TLS_WRITE_SIZE : WRITE_SIZE;
 	size_t length = 0;
 	ssize_t sent = 0;
+	client_expire(front, client);
 	do {
-		length = queue_take(&client->queue, bytes, room);
+		length = queue_take(&client->queue, bytes, find_room(client));
 		sent = length > 0 || client->blocked ? client_write(client, bytes, length) : 0;
 		if (sent > 0 && client->stuck_ms != 0)
 			client->stuck_ms = front->now_ms;
@@ -62,7 +84,7 @@ void client_flush(struct front *front, struct client *client)
 		if (left > 0 && !queue_return(&client->queue, bytes + length - left, left))
 			sent = -ENOMEM;
 		sodium_memzero(bytes, length);
-	} while (sent > 0 && (size_t)sent == length);
+	} while (sent > 0 && (size_t)sent == length && !(client->tls && tls_pending(client->tls)));
 	if (sent < 0 && sent != -EAGAIN)
 		clients_end(front, client, FRONT_COUNT_none);
 	else
@@ -175,13 +197,15 @@ static bool is_local(const struct front *front, const struct client *client)
 static bool choose(const struct front *front, struct client *client, uint8_t first)
 {
 	client->kind = first == STREAM_FIRST_NATIVE ? STREAM_NATIVE : STREAM_TURN;
-	if (first <= STREAM_FIRST_TURN_LAST || first == STREAM_FIRST_NATIVE)
+	if (first <= STREAM_FIRST_TURN_LAST || first == STREAM_FIRST_NATIVE) {
 		client->state = CLIENT_OPEN;
-	else if ((client->tls || client->proxied || is_local(front, client)) &&
-		 page_is_request_start(first))
+		unsent_limit(client->fd);
+	} else if ((client->tls || client->proxied || is_local(front, client)) &&
+		   page_is_request_start(first)) {
 		client->state = CLIENT_PAGE;
-	else
+	} else {
 		return false;
+	}
 	return true;
 }
 

@@ -204,6 +204,7 @@ struct client *clients_add(struct front *front, const struct client *from)
 	client->way = way;
 	client->prefix = prefix;
 	client->wanted = 1;
+	client->unasked = UNASKED_MAX;
 	client->connected_ms = front->now_ms;
 	client->deadline_ms = front->now_ms + FIRST_MS;
 	client->slot =
@@ -305,8 +306,10 @@ static void judge(struct front *front, struct client *client)
 		clients_end(front, client,
 			client->state == CLIENT_NEW ? FRONT_COUNT_closed_unknown
 						    : FRONT_COUNT_closed_silent);
-	else
-		requests_repeat(front, client);
+	if (client->state != CLIENT_OPEN)
+		return;
+	client_expire(front, client);
+	requests_repeat(front, client);
 }
 
 void clients_tick(struct front *front)

@@ -25,12 +25,13 @@ struct uring;  // uring.h
 
 enum {
 	TICK_MS = 100,
-	LOOP_BATCH = 256,   // most events, and messages of a ring, in one turn
-	FIRST_MS = 10000,   // until the first message
-	SILENT_MS = 60000,  // without an allocation
-	STUCK_MS = 30000,   // nothing could be sent
-	REQUEST_MS = 39500, // until a client gives a request up (RFC 8489 6.2.2)
-	PREFIXES = 1 << 16, // places of counters; two prefixes may share one
+	LOOP_BATCH = 256,        // most events, and messages of a ring, in one turn
+	FIRST_MS = 10000,        // until the first message
+	SILENT_MS = 60000,       // without an allocation
+	STUCK_MS = 30000,        // nothing could be sent
+	REQUEST_MS = 39500,      // until a client gives a request up (RFC 8489 6.2.2)
+	UNASKED_MAX = 16 * 1024, // the most for client.unasked
+	PREFIXES = 1 << 16,      // places of counters; two prefixes may share one
 	// Listeners: one for each listen address and port, then those of [front] listen.
 	LISTENERS_OF_PORTS = FRONT_LISTEN_MAX * FRONT_PORTS_MAX,
 	LISTENERS_MAX = LISTENERS_OF_PORTS + FRONT_EXTRA_MAX,
@@ -61,7 +62,8 @@ struct client {
 	struct net_address address;
 	uint16_t port;
 	uint16_t worker, prefix;
-	uint16_t wanted; // bytes in the socket before epoll tells of them
+	uint16_t wanted;  // bytes in the socket before epoll tells of them
+	uint16_t unasked; // bytes that may be written without asking unsent_room
 	uint8_t listen, way;
 	uint8_t state; // enum client_state
 	uint8_t kind;  // enum stream_kind
@@ -425,6 +427,8 @@ void client_ready(struct front *front, struct client *client, uint32_t events);
 // A datagram from the relay.
 void client_take(
 	struct front *front, struct client *client, const uint8_t *datagram, uint16_t length);
+// Drops the datagrams that have waited too long for the client.
+void client_expire(struct front *front, struct client *client);
 void client_flush(struct front *front, struct client *client);
 // Until when the client has an allocation; 0: it has none.
 void client_set_allocation(struct front *front, struct client *client, uint64_t until_ms);

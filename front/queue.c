@@ -5,8 +5,23 @@
 #include <stdlib.h>
 #include <string.h>
 
-static void item_free(struct queue_item *item)
+static thread_local size_t thread_bytes; // of all items, with their heads
+
+static struct queue_item *item_new(struct queue *queue, uint32_t length, bool data, uint64_t now_ms)
 {
+	struct queue_item *item = malloc(sizeof(*item) + length);
+	if (!item)
+		return NULL;
+	*item = (struct queue_item){.since_ms = now_ms, .length = length, .data = data};
+	thread_bytes += sizeof(*item) + length;
+	queue->answers += data ? 0 : length;
+	return item;
+}
+
+static void item_free(struct queue *queue, struct queue_item *item)
+{
+	thread_bytes -= sizeof(*item) + item->length;
+	queue->answers -= item->data ? 0 : item->length;
 	explicit_bzero(item, sizeof(*item) + item->length);
 	free(item);
 }
@@ -25,28 +40,44 @@ static struct queue_item **oldest_data(struct queue *queue)
 static bool drop_one(struct queue *queue, uint32_t more, uint64_t now_ms)
 {
 	struct queue_item **link = oldest_data(queue), *item = *link;
-	if (!item || (queue->bytes + more <= QUEUE_MAX && now_ms - item->since_ms < QUEUE_AGE_MS))
+	if (!item)
+		return false;
+	if (now_ms - item->since_ms >= (queue->is_late ? QUEUE_LATE_MS : QUEUE_BURST_MS))
+		queue->is_late = true;
+	else if (queue->bytes + more <= (thread_bytes < QUEUE_THREAD_MAX ? QUEUE_MAX : QUEUE_SHARE))
 		return false;
 	*link = item->next;
 	if (queue->last == item)
 		queue->last = queue->kept;
 	queue->bytes -= item->length;
-	item_free(item);
+	item_free(queue, item);
 	return true;
+}
+
+static unsigned drop(struct queue *queue, uint32_t more, uint64_t now_ms)
+{
+	unsigned dropped = 0;
+	while (drop_one(queue, more, now_ms))
+		dropped++;
+	return dropped;
+}
+
+unsigned queue_expire(struct queue *queue, uint64_t now_ms)
+{
+	return drop(queue, 0, now_ms);
 }
 
 uint8_t *queue_add(
 	struct queue *queue, uint32_t length, bool data, uint64_t now_ms, unsigned *dropped)
 {
-	*dropped = 0;
-	while (drop_one(queue, length, now_ms))
-		(*dropped)++;
-	if (queue->bytes + length > QUEUE_ANSWERS_MAX)
+	if (!queue->first)
+		queue->is_late = false;
+	*dropped = drop(queue, length, now_ms);
+	if (queue->answers + length > QUEUE_ANSWERS_MAX)
 		return NULL;
-	struct queue_item *item = malloc(sizeof(*item) + length);
+	struct queue_item *item = item_new(queue, length, data, now_ms);
 	if (!item)
 		return NULL;
-	*item = (struct queue_item){.since_ms = now_ms, .length = length, .data = data};
 	if (queue->last)
 		queue->last->next = item;
 	else
@@ -65,7 +96,7 @@ static void first_done(struct queue *queue)
 	if (!queue->first)
 		queue->last = NULL;
 	queue->sent = 0;
-	item_free(item);
+	item_free(queue, item);
 }
 
 size_t queue_take(struct queue *queue, uint8_t *out, size_t room)
@@ -91,11 +122,10 @@ bool queue_return(struct queue *queue, const uint8_t *bytes, size_t length)
 	// What is left of the first one is sent first, so both become one.
 	const struct queue_item *rest = queue->sent > 0 ? queue->first : NULL;
 	const size_t left = rest ? rest->length - queue->sent : 0;
-	struct queue_item *item = malloc(sizeof(*item) + length + left);
+	struct queue_item *item = item_new(queue, (uint32_t)(length + left), false, 0);
 	if (!item)
 		return false;
-	*item = (struct queue_item){
-		.next = queue->first, .length = (uint32_t)(length + left), .data = false};
+	item->next = queue->first;
 	memcpy(item->bytes, bytes, length);
 	if (rest) {
 		memcpy(item->bytes + length, rest->bytes + queue->sent, left);
@@ -104,7 +134,7 @@ bool queue_return(struct queue *queue, const uint8_t *bytes, size_t length)
 			queue->last = item;
 		if (queue->kept == rest)
 			queue->kept = item;
-		item_free(queue->first);
+		item_free(queue, queue->first);
 	}
 	if (!queue->last)
 		queue->last = item;

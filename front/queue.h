@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What waits to be sent to one client. A client that reads too slowly loses relayed datagrams, the
-// oldest first, as it would by UDP. Answers stay, because nobody sends them again. No I/O.
+// What waits to be sent to one client. If its link is too slow, relayed datagrams are dropped by
+// their age. Answers stay, because nobody sends them again. No I/O. A queue stays with one thread.
 #pragma once
 
 #include <stdbool.h>
@@ -8,8 +8,16 @@
 #include <stdint.h>
 
 enum {
-	QUEUE_MAX = 64 * 1024, // bytes; above that data is dropped
-	QUEUE_AGE_MS = 250,    // the same of older data
+	// Data may wait this long, so that a burst such as a key frame arrives whole.
+	QUEUE_BURST_MS = 1000,
+	// If that was not enough, the link is too slow. This age then holds until the queue is
+	// empty.
+	QUEUE_LATE_MS = 250,
+	// The sizes only bound the memory. Above them, the oldest data is dropped.
+	QUEUE_MAX = 4 * 1024 * 1024,
+	QUEUE_THREAD_MAX =
+		64 * 1024 * 1024, // all queues of a thread; above it, each has QUEUE_SHARE
+	QUEUE_SHARE = 64 * 1024,
 	QUEUE_ANSWERS_MAX = 256 * 1024,
 };
 
@@ -25,7 +33,9 @@ struct queue {
 	struct queue_item *first, *last;
 	struct queue_item *kept; // no item up to this one may be dropped; NULL: not known
 	uint32_t bytes;
-	uint32_t sent; // of the first
+	uint32_t sent;    // of the first
+	uint32_t answers; // bytes of the items that are no data
+	bool is_late;     // QUEUE_LATE_MS holds
 };
 
 // Room for `length` bytes at the end, to be written by the caller. data: it may be dropped.
@@ -33,6 +43,8 @@ struct queue {
 // wait than QUEUE_ANSWERS_MAX.
 uint8_t *queue_add(
 	struct queue *queue, uint32_t length, bool data, uint64_t now_ms, unsigned *dropped);
+// Drops the data that is too old. Returns how many datagrams.
+unsigned queue_expire(struct queue *queue, uint64_t now_ms);
 // Copies up to `room` bytes to `out`, and forgets them. Returns how many.
 size_t queue_take(struct queue *queue, uint8_t *out, size_t room);
 // Puts bytes back in front that were taken and not sent. False: no memory.

@@ -3,6 +3,7 @@
 #include "front/tls.h"
 
 #include "front/records.h"
+#include "front/unsent.h"
 #include "lib/net/number.h"
 
 #include <gnutls/gnutls.h>
@@ -104,7 +105,7 @@ static ssize_t push(gnutls_transport_ptr_t pointer, const giovec_t *parts, int c
 	const struct msghdr message = {
 		.msg_iov = (struct iovec *)(uintptr_t)parts, .msg_iovlen = (size_t)count};
 	const ssize_t sent = sendmsg(session->fd, &message,
-		MSG_DONTWAIT | MSG_NOSIGNAL | (session->shaking ? MSG_MORE : 0));
+		session->shaking ? MSG_DONTWAIT | MSG_NOSIGNAL | MSG_MORE : UNSENT_FLAGS);
 	if (session->shaking && sent > 0)
 		session->sent += (size_t)sent;
 	return sent;
@@ -365,7 +366,7 @@ int tls_sent(struct tls_session *session, const uint8_t *sealed, size_t size, ss
 
 static int send_sealed(struct tls_session *session, const uint8_t *sealed, size_t size)
 {
-	const ssize_t sent = send(session->fd, sealed, size, MSG_DONTWAIT | MSG_NOSIGNAL);
+	const ssize_t sent = send(session->fd, sealed, size, UNSENT_FLAGS);
 	return tls_sent(session, sealed, size, sent < 0 ? -errno : sent);
 }
 

@@ -2,6 +2,8 @@
 // See uring.h, io_uring_setup(2) and io_uring_register(2).
 #include "front/uring.h"
 
+#include "front/unsent.h"
+
 #include "dataplane/api/front.h"
 
 #include <linux/io_uring.h>
@@ -141,7 +143,7 @@ void uring_close(struct uring *uring)
 
 static int flags_of(bool sends)
 {
-	return MSG_DONTWAIT | (sends ? MSG_NOSIGNAL : 0);
+	return sends ? UNSENT_FLAGS : MSG_DONTWAIT;
 }
 
 // Returns how many of the transfers the kernel has made. They are the first ones.
