@@ -167,13 +167,16 @@ static __attribute__((noinline)) bool translate(const struct pass *pass,
 	struct headers h = {.family = (uint8_t)key_family(flow->rest),
 		.dont_fragment = p->first >> RELAY_DF_BIT & 1,
 		.l4_length = headers_number(payload - 4)};
+	// A front's packet has no DF to go by (relay_admit). No other way's large packet comes
+	// here.
+	const bool by_front = pass->way != 0;
 	struct datagram out;
 	if (flow_is_pair(flow)) {
 		const struct net_address *listen = pass->burst.worker->addresses->listen;
 		out.family = listen[pair->receiver >> FLOW_LISTEN_SHIFT].family;
 		header_fields_set(&out, &h, p->length);
 		h = (struct headers){.family = out.family,
-			.dont_fragment = out.dont_fragment,
+			.dont_fragment = out.dont_fragment && !by_front,
 			.l4_length = (uint16_t)(HEADERS_UDP_LENGTH + p->length)};
 	}
 	const enum flow_framing framing = flow->owner >> FLOW_FRAMING_SHIFT;
@@ -182,8 +185,10 @@ static __attribute__((noinline)) bool translate(const struct pass *pass,
 		framing == FLOW_INDICATION
 			? data_indication_size(h.family) + ((p->length + 3u) & ~3u)
 			: CHANNEL_DATA_HEADER_LENGTH * framing + p->length);
-	*first = (p->first & 0xFFFF) | (out.dont_fragment ? 1ull << RELAY_DF_BIT : 0);
-	return !out.cut;
+	*first = (p->first & 0xFFFF) | (out.dont_fragment && !by_front ? 1ull << RELAY_DF_BIT : 0);
+	if (!out.cut || (by_front && !flow_is_pair(flow)))
+		return true;
+	return flow->hop >= NEXT_HOP_WAYS && way_is_front(flow->hop - (unsigned)NEXT_HOP_WAYS);
 }
 
 // Gives a finished frame its UDP checksum, if that cannot come from the received one.

@@ -325,9 +325,9 @@ static __attribute__((noinline)) bool parse_one(struct pass *pass, unsigned at, 
 	return admit(pass, at, verdict);
 }
 
-// from_host: a constant. Such a packet may have come in fragments, which changes how it leaves.
+// by_socket: a constant. Such a packet may have come in fragments, which changes how it leaves.
 static inline __attribute__((always_inline)) void parse_all(
-	struct pass *pass, bool early, bool from_host)
+	struct pass *pass, bool early, bool by_socket)
 {
 	struct burst *burst = &pass->burst;
 	const struct known known = know(pass);
@@ -341,7 +341,7 @@ static inline __attribute__((always_inline)) void parse_all(
 			rte_prefetch0(rte_pktmbuf_mtod(burst->mbufs[i + PREFETCH_AHEAD], void *));
 		burst->mbufs[kept] = mbuf;
 		const bool is_early =
-			early && !(from_host && fragment_came_cut(burst->worker, mbuf));
+			early && !(by_socket && fragment_came_cut(burst->worker, mbuf));
 		const bool is_sorted = is_early && mbuf->nb_segs == 1 &&
 				       tell_apart(pass, &known, kept,
 					       rte_pktmbuf_mtod(mbuf, uint8_t *), mbuf->data_len);
@@ -354,7 +354,7 @@ static inline __attribute__((always_inline)) void parse_all(
 // Keeps the order of what stays; burst.count shrinks to it.
 void stage_parse(struct pass *pass, bool early)
 {
-	if (early && !pass->from_host)
+	if (early && (!pass->from_host || way_is_front(server_way(pass->way))))
 		parse_all(pass, true, false);
 	else
 		parse_all(pass, early, true);

@@ -11,13 +11,15 @@
 
 #include "dataplane/api/guard_table.h"
 #include "dataplane/stage/expiry.h"
+#include "dataplane/stage/fragment.h"
 #include "dataplane/stage/pass.h"
 #include "dataplane/stage/revoke.h"
 #include "dataplane/table/narrow.h"
+#include "dataplane/worker/front.h"
 #include "lib/net/peer_lists.h"
 
 enum { CLIENTS = 6, BURST = 4, CHANNELS = 4, PEER_PORT = 5000, WAY_TLS = 1, DATA_MAX = 1400 };
-enum { BY_TLS = 4, BY_ALTERNATE_PORT = 2 }; // which clients
+enum { FIRST_BY_TLS = 4, BY_ALTERNATE_PORT = 2 }; // which clients
 
 static bool uses_cache;
 static uint64_t hits, pair_hits;
@@ -94,7 +96,7 @@ static void allocate(unsigned client)
 	client_port[client] = (uint16_t)(40000 + 2 * client + below(2));
 	a.client = client_of(client);
 	a.server = server_of(client);
-	a.server.reserved = client == BY_TLS ? WAY_TLS : WAY_UDP;
+	a.server.reserved = client >= FIRST_BY_TLS ? WAY_TLS : WAY_UDP;
 	a.worker = (uint16_t)worker_of(client);
 	a.flags = (uint16_t)(client % 3 << API_TENANT_SHIFT);
 	if (install(a.worker, API_ALLOCATION_INSTALL, &a, sizeof(a)) != 0)
@@ -286,7 +288,7 @@ static size_t write_send(uint8_t *message, unsigned client, const uint8_t *data,
 
 // Makes a frame from the client, or to its relayed address. Some of those claim to be another
 // client's, and nothing from a port may pass as that.
-static struct rte_mbuf *draw_frame(unsigned client, bool from_client)
+static struct rte_mbuf *draw_frame(unsigned client, bool from_client, bool by_front)
 {
 	static uint8_t message[DATA_MAX + 100], data[DATA_MAX];
 	const unsigned size = below(3) ? below(40) : DATA_MAX - below(260);
@@ -312,7 +314,11 @@ static struct rte_mbuf *draw_frame(unsigned client, bool from_client)
 		memcpy(message + 4, data, size);
 		f.length = (uint16_t)(4 + size + below(2) * (-size & 3));
 	}
-	return frame_make(&f);
+	f.dont_fragment &= !by_front;
+	struct rte_mbuf *mbuf = frame_make(&f);
+	if (by_front && f.length > FRONT_USUAL)
+		mbuf->port = FRAGMENT_FROM_SOCKET; // counts as a front's large buffer does
+	return mbuf;
 }
 
 // ---- the comparison ----
@@ -383,12 +389,13 @@ static void compare_a_burst(void)
 	struct rte_mbuf *mbufs[BURST], *copies[BURST];
 	struct outcome before = {0};
 	const unsigned client = below(CLIENTS);
-	const bool from_client = below(3), by_front = from_client && client == BY_TLS;
+	const bool from_client = below(3), by_front = from_client && client >= FIRST_BY_TLS;
 	// Under a limit, the order of a burst's flows decides which packet is dropped.
 	const uint16_t count = limits.on && limits.allocation.pace != 0 ? 1 : BURST;
 	const unsigned worker = by_front || below(8) ? worker_of(client) : !worker_of(client);
 	for (unsigned i = 0; i < count; i++) {
-		mbufs[i] = draw_frame(client, by_front || (i == 0 ? from_client : below(3)));
+		mbufs[i] =
+			draw_frame(client, by_front || (i == 0 ? from_client : below(3)), by_front);
 		copies[i] = rte_pktmbuf_copy(mbufs[i], world.pool, 0, UINT32_MAX);
 	}
 	for (unsigned w = 0; w < WORLD_WORKERS; w++)
