@@ -24,6 +24,14 @@ enum {
 	HEADERS_ROOM = HEADERS_ETHERNET_LENGTH + HEADERS_IPV6_LENGTH + HEADERS_UDP_LENGTH,
 };
 
+static struct client_key key_of(const struct front_message *m)
+{
+	struct client_key key;
+	client_key_set(&key, m->client.bytes, m->client.family, m->client_port, 0,
+		m->listen | (unsigned)m->way << SERVER_WAY_SHIFT);
+	return key;
+}
+
 // ---- in ----
 
 // Whether the message can be one of a client at a listen address of ours.
@@ -73,9 +81,7 @@ static void take_notice(
 	struct worker *worker, struct front_ring_pair *pair, struct front_message m, uint64_t now)
 {
 	struct front_ring *back = &pair->rings.ring[FRONT_TO_CLIENT];
-	struct client_key key;
-	client_key_set(&key, m.client.bytes, m.client.family, m.client_port, 0,
-		m.listen | (unsigned)m.way << SERVER_WAY_SHIFT);
+	const struct client_key key = key_of(&m);
 	if (m.kind == FRONT_CLOSED) {
 		install_end_client(worker, &key);
 	} else if (!install_keep_client(worker, &key, now) && front_room(back) >= front_padded(0)) {
@@ -218,23 +224,25 @@ static bool describe(const struct worker *worker, const struct rte_mbuf *mbuf, u
 }
 
 // Whether the client has its share of a ring that fills up.
-static bool has_share(struct front_ring_pair *pair, const struct front_message *m, uint32_t size)
+static bool has_share(const struct worker *worker, struct front_ring_pair *pair,
+	const struct front_message *m, uint32_t size)
 {
 	const struct front_ring *ring = &pair->rings.ring[FRONT_TO_CLIENT];
-	uint64_t address[2];
 	if (FRONT_RING - front_room(ring) <= FRONT_CONTENDED)
 		return true;
 	if (ring->own - pair->shares_from >= FRONT_CONTENDED) {
 		memset(pair->shares, 0, sizeof(pair->shares));
 		pair->shares_from = ring->own;
 	}
-	memcpy(address, m->client.bytes, sizeof(address));
-	const uint64_t mixed =
-		(address[0] ^ address[1] ^ (uint64_t)m->client_port << 40) * 0x9E3779B97F4A7C15u;
-	uint32_t *share = &pair->shares[mixed >> 32 & (FRONT_BUCKETS - 1)];
-	if (*share + size > FRONT_SHARE)
+	const struct client_key key = key_of(m);
+	const uint64_t hash = client_key_hash(worker->mappings, &key);
+	uint32_t *first = &pair->shares[0][hash % FRONT_BUCKETS];
+	uint32_t *second = &pair->shares[1][(hash >> 32) % FRONT_BUCKETS];
+	const uint32_t used = RTE_MIN(*first, *second) + size;
+	if (used > FRONT_SHARE)
 		return false;
-	*share += size;
+	*first = RTE_MAX(*first, used);
+	*second = RTE_MAX(*second, used);
 	return true;
 }
 
@@ -253,7 +261,7 @@ static enum stats_drop send_one(struct worker *worker, struct worker_front *fron
 	const uint32_t size = front_padded(message.length);
 	const bool data = is_data(payload, message.length);
 	if (front_room(ring) < size + (data ? FRONT_RESERVE : 0) ||
-		(data && !has_share(pair, &message, size)))
+		(data && !has_share(worker, pair, &message, size)))
 		return DROP_front_ring_full;
 	memcpy(front_next(ring), payload, message.length);
 	front_put(ring, &message);

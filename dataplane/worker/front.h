@@ -31,8 +31,7 @@ enum {
 	// Each client's quota of bytes while the outgoing ring is more than half full. The quotas
 	// are renewed each time the worker has written another half ring of data.
 	FRONT_SHARE = FRONT_RING / 16,
-	// Clients are hashed to this many buckets. The clients of one bucket share one quota of
-	// bytes in the ring to the front.
+	// The counters in each row of front_ring_pair.shares.
 	FRONT_BUCKETS = 1024,
 };
 
@@ -43,9 +42,11 @@ struct front_ring_pair { // the rings to one thread of relay-front
 	bool told;      // the worker has added a message since it last woke the thread
 	// The outgoing ring's write position when the clients' quotas (`shares`) were last reset.
 	uint32_t shares_from;
-	// How many bytes each client has used of its quota in the outgoing ring (FRONT_SHARE). The
-	// index is a hash of the client's address and port, so clients may share a counter.
-	uint32_t shares[FRONT_BUCKETS];
+	// How many bytes each client has used of its quota in the outgoing ring (FRONT_SHARE), as
+	// a count-min sketch. A keyed hash gives a client one counter in each row, and the lower
+	// one counts. So a heavy stream harms a given other client with a chance of one in a
+	// million.
+	uint32_t shares[2][FRONT_BUCKETS];
 };
 
 struct worker_front {
