@@ -39,7 +39,8 @@ struct control_link {
 	struct sockaddr_un address;
 	const struct tls_key *tls;
 	struct control_output output;
-	struct services_settings settings; // of last time
+	struct services_settings settings;  // of last time
+	uint32_t store_mib, next_store_mib; // the latter waits for its settings
 	struct handover handover;
 	struct control_names names;
 	struct control_push push, next_push; // the latter waits for its settings
@@ -297,7 +298,10 @@ static void take_settings(
 		memcmp(&control->site, &control->next_site, sizeof(control->site)) == 0;
 	control->site = control->next_site;
 	control->next_site = (struct control_site){0};
-	if (pushes_alike && site_alike &&
+	const bool store_alike = control->store_mib == control->next_store_mib;
+	control->store_mib = control->next_store_mib;
+	control->next_store_mib = 0;
+	if (pushes_alike && site_alike && store_alike &&
 		memcmp(settings, &control->settings, sizeof(*settings)) == 0) {
 		control->output.same_settings(control->output.context);
 		return;
@@ -318,10 +322,16 @@ const struct control_names *control_link_names(const struct control_link *contro
 	return &control->names;
 }
 
+uint32_t control_link_store_mib(const struct control_link *control)
+{
+	return control->store_mib;
+}
+
 union control_message {
 	uint32_t type;
 	struct services_settings settings;
 	struct control_names names;
+	struct control_store store;
 	struct control_push push;
 	struct control_spent_message spent;
 	struct control_mesh mesh;
@@ -351,6 +361,8 @@ static void on_message(uv_poll_t *poll, int status, int events)
 		take_pace(control, &message.pace);
 	} else if (size == sizeof(message.names) && message.type == CONTROL_NAMES) {
 		take_names(control, &message.names);
+	} else if (size == sizeof(message.store) && message.type == CONTROL_STORE) {
+		control->next_store_mib = message.store.size_mib;
 	} else if (size == sizeof(message.push) && message.type == CONTROL_PUSH) {
 		control->next_push = message.push;
 		if (passed >= 0)

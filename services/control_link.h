@@ -104,6 +104,8 @@ bool control_link_drains(const struct control_link *control);
 // Returns the settings of the name service (the directory of user names), which are zeros until the
 // control plane has sent them.
 const struct control_names *control_link_names(const struct control_link *control);
+// Returns [store] size, or 0 if it is not given.
+uint32_t control_link_store_mib(const struct control_link *control);
 // Returns the rate limiter for the data that relay-services sends. It is valid until
 // control_link_close.
 struct pacer *control_link_pacer(struct control_link *control);

@@ -23,6 +23,9 @@ enum {
 	LEVEL_DAY = 24 * LEVEL_HOUR,
 	LEVEL_LETTERS = LEVEL_DAY / 8 * 9,     // the letter that names a file follows it
 	LEVEL_FORWARDED = LEVEL_DAY / 16 * 17, // leaves a part of that to our other clients
+	// One customer can get a /48, which has 256 networks. It may store as much as so many
+	// networks, so one network alone cannot shut out its neighbours.
+	WIDE_SHARES = 2,
 	DAILY_LEAST_KIB = 64,
 	AHEAD_S = 60, // clocks of relays with one key
 	COOKIE_FIELDS = 4,
@@ -131,6 +134,7 @@ void credit_set_daily_share(
 	struct server *server, enum room room, uint64_t left_kib, uint64_t held_kib)
 {
 	struct room_share *share = &server->rooms[room];
+	share->left_kib = left_kib;
 	if (left_kib + held_kib > share->whole_kib)
 		share->whole_kib = left_kib + held_kib;
 	// A network is forgotten after a day, but its letters stay for 30. A plain quarter a day
@@ -151,6 +155,32 @@ static uint64_t daily_of(const struct server *server, enum room room)
 		       : server->rooms[room].daily_kib;
 }
 
+static bool fits(
+	const struct server *server, uint64_t source, uint32_t now, uint32_t cost, enum room room)
+{
+	return budget_level(&server->sources, &source, sizeof(source), now, LEVEL_HOUR) + cost <=
+	       (room == ROOM_FILES ? LEVEL_DAY : LEVEL_LETTERS);
+}
+
+// The space is measured once a second. Many networks together must not take more in between.
+static bool take_space(struct room_share *share, uint32_t kib)
+{
+	if (share->left_kib == 0)
+		return false;
+	share->left_kib -= kib < share->left_kib ? kib : share->left_kib;
+	return true;
+}
+
+// Adds amounts to the buckets of a network and its /48. Negative amounts are refunds.
+static void pour(
+	struct server *server, uint64_t source, uint32_t now, int32_t cost, int32_t wide_cost)
+{
+	const uint64_t wide = http_wide_source(source);
+	budget_pour(&server->sources, &source, sizeof(source), now, LEVEL_HOUR, cost);
+	if (wide_cost != 0)
+		budget_pour(&server->sources, &wide, sizeof(wide), now, LEVEL_HOUR, wide_cost);
+}
+
 bool credit_take(struct server *server, struct exchange *exchange, const uint8_t *credit,
 	uint32_t kib, enum room room)
 {
@@ -167,18 +197,24 @@ bool credit_take(struct server *server, struct exchange *exchange, const uint8_t
 		return false;
 	}
 	const uint32_t cost = (uint32_t)(((uint64_t)kib * LEVEL_DAY + daily - 1) / daily);
-	const uint32_t level =
-		budget_level(&server->sources, &source, sizeof(source), now, LEVEL_HOUR);
-	if (level + cost > (room == ROOM_FILES ? LEVEL_DAY : LEVEL_LETTERS)) {
+	const uint64_t wide = room == ROOM_NONE ? 0 : http_wide_source(source);
+	const uint32_t wide_cost = wide != 0 ? (cost + WIDE_SHARES - 1) / WIDE_SHARES : 0;
+	if (!fits(server, source, now, cost, room) ||
+		(wide != 0 && !fits(server, wide, now, wide_cost, room))) {
 		server_count(server, SERVICES_COUNT_refused_source);
 		server_refuse(server, exchange, 429, NATIVE_REFUSED_BUSY, 60000);
+		return false;
+	}
+	if (room != ROOM_NONE && !take_space(&server->rooms[room], kib)) {
+		server_refuse_store(server, exchange, -EAGAIN);
 		return false;
 	}
 	if (pays)
 		budget_use(
 			&server->credits, credit, ID_SIZE, now, get_u32(credit + 8), (int32_t)kib);
-	budget_pour(&server->sources, &source, sizeof(source), now, LEVEL_HOUR, (int32_t)cost);
 	exchange->cost = cost;
+	exchange->wide_cost = wide_cost;
+	pour(server, source, now, (int32_t)cost, (int32_t)wide_cost);
 	return true;
 }
 
@@ -186,13 +222,12 @@ void credit_refund(
 	struct server *server, struct exchange *exchange, const uint8_t *credit, uint32_t kib)
 {
 	const uint32_t now = server_time();
-	const uint64_t source = exchange->source;
 	if (credit && exchange->hops == 0 &&
 		budget_used(&server->credits, credit, ID_SIZE, now) >= kib)
 		budget_use(&server->credits, credit, ID_SIZE, now, now, -(int32_t)kib);
-	budget_pour(&server->sources, &source, sizeof(source), now, LEVEL_HOUR,
-		-(int32_t)exchange->cost);
-	exchange->cost = 0;
+	pour(server, exchange->source, now, -(int32_t)exchange->cost,
+		-(int32_t)exchange->wide_cost);
+	exchange->cost = exchange->wide_cost = 0;
 }
 
 void credit_tick(struct server *server)

@@ -307,6 +307,18 @@ uint64_t http_source(const struct net_address *address)
 	return source_of((const struct sockaddr *)&storage);
 }
 
+uint64_t http_wide_source(uint64_t source)
+{
+	uint8_t bytes[sizeof(source)];
+	memcpy(bytes, &source, sizeof(bytes));
+	if (bytes[0] != 6)
+		return 0;
+	bytes[0] = 48;
+	bytes[7] = 0;
+	memcpy(&source, bytes, sizeof(source));
+	return source;
+}
+
 int http_open(const struct http_config *config, struct http **out)
 {
 	struct sockaddr_storage address;

@@ -25,8 +25,9 @@ struct exchange {
 	struct server *server;
 	void *connection; // struct MHD_Connection
 	const struct route *route;
-	uint64_t source; // the client's network (/24, /56)
-	uint32_t cost;   // the amount that credit_take has charged to that network
+	uint64_t source;    // the client's network (/24, /56)
+	uint32_t cost;      // the amount that credit_take has charged to that network
+	uint32_t wide_cost; // and to its /48
 	uint8_t *body;
 	size_t size, room;
 	size_t length;     // announced size of the body; 0: none
@@ -107,6 +108,9 @@ void http_close(struct http *http);
 
 // Returns the source network of an address, as exchange.source has it.
 uint64_t http_source(const struct net_address *address);
+// Returns a number for the /48 of an IPv6 source, which equals no source. Returns 0 for other
+// sources.
+uint64_t http_wide_source(uint64_t source);
 // Returns the route of a request, or the table's end.
 const struct route *route_find(const struct route *routes, const char *method, const char *path);
 

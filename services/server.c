@@ -13,6 +13,7 @@
 #include <uv.h>
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -157,14 +158,29 @@ static int open_http(struct server *server, char error[static STORE_ERROR_SIZE])
 	return result;
 }
 
+// Returns the bytes that the store may hold, or 0 if that is unknown. By default the machine keeps
+// half of its disk. A pool is the store's alone.
+static uint64_t size_of(const struct server *server, const struct store_counts *counts)
+{
+	const uint64_t given = (uint64_t)control_link_store_mib(server->control) << 20;
+	if (given == 0)
+		return counts->disk_bytes / (site_store_is_ceph(server->store) ? 1 : 2);
+	return counts->space_unknown || given < counts->disk_bytes ? given : counts->disk_bytes;
+}
+
 static void look_at_room(struct server *server)
 {
 	const struct services_settings *settings = &server->settings;
 	const struct store_counts counts = store_counts(server->store);
-	const uint64_t files = counts.disk_bytes / 100 * settings->blobs;
-	const uint64_t all = counts.usable;
+	const uint64_t size = size_of(server, &counts), files = size / 100 * settings->blobs;
+	const uint64_t unused = size > counts.used ? size - counts.used : 0;
+	const uint64_t all =
+		counts.space_unknown || unused < counts.usable ? unused : counts.usable;
 	const uint64_t left = files > counts.chunk_bytes ? files - counts.chunk_bytes : 0;
-	if (counts.space_unknown) { // [services] source-mib alone limits a network then
+	if (counts.space_unknown &&
+		size == 0) { // [services] source-mib alone limits a network then
+		server->rooms[ROOM_LETTERS].left_kib = UINT64_MAX;
+		server->rooms[ROOM_FILES].left_kib = UINT64_MAX;
 		server->rooms[ROOM_LETTERS].daily_kib = UINT64_MAX;
 		server->rooms[ROOM_FILES].daily_kib = settings->blobs > 0 ? UINT64_MAX : 0;
 		return;
@@ -303,4 +319,10 @@ void server_report(const struct server *server, struct services_report *report)
 			"the disk of [store] folder has less free space than [store] reserve "
 			"requires: free some space, give the store a larger disk, or lower the "
 			"reserve and run relayctl reload");
+	else if (server->rooms[ROOM_LETTERS].daily_kib == 0)
+		snprintf(report->trouble, sizeof(report->trouble),
+			"the store holds %" PRIu64 " MiB, and [store] size allows %" PRIu64
+			" MiB: raise the size and run relayctl reload, or wait until letters are "
+			"fetched or expire",
+			counts.used >> 20, size_of(server, &counts) >> 20);
 }

@@ -28,13 +28,14 @@ struct control_link;
 struct notices;
 struct waiting;
 
-// The kinds of stored data that have separate space limits. Files may use only a part of the disk.
+// The kinds of stored data that have separate space limits. Files may use only a part of the store.
 enum room { ROOM_LETTERS, ROOM_FILES, ROOMS, ROOM_NONE = ROOMS };
 
 struct room_share {
 	// An estimate of the store's total size: free space plus used space. It keeps the highest
 	// value seen since the server opened.
 	uint64_t whole_kib;
+	uint64_t left_kib; // the free space when it was last measured, less what was admitted since
 	uint64_t daily_kib; // how much one source network may store in a day
 };
 
@@ -68,7 +69,7 @@ struct server {
 	// destination relay). credit_charge_target enforces the limit.
 	struct budget targets;
 	struct budget credits; // KiB used of each credit (upload allowance)
-	struct budget sources; // how much of its daily storage quota each source network has used
+	struct budget sources; // how much of its daily storage quota each network and /48 has used
 	struct room_share rooms[ROOMS]; // space limits, updated every second
 	// Counts the recent fetches of each user's one-time prekeys, to limit their rate.
 	struct budget items;
@@ -125,9 +126,9 @@ bool credit_good(const struct server *server, const struct exchange *exchange,
 // the free space, and held_kib is the space that the store already uses.
 void credit_set_daily_share(
 	struct server *server, enum room room, uint64_t left_kib, uint64_t held_kib);
-// Charges `kib` to the daily storage quota of the request's source network. Also charges it to
-// `credit`, the sender's upload allowance, unless that is NULL. If a limit is exceeded, answers the
-// request with an error and returns false.
+// Charges `kib` to the daily storage quota of the request's source network, and stored data also to
+// that of its IPv6 /48. Also charges it to `credit`, the sender's upload allowance, unless that is
+// NULL. If a limit is exceeded, answers the request with an error and returns false.
 bool credit_take(struct server *server, struct exchange *exchange, const uint8_t *credit,
 	uint32_t kib, enum room room);
 // Gives back the amounts that credit_take has charged for a request. Call it if the request has

@@ -98,6 +98,14 @@ static void send_settings(struct services_control *control)
 	sodium_memzero(&settings, sizeof(settings));
 }
 
+static void send_store(struct services_control *control)
+{
+	const struct control_store store = {
+		.type = CONTROL_STORE, .size_mib = control->context->config->store.size_mib};
+	if (send(control->fd, &store, sizeof(store), MSG_DONTWAIT | MSG_NOSIGNAL) < 0)
+		services_link_drop(control);
+}
+
 static void send_names(struct services_control *control)
 {
 	struct control_names names;
@@ -172,6 +180,8 @@ void services_link_instruct(struct services_control *control)
 		send_site(control);
 	if (serves && (control->hello.forwards & CONTROL_KNOWS_NAMES))
 		send_names(control);
+	if (serves && control->context->config->store.size_mib != 0)
+		send_store(control);
 	if (serves && control->hello.forwards && !control->bridge.socket)
 		services_link_send_mesh(control);
 	if (serves)

@@ -360,6 +360,7 @@ struct config {
 	} services;
 	struct {
 		char folder[CONFIG_PATH_SIZE]; // empty: config_store_folder
+		unsigned size_mib;             // 0: not given
 		unsigned reserve;              // percent
 		unsigned blobs;                // percent
 		struct {

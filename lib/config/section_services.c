@@ -56,7 +56,8 @@ static const struct config_key keys[] = {
 		.details =
 			"The store's free space [limits a day's "
 			"allowance](../protocol/services.md#credit), too. One network that floods "
-			"an empty store for 30 days leaves about a tenth of the space to others.",
+			"an empty store for 30 days leaves about a tenth of the space to others. "
+			"All networks of one IPv6 /48 together may store twice the allowance.",
 	},
 };
 

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { RESERVE_MAX = 90, BLOBS_MAX = 100 };
+enum { SIZE_MIB_MAX = 1 << 30, RESERVE_MAX = 90, BLOBS_MAX = 100 };
 
 static void print_folder(const struct config *config, unsigned item, struct config_printer *out)
 {
@@ -16,6 +16,15 @@ static void print_folder(const struct config *config, unsigned item, struct conf
 	(void)item;
 	config_store_folder(config, folder);
 	out->text(out, folder);
+}
+
+static void print_size(const struct config *config, unsigned item, struct config_printer *out)
+{
+	(void)item;
+	if (config->store.size_mib != 0)
+		out->number(out, config->store.size_mib);
+	else
+		out->text(out, "");
 }
 
 // The path may have spaces, so the pool is the last word.
@@ -66,6 +75,19 @@ static const struct config_key keys[] = {
 			"the store starts empty.",
 	},
 	{
+		.name = "size",
+		CONFIG_NUMBER(store.size_mib, 1, SIZE_MIB_MAX),
+		.unit = &config_mebibytes,
+		.without = "half of the disk, or the whole Ceph pool",
+		.print = print_size,
+		.example = "20G",
+		.help = "How much the store may hold. A store of this size or more accepts nothing "
+			"new, and keeps all that it has.",
+		.details =
+			"A value above the size of the disk gives the store the whole disk, less "
+			"`reserve`. In Ceph, only letters and files count.",
+	},
+	{
 		.name = "reserve",
 		CONFIG_NUMBER(store.reserve, 0, RESERVE_MAX),
 		.unit = &config_percent,
@@ -78,7 +100,7 @@ static const struct config_key keys[] = {
 		CONFIG_NUMBER(store.blobs, 0, BLOBS_MAX),
 		.unit = &config_percent,
 		.usual = "50",
-		.help = "The share of the disk that files for offline users may fill. With 0, no "
+		.help = "The share of `size` that files for offline users may fill. With 0, no "
 			"new files are accepted.",
 	},
 	{
@@ -90,8 +112,8 @@ static const struct config_key keys[] = {
 		.values = "absolute path of Ceph's configuration file, then a pool",
 		.example = "/etc/ceph/blindrelay.conf blindrelay",
 		.help = "Keeps letters, files, prekeys, names, push tokens and spent tokens in a "
-			"[Ceph pool](ceph.md) that the machines of a site share. `reserve` and "
-			"`blobs` then apply to the pool.",
+			"[Ceph pool](ceph.md) that the machines of a site share. `size` and "
+			"`reserve` then apply to the pool.",
 	},
 };
 

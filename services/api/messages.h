@@ -48,6 +48,7 @@ enum control_type {
 	CONTROL_FORWARD,
 	CONTROL_MIDDLES,
 	CONTROL_NAMES = 16,
+	CONTROL_STORE,
 };
 
 struct control_hello {
@@ -84,13 +85,20 @@ struct services_settings {
 	// - reserve: the percentage of the disk that stays free;
 	// - source_mib: the MiB that one client network may upload in an hour.
 	uint32_t days, count, kib, reserve, source_mib;
-	uint32_t blobs; // percent of the disk for files ([store] blobs); 0: no files are kept
+	uint32_t blobs; // percent of the store for files ([store] blobs); 0: no files are kept
 	// The address on which relay-services accepts HTTPS connections directly ([services]
 	// listen). The port is 0 if there is none.
 	struct net_endpoint listen;
 	char folder[CONTROL_FOLDER_SIZE];
 };
 static_assert(sizeof(struct services_settings) == 360, "crosses a process boundary");
+
+// The control plane sends this before each CONTROL_SETTINGS, if [store] size is given.
+struct control_store {
+	uint32_t type;
+	uint32_t size_mib; // [store] size
+};
+static_assert(sizeof(struct control_store) == 8, "crosses a process boundary");
 
 // CONTROL_KNOWS_NAMES is a feature bit in control_hello.forwards: relay-services accepts struct
 // control_link_names.

@@ -158,7 +158,8 @@ struct store_counts {
 	uint64_t chunks, chunk_bytes; // chunks of users' files, including unfinished chunks
 	uint64_t lasting;             // number of long-lived records (STORE_LASTING)
 	uint64_t disk_free, disk_bytes;
-	uint64_t usable;   // bytes until the store is full
+	uint64_t used;     // bytes that the store takes; with Ceph, of letters and chunks only
+	uint64_t usable;   // bytes until the disk is full
 	int failed;        // errno of a disk failure, or 0 if the disk works
 	bool full;         // free space is below store_config.reserve, so new data is refused
 	bool clock_jumped; // the system clock has jumped, so no data expires for some minutes

@@ -70,12 +70,25 @@ static int open_files(struct prekey_month *month, const char *path)
 	return prekey_batches_error(code);
 }
 
+static const char *const file_names[] = {"records", "items", "records.new"};
+
+uint64_t prekey_month_used(const char *folder, uint32_t number)
+{
+	char name[PATH_SIZE];
+	struct stat st;
+	uint64_t used = 0;
+	for (unsigned i = 0; i < sizeof(file_names) / sizeof(*file_names); i++) {
+		snprintf(name, sizeof(name), "%s/%u/%s", folder, number, file_names[i]);
+		used += stat(name, &st) == 0 ? (uint64_t)st.st_blocks * S_BLKSIZE : 0;
+	}
+	return used;
+}
+
 static void remove_folder(const char *path)
 {
-	static const char *const names[] = {"records", "items", "records.new"};
 	char name[PATH_SIZE];
-	for (unsigned i = 0; i < sizeof(names) / sizeof(*names); i++) {
-		snprintf(name, sizeof(name), "%s/%s", path, names[i]);
+	for (unsigned i = 0; i < sizeof(file_names) / sizeof(*file_names); i++) {
+		snprintf(name, sizeof(name), "%s/%s", path, file_names[i]);
 		unlink(name);
 	}
 	rmdir(path);

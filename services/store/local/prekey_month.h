@@ -44,6 +44,8 @@ struct prekey_batch_new {
 int prekey_month_open(struct prekey_month *month, const char *folder, uint32_t number,
 	const struct chain_keys *keys, bool make);
 void prekey_month_close(struct prekey_month *month);
+// Returns the bytes that a month takes on the disk. Any thread, at any time.
+uint64_t prekey_month_used(const char *folder, uint32_t number);
 // Deletes the months from `first` to before `end`, none of which may be open.
 void prekey_months_remove(const char *folder, uint32_t first, uint32_t end);
 // Returns the negative errno for a code of LMDB.

@@ -416,6 +416,27 @@ void local_count_days(
 	}
 }
 
+// Returns the bytes that a part's letters take on the disk. Deleted ones take theirs until the
+// cleaner has freed it.
+static uint64_t part_used(const struct part *part)
+{
+	struct stat st;
+	if (part->state == PART_SORTED && fstat(part->letters, &st) == 0)
+		return (uint64_t)st.st_blocks * S_BLKSIZE;
+	return ((uint64_t)part->left.kib + part->gone_kib) * 1024;
+}
+
+// Returns the bytes that prekeys and records take on the disk.
+static uint64_t months_used(const struct local_store *store)
+{
+	const uint32_t last = services_month(store->now) + STORE_MONTHS_AHEAD;
+	uint64_t used = prekey_month_used(store->tables.folder, STORE_LASTING);
+	for (uint32_t month = prekey_oldest_month(store); month <= last; month++)
+		used += prekey_month_used(store->prekeys.folder, month) +
+			prekey_month_used(store->tables.folder, month);
+	return used;
+}
+
 struct store_counts local_counts(struct store *base)
 {
 	struct local_store *store = (struct local_store *)base;
@@ -429,7 +450,9 @@ struct store_counts local_counts(struct store *base)
 		counts.disk_free = (uint64_t)disk.f_bavail * disk.f_frsize;
 		counts.disk_bytes = (uint64_t)disk.f_blocks * disk.f_frsize;
 	}
+	counts.used = counts.chunk_bytes + months_used(store);
 	for (unsigned i = 0; i < store->part_count; i++) {
+		counts.used += part_used(store->parts[i]);
 		counts.letters += store->parts[i]->left.letters;
 		counts.bytes += (uint64_t)store->parts[i]->left.kib * 1024;
 	}

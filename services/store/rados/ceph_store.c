@@ -172,6 +172,7 @@ struct store_counts ceph_counts(struct store *base)
 	tally_sum(&tally, &counts);
 	counts.disk_free = space.free;
 	counts.disk_bytes = space.bytes;
+	counts.used = counts.bytes + counts.chunk_bytes;
 	counts.usable = usable(store, space);
 	counts.space_unknown = space.bytes == 0;
 	counts.full = !counts.space_unknown && counts.usable == 0;

@@ -139,6 +139,7 @@ static const struct change {
 	{"names", "puzzle", "7", "8", 0},
 	{"names", "last-writer", "org.example.a", "org.example.b", 0},
 	{"store", "folder", "/a", "/b", 0},
+	{"store", "size", "7", "8", 0},
 	{"store", "reserve", "7", "8", 0},
 	{"store", "blobs", "7", "8", 0},
 	{"store", "rados", "/a one", "/a two", CONFIG_RESTART_CONTROLPLANE},

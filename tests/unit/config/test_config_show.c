@@ -49,7 +49,7 @@ static const char everything[] =
 	"public-port = 79\n"
 	"[services]\nenabled = yes\nlisten = [::1]:76\nsource-mib = 77\n"
 	"[names]\nenabled = no\nasks = 82\npuzzle = 3\nlast-writer = org.example.chat, default\n"
-	"[store]\nfolder = /srv/letters\nreserve = 78\nblobs = 81\n"
+	"[store]\nfolder = /srv/letters\nsize = 83\nreserve = 78\nblobs = 81\n"
 	"[letters]\ndays = 9\ncount = 79\nkib = 80\n" SECRETS;
 
 static char *shown_text(const struct config *config)

@@ -103,6 +103,53 @@ static void test_files(void **state)
 	flood(ROOM_FILES, 100 << 20, 4096);
 }
 
+// Returns the KiB that the first networks of 2001:db8:N::/48 can store at once.
+static uint64_t stored_from(uint8_t n, unsigned networks, enum room room)
+{
+	uint64_t kib = 0;
+	for (unsigned i = 0; i < networks; i++) {
+		const uint8_t bytes[16] = {0x20, 0x01, 0x0D, 0xB8, 0, n, (uint8_t)i};
+		const struct net_address address = net_address_v6(bytes);
+		while (takes(http_source(&address), 64, room))
+			kib += 64;
+	}
+	return kib;
+}
+
+static void all_networks_of_a_48_get_two_shares(void **state)
+{
+	enum { WHOLE = 1 << 20 };
+	(void)state;
+	for (enum room room = 0; room < ROOMS; room++) {
+		server = (struct server){.settings.source_mib = 4096};
+		assert_int_equal(
+			budget_open(&server.credits, 1) | budget_open(&server.sources, 1 << 16), 0);
+		memset(server.sources.key, 0, sizeof(server.sources.key));
+		credit_set_daily_share(&server, room, WHOLE, 0);
+		assert_in_range(stored_from(1, 1, room), WHOLE / 4 - 128, WHOLE / 4);
+		assert_in_range(stored_from(1, 256, room), WHOLE / 4 - 128, WHOLE / 4);
+		assert_int_equal(refusal, 429);
+		assert_in_range(stored_from(2, 256, room), WHOLE / 2 - 256, WHOLE / 2);
+
+		// Further /48s get only what was free, although the space is not measured again.
+		assert_in_range(stored_from(4, 256, room) + stored_from(5, 256, room), 0, 512);
+
+		// A neighbour of the flooders still fetches prekeys. A refund reaches the /48.
+		struct net_address address =
+			net_address_v6((const uint8_t[16]){0x20, 0x01, 0x0D, 0xB8, 0, 2, 255});
+		assert_true(takes(http_source(&address), 64, ROOM_NONE));
+		address.bytes[5] = 3;
+		struct exchange exchange = {.source = http_source(&address)};
+		for (unsigned i = 0; i < 8; i++) {
+			credit_set_daily_share(&server, room, 2 * WHOLE, 0);
+			assert_true(credit_take(&server, &exchange, NULL, WHOLE / 4, room));
+			credit_refund(&server, &exchange, NULL, WHOLE / 4);
+		}
+		budget_close(&server.credits);
+		budget_close(&server.sources);
+	}
+}
+
 static void one_network_leaves_letters_to_its_relays_other_clients(void **state)
 {
 	enum { FORWARDER = 3 };
@@ -239,6 +286,7 @@ int main(void)
 		cmocka_unit_test(a_forwarded_request_beyond_the_share_is_counted),
 		cmocka_unit_test(a_piece_costs_little_more_among_ten_times_the_requests),
 		cmocka_unit_test(one_network_leaves_letters_to_its_relays_other_clients),
+		cmocka_unit_test(all_networks_of_a_48_get_two_shares),
 		cmocka_unit_test(test_letters), cmocka_unit_test(test_files)};
 	return sodium_init() < 0 ? 1 : cmocka_run_group_tests(tests, NULL, NULL);
 }
