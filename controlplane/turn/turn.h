@@ -101,7 +101,7 @@ void turn_core_snapshot_item(struct turn_core *core, const struct api_snapshot_i
 // The same item, some items before its turn: only a matter of speed.
 void turn_core_snapshot_ahead(struct turn_core *core, const struct api_snapshot_item *item);
 // The snapshot is complete; what it did not tell has ended. Before the first one, Allocate requests
-// are answered with 508 (retransmissions succeed then).
+// get no answer (retransmissions succeed then).
 void turn_core_snapshot_end(struct turn_core *core, uint64_t now_ms);
 
 // Addresses of this host that are not to be reached as peers although they may be global (netlink

@@ -189,7 +189,7 @@ void front_mark_worker_awake(struct worker_front *front, bool rung)
 
 // ---- out ----
 
-// What a relay may lose on its way: clients repeat no request by TCP.
+// Returns true for relayed data, which is dropped before answers are.
 static bool is_data(const uint8_t *payload, unsigned length)
 {
 	return length >= 2 &&

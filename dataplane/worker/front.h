@@ -22,8 +22,8 @@ enum {
 	// The largest UDP payload that fits the minimum IPv6 MTU. A larger message needs a buffer
 	// from worker_front.large, and may be fragmented (stage/fragment.h).
 	FRONT_USUAL = 1280 - 48,
-	// The worker reserves this many bytes of its outgoing ring for answers to requests. An
-	// answer must not be dropped, because a TCP client does not retransmit its request.
+	// The worker reserves this many bytes of its outgoing ring for answers to requests. A
+	// dropped answer delays the client until relay-front repeats the request.
 	FRONT_RESERVE = FRONT_RING / 8,
 	// Once the ring to the front holds more bytes than this, the worker limits each client's
 	// traffic. A flood towards one client thus cannot fill the ring.
