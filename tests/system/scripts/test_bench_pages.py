@@ -224,6 +224,18 @@ def own_pages_match_own_results():
             assert path.read_text() == text, f"{path.name} differs from perf/results; run perf/run --report"
 
 
+def faster_nat(figures, name):
+    return max(name, f"{name}-sfdp", key=lambda one: figures[one]["baseline"])
+
+
+def headline_has_the_faster_nat():
+    figures = reading.figures_of(reading.read_results(str(ROOT / "perf/results")))
+    for row in reading.read_rows(str(ROOT / "perf/figures.json"))["headline"]:
+        if row["figure"].startswith("vpp-"):
+            faster = faster_nat(figures, row["figure"].removesuffix("-sfdp"))
+            assert row["figure"] == faster, f"perf/figures.json: the headline should have {faster}"
+
+
 def readme_prose_matches_own_results():
     """perf/run writes only the table, so a person has to update these sentences after a new run."""
     results = reading.read_results(str(ROOT / "perf/results"))
@@ -231,8 +243,8 @@ def readme_prose_matches_own_results():
     readme = " ".join((ROOT / "README.md").read_text().split())
     makes = (" ".join(results[name]["machine"]["cpu"].replace("(R)", "").split()[:2]) for name in ("calls", "vpp"))
     for words in (pages.filled("One core relays {value} browser calls on a DPDK port.", figures["calls"]),
-                  pages.filled("it forwards {value} packets/s, where the NAT44-ED of {program} forwards {baseline}.",
-                               figures["vpp-100K"]),
+                  pages.filled("it forwards {value} packets/s, {ratio} times as many as the faster of the two NATs of {program}.",
+                               figures[faster_nat(figures, "vpp-100K")]),
                   *(f"{make} virtual machine" for make in makes)):
         assert words in readme, f"README.md differs from perf/results; it should say: {words}"
 
@@ -249,6 +261,7 @@ def main():
     a_loss_forbids_at_least()
     sizing_adds_the_cost_of_tls()
     own_pages_match_own_results()
+    headline_has_the_faster_nat()
     readme_prose_matches_own_results()
     print("the pages have valid figures with their machine and commit, or stay as they are")
 
