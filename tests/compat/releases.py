@@ -28,7 +28,7 @@ from fixtures.push_provider import Device, Provider  # noqa: E402
 from lab import expect  # noqa: E402
 
 WITHOUT_TRUNKS = "7c0f666"
-RELEASES = WITHOUT_TRUNKS, "83f1c05", "24132ca", "0fc4315", "de1d768"
+RELEASES = WITHOUT_TRUNKS, "83f1c05", "24132ca", "0fc4315", "de1d768", "8536b5b"
 FAR, ID_BYTES = 2, 16  # data by address for another relay: its version, and the relay's id before the payload
 
 if "LAB_DIR" not in os.environ and "RELEASE" not in os.environ:

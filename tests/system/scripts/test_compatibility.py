@@ -10,6 +10,7 @@ And the examples, as an application developer builds them with the installed fil
 import json
 import os
 import pathlib
+import re
 import shutil
 import ssl
 import subprocess
@@ -266,6 +267,8 @@ def backup_opens(old):
     expect("the configuration", (restored / "conf").read_bytes(), (backup / "blindrelay.conf").read_bytes())
     for name in "node.key", "front.pem", "mesh.book":
         expect(name, (restored / "blindrelay" / name).read_bytes(), (old / "relay" / name).read_bytes())
+    for file in backup.glob("acme*"):
+        expect(file.name, (restored / file.name).read_bytes(), file.read_bytes())
     restart_with(restored / "blindrelay", "[federation]\nmode = open\n[front]\nenabled = yes\n")
     same("keys of tokens", old / "answers/token-keys", lab.relayctl("-j", "token", "keys").stdout)
     same_blocks(old)
@@ -277,9 +280,39 @@ def backup_opens(old):
     assert shown.strip() in (old / "relay/front.pem").read_text(), "the relay shows another certificate"
 
 
+def import_goes_on(old):
+    """Only the stored checksums tell an operator's edit from a change in coturn's file."""
+    folder = DIR / f"coturn-{old.name}"
+    shutil.copytree(old / "coturn", folder)
+    private(folder)
+    source, target = folder / "turnserver.conf", folder / "blindrelay.conf"
+    source.write_text(source.read_text().replace("quota=5", "quota=7").replace("11.6.0.1", "11.6.0.2"))
+    target.write_text(target.read_text().replace("user = anna:her-first-password\n", ""))
+    done = lab.run_in("relay", lab.LAB_BIN + "/relayctl", "config", "import", source, "--replace", "--file", target)
+    expect(f"the import: {done.stderr}", done.returncode, 0)
+    expect("its lines", sorted(re.findall(r"^(?:user|quota|deny) = .*", target.read_text(), re.M)),
+           ["deny = 11.6.0.2", "quota = 7", "user = bert:his-first-password"])
+
+
+def users_are_admitted(old):
+    shutil.copyfile(old / "coturn/users", DIR / "users")
+    (DIR / "users").chmod(0o600)
+    lab.shell("lab_stop controlplane; lab_stop dataplane")
+    text = re.sub("(?m)^realm = .*\n", "", CONFIGURATION)
+    pathlib.Path(lab.LAB_CONFIG).write_text(f"{text}[turn]\nrealm = relay.example.org\nuser-file = {DIR}/users\n")
+    done = lab.shell("lab_relay_start")
+    expect(f"the relay starts with it: {done.stderr}", done.returncode, 0)
+    for name, code in ("carl", 0), ('doe, "J"', 0), ("Émile", 0), ("dora", 401):
+        expect(name, lab.client(user=name, password="its-password").allocate().code, code)
+    expect("warnings", [text for text in lab.status()["warnings"] if "user-file" in text], [])
+
+
 for kept in RELEASES:
     check(f"what {kept.name} has left on disk opens whole, and its tokens are honoured")(lambda old=kept: state_opens(old))
     if (kept / "backup").exists():
         check(f"a backup of {kept.name} is restored, and serves")(lambda old=kept: backup_opens(old))
+    if (kept / "coturn").exists():
+        check(f"a file that {kept.name} has imported is imported again, with its edits")(lambda old=kept: import_goes_on(old))
+        check(f"a file of users of {kept.name} admits them all")(lambda old=kept: users_are_admitted(old))
 run("scripts/install-files", env=dict(os.environ, DESTDIR=str(DIR / "root"), PREFIX="/usr"))
 lab.run_checks()

@@ -10,10 +10,12 @@ in Ceph.
 
 With WRITE=FOLDER, the programs of LAB_BIN write the archives of a release instead (tests/compat/README.md).
 """
+import contextlib
 import json
 import os
 import pathlib
 import re
+import shutil
 import signal
 import subprocess
 import time
@@ -89,6 +91,13 @@ def split_pool(world):
     lab.wait_for(lambda: "split" in keys("letters.1023", "s"), 200, "the split")
 
 
+def leave_unused_store(world):
+    """The first `open` of the npm package fails, because its relay is down."""
+    with contextlib.suppress(subprocess.CalledProcessError):
+        world.app("", store="users/unused", timeout=2, relay="%s:%d" % PLACE, key=token_client.text(world.key()))
+    expect("published", (world.folder / "users/unused/records/published").read_text(), '""')
+
+
 def write(archive, kind):
     with World(kind) as world:
         if world.rados:
@@ -102,6 +111,7 @@ def write(archive, kind):
             world.run(who, "contacts", "add", "bob", bob)
         for words in ("contacts", "add", "alice", alice), ("contacts", "block", carol), ("name", "claim", "bobby"), ("mail",):
             world.run("bob", *words)
+        shutil.copytree(world.folder / "users/bob", world.folder / "users/bob-before-phone")
         add_phone(world, bob)
         world.new("erin")
         world.run("erin", "send", bob, "--later", "--text", "from a stranger")
@@ -119,6 +129,7 @@ def write(archive, kind):
         world.run("alice", "wake", "push", world.device.next().payload)
         for name in "services", "controlplane":
             world.kill(name, signal.SIGTERM)
+        leave_unused_store(world)
         world.pool("export")
         (world.folder / "time").write_text(str(int(time.time())))
         world.tar("-cJSf", archive, "--exclude=lock.mdb", "time", "state", "state-store", "users", "app",
@@ -135,12 +146,28 @@ def recovers(world):
     assert world.run("restored", "id")[0]["contact"] != card, "the recovery has kept the keys"
 
 
+def unpack(world, archive):
+    world.tar("-xmf", archive)
+    world.pool("import")
+    world.provider.ahead = int((world.folder / "time").read_text()) + 12 * 3600 - int(time.time())
+    world.clock = shared_store.clock(f"{world.provider.ahead:+}")
+
+
+def unfinished_states_go_on(archive):
+    """An npm store that no `open` has returned, and a device that a restored backup lacks."""
+    with World("local") as world:
+        unpack(world, archive)
+        chosen = json.loads((world.folder / "users/unused/records/chosen").read_text())
+        world.start(**world.clock).client().close()
+        expect("the unused store", world.app("console.log(c.isNew, c.card)", store="users/unused"), f"true {chosen}")
+        for verb in "devices", "mail":
+            world.run("bob-before-phone", verb)
+        world.run("phone", "devices", said="does not list this device")  # without its last term, it would count as removed
+
+
 def opens(archive, kind):
     with World(kind) as world:
-        world.tar("-xmf", archive)
-        world.pool("import")
-        world.provider.ahead = int((world.folder / "time").read_text()) + 12 * 3600 - int(time.time())
-        world.clock = shared_store.clock(f"{world.provider.ahead:+}")
+        unpack(world, archive)
         world.start(**world.clock).client().close()
         world.new("dave")
         world.run("dave", "send", "@bobby", "--later", "--text", "by name")  # before bob's fetch could claim it anew
@@ -165,4 +192,6 @@ for store in "local", "ceph":
         continue
     for kept in sorted(lab.ROOT.glob(f"tests/compat/*/{store}.tar.xz")):
         check(f"the users and the {store} store of {kept.parent.name} work on")(lambda old=kept, kind=store: opens(old, kind))
+        if store == "local" and kept.parent.name not in ("0.3.0", "0.4.0"):
+            check(f"an unused store and an unlisted device of {kept.parent.name}")(lambda old=kept: unfinished_states_go_on(old))
 lab.run_checks()

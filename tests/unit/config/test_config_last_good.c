@@ -9,6 +9,8 @@
 
 #include <cmocka.h>
 
+#include "tests/unit/fixtures/released.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -183,6 +185,35 @@ static void old_line_ends_survive(void **state)
 	assert_int_equal(start(), 2);
 }
 
+static void start_from_released(const char *sample)
+{
+	crash();
+	released_copy(sample, path);
+	chmod(path, 0600);
+	write_file(MISTAKE);
+	assert_int_equal(start(), 3);
+	assert_true(copy.restored);
+	last_good_commit(&copy);
+	assert_int_equal(copy_holds("tenant-secret"), !copy.without_turn);
+}
+
+// A daemon may crash after an upgrade has replaced its program.
+static void the_copies_of_releases_are_used(void **)
+{
+	static const char *const names[] = {
+		"relay-controlplane.last-good", "relay-dataplane.last-good"};
+	char sample[256];
+
+	for (unsigned i = 0; i < 2; i++) {
+		unlink(path);
+		copy.without_turn = i == 1;
+		serve(GOOD(3, "third-secret"));
+		if (released_wants(names[i], sample))
+			released_copy(path, sample);
+		released_each(names[i], start_from_released);
+	}
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -194,6 +225,7 @@ int main(void)
 		TEST(a_cut_or_exposed_copy_is_ignored),
 		TEST(the_dataplane_keeps_its_keys_and_no_credential),
 		TEST(old_line_ends_survive),
+		TEST(the_copies_of_releases_are_used),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -21,6 +21,8 @@
 
 #include <cmocka.h>
 
+#include "tests/unit/fixtures/released.h"
+
 #define USUAL(count) .now = {{NIC_PORTS, NIC_PORTS}, count, .function = NIC_TOEPLITZ}
 
 static const struct kernel_nic e810 = {
@@ -237,13 +239,18 @@ static void a_nic_that_refuses_all_is_served_on_all_queues(void **state)
 	stop();
 }
 
-static void the_operators_table_comes_back_also_after_a_crash(void **state)
+static void plug_with_operators_table(void)
 {
-	(void)state;
 	plug(&e810);
 	nic.now.table[5] = nic.now.table[6] = 0;
 	nic.now.table_configured = true;
 	own = nic.now;
+}
+
+static void the_operators_table_comes_back_also_after_a_crash(void **state)
+{
+	(void)state;
+	plug_with_operators_table();
 	start(16);
 	nic_queues_begin(folder);
 	start(1);
@@ -255,6 +262,29 @@ static void the_operators_table_comes_back_also_after_a_crash(void **state)
 	nic_queues_restore_unused();
 	assert_memory_equal(&nic.now, &own, sizeof(own));
 	assert_int_equal(access(file, F_OK), -1);
+}
+
+static void restore_from_released(const char *sample)
+{
+	plug_with_operators_table();
+	start(16);
+	released_copy(sample, file);
+	nic_queues_begin(folder);
+	stop();
+}
+
+// A dataplane may crash after an upgrade has replaced its program.
+static void the_table_comes_back_from_the_file_of_a_release(void **)
+{
+	char sample[256];
+
+	if (released_wants("relay-dataplane.nics", sample)) {
+		plug_with_operators_table();
+		start(16);
+		released_copy(file, sample);
+		stop();
+	}
+	released_each("relay-dataplane.nics", restore_from_released);
 }
 
 // igb_setup_mrqc gives each queue a run of entries, and the kernel's default goes round them.
@@ -348,6 +378,7 @@ int main(void)
 		cmocka_unit_test(without_a_table_the_channels_change),
 		cmocka_unit_test(a_nic_that_refuses_all_is_served_on_all_queues),
 		cmocka_unit_test(the_operators_table_comes_back_also_after_a_crash),
+		cmocka_unit_test(the_table_comes_back_from_the_file_of_a_release),
 		cmocka_unit_test(a_drivers_own_table_does_not_become_a_configured_one),
 		cmocka_unit_test(a_port_opens_again_after_a_failed_audit),
 		cmocka_unit_test(the_nic_removes_vlan_tags_again),
