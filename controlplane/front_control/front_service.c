@@ -3,6 +3,7 @@
 // tells how it does. The dataplane learns that it may connect. Without [front] there is no socket.
 #include "controlplane/admin/admin.h"
 #include "controlplane/admin/warnings.h"
+#include "controlplane/daemon_user.h"
 #include "front/api/messages.h"
 #include "controlplane/front_control/own_certificate.h"
 #include "controlplane/front_control/renewal.h"
@@ -18,7 +19,6 @@
 #include <sys/stat.h>
 
 #include <errno.h>
-#include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -30,7 +30,6 @@
 enum {
 	PATIENCE_MS = 5000, // before a front that is not there is missed
 	MODE = 0666,        // any user may connect, and is then asked who it is
-	NOBODY = 65534,
 };
 
 static const char *const counter_names[] = {
@@ -105,16 +104,11 @@ static void on_connection(uv_poll_t *poll, int status, int events)
 		close(fd);
 }
 
-static void look_up_user(struct front_control *control)
-{
-	const struct passwd *user = getpwnam(FRONT_USER);
-	control->uid = user ? user->pw_uid : NOBODY;
-}
-
 // 0 or -errno.
 static int start_listening(struct front_control *control)
 {
-	look_up_user(control); // the dataplane is told it, also if listening fails
+	// The dataplane is told it, also if listening fails.
+	control->uid = daemon_user_id(FRONT_USER);
 	// control.sock shows that no other control plane runs here.
 	const int fd = listener_replace(control->context->config->node.run, "front.sock", MODE);
 	if (fd < 0)

@@ -4,6 +4,7 @@
 // debug it also writes to the log what was decided.
 #include "controlplane/admin/admin.h"
 #include "controlplane/admin/warnings.h"
+#include "controlplane/daemon_user.h"
 #include "front/api/metrics_messages.h"
 #include "controlplane/link/dataplane_link.h"
 #include "controlplane/metrics/health.h"
@@ -20,20 +21,16 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <pwd.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
-
-#define FRONT_USER "relay-front"
 
 enum {
 	FRONTS = 4,  // one, and during its restart another
 	MODE = 0666, // any user may connect, and is then asked who it is
 	ROOM = 1 << 20,
 	FINDINGS_MAX = 256, // that one tick reads
-	NOBODY = 65534,
 	AGAIN_MS = 1000,
 	REPORTS_MS = 3000, // until relay-front and relay-services have reported their counters
 	HUNG_MS = 3000,    // without an answer of the dataplane
@@ -361,8 +358,7 @@ static void on_connection(uv_poll_t *poll, int status, int events)
 
 static int start_listening(struct metrics *metrics)
 {
-	const struct passwd *user = getpwnam(FRONT_USER);
-	metrics->uid = user ? user->pw_uid : NOBODY;
+	metrics->uid = daemon_user_id("relay-front");
 	const int fd = listener_replace(metrics->context->config->node.run, "metrics.sock", MODE);
 	if (fd < 0)
 		return fd;

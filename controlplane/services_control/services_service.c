@@ -3,6 +3,7 @@
 // which relay-front hands over connections is made here, because the folder is root's. desk.sock
 // also exists without [services], because a relay-services that outlives a restart has to learn
 // that it is off.
+#include "controlplane/daemon_user.h"
 #include "controlplane/services_control/private.h"
 
 #include "lib/host/descriptors.h"
@@ -15,7 +16,6 @@
 #include <sys/socket.h>
 
 #include <errno.h>
-#include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,7 +23,6 @@
 
 enum {
 	MODE = 0666, // any user may connect, and is then asked who it is
-	NOBODY = 65534,
 	SEALING_KEY_MS = 86400000,
 };
 
@@ -36,12 +35,6 @@ static int make_socket(const struct services_control *control, const char *name)
 	return listener_replace(control->context->config->node.run, name, MODE);
 }
 
-static uid_t uid_of(const char *name)
-{
-	const struct passwd *user = getpwnam(name);
-	return user ? user->pw_uid : NOBODY;
-}
-
 static int start_listening(struct services_control *control)
 {
 	const int fd = make_socket(control, "desk.sock");
@@ -52,7 +45,7 @@ static int start_listening(struct services_control *control)
 		close(fd);
 		return result;
 	}
-	control->uid = uid_of("relay-services");
+	control->uid = daemon_user_id("relay-services");
 	control->listen = fd;
 	control->listener.data = control;
 	return uv_poll_start(&control->listener, UV_READABLE, services_link_accept);
@@ -63,8 +56,8 @@ static int open_handover(struct services_control *control)
 	const int fd = make_socket(control, "services.sock");
 	if (fd < 0)
 		return fd;
-	control->uid = uid_of("relay-services"); // the user may be newer than desk.sock
-	control->front_uid = uid_of("relay-front");
+	control->uid = daemon_user_id("relay-services"); // the user may be newer than desk.sock
+	control->front_uid = daemon_user_id("relay-front");
 	control->handover = fd;
 	control->missed_ms = now_ms(control);
 	return 0;

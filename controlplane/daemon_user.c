@@ -1,0 +1,11 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// See daemon_user.h.
+#include "controlplane/daemon_user.h"
+
+#include <pwd.h>
+
+uid_t daemon_user_id(const char *name)
+{
+	const struct passwd *user = getpwnam(name);
+	return user ? user->pw_uid : 0;
+}
