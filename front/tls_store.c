@@ -17,8 +17,9 @@
 
 // Every key exchange is ephemeral, so a stolen key opens no recorded connection. RFC 8489 6.2.3
 // demands DHE-RSA beside ECDHE-RSA. X25519 comes first because it takes the library the least time.
+// Only AEAD ciphers are offered, because the CBC suites of TLS 1.2 are open to padding oracles.
 #define PRIORITIES                                                                                 \
-	"PERFORMANCE:%SERVER_PRECEDENCE:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2:"                      \
+	"PERFORMANCE:%SERVER_PRECEDENCE:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2:-MAC-ALL:+AEAD:"       \
 	"-KX-ALL:+ECDHE-ECDSA:+ECDHE-RSA:+DHE-RSA:-GROUP-ALL:+GROUP-X25519:"                       \
 	"+GROUP-SECP256R1:+GROUP-SECP384R1:+GROUP-SECP521R1:+GROUP-FFDHE2048"
 

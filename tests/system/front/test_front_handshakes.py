@@ -83,6 +83,13 @@ def _():
     expect("the others", agreed("ALL:eNULL:!ECDHE:!DHE:@SECLEVEL=0"), "SSLV3_ALERT_HANDSHAKE_FAILURE")
 
 
+@check("TLS 1.2: each suite without an AEAD cipher is refused")
+def _():
+    expect("CBC", agreed("ALL:eNULL:!AESGCM:!AESCCM:!CHACHA20:@SECLEVEL=0"), "SSLV3_ALERT_HANDSHAKE_FAILURE")
+    for suite in "ECDHE-RSA-AES256-GCM-SHA384", "ECDHE-RSA-CHACHA20-POLY1305":
+        expect(suite, agreed(f"ECDHE-RSA-AES128-SHA:{suite}"), suite)
+
+
 policy = pathlib.Path("/etc/gnutls/config")
 if policy.exists() and re.search(r"^tls-disabled-kx *= *DHE-RSA", policy.read_text(), re.M):
     print(f"skipped the mandatory DHE suite: {policy} disables DHE-RSA on this system")
