@@ -55,8 +55,8 @@ enum {
 };
 
 // The release that these headers are of. VERSION_NUMBER: two digits each for the second and third.
-#define ENDPOINT_VERSION        "0.5.0"
-#define ENDPOINT_VERSION_NUMBER 500
+#define ENDPOINT_VERSION        "0.6.0"
+#define ENDPOINT_VERSION_NUMBER 600
 
 #define ENDPOINT_NEVER UINT64_MAX // a deadline that never comes
 
