@@ -3,7 +3,6 @@
 // tells how it does. The dataplane learns that it may connect. Without [front] there is no socket.
 #include "controlplane/admin/admin.h"
 #include "controlplane/admin/warnings.h"
-#include "controlplane/daemon_user.h"
 #include "front/api/messages.h"
 #include "controlplane/front_control/own_certificate.h"
 #include "controlplane/front_control/renewal.h"
@@ -11,6 +10,7 @@
 #include "controlplane/link/dataplane_link.h"
 #include "controlplane/service.h"
 #include "lib/config/difference.h"
+#include "lib/host/daemon_user.h"
 #include "lib/host/listener.h"
 #include "lib/log/advice.h"
 

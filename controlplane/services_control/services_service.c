@@ -3,13 +3,13 @@
 // which relay-front hands over connections is made here, because the folder is root's. desk.sock
 // also exists without [services], because a relay-services that outlives a restart has to learn
 // that it is off.
-#include "controlplane/daemon_user.h"
 #include "controlplane/services_control/private.h"
 
 #include "lib/host/descriptors.h"
 #include "controlplane/identity/node_key.h"
 #include "controlplane/link/dataplane_link.h"
 #include "lib/crypto/blake3.h"
+#include "lib/host/daemon_user.h"
 #include "lib/host/listener.h"
 
 #include <sodium.h>

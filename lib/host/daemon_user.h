@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The accounts of relay-front and relay-services. A socket for one of these daemons admits its
-// account, root, and the user of the socket's own process. The main thread calls this.
+// account, root, and the user of the socket's own process. Only the main thread calls this,
+// because getpwnam is not reentrant.
 #pragma once
 
 #include <sys/types.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // See daemon_user.h.
-#include "controlplane/daemon_user.h"
+#include "lib/host/daemon_user.h"
 
 #include <pwd.h>
 
