@@ -323,6 +323,7 @@ class Relay(Device):
                           f"memory = {self.rig.memory}"],
             "address": [f"listen = {ADDRESS}"],
             "turn": [f"realm = {REALM}", *self.login],
+            "registration": ["enabled = yes"],
         }
         for section, more in self.lines.items():
             sections.setdefault(section, []).extend(more)

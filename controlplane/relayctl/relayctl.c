@@ -70,11 +70,13 @@ static const char usage_text[] =
 	"  service [NAME VERB [WORD...]]\n"
 	"                               list the additional verbs of the relay's services, or run "
 	"one\n"
-	"  setup [INTERFACE...] [--cards] [--external ADDRESS]... [--write | --replace] [--file "
-	"FILE]\n"
+	"  setup [INTERFACE...] [--cards] [--native] [--external ADDRESS]... [--write | "
+	"--replace]\n"
+	"        [--file FILE]\n"
 	"                               propose a configuration for this machine; --write: save "
 	"it;\n"
-	"                               --cards: give whole NICs to the relay\n"
+	"                               --cards: give whole NICs to the relay;\n"
+	"                               --native: also serve relaycall, without credentials\n"
 	"  credential NAME [--tenant TENANT] [--lifetime SECONDS] [--file FILE]\n"
 	"                               make a time-limited credential for a test\n"
 	"  certificate renew [--file FILE]\n"
@@ -93,8 +95,8 @@ static const char usage_text[] =
 	"  image encrypt                encrypt the appliance's state; prints the recovery key\n"
 	"  config check [FILE]          check a configuration; needs no running relay\n"
 	"  config show [FILE]           print the parsed configuration, without secrets\n"
-	"  config import COTURN-FILE [--cards] [--external ADDRESS]... [--write | --replace] "
-	"[--file FILE]\n"
+	"  config import COTURN-FILE [--cards] [--native] [--external ADDRESS]...\n"
+	"        [--write | --replace] [--file FILE]\n"
 	"                               like setup, but with the settings of coturn's "
 	"turnserver.conf\n"
 	"  config reserve [FILE]        keep the host's own connections off the relayed ports\n"
@@ -204,8 +206,8 @@ static int read_config_words(unsigned count, char **words, struct relayctl_optio
 		return wrong_usage("expected: relayctl config import FILE, or "
 				   "config check, show, reserve or release [FILE]",
 			NULL);
-	if (!imports && (options->write || options->cards || options->external_count > 0 ||
-				options->file != NULL))
+	if (!imports && (options->write || options->cards || options->native ||
+				options->external_count > 0 || options->file != NULL))
 		return wrong_usage("one of the options is not valid for this command", "config");
 	options->action = words[0];
 	options->operand = count == 2 ? words[1] : RELAYCTL_CONFIG_FILE;
@@ -430,6 +432,7 @@ enum {
 	OPTION_WRITE,
 	OPTION_REPLACE,
 	OPTION_CARDS,
+	OPTION_NATIVE,
 	OPTION_EXTERNAL,
 	OPTION_LIFETIME,
 	OPTION_TENANT,
@@ -457,6 +460,7 @@ static int read_options(int argc, char **argv, struct relayctl_options *options,
 		{"write", no_argument, NULL, OPTION_WRITE},
 		{"replace", no_argument, NULL, OPTION_REPLACE},
 		{"cards", no_argument, NULL, OPTION_CARDS},
+		{"native", no_argument, NULL, OPTION_NATIVE},
 		{"external", required_argument, NULL, OPTION_EXTERNAL},
 		{"lifetime", required_argument, NULL, OPTION_LIFETIME},
 		{"tenant", required_argument, NULL, OPTION_TENANT},
@@ -536,6 +540,10 @@ static int read_options(int argc, char **argv, struct relayctl_options *options,
 			break;
 		case OPTION_CARDS:
 			options->cards = true;
+			*given |= TAKES_SETUP;
+			break;
+		case OPTION_NATIVE:
+			options->native = true;
 			*given |= TAKES_SETUP;
 			break;
 		case OPTION_EXTERNAL:

@@ -43,7 +43,7 @@ struct relayctl_options {
 	const char *retire;  // --retire: 8 hexadecimal digits; NULL: none
 	const char *file;    // --file of setup, credential and report; NULL: RELAYCTL_CONFIG_FILE
 	// setup
-	bool write, replace, cards;
+	bool write, replace, cards, native;
 	const char *external[2]; // --external
 	unsigned external_count;
 	const char *const *words; // interfaces; the words behind "service" and "probe"

@@ -99,9 +99,6 @@ static void check_turn(struct config_parser *parser)
 	struct config *config = parser->config;
 	unsigned auth = config->turn.auth;
 
-	// A STUN server relays by the native protocol only if its file says so.
-	if (!config->turn.enabled && parser->key_line[CONFIG_KEY(registration.enabled)] == 0)
-		config->registration.enabled = false;
 	// No default: who may use the relay is the operator's decision.
 	if (auth == 0 && config->turn.enabled)
 		config_fail_key(parser, CONFIG_KEY(turn.auth),
@@ -144,6 +141,32 @@ static void check_turn(struct config_parser *parser)
 			"%zu bytes long; expected at most %d, or challenges would be too large to "
 			"be sent",
 			realm, CONFIG_REALM_CHALLENGED_MAX);
+}
+
+// A header alone does not count, because the sample file has the header of every section.
+static bool sets_key_of_registration(const struct config_parser *parser)
+{
+	const unsigned section = config_key_section_number(CONFIG_KEY(registration.enabled));
+	const unsigned first = config_section_first_key(section);
+
+	for (unsigned k = 0; k < config_section_at(section)->key_count; k++)
+		if (parser->key_line[first + k] != 0)
+			return true;
+	return false;
+}
+
+// The native protocol relays without TURN's credentials, so the file has to ask for it. A STUN
+// server relays only with `enabled = yes`.
+static void derive_registration(struct config_parser *parser)
+{
+	struct config *config = parser->config;
+
+	if (!config->turn.enabled || parser->key_line[CONFIG_KEY(registration.enabled)] != 0)
+		return;
+	config->registration.enabled =
+		config->turn.auth == CONFIG_AUTH_OPEN || sets_key_of_registration(parser) ||
+		config->federation.mode != CONFIG_FEDERATION_OFF || config->services.enabled;
+	config->notes.native_unasked = !config->registration.enabled;
 }
 
 // Tells if `a` is 0.0.0.0 or ::, and so takes the port of another listener `b`.
@@ -208,6 +231,7 @@ void config_check(struct config_parser *parser)
 	check_dataplane(parser);
 	check_address(parser);
 	check_turn(parser);
+	derive_registration(parser);
 	check_front(parser);
 	check_store(parser);
 }

@@ -387,6 +387,7 @@ struct config {
 		unsigned doubt_count;
 		struct config_note list[CONFIG_NOTES_MAX];
 		unsigned count;
+		bool native_unasked; // the native protocol is off, although no line switches it off
 	} notes;
 };
 
@@ -432,6 +433,13 @@ void config_free(struct config *config);
 
 // Whether the control plane opens the store of tokens.
 bool config_uses_tokens(const struct config *config);
+
+// Tells if TURN runs beside services that admit clients without a credential. Anybody can fill
+// their tables and their store, so these must not decide whether the relay is ready.
+static inline bool config_is_open_beside_turn(const struct config *config)
+{
+	return config->turn.enabled && config->registration.admission != CONFIG_ADMISSION_TOKEN;
+}
 
 // Returns how many listen addresses belong to this machine alone. They are the first ones.
 static inline unsigned config_own_count(const struct config *config)

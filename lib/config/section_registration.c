@@ -29,10 +29,14 @@ static const struct config_key keys[] = {
 	{
 		.name = "enabled",
 		CONFIG_CHOICE(registration.enabled, config_yes_no),
-		.usual = "yes",
-		.help = "Whether the native protocol is served.",
-		.details = "With `[turn] enabled = no`, the default is `no`, because the native "
-			   "protocol also relays traffic.",
+		.without = "`yes` if another key needs the native protocol, otherwise `no`",
+		.example = "yes",
+		.help = "Whether the native protocol is served. Its clients need no credential of "
+			"TURN.",
+		.details = "The default is `yes` if the file sets any other key of this section, "
+			   "`[turn] auth = open`, a `[federation] mode` other than `off`, or "
+			   "`[services] enabled = yes`. With `[turn] enabled = no`, the default is "
+			   "always `no`.",
 	},
 	{
 		.name = "admission",

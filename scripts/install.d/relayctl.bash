@@ -75,7 +75,7 @@ _relayctl() {
 		esac
 		;;
 	setup)
-		options+=' --cards --external --write --replace --file'
+		options+=' --cards --native --external --write --replace --file'
 		[[ $word == -* ]] || options=$(cd /sys/class/net && echo *)
 		;;
 	credential) options+=' --tenant --lifetime --file' ;;
@@ -108,7 +108,7 @@ _relayctl() {
 			return
 		fi
 		[[ $previous != config ]] || options='check show import reserve release'
-		[[ " ${COMP_WORDS[*]} " != *' import '* ]] || options+=' --write --replace --cards --external --file'
+		[[ " ${COMP_WORDS[*]} " != *' import '* ]] || options+=' --write --replace --cards --native --external --file'
 		;;
 	esac
 	# Options are offered when asked for; otherwise they would hide the verbs.

@@ -357,6 +357,8 @@ lab_configure() {
 			fi
 			printf '[registration]\n%s' "${LAB_REGISTRATION_LINES:+$LAB_REGISTRATION_LINES$'\n'}"
 			lab_tables "${LAB_REGISTRATION_LINES:-}" "leases = 4096" "handles = 4096"
+			# Any key of this section enables the native protocol.
+			[ "$LAB_TABLES" = small ] || [ -n "${LAB_REGISTRATION_LINES:-}" ] || echo "enabled = yes"
 		} >"$LAB_CONFIG"
 		{
 			# shellcheck disable=SC2046  # a line for each

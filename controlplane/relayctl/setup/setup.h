@@ -9,6 +9,10 @@
 
 #include <jansson.h>
 
+// Stands above [registration] enabled.
+#define SETUP_NATIVE_COMMENT                                                                       \
+	"If set to yes, anybody can make calls with relaycall, without credentials."
+
 struct setup {
 	const struct relayctl_options *options;
 	const char *file; // that is written

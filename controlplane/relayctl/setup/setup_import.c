@@ -150,8 +150,7 @@ static int translate(struct import *import, const char *path)
 	coturn_import_alternates(file, &lines);
 	coturn_import_peers(file, &setup->named, &lines, &setup->warnings);
 	coturn_import_restrictions(file);
-	draft_add(&lines, 0, "registration", "enabled",
-		"If set to yes, anybody can make calls with relaycall, without credentials.", "no");
+	draft_add(&lines, 0, "registration", "enabled", SETUP_NATIVE_COMMENT, "no");
 	tell_lines(import);
 	const int rc = draft_vacate_invalid(&lines, tell_refused, import, &config, error);
 	config_free(config);

@@ -183,6 +183,16 @@ static void complete_auth(struct setup *setup, const struct config *kept)
 		make_secret(setup);
 }
 
+static void enable_native(struct setup *setup)
+{
+	struct draft line = {0};
+
+	draft_remove(&setup->kept, "registration", "enabled");
+	draft_add(&line, 0, "registration", "enabled", SETUP_NATIVE_COMMENT, "yes");
+	draft_fill(&setup->kept, &line);
+	draft_take(&setup->kept, &line);
+}
+
 // ---- together ----
 
 static int propose(struct setup *setup, const struct config *kept, struct draft *out)
@@ -243,6 +253,8 @@ int relayctl_setup_compose(struct setup *setup)
 	complete_name(setup, kept);
 	if (kept->turn.enabled || kept->turn.auth != 0)
 		complete_auth(setup, kept);
+	if (setup->options->native)
+		enable_native(setup);
 	int code = complete_folders(setup);
 	if (code == RELAYCTL_OK)
 		code = propose(setup, kept, &proposal);

@@ -23,6 +23,8 @@ import subprocess
 import time
 
 import lab
+import native
+import native_lab
 from lab import expect
 
 lab.enter(one_segment=1)
@@ -198,6 +200,52 @@ def _():
         ports |= {client.relayed[0][1] for client in meeting}
         lab.release()
     expect("different ports", len(ports), 420)
+
+
+def is_served(stranger):
+    """The dataplane counts what it drops, so no silence has to be waited out."""
+    def dropped():
+        workers = json.loads(machine.run("relayctl", "-j", "stats").stdout)["workers"]
+        return sum(worker["drops"].get("native_off", 0) for worker in workers)
+
+    before, answers = dropped(), []
+    stranger.send_raw(native.build(native.SOLICIT))
+    lab.wait_for(lambda: answers.append(stranger.receive(seconds=0.1)) or any(answers) or dropped() > before, 15, "its fate")
+    return any(answers)
+
+
+def reload(text):
+    CONFIG.write_text(text)
+    expect("reload", machine.run("relayctl", "reload").returncode, 0)
+
+
+CONFIG = pathlib.Path(machine.path("/etc/blindrelay/blindrelay.conf"))
+
+
+@lab.check("a stranger is served only after setup --native, and an upgrade keeps such clients")
+def _():
+    def upgrade():
+        script = (lab.ROOT / "scripts/packaging/debian/blindrelay.postinst").read_text()
+        function = re.search(r"(?ms)^keep_native_clients\(\).*?^}", script)[0]
+        done = machine.run("/bin/sh", "-ec", f"PATH={lab.LAB_BIN}:$PATH; {function}; keep_native_clients")
+        expect(f"postinst: {done.stderr}", done.returncode, 0)
+        return "was added" in done.stderr
+
+    plain, stranger = CONFIG.read_text(), native_lab.device()
+    expect("after setup", is_served(stranger), False)
+    expect("an upgrade without native clients", (upgrade(), CONFIG.read_text()), (False, plain))
+    for _ in range(2):
+        expect("setup --native", machine.run("relayctl", "setup", "--native", "--replace").returncode, 0)
+    reload(CONFIG.read_text())
+    expect("REGISTER", native_lab.kind_of(stranger.register()), "REGISTERED")
+    stranger.withdraw()
+    CONFIG.write_text(closed := plain + "[registration]\nenabled = no\n")
+    expect("an upgrade after the operator's no", (upgrade(), CONFIG.read_text()), (False, closed))
+    CONFIG.write_text(plain)
+    expect("two upgrades with native clients", [upgrade(), upgrade()], [True, False])
+    reload(CONFIG.read_text())
+    expect("after the upgrade", is_served(stranger), True)
+    reload(closed)
 
 
 @lab.check("the commands that credential and the pages print work with that file")
