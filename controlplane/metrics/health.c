@@ -68,8 +68,8 @@ static void plan_probe(const struct service_context *context, const struct servi
 	memcpy(out->password, context->probe_password, sizeof(context->probe_password));
 }
 
-static const char *find_reason(
-	const struct series_facts *facts, const struct service_health *health)
+static const char *find_reason(const struct config *config, const struct series_facts *facts,
+	const struct service_health *health)
 {
 	const struct api_gauges *gauges = &facts->gauges;
 	const char *const reasons[] = {
@@ -77,7 +77,7 @@ static const char *find_reason(
 	for (size_t i = 0; i < sizeof(reasons) / sizeof(*reasons); i++)
 		if (reasons[i])
 			return reasons[i];
-	if (!facts->status.registration.served)
+	if (!facts->status.registration.served || config_is_open_beside_turn(config))
 		return "";
 	if (gauges->leases >= gauges->leases_max)
 		return "the relay is full: [registration] leases";
@@ -128,7 +128,7 @@ void health_describe(const struct service_context *context, const struct series_
 		.no_services = !config->services.enabled,
 		.site = config_own_count(config) < config->address.listen_count,
 	};
-	snprintf(out->trouble, sizeof(out->trouble), "%s", find_reason(facts, &health));
+	snprintf(out->trouble, sizeof(out->trouble), "%s", find_reason(config, facts, &health));
 	add_relays(config, facts->status.registration.relay_key, out);
 	// The probe's datagrams need the dataplane's path from the kernel.
 	if ((config->front.metrics.port || out->offer.site) && facts->gauges.host_error == 0 &&

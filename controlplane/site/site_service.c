@@ -97,8 +97,11 @@ static void add_health(const void *self, struct service_health *out)
 	out->broken |= broken | (out->lacks_front ? by_front : 0);
 	if (site->unrouted >= UNROUTED_CHECKS)
 		out->broken |= 1u << SITE_NETWORK;
+	// The probe's letter also fails if strangers have filled the store.
+	const unsigned deciding =
+		broken & ~(config_is_open_beside_turn(config) ? 1u << SITE_LETTERS : 0);
 	for (unsigned part = 0; part < SITE_PARTS && !out->others; part++)
-		if (broken & 1u << part)
+		if (deciding & 1u << part)
 			out->others = parts[part].failure;
 }
 

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-static struct config config = {.turn.enabled = 1};
+static struct config config = {.turn.enabled = 1, .registration.admission = CONFIG_ADMISSION_TOKEN};
 static struct series_facts facts;
 static struct service_health services;
 
@@ -61,10 +61,28 @@ static void test_each_graver_fault_replaces_the_reason(void **state)
 	assert_health("relay-dataplane does not answer", METRICS_OFF);
 }
 
+static void test_a_table_that_is_open_to_all_decides_only_without_turn(void **state)
+{
+	(void)state;
+	facts.status.state = ADMIN_STATE_SERVING;
+	facts.port_up = facts.workers[0].turns = true;
+	facts.worker_count = facts.status.registration.served = 1;
+	facts.gauges =
+		(struct api_gauges){.leases = 4, .leases_max = 4, .handles = 8, .handles_max = 8};
+	config.turn.enabled = 1;
+	config.registration.admission = CONFIG_ADMISSION_OPEN;
+	assert_health("", METRICS_SERVING);
+	config.registration.admission = CONFIG_ADMISSION_POW;
+	assert_health("", METRICS_SERVING);
+	config.turn.enabled = 0;
+	assert_health("the relay is full: [registration] leases", METRICS_OFF);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_each_graver_fault_replaces_the_reason),
+		cmocka_unit_test(test_a_table_that_is_open_to_all_decides_only_without_turn),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
