@@ -46,6 +46,7 @@ def key(pod):
 def _():
     for values, word in ("image=", "image is"), ("turnSecret=", "turnSecret is"), ("config.services.enabled=yes", "statePath"):
         assert word in helm(values, fails=True)
+    assert "statePath" in helm("node=true", fails=True)
     for values in "drainSeconds=10m", "fullSpeed=no", "drainseconds=5":
         assert values.split("=")[0] in helm(values, fails=True)
     for values, word in ("", "has no ExternalIP"), (f"external=none,config.peers.denny={CLIENT}", "denny"):
@@ -88,7 +89,7 @@ def _():
 @check("statePath keeps the relay's key for the next pod")
 def _():
     run("install -d -o 65532 kept")
-    helm(f"external={PUBLIC},statePath={WORK}/kept,config.services.enabled=true,config.store.reserve=0")
+    helm(f"external={PUBLIC},statePath={WORK}/kept,node=true,config.store.reserve=0")
     with Pod() as pod:
         first = key(pod)
     with Pod() as pod:

@@ -2,4 +2,4 @@
 apiVersion: v2
 name: blindrelay
 description: A TURN and STUN relay on each selected node
-version: 0.2.0
+version: 0.3.0

@@ -6,6 +6,7 @@ turnSecret: ""
 tlsSecret: ""
 external: node
 fullSpeed: false
+node: false
 drainSeconds: 600
 statePath: ""
 labels: {}

@@ -26,8 +26,8 @@ USER = ["setpriv", "--reuid=4321", "--clear-groups", "--bounding-set=-all", "--n
 
 
 class Container:
-    def __init__(self, drain, log=None):
-        self.process = subprocess.Popen(["unshare", "--mount", "sh", "-ec", MOUNTS, "-", *USER, f"DRAIN={drain}",
+    def __init__(self, drain, log=None, node=""):
+        self.process = subprocess.Popen(["unshare", "--mount", "sh", "-ec", MOUNTS, "-", *USER, f"DRAIN={drain}", f"NODE={node}",
                                          "blindrelay-node", "container"], stdout=log, stderr=log)
 
     def ask(self, *words):
@@ -43,7 +43,7 @@ class Container:
         return Client(lab.udp(None, "11.0.0.1"), ("11.0.0.1", 3478), login["username"], login["credential"])
 
     def __enter__(self):
-        for text in "serving", "front connections", "services letters":
+        for text in "serving", "front connections":
             self.shows(text)
         return self
 
@@ -60,6 +60,15 @@ def metrics():
         return connection.getresponse().read().decode()
     except OSError:
         return ""
+
+
+@check("it serves strangers only after NODE=yes, and the volume keeps that")
+def _():
+    for node, wanted in ("", "no"), ("yes", "yes"), ("", "yes"), ("no", "no"):
+        with Container(0, node=node) as relay:
+            config = json.loads(relay.ask("-j", "config", "show"))
+            expect(f"NODE={node}", (config["services"]["enabled"], config["registration"]["enabled"]), (wanted, wanted))
+    expect("the exit status with another value", Container(0, node="true").process.wait(30), 1)
 
 
 @check("it serves on the socket port, and SIGTERM waits for the last call")
@@ -87,7 +96,8 @@ def _():
 @check("the log tells how a daemon has ended")
 def _():
     path = FOLDER / "log"
-    with path.open("w") as log, Container(0, log) as relay:
+    with path.open("w") as log, Container(0, log, "yes") as relay:
+        relay.shows("services letters")
         for daemon, how, text in ("dataplane", signal.SIGKILL, "by SIGKILL"), ("services", signal.SIGTERM, "with status 0"):
             os.kill(int(run(f"pgrep -P {relay.process.pid} -of ^relay-{daemon}", who=[])), how)
             wait_for(lambda: f"relay-{daemon} has ended {text}" in path.read_text(), 10, path.read_text)

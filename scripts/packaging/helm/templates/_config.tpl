@@ -39,10 +39,13 @@
 {{- if not .Values.fullSpeed }}
   {{- $_ := set $own.front "port" "5349 3478" }}
 {{- end }}
-{{- if and (has (dig "services" "enabled" false .Values.config | toString) (list "true" "yes")) (not .Values.statePath) }}
-  {{- fail "letters would be lost with each pod; set statePath" }}
+{{- if .Values.node }}
+  {{- $_ := set $own "services" (dict "enabled" "yes") }}
 {{- end }}
 {{- $all := mergeOverwrite $own (deepCopy .Values.config) }}
+{{- if and (has (dig "services" "enabled" false $all | toString) (list "true" "yes")) (not .Values.statePath) }}
+  {{- fail "letters would be lost with each pod; set statePath" }}
+{{- end }}
 {{- $_ := set $all "turn" (omit ($all.turn | default dict) "block-user") }}
 {{- $_ := set $all "guard" (omit ($all.guard | default dict) "block" "allow") }}
 {{- include "blindrelay.sections" $all }}
