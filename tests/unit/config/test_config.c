@@ -58,7 +58,7 @@ static void test_minimal_file_gets_documented_defaults(void **state)
 	assert_int_equal(c->guard.punts_with_allocation, 20000);
 	assert_int_equal(c->guard.punts_total, 50000);
 	assert_int_equal(c->guard.new_allocations, 20000);
-	assert_true(c->registration.enabled);
+	assert_false(c->registration.enabled);
 	assert_int_equal(c->registration.admission, CONFIG_ADMISSION_OPEN);
 	assert_int_equal(c->registration.lease, 600);
 	assert_int_equal(c->registration.keepalive, 20);

@@ -131,7 +131,7 @@ static const struct change {
 	{"front", "min-tls-version", "1.2", "TLSv1.3", 0},
 	{"front", "linger", "7", "8", 0},
 	{"front", "threads", "7", "8", CONFIG_RESTART_FRONT},
-	{"services", "enabled", "no", "yes", 0},
+	{"services", "enabled", "no\n[registration]\nenabled = yes", "yes", 0},
 	{"services", "listen", "127.0.0.1:7", "127.0.0.1:8", 0},
 	{"services", "source-mib", "7", "8", 0},
 	{"names", "enabled", "no", "yes", 0},
