@@ -27,7 +27,8 @@ void limits_skip(struct limits *limits, const struct series_totals *totals)
 		take_reading(&limits_table[i], totals, &limits->counts[i].reading);
 }
 
-void limits_count(struct limits *limits, const struct series_totals *totals, uint64_t now_ms)
+void limits_count(struct limits *limits, const struct config *config,
+	const struct series_totals *totals, uint64_t now_ms)
 {
 	const uint64_t minute = now_ms / LIMITS_MINUTE_MS;
 	for (size_t i = 0; i < limits_table_size; i++) {
@@ -36,6 +37,10 @@ void limits_count(struct limits *limits, const struct series_totals *totals, uin
 			totals ? take_reading(&limits_table[i], totals, &count->reading) : 0;
 		for (unsigned age = 0; age < LIMITS_MINUTES && minute - age > limits->minute; age++)
 			count->recent[(minute - age) % LIMITS_MINUTES] = 0;
+		if (!limits_table_applies(&limits_table[i], config)) {
+			memset(count->recent, 0, sizeof(count->recent));
+			continue;
+		}
 		count->recent[minute % LIMITS_MINUTES] += more;
 		count->total += more;
 	}

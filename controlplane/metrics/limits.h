@@ -6,7 +6,7 @@
 #include "controlplane/admin/warnings.h"
 #include "controlplane/metrics/series.h"
 
-enum { LIMITS_MAX = 64, LIMITS_MINUTES = 5, LIMITS_MINUTE_MS = 60000 };
+enum { LIMITS_MAX = 80, LIMITS_MINUTES = 5, LIMITS_MINUTE_MS = 60000 };
 
 struct limit {
 	const char *label;   // of its series
@@ -18,6 +18,8 @@ struct limit {
 
 extern const struct limit limits_table[];
 extern const size_t limits_table_size;
+// Tells if the limit's counter means a refusal with this configuration.
+bool limits_table_applies(const struct limit *limit, const struct config *config);
 
 // Starts as zeros.
 struct limits {
@@ -31,7 +33,8 @@ struct limits {
 // Takes a reading without counting it, because its refusals may be old.
 void limits_skip(struct limits *limits, const struct series_totals *totals);
 // Counts the refusals since the last reading. With totals NULL, only the time advances.
-void limits_count(struct limits *limits, const struct series_totals *totals, uint64_t now_ms);
+void limits_count(struct limits *limits, const struct config *config,
+	const struct series_totals *totals, uint64_t now_ms);
 // Adds a warning for each limit that has refused a client in the last minutes.
 void limits_warn(const struct limits *limits, struct warnings *warnings);
 // Writes a series for each limit.

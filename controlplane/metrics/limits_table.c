@@ -3,6 +3,8 @@
 // and a row in docs/operators/metrics.md.
 #include "controlplane/metrics/limits.h"
 
+#include <string.h>
+
 #define RELOAD  ", then run \"relayctl reload\""
 #define RESTART ", then restart relay-dataplane"
 // The dataplane gets the size of these tables from the control plane, once.
@@ -104,6 +106,11 @@ const struct limit limits_table[] = {
 	{"front_duplicates", ADMIN_COUNTER_SERVICE, "front_refused_duplicate",
 		"connections were refused", "three other connections had the same address and port",
 		"configure the proxy to send each client's real port"},
+	{"registration_unasked", API_COUNTER_DROP, "native_off",
+		"packets of the native protocol (relaycall) were dropped",
+		"the configuration does not enable it",
+		"set [registration] enabled to yes if anybody may use it without a credential, or "
+		"to no if this relay serves only TURN" RELOAD},
 	{"registration_tables", ADMIN_COUNTER_REGISTRATION, "refused_full",
 		"registrations or calls were refused",
 		"the table of leases or handles was full, here or at the callee's relay",
@@ -210,3 +217,9 @@ const struct limit limits_table[] = {
 
 const size_t limits_table_size = sizeof(limits_table) / sizeof(*limits_table);
 static_assert(sizeof(limits_table) / sizeof(*limits_table) <= LIMITS_MAX, "raise LIMITS_MAX");
+
+bool limits_table_applies(const struct limit *limit, const struct config *config)
+{
+	// The workers also count native_off if the operator wants that, and on a site's standby.
+	return strcmp(limit->counter, "native_off") != 0 || config->notes.native_unasked;
+}

@@ -183,7 +183,8 @@ static void take_counter(void *self, const void *item, uint32_t size, int result
 		if (now_ms() >= metrics->skip_until_ms)
 			metrics->skip_until_ms = 0;
 	}
-	limits_count(&metrics->limits, result == 0 ? &metrics->reading : NULL, now_ms());
+	limits_count(&metrics->limits, metrics->context->config,
+		result == 0 ? &metrics->reading : NULL, now_ms());
 }
 
 static void read_limits(void *self)

@@ -233,6 +233,7 @@ def _():
 
     plain, stranger = CONFIG.read_text(), native_lab.device()
     expect("after setup", is_served(stranger), False)
+    lab.wait_for(lambda: not is_served(stranger) and machine.warns("[registration] enabled"), 30, "the warning")
     expect("an upgrade without native clients", (upgrade(), CONFIG.read_text()), (False, plain))
     for _ in range(2):
         expect("setup --native", machine.run("relayctl", "setup", "--native", "--replace").returncode, 0)

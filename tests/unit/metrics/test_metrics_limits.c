@@ -35,6 +35,7 @@ static const char is_no_limit[] = "@(*ring_full|transmit_full|handoff_share|hand
 				  "busy|measure_budget|in_flight_full)";
 
 static struct series_totals totals;
+static struct config config = {.notes.native_unasked = true};
 
 static void add(uint16_t kind, const char *prefix, const char *const *names)
 {
@@ -90,7 +91,7 @@ static void test_each_limit_has_a_row_and_each_row_a_counter(void **state)
 		struct api_counter *counter = &totals.list[i];
 		struct limits limits = {0};
 		counter->value = 7;
-		limits_count(&limits, &totals, 0);
+		limits_count(&limits, &config, &totals, 0);
 		counter->value = 0;
 		assert_int_equal(series_at_7(&limits), warned(&limits) == 7);
 		if (warned(&limits) == 7)
@@ -117,12 +118,31 @@ static void test_a_warning_counts_five_minutes(void **state)
 	limits_skip(&limits, &totals);
 	for (size_t i = 0; i < sizeof(steps) / sizeof(*steps); i++) {
 		totals.list[0].value = steps[i].reading;
-		limits_count(&limits, &totals, steps[i].minute * LIMITS_MINUTE_MS);
+		limits_count(&limits, &config, &totals, steps[i].minute * LIMITS_MINUTE_MS);
 		assert_int_equal(warned(&limits), steps[i].warned);
 	}
-	limits_count(&limits, NULL, 1004ull * LIMITS_MINUTE_MS);
+	limits_count(&limits, &config, NULL, 1004ull * LIMITS_MINUTE_MS);
 	assert_int_equal(warned(&limits), 0);
 	assert_int_equal(limits.counts[0].total, 7);
+}
+
+static void test_native_packets_count_only_until_the_operator_has_decided(void **state)
+{
+	struct limits limits = {0};
+	(void)state;
+	totals.count = 1;
+	totals.list[0] =
+		(struct api_counter){.kind = API_COUNTER_DROP, .name = "native_off", .value = 3};
+	limits_count(&limits, &config, &totals, 0);
+	assert_int_equal(warned(&limits), 3);
+	config.notes.native_unasked = false;
+	totals.list[0].value = 10;
+	limits_count(&limits, &config, &totals, 0);
+	assert_int_equal(warned(&limits), 0);
+	config.notes.native_unasked = true;
+	totals.list[0].value = 11;
+	limits_count(&limits, &config, &totals, 0);
+	assert_int_equal(warned(&limits), 1);
 }
 
 static void assert_step(const struct limit *limit, bool is_needed, const char *step)
@@ -188,6 +208,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_each_limit_has_a_row_and_each_row_a_counter),
 		cmocka_unit_test(test_a_warning_counts_five_minutes),
+		cmocka_unit_test(test_native_packets_count_only_until_the_operator_has_decided),
 		cmocka_unit_test(test_each_remedy_names_the_steps_that_its_keys_need),
 		cmocka_unit_test(test_a_limit_with_a_fixed_share_names_the_way_around_it),
 	};

@@ -17,7 +17,7 @@ static void read_limits(const struct desk *desk)
 		snprintf(counter.name, sizeof(counter.name), "%s", turn_counter_names[i]);
 		series_add(&totals, &counter);
 	}
-	limits_count(&limits, &totals, desk->now_ms);
+	limits_count(&limits, desk->config, &totals, desk->now_ms);
 }
 
 // How many warnings there are; text, if not NULL: in the last of them.
