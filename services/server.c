@@ -302,6 +302,7 @@ void server_report(const struct server *server, struct services_report *report)
 		report->days[i].letters = days[i].letters;
 		report->days[i].kib = days[i].kib;
 	}
+	report->store_works = !counts.failed && !(counts.trouble && counts.trouble[0]);
 	if (counts.trouble && counts.trouble[0])
 		snprintf(report->trouble, sizeof(report->trouble), "%s", counts.trouble);
 	else if (counts.full && site_store_is_ceph(server->store))

@@ -98,14 +98,16 @@ void services_status_health(const void *self, struct service_health *out)
 	const struct config *config = control->context->config;
 	if (!config->services.enabled)
 		return;
+	const bool has_fault = control->report.trouble[0] &&
+			       !(control->report.store_works && config_is_open_beside_turn(config));
 	out->doubts_pool = control->report.counters[SERVICES_COUNT_silent_parts] != 0;
 	if (!config->front.enabled && config->services.listen.port == 0)
 		out->others = "relay-services has no TCP port";
 	else if (!control->report.version)
 		out->others = "relay-services does not answer";
-	else if (control->report.trouble[0] || control->listen_error || !control->context->key)
+	else if (has_fault || control->listen_error || !control->context->key)
 		out->others = "relay-services takes no letters";
-	else
+	else if (!control->report.trouble[0])
 		return;
 	out->broken |= 1u << SITE_LETTERS;
 }

@@ -183,7 +183,8 @@ struct services_report {
 	uint64_t counters[SERVICES_COUNTERS_ROOM];
 	// The program's commit (lib/host/program_version.h); releases up to 0.4 send 0. The answer
 	// to CONTROL_OFF is a report that has only its type and this member.
-	uint32_t commit, reserved;
+	uint32_t commit;
+	uint32_t store_works; // 1: it has no fault, so `trouble` can only say that it is full
 	struct {
 		uint32_t letters, kib;
 	} days[CONTROL_DAYS]; // stored letters by day of arrival; index 0 is today (UTC)
