@@ -168,7 +168,8 @@ int br_reword(struct br *br, const char *reason, const char *sentence);
 // Stores the user's first relay (`number` 0) or second relay (`number` 1). `addresses` has up to
 // four HOST[:PORT], separated by spaces; NULL removes the second relay. `key` is the relay's public
 // key in base64. If `key` is NULL and the relay stays the same, the stored key is kept. The key
-// "none" deletes the stored key.
+// "none" deletes the stored key. Without a key, the client pins the first one that the relay shows.
+// Any `key` but NULL deletes that pin.
 int br_relay(struct br *br, unsigned number, const char *addresses, const char *key);
 // Starts an operation that selects the nearest relay. It measures the round-trip time to the user's
 // relays. If the user has only one relay, it also measures the other relays that this relay lists.

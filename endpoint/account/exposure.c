@@ -41,6 +41,13 @@ enum privacy privacy_of_caller(const struct contacts *book, const uint8_t *ident
 	return entry != NULL ? privacy_of(entry) : book->strictest;
 }
 
+bool exposure_allows_caller(
+	const struct contacts *book, const uint8_t *identity_key, bool direct_strangers)
+{
+	return (direct_strangers || contacts_find_identity(book, identity_key) != NULL) &&
+	       exposure_allows(privacy_of_caller(book, identity_key), EXPOSURE_CONTACT);
+}
+
 const char *privacy_name(enum privacy privacy)
 {
 	return settings[privacy].name;

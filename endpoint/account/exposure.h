@@ -49,6 +49,10 @@ enum privacy privacy_in_force(const struct contacts_entry *entry, bool hidden, b
 // An unknown caller gets the strictest setting that any contact has. Otherwise a contact could pose
 // as a stranger to learn the user's IP address.
 enum privacy privacy_of_caller(const struct contacts *book, const uint8_t *identity_key);
+// Returns true if an incoming call may take a direct path, which shows the user's IP address. A
+// stranger's call stays on the relay, unless the user has chosen `direct_strangers`.
+bool exposure_allows_caller(
+	const struct contacts *book, const uint8_t *identity_key, bool direct_strangers);
 
 // Returns "direct", "relay" or "hidden".
 const char *privacy_name(enum privacy privacy);

@@ -13,6 +13,7 @@
 // registrations at once, which need a proven transaction: who cannot see our packets cannot cause
 // them.
 #include "endpoint/core/private.h"
+#include "endpoint/core/relay_pin.h"
 
 #include <sodium.h>
 
@@ -276,6 +277,11 @@ bool core_path_learn(struct endpoint *e, const struct native_registered *m)
 	core_path_cookie(e, m->cookie);
 	core_path_observed(e, &m->observed);
 	return true;
+}
+
+void core_pin_relay_key(struct endpoint *e)
+{
+	e->config.relay_key_pinned |= e->path.has_relay_key;
 }
 
 void core_path_elsewhere(struct endpoint *e)

@@ -54,8 +54,7 @@ static void registered(struct known_relay *relay, const struct endpoint_event *e
 	if (!relay->by_tls && !relay->phone->gate.borrows)
 		relay->observed = event->registered.observed;
 	const bool moved = !transport_same(&before, &relay->observed);
-	if (relay->home)
-		tell(relay, PHONE_REGISTERED, event);
+	tell(relay, relay->home ? PHONE_REGISTERED : PHONE_OTHER, event);
 	if (moved)
 		direct_observed(relay->phone, &before);
 	if (moved && before.family == 4)

@@ -37,6 +37,10 @@ static const struct {
 	{"REFUSED_CLASSICAL", "{what}: ask the sender to use send --post-quantum"},
 	{"REFUSED_DOWNGRADE", "{what}: if the contact confirms using an older program, run "
 			      "relaycall contacts accept NAME CARD"},
+	{"WRONG_RELAY_KEY", "{what} (if your own relay has a new key, ask its operator for it, and "
+			    "run relaycall id --relay-key KEY)"},
+	{"OWN_RELAY_KEY", "{what}: ask its operator for the current key, and run relaycall id "
+			  "--relay-key KEY"},
 	{"WRONG_EPOCH", "{what}: use --epoch {epoch}"},
 	{"TOKEN_WANTED", "{what}: get tokens with relaycall token, and add --tokens FILE"},
 	{"TOKEN_WANTED_TO_FORWARD", "{what}: get tokens with relaycall token, and add --tokens "

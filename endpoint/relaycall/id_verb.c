@@ -52,7 +52,7 @@ static int store_relay(
 	const struct run_relay text = run_format_relay(given),
 			       old = run_format_relay(&stored->relays[number]);
 	return br_relay(run->br, number, given->address_count > 0 ? text.addresses : old.addresses,
-		given->has_key ? text.key : "none");
+		given->has_key ? text.key : NULL);
 }
 
 static bool store_relays(void *context, const struct br_event *identity)

@@ -47,6 +47,7 @@ static const struct row {
 		.unit = "milliseconds from 10 to 10000", .least = 10, .most = 10000},
 	{"device", NAME, TAKES_CALL, AT(device)},
 	{"dir", TEXT, TAKES_FILES, SETTING},
+	{"direct-strangers", SWITCH, TAKES_ANSWER, SETTING},
 	{"duration", NUMBER, TAKES_CALL, SETTING, .unit = "seconds from 1 to 604800", .least = 1,
 		.most = 604800},
 	{"epoch", NUMBER, TAKES_NETWORK, SETTING, .unit = "seconds, at least 2", .least = 2,

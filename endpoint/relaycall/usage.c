@@ -83,6 +83,8 @@ const char relaycall_usage[] =
 	"      --muted                  begin with the microphone off; type unmute or mute to\n"
 	"                               turn it on or off\n"
 	"      --relay-only             hide your IP addresses from the other side\n"
+	"      --direct-strangers       answer: let callers who are no contacts have a direct\n"
+	"                               path, which shows them your IP addresses\n"
 	"      --hidden                 call, send, room join: go through several relays, none\n"
 	"                               of which learns who calls whom\n"
 	"      --cover always           call: like --hidden, with constant traffic whether you\n"

@@ -80,7 +80,7 @@ _relaycall() {
 			return
 		fi
 		;;
-	answer) options+=" $talking --relay --relay-key --cover --lend --auto --ask --known --once --silent" ;;
+	answer) options+=" $talking --relay --relay-key --cover --lend --auto --ask --known --direct-strangers --once --silent" ;;
 	room)
 		options+=' --in --out --device --duration --hangup-at-end --auto --known --muted --hidden --borrow --timeout --tokens --epoch'
 		[[ $operands -gt 0 || $word == -* ]] || options='list new show invite admit exclude members add remove join'

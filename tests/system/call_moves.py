@@ -119,7 +119,7 @@ class Call:
             book.touch(0o600)
             book.write_text(f"other = {calls.CARDS[other]}\n")
         said, heard = calls.path("said.wav"), [calls.path(name + ".wav") for name in people]
-        self.answering = calls.Run(people[1], "answer", "--auto", "--once", "--in", said, "--out", heard[1])
+        self.answering = calls.Run(people[1], "answer", "--auto", "--once", "--direct-strangers", "--in", said, "--out", heard[1])
         for number in range(2 if "--second-relay" in CARDS[move.card] else 1):
             self.answering.event("registered", number + 1)
         self.calling = calls.Run(people[0], "call", "other", "--in", said, "--out", heard[0])

@@ -50,8 +50,10 @@ def end():
 
 
 def answer(who, *arguments, ask=False):
-    """Returns when `who` can be called."""
-    run = Run(who, "answer", "--ask" if ask else "--auto", *arguments, stdin=subprocess.PIPE if ask else subprocess.DEVNULL)
+    """Returns when `who` can be called. These people are no contacts, so their direct paths need an option."""
+    direct = [] if who in BUILDS else ["--direct-strangers"]  # releases up to 0.5 lack it
+    run = Run(who, "answer", "--ask" if ask else "--auto", *direct, *arguments,
+              stdin=subprocess.PIPE if ask else subprocess.DEVNULL)
     run.event("registered")
     return run
 

@@ -23,7 +23,7 @@ struct settings {
 	bool inbox, introduce, on_demand;
 	bool cancel_echo;
 	bool ask, once, known_only, post_quantum, verbose;
-	bool relay_only, no_port_mapping, no_search, prove_address, quic;
+	bool direct_strangers, relay_only, no_port_mapping, no_search, prove_address, quic;
 };
 
 extern const struct settings settings_default;

@@ -5,6 +5,7 @@
 #include "endpoint/account/own_account.h"
 #include "endpoint/client/identity/updates.h"
 #include "endpoint/client/base/private.h"
+#include "endpoint/client/relay/pin.h"
 #include "endpoint/client/store/rooms.h"
 #include "endpoint/contact/contact_address.h"
 
@@ -70,7 +71,7 @@ int br_relay(struct br *br, unsigned number, const char *addresses, const char *
 		code = operation_check_storage(
 			op, identity_change(&identity, change_relay, &change, error), error);
 	identity_wipe(&identity);
-	return code;
+	return code == BR_OK && key != NULL ? pin_forget(op, &change.relay) : code;
 }
 
 const char *br_card(struct br *br)

@@ -7,6 +7,7 @@
 #include "endpoint/client/base/private.h"
 #include "endpoint/client/relay/token_file.h"
 #include "endpoint/client/relay/hiding.h"
+#include "endpoint/client/relay/pin.h"
 #include "endpoint/contact/contact_address.h"
 
 #include <stdio.h>
@@ -459,6 +460,8 @@ static void on_ready(void *context, const uint8_t *node, const uint8_t *relay_ke
 	const struct mail_calls calls = {
 		.token = g->op->settings.tokens != NULL ? token_file_take : NULL,
 		.token_context = g->op};
+	if (mailing_dialog(g)->way != PLAN_DIRECT)
+		pin_learn(g->op, mail_plan_relay(&g->plan), relay_key);
 	if (wants_entrance(g) && !g->tries_entrance) {
 		timer_start(&g->timer, on_retry, 0);
 		return;
@@ -553,6 +556,8 @@ void dialog_start(struct mailing *g)
 	const bool has_other = mail_plan_has_other(&g->plan);
 	const uint64_t now_ms = host_now_ms();
 	struct endpoint_contact_relay relay = *mail_plan_relay(&g->plan);
+	if (dialog->way != PLAN_DIRECT)
+		relay = pin_apply(g->op->storage, &relay);
 	if (dialog->way == PLAN_OWN && dialog->place == MAIL_CONTACT && its_relay(g)->has_key) {
 		relay.has_key = true;
 		memcpy(relay.key, its_relay(g)->key, sizeof(relay.key));

@@ -5,6 +5,7 @@
 
 #include "endpoint/client/base/admission.h"
 #include "endpoint/client/relay/gate.h"
+#include "endpoint/core/relay_pin.h"
 #include "endpoint/client/relay/nearby.h"
 #include "endpoint/messages/route.h"
 #include "endpoint/client/store/arrival.h"
@@ -308,6 +309,8 @@ static void on_event(void *context, const struct phone_event *event)
 		session_left(inbox->session);
 		return;
 	}
+	if (event->type == PHONE_REGISTERED) // the listener's session stores the pin
+		core_pin_relay_key(phone_core(phone_of(inbox), event->relay.number));
 	struct direct_file *file = event->call != 0 ? file_of_call(inbox, event->call) : NULL;
 	if (file == NULL)
 		return;

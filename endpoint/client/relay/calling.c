@@ -4,6 +4,9 @@
 
 #include "endpoint/client/base/admission.h"
 #include "endpoint/client/relay/gate.h"
+#include "endpoint/client/relay/pin.h"
+#include "endpoint/core/relay_pin.h"
+#include "endpoint/core/transport.h"
 #include "endpoint/client/relay/lookup.h"
 #include "endpoint/client/relay/nearby.h"
 #include "endpoint/phone/phone_contact.h"
@@ -117,10 +120,43 @@ static void on_way(void *context, const struct relay_way_report *report)
 		way_words_tell(c->op, report);
 }
 
+// Returns the user's relay that an event is about, or NULL. A caller's phone has no numbered
+// relays.
+static const struct endpoint_contact_relay *own_relay_of(
+	const struct calling *c, const struct phone_event *event)
+{
+	const struct phone_relay *is = event->relay.is;
+
+	if (event->type == PHONE_REGISTERED && event->relay.number < c->relay_count)
+		return &c->again[event->relay.number].relay;
+	for (size_t i = 0; i < c->op->self.relay_count; i++) {
+		const struct phone_relay *own = &c->op->relays[i].found;
+		bool same = own->address_count == is->address_count;
+		for (size_t k = 0; same && k < is->address_count; k++)
+			same = transport_same(&own->addresses[k], &is->addresses[k]);
+		if (same)
+			return &c->op->self.relays[i];
+	}
+	return NULL;
+}
+
+static void pin(struct calling *c, const struct phone_event *event)
+{
+	const struct endpoint_contact_relay *own = own_relay_of(c, event);
+
+	if (own == NULL || event->relay.is->has_key)
+		return;
+	core_pin_relay_key(phone_core(c->phone, event->relay.number));
+	pin_learn(c->op, own, event->relay.inner->registered.relay_key);
+}
+
 static void on_event(void *context, const struct phone_event *event)
 {
 	struct calling *c = context;
 
+	if ((event->type == PHONE_REGISTERED || event->type == PHONE_OTHER) &&
+		event->relay.inner->type == ENDPOINT_REGISTERED)
+		pin(c, event);
 	if (event->type == PHONE_TROUBLE && event->relay.inner->type == ENDPOINT_UNREACHABLE &&
 		event->relay.number < c->relay_count && !c->ending)
 		resolve_again(&c->again[event->relay.number]);
@@ -147,7 +183,9 @@ bool calling_contact(const struct operation *op, struct phone_contact *out)
 			continue;
 		struct phone_relay *relay = &out->relays[out->relay_count++];
 		*relay = its->found;
-		relay->has_key = its->card.has_key;
+		if (!its->card.has_key)
+			continue;
+		relay->has_key = true;
 		memcpy(relay->key, its->card.key, sizeof(relay->key));
 	}
 	return out->relay_count > 0;

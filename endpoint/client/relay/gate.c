@@ -78,10 +78,16 @@ static bool allows_direct(void *context, const uint8_t *identity_key)
 
 	if (contacts_hold(op->contacts, &book, error) != 0)
 		return false;
-	const enum privacy privacy =
-		identity_key != NULL ? privacy_of_caller(book, identity_key) : book->widest;
+	// The user has chosen a stranger whose call crosses the user's own call.
+	const bool is_called =
+		identity_key != NULL &&
+		memcmp(identity_key, op->contact.identity_key, ENDPOINT_KEY_SIZE) == 0;
+	const bool allows = identity_key != NULL
+				    ? exposure_allows_caller(book, identity_key,
+					      op->settings.direct_strangers || is_called)
+				    : exposure_allows(book->widest, EXPOSURE_CONTACT);
 	contacts_release(book);
-	return exposure_allows(privacy, EXPOSURE_CONTACT);
+	return allows;
 }
 
 void gate_configure(struct operation *op, bool listening, struct phone_config *config)

@@ -4,6 +4,7 @@
 #include "endpoint/io/driver_base.h"
 
 #include "endpoint/client/base/private.h"
+#include "endpoint/core/relay_pin.h"
 #include "endpoint/core/transport.h"
 
 #include <sodium.h>
@@ -98,6 +99,13 @@ struct endpoint_driver *link_driver(const struct link *link)
 bool link_is_doubtful(const struct link *link)
 {
 	return link->doubtful;
+}
+
+void link_pin(struct link *link, const uint8_t *key)
+{
+	link->config.relay_key_pinned = true;
+	memcpy(link->config.relay_key, key, ENDPOINT_KEY_SIZE);
+	core_pin_relay_key(endpoint_driver_core(link->driver));
 }
 
 // ---- the beginning ----

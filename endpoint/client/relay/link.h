@@ -35,6 +35,8 @@ struct link *link_borrow(
 struct endpoint_driver *link_driver(const struct link *link);
 // Returns true for a borrowed link whose relay has not answered since.
 bool link_is_doubtful(const struct link *link);
+// Pins the key that the relay has shown in its ENDPOINT_REGISTERED.
+void link_pin(struct link *link, const uint8_t *key);
 // Both end the use of a link. They must not run within its callbacks.
 void link_keep(struct link *link);
 void link_close(struct link *link);

@@ -3,6 +3,8 @@
 #include "endpoint/client/relay/lookup.h"
 
 #include "endpoint/client/relay/lending.h"
+#include "endpoint/client/relay/pin.h"
+#include "endpoint/messages/route.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -14,6 +16,28 @@ static void look_up_next(struct operation *op);
 static struct operation_relay *current(struct operation *op)
 {
 	return op->lookup.at < OPERATION_RELAYS ? &op->relays[op->lookup.at] : &op->stun;
+}
+
+// Returns the number of the own relay whose key or pin an entry without a key takes, or
+// ROUTE_NO_RELAY. A contact's card may name an own relay, but a circuit ends only at a card's key.
+static unsigned key_source(const struct operation *op, const struct operation_relay *relay)
+{
+	if (relay->card.has_key || relay == &op->stun)
+		return ROUTE_NO_RELAY;
+	if (relay < op->relays + OPERATION_ITS)
+		return (unsigned)(relay - op->relays);
+	return (op->flags & BR_HIDDEN) != 0 ? ROUTE_NO_RELAY
+					    : route_own_relay(&op->self, &relay->card);
+}
+
+static void find_key(const struct operation *op, struct operation_relay *relay)
+{
+	const unsigned own = key_source(op, relay);
+	const struct endpoint_contact_relay known =
+		own == ROUTE_NO_RELAY ? relay->card : pin_apply(op->storage, &op->self.relays[own]);
+
+	relay->found.has_key = known.has_key;
+	memcpy(relay->found.key, known.key, ENDPOINT_KEY_SIZE);
 }
 
 static void on_found(
@@ -28,8 +52,7 @@ static void on_found(
 	if (relay == &op->stun && count == 0)
 		operation_warn(op, REASON(STUN_UNRESOLVED, why));
 	relay->found.address_count = count;
-	relay->found.has_key = relay->card.has_key;
-	memcpy(relay->found.key, relay->card.key, ENDPOINT_KEY_SIZE);
+	find_key(op, relay);
 	memcpy(relay->found.addresses, addresses, count * sizeof(*addresses));
 	snprintf(relay->why, sizeof(relay->why), "%s", count == 0 ? why : "");
 	look_up_next(op);

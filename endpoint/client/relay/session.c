@@ -4,6 +4,7 @@
 #include "endpoint/io/driver_base.h"
 
 #include "endpoint/client/relay/gate_words.h"
+#include "endpoint/client/relay/pin.h"
 #include "endpoint/client/relay/token_file.h"
 #include "endpoint/client/relay/registration.h"
 #include "endpoint/client/relay/way_words.h"
@@ -108,6 +109,11 @@ static void on_event(void *context, const struct endpoint_event *event)
 		resolve_again(&relay->again);
 	if (event->type == ENDPOINT_CONNECTED)
 		relay->silence.told = false;
+	if (event->type == ENDPOINT_REGISTERED && relay->unpinned != NULL) {
+		link_pin(relay->link, event->registered.relay_key);
+		pin_learn(s->op, relay->unpinned, event->registered.relay_key);
+		relay->unpinned = NULL;
+	}
 	if (event->type == ENDPOINT_WITHDRAWN && s->ending)
 		session_left(s);
 	else if (!s->ending)
@@ -196,6 +202,7 @@ static void set_up_relay(struct session *session, const struct operation_relay *
 	memcpy(relay->text, from->text, sizeof(relay->text));
 	relay->session = session;
 	relay->foreign = from->foreign;
+	relay->unpinned = from->found.has_key ? NULL : pin_find_own(session->op, &from->card);
 	relay->again = (struct resolve_again){.loop = session->op->host->loop,
 		.relay = from->card,
 		.op = session->op,

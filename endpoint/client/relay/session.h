@@ -14,6 +14,8 @@ struct session_relay {
 	struct endpoint_driver *driver;
 	struct endpoint *core;
 	struct endpoint_config config;
+	// The user's relay, while its key is unknown. Otherwise NULL.
+	const struct endpoint_contact_relay *unpinned;
 	struct resolve_again again;               // while the relay is silent
 	struct way_words_silence silence;         // that was told
 	char text[ENDPOINT_CONTACT_NAME_MAX + 8]; // for messages

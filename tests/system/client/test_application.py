@@ -122,6 +122,20 @@ def _():
         expect("reason", client.event("NOTICE")["reason"], "WRONG_RELAY_KEY")
 
 
+@check("a fetch of letters pins the relay's key, and the next one checks it")
+def _():
+    dave = Person("peer").identify("--relay", lab.RELAY4)
+    dave.run("mail")
+    pin, = DIR.glob(f"{dave.name}.id.pin-*")
+    expect("the pin", pin.read_text(), lab.status()["registration"]["relay_key"])
+    pin.write_text("B" * 42 + "A")
+    with Application(dave.name, "sync") as client:
+        expect("reason", client.event("DONE")["reason"], "WRONG_RELAY_KEY")
+    dave.run("id", "--relay-key", lab.status()["registration"]["relay_key"])
+    dave.run("mail")
+    expect("the pin stays", pin.exists(), False)
+
+
 @check("both ends tell causes apart by their codes, with every sentence replaced by x")
 def _():
     for setting, here, there in ("limit 1", "DECLINED_FILES", "NO_FOLDER"), (f"dir {DIR}/in", "DECLINED_SIZE", "OVER_LIMIT"):

@@ -56,7 +56,7 @@ class Call:
     def __init__(self, caller, callee):
         said = calls.speech("said", "The juice of lemons makes fine punch. Rice is often served in round bowls.")
         self.said, self.heard = said, [calls.path(who + "-heard.wav") for who in (caller, callee)]
-        answering = calls.Run(callee, "answer", "--auto", "--once", "--in", said, "--out", self.heard[1])
+        answering = calls.Run(callee, "answer", "--auto", "--once", "--direct-strangers", "--in", said, "--out", self.heard[1])
         answering.event("registered")
         calling = calls.Run(caller, "call", calls.CARDS[callee], "--in", said, "--out", self.heard[0])
         self.both = calling, answering

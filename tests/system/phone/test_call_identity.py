@@ -6,9 +6,11 @@ person's card under bob's roof. relaycall refuses before either side hears the o
 
     alice, carol (client) 11.0.0.2 == 11.0.0.1 relay 11.0.1.1 == 11.0.1.2 bob (peer)
 """
+import contextlib
 import os
 import pathlib
 import re
+import socket
 import subprocess
 import sys
 
@@ -67,6 +69,29 @@ def by_name():
     bob.event("ended", 2)
     bob.interrupt()
     lab.expect("bob's exit", bob.wait(10), 0)
+
+
+def bob_shows_address(caller, *options):
+    """Tells whether a packet of bob's own host reaches the caller's during a call that he answers."""
+    bob = calls.Run("bob", "answer", "--auto", "--once", "--in", "tone", "--out", "none", *options)
+    bob.event("registered")
+    with lab.namespace("client"):
+        wire = socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK, socket.htons(3))
+    with wire, contextlib.suppress(BlockingIOError):
+        wire.setsockopt(socket.SOL_SOCKET, 33, 1 << 24)  # SO_RCVBUFFORCE
+        talk(caller, calls.CARDS["bob"])
+        lab.expect("bob's exit", bob.wait(10), 0)
+        while packet := wire.recv(40):
+            if packet[12:16] == socket.inet_aton(lab.PEER4) or packet[8:24] == socket.inet_pton(socket.AF_INET6, lab.PEER6):
+                return True
+    return False
+
+
+@lab.check("a stranger's call stays on the relay, unless bob chooses otherwise; a contact's does not")
+def address():
+    lab.expect("a stranger, a contact, a stranger with the option",
+               [bob_shows_address("carol"), bob_shows_address("alice"), bob_shows_address("carol", "--direct-strangers")],
+               [False, True, True])
 
 
 @lab.check("--known: a stranger is declined, and nothing rings; noted meanwhile, it is answered")

@@ -60,7 +60,7 @@ bob=$(call bob id --relay "$RELAY4" --relay "$RELAY6" --relay-key "$key" 2>/dev/
 [[ $bob == blindrelay:A* ]] || fail "no contact: $bob"
 [ "$(stat -c %a "$LAB_DIR/bob.id")" = 600 ] || fail "the identity is open to others"
 [ "$(call bob id)" = "$bob" ] || fail "another contact the second time"
-bob6=$(call bob id --relay "$RELAY6") # the key is the other relay's as far as it knows
+bob6=$(call bob id --relay "$RELAY6")
 call bob id --relay "$RELAY4" --relay "$RELAY6" --relay-key "$key" >/dev/null
 
 # ---- nobody there ----

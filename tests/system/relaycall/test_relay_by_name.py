@@ -3,7 +3,8 @@
 # light
 # limit: 180
 """A relay that is known by its name: the name is looked up again when the relay falls silent, and waited for when there is
-no resolver yet. And one that is known by its IPv4 number, behind a NAT64.
+no resolver yet. And one that is known by its IPv4 number, behind a NAT64. A relay that was stored without a key
+is held to the first key that it shows.
 
     bob (cone) == internet == relays 1 and 2        alice: IPv6 only, with a NAT64
 """
@@ -17,6 +18,7 @@ import pairs
 pairs.enter("bob=cone alice=nat64", relays=2)
 NAMES = pathlib.Path("/etc/netns", f"{lab.LAB_NAME}-bob")
 ONE, TWO = pairs.relay(1), pairs.relay(2)
+QUIET = "--in", "tone", "--out", "none"
 
 
 def name(address):
@@ -28,7 +30,7 @@ def name(address):
 
 
 def run(who, *arguments):
-    calls.PLACES[who] = who
+    calls.PLACES[who] = "alice" if who == "alice" else "bob"
     return calls.Run(who, *arguments)
 
 
@@ -51,9 +53,30 @@ def moves():
     name("192.0.2.77")
     bob = run("bob", "listen")
     lab.wait_for(lambda: "no answer" in bob.errors(), 40, "the silence at the old address")
-    name(TWO.address4)
+    name(ONE.address4)
     bob.event("registered", seconds=60)
     bob.interrupt()
+
+
+@lab.check("another relay under the name is refused, until the user gives its key")
+def pinned():
+    lab.expect("the card", run("bob", "id").ends(0).count(calls.CARDS["bob"]), 1)
+    name(ONE.address4)
+    first_uses = {"answers": ("answer", "--auto", *QUIET), "calls": ("call", calls.CARDS["bob"], *QUIET),
+                  "sends": ("send", calls.CARDS["bob"], "--now", "--text", "hello")}
+    for who, arguments in first_uses.items():
+        run(who, "id", "--relay", "relay.test").ends(0)
+        first = run(who, *arguments)
+        if who == "answers":
+            first.event("registered")
+            first.interrupt()
+        first.ends(0 if who == "answers" else 4)
+    name(TWO.address4)
+    run("bob", "id", "--relay", "relay.test").ends(0)
+    for who, arguments in ("bob", ("listen",)), *first_uses.items():
+        run(who, *arguments).ends(3, "run relaycall id --relay-key KEY")
+    run("bob", "id", "--relay-key", TWO.key()).ends(0)
+    run("bob", "listen").event("registered")
 
 
 @lab.check("a relay by its IPv4 number, from a network with IPv6 and a NAT64 alone")

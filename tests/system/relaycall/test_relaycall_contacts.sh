@@ -74,8 +74,11 @@ echo "QR codes: 201 and ${#both} characters, read as pictures and from a termina
 bob=$(person bob --relay 192.0.2.2)
 eve=$(person eve --relay 192.0.2.2)
 expect 0 '"identity":"bob"' -j --identity bob id
-[ "$(person bob --relay-key "$key")" != "$bob" ] || wrong "a key alone is not stored"
-[ "$(person bob --relay 192.0.2.2)" = "$bob" ] || wrong "--relay alone keeps the key"
+keyed=$(person bob --relay-key "$key")
+[ "$keyed" != "$bob" ] || wrong "a key alone is not stored"
+[ "$(person bob --relay 192.0.2.2)" = "$keyed" ] || wrong "--relay alone drops the key of the same relay"
+person bob --relay 192.0.2.3 >/dev/null
+[ "$(person bob --relay 192.0.2.2)" = "$bob" ] || wrong "another relay keeps the key"
 expect 0 "no contacts yet" contacts
 for words in "now" "add" "add bob" "show" "remove" "remove a b" "list bob" "accept bob"; do
 	expect 2 "contacts accept NAME CARD" contacts $words

@@ -37,7 +37,7 @@ def relays_of(person, *options):
 
 
 def call(caller, callee, *options, relays=1):
-    answering = callee.start("answer", "--auto", "--once", *people.QUIET)
+    answering = callee.start("answer", "--auto", "--once", "--direct-strangers", *people.QUIET)
     lab.wait_for(lambda: len({one["relay"] for one in list(answering.events) if "seen_as" in one}) == relays, 15, "leases")
     return caller.start("call", callee.card, *people.QUIET, *options), answering
 

@@ -56,10 +56,14 @@ static void a_stranger_gets_the_strictest_setting(void **state)
 	assert_int_equal(contacts_append(&book, "a", &cards[0], error), 0);
 	contacts_apply_marks(&book);
 	assert_int_equal(privacy_of_caller(&book, stranger), PRIVACY_DIRECT);
+	assert_false(exposure_allows_caller(&book, stranger, false));
+	assert_true(exposure_allows_caller(&book, stranger, true));
+	assert_true(exposure_allows_caller(&book, cards[0].identity_key, false));
 	assert_int_equal(contacts_append(&book, "b", &cards[1], error), 0);
 	marks_set(&book.marks, MARK_RELAY, marks_key(cards[1].identity_key, key), true);
 	contacts_apply_marks(&book);
 	assert_int_equal(privacy_of_caller(&book, stranger), PRIVACY_RELAY);
+	assert_false(exposure_allows_caller(&book, stranger, true));
 	assert_int_equal(privacy_of_caller(&book, cards[0].identity_key), PRIVACY_DIRECT);
 	assert_int_equal(book.widest, PRIVACY_DIRECT);
 	book.entries[0].hidden = true;
