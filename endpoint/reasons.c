@@ -2,6 +2,8 @@
 // See reasons.h.
 #include "endpoint/reasons.h"
 
+#include "lib/log/shell_word.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -175,16 +177,30 @@ bool reason_is_aside(const struct reason *why)
 
 // ---- sentences ----
 
+// Returns what a name in braces stands for, or NULL. "FIELD|shell" is the field as a shell's word.
+static const char *look_up(const char *name, const struct fields *fields, const char *cause,
+	char word[static SHELL_WORD_SIZE])
+{
+	const size_t length = strcspn(name, "|");
+	char field[REASON_WORD_SIZE] = "";
+
+	if (strcmp(name + length, "|shell") != 0)
+		return strcmp(name, "cause") == 0 ? cause : value_of(fields, name);
+	memcpy(field, name, length);
+	const char *value = value_of(fields, field);
+	return value != NULL ? shell_word(value, false, word) : NULL;
+}
+
 // Appends a sentence up to the first of the characters `ends`. Braces within a value stay.
 static void expand(char text[static REASON_SIZE], const char *sentence, const char *ends,
 	const struct fields *fields, const char *cause)
 {
 	size_t at = strlen(text);
-	char name[REASON_WORD_SIZE];
+	char name[REASON_WORD_SIZE], word[SHELL_WORD_SIZE];
 
 	while (strchr(ends, *sentence) == NULL && at < REASON_SIZE - 1) {
 		parse_name(sentence, name);
-		const char *value = strcmp(name, "cause") == 0 ? cause : value_of(fields, name);
+		const char *value = look_up(name, fields, cause, word);
 		const size_t length = value != NULL ? strnlen(value, REASON_SIZE - 1 - at) : 1;
 		memcpy(text + at, value != NULL ? value : sentence, length);
 		at += length;

@@ -5,6 +5,7 @@
 #include "controlplane/machine/placement_text.h"
 #include "lib/crypto/cpu.h"
 #include "lib/host/architecture.h"
+#include "lib/log/shell_word.h"
 #include "lib/net/address_text.h"
 
 #include <stdarg.h>
@@ -184,7 +185,7 @@ static void write_interrupts(const struct choice *choice, FILE *out)
 				"irqbalance, " INTERRUPTS_MARK
 				": \"cd /sys/class/net/%s/device; for i in $(ls msi_irqs); do cat "
 				"local_cpulist >/proc/irq/$i/smp_affinity_list; done\".",
-				nic->facts.name, nic->facts.name);
+				nic->facts.name, SHELL_WORD(nic->facts.name));
 	}
 }
 

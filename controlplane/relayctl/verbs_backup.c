@@ -9,6 +9,7 @@
 #include "controlplane/relayctl/place.h"
 #include "controlplane/relayctl/relayctl.h"
 #include "lib/log/advice.h"
+#include "lib/log/shell_word.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -434,7 +435,7 @@ static int tell_restored(const struct backup *backup, bool json)
 	       "Next:\n"
 	       "  relayctl config check %s    # checks that the configuration fits this machine\n"
 	       "  %s\n",
-		backup->config_file,
+		SHELL_PATH(backup->config_file),
 		ADVICE("systemctl start relay-dataplane relay-controlplane",
 			"# Start the relay's container."));
 	if (backup->config->store.rados.pool[0])

@@ -6,6 +6,7 @@
 #include "controlplane/relayctl/relayctl.h"
 #include "controlplane/relayctl/test_page.h"
 #include "lib/config/config.h"
+#include "lib/log/shell_word.h"
 #include "lib/net/address_text.h"
 #include "lib/wire/stun_integrity.h"
 
@@ -20,7 +21,6 @@ enum {
 	NAME_SIZE = CONFIG_NAME_SIZE + 24, // an expiry and a colon in front
 	PASSWORD_SIZE = 29,                // stun_rest_password
 	URL_SIZE = CONFIG_HOST_SIZE + 32,
-	WORD_SIZE = 4 * NAME_SIZE + 2, // each quote takes four characters
 };
 
 struct credential {
@@ -80,39 +80,24 @@ static json_t *ice_server(const struct config *config, const struct credential *
 	return object;
 }
 
-// The name as one word of a shell.
-static const char *shell_word(const char *name, char word[static WORD_SIZE])
-{
-	size_t length = 0;
-
-	if (name[strcspn(name, " \t\n\"'\\$`&|;<>()*?[]{}~#!")] == 0)
-		return name;
-	word[length++] = '\'';
-	for (const char *c = name; *c != 0; c++)
-		if (*c == '\'')
-			length = (size_t)(stpcpy(word + length, "'\\''") - word);
-		else
-			word[length++] = *c;
-	strcpy(word + length, "'");
-	return word;
-}
-
 // Prints the command that tests all URLs of the ICE server, and TCP beside each one for UDP.
 static void print_probe(const struct config *config, const struct credential *credential)
 {
 	json_t *server = ice_server(config, credential), *urls = json_object_get(server, "urls");
-	char word[WORD_SIZE];
 
 	printf("\nTo test the firewall, the NAT and the certificate, run this on another machine:\n"
 	       "  relayctl probe --user %s --password %s",
-		shell_word(credential->name, word), credential->password);
+		SHELL_WORD(credential->name), credential->password);
 	for (size_t i = 0; i < json_array_size(urls); i++) {
 		const char *url = json_string_value(json_array_get(urls, i));
 		const char *udp = strstr(url, "?transport=udp");
-		printf(" '%s'", url);
-		if (udp != NULL && config->front.enabled && config->front.proxy_count == 0)
-			printf(" '%.*s:%u?transport=tcp'", (int)(strrchr(url, ':') - url), url,
-				test_page_tcp_port(config));
+		printf(" %s", SHELL_WORD(url));
+		if (udp != NULL && config->front.enabled && config->front.proxy_count == 0) {
+			char tcp[URL_SIZE];
+			snprintf(tcp, sizeof(tcp), "%.*s:%u?transport=tcp",
+				(int)(strrchr(url, ':') - url), url, test_page_tcp_port(config));
+			printf(" %s", SHELL_WORD(tcp));
+		}
 	}
 	putchar('\n');
 	json_decref(server);
@@ -121,7 +106,6 @@ static void print_probe(const struct config *config, const struct credential *cr
 static int print_for_people(const struct config *config, const struct credential *credential)
 {
 	char expiry[64], address[NET_ADDRESS_TEXT_SIZE], link[TEST_PAGE_LINK_SIZE];
-	char word[WORD_SIZE];
 	time_t end = (time_t)credential->expiry_s;
 	struct tm local;
 
@@ -145,8 +129,8 @@ static int print_for_people(const struct config *config, const struct credential
 	print_probe(config, credential);
 	printf("\nFrom another machine (Debian package coturn):\n"
 	       "  turnutils_uclient -y -s%s -p %u -u %s -w %s %s\n",
-		config->turn.udp ? "" : " -t", plain_port(config),
-		shell_word(credential->name, word), credential->password,
+		config->turn.udp ? "" : " -t", plain_port(config), SHELL_WORD(credential->name),
+		credential->password,
 		config->address.external_name[0][0] != 0
 			? config->address.external_name[0]
 			: net_address_format(public_address(config, 0), address));

@@ -7,6 +7,7 @@
 #include "controlplane/link/dataplane_link.h"
 #include "controlplane/routing/routes.h"
 #include "controlplane/routing/routes_warnings.h"
+#include "lib/log/shell_word.h"
 #include "lib/net/address_text.h"
 
 #include <errno.h>
@@ -242,7 +243,7 @@ static void warn_of_port(
 		status_warn_priority(warnings, priority,
 			"interface %s is down or gone: see \"ip link\", and bring it up "
 			"with \"ip link set %s up\"",
-			name, name);
+			name, SHELL_WORD(name));
 }
 
 static void warn_of_dataplane(const struct routing *routing, struct warnings *warnings)

@@ -11,6 +11,7 @@
 #include "dataplane/port/port_error.h"
 #include "ebpf/load.h"
 #include "lib/config/footprint.h"
+#include "lib/log/shell_word.h"
 
 #include <rte_ethdev.h>
 #include <rte_mempool.h>
@@ -79,7 +80,8 @@ static int fail_steer(char error[static PORT_ERROR_SIZE], const struct port *por
 			"xdpgeneric, or \"tc qdisc del "
 			"dev %s clsact\") or choose another port type",
 			foreign[0] ? "the program \"" : "a program", foreign,
-			foreign[0] ? "\"" : "", port->config->target, port->config->target);
+			foreign[0] ? "\"" : "", SHELL_WORD(port->config->target),
+			SHELL_WORD(port->config->target));
 	if (result == -EPERM || result == -EACCES)
 		return port_fail(error, port, result,
 			"the kernel refused to load the steering program: %s; run as root "

@@ -18,13 +18,14 @@ static const struct {
 	{"NOT_BLOCKED", "{what}: see relaycall contacts blocked"},
 	{"BAD_CARD", "{what}; `relaycall id` prints one"},
 	{"OWN_CARD_STORED", "{what}; to replace it with the card of {name}, run: relaycall "
-			    "contacts accept {name} CARD"},
-	{"CONTACT_CONFLICT", "{what}: that contact's card has the same {shared}; if {name} and "
-			     "{other} are one person, first run: relaycall contacts remove {name}"},
-	{"CONTACT_MOVED",
-		"{what}: this card has the same identity, but names another place to "
-		"reach it. A card alone proves nothing:\n"
-		"only if {name} gave you this card, run relaycall contacts accept {name} CARD"},
+			    "contacts accept {name|shell} CARD"},
+	{"CONTACT_CONFLICT",
+		"{what}: that contact's card has the same {shared}; if {name} and "
+		"{other} are one person, first run: relaycall contacts remove {name|shell}"},
+	{"CONTACT_MOVED", "{what}: this card has the same identity, but names another place to "
+			  "reach it. A card alone proves nothing:\n"
+			  "only if {name} gave you this card, run relaycall contacts accept "
+			  "{name|shell} CARD"},
 	{"IDENTITY_CHANGED",
 		"{what}: the identity differs from the one in your contacts.\n"
 		"  noted  {noted}\n"
@@ -33,7 +34,7 @@ static const struct {
 		"{name} over another channel\n"
 		"for the output of `relaycall id --fingerprint`. Only if it matches the line "
 		"\"shown\", run:\n"
-		"  relaycall contacts accept {name} CARD"},
+		"  relaycall contacts accept {name|shell} CARD"},
 	{"REFUSED_CLASSICAL", "{what}: ask the sender to use send --post-quantum"},
 	{"REFUSED_DOWNGRADE", "{what}: if the contact confirms using an older program, run "
 			      "relaycall contacts accept NAME CARD"},
@@ -141,7 +142,7 @@ static const struct {
 	{"NAME_UNSURE", "{what}: {cause}; the change may have been made, so repeat the command"},
 	{"NAME_CARD_TOO_LONG", "{what}: set fewer or shorter relay addresses with relaycall id"},
 	{"NAME_CARD_OUTDATED", "{what}: set fewer or shorter relay addresses with relaycall id"},
-	{"NAME_EXPIRES", "{what}: run relaycall name claim {address}"},
+	{"NAME_EXPIRES", "{what}: run relaycall name claim {address|shell}"},
 	{"LAN_OFF", "{what}: run relaycall lan on"},
 	{"LAN_NO_CONTACTS", "{what}: add a contact with relaycall contacts add"},
 	{"LAN_NO_DIRECT_CONTACTS", "{what}: see relaycall contacts"},

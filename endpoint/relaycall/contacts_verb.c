@@ -2,6 +2,8 @@
 // relaycall contacts: shows and changes the contacts.
 #include "endpoint/relaycall/run.h"
 
+#include "lib/log/shell_word.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -120,7 +122,7 @@ static bool print_stored(void *context, const struct br_event *item)
 
 	if (br_event_number(item, "blocked") != 0)
 		relaycall_fail(0, "%s is blocked; to unblock, run: relaycall contacts unblock %s",
-			c->name, c->name);
+			c->name, SHELL_WORD(c->name));
 	if (c->run.options->json)
 		output_json(json_pack("{s:s,s:s,s:s,s:s}", "result", c->result, "name", c->name,
 			"fingerprint", fingerprint, "safety_number", number));

@@ -2,6 +2,7 @@
 // relaycall name: lists, claims, gives, releases and finds names.
 #include "endpoint/relaycall/run.h"
 #include "endpoint/relaycall/shown.h"
+#include "lib/log/shell_word.h"
 
 #include <string.h>
 
@@ -47,7 +48,7 @@ static void on_event(struct run *run, const struct br_event *event)
 		print_claimed(event);
 	else if (strcmp(result, "offered") == 0)
 		output_line("%s stays yours until the contact runs: relaycall name claim %s", name,
-			br_event_text(event, "address"));
+			SHELL_WORD(br_event_text(event, "address")));
 	else if (strcmp(result, "released") == 0)
 		output_line("%s is released", name);
 	else

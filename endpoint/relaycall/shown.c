@@ -5,6 +5,7 @@
 #include "endpoint/relaycall/output.h"
 #include "endpoint/relaycall/rows.h"
 #include "endpoint/transfer.h"
+#include "lib/log/shell_word.h"
 
 #include <sodium.h>
 #include <stdio.h>
@@ -44,7 +45,7 @@ static void print_rows(const struct br_event *event)
 	if (br_event_text(event, "room") != NULL) {
 		snprintf(text, sizeof(text),
 			"invites you to a room. To enter it, run:\nrelaycall room join %s",
-			br_event_text(event, "room"));
+			SHELL_WORD(br_event_text(event, "room")));
 	} else if (br_event_type(event) == BR_TEXT) {
 		snprintf(text, sizeof(text), "%s", br_event_text(event, "text"));
 		endpoint_printable(text, true);
@@ -70,7 +71,7 @@ static void print_rows(const struct br_event *event)
 	if (br_event_type(event) != BR_CARD && br_event_text(event, "card") != NULL &&
 		output_flush() == 0)
 		relaycall_fail(0, "to answer, store the sender: relaycall contacts add NAME %s",
-			br_event_text(event, "card"));
+			SHELL_WORD(br_event_text(event, "card")));
 	sodium_memzero(text, sizeof(text));
 }
 

@@ -5,6 +5,7 @@
 //     take FILE ANSWER TOKENS       makes tokens of the operator's answer; FILE.pending goes
 //     count TOKENS                  how many are left
 #include "lib/file/file.h"
+#include "lib/log/shell_word.h"
 #include "lib/wire/token_text.h"
 #include "endpoint/account/identity.h"
 #include "endpoint/relaycall/output.h"
@@ -76,7 +77,7 @@ static int request(const char *number, const char *path)
 		"relaycall: give %s to the relay's operator (relayctl token issue), then: "
 		"relaycall token take %s ANSWER TOKENS --relay-key KEY\n"
 		"relaycall: KEY is " PUBLISHED_KEY "\n",
-		path, path);
+		path, SHELL_PATH(path));
 	return RELAYCALL_OK;
 }
 

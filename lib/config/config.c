@@ -4,6 +4,7 @@
 
 #include "lib/config/config.h"
 #include "lib/config/parser.h"
+#include "lib/log/shell_word.h"
 
 #include <sodium.h>
 
@@ -132,14 +133,14 @@ static int check_mode(const struct stat *st, const struct config *config, const 
 		snprintf(error, CONFIG_ERROR_SIZE,
 			"%s: everybody may write this file; expected mode 0640 or stricter: chmod "
 			"o= %s",
-			file, file);
+			file, SHELL_PATH(file));
 		return -EACCES;
 	}
 	if (secret && (st->st_mode & S_IROTH)) {
 		snprintf(error, CONFIG_ERROR_SIZE,
 			"%s: holds a secret and everybody may read it; expected mode 0640 or "
 			"stricter: chmod o= %s",
-			file, file);
+			file, SHELL_PATH(file));
 		return -EACCES;
 	}
 	return 0;

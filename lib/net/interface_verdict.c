@@ -7,6 +7,7 @@
 
 #include "lib/net/interface_verdict.h"
 
+#include "lib/log/shell_word.h"
 #include "lib/net/interface_queues.h"
 
 #include <linux/if_arp.h>
@@ -163,7 +164,7 @@ static void judge_mtu(const struct interface_facts *facts, enum interface_use us
 		return;
 	// A bond sets the MTU of its members.
 	const char *name = interface_is_bonded(facts) ? facts->master : facts->name;
-	command(verdict, "ip link set %s mtu 1500", name);
+	command(verdict, "ip link set %s mtu 1500", SHELL_WORD(name));
 	judge(verdict, INTERFACE_REFUSED,
 		"its MTU %u is more than %s's %u; lower it with \"%s\"%s%s", facts->mtu,
 		use == INTERFACE_AF_XDP ? "AF_XDP" : "AF_PACKET", most, verdict->command,
@@ -182,9 +183,10 @@ static void command_queues(
 	const struct interface_facts *facts, unsigned count, struct interface_verdict *verdict)
 {
 	if (facts->combined_queues > 0)
-		command(verdict, "ethtool -L %s combined %u", facts->name, count);
+		command(verdict, "ethtool -L %s combined %u", SHELL_WORD(facts->name), count);
 	else
-		command(verdict, "ethtool -L %s rx %u tx %u", facts->name, count, count);
+		command(verdict, "ethtool -L %s rx %u tx %u", SHELL_WORD(facts->name), count,
+			count);
 }
 
 // An AF_XDP socket receives from one queue and sends by the queue of the same number, whether the
@@ -204,7 +206,7 @@ static void judge_queues(
 	if (wanted > most)
 		judge(verdict, INTERFACE_REFUSED,
 			"queues=%u, but the interface has %u; see \"ethtool -l %s\"", wanted, most,
-			facts->name);
+			SHELL_WORD(facts->name));
 	if (fixed && there > INTERFACE_XDP_QUEUES_MAX) {
 		command_queues(facts, INTERFACE_XDP_QUEUES_MAX, verdict);
 		judge(verdict, INTERFACE_REFUSED,
@@ -212,9 +214,9 @@ static void judge_queues(
 			INTERFACE_XDP_QUEUES_MAX, verdict->command);
 	}
 	if (facts->rx_queues > 0 && facts->combined_queues > 0)
-		command(verdict, "ethtool -L %s rx 0 tx 0", facts->name);
+		command(verdict, "ethtool -L %s rx 0 tx 0", SHELL_WORD(facts->name));
 	else if (facts->rx_queues > facts->tx_queues)
-		command(verdict, "ethtool -L %s rx %u", facts->name,
+		command(verdict, "ethtool -L %s rx %u", SHELL_WORD(facts->name),
 			facts->tx_queues ? facts->tx_queues : 1);
 	if (verdict->command[0])
 		judge(verdict, INTERFACE_REFUSED,
@@ -236,7 +238,8 @@ static void judge_merging(const struct interface_facts *facts, struct interface_
 {
 	if (!facts->rx_udp_gro_forwarding && !facts->rx_gro_list)
 		return;
-	command(verdict, "ethtool -K %s rx-udp-gro-forwarding off rx-gro-list off", facts->name);
+	command(verdict, "ethtool -K %s rx-udp-gro-forwarding off rx-gro-list off",
+		SHELL_WORD(facts->name));
 	judge(verdict, INTERFACE_WARNING,
 		"the kernel merges datagrams that arrive close together (%s is on), and merged "
 		"datagrams take a slower path into the relay; run \"%s\"",
@@ -255,7 +258,7 @@ struct interface_verdict interface_verdict(
 	if (use == INTERFACE_AF_XDP)
 		judge_queues(facts, queues, &verdict);
 	if (!facts->up) {
-		command(&verdict, "ip link set %s up", facts->name);
+		command(&verdict, "ip link set %s up", SHELL_WORD(facts->name));
 		judge(&verdict, INTERFACE_DOWN, "the interface is down; bring it up with \"%s\"",
 			verdict.command);
 	}
@@ -329,7 +332,8 @@ static void doubt_merging(
 {
 	if (!facts->rx_lro && !gro_hw)
 		return;
-	command(verdict, "ethtool -K %s %s off", facts->name, facts->rx_lro ? "lro" : "rx-gro-hw");
+	command(verdict, "ethtool -K %s %s off", SHELL_WORD(facts->name),
+		facts->rx_lro ? "lro" : "rx-gro-hw");
 	refuse_xdp(facts, "while the NIC merges packets", verdict);
 }
 
@@ -341,7 +345,7 @@ struct interface_verdict interface_predict_xdp(const struct interface_facts *fac
 		doubt_queues(facts, facts->combined_queues_max, &verdict);
 	} else if (strcmp(facts->driver, "gve") == 0) {
 		if (facts->mtu > GVE_MTU_MAX) {
-			command(&verdict, "ip link set %s mtu 1500", facts->name);
+			command(&verdict, "ip link set %s mtu 1500", SHELL_WORD(facts->name));
 			refuse_xdp(facts, "with this MTU", &verdict);
 		}
 		doubt_queues(facts, facts->tx_queues_max, &verdict);

@@ -4,6 +4,7 @@
 #include "services/store/rados/private.h"
 
 #include "lib/file/file.h"
+#include "lib/log/shell_word.h"
 
 #include <sodium.h>
 
@@ -301,7 +302,7 @@ static void explain_clock(const struct ceph_store *store, int verdict, char *tro
 			"and no other machine confirms it: correct the clock, or start another "
 			"machine; if they are gone for good, run rados -p %s -N " POOL_NAMESPACE
 			" rm " CLOCKS_OBJECT,
-			store->name);
+			SHELL_WORD(store->name));
 	else if (verdict == CLOCK_SETTLES)
 		pool_fail(trouble, 0,
 			"the clock differs by more than a day from the time last written to the "

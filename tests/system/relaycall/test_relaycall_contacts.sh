@@ -178,6 +178,17 @@ expect 0 '"result":"removed"' -j contacts remove bob
 expect 2 'there is no contact "bob"' send bob --text hello
 [ ! -e "$HOME/.config/blindrelay/identity" ] || wrong "contacts need no identity, and made one"
 
+# A printed command works in a shell, whatever the name is.
+paste_command() { PATH=$(dirname "$program"):$PATH sh -c "$(grep -o "relaycall $1 .*")"; }
+odd="o'\$x;\"ä\"*"
+expect 0 "$odd" contacts add "$odd" "$bob"
+expect 0 "blocked $odd" contacts block "$odd"
+"$program" contacts accept "$odd" "$bob" 2>&1 | paste_command "contacts unblock" >/dev/null
+[ -z "$("$program" contacts blocked)" ] || wrong "the printed command has not unblocked $odd"
+"$program" contacts add "$odd" "$eve" 2>&1 | sed "s/ CARD$/ $eve/" | paste_command "contacts accept" >/dev/null
+expect 0 "$eve" contacts show "$odd"
+expect 0 "removed" contacts remove "$odd"
+
 # People copy the card that their own relaycall has printed.
 expect 0 "this card is your own" --identity bob contacts add alice "\"$bob\""
 expect 0 "accepted alice" --identity bob contacts accept alice "$card" && [[ $output != *"your own"* ]] || wrong "alice's card: $output"

@@ -104,7 +104,7 @@ def _():
     giver.run("name", "give", "shop", heir.card)
     giver.run("name", "claim", "shop", says="is yours until", as_json=False)
     heir.run("name", "claim", "shop", code=4)
-    giver.run("name", "give", "shop", heir.card, says="relaycall name claim @shop@", as_json=False)
+    giver.run("name", "give", "shop", heir.card, says="relaycall name claim '@shop@", as_json=False)
     expect("before the heir has signed", card_of("shop"), giver.card)
     friend.run("name", "claim", "shop", code=4)
     heir.run("name", "claim", "shop")

@@ -152,12 +152,13 @@ static void each_level_is_reworded_with_its_own_fields(void **state)
 	const struct reason why =
 		REASON_FROM(REASON(FOLDER_UNWRITABLE, "a", "{relay}"), ADDRESS_EXPOSED, "b");
 	const char *reworded[REASON_COUNT] = {
-		[REASON_FOLDER_UNWRITABLE] = "{what}! {detail} {other} {",
+		[REASON_FOLDER_UNWRITABLE] =
+			"{what}! {detail} {detail|shell} {other} {other|shell} {",
 		[REASON_ADDRESS_EXPOSED] = "{cause} <{relay}>"};
 
 	(void)state;
-	assert_string_equal(
-		reason_format(&why, reworded, text), "cannot write into a! {relay} {other} { <b>");
+	assert_string_equal(reason_format(&why, reworded, text),
+		"cannot write into a! {relay} '{relay}' {other} {other|shell} { <b>");
 }
 
 static void long_values_are_cut_off(void **state)

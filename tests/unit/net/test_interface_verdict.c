@@ -51,6 +51,13 @@ static void ordinary_interfaces_are_fine(void **state)
 		INTERFACE_FINE, "", "");
 }
 
+static void a_command_quotes_the_name(void **state)
+{
+	(void)state;
+	expect_both(&(struct interface_facts){.name = "a$b", .mtu = 1500, .hardware = ARPHRD_ETHER},
+		INTERFACE_DOWN, "is down", "ip link set 'a$b' up");
+}
+
 static void an_interface_without_ethernet_frames_is_refused(void **state)
 {
 	(void)state;
@@ -268,6 +275,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(ordinary_interfaces_are_fine),
+		cmocka_unit_test(a_command_quotes_the_name),
 		cmocka_unit_test(drivers_of_clouds),
 		cmocka_unit_test(an_interface_without_ethernet_frames_is_refused),
 		cmocka_unit_test(a_bond_is_served_by_af_packet_only),
