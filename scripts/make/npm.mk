@@ -11,7 +11,7 @@ wasm_c := $(wildcard endpoint/web/wasm/*.c endpoint/account/*.c endpoint/contact
 	$(wildcard $(patsubst %,lib/%.c,wire/services* wire/app_id wire/names wire/base64 wire/sealed wire/subscription wire/token* net/address* log/shell_word)) \
 	$(filter-out %/https.c %/tcp_pace.c %/tls_key.c,$(wildcard endpoint/mail/*.c)) \
 	$(filter-out %/presence.c %/mail_yield.c %/slices.c,$(wildcard $(patsubst %,endpoint/client/%/*.c,base mailbox identity))) \
-	$(patsubst %,endpoint/client/%.c,loop $(addprefix relay/,entrance gate gate_words hiding pin token_file) \
+	$(patsubst %,endpoint/client/%.c,loop $(addprefix relay/,entrance gate gate_words hiding token_file) \
 		$(addprefix store/,arrival inbox rooms_owner rooms_store) $(addprefix receive/,mail_watch sync waiting_files) \
 		$(addprefix send/,send send_later send_queue sending)) \
 	$(patsubst %,endpoint/%.c,core/token_files messages/route messages/seen reasons transfer/offer) \

@@ -5,7 +5,7 @@
 #include "endpoint/account/own_account.h"
 #include "endpoint/client/identity/updates.h"
 #include "endpoint/client/base/private.h"
-#include "endpoint/client/relay/pin.h"
+#include "endpoint/client/base/pin.h"
 #include "endpoint/client/store/rooms.h"
 #include "endpoint/contact/contact_address.h"
 

@@ -7,7 +7,7 @@
 #include "endpoint/client/base/private.h"
 #include "endpoint/client/relay/token_file.h"
 #include "endpoint/client/relay/hiding.h"
-#include "endpoint/client/relay/pin.h"
+#include "endpoint/client/base/pin.h"
 #include "endpoint/contact/contact_address.h"
 
 #include <stdio.h>

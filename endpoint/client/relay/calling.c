@@ -4,7 +4,7 @@
 
 #include "endpoint/client/base/admission.h"
 #include "endpoint/client/relay/gate.h"
-#include "endpoint/client/relay/pin.h"
+#include "endpoint/client/base/pin.h"
 #include "endpoint/core/relay_pin.h"
 #include "endpoint/core/transport.h"
 #include "endpoint/client/relay/lookup.h"

@@ -3,7 +3,7 @@
 #include "endpoint/client/relay/lookup.h"
 
 #include "endpoint/client/relay/lending.h"
-#include "endpoint/client/relay/pin.h"
+#include "endpoint/client/base/pin.h"
 #include "endpoint/messages/route.h"
 
 #include <stdio.h>

@@ -4,7 +4,7 @@
 #include "endpoint/io/driver_base.h"
 
 #include "endpoint/client/relay/gate_words.h"
-#include "endpoint/client/relay/pin.h"
+#include "endpoint/client/base/pin.h"
 #include "endpoint/client/relay/token_file.h"
 #include "endpoint/client/relay/registration.h"
 #include "endpoint/client/relay/way_words.h"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // See pin.h.
-#include "endpoint/client/relay/pin.h"
+#include "endpoint/client/base/pin.h"
 
 #include "endpoint/contact/contact_address.h"
 #include "lib/crypto/blake3.h"
