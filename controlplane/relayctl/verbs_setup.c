@@ -7,6 +7,7 @@
 #include "controlplane/relayctl/place.h"
 #include "controlplane/relayctl/print.h"
 #include "controlplane/relayctl/setup/setup.h"
+#include "lib/log/shell_word.h"
 #include "lib/net/address_text.h"
 #include "lib/log/advice.h"
 
@@ -154,9 +155,9 @@ static void print_personal_start(const char *file)
 	if (realpath("/proc/self/exe", path) != NULL)
 		snprintf(script, sizeof(script), "%s/../../scripts/blindrelay-node", dirname(path));
 	if (realpath(script, path) != NULL)
-		printf("  '%s' run '%s'\n", path, file);
+		printf("  %s run %s\n", SHELL_PATH(path), SHELL_PATH(file));
 	else
-		printf("  blindrelay-node run '%s'\n", file);
+		printf("  blindrelay-node run %s\n", SHELL_PATH(file));
 }
 
 static void print_next_steps(const struct setup *setup, const struct config *config)
