@@ -15,10 +15,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define CHOSEN "names:chosen "
 #define SHARED "shared:"
 #define URGENT "urgent: "
 
-enum { RECORD_MAX = 1 << 25, LINE_BASE = CONTACTS_NAME_MAX + ROOM_CARD_SIZE + 80 };
+enum { RECORD_MAX = 1 << 25, LINE_BASE = CONTACTS_NAME_MAX + ROOM_CARD_SIZE + 96 };
 
 // ---- rooms ----
 
@@ -145,6 +146,7 @@ static bool parse_line(struct room_book *book, const char *name, const char *val
 		return false;
 	room->shared = shared != NULL ? strtoull(shared + strlen(SHARED), NULL, 10) : 0;
 	room->record.is_urgent = strstr(value, URGENT) != NULL;
+	book->has_contact_names |= strstr(value, CHOSEN) == NULL;
 	return room_card_parse(value, &room->record.card) &&
 	       room_text_read(&room->record, value, false);
 }
@@ -184,7 +186,7 @@ static char *format_line(const struct room *room, char *end, uint8_t *scratch)
 
 	for (unsigned i = 0; i < room->record.count; i++)
 		size += room_entry_write(&room->record.entries[i], scratch + size, ROOM_ENTRY_MAX);
-	end += snprintf(end, LINE_BASE, "%s = %s" SHARED "%" PRIu64 " ", room->name,
+	end += snprintf(end, LINE_BASE, "%s = %s" CHOSEN SHARED "%" PRIu64 " ", room->name,
 		room->record.is_urgent ? URGENT : "", room->shared);
 	end = stpcpy(room_text_write(end, scratch, size), " ");
 	room_card_of(&room->record, end);

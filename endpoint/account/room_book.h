@@ -37,6 +37,9 @@ struct room_book {
 	const struct br_storage *storage;
 	int lock;
 	uint64_t digest; // hash of the file "rooms" as it was read, to detect changes
+	// True if a release that publishes the owner's contact names has written the file. The
+	// caller removes those names before it stores the book.
+	bool has_contact_names;
 	struct room *rooms;
 	size_t count;
 };

@@ -84,6 +84,11 @@ bool room_record_is_current(const struct room_record *record, const struct room_
 	return memcmp(entry->signer, record->card.identity_key, ROOM_SIGNER_SIZE) == 0;
 }
 
+const char *room_entry_name(const struct room_entry *entry)
+{
+	return entry != NULL && strcmp(entry->text, ROOM_UNNAMED) != 0 ? entry->text : "";
+}
+
 enum room_standing room_record_standing(const struct room_record *record, const uint8_t *key)
 {
 	const struct room_entry *e = room_record_find(record, ROOM_PERSON, key);

@@ -10,6 +10,11 @@
 
 #include "endpoint/account/account_record.h"
 
+// Stands in place of a name for an admitted person whom the owner has not named. An empty name
+// would not do: it marks a person who was never admitted, and release 0.5 fills in the contact's
+// name.
+#define ROOM_UNNAMED "unknown"
+
 enum {
 	ROOM_ENTRIES_MAX = 512,
 	// Once a record has this many entries, the owner cannot admit more people. The remaining
@@ -72,6 +77,8 @@ const struct room_entry *room_record_find(
 	const struct room_record *record, enum room_subject subject, const uint8_t *key);
 // Returns true if the owner's current key has signed the entry, and false if a former key has.
 bool room_record_is_current(const struct room_record *record, const struct room_entry *entry);
+// Returns the name that the owner has given the person of this entry, or "". `entry` may be NULL.
+const char *room_entry_name(const struct room_entry *entry);
 // Returns the status in the room of the person with this identity key. An admission counts only if
 // the owner's current key has signed it.
 enum room_standing room_record_standing(const struct room_record *record, const uint8_t *key);

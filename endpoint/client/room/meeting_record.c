@@ -72,7 +72,7 @@ bool meeting_record_sign(void *context, const uint8_t *identity, bool in, bool b
 			REASON(MEMBER_BLOCKED, contact != NULL ? contact->name : "this person"));
 	} else if (in || by_user || is_blocked) { // the setting "known" excludes nobody for good
 		is_signed = room_record_decide(&m->room.record, identity, in ? ROOM_ADMITTED : out,
-			in && is_new && contact != NULL ? contact->name : NULL,
+			in && is_new && contact != NULL ? ROOM_UNNAMED : NULL,
 			in && !by_user ? 0 : (uint32_t)time(NULL), m->room.seed);
 		if (!is_signed)
 			operation_warn(&m->op, REASON(ROOM_RECORD_FULL));

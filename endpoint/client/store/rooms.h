@@ -50,7 +50,8 @@ bool rooms_is_own(const struct operation *op, const struct room_record *record);
 // Signs a room's name and relays. `owner` has the relays. number: see room_record_sign.
 void rooms_sign_head(const struct rooms *rooms, struct room *room,
 	const struct endpoint_contact *owner, uint32_t number);
-// Signs what follows from the owner's blocks and moves, and from new keys.
+// Signs what follows from the owner's blocks and moves, and from new keys. Withdraws the contact
+// names that an earlier release has published.
 void rooms_review(const struct rooms *rooms, struct room *room);
 // Undoes the exclusions that came from blocks which `before` has, and which are gone now.
 int rooms_follow_blocks(struct operation *op, const struct contacts *before);

@@ -79,6 +79,11 @@ static void review_person(
 	const struct contacts_entry *contact = contacts_find_account(rooms->contacts, e.key);
 	const uint8_t *seed = rooms->identity.identity_seed;
 
+	if (rooms->book.has_contact_names && contact != NULL &&
+		strcmp(e.text, contact->name) == 0) {
+		strcpy(e.text, ROOM_UNNAMED);
+		record->is_urgent |= room_record_sign(record, e, seed);
+	}
 	if (contact != NULL && contacts_is_retired(rooms->contacts, e.key)) {
 		(void)room_record_decide(record, e.key, ROOM_RETIRED, "", 0, seed);
 		memcpy(e.key, contact->identity_key, sizeof(e.key));
@@ -90,7 +95,7 @@ static void review_person(
 	if (e.standing == ROOM_ADMITTED && is_blocked(rooms->contacts, e.key))
 		(void)room_record_decide(record, e.key, ROOM_BLOCKED, NULL, now, seed);
 	else if (e.standing == ROOM_ADMITTED && e.text[0] == 0 && contact != NULL)
-		(void)room_record_decide(record, e.key, ROOM_ADMITTED, contact->name, 0, seed);
+		(void)room_record_decide(record, e.key, ROOM_ADMITTED, ROOM_UNNAMED, 0, seed);
 }
 
 // Both loops run backwards, because a signed entry moves to the end.

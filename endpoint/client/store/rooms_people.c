@@ -16,6 +16,8 @@ static bool is_anothers(const struct contacts *book, const struct room_record *r
 {
 	const struct contacts_entry *contact = contacts_find_name(book, name);
 
+	if (strcmp(name, ROOM_UNNAMED) == 0)
+		return false;
 	for (unsigned i = 0; i < record->count; i++) {
 		const struct room_entry *e = &record->entries[i];
 		if (e->subject == ROOM_PERSON && strcasecmp(e->text, name) == 0 &&
@@ -33,7 +35,7 @@ bool rooms_name_person(const struct contacts *book, const struct room_record *re
 		room_record_find(record, ROOM_PERSON, is_owner ? owner_key : key);
 	const struct contacts_entry *contact = contacts_find_identity(book, key);
 	char fingerprint[ENDPOINT_CONTACT_FINGERPRINT_SIZE];
-	const bool is_named = e != NULL && e->text[0] != 0;
+	const bool is_named = room_entry_name(e)[0] != 0;
 
 	endpoint_contact_fingerprint(key, fingerprint);
 	if (contact != NULL || (is_named && strcasecmp(e->text, "you") != 0 &&
@@ -59,10 +61,12 @@ json_t *rooms_list_people(const struct rooms *rooms, const struct room_record *r
 		if (record->entries[i].subject != ROOM_PERSON || standing == NULL)
 			continue;
 		const bool known = rooms_name_person(rooms->contacts, record, key, name);
-		json_array_append_new(
-			people, json_pack("{s:s,s:s,s:s,s:b,s:o}", "name", name, "shown",
-					record->entries[i].text, "standing", standing, "known",
-					known, "identity_key", event_key(key)));
+		const char *shown = room_entry_name(&record->entries[i]);
+		if (!known && shown[0] == 0 && state_is_own(&rooms->op->br->state, key))
+			strcpy(name, "you");
+		json_array_append_new(people,
+			json_pack("{s:s,s:s,s:s,s:b,s:o}", "name", name, "shown", shown, "standing",
+				standing, "known", known, "identity_key", event_key(key)));
 	}
 	return people;
 }
@@ -95,7 +99,7 @@ static bool find_person(const struct rooms *rooms, const struct room_record *rec
 		if (e->subject != ROOM_PERSON || e->standing == ROOM_RETIRED)
 			continue;
 		(void)rooms_name_person(rooms->contacts, record, e->key, name);
-		if (begins(name, word) || begins(e->text, word) ||
+		if (begins(name, word) || begins(room_entry_name(e), word) ||
 			begins(endpoint_contact_fingerprint(e->key, fingerprint), word)) {
 			memcpy(key, e->key, ENDPOINT_KEY_SIZE);
 			found++;
@@ -128,7 +132,6 @@ int rooms_decide(struct rooms *rooms, struct room_record *record, const char *pe
 	if (standing == ROOM_ADMITTED &&
 		trust_check(rooms->contacts, key, NULL, 0, NULL) == TRUST_BLOCKED)
 		return operation_fail(op, BR_INVALID, REASON(MEMBER_BLOCKED, word));
-	// rooms_review gives a contact its name.
 	return room_record_decide(record, key, standing, name, (uint32_t)time(NULL),
 		       rooms->identity.identity_seed)
 		       ? BR_OK

@@ -167,6 +167,8 @@ def _():
         alice.run(*page.next("room admit"))
         bob.run("mail")
         expect("the new room at bob", standings(bob), {"Robert": "admitted", "Carol": "admitted"})
+        withdrawn = alice.run(*page.next("room admit"))[0]["members"]
+        expect("the names after a withdrawal", sorted(column(withdrawn, "shown")), ["", "Carol"])
         guest = Person("a", NEAR)
         guest.run("room", "add", "work", alice.run("room", "show", "work")[0]["invitation"])
         expect("the owner's name at a stranger", guest.run("room", "show", "work")[0]["owner"], "Alice")

@@ -8,6 +8,7 @@ With RELEASE=0fc4315, Olga runs that release.
 """
 import base64
 import os
+import pathlib
 import re
 import subprocess
 
@@ -42,7 +43,7 @@ for guest in "bob", "eve", "olga":
 
 def invite(who, room="work", by="alice"):
     done(by, "room", "invite", room, who)
-    return done(who, "mail").event("text")
+    return done(who.split("=")[0], "mail").event("text")
 
 
 def stored(who, room="work"):
@@ -79,10 +80,43 @@ def add_device(who, first):
     return added.all()[-1]["device"]
 
 
+def published(who, room):
+    return sorted(member["shown"] for member in stored(who, room)["members"])
+
+
+@check("neither an invitation nor a meeting publishes a contact name, and a room of release 0.5 withdraws them")
+def _():
+    card = done("alice", "room", "new", "club").events[0]["card"]
+    invite("bob", "club")
+    expect("whom bob lists", [member["name"] for member in stored("bob", "club")["members"]], ["you"])
+    runs = join("alice", "club"), join("eve", card)
+    together(runs)
+    leave(*runs)
+    expect("after a meeting", published("alice", "club"), ["", ""])
+    for person in "bob=bob", "eve=Eva":
+        done("alice", "room", "admit", "club", person)
+    done("bob", "mail")
+    expect("on request", published("bob", "club"), ["Eva", "bob"])
+    rooms = pathlib.Path(calls.path("alice.id.rooms"))
+    rooms.write_text(rooms.read_text().replace("names:chosen ", ""))
+    for who in "alice", "bob", "eve":
+        done(who, "mail")
+    expect("after the upgrade", published("bob", "club"), ["", "Eva"])
+    done("alice", "room", "admit", "club", "eve=unknown")
+    for who in "bob", "eve":
+        done(who, "mail")
+    expect("after a withdrawal", published("bob", "club"), ["", ""])
+    for action in "block", "unblock":
+        done("alice", "contacts", action, "eve")
+    expect("after an unblock", [member["standing"] for member in stored("alice", "club")["members"]], ["admitted"] * 2)
+    for who in "alice", "bob", "eve":
+        done(who, "room", "remove", "club")
+
+
 @check("invited guests type only the room's name, and meet by their names without the owner")
 def _():
     done("alice", "room", "new", "work")
-    expect("the stored names", [invite(who)["room"] for who in ("bob", "eve")], ["work", "work"])
+    expect("the stored names", [invite(who)["room"] for who in ("bob=bob", "eve=eve")], ["work", "work"])
     expect("whom bob sees", meet("bob", "eve"), ["eve"])
     expect("what he has kept", standings("bob"), {"bob": "admitted", "eve": "admitted"})
     assert "only the room's owner" in done("bob", "room", "exclude", "work", "eve", code=2).errors()
@@ -137,7 +171,7 @@ def _():
 
 @check("a member of the last release joins by the invitation, and follows the owner's stored decisions")
 def _():
-    done("olga", "room", "add", "work", invite("olga")["text"])
+    done("olga", "room", "add", "work", invite("olga=olga")["text"])
     runs = [join(who, "work", *["--auto"] * (who == "olga")) for who in ("alice", "olga", "bob")]
     together(runs)
     leave(runs[0])

@@ -29,7 +29,7 @@ def join(who, room, *options):
 def invited(who):
     """Returns the room in the command that the guest would paste."""
     guest = Terminal(who, "listen").shows_text("registered at")
-    Run("alice", "room", "invite", "work", who).ends(0)
+    Run("alice", "room", "invite", "work", f"{who}={who}").ends(0)
     guest.says("relaycall room join").close()
     return guest.said().split("relaycall room join")[1].splitlines()[0].strip()
 
