@@ -342,8 +342,12 @@ bool mail_has_queued(struct mail_state *state, const struct mail_person *to);
 bool mail_has_unexpired_queued(
 	struct mail_state *state, const struct mail_person *to, uint32_t now);
 // Wipes expired messages from the outbox, and reports them to the callback mail_calls.expired. Each
-// dialog does the same, so call this function only if no relay has answered.
+// dialog does the same, so call this function only if no relay has answered. Does nothing while our
+// clock is in doubt.
 void mail_expire(struct mail *mail, struct mail_state *state, uint32_t now);
+// Notes that a relay has found our clock wrong. The doubt ends in a dialog with a relay whose clock
+// is at most a day behind ours.
+void mail_doubt_clock(struct mail_state *state);
 
 // Sets the account record to attach to our letters. `record` is not copied, and must stay valid.
 // - size: the length of the account record, in bytes

@@ -4,10 +4,20 @@
 //
 //     epochs and months    the relay's clock
 //     keys and messages    ours, or the relay's if that is ahead by a day at most
+//     unsent messages      the earlier one, because no relay has a copy
 //     other records        the earlier one, because keeping them longer does no harm
+//
+// Without a relay, our clock ages messages, unless the last relay has found it wrong.
 #include "endpoint/mail/private.h"
 
 enum { CLOCK_IS_SET = 1767225600 }; // 2026-01-01; a machine without a battery starts earlier
+
+static const uint8_t doubt[MAIL_KEY_SIZE] = "wrong clock";
+
+void mail_doubt_clock(struct mail_state *state)
+{
+	mail_set_note(state, doubt, true);
+}
 
 void mail_clock_set(struct mail *m, uint32_t own_now)
 {
@@ -126,6 +136,7 @@ static void age_outbox(struct mail *m, struct mail_state *state)
 void mail_age(struct mail *m, struct mail_state *state)
 {
 	m->aged = true;
+	mail_set_note(state, doubt, m->ahead < -MAIL_DAY);
 	correct_times(state, mail_clock_later(m));
 	mail_state_expire_keys(state, m->now);
 	mail_reply_age(m, state);
@@ -140,7 +151,7 @@ bool mail_has_unexpired_queued(struct mail_state *state, const struct mail_perso
 	const struct mail_sent *sent = mail_cursors_seek(state, to, MAIL_SEARCH_QUEUED, now, &walk);
 
 	while (sent != NULL && sent->state == MAIL_QUEUED && sent->expiry < now &&
-		sent->time >= CLOCK_IS_SET)
+		sent->time >= CLOCK_IS_SET && !mail_has_note(state, doubt))
 		sent = mail_cursors_next(state, to, MAIL_SEARCH_QUEUED, now, &walk);
 	return sent != NULL;
 }
@@ -148,5 +159,6 @@ bool mail_has_unexpired_queued(struct mail_state *state, const struct mail_perso
 void mail_expire(struct mail *m, struct mail_state *state, uint32_t now)
 {
 	mail_clock_set(m, now);
-	age_outbox(m, state);
+	if (!mail_has_note(state, doubt))
+		age_outbox(m, state);
 }

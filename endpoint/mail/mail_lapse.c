@@ -35,23 +35,9 @@ void mail_lapse_limit(const struct mail *m, struct mail_sent *sent)
 		sent->expiry = (uint32_t)expiry;
 }
 
-static uint32_t find_note(const struct mail_state *state)
-{
-	uint32_t at = 0;
-
-	while (at < state->seen_count &&
-		memcmp(state->seens[at].relay_key, label, sizeof(label)) != 0)
-		at++;
-	return at;
-}
-
 void mail_lapse_note(struct mail_state *state)
 {
-	struct mail_seen *note =
-		find_note(state) == state->seen_count ? mail_add_seen(state) : NULL;
-
-	if (note != NULL) // without memory, the next sweep tries again
-		memcpy(note->relay_key, label, sizeof(label));
+	mail_set_note(state, label, true); // without memory, the next sweep tries again
 }
 
 static int compare(const void *a, const void *b)
@@ -100,7 +86,7 @@ int mail_lapses_find(struct mail_state *state, struct mail_lapses *out)
 	size_t capacity = 0;
 
 	*out = (struct mail_lapses){0};
-	if (find_note(state) == state->seen_count)
+	if (!mail_has_note(state, label))
 		return 0;
 	for (const struct mail_sent *sent; (sent = mail_walk_next(state, &walk)) != NULL;) {
 		if (!mail_lapse_awaits(sent))
@@ -122,11 +108,9 @@ int mail_lapses_find(struct mail_state *state, struct mail_lapses *out)
 
 void mail_lapses_end(struct mail_state *state, const struct mail_lapses *lapses)
 {
-	const uint32_t note = find_note(state);
 	struct mail_walk walk = {0};
 
-	if (note < state->seen_count)
-		mail_remove_seen(state, note);
+	mail_set_note(state, label, false);
 	for (struct mail_sent *sent;
 		lapses->count > 0 && (sent = mail_walk_next(state, &walk)) != NULL;) {
 		const struct mail_lapse key = lapse_of(sent);

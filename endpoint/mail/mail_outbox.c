@@ -516,14 +516,18 @@ void mail_outbox_expire(const struct mail *m, struct mail_state *state, struct m
 		struct mail_sent *sent = &part->sents[i];
 		// Without a pull, the receipt may still wait at our relay.
 		const uint64_t grace = m->pulled || sent->state == MAIL_QUEUED ? 0 : MAIL_COPY_LIFE;
-		if (sent->copy != NULL && m->now > mail_lapse_time(sent)) {
+		const bool is_unsent = sent->state == MAIL_QUEUED || sent->state == MAIL_UNSURE;
+		// A lapsed update is told again, so an early end loses nothing.
+		const uint32_t now =
+			is_unsent && !mail_lapse_awaits(sent) ? mail_clock_earlier(m) : m->now;
+		if (sent->copy != NULL && now > mail_lapse_time(sent)) {
 			mail_sent_wipe_copy(sent);
 			state->changed = true;
 		}
 		if (mail_lapse_awaits(sent) && sent->copy == NULL)
 			mail_lapse_note(state);
 		if (!mail_sent_is_open(sent) || mail_lapse_awaits(sent) ||
-			m->now <= sent->expiry + grace)
+			now <= sent->expiry + grace)
 			continue;
 		mail_outbox_settle(state, sent, MAIL_EXPIRED);
 		if (m->calls.expired != NULL && !is_told(sent))

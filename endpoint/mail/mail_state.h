@@ -244,13 +244,14 @@ struct mail_owed {
 // A row with a special `relay_key` or `epoch` holds something else in `number`, as described at
 // those two fields.
 struct mail_seen {
-	// The public key of the relay that holds the queue. Five special values mark rows that
+	// The public key of the relay that holds the queue. Six special values mark rows that
 	// hold no read position:
 	// - The string "archive": the row is a timer for one group of archived contacts
 	//   (mail_store.h). `epoch` is the group's number. `number` is the time of the group's next
 	//   task, such as a reminder.
 	// - The string "lapsed news": the outbox has an update that must be told again
 	// (mail_lapse.h).
+	// - The string "wrong clock": the last relay has found our clock ahead (mail_clock.c).
 	// - The string "reply keys": `number` is the day of their last sweep (mail_reply.c).
 	// - The hash of this further device and its card: `number` is the last term whose list
 	//   had this device (mail_standing.c).

@@ -206,6 +206,14 @@ int mail_hash_up(struct mail *m, uint64_t size,
 	bool (*read)(void *context, uint64_t offset, uint8_t *out, size_t size));
 void mail_hash_begin(struct mail_hash *hash);
 
+// ---- mail_note.c ----
+
+// A note is a row of the table `seens` with a label in place of a relay's key. Setting one fails
+// silently without memory.
+bool mail_has_note(const struct mail_state *state, const uint8_t label[static MAIL_KEY_SIZE]);
+void mail_set_note(
+	struct mail_state *state, const uint8_t label[static MAIL_KEY_SIZE], bool is_set);
+
 // ---- mail_clock.c ----
 
 void mail_clock_set(struct mail *m, uint32_t own_now);

@@ -107,9 +107,21 @@ static void postpone_updates(struct mailing *g)
 	(void)mail_file_close(&g->file);
 }
 
+// Keeps our clock from ending messages, and from ending the reading of a former mailbox.
+static void doubt_clock(struct mailing *g)
+{
+	g->updates.is_last_dialog = false;
+	if (mail_file_open(&g->file) != 0)
+		return;
+	mail_doubt_clock(&g->file.state);
+	(void)mail_file_close(&g->file);
+}
+
 // What went wrong counts, but not with keys that are left on the way, or with receipts.
 void mailing_give_up(struct mailing *g, int code, enum mail_trouble trouble, struct reason why)
 {
+	if (why.code == REASON_WRONG_CLOCK)
+		doubt_clock(g);
 	g->updates.is_displaced |= trouble == MAIL_DISPLACED;
 	if (mailing_dialog(g)->place == MAIL_FORMER_KEYS &&
 		(trouble == MAIL_NO_TROUBLE || trouble == MAIL_BUSY || trouble == MAIL_PARTLY)) {

@@ -26,10 +26,10 @@ const char *outbox_state(const struct mail_sent *sent)
 		return "received";
 	if (sent->state == MAIL_REFUSED)
 		return "refused";
+	if (sent->state == MAIL_QUEUED) // our clock alone cannot tell that it will never leave
+		return "queued";
 	if (sent->state == MAIL_EXPIRED || sent->expiry < time(NULL))
 		return "expired";
-	if (sent->state == MAIL_QUEUED)
-		return "queued";
 	return sent->state == MAIL_STORED ? "stored" : "unsure";
 }
 

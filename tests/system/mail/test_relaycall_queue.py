@@ -6,13 +6,15 @@
     alice (client) 11.0.0.2 == 11.0.0.1 relay 11.0.1.1 == 11.0.1.2 bob (peer)
 """
 import contextlib
+import os
 import pathlib
 from collections.abc import Iterator
 from typing import Any
+from unittest import mock
 
 import calls
 import lab
-from fixtures import clients
+from fixtures import clients, names
 from lab import check, expect
 
 lab.enter(front_lines="enabled = yes", services_lines="enabled = yes")
@@ -109,6 +111,19 @@ def _() -> None:
     expect("result", said["result"], "queued")
     run("carol", "mail")
     expect("texts", [event["text"] for event in run("bob", "mail")], ["my first"])
+
+
+@check("a text stays queued once the relay has found the clock a year ahead, also through an outage")
+def _() -> None:
+    with blocked("tcp, udp"):
+        finish(queue("in time", "--later"))
+    with mock.patch.dict(os.environ, names.days_later(365)):
+        run("alice", "mail", code=3, said="correct the clock")
+        with blocked("tcp, udp"):
+            run("alice", "mail", "--timeout", "1", code=3)
+        expect("state", run("alice", "sent")[-1]["state"], "queued")
+    run("alice", "mail")
+    expect("texts", [event["text"] for event in run("bob", "mail")], ["in time"])
 
 
 @check("a new text does not overtake a queued one, although the contact listens")

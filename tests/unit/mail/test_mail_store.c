@@ -329,6 +329,41 @@ static void test_expiry_without_a_relay(void **state)
 	save(&w.alice, &loaded);
 }
 
+// Returns true if the texts are still queued after a round in which no relay has answered.
+static bool outlast_silence(uint32_t now)
+{
+	struct mail_state loaded = load(&w.alice);
+
+	mail_expire(w.alice.mail, &loaded, now);
+	const bool are_queued = mail_has_unexpired_queued(&loaded, &w.bob.keys, now);
+	save(&w.alice, &loaded);
+	return are_queued;
+}
+
+static void test_clock_that_is_ahead_ends_no_queued_text(void **state)
+{
+	(void)state;
+	w.alice.clock = w.relay->now + 40 * DAY;
+	fetch(&w.alice);
+	assert_true(outlast_silence(w.alice.clock));
+	assert_int_equal(w.alice.expired, 0);
+	w.alice.clock = 0;
+	assert_delivered(TEXTS);
+}
+
+static void test_relay_ends_the_doubt_about_the_clock(void **state)
+{
+	struct mail_state loaded = load(&w.alice);
+
+	(void)state;
+	mail_doubt_clock(&loaded);
+	save(&w.alice, &loaded);
+	assert_true(outlast_silence(w.relay->now + 365 * DAY));
+	fetch(&w.alice);
+	assert_false(outlast_silence(w.relay->now + 31 * DAY));
+	assert_int_equal(w.alice.expired, TEXTS);
+}
+
 static void test_text_queued_before_the_clock_is_set(void **state)
 {
 	(void)state;
@@ -362,6 +397,10 @@ int main(void)
 		cmocka_unit_test_setup_teardown(test_expiry_without_a_relay, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(
 			test_text_queued_before_the_clock_is_set, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(
+			test_clock_that_is_ahead_ends_no_queued_text, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(
+			test_relay_ends_the_doubt_about_the_clock, set_up, tear_down),
 	};
 	if (sodium_init() < 0)
 		return 1;
