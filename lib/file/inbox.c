@@ -177,6 +177,11 @@ int inbox_open(struct inbox *inbox, const char *directory, const char *name, uin
 	return find_place(inbox, size);
 }
 
+bool inbox_is_readable(void)
+{
+	return true;
+}
+
 int inbox_resume(struct inbox *inbox, const char *directory, const char *name, uint64_t size,
 	const char *id, uint64_t *have)
 {

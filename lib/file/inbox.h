@@ -31,6 +31,9 @@ int inbox_open(struct inbox *inbox, const char *directory, const char *name, uin
 // already stored. Returns -EBUSY if another program is receiving the file.
 int inbox_resume(struct inbox *inbox, const char *directory, const char *name, uint64_t size,
 	const char *id, uint64_t *have);
+// Returns true if a partial file can be read back, which inbox_resume needs to continue it. The npm
+// package replaces these functions, and only appends to its files.
+bool inbox_is_readable(void);
 // Gives the file its final name, and sets inbox->path. Adds a number to the name if it is taken.
 // Returns 0 or a negative errno.
 int inbox_keep(struct inbox *inbox);

@@ -568,7 +568,7 @@ struct mail_calls mail_inbox_calls(struct mail_inbox *inbox)
 		.selects = select_file,
 		.open = open_file,
 		.write = write_file,
-		.read = inbox->streams ? NULL : read_file,
+		.read = inbox->streams || !inbox_is_readable() ? NULL : read_file,
 		.keep = keep_file,
 		.lost = lose_file,
 	};

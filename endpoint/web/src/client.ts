@@ -74,7 +74,7 @@ export class Client<Mode extends FileMode = "fetch"> {
     this.#onNotice = options.onNotice ?? (() => {});
     this.#engine = new Engine(platform, this.#records, settingsOf(options), Object.fromEntries(sentences));
     this.#engine.onDequeued = fields => options.onSent?.(toSent(fields));
-    this.#downloads = new Downloads(this.#engine, this.#records, this.#onNotice);
+    this.#downloads = new Downloads(this.#engine, this.#records, this.#onNotice, options.limit !== undefined);
     this.#receiver = new Receiver(platform, this.#engine, this.#records, this.#downloads, options);
   }
 
@@ -152,7 +152,7 @@ export class Client<Mode extends FileMode = "fetch"> {
     const uploads = this.#uploads.get(to) ?? new Queue();
     this.#uploads.set(to, uploads);
     return uploads.run(async () => {
-      const handle = this.#engine.files.add(new Uint8Array(await body.arrayBuffer()));
+      const handle = await this.#engine.files.add(body);
       return run("br_send_file", `${handle}/${(body as File).name || "file"}`, flags)
         .finally(() => this.#engine.files.drop(handle));
     });
@@ -185,7 +185,7 @@ export class Client<Mode extends FileMode = "fetch"> {
   async download(id: string, options: TransferOptions = {}): Promise<File> {
     const offer = (await this.files()).find(one => one.id === id), parts = [];
     const reader = this.stream(id, options).getReader();
-    for (let part; (part = (await reader.read()).value);) parts.push(part);
+    for (let part; (part = (await reader.read()).value);) parts.push(new Blob([part as BlobPart]));
     return this.#platform.file(parts, offer?.name ?? "file");
   }
 

@@ -5,12 +5,36 @@
 // adds and removes the next such key, which fails if that exists. Each transaction is committed in the task that
 // begins it, because it would otherwise block the database until its tab wakes.
 import {ownError} from "./events.js";
-import {type Lock, type OwnStore, TAKEN_OVER} from "./records.js";
+import {type Lock, type OwnStore, READ_FILE, SPOOL, type Spool, TAKEN_OVER} from "./records.js";
 import {PATIENCE_MS, tryWebLock, waitForWebLock} from "./web_locks.js";
 
 const TABLE = "records";
 const FENCE = "fence-";
 const BLOB_SIZE = 16 << 20; // browsers limit the size of other values
+const PIECE_SIZE = 1 << 20;
+
+/** Hands a file to the browser in pieces. The browser keeps Blobs outside of the page, and can move them to disk. */
+class BlobSpool implements Spool {
+  private pieces: Blob[] = [];
+  private parts: Uint8Array<ArrayBuffer>[] = [];
+  private size = 0; // of the parts
+
+  append(bytes: Uint8Array): void {
+    this.parts.push(bytes.slice());
+    if ((this.size += bytes.length) < PIECE_SIZE) return;
+    this.pieces.push(new Blob(this.parts.splice(0)));
+    this.size = 0;
+  }
+
+  whole(): Blob {
+    return new Blob([...this.pieces, ...this.parts]);
+  }
+
+  close(): void {
+    this.pieces = [];
+    this.parts = [];
+  }
+}
 
 function resultOf<T>(request: IDBRequest<T>): Promise<T> {
   request.transaction?.commit();
@@ -35,6 +59,7 @@ export async function openDatabase(databaseName: string): Promise<OwnStore> {
     const key = FENCE + await countFences();
     await resultOf(table("readwrite").put(new Uint8Array(), key));
   };
+  const stored = (name: string) => resultOf(table().get(name) as IDBRequest<Blob | Uint8Array | undefined>);
   let fences = await countFences(); // as counted before the lock was granted
 
   // A transaction is short, so it waits here: a hidden tab could try again only after a second.
@@ -52,16 +77,19 @@ export async function openDatabase(databaseName: string): Promise<OwnStore> {
   return {
     list: async () => (await resultOf(table().getAllKeys()) as string[]).filter(name => !name.startsWith(FENCE)),
     async read(name) {
-      const data = await resultOf<unknown>(table().get(name)) as Blob | Uint8Array | undefined;
+      const data = await stored(name);
       return data instanceof Blob ? new Uint8Array(await data.arrayBuffer()) : data;
     },
+    [SPOOL]: size => size > BLOB_SIZE ? new BlobSpool() : undefined,
+    [READ_FILE]: (name, toFile) => stored(name).then(data => data && toFile(data)),
     write: changes => new Promise((resolve, reject) => {
       const records = table("readwrite"), {transaction} = records;
       records.add(new Uint8Array(), FENCE + fences);
       records.delete(FENCE + fences);
       for (const [name, data] of changes) {
-        if (data) records.put(data.length > BLOB_SIZE ? new Blob([data as BlobPart]) : data, name);
-        else records.delete(name);
+        if (data instanceof BlobSpool) records.put(data.whole(), name);
+        else if (!(data instanceof Uint8Array)) records.delete(name);
+        else records.put(data.length > BLOB_SIZE ? new Blob([data as BlobPart]) : data, name);
       }
       transaction.oncomplete = () => resolve();
       transaction.onabort = () => void countFences().then(count => {

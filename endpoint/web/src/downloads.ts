@@ -2,11 +2,12 @@
 // The files that wait at the relay: streams one to the application, or fetches it into the inbox.
 import type {Engine} from "./engine.js";
 import {toOffer} from "./events.js";
-import type {Records} from "./records.js";
+import {type Records, SPOOL} from "./records.js";
 import type {BlindrelayError, Offer, TransferOptions} from "./types.js";
 import {follow} from "./waiting.js";
 
 const BR_STREAM = 64;
+const STRANGER_MAX = 16 << 20; // the default limit for a stranger's file that has to pass through memory
 
 export class Downloads {
   readonly failures = new Map<string, string>(); // the last reason for each id
@@ -15,6 +16,7 @@ export class Downloads {
     private readonly engine: Engine,
     private readonly records: Records,
     private readonly onNotice: (text: string, reason: string) => void,
+    private readonly hasLimit: boolean,
   ) {}
 
   list(): Promise<Offer[]> {
@@ -55,8 +57,10 @@ export class Downloads {
   /** Fetches a file into the inbox. Returns false after a failure, which becomes a notice. */
   async fetch(offer: Offer, signal: AbortSignal): Promise<boolean> {
     if (signal.aborted) return false;
+    const isTight = !this.hasLimit && !offer.from.name && !(SPOOL in this.records.store);
+    const settings = {dir: "memory", ...isTight && {limit: STRANGER_MAX}};
     try {
-      await this.engine.aside(engine => engine.run("br_fetch", [offer.id, 0], {signal, settings: {dir: "memory"}}));
+      await this.engine.aside(engine => engine.run("br_fetch", [offer.id, 0], {signal, settings}));
       return true;
     } catch (error) {
       await this.report(offer, error as BlindrelayError);

@@ -34,7 +34,7 @@ interface Operation extends Begin {
 }
 
 export class Engine {
-  readonly files = new Files();
+  readonly files: Files;
   /** Runs when a message waits in the inbox. */
   onInbox = () => {};
   /** Runs at the end of each turn, and within it. */
@@ -61,7 +61,9 @@ export class Engine {
     private readonly records: Records,
     private readonly settings: Settings,
     private readonly sentences: Record<string, string>,
-  ) {}
+  ) {
+    this.files = new Files(records.store);
+  }
 
   /** Runs `work` with a second engine on the same store. A failed write stops only that one. */
   async aside<T>(work: (engine: Engine) => Promise<T>): Promise<T> {
@@ -156,6 +158,7 @@ export class Engine {
   private abandon(error: BlindrelayError): void {
     this.br = 0;
     this.seen.clear();
+    this.files.dropIncoming();
     clearTimeout(this.timer);
     for (const request of this.requests.values()) request.abort();
     for (const operation of this.operations.values()) operation.reject(error);
@@ -203,7 +206,7 @@ export class Engine {
     if (type === EventType.Dequeued) return void this.effects.push(() => this.onDequeued?.(fields));
     if (type === EventType.Online) return void this.effects.push(() => this.onOnline?.(fields.online));
     if (type === EventType.Inbox) {
-      if (fields.path) this.records.setFile(fields.number, this.files.get(parseInt(fields.path))?.data);
+      if (fields.path) this.records.setFile(fields.number, this.files.take(parseInt(fields.path)));
       this.effects.push(() => this.onInbox());
     } else if (id === 0) {
       if (type === EventType.Notice) this.notice = fields;
@@ -286,9 +289,10 @@ export class Engine {
         return !before || before !== this.records.get(name);
       },
       record_write: (name, data, size) => this.records.set(text(name), data ? bytes(data, size).slice() : undefined),
-      file_open: (id, size) => this.files.open(text(id), size),
-      file_size: file => this.files.get(file)?.size ?? 0,
-      file_copy: (file, writes, offset, data, size) => this.files.copy(file, writes !== 0, offset, bytes(data, size)),
+      file_open: size => this.files.open(size),
+      file_write: (file, offset, data, size) => this.files.write(file, offset, bytes(data, size)),
+      file_size: file => this.files.size(file),
+      file_read: (file, offset, out, size) => this.files.read(file, offset, bytes(out, size)),
       file_drop: file => this.files.drop(file),
       checks_names: () => this.platform.checksNames ?? false,
       request: (connection, handle, delayMs, method, place, path, header, body, size, tlsKey) => {

@@ -2,13 +2,14 @@
 // A store in a folder, with a file for each record. Short operations are synchronous, because the thread pool
 // costs more than they do.
 import fs from "node:fs";
-import {mkdir, readdir, readFile, unlink} from "node:fs/promises";
+import {mkdir, readdir, readFile, rm, unlink} from "node:fs/promises";
 import {join, resolve} from "node:path";
 import {promisify} from "node:util";
 
 import {ownError, storageError} from "./events.js";
+import {FileSpool, LARGE, openFile} from "./folder_files.js";
 import {codeOf, FolderLocks} from "./folder_locks.js";
-import {BUSY, type OwnStore, READ_NOW, REVISION, TAKEN_OVER} from "./records.js";
+import {BUSY, type Change, type OwnStore, READ_FILE, READ_NOW, REVISION, SPOOL, TAKEN_OVER} from "./records.js";
 
 const SHORT = 1 << 18; // bytes
 const flush = promisify(fs.fsync), writeLong = promisify(fs.writeFile);
@@ -38,10 +39,10 @@ function overwrite(path: string, data: Uint8Array): void {
 }
 
 /** Replaces or removes a record. Only a rename touches the record: see folder_locks.ts. */
-async function change(record: string, data: Uint8Array | undefined, draft: string): Promise<void> {
+async function change(record: string, data: Change[1], draft: string): Promise<void> {
   try {
     if (data) {
-      await sync(draft, data);
+      await (data instanceof FileSpool ? data.moveTo(draft) : sync(draft, data as Uint8Array));
       fs.renameSync(draft, record);
     } else if (fs.existsSync(record)) {
       fs.renameSync(record, draft);
@@ -58,7 +59,7 @@ function ignoreMissing(error: unknown): undefined {
 
 export async function openFolder(path: string | undefined): Promise<OwnStore> {
   if (!path) throw ownError("invalid", "BAD_ARGUMENT", "the option store is missing: name a folder for the keys");
-  const folder = resolve(path, "records"), locks = resolve(path, "locks");
+  const folder = resolve(path, "records"), locks = resolve(path, "locks"), spools = resolve(path, "incoming");
   try {
     for (const one of [folder, locks]) await mkdir(one, {recursive: true, mode: 0o700});
   } catch (error) {
@@ -82,17 +83,24 @@ export async function openFolder(path: string | undefined): Promise<OwnStore> {
         return ignoreMissing(error);
       }
     },
+    [SPOOL]: size => size > LARGE ? new FileSpool(spools, size) : undefined,
+    [READ_FILE]: (name, toFile) => openFile(join(folder, name), toFile).catch(ignoreMissing),
     async write(changes) {
       for (const [name, data] of changes) {
         if (name === REVISION) { // a late one only makes all clients read the store again
-          overwrite(join(folder, name), data!);
+          overwrite(join(folder, name), data as Uint8Array);
           continue;
         }
         await change(join(folder, name), data, sockets.draft());
         await sync(folder);
       }
     },
-    tryLock: name => sockets.tryLock(name),
+    async tryLock(name) {
+      const lock = await sockets.tryLock(name);
+      // Only the holder of this lock makes spools, so these are left from a crash.
+      if (lock && name === "receive") await rm(spools, {recursive: true, force: true}).catch(() => {});
+      return lock;
+    },
     [BUSY]: isBusy => sockets.keep(isBusy),
   };
 }

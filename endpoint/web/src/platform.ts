@@ -30,7 +30,7 @@ export interface Platform {
   random(out: Uint8Array<ArrayBuffer>): void;
   /** Seals or opens with AES-256-GCM. Throws if the tag is wrong. Without it, the module uses its own. */
   gcm?(seals: boolean, key: Uint8Array, nonce: Uint8Array, aad: Uint8Array, data: Uint8Array): Uint8Array;
-  file(parts: Uint8Array[], name: string): File;
+  file(parts: (Uint8Array | Blob)[], name: string): File;
   /** Calls `changed` when the network may have changed, until the signal comes. */
   watchNetwork?(changed: () => void, signal: AbortSignal): void;
 }

@@ -4,12 +4,26 @@ import type {Downloads} from "./downloads.js";
 import type {Engine} from "./engine.js";
 import {EventType, type Fields, toOffer, toSender, toSent} from "./events.js";
 import type {Platform} from "./platform.js";
-import {fileRecord, type Records, TAKEN_OVER} from "./records.js";
+import {fileRecord, READ_FILE, type Records, TAKEN_OVER} from "./records.js";
 import type {Content, FileMode, Options, ReceiveOptions, Received} from "./types.js";
 import {follow, sleep} from "./waiting.js";
 
 const FILES_MS = 30_000; // until a failed file is tried again
 const OFFLINE = "offline"; // a record, by which the running loop tells the waiting ones
+
+/** A message whose file is gone from the store. */
+interface Lost {
+  type: "lost";
+  name: string;
+  done(): Promise<void>;
+}
+
+function contentOf(entry: Fields): Content {
+  if (entry.text !== undefined) return {type: "text", text: entry.text};
+  const bytes = Uint8Array.from(atob(entry.base64), character => character.charCodeAt(0));
+  if (entry.type === EventType.Bytes) return {type: "bytes", bytes};
+  return {type: "text", text: new TextDecoder().decode(bytes)};
+}
 
 export class Receiver {
   online?: boolean;
@@ -89,7 +103,8 @@ export class Receiver {
         const woken = new Promise<void>(resolve => this.engine.onInbox = resolve), last = ended;
         const message = await this.first();
         if (signal.aborted) return; // the message stays for the next loop
-        if (message?.type === "offer" && fetchesFiles) this.retryFiles();
+        if (message?.type === "lost") this.reportLost(message);
+        else if (message?.type === "offer" && fetchesFiles) this.retryFiles();
         else if (message) yield Object.defineProperty(message, "done", {enumerable: false}); // for postMessage
         else if (last) return void await fetching;
         await (message ? message.done() : woken);
@@ -140,14 +155,22 @@ export class Receiver {
     this.online = online;
   }
 
-  private async first(): Promise<Received<FileMode> | undefined> {
+  private reportLost({name}: Lost): void {
+    const text = `the file "${name}" is gone from the store: ask its sender to send it again`;
+    queueMicrotask(() => this.options.onNotice?.(text, "FILE_LOST"));
+  }
+
+  private async first(): Promise<Received<FileMode> | Lost | undefined> {
     const [entry] = await this.records.withMessages(() => this.engine.turn(() => this.engine.call("web_inbox")));
     if (!entry) return undefined;
     const done = () => this.remove(entry.number);
     if (entry.type === EventType.Receipt) return {type: "receipt", ...toSent(entry), done};
     const time = new Date(entry.written * 1000);
     if (entry.type === EventType.FileOffer) return {type: "offer", ...toOffer(entry), time, done};
-    return {...await this.content(entry), id: entry.id, from: toSender(entry), time, done};
+    const head = {id: entry.id, from: toSender(entry), time, done};
+    if (entry.type !== EventType.File) return {...contentOf(entry), ...head};
+    const name = entry.path.replace(/^\d+\//, ""), file = await this.file(fileRecord(entry.number), name);
+    return file ? {type: "file", file, mediaType: entry.media_type, ...head} : {type: "lost", name, done};
   }
 
   /** Removes a message from the inbox. An application may finish with it after it has closed the client. */
@@ -156,16 +179,10 @@ export class Receiver {
     await removeBy(this.engine).catch(() => this.engine.aside(removeBy));
   }
 
-  private async content(entry: Fields): Promise<Content> {
-    if (entry.type === EventType.File) {
-      const name = fileRecord(entry.number), data = await this.records.store.read(name);
-      if (!data) throw new Error(`the store lacks ${name}: remove the record ${name.split(".")[0]}`);
-      const file = this.platform.file([data], entry.path.replace(/^\d+\//, ""));
-      return {type: "file", file, mediaType: entry.media_type};
-    }
-    if (entry.text !== undefined) return {type: "text", text: entry.text};
-    const bytes = Uint8Array.from(atob(entry.base64), character => character.charCodeAt(0));
-    if (entry.type === EventType.Bytes) return {type: "bytes", bytes};
-    return {type: "text", text: new TextDecoder().decode(bytes)};
+  private async file(record: string, name: string): Promise<File | undefined> {
+    const {store} = this.records, toFile = (data: Uint8Array | Blob) => this.platform.file([data], name);
+    if (store[READ_FILE]) return store[READ_FILE](record, toFile);
+    const data = await store.read(record);
+    return data && toFile(data);
   }
 }

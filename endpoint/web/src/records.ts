@@ -18,10 +18,28 @@ export const REVISION = "revision";
 export const BUSY = Symbol();
 /** Names the synchronous read of one of our own stores. With it, the pages of the outbox need no copy in memory. */
 export const READ_NOW = Symbol();
+/** Names the function that begins a large file in one of our own stores. It leaves a small file to memory. */
+export const SPOOL = Symbol();
+/** Names the function that makes a File of a record without loading a large one. That File outlasts the record. */
+export const READ_FILE = Symbol();
 export interface OwnStore extends Store {
+  [SPOOL]?: (size: number) => Spool | undefined;
+  [READ_FILE]?: (name: string, toFile: (data: Uint8Array | Blob) => File) => Promise<File | undefined>;
   [READ_NOW]?: (name: string) => Uint8Array | undefined;
   [BUSY]?: (isBusy: boolean) => void;
+  /** Takes only the spools that this store has made. */
+  write(changes: Change[]): Promise<void>;
   tryLock(name: string): Promise<Lock | undefined>;
+}
+
+export type Change = [name: string, data: Uint8Array | Spool | undefined];
+
+/** Collects a file outside of the program's memory, until a write makes it a record. */
+export interface Spool {
+  /** Copies the bytes. */
+  append(bytes: Uint8Array): void;
+  /** Frees all that has not become a record. */
+  close(): void;
 }
 
 /** Releases a lock. Another tab or process takes it over if this one is frozen. */
@@ -39,7 +57,7 @@ export const TAKEN_OVER = ownError("stopped", "TAKEN_OVER",
 export class Records {
   private readonly queue = new Queue();
   private readonly cache = new Map<string, Uint8Array>();
-  private changes: [string, Uint8Array | undefined][] = [];
+  private changes: Change[] = [];
   private revision?: string;
   private wanted?: string;
   private loaded?: {name: string; data?: Uint8Array};
@@ -49,7 +67,7 @@ export class Records {
   get(name: string): Uint8Array | undefined {
     if (!this.isReadNow(name)) return name === this.loaded?.name ? this.loaded.data : this.cache.get(name);
     const change = this.changes.filter(([changed]) => changed === name).at(-1);
-    return change ? change[1] : this.store[READ_NOW]!(name);
+    return change ? change[1] as Uint8Array | undefined : this.store[READ_NOW]!(name);
   }
 
   private isReadNow(name: string): boolean {
@@ -77,7 +95,7 @@ export class Records {
   }
 
   /** Stores the file of a message before all other changes, so that no crash leaves the message without it. */
-  setFile(number: number, data: Uint8Array | undefined): void {
+  setFile(number: number, data: Uint8Array | Spool | undefined): void {
     this.changes.unshift([fileRecord(number), data]);
   }
 
@@ -117,7 +135,7 @@ export class Records {
           this.revision = undefined;
           throw error;
         } finally {
-          this.changes = [];
+          for (const [, data] of this.changes.splice(0)) if (data && "append" in data) data.close();
           await lock();
         }
       }

@@ -42,7 +42,10 @@ export interface Options<Mode extends FileMode = "fetch"> {
   onOnline?: (online: boolean) => void;
   /** Is called when this client has moved a queued or unsure message to a relay. */
   onSent?: (sent: Sent) => void;
-  /** The size of the largest file that is fetched unasked, in bytes. Default: 256 MiB. */
+  /**
+   * The size of the largest file that is fetched unasked, in bytes. Default: 256 MiB. With your own `Store`, the
+   * default for a stranger's file is 16 MiB.
+   */
   limit?: number;
   /** Seconds for which a silent relay is tried. Default: 10. */
   timeout?: number;

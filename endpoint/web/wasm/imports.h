@@ -36,11 +36,13 @@ bool HOST(record_changed)(const char *name);
 // Replaces a record, or removes it if data is NULL.
 void HOST(record_write)(const char *name, const void *data, size_t size);
 
-// Returns the handle of the incoming file with this id, or -1 without memory.
-int HOST(file_open)(const char *id, double size);
-// Returns the bytes that a file has so far.
+// Returns the handle of a new incoming file, or -1 without memory.
+int HOST(file_open)(double size);
+// Appends to an incoming file. Returns false if `offset` is not its end.
+bool HOST(file_write)(int file, double offset, const void *bytes, size_t size);
+// These two are for an outgoing file.
 double HOST(file_size)(int file);
-bool HOST(file_copy)(int file, bool writes, double offset, const void *bytes, size_t size);
+bool HOST(file_read)(int file, double offset, void *out, size_t size);
 void HOST(file_drop)(int file);
 
 // Returns true if a relay needs a certificate for its host name, as in a browser.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Files in JavaScript's memory, behind the functions that the client uses for files on disk. The
+// The files of src/files.ts, behind the functions that the client uses for files on disk. The
 // path of a sent or received file is HANDLE/NAME. The file of tokens is a record.
 #include "endpoint/client/base/operation.h"
 #include "endpoint/client/store/sent_file.h"
@@ -16,7 +16,7 @@
 
 bool file_read_at(int fd, uint64_t offset, uint8_t *out, size_t size)
 {
-	return host_file_copy(fd, false, (double)offset, out, size);
+	return host_file_read(fd, (double)offset, out, size);
 }
 
 // ---- sent ----
@@ -61,35 +61,39 @@ int inbox_prepare(const char *directory)
 	return 0;
 }
 
+bool inbox_is_readable(void)
+{
+	return false;
+}
+
 int inbox_resume(struct inbox *inbox, const char *directory, const char *name, uint64_t size,
 	const char *id, uint64_t *have)
 {
-	(void)directory;
-	*inbox = (struct inbox){.fd = host_file_open(id, (double)size), .stays = true};
+	(void)directory, (void)id;
+	*inbox = (struct inbox){.fd = host_file_open((double)size)};
 	if (inbox->fd < 0)
 		return -ENOMEM;
 	snprintf(inbox->path, sizeof(inbox->path), "%d/%s", inbox->fd, name);
-	*have = (uint64_t)host_file_size(inbox->fd);
+	*have = 0;
 	return 0;
 }
 
 ssize_t pwrite(int fd, const void *data, size_t size, off_t offset)
 {
 	errno = EFBIG;
-	return host_file_copy(fd, true, (double)offset, data, size) ? (ssize_t)size : -1;
+	return host_file_write(fd, (double)offset, data, size) ? (ssize_t)size : -1;
 }
 
 // Leaves the storing to JavaScript, which gets BR_FILE next.
 int inbox_keep(struct inbox *inbox)
 {
-	inbox->stays = false;
+	(void)inbox;
 	return 0;
 }
 
 void inbox_close(struct inbox *inbox)
 {
-	if (!inbox->stays)
-		host_file_drop(inbox->fd);
+	host_file_drop(inbox->fd);
 }
 
 // ---- records ----

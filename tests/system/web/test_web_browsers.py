@@ -25,6 +25,14 @@ CATCH = """void (HTMLAnchorElement.prototype.click = function() {
     window.saved = fetch(this.href).then(answer => answer.arrayBuffer()).then(bytes => new File([bytes], this.download));
 })"""
 HASH = "saved.then(async file => [...new Uint8Array(await crypto.subtle.digest('SHA-256', await file.arrayBuffer()))])"
+FETCH = """import("/dist/browser.js").then(async api => {
+    const client = await api.open(%s);
+    window.fetchFile = async () => {
+        for await (const {file} of client.receive({once: true})) window.saved = Promise.resolve(file);
+        await client.close();
+    };
+    return client.card;
+})"""
 # Stands for the browser's push service, which the lab lacks.
 SUBSCRIBE = """void (PushManager.prototype.subscribe = ({applicationServerKey}) =>
     new Promise(subscribed => Object.assign(window, {applicationServerKey, subscribed})))"""
@@ -50,6 +58,15 @@ def talk(chat, name):
     expect("images", chat.evaluate("document.images.length"), 0)
     expect("hash", bytes(chat.evaluate(HASH)), hashlib.sha256(file.read_bytes()).digest())
     assert pathlib.Path(arrives(chat)[0]).read_bytes() == file.read_bytes(), "the file differs"
+
+
+def fetch_large_file(page):
+    """Lets `receive` fetch a file that is stored as a Blob, and reads it after its message is gone."""
+    file = people.file("video", 17 << 20)
+    bob("send", "--later", page.evaluate(FETCH % json.dumps({**OPTIONS, "store": "large", "timeout": 60})), file)
+    page.evaluate("void fetchFile().then(() => window.isFetched = true)")
+    Chat(page).until("window.isFetched")
+    expect("hash", bytes(page.evaluate(HASH)), hashlib.sha256(file.read_bytes()).digest())
 
 
 def reopen(chromium):
@@ -80,6 +97,7 @@ def _():
         bob("send", "--later", "chromium", "--text", "to the other tab")
         for text in "to the other tab", "one", "two":
             second.shows(text)
+        fetch_large_file(second.page)
         chromium.quit()
 
 

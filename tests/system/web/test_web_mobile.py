@@ -5,6 +5,8 @@
 # needs: build/npm/blindrelay.tgz build/asan/tests/application
 """Files on demand, a slow link and the outbox, in Node and in C. web_lab.py draws the network."""
 import base64
+import hashlib
+import os
 import pathlib
 import time
 
@@ -87,6 +89,45 @@ def _():
         until(node, "notices.includes('STORAGE_FULL')")
         node("(most = 1e6, c.retry())")
         until(node, "got.some(m => m.file?.name == 'b')")
+
+
+@check("a stranger's large file stays out of memory, and outlasts its message, also as a slice and in a worker")
+def _():
+    video = people.file("video", 24 << 20)
+    with Node(env={**os.environ, "NODE_OPTIONS": "--expose-gc"}) as node:
+        # The collector runs at each measurement, so only what the client holds counts.
+        node("""void (held = () => (gc(), gc(), process.memoryUsage().arrayBuffers), most = 0, c = await open($),
+            fs.mkdirSync('bot/incoming'), fs.writeFileSync('bot/incoming/left-by-a-crash', 'x'))""", {**OPTIONS, "store": "bot"})
+        bob("send", "--later", node("c.card"), video)
+        node("""void (before = held(), watch = setInterval(() => most = Math.max(most, held()), 500),
+            [{file}] = await fetched(c), clearInterval(watch), await c.close())""")
+        assert node("Math.max(most, held()) - before") < 12 << 20, node("[most, held(), before]")
+        expect("left in the store", [one for names in ("*/message-*", "incoming/*")
+                                     for one in people.place("app/bot").glob(names)], [])
+        expect("hash", node("(await import('node:crypto')).hash('sha256', await file.bytes())"),
+               hashlib.sha256(video.read_bytes()).hexdigest())
+        node("void (part = file.slice(-9).slice(2, 6), file = undefined, held())")
+        expect("slice", node("[...await part.bytes()]"), list(video.read_bytes()[-7:-3]))
+        echo = """const {parentPort} = await import('node:worker_threads');
+            parentPort.on('message', async blob => parentPort.postMessage(await blob.bytes()))"""
+        expect("in a worker", node("""(worker = new (await import('node:worker_threads')).Worker($, {eval: true}),
+            worker.postMessage(part), [...await new Promise(got => worker.on('message', got))])""", echo),
+               list(video.read_bytes()[-7:-3]))
+
+
+@check("a file that is gone from the store holds up no later message, and an own store gets no large file of a stranger")
+def _():
+    with Node() as node:
+        node("""void (records = new Map, notices = [], c = await open({...$, onNotice: (_, why) => notices.push(why), store: {
+            list: async () => [...records.keys()], tryLock: async () => async () => {},
+            read: async name => name.endsWith('.file') ? undefined : records.get(name),
+            write: async changes => changes.forEach(([name, data]) => data ? records.set(name, data) : records.delete(name)),
+        }}), notices.length = 0)""", OPTIONS)
+        for file in PHOTO, people.file("clip", 17 << 20):
+            bob("send", "--later", node("c.card"), file)
+        expect("files", node("[await fetched(c), notices.sort()]"), [[], ["FILE_LOST", "OVER_LIMIT"]])
+        bob("send", "--later", node("c.card"), "--text", "later")
+        expect("texts", node("(await fetched(c)).map(m => m.text)"), ["later"])
 
 
 @check("the stream of a file with a wrong hash ends with an error")
