@@ -186,7 +186,8 @@ const struct limit limits_table[] = {
 	{"services_source_mib", ADMIN_COUNTER_SERVICE, "services_refused_source",
 		"letters or files were refused",
 		"the sender's network had used up its daily share of the store",
-		"the share depends on the free space, so free some space, or raise [store] blobs "
+		"the share depends on the free space, so free some space, or raise [store] size, "
+		"blobs "
 		"and [services] source-mib" RELOAD},
 	{"names_asks", ADMIN_COUNTER_SERVICE, "services_names_limited",
 		"lookups of names were refused", "their network had made too many lookups",
@@ -194,7 +195,7 @@ const struct limit limits_table[] = {
 	{"store_space", ADMIN_COUNTER_SERVICE, "services_refused_disk", "requests were refused",
 		"the store was full, slow or failed",
 		"check its disk or Ceph; if the store is full, free some space, lower [store] "
-		"reserve or raise [store] blobs" RELOAD},
+		"reserve or raise [store] size or blobs" RELOAD},
 	{"push_rate", ADMIN_COUNTER_SERVICE, "services_wakes_limited", "pushes were refused",
 		"one device or network had too many pushes",
 		"the clients have to request fewer pushes"},
