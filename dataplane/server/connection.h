@@ -54,7 +54,7 @@ struct connection {
 	uint32_t armed;       // socket.c's: epoll events asked for
 	unsigned outstanding; // commands at workers
 	struct connection_stream stream;
-	uint8_t *in;  // API_DATAGRAM_MAX
+	uint8_t *in; // API_DATAGRAM_MAX
 	uint32_t in_length, in_position;
 	struct connection_queue out;
 	uint64_t heard_ms; // socket.c's: when the peer last sent something, or was accepted
