@@ -273,15 +273,16 @@ static uint64_t clients_side(struct pass *pass, uint64_t start)
 		stage_punt(pass);
 		start = pass_count(worker, STAGE_punt, pass->punt.count, start);
 	}
+	// A client begins with Send indications, and goes on with its channel.
+	if (pass->send.count) {
+		stage_send_indication(pass);
+		start = pass_count(worker, STAGE_client_to_peer, pass->send.count, start);
+	}
 	if (pass->flow[PASS_CHANNEL_DATA].count) {
 		stage_client_to_peer(pass);
 		offer(pass, PASS_CHANNEL_DATA, CACHE_TO_PEER);
 		start = pass_count(
 			worker, STAGE_client_to_peer, pass->flow[PASS_CHANNEL_DATA].count, start);
-	}
-	if (pass->send.count) {
-		stage_send_indication(pass);
-		start = pass_count(worker, STAGE_client_to_peer, pass->send.count, start);
 	}
 	if (pass->binding.count) {
 		run_answering(pass, stage_binding_reply);

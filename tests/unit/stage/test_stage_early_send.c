@@ -172,6 +172,25 @@ static void test_has_few_places(void **state)
 	world_close();
 }
 
+// A client changes to its channel when that is bound, which may be in the middle of a burst.
+static void test_channel_data_stays_behind_indications(void **state)
+{
+	(void)state;
+	uint8_t bytes[8] = {};
+	channel_data_write_header(bytes, 0x4001, 4);
+	world_open();
+	assert_int_equal(install_allocation_for(0, 0, 1), 0);
+	assert_int_equal(install_channel(0, 1, 0x4001, world_peer[0], 5000), 0);
+	world_clear();
+	struct rte_mbuf *both[] = {
+		message(STUN_SEND, STUN_INDICATION), from_client(bytes, sizeof(bytes))};
+	pipeline_run(&world.workers[0], 0, both, 2, world.now);
+	assert_int_equal(world.frame_count, 2);
+	assert_int_equal(seen_at(0).h.payload_length, sizeof(data));
+	assert_int_equal(seen_at(1).h.payload_length, 4);
+	world_close();
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -181,6 +200,7 @@ int main(void)
 		cmocka_unit_test(test_is_dropped_before_the_request),
 		cmocka_unit_test(test_is_dropped_after_the_answer),
 		cmocka_unit_test(test_has_few_places),
+		cmocka_unit_test(test_channel_data_stays_behind_indications),
 	};
 	return cmocka_run_group_tests(tests, world_setup, NULL);
 }
