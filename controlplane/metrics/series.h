@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What the relay counts as series for Prometheus, and as lines for the log at debug. At most 416
+// What the relay counts as series for Prometheus, and as lines for the log at debug. At most 417
 // series with those of the probes, and four more for each worker. No label comes from a client. No
 // I/O but the given stream.
 #pragma once

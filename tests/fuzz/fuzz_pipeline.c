@@ -177,6 +177,7 @@ static void install_usual(void)
 			.relayed = {{address_of(server[0]), (uint16_t)(50000 + i), 0},
 				{address_of(server[1]), (uint16_t)(50000 + i), 0}},
 			.lifetime_ms = 60000,
+			.flags = API_ALLOCATION_ICMP_ERRORS,
 		};
 		install_execute(&worker, API_ALLOCATION_INSTALL, &a, sizeof(a), now);
 		for (unsigned p = 0; p < 2; p++) {

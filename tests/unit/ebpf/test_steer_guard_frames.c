@@ -216,7 +216,8 @@ static void errors_about_ports_nobody_has(void **state)
 		uint32_t size = error_about(ports[i], 3, bytes);
 		assert_int_equal(
 			xdp(bytes, size), i ? STEER_DROP_UNALLOCATED : STEER_TAKE_ICMP_ERROR);
-		assert_int_equal(dataplane(bytes, size), i ? DROP_no_allocation : STATS_DROP_COUNT);
+		assert_int_equal(
+			dataplane(bytes, size), i ? DROP_no_allocation : DROP_icmp_errors_off);
 	}
 	close_both();
 }

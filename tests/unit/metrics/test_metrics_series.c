@@ -15,7 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { SERIES_MAX = 416 };
+enum { SERIES_MAX = 417 };
 
 static struct series_facts facts;
 static struct service_certificate certificates[CONFIG_CERTIFICATES_MAX];
