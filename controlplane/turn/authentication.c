@@ -406,7 +406,7 @@ static bool identify(const struct authentication *authentication,
 	}
 	struct rest_name rest;
 	if ((config->turn.auth & CONFIG_AUTH_REST) == 0 ||
-		!rest_name_parse(attempt->name, attempt->name_length, &rest))
+		!rest_name_parse(attempt->name, attempt->name_length, input->wall_s, &rest))
 		return false;
 	result->failure = AUTHENTICATION_WRONG_PASSWORD;
 	if (!try_rest(&(struct tenant_attempt){config, attempt, result}, input, &rest, fresh))

@@ -2,7 +2,7 @@
 // Which field of a REST user name is the expiry; see rest_name.h.
 #include "controlplane/turn/rest_name.h"
 
-enum { DIGITS_MAX = 18 };
+enum { DIGITS_MAX = 18, SOON_S = 31 * 86400 };
 
 static bool read_number(const char *text, size_t length, uint64_t *out)
 {
@@ -24,7 +24,24 @@ static uint64_t unit_of(uint64_t number)
 	return UINT64_MAX;
 }
 
-bool rest_name_parse(const char *name, size_t length, struct rest_name *out)
+// Ranks a time as a credential's expiry; the lowest is the likeliest. The coming month is first,
+// then the past from today backwards, then the rest of the future.
+static uint64_t rank_of(uint64_t time_s, uint64_t now_s)
+{
+	if (time_s <= now_s)
+		return SOON_S + (now_s - time_s);
+	return time_s - now_s < SOON_S ? time_s - now_s : SOON_S + time_s;
+}
+
+static bool is_first_the_expiry(uint64_t first, uint64_t last, uint64_t now_s)
+{
+	if (unit_of(first) <= unit_of(last))
+		return true;
+	return unit_of(first) != UINT64_MAX &&
+	       rank_of(first / unit_of(first), now_s) < rank_of(last / unit_of(last), now_s);
+}
+
+bool rest_name_parse(const char *name, size_t length, uint64_t now_s, struct rest_name *out)
 {
 	size_t first_length = 0, last = length;
 	while (first_length < length && name[first_length] != ':')
@@ -34,7 +51,7 @@ bool rest_name_parse(const char *name, size_t length, struct rest_name *out)
 	uint64_t first_number, last_number;
 	bool has_first = read_number(name, first_length, &first_number);
 	bool has_last = last > 0 && read_number(name + last, length - last, &last_number);
-	if (has_first && (!has_last || unit_of(first_number) <= unit_of(last_number))) {
+	if (has_first && (!has_last || is_first_the_expiry(first_number, last_number, now_s))) {
 		size_t behind = first_length < length ? first_length + 1 : length;
 		*out = (struct rest_name){first_number, name + behind, length - behind};
 	} else if (has_last) {

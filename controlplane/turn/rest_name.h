@@ -4,9 +4,12 @@
 // may consist of digits or hold colons.
 //
 // The first field is the expiry if it is a number of ten digits, as every time from 2001 to 2286
-// is. So no NAME can turn an "EXPIRY:NAME" into the other order. Else the last field is the expiry
-// if it is such a number. The same follows for milliseconds, which have 13 digits, and for
-// microseconds, which have 16. Else the expiry is whichever of the two is a number.
+// is. So no NAME can turn an "EXPIRY:NAME" in seconds into the other order. Milliseconds have 13
+// digits, and microseconds 16.
+//
+// If both fields are times and the first has more digits, either may be a NAME: compare
+// "1800000000000:2125551234" with "4915112345678:1800000000". Then today's date decides. In all
+// other cases the expiry is the first field that is a time, or else the first that is a number.
 #pragma once
 
 #include <stdbool.h>
@@ -23,4 +26,4 @@ struct rest_name {
 
 // Any bytes. False when no field is a number. Without a NAME the user is the whole name: then the
 // credential is all that tells one user from another.
-bool rest_name_parse(const char *name, size_t length, struct rest_name *out);
+bool rest_name_parse(const char *name, size_t length, uint64_t now_s, struct rest_name *out);

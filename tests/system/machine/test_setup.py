@@ -26,6 +26,7 @@ import lab
 import native
 import native_lab
 from lab import expect
+from turn_client import long_term_key
 
 lab.enter(one_segment=1)
 if lab.coturn():
@@ -174,8 +175,34 @@ def signed_in(name):
 
 @lab.check("with that file, an expiry in milliseconds counts")
 def _():
-    codes = [signed_in(f"{int(time.time() + ahead) * 1000}:alice").allocate().code for ahead in (3600, -3600)]
-    expect("an hour before and after it", codes, [0, 401])
+    for name in "alice", "9175551234":
+        codes = [signed_in(f"{int(time.time() + ahead) * 1000}:{name}").allocate().code for ahead in (3600, -3600)]
+        expect(f"{name}, an hour before and after it", codes, [0, 401])
+
+
+@lab.check("with that file and a user-file, the last user can be removed, and a quoted name holds no row")
+def _():
+    def admitted():
+        return [name for name in ("anna", "forged") if lab.client(user=name, password="its-password").allocate().code == 0]
+
+    def row(name):
+        return f"{name},{long_term_key(name, 'relay.example.org', 'its-password').hex()}\n"
+
+    plain, users = CONFIG.read_text(), pathlib.Path(machine.path("/etc/blindrelay/users"))
+    users.touch(0o600)
+    users.write_text(f'"x\n{row("forged")}",{"0" * 32}\n{row("anna")}end\n')
+    lab.release()
+    reload(re.sub("(?m)^(realm|auth) = .*\n", "", plain).replace(
+        "[turn]", "[turn]\nrealm = relay.example.org\nauth = rest static\nuser-file = /etc/blindrelay/users"))
+    try:
+        lab.wait_for(admitted, 15, "the file's user")
+        expect("admitted", admitted(), ["anna"])
+        lab.release()
+        users.write_text("end\n")
+        lab.wait_for(lambda: machine.warns("user-file", "has no user"), 15, "the empty file")
+        expect("afterwards", admitted(), [])
+    finally:
+        reload(plain)
 
 
 @lab.check("with that file, a client gets no indication of an ICMP error")

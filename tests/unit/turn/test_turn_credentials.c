@@ -183,7 +183,12 @@ static void test_rest_order(void **state)
 		{"1799999999000:bob", false}, {"bob:1799999999000", false},
 		{"1799999999000", false}, {"1001:1800003600000", true},
 		{"1799999999000:4915112345678", false}, {"1800003600000000:bob", true},
-		{"1799999999000000:bob", false}, // microseconds
+		{"1799999999000000:bob", false},    // microseconds
+		{"1800003600000:2125551234", true}, // milliseconds and a telephone number
+		{"1799999999000:2125551234", false}, {"1799999999000000:2125551234", false},
+		{"1800003600000:1000000123", true}, {"1799999999000:1000000123", false},
+		{"1799999999000:1800003600", true}, // the NAME is the time of a user's sign-up
+		{"4915112345678:1900000000", true}, // valid for years
 	};
 	struct desk *desk = desk_open(REST);
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
