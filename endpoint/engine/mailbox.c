@@ -21,7 +21,7 @@ static int refuse_damaged(const struct br_storage *storage, const char *name, ch
 
 	snprintf(error, RECORD_ERROR_SIZE, "%.420s is damaged: restore it, or remove it",
 		record_location(storage, name, location));
-	return -EINVAL;
+	return -EBADMSG;
 }
 
 // Sets *out to NULL if the record is missing or empty.
@@ -182,6 +182,8 @@ int mailbox_first(const struct br_storage *storage, json_t **out, char error[REC
 		if (result != 0 || range.first == range.end)
 			return result;
 		result = read_json(storage, name_of(range.first, name), JSON_OBJECT, out, error);
+		if (result == -EBADMSG)
+			*out = json_object();
 		if (result == 0 && *out == NULL) // a crash has interrupted its removal
 			result = mailbox_remove(storage, range.first, error);
 	} while (result == 0 && *out == NULL);

@@ -28,7 +28,8 @@ int mailbox_add(const struct br_storage *storage, json_t *message, char error[RE
 int mailbox_add_card(
 	const struct br_storage *storage, const json_t *event, char error[RECORD_ERROR_SIZE]);
 // Sets *out to the oldest message in the inbox, or to NULL if the inbox is empty. The message has
-// the field "number" for mailbox_remove. The caller releases it with json_decref.
+// the field "number" for mailbox_remove. The caller releases it with json_decref. If that message
+// is damaged, the result is -EBADMSG and *out has only "number".
 int mailbox_first(const struct br_storage *storage, json_t **out, char error[RECORD_ERROR_SIZE]);
 // Removes the oldest message if it has this number.
 int mailbox_remove(const struct br_storage *storage, int64_t number, char error[RECORD_ERROR_SIZE]);

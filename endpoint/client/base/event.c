@@ -40,6 +40,15 @@ static json_t *add_reason(json_t *fields, const struct reason *why)
 	return fields;
 }
 
+void operation_explain(
+	const struct operation *op, struct br_event *event, char text[static REASON_SIZE])
+{
+	if (event->why == NULL)
+		return;
+	event->fields = add_reason(event->fields, event->why);
+	event->description = operation_describe(op, event->why, text);
+}
+
 // Returns true if the client has emitted an event with these fields before, and notes it.
 static bool was_told(struct br *br, const json_t *fields)
 {
@@ -102,10 +111,7 @@ bool operation_emit(struct operation *op, struct br_event event)
 	struct br *br = op->br;
 	char text[REASON_SIZE];
 
-	if (event.why != NULL) {
-		event.fields = add_reason(event.fields, event.why);
-		event.description = operation_describe(op, event.why, text);
-	}
+	operation_explain(op, &event, text);
 	if (event.id == 0)
 		event.id = op->id;
 	const bool repeats = op->tells_once && event.why != NULL && event.type != BR_DONE &&

@@ -225,6 +225,10 @@ void operation_emit_reason(
 // `text`.
 char *operation_describe(
 	const struct operation *op, const struct reason *why, char text[static REASON_SIZE]);
+// Gives an event the fields and the sentence of its reason, if it has one. The event borrows
+// `text`.
+void operation_explain(
+	const struct operation *op, struct br_event *event, char text[static REASON_SIZE]);
 // Returns a new JSON object with all fields of an event, as br_event_json gives them. Returns NULL
 // if out of memory.
 json_t *event_fields(const struct br_event *event);

@@ -5,6 +5,7 @@
 #include "endpoint/engine/mailbox.h"
 #include "lib/wire/base64.h"
 
+#include <errno.h>
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
@@ -92,6 +93,20 @@ static int pass_content(
 	return BR_OK;
 }
 
+// Calls `each` with a notice in place of a damaged message, which the application then removes like
+// any other. So the damage holds up no later message.
+static int pass_damaged(struct br *br, json_t *fields, br_event_fn *each, void *context)
+{
+	const struct reason why = REASON(MESSAGE_DAMAGED);
+	struct br_event event = {.type = BR_NOTICE, .fields = fields, .why = &why};
+	char text[REASON_SIZE];
+
+	operation_explain(&br->base, &event, text);
+	each(context, &event);
+	json_decref(fields);
+	return BR_OK;
+}
+
 int br_inbox(struct br *br, br_event_fn *each, void *context)
 {
 	char error[RECORD_ERROR_SIZE];
@@ -99,11 +114,11 @@ int br_inbox(struct br *br, br_event_fn *each, void *context)
 
 	if (each == NULL)
 		return client_refuse_null(br, "the callback");
-	if (operation_check_storage(
-		    &br->base, mailbox_first(&br->storage, &event.fields, error), error) != BR_OK)
-		return BR_ERROR;
+	const int result = mailbox_first(&br->storage, &event.fields, error);
 	if (event.fields == NULL)
-		return BR_OK;
+		return operation_check_storage(&br->base, result, error);
+	if (result == -EBADMSG)
+		return pass_damaged(br, event.fields, each, context);
 	event.type = (enum br_event_type)br_event_number(&event, "type");
 	int code = name_sender(&br->base, &event);
 	if (code == BR_OK && (event.type == BR_TEXT || event.type == BR_BYTES))

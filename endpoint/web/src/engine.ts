@@ -209,8 +209,9 @@ export class Engine {
       if (fields.path) this.records.setFile(fields.number, this.files.take(parseInt(fields.path)));
       this.effects.push(() => this.onInbox());
     } else if (id === 0) {
-      if (type === EventType.Notice) this.notice = fields;
-      else this.items.push(fields);
+      if (type !== EventType.Notice) this.items.push(fields);
+      else if ("number" in fields) this.items.push({...fields, type, text: description}); // a damaged message
+      else this.notice = fields;
     }
     if (!operation) return;
     const warns = type === EventType.Waking && ["gone", "failed"].includes(String(fields.state));

@@ -11,10 +11,11 @@ import {follow, sleep} from "./waiting.js";
 const FILES_MS = 30_000; // until a failed file is tried again
 const OFFLINE = "offline"; // a record, by which the running loop tells the waiting ones
 
-/** A message whose file is gone from the store. */
+/** A message that is damaged, or whose file is gone from the store. */
 interface Lost {
   type: "lost";
-  name: string;
+  text: string;
+  reason: string;
   done(): Promise<void>;
 }
 
@@ -155,22 +156,24 @@ export class Receiver {
     this.online = online;
   }
 
-  private reportLost({name}: Lost): void {
-    const text = `the file "${name}" is gone from the store: ask its sender to send it again`;
-    queueMicrotask(() => this.options.onNotice?.(text, "FILE_LOST"));
+  private reportLost({text, reason}: Lost): void {
+    queueMicrotask(() => this.options.onNotice?.(text, reason));
   }
 
   private async first(): Promise<Received<FileMode> | Lost | undefined> {
     const [entry] = await this.records.withMessages(() => this.engine.turn(() => this.engine.call("web_inbox")));
     if (!entry) return undefined;
     const done = () => this.remove(entry.number);
+    if (entry.type === EventType.Notice) return {type: "lost", text: entry.text!, reason: entry.reason, done};
     if (entry.type === EventType.Receipt) return {type: "receipt", ...toSent(entry), done};
     const time = new Date(entry.written * 1000);
     if (entry.type === EventType.FileOffer) return {type: "offer", ...toOffer(entry), time, done};
     const head = {id: entry.id, from: toSender(entry), time, done};
     if (entry.type !== EventType.File) return {...contentOf(entry), ...head};
     const name = entry.path.replace(/^\d+\//, ""), file = await this.file(fileRecord(entry.number), name);
-    return file ? {type: "file", file, mediaType: entry.media_type, ...head} : {type: "lost", name, done};
+    if (file) return {type: "file", file, mediaType: entry.media_type, ...head};
+    const text = `the file "${name}" is gone from the store: ask its sender to send it again`;
+    return {type: "lost", text, reason: "FILE_LOST", done};
   }
 
   /** Removes a message from the inbox. An application may finish with it after it has closed the client. */

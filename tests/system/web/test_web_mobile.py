@@ -115,7 +115,7 @@ def _():
                list(video.read_bytes()[-7:-3]))
 
 
-@check("a file that is gone from the store holds up no later message, and an own store gets no large file of a stranger")
+@check("a lost file or a damaged message holds up no later one, and an own store gets no large file of a stranger")
 def _():
     with Node() as node:
         node("""void (records = new Map, notices = [], c = await open({...$, onNotice: (_, why) => notices.push(why), store: {
@@ -126,8 +126,12 @@ def _():
         for file in PHOTO, people.file("clip", 17 << 20):
             bob("send", "--later", node("c.card"), file)
         expect("files", node("[await fetched(c), notices.sort()]"), [[], ["FILE_LOST", "OVER_LIMIT"]])
-        bob("send", "--later", node("c.card"), "--text", "later")
-        expect("texts", node("(await fetched(c)).map(m => m.text)"), ["later"])
+        for text in "cut short", "later":
+            bob("send", "--later", node("c.card"), "--text", text)
+        node("""void (notices.length = 0, records.get = name => (data => /^message-/.test(name) && data &&
+            Buffer.from(data).includes('cut short') ? data.slice(0, 20) : data)(Map.prototype.get.call(records, name)))""")
+        expect("texts", node("[(await fetched(c)).map(m => m.text), notices.filter(why => why != 'OVER_LIMIT')]"),
+               [["later"], ["MESSAGE_DAMAGED"]])
 
 
 @check("the stream of a file with a wrong hash ends with an error")

@@ -255,6 +255,30 @@ static void the_inbox_confirms_only_what_it_has_stored(void **state)
 	assert_string_equal(got, "");
 }
 
+static bool remove_damaged(void *client, const struct br_event *event)
+{
+	assert_int_equal(br_event_type(event), BR_NOTICE);
+	assert_string_equal(br_event_text(event, "reason"), "MESSAGE_DAMAGED");
+	assert_int_equal(br_inbox_done(client, br_event_number(event, "number")), BR_OK);
+	return true;
+}
+
+static void a_damaged_message_holds_up_no_other(void **state)
+{
+	const struct endpoint_contact card = person(1);
+	const struct arrival_from from = {.identity_key = card.identity_key};
+	char texts[2][4] = {"one", "two"}, got[4] = "";
+
+	(void)state;
+	assert_int_equal(br_set(br, "inbox", "yes"), BR_OK);
+	for (unsigned i = 0; i < 2; i++)
+		assert_true(arrival_text(&br->base, &from, texts[i], 3));
+	memory_write(&memory, "message-0", "{\"text\":\"o", 10);
+	assert_int_equal(br_inbox(other, remove_damaged, other), BR_OK);
+	assert_int_equal(br_inbox(other, copy_text, got), BR_OK);
+	assert_string_equal(got, "two");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -269,6 +293,8 @@ int main(void)
 			a_watched_storage_is_read_only_after_a_change, in_memory, end),
 		cmocka_unit_test_setup_teardown(
 			the_inbox_confirms_only_what_it_has_stored, in_memory, end),
+		cmocka_unit_test_setup_teardown(
+			a_damaged_message_holds_up_no_other, in_memory, end),
 		cmocka_unit_test_setup_teardown(changes_by_hand_apply, in_files, end),
 		cmocka_unit_test_setup_teardown(a_failed_write_changes_nothing, in_memory, end),
 		cmocka_unit_test_setup_teardown(
