@@ -14,13 +14,14 @@ import ssl
 import lab
 from fixtures import front_lab
 from lab import check, expect
-from turn_client import REFRESH, Client, parse, rest_credentials
+from turn_client import REFRESH, Client, channel_data, parse, rest_credentials
 
 lab.enter(one_segment=1)
 if lab.coturn():
     lab.skip("relay-front is not coturn's")
 PEER = lab.udp("peer", lab.PEER4)
 SO_RCVBUFFORCE = 33
+ROUNDS = 30
 
 
 def run(where, *command):
@@ -79,6 +80,32 @@ def _():
         os.kill(lab.pid("front"), signal.SIGCONT)
     came = [item[2] for item in client.all_so_far()]
     assert came == frame, f"{len(came)} of {len(frame)} packets came"
+
+
+@check("a frame's large packets and its short last one reach the peer in their order")
+def _():
+    for client in calls():
+        for _ in range(20):
+            frame = [bytes([number]) * (1400 if number < 5 else 400) for number in range(6)]
+            client.sock.send_bytes(b"".join(channel_data(0x4000, packet) for packet in frame))
+            expect("order", [lab.receive(PEER)[0][0] for _ in frame], list(range(6)))
+
+
+@check("a heavy stream does not take the quota of the other clients at its address")
+def _():
+    witness = call(lab.udp("client", lab.CLIENT4))
+    heavy, *voices = [call(front_lab.Stream(lab.RELAY4)) for _ in range(11)]
+    os.kill(lab.pid("front"), signal.SIGSTOP)
+    try:
+        for _ in range(ROUNDS):
+            send(heavy, [bytes(1100)] * 80, witness)
+            for client in voices:
+                send(client, [bytes(100)], witness)
+    finally:
+        os.kill(lab.pid("front"), signal.SIGCONT)
+    assert len(heavy.all_so_far()) < 80 * ROUNDS, "the ring never was full"
+    came = [len(client.all_so_far()) for client in voices]
+    assert came.count(ROUNDS) >= len(voices) - 2, came  # a few may share the heavy stream's hash
 
 
 @check("less than a second of speech waits in the socket of a link that stalls")
