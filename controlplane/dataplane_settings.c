@@ -20,8 +20,6 @@ bool dataplane_settings_send_external(struct dataplane_link *link, const struct 
 	static_assert((int)CONFIG_LISTEN_MAX == (int)API_EXTERNAL_MAX, "each has room");
 	struct api_external external[API_EXTERNAL_MAX] = {0};
 	unsigned count = 0;
-	if (!dataplane_link_speaks(link, API_EXTERNAL_SET))
-		return true;
 	for (unsigned i = 0; i < config->address.listen_count; i++)
 		if (config->address.external[i].family != NET_UNSPECIFIED)
 			external[count++] = (struct api_external){
@@ -40,8 +38,7 @@ bool dataplane_settings_send_others(struct dataplane_link *link, const struct co
 {
 	const struct api_stun stun = stun_of(config);
 	return dataplane_settings_send_external(link, config) &&
-	       (!dataplane_link_speaks(link, API_STUN_SET) ||
-		       dataplane_link_request(link, API_STUN_SET, &stun, sizeof(stun), NULL, NULL));
+	       dataplane_link_request(link, API_STUN_SET, &stun, sizeof(stun), NULL, NULL);
 }
 
 bool dataplane_settings_send(struct dataplane_link *link, const struct config *config,

@@ -128,31 +128,6 @@ static void add_renewed(struct reload_report *report, unsigned key)
 
 // ---- the dataplane ----
 
-// Adds a remark if the rules for peers change while the dataplane cannot apply them to live calls.
-static void remark_on_live_channels(struct node *node, const struct reload_report *report)
-{
-	const struct dataplane_link *link = node->context.link;
-	bool changed = false;
-	for (unsigned i = 0; i < report->count; i++) {
-		const unsigned key = report->changes[i].key;
-		changed |= strcmp(config_key_section(key), "peers") == 0 ||
-			   (int)key == config_key_find("turn", "enabled");
-	}
-	if (changed && dataplane_link_up(link) && !dataplane_link_speaks(link, API_PEER_REVIEW))
-		status_warn(&node->reload.remarks, "relay-dataplane is too old to end live "
-						   "channels that the new rules forbid: "
-						   "restart it to end them now");
-}
-
-static void remark_on_stun(struct node *node, const struct config *next)
-{
-	const struct dataplane_link *link = node->context.link;
-	if ((!next->turn.udp || !next->turn.stun) && dataplane_link_up(link) &&
-		!dataplane_link_speaks(link, API_STUN_SET))
-		status_warn(&node->reload.remarks, "relay-dataplane is too old to stop answering "
-						   "STUN: restart it");
-}
-
 bool reload_set_external(struct node *node, unsigned index, const struct net_address *address)
 {
 	struct net_address *external = &node->config->address.external[index];
@@ -269,8 +244,6 @@ void reload_start(struct node *node, bool check, reload_done done, void *context
 		warnings_clear(&reload->remarks);
 		node->context.remarks = &reload->remarks;
 		report.remarks = &reload->remarks;
-		remark_on_live_channels(node, &report);
-		remark_on_stun(node, next);
 		prepared = node_prepare(node, next, error) == 0;
 		if (!prepared)
 			fail(&report, "%s", error);

@@ -52,8 +52,8 @@ const char *dataplane_service_trouble(const struct dataplane_link *link)
 	case DATAPLANE_LINK_BUSY:
 		return "relay-dataplane is connected to another relay-controlplane";
 	case DATAPLANE_LINK_VERSION:
-		return "relay-dataplane and relay-controlplane have different versions: install "
-		       "both from one package, and restart them";
+		return "relay-dataplane is older than 0.5.0, or newer than relay-controlplane: "
+		       "install both from one package, and restart them, which ends all calls";
 	case DATAPLANE_LINK_BAD_MESSAGE:
 		return "relay-dataplane sent an invalid message: install both programs from one "
 		       "package and restart";
@@ -278,10 +278,6 @@ static void warn(const void *self, struct warnings *warnings)
 			dataplane_service_trouble(link));
 		return;
 	}
-	if (dataplane->context->hello.version < API_VERSION)
-		status_warn(warnings,
-			"relay-dataplane is older than relay-controlplane and lacks some of its "
-			"functions: run relayctl drain --wait, then restart relay-dataplane");
 	if (dataplane->host_error)
 		status_warn(warnings,
 			"fragmented datagrams and local programs are not served, because the "

@@ -157,9 +157,8 @@ static void tell_dataplane(struct front_control *control)
 {
 	const struct api_front_serve serve = {
 		.on = control->context->config->front.enabled, .uid = control->uid};
-	if (dataplane_link_speaks(control->context->link, API_FRONT_SERVE))
-		dataplane_link_request(
-			control->context->link, API_FRONT_SERVE, &serve, sizeof(serve), NULL, NULL);
+	dataplane_link_request(
+		control->context->link, API_FRONT_SERVE, &serve, sizeof(serve), NULL, NULL);
 }
 
 static void connected(void *self, const struct api_hello_answer *hello, bool restarted)
@@ -393,7 +392,7 @@ static void warn(const void *self, struct warnings *warnings)
 	if (fronts_are_refused(&control->fronts))
 		status_warn_priority(warnings, LOG_ERR,
 			"relay-front does not accept the settings and certificates from "
-			"relay-controlplane, which happens if its release is too old: run %s",
+			"relay-controlplane, as a relay-front before 0.5.0 may: run %s",
 			ADVICE_RESTART("relay-front"));
 	if (!control->fronts.serving) {
 		if (control->listen_error)
@@ -416,13 +415,6 @@ static void warn(const void *self, struct warnings *warnings)
 			"the dataplane (%s): if that lasts for over 5 s, restart relay-front; it "
 			"must run as %s",
 			strerror(report->rings_error), FRONT_USER);
-	if (control->context->config->node.bandwidth && report->version && !report->takes)
-		status_warn(warnings, "relay-front is too old for [node] bandwidth: run systemctl "
-				      "reload relay-front");
-	if (control->context->rules.count && report->version &&
-		!(report->takes & CONTROL_HELLO_RULES))
-		status_warn(warnings, "relay-front is too old to close blocked connections: run "
-				      "systemctl reload relay-front");
 	const unsigned threads = control->context->config->front.threads;
 	if (report->threads && report->threads != threads)
 		status_warn(warnings,

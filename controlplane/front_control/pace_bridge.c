@@ -44,8 +44,7 @@ void pace_bridge_forward_report(struct pace_bridge *bridge, const struct control
 	// The bytes in a connection's first report may be days old.
 	const struct api_bandwidth_bytes charge = {
 		bridge->charged.type ? sent->bytes - bridge->charged.bytes : 0};
-	bridge->is_asking = dataplane_link_speaks(link, API_BANDWIDTH_CHARGE) &&
-			    dataplane_link_request(link, API_BANDWIDTH_CHARGE, &charge,
+	bridge->is_asking = dataplane_link_request(link, API_BANDWIDTH_CHARGE, &charge,
 				    sizeof(charge), answered, bridge) != 0;
 	bridge->charged = *sent;
 }

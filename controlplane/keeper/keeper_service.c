@@ -288,8 +288,8 @@ static void lines(const void *self, struct admin_reply *reply)
 		admin_reply_line(reply, "restart", "calls ended, because no ledger was replayed");
 	if (dataplane_link_up(keeper->context->link) && keeper->ledger < 0)
 		admin_reply_line(reply, "ledger",
-			"none: the next restart of relay-dataplane ends all calls, because it is "
-			"of release 0.3 or older, or runs without keep-calls");
+			"none: the next restart of relay-dataplane ends all calls, because it "
+			"runs without keep-calls");
 }
 
 static void warn(const void *self, struct warnings *warnings)

@@ -368,11 +368,6 @@ bool dataplane_link_up(const struct dataplane_link *link)
 	return link->greeted;
 }
 
-bool dataplane_link_speaks(const struct dataplane_link *link, enum api_type type)
-{
-	return dataplane_session_version(link->session) >= api_type_since(type);
-}
-
 enum dataplane_link_trouble dataplane_link_trouble(const struct dataplane_link *link)
 {
 	return link->trouble;

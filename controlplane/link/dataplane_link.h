@@ -67,9 +67,6 @@ void dataplane_link_restart(struct dataplane_link *link);
 void dataplane_link_connect_now(struct dataplane_link *link);
 
 bool dataplane_link_up(const struct dataplane_link *link);
-// Returns true if a dataplane is connected and supports this message type. An older dataplane lacks
-// the newer types.
-bool dataplane_link_speaks(const struct dataplane_link *link, enum api_type type);
 enum dataplane_link_trouble dataplane_link_trouble(const struct dataplane_link *link);
 const struct dataplane_link_counters *dataplane_link_counters(const struct dataplane_link *link);
 

@@ -25,8 +25,6 @@ struct request {
 struct dataplane_session {
 	struct dataplane_events events;
 	enum session_phase phase;
-	uint32_t version;  // of messages.h: offered, then agreed upon
-	uint32_t fallback; // what the next connection offers; 0: API_VERSION
 	uint32_t next_id;
 	uint32_t in_flight;
 	uint64_t now_ms;             // as of the last call that told the time
@@ -58,11 +56,6 @@ void dataplane_session_free(struct dataplane_session *session)
 	for (unsigned i = 0; i < DATAPLANE_BATCHES_MAX; i++)
 		free(session->batches[i].data);
 	free(session);
-}
-
-uint32_t dataplane_session_version(const struct dataplane_session *session)
-{
-	return session->phase == SESSION_READY ? session->version : 0;
 }
 
 uint32_t dataplane_session_in_flight(const struct dataplane_session *session)
@@ -134,7 +127,7 @@ static struct request *request_slot(struct dataplane_session *session, uint32_t 
 static uint32_t request_make(struct dataplane_session *session, enum api_type type,
 	const void *payload, uint32_t size, dataplane_callback callback, void *context)
 {
-	if (session->in_flight == DATAPLANE_REQUESTS_MAX || api_type_since(type) > session->version)
+	if (session->in_flight == DATAPLANE_REQUESTS_MAX)
 		return 0;
 	while (session->next_id == 0 || request_slot(session, session->next_id)->id)
 		session->next_id++;
@@ -208,9 +201,7 @@ bool dataplane_session_begin(struct dataplane_session *session, uint64_t now_ms)
 	assert(session->phase == SESSION_IDLE && !session->in_flight && !session->count);
 	session->now_ms = now_ms;
 	session->phase = SESSION_GREETING;
-	session->version = session->fallback ? session->fallback : API_VERSION;
-	session->fallback = 0;
-	const struct api_hello hello = {.version = session->version, .role = API_ROLE_CONTROL};
+	const struct api_hello hello = {.version = API_VERSION, .role = API_ROLE_CONTROL};
 	if (request_make(session, API_HELLO, &hello, sizeof(hello), NULL, NULL))
 		return true;
 	session->phase = SESSION_IDLE;
@@ -240,9 +231,6 @@ void dataplane_session_end(struct dataplane_session *session)
 static int receive_hello(struct dataplane_session *session, const struct api_frame *frame)
 {
 	if (frame->header.length < 0) {
-		if (frame->header.length == -EPROTONOSUPPORT &&
-			session->version > API_VERSION_OLDEST)
-			session->fallback = session->version - 1;
 		session->events.refused(session->events.context, frame->header.length);
 		return -ECONNREFUSED;
 	}
@@ -252,11 +240,10 @@ static int receive_hello(struct dataplane_session *session, const struct api_fra
 	memcpy(&hello, frame->payload, sizeof(hello));
 	hello.program_version[sizeof(hello.program_version) - 1] = '\0';
 	int rc = 0;
-	if (hello.version < API_VERSION_OLDEST || hello.version > session->version) {
+	if (hello.version != API_VERSION) {
 		session->events.refused(session->events.context, -EPROTO);
 		rc = -ECONNREFUSED;
 	} else {
-		session->version = hello.version;
 		session->phase = SESSION_READY;
 		session->events.connected(session->events.context, &hello);
 	}

@@ -66,15 +66,10 @@ void dataplane_session_free(struct dataplane_session *session);
 
 // Begins a connection by queueing its first message, the hello. The session must be new or ended.
 // Returns false if memory runs out.
-//
-// The hello offers API_VERSION. If the dataplane rejects a version, the next call offers one lower,
-// but never less than API_VERSION_OLDEST.
 bool dataplane_session_begin(struct dataplane_session *session, uint64_t now_ms);
 // Ends the connection. Wipes unsent messages, and fails pending requests with -ENOTCONN. Their
 // callbacks cannot make new requests.
 void dataplane_session_end(struct dataplane_session *session);
-// Returns the negotiated API version, or 0 if the session is not ready.
-uint32_t dataplane_session_version(const struct dataplane_session *session);
 
 // Handles a received datagram, and wipes it. Returns 0 or a negative errno. -ECONNREFUSED: the
 // hello has failed, and the callback `refused` has run. -EBADMSG: bad framing, an unexpected
@@ -84,9 +79,8 @@ int dataplane_session_receive(
 	struct dataplane_session *session, uint8_t *datagram, size_t size, uint64_t now_ms);
 
 // Queues a request, and returns its id. `callback` gets the answers; NULL discards them. Returns 0
-// if there is no connection, the queue is full, or the dataplane's API version does not know the
-// request type. With `bulk` set, a lower queue limit applies, which leaves space for other
-// requests.
+// if there is no connection, or the queue is full. With `bulk` set, a lower queue limit applies,
+// which leaves space for other requests.
 uint32_t dataplane_session_request(struct dataplane_session *session, enum api_type type,
 	const void *payload, uint32_t size, bool bulk, dataplane_callback callback, void *context);
 // Queues one message that gets no answer, such as API_PACKET_SEND. Its payload is part1 followed by

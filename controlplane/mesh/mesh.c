@@ -141,7 +141,6 @@ void mesh_core_connected(
 	core->now_ms = now_ms;
 	core->connected = true;
 	core->instance = hello->instance;
-	core->api = hello->version;
 	core->draining = hello->draining;
 	tell_settings(core);
 	ask_trunks(core);

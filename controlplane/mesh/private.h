@@ -117,7 +117,6 @@ struct mesh_core {
 	struct noise_key_pair key;
 	uint64_t instance;
 	uint64_t now_ms, wall_offset_ms;
-	uint32_t api; // version that the dataplane speaks
 	bool connected, draining;
 	bool standby;     // another machine of the site has our key and the home address
 	uint32_t list_id; // API_TRUNKS under way; 0: none

@@ -39,11 +39,9 @@ static uint32_t request_set(struct mesh_core *core, const struct api_trunk_name 
 
 // A NAT lets through only what comes from the port that it knows. A relay that is found at its
 // configured address has none in the way.
-static unsigned flags_of(const struct mesh_core *core, const struct mesh_relay *relay,
-	const struct mesh_place *place)
+static unsigned flags_of(const struct mesh_relay *relay, const struct mesh_place *place)
 {
-	unsigned flags = (relay->peer ? API_TRUNK_PEER : 0) |
-			 (relay->ours && core->api >= 6 ? API_TRUNK_OURS : 0);
+	unsigned flags = (relay->peer ? API_TRUNK_PEER : 0) | (relay->ours ? API_TRUNK_OURS : 0);
 	for (unsigned i = 0; i < relay->address_count; i++)
 		if (net_endpoint_equal(&relay->addresses[i], &place->remote))
 			return flags;
@@ -59,7 +57,7 @@ bool mesh_install(struct mesh_core *core, struct mesh_relay *relay,
 	if (handshake->carried && mesh_is_blocked(core, relay))
 		return false;
 	relay->set_id = request_set(core, relay->live ? &relay->trunk : NULL, handshake, place,
-		MESH_KEYS_MS, flags_of(core, relay, place));
+		MESH_KEYS_MS, flags_of(relay, place));
 	relay->set_index = handshake->own.index;
 	relay->set_began = handshake->initiator;
 	relay->set_place = *place;
@@ -371,9 +369,7 @@ void mesh_used(struct mesh_core *core, struct mesh_relay *relay, const struct ap
 {
 	if (core->now_ms < relay->wanted_ms)
 		return;
-	if (trunk->idle == 0 && relay->carries) // nobody knows, so it stays
-		relay->wanted_ms = core->now_ms + MESH_CARRIES_MS;
-	else if (trunk->idle == 0 || trunk->idle > MESH_CARRIES_MS)
+	if (trunk->idle > MESH_CARRIES_MS)
 		relay->unused_ms = core->now_ms + 1;
 	else
 		relay->wanted_ms = core->now_ms + MESH_CARRIES_MS + 1 - trunk->idle;

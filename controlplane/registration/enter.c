@@ -49,10 +49,7 @@ static void install(struct registration_core *core, struct registration_request 
 		memcpy(seat.holder, holder, NATIVE_ADDRESS_SIZE);
 	else
 		memcpy(seat.holder, &request->from.client, sizeof(request->from.client));
-	if (core->limits_seats)
-		registration_start(core, request, API_ROOM_SEAT, &seat, sizeof(seat));
-	else
-		registration_start(core, request, API_ROOM_ENTER, &seat.enter, sizeof(seat.enter));
+	registration_start(core, request, API_ROOM_SEAT, &seat, sizeof(seat));
 	sodium_memzero(&seat, sizeof(seat));
 }
 
@@ -70,8 +67,6 @@ void registration_enter_from(struct registration_core *core, struct registration
 		memcmp(message.address, relay, NATIVE_RELAY_ID_SIZE) != 0 ||
 		!is_signed(call->sealed, call->sealed_size, &message))
 		registration_count(core, REGISTRATION_COUNTER_malformed);
-	else if (!core->limits_seats) // such a dataplane has no seats in trunks either
-		registration_far_answer(core, &request->from, request, NATIVE_REFUSED_NO_ADDRESS);
 	else // this member has not paid here, so half of the rooms stay for those who have
 		install(core, request, &message, holder,
 			(core->config->registration.rooms + 1) / 2);

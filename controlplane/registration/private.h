@@ -31,8 +31,7 @@ struct registration_core {
 	struct node_key key;
 	bool has_key;
 	uint8_t ticket_key[REGISTRATION_TICKET_KEY_SIZE];
-	bool limits_seats; // the dataplane knows API_ROOM_SEAT
-	bool connected;    // once; before that there is no key of tickets
+	bool connected; // once; before that there is no key of tickets
 	bool draining;
 	bool standby; // another machine holds the home address
 	struct registration_load load;

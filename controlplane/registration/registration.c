@@ -82,7 +82,6 @@ void registration_core_connected(struct registration_core *core,
 	}
 	core->instance = hello->instance;
 	core->connected = true;
-	core->limits_seats = hello->version >= api_type_since(API_ROOM_SEAT);
 	core->draining = hello->draining != 0;
 	core->settings_id = 0;
 	core->settings_due = true;

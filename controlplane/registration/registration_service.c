@@ -157,7 +157,6 @@ static const struct dataplane_event events[] = {
 
 static const struct dataplane_layout answers[] = {
 	DATAPLANE_ANSWER(API_HANDLES_INSTALL, struct api_handles_installed),
-	DATAPLANE_ANSWER(API_ROOM_ENTER, struct api_room_entered),
 	DATAPLANE_ANSWER(API_ROOM_SEAT, struct api_room_entered),
 	{0},
 };

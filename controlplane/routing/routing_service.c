@@ -77,10 +77,8 @@ static void routing_addresses(void *context, const struct net_address *addresses
 
 static void attach(struct routing *routing)
 {
-	// One of an earlier version would take the routes of an address for everybody's.
-	bool has_tables = routing->context->hello.version >= 3;
 	routes_listen(routing->routes, routing->context->config->address.listen,
-		has_tables ? routing->context->config->address.listen_count : 0);
+		routing->context->config->address.listen_count);
 	routes_attach(routing->routes, routing->ports, routing->port_count);
 }
 

@@ -28,7 +28,7 @@ bool turn_bandwidth_read(struct turn_service *turn)
 {
 	struct dataplane_link *link = turn->context->link;
 
-	if (turn->reading_tenants || !dataplane_link_speaks(link, API_TENANTS))
+	if (turn->reading_tenants || !dataplane_link_up(link))
 		return true;
 	turn->reading_tenants =
 		dataplane_link_request(link, API_TENANTS, NULL, 0, tenants_answered, turn) != 0;
@@ -52,7 +52,7 @@ void turn_bandwidth_send(struct turn_service *turn)
 	const struct config *config = turn->context->config;
 	const uint16_t *numbers = turn_core_tenants(turn->core)->numbers;
 
-	turn->limits_due = dataplane_link_speaks(link, API_BANDWIDTH_SET);
+	turn->limits_due = dataplane_link_up(link);
 	if (!turn->limits_due || !turn->counted)
 		return;
 	for (unsigned i = 0; i < config->turn.tenant_count; i++) {
@@ -83,23 +83,6 @@ uint64_t turn_bandwidth_tick(struct turn_service *turn, uint64_t now_ms)
 	if (turn->limits_due || (turn->metered && !has_tenants(turn)))
 		turn_bandwidth_send(turn);
 	return READ_EVERY_MS;
-}
-
-void turn_bandwidth_warn(const struct turn_service *turn, struct warnings *warnings)
-{
-	const struct dataplane_link *link = turn->context->link;
-	const struct config *config = turn->context->config;
-
-	if (dataplane_link_up(link) && !dataplane_link_speaks(link, API_BANDWIDTH_SET) &&
-		(config->turn.allocation_bandwidth || config->turn.bandwidth ||
-			config->turn.tenant_count))
-		status_warn(warnings,
-			"relay-dataplane is too old to limit bandwidth or to count "
-			"the traffic of tenants: run relayctl drain --wait, then restart it");
-	if (dataplane_link_up(link) && !dataplane_link_speaks(link, API_BANDWIDTH_CHARGE) &&
-		config->node.bandwidth)
-		status_warn(warnings, "relay-dataplane is too old for [node] bandwidth: run "
-				      "relayctl drain --wait, then restart it");
 }
 
 void turn_bandwidth_table(

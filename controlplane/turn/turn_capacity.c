@@ -54,9 +54,7 @@ static void take_open_files(void *context, const struct dataplane_answer *answer
 void turn_capacity_look(void *self)
 {
 	struct turn_service *turn = self;
-	if (dataplane_link_speaks(turn->context->link, API_OPEN_FILES))
-		dataplane_link_request(
-			turn->context->link, API_OPEN_FILES, NULL, 0, take_open_files, turn);
+	dataplane_link_request(turn->context->link, API_OPEN_FILES, NULL, 0, take_open_files, turn);
 	dataplane_link_request(turn->context->link, API_WORKERS, NULL, 0, take_worker, turn);
 }
 

@@ -155,7 +155,7 @@ static void review_peers(struct turn_service *turn)
 	struct api_peer_review review = {.turn_off = !turn->context->config->turn.enabled};
 	bool sent = true;
 	turn->review_due = false;
-	if (!dataplane_link_speaks(link, API_PEER_REVIEW))
+	if (!dataplane_link_up(link))
 		return;
 	for (enum peer_list list = 0; list < PEER_LISTS; list++) {
 		review.count[list] = lists->count[list];
@@ -442,7 +442,6 @@ static void warn(const void *self, struct warnings *warnings)
 			"the dataplane's live allocations are still being counted");
 	file_users_warn(turn->users, warnings);
 	saved_lines_warn(&turn->blocks, warnings);
-	turn_bandwidth_warn(turn, warnings);
 	turn_warnings_gather(turn->core, warnings);
 }
 

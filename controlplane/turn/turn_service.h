@@ -44,8 +44,6 @@ bool turn_bandwidth_read(struct turn_service *turn);
 void turn_bandwidth_send(struct turn_service *turn);
 // Keeps the sums fresh. Returns ms until it wants to be called again.
 uint64_t turn_bandwidth_tick(struct turn_service *turn, uint64_t now_ms);
-// Warns if the limits are not in force.
-void turn_bandwidth_warn(const struct turn_service *turn, struct warnings *warnings);
 // Answers `relayctl tenants`.
 void turn_bandwidth_table(
 	void *self, const struct admin_request *request, struct admin_reply *reply);

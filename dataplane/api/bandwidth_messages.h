@@ -28,7 +28,7 @@ struct api_bandwidth {
 	uint64_t allocation, relay;
 	// Not 0 if tenants exist. The dataplane then counts traffic, even if no limit is set.
 	uint32_t has_tenants;
-	// Limit on all outgoing traffic, in kbit/s; ignored before API version 11.
+	// Limit on all outgoing traffic, in kbit/s.
 	uint32_t node_kbit;
 };
 static_assert(sizeof(struct api_bandwidth) == 24, "wire");

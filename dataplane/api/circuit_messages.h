@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The messages of messages.h about onion circuits (lib/wire/cell.h), since version 6. Included by
-// it.
+// The messages of messages.h about onion circuits (lib/wire/cell.h). Included by it.
 //
 // The control plane does the handshakes (CREATE, EXTEND) and installs keys. Everything after that
 // is the dataplane's, also while no control plane runs: cells, replay windows, budgets, and the end

@@ -53,7 +53,7 @@ struct front_welcome {
 	// The front numbers its TCP listen ports from `ways` + 1 upwards. An old front and its
 	// replacement get different values, so the dataplane can tell their clients apart.
 	uint8_t ways;
-	uint8_t threads; // how many front threads may have their own rings; 0 means 1
+	uint8_t threads; // FRONT_THREADS_MAX; relay-front of 0.5.0 reads it
 };
 static_assert(sizeof(struct front_welcome) == 8, "crosses a process boundary");
 
@@ -88,8 +88,7 @@ struct front_message {
 	uint8_t way;
 	uint16_t length;
 	uint16_t kind; // the message's type (enum front_kind)
-	// The message's direction decides which member is valid. Version 0.2 of the relay sends 0
-	// here, and ignores the value.
+	// The message's direction decides which member is valid.
 	union {
 		// In a message to the front: how long the front may delay datagrams to batch them.
 		uint32_t latency_us;
@@ -110,10 +109,9 @@ struct front_ends {
 	_Atomic uint32_t sleeping;
 	// 1: if the dataplane exits, the front must keep its clients connected, because their TURN
 	// allocations will survive. The dataplane sets the flag, and only in the ring from the
-	// front to worker 0. Version 0.3 of the relay never sets it.
+	// front to worker 0.
 	_Atomic uint32_t keeps;
 	// 1 + the worker's CPU. The dataplane sets it in each ring to a worker, before the welcome.
-	// Version 0.4 of the relay leaves it 0.
 	_Atomic uint32_t worker_cpu;
 };
 static_assert(2 * sizeof(struct front_ends) <= FRONT_ENDS, "before the rings");

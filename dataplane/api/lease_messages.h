@@ -28,8 +28,8 @@ struct api_lease {
 };
 static_assert(sizeof(struct api_lease) == 96, "wire");
 
-// One end of a pair of handles. key: the path key. From version 5 on the client of one end may be
-// at another relay: struct api_trunk_place.
+// One end of a pair of handles. key: the path key. The client of one end may be at another
+// relay: struct api_trunk_place.
 struct api_handle_end {
 	struct net_endpoint client;
 	struct net_endpoint server;
@@ -70,7 +70,7 @@ struct api_room_enter {
 };
 static_assert(sizeof(struct api_room_enter) == 152, "wire");
 
-// The same with a limit. -ETOOMANYREFS: the holder has seats_max seats, in all rooms together.
+// The request, with a limit. -ETOOMANYREFS: the holder has seats_max seats, in all rooms together.
 struct api_room_seat {
 	struct api_room_enter enter;
 	uint8_t holder[32]; // the lease's address, or a guest's circuit

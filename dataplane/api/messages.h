@@ -12,12 +12,10 @@
 // anything else before it, an unknown type, or a payload of the wrong size closes the connection.
 // Requests on one connection are executed, and answered, in order per worker.
 //
-// Versions. A message keeps its size and meaning for ever; what is new comes as a new type, behind
-// the version that api_type_since tells. The control plane offers API_VERSION. A dataplane speaks
-// every version from API_VERSION_OLDEST to its own and refuses others with -EPROTONOSUPPORT; the
-// control plane then connects again and offers one less. Neither side sends what is newer than the
-// connection's version. No message tells a client's address but the punted packet itself and what
-// the control plane installs; none can be asked for.
+// A message keeps its size and meaning, because an update runs the daemons of two releases side by
+// side. The dataplane refuses a hello of another version than API_VERSION with -EPROTONOSUPPORT.
+// No message tells a client's address but the punted packet itself and what the control plane
+// installs; none can be asked for.
 #pragma once
 
 #include "dataplane/api/bandwidth_messages.h"
@@ -35,7 +33,6 @@
 
 enum {
 	API_VERSION = 12,
-	API_VERSION_OLDEST = 2,
 	API_DATAGRAM_MAX = 65536,
 	API_PAYLOAD_MAX = 16384,
 };
@@ -95,8 +92,7 @@ enum api_type {
 	API_HANDLES_INSTALL,   // struct api_handles_install; answer: struct api_handles_installed
 	API_NATIVE_DELIVER,    // struct api_native_deliver; answer: struct api_native_delivered
 	API_NATIVE_SETTINGS,   // struct api_native_settings
-	API_ROOM_ENTER,        // struct api_room_enter; answer: struct api_room_entered
-	API_ROOM_SEAT,         // struct api_room_seat; the same answer
+	API_ROOM_SEAT = 118,   // struct api_room_seat; answer: struct api_room_entered
 	API_NATIVE_PUNT = 128, // event
 	// trunks, links to other relays; control role only
 	API_MESH_SETTINGS = 144, // struct api_mesh_settings
@@ -123,52 +119,6 @@ enum api_type {
 	API_STUN_SET = 224, // struct api_stun; answered as API_SETTINGS
 };
 
-// The version that a type came with. A type that is added gets its case here.
-static inline uint32_t api_type_since(uint32_t type)
-{
-	switch (type) {
-	case API_EXTERNAL_SET:
-		return 3;
-	case API_MESH_SETTINGS:
-	case API_TRUNK_HELLO:
-	case API_TRUNK_SET:
-	case API_TRUNK_MOVE:
-	case API_TRUNK_END:
-	case API_TRUNKS:
-	case API_RELAY_SET:
-	case API_TRUNK_SEND:
-	case API_TRUNK_PUNT:
-		return 4;
-	case API_HANDLES_JOIN:
-		return 5;
-	case API_CIRCUIT_SETTINGS:
-	case API_CIRCUIT_SET:
-	case API_CIRCUIT_END:
-	case API_CIRCUIT_ENDED:
-	case API_CIRCUITS:
-		return 6;
-	case API_FRONT_SERVE:
-		return 7;
-	case API_PEER_LIST:
-	case API_PEER_REVIEW:
-		return 8;
-	case API_BANDWIDTH_SET:
-	case API_TENANT_SET:
-	case API_TENANTS:
-		return 9;
-	case API_ROOM_ENTER:
-		return 10;
-	case API_ROOM_SEAT:
-	case API_BANDWIDTH_CHARGE:
-		return 11;
-	case API_STUN_SET:
-	case API_OPEN_FILES:
-		return 12;
-	default:
-		return API_VERSION_OLDEST;
-	}
-}
-
 struct api_header {
 	uint32_t id;
 	uint32_t type;
@@ -188,13 +138,13 @@ enum api_role {
 };
 
 struct api_hello {
-	uint32_t version; // that the connection is to have
+	uint32_t version; // API_VERSION
 	uint32_t role;
 };
 static_assert(sizeof(struct api_hello) == 8, "wire");
 
 struct api_hello_answer {
-	uint32_t version; // as asked for
+	uint32_t version; // API_VERSION
 	uint32_t workers;
 	uint32_t ports;
 	uint32_t allocations_max; // per worker
@@ -204,7 +154,7 @@ struct api_hello_answer {
 	uint32_t draining;      // 0 or 1
 	uint32_t drain_left_ms; // UINT32_MAX: no deadline
 	char program_version[12];
-	uint32_t commit;    // lib/host/program_version.h; releases up to 0.4 send 0
+	uint32_t commit;    // lib/host/program_version.h
 	uint8_t secret[32]; // as old as the ledger; for what the control plane seals and must be
 			    // able to open after a restart of its own; zero for observers
 };

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Optional settings of a route: policy routing, MTU and multipath weights. Since API version 3,
-// they are stored in the `reserved` members of struct api_route (messages.h), the message that
-// installs a route. If these members are zero, the route applies to all packets, and has the link's
-// MTU.
+// Optional settings of a route: policy routing, MTU and multipath weights. They are stored in the
+// `reserved` members of struct api_route (messages.h), the message that installs a route. If these
+// members are zero, the route applies to all packets, and has the link's MTU.
 #pragma once
 
 #include "dataplane/api/messages.h"
@@ -31,8 +30,7 @@ enum {
 	// The offset of the tables for source-specific routes (`ip route add ... from ADDRESS`).
 	// Listen address n (counted from 0) uses table API_TABLES_SOURCE + 1 + n.
 	//
-	// Such a route beats the main table's route if its prefix is at least as long. An older
-	// dataplane refuses these tables.
+	// Such a route beats the main table's route if its prefix is at least as long.
 	API_TABLES_SOURCE = API_TABLES_EACH * (1 + API_TABLES_BEHIND),
 	API_TABLES = 1 + API_TABLES_SOURCE + API_TABLES_EACH,
 	// route.reserved[API_ROUTE_MTU] holds the route's MTU, or 0 for the link's MTU.
@@ -42,7 +40,7 @@ enum {
 };
 
 // Returns the next hop's multipath weight minus 1. This value is stored in gateway.reserved, so
-// zeros there mean weight 1. An older dataplane ignores the weight.
+// zeros there mean weight 1.
 static inline uint16_t api_hop_extra_weight(const struct api_next_hop *hop)
 {
 	uint16_t extra;

@@ -66,8 +66,8 @@ enum {
 	API_TRUNK_ONE_PORT = 4,
 	// Only told by API_TRUNKS: it goes by way of another trunk.
 	API_TRUNK_CARRIED = 8,
-	// From version 6 on: this relay has dialled. The dataplane keeps it for API_TRUNKS, so that
-	// a new control plane knows which trunks are its own to end.
+	// This relay has dialled. The dataplane keeps it for API_TRUNKS, so that a new control
+	// plane knows which trunks are its own to end.
 	API_TRUNK_OURS = 16,
 };
 
@@ -129,7 +129,7 @@ struct api_trunk {
 	uint32_t pings, lost;   // sent in all, and without an answer
 	uint32_t silent_ms;     // since the last frame
 	// 1 + ms since there was a call through it, or data of clients or other relays; UINT32_MAX:
-	// there never was; 0: not told, by a dataplane before version 6.
+	// there never was.
 	uint32_t idle;
 	uint64_t up_ms; // since the trunk was made
 	uint64_t sent_packets, sent_bytes, received_packets, received_bytes; // inside frames

@@ -125,7 +125,7 @@ struct api_punt {
 	uint16_t worker; // that received it
 	uint16_t port;
 	uint16_t length;
-	uint16_t is_plain_tcp; // 1: by relay-front, without TLS. Release 0.2 sends 0
+	uint16_t is_plain_tcp; // 1: by relay-front, without TLS
 };
 static_assert(sizeof(struct api_punt) == 152, "wire");
 

@@ -181,7 +181,7 @@ bool circuit_tick(struct dataplane *dataplane, struct connection *control)
 		struct api_circuit_name name;
 		native_handle_write(name.handle, &ended.handle);
 		tell(dataplane, &ended);
-		if (control != NULL && control->version >= api_type_since(API_CIRCUIT_ENDED))
+		if (control != NULL)
 			connection_event(control, API_CIRCUIT_ENDED, &name, sizeof(name));
 	}
 	explicit_bzero(&ended, sizeof(ended));

@@ -116,8 +116,6 @@ bool connection_event(
 	struct connection *connection, uint32_t type, const void *payload, uint32_t length)
 {
 	uint32_t need = (uint32_t)sizeof(struct api_header) + api_padded(length);
-	if (api_type_since(type) > connection->version)
-		return false;
 	tell_resync(connection);
 	// The snapshot that is due tells it as well.
 	if (connection->resync && type == API_EXPIRED)

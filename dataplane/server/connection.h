@@ -43,10 +43,9 @@ struct connection_stream {
 
 struct connection {
 	struct api_server *server;
-	uint64_t serial;  // never 0, never used twice
-	int fd;           // socket.c's
-	uint32_t role;    // enum api_role, 0 before hello
-	uint32_t version; // of messages.h, as hello asked for
+	uint64_t serial; // never 0, never used twice
+	int fd;          // socket.c's
+	uint32_t role;   // enum api_role, 0 before hello
 	bool may_control, may_observe;
 	bool resync;          // API_RESYNC is due, as after a dropped API_EXPIRED
 	bool closing;         // answer what is queued, then close
@@ -95,8 +94,8 @@ bool connection_append(struct connection *connection, uint32_t id, uint32_t type
 	uint32_t length1, const void *part2, uint32_t length2);
 bool connection_append_result(
 	struct connection *connection, uint32_t id, uint32_t type, int result);
-// Queues an event. Drops it and returns false above the high-water mark, or if the peer's API
-// version lacks the event. A dropped API_EXPIRED makes API_RESYNC due.
+// Queues an event. Drops it and returns false above the high-water mark. A dropped API_EXPIRED
+// makes API_RESYNC due.
 bool connection_event(
 	struct connection *connection, uint32_t type, const void *payload, uint32_t length);
 // Returns how many bytes are certain to fit into the output queue.

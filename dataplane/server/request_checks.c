@@ -72,8 +72,6 @@ bool request_size_is_right(const struct api_frame *frame)
 		return frame->size == sizeof(struct api_lease);
 	case API_HANDLES_INSTALL:
 		return frame->size == sizeof(struct api_handles_install);
-	case API_ROOM_ENTER:
-		return frame->size == sizeof(struct api_room_enter);
 	case API_ROOM_SEAT:
 		return frame->size == sizeof(struct api_room_seat);
 	case API_NATIVE_DELIVER: {

@@ -26,9 +26,9 @@ static void install(struct connection *connection, const struct api_frame *frame
 
 static void enter(struct connection *connection, const struct api_frame *frame)
 {
-	struct api_room_seat in = {0};
+	struct api_room_seat in;
 	struct api_room_entered out;
-	memcpy(&in, frame->payload, frame->size); // API_ROOM_ENTER brings only the first member
+	memcpy(&in, frame->payload, sizeof(in));
 	int result = native_enter(connection->server->dataplane, &in, &out);
 	if (result == 0)
 		connection_append(connection, frame->header.id, frame->header.type, &out,
@@ -44,7 +44,7 @@ int request_native(struct connection *connection, const struct api_frame *frame)
 		install(connection, frame);
 		return 0;
 	}
-	if (frame->header.type == API_ROOM_ENTER || frame->header.type == API_ROOM_SEAT) {
+	if (frame->header.type == API_ROOM_SEAT) {
 		enter(connection, frame);
 		return 0;
 	}

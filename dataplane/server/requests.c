@@ -37,7 +37,7 @@ static int hello(struct connection *connection, const struct api_frame *frame)
 	struct api_server *server = connection->server;
 	struct api_hello hello;
 	memcpy(&hello, frame->payload, sizeof(hello));
-	if (hello.version < API_VERSION_OLDEST || hello.version > API_VERSION)
+	if (hello.version != API_VERSION)
 		return refuse(connection, frame, -EPROTONOSUPPORT);
 	if (hello.role != API_ROLE_CONTROL && hello.role != API_ROLE_OBSERVER)
 		return refuse(connection, frame, -EINVAL);
@@ -50,7 +50,7 @@ static int hello(struct connection *connection, const struct api_frame *frame)
 		server->control->closing = true;
 	}
 	struct api_hello_answer out = {
-		.version = hello.version,
+		.version = API_VERSION,
 		.workers = dataplane->worker_count,
 		.ports = dataplane->port_count,
 		.allocations_max = dataplane->config->dataplane.allocations,
@@ -66,12 +66,8 @@ static int hello(struct connection *connection, const struct api_frame *frame)
 		memcpy(out.secret, dataplane->secret, sizeof(out.secret));
 		server->control = connection;
 		next_hops_mark(dataplane->next_hops);
-		// An older control plane installs peers by rules that it does not tell.
-		if (hello.version < api_type_since(API_PEER_REVIEW))
-			dataplane->peer_review.current = false;
 	}
 	connection->role = hello.role;
-	connection->version = hello.version;
 	connection_append(connection, frame->header.id, API_HELLO, &out, sizeof(out), NULL, 0);
 	explicit_bzero(&out, sizeof(out));
 	return 0;
@@ -352,8 +348,6 @@ int request_execute(struct connection *connection, const struct api_frame *frame
 		(frame->header.id == 0 && type != API_PACKET_SEND) ||
 		(connection->role == 0) != (type == API_HELLO))
 		return -EBADMSG;
-	if (type != API_HELLO && api_type_since(type) > connection->version)
-		return -EBADMSG;
 	if (type == API_HELLO)
 		return hello(connection, frame);
 	if (request_needs_control(type) && connection->role != API_ROLE_CONTROL)
@@ -429,7 +423,6 @@ int request_execute(struct connection *connection, const struct api_frame *frame
 	case API_LEASE_SET:
 	case API_LEASE_REMOVE:
 	case API_HANDLES_INSTALL:
-	case API_ROOM_ENTER:
 	case API_ROOM_SEAT:
 		return request_native(connection, frame);
 	case API_TRUNK_HELLO:

@@ -46,7 +46,7 @@ static void answered(void *context, const struct dataplane_answer *answer)
 static void connected(void *context, const struct api_hello_answer *hello)
 {
 	(void)context;
-	require(dataplane_session_version(session) != 0 && hello->version == API_VERSION);
+	require(hello->version == API_VERSION);
 	require(strlen(hello->program_version) < sizeof(hello->program_version));
 }
 

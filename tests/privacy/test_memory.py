@@ -130,8 +130,8 @@ def answers():
     sock = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
     sock.connect(f"{lab.LAB_DIR}/run/dataplane.sock")
     sock.settimeout(5)
-    observer = 2
-    sock.send(struct.pack("<IIi", 1, 1, 8) + struct.pack("<II", 2, observer))
+    version, observer = 12, 2
+    sock.send(struct.pack("<IIi", 1, 1, 8) + struct.pack("<II", version, observer))
     out.append(sock.recv(1 << 17))
     for kind in 48, 49, 50, 51:  # counters, ports, workers, gauges
         sock.send(struct.pack("<IIi", kind, kind, 0))

@@ -49,7 +49,7 @@ def connected(path):
 
 
 def hello(path, role=ROLE_OBSERVER, version=None):
-    own, other = (2, role) if path == DATAPLANE else (1, 0)
+    own, other = (12, role) if path == DATAPLANE else (1, 0)
     return HEADER.pack(1, HELLO, 8) + struct.pack("<II", own if version is None else version, other)
 
 

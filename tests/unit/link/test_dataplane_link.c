@@ -5,6 +5,7 @@
 //
 // wrap: malloc wrap: calloc wrap: realloc wrap: reallocarray wrap: strdup wrap: strndup
 // wrap: aligned_alloc wrap: posix_memalign wrap: open_memstream
+#include "controlplane/admin/dataplane_service.h"
 #include "tests/unit/fixtures/dataplane_link_seen.h"
 #include "tests/unit/fixtures/scarce_memory.h"
 
@@ -194,32 +195,26 @@ static void test_dataplane_is_busy(void **state)
 	accept_and_greet(stage, 1);
 }
 
-// It refuses every version but its own and hangs up.
-static void test_dataplane_of_version_2(void **state)
+// A dataplane of 0.4 refuses our hello. It is offered no other version.
+static void test_older_dataplane_is_refused(void **state)
 {
 	struct stage *stage = *state;
 	struct api_frame frame = {0};
-	struct api_hello hello = {0};
+	struct api_hello hello;
 	listen_at(stage);
-	for (unsigned tries = 0; hello.version != 2; tries++) {
-		assert_true(tries < API_VERSION);
+	for (unsigned i = 0; i < 2; i++) {
 		TURN_UNTIL(stage, accepted(stage));
 		TURN_UNTIL(stage, received(stage, &frame));
 		memcpy(&hello, frame.payload, sizeof(hello));
-		if (hello.version != 2) {
-			reply(stage,
-				add_result(empty(), frame.header.id, API_HELLO, -EPROTONOSUPPORT));
-			close(stage->client);
-			stage->client = -1;
-		}
+		assert_int_equal(hello.version, API_VERSION);
+		reply(stage, add_result(empty(), frame.header.id, API_HELLO, -EPROTONOSUPPORT));
+		TURN_UNTIL(stage, dataplane_link_trouble(stage->link) == DATAPLANE_LINK_VERSION);
 	}
-	const struct api_hello_answer answer = {.version = 2, .workers = 1};
-	reply(stage, add(empty(), frame.header.id, API_HELLO, &answer, sizeof(answer)));
-	TURN_UNTIL(stage, stage->seen.ups == 1);
-	assert_true(dataplane_link_speaks(stage->link, API_SETTINGS));
-	assert_int_equal(dataplane_link_trouble(stage->link), DATAPLANE_LINK_FINE);
-	hang_up(stage);
-	assert_false(dataplane_link_speaks(stage->link, API_SETTINGS));
+	assert_non_null(strstr(dataplane_service_trouble(stage->link),
+		"older than 0.5.0, or newer than relay-controlplane: install both from one "
+		"package, and restart them"));
+	assert_int_equal(stage->seen.ups, 0);
+	accept_and_greet(stage, 1);
 }
 
 static void test_bad_message_starts_anew(void **state)
@@ -371,7 +366,7 @@ int main(void)
 		LINK(test_dataplane_starts_later),
 		LINK(test_dataplane_restarts),
 		LINK(test_dataplane_is_busy),
-		LINK(test_dataplane_of_version_2),
+		LINK(test_older_dataplane_is_refused),
 		LINK(test_bad_message_starts_anew),
 		LINK(test_restart_within_up),
 		LINK(test_one_send_a_turn),

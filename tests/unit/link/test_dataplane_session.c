@@ -57,7 +57,7 @@ static int session_set_up(void **state)
 	struct bench *bench = *state;
 	assert_int_equal(take_output(bench), 1);
 	assert_int_equal(receive(bench, add_hello(empty(), 1, 7)), 0);
-	assert_int_not_equal(dataplane_session_version(bench->session), 0);
+	assert_int_equal(bench->seen.ups, 1);
 	return 0;
 }
 
@@ -114,53 +114,7 @@ static void test_refused(void **state)
 	assert_int_equal(
 		receive(bench, add(empty(), 2, API_HELLO, &hello, sizeof(hello))), -ECONNREFUSED);
 	assert_int_equal(bench->seen.refusal, -EPROTO);
-	assert_int_equal(dataplane_session_version(bench->session), 0);
-}
-
-// The version that the session offers now; its hello is taken.
-static uint32_t offered(struct bench *bench, uint32_t *id)
-{
-	size_t size;
-	struct api_frame frame = {0};
-	struct api_hello hello = {0};
-	const uint8_t *data = dataplane_session_output(bench->session, &size);
-	assert_int_equal(api_frame_next(&data, data + size, &frame), 1);
-	if (frame.size == sizeof(hello))
-		memcpy(&hello, frame.payload, sizeof(hello));
-	*id = frame.header.id;
-	dataplane_session_sent(bench->session);
-	return hello.version;
-}
-
-static void test_older_dataplane_is_offered_its_version(void **state)
-{
-	struct bench *bench = *state;
-	const struct api_hello_answer hello = {.version = 2, .workers = 1};
-	uint32_t id;
-	assert_int_equal(offered(bench, &id), API_VERSION);
-	for (uint32_t version = API_VERSION; version > 2; version--) {
-		assert_int_equal(
-			receive(bench, add_result(empty(), id, API_HELLO, -EPROTONOSUPPORT)),
-			-ECONNREFUSED);
-		dataplane_session_end(bench->session);
-		assert_true(dataplane_session_begin(bench->session, bench->now));
-		assert_int_equal(offered(bench, &id), version - 1);
-	}
-	assert_int_equal(receive(bench, add(empty(), id, API_HELLO, &hello, sizeof(hello))), 0);
-	assert_int_equal(dataplane_session_version(bench->session), 2);
-	// The next one may be a newer one.
-	dataplane_session_end(bench->session);
-	assert_int_equal(dataplane_session_version(bench->session), 0);
-	assert_true(dataplane_session_begin(bench->session, bench->now));
-	assert_int_equal(offered(bench, &id), API_VERSION);
-	// None is offered that we do not speak.
-	while (id) {
-		receive(bench, add_result(empty(), id, API_HELLO, -EPROTONOSUPPORT));
-		dataplane_session_end(bench->session);
-		assert_true(dataplane_session_begin(bench->session, bench->now));
-		if (offered(bench, &id) == API_VERSION)
-			break;
-	}
+	assert_int_equal(bench->seen.ups, 0);
 }
 
 static void test_stream_in_parts(void **state)
@@ -510,7 +464,6 @@ int main(void)
 #define SESSION(name) cmocka_unit_test_setup_teardown(name, session_set_up, session_tear_down)
 		GREETING(test_hello),
 		GREETING(test_refused),
-		GREETING(test_older_dataplane_is_offered_its_version),
 		GREETING(test_greeting_never_answered),
 		SESSION(test_stream_in_parts),
 		SESSION(test_stream_tells_what_comes_soon),

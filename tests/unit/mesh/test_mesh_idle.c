@@ -93,16 +93,6 @@ static void a_new_control_plane_ends_it_as_well(void **state)
 	assert_true(run(3000, both_down));
 }
 
-// It cannot tell, and a call may go on.
-static void an_older_dataplane_keeps_it(void **state)
-{
-	(void)state;
-	world.relays[0].api = 5;
-	connect();
-	assert_false(run(30 * MINUTES, both_down));
-	assert_true(both_up());
-}
-
 #define TEST(name) cmocka_unit_test_setup_teardown(name, make_world, end_world)
 
 int main(void)
@@ -111,7 +101,6 @@ int main(void)
 		TEST(ends_five_minutes_after_the_last_call),
 		TEST(a_call_that_rings_keeps_it),
 		TEST(a_new_control_plane_ends_it_as_well),
-		TEST(an_older_dataplane_keeps_it),
 	};
 	return cmocka_run_group_tests(tests, sodium, NULL);
 }

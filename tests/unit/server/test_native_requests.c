@@ -556,11 +556,12 @@ static void a_paced_circuit_gets_no_seat(void **state)
 			.lifetime_ms = 1000};
 		struct api_circuit_made made;
 		assert_int_equal(circuits_set(circuits, &set, 0, NET_IPV4, tsc_now(), &made), 0);
-		const struct api_room_enter enter = {.open_id = {paced},
-			.member = {.client = made.place, .server = server_of(0)},
-			.lifetime_ms = 1000,
-			.rooms_max = 1};
-		assert_int_equal(request(control, API_ROOM_ENTER, &enter, sizeof(enter)),
+		const struct api_room_seat seat = {
+			.enter = {.open_id = {paced},
+				.member = {.client = made.place, .server = server_of(0)},
+				.lifetime_ms = 1000,
+				.rooms_max = 1}};
+		assert_int_equal(request(control, API_ROOM_SEAT, &seat, sizeof(seat)),
 			paced ? -EINVAL : (int)sizeof(struct api_room_entered));
 	}
 }

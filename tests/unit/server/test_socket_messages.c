@@ -116,29 +116,13 @@ static void hello_tells_the_key_to_control_only(void **state)
 static void wrong_version_is_refused(void **state)
 {
 	(void)state;
-	struct connection *connection = connection_create(&bench->server, -1, true, true);
-	assert_int_equal(bench_hello(connection, API_VERSION + 1, API_ROLE_CONTROL), 0);
-	assert_int_equal(bench_answer(connection).header.length, -EPROTONOSUPPORT);
-	assert_true(connection->closing);
-	assert_null(bench->server.control);
-}
-
-// A control plane of version 2 compares the answer's version with its own.
-static void earlier_version_is_answered_in_kind(void **state)
-{
-	(void)state;
-	struct api_hello_answer answer;
-	struct connection *connection = connection_create(&bench->server, -1, true, true);
-	assert_int_equal(bench_hello(connection, 2, API_ROLE_CONTROL), 0);
-	struct api_frame frame = bench_answer(connection);
-	assert_int_equal(frame.header.length, 104);
-	memcpy(&answer, frame.payload, sizeof(answer));
-	assert_int_equal(answer.version, 2);
-	assert_ptr_equal(bench->server.control, connection);
-	struct connection *oldest = connection_create(&bench->server, -1, true, true);
-	assert_int_equal(bench_hello(oldest, 1, API_ROLE_CONTROL), 0);
-	assert_int_equal(bench_answer(oldest).header.length, -EPROTONOSUPPORT);
-	assert_true(oldest->closing);
+	for (uint32_t version = API_VERSION - 1; version <= API_VERSION + 1; version += 2) {
+		struct connection *connection = connection_create(&bench->server, -1, true, true);
+		assert_int_equal(bench_hello(connection, version, API_ROLE_CONTROL), 0);
+		assert_int_equal(bench_answer(connection).header.length, -EPROTONOSUPPORT);
+		assert_true(connection->closing);
+		assert_null(bench->server.control);
+	}
 }
 
 static void wrong_role_is_refused(void **state)
@@ -316,17 +300,6 @@ static void unknown_types_events_and_id_zero_close(void **state)
 	assert_int_equal(bench_request(connection, 0, API_GAUGES, NULL, 0), -EBADMSG);
 }
 
-static void an_earlier_version_has_no_trunks(void **state)
-{
-	(void)state;
-	struct connection *control = connection_create(&bench->server, -1, true, true);
-	assert_int_equal(bench_hello(control, 3, API_ROLE_CONTROL), 0);
-	bench_answer(control);
-	assert_int_equal(bench_request(control, 2, API_TRUNKS, NULL, 0), -EBADMSG);
-	const struct api_trunk_punt punt = {.kind = API_TRUNK_UP};
-	assert_false(connection_event(control, API_TRUNK_PUNT, &punt, sizeof(punt)));
-}
-
 static void observers_may_only_read(void **state)
 {
 	(void)state;
@@ -467,14 +440,11 @@ int main(void)
 		cmocka_unit_test_setup_teardown(
 			hello_tells_the_key_to_control_only, up, bench_down),
 		cmocka_unit_test_setup_teardown(wrong_version_is_refused, up, bench_down),
-		cmocka_unit_test_setup_teardown(
-			earlier_version_is_answered_in_kind, up, bench_down),
 		cmocka_unit_test_setup_teardown(wrong_role_is_refused, up, bench_down),
 		cmocka_unit_test_setup_teardown(nothing_goes_before_hello, up, bench_down),
 		cmocka_unit_test_setup_teardown(
 			second_control_waits_for_the_first_to_die, up, bench_down),
 		cmocka_unit_test_setup_teardown(wrong_sizes_close, up, bench_down),
-		cmocka_unit_test_setup_teardown(an_earlier_version_has_no_trunks, up, bench_down),
 		cmocka_unit_test_setup_teardown(counts_inside_payloads_are_checked, up, bench_down),
 		cmocka_unit_test_setup_teardown(
 			truncated_and_overlong_messages_close, up, bench_down),

@@ -43,16 +43,9 @@ static void later_rules_replace_a_walk(void **state)
 	assert_int_equal(steps[1], WORKERS);
 	assert_int_equal(steps[2], WORKERS * STEPS);
 
-	// The same rules cost nothing, unless an older control plane was there in between.
+	// The same rules cost nothing.
 	assert_int_equal(result_of(control, API_PEER_REVIEW, &second, sizeof(second)), 0);
 	assert_int_equal(bench_work(1), 0);
-	bench->control_is_dead = true;
-	assert_int_equal(
-		bench_hello(connection_create(&bench->server, -1, true, true), 7, API_ROLE_CONTROL),
-		0);
-	control = bench_connection(API_ROLE_CONTROL);
-	assert_int_equal(result_of(control, API_PEER_REVIEW, &second, sizeof(second)), 0);
-	assert_int_equal(bench_work(1), WORKERS);
 }
 
 static void wrong_requests(void **state)
