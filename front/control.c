@@ -56,7 +56,7 @@ static void report(struct front *front)
 	struct front_report out = {
 		.version = FRONT_SETTINGS_VERSION,
 		.connections = front->limits->live,
-		.takes = CONTROL_HELLO_PACES | CONTROL_HELLO_RULES,
+		.takes = FRONT_TAKES,
 		.connections_max = connections_max(front),
 		.threads = front->threads,
 		.rings_error = front->dataplane.error,
@@ -67,9 +67,8 @@ static void report(struct front *front)
 	for (unsigned i = 0; i < FRONT_COUNTER_COUNT; i++)
 		out.counters[i] = threads_count(front, i);
 	memcpy(out.extra_errors, front->extra_errors, sizeof(out.extra_errors));
-	const size_t length = front_message_length(&out, FRONT_REPORT_FIRST, sizeof(out));
 	front->control.told_ms = front->now_ms;
-	if (send(front->control.fd, &out, length, MSG_DONTWAIT | MSG_NOSIGNAL) < 0 &&
+	if (send(front->control.fd, &out, sizeof(out), MSG_DONTWAIT | MSG_NOSIGNAL) < 0 &&
 		errno != EAGAIN)
 		lose(front);
 }

@@ -131,15 +131,10 @@ static int connect_to(struct front *front)
 	return front_watch(front, front->dataplane.fd, TAG_LINKS, EPOLLIN, true);
 }
 
-// A dataplane of an earlier version has rings for one thread.
-static unsigned wanted(const struct front *front)
-{
-	return front->threads < front->dataplane.most ? front->threads : front->dataplane.most;
-}
-
 bool links_complete(const struct front *front)
 {
-	return links_open(front) && front->threads > 0 && front->dataplane.threads >= wanted(front);
+	return links_open(front) && front->threads > 0 &&
+	       front->dataplane.threads >= front->threads;
 }
 
 bool links_accept(const struct front *front)
@@ -149,14 +144,14 @@ bool links_accept(const struct front *front)
 
 unsigned links_thread(const struct front *front, const struct client *client)
 {
-	return front_thread(front->dataplane.key, wanted(front), &client->address, client->port);
+	return front_thread(front->dataplane.key, front->threads, &client->address, client->port);
 }
 
 // For the rings of the next thread, if there is one.
 static int ask(struct front *front)
 {
 	if (!links_open(front) || front->dataplane.asked ||
-		front->dataplane.threads >= wanted(front))
+		front->dataplane.threads >= front->threads)
 		return 0;
 	if (front->dataplane.threads == 1 && !front->gap.lasts)
 		randombytes_buf(&front->dataplane.key, sizeof(front->dataplane.key));
@@ -196,11 +191,10 @@ static int hand_on(struct front *front, unsigned number, struct links *links)
 	return result;
 }
 
-// Tells if the connections can go on with this dataplane, by the same ways and threads.
-static bool can_resume(const struct front *front, const struct links *links, unsigned threads)
+// Tells if the connections can go on with this dataplane, by the same ways.
+static bool can_resume(const struct front *front, const struct links *links)
 {
-	return keeps(links) && links->ways == front->links.ways &&
-	       (front->threads < threads ? front->threads : threads) == wanted(front);
+	return keeps(links) && links->ways == front->links.ways;
 }
 
 static int adopt(struct front *front, const struct front_welcome *welcome, int *descriptors)
@@ -216,11 +210,9 @@ static int adopt(struct front *front, const struct front_welcome *welcome, int *
 		free(links);
 		return result;
 	}
-	if (number == 0 && front->gap.lasts && !can_resume(front, links, welcome->threads))
+	if (number == 0 && front->gap.lasts && !can_resume(front, links))
 		end_connections(front);
 	result = hand_on(front, number, links);
-	if (number == 0)
-		front->dataplane.most = welcome->threads ? welcome->threads : 1;
 	front->dataplane.threads = number + 1;
 	front->dataplane.asked = false;
 	// Before all threads have rings, the workers would answer to the wrong ones.

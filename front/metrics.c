@@ -315,9 +315,7 @@ static void receive_control(struct metrics *metrics)
 	const ssize_t length = descriptors_receive(metrics->control, &in, sizeof(in), fds, &count);
 	if (length == -EAGAIN)
 		return;
-	// The end of a short plan is zeros, because `in` was wiped.
-	if ((length == sizeof(in.plan) || length == SITE_PLAN_SHORT) &&
-		in.plan.version == SITE_PROBE_VERSION && metrics->site)
+	if (length == sizeof(in.plan) && in.plan.version == SITE_PROBE_VERSION && metrics->site)
 		site_probes_plan(metrics->site, &in.plan, now_ms());
 	else if (length > 0 && sensible(&in.message, (size_t)length))
 		adopt(metrics, &in.message, count > 0 ? fds[0] : -1);

@@ -157,7 +157,6 @@ struct front {
 		uint64_t again_ms;
 		int error;
 		unsigned threads;      // that have rings
-		unsigned most;         // that may have some
 		bool asked;            // for those of the next one
 		uint64_t key;          // of front_thread
 		uint64_t gap_until_ms; // when a gap ends all connections

@@ -367,9 +367,8 @@ static void on_message(uv_poll_t *poll, int status, int events)
 		control->next_push = message.push;
 		if (passed >= 0)
 			backlog_move(&control->backlog, passed);
-	} else if ((size == sizeof(message.site) || size == CONTROL_SITE_SHORT) &&
-		   message.type == CONTROL_SITE) {
-		memcpy(&control->next_site, &message.site, (size_t)size);
+	} else if (size == sizeof(message.site) && message.type == CONTROL_SITE) {
+		control->next_site = message.site;
 		control->next_site.conf[SITE_NAME_SIZE - 1] =
 			control->next_site.pool[SITE_NAME_SIZE - 1] = '\0';
 	} else if (size == sizeof(message.change) && message.type == CONTROL_TOKEN_CHANGE) {
@@ -401,9 +400,7 @@ static void connect_again(uv_timer_t *timer)
 	struct control_hello hello = {.type = CONTROL_HELLO,
 		.version = CONTROL_VERSION,
 		.valid_until = control->tls->valid_until,
-		.forwards = 1 | CONTROL_KNOWS_NAMES | CONTROL_HELLO_PUSHES | CONTROL_HELLO_SITE |
-			    CONTROL_HELLO_ENTRANCES | CONTROL_HELLO_PACES | CONTROL_HELLO_BACKLOG |
-			    CONTROL_HELLO_RULES};
+		.features = CONTROL_FEATURES};
 	if (control->fd >= 0)
 		return;
 	int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);

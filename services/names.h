@@ -8,7 +8,7 @@
 #include "services/api/messages.h"
 
 struct server_names {
-	struct control_names settings; // set before names_open; zeros from an older control plane
+	struct control_names settings; // set before names_open
 	struct names_keys keys;
 	struct budget asks; // lookups by each source network
 };

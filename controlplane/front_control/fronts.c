@@ -146,9 +146,7 @@ static void tell(struct front_process *front)
 			(uint16_t)config->front.ports[settings.port_count];
 		settings.port_count++;
 	}
-	const size_t length =
-		front_message_length(&settings, FRONT_SETTINGS_FIRST, sizeof(settings));
-	bool sent = descriptors_send(front->fd, &settings, length, NULL, 0) == 0;
+	bool sent = descriptors_send(front->fd, &settings, sizeof(settings), NULL, 0) == 0;
 	for (unsigned i = 0; i < certificates->count && sent; i++)
 		sent = send_certificate(front->fd, &certificates->list[i]);
 	if (!sent || !pace_bridge_announce(&front->pace))
@@ -178,13 +176,7 @@ static void replace(struct front_process *front, const struct front_replace *mes
 static void take_report(struct front_process *front, const struct front_report *report)
 {
 	front->report = *report;
-	if (report->takes & CONTROL_HELLO_RULES)
-		rules_bridge_send(&front->all->context->rules, front->fd, &front->rules);
-	if (!report->takes || front->pace.context)
-		return;
-	front->pace = (struct pace_bridge){.context = front->all->context, .fd = front->fd};
-	if (!pace_bridge_announce(&front->pace))
-		end(front);
+	rules_bridge_send(&front->all->context->rules, front->fd, &front->rules);
 }
 
 static void on_message(uv_poll_t *poll, int status, int events)
@@ -231,6 +223,7 @@ void fronts_add(struct fronts *fronts, int fd)
 	front->fd = fd;
 	front->polls = true;
 	front->rules = 0;
+	front->pace = (struct pace_bridge){.context = fronts->context, .fd = fd};
 	front->came_ms = now_ms(fronts);
 	front->poll.data = front;
 	if (!fronts->serving)

@@ -133,23 +133,20 @@ static void receive_from_front(struct metrics *metrics, unsigned place)
 	} in;
 	struct site_findings findings = {0};
 	struct site_plan plan;
-	size_t plan_size = 0;
 	ssize_t size = 1;
 	for (unsigned count = 0; count < FINDINGS_MAX && size > 0; count++) {
 		size = recv(*fd, &in, sizeof(in), MSG_DONTWAIT);
 		if (size == sizeof(in.hello) && in.hello.version == METRICS_VERSION)
 			metrics->commits[place] = in.hello.commit;
-		if (size == sizeof(findings) || size == SITE_FINDINGS_SHORT) {
-			memcpy(&findings, &in, (size_t)size);
-			plan_size = size == sizeof(findings) ? sizeof(plan) : SITE_PLAN_SHORT;
-		}
+		if (size == sizeof(findings))
+			findings = in.findings;
 	}
 	if (size == 0) {
 		descriptors_close(fd, 1);
 	} else if (findings.version == SITE_PROBE_VERSION &&
 		   findings.machine_count <= SITE_MACHINES_MAX) {
 		context->take_findings(context->site, &findings, &plan);
-		send(*fd, &plan, plan_size, MSG_DONTWAIT | MSG_NOSIGNAL);
+		send(*fd, &plan, sizeof(plan), MSG_DONTWAIT | MSG_NOSIGNAL);
 		sodium_memzero(&plan, sizeof(plan));
 	}
 }

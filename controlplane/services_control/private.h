@@ -53,7 +53,7 @@ void services_link_drop(struct services_control *control);
 void services_link_instruct(struct services_control *control);
 // Sends a new sealing key, and the socket for FORWARD messages if there is none.
 void services_link_send_mesh(struct services_control *control);
-// Returns true if relay-services is of a release that would serve a local store in place of Ceph.
+// Returns true if relay-services lacks CONTROL_FEATURES. It then gets CONTROL_OFF.
 bool services_link_is_too_old(const struct services_control *control);
 
 // ---- services_status.c: members of struct service ----

@@ -83,10 +83,9 @@ static void send_settings(struct services_control *control)
 {
 	struct services_settings settings;
 	const struct config_push *push = &control->context->config->push;
-	const int backlog = control->hello.forwards & CONTROL_HELLO_BACKLOG ? control->backlog : -1;
 	push_keys_read(&control->push_keys, push);
-	if (push->enabled && (control->hello.forwards & CONTROL_HELLO_PUSHES) &&
-		!pushes_send_settings(control->fd, push, &control->push_keys, backlog)) {
+	if (push->enabled &&
+		!pushes_send_settings(control->fd, push, &control->push_keys, control->backlog)) {
 		services_link_drop(control);
 		return;
 	}
@@ -124,7 +123,7 @@ static bool send_message(void *context, const void *message, size_t size)
 
 static void send_rules(struct services_control *control)
 {
-	if (control->hello.forwards & CONTROL_HELLO_RULES)
+	if (!services_link_is_too_old(control))
 		rules_bridge_send(&control->context->rules, control->fd, &control->rules);
 }
 
@@ -144,16 +143,14 @@ static void send_site(struct services_control *control)
 		if (role != CONFIG_ROLE_HOME && !config->address.external_name[i][0])
 			list[seen->family == NET_IPV6] = *seen;
 	}
-	if (!send_message(control, &site,
-		    control->hello.forwards & CONTROL_HELLO_ENTRANCES ? sizeof(site)
-								      : CONTROL_SITE_SHORT))
+	if (!send_message(control, &site, sizeof(site)))
 		services_link_drop(control);
 }
 
 bool services_link_is_too_old(const struct services_control *control)
 {
-	return control->context->config->store.rados.pool[0] && control->hello.version &&
-	       !(control->hello.forwards & CONTROL_HELLO_SITE);
+	return control->hello.version &&
+	       (control->hello.features & CONTROL_FEATURES) != CONTROL_FEATURES;
 }
 
 void services_link_send_mesh(struct services_control *control)
@@ -178,11 +175,11 @@ void services_link_instruct(struct services_control *control)
 			    !services_link_is_too_old(control);
 	if (serves && control->context->config->store.rados.pool[0])
 		send_site(control);
-	if (serves && (control->hello.forwards & CONTROL_KNOWS_NAMES))
+	if (serves)
 		send_names(control);
 	if (serves && control->context->config->store.size_mib != 0)
 		send_store(control);
-	if (serves && control->hello.forwards && !control->bridge.socket)
+	if (serves && !control->bridge.socket)
 		services_link_send_mesh(control);
 	if (serves)
 		send_settings(control);
@@ -281,9 +278,8 @@ static void on_message(uv_poll_t *poll, int status, int events)
 		control->rules = 0;
 		control->context->programs[SERVICE_PROGRAM_SERVICES].seen_ms = now_ms(control);
 		send_rules(control);
-		if (control->hello.forwards & CONTROL_HELLO_PACES)
-			control->pace = (struct pace_bridge){
-				.context = control->context, .fd = control->fd};
+		control->pace =
+			(struct pace_bridge){.context = control->context, .fd = control->fd};
 		tokens_site_link(control->context->tokens, send_message, control);
 		services_link_instruct(control);
 	} else if (control->greeted && size == sizeof(message.report) &&

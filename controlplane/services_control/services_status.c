@@ -134,8 +134,8 @@ void services_status_warn(const void *self, struct warnings *warnings)
 			config->node.run, strerror(control->listen_error));
 	else if (services_link_is_too_old(control))
 		status_warn_priority(warnings, LOG_ERR,
-			"letters are not accepted, because relay-services is too old for [store] "
-			"rados: update the package blindrelay-services");
+			"letters are not accepted, because relay-services is older than 0.5.0: "
+			"update the package blindrelay-services, and restart relay-services");
 	else if (control->report.trouble[0])
 		status_warn_priority(
 			warnings, LOG_ERR, "letters are not accepted: %s", control->report.trouble);
@@ -144,9 +144,6 @@ void services_status_warn(const void *self, struct warnings *warnings)
 			"letters are not accepted, because relay-services does not run: %s",
 			ADVICE_OR_LOG("run systemctl start relay-services (package "
 				      "blindrelay-services)"));
-	if (config->node.bandwidth && control->report.version && !control->pace.context)
-		status_warn(warnings, "relay-services is too old for [node] bandwidth: update the "
-				      "package blindrelay-services");
 	if (control->report.counters[SERVICES_COUNT_silent_parts] && !control->report.trouble[0])
 		status_warn(warnings, "a part of the Ceph pool does not answer, so some letters "
 				      "are delayed: run ceph health detail");

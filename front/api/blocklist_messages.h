@@ -9,8 +9,4 @@ enum {
 	// The message's type number. It must differ from all other types on the same sockets, such
 	// as those in enum control_type.
 	CONTROL_RULES = 96,
-	// A feature flag. A program sends it to tell the control plane that it accepts the
-	// blocklist. relay-services sends it in its hello message, and relay-front in its periodic
-	// report.
-	CONTROL_HELLO_RULES = 1024,
 };

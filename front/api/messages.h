@@ -7,12 +7,11 @@
 // - front_report goes to the control plane every second.
 // - front_replace goes in both directions during an upgrade.
 //
-// A receiver must also accept the shorter front_settings and front_report of release 0.2.
+// Release 0.5 cuts front_settings and front_report off at FRONT_SETTINGS_FIRST and
+// FRONT_REPORT_FIRST if only zeros follow. So a receiver accepts both sizes.
 #pragma once
 
 #include "lib/net/address.h"
-
-#include <sodium.h>
 
 #include <assert.h>
 #include <stddef.h>
@@ -20,6 +19,8 @@
 
 enum {
 	FRONT_SETTINGS_VERSION = 1,
+	// Without these bits, a control plane of 0.5.0 sends no bandwidth limit and no blocklist.
+	FRONT_TAKES = 0x410,
 	FRONT_LISTEN_MAX = 16,
 	FRONT_PORTS_MAX = 3,
 	FRONT_EXTRA_MAX = 4,
@@ -41,7 +42,7 @@ struct front_settings {
 	// many seconds.
 	uint16_t linger;
 	struct net_address listen[FRONT_LISTEN_MAX];
-	// 1 if clients must use TLS 1.3. Release 0.2 lacks this member and all that follow.
+	// 1 if clients must use TLS 1.3.
 	uint32_t tls13_only;
 	uint16_t extra_count, proxy_count;
 	// Additional endpoints on which the front listens, each with its own port. They come from
@@ -94,29 +95,17 @@ struct front_report {
 	// For each TCP port in front_settings.ports: an errno if the front cannot listen on it,
 	// else 0.
 	int32_t port_errors[FRONT_PORTS_MAX];
-	uint32_t threads; // number of threads; an older, single-threaded front sends 0
+	uint32_t threads; // number of threads
 	// The errno if the front cannot use its shared-memory rings to the dataplane, else 0.
 	int32_t rings_error;
 	int32_t certificate_error; // errno if the certificates cannot be used, else 0
 	uint64_t counters[FRONT_COUNTERS_ROOM];
-	// Feature bits that say which optional messages this front accepts: bandwidth limits
-	// (CONTROL_HELLO_PACES) and the blocklist (CONTROL_HELLO_RULES). Up to release 0.3, this
-	// member was an unused counter.
-	uint32_t takes;
-	// The connections that the limit on open files allows. Releases up to 0.4 send 0.
+	uint32_t takes; // FRONT_TAKES
+	// The connections that the limit on open files allows.
 	uint32_t connections_max;
-	// For each endpoint in front_settings.extra: an errno if it is not served, else 0. Release
-	// 0.2 lacks this member.
+	// For each endpoint in front_settings.extra: an errno if it is not served, else 0.
 	int32_t extra_errors[FRONT_EXTRA_MAX];
 };
 enum { FRONT_REPORT_FIRST = offsetof(struct front_report, extra_errors) };
 static_assert(FRONT_REPORT_FIRST == 288 && sizeof(struct front_report) == 304,
 	"crosses a process boundary");
-
-// Returns how many bytes of a front_settings or front_report to send. `whole` is the struct's size,
-// and `first` is its smaller size in release 0.2. If all bytes after `first` are zero, the result
-// is `first`, so that release 0.2 can read the message. Otherwise it is `whole`.
-static inline size_t front_message_length(const void *message, size_t first, size_t whole)
-{
-	return sodium_is_zero((const uint8_t *)message + first, whole - first) ? first : whole;
-}

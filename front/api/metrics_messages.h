@@ -31,8 +31,7 @@ enum metrics_calls {
 	METRICS_FAILING
 };
 
-// The relay's state and enabled features, which relay-front needs for its health reports. A control
-// plane of release 0.2 sends only zeros here.
+// The relay's state and enabled features, which relay-front needs for its health reports.
 struct metrics_offer {
 	uint16_t udp_port;
 	uint8_t calls; // enum metrics_calls
@@ -41,15 +40,15 @@ struct metrics_offer {
 	uint8_t hairpin;
 	// 1 if relay-front must accept TCP and TLS clients (the setting [front] enabled).
 	uint8_t front;
-	// 1 if the configuration disables the daemon relay-services. Releases before 0.4 send 0.
+	// 1 if the configuration disables the daemon relay-services.
 	uint8_t no_services;
 	// 1 if the configuration has a floating or anycast address, which the machines of a site
 	// share. relay-front then runs health probes, and sends their results to the control plane.
 	uint8_t site;
-	uint8_t no_udp; // 1 with [turn] udp = no. Releases up to 0.4 send 0.
+	uint8_t no_udp; // 1 with [turn] udp = no
 };
 
-// The first message of relay-front. Releases up to 0.4 neither send nor read it.
+// The first message of relay-front.
 struct metrics_hello {
 	uint32_t version; // METRICS_VERSION
 	uint32_t commit;  // lib/host/program_version.h

@@ -18,10 +18,6 @@ enum {
 	// sockets, such as those in enum control_type.
 	CONTROL_PACE = 64,
 	CONTROL_SENT,
-	// A feature flag. A program sends it to tell the control plane that it supports rate
-	// limits. relay-services sends it in its hello message, and relay-front in its periodic
-	// report.
-	CONTROL_HELLO_PACES = 16,
 	CONTROL_PACE_TICKS = 20, // CONTROL_SENT reports per second
 };
 

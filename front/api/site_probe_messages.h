@@ -6,15 +6,11 @@
 //
 // The messages pass on <run>/metrics.sock, and are little endian. relay-front sends nothing until
 // the control plane asks for results by setting metrics_offer.site.
-//
-// Both messages of release 0.4 end before their digests. Its control plane cuts longer findings
-// off. Its relay-front refuses a longer plan, so short findings get a short plan.
 #pragma once
 
 #include "lib/net/address.h"
 
 #include <assert.h>
-#include <stddef.h>
 #include <stdint.h>
 
 enum {
@@ -80,9 +76,7 @@ struct site_plan {
 	uint8_t queue_seed[32];
 	struct site_digests digests;
 };
-enum { SITE_PLAN_SHORT = offsetof(struct site_plan, digests) };
-static_assert(
-	SITE_PLAN_SHORT == 796 && sizeof(struct site_plan) == 876, "crosses a process boundary");
+static_assert(sizeof(struct site_plan) == 876, "crosses a process boundary");
 
 struct site_findings {
 	uint32_t version;
@@ -96,6 +90,4 @@ struct site_findings {
 	} machines[SITE_MACHINES_MAX];
 	struct site_digests digests[SITE_MACHINES_MAX]; // of those machines
 };
-enum { SITE_FINDINGS_SHORT = offsetof(struct site_findings, digests) };
-static_assert(SITE_FINDINGS_SHORT == 776 && sizeof(struct site_findings) == 3336,
-	"crosses a process boundary");
+static_assert(sizeof(struct site_findings) == 3336, "crosses a process boundary");

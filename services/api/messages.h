@@ -29,6 +29,9 @@
 
 enum {
 	CONTROL_VERSION = 1,
+	// The bits in the hello of relay-services. A control plane of 0.5.0 looks for each one. A
+	// relay-services that lacks one is too old, and gets no settings.
+	CONTROL_FEATURES = 0x4df,
 	CONTROL_FOLDER_SIZE = 128,
 	// A client proves that it has an admission token by a MAC over the start of its request.
 	// This is the number of bytes that the MAC covers.
@@ -54,9 +57,7 @@ enum control_type {
 struct control_hello {
 	uint32_t type, version;
 	uint32_t valid_until; // when the signature of the TLS key expires, in seconds since 1970
-	// A bit mask of the optional features that relay-services supports, such as
-	// CONTROL_KNOWS_NAMES. If any bit is set, relay-services also supports forwarded requests.
-	uint32_t forwards;
+	uint32_t features;    // CONTROL_FEATURES
 	// The SHA-256 hash of the public TLS key (SubjectPublicKeyInfo) of relay-services.
 	uint8_t tls_key[32];
 };
@@ -100,11 +101,9 @@ struct control_store {
 };
 static_assert(sizeof(struct control_store) == 8, "crosses a process boundary");
 
-// CONTROL_KNOWS_NAMES is a feature bit in control_hello.forwards: relay-services accepts struct
-// control_link_names.
-enum { CONTROL_KNOWS_NAMES = 2, CONTROL_GROUPS = 16 };
+enum { CONTROL_GROUPS = 16 };
 // The settings of the name service, which is the directory of user names. The control plane sends
-// them before CONTROL_SETTINGS, if relay-services has announced CONTROL_KNOWS_NAMES.
+// them before CONTROL_SETTINGS.
 struct control_names {
 	uint32_t type;
 	// `enabled` is 0 or 1. `asks` is the number of look-ups that one client network may make in
@@ -181,8 +180,8 @@ static_assert((int)SERVICES_COUNTER_COUNT <= (int)SERVICES_COUNTERS_ROOM, "room 
 struct services_report {
 	uint32_t type, version;
 	uint64_t counters[SERVICES_COUNTERS_ROOM];
-	// The program's commit (lib/host/program_version.h); releases up to 0.4 send 0. The answer
-	// to CONTROL_OFF is a report that has only its type and this member.
+	// The program's commit (lib/host/program_version.h). The answer to CONTROL_OFF is a report
+	// that has only its type and this member.
 	uint32_t commit;
 	uint32_t store_works; // 1: it has no fault, so `trouble` can only say that it is full
 	struct {

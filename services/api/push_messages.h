@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Messages about push notifications, between the control plane and the daemon relay-services. They
 // extend the protocol of ../messages.h, on the socket <run>/desk.sock. They are sent only if [push]
-// is enabled and relay-services has announced CONTROL_HELLO_PUSHES in its first message (the
-// hello). So an older release never receives them.
+// is enabled.
 #pragma once
 
 #include "lib/config/push.h"
@@ -11,11 +10,6 @@
 enum {
 	CONTROL_PUSH = 32, // the first of this file's message types, which extend enum control_type
 	CONTROL_PUSH_REPORT,
-	// Feature bit in the hello (control_hello.forwards): relay-services can send pushes.
-	CONTROL_HELLO_PUSHES = 4,
-	// Feature bit in control_hello.forwards: relay-services can save its unsent pushes, so that
-	// they survive its restart. The control plane provides an in-memory file for them.
-	CONTROL_HELLO_BACKLOG = 64,
 	// The most apps that can have a push key. Arrays of this size hold the APNs apps in the
 	// first half, and the FCM apps in the second.
 	PUSH_APPS = 2 * CONFIG_PUSH_APPS,
@@ -24,8 +18,8 @@ enum {
 };
 
 // Gives relay-services the push settings and the keys for APNs and FCM. The control plane sends it
-// before each CONTROL_SETTINGS. If relay-services has announced CONTROL_HELLO_BACKLOG, the message
-// also passes the file for unsent pushes (SCM_RIGHTS).
+// before each CONTROL_SETTINGS. It also passes an in-memory file (SCM_RIGHTS), in which unsent
+// pushes survive a restart of relay-services.
 struct control_push {
 	uint32_t type;
 	struct config_push config;
@@ -70,8 +64,7 @@ struct control_push_report {
 	uint32_t paused_s[PUSH_PLATFORMS];
 	uint64_t waiting[PUSH_PLATFORMS], results[PUSH_PLATFORMS][PUSH_RESULT_COUNT];
 	uint64_t wakes[WAKE_COUNTER_COUNT];
-	// The current fault of each platform (APNs, FCM, Web Push). The size of an entry must stay
-	// as in release 0.3, where the whole entry is one string.
+	// The current fault of each platform (APNs, FCM, Web Push).
 	struct control_push_trouble {
 		// Tells the operator why pushes fail on this platform. Empty if there is no fault.
 		char text[PUSH_TROUBLE_SIZE];

@@ -3,8 +3,7 @@
 // machines that act as one relay, and keep their data in Ceph.
 //
 // The messages extend the protocol of messages.h, on the socket <run>/desk.sock. They are sent only
-// if Ceph is configured ([store] rados) and relay-services has announced CONTROL_HELLO_SITE in its
-// first message (the hello). So an older release never receives them.
+// if Ceph is configured ([store] rados).
 //
 // Most of them concern admission tokens: anonymous single-use tickets that let a client use the
 // relay. The machines track these tokens in Ceph. The control plane opens no IP socket, so
@@ -14,7 +13,6 @@
 #include "lib/net/address.h"
 
 #include <assert.h>
-#include <stddef.h>
 #include <stdint.h>
 
 enum {
@@ -22,12 +20,6 @@ enum {
 	CONTROL_TOKEN_CHANGE,
 	CONTROL_TOKEN_KEYS,
 	CONTROL_TOKEN_CHANGED,
-	// Feature bit in the hello (control_hello.forwards): relay-services supports a store in
-	// Ceph.
-	CONTROL_HELLO_SITE = 8,
-	// Feature bit in the hello (control_hello.forwards): relay-services accepts the members
-	// `entrances` and `own` of struct control_site.
-	CONTROL_HELLO_ENTRANCES = 128,
 	SITE_TOKEN_KEYS = 8,
 	SITE_NAME_SIZE = 128,
 };
@@ -41,9 +33,6 @@ struct control_site {
 	struct net_address own[2]; // this machine's own IPv4 and IPv6 address, as clients see them
 };
 static_assert(sizeof(struct control_site) == 340, "crosses a process boundary");
-// The size of struct control_site without `entrances` and `own`. The control plane sends this short
-// form to an older relay-services, which does not announce CONTROL_HELLO_ENTRANCES.
-enum { CONTROL_SITE_SHORT = offsetof(struct control_site, entrances) };
 
 // The site's keys for issuing admission tokens, oldest first. This struct is also the format in
 // which Ceph stores them, encrypted.

@@ -176,7 +176,7 @@ def _():
             wait_for(lambda: "because [front] metrics also uses it" in str(lab.status()["warnings"]), 10, lab.status)
 
 
-@check("a front that hangs up on longer settings, as release 0.2 does, draws an error and 503")
+@check("a front that hangs up on its settings, as a too old one does, draws an error and 503")
 def _():
     def connect_once():
         with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as sock:
