@@ -7,10 +7,8 @@
 // datagram to the control plane holds exactly one request, and the next one is looked at when the
 // last has been answered. The first request must be ADMIN_HELLO with the right version; anything
 // else before it, an unknown type, or a payload of the wrong size is answered with -EPROTO and
-// closes the connection. So a newer relayctl asks for what an older control plane may not know
-// last, or on a connection of its own. No message names a client or a peer; the addresses in struct
-// admin_status and the prefixes in rules are those that the operator wrote into the configuration
-// or set.
+// closes the connection. No message names a client or a peer; the addresses in struct admin_status
+// and the prefixes in rules are those that the operator wrote into the configuration or set.
 #pragma once
 
 #include "dataplane/api/messages.h"
@@ -22,8 +20,6 @@ enum {
 	ADMIN_VERSION = 1,
 	ADMIN_REQUEST_MAX = 2080, // bytes of a whole request datagram
 	ADMIN_LISTEN_MAX = 16,
-	ADMIN_WARNINGS_MAX = 8,
-	ADMIN_WARNING_SIZE = 192,
 	ADMIN_NO_DEADLINE = 0xFFFFFFFF,
 	// A kind of struct api_counter beside enum api_counter_kind: counts of the TURN core, not
 	// of a worker.
@@ -44,7 +40,7 @@ enum admin_type {
 	ADMIN_STATS,       // stream of struct api_counter
 	ADMIN_PORTS,       // stream of struct api_port
 	ADMIN_WORKERS,     // stream of struct api_worker
-	ADMIN_WARNINGS,    // stream of struct admin_warning; struct admin_status has the first ones
+	ADMIN_WARNINGS,    // stream of struct admin_warning
 	// uid 0, or the control plane's own; -EPERM for others
 	ADMIN_DRAIN = 32,   // struct admin_drain; empty answer
 	ADMIN_UNDRAIN,      // empty answer
@@ -68,10 +64,9 @@ enum admin_type {
 	ADMIN_SERVICE_RUN, // struct admin_words; stream of struct admin_line. -ENOENT: there is no
 			   // such verb; -EPERM: it is for privileged users; others are the verb's
 	ADMIN_SERVICE_TABLE, // struct admin_words; stream of struct admin_table_part; errors as RUN
-	// Earlier versions of relayctl ask for these instead of tables; drain reads the last two.
-	ADMIN_PEERS = 96, // stream of struct admin_peer; for anybody
-	ADMIN_MESH,       // one struct admin_mesh; for anybody
-	ADMIN_CIRCUITS,   // one struct admin_circuits; for anybody
+	// what drain --wait reads
+	ADMIN_MESH = 97, // one struct admin_mesh; for anybody
+	ADMIN_CIRCUITS,  // one struct admin_circuits; for anybody
 };
 
 struct admin_hello {
@@ -179,10 +174,10 @@ struct admin_status {
 	uint16_t stun_first, stun_last; // 0: none
 	uint32_t relay_ports_ipv4;      // 1 + how many of relay_ports_free are of IPv4; 0: not told
 	uint32_t listen_count;
-	uint32_t warning_count;
+	uint32_t reserved;
 	struct net_address listen[ADMIN_LISTEN_MAX];
 	struct admin_registration registration;
-	char warnings[ADMIN_WARNINGS_MAX][ADMIN_WARNING_SIZE];
+	uint8_t reserved_end[1536];
 };
 static_assert(sizeof(struct admin_status) == 2376, "wire");
 

@@ -185,20 +185,6 @@ static void fill_gauges(const struct status_sources *sources, const struct api_g
 	status->hugepages = gauges->hugepages;
 }
 
-// As many as fit, for a relayctl that knows no other way.
-static void fill_warnings(const struct status_sources *sources, struct admin_status *status)
-{
-	struct warnings warnings = {0};
-	status_gather(sources, FACTS_MS, &warnings);
-	while (status->warning_count < warnings.count &&
-		status->warning_count < ADMIN_WARNINGS_MAX) {
-		unsigned i = status->warning_count++;
-		snprintf(status->warnings[i], ADMIN_WARNING_SIZE, "%.*s", ADMIN_WARNING_SIZE - 1,
-			warnings.list[i].text);
-	}
-	warnings_clear(&warnings);
-}
-
 static void tell_status(const struct status_sources *sources, const struct api_gauges *gauges,
 	struct admin_reply *reply)
 {
@@ -210,7 +196,6 @@ static void tell_status(const struct status_sources *sources, const struct api_g
 		if (sources->places[i].service->status)
 			sources->places[i].service->status(
 				sources->places[i].self, gauges, &status);
-	fill_warnings(sources, &status);
 	admin_reply_item(reply, &status, sizeof(status));
 	admin_reply_end(reply, 0);
 }

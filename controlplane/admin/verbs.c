@@ -49,7 +49,6 @@ static const struct verb verbs[] = {
 		ACCESS_ALL},
 	{ADMIN_SERVICE_TABLE, sizeof(struct admin_words), sizeof(struct admin_table_part), true,
 		ACCESS_ALL},
-	{ADMIN_PEERS, 0, sizeof(struct admin_peer), true, ACCESS_ALL},
 	{ADMIN_MESH, 0, sizeof(struct admin_mesh), false, ACCESS_ALL},
 	{ADMIN_CIRCUITS, 0, sizeof(struct admin_circuits), false, ACCESS_ALL},
 };

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Builds the output of `relayctl guard`, the command that shows the relay's flood protection. The
 // tables list the dropped packets by reason, the rate limits, and the block and allow rules.
-//
-// The input may come from another process, so this code must accept any value.
 #pragma once
 
 #include "controlplane/admin/table.h"

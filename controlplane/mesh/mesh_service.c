@@ -342,7 +342,6 @@ static void warn(const void *self, struct warnings *warnings)
 static const struct service_verb verbs[] = {
 	{.name = "peers", .is_table = true, .run = mesh_peers},
 	{.name = "figures", .is_table = true, .run = mesh_tell},
-	{.type = ADMIN_PEERS, .run = mesh_peers},
 	{.type = ADMIN_MESH, .run = mesh_tell},
 	{0},
 };

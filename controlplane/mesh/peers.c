@@ -74,18 +74,14 @@ static void tell(struct question *question, int result)
 	uint64_t now_ms = uv_now(mesh->context->loop);
 	struct admin_table *table = admin_reply_table(question->reply);
 	struct mesh_relay_status relay;
-	if (table)
-		mesh_table_peers(table);
+	mesh_table_peers(table);
 	for (unsigned i = 0; !result && mesh_core_relay(mesh->core, i, now_ms, &relay); i++) {
 		const struct api_trunk *trunk = NULL;
 		for (unsigned k = 0; k < question->count && !trunk; k++)
 			if (memcmp(question->trunks[k].relay_id, relay.id, sizeof(relay.id)) == 0)
 				trunk = &question->trunks[k];
 		const struct admin_peer peer = describe(mesh, &relay, trunk);
-		if (table)
-			mesh_table_peer(table, &peer);
-		else
-			admin_reply_item(question->reply, &peer, sizeof(peer));
+		mesh_table_peer(table, &peer);
 	}
 	admin_reply_end(question->reply, result);
 	free(question->trunks);

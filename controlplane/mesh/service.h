@@ -34,8 +34,7 @@ void mesh_file_close(struct mesh *mesh);
 
 // ---- peers.c ----
 
-// Tells what the core knows of each relay, and what the dataplane counts of its trunk. Answers with
-// a table, or with the structs of ADMIN_PEERS.
+// Tells what the core knows of each relay, and what the dataplane counts of its trunk.
 void mesh_peers(void *self, const struct admin_request *request, struct admin_reply *reply);
 // Tells what this relay knows of the mesh. Answers with a table, or with the struct of ADMIN_MESH.
 void mesh_tell(void *self, const struct admin_request *request, struct admin_reply *reply);

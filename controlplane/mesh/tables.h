@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Builds the output tables of `relayctl peers` and `relayctl mesh`, which describe the other relays
 // that this relay knows.
-//
-// Normally the control plane runs this code. An older control plane sends raw structs instead of
-// tables, and relayctl then runs this code on them. So the code must accept any value in its input.
 #pragma once
 
 #include "controlplane/admin/table.h"

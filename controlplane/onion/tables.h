@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Builds the output table of `relayctl circuits`: statistics of onion routing. The table has only
 // totals, and does not name any circuit or relay.
-//
-// Normally the control plane runs this code. An older control plane sends a raw struct instead of a
-// table, and relayctl then runs this code on it.
 #pragma once
 
 #include "controlplane/admin/table.h"

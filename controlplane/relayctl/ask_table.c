@@ -2,11 +2,10 @@
 // See ask_table.h.
 #include "controlplane/relayctl/ask_table.h"
 
-#include <errno.h>
 #include <stdlib.h>
 
-int relayctl_ask_table(struct relayctl_client *client, const char *path,
-	const struct admin_words *words, struct relayctl_answer *out)
+int relayctl_ask_table(struct relayctl_client *client, const struct admin_words *words,
+	struct relayctl_answer *out)
 {
 	const uint32_t size = sizeof(struct admin_table_part);
 	struct relayctl_list parts = {0};
@@ -15,8 +14,6 @@ int relayctl_ask_table(struct relayctl_client *client, const char *path,
 
 	if (rc == 0)
 		rc = relayctl_answer_parse(parts.items, parts.count * size, &out->table);
-	else if (rc == -EPROTO)
-		rc = relayctl_ask_older(path, words, &out->table);
 	free(parts.items);
 	return rc < 0 ? rc : relayctl_answer_end(out);
 }

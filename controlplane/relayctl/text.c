@@ -183,12 +183,8 @@ void relayctl_clean_status(struct admin_status *status)
 	relayctl_clean_text(status->realm, sizeof(status->realm));
 	relayctl_clean_text(status->controlplane_version, sizeof(status->controlplane_version));
 	relayctl_clean_text(status->dataplane_version, sizeof(status->dataplane_version));
-	for (unsigned i = 0; i < ADMIN_WARNINGS_MAX; i++)
-		relayctl_clean_text(status->warnings[i], sizeof(status->warnings[i]));
 	if (status->listen_count > ADMIN_LISTEN_MAX)
 		status->listen_count = ADMIN_LISTEN_MAX;
-	if (status->warning_count > ADMIN_WARNINGS_MAX)
-		status->warning_count = ADMIN_WARNINGS_MAX;
 }
 
 void relayctl_clean_warnings(struct admin_warning *warnings, size_t count)

@@ -39,7 +39,6 @@ static int fetch_status(const char *path, struct admin_status *status, uint64_t 
 		return rc;
 	rc = relayctl_client_ask(client, ADMIN_STATUS, NULL, 0, status, sizeof(*status));
 	*carried = 0;
-	// An older control plane has neither.
 	if (rc == 0 && relayctl_client_ask(
 			       client, ADMIN_CIRCUITS, NULL, 0, &circuits, sizeof(circuits)) == 0)
 		*carried += (uint64_t)circuits.live[0] + circuits.live[1];

@@ -31,13 +31,13 @@ static int explain_change(const struct relayctl_options *options, const char *te
 }
 
 // Says that a change has not reached the other machines, if this one is in a site.
-static void warn_in_site(const struct relayctl_options *options, struct relayctl_client *client)
+static void warn_in_site(struct relayctl_client *client)
 {
 	const struct admin_words words = {.service = "site", .verb = "show"};
 	struct relayctl_answer answer;
 
 	relayctl_answer_begin(&answer);
-	const bool answered = relayctl_ask_table(client, options->socket, &words, &answer) == 0;
+	const bool answered = relayctl_ask_table(client, &words, &answer) == 0;
 	for (size_t i = 0; answered && i < answer.count; i++)
 		if (strcmp(answer.fields[i].key, "usable") == 0)
 			fputs("relayctl: guard: this has changed only this machine: run the "
@@ -67,7 +67,7 @@ static int change(const struct relayctl_options *options, const struct net_prefi
 	else
 		rc = relayctl_client_ask(client, ADMIN_GUARD_SET, &rule, sizeof(rule), NULL, 0);
 	if (rc >= 0)
-		warn_in_site(options, client);
+		warn_in_site(client);
 	relayctl_client_close(client);
 	guard_prefix_text(prefix, text);
 	if (rc < 0)
@@ -102,9 +102,6 @@ static int explain_user(const struct relayctl_options *options, int error)
 	case -ENOSPC:
 		return relayctl_complain(
 			"guard: the list of blocked users is full: remove some of them");
-	case -ENOENT:
-		return relayctl_complain(
-			"guard: relay-controlplane is too old to block users: restart it");
 	default:
 		return relayctl_client_explain(options->socket, "guard", error);
 	}
@@ -126,7 +123,7 @@ static int change_user(const struct relayctl_options *options)
 		return relayctl_client_explain(options->socket, NULL, rc);
 	rc = relayctl_service_lines(options, client, &words);
 	if (rc >= 0)
-		warn_in_site(options, client);
+		warn_in_site(client);
 	relayctl_client_close(client);
 	return rc < 0 ? explain_user(options, rc) : rc;
 }

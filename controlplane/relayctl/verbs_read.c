@@ -26,25 +26,6 @@ static int fetch_list(const struct relayctl_options *options, const char *verb, 
 	return rc < 0 ? relayctl_client_explain(options->socket, verb, rc) : RELAYCTL_OK;
 }
 
-// All warnings; from a control plane that is too old to list them, those that fit into its status.
-// It closes the connection, so nothing can be asked after this.
-static int fetch_warnings(struct relayctl_client *client, const struct admin_status *status,
-	struct relayctl_list *out)
-{
-	if (relayctl_client_list(client, ADMIN_WARNINGS, sizeof(struct admin_warning), out) == 0)
-		return 0;
-	struct admin_warning *warnings = calloc(ADMIN_WARNINGS_MAX, sizeof(*warnings));
-	if (warnings == NULL)
-		return -ENOMEM;
-	*out = (struct relayctl_list){.items = warnings};
-	while (out->count < status->warning_count && out->count < ADMIN_WARNINGS_MAX) {
-		struct admin_warning *warning = &warnings[out->count];
-		warning->priority = LOG_WARNING;
-		memcpy(warning->text, status->warnings[out->count++], ADMIN_WARNING_SIZE);
-	}
-	return 0;
-}
-
 // The control plane knows of a mistake only after a reload, but the dataplane may have refused the
 // file already, and the next boot will. Returns 0 or -ENOMEM.
 static int add_mistake(const char *mistake, struct relayctl_list *warnings)
@@ -67,15 +48,14 @@ static int add_mistake(const char *mistake, struct relayctl_list *warnings)
 }
 
 // Sets *out to the figures of a service, if the control plane tells them. Returns 0 or -ENOMEM.
-static int fetch_figures(
-	struct relayctl_client *client, const char *path, const char *service, json_t **out)
+static int fetch_figures(struct relayctl_client *client, const char *service, json_t **out)
 {
 	struct admin_words words = {.verb = "figures"};
 	struct relayctl_answer answer;
 
 	snprintf(words.service, sizeof(words.service), "%s", service);
 	relayctl_answer_begin(&answer);
-	int rc = relayctl_ask_table(client, path, &words, &answer);
+	int rc = relayctl_ask_table(client, &words, &answer);
 	if (rc == 0)
 		*out = relayctl_answer_json(&answer);
 	relayctl_answer_free(&answer);
@@ -118,17 +98,17 @@ int relayctl_status(const struct relayctl_options *options)
 		return relayctl_client_explain(options->socket, NULL, rc);
 	rc = relayctl_client_ask(client, ADMIN_STATUS, NULL, 0, &status, sizeof(status));
 	if (rc == 0)
-		rc = fetch_warnings(client, &status, &warnings);
+		rc = relayctl_client_list(
+			client, ADMIN_WARNINGS, sizeof(struct admin_warning), &warnings);
 	if (rc == 0 && options->mistake != NULL)
 		rc = add_mistake(options->mistake, &warnings);
-	// An older control plane has none of these.
-	if (rc == 0 && relayctl_client_list(client, ADMIN_SERVICE_LINES, sizeof(struct admin_line),
-			       &lines) == -ENOMEM)
-		rc = -ENOMEM;
+	if (rc == 0)
+		rc = relayctl_client_list(
+			client, ADMIN_SERVICE_LINES, sizeof(struct admin_line), &lines);
 	if (rc == 0 && options->json)
-		rc = fetch_figures(client, options->socket, "mesh", &mesh);
+		rc = fetch_figures(client, "mesh", &mesh);
 	if (rc == 0 && options->json)
-		rc = fetch_figures(client, options->socket, "registration", &rooms);
+		rc = fetch_figures(client, "registration", &rooms);
 	const uint64_t table_size =
 		rc == 0 && options->json ? fetch_table_size(client, &status) : 0;
 	relayctl_client_close(client);

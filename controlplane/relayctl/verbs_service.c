@@ -60,7 +60,7 @@ static int print_table(const struct relayctl_options *options, struct relayctl_c
 	struct relayctl_answer answer;
 
 	relayctl_answer_begin(&answer);
-	int rc = relayctl_ask_table(client, options->socket, words, &answer);
+	int rc = relayctl_ask_table(client, words, &answer);
 	if (rc == 0 && options->json)
 		rc = relayctl_json_answer(relayctl_answer_json(&answer));
 	else if (rc == 0)
@@ -84,7 +84,6 @@ int relayctl_service(const struct relayctl_options *options)
 	int rc = relayctl_client_open(options->socket, &client);
 	if (rc < 0)
 		return relayctl_client_explain(options->socket, NULL, rc);
-	// Lines first, because an older control plane ends the connection when asked for a table.
 	rc = relayctl_service_lines(options, client, runs ? &words : NULL);
 	if (rc == -ENOENT && runs)
 		rc = print_table(options, client, &words);

@@ -33,7 +33,6 @@ static int print(const struct relayctl_options *options, const struct relayctl_a
 {
 	json_t *object = relayctl_answer_json(answer);
 	const json_int_t faults = json_integer_value(json_object_get(object, "faults"));
-	// A control plane of release 0.3 tells only "fit".
 	const bool is_fit = json_is_true(json_object_get(object, "fit"));
 	const bool is_usable = is_fit || json_is_true(json_object_get(object, "usable"));
 	const bool passes =
@@ -61,7 +60,7 @@ int relayctl_site(const struct relayctl_options *options)
 	if (rc < 0)
 		return relayctl_client_explain(options->socket, NULL, rc);
 	relayctl_answer_begin(&answer);
-	rc = relayctl_ask_table(client, options->socket, &words, &answer);
+	rc = relayctl_ask_table(client, &words, &answer);
 	relayctl_client_close(client);
 	rc = rc < 0 ? relayctl_client_explain(options->socket, "site", rc)
 		    : print(options, &answer);

@@ -516,7 +516,6 @@ static void test_cleaning(void **state)
 	relayctl_clean_warnings(&warning, 1);
 	assert_int_equal(strlen(warning.text), sizeof(warning.text) - 1);
 	assert_int_equal(status.listen_count, ADMIN_LISTEN_MAX);
-	assert_int_equal(status.warning_count, ADMIN_WARNINGS_MAX);
 	assert_int_equal(strlen(status.name), sizeof(status.name) - 1);
 	assert_int_equal(status.name[0], '?');
 	FILE *out = begin();

@@ -29,7 +29,6 @@
 enum play {
 	PLAY_SERVING,
 	PLAY_NO_DATAPLANE,
-	PLAY_OLDER,     // it has no ADMIN_SERVICE_TABLE
 	PLAY_CANCELLED, // draining is ended by somebody else
 };
 
@@ -54,7 +53,7 @@ static void provide_status(void *context, struct admin_reply *reply)
 	admin_reply_end(reply, 0);
 }
 
-enum { MANY_WARNINGS = 30 }; // more than struct admin_status has room for
+enum { MANY_WARNINGS = 30 };
 
 static void provide_warnings(void *context, struct admin_reply *reply)
 {
@@ -140,38 +139,9 @@ static void provide_reload(void *context, bool check, struct admin_reply *reply)
 	admin_reply_end(reply, 0);
 }
 
-// Answers with the struct that a table is made of. Text in it is not terminated.
-static void provide_struct(uint32_t type, struct admin_reply *reply)
-{
-	struct admin_peer peer = {.id = {0xab, 0xcd},
-		.name = "west\x1b[2J",
-		.kind = ADMIN_PEER_PROVEN,
-		.way = ADMIN_WAY_DIRECT,
-		.state = 3,
-		.round_trip_us = 2500,
-		.since_ms = 61000,
-		.sent_bytes = 1200};
-	const struct admin_mesh mesh = {.mode = 1, .trunks = 2, .gossip_bytes = 3400};
-	const struct admin_circuits circuits = {.most = 9000, .live = {4}, .boxes = {[3] = 1234}};
-	const struct api_guard_limits limits = {.reply_bytes = 5000};
-
-	memset(peer.region, 'r', sizeof(peer.region));
-	if (type == ADMIN_PEERS)
-		admin_reply_item(reply, &peer, sizeof(peer));
-	else if (type == ADMIN_MESH)
-		admin_reply_item(reply, &mesh, sizeof(mesh));
-	else if (type == ADMIN_CIRCUITS)
-		admin_reply_item(reply, &circuits, sizeof(circuits));
-	else if (type == ADMIN_GUARD_LIMITS)
-		admin_reply_item(reply, &limits, sizeof(limits));
-	admin_reply_end(reply, 0);
-}
-
 // Answers with as many guests as the argument says, or with a row that has no table.
 static int provide_table(const struct admin_request *request, struct admin_table *table)
 {
-	if (play == PLAY_OLDER)
-		return -EPROTO;
 	if (strcmp(request->words.verb, "nonsense") == 0) {
 		admin_table_row(table, NULL);
 		return 0;
@@ -194,10 +164,7 @@ static void provide_service(
 
 	(void)context;
 	if (request->type < ADMIN_SERVICE_LINES || request->type > ADMIN_SERVICE_TABLE) {
-		if (play == PLAY_OLDER)
-			provide_struct(request->type, reply);
-		else
-			admin_reply_end(reply, -EOPNOTSUPP);
+		admin_reply_end(reply, -EOPNOTSUPP);
 		return;
 	}
 	admin_reply_of(reply, "hello");
@@ -392,30 +359,6 @@ static void test_tables_are_shown_without_being_known(void **state)
 	assert_int_equal(RUN(relayctl_service, WORDS("hello", "nonsense")), RELAYCTL_FAILED);
 	assert_string_equal(output, "");
 	assert_says(errors, "Bad message");
-}
-
-static void test_tables_of_an_older_control_plane(void **state)
-{
-	(void)state;
-	start(PLAY_OLDER);
-	assert_int_equal(RUN(relayctl_service, WORDS("mesh", "peers")), RELAYCTL_OK);
-	assert_string_equal(output,
-		"PEER      NAME      REGION                           KIND    WAY         SINCE"
-		"  ROUND TRIP  LOSS    SENT  RECEIVED  TROUBLE\n"
-		"abcd0000  west?[2J  rrrrrrrrrrrrrrrrrrrrrrrrrrrrrrr  proven  direct  1 min 1 s"
-		"      2.5 ms     -  1.2 kB  0 B\n");
-	assert_int_equal(RUN(relayctl_service, WORDS("mesh", "figures")), RELAYCTL_OK);
-	assert_says(output, "\ngossip        3.4 kB a minute\n");
-	assert_int_equal(RUN(relayctl_status, .json = true), RELAYCTL_OK);
-	assert_says(output, "\"mesh\": {\n    \"mode\": \"closed\",\n    \"public\": false,\n");
-	assert_int_equal(RUN(relayctl_service, WORDS("onion", "circuits")), RELAYCTL_OK);
-	assert_says(output, "\nboxes dropped: too many a second  1234\n");
-	assert_int_equal(RUN(relayctl_guard), RELAYCTL_OK);
-	assert_says(output, "\n\nLimits, per second\nbytes of replies to one network               "
-			    "    5,000\n");
-	assert_says(output, "\n\nRules: none\n");
-	assert_int_equal(RUN(relayctl_service, WORDS("hello", "guests")), RELAYCTL_USAGE);
-	assert_says(errors, "no service of the relay knows this command: hello guests");
 }
 
 static void test_verbs_that_a_service_refuses(void **state)
@@ -627,26 +570,6 @@ static void test_nonsense_is_no_answer(void **state)
 	}
 }
 
-// It answers the status, knows no list of warnings, and closes the connection.
-static void test_an_older_control_plane(void **state)
-{
-	struct __attribute__((packed)) {
-		struct api_header header;
-		struct admin_status status;
-	} answer = {{2, ADMIN_STATUS, sizeof(answer.status)},
-		{.name = "older",
-			.state = ADMIN_STATE_SERVING,
-			.warning_count = 2,
-			.warnings = {"one of two", "two of two"}}};
-
-	(void)state;
-	answer_with(&answer, sizeof(answer));
-	assert_int_equal(RUN(relayctl_status), RELAYCTL_OK);
-	assert_says(output, "older");
-	assert_says(output, "warning         one of two\nwarning         two of two\n");
-	assert_string_equal(errors, "");
-}
-
 static int make_folder(void **state)
 {
 	(void)state;
@@ -674,7 +597,6 @@ int main(void)
 		PLAYED(test_all_warnings_are_told),
 		PLAYED(test_services_are_shown_without_being_known),
 		PLAYED(test_tables_are_shown_without_being_known),
-		PLAYED(test_tables_of_an_older_control_plane),
 		PLAYED(test_verbs_that_a_service_refuses),
 		PLAYED(test_top_measures_rates),
 		PLAYED(test_reload),
@@ -686,7 +608,6 @@ int main(void)
 		PLAYED(test_without_a_dataplane),
 		PLAYED(test_without_a_control_plane),
 		PLAYED(test_nonsense_is_no_answer),
-		PLAYED(test_an_older_control_plane),
 	};
 
 	return cmocka_run_group_tests(tests, make_folder, remove_folder);
