@@ -13,13 +13,7 @@
 #include <stdlib.h>
 #include <time.h>
 
-enum {
-	SPACE_MS = 5000,
-	TRIES = 8,
-	PROBES = 16,
-	SPLIT_BEATS = 10,
-	EPOCHS_AHEAD = SERVICES_CHUNK_EPOCHS + 4
-};
+enum { SPACE_MS = 5000, TRIES = 8, PROBES = 16, EPOCHS_AHEAD = SERVICES_CHUNK_EPOCHS + 4 };
 
 // ---- attaching ----
 
@@ -348,7 +342,7 @@ static int beat(struct ceph_store *store, bool *has_site, bool *has_spare, char 
 	struct site_progress progress;
 	int verdict = clocks_exchange(clocks, &store->pool, store->config.epochs);
 	store->trusted_now = verdict == CLOCK_TRUSTED && !clocks->uses_spare ? now : 0;
-	store->may_split = store->trusted_now != 0 && clocks->splitting_beats >= SPLIT_BEATS;
+	store->may_split = store->trusted_now != 0;
 	if (verdict == -EAGAIN && clocks->trusted_ms != 0 && clocks->doubted_ms == 0 &&
 		!store->closing && answers_partly(store))
 		verdict = CLOCK_TRUSTED;

@@ -113,8 +113,8 @@ enum clock_verdict clocks_judge(struct clocks *clocks, uint32_t now_s, uint64_t 
 
 // ---- the object ----
 
-// Returns the key under which a machine that knows splits repeats its entry. Release 0.3 ignores
-// this key, so the copy differs after a downgrade.
+// Returns the key under which a machine repeats its entry. Release 0.5 splits no object unless each
+// entry has this copy.
 static const char *copy_key(const char *id, char out[static TRANSACTION_KEY_SIZE])
 {
 	snprintf(out, TRANSACTION_KEY_SIZE, "~%.*s", CLOCKS_ID_SIZE - 1, id);
@@ -127,15 +127,6 @@ static void set_entry(
 	char key[TRANSACTION_KEY_SIZE];
 	transaction_set(transaction, id, entry, size);
 	transaction_set(transaction, copy_key(id, key), entry, size);
-}
-
-static bool knows_splits(const struct transaction *transaction, const struct clock_member *member)
-{
-	char key[TRANSACTION_KEY_SIZE];
-	const struct transaction_value copy =
-		transaction_value(transaction, copy_key(member->id, key));
-	return copy.size == sizeof(member->entry) &&
-	       memcmp(copy.bytes, &member->entry, copy.size) == 0;
 }
 
 static void note_silence(const struct clocks *clocks, struct clock_member *member)
@@ -155,7 +146,6 @@ static void take_entries(struct clocks *clocks, const struct transaction *transa
 {
 	struct clock_member read[CLOCKS_MAX] = {0};
 	struct clock_entry own = {0};
-	bool all_split = true;
 	unsigned count = 0;
 	for (unsigned i = 0; i < transaction->count && i < CLOCKS_MAX; i++) {
 		const struct transaction_key *key = &transaction->keys[i];
@@ -168,12 +158,10 @@ static void take_entries(struct clocks *clocks, const struct transaction *transa
 		memcpy(read[count].id, key->key, CLOCKS_ID_SIZE);
 		memcpy(&read[count].entry, key->value.bytes, sizeof(own));
 		note_silence(clocks, &read[count]);
-		all_split &= knows_splits(transaction, &read[count]);
 		count++;
 	}
 	memcpy(clocks->others, read, sizeof(read));
 	clocks->count = count;
-	clocks->splitting_beats = all_split ? clocks->splitting_beats + 1 : 0;
 	// The entry of an earlier process counts. An operator who removes the object resets it.
 	if (clocks->own.beats == 0 || own.beats == 0) {
 		clocks->own = own;

@@ -26,10 +26,9 @@ struct clock_member {
 struct clocks {
 	char id[CLOCKS_ID_SIZE]; // our key
 	struct clock_entry own;
-	uint64_t trusted_ms;      // jobs_now_ms at own.trusted; 0: that was an earlier process
-	uint64_t doubted_ms;      // since when the clock is not trusted; 0: it is
-	unsigned splitting_beats; // in a row in which all machines knew LAYOUT_FORMAT_SPLIT
-	bool uses_spare; // which lacks the machines of release 0.3, so nothing may expire by it
+	uint64_t trusted_ms; // jobs_now_ms at own.trusted; 0: that was an earlier process
+	uint64_t doubted_ms; // since when the clock is not trusted; 0: it is
+	bool uses_spare;     // which may lack machines, so nothing may expire by it
 	unsigned count;
 	struct clock_member others[CLOCKS_MAX];
 };

@@ -63,7 +63,7 @@ struct ceph_store {
 	atomic_bool site_answers;  // and the object `site`
 	atomic_bool knows_tokens;  // and `site` or its spare
 	atomic_uint wide_month;    // SITE_WIDE_MONTH
-	atomic_bool may_split;     // all machines know LAYOUT_FORMAT_SPLIT
+	atomic_bool may_split;     // the clock was trusted at the last beat
 	atomic_uint recent;        // machines of the last EVENTS_KEPT_S
 	atomic_bool is_outvoted;   // by the last verdict on the clock
 	_Atomic int64_t offset_ms; // of the trusted clock against jobs_now_ms
