@@ -55,6 +55,17 @@ def _():
         assert done.returncode != 0 and word in done.stderr, done.stderr
 
 
+@check("an upgrade from release 0.5 changes nothing until the values decide on native clients")
+def _():
+    for decision in "config.registration.enabled=true", "config.registration.enabled=false", "config.turn.enabled=false":
+        helm()
+        run("kubectl annotate configmap relay-blocks blindrelay/native-checked-")
+        before = run("kubectl get daemonset relay -o jsonpath={.spec}")
+        assert "config.registration.enabled=true" in helm("drainSeconds=7", fails=True)
+        expect("the DaemonSet", run("kubectl get daemonset relay -o jsonpath={.spec}"), before)
+        helm(decision)
+
+
 @check("a long number as a user's name is blocked exactly, or helm asks for quotes")
 def _():
     def render(name, fails=False):

@@ -249,31 +249,17 @@ def reload(text):
 CONFIG = pathlib.Path(machine.path("/etc/blindrelay/blindrelay.conf"))
 
 
-@lab.check("a stranger is served only after setup --native, and an upgrade keeps such clients")
+@lab.check("a stranger is served only after setup --native")
 def _():
-    def upgrade():
-        script = (lab.ROOT / "scripts/packaging/debian/blindrelay.postinst").read_text()
-        function = re.search(r"(?ms)^keep_native_clients\(\).*?^}", script)[0]
-        done = machine.run("/bin/sh", "-ec", f"PATH={lab.LAB_BIN}:$PATH; {function}; keep_native_clients")
-        expect(f"postinst: {done.stderr}", done.returncode, 0)
-        return "was added" in done.stderr
-
     plain, stranger = CONFIG.read_text(), native_lab.device()
     expect("after setup", is_served(stranger), False)
     lab.wait_for(lambda: not is_served(stranger) and machine.warns("[registration] enabled"), 30, "the warning")
-    expect("an upgrade without native clients", (upgrade(), CONFIG.read_text()), (False, plain))
     for _ in range(2):
         expect("setup --native", machine.run("relayctl", "setup", "--native", "--replace").returncode, 0)
     reload(CONFIG.read_text())
     expect("REGISTER", native_lab.kind_of(stranger.register()), "REGISTERED")
     stranger.withdraw()
-    CONFIG.write_text(closed := plain + "[registration]\nenabled = no\n")
-    expect("an upgrade after the operator's no", (upgrade(), CONFIG.read_text()), (False, closed))
-    CONFIG.write_text(plain)
-    expect("two upgrades with native clients", [upgrade(), upgrade()], [True, False])
-    reload(CONFIG.read_text())
-    expect("after the upgrade", is_served(stranger), True)
-    reload(closed)
+    reload(plain + "[registration]\nenabled = no\n")
 
 
 @lab.check("the commands that credential and the pages print work with that file")

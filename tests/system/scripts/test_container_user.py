@@ -71,6 +71,22 @@ def _():
     expect("the exit status with another value", Container(0, node="true").process.wait(30), 1)
 
 
+@check("with a volume of release 0.5, it starts only if the operator's own file decides on native clients")
+def _():
+    config, automatic, log = ROOT / "state/config/blindrelay.conf", ROOT / "state/config/automatic", FOLDER / "log"
+    plain = config.read_text()
+    automatic.rename(FOLDER / "automatic")
+    (ROOT / "state/relay/native-checked").unlink()
+    with log.open("w") as file:
+        expect("the exit status", Container(0, file).process.wait(30), 1)
+    expect("the message and the file", ("section [registration]" in log.read_text(), config.read_text()), (True, plain))
+    config.write_text(plain + "[registration]\nenabled = yes\n")
+    with Container(0) as relay:
+        expect("the native protocol", json.loads(relay.ask("-j", "status"))["registration"]["enabled"], True)
+    config.write_text(plain)
+    (FOLDER / "automatic").rename(automatic)
+
+
 @check("it serves on the socket port, and SIGTERM waits for the last call")
 def _():
     with Container(600) as relay:

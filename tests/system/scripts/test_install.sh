@@ -248,7 +248,7 @@ if [ "$(id -u)" = 0 ] && unshare -m true 2>/dev/null; then
 		unshare -mn bash -c '
 			reserved=/proc/sys/net/ipv4/ip_local_reserved_ports
 			echo 8080,50000-50009 >$reserved
-			mount -t tmpfs none /etc && PREFIX=$1/machine scripts/install-files >/dev/null &&
+			mount -t tmpfs none /var/lib && mount -t tmpfs none /etc && PREFIX=$1/machine scripts/install-files >/dev/null &&
 				cat /etc/blindrelay/blindrelay.conf >"$1/machine.conf.$2" || exit 1
 			[ "$(cat $reserved)" = 3480-3495,8080,49152-65535 ] || { echo "reserved: $(cat $reserved)"; exit 1; }
 			grep -qx 1 /proc/sys/net/ipv4/tcp_no_metrics_save || { echo "the kernel still lists TCP clients"; exit 1; }

@@ -29,7 +29,9 @@ def install(path, text):
 
 
 install(UPGRADE, (lab.ROOT / "scripts/relay-upgrade").read_text())
-install(PREFIX / "share/blindrelay/make-way-for-front", (lab.ROOT / "scripts/install.d/make-way-for-front").read_text())
+for name in "make-way-for-front", "keep-native-clients":
+    install(PREFIX / "share/blindrelay" / name,
+            (lab.ROOT / "scripts/install.d" / name).read_text().replace("/etc/blindrelay/blindrelay.conf", lab.LAB_CONFIG))
 restart_lab.install(PREFIX / "sbin", "relay-front")
 RULE = (lab.ROOT / "scripts/install.d/needrestart").read_text().replace("@PREFIX@", str(PREFIX))
 for name in DAEMONS:
