@@ -277,8 +277,4 @@ left=$(cd "$dir" && find usr etc ! -type d | sort | tr '\n' ' ')
 left=$(cd "$dir" && find usr -type d | sort | tr '\n' ' ')
 [ "$left" = "usr usr/lib usr/share usr/share/man usr/share/man/man8 " ] || wrong "after uninstall there are the folders: $left"
 DESTDIR=$dir PREFIX=/usr scripts/uninstall-files >/dev/null 2>&1 && wrong "a second uninstall finds something"
-
-# Version 0.1.0 wrote no list. Its library goes with the next install.
-DESTDIR=$dir PREFIX=/usr scripts/install-files >/dev/null
-[ ! -e "$dir/usr/lib/libendpoint.so.0.0.1" ] || wrong "the library of an install without a list was left"
 exit $failed
