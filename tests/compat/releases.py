@@ -1,6 +1,6 @@
 #!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""The programs of each release, built from the history, meet those of today: make test-long T=releases.
+"""The programs of the last release, built from the history, meet those of today: make test-long T=releases.
 
     a --+-- relay 1, of today --+-- b        a and b run either relaycall, at either relay
         |        || trunk       |
@@ -14,7 +14,6 @@ import json
 import os
 import pathlib
 import subprocess
-import sys
 import tempfile
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -23,35 +22,28 @@ import lab  # noqa: E402
 import native  # noqa: E402
 import native_lab  # noqa: E402
 import pairs  # noqa: E402
-from fixtures import mesh_lab, room_member  # noqa: E402
+from fixtures import mesh_lab  # noqa: E402
 from fixtures.push_provider import Device, Provider  # noqa: E402
 from lab import expect  # noqa: E402
 
-WITHOUT_TRUNKS = "7c0f666"
-RELEASES = WITHOUT_TRUNKS, "83f1c05", "24132ca", "0fc4315", "de1d768", "8536b5b"
 FAR, ID_BYTES = 2, 16  # data by address for another relay: its version, and the relay's id before the payload
 
-if "LAB_DIR" not in os.environ and "RELEASE" not in os.environ:
-    codes = [subprocess.call([__file__, *sys.argv[1:]], env=dict(os.environ, RELEASE=commit)) for commit in RELEASES]
-    sys.exit(1 if any(codes) else 0)
-RELEASE = os.environ["RELEASE"]
+RELEASE = os.environ.get("RELEASE", "8536b5b")
 SAME_SOURCE = RELEASE == "debian13"
-if "LAB_DIR" not in os.environ:
+if "TREE" not in os.environ:
     os.environ["TREE"] = subprocess.check_output([HERE / "build", RELEASE], text=True).strip()
 TREE = os.environ["TREE"]
-WITH_LETTERS = {"front_lines": "enabled = yes", "services_lines": "enabled = yes"} if RELEASE not in RELEASES[:2] else {}
-pairs.enter("a=cone b=cone", relays=2, tables="usual", **WITH_LETTERS)
+pairs.enter("a=cone b=cone", relays=2, tables="usual", front_lines="enabled = yes", services_lines="enabled = yes")
 BUILDS = {"today": lab.LAB_BIN, RELEASE: f"{TREE}/build/bin"}
 RELAYS = {"today": pairs.relay(1), RELEASE: pairs.relay(2)}
 
 
 def start_released_relay():
-    daemons = (["services", "front"] if WITH_LETTERS else []) + ["controlplane", "dataplane"]
+    daemons = "services", "front", "controlplane", "dataplane"
     RELAYS[RELEASE].shell("; ".join(f"lab_stop {name} TERM" for name in daemons))
     os.environ["LAB_BIN"] = BUILDS[RELEASE]
     RELAYS[RELEASE].start()
-    if WITH_LETTERS:
-        RELAYS[RELEASE].shell("lab_services_start; lab_front_start")
+    RELAYS[RELEASE].shell("lab_services_start; lab_front_start")
     os.environ["LAB_BIN"] = BUILDS["today"]
     folder = lab.ROOT / "build/debian13/bin" if SAME_SOURCE else BUILDS[RELEASE]
     for name in daemons:
@@ -62,6 +54,7 @@ def start_released_relay():
 def meet(relay, caller, callee):
     """Has two people with new identities talk by the relay and directly, and send a line."""
     new_people(relay, a=caller, b=callee)
+    finish(calls.Run("b", "contacts", "add", "a", calls.CARDS["a"]))  # a stranger's call stays on the relay
     for path, options in ("relay", ["--relay-only"]), ("direct", []):
         answering = calls.answer("b", "--once", "--in", "tone", "--out", "none")
         calling = calls.call("a", "b", "--in", "tone", "--out", "none", *options)
@@ -75,10 +68,8 @@ def meet(relay, caller, callee):
     sent = calls.Run("a", "send", calls.CARDS["b"], "--text", "across releases")
     expect(f"exits of send and listen: {sent.errors()}", (sent.wait(20), listening.wait(20)), (0, 0))
     assert "across releases" in str(listening.events), listening.events
-    if SAME_SOURCE:
-        send_file()
-    if WITH_LETTERS:
-        send_letter()
+    send_file()
+    send_letter()
 
 
 def finish(run):
@@ -90,7 +81,6 @@ def finish(run):
 def send_file():
     file = pathlib.Path(calls.path("file"))
     file.write_bytes(os.urandom(8_000_000))
-    finish(calls.Run("b", "contacts", "add", "a", calls.CARDS["a"]))
     listening = calls.Run("b", "listen", "--once", "--dir", tempfile.mkdtemp(dir=lab.LAB_DIR))
     listening.event("registered")
     expect("the file's path", finish(calls.Run("a", "send", calls.CARDS["b"], file))[0]["way"], "direct")
@@ -100,42 +90,11 @@ def send_file():
 
 def send_letter():
     finish(calls.Run("b", "mail"))  # leaves prekeys
-    finish(calls.Run("b", "contacts", "add", "a", calls.CARDS["a"]))
     for text in "while you were away", "and once more":
         finish(calls.Run("a", "send", calls.CARDS["b"], "--later", "--text", text))
         expect("the letter", [event["text"] for event in finish(calls.Run("b", "mail")) if "text" in event], [text])
     finish(calls.Run("a", "mail"))
     expect("receipts", [line["state"] for line in finish(calls.Run("a", "sent")) if "state" in line], ["received"] * 2)
-
-
-def return_to_release():
-    """Has b use the release, upgrade, and go back. Each end sends a file to the other."""
-    def exchange(build):
-        calls.BUILDS["b"], codes, flags = BUILDS[build], [], []
-        for sender, receiver in "ab", "ba":
-            folder = pathlib.Path(tempfile.mkdtemp(dir=lab.LAB_DIR))
-            listening = calls.Run(receiver, "listen", "--dir", folder)
-            listening.event("registered")
-            sending = calls.Run(sender, "send", receiver, file, "--timeout", 30)
-            codes.append(sending.wait(60))
-            listening.interrupt()
-            listening.wait(20)
-            files = {came.name: came.read_bytes() for came in folder.iterdir()}
-            expect("files", files, {} if codes[-1] else {file.name: content})
-            events = (sending if sender == "a" else listening).events
-            flags += [event["post_quantum"] for event in events if "post_quantum" in event]
-        return codes, flags
-
-    file, content = pathlib.Path(calls.path("report")), os.urandom(50_000)
-    file.write_bytes(content)
-    meet(RELAYS["today"], "today", RELEASE)
-    for who, whom in "ab", "ba":
-        finish(calls.Run(who, "contacts", "add", whom, calls.CARDS[whom]))
-    expect("before the upgrade", exchange(RELEASE), ([0, 0], [False, False]))
-    expect("after it", exchange("today"), ([0, 0], [True, True]))
-    expect("after the downgrade", exchange(RELEASE), ([4, 1], []))
-    finish(calls.Run("a", "contacts", "accept", "b", calls.CARDS["b"]))
-    expect("after contacts accept", exchange(RELEASE), ([0, 0], [False, False]))
 
 
 def send_by_trunk():
@@ -155,14 +114,6 @@ def send_by_trunk():
         sender.send_raw(native.by_address(sender.cookie, receiver.address, payload, 8, version=FAR))
         came = receiver.receive(lambda message: message.get("payload") == b"by the trunk", 10)
         assert came, f"nothing came from relay {here.number}"
-
-
-def refuse_far_room():
-    for here, there, reason in ("today", RELEASE, room_member.RELAY_UNKNOWN), (RELEASE, "today", native.MALFORMED):
-        client = native.Client(pairs.host("a").udp(), (RELAYS[here].address4, 3478))
-        client.register()
-        member = room_member.Member(client, client.owner, relay=base64.b64decode(RELAYS[there].key())[:ID_BYTES])
-        expect(f"refusal at the relay of {here}", member.refusal, reason)
 
 
 def new_people(relay, **builds):
@@ -189,40 +140,11 @@ def wake_for_released_sender():
     assert "wake up" in str(finish(calls.Run("b", "wake", "push", device.next().payload)))
 
 
-def ask_released_relay():
-    new_people(RELAYS[RELEASE], a="today", b="today")
-    for words, reason in (("name", "claim", "bob"), "does not offer names"), (("wake", "key"), "sends no push notifications"), \
-            (("call", "@bob", "--in", "tone", "--out", "none"), "does not offer names"):
-        run = calls.Run("b", *words)
-        assert run.wait(60) == 3 and reason in run.errors(), run.errors()
-    expect("a call to an absent user", calls.call("a", "b", "--in", "tone", "--out", "none").wait(60), 4)
-    send_letter()
-
-
-def reload_with_released_dataplane():
-    relay = RELAYS[RELEASE]
-    relay.shell("lab_stop controlplane TERM; lab_controlplane_start; lab_wait 30 status lab_ctl status")
-    for lines, advised in ("[peers]\ndeny = 11.9.0.0/16\n", True), ("", False), ("[turn]\nenabled = no\n", True):
-        with open(relay.directory / "blindrelay.conf", "a", encoding="utf-8") as file:
-            file.write(lines)
-        done = relay.ctl("reload")
-        expect(done.stdout + done.stderr, (done.returncode, "too old" in done.stdout), (0, advised))
-
-
 start_released_relay()
 for home, one, another in itertools.product(BUILDS, repeat=3):
     if RELEASE in (home, one, another):
         lab.check(f"at a relay of {home}, relaycall of {one} reaches that of {another}")(
             lambda home=home, one=one, another=another: meet(RELAYS[home], one, another))
-if WITH_LETTERS:
-    lab.check(f"a letter from relaycall of {RELEASE} wakes a device")(wake_for_released_sender)
-if RELEASE == "24132ca":
-    lab.check(f"relaycall says that a relay of {RELEASE} has no names and wakes no device")(ask_released_relay)
-if RELEASE != WITHOUT_TRUNKS:
-    lab.check(f"a trunk joins a relay of today and one of {RELEASE}, both ways")(send_by_trunk)
-if RELEASE == "0fc4315":
-    lab.check(f"a room across a trunk with {RELEASE} is refused, both ways")(refuse_far_room)
-if RELEASE in RELEASES[:3]:
-    lab.check(f"a contact that returns to {RELEASE} is refused until its card is accepted")(return_to_release)
-    lab.check(f"reload says that a dataplane of {RELEASE} keeps live channels")(reload_with_released_dataplane)
+lab.check(f"a letter from relaycall of {RELEASE} wakes a device")(wake_for_released_sender)
+lab.check(f"a trunk joins a relay of today and one of {RELEASE}, both ways")(send_by_trunk)
 lab.run_checks()

@@ -1,9 +1,8 @@
 #!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Calls by UDP and TLS outlast an upgrade from release 0.4 and its rollback, on a NIC that steers by RSS:
+"""Calls by UDP and TLS outlast an upgrade from the last release and its rollback, on a NIC that steers by RSS:
 make test-long T=releases. system/fixtures/nic_lab.py has the topology.
 
-The two versions give the NIC different keys and tables. So packets of running calls come to other workers afterwards.
 TREE names a tree in which the release is built already.
 """
 import concurrent.futures
@@ -22,10 +21,10 @@ from fixtures.deployed_calls import DeployedCall  # noqa: E402
 from fixtures.front_lab import Stream  # noqa: E402
 from lab import expect  # noqa: E402
 
-TREE = os.environ.get("TREE") or subprocess.check_output([HERE / "build", "de1d768"], text=True).strip()
+TREE = os.environ.get("TREE") or subprocess.check_output([HERE / "build", "8536b5b"], text=True).strip()
 TODAY, RELEASED = nic_lab.BIN, pathlib.Path(TREE, "build/bin")
 BY_UDP, BY_TLS = 40, 16  # the audit of the steering fails at 16 wrong flows
-ROWS = ("ice", 4, 4), ("i40e", 11, 4), ("ice", 16, 4), ("iavf", 4, 6)
+ROWS = ("ice", 4, 4), ("iavf", 4, 6)
 
 
 class Relay(nic_lab.Relay):
@@ -56,7 +55,7 @@ class Relay(nic_lab.Relay):
         """Replaces the daemons in the order of the package and the manual."""
         nic_lab.BIN = programs
         self.restart("controlplane")
-        if oldest_front:  # as make-way-for-front does
+        if oldest_front:  # as make-way-for-front does for a third version
             end(oldest_front, signal.SIGTERM)
         expect(f"relay-front --replace: {self.log()}", self.start_front("--replace").wait(), 0)
         self.restart("dataplane")
@@ -110,7 +109,7 @@ def under_media(calls, function, *arguments):
 def change_to(programs, relay, family, draw, udp, tls, oldest_front=None):
     """Returns the calls that have begun afterwards."""
     under_media(udp + tls, relay.install, programs, oldest_front)
-    assert go_on(relay, udp) > 0, "no packet comes to another worker, so this test proves nothing"
+    expect("packets of running calls at other workers", go_on(relay, udp), 0)
     go_on(relay, tls)
     new_udp, new_tls = begin_calls(relay, family, draw)
     expect("packets of new calls at other workers", go_on(relay, new_udp), 0)
@@ -130,7 +129,7 @@ def add_check(profile, workers, family):
             udp, tls = begin_calls(relay, family, draw)
             expect("the method, and packets at other workers", (relay.method(family), go_on(relay, udp)), ("rss", 0))
             new_udp, new_tls = change_to(TODAY, relay, family, draw, udp, tls)
-            # At most two fronts run, and one of release 0.4 cannot come back. So its calls end, as the manual says.
+            # At most two fronts run. test_upgrade_local.py lets the oldest one come back; here it ends with its calls.
             change_to(RELEASED, relay, family, draw, udp + new_udp, new_tls, first_front)
             assert all(call.client.sock.ended.wait(20) for call in tls), "a connection has outlived its front"
 

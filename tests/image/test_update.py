@@ -91,17 +91,12 @@ def test_an_earlier_release_updates_with_its_state(machine):
     run("cp", "--sparse=always", os.environ["OLD"], machine.disk)
     old = Versions(machine)
     node = files_of_node(machine.folder)
-    for name in "fullchain.pem", "privkey.pem":
-        (files / name).write_text(node[name])
     machine.fill_stick(node)
     connect(machine, "virtio-net-pci")
 
     machine.start(*disk_with(files))
     machine.wait_for_text("key(s)")
     wait_for(lambda: takes_ssh(machine.ssh_host), "ssh", pause=3)
-    # Release 0.2 takes no certificate from a stick, and does not start these daemons.
-    machine.ssh("mount /dev/vdb /mnt && install -m 600 /mnt/*.pem /etc/blindrelay/ && "
-                "systemctl restart relay-controlplane relay-front relay-services")
     machine.wait_until_serving()
     leave_letter(machine.folder)
     settings = "cat /etc/blindrelay/blindrelay.conf /state/ssh/*.pub"

@@ -7,7 +7,7 @@
 Alice blocks Carol, removes her stolen laptop, moves, excludes Eve from her room, and adds Eve as a contact. Bob and
 Alice's phone are off until their letters and their prekeys have expired. sim-messages --absences adds the faults.
 
-With RELEASE=de1d768, Bob, Carol and the phone run that release.
+With RELEASE=8536b5b, Bob, Carol and the phone run that release.
 """
 import os
 import shutil

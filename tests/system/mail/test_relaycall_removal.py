@@ -6,7 +6,7 @@
 
   a: Alice's desktop, phone and laptop; Bob; Olga, who never hears of it -- relay -- b: the push provider
 
-With RELEASE=0fc4315, Olga and one device run that release.
+With RELEASE=8536b5b, Olga runs that release.
 """
 import json
 import os
@@ -33,7 +33,7 @@ mesh_lab.join(RELAY)
 lab.wait_for(lambda: "accepted" in RELAY.ctl("push").stdout, 10, "relay-services")
 lab.AFTER_CHECK.append(people.close_all)
 if OLD:
-    BUILDS["olga"] = BUILDS["antique"] = OLD.strip() + "/build/bin"
+    BUILDS["olga"] = OLD.strip() + "/build/bin"
 
 
 def rows(who, *arguments):
@@ -177,16 +177,10 @@ def released():
     olga = waits("olga", "answer", "--auto", "--once", *QUIET)
     call("phone", "olga").ends(0)
     olga.ends(0, "alice is calling")
-    before = card("desktop")
-    antique = join("antique", "desktop", before)
-    Run("desktop", "devices", "remove", join("spare", "desktop", before)).ends(0, f"device {antique} cannot")
-    expect("card", card("desktop"), before)
-    Run("desktop", "devices", "remove", antique).ends(0, "your card are new")
-    rows("phone", "mail")
 
 
 if OLD:
-    check("a released program gets letters and calls under the card that it has, and such a device delays new keys")(released)
+    check("a released program gets letters and calls under the card that it has")(released)
 
 
 @check("a removed device comes back, a running listener follows new keys, and a sleeping device is woken for them")
@@ -200,7 +194,7 @@ def _():
     rows("phone", "wake", "on", people.place("subscription"))
     rows("phone", "wake", "push", device.next().payload)
     rows("phone", "wake", "push", device.next().payload)  # the test of the former card
-    cards = 3 if OLD else 2
+    cards = 2
     desktop = waits("desktop", "answer", "--auto", *QUIET, relays=cards)
     rows("desktop", "devices", "remove", IDS["laptop"])
     rows("phone", "wake", "push", device.next().payload)

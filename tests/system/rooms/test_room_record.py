@@ -4,7 +4,7 @@
 # limit: 400
 """A room remembers its owner's decisions (docs/users/rooms.md#remove-a-member). All guests know Alice, and not each other.
 
-With RELEASE=0fc4315, Olga runs that release.
+With RELEASE=8536b5b, Olga runs that release.
 """
 import base64
 import os

@@ -4,7 +4,7 @@
 # limit: 240
 """People at terminals of 80 columns. alice owns the room, bob is her contact, and carol is a stranger.
 
-Each meeting is a check, and finds what the earlier ones have stored. With RELEASE=0fc4315, a member of that release takes part.
+Each meeting is a check, and finds what the earlier ones have stored. With RELEASE=8536b5b, a member of that release takes part.
 """
 import os
 import subprocess

@@ -1,27 +1,22 @@
 #!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Three machines of release 0.3.0 are upgraded under load. Then the pool splits its objects, while machines are killed.
-`make test-long T=ceph`.
+"""A pool splits its objects under load, while its machines are killed: `make test-long T=ceph`.
 
     4 senders, 2 readers ==> any of three machines ==> one OSD, whose limit of keys is lowered to 1
 """
 import concurrent.futures
 import contextlib
 import http.client
-import pathlib
 import random
-import subprocess
 import threading
 
 import rados
 
-import lab
 from fixtures import ceph_lab, letters, shared_store, waking
 from fixtures.push_provider import Device, Provider
 from fixtures.shared_store import Machine, letter
 from lab import check, expect, run_checks, wait_for
 
-OLD = pathlib.Path(subprocess.check_output([lab.ROOT / "tests/compat/build", "0fc4315"], text=True).strip(), "build/bin")
 waking.isolate()
 LINES = "[registration]\nepoch = 86400\n[letters]\ndays = 2\n[store]\nreserve = 0\n"
 STACK, ENDS, MACHINES = contextlib.ExitStack(), threading.Event(), []
@@ -71,10 +66,9 @@ def keys(name, after=""):
         return {}
 
 
-def restart(machine, programs):
+def restart(machine):
     for name in "services", "controlplane":
         machine.kill(name)
-    machine.bin = programs
     return machine.start()
 
 
@@ -87,21 +81,13 @@ def skip_days(days):
         machine.says("takes letters")
 
 
-@check("the format stays while one machine has the old release")
+@check("all objects split, while machines are killed, and no letter is lost")
 def _():
-    for machine in MACHINES[:2]:
-        progress()
-        restart(machine, NEW).says("takes letters")
-    lab.stays(lambda: keys("site")["format"].endswith(b"1"), 15, "format 1")
-
-
-@check("after the last upgrade all objects split, while machines are killed, and no letter is lost")
-def _():
-    restart(MACHINES[2], NEW)
+    progress()
     wait_for(lambda: keys("site")["format"].endswith(b"2"), 60, "format 2")
     for number in range(31, 1024, 248):
         wait_for(lambda n=number: "split" in keys(f"letters.{n}", "s"), 120, "the split")
-        restart(random.choice(MACHINES), NEW)
+        restart(random.choice(MACHINES))
     progress()
     ENDS.set()
     for client in CLIENTS:
@@ -114,16 +100,11 @@ def _():
     assert children > len(QUEUES) / 2
 
 
-@check("the old release refuses the split pool")
-def _():
-    restart(MACHINES.pop(), OLD).says("a store in another format")
-
-
 @check("letters expire in the new objects, and parents without letters are not needed")
 def _():
     def empty():
         return not any(set(keys(one.key)) - {"split"} for one in POOL.list_objects() if one.key.startswith("letters."))
-    expect("the old release's push subscription", SLEEPER.put(last=SLEEPER.key.address), waking.OK)
+    expect("the push subscription from before the split", SLEEPER.put(last=SLEEPER.key.address), waking.OK)
     send()
     skip_days(5)
     wait_for(empty, 200, "the letters to go")
@@ -157,7 +138,6 @@ with STACK:
         added = STACK.enter_context(Machine(LINES, VALUE, *MACHINES[:1]))
         PROVIDER = PROVIDER or Provider(added.folder, waking.PUBLIC)
         added.write_config(LINES + PROVIDER.lines)
-        NEW, added.bin = added.bin, OLD
         MACHINES.append((added.join(MACHINES[0]) if MACHINES else added).start().says("takes letters"))
     SLEEPER = waking.Sleeper(MACHINES[0], Device(PROVIDER, "web")).register()
     TODAY = MACHINES[0].client().epoch()
