@@ -11,8 +11,7 @@
 #include "endpoint/account/account_record.h"
 
 // Stands in place of a name for an admitted person whom the owner has not named. An empty name
-// would not do: it marks a person who was never admitted, and release 0.5 fills in the contact's
-// name.
+// would not do: it marks a person who was never admitted.
 #define ROOM_UNNAMED "unknown"
 
 enum {

@@ -30,13 +30,6 @@ static void note(struct verdicts *verdicts, const uint8_t *identity, bool in)
 	verdict[GROUP_KEY_SIZE] = (uint8_t)standing;
 }
 
-void admit_note_owners(struct group *g, const uint8_t *identity, bool in)
-{
-	// Such an owner forgets a removal when it leaves, and would undo it.
-	if (verdict_on(&g->owners, identity) != GROUP_OUT)
-		note(&g->owners, identity, in);
-}
-
 static bool needs_no_admission(const struct group *g, const struct member *m)
 {
 	return group_is_owner(g, m->identity) ||
@@ -46,14 +39,13 @@ static bool needs_no_admission(const struct group *g, const struct member *m)
 enum group_standing admit_merit(const struct group *g, const struct member *m)
 {
 	const enum group_standing own = verdict_on(&g->own, m->identity);
-	const enum group_standing owners = verdict_on(&g->owners, m->identity);
 	const enum room_standing recorded = room_record_standing(g->record, m->identity);
 
-	if (m->trust == GROUP_OUT || own == GROUP_OUT || owners == GROUP_OUT ||
+	if (m->trust == GROUP_OUT || own == GROUP_OUT || group_is_outdated(m) ||
 		recorded > ROOM_ADMITTED)
 		return GROUP_OUT;
-	return m->trust == GROUP_IN || own == GROUP_IN || owners == GROUP_IN ||
-			       recorded == ROOM_ADMITTED || needs_no_admission(g, m)
+	return m->trust == GROUP_IN || own == GROUP_IN || recorded == ROOM_ADMITTED ||
+			       needs_no_admission(g, m)
 		       ? GROUP_IN
 		       : GROUP_UNDECIDED;
 }
@@ -75,6 +67,7 @@ static void review(struct group *g, struct member *m)
 	if (standing != m->standing && standing != GROUP_UNDECIDED) {
 		const enum room_standing recorded = room_record_standing(g->record, m->identity);
 		if (group_is_owner(g, g->self.public_key) && !needs_no_admission(g, m) &&
+			!group_is_outdated(m) &&
 			(recorded == ROOM_UNDECIDED ||
 				(recorded == ROOM_ADMITTED && standing == GROUP_OUT)))
 			(void)g->output.sign(
@@ -87,7 +80,10 @@ static void review(struct group *g, struct member *m)
 		}
 		m->standing = standing;
 		key_exchange_tell(m);
-		group_emit(g, m, standing == GROUP_IN ? GROUP_ADMITTED : GROUP_REFUSED);
+		if (group_is_outdated(m))
+			group_emit(g, m, GROUP_OUTDATED);
+		else
+			group_emit(g, m, standing == GROUP_IN ? GROUP_ADMITTED : GROUP_REFUSED);
 	}
 	m->audible = m->standing == GROUP_IN && m->our_standing == GROUP_IN;
 	if (m->audible && !was_audible)
@@ -100,21 +96,6 @@ void admit_review(struct group *g)
 		if (m->state == MEMBER_PROVEN)
 			review(g, m);
 	listeners_review(g);
-}
-
-void admit_record_changed(struct group *g)
-{
-	const uint32_t before = g->told.count;
-
-	for (unsigned i = 0; i < g->record->count && group_is_owner(g, g->self.public_key); i++) {
-		const struct room_entry *entry = &g->record->entries[i];
-		if (entry->subject == ROOM_PERSON && entry->standing != ROOM_UNDECIDED)
-			note(&g->told, entry->key, entry->standing == ROOM_ADMITTED);
-	}
-	for (struct member *m = group_from(g, 0); m != NULL; m = group_next(g, m))
-		if (g->told.count != before && m->standing == GROUP_IN && !group_has_records(m))
-			key_exchange_tell(m);
-	group_trust_changed(g, g->now);
 }
 
 void group_decide(struct group *g, const uint8_t *identity, bool in, uint64_t now)
@@ -130,7 +111,7 @@ void admit_proven(struct group *g, struct member *m)
 {
 	m->state = MEMBER_PROVEN;
 	m->proven_at = g->now;
-	m->version = GROUP_HASHING_VERSION;
+	m->version = GROUP_FIRST_VERSION;
 	m->trust = g->output.trust(g->output.context, m->identity);
 	key_exchange_tell(m);
 	admit_review(g);
@@ -154,11 +135,11 @@ static bool awaits_update(const struct group *g)
 	for (const struct member *m = group_from(g, 0); m != NULL; m = group_next(g, m)) {
 		const bool is_owner =
 			group_is_owner(g, m->identity) && !group_is_owner(g, g->self.public_key);
-		const bool has_told = group_has_records(m) ? record_exchange_is_done(g, m)
-							   : m->their_version != 0;
+		const bool has_told = m->their_version != 0 && record_exchange_is_done(g, m);
+		if (group_is_outdated(m))
+			continue;
 		// The owner shows its record only after it has decided on us.
-		if (is_owner && has_told &&
-			(group_has_records(m) ? m->record.theirs != 0 : m->briefed))
+		if (is_owner && has_told && m->record.theirs != 0)
 			return false;
 		if (m->state == MEMBER_UNKNOWN)
 			awaits |= waited < UNKNOWN_MS;

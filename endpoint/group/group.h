@@ -26,7 +26,8 @@ enum group_event {
 	GROUP_AUDIBLE,  // it is admitted, and we have its key
 	GROUP_LEFT,
 	GROUP_REFUSES_US,
-	GROUP_DIFFERS, // its listeners have not been ours for a while
+	GROUP_DIFFERS,  // its listeners have not been ours for a while
+	GROUP_OUTDATED, // as GROUP_REFUSED, because its program is too old
 };
 
 struct group_output {

@@ -4,6 +4,13 @@
 
 #include "lib/wire/native_fields.h"
 
+static void rest_field(struct native_fields *f, struct group_word *m)
+{
+	if (!fields_writing(f))
+		m->entries_size = cursor_left(&f->in);
+	field_bytes(f, &m->entries, m->entries_size);
+}
+
 static void word_fields(struct native_fields *f, struct group_word *m)
 {
 	field_u8(f, &m->kind);
@@ -14,9 +21,7 @@ static void word_fields(struct native_fields *f, struct group_word *m)
 	if (m->kind == GROUP_ASK || m->kind == GROUP_PAGE) {
 		field_u64(f, &m->weight);
 		field_u64(f, &m->echo);
-		if (!fields_writing(f))
-			m->entries_size = cursor_left(&f->in);
-		field_bytes(f, &m->entries, m->entries_size);
+		rest_field(f, m);
 		return;
 	}
 	field_u8(f, &m->standing);
@@ -27,10 +32,7 @@ static void word_fields(struct native_fields *f, struct group_word *m)
 		field_u16(f, &m->generation[i]);
 		field_bytes(f, &m->key[i], GROUP_KEY_SIZE);
 	}
-	field_bool(f, &m->more);
-	field_u8(f, &m->verdict_count);
-	fields_require(f, m->verdict_count <= GROUP_VERDICTS_AT_ONCE);
-	field_bytes(f, &m->verdicts, (size_t)m->verdict_count * GROUP_VERDICT_SIZE);
+	rest_field(f, m);
 }
 
 bool group_word_parse(const uint8_t *data, size_t size, struct group_word *out)

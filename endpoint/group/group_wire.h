@@ -10,12 +10,9 @@ enum {
 	GROUP_HELLO = 12,
 	GROUP_FRAME = 13,
 	GROUP_BODY_MAX = ROOM_PAYLOAD_MAX - ROOM_HEADER,
-	GROUP_VERDICT_SIZE = GROUP_KEY_SIZE + 1, // identity, enum group_standing
-	GROUP_VERDICTS_AT_ONCE = 8,
 	GROUP_NOBODY = 0xFF,
-	GROUP_FIRST_VERSION = 1 << 30,   // of STATE; a member with lower versions knows no records
-	GROUP_HASHING_VERSION = 3 << 29, // a member with lower versions sums its roster
-	GROUP_RECORD_HEAD = 25,          // bytes before the entries
+	GROUP_FIRST_VERSION = 3 << 29, // of STATE; a member with lower versions is refused
+	GROUP_RECORD_HEAD = 25,        // bytes before the entries
 	GROUP_NO_PAGE = 0xFFFF,
 };
 
@@ -24,17 +21,13 @@ enum group_word_kind { GROUP_STATE = 1, GROUP_ACK, GROUP_ASK, GROUP_PAGE };
 // The content of an envelope. A later STATE replaces all earlier ones.
 struct group_word {
 	uint8_t kind;
-	uint32_t version; // PAGE: the position of the next page
-	// STATE: of its first verdict. ACK: of the next verdict. ASK and PAGE: of the page.
-	uint32_t position;
+	uint32_t version;       // PAGE: the position of the next page
+	uint32_t position;      // ASK and PAGE: of the page
 	uint8_t standing;       // STATE: the receiver's. The rest comes only with GROUP_IN
 	uint16_t generation[2]; // the current key and the next one, which may be the same
 	const uint8_t *key[2];
-	bool more; // verdicts follow in the next STATE
-	uint8_t verdict_count;
-	const uint8_t *verdicts;
-	uint64_t weight, echo; // ASK and PAGE: of the sender's record. PAGE: the weight in the ASK
-	const uint8_t *entries;
+	uint64_t weight, echo;  // ASK and PAGE: of the sender's record. PAGE: the weight in the ASK
+	const uint8_t *entries; // STATE: the bytes after the keys, which have no meaning
 	size_t entries_size;
 };
 bool group_word_parse(const uint8_t *data, size_t size, struct group_word *out);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Tells each member its standing and our sender key. Release 0.3 also gets the owner's verdicts.
+// Tells each member its standing and our sender key.
 // STATE is made anew for each repetition, so no queue holds a key for a member that has been
 // removed since.
 #include "endpoint/group/private.h"
@@ -54,56 +54,25 @@ void key_exchange_send(struct group *g, struct member *m, struct group_word word
 	sodium_memzero(plain, sizeof(plain));
 }
 
-static uint32_t verdicts_due(const struct group *g, const struct member *m)
-{
-	if (m->standing != GROUP_IN || group_has_records(m) || m->verdicts_told >= g->told.count)
-		return 0;
-	const uint32_t due = g->told.count - m->verdicts_told;
-	return due < GROUP_VERDICTS ? due : GROUP_VERDICTS;
-}
-
 static void send_state(struct group *g, struct member *m)
 {
+	static const uint8_t zeros[2];
 	const struct sender_key *next = g->next_key.valid ? &g->next_key : &g->key;
-	uint8_t verdicts[GROUP_VERDICTS_AT_ONCE * GROUP_VERDICT_SIZE];
-	const uint32_t due = verdicts_due(g, m);
 	const struct group_word word = {
 		.kind = GROUP_STATE,
 		.version = m->version,
-		.position = due > 0 ? g->told.count - due : 0,
 		.standing = (uint8_t)m->standing,
 		.generation = {g->key.generation, next->generation},
 		.key = {g->key.secret, next->secret},
-		.more = due > GROUP_VERDICTS_AT_ONCE,
-		.verdict_count =
-			(uint8_t)(due < GROUP_VERDICTS_AT_ONCE ? due : GROUP_VERDICTS_AT_ONCE),
-		.verdicts = verdicts,
+		.entries = zeros,
+		.entries_size = sizeof(zeros),
 	};
 	const uint64_t repeat_ms =
 		m->narrow || layers_tight(&g->layers) ? REPEAT_NARROW_MS : REPEAT_MS;
 
-	for (size_t i = 0; i < word.verdict_count; i++)
-		memcpy(verdicts + i * GROUP_VERDICT_SIZE,
-			g->told.all[(word.position + i) % GROUP_VERDICTS], GROUP_VERDICT_SIZE);
 	key_exchange_send(g, m, word);
 	m->tries += m->tries < BACKOFF_MOST;
 	m->state_at = g->now + repeat_ms * m->tries;
-}
-
-static void take_verdicts(struct group *g, struct member *m, const struct group_word *word)
-{
-	const bool counts =
-		group_is_owner(g, m->identity) && m->standing == GROUP_IN && !group_has_records(m);
-
-	for (uint32_t i = 0; i < word->verdict_count; i++) {
-		const uint8_t *verdict = word->verdicts + (size_t)i * GROUP_VERDICT_SIZE;
-		if (word->position + i < m->verdicts_heard)
-			continue;
-		m->verdicts_heard = word->position + i + 1;
-		if (counts)
-			admit_note_owners(g, verdict, verdict[GROUP_KEY_SIZE] == GROUP_IN);
-	}
-	m->briefed = !word->more && word->standing != GROUP_UNDECIDED;
 }
 
 static void take_state(struct group *g, struct member *m, const struct group_word *word)
@@ -114,7 +83,6 @@ static void take_state(struct group *g, struct member *m, const struct group_wor
 	m->our_standing = word->standing;
 	if (word->standing == GROUP_IN)
 		sender_keys_learn(&m->keys, word, g->now);
-	take_verdicts(g, m, word);
 	admit_review(g);
 }
 
@@ -123,15 +91,10 @@ void key_exchange_word(struct group *g, struct member *m, const struct group_wor
 	if (word->kind == GROUP_STATE) {
 		if (word->version > m->their_version)
 			take_state(g, m, word);
-		key_exchange_send(g, m,
-			(struct group_word){.kind = GROUP_ACK,
-				.version = m->their_version,
-				.position = m->verdicts_heard});
+		key_exchange_send(
+			g, m, (struct group_word){.kind = GROUP_ACK, .version = m->their_version});
 	} else if (word->version == m->version) {
 		m->acknowledged = word->version;
-		m->verdicts_told = word->position;
-		if (verdicts_due(g, m) > 0)
-			key_exchange_tell(m);
 	}
 }
 

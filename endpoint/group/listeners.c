@@ -2,17 +2,10 @@
 // Makes the 32 bits of each frame by which members compare who hears them.
 //
 // They are a hash of the frame's number and of the roster's 256-bit hash. So two rosters that agree
-// in one frame differ in the next. Releases up to 0.4 compare a sum of 32-bit terms instead, which
-// two chosen identities can cancel. A roster with such a member uses that sum. A receiver goes by
-// its own roster, so a secret listener gains nothing by claiming such a release.
+// in one frame differ in the next.
 #include "endpoint/group/private.h"
 
 #include "lib/crypto/derive.h"
-
-static uint32_t first_bits(const uint8_t *hash)
-{
-	return (uint32_t)hash[0] << 24 | (uint32_t)hash[1] << 16 | (uint32_t)hash[2] << 8 | hash[3];
-}
 
 static void add(struct listeners *listeners, unsigned seat, const uint8_t *identity)
 {
@@ -20,7 +13,6 @@ static void add(struct listeners *listeners, unsigned seat, const uint8_t *ident
 
 	memcpy(in + 1, identity, GROUP_KEY_SIZE);
 	group_derive("Blindrelay 2026-12 room roster", in, sizeof(in), term);
-	listeners->sum += first_bits(term);
 	DERIVE(listeners->hash, GROUP_KEY_SIZE, "Blindrelay 2027-01 room roster",
 		{listeners->hash, GROUP_KEY_SIZE}, {term, sizeof(term)});
 }
@@ -30,13 +22,10 @@ void listeners_review(struct group *g)
 	g->listeners = (struct listeners){0};
 	for (unsigned seat = 0; seat < ROOM_MEMBERS; seat++) {
 		const struct member *m = g->members[seat];
-		if (seat == g->seat) {
+		if (seat == g->seat)
 			add(&g->listeners, seat, g->self.public_key);
-		} else if (m != NULL && m->standing == GROUP_IN) {
+		else if (m != NULL && m->standing == GROUP_IN)
 			add(&g->listeners, seat, m->identity);
-			g->listeners.needs_sum |=
-				m->their_version != 0 && m->their_version < GROUP_HASHING_VERSION;
-		}
 	}
 }
 
@@ -47,10 +36,9 @@ uint32_t listeners_check(const struct listeners *listeners, uint32_t number)
 	uint8_t check[sizeof(number)];
 	struct blake3 hash;
 
-	if (listeners->needs_sum)
-		return listeners->sum;
 	blake3_begin_keyed(&hash, listeners->hash);
 	blake3_add(&hash, bytes, sizeof(bytes));
 	blake3_finish(&hash, check, sizeof(check));
-	return first_bits(check);
+	return (uint32_t)check[0] << 24 | (uint32_t)check[1] << 16 | (uint32_t)check[2] << 8 |
+	       check[3];
 }

@@ -10,7 +10,11 @@
 #include <sodium.h>
 #include <string.h>
 
-enum { GROUP_NONCE_SIZE = 16, GROUP_VERDICTS = 1024 };
+enum {
+	GROUP_NONCE_SIZE = 16,
+	GROUP_VERDICTS = 1024,
+	GROUP_VERDICT_SIZE = GROUP_KEY_SIZE + 1, // identity, enum group_standing
+};
 
 enum member_state {
 	MEMBER_UNKNOWN,
@@ -43,8 +47,6 @@ struct member {
 
 	// key_exchange.c
 	uint32_t version, acknowledged, their_version;
-	uint32_t verdicts_told, verdicts_heard;
-	bool briefed; // it has no more verdicts for us
 	unsigned tries;
 	uint64_t state_at;
 	struct sender_keys keys;
@@ -75,8 +77,6 @@ struct verdicts {
 // The roster: we, and the members who get our key.
 struct listeners {
 	uint8_t hash[GROUP_KEY_SIZE];
-	uint32_t sum;
-	bool needs_sum; // one of them runs a release up to 0.4
 };
 
 struct group {
@@ -90,8 +90,7 @@ struct group {
 	struct member *members[ROOM_MEMBERS];
 	struct room_record *record;
 	uint64_t weight, fetch_at;
-	// The user's verdicts; those of an owner without records; the record for members without.
-	struct verdicts own, owners, told;
+	struct verdicts own; // the user's
 	struct listeners listeners;
 
 	struct sender_key key, next_key;
@@ -127,10 +126,10 @@ static inline bool group_is_owner(const struct group *g, const uint8_t *identity
 	return memcmp(g->record->card.identity_key, identity, GROUP_KEY_SIZE) == 0;
 }
 
-// Returns false for a member of release 0.3, and before a member's first STATE.
-static inline bool group_has_records(const struct member *m)
+// Returns true if the member's STATE shows a program that cannot check who listens.
+static inline bool group_is_outdated(const struct member *m)
 {
-	return m->their_version >= GROUP_FIRST_VERSION;
+	return m->their_version != 0 && m->their_version < GROUP_FIRST_VERSION;
 }
 
 // ---- group.c ----
@@ -155,11 +154,8 @@ void greeting_tick(struct group *g, struct member *m);
 // ---- admit.c ----
 
 void admit_proven(struct group *g, struct member *m);
-// Notes the verdict of an owner that runs release 0.3.
-void admit_note_owners(struct group *g, const uint8_t *identity, bool in);
 // Returns the standing that a member gets if no further update comes.
 enum group_standing admit_merit(const struct group *g, const struct member *m);
-void admit_record_changed(struct group *g);
 // Applies contacts and verdicts to all members.
 void admit_review(struct group *g);
 void admit_tick(struct group *g);

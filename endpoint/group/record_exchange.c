@@ -53,7 +53,7 @@ void record_exchange_follow(struct group *g)
 		else if (g->briefed && m->record.confirmed != 0 && m->standing == GROUP_IN)
 			m->record.tell_at = g->now + LAZY_MS + (uint64_t)LAZY_SEAT_MS * g->seat;
 	}
-	admit_record_changed(g);
+	group_trust_changed(g, g->now);
 }
 
 // Tells our weight, and asks for a page if we are fetching. Adds the entry that the member most
@@ -136,7 +136,7 @@ void record_exchange_tick(struct group *g)
 {
 	record_exchange_follow(g);
 	for (struct member *m = group_from(g, 0); m != NULL; m = group_next(g, m)) {
-		if (!group_has_records(m))
+		if (m->their_version < GROUP_FIRST_VERSION)
 			continue;
 		if (m->record.theirs == g->weight)
 			m->record.fetching = 0;

@@ -158,8 +158,7 @@ void speakers_frame(
 	compare_rosters(g, m, frame->roster == listeners_check(&g->listeners, number));
 	m->heard_at = g->now;
 	m->missed = 0;
-	// The falling loudness of an older client passes this value, but only for one frame.
-	m->muted = frame->loudness == GROUP_MUTED && m->loudness == GROUP_MUTED;
+	m->muted = frame->loudness == GROUP_MUTED;
 	m->loudness = frame->loudness;
 	m->narrow = frame->narrow;
 	if (!frame->narrow) {

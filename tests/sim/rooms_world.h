@@ -21,7 +21,7 @@ struct person {
 	struct judge_reading counts;
 	uint32_t want; // as the relay knows them
 	unsigned layer;
-	unsigned events[GROUP_DIFFERS + 1];
+	unsigned events[GROUP_OUTDATED + 1];
 	unsigned heard_ms[PEOPLE], heard_layer[PEOPLE]; // of each sender
 };
 

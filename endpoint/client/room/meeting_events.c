@@ -85,6 +85,8 @@ void meeting_member_event(
 		[GROUP_DIFFERS] = {"differs",
 			"is not heard by the same members as you: another member is joining, has "
 			"lost its connection, or was let in by only one of you two"},
+		[GROUP_OUTDATED] = {"removed", "cannot hear you, because this member's program is "
+					       "too old: ask the member to upgrade"},
 	};
 	struct meeting *m = context;
 	struct meeting_member *member = &m->members[seat];

@@ -1,41 +1,32 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Secret listeners cannot choose identities that hide them, and members of release 0.4 get the
-// check that they know.
+// Secret listeners are reported, and a member whose program lacks that check is refused.
 #include "endpoint/group/private.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
-#include <stdlib.h>
+#include <stddef.h>
 
 #include <cmocka.h>
 
-enum { SPEAKER, HEARER, SPY, OTHER_SPY, SEATS, TRIED = 1 << 17, FRAME_MS = 400 };
+enum { SPEAKER, HEARER, SPY, SEATS, FRAME_MS = 400 };
 
 static struct member members[2][SEATS];
 static struct group groups[2];
-static unsigned warnings;
+static unsigned warnings, outdated;
 
 static void on_event(void *context, enum group_event event, unsigned seat, const uint8_t *identity)
 {
 	(void)context, (void)seat, (void)identity;
 	warnings += event == GROUP_DIFFERS;
+	outdated += event == GROUP_OUTDATED;
 }
 
-// Returns the term of release 0.4 for an identity that begins with this number.
-static uint32_t term(unsigned seat, uint32_t number)
-{
-	uint8_t in[1 + GROUP_KEY_SIZE] = {(uint8_t)seat}, hash[GROUP_KEY_SIZE];
-
-	memcpy(in + 1, &number, sizeof(number));
-	group_derive("Blindrelay 2026-12 room roster", in, sizeof(in), hash);
-	return (uint32_t)hash[0] << 24 | (uint32_t)hash[1] << 16 | (uint32_t)hash[2] << 8 | hash[3];
-}
-
-static void let_in(unsigned host, unsigned seat, uint32_t number, uint32_t version)
+static void let_in(unsigned host, unsigned seat, uint32_t number)
 {
 	struct member *m = groups[host].members[seat] = &members[host][seat];
 
-	*m = (struct member){.seat = seat, .standing = GROUP_IN, .their_version = version};
+	*m = (struct member){
+		.seat = seat, .standing = GROUP_IN, .their_version = GROUP_FIRST_VERSION};
 	memcpy(m->identity, &number, sizeof(number));
 	admit_review(&groups[host]);
 }
@@ -45,7 +36,7 @@ static void meet(void)
 {
 	for (unsigned seat = SPEAKER; seat <= HEARER; seat++) {
 		groups[seat] = (struct group){.seat = seat, .output.event = on_event, .now = 60000};
-		let_in(seat, !seat, 0, GROUP_HASHING_VERSION);
+		let_in(seat, !seat, 0);
 	}
 	warnings = 0;
 }
@@ -62,48 +53,13 @@ static unsigned speak(void)
 	return warnings;
 }
 
-static int compare_terms(const void *a, const void *b)
+static void a_secret_listener_is_reported(void **state)
 {
-	const uint32_t one = *(const uint32_t *)a, other = *(const uint32_t *)b;
-
-	return (one > other) - (one < other);
-}
-
-// Finds two identities whose terms cancel, by the birthday attack.
-static void find_spies(uint32_t out[static 2])
-{
-	static uint32_t tried[TRIED][2];
-
-	for (uint32_t number = 0; number < TRIED; number++) {
-		tried[number][0] = -term(SPY, number);
-		tried[number][1] = number;
-	}
-	qsort(tried, TRIED, sizeof(tried[0]), compare_terms);
-	for (out[1] = 0;; out[1]++) {
-		const uint32_t *found = bsearch(&(uint32_t){term(OTHER_SPY, out[1])}, tried, TRIED,
-			sizeof(tried[0]), compare_terms);
-		if (found != NULL) {
-			out[0] = found[1];
-			return;
-		}
-	}
-}
-
-static void two_listeners_whose_terms_cancel_are_reported(void **state)
-{
-	uint32_t spies[2];
-
 	(void)state;
-	find_spies(spies);
-	for (unsigned claims_old = 0; claims_old < 2; claims_old++) {
-		meet();
-		assert_int_equal(speak(), 0);
-		for (unsigned i = 0; i < 2; i++)
-			let_in(SPEAKER, SPY + i, spies[i],
-				claims_old ? GROUP_FIRST_VERSION : GROUP_HASHING_VERSION);
-		assert_int_equal(groups[SPEAKER].listeners.sum, groups[HEARER].listeners.sum);
-		assert_int_equal(speak(), 1);
-	}
+	meet();
+	assert_int_equal(speak(), 0);
+	let_in(SPEAKER, SPY, 7);
+	assert_int_equal(speak(), 1);
 }
 
 static void the_check_changes_with_each_frame(void **state)
@@ -114,25 +70,44 @@ static void the_check_changes_with_each_frame(void **state)
 		listeners_check(&groups[SPEAKER].listeners, 2));
 }
 
-static void a_room_with_an_earlier_release_uses_the_sum(void **state)
+static void discard(void *context, const uint8_t *data, size_t size)
 {
-	enum { EARLIER = SPY };
+	(void)context, (void)data, (void)size;
+}
+
+static void an_outdated_member_is_refused_and_loses_the_key(void **state)
+{
+	static const uint32_t versions[] = {1, (1 << 30) + 1, GROUP_FIRST_VERSION + 1};
+	static struct room_record record = {.card.identity_key = {9}};
+	struct group *g = &groups[SPEAKER];
+	struct member *m = &members[SPEAKER][SPY];
 
 	(void)state;
-	meet();
-	for (unsigned host = SPEAKER; host <= HEARER; host++)
-		let_in(host, EARLIER, 7, GROUP_FIRST_VERSION + 1);
-	assert_int_equal(listeners_check(&groups[SPEAKER].listeners, 5),
-		(uint32_t)(term(SPEAKER, 0) + term(HEARER, 0) + term(EARLIER, 7)));
-	assert_int_equal(speak(), 0);
+	for (size_t i = 0; i < sizeof(versions) / sizeof(versions[0]); i++) {
+		const bool is_outdated = versions[i] < GROUP_FIRST_VERSION;
+		meet();
+		let_in(SPEAKER, SPY, 7);
+		g->record = &record;
+		g->output.send = discard;
+		g->briefed = true;
+		m->state = MEMBER_PROVEN;
+		m->trust = GROUP_IN;
+		m->their_version = outdated = 0;
+		key_exchange_word(
+			g, m, &(struct group_word){.kind = GROUP_STATE, .version = versions[i]});
+		assert_int_equal(m->standing, is_outdated ? GROUP_OUT : GROUP_IN);
+		assert_int_equal(outdated, is_outdated);
+		assert_int_equal(g->next_key.valid, is_outdated);
+		assert_int_equal(speak(), !is_outdated); // only the speaker has let it in
+	}
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(two_listeners_whose_terms_cancel_are_reported),
+		cmocka_unit_test(a_secret_listener_is_reported),
 		cmocka_unit_test(the_check_changes_with_each_frame),
-		cmocka_unit_test(a_room_with_an_earlier_release_uses_the_sum),
+		cmocka_unit_test(an_outdated_member_is_refused_and_loses_the_key),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
