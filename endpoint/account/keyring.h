@@ -35,7 +35,7 @@ void keyring_fields(struct native_fields *f, struct keyring *ring);
 // or NULL.
 const struct card_keys *keyring_find(const struct keyring *ring, const uint8_t *identity_key);
 // Adds a set of former keys to a ring that already has current keys. A full ring drops its second
-// oldest set. The oldest set stays, because contacts who run an older release know only that set.
+// oldest set. The oldest set stays, because a contact may know only that set.
 void keyring_add_former(struct keyring *ring, const struct card_keys *keys);
 // Generates new random keys as the ring's current keys. The old keys stay in the ring as former
 // keys.

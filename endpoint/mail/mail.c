@@ -17,9 +17,8 @@ enum {
 	RESENDS_MAX = 32, // in one dialog, so that they do not fill the contact's queue
 };
 
-static const struct mail_work *const own_works[] = {&mail_work_survey, &mail_work_prekeys,
-	&mail_work_pull, &mail_work_wake, &mail_work_fetch, &mail_work_roster, &mail_work_stand_in,
-	NULL};
+static const struct mail_work *const own_works[] = {&mail_work_prekeys, &mail_work_pull,
+	&mail_work_wake, &mail_work_fetch, &mail_work_roster, &mail_work_stand_in, NULL};
 static const struct mail_work *const own_keys_works[] = {
 	&mail_work_prekeys, &mail_work_roster, &mail_work_stand_in, NULL};
 // The pull comes first, because a former relay may give us no credit. Our devices hear of the move.
@@ -433,6 +432,14 @@ void mail_free(struct mail *m)
 enum mail_trouble mail_trouble(const struct mail *m)
 {
 	return m->trouble;
+}
+
+bool mail_take_outdated(struct mail *m)
+{
+	const bool has_outdated = m->has_outdated;
+
+	m->has_outdated = false;
+	return has_outdated;
 }
 
 uint32_t mail_busy_seconds(const struct mail *m)

@@ -57,8 +57,6 @@ enum mail_trouble {
 	MAIL_TOO_SLOW,
 	MAIL_OLD_KEYS, // the contact's prekeys are outdated, or a clock is wrong
 	MAIL_TOKEN_REFUSED,
-	// The contact's client is too old to read binary messages or contact cards.
-	MAIL_OLD_PEER,
 	// This device no longer manages the user's account, because another device does so now.
 	MAIL_DISPLACED,
 	// The contact's queue at the relay is nearly full, and already has many of our letters. We
@@ -104,15 +102,6 @@ struct mail_successor {
 	struct device_list devices;
 	unsigned count;
 	uint8_t formers[32][MAIL_KEY_SIZE]; // the sender's former identity keys
-};
-
-// The result of mail_survey_devices: whether the user's other devices support a key rotation.
-struct mail_survey {
-	bool is_done;
-	// The id of a device whose software is too old for a key rotation, or "" if none.
-	char outdated[DEVICE_ID_SIZE];
-	// How many of the user's other devices have had their software checked so far.
-	unsigned count;
 };
 
 // The application's callbacks. They run inside mail_next and mail_answer, and must not call these
@@ -179,7 +168,7 @@ struct mail_calls {
 	// rotation, that user may know only our former keys. Returns an entry of `ring` (our
 	// current and former keys), or NULL for the keys given to mail_create.
 	const struct card_keys *(*own_keys)(void *context, const struct keyring *ring,
-		const uint8_t *identity, bool reads_records, bool has_record);
+		const uint8_t *identity, bool has_record);
 	// Delivers one part of the data that transfers a user's identity to a new device
 	// (account/grant.h). If the callback returns false, the part is delivered again. If the
 	// callback is NULL, the part is dropped.
@@ -322,6 +311,9 @@ void mail_limit_piece(struct mail *mail, uint32_t bytes);
 enum mail_trouble mail_trouble(const struct mail *mail);
 // Returns the seconds to wait after MAIL_BUSY.
 uint32_t mail_busy_seconds(const struct mail *mail);
+// Returns true once if a letter was sealed for prekeys that an outdated program has published. That
+// program may be unable to read the letter.
+bool mail_take_outdated(struct mail *mail);
 // Returns true while the new message of mail_post_data or mail_post_file still waits to be
 // encrypted and sent. No relay has that message yet.
 bool mail_is_posting(const struct mail *mail);
@@ -360,10 +352,6 @@ void mail_show_record(struct mail *mail);
 // Copies the user's current and former keys into `mail`. The former keys are needed because
 // contacts may still use them, and a public user name may still be registered to them.
 void mail_set_keyring(struct mail *mail, const struct keyring *ring);
-// Asks the core to check whether the user's other devices run software that can handle a key
-// rotation. Each MAIL_OWN dialog then starts with that check. The result goes to *survey, which the
-// caller must zero and keep valid.
-void mail_survey_devices(struct mail *mail, struct mail_survey *survey);
 // Makes later dialogs leave our incoming letters and files at the relay.
 // - If `peeks` is false, dialogs skip fetching, but do all their other work.
 // - If `peeks` is true, dialogs do only one thing: they pass waiting letters about group calls to

@@ -132,68 +132,22 @@ void mail_set_keyring(struct mail *m, const struct keyring *ring)
 	m->ring = *ring;
 }
 
-const uint8_t *mail_choose_sender(const struct mail *m, const struct bundle *bundle,
-	const struct letter_content *content, struct letter_sender *out)
+const uint8_t *mail_choose_sender(
+	const struct mail *m, const struct letter_content *content, struct letter_sender *out)
 {
 	const struct card_keys *keys = NULL;
 	struct mail_person card = m->is_further ? m->own_card : m->self;
 
 	if (m->ring.count > 1 && !m->is_at_former && m->calls.own_keys != NULL)
-		keys = m->calls.own_keys(m->calls.context, &m->ring, m->card.identity,
-			(bundle->flags & BUNDLE_READS_RECORDS) != 0, content->record_size > 0);
+		keys = m->calls.own_keys(
+			m->calls.context, &m->ring, m->card.identity, content->record_size > 0);
 	if (keys != NULL) {
 		struct endpoint_contact shown;
 		card_keys_to_card(keys, &shown);
 		card = mail_person_of(&shown);
 	}
 	memcpy(out->identity, card.identity, MAIL_KEY_SIZE);
-	// The receipt goes to this key. Release 0.2 knows only the one in our card.
-	const bool knows_devices = (bundle->flags & BUNDLE_READS_FORMAT_2) != 0;
-	memcpy(out->delivery, m->is_further && knows_devices ? m->self.delivery : card.delivery,
-		MAIL_KEY_SIZE);
+	// The receipt goes to this key.
+	memcpy(out->delivery, m->is_further ? m->self.delivery : card.delivery, MAIL_KEY_SIZE);
 	return keys != NULL ? keys->identity_seed : m->identity_seed;
 }
-
-// ---- whether our devices can take new keys ----
-
-void mail_survey_devices(struct mail *m, struct mail_survey *survey)
-{
-	m->survey = survey;
-}
-
-static struct mail_person surveyed(const struct mail *m)
-{
-	struct mail_person device = m->self;
-
-	memcpy(device.delivery, m->others.keys[m->survey->count], MAIL_KEY_SIZE);
-	return device;
-}
-
-static int survey_next(struct mail *m, struct mail_state *state, struct mail_request *request)
-{
-	(void)state;
-	if (m->survey == NULL)
-		return MAIL_NOTHING;
-	m->survey->is_done = m->survey->count >= m->others.count;
-	if (m->survey->is_done)
-		return MAIL_NOTHING;
-	const struct mail_person device = surveyed(m);
-	return mail_ask_bundle(m, m->namespace_id, &device, request);
-}
-
-static void survey_answer(struct mail *m, struct mail_state *state, unsigned status,
-	const uint8_t *body, size_t size, bool whole)
-{
-	const struct mail_person device = surveyed(m);
-	struct mail_taken taken;
-
-	(void)state;
-	if (status == 0 || !whole)
-		return;
-	if (status == 200 && mail_open_bundle(m, &device, body, size, &taken) &&
-		(taken.bundle.flags & BUNDLE_READS_RECORDS) == 0)
-		device_id(device.delivery, m->survey->outdated);
-	m->survey->count++;
-}
-
-const struct mail_work mail_work_survey = {.next = survey_next, .answer = survey_answer};

@@ -227,10 +227,10 @@ struct mail_outgoing *mail_seal(struct mail *m, struct mail_state *state,
 	bundle_choose(bundle, item, &s.keys, &s.ids);
 	s.keys.memo = m->memo;
 	mail_random(m, &s.fresh, sizeof(s.fresh));
-	mail_attach_record(m, bundle, &content);
-	const uint8_t *seed = mail_choose_sender(m, bundle, &content, &s.sender);
-	if ((bundle->flags & BUNDLE_READS_FORMAT_2) != 0 &&
-		letter_size_needed(&content, LETTER_FORMAT_2) <= SERVICES_LETTER_MAX)
+	mail_attach_record(m, &content);
+	const uint8_t *seed = mail_choose_sender(m, &content, &s.sender);
+	// The longest messages fit only into format 1.
+	if (letter_size_needed(&content, LETTER_FORMAT_2) <= SERVICES_LETTER_MAX)
 		s.ids.format = LETTER_FORMAT_2;
 	mail_reply_prepare(m, state, bundle, &content, &s);
 	letter->size = mail_size_for(letter_size_needed(&content, s.ids.format));
@@ -271,19 +271,18 @@ static void take_keys(struct mail *m, struct mail_state *state, const uint8_t *b
 		m->trouble = MAIL_BAD_KEYS;
 	if (m->trouble != MAIL_NO_TROUBLE)
 		return;
-	if ((m->kind == 'b' || m->kind == 'c') &&
-		(taken.bundle.flags & BUNDLE_READS_FORMAT_2) == 0) {
-		mail_fail(m, MAIL_OLD_PEER);
-		return;
-	}
 	if ((taken.bundle.flags & BUNDLE_STANDS_IN) != 0) // its secrets are gone
 		mail_revoke(m, state);
 	mail_outbox_review(m, state, &taken.bundle);
 	// The relay gives the same item again for a while, but it opens one letter only.
 	const bool has_item = taken.has_item && taken.item.id != m->used_item &&
 			      (m->wallet == NULL || mail_wallet_use_item(m->wallet, taken.item.id));
-	if (choose(m, state, &content) && (!m->takes_bundle || content.letter.kind == 'r'))
+	if (choose(m, state, &content) && (!m->takes_bundle || content.letter.kind == 'r')) {
 		seal(m, state, &content, &taken.bundle, has_item ? &taken.item : NULL);
+		// This is no failure, because the prekeys still serve after their owner's upgrade.
+		m->has_outdated |=
+			(taken.bundle.flags & (BUNDLE_READS_NOTES | BUNDLE_STANDS_IN)) == 0;
+	}
 	if (has_item)
 		m->used_item = taken.item.id;
 	sodium_memzero(&content, sizeof(content));

@@ -270,11 +270,7 @@ struct mail_sent *mail_outbox_due(
 
 static bool may_be_lost(const struct mail_sent *sent, const struct bundle *bundle)
 {
-	// A contact that has gone back to format 1 would show a second letter, too.
-	const unsigned needed =
-		letter_is_update(sent->kind) ? BUNDLE_READS_RECORDS : BUNDLE_READS_FORMAT_2;
-
-	return (bundle->flags & needed) != 0 && sent->prekey != bundle->prekey_id;
+	return sent->prekey != bundle->prekey_id;
 }
 
 void mail_outbox_review(const struct mail *m, struct mail_state *state, const struct bundle *bundle)

@@ -110,7 +110,7 @@ static void note_status(struct mail *m, struct mail_state *state, unsigned statu
 		writer->reminder.next = m->now + AGAIN_S;
 	else if (status == 200)
 		advance(&writer->reminder, m->now);
-	else // release 0.3 answers 404
+	else
 		writer->reminder = (struct mail_reminder){0};
 	state->changed = true;
 }

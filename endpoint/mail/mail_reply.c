@@ -321,7 +321,7 @@ void mail_reply_prepare(struct mail *m, struct mail_state *state, const struct b
 	for (struct reply_peer *peer = book->peers; peer != NULL; peer = peer->next)
 		if (memcmp(peer->other.identity, m->person.identity, MAIL_KEY_SIZE) == 0)
 			wipe_used(book, peer);
-	if (sealing->ids.format != LETTER_FORMAT_2 || (bundle->flags & BUNDLE_READS_NOTES) == 0 ||
+	if (sealing->ids.format != LETTER_FORMAT_2 || (bundle->flags & BUNDLE_STANDS_IN) != 0 ||
 		!mail_is_contact(m, &m->person) || !mail_installation(state, &note.installation))
 		return;
 	const struct mail_person self = mail_person_of_sender(&sealing->sender);
@@ -443,7 +443,7 @@ void mail_reply_hear(struct mail *m, struct mail_state *state, const struct mail
 				MIN(letter_reply_position(ids) + 1, REPLY_POSITION_MAX);
 		}
 		bool changes = note_use(peer, &note);
-		// A request without a note ends the key: its sender has gone back to release 0.4.
+		// A request without a note ends the key: its sender no longer has us as a contact.
 		if (has_note || content->kind == 'a')
 			changes |= take_key(m, peer, &note, content->time);
 		changes |= content->kind == 'r' && forget_confirmed(peer, content);

@@ -21,7 +21,7 @@ static bool make_bundle(const struct mail *m, struct bundle *out)
 {
 	struct mlkem1024_secret unused;
 
-	*out = (struct bundle){.flags = BUNDLE_READS_FORMAT_2 | BUNDLE_READS_RECORDS};
+	*out = (struct bundle){0};
 	memcpy(out->identity, m->card.identity, MAIL_KEY_SIZE);
 	crypto_scalarmult_base(out->prekey, mail_revocation_secret.x25519);
 	return mlkem1024_derive(out->last_resort, &unused, mail_revocation_secret.kem_seed) == 0;

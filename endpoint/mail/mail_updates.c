@@ -23,8 +23,7 @@ void mail_show_record(struct mail *m)
 	m->shows_record = true;
 }
 
-void mail_attach_record(
-	const struct mail *m, const struct bundle *bundle, struct letter_content *content)
+void mail_attach_record(const struct mail *m, struct letter_content *content)
 {
 	const bool is_answer = content->kind == 'r' || content->kind == 'a';
 	const size_t room = is_answer ? services_letter_size[1] : SERVICES_LETTER_MAX;
@@ -33,8 +32,7 @@ void mail_attach_record(
 	if (m->hops == 2 && !m->shows_record && !is_answer &&
 		(!letter_is_update(content->kind) || content->kind == 'g'))
 		return;
-	if ((bundle->flags & BUNDLE_READS_RECORDS) == 0 ||
-		LETTER_FORMAT_2_OVERHEAD + content->size + m->record_size > room)
+	if (LETTER_FORMAT_2_OVERHEAD + content->size + m->record_size > room)
 		return;
 	content->record = m->record;
 	content->record_size = m->record_size;

@@ -71,9 +71,8 @@ struct mail {
 	struct device_list others; // that our bundle lists
 	const uint8_t *record;
 	uint16_t record_size, record_extra;
-	struct keyring ring;        // empty: the keys were never replaced
-	struct mail_survey *survey; // NULL: none
-	struct memo *memo;          // NULL: none
+	struct keyring ring; // empty: the keys were never replaced
+	struct memo *memo;   // NULL: none
 	bool has_new_keys, skips_fetching, peeks, shows_record;
 	struct mail_successor sender; // of the letter that is read
 
@@ -101,7 +100,8 @@ struct mail {
 	enum mail_trouble trouble;
 	enum mail_trouble late_trouble; // reported when all works are done
 	uint32_t busy;
-	unsigned hops; // of mail_set_hops
+	unsigned hops;     // of mail_set_hops
+	bool has_outdated; // for mail_take_outdated
 
 	// ---- what is posted ----
 	uint8_t kind; // 0: nothing, or it is sealed
@@ -185,7 +185,7 @@ struct mail_work {
 extern const struct mail_work mail_work_prekeys, mail_work_pull, mail_work_fetch, mail_work_upload,
 	mail_work_letters;
 extern const struct mail_work mail_work_wake, mail_work_readers, mail_work_devices,
-	mail_work_roster, mail_work_remind, mail_work_stand_in, mail_work_survey;
+	mail_work_roster, mail_work_remind, mail_work_stand_in;
 
 int mail_fail(struct mail *m, enum mail_trouble trouble);
 void mail_random(struct mail *m, void *out, size_t size);
@@ -319,8 +319,7 @@ struct mail_upload *mail_find_upload(const struct mail *m, const struct mail_sta
 // ---- mail_updates.c ----
 
 // Adds our record to a letter if it fits, and if the bundle's owner can and may read it.
-void mail_attach_record(
-	const struct mail *m, const struct bundle *bundle, struct letter_content *content);
+void mail_attach_record(const struct mail *m, struct letter_content *content);
 // Returns the oldest update of kind 'k' for m->person that has had no letter, even if it is not
 // due.
 struct mail_sent *mail_update_find_unsent(
@@ -350,8 +349,8 @@ void mail_lapse_note(struct mail_state *state);
 // Moves all that waits for a contact's former keys to its card, once.
 void mail_follow(const struct mail *m, struct mail_state *state, struct mail_successor *s);
 // Chooses the keys that a letter shows, and returns the identity's seed.
-const uint8_t *mail_choose_sender(const struct mail *m, const struct bundle *bundle,
-	const struct letter_content *content, struct letter_sender *out);
+const uint8_t *mail_choose_sender(
+	const struct mail *m, const struct letter_content *content, struct letter_sender *out);
 
 // ---- mail_postage.c ----
 

@@ -66,7 +66,7 @@ void updates_repeat_lapsed(struct mailing *g);
 // ---- updates_keys.c ----
 
 bool updates_keys_are_due(const struct mailing *g, const struct own_account *own);
-// Replaces the keys if this round's survey allows it. Returns true if it has.
+// Replaces the keys if that is due, and this round has reached our mailbox. Returns true if it has.
 bool updates_replace_keys(struct mailing *g);
 // Puts the blocks and the keys for the further devices into the outbox, once in each updates_round.
 void updates_tell_keys(struct mailing *g, struct own_account *own);
@@ -82,8 +82,8 @@ bool updates_repeat_messages(struct mailing *g, const struct own_account *own);
 // Notes whether this further device can have missed new keys.
 void updates_note_standing(struct operation *op, enum mail_standing standing);
 // Serves as `own_keys` of struct mail_calls, for a struct mail_inbox.
-const struct card_keys *updates_own_keys(void *context, const struct keyring *ring,
-	const uint8_t *identity_key, bool reads_records, bool has_record);
+const struct card_keys *updates_own_keys(
+	void *context, const struct keyring *ring, const uint8_t *identity_key, bool has_record);
 
 // ---- updates_formers.c ----
 

@@ -17,7 +17,7 @@
 #include <time.h>
 
 enum {
-	RETRY_S = 3600,
+	AHEAD_S = 3600, // a later keys_due shows that the clock has gone back
 	SKEW_S = 86400, // between the clocks of two devices
 	PLAIN_MAX = 1 + sizeof(struct keyring),
 };
@@ -31,18 +31,15 @@ bool updates_keys_are_due(const struct mailing *g, const struct own_account *own
 	const uint32_t now = (uint32_t)time(NULL);
 
 	return own->keys_due != 0 &&
-	       (g->announces || own->keys_due <= now || own->keys_due > now + RETRY_S);
+	       (g->announces || own->keys_due <= now || own->keys_due > now + AHEAD_S);
 }
 
 static void replace(struct own_account *own, const void *context)
 {
-	const struct mail_survey *survey = context;
-
+	(void)context;
 	if (own->keys_due == 0) // another program was faster
 		return;
-	own->keys_due = survey->outdated[0] != 0 ? (uint32_t)time(NULL) + RETRY_S : 0;
-	if (own->keys_due != 0)
-		return;
+	own->keys_due = 0;
 	keyring_replace(&own->ring);
 	own->replaced = (uint32_t)time(NULL);
 	own->untold |= OWN_TELLS_KEYS;
@@ -50,23 +47,20 @@ static void replace(struct own_account *own, const void *context)
 
 bool updates_replace_keys(struct mailing *g)
 {
-	const struct mail_survey survey = g->updates.survey;
+	const bool may_replace = g->updates.may_replace;
 	struct own_account own;
 
-	g->updates.survey = (struct mail_survey){0};
-	if (!survey.is_done || (g->updates.is_displaced && g->senior == NULL))
+	g->updates.may_replace = false;
+	if (!may_replace || (g->updates.is_displaced && g->senior == NULL))
 		return false;
-	if (survey.outdated[0] == 0)
-		names_plan_reclaims(g->op);
-	const int code = operation_change_account(g->op, &own, replace, &survey);
+	names_plan_reclaims(g->op);
+	const int code = operation_change_account(g->op, &own, replace, nullptr);
 	own_account_wipe(&own);
 	if (code != BR_OK)
 		g->result.code = code;
-	else if (own.keys_due != 0)
-		operation_warn(g->op, REASON(KEYS_WAIT, survey.outdated));
 	else
 		operation_emit_reason(g->op, BR_NOTICE, NULL, REASON(KEYS_REPLACED));
-	return code == BR_OK && own.keys_due == 0;
+	return code == BR_OK;
 }
 
 // ---- the first device ----
@@ -198,8 +192,8 @@ bool updates_repeat_messages(struct mailing *g, const struct own_account *own)
 
 // ---- the keys that a contact knows ----
 
-const struct card_keys *updates_own_keys(void *context, const struct keyring *ring,
-	const uint8_t *identity_key, bool reads_records, bool has_record)
+const struct card_keys *updates_own_keys(
+	void *context, const struct keyring *ring, const uint8_t *identity_key, bool has_record)
 {
 	struct operation *op = ((struct mail_inbox *)context)->op;
 	const struct card_keys *keys = NULL;
@@ -211,7 +205,7 @@ const struct card_keys *updates_own_keys(void *context, const struct keyring *ri
 		keys = keyring_find(ring, op->self.identity_key);
 	else if (has_record)
 		operation_note_known(op, identity_key, ring->keys[0].identity_key);
-	else if (!reads_records || !contacts_is_follower(book, identity_key))
+	else if (!contacts_is_follower(book, identity_key))
 		keys = contacts_known_keys(book, identity_key, ring);
 	contacts_release(book);
 	return keys;

@@ -16,7 +16,7 @@ struct mail_handlers {
 	bool (*receive)(void *context, const struct mail_person *from,
 		const struct letter_content *content, struct mail_successor *sender);
 	const struct card_keys *(*own_keys)(void *context, const struct keyring *ring,
-		const uint8_t *identity_key, bool reads_records, bool has_record);
+		const uint8_t *identity_key, bool has_record);
 	void (*note_receipt)(
 		struct operation *op, const struct contacts *book, const uint8_t *identity_key);
 	void (*note_restore)(struct operation *op);

@@ -13,7 +13,6 @@ struct reason mail_words_trouble(enum mail_trouble trouble, bool contact)
 		[MAIL_NO_KEYS] = REASON_NO_PREKEYS,
 		[MAIL_BAD_KEYS] = REASON_WRONG_PREKEYS,
 		[MAIL_OLD_KEYS] = REASON_OLD_PREKEYS,
-		[MAIL_OLD_PEER] = REASON_TOO_OLD_FOR_BYTES,
 		[MAIL_DISPLACED] = REASON_DEVICE_DISPLACED,
 		[MAIL_QUEUE_FULL] = REASON_MAILBOX_FULL,
 		[MAIL_SHARE_FULL] = REASON_MAILBOX_SHARE_USED,
@@ -45,7 +44,6 @@ int mail_words_code(enum mail_trouble trouble)
 	case MAIL_NO_KEYS:
 	case MAIL_BAD_KEYS:
 	case MAIL_OLD_KEYS:
-	case MAIL_OLD_PEER:
 	case MAIL_QUEUE_FULL:
 	case MAIL_SHARE_FULL:
 	case MAIL_FLOODED:

@@ -304,7 +304,7 @@ static void begin_round(struct mailing *g, bool leaving, unsigned patience_ms)
 	g->sealed = g->has_told_devices = g->updates.is_displaced = false;
 	id_set_clear(&g->unreached);
 	g->next_contact = 0;
-	g->updates.survey = (struct mail_survey){0};
+	g->updates.may_replace = false;
 	memset(g->plan.is_down, 0, sizeof(g->plan.is_down));
 	g->patience.usual_ms = patience_ms;
 	mail_plan_clear(&g->plan);

@@ -102,8 +102,6 @@ bool mailing_begin_core(struct mailing *g)
 		mail_skip_fetching(g->mail, g->peeks);
 	if (g->updates.is_at_former)
 		return true;
-	if (g->updates.needs_keys)
-		mail_survey_devices(g->mail, &g->updates.survey);
 	mail_wait(g->mail, g->wait_s);
 	g->wait_s = 0;
 	if (!g->leaving || g->sealed || g->name_job != NULL || g->waking.goal == WAKING_RING)

@@ -175,10 +175,21 @@ static void retry(
 		timer_start(&g->timer, on_retry, (uint64_t)after_ms);
 }
 
+static void warn_of_outdated(struct mailing *g)
+{
+	const struct arrival_from to = {.delivery_key = g->plan.to.peer.delivery_key,
+		.identity_key = g->plan.to.identity_key};
+	char name[ARRIVAL_NAME_SIZE];
+
+	operation_warn(g->op, REASON(RECIPIENT_TOO_OLD, arrival_name(g->op, &to, name)));
+}
+
 static void end_dialog(struct mailing *g)
 {
 	const enum mail_trouble trouble = mail_trouble(g->mail);
 
+	if (mail_take_outdated(g->mail))
+		warn_of_outdated(g);
 	if (trouble == MAIL_NO_TROUBLE) {
 		g->result.served |= mailing_dialog(g)->place == MAIL_OWN ||
 				    mailing_dialog(g)->place == MAIL_OWN_CHECKED;
@@ -449,8 +460,11 @@ static void arrive(struct mailing *g, const uint8_t *node, const uint8_t *relay_
 	if (!g->downloads && (!g->updates.is_at_former || g->updates.wakes_former))
 		mail_add_waking(g->mail, &g->waking);
 	g->patience.reached = true;
-	if (mail_trouble(g->mail) == MAIL_NO_TROUBLE && !g->updates.is_at_former)
+	if (mail_trouble(g->mail) == MAIL_NO_TROUBLE && !g->updates.is_at_former) {
 		g->result.reached = true;
+		g->updates.may_replace |=
+			g->updates.needs_keys && !g->peeks && mailing_dialog(g)->place == MAIL_OWN;
+	}
 	go_on(g, NULL);
 }
 

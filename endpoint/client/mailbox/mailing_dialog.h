@@ -26,7 +26,7 @@ struct updates {
 	bool guards_names; // another device or a recovery code exists, or has existed
 	uint8_t own_key[ENDPOINT_KEY_SIZE]; // the identity key for which the round was planned
 	bool needs_keys, is_displaced, has_replaced; // in this round
-	struct mail_survey survey;
+	bool may_replace; // new keys are due, and this round has reached our mailbox
 	bool is_last_dialog;
 	bool is_needed;        // a contact or a device knows only the dialog's former mailbox
 	bool wakes_former;     // the dialog's former mailbox has a push subscription

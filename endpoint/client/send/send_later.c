@@ -76,7 +76,7 @@ static int on_introduced(struct operation *op, const struct mailing_result *resu
 	((struct sending *)op)->introduced = true;
 	if (result->kept_until != 0)
 		introduction_note(op);
-	if (result->kept_until != 0 || result->code == BR_PEER) // an earlier release reads no cards
+	if (result->kept_until != 0 || result->code == BR_PEER) // the message has its own result
 		return BR_RUNNING;
 	of_message.unsure = false;
 	return on_done(op, &of_message);

@@ -195,16 +195,33 @@ static void test_absence_causes_no_copy_and_expiry_is_told_once(void **state)
 	assert_int_equal(w.relay->letter_count, 1);
 }
 
-static void test_released_recipient_gets_no_second_letter(void **state)
+// An outdated program cannot read the letter, and publishes new prekeys after its upgrade.
+static void test_outdated_recipient_is_reported_and_gets_format_2(void **state)
 {
+	static const uint8_t flags[] = {
+		0, BUNDLE_READS_FORMAT_2, BUNDLE_READS_FORMAT_2 | BUNDLE_READS_RECORDS};
+
 	(void)state;
 	meet();
-	announce_format_1(&w.bob);
-	say(&w.alice, &w.bob, text);
-	w.relay->now += 8 * DAY;
+	assert_false(mail_take_outdated(w.alice.mail));
+	for (size_t i = 0; i < sizeof(flags); i++) {
+		const struct letter_owner bob = {
+			.seed = w.bob.identity_seed, .identity = w.bob.keys.identity};
+		struct pqxdh agreement;
+		struct letter_ids ids;
+
+		announce_flags(&w.bob, flags[i]);
+		assert_int_equal(say(&w.alice, &w.bob, text), MAIL_NO_TROUBLE);
+		assert_true(mail_take_outdated(w.alice.mail));
+		const struct relay_letter *letter = &w.relay->letters[w.relay->letter_count - 1];
+		assert_int_equal(letter_read_ids(letter->bytes, services_letter_size[letter->size],
+					 &bob, &agreement, &ids),
+			0);
+		assert_int_equal(ids.format, LETTER_FORMAT_2);
+	}
+	const unsigned before = w.bob.texts;
 	fetch(&w.bob);
-	assert_false(exchange(&w.alice));
-	assert_delivered_once();
+	assert_int_equal(w.bob.texts - before, sizeof(flags));
 }
 
 static void test_refused_message_never_arrives(void **state)
@@ -294,7 +311,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(
 			test_absence_causes_no_copy_and_expiry_is_told_once, begin, end),
 		cmocka_unit_test_setup_teardown(
-			test_released_recipient_gets_no_second_letter, begin, end),
+			test_outdated_recipient_is_reported_and_gets_format_2, begin, end),
 		cmocka_unit_test_setup_teardown(test_refused_message_never_arrives, begin, end),
 		cmocka_unit_test_setup_teardown(
 			test_refusal_after_lost_answer_is_unsure, begin, end),

@@ -119,8 +119,7 @@ static void test_refused_if_it_cannot_be_sent_again(void **state)
 	assert_int_equal(say(&w.alice, &w.bob, "hello"), MAIL_QUEUE_FULL);
 	assert_int_equal(end_post(&w.alice), MAIL_REFUSED);
 	w.alice.trust = MAIL_TRUST_CONTACT;
-	announce_format_1(&w.bob);
-	assert_int_equal(say(&w.alice, &w.bob, "hello"), MAIL_QUEUE_FULL);
+	assert_int_equal(say(&w.alice, &w.bob, longest_text()), MAIL_QUEUE_FULL);
 	assert_int_equal(w.relay->letter_count, 0);
 }
 

@@ -117,7 +117,7 @@ static void test_request_without_a_note_ends_the_key(void **unused)
 	(void)unused;
 	greet();
 	let_alice_hear(&(struct letter_content){.kind = 'a', .time = w.relay->now});
-	assert_int_equal(send_text("to release 0.4").item, 0);
+	assert_int_equal(send_text("without a key").item, 0);
 }
 
 static void test_replayed_note_brings_no_former_key_back(void **unused)
@@ -195,21 +195,13 @@ static void test_strangers_leave_no_keys(void **unused)
 	assert_int_equal(send_text("again").item, 0);
 }
 
-static void test_release_0_4_gets_no_reply_key(void **unused)
+static void test_outdated_bundle_does_not_turn_reply_keys_off(void **unused)
 {
-	static const uint8_t nonce[BUNDLE_NONCE_SIZE];
-	struct bundle_month month;
-	struct bundle bundle;
-
 	(void)unused;
 	greet();
-	bundle_month_make(
-		&month, namespace_id, w.bob.keys.delivery, services_month(w.relay->now / 3600));
-	uint8_t *sealed = relay_find_bundle(w.relay, month.address)->bundle;
-	assert_int_equal(bundle_open(&bundle, sealed, &month, w.bob.keys.identity, NULL), 0);
-	bundle.flags = BUNDLE_READS_FORMAT_2 | BUNDLE_READS_RECORDS;
-	assert_int_equal(bundle_seal(sealed, &bundle, &month, w.bob.identity_seed, nonce), 0);
-	assert_int_equal(send_text("downgraded").item, 0);
+	announce_flags(&w.bob, BUNDLE_READS_FORMAT_2 | BUNDLE_READS_RECORDS);
+	const struct letter_ids ids = send_text("with a reply key");
+	assert_true(letter_has_reply_key(&ids));
 }
 
 static void test_damaged_book_costs_a_request(void **unused)
@@ -253,7 +245,7 @@ int main(void)
 		TEST(test_note_closes_a_lost_letter),
 		TEST(test_sweep_wipes_without_an_answer),
 		TEST(test_strangers_leave_no_keys),
-		TEST(test_release_0_4_gets_no_reply_key),
+		TEST(test_outdated_bundle_does_not_turn_reply_keys_off),
 		TEST(test_damaged_book_costs_a_request),
 		TEST(test_later_version_is_left_alone),
 	};

@@ -155,9 +155,8 @@ static void test_many_letters(void **state)
 {
 	(void)state;
 	fetch(&w.bob);
-	announce_format_1(&w.bob);
 	for (unsigned i = 0; i < 60; i++, w.relay->now += 60)
-		assert_int_equal(say(&w.alice, &w.bob, "hello"), MAIL_NO_TROUBLE);
+		assert_int_equal(say(&w.alice, &w.bob, longest_text()), MAIL_NO_TROUBLE);
 	static struct relay_letter copies[60];
 	memcpy(copies, w.relay->letters, sizeof(copies));
 	fetch(&w.bob);
@@ -179,8 +178,7 @@ static void say_both_ways(struct thread_writer *thread)
 	const struct letter_content content = {
 		.kind = 't', .data = (const uint8_t *)"old", .size = 3};
 
-	announce_format_1(&w.bob);
-	say(&w.alice, &w.bob, "new");
+	say(&w.alice, &w.bob, longest_text());
 	struct relay_letter *letter = &w.relay->letters[w.relay->letter_count++];
 	*letter = letter[-1];
 	letter->size = 0;

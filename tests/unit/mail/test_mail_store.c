@@ -149,13 +149,11 @@ static void test_queued_texts_go_before_a_new_letter(void **state)
 	assert_delivered(TEXTS + 1);
 }
 
-// A recipient of format 1 would show a text twice that was sealed twice.
 static void test_crash_after_each_write(void **state)
 {
 	static struct memory_storage queued;
 
 	(void)state;
-	announce_format_1(&w.bob);
 	w.relay->bundles[0].items = 0;
 	memory_copy_all(&queued, &memory);
 	for (unsigned write = 1;; write++) {
@@ -183,7 +181,6 @@ static void test_two_programs_seal_a_text_once(void **state)
 	bool broken;
 
 	(void)state;
-	announce_format_1(&w.bob);
 	w.relay->bundles[0].items = 0;
 	second.mail = NULL;
 	begin_core(&second);
@@ -198,6 +195,8 @@ static void test_two_programs_seal_a_text_once(void **state)
 	mail_answer(second.mail, &loaded, w.relay->now, status, w.relay->answer, size, true);
 	save(&second, &loaded);
 	mail_free(second.mail);
+	dialog(&w.alice, MAIL_CONTACT, &w.bob, 0);
+	assert_int_equal(w.relay->letter_count, TEXTS);
 	assert_delivered(TEXTS);
 }
 
