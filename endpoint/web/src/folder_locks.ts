@@ -20,7 +20,7 @@ const STEP_MS = 500;
 
 export const codeOf = (error: unknown) => (error as {code: string}).code;
 
-/** Returns the ID of a socket. Release 0.3 has no dot there and no drafts, so it must keep its locks. */
+/** Returns the ID of a socket. */
 const idOf = (file: string) => /_(\w+)\./.exec(file)?.[1];
 
 /** Finds the state of a socket's process. Without `waits`, a stopped one counts as alive. */
@@ -65,7 +65,7 @@ class Contender {
     this.publish(name);
     const files = fs.readdirSync(this.base);
     for (const other of files.filter(file => !file.includes(this.id))) {
-      if (other.startsWith(`${name}_`) && !await this.evict(other, !!idOf(other))) return false;
+      if (other.startsWith(`${name}_`) && !await this.evict(other, true)) return false;
       if (isNew && other.startsWith(`${SPARE}_`)) await this.evict(other, false);
       if (isNew && other.startsWith(DRAFTS)) { // release 0.3 removes only the socket of a dead process
         const id = other.slice(DRAFTS.length);

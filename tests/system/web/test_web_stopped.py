@@ -109,17 +109,4 @@ def _():
         expect("left behind", list(people.place("app/steps/locks").iterdir()), [])
 
 
-@check("a stopped process of release 0.3 keeps its lock, because nothing would refuse its writes")
-def _():
-    with opened("mixed") as new:
-        with Node() as old:
-            old("void (await import('node:net')).createServer().listen('mixed/locks/records_0123456789abcdef')")
-            old.process.send_signal(signal.SIGSTOP)
-            new(HURRY, old.process.pid)
-            expect("a write", new("Promise.race([added = c.addContact('bob', $), new Promise(go => later(go, 500, 'waits'))])",
-                                  BOB), "waits")
-            new("void (setTimeout = later)")
-        expect("after its end", new("(await added, await c.contacts()).length"), 1)
-
-
 lab.run_checks()
