@@ -346,9 +346,9 @@ int endpoint_send_to_address_at(struct endpoint *endpoint,
 	const uint8_t address[ENDPOINT_ADDRESS_SIZE], const uint8_t relay_key[ENDPOINT_KEY_SIZE],
 	const void *data, size_t size, struct endpoint_time now);
 // Asks our relay whether it passes calls and data on to another one. ENDPOINT_REACHES follows
-// within a second after there is contact, also if our relay is too old to know the question. If our
-// relay answers nothing at all, it takes five seconds. 0; -ENOTCONN: neither endpoint_connect nor
-// endpoint_register was called; -EMFILE: four relays are asked about.
+// within a second after there is contact. If our relay does not answer, it takes five seconds.
+// 0; -ENOTCONN: neither endpoint_connect nor endpoint_register was called; -EMFILE: four relays are
+// asked about.
 int endpoint_ask_reach(struct endpoint *endpoint, const uint8_t relay_key[ENDPOINT_KEY_SIZE],
 	struct endpoint_time now);
 // The address of a peer in an epoch. -EINVAL: delivery_key is no key.
@@ -388,7 +388,7 @@ int endpoint_send(struct endpoint *endpoint, uint64_t call, const void *data, si
 // us: what got lost between us and the relay, and not behind it. ENDPOINT_MEASURED follows, unless
 // question or answer get lost. At most five answers come in a second. 0; -ENOENT: no such call;
 // -ENOTCONN: not open; -EOPNOTSUPP: the relay has left three questions unanswered, and is not asked
-// for a minute. If it has answered before, the pause lasts a moment, or until data comes from it.
+// for a moment, or until data comes from it.
 int endpoint_measure(struct endpoint *endpoint, uint64_t call, struct endpoint_time now);
 // From now on endpoint_send and ENDPOINT_DATA of this call carry bytes as they are, at most
 // ENDPOINT_BARE_MAX of them: sealing them is the caller's task (endpoint/session). Both ends say

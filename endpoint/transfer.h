@@ -138,9 +138,6 @@ int endpoint_transfer_send(struct endpoint_transfer **out,
 	const struct endpoint_transfer_output *output, uint64_t size, struct endpoint_time now);
 // Works as endpoint_transfer_send, but limits frames to 1,005 bytes, so that they fit through an
 // onion-routed path (docs/protocol/onion.md). The receiver needs no setting for this.
-//
-// Older releases can receive such a transfer only if it fits into one frame (`size` is at most
-// ENDPOINT_TRANSFER_NARROW). They never acknowledge a larger one.
 int endpoint_transfer_send_narrow(struct endpoint_transfer **out,
 	const struct endpoint_transfer_output *output, uint64_t size, struct endpoint_time now);
 // Creates the receiving side of a transfer. `size` is the size in the offer. Allocates 600 KiB, and

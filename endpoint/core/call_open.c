@@ -111,8 +111,8 @@ void core_open_start(struct endpoint *e, struct call *call)
 	send_open(e, call);
 }
 
-// One more OPEN has the same length and another binding. An older callee takes it for a repetition.
-// If it gets lost, the callee notices that the repetitions have stopped.
+// One more OPEN has the same length and another binding. If it gets lost, the callee notices that
+// the repetitions have stopped.
 void core_open_give_up(struct endpoint *e, struct call *call)
 {
 	uint8_t binding[CORE_BINDING_SIZE + 1] = {0}, ephemeral[SEAL_EPHEMERAL_SIZE];
@@ -247,11 +247,6 @@ void core_open_refused(struct endpoint *e, struct call *call, const struct nativ
 	}
 	if (m->reason == NATIVE_REFUSED_NO_ADDRESS && !call->in_room) {
 		aim_elsewhere(e, call);
-		return;
-	}
-	// An older relay cannot parse an ENTER for another relay.
-	if (m->reason == NATIVE_REFUSED_MALFORMED && call->room.far) {
-		core_call_end(e, call, ENDPOINT_END_REFUSED, NATIVE_REFUSED_RELAY_UNKNOWN, 0);
 		return;
 	}
 	if (m->reason == NATIVE_REFUSED_DECLINED) {

@@ -1,20 +1,19 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What the relay counts of an open call (MEASURE in docs/protocol/native.md). Nothing is repeated
-// here: the application asks again. An older relay does not answer, and is left alone for a minute.
-// One that has answered before is left alone for a moment, and only if it is silent altogether.
+// here: the application asks again. A relay that is silent altogether is left alone for a moment.
 #include "endpoint/core/private.h"
 
 #include <sodium.h>
 
 #include <errno.h>
 
-enum { TRIES = 3, PATIENCE_MS = 2000, REST_MS = 60 * 1000, REST_KNOWN_MS = 4000 };
+enum { TRIES = 3, PATIENCE_MS = 2000, REST_MS = 4000 };
 
 static bool rests(struct endpoint *e)
 {
 	const uint64_t since = e->now.monotonic_ms - e->unmeasured_at;
 
-	if (e->unmeasured >= TRIES && since >= (e->measures ? REST_KNOWN_MS : REST_MS))
+	if (e->unmeasured >= TRIES && since >= REST_MS)
 		e->unmeasured = 0;
 	return e->unmeasured >= TRIES && since >= PATIENCE_MS;
 }
@@ -25,7 +24,7 @@ static int ask(struct endpoint *e, struct call *call)
 	uint8_t message[NATIVE_MESSAGE_MAX];
 
 	// A lossy uplink loses questions too, just when their answers are needed.
-	if (e->measures && call->got != call->got_when_asked)
+	if (call->got != call->got_when_asked)
 		e->unmeasured = 0;
 	if (rests(e))
 		return -EOPNOTSUPP;
@@ -76,7 +75,6 @@ bool core_measure_measured(struct endpoint *e, const struct room_measured *m)
 			!core_measure_take(call, m->transaction, &asked))
 			continue;
 		e->unmeasured = 0;
-		e->measures = true;
 		call->room.report = (struct room_seat_report){m->present, m->layers};
 		core_live_kept(e, call);
 		core_event(e, &(struct endpoint_event){

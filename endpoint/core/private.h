@@ -184,7 +184,6 @@ struct reach {
 	bool wanted; // by the user, who is told
 	uint8_t relay_key[NATIVE_KEY_SIZE];
 	struct request request;
-	struct request solicit; // shows whether the relay hears us; sent beside `request`
 	unsigned tries_left;
 };
 
@@ -363,7 +362,6 @@ struct endpoint {
 	struct path path;
 	unsigned unmeasured;    // questions since the relay's last MEASURED
 	uint64_t unmeasured_at; // the first of them
-	bool measures;          // the relay has answered one
 	struct reach reaches[CORE_REACHES_MAX];
 	struct lease leases[CORE_LEASES_MAX];
 	uint64_t device_seed;

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Asks whether our relay passes calls and data on to another one.
 //
-// An older relay does not answer REACH, and the application may then show its address to the other
-// relay. A stalled link or a paused process must not look like that. So a SOLICIT, which each relay
-// answers, follows each repetition, and the limits count tries instead of time.
+// If our relay stays silent, the application may show its address to the other relay. A paused
+// process must not look like that, so the limit counts tries instead of time.
 #include "endpoint/core/private.h"
 
 #include <sodium.h>
@@ -11,16 +10,11 @@
 #include <errno.h>
 #include <string.h>
 
-enum {
-	AGAIN_MS = 200,
-	TRIES_SILENT = 25,
-	TRIES_HEARD = 3, // after the relay has answered a SOLICIT
-};
+enum { AGAIN_MS = 200, TRIES = 25 };
 
 static void end(struct reach *reach)
 {
 	*reach = (struct reach){0};
-	core_request_clear(&reach->solicit);
 	core_request_clear(&reach->request);
 }
 
@@ -32,7 +26,7 @@ void core_reaches_clear(struct endpoint *e)
 
 static void begin(struct endpoint *e, struct reach *reach)
 {
-	reach->tries_left = TRIES_SILENT;
+	reach->tries_left = TRIES;
 	core_request_begin(e, &reach->request);
 }
 
@@ -103,13 +97,7 @@ static void send(struct endpoint *e, struct reach *reach)
 	core_request_sent(e, &reach->request, AGAIN_MS);
 	reach->request.due = e->now.monotonic_ms + AGAIN_MS; // no jitter: five tries take a second
 	core_send(e, message, size);
-	if (--reach->tries_left < TRIES_HEARD || reach->request.tries == 1)
-		return;
-	if (reach->solicit.due == ENDPOINT_NEVER)
-		core_request_begin(e, &reach->solicit);
-	size = native_solicit_build(message, sizeof(message),
-		&(struct native_solicit){.transaction = reach->solicit.transaction});
-	core_send(e, message, size);
+	reach->tries_left--;
 }
 
 void core_reaches_tick(struct endpoint *e)
@@ -141,25 +129,12 @@ static struct reach *of_transaction(struct endpoint *e, const uint8_t *transacti
 	return NULL;
 }
 
-static bool hear_solicited(struct endpoint *e, const uint8_t *transaction)
-{
-	for (unsigned i = 0; i < CORE_REACHES_MAX; i++) {
-		struct reach *reach = &e->reaches[i];
-		if (!core_request_is(&reach->solicit, transaction))
-			continue;
-		if (reach->tries_left > TRIES_HEARD)
-			reach->tries_left = TRIES_HEARD;
-		return true;
-	}
-	return false;
-}
-
 bool core_reach_challenge(struct endpoint *e, const struct native_challenge *m)
 {
 	struct reach *reach = of_transaction(e, m->transaction);
 
 	if (reach == NULL)
-		return hear_solicited(e, m->transaction);
+		return false;
 	core_request_challenged(e, &reach->request);
 	core_path_cookie(e, m->cookie);
 	core_reaches_tick(e);

@@ -23,7 +23,7 @@ struct room_seat_report {
 // If our relay cannot forward the request, the connection ends with ENDPOINT_END_REFUSED and one of
 // these reasons:
 // - ENDPOINT_RELAY_SILENT: its link to the room's relay is down.
-// - ENDPOINT_RELAY_UNKNOWN: it has no such link, does not forward, or a relay is too old.
+// - ENDPOINT_RELAY_UNKNOWN: it has no such link, or does not forward.
 int room_seat_enter(struct endpoint *endpoint, const uint8_t seed[static ENDPOINT_KEY_SIZE],
 	const uint8_t *relay_key, uint64_t *call, struct endpoint_time now);
 // Tells the relay which audio to forward to us, and asks the relay for packet statistics. `want`

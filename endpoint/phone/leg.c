@@ -115,7 +115,7 @@ static enum phone_end reason(const struct talk *talk)
 		case ENDPOINT_END_BY_PEER: // it had taken the call
 			if (!talk->caller)
 				return PHONE_END_CANCELLED;
-			// An older phone leaves without a word when it has rung for a minute.
+			// The HANGUP of a phone that has rung for a minute can get lost.
 			return inside_due(talk->phone, talk->info.called_ms + PHONE_RING_MS)
 				       ? PHONE_END_NO_ANSWER
 				       : PHONE_END_DECLINED;

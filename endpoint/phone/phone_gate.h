@@ -33,8 +33,7 @@ struct phone_gate {
 	// How long to wait for our own relays to forward a call, before the phone sends to the
 	// callee's relay itself.
 	unsigned patience_ms;
-	// Set it if the callee's software is known to be new enough to accept forwarded calls. If
-	// false, the phone may retry an unanswered call directly at the callee's relay.
+	// If false, the phone retries a call at the callee's relay when the trunk is silent.
 	bool callee_is_recent;
 	// Set it if we reach the relays through another user's device on the LAN. The public IP
 	// address that the relays report is then not ours, so the phone does not offer it as an ICE

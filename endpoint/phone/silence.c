@@ -1,12 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Finds out why a call through a trunk does not ring. The callee's relay gets our address only if
-// one of two probes shows that the trunk cannot carry the call:
-//
-// 1. The callee's relay refuses a call to a random address (far_probe.h). If it stays silent, the
-//    trunk has just died, or that relay is too old for calls through a trunk.
-// 2. Phones up to release 0.2 decline a forked invitation at once. The earliest of them cannot read
-//    an offer that has passed a trunk. Later phones wait for the invitation's offer, which never
-//    comes. Programs that take no voice calls ignore the invitation.
+// Finds out why a call through a trunk does not ring. The callee's relay refuses a call to a random
+// address (far_probe.h). If it stays silent, the trunk has just died. Only then may that relay get
+// our address.
 #include "endpoint/phone/private.h"
 
 static uint64_t first_wait_ms(const struct phone *phone)
@@ -23,32 +18,19 @@ void silence_begin(const struct talk *talk, struct leg *leg)
 
 void silence_end(const struct talk *talk, struct leg *leg)
 {
-	const uint64_t calls[] = {leg->silence.relay.call, leg->silence.invitation};
+	const uint64_t call = leg->silence.relay.call;
 
 	leg->silence = (struct silence){0};
-	for (unsigned i = 0; i < 2; i++)
-		if (calls[i] != 0 && leg->relay->core != NULL)
-			endpoint_close(leg->relay->core, calls[i], talk->phone->now);
-}
-
-static void probe_callee(const struct talk *talk, struct leg *leg)
-{
-	uint8_t offer[PHONE_OFFER_SIZE] = {PHONE_OFFER_KIND, PHONE_OFFER_FORKED};
-
-	inside_random(talk->phone, offer + 2, PHONE_CALL_ID_SIZE);
-	(void)endpoint_open_at(leg->relay->core, &talk->peer, leg->at.key, offer, sizeof(offer),
-		&leg->silence.invitation, talk->phone->now);
+	if (call != 0 && leg->relay->core != NULL)
+		endpoint_close(leg->relay->core, call, talk->phone->now);
 }
 
 static void judge(struct talk *talk, struct leg *leg)
 {
 	ways_report(talk->phone, leg, NULL);
-	if (talk->phone->gate.callee_is_recent || leg->at.address_count == 0)
-		return;
-	if (!leg->silence.relay.answered)
+	if (!talk->phone->gate.callee_is_recent && leg->at.address_count > 0 &&
+		!leg->silence.relay.answered)
 		ways_bypass(talk, leg);
-	else if (!talk->quiet) // the earliest phones take no quiet calls
-		probe_callee(talk, leg);
 }
 
 uint64_t silence_deadline(const struct leg *leg)
@@ -80,16 +62,10 @@ void silence_tick(struct talk *talk, struct leg *leg)
 
 static bool take_event(struct talk *talk, struct leg *leg, const struct endpoint_event *event)
 {
-	if (event->call == leg->silence.relay.call) {
-		far_probe_event(&leg->silence.relay, event);
-		talk->phone->far_probe.answered |= leg->silence.relay.answered;
-		return true;
-	}
-	if (event->call != leg->silence.invitation)
+	if (event->call != leg->silence.relay.call)
 		return false;
-	if (event->type == ENDPOINT_ENDED && event->ended.why == ENDPOINT_END_DECLINED &&
-		talk->state == TALK_CALLING)
-		ways_bypass(talk, leg);
+	far_probe_event(&leg->silence.relay, event);
+	talk->phone->far_probe.answered |= leg->silence.relay.answered;
 	return true;
 }
 

@@ -36,11 +36,10 @@ enum talk_state {
 
 enum leg_state { LEG_NONE, LEG_INVITED, LEG_OPENING, LEG_OPEN, LEG_RESTING };
 
-// The probes of a leg that does not ring (silence.c). Zeros: none.
+// The probe of a leg that does not ring (silence.c). Zeros: none.
 struct silence {
 	uint64_t due;
 	struct far_probe relay;
-	uint64_t invitation; // the core's id of the probe for the callee's release
 };
 
 // Our other relay, through which a silent leg of a running call is opened again (failover.c).

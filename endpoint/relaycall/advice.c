@@ -94,8 +94,6 @@ static const struct {
 	{"NOT_POST_QUANTUM", "{what}: ask the contact to upgrade, or use --later"},
 	{"DOWNGRADE", "{what}: if the contact confirms using an older program, run relaycall "
 		      "contacts accept NAME CARD"},
-	{"TOO_OLD_FOR_CIRCUITS", "{what}: the contact's relaycall is too old to receive more "
-				 "than short texts through circuits; ask the contact to upgrade"},
 	{"NO_FOLDER", "no folder is set for received files (--dir FOLDER)"},
 	{"FETCH_NEEDS_FOLDER", "fetch it with relaycall mail --dir FOLDER"},
 	{"OVER_LIMIT", "its size is more than --limit allows"},

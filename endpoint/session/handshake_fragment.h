@@ -43,8 +43,6 @@ enum {
 //     SMALL   FRAGMENT_SMALL_ROOM   a path on which one relay forwards to another
 //     CELL    FRAGMENT_CELL_ROOM    an onion-routed path through several relays
 //     TINY    FRAGMENT_TINY_ROOM    a path with an MTU of 576 bytes
-//
-// Older releases cannot read tiny parts.
 enum fragment_cut { FRAGMENT_LARGE, FRAGMENT_SMALL, FRAGMENT_CELL, FRAGMENT_TINY };
 
 // Returns the number of parts that a message of `size` bytes needs in the size class `cut`. `size`

@@ -14,8 +14,7 @@
 //     6 PIECE   index 4, which 1, bytes: a third of what DATA has, the last one perhaps less
 //
 // Large packets may vanish without a word. So from its second timeout in a row, the sender changes
-// between DATA and PIECE with each one, and stays with what was acknowledged. An older receiver
-// ignores PIECE.
+// between DATA and PIECE with each one, and stays with what was acknowledged.
 //
 // The sender doubles its window each round trip until something is lost, then halves it, at most
 // once a round trip (RFC 5681's rules in packets). A chunk is taken as lost when three that were

@@ -43,14 +43,11 @@ static bool open_threaded(struct operation *op, const struct threads *threads, s
 
 static struct receipt make_receipt(struct opened *m, const struct hidden_text *box)
 {
-	struct receipt receipt = {.to = *m->from, .relay = box->relay, .size = HIDDEN_RECEIPT_SIZE};
+	struct receipt receipt = {.to = *m->from, .relay = box->relay, .size = THREADED_BOX_SIZE};
 
-	hidden_receipt_build(m->thread != NULL ? m->plain.content : receipt.message, box->id);
+	hidden_receipt_build(m->plain.content, box->id);
 	m->plain.size = HIDDEN_RECEIPT_SIZE;
-	if (m->thread != NULL) { // a sender without threads accepts no padding
-		threaded_seal_box(m->thread->key, &m->plain, receipt.message);
-		receipt.size = THREADED_BOX_SIZE;
-	}
+	threaded_seal_box(m->thread->key, &m->plain, receipt.message);
 	return receipt;
 }
 
@@ -59,7 +56,7 @@ static enum short_text take(
 {
 	struct operation *op = relay->session->op;
 	struct hidden_text box = {0};
-	const bool by_box = hidden_text_parse(m->content, m->size, &box);
+	const bool by_box = m->thread != NULL && hidden_text_parse(m->content, m->size, &box);
 	const int length =
 		by_box ? (int)box.size : endpoint_read_text(m->content, m->size, m->text);
 	const struct arrival_from from = {.delivery_key = m->from->delivery_key,
@@ -71,9 +68,7 @@ static enum short_text take(
 		return SHORT_TEXT_DROPPED;
 	if (by_box)
 		memcpy(m->text, box.text, box.size);
-	if (m->thread == NULL && by_box)
-		memcpy(m->plain.id, box.id, sizeof(box.id));
-	else if (m->thread == NULL)
+	if (m->thread == NULL)
 		memcpy(m->plain.id, endpoint_message_id(relay->core), sizeof(m->plain.id));
 	const bool repeat = arrival_is_repeat(op, &from);
 	if (!repeat && !arrival_text(op, &from, m->text, (size_t)length))

@@ -23,12 +23,10 @@
 
 enum {
 	TIMEOUT_S = 60,
-	ANSWER_S = 5,    // then the relay keeps it for the contact
-	LAST_MS = 10000, // for our last relay, if the gate allows no other
-	PROBE_MS = 1000, // of silence, until the relay behind the trunk is probed
-	NARROW_MS = 5000,
+	ANSWER_S = 5,       // then the relay keeps it for the contact
+	LAST_MS = 10000,    // for our last relay, if the gate allows no other
+	PROBE_MS = 1000,    // of silence, until the relay behind the trunk is probed
 	STALLED_MS = 15000, // of silence in a text's session
-	TOO_OLD_MS = 10000, // a contact that takes nothing through circuits
 };
 
 struct attempt {
@@ -116,21 +114,6 @@ static void fall_back(struct attempt *s)
 
 // ---- the transfer ----
 
-// A trunk over a narrow path carries no whole packets of a file, though all else. A receiver
-// with the hybrid handshake takes them in pieces, so its silence has another cause.
-static bool is_too_narrow(const struct attempt *s, uint64_t now)
-{
-	return s->at != NULL && s->hybrid != HYBRID_SHOWN && s->sending->offer.size > 0 &&
-	       now - s->opened_ms >= NARROW_MS && transfer_of(s).arrived == 0;
-}
-
-static bool is_too_old(const struct attempt *s, uint64_t now)
-{
-	return s->hidden && live_status(s->live).identity_key == NULL &&
-	       s->sending->offer.size > ENDPOINT_TRANSFER_NARROW &&
-	       now - s->opened_ms >= TOO_OLD_MS && transfer_of(s).arrived == 0;
-}
-
 // A call of the same user has the first right to the line.
 static bool somebody_talks(struct attempt *s, uint64_t now)
 {
@@ -179,10 +162,6 @@ static void follow_transfer(struct attempt *s, uint64_t now, uint64_t at)
 		session_finish(&s->session, sending_succeed(s->sending, BR_DELIVERED, fields));
 	} else if (!runs) {
 		session_finish(&s->session, sending_fail_transfer(s->sending, status.state));
-	} else if (is_too_narrow(s, now)) {
-		leave_own_relay(s, NULL);
-	} else if (is_too_old(s, now)) {
-		fail(s, BR_PEER, "silent", REASON(TOO_OLD_FOR_CIRCUITS));
 	} else {
 		session_wake(&s->session, at);
 	}

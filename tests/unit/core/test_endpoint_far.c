@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Calls and questions about other relays, as the endpoint core has them: what our relay passes on,
-// what it refuses, and a relay that is too old to know of it. Virtual clock.
+// what it refuses, and a relay that does not answer. Virtual clock.
 #include "tests/unit/fixtures/endpoint_world.h"
 
 #include <setjmp.h>
@@ -142,27 +142,12 @@ static void what_is_not_passed_on_ends_at_once(void **state)
 	assert_int_equal(usage.calls, 0);
 }
 
-static void an_old_relay_costs_a_second(void **state)
-{
-	(void)state;
-	w.relay.old = true;
-	endpoint_register(alice->endpoint, world_time(alice));
-	assert_int_equal(
-		refused_within(call_at(w.relay.far_key), 20 + 1000), ENDPOINT_RELAY_UNKNOWN);
-	assert_int_equal(w.relay.open_ats + w.relay.reaches, 0);
-	// A call within that relay goes as ever.
-	uint64_t id;
-	assert_int_equal(
-		endpoint_open(alice->endpoint, &bob->peer, "hello", 5, &id, world_time(alice)), 0);
-	assert_non_null(world_wait(&w, alice, 0, ENDPOINT_OPENED, 1000));
-}
-
 static unsigned answer_about(const uint8_t *relay_key)
 {
 	unsigned before = alice->event_count;
 	assert_int_equal(endpoint_ask_reach(alice->endpoint, relay_key, world_time(alice)), 0);
-	struct world_event *event =
-		world_wait(&w, alice, before, ENDPOINT_REACHES, w.loss > 0 ? 5100 : 1100);
+	struct world_event *event = world_wait(
+		&w, alice, before, ENDPOINT_REACHES, w.loss > 0 || w.relay.old ? 5100 : 1100);
 	assert_non_null(event);
 	return event->event.reaches.reason;
 }
@@ -182,7 +167,7 @@ static void a_client_asks_what_its_relay_reaches(void **state)
 	w.relay.old = true;
 	uint64_t asked = w.now_ms;
 	assert_int_equal(answer_about(w.relay.far_key), ENDPOINT_RELAY_UNKNOWN);
-	assert_int_equal(w.now_ms - asked, 1000);
+	assert_int_equal(w.now_ms - asked, 5000);
 	assert_int_equal(world_count(alice, ENDPOINT_REACHES), 4);
 }
 
@@ -197,7 +182,7 @@ static void questions_are_bounded(void **state)
 		assert_int_equal(endpoint_ask_reach(alice->endpoint, key, world_time(alice)), 0);
 	}
 	assert_int_equal(endpoint_ask_reach(alice->endpoint, key, world_time(alice)), -EMFILE);
-	world_run(&w, 2000);
+	world_run(&w, 6000);
 	assert_int_equal(world_count(alice, ENDPOINT_REACHES), 4);
 	assert_int_equal(endpoint_ask_reach(alice->endpoint, key, world_time(alice)), 0);
 	endpoint_withdraw(alice->endpoint, world_time(alice));
@@ -247,7 +232,6 @@ int main(void)
 		TEST(what_overtakes_opened_is_not_lost),
 		TEST(the_own_relays_key_is_a_usual_call),
 		TEST(what_is_not_passed_on_ends_at_once),
-		TEST(an_old_relay_costs_a_second),
 		TEST(a_client_asks_what_its_relay_reaches),
 		TEST(questions_are_bounded),
 		TEST(lost_questions_are_repeated),

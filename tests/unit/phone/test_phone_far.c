@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Calls between people who are registered at different relays, of which each reaches only his own:
 // by the trunk between both, or directly. And when the caller goes to the callee's relay himself:
-// if his own has no trunk there, is too old to pass calls on, or the callee is. Virtual clock.
+// if his own has no trunk there, or is dead. Virtual clock.
 #include "endpoint/phone/forking.h"
 #include "endpoint/phone/private.h"
 #include "tests/unit/fixtures/phone_world.h"
@@ -212,14 +212,6 @@ static void if_the_trunk_is_down(void **state)
 	assert_goes_himself(400);
 }
 
-static void if_the_own_relay_is_old(void **state)
-{
-	(void)state;
-	begin(6, &symmetric);
-	relay(0)->old = true;
-	assert_goes_himself(1000 + 400);
-}
-
 static void if_the_own_relay_is_dead(void **state)
 {
 	(void)state;
@@ -228,48 +220,11 @@ static void if_the_own_relay_is_dead(void **state)
 	assert_goes_himself(1500 + 400);
 }
 
-// Phones of earlier releases know no small parts.
-static bool old_callee(struct town *town, struct town_packet *packet)
-{
-	(void)town;
-	return !(packet->data[0] == NATIVE_FIRST_ADDRESS && packet->data[1] == 0x81 &&
-		 packet->data[36] == 2 && packet->data[37] > 2);
-}
-
-static bool has_no_devices(void *context)
-{
-	(void)context;
-	return false;
-}
-
-// Declines each forked invitation, as phones of earlier releases do.
-static void decline_forked(struct phone *phone)
-{
-	for (unsigned i = 0; i < PHONE_CALLS_MAX; i++) {
-		const struct talk *talk = phone->talks[i];
-		if (talk != NULL && talk->forked)
-			endpoint_decline(
-				talk->legs[0].relay->core, talk->legs[0].call, town_time(&t));
-	}
-}
-
-static void if_the_callee_is_old(void **state)
-{
-	(void)state;
-	begin(8, &symmetric);
-	t.look = old_callee;
-	phone_allow_forking(bob->phone, has_no_devices);
-	call(alice);
-	town_run(&t, 1500 + 100);
-	decline_forked(bob->phone);
-	assert_talks_within(500);
-}
-
 static void a_callee_at_the_own_relay_costs_nothing(void **state)
 {
 	(void)state;
 	begin(9, &symmetric);
-	relay(0)->old = true;
+	relay(0)->trunk = NULL;
 	struct town_user *carol = town_user_make(&t, 2, &symmetric, 1);
 	carol->answers = true;
 	phone_listen(carol->phone, town_time(&t));
@@ -318,9 +273,7 @@ int main(void)
 		TEST(lossy_ways),
 		TEST(without_a_trunk),
 		TEST(if_the_trunk_is_down),
-		TEST(if_the_own_relay_is_old),
 		TEST(if_the_own_relay_is_dead),
-		TEST(if_the_callee_is_old),
 		TEST(a_callee_at_the_own_relay_costs_nothing),
 		TEST(a_trunk_that_breaks_is_replaced),
 	};

@@ -308,7 +308,7 @@ static bool stall(struct town *town, struct town_packet *packet)
 	return count(town, packet) && town->now_ms >= seen.stalls_until_ms;
 }
 
-static void a_stalled_link_is_no_old_relay(void **state)
+static void a_stalled_link_exposes_nothing(void **state)
 {
 	(void)state;
 	t.look = stall;
@@ -355,7 +355,7 @@ int main(void)
 		TEST(a_recent_callee_cannot_lure_by_silence),
 		TEST(an_unknown_callee_cannot_either),
 		TEST(a_late_offer_stays_on_the_trunk),
-		TEST(a_stalled_link_is_no_old_relay),
+		TEST(a_stalled_link_exposes_nothing),
 		TEST(a_trunk_that_carries_no_call_is_bypassed),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The relay as judge of a call that it carries: it names the part of the way that loses or delays
-// frames, and helps when reports are late. An older relay changes nothing. False counts and false
+// frames, and helps when reports are late. False counts and false
 // reports spoil nothing but what the liar hears itself.
 //
 //     alice -- 0 --> relay -- 1 --> bob         each part may lose datagrams, or be narrow
@@ -170,25 +170,6 @@ static void test_names_where_frames_wait(void **state)
 		town_end(&t);
 	}
 	begin(9, false);
-}
-
-static void test_old_relay(void **state)
-{
-	(void)state;
-	begin(21, true);
-	parts[A_UP].loss = 10;
-	const struct phone_quality q = changed(alice, PHONE_QUALITY_LOSS);
-	assert_true(q.copies);
-	assert_int_equal(q.where, PHONE_QUALITY_SOMEWHERE);
-	assert_true(quality(alice).loss_percent > 0);
-	// Three questions each, or as many as fit into two seconds; then it is left alone.
-	const unsigned asked = t.relays[0].relay.measures;
-	assert_in_range(asked, 6, 20);
-	town_run(&t, 20000);
-	assert_int_equal(t.relays[0].relay.measures, asked);
-	t.relays[0].relay.old = false; // replaced by a newer one
-	town_run(&t, 60000);
-	assert_in_range(quality(alice).uplink_percent, 2, 25);
 }
 
 // A relay that has answered before is asked again soon after an interruption.
@@ -370,7 +351,6 @@ int main(void)
 		cmocka_unit_test_teardown(test_names_where_frames_get_lost, end),
 		cmocka_unit_test_teardown(test_lost_questions, end),
 		cmocka_unit_test_teardown(test_names_where_frames_wait, end),
-		cmocka_unit_test_teardown(test_old_relay, end),
 		cmocka_unit_test_teardown(test_interruption, end),
 		cmocka_unit_test_teardown(test_late_reports, end),
 		cmocka_unit_test_teardown(test_cut, end),

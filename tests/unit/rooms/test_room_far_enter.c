@@ -158,20 +158,6 @@ static void a_caller_cannot_name_the_holder_of_a_seat(void **state)
 	assert_int_equal(desk_refusal(home, &source, &detail), NATIVE_REFUSED_NO_ADDRESS);
 }
 
-static void an_older_relay_is_known_within_two_seconds(void **state)
-{
-	const struct native_refused refused = {home->message + 4, NATIVE_REFUSED_MALFORMED, 0};
-	uint8_t message[NATIVE_MESSAGE_MAX];
-	(void)state;
-	for (unsigned i = 0; i < 17; i++) {
-		world_run(&world, 100);
-		tell_member(message, native_refused_build(message, sizeof(message), &refused));
-	}
-	const struct world_event *ended = world_wait(&world, member, 0, ENDPOINT_ENDED, 1);
-	assert_non_null(ended);
-	assert_int_equal(ended->event.ended.reason, ENDPOINT_RELAY_UNKNOWN);
-}
-
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -180,7 +166,6 @@ int main(void)
 		TEST(the_trunk_carries_no_address_and_no_cookie),
 		TEST(an_altered_or_replayed_enter_gets_no_seat),
 		TEST(a_caller_cannot_name_the_holder_of_a_seat),
-		TEST(an_older_relay_is_known_within_two_seconds),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
