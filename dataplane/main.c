@@ -16,6 +16,7 @@
 #include "lib/sandbox/watchdog.h"
 #include "lib/config/config.h"
 #include "lib/config/last_good.h"
+#include "lib/config/schema.h"
 #include "lib/host/program_version.h"
 #include "lib/log/log.h"
 
@@ -102,19 +103,6 @@ static const char *parse_arguments(int argc, char **argv, struct last_good *copy
 		usage(stderr);
 	}
 	return file;
-}
-
-// The dataplane checks the whole file, as every program does, and keeps none of its credentials.
-static void forget_secrets(struct config *config)
-{
-	explicit_bzero(config->turn.secrets, sizeof(config->turn.secrets));
-	explicit_bzero(config->front.key_password, sizeof(config->front.key_password));
-	if (config->turn.tenants)
-		explicit_bzero(config->turn.tenants,
-			config->turn.tenant_count * sizeof(*config->turn.tenants));
-	if (config->turn.users)
-		explicit_bzero(
-			config->turn.users, config->turn.user_count * sizeof(*config->turn.users));
 }
 
 struct program {
@@ -403,7 +391,9 @@ int main(int argc, char **argv)
 	dataplane_say(LOG_INFO, "version " FULL_VERSION " starts");
 	if (program.last_good.restored)
 		dataplane_say(LOG_NOTICE, LAST_GOOD_RESTORED, file);
-	forget_secrets(program.config);
+	// The dataplane checks the whole file, as every program does, and keeps none of its
+	// secrets.
+	config_forget_secrets(program.config);
 	program.dataplane = calloc(1, sizeof(*program.dataplane));
 	result = program.dataplane ? serve_open(&program.serve, program.dataplane) : -ENOMEM;
 	if (result) {

@@ -5,7 +5,7 @@
 #include "controlplane/relayctl/anonymise.h"
 #include "controlplane/relayctl/json.h"
 #include "controlplane/relayctl/relayctl.h"
-#include "lib/config/config.h"
+#include "lib/config/schema.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -92,41 +92,48 @@ static void know_host_names(struct anonymiser *anonymiser, char *value)
 			know(anonymiser, word, "host");
 }
 
+// Takes a value without the blanks and quotes around it, and then each of its parts.
+static void know_value(
+	struct anonymiser *anonymiser, char *value, const char *separators, const char *label)
+{
+	static const char blank[] = " \t\"'";
+	value += strspn(value, blank);
+	size_t length = strlen(value);
+	while (length > 0 && strchr(blank, value[length - 1]))
+		value[--length] = 0;
+	know(anonymiser, value, label);
+	if (strpbrk(value, separators))
+		for (char *part; (part = strsep(&value, separators));)
+			know_value(anonymiser, part, "", label);
+}
+
 // A line of the file as it stands there, also one that is commented out or wrong.
 static void know_line(struct anonymiser *anonymiser, char *line)
 {
 	static const struct {
 		const char *key, *label;
-	} keys[] = {{"secret", "secret"}, {"user", "secret"}, {"key-password", "secret"},
-		{"realm", "realm"}, {"name", "name"}, {"region", "name"}, {"operator", "name"},
+	} names[] = {{"realm", "realm"}, {"name", "name"}, {"region", "name"}, {"operator", "name"},
 		{"relay", "name"}, {"peer", "name"}, {"seed", "name"}, {"certificate", "file"},
 		{"secret-file", "file"}, {"user-file", "file"}};
-	static const char blank[] = " \t\"'\r\n";
-	char *value = strchr(line, '='), *rest = NULL;
+	char *value = strchr(line, '=');
 	if (!value)
 		return;
 	*value++ = 0;
 	line += strspn(line, " \t#;");
-	line[strcspn(line, " \t")] = 0;
-	if (strcasecmp(line, "tenant") == 0)
+	const struct config_key *row = config_key_named(line, strlen(line));
+	if (!row) // a remark may follow the key, as in "# secret (old) = ..."
+		row = config_key_named(line, strcspn(line, " \t"));
+	if (!row)
+		return;
+	if (strcmp(row->name, "tenant") == 0)
 		know_tenant(anonymiser, value);
-	if (strcasecmp(line, "listen") == 0 || strcasecmp(line, "external") == 0)
+	else if (row->secret)
+		know_value(anonymiser, value, strcmp(row->name, "user") == 0 ? ":" : "", "secret");
+	else if (strcmp(row->name, "listen") == 0 || strcmp(row->name, "external") == 0)
 		know_host_names(anonymiser, value);
-	for (size_t i = 0; i < sizeof(keys) / sizeof(*keys); i++) {
-		if (strcasecmp(line, keys[i].key) != 0)
-			continue;
-		value += strspn(value, blank);
-		size_t length = strlen(value);
-		while (length > 0 && strchr(blank, value[length - 1]))
-			value[--length] = 0;
-		know(anonymiser, value, keys[i].label);
-		// NAME:PASSWORD, or several words.
-		const char *ends = strcmp(keys[i].key, "user") == 0 ? ":" : " \t";
-		if (strcmp(keys[i].key, "secret") != 0 && strcmp(keys[i].key, "key-password") != 0)
-			for (char *word = strtok_r(value, ends, &rest); word;
-				word = strtok_r(NULL, ends, &rest))
-				know(anonymiser, word, keys[i].label);
-	}
+	for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++)
+		if (strcmp(row->name, names[i].key) == 0)
+			know_value(anonymiser, value, " \t", names[i].label);
 }
 
 static void know_file(struct anonymiser *anonymiser, const char *path)
@@ -140,8 +147,8 @@ static void know_file(struct anonymiser *anonymiser, const char *path)
 			if (text[i])
 				text[kept++] = text[i];
 		memset(text + kept, 0, length - kept);
-		for (char *line = strtok_r(text, "\n", &rest); line;
-			line = strtok_r(NULL, "\n", &rest))
+		for (char *line = strtok_r(text, "\r\n", &rest); line;
+			line = strtok_r(NULL, "\r\n", &rest))
 			know_line(anonymiser, line);
 		sodium_memzero(text, CONFIG_FILE_MAX);
 		fclose(file);

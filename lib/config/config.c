@@ -4,6 +4,7 @@
 
 #include "lib/config/config.h"
 #include "lib/config/parser.h"
+#include "lib/config/printer.h"
 #include "lib/log/shell_word.h"
 
 #include <sodium.h>
@@ -122,11 +123,6 @@ static ssize_t read_whole(int fd, char *buffer, size_t size)
 static int check_mode(const struct stat *st, const struct config *config, const char *file,
 	char error[static CONFIG_ERROR_SIZE])
 {
-	bool secret = config->turn.secret_count > 0 || config->turn.user_count > 0 ||
-		      config->front.key_password[0] != 0;
-
-	for (unsigned i = 0; i < config->turn.tenant_count; i++)
-		secret |= config->turn.tenants[i].secret_count > 0;
 	if (!S_ISREG(st->st_mode))
 		return 0;
 	if (st->st_mode & S_IWOTH) {
@@ -136,7 +132,7 @@ static int check_mode(const struct stat *st, const struct config *config, const 
 			file, SHELL_PATH(file));
 		return -EACCES;
 	}
-	if (secret && (st->st_mode & S_IROTH)) {
+	if ((st->st_mode & S_IROTH) && config_holds_secret(config)) {
 		snprintf(error, CONFIG_ERROR_SIZE,
 			"%s: holds a secret and everybody may read it; expected mode 0640 or "
 			"stricter: chmod o= %s",

@@ -28,11 +28,13 @@ static void free_text(char *text)
 	free(text);
 }
 
-static bool sets_key_password(const char *line, size_t length)
+static bool sets_secret(const char *line, size_t length)
 {
 	const char *sign = memchr(line, '=', length);
+	const struct config_key *row =
+		sign != NULL ? config_key_named(line, (size_t)(sign - line)) : nullptr;
 
-	return sign != NULL && typed_same_name("key-password", line, (size_t)(sign - line));
+	return row != nullptr && row->secret;
 }
 
 #define TURN_END_SIZE sizeof(TURN_OFF NO_UDP NO_STUN LAST_LINE)
@@ -62,7 +64,7 @@ static char *make_text(const char *file_text, const struct config *config, bool 
 			continue;
 		if (*line == '[')
 			left_out = without_turn && typed_same_name("turn", line + 1, visible - 2);
-		if (left_out || (without_turn && sets_key_password(line, length)))
+		if (left_out || (without_turn && sets_secret(line, length)))
 			continue;
 		end = mempcpy(end, line, length);
 		*end++ = '\n';

@@ -22,7 +22,7 @@
 
 struct last_good {
 	const char *path; // of the copy, set by the caller; NULL: the daemon keeps none
-	// Set by the caller: leaves out [front] key-password, and all of [turn] but udp and stun.
+	// Set by the caller: leaves out each secret key, and all of [turn] but udp and stun.
 	bool without_turn;
 	bool restored; // the daemon has started from the copy
 	int fd;        // of the copy, or -1

@@ -68,17 +68,51 @@ static void print_plain(
 	}
 }
 
+static void print_secret(const char *text, struct config_printer *out)
+{
+	if (text[0] != 0)
+		out->secret(out, nullptr, strlen(text));
+	else
+		out->text(out, "");
+}
+
 void config_print_key(
 	const struct config_key *row, const struct config *config, struct config_printer *out)
 {
 	const unsigned items = row->repeatable ? config_list_length(row, config) : 1;
+	const char *value = config_part_in(config, row->value);
 
-	if (row->print == NULL) {
-		print_plain(row, config, out);
-		return;
-	}
 	for (unsigned i = 0; i < items; i++)
-		row->print(config, i, out);
+		if (row->print != NULL)
+			row->print(config, i, out);
+		else if (row->secret)
+			print_secret(value + i * row->item_size, out);
+		else
+			print_plain(row, config, out);
+}
+
+struct secret_search {
+	struct config_printer printer; // first, so that its functions find the rest
+	bool found;
+};
+
+static void skip_text(struct config_printer *, const char *)
+{
+}
+
+static void note_secret(struct config_printer *out, const char *, size_t)
+{
+	((struct secret_search *)out)->found = true;
+}
+
+bool config_holds_secret(const struct config *config)
+{
+	struct secret_search search = {.printer = {.text = skip_text, .secret = note_secret}};
+
+	for (unsigned key = 0; key < config_keys(); key++)
+		if (config_key_row(key)->secret)
+			config_print_key(config_key_row(key), config, &search.printer);
+	return search.found;
 }
 
 void config_print_prefix(const struct net_prefix *prefix, struct config_printer *out)

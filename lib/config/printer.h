@@ -34,6 +34,9 @@ struct config_printer {
 void config_print_key(
 	const struct config_key *row, const struct config *config, struct config_printer *out);
 
+// Returns true if a secret key has a secret. A tenant that only names a file has none.
+bool config_holds_secret(const struct config *config);
+
 // Formats a text as printf does, and passes it to out->text.
 void config_print(struct config_printer *out, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));

@@ -3,6 +3,8 @@
 
 #include "lib/config/schema.h"
 
+#include "lib/config/typed.h"
+
 #include <assert.h>
 #include <string.h>
 
@@ -115,6 +117,14 @@ int config_key_find(const char *section, const char *name)
 	return -1;
 }
 
+const struct config_key *config_key_named(const char *typed, size_t length)
+{
+	for (unsigned key = 0; key < config_keys(); key++)
+		if (typed_same_name(config_key_name(key), typed, length))
+			return config_key_row(key);
+	return nullptr;
+}
+
 unsigned config_key_at(size_t offset)
 {
 	unsigned key = 0;
@@ -131,6 +141,19 @@ unsigned config_list_length(const struct config_key *row, const struct config *c
 	assert(row->count.size == 0 || row->count.size == sizeof(count));
 	memcpy(&count, config_part_in(config, row->count), row->count.size);
 	return count < row->most ? count : row->most;
+}
+
+void config_forget_secrets(struct config *config)
+{
+	for (unsigned key = 0; key < config_keys(); key++) {
+		const struct config_key *row = config_key_row(key);
+		void *value = (char *)config + row->value.offset;
+		if (row->secret && !row->on_heap)
+			explicit_bzero(value, row->value.size);
+		else if (row->secret && *(void **)value != nullptr)
+			explicit_bzero(
+				*(void **)value, config_list_length(row, config) * row->item_size);
+	}
 }
 
 bool config_choice_is_synonym(const struct config_choice *choices, unsigned index)

@@ -62,14 +62,19 @@ struct config_key {
 	struct config_part value;
 	struct config_part count; // of a list: the unsigned that counts its items
 	size_t item_size;         // of a list
+	bool on_heap;             // `value` is a pointer to the list's items
 
 	const struct config_unit *unit; // NULL: digits alone
 	const char *usual;              // the default, as a file would have it; NULL: all zero
 	bool repeatable;                // the key may stand on several lines
 	bool free_text;                 // parse gets the value as it was typed, for typed_text
+	// The value may hold a secret. No output shows it, the dataplane does not keep it, and
+	// others may not read a file that has one. Without `print`, the value or each item is a
+	// text.
+	bool secret;
 
 	// Each of the three callbacks may be NULL, and `type` then decides. CONFIG_TYPE_OWN needs
-	// parse and print.
+	// parse, and also print unless it is secret.
 	// Parses one line's value: never empty, UTF-8, no control characters, no blanks around it.
 	void (*parse)(struct config_parser *parser, const char *value);
 	// Prints the value. For a repeatable key it is called once for each item.
@@ -111,6 +116,10 @@ struct config_key {
 #define CONFIG_LIST(array, counter)                                                                \
 	CONFIG_OWN(array), .count = CONFIG_PART(counter), .item_size = CONFIG_ITEM_SIZE_OF(array), \
 			   .most = CONFIG_SIZE_OF(array) / CONFIG_ITEM_SIZE_OF(array)
+#define CONFIG_HEAP_LIST(pointer, counter, items)                                                  \
+	.type = CONFIG_TYPE_OWN, .value = {offsetof(struct config, pointer), sizeof(void *)},      \
+	.on_heap = true, .count = CONFIG_PART(counter), .item_size = CONFIG_ITEM_SIZE_OF(pointer), \
+	.most = (items)
 
 enum { CONFIG_SECTIONS_MAX = 32 };
 
@@ -134,6 +143,8 @@ unsigned config_section_first_key(unsigned section);
 
 // Returns the row of a key.
 const struct config_key *config_key_row(unsigned key);
+// Returns the first row of any section that the parser would take this name for, or NULL.
+const struct config_key *config_key_named(const char *typed, size_t length);
 // Returns the number of a key's section.
 unsigned config_key_section_number(unsigned key);
 // Returns the key whose value begins at that offset of struct config. There has to be one.
@@ -149,6 +160,9 @@ static inline const void *config_part_in(const struct config *config, struct con
 
 // Returns how many items of a list are in use, never more than it has room for.
 unsigned config_list_length(const struct config_key *row, const struct config *config);
+
+// Wipes the values of all secret keys. The lists keep their lengths.
+void config_forget_secrets(struct config *config);
 
 // Tells if an earlier word of the list has the same value as this one.
 bool config_choice_is_synonym(const struct config_choice *choices, unsigned index);

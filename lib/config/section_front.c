@@ -164,16 +164,6 @@ static void print_certificate(
 	config_print(out, "%s %s", certificate->chain, certificate->key);
 }
 
-static void print_key_password(
-	const struct config *config, unsigned item, struct config_printer *out)
-{
-	(void)item;
-	if (config->front.key_password[0] != 0)
-		out->secret(out, NULL, strlen(config->front.key_password));
-	else
-		out->text(out, "");
-}
-
 static void print_metrics(const struct config *config, unsigned item, struct config_printer *out)
 {
 	const struct net_endpoint *place = &config->front.metrics;
@@ -283,8 +273,8 @@ static const struct config_key keys[] = {
 		.name = "key-password",
 		CONFIG_OWN(front.key_password),
 		.free_text = true,
+		.secret = true,
 		.parse = parse_key_password,
-		.print = print_key_password,
 		.walk = walk_key_password,
 		.values = "text of up to 255 bytes",
 		.example = "the password of the key",

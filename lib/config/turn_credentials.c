@@ -236,11 +236,6 @@ void config_print_auth(const struct config *config, unsigned item, struct config
 	out->text(out, text);
 }
 
-void config_print_secret(const struct config *config, unsigned item, struct config_printer *out)
-{
-	out->secret(out, NULL, strlen(config->turn.secrets[item]));
-}
-
 void config_print_user(const struct config *config, unsigned item, struct config_printer *out)
 {
 	const struct config_user *user = &config->turn.users[item];

@@ -39,7 +39,6 @@ void config_print_secret_file(
 void config_print_realm(const struct config *config, unsigned item, struct config_printer *out);
 void config_print_blocked(const struct config *config, unsigned item, struct config_printer *out);
 void config_print_auth(const struct config *config, unsigned item, struct config_printer *out);
-void config_print_secret(const struct config *config, unsigned item, struct config_printer *out);
 void config_print_user(const struct config *config, unsigned item, struct config_printer *out);
 void config_walk_realm(const struct config *config, struct config_feed *feed);
 void config_walk_secrets(const struct config *config, struct config_feed *feed);

@@ -32,6 +32,7 @@ class Key:
     choices: list[dict[str, Any]]
     multiples: list[str]
     repeatable: bool
+    secret: bool
     required: bool
     sample_sets: bool
 

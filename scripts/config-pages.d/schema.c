@@ -77,6 +77,7 @@ static json_t *row_json(const struct config_key *row)
 	json_object_set_new(object, "choices", choices_json(row->choices));
 	json_object_set_new(object, "multiples", multiples_json(row->unit));
 	json_object_set_new(object, "repeatable", json_boolean(row->repeatable));
+	json_object_set_new(object, "secret", json_boolean(row->secret));
 	json_object_set_new(object, "required", json_boolean(row->required));
 	json_object_set_new(object, "sample_sets", json_boolean(row->sample_sets));
 	return object;

@@ -3,6 +3,7 @@
 #include "controlplane/relayctl/setup/setup.h"
 
 #include "controlplane/relayctl/print.h"
+#include "lib/config/schema.h"
 
 #include <string.h>
 
@@ -15,12 +16,6 @@ static bool has_line(const struct draft *draft, const struct draft_line *line)
 	return false;
 }
 
-static bool is_secret(const char *key)
-{
-	return strcmp(key, "secret") == 0 || strcmp(key, "user") == 0 ||
-	       strcmp(key, "tenant") == 0 || strcmp(key, "key-password") == 0;
-}
-
 static void add_missing(
 	json_t *list, const char *verb, const struct draft *from, const struct draft *other)
 {
@@ -31,7 +26,8 @@ static void add_missing(
 		if (line->key == NULL || line->text == NULL || has_line(other, line))
 			continue;
 		snprintf(text, sizeof(text), "%s: [%s] %s", verb, line->section,
-			is_secret(line->key) ? line->key : line->text);
+			config_key_named(line->key, strlen(line->key))->secret ? line->key
+									       : line->text);
 		relayctl_clean_text(text, sizeof(text));
 		json_array_append_new(list, json_string(text));
 	}

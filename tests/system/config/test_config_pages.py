@@ -21,7 +21,7 @@ FILES = {
 }
 QUOTA = {"name": "quota", "type": "number", "least": 0, "most": 9, "usual": "4", "help": "Allocations.", "choices": [],
          "multiples": [], **dict.fromkeys(["restart", "unit", "details", "values", "without", "example"]),
-         **dict.fromkeys(["repeatable", "required", "sample_sets"], False)}
+         **dict.fromkeys(["repeatable", "secret", "required", "sample_sets"], False)}
 NEW = {**QUOTA, "name": "nonce", "least": 60, "most": 900, "usual": "600", "unit": "seconds", "restart": "controlplane",
        "help": "How long.", "details": ".5 is no number."}
 SAYS = {

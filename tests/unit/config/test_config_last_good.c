@@ -2,6 +2,7 @@
 // The last good settings: which start uses the copy, which reads the file, and what the copy holds.
 #include "lib/config/difference.h"
 #include "lib/config/last_good.h"
+#include "lib/config/schema.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -176,6 +177,47 @@ static void the_dataplane_keeps_its_keys_and_no_credential(void **state)
 	config_free(whole);
 }
 
+static bool memory_holds(const struct config_key *row, const char *text)
+{
+	const void *items =
+		row->on_heap ? *(void *const *)config_part_in(config, row->value) : config;
+	const size_t size =
+		row->on_heap ? config_list_length(row, config) * row->item_size : sizeof(*config);
+
+	return memmem(items, size, text, strlen(text)) != nullptr;
+}
+
+static void the_dataplane_keeps_no_value_of_a_secret_key(void **)
+{
+	static const char *const forms[] = {"", "name:", "name secret="};
+	unsigned marked = 0;
+	char text[256];
+
+	copy.without_turn = true;
+	for (unsigned key = 0; key < config_keys(); key++) {
+		const struct config_key *row = config_key_row(key);
+		if (!row->secret)
+			continue;
+		for (unsigned form = 0; form == 0 || start() < 0; form++) {
+			assert_true(form < 3); // else the key needs a new form
+			snprintf(text, sizeof(text),
+				"[dataplane]\nport = socket\n[address]\nlisten = 192.0.2.1\n"
+				"[turn]\nauth = rest static\nuser = bob:builder\nsecret = other\n"
+				"[%s]\n%s = %srecognisable\n",
+				config_key_section(key), row->name, forms[form]);
+			write_file(text);
+		}
+		last_good_commit(&copy);
+		assert_false(copy_holds("recognisable"));
+		assert_true(memory_holds(row, "recognisable"));
+		config_forget_secrets(config);
+		assert_false(memory_holds(row, "recognisable"));
+		last_good_remove(&copy);
+		marked++;
+	}
+	assert_true(marked >= 4);
+}
+
 static void old_line_ends_survive(void **state)
 {
 	(void)state;
@@ -224,6 +266,7 @@ int main(void)
 		TEST(a_failed_start_gives_way_only_to_a_valid_file),
 		TEST(a_cut_or_exposed_copy_is_ignored),
 		TEST(the_dataplane_keeps_its_keys_and_no_credential),
+		TEST(the_dataplane_keeps_no_value_of_a_secret_key),
 		TEST(old_line_ends_survive),
 		TEST(the_copies_of_releases_are_used),
 	};

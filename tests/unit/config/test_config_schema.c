@@ -74,10 +74,14 @@ static void test_each_row_is_complete(void **state)
 		const size_t size = row->value.size;
 		assert_int_equal(config_key_at(row->value.offset), key);
 		assert_non_null(row->help);
+		// A line's key is looked up without its section, so keys of one name share the
+		// mark.
+		assert_int_equal(
+			config_key_named(row->name, strlen(row->name))->secret, row->secret);
 		assert_true(row->usual != NULL || row->example != NULL);
 		if (row->type == CONFIG_TYPE_OWN)
-			assert_true(
-				row->parse != NULL && row->print != NULL && row->values != NULL);
+			assert_true(row->parse != NULL && (row->print != NULL || row->secret) &&
+				    row->values != NULL);
 		else
 			assert_false(row->repeatable);
 		if (row->type == CONFIG_TYPE_NUMBER || row->type == CONFIG_TYPE_CHOICE)
