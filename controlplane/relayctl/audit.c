@@ -13,32 +13,13 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { COMMAND_SIZE = 96, USER_SIZE = 64, FIELD_SIZE = 320 };
-
-// A command gets a line if it changes the relay or the machine, or hands out a secret.
-// tests/system/admin/test_audit.py fails if a command is in neither list.
-static const char *const with_line[] = {"drain", "drain --deadline", "undrain", "site withdraw",
-	"reload", "guard block", "guard allow", "guard remove", "guard block user",
-	"guard remove user", "guard block tenant", "guard remove tenant", "token issue",
-	"token rotate", "token rotate --retire", "store backup", "store restore",
-	"store restore --replace", "store move", "store join", "setup --write", "setup --replace",
-	"credential", "image install", "image previous", "image keep", "image encrypt",
-	"config import --write", "config import --replace", "config reserve", "config release",
-	"service turn block", "service turn remove", "certificate renew", NULL};
-static const char *const without_line[] = {"status", "stats", "top", "ports", "workers", "tenants",
-	"peers", "mesh", "circuits", "names", "queue", "push", "store", "store check", "site",
-	"reload --check", "guard", "guard users", "token keys", "token public", "setup", "probe",
-	"report", "image", "config check", "config show", "config import", "version", "service",
-	"service guard show", "service mesh peers", "service mesh figures",
-	"service onion circuits", "service registration figures", "service services queue",
-	"service services names", "service services push", "service services store",
-	"service site show", "service turn tenants", "service turn blocked", NULL};
+enum { USER_SIZE = 64, FIELD_SIZE = 320 };
 
 static struct {
 	char **original, **copy; // the arguments
 	// NULL while no line is due. The signal handler reads it.
 	const char *volatile action;
-	char user[USER_SIZE], account[USER_SIZE];
+	char command[2 * RELAYCTL_VERB_NAME_SIZE], user[USER_SIZE], account[USER_SIZE];
 } audit;
 
 char **audit_copy_arguments(int argc, char **argv)
@@ -53,43 +34,14 @@ char **audit_copy_arguments(int argc, char **argv)
 
 // ---- the action ----
 
-// Returns the option or the word that makes another action of the same verb.
+// Returns the option that makes another action of the same verb.
 static const char *variant_of(const struct relayctl_options *options)
 {
-	if (options->action != NULL && options->tenant != NULL)
-		return options->operand[0] != 0 ? " user" : " tenant";
 	if (options->write)
 		return options->replace ? " --replace" : " --write";
-	if (options->check)
-		return " --check";
 	if (options->has_deadline)
 		return " --deadline";
 	return options->retire != NULL ? " --retire" : "";
-}
-
-static const char *find(const char *const *list, const char *command)
-{
-	while (*list != NULL && strcmp(*list, command) != 0)
-		list++;
-	return *list;
-}
-
-// Returns a static text, or NULL if the command gets no line.
-static const char *action_of(const char *verb, const struct relayctl_options *options)
-{
-	char command[COMMAND_SIZE];
-
-	if (strcmp(verb, "service") == 0 && options->word_count >= 2)
-		snprintf(command, sizeof(command), "service %s %s", options->words[0],
-			options->words[1]);
-	else
-		snprintf(command, sizeof(command), "%s%s%s%s", verb, options->action ? " " : "",
-			options->action ? options->action : "", variant_of(options));
-	if (find(without_line, command) != NULL)
-		return NULL;
-	// A newer control plane may have verbs that neither list knows.
-	const char *listed = find(with_line, command);
-	return listed != NULL ? listed : verb;
 }
 
 // ---- the user ----
@@ -189,16 +141,18 @@ static void on_signal(int number)
 
 static const int ending_signals[] = {SIGHUP, SIGINT, SIGQUIT, SIGPIPE, SIGTERM};
 
-void audit_begin(const char *verb, const struct relayctl_options *options)
+void audit_begin(const struct relayctl_verb *verb, const struct relayctl_options *options)
 {
 	const struct sigaction catch = {.sa_handler = on_signal, .sa_flags = (int)SA_RESETHAND};
 	struct sigaction before;
+	char name[RELAYCTL_VERB_NAME_SIZE];
 
-	const char *action = action_of(verb, options);
-	if (action == NULL)
+	if (verb->audit == RELAYCTL_READS || (verb->audit == RELAYCTL_PROPOSES && !options->write))
 		return;
 	find_user();
-	audit.action = action;
+	snprintf(audit.command, sizeof(audit.command), "%s%s", relayctl_verb_name(verb, name),
+		variant_of(options));
+	audit.action = audit.command;
 	for (size_t i = 0; i < sizeof(ending_signals) / sizeof(*ending_signals); i++)
 		if (sigaction(ending_signals[i], NULL, &before) == 0 &&
 			before.sa_handler == SIG_DFL)

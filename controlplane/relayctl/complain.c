@@ -17,3 +17,10 @@ int relayctl_complain(const char *format, ...)
 	va_end(arguments);
 	return RELAYCTL_FAILED;
 }
+
+int relayctl_wrong_usage(const char *what, const char *detail)
+{
+	fprintf(stderr, "relayctl: %s%s%s\nTry: relayctl --help\n", what,
+		detail != NULL ? ": " : "", detail != NULL ? detail : "");
+	return RELAYCTL_USAGE;
+}

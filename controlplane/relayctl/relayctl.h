@@ -39,7 +39,7 @@ struct relayctl_options {
 	unsigned count;      // 0: without end
 	double delay_s;      // -d
 	const char *operand; // FILE, PREFIX of guard, FOLDER of store, N of site
-	const char *action;  // of guard, token, config, store, image; NULL: show
+	const char *action;  // the verb's second word, or NULL
 	const char *retire;  // --retire: 8 hexadecimal digits; NULL: none
 	const char *file;    // --file of setup, credential and report; NULL: RELAYCTL_CONFIG_FILE
 	// setup
@@ -49,7 +49,7 @@ struct relayctl_options {
 	const char *const *words; // interfaces; the words behind "service" and "probe"
 	unsigned word_count;
 	// credential
-	const char *tenant; // --tenant; NULL: none
+	const char *tenant; // --tenant, or the operand TENANT; NULL: none
 	bool has_lifetime;  // --lifetime
 	unsigned lifetime_s;
 	bool no_restart;             // --no-restart
@@ -62,16 +62,13 @@ struct relayctl_options {
 // Tells people that a verb has failed: "relayctl: ", the text and a line end, to stderr. The text
 // says what happened, then what to do. Returns RELAYCTL_FAILED.
 int relayctl_complain(const char *format, ...) __attribute__((format(printf, 1, 2)));
+// Does the same for a wrong command line. detail may be NULL. Returns RELAYCTL_USAGE.
+int relayctl_wrong_usage(const char *what, const char *detail);
 
 // Each runs one verb, prints to stdout (errors to stderr) and returns the exit code.
 int relayctl_status(const struct relayctl_options *options);
 int relayctl_version(const struct relayctl_options *options);
 int relayctl_ports(const struct relayctl_options *options);
-int relayctl_names(const struct relayctl_options *options);
-int relayctl_queue(const struct relayctl_options *options);
-int relayctl_push(const struct relayctl_options *options);
-int relayctl_store(const struct relayctl_options *options);
-int relayctl_store_room(const struct relayctl_options *options);
 int relayctl_store_check(const struct relayctl_options *options);
 int relayctl_store_move(const struct relayctl_options *options);
 int relayctl_store_join(const struct relayctl_options *options);
@@ -83,9 +80,16 @@ int relayctl_top(const struct relayctl_options *options);
 int relayctl_drain(const struct relayctl_options *options);
 int relayctl_undrain(const struct relayctl_options *options);
 int relayctl_site(const struct relayctl_options *options);
+int relayctl_site_withdraw(const struct relayctl_options *options);
 int relayctl_reload(const struct relayctl_options *options);
 int relayctl_guard(const struct relayctl_options *options);
-int relayctl_token(const struct relayctl_options *options);
+int relayctl_guard_prefix(const struct relayctl_options *options);
+int relayctl_guard_user(const struct relayctl_options *options);
+int relayctl_token_keys(const struct relayctl_options *options);
+int relayctl_token_public(const struct relayctl_options *options);
+int relayctl_token_issue(const struct relayctl_options *options);
+int relayctl_token_rotate(const struct relayctl_options *options);
+int relayctl_token_retire(const struct relayctl_options *options);
 int relayctl_service(const struct relayctl_options *options);
 // Asks for lines, and prints them. words NULL: the list of verbs. Returns an exit code, or a
 // negative errno that is still to be explained.
@@ -96,6 +100,9 @@ int relayctl_credential(const struct relayctl_options *options);
 int relayctl_certificate_renew(const struct relayctl_options *options);
 int relayctl_probe(const struct relayctl_options *options);
 int relayctl_image(const struct relayctl_options *options);
+int relayctl_image_change(const struct relayctl_options *options);
+int relayctl_image_encrypt(const struct relayctl_options *options);
+int relayctl_image_keep(const struct relayctl_options *options);
 int relayctl_report(const struct relayctl_options *options);
 int relayctl_config_check(const struct relayctl_options *options);
 int relayctl_config_show(const struct relayctl_options *options);

@@ -107,16 +107,31 @@ static int explain_user(const struct relayctl_options *options, int error)
 	}
 }
 
-static int change_user(const struct relayctl_options *options)
+static void warn_in_pod(void)
 {
+	if (getenv("BLINDRELAY_POD") != NULL)
+		fputs("relayctl: guard: this changes only this pod; for all present and future "
+		      "pods, set the chart's config.guard.block or config.turn.block-user\n",
+			stderr);
+}
+
+int relayctl_guard_user(const struct relayctl_options *options)
+{
+	const char *user = options->operand != NULL ? options->operand : "";
+	const char *tenant = options->tenant != NULL ? options->tenant : "";
 	struct admin_words words = {.service = "turn"};
 	struct relayctl_client *client;
 
-	if (strchr(options->tenant, ':') != NULL)
+	// An empty user would stand for all users of the tenant.
+	if ((options->operand != NULL && user[0] == 0) ||
+		(options->tenant != NULL && tenant[0] == 0))
+		return relayctl_wrong_usage("the name of the user or the tenant is empty", NULL);
+	warn_in_pod();
+	if (strchr(tenant, ':') != NULL)
 		return explain_user(options, -ENXIO);
 	snprintf(words.verb, sizeof(words.verb), "%s", options->action);
-	if (snprintf(words.argument, sizeof(words.argument), "%s:%s", options->tenant,
-		    options->operand) >= (int)sizeof(words.argument))
+	if (snprintf(words.argument, sizeof(words.argument), "%s:%s", tenant, user) >=
+		(int)sizeof(words.argument))
 		return explain_user(options, -EINVAL);
 	int rc = relayctl_client_open(options->socket, &client);
 	if (rc < 0)
@@ -130,18 +145,14 @@ static int change_user(const struct relayctl_options *options)
 
 int relayctl_guard(const struct relayctl_options *options)
 {
+	return relayctl_service_table(options, "guard", "guard", "show");
+}
+
+int relayctl_guard_prefix(const struct relayctl_options *options)
+{
 	struct net_prefix prefix;
 
-	if (options->action == NULL)
-		return relayctl_service_table(options, "guard", "guard", "show");
-	if (options->operand == NULL)
-		return relayctl_service_table(options, "guard", "turn", "blocked");
-	if (getenv("BLINDRELAY_POD") != NULL)
-		fputs("relayctl: guard: this changes only this pod; for all present and future "
-		      "pods, set the chart's config.guard.block or config.turn.block-user\n",
-			stderr);
-	if (options->tenant != NULL)
-		return change_user(options);
+	warn_in_pod();
 	if (net_prefix_parse(options->operand, &prefix) < 0) {
 		fprintf(stderr,
 			"relayctl: guard %s: \"%.100s\" is not a prefix; expected an address, or a "

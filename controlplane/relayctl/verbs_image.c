@@ -164,13 +164,15 @@ static int encrypt_state(const struct relayctl_options *options, const struct im
 	return run_encryption(begin, options->json ? json : NULL);
 }
 
-// ---- the verb ----
+// ---- the verbs ----
 
-int relayctl_image(const struct relayctl_options *options)
+// Finds the appliance's disk, and runs the verb on it.
+static int on_disk(const struct relayctl_options *options,
+	int (*run)(const struct relayctl_options *options, const struct image_place *place))
 {
 	struct image_place place;
-	char error[IMAGE_ERROR_SIZE], version[IMAGE_VERSION_SIZE];
-	int rc = image_place_find(&place);
+	char error[IMAGE_ERROR_SIZE];
+	const int rc = image_place_find(&place);
 
 	if (rc == -ENOTTY)
 		return relayctl_complain("image: this machine does not run from the appliance's "
@@ -181,16 +183,18 @@ int relayctl_image(const struct relayctl_options *options)
 			rc == -EPERM || rc == -EACCES ? "; run this command as root" : "");
 		return relayctl_complain("image: %s", error);
 	}
-	if (options->action == NULL)
-		return show(options, &place);
-	if (strcmp(options->action, "keep") == 0)
-		return keep(options, &place);
-	if (strcmp(options->action, "encrypt") == 0)
-		return encrypt_state(options, &place);
+	return run(options, &place);
+}
+
+// Installs the update that the operand names. Without one, returns to the previous version.
+static int change(const struct relayctl_options *options, const struct image_place *place)
+{
+	char error[IMAGE_ERROR_SIZE], version[IMAGE_VERSION_SIZE];
 	const enum image_service service = ask_service(options->socket);
-	rc = strcmp(options->action, "install") == 0
-		     ? image_install(&place, options->operand, service, version, error)
-		     : image_return(&place, service, version, error);
+	const int rc = options->operand != NULL
+			       ? image_install(place, options->operand, service, version, error)
+			       : image_return(place, service, version, error);
+
 	if (rc < 0)
 		return relayctl_complain("image: %s", error);
 	if (options->json)
@@ -201,4 +205,24 @@ int relayctl_image(const struct relayctl_options *options)
 			version);
 	audit_end(RELAYCTL_OK);
 	return options->no_restart ? RELAYCTL_OK : restart();
+}
+
+int relayctl_image(const struct relayctl_options *options)
+{
+	return on_disk(options, show);
+}
+
+int relayctl_image_change(const struct relayctl_options *options)
+{
+	return on_disk(options, change);
+}
+
+int relayctl_image_encrypt(const struct relayctl_options *options)
+{
+	return on_disk(options, encrypt_state);
+}
+
+int relayctl_image_keep(const struct relayctl_options *options)
+{
+	return on_disk(options, keep);
 }

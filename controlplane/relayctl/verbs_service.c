@@ -75,12 +75,8 @@ int relayctl_service(const struct relayctl_options *options)
 	struct admin_words words;
 	bool runs = options->word_count > 0;
 
-	if (options->word_count == 1 || (runs && !read_words(options, &words))) {
-		fputs("relayctl: expected: relayctl service, or service NAME VERB [WORD...]\n"
-		      "Try: relayctl --help\n",
-			stderr);
-		return RELAYCTL_USAGE;
-	}
+	if (runs && !read_words(options, &words))
+		return relayctl_wrong_usage("the words are too long for a service's verb", NULL);
 	int rc = relayctl_client_open(options->socket, &client);
 	if (rc < 0)
 		return relayctl_client_explain(options->socket, NULL, rc);
@@ -112,34 +108,4 @@ int relayctl_service_table(const struct relayctl_options *options, const char *n
 	rc = print_table(options, client, &words);
 	relayctl_client_close(client);
 	return rc < 0 ? relayctl_client_explain(options->socket, name, rc) : rc;
-}
-
-static int ask_services(const struct relayctl_options *options, const char *verb)
-{
-	const char *const words[] = {"services", verb};
-	struct relayctl_options asked = *options;
-
-	asked.words = words;
-	asked.word_count = 2;
-	return relayctl_service(&asked);
-}
-
-int relayctl_names(const struct relayctl_options *options)
-{
-	return ask_services(options, "names");
-}
-
-int relayctl_queue(const struct relayctl_options *options)
-{
-	return ask_services(options, "queue");
-}
-
-int relayctl_push(const struct relayctl_options *options)
-{
-	return ask_services(options, "push");
-}
-
-int relayctl_store_room(const struct relayctl_options *options)
-{
-	return ask_services(options, "store");
 }

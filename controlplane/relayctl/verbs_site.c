@@ -10,7 +10,7 @@
 #include <errno.h>
 #include <string.h>
 
-static int withdraw(const struct relayctl_options *options)
+int relayctl_site_withdraw(const struct relayctl_options *options)
 {
 	// A machine without entrances is no failure, because relay-upgrade runs this on each one.
 	const bool had_carrier = entrance_carrier() == 1;
@@ -54,8 +54,9 @@ int relayctl_site(const struct relayctl_options *options)
 	struct relayctl_client *client;
 	struct relayctl_answer answer;
 
-	if (options->action != NULL)
-		return withdraw(options);
+	if (options->operand != NULL &&
+		(strlen(options->operand) != 1 || strspn(options->operand, "0123456789") != 1))
+		return relayctl_wrong_usage("site tolerate needs a number from 0 to 9", NULL);
 	int rc = relayctl_client_open(options->socket, &client);
 	if (rc < 0)
 		return relayctl_client_explain(options->socket, NULL, rc);

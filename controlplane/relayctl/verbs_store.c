@@ -96,17 +96,3 @@ int relayctl_store_check(const struct relayctl_options *options)
 		return RELAYCTL_FAILED;
 	return result == 0 ? RELAYCTL_OK : RELAYCTL_FAILED;
 }
-
-int relayctl_store(const struct relayctl_options *options)
-{
-	if (!options->action)
-		return relayctl_store_room(options);
-	if (strcmp(options->action, "backup") == 0)
-		return relayctl_store_backup(options);
-	if (strcmp(options->action, "move") == 0)
-		return relayctl_store_move(options);
-	if (strcmp(options->action, "join") == 0)
-		return relayctl_store_join(options);
-	return strcmp(options->action, "restore") == 0 ? relayctl_store_restore(options)
-						       : relayctl_store_check(options);
-}

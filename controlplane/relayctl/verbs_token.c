@@ -107,6 +107,20 @@ static int explain(const struct relayctl_options *options, int error)
 	return RELAYCTL_FAILED;
 }
 
+// Sends one request on a connection of its own. Returns an exit code.
+static int ask(const struct relayctl_options *options, uint32_t type, const void *request,
+	uint32_t size, void *answer, uint32_t answer_size)
+{
+	struct relayctl_client *client;
+	int rc = relayctl_client_open(options->socket, &client);
+
+	if (rc < 0)
+		return relayctl_client_explain(options->socket, NULL, rc);
+	rc = relayctl_client_ask(client, type, request, size, answer, answer_size);
+	relayctl_client_close(client);
+	return rc < 0 ? explain(options, rc) : RELAYCTL_OK;
+}
+
 // ---- keys ----
 
 static json_t *json_of_key(const struct admin_token_key *key)
@@ -165,45 +179,56 @@ static int show_public(const struct relayctl_options *options, const struct rela
 	return RELAYCTL_FAILED;
 }
 
-static int list_keys(const struct relayctl_options *options, struct relayctl_client *client)
+static int list_keys(const struct relayctl_options *options,
+	int (*show)(const struct relayctl_options *options, const struct relayctl_list *list))
 {
 	struct relayctl_list list = {0};
-	int rc = relayctl_client_list(
-		client, ADMIN_TOKEN_KEYS, sizeof(struct admin_token_key), &list);
+	struct relayctl_client *client;
+	int rc = relayctl_client_open(options->socket, &client);
 
 	if (rc < 0)
+		return relayctl_client_explain(options->socket, NULL, rc);
+	rc = relayctl_client_list(client, ADMIN_TOKEN_KEYS, sizeof(struct admin_token_key), &list);
+	relayctl_client_close(client);
+	if (rc < 0)
 		return explain(options, rc);
-	rc = strcmp(options->action, "keys") == 0 ? show_keys(options, &list)
-						  : show_public(options, &list);
+	rc = show(options, &list);
 	free(list.items);
 	return rc;
 }
 
+int relayctl_token_keys(const struct relayctl_options *options)
+{
+	return list_keys(options, show_keys);
+}
+
+int relayctl_token_public(const struct relayctl_options *options)
+{
+	return list_keys(options, show_public);
+}
+
 // ---- rotation ----
 
-static int retire(const struct relayctl_options *options, struct relayctl_client *client)
+int relayctl_token_retire(const struct relayctl_options *options)
 {
 	struct admin_token_retire request = {.id = (uint32_t)strtoul(options->retire, NULL, 16)};
-	int rc =
-		relayctl_client_ask(client, ADMIN_TOKEN_RETIRE, &request, sizeof(request), NULL, 0);
+	const int code = ask(options, ADMIN_TOKEN_RETIRE, &request, sizeof(request), NULL, 0);
 
-	if (rc < 0)
-		return explain(options, rc);
+	if (code != RELAYCTL_OK)
+		return code;
 	if (options->json)
 		return relayctl_json_answer(json_pack("{s:s}", "retired", options->retire));
 	printf("key %s is retired: its unspent tokens are no longer accepted\n", options->retire);
 	return RELAYCTL_OK;
 }
 
-static int rotate(const struct relayctl_options *options, struct relayctl_client *client)
+int relayctl_token_rotate(const struct relayctl_options *options)
 {
-	struct admin_token_key key;
+	struct admin_token_key key = {};
+	const int code = ask(options, ADMIN_TOKEN_ROTATE, NULL, 0, &key, sizeof(key));
 
-	if (options->retire != NULL)
-		return retire(options, client);
-	int rc = relayctl_client_ask(client, ADMIN_TOKEN_ROTATE, NULL, 0, &key, sizeof(key));
-	if (rc < 0)
-		return explain(options, rc);
+	if (code != RELAYCTL_OK)
+		return code;
 	if (options->json)
 		return relayctl_json_answer(json_of_key(&key));
 	printf("key %08" PRIx32 " issues tokens from now on; tokens of the previous key stay valid "
@@ -287,35 +312,18 @@ static int print_answer(
 	return RELAYCTL_OK;
 }
 
-static int issue(const struct relayctl_options *options, struct relayctl_client *client,
-	const struct admin_token_request *request)
-{
-	struct admin_token_answer answer;
-	int rc = relayctl_client_ask(
-		client, ADMIN_TOKEN_ISSUE, request, sizeof(*request), &answer, sizeof(answer));
-
-	if (rc == 0 && (answer.count != request->count || answer.count > ADMIN_TOKEN_BATCH_MAX))
-		rc = -EPROTO;
-	return rc < 0 ? explain(options, rc) : print_answer(options, &answer);
-}
-
-int relayctl_token(const struct relayctl_options *options)
+int relayctl_token_issue(const struct relayctl_options *options)
 {
 	struct admin_token_request request;
-	struct relayctl_client *client;
-	bool issues = strcmp(options->action, "issue") == 0;
+	struct admin_token_answer answer = {};
 
-	if (issues && !parse(options->operand, &request))
+	if (!parse(options->operand, &request))
 		return RELAYCTL_FAILED;
-	int rc = relayctl_client_open(options->socket, &client);
-	if (rc < 0)
-		return relayctl_client_explain(options->socket, NULL, rc);
-	if (issues)
-		rc = issue(options, client, &request);
-	else if (strcmp(options->action, "rotate") == 0)
-		rc = rotate(options, client);
-	else
-		rc = list_keys(options, client);
-	relayctl_client_close(client);
-	return rc;
+	const int code =
+		ask(options, ADMIN_TOKEN_ISSUE, &request, sizeof(request), &answer, sizeof(answer));
+	if (code != RELAYCTL_OK)
+		return code;
+	if (answer.count != request.count || answer.count > ADMIN_TOKEN_BATCH_MAX)
+		return explain(options, -EPROTO);
+	return print_answer(options, &answer);
 }

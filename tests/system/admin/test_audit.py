@@ -85,18 +85,9 @@ def lines_of(*commands):
     return wait_for(new, 10, "the line of the last command")[:-1]
 
 
-def words_of(text):
-    return re.findall(r'"([^"]+)"', text)
-
-
-def all_commands():
-    """Returns the verbs of relayctl, the words that may follow them, and the verbs of the control plane's services."""
-    main = (SOURCE / "relayctl/relayctl.c").read_text()
+def service_verbs():
+    """Returns the verbs of the control plane's services."""
     found = set()
-    for verb, reader in re.findall(r'^\t\{"([a-z-]+)",[^}]*?\b(read_\w+_words)', main, re.M):
-        found.add(verb)
-        body = re.search(rf"^static int {reader}\(.*?^}}", main, re.M | re.S)[0]
-        found |= {f"{verb} {word}" for word in words_of(body) if re.fullmatch("[a-z-]+", word) and word not in (verb, "tolerate")}
     for file in SOURCE.glob("*/*.c"):
         for table in re.findall(r"struct service_verb \w+\[\] = (.*?};)", file.read_text(), re.S):
             folder = "".join(one.read_text() for one in [file, *file.parent.glob("*.c")])
@@ -105,17 +96,16 @@ def all_commands():
     return found
 
 
-@check("each verb has a decision about its line, and each action is tested")
+@check("each verb of a service has a decision about its line, and each action is tested")
 def _():
-    source = (SOURCE / "relayctl/audit.c").read_text()
-    with_line, without_line = (set(words_of(re.search(rf" {name}\[\] = {{(.*?)}}", source, re.S)[1]))
-                               for name in ("with_line", "without_line"))
-    commands = all_commands()
-    assert {"status", "tenants", "store backup", "token issue", "service turn block", "service services push"} <= commands
-    commands -= {"token", "config", "certificate"}  # they do nothing without a further word
-    expect("commands that no list of controlplane/relayctl/audit.c has", commands - with_line - without_line or None, None)
-    expect("commands in both lists", with_line & without_line or None, None)
-    expect("actions that ACTIONS lacks", with_line - {line.split(":")[0] for _, line in ACTIONS} or None, None)
+    table = (SOURCE / "relayctl/verb_table.c").read_text()
+    rows = re.findall(r'^\t(?:\{|(SERVICE)\()"([a-z]+(?: [a-z]+)*)[^,]*,\s+RELAYCTL_(\w+)', table, re.M)
+    rows = {(f"{macro.lower()} {words}".strip(), audit) for macro, words, audit in rows}
+    assert {("status", "READS"), ("setup", "PROPOSES"), ("service turn block", "ACTS")} <= rows, rows
+    assert {"service turn block", "service services push"} <= service_verbs()
+    expect("verbs that controlplane/relayctl/verb_table.c lacks", service_verbs() - {words for words, _ in rows} or None, None)
+    tested = {re.split(":| --", line)[0] for _, line in ACTIONS}
+    expect("actions that ACTIONS lacks", {words for words, audit in rows if audit != "READS"} - tested or None, None)
 
 
 @check("each action leaves one line with its time and result, and no client")

@@ -25,41 +25,46 @@ expect 2 "--deadline needs a number of seconds" drain --deadline 4294968
 expect 2 "-n needs" top -n x
 expect 2 "-d needs" top -d 0
 expect 2 "-d needs" top -d nan
-expect 2 "guard block|allow|remove PREFIX" guard block
-expect 2 "guard block|allow|remove PREFIX" guard 192.0.2.0/24
-expect 2 "guard block|allow|remove PREFIX" guard forbid 192.0.2.0/24
-expect 2 "guard block|allow|remove PREFIX" guard block 192.0.2.1 192.0.2.2
+expect 2 "expected: relayctl guard block PREFIX" guard block
+expect 2 "expected: relayctl guard allow PREFIX" guard 192.0.2.0/24
+expect 2 "expected: relayctl guard allow PREFIX" guard forbid 192.0.2.0/24
+expect 2 "unexpected word: 192.0.2.2" guard block 192.0.2.1 192.0.2.2
+expect 2 "the name of the user or the tenant is empty" guard block user "" tenant acme
+expect 2 "the name of the user or the tenant is empty" guard block user alice tenant ""
+expect 2 "a number from 0 to 9" site tolerate 10
+expect 2 "--password is missing" probe localhost --user alice
+expect 2 "a word is missing after: turn" service turn
 expect 2 "not valid for this command: guard" guard --wait
 for prefix in 192.0.2.1/24 192.0.2.0/33 192.0.2 2001:db8::1/64 example.org 192.0.2.0-192.0.2.9 ""; do
 	expect 2 "\"$prefix\" is not a prefix; expected" -s "$dir/control.sock" guard block "$prefix"
 done
 expect 2 "store backup FOLDER" store backup
-expect 2 "store backup FOLDER" store check now
+expect 2 "expected: relayctl store check" store check now
 mkfifo "$dir/pipe"
 for verb in "setup --replace --external none" "store restore $dir --replace"; do
 	expect 1 "$dir/pipe is not a regular file: name another file with --file" $verb --file "$dir/pipe"
 	[ -p "$dir/pipe" ] || wrong "relayctl $verb has replaced a pipe"
 done
-expect 2 "--replace is valid only with relayctl store restore" store backup "$dir/x" --replace
+expect 2 "--replace is not valid for this command: store backup" store backup "$dir/x" --replace
 expect 1 "cannot open $dir/x" store restore "$dir/x"
 expect 2 "expected: relayctl credential NAME" credential
 expect 2 "expected: relayctl credential NAME" credential alice bob
 expect 2 "--lifetime needs a number of seconds" credential alice --lifetime 0
 expect 2 "expected: relayctl report" report one two
 expect 1 "File exists; name another file" report "$dir"
-expect 2 "expected: relayctl image, image install FILE" image install
-expect 2 "expected: relayctl image, image install FILE" image update FILE
-expect 2 "--no-restart is valid only with" image --no-restart
+expect 2 "expected: relayctl image install FILE" image install
+expect 2 "expected: relayctl image install FILE" image update FILE
+expect 2 "--no-restart is not valid for this command: image" image --no-restart
 expect 1 "does not run from the appliance's disk image" image install /dev/null
 expect 2 "not valid for this command: setup" setup --lifetime 60
 expect 2 "not valid for this command: status" status --file "$dir/x"
 expect 2 "--external can be given twice" setup --external 1 --external 2 --external 3
 expect 1 "--external 1.2.3 is not an address" setup --external 1.2.3
 expect 1 "there is no interface nowhere0" setup nowhere0 --external none
-expect 2 "config check, show" config
-expect 2 "config import FILE" config import
-expect 2 "config check, show" config test "$dir/x"
-expect 2 "config check, show" config check a b
+expect 2 "config check [FILE]" config
+expect 2 "config import COTURN-FILE" config import
+expect 2 "config check [FILE]" config test "$dir/x"
+expect 2 "config check [FILE]" config check a b
 # Without a file, it checks the installed one, which this machine may or may not have.
 [ "$("$program" config check 2>&1)" = "$("$program" config check /etc/blindrelay/blindrelay.conf 2>&1)" ] ||
 	wrong "config check without a file does not check the installed one"
@@ -101,6 +106,12 @@ expect 0 "warning: [peers] allow opens 10.0.0.0-10.255.255.255" config check "$g
 chmod 644 "$good"
 expect 1 "$good: holds a secret and everybody may read it" config check "$good"
 expect 1 "$dir/none.conf: cannot open: No such file" config check "$dir/none.conf"
+
+# The manual has an entry for each usage of the help, and no other. Only the appliance runs `image keep`.
+plain() { tr -d '[].' | tr '|[:upper:]' ' [:lower:]' | tr -s ' ' | sed 's/ $//' | sort; }
+diff <({ "$program" --help | sed -z 's/\n \{8\}\[/ [/g' | sed -n 's/^  \([a-z]\)/\1/p' | sed 's/  .*//'; echo image keep; } | plain) \
+	<(sed -n 's/^\.It Cm //p' scripts/install.d/relayctl.8 | sed -E 's/Fl /-/g; s/\<(Cm|Ar|Op|Oo|Oc)\>//g' | plain) ||
+	wrong "the verbs of --help (<) and of relayctl.8 (>) differ"
 
 # An answer that could not be written is not success.
 for verb in --help version; do

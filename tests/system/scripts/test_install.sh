@@ -164,7 +164,7 @@ chmod 600 "$dir/defaults.conf"
 complete_of() {
 	local program=$1
 	shift
-	bash --norc -c '
+	PATH=$dir/usr/bin:$PATH bash --norc -c '
 		. "$1"; program=$2; shift 2
 		COMP_WORDS=("$program" "$@") COMP_CWORD=$#
 		"_$program" 2>/dev/null
