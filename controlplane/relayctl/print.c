@@ -5,6 +5,7 @@
 
 #include "controlplane/relayctl/relayctl.h"
 #include "controlplane/relayctl/table.h"
+#include "dataplane/api/counters.h"
 #include "lib/config/config.h"
 #include "lib/net/address_text.h"
 
@@ -283,6 +284,32 @@ static void print_kind_if_any(const struct api_counter *counters, size_t count, 
 		}
 }
 
+// Gives the cause and the remedy for each reason that has dropped a packet.
+static void explain_drops(const struct api_counter *counters, size_t count, FILE *out)
+{
+#define ROW(name, cause, remedy) {#name, cause, remedy},
+	static const struct {
+		const char *name, *cause, *remedy;
+	} drops[] = {ALL_DROPS(ROW)};
+#undef ROW
+	const char *last = nullptr; // each worker has a counter of the same name
+
+	for (size_t d = 0; d < sizeof(drops) / sizeof(*drops); d++)
+		for (size_t i = 0; i < count; i++) {
+			const struct api_counter *c = &counters[i];
+			if (c->value == 0 || (last && strcmp(last, c->name) == 0))
+				continue;
+			const char *reason =
+				c->kind == API_COUNTER_DROP ? c->name : counter_early_drop(c);
+			if (reason == nullptr || strcmp(reason, drops[d].name) != 0)
+				continue;
+			fprintf(out, "%s%s: %s\n    remedy: %s\n",
+				last ? "" : "\nWhy packets were dropped\n", c->name, drops[d].cause,
+				drops[d].remedy);
+			last = c->name;
+		}
+}
+
 void relayctl_print_stats(const struct api_counter *counters, size_t count, int all, FILE *out)
 {
 	print_kind(counters, count, API_COUNTER_STAGE, all, "Stages",
@@ -297,6 +324,7 @@ void relayctl_print_stats(const struct api_counter *counters, size_t count, int 
 	// There only where tokens are used.
 	print_kind_if_any(counters, count, ADMIN_COUNTER_TOKENS, all, "Tokens", out);
 	print_kind_if_any(counters, count, ADMIN_COUNTER_SERVICE, all, "Services", out);
+	explain_drops(counters, count, out);
 }
 
 void relayctl_print_lines(const struct admin_line *lines, size_t count, FILE *out)

@@ -10,6 +10,7 @@
 // process gives up its privileges.
 #pragma once
 
+#include "dataplane/api/counters.h"
 #include "ebpf/load.h"
 
 #include <stdbool.h>
@@ -27,13 +28,6 @@ enum {
 	HOST_ERROR_SIZE = 160,
 };
 
-// clang-format off
-#define HOST_COUNTERS(X) \
-	X(datagrams) X(too_big) X(rate) X(share) X(no_buffer) X(ring_full) X(to_kernel) X(to_kernel_failed) \
-	X(socket_receive)
-// clang-format on
-#define HOST_ENUM_COUNTER(name) HOST_##name,
-enum host_counter { HOST_COUNTERS(HOST_ENUM_COUNTER) HOST_COUNTER_COUNT };
 extern const char *const host_counter_names[HOST_COUNTER_COUNT];
 
 // Makes dataplane->host with its large buffers, after the ports have started. with_door: also opens

@@ -3,6 +3,7 @@
 // leases and handles. Main lcore.
 #pragma once
 
+#include "dataplane/api/counters.h"
 #include "dataplane/api/messages.h"
 
 #include <stdbool.h>
@@ -12,27 +13,6 @@ struct command_request;
 struct config;
 struct dataplane;
 
-// Counters of the main lcore's actions. They identify no client.
-#define NATIVE_COUNTERS(X)                                                                         \
-	X(leases_made)                                                                             \
-	X(leases_changed)                                                                          \
-	X(leases_removed)                                                                          \
-	X(leases_refused)                                                                          \
-	X(leases_expired)                                                                          \
-	X(leases_drained)                                                                          \
-	X(handles_installed)                                                                       \
-	X(handles_repeated)                                                                        \
-	X(handles_refused)                                                                         \
-	X(handles_expired)                                                                         \
-	X(handles_drained)                                                                         \
-	X(handles_trunk_ended)                                                                     \
-	X(rooms_begun)                                                                             \
-	X(rooms_ended)                                                                             \
-	X(seats_taken)                                                                             \
-	X(seats_freed)
-
-#define NATIVE_COUNTER_ENUM(name) NATIVE_##name,
-enum native_counter { NATIVE_COUNTERS(NATIVE_COUNTER_ENUM) NATIVE_COUNTER_COUNT };
 const char *native_counter_name(enum native_counter counter);
 
 // main: rw

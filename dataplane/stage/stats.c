@@ -3,7 +3,7 @@
 
 #include "dataplane/stage/stats.h"
 
-#define STATS_NAME(name) #name,
+#define STATS_NAME(name, ...) #name,
 
 const char *const stats_stage_names[STATS_STAGE_COUNT] = {STATS_STAGES(STATS_NAME)};
 const char *const stats_drop_names[STATS_DROP_COUNT] = {STATS_DROPS(STATS_NAME)};

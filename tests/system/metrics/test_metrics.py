@@ -95,6 +95,7 @@ def _():
     expect("by UDP, with the relay's own two", now['allocations{transport="udp"}'], 3)
     expect("connections", (now['connections{protocol="tcp"}'], now['connections{protocol="tls"}']), (1, 2))
     expect("dropped", now['dropped_packets_total{reason="blocked"}'], 5)
+    assert re.search(r"blocked: .* blocked address\n +remedy: .*relayctl guard", lab.relayctl("stats").stdout), "no remedy"
     assert lab.status()["dropped"] >= 5, lab.status()
     expect("refused", now['credentials_refused_total{reason="password"}'], 1)
     assert now['requests_total{method="allocate",code="ok"}'] >= 4 and now['requests_total{method="allocate",code="401"}'] >= 4

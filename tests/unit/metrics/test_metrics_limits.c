@@ -24,8 +24,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define NAME(name)  #name,
-#define NAMES(list) ((const char *const[]){list(NAME) NULL})
+#define NAME(name, ...) #name,
+#define NAMES(list)     ((const char *const[]){list(NAME) NULL})
 
 static const char sounds_like_limit[] =
 	"*@(budget|full|busy|quota|over_|_rate|_share|too_many|bandwidth)*";

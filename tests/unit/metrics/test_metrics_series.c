@@ -147,7 +147,7 @@ static void test_trouble(void **state)
 static void test_there_are_few(void **state)
 {
 	static const char *const drops[] = {
-#define NAME(name) #name,
+#define NAME(name, ...) #name,
 		STATS_DROPS(NAME)
 #undef NAME
 	};

@@ -356,6 +356,29 @@ static void test_stats_for_people(void **state)
 	assert_shown(out, "Stages: none\n\nDrops: none\n\nEvents: none\n\nTURN: none\n");
 }
 
+static void test_stats_explain_each_drop_that_occurred_once(void **state)
+{
+	static const struct api_counter drops[] = {
+		{.worker = 0, .kind = API_COUNTER_DROP, .name = "no_route", .value = 0},
+		{.worker = 0, .kind = API_COUNTER_DROP, .name = "node_bandwidth", .value = 3},
+		{.worker = 1, .kind = API_COUNTER_DROP, .name = "node_bandwidth", .value = 4},
+		{.kind = API_COUNTER_EVENT, .name = "steer_drop_budget", .value = 5},
+		{.kind = ADMIN_COUNTER_TURN, .name = "blocked", .value = 6},
+	};
+	FILE *out = begin();
+
+	(void)state;
+	relayctl_print_stats(drops, sizeof(drops) / sizeof(*drops), 1, out);
+	fclose(out);
+	assert_shows("  6\n\nWhy packets were dropped\n"
+		     "steer_drop_budget: one network sent too many requests\n"
+		     "    remedy: unless this is a flood, raise [guard] punts and "
+		     "punts-with-allocation, then run \"relayctl reload\"\n"
+		     "node_bandwidth: all traffic together exceeded the bandwidth limit\n");
+	assert_string_equal(strstr(shown, "    remedy: raise"),
+		"    remedy: raise [node] bandwidth, then run \"relayctl reload\"\n");
+}
+
 static void test_stats_for_scripts(void **state)
 {
 	json_t *object = relayctl_json_stats(counters, COUNTERS);
@@ -548,6 +571,7 @@ int main(void)
 		cmocka_unit_test(test_service_lines_share_the_columns_of_the_status),
 		cmocka_unit_test(test_status_for_scripts),
 		cmocka_unit_test(test_stats_for_people),
+		cmocka_unit_test(test_stats_explain_each_drop_that_occurred_once),
 		cmocka_unit_test(test_stats_for_scripts),
 		cmocka_unit_test(test_ports_and_workers),
 		cmocka_unit_test(test_rates),
