@@ -4,6 +4,7 @@
 
 #include "controlplane/node.h"
 #include "lib/file/stamp.h"
+#include "lib/metrics/metric.h"
 
 #include <string.h>
 
@@ -105,14 +106,8 @@ void config_drift_write_series(const struct node *node, FILE *out)
 		restarts += (restart & CONFIG_RESTART_BOTH) != 0;
 		awaits_front |= restart == CONFIG_RESTART_FRONT;
 	}
-	fprintf(out,
-		"# HELP blindrelay_config_pending Keys of the file whose values are not in force.\n"
-		"# TYPE blindrelay_config_pending gauge\n"
-		"blindrelay_config_pending{needs=\"reload\"} %u\n"
-		"blindrelay_config_pending{needs=\"restart\"} %u\n"
-		"# HELP blindrelay_config_invalid Whether the file has a mistake, or is "
-		"unreadable.\n"
-		"# TYPE blindrelay_config_invalid gauge\n"
-		"blindrelay_config_invalid %d\n",
-		reloads, restarts + awaits_front, report->error[0] != '\0');
+	const struct metric m = metric_begin(out, METRIC_config_pending);
+	metric_value(m, reloads, "reload");
+	metric_value(m, restarts + awaits_front, "restart");
+	metric_single(out, METRIC_config_invalid, report->error[0] != '\0');
 }

@@ -8,6 +8,7 @@
 #include "front/site_probes.h"
 #include "lib/host/listener.h"
 #include "lib/log/log.h"
+#include "lib/metrics/metric.h"
 #include "lib/net/address_text.h"
 #include "lib/host/descriptors.h"
 #include "lib/host/program_version.h"
@@ -103,12 +104,7 @@ static void make_page(struct metrics *metrics)
 		return;
 	if (metrics->series && is_informed(metrics))
 		fwrite(metrics->series, 1, metrics->series_length, out);
-	fprintf(out,
-		"# HELP blindrelay_healthy Whether the relay serves its clients; /ready has the "
-		"reason if not.\n"
-		"# TYPE blindrelay_healthy gauge\n"
-		"blindrelay_healthy %d\n",
-		metrics->page_is_healthy);
+	metric_single(out, METRIC_healthy, metrics->page_is_healthy);
 	probes_write(&metrics->probes, out);
 	if (fclose(out) != 0) {
 		free(page);

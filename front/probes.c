@@ -2,11 +2,13 @@
 // See probes.h.
 #include "front/probes.h"
 
+#include "lib/metrics/metric.h"
+
 #include <sodium.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
 
-#include <inttypes.h>
+#include <math.h>
 #include <netinet/in.h>
 #include <time.h>
 #include <unistd.h>
@@ -260,37 +262,26 @@ const char *probes_trouble(const struct probes *probes)
 
 // ---- telling ----
 
-static void write_histogram(const char *target, const struct probe_histogram *histogram, FILE *out)
+static void write_histogram(
+	struct metric m, const char *target, const struct probe_histogram *histogram)
 {
 	uint64_t count = 0;
 	for (unsigned i = 0; i <= PROBE_BUCKETS; i++) {
 		count += histogram->buckets[i];
-		fprintf(out, "blindrelay_probe_seconds_bucket{target=\"%s\",le=\"", target);
-		if (i < PROBE_BUCKETS)
-			fprintf(out, "%g\"} %" PRIu64 "\n", probe_bounds[i], count);
-		else
-			fprintf(out, "+Inf\"} %" PRIu64 "\n", count);
+		metric_bucket(m, i < PROBE_BUCKETS ? probe_bounds[i] : INFINITY, count,
+			METRIC_LABELS(target));
 	}
-	fprintf(out,
-		"blindrelay_probe_seconds_sum{target=\"%s\"} %.6f\n"
-		"blindrelay_probe_seconds_count{target=\"%s\"} %" PRIu64 "\n",
-		target, histogram->seconds, target, count);
+	metric_sum(m, histogram->seconds, 6, count, METRIC_LABELS(target));
 }
 
 void probes_write(const struct probes *probes, FILE *out)
 {
-	fputs("# HELP blindrelay_probe_seconds Delay of the relay's own probe datagrams.\n"
-	      "# TYPE blindrelay_probe_seconds histogram\n",
-		out);
-	write_histogram("self", &probes->self.histogram, out);
+	struct metric m = metric_begin(out, METRIC_probe_seconds);
+	write_histogram(m, "self", &probes->self.histogram);
 	for (unsigned i = 0; i < probes->relay_count; i++)
-		write_histogram(probes->relays[i].relay.name, &probes->relays[i].histogram, out);
-	fputs("# HELP blindrelay_probe_lost_total The relay's own probe datagrams that were lost.\n"
-	      "# TYPE blindrelay_probe_lost_total counter\n",
-		out);
-	fprintf(out, "blindrelay_probe_lost_total{target=\"self\"} %" PRIu64 "\n",
-		probes->self.histogram.lost);
+		write_histogram(m, probes->relays[i].relay.name, &probes->relays[i].histogram);
+	m = metric_begin(out, METRIC_probe_lost_total);
+	metric_value(m, probes->self.histogram.lost, "self");
 	for (unsigned i = 0; i < probes->relay_count; i++)
-		fprintf(out, "blindrelay_probe_lost_total{target=\"%s\"} %" PRIu64 "\n",
-			probes->relays[i].relay.name, probes->relays[i].histogram.lost);
+		metric_value(m, probes->relays[i].histogram.lost, probes->relays[i].relay.name);
 }

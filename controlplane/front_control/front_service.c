@@ -2,6 +2,7 @@
 // relay-front as a service of the control plane: it gets its settings and certificates here, and
 // tells how it does. The dataplane learns that it may connect. Without [front] there is no socket.
 #include "controlplane/admin/admin.h"
+#include "controlplane/admin/counters.h"
 #include "controlplane/admin/warnings.h"
 #include "front/api/messages.h"
 #include "controlplane/front_control/own_certificate.h"
@@ -13,6 +14,7 @@
 #include "lib/host/daemon_user.h"
 #include "lib/host/listener.h"
 #include "lib/log/advice.h"
+#include "lib/metrics/metric.h"
 
 #include <sodium.h>
 #include <sys/socket.h>
@@ -266,8 +268,8 @@ static void counters(const void *self, struct admin_reply *reply)
 	const struct front_control *control = self;
 	if (control->listen < 0)
 		return;
-	admin_reply_counter(
-		reply, ADMIN_COUNTER_SERVICE, fronts_connections(&control->fronts), "connections");
+	admin_reply_counter(reply, ADMIN_COUNTER_SERVICE, fronts_connections(&control->fronts),
+		COUNTER_CONNECTIONS);
 	for (unsigned i = 0; i < FRONT_COUNTER_COUNT; i++)
 		admin_reply_counter(reply, ADMIN_COUNTER_SERVICE, fronts_count(&control->fronts, i),
 			"%s", counter_names[i]);
@@ -290,11 +292,7 @@ static void write_series(const void *self, FILE *out)
 {
 	const struct front_control *control = self;
 	if (control->enabled)
-		fprintf(out,
-			"# HELP blindrelay_certificates_missing Configured certificates that the "
-			"relay cannot present.\n"
-			"# TYPE blindrelay_certificates_missing gauge\n"
-			"blindrelay_certificates_missing %u\n",
+		metric_single(out, METRIC_certificates_missing,
 			certificates_missing(&control->certificates));
 }
 

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "controlplane/admin/table.h"
+#include "dataplane/api/counters.h"
 #include "lib/net/address_text.h"
 
 #include <stdlib.h>
@@ -13,25 +14,30 @@
 // worker thread of the dataplane drops it. A row names the counters that record those drops.
 static const struct guard_reason {
 	const char *key, *text;
-	const char *xdp;        // name of the XDP counter; NULL if only workers detect this reason
-	const char *workers[2]; // names of the workers' drop or event counters
+	struct counter_name xdp; // zeros if only workers detect this reason
+	struct counter_name workers[2];
 } guard_reasons[] = {
-	{"blocked", "source is blocked", "steer_drop_blocked", {"blocked"}},
-	{"source", "invalid source address", "steer_drop_source", {"bad_relayed_source"}},
-	{"unallocated", "relayed port not in use", "steer_drop_unallocated", {"no_allocation"}},
-	{"length", "contradicting lengths", "steer_drop_length", {"bad_length"}},
-	{"short", "shorter than any message", "steer_drop_short", {"truncated"}},
-	{"first_byte", "unknown protocol", "steer_drop_first_byte", {"first_byte_unknown"}},
-	{"stun", "invalid or unexpected STUN", "steer_drop_stun",
-		{"stun_malformed", "stun_unexpected"}},
-	{"channel_data", "malformed ChannelData", "steer_drop_channel", {"channel_malformed"}},
-	{"requests", "requests of one network", "steer_drop_budget", {"punt_budget"}},
-	{"requests_total", "requests of all networks", NULL, {"punt_total"}},
-	{"replies", "replies to one network", NULL, {"reply_budget"}},
-	{"new_allocations", "new allocations", NULL, {"flood_refused"}},
-	{"native", "invalid native message", NULL, {"native_malformed", "native_type"}},
-	{"sender", "native data of one sender", NULL, {"sender_budget"}},
-	{"address", "native data for one address", NULL, {"address_budget"}},
+	{"blocked", "source is blocked", COUNTER_XDP(blocked), {COUNTER_DROP(blocked)}},
+	{"source", "invalid source address", COUNTER_XDP(source),
+		{COUNTER_DROP(bad_relayed_source)}},
+	{"unallocated", "relayed port not in use", COUNTER_XDP(unallocated),
+		{COUNTER_DROP(no_allocation)}},
+	{"length", "contradicting lengths", COUNTER_XDP(length), {COUNTER_DROP(bad_length)}},
+	{"short", "shorter than any message", COUNTER_XDP(short), {COUNTER_DROP(truncated)}},
+	{"first_byte", "unknown protocol", COUNTER_XDP(first_byte),
+		{COUNTER_DROP(first_byte_unknown)}},
+	{"stun", "invalid or unexpected STUN", COUNTER_XDP(stun),
+		{COUNTER_DROP(stun_malformed), COUNTER_DROP(stun_unexpected)}},
+	{"channel_data", "malformed ChannelData", COUNTER_XDP(channel),
+		{COUNTER_DROP(channel_malformed)}},
+	{"requests", "requests of one network", COUNTER_XDP(budget), {COUNTER_DROP(punt_budget)}},
+	{"requests_total", "requests of all networks", {}, {COUNTER_DROP(punt_total)}},
+	{"replies", "replies to one network", {}, {COUNTER_DROP(reply_budget)}},
+	{"new_allocations", "new allocations", {}, {COUNTER_EVENT(flood_refused)}},
+	{"native", "invalid native message", {},
+		{COUNTER_DROP(native_malformed), COUNTER_DROP(native_type)}},
+	{"sender", "native data of one sender", {}, {COUNTER_DROP(sender_budget)}},
+	{"address", "native data for one address", {}, {COUNTER_DROP(address_budget)}},
 };
 
 enum {
@@ -47,24 +53,17 @@ struct guard_facts {
 	size_t rule_count;
 };
 
-static inline bool guard_counter_is(const struct api_counter *counter, const char *name)
-{
-	return name && strncmp(counter->name, name, sizeof(counter->name)) == 0;
-}
-
 // Takes one of the dataplane's counters, and adds its value to the total for its drop reason in
 // *facts. Ignores a counter that belongs to no drop reason in guard_reasons.
 static inline void guard_facts_count(struct guard_facts *facts, const struct api_counter *counter)
 {
-	if (counter->kind != API_COUNTER_DROP && counter->kind != API_COUNTER_EVENT)
-		return;
 	for (size_t i = 0; i < GUARD_REASONS; i++) {
 		const struct guard_reason *reason = &guard_reasons[i];
 		if (counter->worker == API_NO_PORT) {
-			if (guard_counter_is(counter, reason->xdp))
+			if (counter_is(counter, reason->xdp))
 				facts->by_xdp[i] += counter->value;
-		} else if (guard_counter_is(counter, reason->workers[0]) ||
-			   guard_counter_is(counter, reason->workers[1])) {
+		} else if (counter_is(counter, reason->workers[0]) ||
+			   counter_is(counter, reason->workers[1])) {
 			facts->by_workers[i] += counter->value;
 		}
 	}
@@ -88,7 +87,7 @@ static inline void guard_table_drops(struct admin_table *table, const struct gua
 		admin_table_row(table, guard_reasons[i].key);
 		admin_table_text(table, NULL, "DROPPED BECAUSE OF", "%s", guard_reasons[i].text);
 		admin_table_count(table, "xdp", NULL, facts->by_xdp[i]);
-		if (guard_reasons[i].xdp)
+		if (guard_reasons[i].xdp.text)
 			admin_table_count(table, NULL, "XDP", facts->by_xdp[i]);
 		else
 			admin_table_figure(table, "XDP", "-");

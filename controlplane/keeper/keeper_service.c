@@ -2,6 +2,7 @@
 // Holds the dataplane's ledger from one dataplane process to the next (dataplane/api/keeper.h).
 // The keeper never reads the ledger, and does not know its format.
 #include "controlplane/admin/admin.h"
+#include "controlplane/admin/counters.h"
 #include "controlplane/admin/warnings.h"
 #include "controlplane/keeper/copies.h"
 #include "controlplane/link/dataplane_link.h"
@@ -265,10 +266,10 @@ static void counters(const void *self, struct admin_reply *reply)
 	const struct keeper *keeper = self;
 	const struct keeper_counts *known = restored(keeper);
 	const struct keeper_counts n = known ? *known : (struct keeper_counts){0};
-	admin_reply_counter(reply, API_COUNTER_EVENT, keeper->restarts, "keeper_restarts");
+	admin_reply_counter(reply, API_COUNTER_EVENT, keeper->restarts, COUNTER_KEEPER_RESTARTS);
 	admin_reply_counter(reply, API_COUNTER_EVENT, n.allocations + n.permissions + n.channels,
-		"keeper_restored");
-	admin_reply_counter(reply, API_COUNTER_EVENT, n.skipped, "keeper_skipped");
+		COUNTER_KEEPER_RESTORED);
+	admin_reply_counter(reply, API_COUNTER_EVENT, n.skipped, COUNTER_KEEPER_SKIPPED);
 }
 
 static void lines(const void *self, struct admin_reply *reply)

@@ -4,6 +4,7 @@
 
 #include "controlplane/link/dataplane_link.h"
 #include "controlplane/mesh/tables.h"
+#include "lib/metrics/metric.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -263,10 +264,7 @@ void mesh_write_series(const void *self, FILE *out)
 	mesh_core_figures(mesh->core, &figures);
 	for (unsigned i = 0; mesh_core_relay(mesh->core, i, now_ms, &relay); i++)
 		count += relay.peer && relay.has_clone;
-	fprintf(out,
-		"# HELP blindrelay_duplicate_keys Relay keys that are in use at two addresses.\n"
-		"# TYPE blindrelay_duplicate_keys gauge\n"
-		"blindrelay_duplicate_keys{of=\"self\"} %d\n"
-		"blindrelay_duplicate_keys{of=\"peer\"} %u\n",
-		has_trunks && figures.has_clone, count);
+	const struct metric m = metric_begin(out, METRIC_duplicate_keys);
+	metric_value(m, has_trunks && figures.has_clone, "self");
+	metric_value(m, count, "peer");
 }

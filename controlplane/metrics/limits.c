@@ -2,6 +2,8 @@
 // See limits.h.
 #include "controlplane/metrics/limits.h"
 
+#include "lib/metrics/metric.h"
+
 #include <inttypes.h>
 #include <string.h>
 
@@ -9,16 +11,13 @@
 static uint64_t take_reading(
 	const struct limit *limit, const struct series_totals *totals, uint64_t *reading)
 {
-	for (size_t i = 0; i < totals->count; i++) {
-		const struct api_counter *counter = &totals->list[i];
-		if (counter->kind != limit->kind || strcmp(counter->name, limit->counter) != 0)
-			continue;
-		// A counter falls only if its program has restarted.
-		const uint64_t before = counter->value < *reading ? 0 : *reading;
-		*reading = counter->value;
-		return counter->value - before;
-	}
-	return 0;
+	const struct api_counter *counter = series_find(totals, limit->counter);
+	if (!counter)
+		return 0;
+	// A counter falls only if its program has restarted.
+	const uint64_t before = counter->value < *reading ? 0 : *reading;
+	*reading = counter->value;
+	return counter->value - before;
 }
 
 void limits_skip(struct limits *limits, const struct series_totals *totals)
@@ -63,10 +62,7 @@ void limits_warn(const struct limits *limits, struct warnings *warnings)
 
 void limits_write(const struct limits *limits, FILE *out)
 {
-	fputs("# HELP blindrelay_limit_refusals_total Times that a limit has refused a client.\n"
-	      "# TYPE blindrelay_limit_refusals_total counter\n",
-		out);
+	const struct metric m = metric_begin(out, METRIC_limit_refusals_total);
 	for (size_t i = 0; i < limits_table_size; i++)
-		fprintf(out, "blindrelay_limit_refusals_total{limit=\"%s\"} %" PRIu64 "\n",
-			limits_table[i].label, limits->counts[i].total);
+		metric_value(m, limits->counts[i].total, limits_table[i].label);
 }

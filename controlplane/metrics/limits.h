@@ -9,9 +9,8 @@
 enum { LIMITS_MAX = 80, LIMITS_MINUTES = 5, LIMITS_MINUTE_MS = 60000 };
 
 struct limit {
-	const char *label;   // of its series
-	uint16_t kind;       // of its counter, because two kinds may use one name
-	const char *counter; // as in `relayctl stats`
+	const char *label; // of its series
+	struct counter_name counter;
 	// The warning: "7 EFFECT in the last 5 minutes, because CAUSE: REMEDY"
 	const char *effect, *cause, *remedy;
 };

@@ -4,7 +4,7 @@
 // I/O but the given stream.
 #pragma once
 
-#include "controlplane/admin/messages.h"
+#include "controlplane/admin/counters.h"
 #include "controlplane/service.h"
 
 #include <stdio.h>
@@ -35,6 +35,10 @@ struct series_facts {
 
 // Counts one more counter in.
 void series_add(struct series_totals *totals, const struct api_counter *counter);
+// Returns nullptr if the counter's service is switched off or does not answer.
+const struct api_counter *series_find(const struct series_totals *totals, struct counter_name name);
+// Returns 0 in that case.
+uint64_t series_value(const struct series_totals *totals, struct counter_name name);
 // What a worker has done since the last look, elapsed_s ago; 0: there was none.
 void series_add_worker(
 	struct series_facts *facts, const struct api_worker *worker, double elapsed_s);

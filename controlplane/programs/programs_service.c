@@ -7,6 +7,7 @@
 #include "controlplane/service.h"
 #include "lib/host/program_version.h"
 #include "lib/log/advice.h"
+#include "lib/metrics/metric.h"
 
 #include <uv.h>
 
@@ -116,13 +117,9 @@ static void warn(const void *self, struct warnings *warnings)
 
 static void write_series(const void *self, FILE *out)
 {
-	fputs("# HELP blindrelay_program_outdated Whether another commit runs than is installed.\n"
-	      "# TYPE blindrelay_program_outdated gauge\n",
-		out);
+	const struct metric m = metric_begin(out, METRIC_program_outdated);
 	for (unsigned i = 0; i < SERVICE_PROGRAMS; i++)
-		// told: the name of one of our programs
-		fprintf(out, "blindrelay_program_outdated{program=\"%s\"} %d\n", names[i],
-			is_outdated(self, i));
+		metric_value(m, is_outdated(self, i), names[i]);
 }
 
 const struct service programs_service = {

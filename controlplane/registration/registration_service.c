@@ -10,6 +10,7 @@
 #include "controlplane/identity/node_key.h"
 #include "controlplane/registration/registration.h"
 #include "controlplane/tokens/tokens.h"
+#include "dataplane/api/counters.h"
 #include "lib/crypto/epoch.h"
 
 #include <errno.h>
@@ -229,11 +230,12 @@ static void status(const void *self, const struct api_gauges *gauges, struct adm
 }
 
 // Returns what a counter adds to the difference of two counters.
-static uint64_t share_of(const struct api_counter *counter, const char *begun, const char *ended)
+static uint64_t share_of(
+	const struct api_counter *counter, struct counter_name begun, struct counter_name ended)
 {
-	if (strncmp(counter->name, begun, sizeof(counter->name)) == 0)
+	if (counter_is(counter, begun))
 		return counter->value;
-	return strncmp(counter->name, ended, sizeof(counter->name)) == 0 ? -counter->value : 0;
+	return counter_is(counter, ended) ? -counter->value : 0;
 }
 
 static void take_counter(void *context, const struct dataplane_answer *answer)
@@ -247,8 +249,10 @@ static void take_counter(void *context, const struct dataplane_answer *answer)
 		return;
 	}
 	memcpy(&counter, answer->payload, sizeof(counter));
-	registration->reading.rooms += share_of(&counter, "rooms_begun", "rooms_ended");
-	registration->reading.seats += share_of(&counter, "seats_taken", "seats_freed");
+	registration->reading.rooms +=
+		share_of(&counter, COUNTER_NATIVE(rooms_begun), COUNTER_NATIVE(rooms_ended));
+	registration->reading.seats +=
+		share_of(&counter, COUNTER_NATIVE(seats_taken), COUNTER_NATIVE(seats_freed));
 }
 
 static void count_rooms(void *self)

@@ -3,6 +3,7 @@
 #include "controlplane/services_control/pushes.h"
 
 #include "controlplane/admin/admin.h"
+#include "controlplane/admin/counters.h"
 #include "controlplane/admin/warnings.h"
 #include "lib/host/descriptors.h"
 #include "lib/config/config.h"
@@ -19,7 +20,7 @@
 #include <sys/vfs.h>
 
 #define NAME(name) #name,
-static const char *const providers[PUSH_PLATFORMS] = {"apns", "fcm", "web"};
+static const char *const providers[PUSH_PLATFORMS] = COUNTER_PUSH_PROVIDERS;
 static const char *const results[] = {PUSH_RESULTS(NAME)};
 static const char *const wakes[] = {WAKE_COUNTERS(NAME)};
 
@@ -107,13 +108,13 @@ void pushes_count(const struct control_push_report *report, struct admin_reply *
 	for (unsigned row = 0; row < PUSH_PLATFORMS; row++)
 		for (unsigned i = 0; i < PUSH_RESULT_COUNT; i++)
 			admin_reply_counter(reply, ADMIN_COUNTER_SERVICE, report->results[row][i],
-				"push_%s_%s", providers[row], results[i]);
+				COUNTER_PUSH_PREFIX "%s_%s", providers[row], results[i]);
 	for (unsigned row = 0; row < PUSH_PLATFORMS; row++) {
 		const struct services_wake_reason *reason = &report->troubles[row].reason;
-		admin_reply_counter(reply, ADMIN_COUNTER_SERVICE, reason->status, "%s_error_status",
-			providers[row]);
+		admin_reply_counter(reply, ADMIN_COUNTER_SERVICE, reason->status,
+			COUNTER_PUSH_ERROR_STATUS, providers[row]);
 		admin_reply_counter(reply, ADMIN_COUNTER_SERVICE, error_number(reason),
-			"%s_error_name", providers[row]);
+			COUNTER_PUSH_ERROR_NAME, providers[row]);
 	}
 	for (unsigned i = 0; i < WAKE_COUNTER_COUNT; i++)
 		admin_reply_counter(

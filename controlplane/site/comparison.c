@@ -4,6 +4,7 @@
 
 #include "controlplane/admin/admin.h"
 #include "controlplane/admin/warnings.h"
+#include "lib/metrics/metric.h"
 #include "lib/net/address_text.h"
 
 #include <sodium.h>
@@ -104,14 +105,11 @@ void comparison_warn(const struct comparison *self, uint64_t now_ms, struct warn
 
 void comparison_write_series(const struct comparison *self, uint64_t now_ms, FILE *out)
 {
-	fputs("# HELP blindrelay_site_differs Whether another machine of the site differs.\n"
-	      "# TYPE blindrelay_site_differs gauge\n",
-		out);
+	const struct metric m = metric_begin(out, METRIC_site_differs);
 	for (unsigned subject = 0; subject < SITE_SUBJECTS; subject++) {
 		bool any = false;
 		for (unsigned i = 0; i < SITE_MACHINES_MAX; i++)
 			any |= differs(&self->machines[i], subject, now_ms);
-		fprintf(out, "blindrelay_site_differs{subject=\"%s\"} %d\n",
-			subjects[subject].label, any);
+		metric_value(m, any, subjects[subject].label);
 	}
 }

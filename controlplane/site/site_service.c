@@ -13,6 +13,7 @@
 #include "controlplane/site/grace.h"
 #include "controlplane/site/standing.h"
 #include "lib/log/log.h"
+#include "lib/metrics/metric.h"
 #include "lib/net/address_text.h"
 #include "lib/net/special_ranges.h"
 
@@ -280,35 +281,21 @@ static void write_series(const void *self, FILE *out)
 	const bool announces = site->announcer.announced || site->announcer.ranked;
 	if (!is_in_site(config))
 		return;
-	fputs("# HELP blindrelay_site_address_held Whether this machine serves a shared address.\n"
-	      "# TYPE blindrelay_site_address_held gauge\n",
-		out);
+	struct metric m = metric_begin(out, METRIC_site_address_held);
 	for (unsigned i = config_own_count(config); i < config->address.listen_count; i++) {
 		char text[NET_ADDRESS_TEXT_SIZE];
 		const bool is_home = config_role_of(config, i) == CONFIG_ROLE_HOME;
-		// told: a listen address
-		fprintf(out, "blindrelay_site_address_held{address=\"%s\",role=\"%s\"} %d\n",
+		metric_value(m, site->is_held[i] && (is_home || announces),
 			net_address_format(&config->address.listen[i], text),
-			is_home ? "home" : "entrance", site->is_held[i] && (is_home || announces));
+			is_home ? "home" : "entrance");
 	}
-	fputs("# HELP blindrelay_site_broken Whether a part of this machine fails its clients.\n"
-	      "# TYPE blindrelay_site_broken gauge\n",
-		out);
+	m = metric_begin(out, METRIC_site_broken);
 	const unsigned broken = ask_health(site).broken;
 	for (unsigned part = 0; part < SITE_PARTS; part++)
-		fprintf(out, "blindrelay_site_broken{part=\"%s\"} %u\n", parts[part].name,
-			broken >> part & 1);
-	fprintf(out,
-		"# HELP blindrelay_site_repairs_total Times that the entrances were restored.\n"
-		"# TYPE blindrelay_site_repairs_total counter\n"
-		"blindrelay_site_repairs_total %llu\n",
-		(unsigned long long)site->announcer.repairs);
+		metric_value(m, broken >> part & 1, parts[part].name);
+	metric_single(out, METRIC_site_repairs_total, site->announcer.repairs);
 	if (config->address.entrance_count > 0 && site->bgp >= 0)
-		fprintf(out,
-			"# HELP blindrelay_site_bgp_connected Whether a BGP connection is open.\n"
-			"# TYPE blindrelay_site_bgp_connected gauge\n"
-			"blindrelay_site_bgp_connected %d\n",
-			site->bgp);
+		metric_single(out, METRIC_site_bgp_connected, (uint64_t)site->bgp);
 	comparison_write_series(&site->comparison, uv_now(site->context->loop), out);
 }
 

@@ -9,8 +9,6 @@
 #include "services/api/push_messages.h"
 #include "controlplane/tokens/tokens.h"
 #include "controlplane/turn/turn.h"
-#include "dataplane/server/host.h"
-#include "dataplane/stage/stats.h"
 #include "lib/config/keys.h"
 #include "lib/config/schema.h"
 
@@ -174,16 +172,22 @@ static void assert_steps(const struct limit *limit, const char *section, const c
 	assert_step(limit, restart & CONFIG_RESTART_FRONT, "systemctl reload relay-front");
 }
 
-static void test_each_remedy_names_the_steps_that_its_keys_need(void **state)
+static void assert_remedy(const struct limit *limit)
 {
 	char section[32], name[32];
+	for (const char *at = limit->remedy; (at = strchr(at, '[')); at++) {
+		assert_int_equal(sscanf(at, "[%31[a-z]] %31[a-z-]", section, name), 2);
+		assert_steps(limit, section, name);
+	}
+}
+
+static void test_each_remedy_names_the_steps_that_its_keys_need(void **state)
+{
 	(void)state;
-	for (const struct limit *limit = limits_table; limit < limits_table + limits_table_size;
-		limit++)
-		for (const char *at = limit->remedy; (at = strchr(at, '[')); at++) {
-			assert_int_equal(sscanf(at, "[%31[a-z]] %31[a-z-]", section, name), 2);
-			assert_steps(limit, section, name);
-		}
+	for (size_t i = 0; i < limits_table_size; i++)
+		assert_remedy(&limits_table[i]);
+#define CHECK(name, cause, text) assert_remedy(&(struct limit){.label = #name, .remedy = (text)});
+	ALL_DROPS(CHECK)
 }
 
 // A fixed share can refuse these clients, however far the limit's own key is raised.

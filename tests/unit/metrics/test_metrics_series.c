@@ -4,7 +4,6 @@
 #include "front/probes.h"
 #include "controlplane/metrics/limits.h"
 #include "controlplane/metrics/series.h"
-#include "dataplane/stage/stats.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -196,9 +195,11 @@ static void test_decisions(void **state)
 	add(ADMIN_COUNTER_TURN, "allocate_ok", 2);
 	const struct series_totals before = facts.totals;
 	add(ADMIN_COUNTER_TURN, "over_quota", 3);
+	add(API_COUNTER_DROP, "blocked", 4);
 	series_decisions(&before, &facts.totals, tell, text);
-	assert_string_equal(
-		text, "3 486, because a user has as many allocations as [turn] quota allows\n");
+	assert_string_equal(text,
+		"3 486, because a user has as many allocations as [turn] quota allows\n"
+		"4 dropped, because a packet came from a blocked address\n");
 }
 
 int main(void)
