@@ -13,7 +13,6 @@ $(OUT)/obj/%.o $(OUT)/tests/% build/fuzz/%: export GLIBC_TUNABLES = glibc.malloc
 else ifdef TSAN
 # TSAN=1 builds with ThreadSanitizer. That of gcc names functions without another process, which the sandbox would refuse.
 # The other builds check the warnings; without optimisation gcc gives false ones.
-CC := gcc
 OUT := build/tsan
 MODE_FLAGS := -O0 -g1 -fsanitize=thread -w
 $(OUT)/obj/lib/crypto/%.o: CFLAGS += -Og

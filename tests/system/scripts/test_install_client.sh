@@ -21,7 +21,7 @@ as_developer() {
 		for place in /etc /usr /tmp /var; do mount --bind $place $place; mount -o remount,bind,ro $place; done
 		cd /mnt/source
 		exec setpriv --reuid 65534 --regid 65534 --clear-groups --inh-caps +dac_read_search --ambient-caps +dac_read_search \
-			env -i PATH="$PATH" HOME=/mnt/home "$@"' "$dir/home" "$@" 2>&1
+			env -i PATH="$PATH" CC="${CC:-gcc}" HOME=/mnt/home "$@"' "$dir/home" "$@" 2>&1
 }
 
 if [ "$(id -u)" != 0 ] || ! unshare --mount --net true 2>/dev/null; then
