@@ -5,7 +5,8 @@
 // with functions for other processors than its own defines X86_WHOLE before it includes this one;
 // so there is no #pragma once.
 
-#if defined(__AVX__) || defined(X86_WHOLE)
+// DPDK 24.11 calls the functions of RTM, which Clang has only in the whole header.
+#if defined(__AVX__) || defined(X86_WHOLE) || (defined(__RTM__) && defined(__clang__))
 #include_next <immintrin.h>
 #else
 #include <nmmintrin.h>
