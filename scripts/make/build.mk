@@ -71,9 +71,9 @@ pkg = $(call once,$(1)_$(2),$(PKG_CONFIG) --$(1) $(3))
 DPDK_CFLAGS = -isystem dataplane/x86 $(filter-out -march=%,$(subst -I/,-isystem /,$(call pkg,cflags,dpdk,libdpdk))) -DALLOW_EXPERIMENTAL_API
 DPDK_LIBS = $(call pkg,libs,dpdk,libdpdk) -lrte_net_ring $(CIPHER_LIBS)
 BPF_LIBS = $(call pkg,libs,bpf,libbpf libxdp)
-CLIENT_LIBS = $(BLAKE3_LIBS) -lgnutls -lsodium -lz
+CLIENT_LIBS = -lgnutls -lsodium -lz
 LIB_LIBS = $(CLIENT_LIBS) -linih
-DATAPLANE_LIBS = $(DPDK_LIBS) $(BPF_LIBS) $(BLAKE3_LIBS) -linih -lsodium -lz -lseccomp -lsystemd
+DATAPLANE_LIBS = $(DPDK_LIBS) $(BPF_LIBS) -linih -lsodium -lz -lseccomp -lsystemd
 CONTROLPLANE_LIBS = -luv -llmdb -lmnl -ljansson -lsystemd -lseccomp -lm $(LIB_LIBS)
 FRONT_LIBS = -lmicrohttpd -lgnutls -lsystemd -lseccomp $(LIB_LIBS)
 SERVICES_LIBS = -lmicrohttpd -lcurl -lcrypto -ljansson -luv -llmdb -lsystemd -lseccomp $(LIB_LIBS)
@@ -82,19 +82,10 @@ PORTMAP_LIBS = -lnatpmp -lminiupnpc
 QUIC_LIBS = -lngtcp2_crypto_gnutls -lngtcp2
 RELAYCALL_LIBS = $(PORTMAP_LIBS) $(QUIC_LIBS) -luv -lcurl -ljansson -lopus -lqrencode -lasound -lm $(CLIENT_LIBS)
 
-# A packaged libblake3 rather than our own, where there is one (lib/crypto/blake3.h).
-blake3 := $(shell $(PKG_CONFIG) --exists libblake3 2>/dev/null && echo packaged || echo own)
-ifeq ($(blake3),packaged)
-BLAKE3_CFLAGS = -DPACKAGED_BLAKE3 $(call pkg,cflags,blake3,libblake3)
-BLAKE3_LIBS = $(call pkg,libs,blake3,libblake3)
-CFLAGS += $(BLAKE3_CFLAGS)
-endif
-
 # The C files of these folders, for an archive. The file with main() stays out, because tests link the archive too.
 sources = $(filter-out %/main.c %/relayctl.c %/relaycall.c,$(wildcard $(1:%=%/*.c)))
 
-lib_not := $(if $(filter own,$(blake3)),blake3_packaged,blake3 blake3_wide)
-lib_c := $(filter-out $(lib_not:%=lib/crypto/%.c) lib/sandbox/freed_memory.c,$(wildcard lib/*/*.c))
+lib_c := $(filter-out lib/sandbox/freed_memory.c,$(wildcard lib/*/*.c))
 # What relaycall and libendpoint may use of it: they build without the libraries of the daemons.
 client_lib_c := $(filter-out lib/config/% lib/sandbox/%,$(lib_c))
 dataplane_c := $(filter-out dataplane/main.c $(other_machines),$(wildcard dataplane/*.c dataplane/*/*.c)) $(filter-out %.bpf.c,$(wildcard ebpf/*.c))
@@ -132,13 +123,10 @@ $(OUT)/obj/ebpf/embed.o: $(bpf_objects)
 $(OUT)/obj/perf/relayload/xdp_program.o: build/obj/perf/relayload/xdp_program.bpf.o
 $(OUT)/obj/edge/page.o: build/obj/edge/page.http
 
-# Objects made with one BLAKE3 do not fit those made with the other: this file changes when the choice does.
-.PHONY: always
-$(sort $(OUT)/packaged build/packaged): always
+.PHONY: always check-compiler
+check-compiler:
 	@scripts/check-compiler $(CC)
-	@mkdir -p $(@D)
-	@echo $(blake3) | cmp -s - $@ || echo $(blake3) >$@
-# The same for those that hold the version.
+# This file changes when the version does, and the objects that hold the version follow.
 $(OUT)/version: always
 	@mkdir -p $(@D)
 	@echo $(VERSION) | cmp -s - $@ || echo $(VERSION) >$@
@@ -178,7 +166,7 @@ $(patsubst %,$(OUT)/obj/%.o,dataplane/stage/expiry dataplane/port/scrub dataplan
 # No fuzz target reaches the echo canceller, and tracing its comparisons is slow.
 $(OUT)/obj/endpoint/voice/echo%o $(OUT)/obj/endpoint/voice/spectrum.o: CFLAGS += -O2 -fno-sanitize=fuzzer-no-link
 endif
-$(OUT)/obj/%.o: %.c $(OUT)/packaged
+$(OUT)/obj/%.o: %.c | check-compiler
 	$(call show,CC,$<)$(folder)$(CC) $(CFLAGS) -MMD -MP -c -o $@ $<
 
 build/obj/%.bpf.o: %.bpf.c

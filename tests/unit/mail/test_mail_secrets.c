@@ -29,9 +29,6 @@ void __wrap_chunk_cipher_make(
 	struct chunk_cipher *cipher, const uint8_t key[static CHUNK_KEY_SIZE], uint32_t number)
 {
 	__real_chunk_cipher_make(cipher, key, number);
-#ifdef PACKAGED_BLAKE3
-	watch_sweep(); // only the product's own code is judged
-#endif
 	key_watch_note("the key of a file", WATCH_SESSION, key, CHUNK_KEY_SIZE);
 	key_watch_note("the key of a chunk", WATCH_SESSION, cipher->key, CHUNK_KEY_SIZE);
 	key_watch_stack();
