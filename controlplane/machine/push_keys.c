@@ -4,11 +4,13 @@
 
 #include "controlplane/admin/warnings.h"
 #include "lib/file/file.h"
+#include "lib/text/decode.h"
 
 #include <gnutls/x509.h>
 #include <jansson.h>
 #include <sodium.h>
 
+#include <errno.h>
 #include <string.h>
 
 static bool is_private_key(const char *pem, int algorithm)
@@ -30,8 +32,7 @@ static bool is_private_key(const char *pem, int algorithm)
 static bool is_account(const char *text)
 {
 	const char *other, *pem;
-	json_t *account =
-		json_loads(text + (strncmp(text, "\xEF\xBB\xBF", 3) == 0 ? 3 : 0), 0, NULL);
+	json_t *account = json_loads(text, 0, NULL);
 	const bool fits =
 		json_unpack(account, "{s:s,s:s,s:s,s:s}", "project_id", &other, "client_email",
 			&other, "token_uri", &other, "private_key", &pem) == 0 &&
@@ -40,16 +41,33 @@ static bool is_account(const char *text)
 	return fits;
 }
 
+// Fills key->text, which is zeroed. Returns 0 or a negative errno.
+static int read_text(struct push_key *key, const char *path)
+{
+	char bytes[sizeof(key->text)];
+	size_t size = 0;
+	int result = file_read(path, bytes, sizeof(bytes) - 1, &size);
+	struct text text = text_decode(bytes, result == 0 ? size : 0, TEXT_UTF8_OR_UTF16);
+
+	if (text.at == nullptr)
+		result = -ENOMEM;
+	else if (text.size >= sizeof(key->text))
+		result = -EFBIG;
+	else
+		memcpy(key->text, text.at, text.size);
+	text_free(&text);
+	sodium_memzero(bytes, sizeof(bytes));
+	return result;
+}
+
 // earlier: the keys of the same provider.
 static void read_key(
 	struct push_key *key, const char *path, bool is_apns, const struct push_key *earlier)
 {
-	size_t size;
 	snprintf(key->path, sizeof(key->path), "%s", path);
-	key->error = -file_read(path, key->text, sizeof(key->text) - 1, &size);
-	if (key->error) {
-		sodium_memzero(key->text, sizeof(key->text));
-	} else if (is_apns ? is_private_key(key->text, GNUTLS_PK_ECDSA) : is_account(key->text)) {
+	key->error = -read_text(key, path);
+	if (!key->error &&
+		(is_apns ? is_private_key(key->text, GNUTLS_PK_ECDSA) : is_account(key->text))) {
 		key->state = PUSH_KEY_GOOD;
 		return;
 	}

@@ -6,6 +6,7 @@
 #include "controlplane/relayctl/relayctl.h"
 #include "lib/net/address_text.h"
 #include "lib/net/socket_endpoint.h"
+#include "lib/text/decode.h"
 
 #include <sodium.h>
 
@@ -95,13 +96,21 @@ static void test_server(struct outside *test)
 	freeaddrinfo(list);
 }
 
-// Returns the first line of standard input without a byte order mark and a line end, or NULL.
+// Returns the first line of standard input without its line end, or NULL.
 static const char *read_password(char line[static PASSWORD_SIZE])
 {
+	memset(line, 0, PASSWORD_SIZE);
 	if (fgets(line, PASSWORD_SIZE, stdin) == NULL)
 		return NULL;
-	line[strcspn(line, "\r\n")] = 0;
-	return strncmp(line, "\xEF\xBB\xBF", 3) == 0 ? line + 3 : line;
+	// fgets does not tell the length, so the zeros behind the line are decoded, too.
+	struct text text = text_decode(line, PASSWORD_SIZE, TEXT_UTF8_OR_UTF16);
+	const size_t length = text.at != nullptr ? strcspn(text.at, "\r\n") : PASSWORD_SIZE;
+	if (length < PASSWORD_SIZE) {
+		memmove(line, text.at, length);
+		line[length] = 0;
+	}
+	text_free(&text);
+	return length < PASSWORD_SIZE ? line : nullptr;
 }
 
 int relayctl_probe(const struct relayctl_options *options)

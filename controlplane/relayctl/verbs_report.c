@@ -27,7 +27,6 @@ enum {
 	WORDS_MAX = 20,
 	PART_MAX = 4 << 20, // bytes
 	PATIENCE_MS = 20000,
-	CONFIG_FILE_MAX = 1 << 20,
 };
 
 static const char config_word[] = "CONFIG"; // stands for the configuration's path
@@ -138,21 +137,13 @@ static void know_line(struct anonymiser *anonymiser, char *line)
 
 static void know_file(struct anonymiser *anonymiser, const char *path)
 {
-	char *text = calloc(1, CONFIG_FILE_MAX + 1), *rest = NULL;
-	FILE *file = text ? fopen(path, "re") : NULL;
-	if (file) {
-		// UTF-16 has zeros between the letters.
-		size_t length = fread(text, 1, CONFIG_FILE_MAX, file), kept = 0;
-		for (size_t i = 0; i < length; i++)
-			if (text[i])
-				text[kept++] = text[i];
-		memset(text + kept, 0, length - kept);
-		for (char *line = strtok_r(text, "\r\n", &rest); line;
-			line = strtok_r(NULL, "\r\n", &rest))
-			know_line(anonymiser, line);
-		sodium_memzero(text, CONFIG_FILE_MAX);
-		fclose(file);
-	}
+	char error[CONFIG_ERROR_SIZE], *text, *rest = NULL;
+	if (config_read_file(path, &text, error) != 0)
+		return;
+	const size_t length = strlen(text);
+	for (char *line = strtok_r(text, "\r\n", &rest); line; line = strtok_r(NULL, "\r\n", &rest))
+		know_line(anonymiser, line);
+	sodium_memzero(text, length);
 	free(text);
 }
 

@@ -5,6 +5,7 @@
 #include "endpoint/account/own_account.h"
 #include "endpoint/account/private.h"
 #include "lib/crypto/derive.h"
+#include "lib/text/decode.h"
 
 #include <sodium.h>
 
@@ -36,10 +37,10 @@ char *export_code_format(const uint8_t code[static 32], char text[static EXPORT_
 
 void export_code_parse(const char *text, uint8_t code[static 32])
 {
+	const struct text digits = text_decode(text, strlen(text), TEXT_UTF8);
 	size_t size;
 
-	if (sodium_hex2bin(code, 32, text, strlen(text), "-\xef\xbb\xbf" BLANKS, &size, NULL) !=
-			0 ||
+	if (sodium_hex2bin(code, 32, digits.at, digits.size, "-" BLANKS, &size, NULL) != 0 ||
 		size != 32)
 		randombytes_buf(code, 32);
 }

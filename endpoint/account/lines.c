@@ -2,13 +2,14 @@
 // See lines.h.
 #include "endpoint/account/lines.h"
 
+#include "lib/text/decode.h"
+
 #include <errno.h>
 #include <string.h>
 
 struct lines lines_make(char *text, size_t size)
 {
-	static const char mark[] = "\xef\xbb\xbf"; // some editors begin a file with it
-	const size_t skip = strncmp(text, mark, 3) == 0 ? 3 : 0;
+	const size_t skip = size - text_decode(text, size, TEXT_UTF8).size;
 
 	return (struct lines){.at = text + skip, .end = text + size};
 }

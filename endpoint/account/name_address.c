@@ -3,6 +3,7 @@
 #include "endpoint/account/name_address.h"
 
 #include "endpoint/account/identity.h"
+#include "lib/text/decode.h"
 
 #include <sodium.h>
 
@@ -10,13 +11,11 @@
 #include <string.h>
 
 #define BLANKS  " \t\r\n"
-#define BOM     "\xef\xbb\xbf"
 #define LETTERS "abcdefghijklmnopqrstuvwxyz0123456789_-"
 
 static const char *skip_blanks(const char *text)
 {
-	if (strncmp(text, BOM, strlen(BOM)) == 0)
-		text += strlen(BOM);
+	text = text_decode(text, strlen(text), TEXT_UTF8).at;
 	return text + strspn(text, BLANKS);
 }
 

@@ -3,6 +3,7 @@
 #include "endpoint/relaycall/stats_file.h"
 
 #include "endpoint/relaycall/relaycall.h"
+#include "lib/text/decode.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -25,14 +26,13 @@ static FILE *open_own(const char *path)
 // Whether each line begins as call_record_json makes it. The last one may be cut off.
 static bool holds_records(FILE *file)
 {
-	static const char opening[] = "{\"direction\":\"", mark[] = "\xef\xbb\xbf"; // of an editor
+	static const char opening[] = "{\"direction\":\"";
 	const size_t length = sizeof(opening) - 1;
-	char first[sizeof(mark) - 1];
+	char first[sizeof(opening)];
 	size_t at = 0; // in the line
 
-	const bool is_marked = fread(first, 1, sizeof(first), file) == sizeof(first) &&
-			       memcmp(first, mark, sizeof(first)) == 0;
-	if (!is_marked && fseek(file, 0, SEEK_SET) != 0)
+	const size_t size = fread(first, 1, sizeof(first), file);
+	if (fseek(file, (long)(size - text_decode(first, size, TEXT_UTF8).size), SEEK_SET) != 0)
 		return false;
 	for (int c = getc_unlocked(file); c != EOF; c = getc_unlocked(file)) {
 		if (c == '\n')

@@ -6,6 +6,7 @@
 #include "lib/config/parser.h"
 #include "lib/config/printer.h"
 #include "lib/log/shell_word.h"
+#include "lib/text/decode.h"
 
 #include <sodium.h>
 
@@ -83,22 +84,17 @@ int config_parse_incomplete(
 	return rc;
 }
 
-int config_parse_bytes(const char *text, size_t length, const char *name, struct config **out,
+int config_parse_bytes(const char *bytes, size_t length, const char *name, struct config **out,
 	char error[static CONFIG_ERROR_SIZE])
 {
-	if (!config_is_utf16(text, length))
-		return parse_text(text, length, name, true, out, error);
+	struct text text = text_decode(bytes, length, TEXT_UTF8_OR_UTF16);
 
-	size_t size = length / 2 * 3 + 3;
-	char *converted = malloc(size);
-	if (converted == NULL) {
+	if (text.at == nullptr) {
 		snprintf(error, CONFIG_ERROR_SIZE, "%s: out of memory", name);
 		return -ENOMEM;
 	}
-	int rc = parse_text(
-		converted, config_from_utf16(text, length, converted), name, true, out, error);
-	sodium_memzero(converted, size);
-	free(converted);
+	const int rc = parse_text(text.at, text.size, name, true, out, error);
+	text_free(&text);
 	return rc;
 }
 
@@ -185,18 +181,13 @@ static ssize_t read_bytes(
 // Returns the bytes as a string in UTF-8, or NULL without memory.
 static char *text_of(const char *bytes, size_t length)
 {
-	char *text = bytes == NULL ? NULL : calloc(length / 2 * 3 + 4, 1);
+	struct text text = text_decode(bytes, length, TEXT_UTF8_OR_UTF16);
+	char *string = text.at == nullptr ? nullptr : calloc(text.size + 1, 1);
 
-	if (text == NULL)
-		return NULL;
-	if (config_is_utf16(bytes, length))
-		length = config_from_utf16(bytes, length, text);
-	else
-		memcpy(text, bytes, length);
-	for (size_t i = 0; i < length; i++)
-		if (text[i] == 0)
-			text[i] = 0x7f;
-	return text;
+	for (size_t i = 0; string != nullptr && i < text.size; i++)
+		string[i] = text.at[i] != 0 ? text.at[i] : 0x7f;
+	text_free(&text);
+	return string;
 }
 
 int config_load_text(

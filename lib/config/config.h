@@ -403,7 +403,7 @@ int config_load(const char *file, struct config **out, char error[static CONFIG_
 int config_parse(const char *text, const char *name, struct config **out,
 	char error[static CONFIG_ERROR_SIZE]);
 // The same of any bytes: UTF-16, too, as config_load takes it.
-int config_parse_bytes(const char *text, size_t length, const char *name, struct config **out,
+int config_parse_bytes(const char *bytes, size_t length, const char *name, struct config **out,
 	char error[static CONFIG_ERROR_SIZE]);
 // The same of a text that may lack keys that have to be there, or contradict itself. The error
 // does not name the place; *line is the number of the line.

@@ -13,6 +13,6 @@ struct config_lines {
 
 struct config_lines config_lines_begin(const char *text, size_t length);
 
-// Returns the next line in *line and *length. Leaves out the line ending, and leading blanks or a
-// byte-order mark. Returns false at the end of the text.
+// Returns the next line in *line and *length. Leaves out the line ending, and leading blanks or
+// invisible characters. Returns false at the end of the text.
 bool config_lines_next(struct config_lines *lines, const char **line, size_t *length);

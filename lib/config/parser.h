@@ -125,12 +125,6 @@ const struct config_choice *config_choice_find(
 // Whether the text is well-formed UTF-8 (RFC 3629).
 bool config_text_is_utf8(const char *text);
 
-// Whether a file is UTF-16, with a byte-order mark or without.
-bool config_is_utf16(const char *text, size_t length);
-// Its text in UTF-8. out has room for 3 bytes for each 2 of the text, and 3 more. The number of
-// bytes written.
-size_t config_from_utf16(const char *text, size_t length, char *out);
-
 // "af_xdp:eth0", ...: see struct config_port.
 void config_port_parse(struct config_parser *parser, const char *value);
 // Prints one port in the same form.

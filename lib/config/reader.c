@@ -8,6 +8,7 @@
 #include "lib/config/lines.h"
 #include "lib/config/parser.h"
 #include "lib/config/typed.h"
+#include "lib/text/decode.h"
 
 #include <ini.h>
 #include <sodium.h>
@@ -152,7 +153,8 @@ static bool inspect_line(struct source *source, const char *line, size_t length)
 
 	for (size_t i = 0; i < length; i++)
 		if (((unsigned char)line[i] < 0x20 && line[i] != '\t') || line[i] == 0x7f) {
-			fail_line(parser, "control character in byte %zu; expected text", i + 1);
+			fail_line(parser, "control character in byte %zu; expected " TEXT_EXPECTED,
+				i + 1);
 			return false;
 		}
 	length = typed_visible_length(line, length);

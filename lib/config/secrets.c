@@ -5,6 +5,7 @@
 #include "lib/config/turn_values.h"
 #include "lib/config/typed.h"
 #include "lib/file/secret_line.h"
+#include "lib/text/decode.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -117,7 +118,8 @@ static const char *add_line(struct secret_file *file, const char *line, size_t l
 		text[0] != 0 ? secret_line_classify(text, file->has_one_line) : SECRET_LINE_SECRET;
 	for (size_t i = 0; i < length; i++)
 		if ((unsigned char)line[i] < ' ' && (line[i] != '\t' || kind == SECRET_LINE_SECRET))
-			wrong = "holds a control character; expected text, one secret per line";
+			wrong = "holds a control character; expected one secret per line, "
+				"as " TEXT_EXPECTED;
 	if (wrong == NULL && kind == SECRET_LINE_SECRET)
 		wrong = add_secret(file, text);
 	else if (kind == SECRET_LINE_LIKE_COMMENT)
@@ -151,9 +153,19 @@ static const char *add_lines(struct secret_file *file, const char *text, size_t 
 				 : "is empty or has only comments; expected one secret per line";
 }
 
+static const char *add_bytes(struct secret_file *file, const char *bytes, size_t size)
+{
+	struct text text = text_decode(bytes, size, TEXT_UTF8_OR_UTF16);
+	const char *wrong = text.at != nullptr ? add_lines(file, text.at, text.size)
+					       : "cannot be read: out of memory";
+
+	text_free(&text);
+	return wrong;
+}
+
 static const char *add_file(struct secret_file *file, int fd)
 {
-	char bytes[FILE_MAX + 1], text[FILE_MAX / 2 * 3 + 3];
+	char bytes[FILE_MAX + 1];
 	struct stat st;
 	const ssize_t size =
 		fstat(fd, &st) == 0 && S_ISREG(st.st_mode) ? read(fd, bytes, sizeof(bytes)) : -1;
@@ -163,12 +175,9 @@ static const char *add_file(struct secret_file *file, int fd)
 		wrong = "cannot be read; expected a regular file of at most 8192 bytes";
 	else if (st.st_mode & (S_IROTH | S_IWOTH))
 		wrong = "everybody may read or write it; expected mode 0640 or stricter";
-	else if (config_is_utf16(bytes, (size_t)size))
-		wrong = add_lines(file, text, config_from_utf16(bytes, (size_t)size, text));
 	else
-		wrong = add_lines(file, bytes, (size_t)size);
+		wrong = add_bytes(file, bytes, (size_t)size);
 	sodium_memzero(bytes, sizeof(bytes));
-	sodium_memzero(text, sizeof(text));
 	return wrong;
 }
 

@@ -5,6 +5,7 @@
 
 #include "lib/config/lines.h"
 #include "lib/config/typed.h"
+#include "lib/text/decode.h"
 
 #include <sodium.h>
 #include <sys/param.h>
@@ -243,7 +244,9 @@ static void add_lines(struct user_table *table, struct config_lines lines, char 
 		const bool is_header = seen++ == 0 && wrong == no_key &&
 				       cut(&rest, "0123456789abcdefABCDEF") < KEY_DIGITS / 4;
 		if (wrong != NULL && !is_header && skipped++ == 0) {
-			first_wrong = wrong;
+			first_wrong = memchr(line.text, 0, line.length) != nullptr
+					      ? "has a zero byte; expected " TEXT_EXPECTED
+					      : wrong;
 			first_number = lines.number;
 		}
 	}
@@ -279,15 +282,11 @@ int user_file_parse(const char *bytes, size_t length, struct user_table *out,
 {
 	*out = (struct user_table){0};
 	trouble[0] = 0;
-	if (!config_is_utf16(bytes, length))
-		return parse_utf8(bytes, length, out, trouble);
-	char *text = malloc(length / 2 * 3 + 3);
-	if (text == NULL)
+	struct text text = text_decode(bytes, length, TEXT_UTF8_OR_UTF16);
+	if (text.at == nullptr)
 		return fail(trouble, -ENOMEM, "out of memory");
-	length = config_from_utf16(bytes, length, text);
-	const int result = parse_utf8(text, length, out, trouble);
-	sodium_memzero(text, length);
-	free(text);
+	const int result = parse_utf8(text.at, text.size, out, trouble);
+	text_free(&text);
 	return result;
 }
 

@@ -2,6 +2,7 @@
 // See subscription.h.
 #include "lib/wire/subscription.h"
 
+#include "lib/text/decode.h"
 #include "lib/wire/base64.h"
 
 #include <jansson.h>
@@ -88,8 +89,8 @@ static const char *read_object(json_t *object, struct services_token *out)
 
 const char *subscription_parse(const char *text, size_t size, struct services_token *out)
 {
-	const size_t mark = size >= 3 && memcmp(text, "\xEF\xBB\xBF", 3) == 0 ? 3 : 0;
-	json_t *object = size > 0 ? json_loadb(text + mark, size - mark, 0, NULL) : NULL;
+	const struct text json = text_decode(text, size, TEXT_UTF8);
+	json_t *object = json.size > 0 ? json_loadb(json.at, json.size, 0, NULL) : NULL;
 
 	*out = (struct services_token){0};
 	const char *fault = json_is_object(object) ? read_object(object, out)

@@ -2,6 +2,7 @@
 // The text files of token_text.h. Fields are at most BYTES_MAX bytes of binary.
 #include "lib/wire/token_text.h"
 
+#include "lib/text/decode.h"
 #include "lib/wire/base64.h"
 #include "lib/wire/token.h"
 
@@ -17,18 +18,8 @@ static const char answer_name[] = "blindrelay-token-answer";
 
 // ---- reading ----
 
-// Some editors put a byte-order mark in front of what they save.
-static void skip_mark(struct token_lines *lines)
-{
-	static const char mark[] = {'\xef', '\xbb', '\xbf'};
-	if (lines->line == 0 && (size_t)(lines->end - lines->at) >= sizeof(mark) &&
-		memcmp(lines->at, mark, sizeof(mark)) == 0)
-		lines->at += sizeof(mark);
-}
-
 bool token_lines_next(struct token_lines *lines)
 {
-	skip_mark(lines);
 	while (lines->at < lines->end) {
 		const char *start = lines->at;
 		const char *end = memchr(start, '\n', (size_t)(lines->end - start));
@@ -100,6 +91,7 @@ bool token_lines_key_id(struct token_lines *lines, uint32_t *key_id)
 
 int token_lines_header(struct token_lines *lines, const char *name)
 {
+	lines->at = text_decode(lines->at, (size_t)(lines->end - lines->at), TEXT_UTF8).at;
 	if (!token_lines_next(lines) || !token_lines_word(lines, name))
 		return -EBADMSG;
 	if (!token_lines_word(lines, "1"))
@@ -121,13 +113,18 @@ static int read_elements(struct token_lines *lines, struct voprf_element *elemen
 	return *count > 0 ? 0 : -EBADMSG;
 }
 
-int token_request_parse(const char *text, size_t size, struct token_request *out, unsigned *line)
+int token_request_parse(const char *bytes, size_t size, struct token_request *out, unsigned *line)
 {
-	struct token_lines lines = {.at = text, .end = text + size};
+	struct text text = text_decode(bytes, size, TEXT_UTF8_OR_UTF16);
+	*line = 0;
+	if (text.at == nullptr)
+		return -ENOMEM;
+	struct token_lines lines = {.at = text.at, .end = text.at + text.size};
 	int rc = token_lines_header(&lines, request_name);
 	if (rc == 0)
 		rc = read_elements(&lines, out->blinded, &out->count);
 	*line = lines.line;
+	text_free(&text);
 	return rc;
 }
 
@@ -151,11 +148,16 @@ static int read_answer(struct token_lines *lines, struct token_answer *out)
 	return read_elements(lines, out->evaluated, &out->count);
 }
 
-int token_answer_parse(const char *text, size_t size, struct token_answer *out, unsigned *line)
+int token_answer_parse(const char *bytes, size_t size, struct token_answer *out, unsigned *line)
 {
-	struct token_lines lines = {.at = text, .end = text + size};
+	struct text text = text_decode(bytes, size, TEXT_UTF8_OR_UTF16);
+	*line = 0;
+	if (text.at == nullptr)
+		return -ENOMEM;
+	struct token_lines lines = {.at = text.at, .end = text.at + text.size};
 	int rc = read_answer(&lines, out);
 	*line = lines.line;
+	text_free(&text);
 	return rc;
 }
 

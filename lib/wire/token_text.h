@@ -38,10 +38,11 @@ struct token_answer {
 	struct voprf_element evaluated[VOPRF_BATCH_MAX];
 };
 
-// 0 and *out; -EPROTONOSUPPORT: another version; -EBADMSG. *line is where it stopped. Elements are
-// any 32 bytes: the VOPRF looks closer. An answer's key id is its public key's (token_key_id).
-int token_request_parse(const char *text, size_t size, struct token_request *out, unsigned *line);
-int token_answer_parse(const char *text, size_t size, struct token_answer *out, unsigned *line);
+// 0 and *out; -EPROTONOSUPPORT: another version; -EBADMSG; -ENOMEM. *line is where it stopped.
+// Elements are any 32 bytes: the VOPRF looks closer. An answer's key id is its public key's
+// (token_key_id).
+int token_request_parse(const char *bytes, size_t size, struct token_request *out, unsigned *line);
+int token_answer_parse(const char *bytes, size_t size, struct token_answer *out, unsigned *line);
 
 // Writes the terminated text and returns its length; 0 when it does not fit (TOKEN_TEXT_MAX is
 // enough).

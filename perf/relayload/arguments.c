@@ -5,7 +5,10 @@
 #include "lib/net/address_text.h"
 #include "lib/net/server_name.h"
 #include "lib/net/socket_endpoint.h"
+#include "lib/text/decode.h"
 #include "perf/relayload/xdp.h"
+
+#include <sodium.h>
 
 #include <err.h>
 #include <errno.h>
@@ -90,8 +93,8 @@ static unsigned whole(const char *name, unsigned least, unsigned most)
 	return (unsigned)value;
 }
 
-// Reads the first line of a file, without a byte order mark and the spaces around it. Messages
-// leave the path out, because a user may have given the secret in its place.
+// Reads the first line of a file, without the spaces around it. Messages leave the path out,
+// because a user may have given the secret in its place.
 static const char *read_credential(struct arguments *a, const char *name)
 {
 	char *text = a->credential;
@@ -101,13 +104,20 @@ static const char *read_credential(struct arguments *a, const char *name)
 	FILE *file = strcmp(optarg, "-") == 0 ? stdin : fopen(optarg, "re");
 	if (file == NULL || (fgets(text, sizeof(a->credential), file) == NULL && ferror(file)))
 		err(1, "--%s: cannot read the file", name);
+	const bool is_cut = memchr(text, '\n', sizeof(a->credential)) == nullptr && !feof(file);
 	fclose(file);
-	if (strlen(text) == sizeof(a->credential) - 1)
+	// fgets does not tell the length, so the zeros behind the line are decoded, too.
+	struct text line = text_decode(text, sizeof(a->credential), TEXT_UTF8_OR_UTF16);
+	if (line.at == nullptr)
+		errx(1, "out of memory");
+	const size_t size = strnlen(line.at, line.size);
+	if (is_cut || size >= sizeof(a->credential))
 		errx(1, "--%s: the first line is too long; put only the credential there", name);
-	if ((uint8_t)text[0] >= 0xFE || text[strlen(text) + 1])
-		errx(1, "--%s: the file is UTF-16; save it as UTF-8", name);
-	if (strncmp(text, "\xEF\xBB\xBF", 3) == 0)
-		text += 3;
+	if (!sodium_is_zero((const uint8_t *)line.at + size, line.size - size))
+		errx(1, "--%s: the first line has a zero byte; expected " TEXT_EXPECTED, name);
+	memmove(text, line.at, size);
+	text[size] = 0;
+	text_free(&line);
 	text += strspn(text, " \t");
 	for (size_t length = strlen(text); length && strchr(" \t\r\n", text[length - 1]);)
 		text[--length] = 0;

@@ -8,7 +8,7 @@ sodium := $(wasm_sources)/libsodium/src/libsodium
 bearssl := $(wasm_sources)/bearssl
 
 wasm_c := $(wildcard endpoint/web/wasm/*.c endpoint/account/*.c endpoint/contact/*.c endpoint/engine/*.c) \
-	$(wildcard $(patsubst %,lib/%.c,wire/services* wire/app_id wire/names wire/base64 wire/sealed wire/subscription wire/token* net/address* log/shell_word)) \
+	$(wildcard $(patsubst %,lib/%.c,wire/services* wire/app_id wire/names wire/base64 wire/sealed wire/subscription wire/token* net/address* log/shell_word text/decode)) \
 	$(filter-out %/https.c %/tcp_pace.c %/tls_key.c,$(wildcard endpoint/mail/*.c)) \
 	$(filter-out %/presence.c %/mail_yield.c %/slices.c,$(wildcard $(patsubst %,endpoint/client/%/*.c,base mailbox identity))) \
 	$(patsubst %,endpoint/client/%.c,loop $(addprefix relay/,entrance gate gate_words hiding token_file) \

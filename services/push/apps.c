@@ -16,15 +16,14 @@ enum {
 
 static void open_app(struct push_app *app, const char *file, const struct control_push_key *key)
 {
-	const char *text = key->text + (strncmp(key->text, "\xEF\xBB\xBF", 3) == 0 ? 3 : 0);
 	app->file = file;
 	if (key->error)
 		snprintf(app->trouble, sizeof(app->trouble),
 			"relay-controlplane cannot read %s: %s: correct that, then run relayctl "
 			"reload",
 			file, strerror(key->error));
-	else if (app->apns ? jwt_key_read(&app->key, text, false)
-			   : push_fcm_read_account(app, text))
+	else if (app->apns ? jwt_key_read(&app->key, key->text, false)
+			   : push_fcm_read_account(app, key->text))
 		app->provider = app->apns ? &push_apns : &push_fcm;
 	else
 		snprintf(app->trouble, sizeof(app->trouble),

@@ -4,7 +4,6 @@
 //
 // topic: config
 #include "lib/config/user_file.h"
-#include "lib/config/parser.h"
 #include "tests/fuzz/demand.h"
 
 #include <stdlib.h>
@@ -23,7 +22,8 @@ static void parse_with_good_user(const uint8_t *data, size_t size)
 	memcpy(text, data, size);
 	memcpy(text + size, tail, sizeof(tail));
 	const size_t length = size + strlen(tail);
-	if (!config_is_utf16(text, length) && memmem(data, size, NAME, strlen(NAME)) == NULL) {
+	// A file in UTF-16 begins with 0xfe or 0xff, and the tail would not fit it.
+	if ((uint8_t)text[0] < 0xfe && memmem(data, size, NAME, strlen(NAME)) == NULL) {
 		DEMAND(user_file_parse(text, length, &table, trouble) == 0 && table.is_whole);
 		DEMAND(user_table_find(&table, NAME, strlen(NAME), key) && key[15] == 15);
 		user_table_clear(&table);

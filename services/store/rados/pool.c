@@ -2,6 +2,7 @@
 // See pool.h.
 #include "services/store/rados/pool.h"
 
+#include "lib/text/decode.h"
 #include "services/store/rados/transaction.h"
 #include "lib/file/file.h"
 
@@ -75,15 +76,19 @@ static void configure(struct pool *pool, unsigned least_ms)
 }
 
 // Returns a descriptor of a copy that librados can parse, or a negative errno. librados aborts at
-// bytes beyond ASCII, such as a byte order mark, and refuses a last line without its end.
+// bytes beyond ASCII, and refuses a last line without its end.
 static int plain_copy(const char *conf)
 {
 	char text[CONF_SIZE + 1];
 	size_t size = 0, kept = 0;
 	int result = file_read(conf, text, CONF_SIZE, &size);
-	for (size_t i = 0; result == 0 && i < size; i++)
-		if ((unsigned char)text[i] < 0x80)
-			text[kept++] = text[i];
+	struct text given = text_decode(text, result == 0 ? size : 0, TEXT_UTF8_OR_UTF16);
+	if (given.at == nullptr)
+		result = -ENOMEM;
+	for (size_t i = 0; result == 0 && i < given.size; i++)
+		if ((unsigned char)given.at[i] < 0x80)
+			text[kept++] = given.at[i];
+	text_free(&given);
 	text[kept++] = '\n';
 	const int fd = result == 0 ? memfd_create("ceph.conf", MFD_CLOEXEC) : -1;
 	if (result == 0 && (fd < 0 || write(fd, text, kept) != (ssize_t)kept))

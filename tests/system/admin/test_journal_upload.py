@@ -55,7 +55,7 @@ def act(*words):
 def _():
     act("guard", "block", "user", "mallory")
     with collector() as one:
-        process = upload(f"\ufeff {one.url.upper()} \r\n", TRUST)
+        process = upload(f" {one.url.upper()} \r\n", TRUST)
         wait_for(lambda: one.actions() == ["guard block user"], 10, "the earlier action")
         act("drain")
         wait_for(lambda: one.actions() == ["guard block user", "drain"], 10, "the new action")

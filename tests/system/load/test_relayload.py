@@ -19,7 +19,7 @@ if lab.coturn():
     lab.skip("this test starts its own coturn")
 DIR = pathlib.Path(lab.LAB_DIR)
 (DIR / "secret").write_text(f"\ufeff{lab.LAB_SECRET} \r\n", encoding="utf-8")
-(DIR / "password").write_text(lab.LAB_PASSWORD)
+(DIR / "password").write_text(f"{lab.LAB_PASSWORD}\r\n", encoding="utf-16")
 REST = f"--secret-file {DIR}/secret"
 USER = f"--user {lab.LAB_USER} --password-file {DIR}/password"
 MIX = "--calls 10 --seconds 0.6 --call-seconds 2 --threads 2"

@@ -65,6 +65,7 @@ done <<-FILES
 	644 /usr/lib/systemd/system/relay-acme-challenge.service
 	755 /usr/share/blindrelay/acme-certificate
 	755 /usr/share/blindrelay/acme-challenge
+	755 /usr/share/blindrelay/as-text
 	644 /usr/lib/sysusers.d/blindrelay.conf
 	644 /usr/share/man/man8/relay-dataplane.8
 	644 /usr/share/man/man8/relay-controlplane.8

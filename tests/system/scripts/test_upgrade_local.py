@@ -29,7 +29,7 @@ def install(path, text):
 
 
 install(UPGRADE, (lab.ROOT / "scripts/relay-upgrade").read_text())
-for name in "make-way-for-front", "keep-native-clients":
+for name in "make-way-for-front", "keep-native-clients", "as-text":
     install(PREFIX / "share/blindrelay" / name,
             (lab.ROOT / "scripts/install.d" / name).read_text().replace("/etc/blindrelay/blindrelay.conf", lab.LAB_CONFIG))
 restart_lab.install(PREFIX / "sbin", "relay-front")

@@ -189,6 +189,7 @@ def _():
     wait_for_user("ida")
     wait_for_warning("line 2 repeats a name")
     assert admits("hans")
+    assert "UTF-16 with a byte-order mark" in checked((rows("hans", "ida") + "end\n").encode("utf-16-le"))
 
 
 TABLE = "CREATE TABLE turnusers_lt (realm varchar(127), name varchar(512), hmackey char(128))"

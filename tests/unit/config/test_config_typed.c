@@ -297,21 +297,24 @@ static void test_utf16_files_are_read(void **state)
 	static const char text[] =
 		DATAPLANE ADDRESS "[turn]\r\nauth = static\r\nuser = b\u00f6b:x\r\n";
 	char file[2 * sizeof(text) + 2], error[CONFIG_ERROR_SIZE];
+	struct config *config = NULL;
 
 	(void)state;
-	for (unsigned way = 0; way < 4; way++) {
-		struct config *config = NULL;
-		size_t length = to_utf16(text, way & 1, way & 2, file);
-		if (config_parse_bytes(file, length, "f", &config, error) != 0)
+	for (unsigned way = 0; way < 2; way++) {
+		if (config_parse_bytes(
+			    file, to_utf16(text, true, way, file), "f", &config, error) != 0)
 			fail_msg("way %u: %s", way, error);
 		assert_string_equal(config->turn.users[0].name, "b\u00f6b");
 		config_free(config);
 	}
+	// Without a mark, the message asks for one.
+	size_t length = to_utf16(text, false, false, file);
+	assert_int_equal(config_parse_bytes(file, length, "f", &config, error), -EINVAL);
+	assert_non_null(strstr(error, "UTF-16 with a byte-order mark"));
 	// Half of a pair of surrogates: its line is told.
-	size_t length = to_utf16("[turn]\nrealm = x", true, false, file);
+	length = to_utf16("[turn]\nrealm = x", true, false, file);
 	file[length++] = 0x01;
 	file[length++] = (char)0xd8;
-	struct config *config = NULL;
 	assert_int_equal(config_parse_bytes(file, length, "f", &config, error), -EINVAL);
 	assert_non_null(strstr(error, "f:2: [turn] realm: not well-formed UTF-8"));
 }

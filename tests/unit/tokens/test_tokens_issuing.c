@@ -356,6 +356,9 @@ static void texts(void **unused)
 	char many[TOKEN_TEXT_MAX] = "blindrelay-token-request 1\n";
 	struct token_request request;
 	unsigned line;
+	static const uint16_t wide[] = u"\ufeffblindrelay-token-request 1\r\n" ELEMENT "\r\n";
+	assert_int_equal(
+		token_request_parse((const char *)wide, sizeof(wide) - 2, &request, &line), 0);
 	for (unsigned i = 0; i < VOPRF_BATCH_MAX; i++)
 		strcat(many, ELEMENT "\n");
 	assert_int_equal(token_request_parse(many, strlen(many), &request, &line), 0);
