@@ -5,6 +5,7 @@
 #include "controlplane/admin/service_verbs.h"
 #include "controlplane/admin/verbs.h"
 #include "controlplane/service_messages.h"
+#include "lib/host/clock_ms.h"
 #include "lib/sandbox/sandbox.h"
 
 #include <errno.h>
@@ -318,7 +319,7 @@ int node_start(struct node *node, uv_loop_t *loop, const char **what)
 	if (rc)
 		return rc;
 	node->desk = (struct status_sources){
-		&node->context, node->places, node->place_count, uv_hrtime() / 1000000};
+		&node->context, node->places, node->place_count, clock_ms(CLOCK_MONOTONIC)};
 	*what = "the link to the dataplane";
 	rc = open_link(node);
 	if (rc)

@@ -6,6 +6,7 @@
 #include "edge/page.h"
 #include "front/probes.h"
 #include "front/site_probes.h"
+#include "lib/host/clock_ms.h"
 #include "lib/host/listener.h"
 #include "lib/log/log.h"
 #include "lib/metrics/metric.h"
@@ -21,7 +22,6 @@
 #include <errno.h>
 #include <netinet/in.h>
 #include <stdlib.h>
-#include <time.h>
 #include <unistd.h>
 
 enum {
@@ -60,16 +60,9 @@ struct metrics {
 	size_t series_length, page_length;
 };
 
-static uint64_t now_ms(void)
-{
-	struct timespec now;
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
-
 static bool is_informed(const struct metrics *metrics)
 {
-	return now_ms() < metrics->informed_until_ms;
+	return clock_ms(CLOCK_MONOTONIC) < metrics->informed_until_ms;
 }
 
 // Returns why the relay is not ready, or NULL.
@@ -98,7 +91,7 @@ static void make_page(struct metrics *metrics)
 	char *page = NULL;
 	size_t length = 0;
 	FILE *out = open_memstream(&page, &length);
-	metrics->page_ms = now_ms();
+	metrics->page_ms = clock_ms(CLOCK_MONOTONIC);
 	metrics->page_is_healthy = trouble(metrics) == NULL;
 	if (!out)
 		return;
@@ -218,7 +211,7 @@ static void start_http(struct metrics *metrics)
 	struct epoll_event event = {.events = EPOLLIN};
 	memcpy(&v4.sin_addr, metrics->serve.address.bytes, 4);
 	memcpy(&v6.sin6_addr, metrics->serve.address.bytes, 16);
-	metrics->http_again_ms = now_ms() + AGAIN_MS;
+	metrics->http_again_ms = clock_ms(CLOCK_MONOTONIC) + AGAIN_MS;
 	metrics->http = MHD_start_daemon(MHD_USE_EPOLL | (is_v6 ? MHD_USE_IPv6 : 0),
 		metrics->serve.port, NULL, NULL, answer, metrics, MHD_OPTION_SOCK_ADDR,
 		is_v6 ? (struct sockaddr *)&v6 : (struct sockaddr *)&v4,
@@ -243,9 +236,9 @@ static void lose_control(struct metrics *metrics)
 	if (metrics->control >= 0)
 		close(metrics->control);
 	metrics->control = -1;
-	metrics->control_again_ms = now_ms() + AGAIN_MS;
-	if (metrics->informed_until_ms > now_ms() + RESTART_MS)
-		metrics->informed_until_ms = now_ms() + RESTART_MS;
+	metrics->control_again_ms = clock_ms(CLOCK_MONOTONIC) + AGAIN_MS;
+	if (metrics->informed_until_ms > clock_ms(CLOCK_MONOTONIC) + RESTART_MS)
+		metrics->informed_until_ms = clock_ms(CLOCK_MONOTONIC) + RESTART_MS;
 }
 
 static void connect_control(struct metrics *metrics)
@@ -286,7 +279,7 @@ static void adopt(struct metrics *metrics, const struct metrics_message *message
 	if (!is_informed(metrics))
 		probes_restart(&metrics->probes);
 	metrics->offer = message->offer;
-	metrics->informed_until_ms = now_ms() + GONE_MS;
+	metrics->informed_until_ms = clock_ms(CLOCK_MONOTONIC) + GONE_MS;
 	log_limit((int)message->log);
 	probes_set(&metrics->probes, message);
 	if (!net_endpoint_equal(&metrics->serve, &message->serve)) {
@@ -312,7 +305,7 @@ static void receive_control(struct metrics *metrics)
 	if (length == -EAGAIN)
 		return;
 	if (length == sizeof(in.plan) && in.plan.version == SITE_PROBE_VERSION && metrics->site)
-		site_probes_plan(metrics->site, &in.plan, now_ms());
+		site_probes_plan(metrics->site, &in.plan, clock_ms(CLOCK_MONOTONIC));
 	else if (length > 0 && sensible(&in.message, (size_t)length))
 		adopt(metrics, &in.message, count > 0 ? fds[0] : -1);
 	else
@@ -401,7 +394,7 @@ void metrics_ready(struct metrics *metrics, const char *refusal)
 	receive_control(metrics);
 	probes_ready(&metrics->probes);
 	if (metrics->site)
-		site_probes_run(metrics->site, now_ms());
+		site_probes_run(metrics->site, clock_ms(CLOCK_MONOTONIC));
 	// The page must agree with /ready.
 	if (metrics->page_is_healthy != (trouble(metrics) == NULL))
 		make_page(metrics);
@@ -411,7 +404,7 @@ void metrics_ready(struct metrics *metrics, const char *refusal)
 
 void metrics_tick(struct metrics *metrics, const char *refusal)
 {
-	const uint64_t now = now_ms();
+	const uint64_t now = clock_ms(CLOCK_MONOTONIC);
 	metrics->refusal = refusal;
 	if (metrics->control < 0 && now >= metrics->control_again_ms)
 		connect_control(metrics);

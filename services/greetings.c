@@ -3,6 +3,7 @@
 // epoll set of its own that a client has gone on.
 #include "services/greetings.h"
 
+#include "lib/host/clock_ms.h"
 #include "services/shards.h"
 
 #include <gnutls/gnutls.h>
@@ -29,11 +30,6 @@ struct greetings {
 	TAILQ_HEAD(greeting_list, greeting) in_progress; // the oldest first
 	bool is_ending;
 };
-
-static uint64_t now_ms(void)
-{
-	return uv_hrtime() / 1000000;
-}
 
 // ---- on the threads of libmicrohttpd ----
 
@@ -123,7 +119,7 @@ void greeting_begin(
 		.flow = {.pause = pause_handshake,
 			.resume = resume_handshake,
 			.context = connection},
-		.until_ms = now_ms() + greetings->most_ms,
+		.until_ms = clock_ms(CLOCK_MONOTONIC) + greetings->most_ms,
 		.has_time = true};
 	gnutls_transport_set_ptr2(session, greeting, (gnutls_transport_ptr_t)(intptr_t)fd);
 	gnutls_transport_set_pull_function(session, pull);
@@ -169,7 +165,7 @@ static void on_clients(uv_poll_t *poll, int status, int events)
 static void on_tick(uv_timer_t *timer)
 {
 	struct greetings *greetings = timer->data;
-	const uint64_t now = now_ms();
+	const uint64_t now = clock_ms(CLOCK_MONOTONIC);
 	struct greeting *oldest;
 	pthread_mutex_lock(&greetings->lock);
 	while ((oldest = TAILQ_FIRST(&greetings->in_progress)) && oldest->until_ms <= now) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // See shards.h. Each thread has an epoll set that holds the epoll sets of its shards.
 #include "services/shards.h"
+#include "lib/host/clock_ms.h"
 #include "services/cores.h"
 #include "lib/sandbox/watchdog.h"
 
@@ -202,7 +203,7 @@ static void *work(void *context)
 				worker->due |= events[i].data.u64;
 			else
 				on_wake(worker);
-		const uint64_t tick = uv_hrtime() / 1000000 / TICK_MS;
+		const uint64_t tick = clock_ms(CLOCK_MONOTONIC) / TICK_MS;
 		if (tick != last_tick) // a run ends the silent connections
 			worker->due |= worker->used;
 		last_tick = tick;

@@ -12,11 +12,6 @@
 
 static void on_event(uv_poll_t *poll, int status, int events);
 
-static uint64_t client_now(const struct admin_client *client)
-{
-	return uv_now(client->poll.loop);
-}
-
 // Listens for what can be done now. A client with a request in work is not read: its own socket
 // buffer is what holds its flood.
 static void watch(struct admin_client *client)
@@ -85,7 +80,7 @@ static void flush(struct admin_client *client)
 			continue;
 		if (n < 0 && (errno == EAGAIN || errno == EWOULDBLOCK)) {
 			if (client->stalled_since == 0)
-				client->stalled_since = client_now(client);
+				client->stalled_since = uv_now(client->poll.loop);
 			return;
 		}
 		if (n < 0) {
@@ -134,7 +129,7 @@ void admin_client_resume(struct admin_client *client)
 
 static bool take_token(struct admin_client *client)
 {
-	uint64_t now = client_now(client);
+	uint64_t now = uv_now(client->poll.loop);
 
 	if (!token_bucket_take_one(&client->requests, now, 1000000 / ADMIN_RATE, ADMIN_BURST))
 		return false;

@@ -8,6 +8,7 @@
 #include "controlplane/admin/warnings.h"
 #include "controlplane/link/dataplane_link.h"
 #include "controlplane/service.h"
+#include "lib/host/clock_ms.h"
 #include "lib/log/advice.h"
 
 #include <errno.h>
@@ -27,11 +28,6 @@ struct dataplane {
 	struct api_port ports[CONFIG_PORTS_MAX]; // by id; name "": not known
 	uint64_t received[CONFIG_CORES_MAX];     // each worker's packets
 };
-
-static uint64_t now_ms(void)
-{
-	return uv_hrtime() / 1000000;
-}
 
 const char *dataplane_service_trouble(const struct dataplane_link *link)
 {
@@ -72,7 +68,7 @@ static int open_state(struct service_context *context, void **self, char error[S
 	if (!dataplane)
 		return -ENOMEM;
 	dataplane->context = context;
-	dataplane->opened_ms = now_ms();
+	dataplane->opened_ms = clock_ms(CLOCK_MONOTONIC);
 	*self = dataplane;
 	return 0;
 }
@@ -122,7 +118,7 @@ static void ports_answered(void *context, const struct dataplane_answer *answer)
 static void look(void *self, uint64_t age_ms)
 {
 	struct dataplane *dataplane = self;
-	uint64_t now = now_ms();
+	uint64_t now = clock_ms(CLOCK_MONOTONIC);
 	if (dataplane->looked_ms && now - dataplane->looked_ms < age_ms)
 		return;
 	dataplane->looked_ms = now;
@@ -273,7 +269,7 @@ static void warn(const void *self, struct warnings *warnings)
 	const struct dataplane_link *link = dataplane->context->link;
 	if (!link || !dataplane_link_up(link)) {
 		// Either daemon may be the first to start.
-		bool starting = now_ms() - dataplane->opened_ms < START_MS;
+		bool starting = clock_ms(CLOCK_MONOTONIC) - dataplane->opened_ms < START_MS;
 		status_warn_priority(warnings, starting ? LOG_INFO : LOG_ERR, "no dataplane: %s",
 			dataplane_service_trouble(link));
 		return;

@@ -7,6 +7,7 @@
 #include "controlplane/admin/verbs.h"
 #include "controlplane/admin/warnings.h"
 #include "controlplane/link/dataplane_link.h"
+#include "lib/host/clock_ms.h"
 #include "lib/wire/stun_ports.h"
 
 #include <errno.h>
@@ -146,7 +147,7 @@ static void fill_configured(const struct status_sources *sources, struct admin_s
 	snprintf(status->region, sizeof(status->region), "%s", config->node.region);
 	snprintf(status->realm, sizeof(status->realm), "%s", config->turn.realm);
 	snprintf(status->controlplane_version, sizeof(status->controlplane_version), "%s", VERSION);
-	status->controlplane_uptime_ms = uv_hrtime() / 1000000 - sources->started_ms;
+	status->controlplane_uptime_ms = clock_ms(CLOCK_MONOTONIC) - sources->started_ms;
 	status->auth = config->turn.enabled ? config->turn.auth : 0;
 	status->port = config->address.port;
 	status->alternate_port = config->address.alternate_port;

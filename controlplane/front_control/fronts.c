@@ -12,16 +12,11 @@
 
 static_assert(2 * CERTIFICATE_FILE_MAX <= FRONT_PEM_MAX, "both files fit into a message");
 
-static uint64_t now_ms(const struct fronts *fronts)
-{
-	return uv_now(fronts->context->loop);
-}
-
 void fronts_open(struct fronts *fronts, struct service_context *context,
 	const struct certificates *certificates)
 {
 	*fronts = (struct fronts){.context = context, .certificates = certificates};
-	fronts->missed_ms = now_ms(fronts);
+	fronts->missed_ms = uv_now(fronts->context->loop);
 	for (unsigned i = 0; i < FRONTS_MAX; i++)
 		fronts->list[i].all = fronts;
 }
@@ -59,7 +54,7 @@ enum { BRIEF_MS = 2000, BRIEF_SESSIONS = 4 };
 static void note_brief_session(const struct front_process *front)
 {
 	struct fronts *all = front->all;
-	const uint64_t now = now_ms(all);
+	const uint64_t now = uv_now(all->context->loop);
 	const bool goes_on = now - front->came_ms < BRIEF_MS && now - all->brief_ms < BRIEF_MS;
 
 	all->brief_sessions = goes_on ? all->brief_sessions + 1 : 0;
@@ -69,7 +64,7 @@ static void note_brief_session(const struct front_process *front)
 bool fronts_are_refused(const struct fronts *fronts)
 {
 	return fronts->brief_sessions >= BRIEF_SESSIONS &&
-	       now_ms(fronts) - fronts->brief_ms < BRIEF_MS;
+	       uv_now(fronts->context->loop) - fronts->brief_ms < BRIEF_MS;
 }
 
 static void end(struct front_process *front)
@@ -85,7 +80,7 @@ static void end(struct front_process *front)
 	if (all->serving != front)
 		return;
 	all->serving = NULL;
-	all->missed_ms = now_ms(all);
+	all->missed_ms = uv_now(all->context->loop);
 	for (unsigned i = 0; i < FRONTS_MAX; i++)
 		if (is_here(&all->list[i]))
 			all->serving = &all->list[i];
@@ -224,7 +219,7 @@ void fronts_add(struct fronts *fronts, int fd)
 	front->polls = true;
 	front->rules = 0;
 	front->pace = (struct pace_bridge){.context = fronts->context, .fd = fd};
-	front->came_ms = now_ms(fronts);
+	front->came_ms = uv_now(fronts->context->loop);
 	front->poll.data = front;
 	if (!fronts->serving)
 		fronts->serving = front;

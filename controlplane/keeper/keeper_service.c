@@ -42,11 +42,6 @@ struct keeper {
 	const char *loss; // why the last ledger was wiped unused; NULL: it was not
 };
 
-static uint64_t now_ms(const struct keeper *keeper)
-{
-	return uv_now(keeper->context->loop);
-}
-
 // Gives the descriptors up. Wipes the ledger unless its dataplane lives.
 static void release(struct keeper *keeper)
 {
@@ -85,9 +80,9 @@ static void hang_up(struct keeper *keeper)
 static bool count_crash(struct keeper *keeper)
 {
 	uint64_t *until_ms = keeper->crashes_until_ms;
-	const bool too_many = now_ms(keeper) < until_ms[0];
+	const bool too_many = uv_now(keeper->context->loop) < until_ms[0];
 	memmove(until_ms, until_ms + 1, (CRASHES_MAX - 2) * sizeof(*until_ms));
-	until_ms[CRASHES_MAX - 2] = now_ms(keeper) + CRASHES_MS;
+	until_ms[CRASHES_MAX - 2] = uv_now(keeper->context->loop) + CRASHES_MS;
 	return too_many;
 }
 
@@ -98,7 +93,7 @@ static void dataplane_ended(struct keeper *keeper)
 		return;
 	// A dataplane that dies during the replay does not prolong the time.
 	if (keeper->wipe_ms == 0) {
-		keeper->wipe_ms = now_ms(keeper) + KEEPER_GAP_MS;
+		keeper->wipe_ms = uv_now(keeper->context->loop) + KEEPER_GAP_MS;
 		keeper->lock_error = -sparse_memory_lock(keeper->ledger, &keeper->lock);
 		keeper->loss = NULL;
 		copies_retire(&keeper->copies);
@@ -157,7 +152,7 @@ static void on_message(uv_poll_t *poll, int status, int events)
 
 static void expire(struct keeper *keeper)
 {
-	if (keeper->wipe_ms && now_ms(keeper) >= keeper->wipe_ms)
+	if (keeper->wipe_ms && uv_now(keeper->context->loop) >= keeper->wipe_ms)
 		end_calls(keeper, "no relay-dataplane ran for 30 s");
 }
 
@@ -236,7 +231,8 @@ static uint64_t tick(void *self)
 	expire(keeper);
 	if (listener_renew(keeper->listener, MODE) > 0)
 		uv_poll_start(&keeper->listening, UV_READABLE, on_connection);
-	const uint64_t left_ms = keeper->wipe_ms ? keeper->wipe_ms - now_ms(keeper) : UINT64_MAX;
+	const uint64_t left_ms =
+		keeper->wipe_ms ? keeper->wipe_ms - uv_now(keeper->context->loop) : UINT64_MAX;
 	return left_ms < LISTENER_LOOK_MS ? left_ms : LISTENER_LOOK_MS;
 }
 

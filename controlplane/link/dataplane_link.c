@@ -5,6 +5,8 @@
 // queued. When the socket is full, writability is waited for and the queue fills up to its bound.
 #include "controlplane/link/dataplane_link.h"
 
+#include "lib/host/clock_ms.h"
+
 #include <errno.h>
 #include <sodium.h>
 #include <stdio.h>
@@ -44,11 +46,6 @@ struct dataplane_link {
 	struct dataplane_link_counters counters;
 	uint8_t *datagram;
 };
-
-static uint64_t now_ms(void)
-{
-	return uv_hrtime() / 1000000;
-}
 
 // ---- the connection's end ----
 
@@ -151,8 +148,8 @@ static void receive(struct dataplane_link *link)
 		link->counters.datagrams_in++;
 		int rc = -EBADMSG;
 		if (n <= API_DATAGRAM_MAX)
-			rc = dataplane_session_receive(
-				link->session, link->datagram, (size_t)n, now_ms());
+			rc = dataplane_session_receive(link->session, link->datagram, (size_t)n,
+				clock_ms(CLOCK_MONOTONIC));
 		if (rc == -ECONNREFUSED) {
 			fail(link, link->trouble);
 		} else if (rc < 0) {
@@ -276,14 +273,14 @@ static void on_retry(uv_timer_t *timer)
 		retry_later(link);
 		return;
 	}
-	if (rc || !dataplane_session_begin(link->session, now_ms()))
+	if (rc || !dataplane_session_begin(link->session, clock_ms(CLOCK_MONOTONIC)))
 		fail(link, DATAPLANE_LINK_CLOSED);
 }
 
 static void on_tick(uv_timer_t *timer)
 {
 	struct dataplane_link *link = timer->data;
-	uint64_t now = now_ms(), late = now - link->ticked_ms - TICK_MS;
+	uint64_t now = clock_ms(CLOCK_MONOTONIC), late = now - link->ticked_ms - TICK_MS;
 	// The dataplane is not to blame for time in which our own process was stopped.
 	if (now - link->ticked_ms >= STOPPED_MS)
 		dataplane_session_note_pause(link->session, late);
@@ -331,7 +328,7 @@ int dataplane_link_open(uv_loop_t *loop, const char *path,
 	link->flush.data = link->retry.data = link->tick.data = link;
 	uv_prepare_start(&link->flush, on_flush);
 	uv_timer_start(&link->retry, on_retry, 0, 0);
-	link->ticked_ms = now_ms();
+	link->ticked_ms = clock_ms(CLOCK_MONOTONIC);
 	uv_timer_start(&link->tick, on_tick, TICK_MS, TICK_MS);
 	*out = link;
 	return 0;

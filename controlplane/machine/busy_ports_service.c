@@ -12,6 +12,7 @@
 #include "controlplane/machine/sockets.h"
 #include "controlplane/service.h"
 #include "controlplane/admin/warnings.h"
+#include "lib/host/clock_ms.h"
 #include "lib/host/conntrack.h"
 
 #include <errno.h>
@@ -21,7 +22,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <time.h>
 #include <unistd.h>
 #include <uv.h>
 
@@ -165,17 +165,10 @@ static void update_avoided(struct busy_ports *ports)
 	ports->avoided = avoided;
 }
 
-static uint64_t thread_time_ms(void)
-{
-	struct timespec used = {0};
-	clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
-	return (uint64_t)used.tv_sec * 1000 + (uint64_t)used.tv_nsec / 1000000;
-}
-
 static void list_sockets(void *self)
 {
 	struct busy *busy = self;
-	const uint64_t began_ms = thread_time_ms();
+	const uint64_t began_ms = clock_ms(CLOCK_THREAD_CPUTIME_ID);
 	struct net_endpoint *sockets;
 	size_t count;
 
@@ -185,7 +178,7 @@ static void list_sockets(void *self)
 		if (sockets_meet(&sockets[i], busy->listen, busy->listen_count))
 			port_set_add(&busy->bound, sockets[i].port, sockets[i].port);
 	free(sockets);
-	busy->cost_ms = thread_time_ms() - began_ms;
+	busy->cost_ms = clock_ms(CLOCK_THREAD_CPUTIME_ID) - began_ms;
 	busy->finished = true;
 }
 

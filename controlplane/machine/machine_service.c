@@ -5,6 +5,7 @@
 #include "controlplane/machine/client_tables.h"
 #include "controlplane/machine/tcp_metrics.h"
 #include "controlplane/service.h"
+#include "lib/host/clock_ms.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -47,7 +48,7 @@ static void free_state(void *self)
 static void look(void *self, uint64_t age_ms)
 {
 	struct machine_seen *seen = self;
-	uint64_t now = uv_hrtime() / 1000000;
+	uint64_t now = clock_ms(CLOCK_MONOTONIC);
 	if (seen->machine.interface_count && now - seen->read_ms < age_ms)
 		return;
 	machine_forget(&seen->machine);

@@ -9,6 +9,7 @@
 #include "controlplane/metrics/health.h"
 #include "controlplane/metrics/limits.h"
 #include "controlplane/metrics/series.h"
+#include "lib/host/clock_ms.h"
 #include "lib/log/log.h"
 #include "lib/host/daemon_user.h"
 #include "lib/host/listener.h"
@@ -63,11 +64,6 @@ struct metrics {
 	uint64_t read_due_ms;
 	uint64_t skip_until_ms; // the counters hold refusals from before our start; 0: they do not
 };
-
-static uint64_t now_ms(void)
-{
-	return uv_hrtime() / 1000000;
-}
 
 // ---- to relay-front ----
 
@@ -177,11 +173,11 @@ static void take_counter(void *self, const void *item, uint32_t size, int result
 	metrics->is_reading = false;
 	if (result == 0 && metrics->skip_until_ms) {
 		limits_skip(&metrics->limits, &metrics->reading);
-		if (now_ms() >= metrics->skip_until_ms)
+		if (clock_ms(CLOCK_MONOTONIC) >= metrics->skip_until_ms)
 			metrics->skip_until_ms = 0;
 	}
 	limits_count(&metrics->limits, metrics->context->config,
-		result == 0 ? &metrics->reading : NULL, now_ms());
+		result == 0 ? &metrics->reading : NULL, clock_ms(CLOCK_MONOTONIC));
 }
 
 static void read_limits(void *self)
@@ -190,7 +186,8 @@ static void read_limits(void *self)
 	const struct service_context *context = metrics->context;
 	if (metrics->is_reading || metrics->stopped)
 		return;
-	metrics->read_due_ms = now_ms() + (metrics->skip_until_ms ? AGAIN_MS : METRICS_EVERY_MS);
+	metrics->read_due_ms =
+		clock_ms(CLOCK_MONOTONIC) + (metrics->skip_until_ms ? AGAIN_MS : METRICS_EVERY_MS);
 	metrics->reading.count = metrics->reading.next = 0;
 	metrics->is_reading = true;
 	if (context->ask(context->node, ADMIN_STATS, take_counter, metrics) != 0)
@@ -266,7 +263,7 @@ static void gauges_answered(void *context, const struct dataplane_answer *answer
 
 static void look(struct metrics *metrics)
 {
-	const uint64_t now = now_ms();
+	const uint64_t now = clock_ms(CLOCK_MONOTONIC);
 	metrics->elapsed_s = metrics->looked_ms ? (double)(now - metrics->looked_ms) / 1000 : 0;
 	metrics->looked_ms = now;
 	metrics->due_ms = now + METRICS_EVERY_MS;
@@ -295,7 +292,7 @@ static void on_connection(uv_poll_t *poll, int status, int events);
 static uint64_t tick(void *self)
 {
 	struct metrics *metrics = self;
-	const uint64_t now = now_ms();
+	const uint64_t now = clock_ms(CLOCK_MONOTONIC);
 	if (metrics->listen < 0 && now >= metrics->listen_again_ms) {
 		metrics->listen_again_ms = now + AGAIN_MS;
 		metrics->error = -start_listening(metrics);
@@ -408,7 +405,8 @@ static void connected(void *self, const struct api_hello_answer *hello, bool res
 	(void)restarted;
 	const bool is_first = metrics->facts.dataplane_start_s == 0;
 	if (is_first && hello->uptime_ms / LIMITS_MINUTE_MS >= LIMITS_MINUTES)
-		metrics->read_due_ms = metrics->skip_until_ms = now_ms() + REPORTS_MS;
+		metrics->read_due_ms = metrics->skip_until_ms =
+			clock_ms(CLOCK_MONOTONIC) + REPORTS_MS;
 	metrics->facts.dataplane_start_s = (uint64_t)time(NULL) - hello->uptime_ms / 1000;
 	hurry(metrics);
 }

@@ -8,23 +8,18 @@
 #include "controlplane/onion/onion.h"
 #include "controlplane/onion/tables.h"
 #include "controlplane/service.h"
+#include "lib/host/clock_ms.h"
 
 #include <errno.h>
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 struct onion {
 	struct service_context *context;
 	struct onion_core *core;
 	uv_timer_t boxes; // the next one leaves
 };
-
-static uint64_t now(const struct onion *onion)
-{
-	return uv_now(onion->context->loop);
-}
 
 // ---- core -> link and mesh ----
 
@@ -69,17 +64,14 @@ static uint64_t wall_ms(void *context)
 	const struct onion *onion = context;
 	const struct service_circuits *circuits = &onion->context->circuits;
 	const int64_t correction = circuits->clock ? circuits->clock(circuits->mesh) : 0;
-	struct timespec wall;
-	clock_gettime(CLOCK_REALTIME, &wall);
-	return (uint64_t)wall.tv_sec * 1000 + (uint64_t)wall.tv_nsec / 1000000 +
-	       (uint64_t)correction;
+	return clock_ms(CLOCK_REALTIME) + (uint64_t)correction;
 }
 
 static void on_boxes(uv_timer_t *timer);
 
 static void wait_for_boxes(struct onion *onion)
 {
-	const uint64_t wait = onion_core_wait(onion->core, now(onion));
+	const uint64_t wait = onion_core_wait(onion->core, uv_now(onion->context->loop));
 	if (wait != UINT64_MAX && !uv_is_closing((uv_handle_t *)&onion->boxes))
 		uv_timer_start(&onion->boxes, on_boxes, wait, 0);
 }
@@ -87,7 +79,7 @@ static void wait_for_boxes(struct onion *onion)
 static void on_boxes(uv_timer_t *timer)
 {
 	struct onion *onion = timer->data;
-	onion_core_tick(onion->core, now(onion));
+	onion_core_tick(onion->core, uv_now(onion->context->loop));
 	wait_for_boxes(onion);
 }
 
@@ -95,14 +87,15 @@ static void take(void *context, const uint8_t *relay, bool peer, const struct ap
 	const uint8_t *message, size_t size)
 {
 	struct onion *onion = context;
-	onion_core_relay(onion->core, relay, peer, trunk, message, size, now(onion));
+	onion_core_relay(
+		onion->core, relay, peer, trunk, message, size, uv_now(onion->context->loop));
 	wait_for_boxes(onion);
 }
 
 static bool box_keys(void *context, uint16_t *day, uint8_t *keys)
 {
 	struct onion *onion = context;
-	return onion_core_box_keys(onion->core, now(onion), day, keys);
+	return onion_core_box_keys(onion->core, uv_now(onion->context->loop), day, keys);
 }
 
 // ---- registration -> core ----
@@ -122,7 +115,7 @@ static bool is_guest(void *context, const struct net_endpoint *place)
 static bool charge(void *context, const struct net_endpoint *place)
 {
 	const struct onion *onion = context;
-	return onion_core_charge(onion->core, place, now(onion));
+	return onion_core_charge(onion->core, place, uv_now(onion->context->loop));
 }
 
 // ---- life ----
@@ -187,7 +180,7 @@ static void free_onion(void *self)
 static uint64_t tick(void *self)
 {
 	struct onion *onion = self;
-	return onion_core_tick(onion->core, now(onion));
+	return onion_core_tick(onion->core, uv_now(onion->context->loop));
 }
 
 static void connected(void *self, const struct api_hello_answer *hello, bool restarted)
@@ -207,7 +200,7 @@ static void disconnected(void *self)
 static void take_punt(void *self, const void *message, const uint8_t *packet)
 {
 	struct onion *onion = self;
-	onion_core_punt(onion->core, message, packet, now(onion), wall_ms(onion));
+	onion_core_punt(onion->core, message, packet, uv_now(onion->context->loop), wall_ms(onion));
 	wait_for_boxes(onion);
 }
 

@@ -2,22 +2,14 @@
 // See outside_link.h.
 #include "controlplane/relayctl/outside_link.h"
 
+#include "lib/host/clock_ms.h"
 #include "lib/net/address_text.h"
 #include "lib/net/socket_endpoint.h"
 
 #include <errno.h>
 #include <poll.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
-
-static int64_t now_ms(void)
-{
-	struct timespec now;
-
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
 
 static bool wait_for(int fd, short events, int64_t ms)
 {
@@ -75,12 +67,13 @@ static int shake_hands(struct outside_link *link, const char *host)
 		return rc;
 	gnutls_transport_set_int(link->session, link->fd);
 	for (unsigned tries = 0; tries < OUTSIDE_TRIES; tries++) {
-		const int64_t end_ms = now_ms() + OUTSIDE_WAIT_MS;
+		const int64_t end_ms = (int64_t)clock_ms(CLOCK_MONOTONIC) + OUTSIDE_WAIT_MS;
 		do {
 			rc = gnutls_handshake(link->session);
 			if (rc == 0 || gnutls_error_is_fatal(rc))
 				return rc;
-		} while (now_ms() < end_ms && wait_for(link->fd, POLLIN, end_ms - now_ms()));
+		} while ((int64_t)clock_ms(CLOCK_MONOTONIC) < end_ms &&
+			 wait_for(link->fd, POLLIN, end_ms - (int64_t)clock_ms(CLOCK_MONOTONIC)));
 	}
 	return GNUTLS_E_TIMEDOUT;
 }
@@ -161,7 +154,7 @@ static bool is_wanted(const struct stun_message *m, uint16_t method, const uint8
 int outside_link_receive(struct outside_link *link, uint16_t method, const uint8_t *transaction,
 	struct stun_message *out)
 {
-	const int64_t end_ms = now_ms() + OUTSIDE_WAIT_MS;
+	const int64_t end_ms = (int64_t)clock_ms(CLOCK_MONOTONIC) + OUTSIDE_WAIT_MS;
 
 	for (;;) {
 		int rc = advance(link);
@@ -172,11 +165,11 @@ int outside_link_receive(struct outside_link *link, uint16_t method, const uint8
 			return 0;
 		if (link->used > 0)
 			continue;
-		if (now_ms() >= end_ms)
+		if ((int64_t)clock_ms(CLOCK_MONOTONIC) >= end_ms)
 			return -ETIMEDOUT;
 		rc = fill(link);
 		if (rc == -EAGAIN)
-			wait_for(link->fd, POLLIN, end_ms - now_ms());
+			wait_for(link->fd, POLLIN, end_ms - (int64_t)clock_ms(CLOCK_MONOTONIC));
 		else if (rc < 0)
 			return rc;
 	}

@@ -6,6 +6,7 @@
 #include "controlplane/relayctl/json.h"
 #include "controlplane/relayctl/relayctl.h"
 #include "lib/config/schema.h"
+#include "lib/host/clock_ms.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -183,21 +184,14 @@ static pid_t start(const struct part *part, const struct relayctl_options *optio
 	_exit(EXIT_FAILURE);
 }
 
-static uint64_t now_ms(void)
-{
-	struct timespec now;
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
-
 // Until the end, the limit or PATIENCE_MS.
 static size_t read_part(int from, char *text)
 {
-	const uint64_t end = now_ms() + PATIENCE_MS;
+	const uint64_t end = clock_ms(CLOCK_MONOTONIC) + PATIENCE_MS;
 	size_t length = 0;
-	while (length < PART_MAX && now_ms() < end) {
+	while (length < PART_MAX && clock_ms(CLOCK_MONOTONIC) < end) {
 		struct pollfd wait = {.fd = from, .events = POLLIN};
-		if (poll(&wait, 1, (int)(end - now_ms())) <= 0)
+		if (poll(&wait, 1, (int)(end - clock_ms(CLOCK_MONOTONIC))) <= 0)
 			break;
 		ssize_t n = read(from, text + length, PART_MAX - length);
 		if (n <= 0)

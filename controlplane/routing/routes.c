@@ -5,6 +5,7 @@
 
 #include "controlplane/link/dataplane_session.h"
 #include "controlplane/routing/routes_probe.h"
+#include "lib/host/clock_ms.h"
 #include "lib/rate/token_bucket.h"
 
 #include <errno.h>
@@ -75,11 +76,6 @@ struct routes {
 	alignas(NLMSG_ALIGNTO) uint8_t buffer[RECEIVE_SIZE];
 };
 
-static uint64_t now_ms(void)
-{
-	return uv_hrtime() / 1000000;
-}
-
 static int netlink_send(struct routes *routes, const struct nlmsghdr *message)
 {
 	const struct sockaddr_nl kernel = {.nl_family = AF_NETLINK};
@@ -131,7 +127,7 @@ static void dump_start(struct routes *routes)
 	routes->dumps_due &= ~(1u << dump);
 	routes->dumping = dump;
 	routes->dump_interrupted = false;
-	routes->dump_heard_ms = now_ms();
+	routes->dump_heard_ms = clock_ms(CLOCK_MONOTONIC);
 	routes_mirror_dump_begin(routes->mirror, (enum routes_dump)dump);
 }
 
@@ -193,7 +189,7 @@ static void take_message(struct routes *routes, const struct nlmsghdr *message)
 	bool dumped = is_of_dump(routes, message);
 	routes->counters.messages++;
 	if (dumped)
-		routes->dump_heard_ms = now_ms();
+		routes->dump_heard_ms = clock_ms(CLOCK_MONOTONIC);
 	if (dumped && (message->nlmsg_flags & NLM_F_DUMP_INTR))
 		routes->dump_interrupted = true;
 	switch (message->nlmsg_type) {
@@ -264,8 +260,8 @@ static void on_poll(uv_poll_t *poll, int status, int events)
 	// Lost events come as an error of the socket, upon which libuv stops watching it.
 	if (status < 0)
 		uv_poll_start(poll, UV_READABLE, on_poll);
-	uint64_t end = now_ms() + RECEIVE_TURN_MS;
-	while (receive(routes) && now_ms() < end)
+	uint64_t end = clock_ms(CLOCK_MONOTONIC) + RECEIVE_TURN_MS;
+	while (receive(routes) && clock_ms(CLOCK_MONOTONIC) < end)
 		;
 	addresses_tell(routes);
 	routes_continue(routes);
@@ -382,7 +378,8 @@ static void on_round(uv_timer_t *timer)
 {
 	struct routes *routes = timer->data;
 	// Its end was among what the kernel dropped.
-	if (routes->dumping >= 0 && now_ms() >= routes->dump_heard_ms + DUMP_LOST_MS)
+	if (routes->dumping >= 0 &&
+		clock_ms(CLOCK_MONOTONIC) >= routes->dump_heard_ms + DUMP_LOST_MS)
 		dump_ended(routes, -ETIMEDOUT);
 	on_gateways(timer);
 	if (routes->attached && ++routes->rounds % CONFIRM_ROUNDS == 0)
@@ -412,7 +409,7 @@ static bool wanted_within_rate(
 {
 	const struct routes_address key = {ifindex, *address};
 	static_assert(sizeof(key) == 24, "no padding");
-	uint64_t hash, now = now_ms();
+	uint64_t hash, now = clock_ms(CLOCK_MONOTONIC);
 	crypto_shorthash(
 		(unsigned char *)&hash, (const unsigned char *)&key, sizeof(key), routes->seed);
 	struct wanted_slot *slot = wanted_slot_find(routes, hash);

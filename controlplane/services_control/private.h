@@ -39,11 +39,6 @@ struct services_control {
 	uint64_t told, busy; // devices that learned of a letter; notices that were dropped
 };
 
-static inline uint64_t now_ms(const struct services_control *control)
-{
-	return uv_now(control->context->loop);
-}
-
 // ---- services_link.c ----
 
 // Accepts a connection of desk.sock, if its user may run relay-services.

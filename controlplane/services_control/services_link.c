@@ -45,7 +45,7 @@ void services_link_drop(struct services_control *control)
 		return;
 	control->report = (struct services_report){0};
 	control->pushes = (struct control_push_report){0};
-	control->missed_ms = now_ms(control);
+	control->missed_ms = uv_now(control->context->loop);
 	uv_close((uv_handle_t *)&control->client, client_closed);
 	// Last, because its callbacks may come here again.
 	tokens_site_link(control->context->tokens, NULL, NULL);
@@ -158,7 +158,7 @@ void services_link_send_mesh(struct services_control *control)
 	struct control_mesh mesh = {.type = CONTROL_MESH, .drains = control->drains};
 	int fd = control->bridge.socket ? -1 : forward_bridge_open(&control->bridge);
 	sealed_key_make(&mesh.key, &control->signer, control->hello.valid_until);
-	control->keyed_ms = now_ms(control);
+	control->keyed_ms = uv_now(control->context->loop);
 	if (!control->bridge.socket ||
 		descriptors_send(control->fd, &mesh, sizeof(mesh), &fd, fd >= 0) != 0)
 		services_link_drop(control);
@@ -276,7 +276,8 @@ static void on_message(uv_poll_t *poll, int status, int events)
 		control->hello = message.hello;
 		control->greeted = true;
 		control->rules = 0;
-		control->context->programs[SERVICE_PROGRAM_SERVICES].seen_ms = now_ms(control);
+		control->context->programs[SERVICE_PROGRAM_SERVICES].seen_ms =
+			uv_now(control->context->loop);
 		send_rules(control);
 		control->pace =
 			(struct pace_bridge){.context = control->context, .fd = control->fd};
@@ -285,8 +286,8 @@ static void on_message(uv_poll_t *poll, int status, int events)
 	} else if (control->greeted && size == sizeof(message.report) &&
 		   message.type == CONTROL_REPORT) {
 		send_rules(control);
-		control->context->programs[SERVICE_PROGRAM_SERVICES] =
-			(struct service_program){message.report.commit, now_ms(control)};
+		control->context->programs[SERVICE_PROGRAM_SERVICES] = (struct service_program){
+			message.report.commit, uv_now(control->context->loop)};
 		control->report = message.report;
 		control->report.trouble[CONTROL_TROUBLE_SIZE - 1] = '\0';
 	} else if (control->greeted && size == sizeof(message.pushes) &&
@@ -325,7 +326,8 @@ void services_link_accept(uv_poll_t *poll, int status, int events)
 	if (fd < 0)
 		return;
 	// Another program may have connected in its place.
-	if (!control->greeted && now_ms(control) >= control->connected_ms + PATIENCE_MS)
+	if (!control->greeted &&
+		uv_now(control->context->loop) >= control->connected_ms + PATIENCE_MS)
 		services_link_drop(control);
 	// It tries again until the one before it has gone.
 	if (control->polls || getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) != 0 ||
@@ -336,7 +338,7 @@ void services_link_accept(uv_poll_t *poll, int status, int events)
 	}
 	control->fd = fd;
 	control->connection++;
-	control->connected_ms = now_ms(control);
+	control->connected_ms = uv_now(control->context->loop);
 	control->polls = true;
 	control->client.data = control;
 	uv_poll_start(&control->client, UV_READABLE, on_message);

@@ -59,7 +59,7 @@ static int open_handover(struct services_control *control)
 	control->uid = daemon_user_id("relay-services"); // the user may be newer than desk.sock
 	control->front_uid = daemon_user_id("relay-front");
 	control->handover = fd;
-	control->missed_ms = now_ms(control);
+	control->missed_ms = uv_now(control->context->loop);
 	return 0;
 }
 
@@ -181,7 +181,8 @@ static uint64_t tick(void *self)
 		uv_poll_start(&control->listener, UV_READABLE, services_link_accept);
 	if (control->handover >= 0 && listener_renew(control->handover, MODE) > 0)
 		services_link_drop(control);
-	if (control->bridge.socket && now_ms(control) >= control->keyed_ms + SEALING_KEY_MS)
+	if (control->bridge.socket &&
+		uv_now(control->context->loop) >= control->keyed_ms + SEALING_KEY_MS)
 		services_link_send_mesh(control);
 	return LISTENER_LOOK_MS;
 }

@@ -139,7 +139,8 @@ void services_status_warn(const void *self, struct warnings *warnings)
 	else if (control->report.trouble[0])
 		status_warn_priority(
 			warnings, LOG_ERR, "letters are not accepted: %s", control->report.trouble);
-	else if (!control->report.version && now_ms(control) - control->missed_ms >= PATIENCE_MS)
+	else if (!control->report.version &&
+		 uv_now(control->context->loop) - control->missed_ms >= PATIENCE_MS)
 		status_warn_priority(warnings, LOG_ERR,
 			"letters are not accepted, because relay-services does not run: %s",
 			ADVICE_OR_LOG("run systemctl start relay-services (package "

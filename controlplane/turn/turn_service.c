@@ -7,6 +7,7 @@
 #include "controlplane/link/dataplane_link.h"
 #include "controlplane/turn/blocked_users.h"
 #include "controlplane/turn/turn_warnings.h"
+#include "lib/host/clock_ms.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -17,17 +18,6 @@
 // The probe allocates only while this many more clients fit. So it has time to give its places
 // back before they are needed.
 enum { PROBE_ROOM = 512 };
-
-// For what comes by the thousand there is the loop's own clock, which is read once a turn.
-static uint64_t now_ms(void)
-{
-	return uv_hrtime() / 1000000;
-}
-
-static uint64_t loop_ms(const struct turn_service *turn)
-{
-	return uv_now(turn->context->loop);
-}
 
 static void ask(struct turn_service *turn, enum api_type type, dataplane_callback callback)
 {
@@ -41,7 +31,7 @@ static void ask(struct turn_service *turn, enum api_type type, dataplane_callbac
 static void install_answered(void *context, const struct dataplane_answer *answer)
 {
 	struct turn_service *turn = context;
-	turn_core_answer(turn->core, answer->id, answer->result, loop_ms(turn));
+	turn_core_answer(turn->core, answer->id, answer->result, uv_now(turn->context->loop));
 }
 
 static uint32_t core_install(void *context, enum api_type type, const void *payload, uint32_t size)
@@ -88,7 +78,7 @@ static void snapshot_answered(void *context, const struct dataplane_answer *answ
 	}
 	bool first = !turn->counted;
 	turn->counted = true;
-	turn_core_snapshot_end(turn->core, now_ms());
+	turn_core_snapshot_end(turn->core, clock_ms(CLOCK_MONOTONIC));
 	turn->blocked_allocations = blocked_users_allocations(turn->core);
 	if (first) {
 		turn_bandwidth_send(turn);
@@ -207,7 +197,8 @@ static bool ready(const void *self)
 static void take_punt(void *self, const void *message, const uint8_t *packet)
 {
 	struct turn_service *turn = self;
-	turn_core_punt(turn->core, message, packet, loop_ms(turn), (uint64_t)time(NULL));
+	turn_core_punt(
+		turn->core, message, packet, uv_now(turn->context->loop), (uint64_t)time(NULL));
 }
 
 static void take_expired(void *self, const void *message, const uint8_t *packet)
@@ -311,8 +302,8 @@ static void free_core(void *self)
 static uint64_t tick(void *self)
 {
 	struct turn_service *turn = self;
-	const uint64_t core_ms = turn_core_tick(turn->core, now_ms());
-	const uint64_t sums_ms = turn_bandwidth_tick(turn, now_ms());
+	const uint64_t core_ms = turn_core_tick(turn->core, clock_ms(CLOCK_MONOTONIC));
+	const uint64_t sums_ms = turn_bandwidth_tick(turn, clock_ms(CLOCK_MONOTONIC));
 	turn_blocks_tick(turn);
 	file_users_follow(turn->users, turn->context->config->turn.user_file);
 	return core_ms < sums_ms ? core_ms : sums_ms;

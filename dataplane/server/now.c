@@ -2,14 +2,11 @@
 // The clocks that the main lcore goes by, in one place, so that a simulation can put others there.
 #include "dataplane/server/dataplane.h"
 #include "dataplane/table/tsc.h"
-
-#include <time.h>
+#include "lib/host/clock_ms.h"
 
 uint64_t dataplane_now_ms(void)
 {
-	struct timespec now;
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+	return clock_ms(CLOCK_MONOTONIC);
 }
 
 uint64_t dataplane_now_tsc(void)

@@ -5,12 +5,13 @@
 // compiler, but not against other cores.
 #include "dataplane/table/ledger.h"
 
+#include "lib/host/clock_ms.h"
+
 #include <sys/param.h>
 
 #include <errno.h>
 #include <stdatomic.h>
 #include <string.h>
-#include <time.h>
 
 // The head, a summary and a record all have this layout. A summary's state is its serial number.
 enum { CHECKSUM, STATE, BODY };
@@ -27,9 +28,7 @@ enum {
 
 uint64_t ledger_clock_ms(void)
 {
-	struct timespec now;
-	clock_gettime(CLOCK_BOOTTIME, &now);
-	return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+	return clock_ms(CLOCK_BOOTTIME);
 }
 
 // Returns a checksum that is never 0. It finds damage, not forgery.

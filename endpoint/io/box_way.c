@@ -18,11 +18,6 @@ struct box_way {
 	struct hidden_boxes_calls calls; // the owner's
 };
 
-static uint64_t now(void)
-{
-	return core_io_now().monotonic_ms;
-}
-
 static void send_datagram(
 	void *context, const struct endpoint_transport *destination, const void *data, size_t size)
 {
@@ -41,13 +36,13 @@ static void receive(void *context, unsigned socket, const struct endpoint_transp
 {
 	struct box_way *way = context;
 	(void)socket;
-	if (hidden_boxes_receive(way->boxes, source, data, size, now()))
+	if (hidden_boxes_receive(way->boxes, source, data, size, core_io_now().monotonic_ms))
 		box_way_wake(way);
 }
 
 static uint64_t tick(void *context)
 {
-	return hidden_boxes_tick(((struct box_way *)context)->boxes, now());
+	return hidden_boxes_tick(((struct box_way *)context)->boxes, core_io_now().monotonic_ms);
 }
 
 // Boxes keep no state at the relay, so the next one just takes the new transport.
@@ -100,7 +95,7 @@ int box_way_open(struct box_way **out, struct uv_loop_s *loop,
 		return -ENOMEM;
 	}
 	way->detour = relay_detour_begin(way->io, on_way, way);
-	way->boxes = hidden_boxes_create(config, &own, now());
+	way->boxes = hidden_boxes_create(config, &own, core_io_now().monotonic_ms);
 	int result = way->boxes ? family_sockets_open(&way->sockets, way->io, wanted[0], wanted[1])
 				: -ENOMEM;
 	if (result != 0) {

@@ -5,6 +5,7 @@
 #include "endpoint/io/datagram_train.h"
 #include "endpoint/io/network_watch.h"
 #include "endpoint/io/socket_address.h"
+#include "lib/host/clock_ms.h"
 
 #include <uv.h>
 
@@ -60,7 +61,7 @@ struct endpoint_time core_io_now(void)
 	struct timespec wall;
 	clock_gettime(CLOCK_REALTIME, &wall);
 	return (struct endpoint_time){
-		.monotonic_ms = uv_hrtime() / 1000000,
+		.monotonic_ms = clock_ms(CLOCK_MONOTONIC),
 		.wall_s = (uint64_t)wall.tv_sec,
 	};
 }

@@ -7,11 +7,6 @@
 #include <errno.h>
 #include <stdlib.h>
 
-static uint64_t now(void)
-{
-	return core_io_now().monotonic_ms;
-}
-
 // ---- circuits ----
 
 static void send_cell(
@@ -58,7 +53,7 @@ int driver_base_hide(struct driver_base *base, const struct hidden_config *confi
 		return -EINVAL;
 	base->event = event;
 	base->event_context = context;
-	base->hidden = hidden_create(config, &calls, now());
+	base->hidden = hidden_create(config, &calls, core_io_now().monotonic_ms);
 	if (base->hidden == NULL)
 		return -ENOMEM;
 	driver_base_deadline(base, ENDPOINT_NEVER); // the circuits are due at once
@@ -70,7 +65,8 @@ bool driver_base_send_hidden(const struct driver_base *base,
 {
 	if (base->hidden == NULL)
 		return false;
-	(void)hidden_send(base->hidden, destination, data, size, now()); // or it is lost
+	(void)hidden_send(
+		base->hidden, destination, data, size, core_io_now().monotonic_ms); // or it is lost
 	return true;
 }
 
@@ -98,8 +94,8 @@ static void receive(void *context, unsigned socket, const struct endpoint_transp
 		base->core->receive(base, socket, source, data, size);
 		return;
 	}
-	(void)hidden_receive(base->hidden, source, data, size, now());
-	base->due = hidden_tick(base->hidden, now());
+	(void)hidden_receive(base->hidden, source, data, size, core_io_now().monotonic_ms);
+	base->due = hidden_tick(base->hidden, core_io_now().monotonic_ms);
 	core_io_deadline(base->io, next(base));
 }
 
@@ -108,7 +104,7 @@ static uint64_t tick(void *context)
 	struct driver_base *base = context;
 
 	if (base->hidden != NULL)
-		base->due = hidden_tick(base->hidden, now());
+		base->due = hidden_tick(base->hidden, core_io_now().monotonic_ms);
 	base->core_due = base->core->tick(base);
 	return next(base);
 }
@@ -123,7 +119,7 @@ static void on_way(void *context, const struct relay_way_report *report)
 	if (report->way == RELAY_WAY_NONE)
 		return;
 	if (base->hidden != NULL) {
-		hidden_moved(base->hidden, &report->relay, now());
+		hidden_moved(base->hidden, &report->relay, core_io_now().monotonic_ms);
 		base->due = 0;
 		core_io_deadline(base->io, 0);
 	}

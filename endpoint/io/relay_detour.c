@@ -45,11 +45,6 @@ struct relay_detour {
 	bool ended;
 };
 
-static uint64_t now_ms(void)
-{
-	return core_io_now().monotonic_ms;
-}
-
 static struct reached *find(struct relay_detour *detour, const struct endpoint_transport *relay)
 {
 	for (unsigned i = 0; i < RELAYS_MAX; i++)
@@ -91,8 +86,8 @@ static void probe(struct reached *r)
 	const struct native_solicit solicit = {.transaction = r->transaction};
 	uint8_t message[NATIVE_MESSAGE_MAX];
 
-	if (r->drawn_at == 0 || now_ms() - r->drawn_at > TRANSACTION_MS) {
-		r->drawn_at = now_ms();
+	if (r->drawn_at == 0 || core_io_now().monotonic_ms - r->drawn_at > TRANSACTION_MS) {
+		r->drawn_at = core_io_now().monotonic_ms;
 		randombytes_buf(r->transaction, sizeof(r->transaction));
 	}
 	(void)core_io_send_udp(r->detour->io, r->socket, &r->relay, message,
@@ -121,7 +116,7 @@ static void act(struct reached *r)
 		shut(r);
 		r->stream = relay_stream_open(r->detour->io, &r->relay, &calls, r);
 		if (r->stream == NULL)
-			fallback_ended(&r->fallback, now_ms());
+			fallback_ended(&r->fallback, core_io_now().monotonic_ms);
 	}
 	settle(r->detour);
 	// At last, because the core sends at once.
@@ -132,7 +127,7 @@ static void act(struct reached *r)
 static void on_timer(uv_timer_t *timer)
 {
 	struct relay_detour *detour = timer->data;
-	const uint64_t now = now_ms();
+	const uint64_t now = core_io_now().monotonic_ms;
 
 	detour->due = ENDPOINT_NEVER;
 	for (unsigned i = 0; i < RELAYS_MAX && !detour->ended; i++) {
@@ -166,7 +161,7 @@ static void on_opened(void *context)
 {
 	struct reached *r = context;
 	r->heard = true;
-	fallback_opened(&r->fallback, now_ms());
+	fallback_opened(&r->fallback, core_io_now().monotonic_ms);
 	act(r);
 }
 
@@ -182,7 +177,7 @@ static void on_ended(void *context, const struct relay_stream_failure *failure)
 	const struct relay_stream_failure why = *failure;
 
 	shut(r);
-	fallback_ended(&r->fallback, now_ms());
+	fallback_ended(&r->fallback, core_io_now().monotonic_ms);
 	act(r);
 	tell(r, RELAY_WAY_NONE, &why);
 }
@@ -197,7 +192,7 @@ static const struct relay_stream_calls calls = {
 
 static struct reached *make(struct relay_detour *detour, const struct endpoint_transport *relay)
 {
-	const uint64_t now = now_ms();
+	const uint64_t now = core_io_now().monotonic_ms;
 
 	for (unsigned i = 0; i < RELAYS_MAX; i++) {
 		struct reached *r = &detour->reached[i];
@@ -224,7 +219,7 @@ static bool on_send(void *context, unsigned socket, const struct endpoint_transp
 	if (r == NULL)
 		return false;
 	r->socket = socket;
-	fallback_sent(&r->fallback, now_ms());
+	fallback_sent(&r->fallback, core_io_now().monotonic_ms);
 	settle(detour);
 	if (!fallback_by_stream(&r->fallback))
 		return false;
@@ -246,7 +241,7 @@ static bool on_come(
 		memcmp(challenge.transaction, r->transaction, sizeof(r->transaction)) != 0)
 		return false;
 	r->suspected = false;
-	fallback_answered(&r->fallback, now_ms());
+	fallback_answered(&r->fallback, core_io_now().monotonic_ms);
 	act(r);
 	if (r->lost)
 		tell(r, RELAY_WAY_UDP, NULL);
@@ -263,7 +258,8 @@ static void on_network(void *context)
 			continue;
 		r->drawn_at = 0;
 		fallback_network_changed(&r->fallback,
-			r->stream != NULL && !relay_stream_is_on_same_network(r->stream), now_ms());
+			r->stream != NULL && !relay_stream_is_on_same_network(r->stream),
+			core_io_now().monotonic_ms);
 		act(r);
 	}
 }
@@ -274,7 +270,7 @@ void relay_detour_suspect(struct relay_detour *detour)
 		return;
 	for (unsigned i = 0; i < RELAYS_MAX; i++) {
 		struct reached *r = &detour->reached[i];
-		if (r->heard && fallback_start_probing(&r->fallback, now_ms()))
+		if (r->heard && fallback_start_probing(&r->fallback, core_io_now().monotonic_ms))
 			r->suspected = true;
 	}
 	settle(detour);

@@ -45,11 +45,6 @@ struct relay_stream {
 	uv_timer_t timer;
 };
 
-static uint64_t now_ms(void)
-{
-	return core_io_now().monotonic_ms;
-}
-
 static void end_attempt(struct attempt *attempt)
 {
 	if (attempt->connection != NULL)
@@ -80,7 +75,7 @@ static void on_ready(void *context)
 	const struct native_solicit solicit = {.transaction = attempt->stream->transaction};
 	uint8_t message[NATIVE_MESSAGE_MAX];
 
-	attempt->asked_at = now_ms();
+	attempt->asked_at = core_io_now().monotonic_ms;
 	connection_send(attempt->connection, message,
 		native_solicit_build(message, sizeof(message), &solicit));
 }
@@ -100,7 +95,7 @@ static void on_receive(void *context, const uint8_t *data, size_t size)
 		return;
 	stream->open = attempt;
 	stream->failure = (struct relay_stream_failure){0};
-	stream->round_trip_ms = (unsigned)(now_ms() - attempt->asked_at);
+	stream->round_trip_ms = (unsigned)(core_io_now().monotonic_ms - attempt->asked_at);
 	uv_timer_stop(&stream->timer);
 	for (unsigned i = 0; i < RELAY_STREAM_PORTS; i++)
 		if (&stream->attempts[i] != attempt)
@@ -127,7 +122,7 @@ static void begin_attempt(struct relay_stream *stream)
 	struct endpoint_transport to = stream->relay;
 	char name[ENDPOINT_CONTACT_NAME_MAX + 1];
 
-	*attempt = (struct attempt){.stream = stream, .begun_at = now_ms()};
+	*attempt = (struct attempt){.stream = stream, .begun_at = core_io_now().monotonic_ms};
 	attempt->until = attempt->begun_at + ports[stream->begun].patience_ms;
 	to.port = ports[stream->begun++].number;
 	attempt->connection = connection_open(
@@ -137,7 +132,7 @@ static void begin_attempt(struct relay_stream *stream)
 static void on_timer(uv_timer_t *timer)
 {
 	struct relay_stream *stream = timer->data;
-	const uint64_t now = now_ms();
+	const uint64_t now = core_io_now().monotonic_ms;
 
 	for (unsigned i = 0; i < stream->begun && !stream->closed; i++) {
 		struct attempt *attempt = &stream->attempts[i];
@@ -155,7 +150,7 @@ static void on_timer(uv_timer_t *timer)
 // Begins what is due, and sets the timer for what comes next.
 static void look(struct relay_stream *stream)
 {
-	const uint64_t now = now_ms();
+	const uint64_t now = core_io_now().monotonic_ms;
 	uint64_t next = UINT64_MAX;
 	bool any = false;
 

@@ -55,14 +55,9 @@ struct netcheck_run {
 	void *context;
 };
 
-static uint64_t now_ms(void)
-{
-	return core_io_now().monotonic_ms;
-}
-
 static uint64_t core_now(const struct netcheck_run *run)
 {
-	return now_ms() / run->pace;
+	return core_io_now().monotonic_ms / run->pace;
 }
 
 static int send_packet(void *context, const struct netcheck_packet *packet)
@@ -194,7 +189,7 @@ static void receive(void *context, unsigned socket, const struct endpoint_transp
 	const uint8_t *data, size_t size)
 {
 	struct netcheck_run *run = context;
-	run->heard_ms = now_ms();
+	run->heard_ms = core_io_now().monotonic_ms;
 	netcheck_receive(run->core, socket, source, data, size, core_now(run));
 	core_io_deadline(run->io, 0);
 }
@@ -243,7 +238,7 @@ static uint64_t tick(void *context)
 
 	if (run->finished)
 		return ENDPOINT_NEVER;
-	const uint64_t now = now_ms();
+	const uint64_t now = core_io_now().monotonic_ms;
 	uint64_t next = netcheck_tick(run->core, now / run->pace);
 	if (now >= run->tcp_at || (netcheck_done(run->core) && run->tcp_at != ENDPOINT_NEVER))
 		call_if_silent(run);
@@ -349,8 +344,8 @@ int netcheck_run_start(struct netcheck_run **out, struct uv_loop_s *loop,
 	run->loop = loop;
 	run->config = *config;
 	run->config.random = NULL;
-	run->tcp_at = now_ms() + TCP_AFTER_MS;
-	run->begun_ms = now_ms();
+	run->tcp_at = core_io_now().monotonic_ms + TCP_AFTER_MS;
+	run->begun_ms = core_io_now().monotonic_ms;
 	run->pace = 1;
 	const int result = config->address_count == 0 ? -EINVAL : begin_core(run);
 	if (result != 0) {

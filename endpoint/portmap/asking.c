@@ -1,22 +1,19 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // One router, asked in three ways, from the first question until the last handle is closed.
 #include "endpoint/portmap/private.h"
+#include "lib/host/clock_ms.h"
 #include "lib/net/number.h"
 
 #include <errno.h>
 #include <stdlib.h>
-#include <time.h>
 
 enum { LOOK_MS = 60 * 1000 };
 
 uint64_t asking_now(const struct asking *asking)
 {
-	struct timespec time;
-
 	(void)asking;
 	// The router's clock goes on while this machine sleeps.
-	clock_gettime(CLOCK_BOOTTIME, &time);
-	return (uint64_t)time.tv_sec * 1000 + (uint64_t)time.tv_nsec / 1000000;
+	return clock_ms(CLOCK_BOOTTIME);
 }
 
 // ---- closing ----

@@ -4,6 +4,7 @@
 
 #include "endpoint/relaycall/keyboard.h"
 #include "endpoint/relaycall/output.h"
+#include "lib/host/clock_ms.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -18,11 +19,6 @@
 // A person needs about so long to notice that the question is another one now.
 enum { NOTICE_MS = 1000 };
 enum { BACKGROUND_MS = 200 }; // between two looks at input that is meant for another job
-
-static uint64_t now_ms(void)
-{
-	return uv_hrtime() / 1000000;
-}
 
 static bool is_answer(const char *line)
 {
@@ -106,7 +102,8 @@ static void end_of_line(struct questions *q)
 	if (q->command != NULL && !is_answer(line) && q->command(q->context, line)) {
 		if (q->count > 0)
 			print_question(q);
-	} else if (q->count > 0 && q->line_at >= q->asked_at && now_ms() >= q->noticed_at) {
+	} else if (q->count > 0 && q->line_at >= q->asked_at &&
+		   clock_ms(CLOCK_MONOTONIC) >= q->noticed_at) {
 		answer(q, line[0] == 'y' || line[0] == 'Y');
 	} else if (q->count > 0 && q->is_terminal) {
 		fputs("This question is new; answer again.\n", stderr);
@@ -260,7 +257,7 @@ void questions_forget(struct questions *questions, uint64_t call)
 	output_end_status();
 	fputs("(gone)\n", stderr);
 	if (questions->is_terminal)
-		questions->noticed_at = now_ms() + NOTICE_MS;
+		questions->noticed_at = clock_ms(CLOCK_MONOTONIC) + NOTICE_MS;
 	show_first(questions);
 }
 

@@ -2,6 +2,8 @@
 // See alsa.h.
 #include "endpoint/voice/alsa.h"
 
+#include "lib/host/clock_ms.h"
+
 #include <assert.h>
 #include <errno.h>
 #include <stdio.h>
@@ -184,19 +186,14 @@ int alsa_device_open(struct alsa_device *device, struct uv_loop_s *loop, const c
 	return code;
 }
 
-static uint64_t now_ms(void)
-{
-	return uv_hrtime() / 1000000;
-}
-
 bool alsa_device_back(struct alsa_device *device)
 {
 	const char *doing;
 
-	if (device->pcm != NULL || now_ms() < device->retry_ms)
+	if (device->pcm != NULL || clock_ms(CLOCK_MONOTONIC) < device->retry_ms)
 		return false;
 	int code = open_stream(device, &doing);
-	device->retry_ms = now_ms() + RETRY_MS;
+	device->retry_ms = clock_ms(CLOCK_MONOTONIC) + RETRY_MS;
 	if (code < 0)
 		return false;
 	device->error = 0;
@@ -248,7 +245,7 @@ int alsa_device_recover(struct alsa_device *device, int code)
 		return code;
 	close_stream(device);
 	device->error = code;
-	device->retry_ms = now_ms() + RETRY_MS;
+	device->retry_ms = clock_ms(CLOCK_MONOTONIC) + RETRY_MS;
 	return code;
 }
 

@@ -3,6 +3,7 @@
 #include "tests/interop/io.h"
 
 #include "endpoint/io/socket_address.h"
+#include "lib/host/clock_ms.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>
@@ -17,7 +18,7 @@ static void die(const char *what, const char *why)
 
 uint64_t io_now(void)
 {
-	return uv_hrtime() / 1000000;
+	return clock_ms(CLOCK_MONOTONIC);
 }
 
 // ---- sockets ----

@@ -9,11 +9,6 @@
 #include <errno.h>
 #include <string.h>
 
-static uint64_t now_ms(void)
-{
-	return clock_monotonic_ms();
-}
-
 static void write_handle(uint8_t *cell, const uint8_t *handle)
 {
 	memcpy(cell + 2, handle + 2, NATIVE_HANDLE_SIZE - 2);
@@ -40,7 +35,7 @@ static void into_trunk(
 		return;
 	if (node->lie == FORGES)
 		cell[dice_between(&chance, CELL_NUMBER, size - 1)] ^= 1;
-	trunk->used_ms = now_ms();
+	trunk->used_ms = clock_monotonic_ms();
 	for (unsigned i = 0; i < (node->lie == REPEATS ? 2u : 1u); i++)
 		played_send_frame(&node->plane, trunk, NULL, cell, size);
 }
@@ -130,7 +125,7 @@ void cells_take(struct onion *onion, uint32_t slot, uint8_t *cell, size_t size)
 	if (length < 0)
 		return;
 	replay_window_mark(&part->window, number);
-	part->heard_ms = now_ms();
+	part->heard_ms = clock_monotonic_ms();
 	const struct net_endpoint source = place_behind(onion, part);
 	if ((size_t)length == size) {
 		write_handle(cell, part->far);
@@ -156,7 +151,7 @@ int cells_make(
 		.generation = (uint16_t)(part->generation + 1),
 		.set = *set,
 		.ahead.slot = API_TRUNK_NEW,
-		.heard_ms = now_ms()};
+		.heard_ms = clock_monotonic_ms()};
 	name_part(onion, part, false, made->handle);
 	name_part(onion, part, true, made->next);
 	made->place = place_behind(onion, part);
@@ -182,6 +177,6 @@ void cells_look(struct onion *onion)
 {
 	for (unsigned i = 0; i < PARTS; i++)
 		if (onion->parts[i].live &&
-			onion->parts[i].heard_ms + CELL_SILENT_S * 1000 < now_ms())
+			onion->parts[i].heard_ms + CELL_SILENT_S * 1000 < clock_monotonic_ms())
 			end_part(onion, &onion->parts[i]);
 }

@@ -28,17 +28,12 @@ static unsigned client_count;
 
 struct circuit_figures circuit_figures;
 
-static uint64_t now_ms(void)
-{
-	return clock_monotonic_ms();
-}
-
 static void client_takes(void *object, const uint8_t *bytes, size_t size)
 {
 	const struct client *client = object;
 	const struct endpoint_transport own = line_transport(client->own);
 	if (client->hidden)
-		hidden_receive(client->hidden, &own, bytes, size, now_ms());
+		hidden_receive(client->hidden, &own, bytes, size, clock_monotonic_ms());
 }
 
 static void client_sends(
@@ -102,14 +97,15 @@ static void client_turns(void *object, uint64_t argument)
 	(void)argument;
 	if (!client->hidden)
 		return;
-	hidden_tick(client->hidden, now_ms());
-	if (client->ready_us != 0 && now_ms() >= client->said_ms + SAY_MS) {
+	hidden_tick(client->hidden, clock_monotonic_ms());
+	if (client->ready_us != 0 && clock_monotonic_ms() >= client->said_ms + SAY_MS) {
 		struct word word = {
 			.head = {NATIVE_FIRST_CONTROL, NATIVE_VERSION, NATIVE_KEEPALIVE},
 			.client = (uint32_t)(client - clients),
 			.number = ++client->said};
-		client->said_ms = now_ms();
-		hidden_send(client->hidden, &home, (const uint8_t *)&word, sizeof(word), now_ms());
+		client->said_ms = clock_monotonic_ms();
+		hidden_send(client->hidden, &home, (const uint8_t *)&word, sizeof(word),
+			clock_monotonic_ms());
 	}
 	clock_after(TICK_MS * CLOCK_MS, client_turns, client, 0);
 }
@@ -136,7 +132,7 @@ void circuits_begin(void)
 		memcpy(config.own_key, client->own->key.public_key, sizeof(config.own_key));
 		memcpy(config.relay_key, client->home->key.public_key, sizeof(config.relay_key));
 		client->line = line_open(client->own, client, client_takes);
-		client->hidden = hidden_create(&config, &its, now_ms());
+		client->hidden = hidden_create(&config, &its, clock_monotonic_ms());
 		clock_after(dice_below(&chance, CLOCK_S), client_turns, client, 0);
 	}
 }

@@ -19,11 +19,6 @@ enum {
 
 static const uint8_t cookie[NATIVE_COOKIE_SIZE] = {1};
 
-static uint64_t now_ms(void)
-{
-	return clock_monotonic_ms();
-}
-
 static struct onion *onion_of(struct node *node);
 static void wait_for_boxes(struct onion *onion);
 
@@ -61,7 +56,7 @@ static void take_box(struct onion *onion, const struct net_endpoint *from, const
 		.source = *from, .destination = onion->node->at[0], .length = BOX_SIZE};
 	if (memcmp(box + BOX_COOKIE, cookie, sizeof(cookie)) != 0)
 		mesh_fail("a client sends a box without its relay's cookie");
-	onion_core_punt(onion->core, &punt, box, now_ms(), mesh_wall_ms(onion->node));
+	onion_core_punt(onion->core, &punt, box, clock_monotonic_ms(), mesh_wall_ms(onion->node));
 	wait_for_boxes(onion);
 }
 
@@ -137,7 +132,8 @@ void onions_take_message(
 		cells_answer(
 			onion, source, out, native_challenge_build(out, sizeof(out), &challenge));
 	} else if (asks) {
-		onion_core_punt(onion->core, &punt, message, now_ms(), mesh_wall_ms(onion->node));
+		onion_core_punt(onion->core, &punt, message, clock_monotonic_ms(),
+			mesh_wall_ms(onion->node));
 	} else if (hides) {
 		cells_answer(
 			onion, source, message, size); // any other service would have an answer
@@ -178,13 +174,13 @@ static void boxes_leave(void *object, uint64_t order)
 	struct onion *onion = object;
 	if (!onion->core || onion->order != order)
 		return;
-	onion_core_tick(onion->core, now_ms());
+	onion_core_tick(onion->core, clock_monotonic_ms());
 	wait_for_boxes(onion);
 }
 
 static void wait_for_boxes(struct onion *onion)
 {
-	const uint64_t wait_ms = onion_core_wait(onion->core, now_ms());
+	const uint64_t wait_ms = onion_core_wait(onion->core, clock_monotonic_ms());
 	if (wait_ms != UINT64_MAX)
 		clock_after(wait_ms * CLOCK_MS, boxes_leave, onion, ++onion->order);
 }
@@ -262,7 +258,7 @@ static void tick(void *object, uint64_t argument)
 	struct onion *onion = object;
 	(void)argument;
 	if (onion->core)
-		onion_core_tick(onion->core, now_ms());
+		onion_core_tick(onion->core, clock_monotonic_ms());
 	cells_look(onion);
 	clock_after(CLOCK_S, tick, onion, 0);
 }
@@ -293,7 +289,7 @@ static struct onion *onion_of(struct node *node)
 bool onions_box_keys(struct node *node, uint16_t *day, uint8_t *out)
 {
 	if (node->onion && node->onion->core)
-		return onion_core_box_keys(node->onion->core, now_ms(), day, out);
+		return onion_core_box_keys(node->onion->core, clock_monotonic_ms(), day, out);
 	onion_box_keys_turn(&node->box_keys, (uint32_t)(world_wall_ms(node) / 60000));
 	onion_box_keys_tell(&node->box_keys, day, out);
 	return true;
@@ -303,7 +299,7 @@ void onions_take(struct node *node, const uint8_t *relay, bool peer,
 	const struct api_trunk_name *trunk, const uint8_t *message, size_t size)
 {
 	struct onion *onion = onion_of(node);
-	onion_core_relay(onion->core, relay, peer, trunk, message, size, now_ms());
+	onion_core_relay(onion->core, relay, peer, trunk, message, size, clock_monotonic_ms());
 	wait_for_boxes(onion);
 }
 

@@ -11,11 +11,6 @@ enum { ANSWER_US = 100, TICK_MS = 1000, KEEPALIVE_S = 20 };
 struct registrar *registrars;
 unsigned registrar_count;
 
-static uint64_t now_ms(void)
-{
-	return clock_monotonic_ms();
-}
-
 static uint64_t wall_s(const struct registrar *registrar)
 {
 	return world_wall_ms(registrar->node) / 1000;
@@ -112,7 +107,7 @@ static int install_pair(struct registrar *registrar, const struct api_handles_in
 			.client = client->client,
 			.far = far,
 			.instance = trunk->set.instance,
-			.heard_ms = {now_ms(), now_ms()},
+			.heard_ms = {clock_monotonic_ms(), clock_monotonic_ms()},
 			.lifetime_ms = in->lifetime_ms};
 		memcpy(pair->open_id, in->open_id, sizeof(pair->open_id));
 		memcpy(pair->key, client->key, sizeof(pair->key));
@@ -162,7 +157,7 @@ static void answer_now(void *object, uint64_t number)
 	struct answer *answer = object;
 	if (registrar->core && registrar->life == answer->life)
 		registration_core_answer(registrar->core, answer->id, answer->result, answer->bytes,
-			answer->size, now_ms());
+			answer->size, clock_monotonic_ms());
 	free(answer);
 }
 
@@ -213,7 +208,7 @@ static void tick(void *object, uint64_t order)
 	struct registrar *registrar = object;
 	if (!registrar->core || registrar->order != order)
 		return;
-	registration_core_tick(registrar->core, now_ms(), wall_s(registrar));
+	registration_core_tick(registrar->core, clock_monotonic_ms(), wall_s(registrar));
 	registrar_look(registrar);
 	clock_after(TICK_MS * CLOCK_MS, tick, registrar, order);
 }
@@ -237,7 +232,8 @@ void registrar_start(struct node *node)
 	node->config->registration.lease = 600;
 	registrar->life++;
 	registrar->core = registration_core_create(node->config, &key, &output);
-	registration_core_connected(registrar->core, &hello, now_ms(), wall_s(registrar));
+	registration_core_connected(
+		registrar->core, &hello, clock_monotonic_ms(), wall_s(registrar));
 	clock_after(0, tick, registrar, ++registrar->order);
 }
 
@@ -260,8 +256,8 @@ void registrar_takes_call(struct node *node, const uint8_t *relay,
 {
 	struct registrar *registrar = node->registrar;
 	if (registrar && registrar->core)
-		registration_core_relay(
-			registrar->core, relay, trunk, message, size, now_ms(), wall_s(registrar));
+		registration_core_relay(registrar->core, relay, trunk, message, size,
+			clock_monotonic_ms(), wall_s(registrar));
 }
 
 // ---- what comes out of trunks ----
@@ -290,13 +286,13 @@ void registrar_takes_data(struct node *node, uint32_t slot, const uint8_t *bytes
 	if (native_by_handle_parse(bytes, size, &data) == 0) {
 		pair = find_far(registrar, slot, &data.handle);
 		if (pair && pair->live) {
-			pair->heard_ms[1] = now_ms();
+			pair->heard_ms[1] = clock_monotonic_ms();
 			client_gets(&pair->client, data.payload, data.payload_size);
 		}
 	} else if (native_keepalive_parse(bytes, size, &keepalive) == 0) {
 		pair = find_far(registrar, slot, &keepalive.handle);
 		if (pair && pair->live)
-			pair->heard_ms[1] = now_ms();
+			pair->heard_ms[1] = clock_monotonic_ms();
 		else if (pair)
 			send_closed(registrar, pair);
 	} else if (native_closed_parse(bytes, size, &closed) == 0) {
@@ -328,7 +324,7 @@ void registrar_punt(struct registrar *registrar, const struct net_endpoint *from
 		.length = (uint16_t)size};
 	if (registrar->core)
 		registration_core_punt(
-			registrar->core, &punt, message, now_ms(), wall_s(registrar));
+			registrar->core, &punt, message, clock_monotonic_ms(), wall_s(registrar));
 }
 
 bool registrar_says(struct registrar *registrar, const struct native_handle *handle,
@@ -339,7 +335,7 @@ bool registrar_says(struct registrar *registrar, const struct native_handle *han
 	if (!pair || !pair->live || !registrar->node->runs)
 		return false;
 	const struct native_by_handle data = {far_handle(pair), word, size};
-	pair->heard_ms[0] = now_ms();
+	pair->heard_ms[0] = clock_monotonic_ms();
 	send_far(registrar, pair, message, native_by_handle_build(message, sizeof(message), &data));
 	return true;
 }
@@ -352,7 +348,7 @@ bool registrar_keeps(struct registrar *registrar, const struct native_handle *ha
 	if (!pair || !pair->live || !registrar->node->runs)
 		return false;
 	const struct native_keepalive keepalive = {none, none, true, far_handle(pair)};
-	pair->heard_ms[0] = now_ms();
+	pair->heard_ms[0] = clock_monotonic_ms();
 	send_far(registrar, pair, message,
 		native_keepalive_build(message, sizeof(message), &keepalive));
 	return true;
@@ -377,9 +373,9 @@ void registrar_look(struct registrar *registrar)
 			pair->live ? played_find(plane, pair->far.slot, pair->far.generation)
 				   : NULL;
 		if (trunk)
-			trunk->used_ms = now_ms();
-		if (!pair->live ||
-			(heard[0] < heard[1] ? heard[0] : heard[1]) + pair->lifetime_ms > now_ms())
+			trunk->used_ms = clock_monotonic_ms();
+		if (!pair->live || (heard[0] < heard[1] ? heard[0] : heard[1]) + pair->lifetime_ms >
+					   clock_monotonic_ms())
 			continue;
 		pair->live = false;
 		send_closed(registrar, pair);

@@ -47,14 +47,9 @@ static struct talker *talkers;
 static unsigned talker_count, knowing, honest;
 static uint64_t bytes_sent, last_us;
 
-static uint64_t now_ms(void)
-{
-	return clock_monotonic_ms();
-}
-
 static void tell_time(struct talker *talker)
 {
-	mesh_book_time(talker->book, now_ms(), 1800000000000 + now_ms());
+	mesh_book_time(talker->book, clock_monotonic_ms(), 1800000000000 + clock_monotonic_ms());
 }
 
 static void arrive(void *object, uint64_t argument)
@@ -146,7 +141,7 @@ static void publish(void)
 	struct mesh_entry *entry;
 	struct mesh_judge judge = {.admits = admits, .own = true};
 	const struct record record = {.flags = RECORD_PUBLIC,
-		.made_ms = 1800000000000 + now_ms(),
+		.made_ms = 1800000000000 + clock_monotonic_ms(),
 		.life = 48,
 		.address_count = 1,
 		.addresses = {{.address = net_address_v4((uint8_t[]){9, 9, 9, 9}), .port = 3478}},

@@ -58,11 +58,6 @@ static uint32_t sending_count;
 struct text_figures text_figures;
 static unsigned between, bad;
 
-static uint64_t now_ms(void)
-{
-	return clock_monotonic_ms();
-}
-
 // ---- what is sent, and what is delivered ----
 
 // Completes a payload whose message is behind its head.
@@ -129,7 +124,7 @@ static struct hidden_boxes *open_boxes(
 	calls.context = person;
 	calls.send = person_sends;
 	calls.random = person_draws;
-	return hidden_boxes_create(&config, &calls, now_ms());
+	return hidden_boxes_create(&config, &calls, clock_monotonic_ms());
 }
 
 // ---- receipts ----
@@ -140,13 +135,14 @@ static void send_one(struct person *person, const struct receipt *receipt)
 	hidden_receipt_build(payload + sizeof(struct head), receipt->id);
 	const size_t size = note_sending(person, receipt->to, payload, HIDDEN_RECEIPT_SIZE);
 	(void)hidden_boxes_send(person->receipts, &receipt->relay, people[receipt->to].address,
-		payload, size, now_ms());
+		payload, size, clock_monotonic_ms());
 }
 
 static void send_receipts(struct person *person)
 {
 	struct box_relay own;
-	while (person->owed_count > 0 && hidden_boxes_own(person->receipts, now_ms(), &own)) {
+	while (person->owed_count > 0 &&
+		hidden_boxes_own(person->receipts, clock_monotonic_ms(), &own)) {
 		person->owed_count--;
 		for (unsigned i = 0; i < RECEIPT_WAYS; i++)
 			send_one(person, &person->owed[person->owed_count]);
@@ -173,7 +169,7 @@ static void answer(struct person *person, const struct head *head, const struct 
 	if (!person->receipts)
 		person->receipts = open_boxes(
 			person, NULL, (struct hidden_boxes_calls){.event = answerer_hears});
-	hidden_boxes_renew(person->receipts, new ? FRESH_MS : 0, now_ms());
+	hidden_boxes_renew(person->receipts, new ? FRESH_MS : 0, clock_monotonic_ms());
 	send_receipts(person);
 }
 
@@ -183,7 +179,7 @@ static size_t writer_writes(void *context, uint8_t *address, uint8_t *payload)
 {
 	struct person *person = context;
 	person->words.wants_receipt =
-		hidden_boxes_own(person->text, now_ms(), &person->words.relay);
+		hidden_boxes_own(person->text, clock_monotonic_ms(), &person->words.relay);
 	memcpy(address, people[person->to].address, NATIVE_ADDRESS_SIZE);
 	return note_sending(person, person->to, payload,
 		hidden_text_build(payload + sizeof(struct head), &person->words));
@@ -199,7 +195,7 @@ static void count_sybils(struct person *person)
 	memcpy(to.id, people[person->to].own->key.public_key, sizeof(to.id));
 	for (unsigned i = 0; i < DRAWS; i++) {
 		(void)hidden_boxes_send(person->text, &to, people[person->to].address, too_long,
-			sizeof(too_long), now_ms());
+			sizeof(too_long), clock_monotonic_ms());
 		const unsigned count = hidden_boxes_path(person->text, names, &near);
 		for (unsigned k = 1; k + 1 < count; k++, between++)
 			bad += strcmp(names[k], "sybil") == 0;
@@ -216,7 +212,7 @@ static void writer_hears(void *context, enum hidden_boxes_event event)
 		text_figures.tries++;
 	} else if (person->tries == 0) {
 		text_figures.stuck++;
-		person->due_ms = now_ms();
+		person->due_ms = clock_monotonic_ms();
 	}
 }
 
@@ -232,15 +228,15 @@ static void begin_text(struct person *person)
 	person->number++;
 	person->tries = 0;
 	person->text = open_boxes(person, people[person->to].own, calls);
-	person->due_ms = now_ms() + GIVE_UP_S * 1000;
-	hidden_boxes_post(person->text, now_ms());
+	person->due_ms = clock_monotonic_ms() + GIVE_UP_S * 1000;
+	hidden_boxes_post(person->text, clock_monotonic_ms());
 }
 
 static void end_text(struct person *person)
 {
 	hidden_boxes_free(person->text);
 	person->text = NULL;
-	person->due_ms = now_ms() + dice_below(&chance, 2 * PAUSE_S * 1000);
+	person->due_ms = clock_monotonic_ms() + dice_below(&chance, 2 * PAUSE_S * 1000);
 }
 
 static void person_gets(struct person *person, const struct native_by_address *data)
@@ -265,10 +261,10 @@ static void person_takes(void *context, const uint8_t *bytes, size_t size)
 	struct native_by_address data;
 	if (native_delivered_parse(bytes, size, &data) == 0)
 		person_gets(person, &data);
-	else if (!(person->text &&
-			 hidden_boxes_receive(person->text, &own, bytes, size, now_ms())) &&
+	else if (!(person->text && hidden_boxes_receive(person->text, &own, bytes, size,
+					   clock_monotonic_ms())) &&
 		 person->receipts)
-		hidden_boxes_receive(person->receipts, &own, bytes, size, now_ms());
+		hidden_boxes_receive(person->receipts, &own, bytes, size, clock_monotonic_ms());
 }
 
 static void person_turns(void *object, uint64_t argument)
@@ -276,12 +272,12 @@ static void person_turns(void *object, uint64_t argument)
 	struct person *person = object;
 	(void)argument;
 	if (person->text)
-		hidden_boxes_tick(person->text, now_ms());
+		hidden_boxes_tick(person->text, clock_monotonic_ms());
 	if (person->receipts)
-		hidden_boxes_tick(person->receipts, now_ms());
-	if (now_ms() >= person->due_ms && person->text)
+		hidden_boxes_tick(person->receipts, clock_monotonic_ms());
+	if (clock_monotonic_ms() >= person->due_ms && person->text)
 		end_text(person);
-	else if (now_ms() >= person->due_ms && writing)
+	else if (clock_monotonic_ms() >= person->due_ms && writing)
 		begin_text(person);
 	if (writing || person->text || person->receipts)
 		clock_after(TICK_MS * CLOCK_MS, person_turns, person, 0);
@@ -300,7 +296,7 @@ void texts_begin(void)
 		while (person->own->registrar);
 		person->line = line_open(person->own, person, person_takes);
 		dice_fill(&chance, person->address, sizeof(person->address));
-		person->due_ms = now_ms() + dice_below(&chance, PAUSE_S * 1000);
+		person->due_ms = clock_monotonic_ms() + dice_below(&chance, PAUSE_S * 1000);
 		clock_after(dice_below(&chance, CLOCK_S), person_turns, person, 0);
 	}
 }

@@ -36,11 +36,6 @@ uint64_t world_wall_ms(const struct node *node)
 	return wall_begin + clock_now() / 1000 + (uint64_t)node->clock_ms;
 }
 
-static uint64_t now_ms(void)
-{
-	return clock_monotonic_ms();
-}
-
 // ---- time of the control plane ----
 
 static void schedule(struct node *node, uint64_t wait_ms);
@@ -49,7 +44,8 @@ static void tick(void *object, uint64_t order)
 {
 	struct node *node = object;
 	if (node->core && node->order == order)
-		schedule(node, mesh_core_tick(node->core, now_ms(), world_wall_ms(node)));
+		schedule(node,
+			mesh_core_tick(node->core, clock_monotonic_ms(), world_wall_ms(node)));
 }
 
 static void schedule(struct node *node, uint64_t wait_ms)
@@ -104,7 +100,7 @@ static void punt(void *owner, unsigned kind, const struct net_endpoint *from, ui
 	memcpy(punt.cookie, node->plane.cookie, sizeof(punt.cookie));
 	if (slot != API_TRUNK_NEW)
 		punt.generation = node->plane.trunks[slot].generation;
-	mesh_core_punt(node->core, &punt, bytes, now_ms());
+	mesh_core_punt(node->core, &punt, bytes, clock_monotonic_ms());
 	if (leaves_work(node, bytes, size))
 		node_wake(node);
 }
@@ -123,7 +119,7 @@ static void answer_now(void *object, uint64_t number)
 	struct answer *answer = object;
 	if (node->core && node->life == answer->life) {
 		mesh_core_answer(node->core, answer->id, answer->result, answer->bytes,
-			answer->size, now_ms());
+			answer->size, clock_monotonic_ms());
 		node_wake(node);
 	}
 	free(answer);
@@ -156,7 +152,7 @@ static void take_data(void *owner, uint32_t slot, const uint8_t *bytes, size_t s
 		registrar_takes_data(node, slot, bytes, size);
 }
 
-static const struct played_doors doors = {.now_ms = now_ms,
+static const struct played_doors doors = {.now_ms = clock_monotonic_ms,
 	.send_datagram = send_datagram,
 	.send_frame = send_frame,
 	.punt = punt,
@@ -281,8 +277,8 @@ static void start_core(struct node *node)
 	const struct api_hello_answer hello = {.version = API_VERSION, .instance = node->instance};
 	node->life++;
 	node->core = mesh_core_create(&output);
-	mesh_core_reconfigure(node->core, node->config, &node->key, now_ms());
-	mesh_core_connected(node->core, &hello, now_ms());
+	mesh_core_reconfigure(node->core, node->config, &node->key, clock_monotonic_ms());
+	mesh_core_connected(node->core, &hello, clock_monotonic_ms());
 	schedule(node, 0);
 	registrar_start(node);
 }
@@ -304,8 +300,8 @@ static void stop_core(struct node *node)
 static void read_file(struct node *node)
 {
 	if (node->file)
-		mesh_core_read(
-			node->core, node->file, node->file_size, now_ms(), world_wall_ms(node));
+		mesh_core_read(node->core, node->file, node->file_size, clock_monotonic_ms(),
+			world_wall_ms(node));
 	free(node->file);
 	node->file = NULL;
 }

@@ -9,6 +9,7 @@
 #include "endpoint/voice/beat.h"
 #include "endpoint/voice/audio.h"
 #include "endpoint/voice/private.h"
+#include "lib/host/clock_ms.h"
 
 #include <uv.h>
 
@@ -42,7 +43,7 @@ static void frame(void)
 
 static void tick(uv_timer_t *timer)
 {
-	uint64_t now = uv_hrtime() / 1000000;
+	uint64_t now = clock_ms(CLOCK_MONOTONIC);
 
 	for (unsigned due = beat_due(&run.beat, now, AT_ONCE); due > 0 && run.frames_left > 0;
 		due--)
@@ -71,7 +72,7 @@ int main(int count, char **words)
 		goto failed;
 	}
 	run.frames_left = (unsigned)(atof(words[3]) * 1000 / VOICE_FRAME_MS);
-	run.beat = (struct beat){uv_hrtime() / 1000000, VOICE_FRAME_MS};
+	run.beat = (struct beat){clock_ms(CLOCK_MONOTONIC), VOICE_FRAME_MS};
 	uv_timer_init(&run.loop, &run.timer);
 	uv_timer_start(&run.timer, tick, 0, 0);
 	uv_run(&run.loop, UV_RUN_DEFAULT);

@@ -6,11 +6,11 @@
 #include "endpoint/phone/phone_quality.h"
 #include "endpoint/client/base/presence.h"
 #include "endpoint/client/base/private.h"
+#include "lib/host/clock_ms.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 enum {
 	SEND_AT_ONCE = HELD_MAX, // frames after a late timer; older ones are not said
@@ -212,11 +212,9 @@ void conversation_record(struct conversation *conversation, br_id id, bool incom
 	const uint8_t identity_key[ENDPOINT_KEY_SIZE], const char *name, bool known)
 {
 	struct call_record *r = &conversation->record;
-	struct timespec wall;
 
 	memset(r, 0, sizeof(*r));
-	clock_gettime(CLOCK_REALTIME, &wall);
-	r->start_wall_ms = (uint64_t)wall.tv_sec * 1000 + (uint64_t)wall.tv_nsec / 1000000;
+	r->start_wall_ms = clock_ms(CLOCK_REALTIME);
 	r->start_ms = host_now_ms();
 	r->id = conversation->op->call = id;
 	r->incoming = incoming;

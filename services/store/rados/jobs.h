@@ -3,6 +3,8 @@
 // libuv's pool is not used: its four threads would limit the store to four operations at a time.
 #pragma once
 
+#include "lib/host/clock_ms.h"
+
 #include <pthread.h>
 #include <uv.h>
 
@@ -50,9 +52,7 @@ struct jobs {
 // Returns the time of a clock that nobody sets, and that also runs while the machine sleeps.
 static inline uint64_t jobs_now_ms(void)
 {
-	struct timespec now;
-	clock_gettime(CLOCK_BOOTTIME, &now);
-	return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+	return clock_ms(CLOCK_BOOTTIME);
 }
 
 // Returns the queue tag for some bytes that are evenly distributed.

@@ -4,6 +4,8 @@
 
 #include "tests/unit/fixtures/admin_bench.h"
 
+#include "lib/host/clock_ms.h"
+
 #include <poll.h>
 #include <sys/wait.h>
 
@@ -55,9 +57,9 @@ static void test_peer_that_never_reads_is_dropped(void **state)
 		assert_true(client_is_served(good));
 	}
 	clock_value += ADMIN_STALL_MS;
-	uint64_t deadline = real_ms() + 5000;
+	uint64_t deadline = clock_ms(CLOCK_MONOTONIC) + 5000;
 	bool gone = false;
-	while (!gone && real_ms() < deadline) {
+	while (!gone && clock_ms(CLOCK_MONOTONIC) < deadline) {
 		uv_run(&loop, UV_RUN_NOWAIT);
 		struct pollfd hangup = {.fd = slow};
 		gone = poll(&hangup, 1, 0) == 1 && (hangup.revents & POLLHUP);

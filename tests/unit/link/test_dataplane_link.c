@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The link to the dataplane on a real socket, with a dataplane played by the test in the same
 // thread.
-// wrap: uv_hrtime
+// wrap: clock_gettime
 //
 // wrap: malloc wrap: calloc wrap: realloc wrap: reallocarray wrap: strdup wrap: strndup
 // wrap: aligned_alloc wrap: posix_memalign wrap: open_memstream
 #include "controlplane/admin/dataplane_service.h"
+#include "lib/host/clock_ms.h"
 #include "tests/unit/fixtures/dataplane_link_seen.h"
 #include "tests/unit/fixtures/scarce_memory.h"
 
@@ -80,17 +81,17 @@ static int link_tear_down(void **state)
 
 static uint64_t stopped_ns; // for which this process did not run
 
-uint64_t __real_uv_hrtime(void);
-uint64_t __wrap_uv_hrtime(void);
+int __real_clock_gettime(clockid_t clock, struct timespec *now);
+int __wrap_clock_gettime(clockid_t clock, struct timespec *now);
 
-uint64_t __wrap_uv_hrtime(void)
+int __wrap_clock_gettime(clockid_t clock, struct timespec *now)
 {
-	return __real_uv_hrtime() + stopped_ns;
-}
+	const int result = __real_clock_gettime(clock, now);
+	const uint64_t ns = (uint64_t)now->tv_nsec + stopped_ns;
 
-static uint64_t now_ms(void)
-{
-	return uv_hrtime() / 1000000;
+	now->tv_sec += (time_t)(ns / 1000000000);
+	now->tv_nsec = (long)(ns % 1000000000);
+	return result;
 }
 
 // Turns the loop until the condition holds. The limit is in turns, which a pause does not use up.
@@ -298,8 +299,9 @@ static void test_time_in_which_we_were_stopped_is_no_silence(void **state)
 		stage->link, API_CHANNEL_BIND, "12345678", 8, answered, &stage->answers);
 	TURN_UNTIL(stage, received(stage, &frame));
 	stopped_ns += UINT64_C(1000000) * DATAPLANE_ANSWER_TIMEOUT_MS;
-	uint64_t begin = now_ms();
-	TURN_UNTIL(stage, now_ms() > begin + 1500); // the link's clock ticks once a second
+	uint64_t begin = clock_ms(CLOCK_MONOTONIC);
+	TURN_UNTIL(stage,
+		clock_ms(CLOCK_MONOTONIC) > begin + 1500); // the link's clock ticks once a second
 	assert_int_equal(stage->seen.downs, 0);
 	reply(stage, add_result(empty(), id, API_CHANNEL_BIND, 0));
 	TURN_UNTIL(stage, stage->answers.ends == 1);
