@@ -17,7 +17,6 @@
 #include "lib/config/difference.h"
 #include "lib/config/last_good.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct node;

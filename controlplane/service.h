@@ -22,7 +22,6 @@
 #include "lib/config/config.h"
 #include "lib/net/port_set.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>

@@ -14,7 +14,6 @@
 
 #include "ebpf/cache.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct steer_cache {

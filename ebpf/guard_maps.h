@@ -12,7 +12,6 @@
 #include "lib/net/address.h"
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct steer_guard {

@@ -11,8 +11,6 @@
 
 #include "ebpf/load.h"
 
-#include <stdbool.h>
-
 struct steer_kept {
 	int program;
 	int sockets; // descriptor of the XDP program's map of AF_XDP sockets (xsks_map)

@@ -14,7 +14,6 @@
 #include <errno.h>
 #include <linux/if_link.h>
 #include <net/if.h>
-#include <stdbool.h>
 #include <string.h>
 #include <unistd.h>
 #include <xdp/libxdp.h>

@@ -12,7 +12,6 @@
 #include <bpf/libbpf.h>
 #include <errno.h>
 #include <net/if.h>
-#include <stdbool.h>
 #include <string.h>
 
 // First of all: a filter before ours may end the walk and let the relay's frames reach the kernel.

@@ -5,7 +5,6 @@
 #include "front/api/metrics_messages.h"
 #include "front/api/site_probe_messages.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

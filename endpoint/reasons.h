@@ -10,7 +10,6 @@
 //   REASON_FROM(REASON(OWN_RELAY_SILENT, "a.example"), ADDRESS_EXPOSED, "b.example")
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -3,7 +3,6 @@
 // taken from the socket: is the connection for relay-services? No I/O, no state.
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -7,8 +7,6 @@
 
 #include "front/api/metrics_messages.h"
 
-#include <stdbool.h>
-
 struct metrics;
 
 // run: folder of the sockets, borrowed. NULL without memory or descriptors.

@@ -12,7 +12,6 @@
 
 #include <sys/queue.h>
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -14,7 +14,6 @@
 #include "lib/wire/stun.h"
 #include "lib/wire/stun_integrity.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -4,7 +4,6 @@
 
 #include "front/api/site_probe_messages.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct probe_answer {

@@ -7,8 +7,6 @@
 
 #include <gnutls/gnutls.h>
 
-#include <stdbool.h>
-
 enum probe_stream_option {
 	PROBE_STREAM_PROXIED = 1,  // begins with a PROXY header
 	PROBE_STREAM_SERVICES = 2, // has the ClientHello of a client of letters

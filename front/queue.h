@@ -3,7 +3,6 @@
 // their age. Answers stay, because nobody sends them again. No I/O. A queue stays with one thread.
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -7,7 +7,6 @@
 #include <gnutls/crypto.h>
 #include <gnutls/gnutls.h>
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

@@ -5,7 +5,6 @@
 
 #include "front/tls_store.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

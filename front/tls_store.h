@@ -5,7 +5,6 @@
 
 #include <gnutls/gnutls.h>
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct tls_store;

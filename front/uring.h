@@ -4,7 +4,6 @@
 // others.
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct uring;

@@ -4,7 +4,6 @@
 // may be refused early.
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -14,8 +14,6 @@
 #include "services/api/push_messages.h"
 #include "services/api/site_messages.h"
 
-#include <stdbool.h>
-
 struct control_link;
 struct http;
 struct pacer;

@@ -7,7 +7,6 @@
 
 #include "edge/pacer.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/queue.h>
 

@@ -7,7 +7,6 @@
 
 #include "lib/net/address.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 #include <uv.h>

@@ -8,7 +8,6 @@
 #include "lib/wire/services_blobs.h"
 #include "lib/wire/services_forward.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

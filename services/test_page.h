@@ -3,8 +3,6 @@
 // letters. Any thread of the HTTP server may call this.
 #pragma once
 
-#include <stdbool.h>
-
 struct MHD_Connection;
 
 bool test_page_is_requested(const char *method, const char *path);

@@ -3,7 +3,6 @@
 // leaves memory. Clients trust it only because the relay's own key has signed it.
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct tls_key {

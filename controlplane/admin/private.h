@@ -7,8 +7,6 @@
 #include "controlplane/admin/verbs.h"
 #include "lib/rate/token_bucket.h"
 
-#include <stdbool.h>
-
 struct admin_block {
 	struct admin_block *next;
 	uint32_t length;

@@ -24,7 +24,6 @@
 #include "controlplane/admin/messages.h"
 
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stdio.h>
 
 // One element of an answer: the start of a table, the start of a row, or a value. The strings are

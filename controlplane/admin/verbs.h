@@ -5,7 +5,6 @@
 
 #include "controlplane/admin/messages.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

@@ -7,7 +7,6 @@
 
 #include "controlplane/admin/messages.h"
 
-#include <stdbool.h>
 #include <syslog.h>
 
 struct warnings {

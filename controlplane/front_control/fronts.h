@@ -9,7 +9,6 @@
 
 #include <uv.h>
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct certificates;

@@ -7,7 +7,6 @@
 // enters its sandbox, and wipes it at exit.
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { NODE_KEY_TEXT_SIZE = 384 };

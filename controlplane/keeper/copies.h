@@ -5,7 +5,6 @@
 
 #include "dataplane/api/keeper.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct copies {

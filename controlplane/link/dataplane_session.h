@@ -9,7 +9,6 @@
 #include "controlplane/link/dataplane_message.h"
 #include "dataplane/api/messages.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -16,8 +16,6 @@
 
 #include "lib/net/address.h"
 
-#include <stdbool.h>
-
 #define ENTRANCE_LINK   "entrance0"
 #define ENTRANCE_SWITCH "entrance0-peer"
 

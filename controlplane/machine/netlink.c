@@ -4,7 +4,6 @@
 
 #include <errno.h>
 #include <stdalign.h>
-#include <stdbool.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/time.h>

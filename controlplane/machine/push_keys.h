@@ -5,8 +5,6 @@
 
 #include "lib/config/push.h"
 
-#include <stdbool.h>
-
 struct warnings;
 
 // The keys for push providers: first those for APNs, then those for FCM. The struct holds secrets.

@@ -4,7 +4,6 @@
 
 #include "lib/net/address.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 
 // Parses one line of either file. False: the heading, a connected socket unless `connected_too`, a

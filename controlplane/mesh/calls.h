@@ -5,7 +5,6 @@
 
 #include "lib/rate/token_bucket.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

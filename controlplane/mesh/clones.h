@@ -12,8 +12,6 @@
 
 #include "lib/wire/record.h"
 
-#include <stdbool.h>
-
 struct mesh_core;
 struct mesh_handshake;
 struct mesh_relay;

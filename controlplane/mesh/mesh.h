@@ -14,7 +14,6 @@
 #include "lib/wire/trunk.h"
 #include "lib/wire/trunk_forward.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -9,7 +9,6 @@
 
 #include "lib/wire/trunk.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

@@ -7,7 +7,6 @@
 #include "lib/wire/record.h"
 #include "lib/wire/trunk.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -15,8 +15,6 @@
 #include "lib/wire/record.h"
 #include "lib/wire/trunk.h"
 
-#include <stdbool.h>
-
 enum {
 	MESH_ANCHORS = 2,            // that a relay uses which is not public
 	MESH_ANCHORS_EACH_MS = 2000, // RESERVE, until it is answered

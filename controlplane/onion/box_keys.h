@@ -6,7 +6,6 @@
 
 #include "lib/crypto/hpke.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

@@ -23,7 +23,6 @@
 #include "lib/crypto/noise.h"
 #include "lib/wire/onion.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

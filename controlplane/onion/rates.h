@@ -4,7 +4,6 @@
 // hash; two of them may share a place, which can only make their shares smaller.
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

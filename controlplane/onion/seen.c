@@ -6,7 +6,6 @@
 #include <sodium.h>
 
 #include <errno.h>
-#include <stdbool.h>
 #include <stdlib.h>
 
 enum { ROOM_FIRST = 1024 };

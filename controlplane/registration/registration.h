@@ -13,7 +13,6 @@
 #include "lib/config/config.h"
 #include "lib/wire/native.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

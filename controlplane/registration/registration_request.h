@@ -13,7 +13,6 @@
 
 #include <sys/queue.h>
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct registration_core;

@@ -9,7 +9,6 @@
 #include "lib/config/config.h"
 #include "lib/net/address_text.h"
 
-#include <stdbool.h>
 #include <syslog.h>
 
 // A buffer of its own for each use, alive until the end of the block.

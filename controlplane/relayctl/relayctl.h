@@ -4,8 +4,6 @@
 
 #include "lib/log/advice.h"
 
-#include <stdbool.h>
-
 #define RELAYCTL_CONFIG_FILE "/etc/blindrelay/blindrelay.conf"
 
 // Behind a message that there is no dataplane. The unit's name is that of scripts/install.d.

@@ -6,7 +6,6 @@
 #include "controlplane/admin/messages.h"
 
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 

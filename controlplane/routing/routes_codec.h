@@ -6,7 +6,6 @@
 #include "dataplane/api/messages.h"
 
 #include <linux/netlink.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -5,8 +5,6 @@
 
 #include "lib/net/address.h"
 
-#include <stdbool.h>
-
 struct routes_probe {
 	bool needed;    // the process lacks CAP_NET_ADMIN
 	int sockets[2]; // [0] IPv4, [1] IPv6; -1: none

@@ -7,7 +7,6 @@
 #include "lib/net/address.h"
 
 #include <linux/netlink.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

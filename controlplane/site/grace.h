@@ -4,7 +4,6 @@
 // restart. No I/O. The event loop's thread.
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 // After the new dataplane has connected, its NICs need time for their link, and the probes to pass.

@@ -6,7 +6,6 @@
 // wiped. Not thread-safe.
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct id_table {

@@ -9,7 +9,6 @@
 // million entries, doubling a table at once would stop its thread for a tenth of a second.
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

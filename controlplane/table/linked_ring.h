@@ -3,8 +3,6 @@
 // lists are joined in constant time. The head is a member like the others. Not thread-safe.
 #pragma once
 
-#include <stdbool.h>
-
 struct ring {
 	struct ring *next, *previous;
 };

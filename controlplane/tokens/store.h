@@ -11,7 +11,6 @@
 // run on any thread beside it; commits of several threads wait for each other. close: alone.
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -10,7 +10,6 @@
 #include "lib/wire/native.h"
 #include "lib/wire/token.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

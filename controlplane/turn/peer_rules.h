@@ -16,7 +16,6 @@
 #include "lib/config/config.h"
 #include "lib/net/peer_lists.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct peer_rules {

@@ -6,7 +6,6 @@
 
 #include "controlplane/table/id_table.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct quota {

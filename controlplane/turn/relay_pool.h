@@ -26,7 +26,6 @@
 #include "lib/net/address.h"
 #include "lib/net/port_set.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum relay_port_state {

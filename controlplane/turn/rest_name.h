@@ -12,7 +12,6 @@
 // other cases the expiry is the first field that is a time, or else the first that is a number.
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

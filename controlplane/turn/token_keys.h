@@ -9,7 +9,6 @@
 #include "controlplane/turn/quota.h"
 #include "lib/wire/token.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

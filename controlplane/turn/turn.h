@@ -13,7 +13,6 @@
 #include "lib/net/port_set.h"
 #include "controlplane/turn/tenants.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

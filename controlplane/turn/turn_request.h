@@ -14,7 +14,6 @@
 
 #include <sys/queue.h>
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct turn_request {

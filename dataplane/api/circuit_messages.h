@@ -30,7 +30,6 @@
 #include "lib/net/address.h"
 
 #include <assert.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { API_CIRCUITS_MAX = 65535 };

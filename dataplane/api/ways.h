@@ -7,8 +7,6 @@
 // struct net_endpoint.
 #pragma once
 
-#include <stdbool.h>
-
 enum {
 	WAY_UDP = 0,
 	// A UDP client that sends to another port, such as 443, which a NAT rule of the kernel

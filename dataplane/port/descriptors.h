@@ -5,7 +5,6 @@
 // before and after the queue's setup. The thread that sets up ports calls these functions.
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

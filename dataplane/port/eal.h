@@ -6,7 +6,6 @@
 
 #include "lib/config/config.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum { EAL_ERROR_SIZE = 1024 };

@@ -8,7 +8,6 @@
 // Any thread may change the set. The main lcore sends the changes to the control plane.
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 // The size of the set's bitmap, in words of 64 bits. Each bit stands for one descriptor.

@@ -7,7 +7,6 @@
 // prefetch.
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct rte_mempool;

@@ -20,7 +20,6 @@
 #include "lib/net/interface_verdict.h"
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

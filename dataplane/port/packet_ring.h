@@ -6,7 +6,6 @@
 // that owns the queue calls the rest. It wipes right after a poll that found no packet.
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

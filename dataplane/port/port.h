@@ -21,7 +21,6 @@
 #include "lib/config/config.h"
 #include "lib/net/interface_verdict.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

@@ -4,7 +4,6 @@
 // that the caller has read. No I/O.
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

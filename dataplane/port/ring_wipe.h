@@ -10,7 +10,6 @@
 // Only the worker that polls the ring may call these functions.
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct rte_mbuf;

@@ -23,7 +23,6 @@
 
 #include "dataplane/port/ring_wipe.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct rte_mbuf;

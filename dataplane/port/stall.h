@@ -7,7 +7,6 @@
 // Main lcore.
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

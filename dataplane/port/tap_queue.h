@@ -7,8 +7,6 @@
 // Only the worker (packet thread) that owns the queues moves frames.
 #pragma once
 
-#include <stdbool.h>
-
 struct rte_mbuf;
 struct tap_ring;
 

@@ -7,7 +7,6 @@
 // Set-up: main lcore. wake_arm and wake_disarm: the worker that owns the queue.
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum wake_kind {

@@ -14,7 +14,6 @@
 
 #include "dataplane/table/limits.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct dataplane;

@@ -19,7 +19,6 @@
 #include "dataplane/port/port.h"
 #include "dataplane/table/limits.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct dataplane;

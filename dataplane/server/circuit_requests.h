@@ -5,7 +5,6 @@
 
 #include "dataplane/api/messages.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct api_frame;

@@ -11,7 +11,6 @@
 
 #include "dataplane/api/frames.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct dataplane;

@@ -24,7 +24,6 @@
 #include "lib/config/config.h"
 #include "dataplane/server/bandwidth.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct eal;

@@ -7,7 +7,6 @@
 #include "dataplane/api/front.h"
 #include "dataplane/table/limits.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct api_front_serve;

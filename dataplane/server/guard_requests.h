@@ -5,8 +5,6 @@
 
 #include "dataplane/api/messages.h"
 
-#include <stdbool.h>
-
 struct command_request;
 struct config;
 struct dataplane;

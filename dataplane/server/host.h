@@ -13,7 +13,6 @@
 #include "dataplane/api/counters.h"
 #include "ebpf/load.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct dataplane;

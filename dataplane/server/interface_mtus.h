@@ -4,8 +4,6 @@
 // return stays open, and gets a warning. Main lcore.
 #pragma once
 
-#include <stdbool.h>
-
 struct dataplane;
 
 // Keeps the workers from sending more by a port than its buffers and rings hold. The AF_XDP driver

@@ -6,8 +6,6 @@
 // The port is still away afterwards, and recovery.h opens it or has it fall back. Main lcore.
 #pragma once
 
-#include <stdbool.h>
-
 struct config_port;
 struct dataplane;
 struct port;

@@ -6,7 +6,6 @@
 #include "dataplane/api/counters.h"
 #include "dataplane/api/messages.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct command_request;

@@ -8,7 +8,6 @@
 #include <systemd/sd-daemon.h>
 
 #include <pthread.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <time.h>
 

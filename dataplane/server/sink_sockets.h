@@ -8,8 +8,6 @@
 
 #include "ebpf/load.h"
 
-#include <stdbool.h>
-
 // Binds a sink socket to each IP address and UDP port that `config` gives the relay. Skips a port
 // that another program has bound. Returns 0 or a negative errno; -EMFILE if the limit on open files
 // is too low.

@@ -4,7 +4,6 @@
 // If a port cannot have that MTU, its TAP gets the port's MTU back. Main lcore.
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct dataplane;

@@ -15,7 +15,6 @@
 #include "dataplane/api/messages.h"
 #include "dataplane/server/trunk_chaff.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct command;

@@ -20,7 +20,6 @@
 
 #include "dataplane/server/bonds.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct dataplane;

@@ -11,7 +11,6 @@
 
 #include "dataplane/port/port.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct xdp_hold {

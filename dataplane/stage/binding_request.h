@@ -4,8 +4,6 @@
 
 #include "lib/wire/stun.h"
 
-#include <stdbool.h>
-
 struct worker;
 
 enum {

@@ -8,8 +8,6 @@
 
 #include <rte_mbuf.h>
 
-#include <stdbool.h>
-
 // What goes into the headers. Addresses are 4 or 16 bytes, outside of the mbuf that is written.
 struct datagram {
 	const uint8_t *source, *destination;

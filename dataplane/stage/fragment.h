@@ -7,7 +7,6 @@
 #include <rte_mbuf.h>
 
 #include <errno.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

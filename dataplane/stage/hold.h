@@ -12,7 +12,6 @@
 // Owner worker.
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct allocation;

@@ -5,7 +5,6 @@
 
 #include "dataplane/table/ledger.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct client_key;

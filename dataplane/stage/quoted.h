@@ -4,8 +4,6 @@
 
 #include "lib/wire/headers.h"
 
-#include <stdbool.h>
-
 struct quoted {
 	const uint8_t *source, *destination; // 4 or 16 bytes, in the frame
 	uint16_t source_port, destination_port;

@@ -3,7 +3,6 @@
 // longer allow. Their allocations stay. Only the worker that owns the mappings calls this code.
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct peer_lists;

@@ -13,7 +13,6 @@
 #include "dataplane/stage/stats.h"
 #include "dataplane/table/limits.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct rte_mbuf;

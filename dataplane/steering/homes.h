@@ -5,7 +5,6 @@
 // Made before the workers start, read only after that.
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

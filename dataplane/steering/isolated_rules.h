@@ -4,7 +4,6 @@
 // listen address, and one aligned block of the relay's ports. See README.md. Main lcore.
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct isolated_rule;

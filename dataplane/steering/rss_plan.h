@@ -41,7 +41,6 @@
 
 #include "lib/net/address.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

@@ -10,8 +10,6 @@
 #include "dataplane/api/messages.h"
 #include "dataplane/table/keyed_hash.h"
 
-#include <stdbool.h>
-
 enum {
 	ASKED_BITS = 1 << 14,
 	ASKED_NEIGHBOURS = 1024, // questions in a second; the worker's events have room for 2048

@@ -16,7 +16,6 @@
 #include "lib/net/address.h"
 #include "lib/rate/token_bucket.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 

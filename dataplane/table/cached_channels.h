@@ -15,7 +15,6 @@
 #include "dataplane/table/limits.h"
 #include "ebpf/cache_maps.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -11,7 +11,6 @@
 #include "dataplane/table/limits.h"
 #include "lib/crypto/aes256gcm.h"
 
-#include <stdbool.h>
 #include <string.h>
 #include <zlib.h>
 

@@ -30,7 +30,6 @@
 #include <rte_prefetch.h>
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

@@ -16,7 +16,6 @@
 
 #include "dataplane/table/mappings.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct client_index;

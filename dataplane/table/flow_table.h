@@ -26,7 +26,6 @@
 
 #include "dataplane/table/bucket_match.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

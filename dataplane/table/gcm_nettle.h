@@ -9,8 +9,6 @@
 #include <nettle/aes.h>
 #include <nettle/gcm.h>
 
-#include <stdbool.h>
-
 struct gcm_nettle {
 	struct aes256_ctx rounds;
 	struct gcm_key hash;

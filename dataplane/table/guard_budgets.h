@@ -17,7 +17,6 @@
 
 #include "dataplane/api/messages.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

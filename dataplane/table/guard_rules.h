@@ -13,7 +13,6 @@
 #include "dataplane/api/messages.h"
 #include "dataplane/api/guard_table.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -40,7 +40,6 @@
 #include "lib/wire/native.h"
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

@@ -8,8 +8,6 @@
 
 #include "dataplane/table/asked.h"
 
-#include <stdbool.h>
-
 enum {
 	HELD_NEIGHBOURS = 32,
 	HELD_PER_NEIGHBOUR = 8,

@@ -49,7 +49,6 @@
 #include <emmintrin.h>
 #endif
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #define LEASES_NONE UINT32_MAX

@@ -24,7 +24,6 @@
 #include "dataplane/table/limits.h"
 #include "dataplane/table/relay_ports.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum { LEDGER_VERSION = 1 };

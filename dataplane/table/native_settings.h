@@ -9,7 +9,6 @@
 // - trunk: an encrypted link to another relay.
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct trunks;   // table/trunks.h

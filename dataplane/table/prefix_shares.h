@@ -16,7 +16,6 @@
 #include <sodium.h>
 
 #include <assert.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 

@@ -15,7 +15,6 @@
 #include <emmintrin.h>
 #endif
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 

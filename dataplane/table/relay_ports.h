@@ -9,7 +9,6 @@
 #include "dataplane/table/limits.h"
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

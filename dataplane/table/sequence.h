@@ -9,7 +9,6 @@
 
 #include <sched.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 // Takes the line if its sequence is still `seen` (even).

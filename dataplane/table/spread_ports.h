@@ -3,7 +3,6 @@
 // while the NIC is configured. Workers read it afterwards.
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct spread_ports {

@@ -5,7 +5,6 @@
 // marks a free entry in the scan arrays.
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { TICKS_SHIFT = 22, TICKS_LIFETIME_MAX = 0x70000000 };

@@ -23,7 +23,6 @@
 #include "lib/wire/trunk.h"
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

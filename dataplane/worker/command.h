@@ -9,7 +9,6 @@
 // to another relay. relay-front is the daemon that serves TCP clients.
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct api_snapshot_item;

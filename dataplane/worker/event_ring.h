@@ -9,7 +9,6 @@
 #include "dataplane/stage/trunk.h"
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <string.h>
 
 enum { EVENT_RING_SIZE = 2048 }; // a power of two

@@ -11,7 +11,6 @@
 #include "dataplane/api/front.h"
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct rte_mbuf;

@@ -11,7 +11,6 @@
 
 #include "dataplane/stage/burst.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct doorbell;

@@ -23,7 +23,6 @@
 
 #include "dataplane/port/scrub.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

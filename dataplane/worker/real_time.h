@@ -13,7 +13,6 @@
 // Times are in TSC cycles. Only the worker itself calls these functions.
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

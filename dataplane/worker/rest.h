@@ -23,7 +23,6 @@
 #include "dataplane/worker/real_time.h"
 
 #include <poll.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct worker;

@@ -19,7 +19,6 @@
 #include "dataplane/worker/rest.h"
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct handoff;        // worker/handoff.h

@@ -4,7 +4,6 @@
 // functions, any thread.
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct contacts;

@@ -7,7 +7,6 @@
 #include "endpoint/storage.h"
 
 #include <limits.h>
-#include <stdbool.h>
 
 enum { RECORD_ERROR_SIZE = 512 };
 

@@ -5,8 +5,6 @@
 #include "endpoint/phone/phone.h"
 #include "endpoint/reasons.h"
 
-#include <stdbool.h>
-
 // "relay", "relay2", "direct".
 const char *call_words_path(unsigned number);
 // The same for people, of a set: "direct", "relay and direct"; "none".

@@ -9,7 +9,6 @@
 
 #include "lib/wire/app_id.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define APP_ID_RULE "up to 128 letters, digits and . _ -, such as org.example.chat"

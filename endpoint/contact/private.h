@@ -2,7 +2,6 @@
 // What counts as a domain name in a contact. Inside of the library.
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 
 bool contact_name_valid(const char *name, size_t size);

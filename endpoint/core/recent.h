@@ -3,7 +3,6 @@
 // overwrites the oldest. Older messages can be replayed only until their epoch's address expires.
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { RECENT_MAX = 512, RECENT_ID_SIZE = 16 };

@@ -8,7 +8,6 @@
 #include <sys/eventfd.h>
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>

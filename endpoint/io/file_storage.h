@@ -10,7 +10,6 @@
 #include "endpoint/account/identity.h"
 
 #include <limits.h>
-#include <stdbool.h>
 #include <sys/stat.h>
 
 enum { FILE_STORAGE_WATCHES = 4 };

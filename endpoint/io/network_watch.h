@@ -5,8 +5,6 @@
 
 #include <uv.h>
 
-#include <stdbool.h>
-
 struct network_watch {
 	uv_poll_t poll;
 	bool running;

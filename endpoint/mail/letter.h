@@ -20,7 +20,6 @@
 #include "endpoint/mail/pqxdh.h"
 #include "endpoint/mail/thread.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -9,8 +9,6 @@
 
 #include "lib/crypto/derive.h"
 
-#include <stdbool.h>
-
 // A recipient's device takes up to seven entries.
 enum { MEMO_ENTRIES = 128, MEMO_NAME_SIZE = 32, MEMO_VALUE_MAX = 64 };
 

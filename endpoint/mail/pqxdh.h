@@ -24,7 +24,6 @@
 #include "endpoint/mail/memo.h"
 #include "lib/crypto/mlkem1024.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { PQXDH_KEY_SIZE = 32 };

@@ -2,7 +2,6 @@
 // The key of a TLS server, as relays sign it: SHA-256 of its certificate's SubjectPublicKeyInfo.
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { TLS_KEY_SIZE = 32 };

@@ -11,7 +11,6 @@
 
 #include "endpoint/paths/path_frame.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

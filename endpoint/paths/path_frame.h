@@ -14,7 +14,6 @@
 // work. A frame of any other form is refused (-EBADMSG); only the peer can have made it.
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

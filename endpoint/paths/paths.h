@@ -21,7 +21,6 @@
 
 #include "endpoint/paths/path_frame.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -3,7 +3,6 @@
 // ("epoch"): when it does not go on as our own clock does, mappings that were made before are gone.
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct router_clock {

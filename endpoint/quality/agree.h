@@ -12,7 +12,6 @@
 // The time is in ms on the proposer's clock, modulo 65536. No I/O; one thread at a time.
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -10,7 +10,6 @@
 // No I/O; times are in ns.
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -12,7 +12,6 @@
 // the total exceed what the peer reports. No I/O; one thread at a time.
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { JUDGE_READINGS = 5 };

@@ -3,7 +3,6 @@
 // packets. A higher level has a higher bit rate. Pure functions, any thread.
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -7,7 +7,6 @@
 // frames as the current delay.
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

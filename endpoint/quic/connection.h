@@ -16,7 +16,6 @@
 
 #include "endpoint/quic/identity.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

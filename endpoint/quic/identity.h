@@ -13,7 +13,6 @@
 #include <gnutls/gnutls.h>
 #include <ngtcp2/ngtcp2_crypto.h>
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { QUIC_KEY_SIZE = 32, QUIC_SECRET_SIZE = 32 };

@@ -3,8 +3,6 @@
 // itself could not be drawn again after other output, and its age would be unknown.
 #pragma once
 
-#include <stdbool.h>
-
 enum keyboard_state {
 	KEYBOARD_NONE,  // there is no terminal, or relaycall is in the background
 	KEYBOARD_TAKEN, // just now, so the shell may have written to the screen

@@ -7,7 +7,6 @@
 #include <qrencode.h>
 
 #include <errno.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 

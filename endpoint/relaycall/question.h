@@ -9,7 +9,6 @@
 
 #include <uv.h>
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { QUESTIONS_MAX = 16, QUESTION_SIZE = 512, QUESTION_LINE_SIZE = 130 };

@@ -5,8 +5,6 @@
 #include "endpoint/client.h"
 #include "endpoint/contact.h"
 
-#include <stdbool.h>
-
 enum {
 	RELAYCALL_OK = BR_OK,
 	RELAYCALL_FAILED = BR_ERROR,

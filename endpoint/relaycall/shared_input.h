@@ -6,8 +6,6 @@
 
 #include <uv.h>
 
-#include <stdbool.h>
-
 struct shared_input {
 	// Gets a trimmed line. Returns false if it is no command.
 	bool (*command)(void *context, const char *line);

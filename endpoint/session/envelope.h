@@ -23,7 +23,6 @@
 #include "lib/crypto/aes256gcm.h"
 #include "lib/crypto/replay_window.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -12,7 +12,6 @@
 //   return to UDP. If the TLS connection ends, return to SILENT.
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum fallback_state { FALLBACK_UDP, FALLBACK_SILENT, FALLBACK_STREAM };

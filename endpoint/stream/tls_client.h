@@ -3,7 +3,6 @@
 // server's certificate. Only one thread at a time may use a session.
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

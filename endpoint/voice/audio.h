@@ -6,8 +6,6 @@
 
 #include "endpoint/voice/voice.h"
 
-#include <stdbool.h>
-
 struct uv_loop_s;
 
 enum { AUDIO_ERROR_SIZE = 256 };

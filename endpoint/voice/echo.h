@@ -5,8 +5,6 @@
 
 #include "endpoint/voice/voice.h"
 
-#include <stdbool.h>
-
 // The delay that the canceller adds to the captured sound, in samples.
 enum { ECHO_LATENCY = VOICE_RATE / 200 };
 

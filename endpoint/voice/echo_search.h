@@ -5,8 +5,6 @@
 
 #include "endpoint/voice/spectrum.h"
 
-#include <stdbool.h>
-
 enum {
 	ECHO_SEARCH_FRAMES = 32, // the longest delay
 	ECHO_SEARCH_BINS = 192,  // up to 4.5 kHz

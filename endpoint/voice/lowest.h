@@ -4,7 +4,6 @@
 // is too much, and only what is nearly used up at times is too little.
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

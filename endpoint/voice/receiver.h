@@ -22,8 +22,6 @@
 
 #include <opus/opus.h>
 
-#include <stdbool.h>
-
 enum {
 	RECEIVER_SLOTS = 128,    // 2.6 s; a power of two
 	RECEIVER_HISTORY = 1024, // 20 s; a power of two

@@ -5,8 +5,6 @@
 
 #include "endpoint/voice/voice.h"
 
-#include <stdbool.h>
-
 enum { RESAMPLE_TAPS = 32, RESAMPLE_PHASES = 256 };
 
 struct resample {

@@ -6,8 +6,6 @@
 
 #include "endpoint/voice/voice.h"
 
-#include <stdbool.h>
-
 enum { WAV_ERROR_SIZE = 160 };
 
 // ---- the format, without I/O ----

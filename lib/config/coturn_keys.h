@@ -4,7 +4,6 @@
 // be imported. Any thread.
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum { COTURN_NAME_SIZE = 40 };

@@ -7,7 +7,6 @@
 #include "lib/config/config.h"
 #include "lib/config/keys.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

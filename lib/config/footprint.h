@@ -10,8 +10,6 @@
 #include "lib/host/architecture.h"
 #include "lib/net/interface_verdict.h"
 
-#include <stdbool.h>
-
 // Buffer counts and sizes from which the memory need is computed. Assertions in the dataplane check
 // that the counts match its real rings and caches.
 enum {

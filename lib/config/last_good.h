@@ -10,8 +10,6 @@
 
 #include "lib/config/config.h"
 
-#include <stdbool.h>
-
 // Formats for the daemons' messages. The first takes the configuration's path, the second the
 // copy's path and the text of its error.
 #define LAST_GOOD_RESTORED "restarting after a failure with the last good settings, not with %s"

@@ -2,7 +2,6 @@
 // Splits a configuration file, ours or coturn's, into lines. Any thread.
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct config_lines {

@@ -6,7 +6,6 @@
 #include "lib/config/config.h"
 #include "lib/config/schema.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum {

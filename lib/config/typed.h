@@ -6,7 +6,6 @@
 
 #include "lib/config/parser.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -15,7 +15,6 @@
 // Plain functions of any thread; constant time in secrets (tests/secrets). sodium_init comes first.
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -5,8 +5,6 @@
 // three operands. Any thread.
 #pragma once
 
-#include <stdbool.h>
-
 #define CPU_BODY static inline __attribute__((always_inline))
 
 #ifdef __x86_64__

@@ -11,7 +11,6 @@
 
 #include <stddef.h>
 #include <stdint.h>
-#include <stdbool.h>
 
 enum {
 	HPKE_KEY_SIZE = 32, // bytes of a public or secret X25519 key

@@ -9,7 +9,6 @@
 
 #include <assert.h>
 #include <endian.h>
-#include <stdbool.h>
 #include <string.h>
 
 enum {

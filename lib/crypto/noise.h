@@ -11,7 +11,6 @@
 #include "lib/crypto/hkdf.h"
 #include "lib/crypto/mlkem1024.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

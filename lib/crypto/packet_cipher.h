@@ -7,7 +7,6 @@
 // if the library is not installed.
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

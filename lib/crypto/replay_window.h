@@ -5,7 +5,6 @@
 // replay_window_mark. This order keeps a forged packet from moving the window.
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { REPLAY_WINDOW_SIZE = 2048 }; // how far a sequence number may lag behind the highest

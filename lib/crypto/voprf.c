@@ -6,7 +6,6 @@
 #include <sodium.h>
 
 #include <errno.h>
-#include <stdbool.h>
 #include <string.h>
 
 // Section 3.1: contextString of mode 1 and this suite.

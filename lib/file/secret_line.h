@@ -6,8 +6,6 @@
 // about a line never quote it, so they are safe to log.
 #pragma once
 
-#include <stdbool.h>
-
 enum secret_line {
 	SECRET_LINE_SECRET,
 	SECRET_LINE_COMMENT,

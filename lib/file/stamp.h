@@ -2,7 +2,6 @@
 // Tells whether a file has changed, without reading it. Any thread.
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 // Returns the file's stamp, or 0 if it is missing. Sets *is_young if the stamp proves nothing yet.

@@ -3,7 +3,6 @@
 // multi interface). Transfers that are over are told from a timer, never from inside of libcurl.
 #include "lib/host/curl_loop.h"
 
-#include <stdbool.h>
 #include <stdlib.h>
 #include <sodium.h>
 #include <string.h>

@@ -4,7 +4,6 @@
 
 #include <curl/curl.h>
 #include <uv.h>
-#include <stdbool.h>
 
 struct curl_loop;
 

@@ -4,7 +4,6 @@
 // create files.
 #pragma once
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 // How often a daemon should check whether its socket file was deleted (listener_renew).

@@ -6,7 +6,6 @@
 #include <sys/param.h>
 
 #include <errno.h>
-#include <stdbool.h>
 #include <unistd.h>
 
 // Finds the next written range at or after *end.

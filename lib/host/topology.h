@@ -4,7 +4,6 @@
 #pragma once
 
 #include <sched.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { TOPOLOGY_CPUS_MAX = CPU_SETSIZE, TOPOLOGY_NODES_MAX = 64 };

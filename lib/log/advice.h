@@ -5,7 +5,6 @@
 #pragma once
 
 #include <errno.h>
-#include <stdbool.h>
 #include <stdlib.h>
 
 // Returns true inside the container. It reads an environment variable that the image sets, so it

@@ -3,8 +3,6 @@
 // functions, any thread.
 #pragma once
 
-#include <stdbool.h>
-
 enum { SHELL_WORD_SIZE = 4352 }; // the longest path with some quotes in it
 
 // Writes `text` as one word of a shell, and returns `word`. Text that needs no quotes stays as it

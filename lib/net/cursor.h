@@ -3,7 +3,6 @@
 // inside the buffer and advances, or fails and changes nothing.
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

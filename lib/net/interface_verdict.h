@@ -7,7 +7,6 @@
 
 #include "lib/host/architecture.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

@@ -2,7 +2,6 @@
 // A set of UDP or TCP ports, and the kernel's text format for it: "8080,20000-29999".
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -2,7 +2,6 @@
 // Parses the name of a TURN server, as people copy it from the configuration of a client.
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum server_transport { SERVER_UDP, SERVER_TCP, SERVER_TLS };

@@ -8,7 +8,6 @@
 // bucket needs to fill. Only one thread may use a bucket.
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct token_bucket {

@@ -6,7 +6,6 @@
 
 #include <linux/capability.h>
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)

@@ -20,7 +20,6 @@
 
 #include "lib/net/address.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { ADDRESS_PROOF_SIZE = 16 }; // of secrets, challenges, keys and proofs alike

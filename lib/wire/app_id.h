@@ -4,7 +4,6 @@
 // parser.
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { APP_ID_MAX = 128 };

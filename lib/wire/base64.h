@@ -5,7 +5,6 @@
 // last character where char is signed: many texts for the same bytes. None of them is taken here.
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -29,7 +29,6 @@
 #include "lib/crypto/hpke.h"
 #include "lib/wire/native.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -8,7 +8,6 @@
 
 #include "lib/net/address.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -7,7 +7,6 @@
 #include "lib/wire/checksum.h"
 #include "lib/wire/headers.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 // Offsets of the payload without a tag.

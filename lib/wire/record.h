@@ -14,7 +14,6 @@
 #include "lib/crypto/blinding.h"
 #include "lib/net/address.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>

@@ -19,7 +19,6 @@
 #include "lib/crypto/blinding.h"
 #include "lib/crypto/epoch.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -6,7 +6,6 @@
 // most 65535.
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

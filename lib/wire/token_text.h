@@ -17,7 +17,6 @@
 
 #include "lib/crypto/voprf.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -2,7 +2,6 @@
 // When the clients of tls_load send which packet. A schedule covers one second, and is repeated.
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

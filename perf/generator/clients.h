@@ -19,7 +19,6 @@
 #include <rte_mbuf.h>
 
 #include <getopt.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 

@@ -11,7 +11,6 @@
 #include "lib/net/address.h"
 #include "lib/wire/headers.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>

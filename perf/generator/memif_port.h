@@ -10,7 +10,6 @@
 #include <rte_mbuf.h>
 #include <rte_mempool.h>
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

@@ -2,7 +2,6 @@
 #include "perf/generator/thread_times.h"
 
 #include <dirent.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 

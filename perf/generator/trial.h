@@ -5,7 +5,6 @@
 
 #include "perf/generator/histogram.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct trial {

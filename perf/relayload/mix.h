@@ -3,7 +3,6 @@
 // Any thread.
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { MIX_PAYLOAD_MAX = 1200, MIX_RATE_MAX = 256, MIX_CALL_SECONDS = 180 };

@@ -3,7 +3,6 @@
 // are kept, so nothing of the relay's names or addresses reaches a result. Main thread.
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

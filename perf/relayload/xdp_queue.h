@@ -2,7 +2,6 @@
 // The AF_XDP socket of one queue of a NIC, with buffers of its own. One thread at a time uses it.
 #pragma once
 
-#include <stdbool.h>
 #include <xdp/xsk.h>
 
 enum { XDP_QUEUE_BUFFER_SIZE = 2048, XDP_QUEUE_TX_BUFFERS = 2048, XDP_QUEUE_BURST = 64 };

@@ -22,7 +22,6 @@
 #include <sched.h>
 #include <sodium.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
 #include <sys/wait.h>

@@ -13,7 +13,6 @@
 #include "dataplane/table/mappings.h"
 #include "dataplane/table/own_addresses.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct rte_mbuf;

@@ -3,7 +3,6 @@
 // for an invalid key. The functions are thread-safe.
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -6,7 +6,6 @@
 #include <curl/curl.h>
 #include <gnutls/x509.h>
 
-#include <stdbool.h>
 #include <stdint.h>
 
 // Zeros: nothing is loaded yet.

@@ -11,7 +11,6 @@
 // chain.c has the layout, which is little endian.
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -18,7 +18,6 @@
 
 #include "lib/wire/services_blobs.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

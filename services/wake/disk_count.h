@@ -6,8 +6,6 @@
 
 #include <uv.h>
 
-#include <stdbool.h>
-
 // All zeros: closed.
 struct disk_count {
 	uv_loop_t *loop;

@@ -6,7 +6,6 @@
 // topic: wire
 #include "lib/wire/channel_data.h"
 
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 

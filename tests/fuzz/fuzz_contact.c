@@ -9,7 +9,6 @@
 
 #include <sodium.h>
 
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -12,7 +12,6 @@
 #include <jansson.h>
 #include <nice/agent.h>
 
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

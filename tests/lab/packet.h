@@ -5,7 +5,6 @@
 
 #include "lib/net/address.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

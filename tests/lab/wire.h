@@ -12,7 +12,6 @@
 
 #include "tests/sim/dice.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

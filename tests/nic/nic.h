@@ -7,7 +7,6 @@
 #include <rte_ethdev.h>
 #include <rte_flow.h>
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { NIC_TABLE_MAX = 2048, NIC_KEY_MAX = 52, NIC_RULES_MAX = 256, NIC_MACS_MAX = 16 };

@@ -25,7 +25,6 @@
 
 #include <sodium.h>
 
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -15,7 +15,6 @@
 
 #include <sodium.h>
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -14,7 +14,6 @@
 #include "lib/net/address.h"
 #include "lib/wire/native.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

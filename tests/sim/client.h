@@ -8,7 +8,6 @@
 #include "tests/sim/ledger.h"
 #include "tests/sim/network.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

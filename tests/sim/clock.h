@@ -3,7 +3,6 @@
 // happen in the order in which they were asked for.
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { CLOCK_MS = 1000, CLOCK_S = 1000000 };

@@ -3,7 +3,6 @@
 // socket between that takes a while and loses what is in it when one of the ends does.
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -4,7 +4,6 @@
 // libsodium gives the relay in a simulation is as well known as everything else in it.
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -6,7 +6,6 @@
 
 #include "endpoint/endpoint.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -4,7 +4,6 @@
 // next turn, in which every worker and main have theirs. The control plane is control.h's.
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -2,7 +2,6 @@
 // All memory that tables have taken, to look for what should be gone.
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 
 // As it is now; before relay_memory_has.

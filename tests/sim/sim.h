@@ -3,7 +3,6 @@
 // world with one thread, so its parts are plain statics behind the headers of this folder.
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

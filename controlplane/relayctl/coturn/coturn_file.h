@@ -4,7 +4,6 @@
 
 #include "lib/config/coturn_keys.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum { COTURN_LINES_MAX = 8192 }; // with keys

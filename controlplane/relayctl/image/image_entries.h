@@ -7,8 +7,6 @@
 
 #include "controlplane/relayctl/image/image_file.h"
 
-#include <stdbool.h>
-
 enum {
 	IMAGE_ENTRIES_MAX = 8,
 	IMAGE_ROOT_TEXT = 65, // a root's hash in digits, with its end

@@ -2,7 +2,6 @@
 // A set of ids of 16 bytes that grows as needed. One thread.
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { ID_SET_ID_SIZE = 16 };

@@ -3,7 +3,6 @@
 // locking one byte of the identity file. These locks are independent of those of file_lock.
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 // What a program can announce: it listens for messages, has a voice call, or answers calls. Each

@@ -3,7 +3,6 @@
 // caller has the clock and the timer.
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct mail_patience {

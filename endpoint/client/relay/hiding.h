@@ -8,8 +8,6 @@
 #include "endpoint/client/base/operation.h"
 #include "endpoint/messages/route.h"
 
-#include <stdbool.h>
-
 enum { HIDING_TEXT_SIZE = CELL_HOPS_MAX * 66 };
 
 // Checks that both cards allow circuits, and replaces the names of the contact's relays. A lookup

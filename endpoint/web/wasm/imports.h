@@ -3,7 +3,6 @@
 // the module back. JavaScript copies what it keeps.
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -9,7 +9,6 @@
 #include "services/store/local/spares.h"
 #include "services/store/seal.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { CHUNK_HEADER_SIZE = 4096 };

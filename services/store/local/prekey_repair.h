@@ -9,8 +9,6 @@
 
 #include <lmdb.h>
 
-#include <stdbool.h>
-
 // Checks and repairs the records in the month's folder `path`. Sets *mended if they were damaged.
 // Returns 0 or a negative errno.
 int prekey_repair(const char *path, bool *mended);

@@ -7,7 +7,6 @@
 // Any thread.
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -3,7 +3,6 @@
 #include "services/store/local/spares.h"
 
 #include <fcntl.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>

@@ -8,7 +8,6 @@
 #include <pthread.h>
 #include <uv.h>
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <time.h>
 

@@ -5,8 +5,6 @@
 
 #include <rados/librados.h>
 
-#include <stdbool.h>
-
 // clang-format off
 #define LIBRADOS_FUNCTIONS(X) \
 	X(create) X(conf_read_file) X(conf_get) X(conf_set) X(connect) X(shutdown) \

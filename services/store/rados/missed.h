@@ -3,7 +3,6 @@
 // machines acknowledge a notification than did then. No I/O; the caller holds the store's lock.
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { MISSED_MAX = 1 << 18 }; // beyond this, the oldest are dropped

@@ -5,7 +5,6 @@
 #pragma once
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 // A part is the objects whose hashes have the same low bits. With up to SILENCE_PARTS placement

@@ -13,7 +13,6 @@
 #include <stdarg.h>
 #include <cmocka.h>
 #include <errno.h>
-#include <stdbool.h>
 #include <string.h>
 
 #define PUBLISHED "voprf/allVectors.json"
