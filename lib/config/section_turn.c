@@ -139,16 +139,15 @@ static const struct config_key keys[] = {
 			"- `token`: a [token](#tokens) of this relay for each allocation.\n"
 			"- `open`: no proof. Everybody may relay, so use `open` only in closed "
 			"networks and tests.",
-		.details =
-			"With `rest`, the user name is `EXPIRY:NAME`, `NAME:EXPIRY` or "
-			"`EXPIRY`. The expiry is UNIX time in seconds, or in milliseconds if it "
-			"has 13 digits, or in microseconds with 16. The password is the "
-			"base64 text of HMAC-SHA1 over the user name, keyed with a `secret`. If "
-			"`NAME` can consist of ten digits, use `EXPIRY:NAME`, "
-			"because the relay takes a first field of ten digits for the expiry.\n\n"
-			"With `token`, the user name is `t.` and the base64url text of key id "
-			"and nonce. The password is the base64url text of the token's key. A "
-			"second Allocate with the same token gets error 486.",
+		.details = "With `rest`, the user name is `EXPIRY:NAME`, `NAME:EXPIRY` or "
+			   "`EXPIRY`. The expiry is UNIX time in seconds, or in milliseconds if it "
+			   "has 13 digits, or in microseconds with 16. The password is the "
+			   "base64 text of HMAC-SHA1 over the user name, keyed with a `secret`. If "
+			   "`NAME` can consist of ten digits, use `EXPIRY:NAME`, "
+			   "because the relay takes a first field of ten digits for the expiry.\n\n"
+			   "With `token`, the user name is `t.` and the base64url text of key id "
+			   "and nonce. The password is the base64url text of the token's key. A "
+			   "second Allocate with the same token gets error 486.",
 	},
 	{
 		.name = "secret",
