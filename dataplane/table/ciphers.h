@@ -90,6 +90,7 @@ static inline uint32_t cipher_crc(const struct cipher *cipher, const uint8_t *da
 // are. Returns false if out of memory, or if the processor lacks AES or carry-less multiplication.
 bool ciphers_open(unsigned workers);
 // Computes the AES-GCM key schedule, which any worker may then use. Call ciphers_open first.
+// `out` must be aligned to 16 bytes, which its type does not ensure.
 void ciphers_expand(const uint8_t key[static AES256GCM_KEY_SIZE], struct gcm_key_data *out);
 // Returns true if the cipher library uses VAES instructions. It then reads different cache lines of
 // an expanded key, which matters for prefetching. Call ciphers_open first.

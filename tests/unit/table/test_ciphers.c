@@ -53,7 +53,7 @@ static void test_a_cpu_without_clmul_has_no_set(void **state)
 #endif
 
 static const uint8_t secret[32] = {1, 2, 3}, nonce[16] = {7}, voice[TEXT] = "a voice frame";
-static struct gcm_key_data key;
+alignas(16) static struct gcm_key_data key;
 
 static void open_all(void)
 {
