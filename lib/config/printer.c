@@ -100,6 +100,10 @@ static void skip_text(struct config_printer *, const char *)
 {
 }
 
+static void skip_number(struct config_printer *, unsigned)
+{
+}
+
 static void note_secret(struct config_printer *out, const char *, size_t)
 {
 	((struct secret_search *)out)->found = true;
@@ -107,7 +111,8 @@ static void note_secret(struct config_printer *out, const char *, size_t)
 
 bool config_holds_secret(const struct config *config)
 {
-	struct secret_search search = {.printer = {.text = skip_text, .secret = note_secret}};
+	struct secret_search search = {
+		.printer = {.text = skip_text, .number = skip_number, .secret = note_secret}};
 
 	for (unsigned key = 0; key < config_keys(); key++)
 		if (config_key_row(key)->secret)
