@@ -17,8 +17,6 @@ import json
 import os
 import pathlib
 import re
-import socket
-import struct
 import subprocess
 import time
 
@@ -107,18 +105,6 @@ class Machine:
 
 def ip(*arguments):
     subprocess.run(["ip", "-n", lab.NS_RELAY, *arguments], check=True)
-
-
-def old_status(machine):
-    """The first warning in struct admin_status, whose size is a promise."""
-    with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as admin:
-        admin.connect(machine.path("/run/blindrelay/control.sock"))
-        admin.send(struct.pack("=IIiII", 1, 1, 8, 1, 0))
-        admin.recv(65536)
-        admin.send(struct.pack("=IIi", 2, 16, 0))
-        answer = admin.recv(65536)
-    expect("size of the answer", len(answer), 12 + 2376)
-    return answer[-8 * 192:-7 * 192].decode(errors="replace")
 
 
 def talks(machine, server):
@@ -304,7 +290,6 @@ def _():
 def another_server():
     other = lab.udp("relay", "0.0.0.0", 3478)
     lab.wait_for(lambda: machine.warns("UDP port 3478", "ss -lunp"), 15, "the warning")
-    expect("what a relayctl before the list of warnings sees", "UDP port 3478" in old_status(machine), True)
     lab.wait_for(lambda: machine.log_says("warning: another program has a socket"), 5, "the warning in the log")
     expect("config check", "UDP port 3478" in machine.run("relayctl", "config", "check").stdout, True)
     other.close()

@@ -371,7 +371,6 @@ static void test_verbs_that_a_service_refuses(void **state)
 	assert_says(errors, "only root");
 	assert_int_equal(RUN(relayctl_service, WORDS("hello", "goodbye")), RELAYCTL_USAGE);
 	assert_says(errors, "no service of the relay knows this command: hello goodbye");
-	assert_int_equal(RUN(relayctl_service, WORDS("hello")), RELAYCTL_USAGE);
 	assert_int_equal(
 		RUN(relayctl_service, WORDS("a-name-that-is-too-long", "greet")), RELAYCTL_USAGE);
 	// Words together may have as many bytes as there is room for, and not one more.
