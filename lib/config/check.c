@@ -3,7 +3,12 @@
 
 #include "lib/config/parser.h"
 
+#include "lib/log/advice.h"
 #include "lib/wire/stun_ports.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <unistd.h>
 
 static void check_dataplane(struct config_parser *parser)
 {
@@ -155,6 +160,19 @@ static bool sets_key_of_registration(const struct config_parser *parser)
 	return false;
 }
 
+// blindrelay-node marks a volume that may have native clients, because it must not change the
+// operator's file. The daemons' sandbox allows open(), but not access().
+static bool volume_keeps_native_clients(const struct config *config)
+{
+	char path[CONFIG_PATH_SIZE + sizeof("/native-kept")];
+
+	snprintf(path, sizeof(path), "%s/native-kept", config->node.state);
+	const int fd = advice_in_container() ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+	if (fd >= 0)
+		close(fd);
+	return fd >= 0;
+}
+
 // The native protocol relays without TURN's credentials, so the file has to ask for it. A STUN
 // server relays only with `enabled = yes`.
 static void derive_registration(struct config_parser *parser)
@@ -165,7 +183,8 @@ static void derive_registration(struct config_parser *parser)
 		return;
 	config->registration.enabled =
 		config->turn.auth == CONFIG_AUTH_OPEN || sets_key_of_registration(parser) ||
-		config->federation.mode != CONFIG_FEDERATION_OFF || config->services.enabled;
+		config->federation.mode != CONFIG_FEDERATION_OFF || config->services.enabled ||
+		volume_keeps_native_clients(config);
 	config->notes.native_unasked = !config->registration.enabled;
 }
 

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """The container's command as an ordinary user on a read-only root. tests/packages/ runs the real image."""
+import contextlib
 import http.client
 import json
 import os
@@ -9,13 +10,15 @@ import signal
 import subprocess
 
 import lab
+import native
+import native_lab
 from fixtures.local_relay import FOLDER, run
 from lab import check, expect, wait_for
 from turn_client import Client
 
 run("ip link add r0 up type veth peer name c0 && ip link set c0 up && ip address add 11.0.0.1/24 dev r0", who=[])
 ROOT = FOLDER / "root"
-run(f"""set -e; umask 022; mkdir {ROOT}; cd {ROOT}; mkdir -p usr opt dev proc sys etc var/lib run/blindrelay
+run(f"""set -e; umask 022; mkdir {ROOT}; cd {ROOT}; mkdir -p usr opt blocks dev proc sys etc var/lib run/blindrelay
     ln -s usr/{{bin,lib,lib64}} .; install -d -m 770 state/{{config,relay,store}}; ln -s /state/config etc/blindrelay
     ln -s /state/relay var/lib/blindrelay; ln -s /state/store var/lib/blindrelay-store""", who=[])
 MOUNTS = f"""mount --bind {ROOT} {ROOT}; cd {ROOT}; for i in usr dev proc sys; do mount --rbind /$i $i; done
@@ -26,9 +29,9 @@ USER = ["setpriv", "--reuid=4321", "--clear-groups", "--bounding-set=-all", "--n
 
 
 class Container:
-    def __init__(self, drain, log=None, node=""):
+    def __init__(self, drain, log=None, node="", command=("blindrelay-node", "container")):
         self.process = subprocess.Popen(["unshare", "--mount", "sh", "-ec", MOUNTS, "-", *USER, f"DRAIN={drain}", f"NODE={node}",
-                                         "blindrelay-node", "container"], stdout=log, stderr=log)
+                                         *command], stdout=log, stderr=log)
 
     def ask(self, *words):
         assert self.process.poll() is None, "the container has ended"
@@ -71,20 +74,48 @@ def _():
     expect("the exit status with another value", Container(0, node="true").process.wait(30), 1)
 
 
-@check("with a volume of release 0.5, it starts only if the operator's own file decides on native clients")
-def _():
-    config, automatic, log = ROOT / "state/config/blindrelay.conf", ROOT / "state/config/automatic", FOLDER / "log"
+def registers():
+    client = native.Client(lab.udp(None, "11.0.0.1"), ("11.0.0.1", 3478))
+    return native_lab.kind_of(client.register()) == "REGISTERED"
+
+
+@contextlib.contextmanager
+def volume_of_release_0_5():
+    """Gives the operator's own file, which does not decide on native clients."""
+    config, automatic = ROOT / "state/config/blindrelay.conf", ROOT / "state/config/automatic"
     plain = config.read_text()
     automatic.rename(FOLDER / "automatic")
     (ROOT / "state/relay/native-checked").unlink()
-    with log.open("w") as file:
-        expect("the exit status", Container(0, file).process.wait(30), 1)
-    expect("the message and the file", ("section [registration]" in log.read_text(), config.read_text()), (True, plain))
-    config.write_text(plain + "[registration]\nenabled = yes\n")
-    with Container(0) as relay:
-        expect("the native protocol", json.loads(relay.ask("-j", "status"))["registration"]["enabled"], True)
+    yield config
     config.write_text(plain)
     (FOLDER / "automatic").rename(automatic)
+
+
+@check("with a volume of release 0.5, it serves both protocols until the operator's own file decides")
+def _():
+    log = FOLDER / "log"
+    with volume_of_release_0_5() as config:
+        plain = config.read_text()
+        for start in "first", "second":
+            with log.open("w") as file, Container(0, file) as relay:
+                expect("the reload", "refused" in relay.ask("reload"), False)
+                shown = json.loads(relay.ask("-j", "config", "show"))["registration"]["enabled"]
+                expect(f"the {start} start", (relay.client().allocate().code, registers(), shown), (0, True, "yes"))
+            expect("the message and the file", ("[registration] enabled" in log.read_text(), config.read_text()), (True, plain))
+        for text in plain + "[registration]\nenabled = no\n", plain:
+            config.write_text(text)
+            with Container(0) as relay:
+                expect("the native protocol", json.loads(relay.ask("-j", "status"))["registration"]["enabled"], False)
+
+
+@check("with such a volume, the chart's pod serves both protocols, too")
+def _():
+    run(f"cd {ROOT}; cp '{lab.ROOT}'/scripts/packaging/helm/{{configure,serve}} blocks; : >blocks/blocks.conf; chmod a+r blocks/*",
+        who=[])
+    values = ["ADDRESSES=none", "NODE_ADDRESS=10.0.0.1", f"CONFIG=[turn]\nauth = rest\nsecret = {'s' * 32}\n[front]\nenabled = yes\n"
+              "port = 5349"]
+    with volume_of_release_0_5(), Container(0, command=[*values, "sh", "-ec", "bash /blocks/configure; exec bash /blocks/serve"]) as pod:
+        expect("TURN and the native protocol", (pod.client().allocate().code, registers()), (0, True))
 
 
 @check("it serves on the socket port, and SIGTERM waits for the last call")
