@@ -113,22 +113,6 @@ enum clock_verdict clocks_judge(struct clocks *clocks, uint32_t now_s, uint64_t 
 
 // ---- the object ----
 
-// Returns the key under which a machine repeats its entry. Release 0.5 splits no object unless each
-// entry has this copy.
-static const char *copy_key(const char *id, char out[static TRANSACTION_KEY_SIZE])
-{
-	snprintf(out, TRANSACTION_KEY_SIZE, "~%.*s", CLOCKS_ID_SIZE - 1, id);
-	return out;
-}
-
-static void set_entry(
-	struct transaction *transaction, const char *id, const void *entry, size_t size)
-{
-	char key[TRANSACTION_KEY_SIZE];
-	transaction_set(transaction, id, entry, size);
-	transaction_set(transaction, copy_key(id, key), entry, size);
-}
-
 static void note_silence(const struct clocks *clocks, struct clock_member *member)
 {
 	member->is_unheard = true;
@@ -173,11 +157,11 @@ static void take_entries(struct clocks *clocks, const struct transaction *transa
 static void set_entries(const struct clocks *clocks, struct transaction *first,
 	struct transaction *spare, bool forgets)
 {
-	set_entry(first, clocks->id, &clocks->own, sizeof(clocks->own));
+	transaction_set(first, clocks->id, &clocks->own, sizeof(clocks->own));
 	for (unsigned i = 0; i < clocks->count && forgets; i++)
 		if (clocks->others[i].silent >= FORGET_BEATS &&
 			!follows(clocks->own.time, clocks->others[i].entry.trusted, DAY_S))
-			set_entry(first, clocks->others[i].id, NULL, 0);
+			transaction_set(first, clocks->others[i].id, NULL, 0);
 	for (unsigned i = 0; i < spare->count && !clocks->uses_spare; i++)
 		if (transaction_value(first, spare->keys[i].key).size == 0)
 			transaction_set(spare, spare->keys[i].key, NULL, 0);
@@ -189,7 +173,7 @@ int clocks_exchange(struct clocks *clocks, struct pool *pool, uint32_t epochs)
 	struct transaction transactions[2], *first = &transactions[0], *spare = &transactions[1];
 	enum clock_verdict verdict = CLOCK_COMPARES;
 	transaction_begin(first, CLOCKS_OBJECT);
-	transaction_scan(first, "", 2 * CLOCKS_MAX);
+	transaction_scan(first, "", CLOCKS_MAX);
 	transaction_begin(spare, SPARE CLOCKS_OBJECT);
 	transaction_scan(spare, "", CLOCKS_MAX);
 	transactions_read(pool, transactions, 2);
