@@ -159,7 +159,7 @@
 	X(room_budget, "a member of a room exceeded its fixed rate", "that member's client has to send less") \
 	X(socket_receive, "the receive buffer of one of the relay's UDP sockets was full", \
 		"set the sysctl net.core.rmem_max to 4194304 and restart relay-dataplane; if this continues, add workers") \
-	X(socket_send, "the kernel refused to send a datagram from one of the relay's UDP sockets", \
+	X(socket_send, "one of the relay's UDP sockets could not send a datagram", \
 		"check the firewall's rules for outgoing packets, and that the machine has its listen addresses") \
 	X(to_blocked, "a packet was meant for a blocked address", \
 		"\"relayctl guard\" lists the rules, and \"relayctl guard allow PREFIX\" makes an exception")
