@@ -30,6 +30,9 @@ enum {
 
 #define LABEL "Blindrelay message 1"
 
+// The whole answer of a relaycall without the hybrid handshake.
+constexpr uint8_t OUTDATED_ANSWER = 1;
+
 // Binds both identities to their delivery keys, and to the invitation.
 struct prologue {
 	char label[sizeof(LABEL)];
@@ -177,7 +180,9 @@ static void begin_repeating(struct live *live, enum live_state state, struct end
 void live_opened(struct live *live, const uint8_t *answer, size_t size, struct endpoint_time now)
 {
 	if (size < sizeof(LIVE_ANSWER) || memcmp(answer, LIVE_ANSWER, sizeof(LIVE_ANSWER)) != 0) {
-		if (live->config.hybrid_only)
+		if (size == 1 && answer[0] == OUTDATED_ANSWER)
+			live->state = LIVE_OUTDATED;
+		else if (live->config.hybrid_only)
 			live->state = LIVE_NOT_HYBRID;
 		else
 			begin_sending(live, now);

@@ -9,7 +9,7 @@
 // 4. The receiver gets the callback `offered`, and calls live_take or live_decline.
 // 5. The content is transferred (transfer.h).
 //
-// If the peer does not support the hybrid handshake, the transfer runs without the hybrid session's
+// If the peer is a program that uses transfer.h, the transfer runs without the hybrid session's
 // encryption. The caller decides whether that is allowed. The module does no I/O, and one thread
 // uses it. Callbacks must not call live_free.
 #pragma once
@@ -40,8 +40,9 @@ enum live_state {
 	LIVE_WRONG_IDENTITY,
 	// hybrid_only is set, but the receiver does not support the hybrid handshake.
 	LIVE_NOT_HYBRID,
-	LIVE_SILENT, // the receiver has left the handshake unanswered for a minute
-	LIVE_FAILED, // no memory, or a file that is too large
+	LIVE_OUTDATED, // the receiver is a relaycall from before the hybrid handshake
+	LIVE_SILENT,   // the receiver has left the handshake unanswered for a minute
+	LIVE_FAILED,   // no memory, or a file that is too large
 };
 
 struct live_config {

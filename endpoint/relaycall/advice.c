@@ -36,7 +36,7 @@ static const struct {
 		"\"shown\", run:\n"
 		"  relaycall contacts accept {name|shell} CARD"},
 	{"REFUSED_CLASSICAL", "{what}: ask the sender to use send --post-quantum"},
-	{"REFUSED_DOWNGRADE", "{what}: if the contact confirms using an older program, run "
+	{"REFUSED_DOWNGRADE", "{what}: if the contact confirms using endpoint_transfer(3), run "
 			      "relaycall contacts accept NAME CARD"},
 	{"WRONG_RELAY_KEY", "{what} (if your own relay has a new key, ask its operator for it, and "
 			    "run relaycall id --relay-key KEY)"},
@@ -91,8 +91,7 @@ static const struct {
 	{"DECLINED_SIZE", "{what}: the file is larger than the contact's --limit allows"},
 	{"DECLINED_OR_UNSAVED", "{what}: the contact's relaycall listen shows the reason"},
 	{"UNSAVED_OR_DUPLICATE", "{what}: ask the contact what relaycall listen shows"},
-	{"NOT_POST_QUANTUM", "{what}: ask the contact to upgrade, or use --later"},
-	{"DOWNGRADE", "{what}: if the contact confirms using an older program, run relaycall "
+	{"DOWNGRADE", "{what}: if the contact confirms using endpoint_transfer(3), run relaycall "
 		      "contacts accept NAME CARD"},
 	{"NO_FOLDER", "no folder is set for received files (--dir FOLDER)"},
 	{"FETCH_NEEDS_FOLDER", "fetch it with relaycall mail --dir FOLDER"},

@@ -37,18 +37,15 @@ static void print_progress(struct send_run *s, const struct br_event *event)
 static void print_sent(const struct br_event *event)
 {
 	const char *file = br_event_text(event, "file"), *hash = br_event_text(event, "blake3");
-	const char *quote = file != NULL ? "\"" : "", *advice = "ask the contact to upgrade";
+	const char *quote = file != NULL ? "\"" : "";
 	const long long size = br_event_number(event, "bytes");
 	json_t *fields = output_fields(event);
 	const double seconds = json_number_value(json_object_get(fields, "seconds"));
 
 	json_decref(fields);
-	if (hash == NULL)
-		advice = "to get both protections, leave out --by-address";
 	if (br_event_number(event, "post_quantum") == 0)
-		relaycall_fail(0,
-			"this message is not post-quantum, and no identity was checked: %s",
-			advice);
+		relaycall_fail(0, "this message is not post-quantum, and no identity was checked: "
+				  "add --post-quantum to demand both");
 	if (br_event_type(event) == BR_SENT)
 		output_line("sent a text, %lld bytes; delivery is not confirmed with --by-address",
 			size);

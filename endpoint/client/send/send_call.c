@@ -208,9 +208,11 @@ static void look_after(struct attempt *s)
 		fail(s, BR_PEER, "forged", REASON(WRONG_IDENTITY));
 		break;
 	case LIVE_NOT_HYBRID:
+	case LIVE_OUTDATED:
 		fail(s, BR_PEER, "not post-quantum",
-			s->session.op->settings.post_quantum ? REASON(NOT_POST_QUANTUM)
-							     : REASON(DOWNGRADE));
+			status.state == LIVE_OUTDATED || s->session.op->settings.post_quantum
+				? REASON(NOT_POST_QUANTUM)
+				: REASON(DOWNGRADE));
 		break;
 	case LIVE_SILENT:
 		fail(s, BR_PEER, "silent", REASON(CONTACT_SILENT));

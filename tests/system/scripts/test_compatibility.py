@@ -7,6 +7,7 @@ And the examples, as an application developer builds them with the installed fil
 
     alice, programs of old releases --- relay of this build --- bob, relaycall of this build
 """
+import contextlib
 import json
 import os
 import pathlib
@@ -141,31 +142,46 @@ def note_runs():
     expect("note to listen --post-quantum", (done.returncode, "unwanted" in (DIR / "dora.log").read_text()), (1, False))
 
 
+@contextlib.contextmanager
+def manual_receives(language, acceptance="NULL, 0"):
+    """Runs the program of endpoint_transfer(3), which writes to the file `came`. Yields a function that sends to it."""
+    page = run("groff", "-mdoc", "-Tascii", "-P-cbou", INSTALLED / "share/man/man3/endpoint_transfer_receive.3")
+    text = "#include" + page.split("\nEXAMPLES")[1].split("#include", 1)[1].split("\nSEE ALSO")[0] + "\n"
+    (DIR / "manual.c").write_text(text.replace("accept(core, call, NULL, 0", f"accept(core, call, {acceptance}"))
+    run("clang-22", "-x", language, "-Wall", "-Werror", "-o", DIR / "manual", DIR / "manual.c", *installed_flags())
+    program = start("peer", "manual.log", "sh", "-c", 'exec "$0" "$1" >"$2"', DIR / "manual", lab.RELAY4, DIR / "came",
+                    env=dict(os.environ, LD_LIBRARY_PATH=str(INSTALLED / "lib")))
+    try:
+        card = said("manual.log", "blindrelay:")
+        yield lambda *what: lab.run_in("client", lab.LAB_BIN + "/relaycall", "--identity", DIR / "fritz", "send", card, *what,
+                                       timeout=90)
+    finally:
+        program.kill()
+        program.wait()
+
+
 @check("the program of endpoint_transfer(3), as C and as C++, takes what relaycall sends")
 def manual_runs():
-    page = run("groff", "-mdoc", "-Tascii", "-P-cbou", INSTALLED / "share/man/man3/endpoint_transfer_receive.3")
-    source = DIR / "manual.c"
-    source.write_text("#include" + page.split("\nEXAMPLES")[1].split("#include", 1)[1].split("\nSEE ALSO")[0] + "\n")
     film = DIR / "film"
     film.write_bytes(os.urandom(1_100_000))  # large enough to try the direct way first
     for language in "c", "c++":
-        run("clang-22", "-x", language, "-Wall", "-Werror", "-o", DIR / "manual", source, *installed_flags())
-        program = start("peer", "manual.log", "sh", "-c", 'exec "$0" "$1" >"$2"', DIR / "manual", lab.RELAY4, DIR / "came",
-                        env=dict(os.environ, LD_LIBRARY_PATH=str(INSTALLED / "lib")))
-        try:
-            card = said("manual.log", "blindrelay:")
-            for what in ("--text", "hello"), (film,):
-                done = lab.run_in("client", lab.LAB_BIN + "/relaycall", "--identity", DIR / "fritz", "send", card, *what,
-                                  "--now", timeout=90)
+        with manual_receives(language) as send:
+            for what in ("--text", "hello", "--now"), (film, "--now"):
+                done = send(*what)
                 expect(f"send to the program in {language}: {done.stderr}", done.returncode, 0)
                 assert "is not post-quantum" in done.stderr, done.stderr
-            done = lab.run_in("client", lab.LAB_BIN + "/relaycall", "--identity", DIR / "fritz", "send", card, "--text", "no",
-                              "--now", "--post-quantum", timeout=90)
+            done = send("--text", "no", "--now", "--post-quantum")
             assert done.returncode == 4 and "got no content" in done.stderr, done.stderr
-        finally:
-            program.kill()
-            program.wait()
         assert (DIR / "came").read_bytes() == b"hello" + film.read_bytes(), f"the program in {language} wrote something else"
+
+
+@check("a listener that accepts as relaycall 0.1 and 0.2 do gets nothing, and send asks for an upgrade")
+def outdated_listener():
+    with manual_receives("c", r'"\1", 1') as send:
+        for what in ["--text", "secret"], [DIR / "manual.c"]:
+            done = send(*what)
+            assert done.returncode == 4 and "ask the contact to upgrade" in done.stderr, (done.returncode, done.stderr)
+    expect("what has arrived", (DIR / "came").read_bytes(), b"")
 
 
 @check("the example that calls a person hears the voice of relaycall answer")
