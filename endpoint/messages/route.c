@@ -32,7 +32,8 @@ static bool fits(const struct route_message *m, uint64_t most)
 	return m->is_text && m->size + (m->has_thread ? THREADED_OVERHEAD : 0) <= most;
 }
 
-// A datagram without a thread has X25519 alone.
+// A datagram without a thread has X25519 alone. It serves programs that wait for
+// endpoint_read_text, because a card does not show whether its owner is such a program.
 static bool goes_as_datagram(const struct route_message *m)
 {
 	const bool hidden = !allows(m, EXPOSURE_OWN_RELAY);
@@ -40,7 +41,7 @@ static bool goes_as_datagram(const struct route_message *m)
 	// A short hidden text is always confirmed, by a box or a session.
 	if ((m->flags & BR_BY_ADDRESS) == 0 || (hidden && m->size <= HIDDEN_TEXT_MAX))
 		return false;
-	return (m->has_thread || !m->hybrid_only) &&
+	return (m->has_thread || (!m->hybrid_only && !hidden)) &&
 	       fits(m, hidden ? ROUTE_CELL_TEXT_MAX : ENDPOINT_TEXT_MAX);
 }
 

@@ -166,9 +166,10 @@ def manual_runs():
     film.write_bytes(os.urandom(1_100_000))  # large enough to try the direct way first
     for language in "c", "c++":
         with manual_receives(language) as send:
-            for what in ("--text", "hello", "--now"), (film, "--now"):
+            for what in ("--text", "he", "--by-address"), ("--text", "llo", "--now"), (film, "--now"):
                 done = send(*what)
                 expect(f"send to the program in {language}: {done.stderr}", done.returncode, 0)
+                expect("a datagram", "is not confirmed" in done.stdout, "--by-address" in what)
                 assert "is not post-quantum" in done.stderr, done.stderr
             done = send("--text", "no", "--now", "--post-quantum")
             assert done.returncode == 4 and "got no content" in done.stderr, done.stderr

@@ -32,7 +32,8 @@ static void a_thread_and_the_size_decide(void **state)
 		{BR_BY_ADDRESS, 987, true, true, ROUTE_RELAY, true},
 		{BR_BY_ADDRESS, 988, true, true, ROUTE_RELAY, false},
 		{BOTH, 1, true, true, ROUTE_BOX, false},
-		{BOTH, 550, false, false, ROUTE_CIRCUIT, false},
+		{BOTH, 550, true, true, ROUTE_CIRCUIT, false},
+		{BOTH, 551, false, false, ROUTE_CIRCUIT, false},
 		{BOTH, 802, true, true, ROUTE_CIRCUIT, true},
 		{BOTH, 803, true, true, ROUTE_CIRCUIT, false},
 	};
