@@ -100,21 +100,21 @@ static void on_box(void *context, enum hidden_boxes_event event)
 
 // ---- one box ----
 
-static bool seal(const struct flow *f, const struct endpoint_peer *to, const uint8_t *message,
-	size_t size, struct sealed *out)
+static bool seal(const struct flow *f, const struct endpoint_peer *to,
+	const uint8_t message[static THREADED_BOX_SIZE], struct sealed *out)
 {
-	return endpoint_seal_message(f->relay->core, to, message, size, endpoint_driver_now(),
-		       out->address, out->payload) == 0;
+	return endpoint_seal_message(f->relay->core, to, message, THREADED_BOX_SIZE,
+		       endpoint_driver_now(), out->address, out->payload) == 0;
 }
 
 static bool send_to(const struct flow *f, const struct endpoint_peer *to,
-	const struct box_relay *relay, const uint8_t *message, size_t size)
+	const struct box_relay *relay, const uint8_t message[static THREADED_BOX_SIZE])
 {
 	struct sealed sealed;
 
-	return seal(f, to, message, size, &sealed) &&
+	return seal(f, to, message, &sealed) &&
 	       hidden_boxes_send(box_way_boxes(f->way), relay, sealed.address, sealed.payload,
-		       size + SEALED_MESSAGE_OVERHEAD, host_now_ms()) == 0;
+		       BOX_PAYLOAD_MAX, host_now_ms()) == 0;
 }
 
 static bool send_chaff(const struct flow *f, bool loop, uint8_t hold_s)
@@ -122,7 +122,7 @@ static bool send_chaff(const struct flow *f, bool loop, uint8_t hold_s)
 	struct hidden_boxes *boxes = box_way_boxes(f->way);
 	struct sealed sealed;
 
-	if (!seal(f, &f->cover->session->op->self.peer, chaff, sizeof(chaff), &sealed))
+	if (!seal(f, &f->cover->session->op->self.peer, chaff, &sealed))
 		return false;
 	return (loop ? hidden_boxes_loop(
 			       boxes, sealed.address, sealed.payload, hold_s, host_now_ms())
@@ -136,7 +136,7 @@ static bool send_receipt(const struct flow *f)
 
 	if (!receipts_take(receipts, &receipt))
 		return false;
-	receipts->unsent = !send_to(f, &receipt.to, &receipt.relay, receipt.message, receipt.size);
+	receipts->unsent = !send_to(f, &receipt.to, &receipt.relay, receipt.message);
 	return !receipts->unsent;
 }
 
@@ -156,7 +156,7 @@ static bool send_text(const struct flow *f, struct cover_text *text, const struc
 		const uint8_t *key =
 			request->relays[(text->tries + i) % ENDPOINT_CONTACT_RELAYS_MAX];
 		if (!cover_relays_find(&f->cover->relays, boxes, key, host_now_ms(), &relay) ||
-			!send_to(f, &request->to, &relay, message, sizeof(message)))
+			!send_to(f, &request->to, &relay, message))
 			continue;
 		text->tries++;
 		reply.count = (uint8_t)hidden_boxes_path(boxes, reply.names, &near);

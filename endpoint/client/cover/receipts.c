@@ -16,9 +16,9 @@ static bool send_one(struct receipts *receipts, const struct receipt *receipt)
 	const struct endpoint_time now = endpoint_driver_now();
 
 	return endpoint_seal_message(receipts->own->core, &receipt->to, receipt->message,
-		       receipt->size, now, address, sealed) == 0 &&
+		       sizeof(receipt->message), now, address, sealed) == 0 &&
 	       hidden_boxes_send(box_way_boxes(receipts->way), &receipt->relay, address, sealed,
-		       receipt->size + SEALED_MESSAGE_OVERHEAD, now.monotonic_ms) == 0;
+		       sizeof(sealed), now.monotonic_ms) == 0;
 }
 
 bool receipts_take(struct receipts *receipts, struct receipt *out)

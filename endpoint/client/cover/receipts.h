@@ -15,7 +15,6 @@ struct receipt {
 	struct endpoint_peer to;
 	struct box_relay relay;
 	uint8_t message[THREADED_BOX_SIZE];
-	size_t size;
 };
 
 // Zeros: none has come.

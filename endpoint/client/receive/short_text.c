@@ -43,7 +43,7 @@ static bool open_threaded(struct operation *op, const struct threads *threads, s
 
 static struct receipt make_receipt(struct opened *m, const struct hidden_text *box)
 {
-	struct receipt receipt = {.to = *m->from, .relay = box->relay, .size = THREADED_BOX_SIZE};
+	struct receipt receipt = {.to = *m->from, .relay = box->relay};
 
 	hidden_receipt_build(m->plain.content, box->id);
 	m->plain.size = HIDDEN_RECEIPT_SIZE;
@@ -56,14 +56,20 @@ static enum short_text take(
 {
 	struct operation *op = relay->session->op;
 	struct hidden_text box = {0};
-	const bool by_box = m->thread != NULL && hidden_text_parse(m->content, m->size, &box);
+	const bool by_box = hidden_text_parse(m->content, m->size, &box);
 	const int length =
 		by_box ? (int)box.size : endpoint_read_text(m->content, m->size, m->text);
 	const struct arrival_from from = {.delivery_key = m->from->delivery_key,
 		.identity_key = m->thread != NULL ? m->thread->identity_key : NULL,
 		.id = m->plain.id,
 		.live = true};
+	char name[ARRIVAL_NAME_SIZE];
 
+	if (by_box && m->thread == nullptr) {
+		if (admission_of_invitation(op, m->from))
+			operation_warn(op, REASON(SENDER_TOO_OLD, arrival_name(op, &from, name)));
+		return SHORT_TEXT_DROPPED;
+	}
 	if (length < 0 || !admission_of_message(op, from.identity_key, m->from))
 		return SHORT_TEXT_DROPPED;
 	if (by_box)

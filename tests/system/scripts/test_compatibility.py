@@ -185,6 +185,18 @@ def outdated_listener():
     expect("what has arrived", (DIR / "came").read_bytes(), b"")
 
 
+@check("a hidden text of relaycall 0.2 is dropped, and listen asks for an upgrade")
+def outdated_box():
+    listening, card = relaycall_waits("gina", "listen")
+    done = lab.run_in("client", build_installed(lab.ROOT / "tests/compat/unwrapped_box.c"), card, timeout=60,
+                      env=dict(os.environ, LD_LIBRARY_PATH=str(INSTALLED / "lib")))
+    expect("the sender", done.returncode, 0)
+    assert "to upgrade" in said("gina.log", "dropped a hidden text from unknown")
+    listening.terminate()
+    listening.wait(60)
+    expect("the text is shown", "secret" in (DIR / "gina.log").read_text(), False)
+
+
 @check("the example that calls a person hears the voice of relaycall answer")
 def voice_runs():
     answering, card = relaycall_waits("emil", "answer", "--auto", "--once", "--in", "tone", "--out", "none")
