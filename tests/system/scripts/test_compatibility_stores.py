@@ -170,7 +170,9 @@ def opens(archive, kind):
         unpack(world, archive)
         world.start(**world.clock).client().close()
         world.new("dave")
-        world.run("dave", "send", "@bobby", "--later", "--text", "by name")  # before bob's fetch could claim it anew
+        # Before bob's fetch could claim the name anew, or replace his prekeys.
+        world.run("dave", "send", "@bobby", "--later", "--text", "by name",
+                  said="to upgrade" if archive.parent.name in ("0.3.0", "0.4.0") else "")
         world.app("await c.send('bob', 'from the app')")
         expect("at the phone", world.texts("phone"), ["at the relay", "by name", "from the app"])
         world.run("carol", "send", "bob", "--later", "--text", "blocked")
