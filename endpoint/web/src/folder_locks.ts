@@ -67,7 +67,7 @@ class Contender {
     for (const other of files.filter(file => !file.includes(this.id))) {
       if (other.startsWith(`${name}_`) && !await this.evict(other, true)) return false;
       if (isNew && other.startsWith(`${SPARE}_`)) await this.evict(other, false);
-      if (isNew && other.startsWith(DRAFTS)) { // release 0.3 removes only the socket of a dead process
+      if (isNew && other.startsWith(DRAFTS)) { // a copy of the store has the drafts, but no sockets
         const id = other.slice(DRAFTS.length);
         if (!files.some(file => file !== other && file.includes(id))) this.removeDrafts(id);
       }
