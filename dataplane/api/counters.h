@@ -19,7 +19,8 @@
 	X(path_challenges) X(paths_moved) X(handles_closed) X(closed_again) X(measured) \
 	X(trunk_cookies) X(trunk_chaff) X(trunk_punts) X(from_relay_packets) X(from_relay_bytes) \
 	X(transit_packets) X(transit_bytes) X(cells_away) X(cells_back) X(cells_opened) X(cells_sealed) X(cells_empty) \
-	X(front_received) X(front_sent) X(room_frames) X(room_copies) X(room_bytes) X(resets_withheld)
+	X(front_received) X(front_sent) X(room_frames) X(room_copies) X(room_bytes) X(resets_withheld) \
+	X(site_forwarded) X(site_searches) X(site_received)
 
 // Datagrams that come or go through the kernel's sockets.
 #define HOST_COUNTERS(X) \

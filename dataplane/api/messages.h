@@ -25,6 +25,7 @@
 #include "dataplane/api/reading_messages.h"
 #include "dataplane/api/routing_messages.h"
 #include "dataplane/api/settings_messages.h"
+#include "dataplane/api/site_messages.h"
 #include "dataplane/api/trunk_messages.h"
 #include "dataplane/api/turn_messages.h"
 
@@ -117,6 +118,8 @@ enum api_type {
 	API_BANDWIDTH_CHARGE = 208, // struct api_bandwidth_bytes, and so is the answer
 	// configuration; control role only
 	API_STUN_SET = 224, // struct api_stun; answered as API_SETTINGS
+	// a site; control role only
+	API_SITE_SET = 272, // struct api_site; answered as API_SETTINGS
 };
 
 struct api_header {
