@@ -8,6 +8,7 @@
 #include "dataplane/server/guard_requests.h"
 #include "dataplane/server/port_fallback.h"
 #include "dataplane/server/ports.h"
+#include "dataplane/server/site_settings.h"
 #include "dataplane/table/client_index.h"
 #include "dataplane/table/guard_rules.h"
 #include "dataplane/table/next_hops.h"
@@ -276,6 +277,7 @@ void dataplane_close(struct dataplane *dataplane)
 	relay_ports_free(dataplane->relay_ports);
 	next_hops_free(dataplane->next_hops);
 	client_index_free(dataplane->client_index);
+	site_settings_close(dataplane);
 	guard_rules_free(dataplane->guard_rules);
 	native_tables_close(dataplane);
 	buffers_free(&dataplane->buffers);

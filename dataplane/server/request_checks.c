@@ -41,6 +41,8 @@ bool request_size_is_right(const struct api_frame *frame)
 		return frame->size == API_EXTERNAL_MAX * sizeof(struct api_external);
 	case API_STUN_SET:
 		return frame->size == sizeof(struct api_stun);
+	case API_SITE_SET:
+		return frame->size == sizeof(struct api_site);
 	case API_PEER_LIST:
 		return frame->size == sizeof(struct api_peer_list);
 	case API_PEER_REVIEW:
@@ -138,5 +140,5 @@ bool request_needs_control(uint32_t type)
 	       (type >= API_SETTINGS && type < API_STEERING) ||
 	       (type >= API_LEASE_SET && type <= API_ROOM_SEAT) ||
 	       (type >= API_MESH_SETTINGS && type <= API_CIRCUIT_END) || type == API_FRONT_SERVE ||
-	       type == API_BANDWIDTH_CHARGE || type == API_STUN_SET;
+	       type == API_BANDWIDTH_CHARGE || type == API_STUN_SET || type == API_SITE_SET;
 }

@@ -8,6 +8,7 @@
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/guard_requests.h"
 #include "dataplane/server/settings.h"
+#include "dataplane/server/site_settings.h"
 #include "dataplane/server/summary.h"
 #include "dataplane/table/next_hops.h"
 #include "lib/host/program_version.h"
@@ -247,6 +248,7 @@ static int settings(struct connection *connection, const struct api_frame *frame
 		struct api_settings settings;
 		struct api_external external[API_EXTERNAL_MAX];
 		struct api_stun stun;
+		struct api_site site;
 		struct api_native_settings native;
 		struct api_mesh_settings mesh;
 		struct api_circuit_settings circuit;
@@ -264,6 +266,9 @@ static int settings(struct connection *connection, const struct api_frame *frame
 		break;
 	case API_STUN_SET:
 		result = settings_stun(dataplane, &in.stun, &from);
+		break;
+	case API_SITE_SET:
+		result = site_settings_set(dataplane, &in.site, &from);
 		break;
 	case API_NATIVE_SETTINGS:
 		result = native_settings_set(dataplane, &in.native, &from);
@@ -391,6 +396,7 @@ int request_execute(struct connection *connection, const struct api_frame *frame
 	case API_SETTINGS:
 	case API_EXTERNAL_SET:
 	case API_STUN_SET:
+	case API_SITE_SET:
 	case API_NATIVE_SETTINGS:
 	case API_MESH_SETTINGS:
 	case API_CIRCUIT_SETTINGS:

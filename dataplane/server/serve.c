@@ -16,6 +16,7 @@
 #include "dataplane/server/ports.h"
 #include "dataplane/server/say.h"
 #include "dataplane/server/settings.h"
+#include "dataplane/server/site_settings.h"
 #include "dataplane/server/socket_port.h"
 #include "dataplane/table/narrow.h"
 #include "lib/host/listener.h"
@@ -416,6 +417,7 @@ bool serve_run(struct serve *serve)
 		work += take_all(serve);
 		end_all(dataplane);
 		settings_tick(dataplane);
+		site_settings_tick(dataplane);
 		front_server_tick(dataplane, dataplane_now_ms());
 		if (dataplane->host)
 			host_tick(dataplane, dataplane_now_ms());

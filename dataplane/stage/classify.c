@@ -11,6 +11,7 @@
 #include "dataplane/table/relay_ports.h"
 #include "lib/wire/headers_plain.h"
 #include "lib/wire/native.h"
+#include "lib/wire/site_datagram.h"
 #include "lib/wire/stun.h"
 #include "lib/wire/stun_ports.h"
 #include "lib/wire/trunk.h"
@@ -117,6 +118,9 @@ static void classify_client(struct pass *pass, unsigned at)
 	else if (payload[0] == CELL_FIRST && circuits_of(worker) != NULL &&
 		 !(pass->server[at] & SERVER_ALTERNATE_PORT))
 		pass_add_cell(pass, at, API_TRUNK_NEW);
+	else if (payload[0] == SITE_DATAGRAM_FIRST && worker->addresses->shared_count > 0 &&
+		 pass->server[at] <= SERVER_INDEX_MASK && !pass->handed)
+		pass_list_add(&pass->site, at);
 	else
 		pass_drop(pass, at, DROP_first_byte_unknown);
 }

@@ -2,18 +2,22 @@
 // Asking the shared index, see elsewhere.h. Off the fast path. Any worker.
 #include "dataplane/stage/elsewhere.h"
 
+#include "dataplane/stage/site_forward.h"
 #include "dataplane/table/client_index.h"
 
 bool elsewhere_hand_off_to(struct pass *pass, unsigned at, const struct client_key *client)
 {
 	struct worker *worker = pass->burst.worker;
 	struct rte_mbuf *mbuf = pass->burst.mbufs[at];
-	uint32_t hash;
+	uint32_t hash = 0;
 	// A front keeps each client at one worker, and the door finds the owner itself.
-	if (worker->client_index == NULL || pass->handed || pass->way != 0)
+	if (pass->handed || pass->way != 0)
 		return false;
-	int owner = client_index_find(worker->client_index, client, &hash);
-	if (owner < 0 || owner == worker->id)
+	int owner =
+		worker->client_index ? client_index_find(worker->client_index, client, &hash) : -1;
+	if (owner < 0)
+		return site_forward(pass, at, client);
+	if (owner == worker->id)
 		return false;
 	((struct packet_private *)rte_mbuf_to_priv(mbuf))->flow = hash;
 	worker->stats.event[EVENT_client_elsewhere]++;

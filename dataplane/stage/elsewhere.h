@@ -4,8 +4,8 @@
 
 #include "dataplane/stage/pass.h"
 
-// True: another worker has it and was handed the packet. False: nobody has, or it was handed over
-// already; the packet is still the caller's.
+// True: another worker has it and was handed the packet, or site_forward has taken the packet.
+// False: nobody has, or it was handed over already; the packet is still the caller's.
 bool elsewhere_hand_off(struct pass *pass, unsigned at);
 
 // The same for a packet that is about a client, not from it.

@@ -71,6 +71,7 @@ struct pass {
 	struct mappings_wanted unbound; // peers' datagrams without a live channel, with their keys
 	struct pass_list room;          // data of members, within by_handle and from_far
 	uint32_t room_place[BURST_MAX]; // their struct room_place
+	struct pass_list site;          // from the site's other machines (stage/site_forward.h)
 };
 
 // An empty one. port: that the burst came from.

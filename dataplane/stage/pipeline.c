@@ -10,6 +10,7 @@
 #include "dataplane/stage/originate.h"
 #include "dataplane/stage/pass.h"
 #include "dataplane/stage/relay.h"
+#include "dataplane/stage/site_forward.h"
 #include "dataplane/stage/trunk.h"
 #include "dataplane/table/byte_budget.h"
 #include "dataplane/table/cached_channels.h"
@@ -48,7 +49,7 @@ void pass_begin(struct pass *pass, struct worker *worker, uint16_t port, uint64_
 	pass->trunk.count = pass->transit.count = 0;
 	pass->from_relay.count = pass->from_far.count = 0;
 	pass->to_relay.count = pass->seal.count = 0;
-	pass->cell.count = pass->datagram.count = 0;
+	pass->cell.count = pass->datagram.count = pass->site.count = 0;
 	pass->out_count = pass->hairpin_count = 0;
 	pass->handed = pass->from_host = false;
 	pass->way = 0;
@@ -291,6 +292,14 @@ static uint64_t clients_side(struct pass *pass, uint64_t start)
 	return native_side(pass, start);
 }
 
+// Runs the packets that other machines of the site have forwarded. They bring no further ones.
+static __attribute__((noinline)) void site_run(struct pass *pass)
+{
+	struct rte_mbuf *frames[BURST_MAX];
+	const unsigned count = site_receive(pass, frames);
+	pipeline_handed(pass->burst.worker, frames, (uint16_t)count, pass->burst.now);
+}
+
 static void burst_run(
 	struct worker *worker, uint16_t port, struct rte_mbuf **mbufs, unsigned count, uint64_t now)
 {
@@ -304,6 +313,8 @@ static void burst_run(
 	peers_and_transmit(&pass, true, start);
 	if (pass.hairpin_count)
 		hairpin_run(worker, pass.hairpin, pass.hairpin_count, now);
+	if (pass.site.count)
+		site_run(&pass);
 }
 
 void pipeline_run(
@@ -333,6 +344,8 @@ static __attribute__((noinline)) void aside_run(
 	peers_and_transmit(&pass, true, start);
 	if (pass.hairpin_count)
 		hairpin_run(worker, pass.hairpin, pass.hairpin_count, now);
+	if (pass.site.count)
+		site_run(&pass);
 }
 
 // From workers without a sequence space in the trunk that it is for.

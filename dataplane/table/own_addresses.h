@@ -6,6 +6,7 @@
 
 #include "dataplane/table/mappings.h"
 #include "dataplane/table/relay_ports.h"
+#include "dataplane/table/site_clients.h"
 #include "lib/wire/stun_ports.h"
 
 #include <errno.h>
@@ -15,7 +16,7 @@ enum { OWN_ADDRESS_NONE = 0xFF, OWN_HASH_BITS = 10 };
 
 // What all workers know of the node's addresses. It is a part of their settings
 // (stage/worker_settings.h), so it never changes while a worker reads it. Only the relayed ports,
-// channel_last, the external addresses and the switches of STUN ever differ.
+// channel_last, the external addresses, the switches of STUN and the site's machines ever differ.
 struct node_addresses {
 	struct net_address listen[16];
 	unsigned listen_count;
@@ -35,6 +36,7 @@ struct node_addresses {
 	// faster.
 	uint8_t search_from[1 << OWN_HASH_BITS];
 	bool no_stun_by_udp, no_stun_by_front; // struct api_stun
+	struct site_machines site;
 };
 
 static inline __attribute__((always_inline)) uint64_t own_address_hash(

@@ -84,7 +84,7 @@ static void messages_of_clients(void **state)
 		m[0] = (uint8_t)first;
 		if (first >= 64 && first <= 79)
 			expect_message(m, 4, STEER_TAKE_CLIENT, DROP_no_channel, "channel");
-		else if (first >= 4 && first <= 8)
+		else if (first >= 4 && first <= 9)
 			expect_message(m, 32, STEER_TAKE_CLIENT,
 				first <= 6 ? DROP_native_off : DROP_first_byte_unknown, "reserved");
 		else if (first > 3)

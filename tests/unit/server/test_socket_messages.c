@@ -213,6 +213,7 @@ static const struct {
 	{API_CIRCUIT_SETTINGS, sizeof(struct api_circuit_settings)},
 	{API_CIRCUIT_SET, sizeof(struct api_circuit_set)},
 	{API_CIRCUIT_END, sizeof(struct api_circuit_name)},
+	{API_SITE_SET, sizeof(struct api_site)},
 };
 
 // A payload that is plausible for every type, so that only the size is wrong.
