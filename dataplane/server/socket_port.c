@@ -4,6 +4,7 @@
 
 #include "dataplane/port/kernel_socket.h"
 #include "dataplane/server/host.h"
+#include "dataplane/server/site_settings.h"
 #include "dataplane/table/next_hops.h"
 #include "dataplane/worker/sockets.h"
 #include "lib/host/descriptor_limit.h"
@@ -101,6 +102,7 @@ int socket_port_open(struct dataplane *dataplane, char error[static SOCKET_ERROR
 			if (result)
 				return explain(&at, result, error);
 		}
+	site_settings_prepare_sockets(dataplane);
 	fixed_descriptors = descriptor_lowest_free();
 	return 0;
 }
