@@ -374,6 +374,9 @@ void turn_core_punt(struct turn_core *core, const struct api_punt *punt, const u
 {
 	struct stun_message message;
 	nonce_keys_advance(&core->authentication.nonces, now_ms);
+	if (core->output.site_secret)
+		nonce_keys_advance_site(&core->authentication.nonces,
+			core->output.site_secret(core->output.context), wall_s);
 	if (stun_parse(payload, punt->length, &message) != 0) {
 		turn_count(core, TURN_COUNTER_malformed);
 		return;
@@ -477,7 +480,7 @@ uint64_t turn_core_tick(struct turn_core *core, uint64_t now_ms)
 		next = core->next_rest_step_ms;
 	if (core->reservations.next_expiry_ms < next)
 		next = core->reservations.next_expiry_ms;
-	uint64_t rotation = core->authentication.nonces.made_ms + NONCE_LIFETIME_MS;
+	uint64_t rotation = (core->authentication.nonces.own.hour + 1) * NONCE_LIFETIME_MS;
 	if (rotation < next)
 		next = rotation;
 	uint64_t note = turn_counters_note(core, now_ms);
