@@ -57,17 +57,21 @@ static bool read_digits(const uint8_t *text, unsigned count, uint32_t *value)
 void nonce_keys_init(struct nonce_keys *keys)
 {
 	*keys = (struct nonce_keys){0};
-	randombytes_buf(keys->secret, sizeof(keys->secret));
+	randombytes_buf(keys->own.secret, sizeof(keys->own.secret));
+}
+
+static void derive(struct nonce_signer *signer, const uint8_t secret[static 32])
+{
+	static const uint8_t purpose[] = "nonces of TURN";
+	crypto_generichash(
+		signer->secret, sizeof(signer->secret), purpose, sizeof(purpose), secret, 32);
+	signer->started = false;
 }
 
 void nonce_keys_share(struct nonce_keys *keys, const uint8_t secret[static 32])
 {
-	static const uint8_t purpose[] = "nonces of TURN";
-	if (sodium_is_zero(secret, 32))
-		return;
-	crypto_generichash(
-		keys->secret, sizeof(keys->secret), purpose, sizeof(purpose), secret, 32);
-	keys->started = false;
+	if (!sodium_is_zero(secret, 32))
+		derive(&keys->own, secret);
 }
 
 void nonce_keys_wipe(struct nonce_keys *keys)
@@ -75,21 +79,36 @@ void nonce_keys_wipe(struct nonce_keys *keys)
 	sodium_memzero(keys, sizeof(*keys));
 }
 
-static void key_of_hour(const struct nonce_keys *keys, uint64_t hour, uint8_t key[static 32])
+static void key_of_hour(const struct nonce_signer *signer, uint64_t hour, uint8_t key[static 32])
 {
-	crypto_generichash(
-		key, 32, (const uint8_t *)&hour, sizeof(hour), keys->secret, sizeof(keys->secret));
+	crypto_generichash(key, 32, (const uint8_t *)&hour, sizeof(hour), signer->secret,
+		sizeof(signer->secret));
+}
+
+static void advance(struct nonce_signer *signer, uint64_t now_ms)
+{
+	const uint64_t hour = now_ms / NONCE_LIFETIME_MS;
+	if (signer->started && hour == signer->hour)
+		return;
+	for (unsigned i = 0; i < 2; i++)
+		key_of_hour(signer, hour - i, signer->key[i]);
+	signer->hour = hour;
+	signer->started = true;
 }
 
 void nonce_keys_advance(struct nonce_keys *keys, uint64_t now_ms)
 {
-	if (keys->started && now_ms < keys->made_ms + NONCE_LIFETIME_MS)
+	advance(&keys->own, now_ms);
+}
+
+void nonce_keys_advance_site(struct nonce_keys *keys, const uint8_t *secret, uint64_t wall_s)
+{
+	if (secret == nullptr)
 		return;
-	const uint64_t hour = now_ms / NONCE_LIFETIME_MS;
-	for (unsigned i = 0; i < 2; i++)
-		key_of_hour(keys, hour - i, keys->key[i]);
-	keys->made_ms = hour * NONCE_LIFETIME_MS;
-	keys->started = true;
+	if (!keys->site.started)
+		derive(&keys->site, secret);
+	keys->site_ms = wall_s * 1000;
+	advance(&keys->site, keys->site_ms);
 }
 
 // text: the nonce's first characters, cookie and time.
@@ -134,10 +153,13 @@ void nonce_make(const struct nonce_keys *keys, unsigned lifetime_s, uint32_t fea
 	const struct net_endpoint *client, const struct net_endpoint *server, uint64_t now_ms,
 	char out[static NONCE_LENGTH])
 {
+	const bool by_site = keys->site.started;
 	memcpy(out, cookie_word, COOKIE_WORD_LENGTH);
 	write_digits(out + COOKIE_WORD_LENGTH, features, FEATURES_LENGTH);
-	write_digits(out + NONCE_COOKIE_LENGTH, time_of(lifetime_s, now_ms), TIME_LENGTH);
-	sign(keys->key[0], out, client, server, out + NONCE_COOKIE_LENGTH + TIME_LENGTH);
+	write_digits(out + NONCE_COOKIE_LENGTH,
+		time_of(lifetime_s, by_site ? keys->site_ms : now_ms), TIME_LENGTH);
+	sign((by_site ? &keys->site : &keys->own)->key[0], out, client, server,
+		out + NONCE_COOKIE_LENGTH + TIME_LENGTH);
 }
 
 static bool is_signed_by(const uint8_t key[static 32], const uint8_t nonce[static NONCE_LENGTH],
@@ -151,7 +173,7 @@ static bool is_signed_by(const uint8_t key[static 32], const uint8_t nonce[stati
 	return same;
 }
 
-bool nonce_valid(const struct nonce_keys *keys, unsigned lifetime_s, const uint8_t *nonce,
+static bool is_valid(const struct nonce_signer *signer, unsigned lifetime_s, const uint8_t *nonce,
 	size_t length, const struct net_endpoint *client, const struct net_endpoint *server,
 	uint64_t now_ms)
 {
@@ -164,15 +186,24 @@ bool nonce_valid(const struct nonce_keys *keys, unsigned lifetime_s, const uint8
 	const uint32_t age = (time_of(lifetime_s, now_ms) - made) & TIME_MASK;
 	if (age <= (is_hourly(lifetime_s) ? LIFETIME_MINUTES : lifetime_s))
 		// Which key signed is no secret: it follows from the time.
-		return is_signed_by(keys->key[0], nonce, client, server) ||
-		       is_signed_by(keys->key[1], nonce, client, server);
+		return is_signed_by(signer->key[0], nonce, client, server) ||
+		       is_signed_by(signer->key[1], nonce, client, server);
 	if (lifetime_s != NONCE_ANY_AGE)
 		return false;
 	uint8_t key[32];
-	key_of_hour(keys, (now_ms / 60000 - age) / LIFETIME_MINUTES, key);
+	key_of_hour(signer, (now_ms / 60000 - age) / LIFETIME_MINUTES, key);
 	const bool valid = is_signed_by(key, nonce, client, server);
 	sodium_memzero(key, sizeof(key));
 	return valid;
+}
+
+bool nonce_valid(const struct nonce_keys *keys, unsigned lifetime_s, const uint8_t *nonce,
+	size_t length, const struct net_endpoint *client, const struct net_endpoint *server,
+	uint64_t now_ms)
+{
+	return (keys->site.started && is_valid(&keys->site, lifetime_s, nonce, length, client,
+					      server, keys->site_ms)) ||
+	       is_valid(&keys->own, lifetime_s, nonce, length, client, server, now_ms);
 }
 
 uint32_t nonce_features(const uint8_t *nonce, size_t length)

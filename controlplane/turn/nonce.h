@@ -7,6 +7,9 @@
 // nonce cannot be moved to another source, made to live longer, or be stripped of its feature bits
 // (bid-down, 9.2.1). Each hour has a key. The keys come from the dataplane's secret, so nonces
 // outlive a restart of the control plane. libwebrtc gives its relay up if an Allocate draws a 438.
+//
+// The router may move a client to another machine of a site between the challenge and the Allocate.
+// So a site's machines sign with keys that come from the relay's key, and go by the wall clock.
 #pragma once
 
 #include "lib/net/address.h"
@@ -27,11 +30,17 @@ enum nonce_feature {
 	NONCE_USERNAME_ANONYMITY = 0x400000,
 };
 
-struct nonce_keys {
+struct nonce_signer {
 	uint8_t secret[32];
 	uint8_t key[2][32]; // [0] signs
-	uint64_t made_ms;   // when the hour of [0] began; meaningful once started
+	uint64_t hour;      // of [0]; meaningful once started
 	bool started;
+};
+
+struct nonce_keys {
+	struct nonce_signer own;
+	struct nonce_signer site; // once started, it signs, and the nonces of both are valid
+	uint64_t site_ms;         // the site's time
 };
 
 void nonce_keys_init(struct nonce_keys *keys);
@@ -40,6 +49,9 @@ void nonce_keys_share(struct nonce_keys *keys, const uint8_t secret[static 32]);
 void nonce_keys_wipe(struct nonce_keys *keys);
 // Rotates when it is time; called with every event.
 void nonce_keys_advance(struct nonce_keys *keys, uint64_t now_ms);
+// The same for the site's keys; called with every request. secret: the 32 bytes that all machines
+// have, or nullptr outside of a site.
+void nonce_keys_advance_site(struct nonce_keys *keys, const uint8_t *secret, uint64_t wall_s);
 
 // Writes NONCE_LENGTH characters, not terminated. lifetime_s: [turn] nonce-lifetime; 0 is an hour.
 void nonce_make(const struct nonce_keys *keys, unsigned lifetime_s, uint32_t features,

@@ -49,6 +49,9 @@ struct turn_output {
 	// The machines that get the new clients of a site's shared addresses. NULL or empty: this
 	// one.
 	const struct config_machines *overflow;
+	// Returns 32 secret bytes that all machines of the site have, or nullptr outside of a site.
+	// May be nullptr.
+	const uint8_t *(*site_secret)(void *context);
 };
 
 struct turn_core;

@@ -4,6 +4,7 @@
 #include "controlplane/turn/turn_service.h"
 
 #include "controlplane/admin/admin.h"
+#include "controlplane/identity/node_key.h"
 #include "controlplane/link/dataplane_link.h"
 #include "controlplane/turn/blocked_users.h"
 #include "controlplane/turn/turn_warnings.h"
@@ -254,6 +255,14 @@ static bool add_held_ports(const void *self, struct port_set *ports)
 	return turn->counted;
 }
 
+static const uint8_t *core_site_secret(void *self)
+{
+	const struct service_context *context = ((const struct turn_service *)self)->context;
+	const struct config *config = context->config;
+	const bool is_in_site = config_own_count(config) < config->address.listen_count;
+	return is_in_site && context->key ? context->key->secret : nullptr;
+}
+
 // ---- life ----
 
 static int open_core(struct service_context *context, void **self, char error[SERVICE_ERROR_SIZE])
@@ -272,6 +281,7 @@ static int open_core(struct service_context *context, void **self, char error[SE
 		.own_user = context->probe_user,
 		.own_password = context->probe_password,
 		.overflow = &context->overflow,
+		.site_secret = core_site_secret,
 		.busy_ports = &context->busy_ports};
 	turn->core = turn_core_create(context->config, &output);
 	turn->users = turn->core ? file_users_open(context->config->turn.user_file) : NULL;
