@@ -10,6 +10,7 @@
 #include "controlplane/service.h"
 #include "controlplane/site/announcer.h"
 #include "controlplane/site/comparison.h"
+#include "controlplane/site/forwarding.h"
 #include "controlplane/site/grace.h"
 #include "controlplane/site/standing.h"
 #include "lib/log/log.h"
@@ -51,6 +52,7 @@ struct site {
 	struct announcer announcer;
 	struct grace grace;
 	struct comparison comparison;
+	struct forwarding forwarding;
 	struct site_findings findings; // version 0: none has come, as from a front of release 0.3
 	uint64_t silent_ms, ticked_ms, bgp_due_ms, routes_due_ms;
 	uint64_t front_waited_ms; // since the dataplane or relay-front has come
@@ -147,8 +149,12 @@ static bool awaits_front(const struct site *site, const struct service_health *h
 
 static void connected(void *self, const struct api_hello_answer *hello, bool restarted)
 {
+	struct site *site = self;
 	(void)hello, (void)restarted;
-	doubt_front(self);
+	doubt_front(site);
+	site->forwarding.is_told = false;
+	if (is_in_site(site->context->config))
+		forwarding_update(&site->forwarding, site->context);
 }
 
 // Begins the grace period, also if the next dataplane connects before the next tick. It replaces
@@ -244,6 +250,7 @@ static uint64_t tick(void *self)
 	context->overflow.count = 0;
 	if (health.full || health.is_crowded)
 		standing_overflow(&site->findings, &context->overflow);
+	forwarding_update(&site->forwarding, context);
 	if (context->config->address.entrance_count == 0)
 		return TICK_MS;
 	// A new control plane renews no address before it serves. Otherwise one that crashes at
@@ -383,6 +390,8 @@ static void warn(const void *self, struct warnings *warnings)
 {
 	const struct site *site = self;
 	comparison_warn(&site->comparison, uv_now(site->context->loop), warnings);
+	if (is_in_site(site->context->config))
+		forwarding_warn(site->context->config, warnings);
 	if (site->findings.broken & 1u << SITE_NETWORK)
 		status_warn(warnings, "no other machine of the site answers by IPv4 or IPv6: "
 				      "check them, this machine's network, and [address] machine");

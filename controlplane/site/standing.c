@@ -14,7 +14,7 @@ enum { CREDIT_S = 600, CREDIT_KIB = 2 * CREDIT_S };
 
 static_assert((int)CONFIG_MACHINES_MAX == (int)SITE_MACHINES_MAX, "a plan holds them all");
 
-static bool is_own(const struct config *config, const struct net_address *address)
+bool standing_is_own(const struct config *config, const struct net_address *address)
 {
 	for (unsigned i = 0; i < config->address.listen_count; i++)
 		if (net_address_equal(&config->address.listen[i], address) ||
@@ -38,7 +38,7 @@ static void plan_front(
 		out->tls_proxied |=
 			net_prefix_contains(&config->front.proxies[i], &out->tls.address);
 	for (unsigned i = 0; i < machines->count; i++)
-		if (!is_own(config, &machines->list[i]))
+		if (!standing_is_own(config, &machines->list[i]))
 			out->machines[out->machine_count++] = machines->list[i];
 }
 

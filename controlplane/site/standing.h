@@ -5,6 +5,8 @@
 
 #include "controlplane/service.h"
 
+// Tells if an address of [address] machine is one of this machine.
+bool standing_is_own(const struct config *config, const struct net_address *address);
 // Fills the plan, which holds secrets. The other machines will learn `faults`: the number of broken
 // parts, or SITE_UNUSABLE.
 void standing_plan(const struct service_context *context, const struct service_health *health,

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Sends an Allocate elsewhere with 300 (RFC 8656 7.2, RFC 8489 10): to a server of [turn]
-// alternate-server, or from a site's shared address to this machine's own. A full machine names
-// another one instead.
+// alternate-server, or with [turn] redirect from a site's shared address to this machine's own. A
+// full machine names another one, unless the dataplane has forwarded the client there.
 //
 // This happens before authentication, so the answer is not signed. libwebrtc would take the nonce
 // of a challenge to the other server, and give up at its 438.

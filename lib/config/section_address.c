@@ -484,8 +484,10 @@ static const struct config_key keys[] = {
 		.example = "192.0.2.11 2001:db8::11",
 		.help = "The own addresses of a site's machines, as clients see them. All machines "
 			"may have the same list.",
-		.details = "With `machine` lines and `[front]`, the machines of a site ask each "
-			   "other [how healthy they are](sites.md#health).",
+		.details = "The machines [forward packets](sites.md#entrances) to these addresses "
+			   "when "
+			   "the router moves a call. With `[front]`, they also ask each other [how "
+			   "healthy they are](sites.md#health).",
 	},
 	{
 		.name = "port",

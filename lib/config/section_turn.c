@@ -363,11 +363,13 @@ static const struct config_key keys[] = {
 	{
 		.name = "redirect",
 		CONFIG_CHOICE(turn.redirect, redirects),
-		.usual = "udp",
+		.usual = "no",
 		.help = "In a site: which clients the relay redirects from an entrance or home "
 			"address to this machine's own address, with error 300. `both` means UDP "
 			"and TCP.",
-		.details = "Not every client [follows error 300](sites.md#clients).",
+		.details =
+			"A client that does not [follow error 300](sites.md#redirects) is then not "
+			"served.",
 	},
 	{
 		.name = "alternate-server",

@@ -16,7 +16,6 @@ import lab
 from fixtures import authority
 from fixtures.deployed_calls import DeployedCall
 from fixtures.front_lab import Stream
-from fixtures.site_lab import alternate
 from lab import check, expect, wait_for
 from turn_client import Client, rest_credentials
 
@@ -51,11 +50,9 @@ def append(host, lines):
 # ---- calls ----
 
 def begin_call(server, tls):
-    """Returns the machine that serves the call. The client checks the certificate, and follows a redirect."""
+    """Returns the machine that serves the call. The client checks the certificate."""
     sock = Stream(server, 443, authority.trusting(), where=None, address=CLIENT, name=NAME) if tls else lab.udp(None, CLIENT)
     client = Client(sock, (server, 3478), *rest_credentials(SECRETS[-1], f"caller{len(CALLS)}"))
-    if not tls and server not in MACHINES.values():
-        client.server = alternate(client.allocate())
     CALLS[f"call {len(CALLS)} by {'TLS' if tls else 'UDP'} at {server}"] = DeployedCall(client, lab.udp(None, CLIENT), True)
     return client.relayed[0][0]
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Counts what a day of relaycall costs a site, for the sizing in docs/operators/sites.md. `make test-long T=ceph`.
+"""Counts what a day of relaycall costs a site, for the sizing in controlplane/site/README.md. `make test-long T=ceph`.
 
 The store is 40 days old. Two contacts with push tokens each send 20 texts and fetch 20 times.
 The OSD's log counts the operations.

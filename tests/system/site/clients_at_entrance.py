@@ -1,7 +1,7 @@
 #!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Real clients call through an entrance: with each value of [turn] redirect.
-The test fails if the table of docs/operators/sites.md says something else. `make test-long T=site`.
+The test fails if the table of controlplane/site/README.md says something else. `make test-long T=site`.
 
     client ==== router ==== relay, relay2, relay3
 """
@@ -68,7 +68,7 @@ def counter(tree, name):
 
 
 def outcome(call):
-    """Returns the word for the table of docs/operators/sites.md."""
+    """Returns the word for the table of controlplane/site/README.md."""
     before = redirects()
     try:
         call()
@@ -92,19 +92,19 @@ def of_browser(page, tls_host):
 
 def switch(old, new):
     for one in MACHINES:
-        one.reload(f"redirect = {old}", f"redirect = {new}")
+        one.reload(old, new)
 
 
-@check("with redirect = both, the clients behave as docs/operators/sites.md says")
+@check("with redirect = both, the clients behave as controlplane/site/README.md says")
 def _():
-    page = (lab.ROOT / "docs/operators/sites.md").read_text()
+    page = (lab.ROOT / "controlplane/site/README.md").read_text()
     rows = [f"| {name} | {' | '.join(row)} |" for name, row in outcomes().items()]
     expect("rows that the page lacks", [row for row in rows if row not in page], [])
 
 
 @check("with redirect = udp, all but aioice are served by each transport; aioice is served at a machine's own address")
 def _():
-    switch("both", "udp")
+    switch("redirect = both", "redirect = udp")
     table = outcomes()
     del table["aioice"]
     expect("by UDP", [row[0] for row in table.values()], ["follows"] * len(table))
@@ -112,9 +112,9 @@ def _():
     aioice_gathers(MACHINES[1].own4)
 
 
-@check("with redirect = no, each client is served in place")
+@check("by default, each client is served in place")
 def _():
-    switch("udp", "no")
+    switch("redirect = udp", "")
     expect("outcomes", sorted({word for row in outcomes().values() for word in row}), ["in place", "unknown"])
 
 

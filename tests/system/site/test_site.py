@@ -36,7 +36,19 @@ def _():
         wait_for(lambda: one.told("site") == well | {"home": one.has(lab.HOME4)}, 15, lambda: one.told("site"))
 
 
-@check("an entrance and the home address send clients by UDP to a machine's own address")
+@contextlib.contextmanager
+def reloaded(section, line):
+    for one in MACHINES:
+        one.reload(f"[{section}]\n", f"[{section}]\n{line}\n")
+    try:
+        yield
+    finally:
+        for one in MACHINES:
+            one.reload(f"{line}\n", "")
+
+
+@check("with redirect = udp, an entrance and the home address send clients by UDP to a machine's own address")
+@reloaded("turn", "redirect = udp")
 def _():
     seen = set()
     for server, own in (lab.ENTRANCE4, OWN4), (lab.ENTRANCE6, OWN6), (lab.HOME4, OWN4):
@@ -66,19 +78,9 @@ def served_in_place(client):
     client.refresh(0)
 
 
-@contextlib.contextmanager
-def reloaded(section, line):
-    for one in MACHINES:
-        one.reload(f"[{section}]\n", f"[{section}]\n{line}\n")
-    try:
-        yield
-    finally:
-        for one in MACHINES:
-            one.reload(f"{line}\n", "")
-
-
 @check("[turn] redirect says whether clients by UDP and TCP are served in place; clients by TLS always are")
 def _():
+    served_in_place(lab.client(server=lab.ENTRANCE4))
     served_in_place(front_lab.turn(lab.ENTRANCE4))
     with reloaded("turn", "redirect = both"):
         for port in 443, 3478:
@@ -86,8 +88,6 @@ def _():
             expect("code", response.code, 300)
             expect("alternate", site_lab.alternate(response), {(address, port) for address in OWN4})
         served_in_place(front_lab.turn(lab.ENTRANCE6, port=443, tls=True))
-    with reloaded("turn", "redirect = no"):
-        served_in_place(lab.client(server=lab.ENTRANCE4))
 
 
 @check("alternate-server sends each transport to its own servers, and spares the health probe")
@@ -206,7 +206,7 @@ def _():
     expect("the unit withdraws the entrances", "site withdraw" in unit, False)
     ways = ((site_lab.allocate_by_tls, lab.ENTRANCE4), (site_lab.allocate_by_tls, lab.ENTRANCE6),
             (site_lab.allocate, lab.ENTRANCE4))
-    with reloaded("turn", "redirect = no"), site_lab.calls_on(machine, ECHO, ways) as calls:
+    with site_lab.calls_on(machine, ECHO, ways) as calls:
         for how, most in (signal.SIGTERM, 6), (signal.SIGKILL, 30):
             machine.end("controlplane", how)
             left = lives()
@@ -225,11 +225,11 @@ def _():
             site_lab.go_on(calls, f"after {how.name}")
 
 
-@check("a full machine sends new clients to the other one, and keeps its routes")
+@check("a full machine redirects new clients to the other one, and keeps its routes")
 def _():
     full = site_lab.holder()
     other = MACHINES[2 - full.number]
-    with site_faults.at_quota(full):
+    with reloaded("turn", "redirect = udp"), site_faults.at_quota(full):
         wait_for(lambda: site_lab.alternate(lab.client(server=lab.HOME4).allocate())[0] == other.own4, 15, "the redirect")
         for allocate in site_lab.allocate, site_lab.allocate_by_tls:
             client, response = allocate(lab.HOME4)

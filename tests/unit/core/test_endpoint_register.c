@@ -115,7 +115,7 @@ static void is_found_over_the_turn_of_epochs(void **state)
 	assert_null(world_find(c, 0, ENDPOINT_REFUSED));
 }
 
-// The sizing in docs/operators/sites.md rests on this count.
+// The sizing in controlplane/site/README.md rests on this count.
 static void a_long_lease_saves_renewals(void **state)
 {
 	(void)state;

@@ -24,7 +24,8 @@ static void assert_sent_to(struct desk *desk, const char *address, uint16_t port
 static void test_the_redirect_names_the_external_address_and_the_same_port(void **state)
 {
 	(void)state;
-	struct desk *desk = desk_open(SITE "external = 203.0.113.1/198.51.100.1\n" OPEN);
+	struct desk *desk =
+		desk_open(SITE "external = 203.0.113.1/198.51.100.1\n" OPEN "redirect = udp\n");
 	desk->server = desk_endpoint("198.51.100.9", 3478);
 	assert_sent_to(desk, "203.0.113.1", 3478);
 	desk->server = desk_endpoint("198.51.100.8", 443);
@@ -36,8 +37,8 @@ static void test_the_redirect_names_the_external_address_and_the_same_port(void 
 static void test_users_of_tokens_and_tenants_are_redirected_before_they_pay(void **state)
 {
 	(void)state;
-	struct desk *desk = desk_open(
-		SITE "[turn]\nauth = rest token\ntenant = one secret=a-secret-of-the-tenant\n");
+	struct desk *desk = desk_open(SITE "[turn]\nredirect = udp\nauth = rest token\ntenant = "
+					   "one secret=a-secret-of-the-tenant\n");
 	desk->server = desk_endpoint("198.51.100.9", 3478);
 	assert_sent_to(desk, "198.51.100.1", 3478);
 	desk->name = "4000000000:alice";
@@ -49,12 +50,12 @@ static void test_users_of_tokens_and_tenants_are_redirected_before_they_pay(void
 static void test_a_call_in_place_has_an_own_relayed_address_and_outlives_a_reload(void **state)
 {
 	(void)state;
-	struct desk *desk = desk_open(SITE OPEN "redirect = no\n");
+	struct desk *desk = desk_open(SITE OPEN);
 	const struct net_address own = desk_address("198.51.100.1");
 	desk->server = desk_endpoint("198.51.100.9", 3478);
 	desk_have_allocation(desk);
 	assert_true(net_address_equal(&desk->context.relayed[0].address, &own));
-	desk_reconfigure(desk, SITE OPEN);
+	desk_reconfigure(desk, SITE OPEN "redirect = udp\n");
 	assert_int_equal(desk_repeat(desk), 1);
 	assert_int_equal(desk_error(desk), 0);
 	desk_close(desk);
