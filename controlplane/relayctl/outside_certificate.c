@@ -3,6 +3,7 @@
 #include "controlplane/relayctl/outside.h"
 
 #include "controlplane/machine/certificates.h"
+#include "controlplane/relayctl/app_roots.h"
 
 #include <string.h>
 #include <time.h>
@@ -55,6 +56,21 @@ static void judge(const struct outside *test, gnutls_x509_crt_t leaf, unsigned s
 		outside_tell(test, CHECK, NULL, "it is valid for %s until %s", host, until);
 }
 
+static void check_apps(const struct outside *test, const gnutls_datum_t *chain, unsigned count)
+{
+	char root[APP_ROOT_NAME_SIZE];
+
+	if (app_roots_accept(chain, count, root))
+		outside_tell(
+			test, "mobile apps", nullptr, "libwebrtc has the chain's root (%s)", root);
+	else
+		outside_tell(test, "mobile apps", OUTSIDE_ROOT_NOT_IN_APPS,
+			"many builds of libwebrtc lack the chain's root (%s), so apps with them "
+			"cannot use TLS: if you serve such apps, get a certificate from Google "
+			"Trust Services or ZeroSSL",
+			root);
+}
+
 void outside_check_certificate(const struct outside *test)
 {
 	gnutls_session_t session = test->link.session;
@@ -68,10 +84,13 @@ void outside_check_certificate(const struct outside *test)
 		gnutls_certificate_set_trust_list(test->link.credentials, trust, 0);
 	if (count > 0 && gnutls_x509_crt_init(&leaf) == 0 &&
 		gnutls_x509_crt_import(leaf, chain, GNUTLS_X509_FMT_DER) == 0 &&
-		gnutls_certificate_verify_peers3(session, test->server.host, &status) == 0)
+		gnutls_certificate_verify_peers3(session, test->server.host, &status) == 0) {
 		judge(test, leaf, status);
-	else
+		if (status == 0)
+			check_apps(test, chain, count);
+	} else {
 		outside_tell(test, CHECK, "untrusted",
 			"it cannot be read: run \"relayctl config check\" on the relay");
+	}
 	gnutls_x509_crt_deinit(leaf);
 }

@@ -47,6 +47,10 @@ static void tell(const struct outside *test, const char *check, const char *caus
 {
 	struct results *results = test->context;
 
+	if (cause != nullptr && strcmp(cause, OUTSIDE_ROOT_NOT_IN_APPS) == 0) {
+		add(test, check, "warning", cause, text);
+		return;
+	}
 	results->failed += cause != NULL;
 	add(test, check, cause != NULL ? "failed" : "ok", cause, text);
 }

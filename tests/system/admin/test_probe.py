@@ -54,7 +54,8 @@ ROUTER = f"""table ip router {{
 
 def build_network():
     (DIR / "router.nft").write_text(ROUTER)
-    (DIR / "hosts").write_text(f"{GOOD} relay.test other.test own.test\n{lab.RELAY6} relay.test\n")
+    (DIR / "hosts").write_text(f"{GOOD} relay.test other.test own.test known.test crossed.test lapsed.test new.test\n"
+                               f"{lab.RELAY6} relay.test\n")
     (DIR / "nsswitch.conf").write_text("hosts: files\n")
     (DIR / "host.conf").write_text("multi on\n")
     (DIR / "root.pem").write_bytes(authority.ROOT.pem)
@@ -191,6 +192,19 @@ def _():
         assert relayed(names(cause, text, f"turns:{host}:443", where="office", before=before))
 
 
+@check("it warns of a root that libwebrtc lacks, unless the chain leads on to one that it has")
+def _():
+    for host, trusted, is_known in (("known.test", KNOWN_ROOT, True), ("new.test", NEW_ROOT, False),
+                                    ("crossed.test", NEW_ROOT, True), ("crossed.test", KNOWN_ROOT, True),
+                                    ("lapsed.test", NEW_ROOT, False)):
+        (DIR / "roots.pem").write_bytes(trusted.pem)
+        checks = probe(f"turns:{host}:443", where="office", before=[f"SSL_CERT_FILE={DIR}/roots.pem"])
+        apps, = (one for one in checks if one["check"] == "mobile apps")
+        expect(host, (causes(checks), apps["result"], apps["cause"]),
+               ([], "ok", None) if is_known else ([], "warning", "root_not_in_apps"))
+        assert ("(USERTrust ECC" if is_known else "(ISRG Root X1)") in apps["text"], apps
+
+
 @check("it names a port of another program, and a loop of redirects")
 def _():
     serve(socket.SOCK_STREAM, 80, lambda _: b"HTTP/1.1 400 Bad Request\r\n\r\n")
@@ -232,8 +246,15 @@ def _():
 
 
 build_network()
+# These have the names of real roots. CROSSED and LAPSED are NEW_ROOT, signed by KNOWN_ROOT.
+KNOWN_ROOT = authority.Certificate(None, subject="USERTrust ECC Certification Authority", extensions=[authority.CA])
+NEW_ROOT = authority.Certificate(None, subject="ISRG Root X1", extensions=[authority.CA])
+CROSSED, LAPSED = (authority.Certificate(KNOWN_ROOT, subject="ISRG Root X1", key=NEW_ROOT.key, extensions=[authority.CA],
+                                         days=days) for days in ((-9, 99), (-9, -1)))
 CERTIFICATES = [authority.Certificate(authority.ISSUER, "relay.test").write(DIR / "relay.pem", DIR / "relay.key"),
-                authority.Certificate(None, "own.test", subject="own").write(DIR / "own.pem", DIR / "own.key")]
+                authority.Certificate(None, "own.test", subject="own").write(DIR / "own.pem", DIR / "own.key"),
+                *(authority.Certificate(issuer, f"{name}.test").write(DIR / f"{name}.pem", DIR / f"{name}.key")
+                  for name, issuer in (("known", KNOWN_ROOT), ("new", NEW_ROOT), ("crossed", CROSSED), ("lapsed", LAPSED)))]
 reload("\n".join(["[front]", *CERTIFICATES]))
 wait_for(lambda: not causes(probe("turns:relay.test:443")), 20, lambda: probe("turns:relay.test:443"))
 lab.run_checks()
