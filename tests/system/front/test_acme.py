@@ -7,6 +7,7 @@
     Pebble <== HTTPS == uacme <-- relayctl certificate renew --> acme.pem --> relay <== TLS == a call
        +====== TCP 80 ==> socat --> acme-challenge
 """
+import base64
 import contextlib
 import os
 import pathlib
@@ -17,7 +18,7 @@ import socket
 import subprocess
 
 import lab
-from fixtures import acme_lab, front_lab, numbered_stream, pebble
+from fixtures import acme_lab, front_lab, journal_lab, numbered_stream, pebble
 from lab import check, expect, wait_for
 
 lab.enter(front_lines="enabled = yes")
@@ -123,6 +124,45 @@ def _():
         assert "The relay serves it" in UNITS.renews() and not untrusted.exists()
 
 
+@check("an external account binding opens the account, is needed only once, and is in no argument, environment or message")
+def _():
+    # The lengths: with and without padding in base64, and more than a block of SHA-256, which HMAC hashes first.
+    keys = {f"kid-{size}": base64.urlsafe_b64encode(b"\0\xff\xfe\n" + random.randbytes(size - 4)).decode()
+            for size in (32, 64, 99)}
+    said, trace, account = [], DIR / "programs", UNITS.account.read_text()
+    (DIR / "bound").mkdir()
+    with lab.namespace("peer"):
+        bound = pebble.Pebble(DIR / "bound", lab.PEER4, lab.RELAY4, bindings={kid: key.rstrip("=") for kid, key in keys.items()})
+
+    def renew(code, words, kid=None, key=None, mode=0o600, watched=False):
+        UNITS.settings.write_text(SETTINGS.replace(PEBBLE.url, bound.url) + "email = admin@example.org\n"
+                                  + (f"eab-kid = {kid}\neab-hmac-key = {key or keys[kid]}\n" if kid else ""))
+        UNITS.settings.chmod(mode)
+        done = UNITS.run("strace", "-f", "--seccomp-bpf", "-e", "trace=execve", "-v", "-s", "9999", "-o", trace,
+                         *UNITS.command("relay-acme", "ExecStart"), "--file", UNITS.config) if watched else UNITS.renew()
+        said.append(done.stdout + done.stderr)
+        expect(said[-1], (done.returncode, words in said[-1]), (code, True))
+
+    with contextlib.closing(bound):
+        acme_lab.trust(PEBBLE, bound)
+        renew(1, "add eab-kid and eab-hmac-key")
+        renew(1, "chmod o=", "kid-32", mode=0o644)
+        renew(1, "has refused the new account", "kid-32", keys["kid-64"])
+        renew(0, "The relay serves it", "kid-32", watched=True)
+        with lab.namespace("client"):
+            assert bound.served(lab.RELAY4, NAME)
+        renew(0, "The relay serves it", "kid-32", keys["kid-64"])
+        for kid in ("kid-64", "kid-99") if os.environ.get("LONG") else ():
+            UNITS.account.unlink()
+            renew(0, "The relay serves it", kid)
+        UNITS.account.write_text(account)
+    assert '"curl"' in trace.read_text()
+    seen = "".join([*said, trace.read_text(), str(journal_lab.entries()), UNITS.certificate.read_text()]).lower()
+    for key in keys.values():
+        for form in key[8:24], base64.urlsafe_b64decode(key)[4:20].hex():
+            assert form.lower() not in seen, form
+
+
 def checked(data):
     (DIR / "other.conf").write_bytes(data)
     done = UNITS.run(acme_lab.PREFIX / "share/blindrelay/acme-certificate", "check", DIR / "other.conf")
@@ -147,10 +187,12 @@ def _():
     for text, words in {"": "has no name", "\nname = *.example.org": ":2: an HTTP challenge cannot", NAME: ":1: expected",
                         "name = bücher.example": "xn--", "name = 192.0.2.1": "not a DNS name", "name = -a.org": "not a DNS name",
                         "server = http://ca.test": "https://", "#" * 40000: "larger than",
+                        "email = admin": "one email", "eab-kid = a b": "key id", "eab-hmac-key = HMAC-KEY": "base64url",
+                        SETTINGS + "eab-kid = 1": "add the other",
                         "name = " + " ".join(f"a{n}.org" for n in range(101)): "at most 100"}.items():
         code, said = checked(text.encode())
         expect(f"{text[:40]}: {said}", (code, words in said), (1, True))
-    for data in (mutated(SETTINGS.encode()) for _ in range(ROUNDS)):
+    for data in (mutated(f"{SETTINGS}email = a@b.org\neab-kid = 1\neab-hmac-key = {'k' * 43}\n".encode()) for _ in range(ROUNDS)):
         code, said = checked(data)
         wanted = r"([a-z0-9][a-z0-9.-]* )+from https://[!-~]+" if code == 0 else re.escape(f"{DIR}/other.conf") + "[: ].+"
         assert re.fullmatch(wanted, said), (data, code, said)

@@ -19,6 +19,7 @@
     group: root
     mode: "0600"
     validate: /usr/share/blindrelay/acme-certificate check %s
+  diff: false # it would show the key of an external account binding
 
 # This also publishes the account's thumbprint, which is part of each answer.
 - name: Ask whether a certificate is due
