@@ -11,7 +11,7 @@ import sys
 import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
-PAGE, MANUAL = "docs/operators/configuration.md", "scripts/install.d/blindrelay.conf.5"
+PAGE, MANUAL = "docs/operators/configuration.md", "man/blindrelay.conf.5"
 SAMPLE, DICTIONARY = "scripts/install.d/blindrelay.conf.sample", "tests/fuzz/corpus/fuzz_config.dict"
 MARKS = "<!-- scripts/config-pages writes this part from lib/config -->\n<!-- end -->\n"
 FILES = {

@@ -36,7 +36,7 @@ def manual():
     """The text of each key in blindrelay.conf(5)."""
     section = key = None
     texts = {}
-    for line in (ROOT / "scripts/install.d/blindrelay.conf.5").read_text(encoding="utf-8").splitlines():
+    for line in (ROOT / "man/blindrelay.conf.5").read_text(encoding="utf-8").splitlines():
         if found := re.match(r"\.S[sh] (?:Section (\w+))?", line):
             section, key = found[1], None
         elif found := re.fullmatch(r"\.It Cm ([a-z-]+)", line):

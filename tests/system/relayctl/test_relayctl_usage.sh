@@ -110,7 +110,7 @@ expect 1 "$dir/none.conf: cannot open: No such file" config check "$dir/none.con
 # The manual has an entry for each usage of the help, and no other. Only the appliance runs `image keep`.
 plain() { tr -d '[].' | tr '|[:upper:]' ' [:lower:]' | tr -s ' ' | sed 's/ $//' | sort; }
 diff <({ "$program" --help | sed -z 's/\n \{8\}\[/ [/g' | sed -n 's/^  \([a-z]\)/\1/p' | sed 's/  .*//'; echo image keep; } | plain) \
-	<(sed -n 's/^\.It Cm //p' scripts/install.d/relayctl.8 | sed -E 's/Fl /-/g; s/\<(Cm|Ar|Op|Oo|Oc)\>//g' | plain) ||
+	<(sed -n 's/^\.It Cm //p' man/relayctl.8 | sed -E 's/Fl /-/g; s/\<(Cm|Ar|Op|Oo|Oc)\>//g' | plain) ||
 	wrong "the verbs of --help (<) and of relayctl.8 (>) differ"
 
 # An answer that could not be written is not success.
