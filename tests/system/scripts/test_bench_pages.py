@@ -236,15 +236,20 @@ def headline_has_the_faster_nat():
             assert row["figure"] == faster, f"perf/figures.json: the headline should have {faster}"
 
 
+def headline_is_of_one_run():
+    results, rows = reading.read_results(str(ROOT / "perf/results")), reading.read_rows(str(ROOT / "perf/figures.json"))
+    runs = {origin.words(result["machine"]) for result in pages.quoted(results, rows | {"table": []}).values()}
+    assert len(runs) == 1, f"the README's figures should be of one machine and commit, not of {runs}"
+
+
 def readme_prose_matches_own_results():
     """perf/run writes only the table, so a person has to update these sentences after a new run."""
     results = reading.read_results(str(ROOT / "perf/results"))
     figures = reading.figures_of(results)
     readme = " ".join((ROOT / "README.md").read_text().split())
-    makes = (" ".join(results[name]["machine"]["cpu"].replace("(R)", "").split()[:2]) for name in ("calls", "vpp"))
+    makes = (" ".join(results[name]["machine"]["cpu"].replace("(R)", "").split()[:2]) for name in ("calls", "browsers"))
     for words in (pages.filled("One core relays {value} browser calls on a DPDK port.", figures["calls"]),
-                  pages.filled("it forwards {value} packets/s, {ratio} times as many as the faster of the two NATs of {program}.",
-                               figures[faster_nat(figures, "vpp-100K")]),
+                  pages.filled("it relays {value}, or {ratio} times as many as {program}.", figures["browsers-af_xdp-calls"]),
                   *(f"{make} virtual machine" for make in makes)):
         assert words in readme, f"README.md differs from perf/results; it should say: {words}"
 
@@ -262,6 +267,7 @@ def main():
     sizing_adds_the_cost_of_tls()
     own_pages_match_own_results()
     headline_has_the_faster_nat()
+    headline_is_of_one_run()
     readme_prose_matches_own_results()
     print("the pages have valid figures with their machine and commit, or stay as they are")
 
