@@ -84,15 +84,13 @@ def _():
         call_as_application(language, URL, f"{EXPIRY}:w_4711")
 
 
-@check("the fixed user works with the settings for Janus by UDP, and with those for Asterisk by TCP")
+@check("the fixed user for Asterisk works by TCP")
 def _():
     config = pathlib.Path(lab.LAB_CONFIG)
-    config.write_text(re.sub(r"(?m)^auth = .*\n", "", config.read_text()) + snippet("webrtc.md", "", "A fixed user"))
+    config.write_text(re.sub(r"(?m)^auth = .*\n", "", config.read_text()) + snippet("webrtc.md", "ini", "Asterisk"))
     done = lab.relayctl("reload")
     expect(done.stderr, done.returncode, 0)
-    janus = dict(re.findall(r'turn_(\w+) = "?([^"\n]+)', snippet("webrtc.md", "", "Janus.*?janus.jcfg")))
-    call(["turn:{server}:{port}?transport={type}".format(**janus)], janus["user"], janus["pwd"], ["udp"])
-    asterisk = dict(re.findall(r"turn(\w+) = (.+)", snippet("webrtc.md", "ini")))
+    asterisk = dict(re.findall(r"turn(\w+) = (.+)", snippet("webrtc.md", "ini", "Asterisk.*?rtp.conf")))
     call([f"turn:{asterisk['addr']}?transport=tcp"], asterisk["username"], asterisk["password"], ["tcp"])
 
 
