@@ -228,14 +228,6 @@ def faster_nat(figures, name):
     return max(name, f"{name}-sfdp", key=lambda one: figures[one]["baseline"])
 
 
-def headline_has_the_faster_nat():
-    figures = reading.figures_of(reading.read_results(str(ROOT / "perf/results")))
-    for row in reading.read_rows(str(ROOT / "perf/figures.json"))["headline"]:
-        if row["figure"].startswith("vpp-"):
-            faster = faster_nat(figures, row["figure"].removesuffix("-sfdp"))
-            assert row["figure"] == faster, f"perf/figures.json: the headline should have {faster}"
-
-
 def headline_is_of_one_run():
     results, rows = reading.read_results(str(ROOT / "perf/results")), reading.read_rows(str(ROOT / "perf/figures.json"))
     runs = {origin.words(result["machine"]) for result in pages.quoted(results, rows | {"table": []}).values()}
@@ -247,9 +239,11 @@ def readme_prose_matches_own_results():
     results = reading.read_results(str(ROOT / "perf/results"))
     figures = reading.figures_of(results)
     readme = " ".join((ROOT / "README.md").read_text().split())
-    makes = (" ".join(results[name]["machine"]["cpu"].replace("(R)", "").split()[:2]) for name in ("calls", "browsers"))
+    makes = (" ".join(results[name]["machine"]["cpu"].replace("(R)", "").split()[:2]) for name in ("calls", "browsers", "vpp"))
     for words in (pages.filled("One core relays {value} browser calls on a DPDK port.", figures["calls"]),
                   pages.filled("it relays {value}, or {ratio} times as many as {program}.", figures["browsers-af_xdp-calls"]),
+                  pages.filled("forwards {ratio} times as many packets as the faster of the two NATs of {program}",
+                               figures[faster_nat(figures, "vpp-100K")]),
                   *(f"{make} virtual machine" for make in makes)):
         assert words in readme, f"README.md differs from perf/results; it should say: {words}"
 
@@ -266,7 +260,6 @@ def main():
     a_loss_forbids_at_least()
     sizing_adds_the_cost_of_tls()
     own_pages_match_own_results()
-    headline_has_the_faster_nat()
     headline_is_of_one_run()
     readme_prose_matches_own_results()
     print("the pages have valid figures with their machine and commit, or stay as they are")
