@@ -2,88 +2,25 @@
 // credential: makes a time-limited credential of the configuration's first secret, for a test.
 // Needs no running relay.
 
+#include "controlplane/machine/ice_server.h"
+#include "controlplane/machine/test_page.h"
 #include "controlplane/relayctl/json.h"
 #include "controlplane/relayctl/relayctl.h"
-#include "controlplane/relayctl/test_page.h"
 #include "lib/config/config.h"
 #include "lib/log/shell_word.h"
 #include "lib/net/address_text.h"
-#include "lib/wire/stun_integrity.h"
 
-#include <inttypes.h>
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
-enum {
-	LIFETIME_S = 3600,
-	NAME_SIZE = CONFIG_NAME_SIZE + 24, // an expiry and a colon in front
-	PASSWORD_SIZE = 29,                // stun_rest_password
-	URL_SIZE = CONFIG_HOST_SIZE + 32,
-};
-
-struct credential {
-	char name[NAME_SIZE];
-	char password[PASSWORD_SIZE];
-	uint64_t expiry_s; // UNIX time
-};
-
-// What clients on the Internet are told of a listen address.
-static const struct net_address *public_address(const struct config *config, unsigned i)
-{
-	return config->address.external[i].family != NET_UNSPECIFIED ? &config->address.external[i]
-								     : &config->address.listen[i];
-}
-
-// Returns the port for clients without TLS.
-static uint16_t plain_port(const struct config *config)
-{
-	return config->turn.udp ? config->address.port : (uint16_t)test_page_tcp_port(config);
-}
-
-static const char *write_url(const struct config *config, unsigned i, char url[static URL_SIZE])
-{
-	const char *transport = config->turn.udp ? "udp" : "tcp";
-	struct net_endpoint endpoint = {
-		.address = *public_address(config, i), .port = plain_port(config)};
-	char text[NET_ENDPOINT_TEXT_SIZE];
-
-	if (config->address.external_name[i][0] != 0)
-		snprintf(url, URL_SIZE, "turn:%s:%u?transport=%s", config->address.external_name[i],
-			endpoint.port, transport);
-	else
-		snprintf(url, URL_SIZE, "turn:%s?transport=%s",
-			net_endpoint_format(&endpoint, text), transport);
-	return url;
-}
-
-// An RTCIceServer, as a browser's iceServers list takes it.
-static json_t *ice_server(const struct config *config, const struct credential *credential)
-{
-	json_t *object = json_object();
-	json_t *urls = json_array();
-	char url[URL_SIZE], turns[TEST_PAGE_URL_SIZE];
-	const enum config_role role =
-		config->address.entrance_count ? CONFIG_ROLE_ENTRANCE : CONFIG_ROLE_OWN;
-
-	for (unsigned i = 0; i < config->address.listen_count; i++)
-		if (config_role_of(config, i) == role)
-			json_array_append_new(urls, json_string(write_url(config, i, url)));
-	if (config->front.enabled) {
-		test_page_turns_url(config, turns);
-		json_array_append_new(urls, json_string(turns));
-	}
-	json_object_set_new(object, "urls", urls);
-	json_object_set_new(object, "username", json_string(credential->name));
-	json_object_set_new(object, "credential", json_string(credential->password));
-	return object;
-}
+enum { LIFETIME_S = 3600 };
 
 // Prints the command that tests all URLs of the ICE server, and TCP beside each one for UDP.
-static void print_probe(const struct config *config, const struct credential *credential)
+static void print_probe(const struct config *config, const struct ice_credential *credential)
 {
-	json_t *server = ice_server(config, credential), *urls = json_object_get(server, "urls");
+	json_t *urls = ice_server_urls(config);
 
 	printf("\nTo test the firewall, the NAT and the certificate, run this on another machine:\n"
 	       "  relayctl probe --user %s --password %s",
@@ -93,17 +30,17 @@ static void print_probe(const struct config *config, const struct credential *cr
 		const char *udp = strstr(url, "?transport=udp");
 		printf(" %s", SHELL_WORD(url));
 		if (udp != NULL && config->front.enabled && config->front.proxy_count == 0) {
-			char tcp[URL_SIZE];
+			char tcp[ICE_URL_SIZE];
 			snprintf(tcp, sizeof(tcp), "%.*s:%u?transport=tcp",
 				(int)(strrchr(url, ':') - url), url, test_page_tcp_port(config));
 			printf(" %s", SHELL_WORD(tcp));
 		}
 	}
 	putchar('\n');
-	json_decref(server);
+	json_decref(urls);
 }
 
-static int print_for_people(const struct config *config, const struct credential *credential)
+static int print_for_people(const struct config *config, const struct ice_credential *credential)
 {
 	char expiry[64], address[NET_ADDRESS_TEXT_SIZE], link[TEST_PAGE_LINK_SIZE];
 	time_t end = (time_t)credential->expiry_s;
@@ -124,22 +61,23 @@ static int print_for_people(const struct config *config, const struct credential
 	fputs("For a browser, add this entry to iceServers:\n"
 	      "  ",
 		stdout);
-	if (relayctl_json_print(ice_server(config, credential), 0, stdout) < 0)
+	if (relayctl_json_print(ice_server_make(ice_server_urls(config), credential), 0, stdout) <
+		0)
 		return relayctl_complain("credential: cannot write the output");
 	print_probe(config, credential);
 	printf("\nFrom another machine (Debian package coturn):\n"
 	       "  turnutils_uclient -y -s%s -p %u -u %s -w %s %s\n",
-		config->turn.udp ? "" : " -t", plain_port(config), SHELL_WORD(credential->name),
-		credential->password,
+		config->turn.udp ? "" : " -t", ice_server_plain_port(config),
+		SHELL_WORD(credential->name), credential->password,
 		config->address.external_name[0][0] != 0
 			? config->address.external_name[0]
-			: net_address_format(public_address(config, 0), address));
+			: net_address_format(ice_server_address(config, 0), address));
 	return RELAYCTL_OK;
 }
 
-static int print_json(const struct config *config, const struct credential *credential)
+static int print_json(const struct config *config, const struct ice_credential *credential)
 {
-	json_t *object = ice_server(config, credential);
+	json_t *object = ice_server_make(ice_server_urls(config), credential);
 	char link[TEST_PAGE_LINK_SIZE];
 
 	json_object_set_new(object, "expires", json_integer((json_int_t)credential->expiry_s));
@@ -189,7 +127,7 @@ int relayctl_credential(const struct relayctl_options *options)
 {
 	const char *file = options->file != NULL ? options->file : RELAYCTL_CONFIG_FILE;
 	unsigned lifetime = options->has_lifetime ? options->lifetime_s : LIFETIME_S;
-	struct credential credential = {.expiry_s = (uint64_t)time(NULL) + lifetime};
+	struct ice_credential credential = {0};
 	char error[CONFIG_ERROR_SIZE];
 	struct config *config = NULL;
 
@@ -205,14 +143,11 @@ int relayctl_credential(const struct relayctl_options *options)
 	const char *secret = choose_secret(config, options->tenant, file);
 	if (secret == NULL)
 		goto free_config;
-	int length = snprintf(credential.name, sizeof(credential.name), "%" PRIu64 ":%s",
-		credential.expiry_s, options->operand);
-	if (length >= (int)sizeof(credential.name)) {
-		relayctl_complain("credential: a name of at most 64 bytes is expected, not %s",
-			options->operand);
+	if (!ice_credential_make(
+		    secret, options->operand, (uint64_t)time(NULL) + lifetime, &credential)) {
+		relayctl_complain("credential: " ICE_USER_EXPECTED);
 		goto free_config;
 	}
-	stun_rest_password(secret, credential.name, (size_t)length, credential.password);
 	code = options->json ? print_json(config, &credential)
 			     : print_for_people(config, &credential);
 free_config:

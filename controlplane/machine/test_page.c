@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // See test_page.h.
-#include "controlplane/relayctl/test_page.h"
+#include "controlplane/machine/test_page.h"
 
 #include "lib/net/address_text.h"
 
