@@ -234,6 +234,22 @@ static void check_front(struct config_parser *parser)
 	}
 }
 
+static void check_credentials(struct config_parser *parser)
+{
+	const struct config *config = parser->config;
+	const char *other = find_clash(config, &config->credentials.listen);
+
+	if (config->credentials.api_key_count > 0 && config->turn.secret_count == 0 &&
+		config->turn.secret_file[0] == 0)
+		config_fail_key(parser, CONFIG_KEY(credentials.api_keys),
+			"given, but [turn] has no secret of its own; expected auth = rest and a "
+			"secret, or api-key= in the line of a tenant");
+	if (other != NULL && config->credentials.listen.port != 0 && config_has_api_key(config))
+		config_fail_key(parser, CONFIG_KEY(credentials.listen),
+			"%s has TCP port %u, too; expected another port", other,
+			config->credentials.listen.port);
+}
+
 static void check_store(struct config_parser *parser)
 {
 	const struct config *config = parser->config;
@@ -252,5 +268,6 @@ void config_check(struct config_parser *parser)
 	check_turn(parser);
 	derive_registration(parser);
 	check_front(parser);
+	check_credentials(parser);
 	check_store(parser);
 }

@@ -20,6 +20,9 @@ enum {
 	CONFIG_SECRETS_MAX = 8,
 	CONFIG_TENANTS_MAX = 1024,
 	CONFIG_TENANT_SECRETS_MAX = 2,
+	CONFIG_API_KEYS_MAX = 8,
+	CONFIG_TENANT_API_KEYS_MAX = 2,
+	CONFIG_API_KEY_SIZE = 128,
 	CONFIG_RULES_MAX = 1024,
 	CONFIG_CORES_MAX = 128,
 	CONFIG_PREFIXES_MAX = 1024,
@@ -133,6 +136,8 @@ struct config_tenant {
 	char name[CONFIG_NAME_SIZE];
 	char secrets[CONFIG_TENANT_SECRETS_MAX][CONFIG_SECRET_SIZE];
 	char secret_file[CONFIG_PATH_SIZE]; // empty: none
+	char api_keys[CONFIG_TENANT_API_KEYS_MAX][CONFIG_API_KEY_SIZE];
+	unsigned api_key_count;
 	unsigned secret_count;
 	unsigned quota;     // allocations; 0: no limit
 	uint64_t bandwidth; // bit/s; 0: no limit
@@ -352,6 +357,14 @@ struct config {
 		unsigned tls13_only;  // 0 or 1
 		unsigned public_port; // 0: not given
 	} front;
+	// TURN credentials by HTTP. They are off unless the relay or a tenant has an API key.
+	struct {
+		char api_keys[CONFIG_API_KEYS_MAX][CONFIG_API_KEY_SIZE]; // unused bytes are zero
+		unsigned api_key_count;
+		struct net_endpoint listen; // port 0: nowhere
+		unsigned lifetime;          // seconds
+		unsigned rate;              // per second and API key
+	} credentials;
 	// relay-services.
 	struct {
 		unsigned enabled;           // 0 or 1
@@ -418,6 +431,8 @@ int config_read_file(const char *file, char **out, char error[static CONFIG_ERRO
 bool config_read_secrets(struct config *config);
 // Tells if [turn] has a secret, a file of secrets or a tenant.
 bool config_names_secret(const struct config *config);
+// Tells if the relay or a tenant has an API key, so that credentials are served by HTTP.
+bool config_has_api_key(const struct config *config);
 // Tells if [turn] has a user or a file of users.
 static inline bool config_names_user(const struct config *config)
 {

@@ -186,8 +186,8 @@ static const struct config_key keys[] = {
 		.example = "acme secret-file=/etc/blindrelay/acme quota=500 bandwidth=200Mbit",
 		.help = "A [customer](tenants.md#add-a-tenant) with its own secret for `auth = "
 			"rest`, its own limits, and its own traffic totals.",
-		.details = "The options are `secret=TEXT`, `secret-file=FILE`, `quota=NUMBER` and "
-			   "`bandwidth=RATE`.",
+		.details = "The options are `secret=TEXT`, `secret-file=FILE`, "
+			   "[`api-key=KEY`](#credentials), `quota=NUMBER` and `bandwidth=RATE`.",
 	},
 	{
 		.name = "user",

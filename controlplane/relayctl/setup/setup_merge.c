@@ -226,6 +226,7 @@ static void remove_credentials(struct setup *setup)
 				keys[i]);
 		draft_remove(&setup->kept, "turn", keys[i]);
 	}
+	draft_remove(&setup->kept, "credentials", "api-key"); // it needs a secret
 }
 
 void relayctl_setup_merge(struct setup *setup, const struct coturn_file *file, struct draft *lines)
