@@ -12,6 +12,7 @@ extern const struct config_section config_section_node;
 extern const struct config_section config_section_dataplane;
 extern const struct config_section config_section_address;
 extern const struct config_section config_section_turn;
+extern const struct config_section config_section_credentials;
 extern const struct config_section config_section_peers;
 extern const struct config_section config_section_guard;
 extern const struct config_section config_section_registration;
@@ -31,6 +32,7 @@ static const struct config_section *const sections[] = {
 	&config_section_dataplane,
 	&config_section_address,
 	&config_section_turn,
+	&config_section_credentials,
 	&config_section_peers,
 	&config_section_guard,
 	&config_section_registration,

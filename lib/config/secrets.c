@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// REST secrets of the relay and of its tenants, from the configuration and from the files that it
-// names; see turn_values.h and config_read_secrets.
+// REST secrets and API keys of the relay and of its tenants, from the configuration and from the
+// files that it names; see turn_values.h and config_read_secrets.
 #include "lib/config/lines.h"
 #include "lib/config/turn_values.h"
 #include "lib/config/typed.h"
@@ -20,12 +20,32 @@
 // relayctl runs outside of the unit, and finds its credentials here.
 #define UNIT_CREDENTIALS "/run/credentials/relay-controlplane.service"
 
-enum { FILE_MAX = 8192 };
+enum { FILE_MAX = 8192, API_KEY_LEAST = 16 };
 
 bool config_names_secret(const struct config *config)
 {
 	return config->turn.secret_count > 0 || config->turn.secret_file[0] != 0 ||
 	       config->turn.tenant_count > 0;
+}
+
+bool config_has_api_key(const struct config *config)
+{
+	for (unsigned t = 0; t < config->turn.tenant_count; t++)
+		if (config->turn.tenants[t].api_key_count > 0)
+			return true;
+	return config->credentials.api_key_count > 0;
+}
+
+static bool is_api_key(const struct config *config, const char *text)
+{
+	for (unsigned i = 0; i < config->credentials.api_key_count; i++)
+		if (strcmp(config->credentials.api_keys[i], text) == 0)
+			return true;
+	for (unsigned t = 0; t < config->turn.tenant_count; t++)
+		for (unsigned i = 0; i < config->turn.tenants[t].api_key_count; i++)
+			if (strcmp(config->turn.tenants[t].api_keys[i], text) == 0)
+				return true;
+	return false;
 }
 
 static bool is_taken(const struct config *config, const char *secret)
@@ -56,6 +76,8 @@ const char *config_secret_add(
 		       "openssl rand -hex 32";
 	if (is_taken(config, secret))
 		return "the same secret is given twice; expected each secret only once";
+	if (is_api_key(config, secret))
+		return "a secret is also an API key; expected two different values";
 	if (tenant != NULL && *count == CONFIG_TENANT_SECRETS_MAX)
 		return "too many; expected at most 2 secrets for a tenant";
 	if (*count == CONFIG_SECRETS_MAX)
@@ -63,6 +85,34 @@ const char *config_secret_add(
 	memcpy((tenant != NULL ? tenant->secrets : config->turn.secrets)[(*count)++], secret,
 		length + 1);
 	return NULL;
+}
+
+const char *config_api_key_add(struct config *config, struct config_tenant *tenant, const char *key)
+{
+	static_assert(CONFIG_API_KEYS_MAX == 8 && CONFIG_TENANT_API_KEYS_MAX == 2 &&
+			      API_KEY_LEAST == 16 && CONFIG_API_KEY_SIZE == 128,
+		"the messages name these");
+	// No URL or form has to escape these (RFC 3986 2.3).
+	static const char allowed[] =
+		"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._~";
+	unsigned *count = tenant ? &tenant->api_key_count : &config->credentials.api_key_count;
+	const size_t length = strlen(key);
+
+	if (length < API_KEY_LEAST || length >= CONFIG_API_KEY_SIZE ||
+		strspn(key, allowed) != length)
+		return "an API key is not usable; expected 16 to 127 letters, digits, or any of "
+		       "-._~: openssl rand -hex 32";
+	if (is_api_key(config, key))
+		return "the same API key is given twice; expected each key only once";
+	if (is_taken(config, key))
+		return "an API key is also a secret; expected two different values";
+	if (tenant && *count == CONFIG_TENANT_API_KEYS_MAX)
+		return "too many; expected at most 2 API keys for a tenant";
+	if (*count == CONFIG_API_KEYS_MAX)
+		return "too many; expected at most 8 API keys";
+	memcpy((tenant ? tenant->api_keys : config->credentials.api_keys)[(*count)++], key,
+		length + 1);
+	return nullptr;
 }
 
 void config_secret_file_parse(

@@ -244,7 +244,7 @@ static const struct config_key keys[] = {
 		.without = "443 or the first port",
 		.example = "443",
 		.help = "The TLS port that clients connect to at a proxy or a port forwarding. "
-			"Only `relayctl credential` uses it.\n\n"
+			"Only the URLs of credentials use it.\n\n"
 			"Without this key, `relayctl credential` prints 443 if `proxy` is set or "
 			"`port` includes 443.",
 	},

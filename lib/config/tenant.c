@@ -11,8 +11,9 @@
 #include <string.h>
 #include <strings.h>
 
-enum option { SECRET, SECRET_FILE, QUOTA, BANDWIDTH };
-static const char *const options[] = {"secret", "secret-file", "quota", "bandwidth", NULL};
+enum option { SECRET, SECRET_FILE, API_KEY, QUOTA, BANDWIDTH };
+static const char *const options[] = {
+	"secret", "secret-file", "api-key", "quota", "bandwidth", NULL};
 
 const struct config_tenant *config_tenant_find(
 	const struct config *config, const char *name, size_t length)
@@ -101,11 +102,22 @@ static void take_secret(
 	sodium_memzero(&secret, sizeof(secret));
 }
 
+static void take_api_key(
+	struct config_parser *parser, struct config_tenant *tenant, const char *value)
+{
+	const char *wrong = config_api_key_add(parser->config, tenant, value);
+
+	if (wrong != NULL)
+		config_fail(parser, "%s", wrong);
+}
+
 static void take_option(
 	struct config_parser *parser, struct config_tenant *tenant, int option, char *value)
 {
 	if (option == SECRET)
 		take_secret(parser, tenant, value);
+	else if (option == API_KEY)
+		take_api_key(parser, tenant, value);
 	else if (!typed_plain(parser, value))
 		return;
 	else if (option == SECRET_FILE)
@@ -131,10 +143,10 @@ void config_tenant_parse(struct config_parser *parser, const char *value)
 			skip_blanks(rest + 1) != rest + 1) {
 			config_fail(parser,
 				"option %u is not understood; expected secret=TEXT, "
-				"secret-file=FILE, quota=NUMBER or bandwidth=RATE, without blanks "
-				"or a comment",
+				"secret-file=FILE, api-key=KEY, quota=NUMBER or bandwidth=RATE, "
+				"without blanks or a comment",
 				place);
-		} else if (option != SECRET && given & 1u << option) {
+		} else if (option != SECRET && option != API_KEY && given & 1u << option) {
 			config_fail(parser, "%s given twice; expected once", options[option]);
 		} else {
 			given |= 1u << option;
@@ -157,12 +169,15 @@ void config_tenant_print(const struct config *config, unsigned item, struct conf
 	config_rate_append(text, tenant->bandwidth);
 	if (tenant->secret_file[0] != 0)
 		config_append(text, " secret-file=\"%s\"", tenant->secret_file);
-	if (tenant->secret_count == 0) {
+	if (tenant->api_key_count > 0)
+		config_append(text, " api-keys=%u", tenant->api_key_count);
+	if (tenant->secret_count == 0 && tenant->api_key_count == 0) {
 		out->text(out, text);
 		return;
 	}
-	config_append(text, " secret");
-	out->secret(out, text, strlen(tenant->secrets[0]));
+	const bool has_secret = tenant->secret_count > 0;
+	config_append(text, has_secret ? " secret" : " api-key");
+	out->secret(out, text, strlen(has_secret ? tenant->secrets[0] : tenant->api_keys[0]));
 }
 
 void config_tenant_walk(const struct config *config, struct config_feed *feed)

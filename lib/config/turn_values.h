@@ -20,6 +20,9 @@ void config_tenant_walk(const struct config *config, struct config_feed *feed);
 // is wrong.
 const char *config_secret_add(
 	struct config *config, struct config_tenant *tenant, const char *secret);
+// Does the same with an API key.
+[[nodiscard]] const char *config_api_key_add(
+	struct config *config, struct config_tenant *tenant, const char *key);
 // Parses an absolute path, or the name of a systemd credential.
 void config_secret_file_parse(
 	struct config_parser *parser, const char *value, char out[static CONFIG_PATH_SIZE]);

@@ -108,6 +108,21 @@ static void judge_tenants(const struct config *config, struct search *search)
 			first, SECRET_ENOUGH, weak);
 }
 
+static void judge_credentials(const struct config *config, struct search *search)
+{
+	const struct net_endpoint *at = &config->credentials.listen;
+
+	if (!config_has_api_key(config))
+		return;
+	if (at->port != 0 && !special_range_loopback(&at->address))
+		warn(search,
+			"[credentials] listen is not on loopback, so API keys cross the network "
+			"unencrypted: remove that line, and use HTTPS at a port of [front]");
+	if (at->port == 0 && !config->front.enabled)
+		warn(search, "[credentials] listen = no, and [front] is off, so no API key can be "
+			     "used: enable one of them");
+}
+
 static void judge_address(const struct config *config, struct search *search)
 {
 	bool ipv4 = false;
@@ -248,6 +263,7 @@ static bool find(const struct config *config, struct search *search)
 {
 	judge_turn(config, search);
 	judge_tenants(config, search);
+	judge_credentials(config, search);
 	judge_address(config, search);
 	judge_peers(config, search);
 	judge_federation(config, search);

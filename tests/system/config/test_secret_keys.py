@@ -12,7 +12,7 @@ import tempfile
 
 RELAYCTL = pathlib.Path(os.environ.get("LAB_BIN", "build/bin"), "relayctl").resolve()
 ROWS = [(section, row) for section, rows in json.loads(subprocess.check_output(["build/config-schema"])).items() for row in rows]
-VALUE = "my own swordfish"  # has blanks, so that a report does not take it for a key
+VALUE = "my_own_swordfish"  # is too short for a report to take it for a key
 FORMS = '{}', '"name":"{}"', 'name secret="{}"'
 BASE = ("[dataplane]\nport = socket\n[address]\nlisten = 192.0.2.1\n"
         "[turn]\nauth = rest static\nsecret-file = /none\nuser-file = /none\n")
@@ -37,8 +37,8 @@ def accepts(text):
     return run("config", "check", "conf")[0] == 0
 
 
-def check(section, key):
-    texts = (f"{BASE}[{section}]\n{key} = {form.format(VALUE)}\n" for form in FORMS)
+def check(section, key, forms=FORMS):
+    texts = (f"{BASE}[{section}]\n{key} = {form.format(VALUE)}\n" for form in forms)
     text = next(filter(accepts, texts), None)
     assert text, f"[{section}] {key} takes none of FORMS"
     outputs = [run(*flags, "config", verb, "conf") for flags in ([], ["-j"]) for verb in ("check", "show")]
@@ -65,8 +65,10 @@ with tempfile.TemporaryDirectory() as folder:
     os.chdir(folder)
     write("journalctl", f"#!/bin/sh\necho the journal has {VALUE}\n", 0o700)
     write("coturn", "no-auth\nlistening-ip=192.0.2.1\n")
+    check("turn", "tenant", ["name secret-file=/none api-key={}"])
     for section, row in ROWS:
         if row["secret"]:
             check(section, row["name"])
         else:
-            assert not re.search("(secret|password|^user|^tenant)$", row["name"]), f"[{section}] {row['name']} lacks the mark"
+            assert not re.search("(secret|password|api-key|^user|^tenant)$", row["name"]), \
+                f"[{section}] {row['name']} lacks the mark"

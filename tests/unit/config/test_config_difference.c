@@ -116,6 +116,12 @@ static const struct change {
 	{"registration", "puzzle-above", "7", "8", 0},
 	{"registration", "rooms", "7", "8", 0},
 	{"registration", "seats", "7", "9", 0},
+	{"turn", "tenant", "a secret=one api-key=0123456789abcdef",
+		"a secret=one api-key=0123456789abcdeg", 0},
+	{"credentials", "api-key", "0123456789abcdef", "0123456789abcdeg", 0},
+	{"credentials", "listen", NULL, "no", 0},
+	{"credentials", "lifetime", "60", "61", 0},
+	{"credentials", "rate", "7", "8", 0},
 	{"front", "key-password", "one", "other", 0},
 	{"front", "enabled", "no", "yes", 0},
 	{"front", "port", "443", "443 3478", 0},
@@ -266,6 +272,7 @@ static void test_every_member_belongs_to_one_key(void **state)
 	SECTION(federation);
 	SECTION(onion);
 	SECTION(front);
+	SECTION(credentials);
 	SECTION(services);
 	SECTION(store);
 	SECTION(push);

@@ -203,7 +203,7 @@ static void the_dataplane_keeps_no_value_of_a_secret_key(void **)
 			snprintf(text, sizeof(text),
 				"[dataplane]\nport = socket\n[address]\nlisten = 192.0.2.1\n"
 				"[turn]\nauth = rest static\nuser = bob:builder\nsecret = other\n"
-				"[%s]\n%s = %srecognisable\n",
+				"[%s]\n%s = %srecognisable-value\n",
 				config_key_section(key), row->name, forms[form]);
 			write_file(text);
 		}

@@ -293,6 +293,21 @@ static const struct mistake mistakes[] = {
 		"2: [registration] new-leases: ", "from 1 to 1000000000"},
 	{"[registration]\npuzzle-above = 0\n",
 		"2: [registration] puzzle-above: ", "from 1 to 1000000000"},
+	// [credentials]
+	{"[credentials]\napi-key = short\n", "2: [credentials] api-key: ", "expected 16 to 127"},
+	{"[credentials]\napi-key = 0123456789abcdef+\n", "2: [credentials] api-key: ", "letters"},
+	{"[credentials]\napi-key = 0123456789abcdef\n[turn]\ntenant = a secret=b "
+	 "api-key=0123456789abcdef\n",
+		"4: [turn] tenant: ", "each key only once"},
+	{"[credentials]\napi-key = 0123456789abcdef\n[turn]\nsecret = 0123456789abcdef\n",
+		"4: [turn] secret: ", "also an API key"},
+	{"[turn]\nsecret = 0123456789abcdef\n[credentials]\napi-key = 0123456789abcdef\n",
+		"4: [credentials] api-key: ", "also a secret"},
+	{MINIMAL "[credentials]\napi-key = 0123456789abcdef\n",
+		"9: [credentials] api-key: ", "no secret of its own"},
+	{DATAPLANE ADDRESS "[turn]\nauth = rest\ntenant = a secret=b api-key=0123456789abcdef\n"
+			   "[credentials]\nlisten = 127.0.0.1:9478\n",
+		"9: [credentials] listen: ", "[front] metrics has"},
 	// [front]
 	{"[front]\nenabled = 1\n", "2: [front] enabled: ", "expected yes or no"},
 	{"[front]\nport = 0\n", "2: [front] port: ", "from 1 to 65535"},

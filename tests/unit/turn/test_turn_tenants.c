@@ -28,8 +28,12 @@ static void a_tenant_as_people_write_it(void **state)
 	(void)state;
 	struct config *config = parse(REST "Tenant = ACME.org\tSecret=\"two words\"  secret=YQ== "
 					   "Secret_File='/a b' quota=3 bandwidth=\"400 Gbit\"\r\n");
-	const struct config_tenant wanted = {
-		"acme.org", {"two words", "YQ=="}, "/a b", 2, 3, 400000000000};
+	const struct config_tenant wanted = {.name = "acme.org",
+		.secrets = {"two words", "YQ=="},
+		.secret_file = "/a b",
+		.secret_count = 2,
+		.quota = 3,
+		.bandwidth = 400000000000};
 	const struct config_tenant *tenant = config_tenant_find(config, "Acme.ORG", 8);
 	assert_non_null(tenant);
 	assert_int_equal(config->notes.count, 0);
