@@ -6,6 +6,7 @@
 
 #include "controlplane/turn/private.h"
 #include "controlplane/turn/rest_name.h"
+#include "controlplane/turn/secret_uses.h"
 #include "controlplane/turn/stun_reply.h"
 #include "dataplane/api/ways.h"
 #include "lib/net/special_ranges.h"
@@ -315,6 +316,9 @@ static bool authenticate(struct turn_core *core, struct turn_call *call, uint64_
 			request->authenticated = false;
 			result.error = 401;
 			turn_count(core, TURN_COUNTER_expired_credentials);
+		} else if (result.rest_user != NULL && core->output.secret_uses != NULL) {
+			secret_uses_note(
+				core->output.secret_uses, result.tenant, result.secret, wall_s);
 		}
 	} else if (result.error == 401) {
 		count_refused(core, result.failure);

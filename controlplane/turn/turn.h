@@ -31,6 +31,8 @@ struct turn_tokens {
 	void (*give_back)(void *context, uint32_t key_id, const uint8_t *nonce);
 };
 
+struct secret_uses;
+
 struct turn_output {
 	void *context;
 	// Queues an install (API_ALLOCATION_INSTALL ... API_CHANNEL_BIND) for the dataplane.
@@ -46,6 +48,7 @@ struct turn_output {
 	// The relay's own client, which may always allocate. NULL, or an empty name: there is none.
 	const char *own_user, *own_password;
 	const struct busy_ports *busy_ports; // NULL: none
+	struct secret_uses *secret_uses;     // NULL: none are noted
 	// The machines that get the new clients of a site's shared addresses. NULL or empty: this
 	// one.
 	const struct config_machines *overflow;
