@@ -34,6 +34,7 @@ struct dataplane_layout;
 struct dataplane_link;
 struct node_key;
 struct forward_sender;
+struct secret_uses;
 struct tenants;
 struct tokens;
 struct uv_loop_s;
@@ -47,6 +48,7 @@ struct warnings;
 	X(keeper)                                                                                  \
 	X(tokens)                                                                                  \
 	X(external)                                                                                \
+	X(secret)                                                                                  \
 	X(turn)                                                                                    \
 	X(routing)                                                                                 \
 	X(guard)                                                                                   \
@@ -257,6 +259,8 @@ struct service_context {
 	// The operator's customers, each with its own TURN secrets and limits. Set by the turn
 	// service.
 	const struct tenants *tenants;
+	// When each TURN secret was last used. Set by the secret service.
+	struct secret_uses *secret_uses;
 	// Set by the turn service. Adds the relayed ports of live allocations to `ports`. Returns
 	// false while they are not known.
 	bool (*add_held_ports)(const void *turn, struct port_set *ports);

@@ -236,13 +236,14 @@ static bool try_password(const struct attempt *attempt, const char *password, st
 }
 
 static bool try_secrets(const char (*secrets)[CONFIG_SECRET_SIZE], unsigned count,
-	const struct attempt *attempt, struct stun_key *key)
+	const struct attempt *attempt, struct authentication_result *result)
 {
 	bool found = false;
 	for (unsigned i = 0; i < count && !found; i++) {
 		char password[29];
 		stun_rest_password(secrets[i], attempt->name, attempt->name_length, password);
-		found = try_password(attempt, password, key);
+		found = try_password(attempt, password, &result->key);
+		result->secret = i;
 		sodium_memzero(password, sizeof(password));
 	}
 	return found;
@@ -257,7 +258,7 @@ struct tenant_attempt {
 static bool try_tenant(const struct tenant_attempt *of, const struct config_tenant *tenant)
 {
 	if (tenant == NULL ||
-		!try_secrets(tenant->secrets, tenant->secret_count, of->attempt, &of->result->key))
+		!try_secrets(tenant->secrets, tenant->secret_count, of->attempt, of->result))
 		return false;
 	of->result->tenant = tenant;
 	return true;
@@ -287,8 +288,8 @@ static bool try_rest(struct tenant_attempt *of, const struct authentication_inpu
 	const struct config *config = of->config;
 
 	if (try_tenant(of, input->allocation_tenant) ||
-		try_secrets(config->turn.secrets, config->turn.secret_count, of->attempt,
-			&of->result->key))
+		try_secrets(
+			config->turn.secrets, config->turn.secret_count, of->attempt, of->result))
 		return true;
 	if (config->turn.tenant_count == 0)
 		return false;

@@ -85,6 +85,7 @@ struct authentication_result {
 	const char *rest_user;
 	size_t rest_user_length;
 	const struct config_tenant *tenant; // whose secret made it; NULL: none
+	unsigned secret;                    // which of its secrets, or of those of [turn], from 0
 	bool is_probe;                      // the relay's own client
 	bool search_rationed;               // the cause of AUTHENTICATION_LATER
 };
