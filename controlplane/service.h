@@ -56,6 +56,7 @@ struct warnings;
 	X(mesh)                                                                                    \
 	X(onion)                                                                                   \
 	X(front)                                                                                   \
+	X(credentials)                                                                             \
 	X(metrics)                                                                                 \
 	X(site)                                                                                    \
 	X(services)                                                                                \

@@ -2,6 +2,7 @@
 // One connection: what it speaks, and its bytes in and out.
 #include "front/private.h"
 
+#include "front/credentials.h"
 #include "front/hello.h"
 #include "edge/page.h"
 #include "front/proxy_header.h"
@@ -230,7 +231,10 @@ static void answer_page(
 	if (!client->tls && !client->proxied && !admit_plain(front, client, request, length))
 		return;
 	if (!client->pins && !client->queue.first && page_is_for_services(request, length) &&
-		tunnel_begin(front, client, request, length))
+		tunnel_begin(front, client, TUNNEL_SERVICES, request, length))
+		return;
+	if (client->tls && !client->queue.first && credentials_are_asked(request, length) &&
+		tunnel_begin(front, client, TUNNEL_CREDENTIALS, request, length))
 		return;
 	const char *page = page_answer(request, length, &size);
 	if (!page) {

@@ -4,23 +4,22 @@
 #include "front/metrics.h"
 
 #include "edge/page.h"
+#include "front/credentials.h"
+#include "front/http_port.h"
 #include "front/probes.h"
 #include "front/site_probes.h"
 #include "lib/host/clock_ms.h"
 #include "lib/host/listener.h"
 #include "lib/log/log.h"
 #include "lib/metrics/metric.h"
-#include "lib/net/address_text.h"
 #include "lib/host/descriptors.h"
 #include "lib/host/program_version.h"
 
-#include <microhttpd.h>
 #include <sodium.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
 
 #include <errno.h>
-#include <netinet/in.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -30,24 +29,17 @@ enum {
 	GONE_MS = 3 * METRICS_EVERY_MS, // without a message
 	RESTART_MS = 3000, // without a connection; clients repeat their requests for longer
 	CONNECTIONS = 16,
-	CONNECTIONS_MOST = 2 * CONNECTIONS, // with those that are being ended
-	CONNECTION_S = 10,
-	PATIENCE = 3, // attempts, for the front before this one to give the port back
 };
 
-#define PLAIN      "text/plain; charset=utf-8"
 #define PROMETHEUS "text/plain; version=0.0.4; charset=utf-8"
 
 struct metrics {
 	const char *run;
 	int epoll;
 	int control; // -1: none
-	uint64_t control_again_ms, informed_until_ms, page_ms, http_again_ms;
-	struct net_endpoint serve;     // as the control plane says
-	struct MHD_Daemon *http;       // NULL: it does not listen
-	unsigned failures;             // to listen there
-	int sockets[CONNECTIONS_MOST]; // of its connections, the oldest first
-	unsigned socket_count;
+	uint64_t control_again_ms, informed_until_ms, page_ms;
+	struct http_port http;
+	struct credentials *credentials;
 	struct probes probes;
 	struct site_probes *site; // NULL: this machine is in no site
 	uint64_t findings_ms;
@@ -113,23 +105,14 @@ static void make_page(struct metrics *metrics)
 static enum MHD_Result reply(struct MHD_Connection *connection, unsigned status, const char *type,
 	const char *text, size_t length)
 {
-	// It is copied, and not changed.
-	struct MHD_Response *response = MHD_create_response_from_buffer(
-		length, (void *)(uintptr_t)text, MHD_RESPMEM_MUST_COPY);
-	if (!response)
-		return MHD_NO;
-	MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, type);
-	MHD_add_response_header(response, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
-	enum MHD_Result result = MHD_queue_response(connection, status, response);
-	MHD_destroy_response(response);
-	return result;
+	return http_port_send(connection, status, http_port_response(type, text, length));
 }
 
 static enum MHD_Result say(struct MHD_Connection *connection, unsigned status, const char *text)
 {
 	char line[METRICS_TROUBLE_SIZE + 2];
 	int length = snprintf(line, sizeof(line), "%s\n", text);
-	return reply(connection, status, PLAIN, line, (size_t)length);
+	return reply(connection, status, HTTP_PORT_PLAIN, line, (size_t)length);
 }
 
 static enum MHD_Result answer(void *context, struct MHD_Connection *connection, const char *url,
@@ -161,72 +144,6 @@ static enum MHD_Result answer(void *context, struct MHD_Connection *connection, 
 	if (!metrics->page)
 		return MHD_NO;
 	return reply(connection, MHD_HTTP_OK, PROMETHEUS, metrics->page, metrics->page_length);
-}
-
-// If there are too many connections, a new one ends the oldest. So silent ones keep nobody out.
-static void note_connection(void *context, struct MHD_Connection *connection, void **state,
-	enum MHD_ConnectionNotificationCode what)
-{
-	struct metrics *metrics = context;
-	const int fd =
-		MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
-	int *sockets = metrics->sockets;
-	(void)state;
-	if (what == MHD_CONNECTION_NOTIFY_STARTED) {
-		if (metrics->socket_count >= CONNECTIONS)
-			shutdown(sockets[metrics->socket_count - CONNECTIONS], SHUT_RDWR);
-		sockets[metrics->socket_count++] = fd;
-		return;
-	}
-	unsigned i = 0;
-	while (sockets[i] != fd)
-		i++;
-	metrics->socket_count--;
-	memmove(sockets + i, sockets + i + 1, (metrics->socket_count - i) * sizeof(*sockets));
-}
-
-static void stop_http(struct metrics *metrics)
-{
-	if (metrics->http)
-		MHD_stop_daemon(metrics->http);
-	metrics->http = NULL;
-}
-
-static void note_failure(struct metrics *metrics)
-{
-	char text[NET_ENDPOINT_TEXT_SIZE];
-	if (++metrics->failures == PATIENCE)
-		log_say("relay-front", LOG_WARNING,
-			"metrics are not served at %s: another program has this port, or the "
-			"address is not this machine's; see [front] metrics",
-			net_endpoint_format(&metrics->serve, text));
-}
-
-// Another program may have the port, such as the front before this one. Then it is tried again.
-static void start_http(struct metrics *metrics)
-{
-	struct sockaddr_in v4 = {.sin_family = AF_INET, .sin_port = htons(metrics->serve.port)};
-	struct sockaddr_in6 v6 = {.sin6_family = AF_INET6, .sin6_port = htons(metrics->serve.port)};
-	const bool is_v6 = metrics->serve.address.family == NET_IPV6;
-	struct epoll_event event = {.events = EPOLLIN};
-	memcpy(&v4.sin_addr, metrics->serve.address.bytes, 4);
-	memcpy(&v6.sin6_addr, metrics->serve.address.bytes, 16);
-	metrics->http_again_ms = clock_ms(CLOCK_MONOTONIC) + AGAIN_MS;
-	metrics->http = MHD_start_daemon(MHD_USE_EPOLL | (is_v6 ? MHD_USE_IPv6 : 0),
-		metrics->serve.port, NULL, NULL, answer, metrics, MHD_OPTION_SOCK_ADDR,
-		is_v6 ? (struct sockaddr *)&v6 : (struct sockaddr *)&v4,
-		MHD_OPTION_CONNECTION_LIMIT, (unsigned)CONNECTIONS_MOST,
-		MHD_OPTION_CONNECTION_TIMEOUT, (unsigned)CONNECTION_S, MHD_OPTION_NOTIFY_CONNECTION,
-		note_connection, metrics, MHD_OPTION_END);
-	if (!metrics->http) {
-		note_failure(metrics);
-		return;
-	}
-	metrics->failures = 0;
-	const union MHD_DaemonInfo *info =
-		MHD_get_daemon_info(metrics->http, MHD_DAEMON_INFO_EPOLL_FD);
-	if (info)
-		epoll_ctl(metrics->epoll, EPOLL_CTL_ADD, info->epoll_fd, &event);
 }
 
 // ---- the control plane ----
@@ -282,11 +199,7 @@ static void adopt(struct metrics *metrics, const struct metrics_message *message
 	metrics->informed_until_ms = clock_ms(CLOCK_MONOTONIC) + GONE_MS;
 	log_limit((int)message->log);
 	probes_set(&metrics->probes, message);
-	if (!net_endpoint_equal(&metrics->serve, &message->serve)) {
-		stop_http(metrics);
-		metrics->failures = 0;
-	}
-	metrics->serve = message->serve;
+	http_port_move(&metrics->http, &message->serve);
 	make_page(metrics);
 }
 
@@ -347,10 +260,19 @@ struct metrics *metrics_open(const char *run)
 	metrics->run = run;
 	metrics->control = -1;
 	metrics->epoll = epoll_create1(EPOLL_CLOEXEC);
-	if (metrics->epoll < 0) {
+	if (metrics->epoll >= 0)
+		metrics->credentials = credentials_open(run, metrics->epoll);
+	if (!metrics->credentials) {
+		descriptors_close(&metrics->epoll, 1);
 		free(metrics);
 		return NULL;
 	}
+	metrics->http = (struct http_port){.what = "metrics",
+		.key = "[front] metrics",
+		.epoll = metrics->epoll,
+		.connections = CONNECTIONS,
+		.answer = answer,
+		.context = metrics};
 	probes_open(&metrics->probes, metrics->epoll);
 	return metrics;
 }
@@ -359,7 +281,8 @@ void metrics_close(struct metrics *metrics)
 {
 	if (!metrics)
 		return;
-	stop_http(metrics);
+	http_port_stop(&metrics->http);
+	credentials_close(metrics->credentials);
 	lose_control(metrics);
 	site_probes_close(metrics->site);
 	probes_close(&metrics->probes);
@@ -376,8 +299,8 @@ bool metrics_knows_health(const struct metrics *metrics)
 
 void metrics_take_port(struct metrics *metrics)
 {
-	if (!metrics->http && metrics->serve.port)
-		start_http(metrics);
+	http_port_take(&metrics->http);
+	credentials_take_port(metrics->credentials);
 }
 
 int metrics_descriptor(const struct metrics *metrics)
@@ -398,8 +321,8 @@ void metrics_ready(struct metrics *metrics, const char *refusal)
 	// The page must agree with /ready.
 	if (metrics->page_is_healthy != (trouble(metrics) == NULL))
 		make_page(metrics);
-	if (metrics->http)
-		MHD_run(metrics->http);
+	http_port_run(&metrics->http);
+	credentials_ready(metrics->credentials);
 }
 
 void metrics_tick(struct metrics *metrics, const char *refusal)
@@ -408,8 +331,8 @@ void metrics_tick(struct metrics *metrics, const char *refusal)
 	metrics->refusal = refusal;
 	if (metrics->control < 0 && now >= metrics->control_again_ms)
 		connect_control(metrics);
-	if (now >= metrics->http_again_ms)
-		metrics_take_port(metrics);
+	http_port_tick(&metrics->http);
+	credentials_tick(metrics->credentials);
 	probes_tick(&metrics->probes);
 	// The control plane's messages come as often.
 	if (now - metrics->page_ms >= METRICS_EVERY_MS + AGAIN_MS)

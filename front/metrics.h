@@ -2,7 +2,7 @@
 // What operators see, by HTTP: /metrics for Prometheus, /live, and /ready with the reason if the
 // relay is not. relay-controlplane sends the series and says where they are served; the probes' are
 // ours. Works with [front] enabled = no, too, and shares nothing with clients' connections. One
-// thread; nothing here waits.
+// thread; nothing here waits. It also runs credentials.h, whose port changes fronts with its own.
 #pragma once
 
 #include "front/api/metrics_messages.h"
@@ -16,7 +16,7 @@ struct metrics *metrics_open(const char *run);
 void metrics_close(struct metrics *metrics);
 // Returns whether the control plane has reported and the probe has a result.
 bool metrics_knows_health(const struct metrics *metrics);
-// Tries now to open the HTTP port, unless it is open. Otherwise that is tried once a second.
+// Tries now to open the HTTP ports, unless they are open. Otherwise that is tried once a second.
 void metrics_take_port(struct metrics *metrics);
 // To be watched for reading; then metrics_ready.
 int metrics_descriptor(const struct metrics *metrics);

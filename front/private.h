@@ -44,7 +44,7 @@ enum client_state {
 	CLIENT_SECRET,    // by TLS, before its first message
 	CLIENT_OPEN,      // its datagrams are relayed
 	CLIENT_PAGE,      // HTTP
-	CLIENT_TUNNEL,    // HTTP that is copied to and from relay-services
+	CLIENT_TUNNEL,    // HTTP that is copied to and from a server
 	CLIENT_CLOSED,    // freed at the end of the turn
 };
 
@@ -340,10 +340,11 @@ void requests_clear(struct client *client);
 int services_give(struct front *front, const struct client *client, int fd);
 
 // ---- tunnel.c ----
+enum tunnel_server : uint8_t { TUNNEL_SERVICES, TUNNEL_CREDENTIALS };
 // Passes on the beginning of a request, and all that follows. Returns false if relay-services does
 // not run.
-bool tunnel_begin(
-	struct front *front, struct client *client, const uint8_t *request, size_t length);
+bool tunnel_begin(struct front *front, struct client *client, enum tunnel_server server,
+	const uint8_t *request, size_t length);
 void tunnel_ready(struct front *front, struct client *client);
 
 // ---- accept.c ----

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Copies a browser's HTTP between its TLS session and relay-services, by a pair of UNIX sockets.
-// Each direction reads only as fast as its other end takes bytes, so a tunnel holds one read at
-// most. Both sockets are edge-triggered and have the client's tag.
+// Copies a client's HTTP between its TLS session and a server, by a pair of UNIX sockets. The
+// server is relay-services, or that of credentials.h. Each direction reads only as fast as its
+// other end takes bytes, so a tunnel holds one read at most. Both sockets are edge-triggered and
+// have the client's tag.
 #include "front/private.h"
 
+#include "front/credentials.h"
 #include "front/tls.h"
 
 #include <sodium.h>
@@ -30,18 +32,22 @@ static bool arm(struct front *front, struct client *client, bool is_new)
 	       front_watch(front, client->fd, tag, events, false) == 0;
 }
 
-bool tunnel_begin(struct front *front, struct client *client, const uint8_t *request, size_t length)
+bool tunnel_begin(struct front *front, struct client *client, enum tunnel_server server,
+	const uint8_t *request, size_t length)
 {
+	const bool to_services = server == TUNNEL_SERVICES;
+	const enum front_counter busy = to_services ? FRONT_COUNT_services_busy : FRONT_COUNT_none;
 	const int size = BUFFER_SIZE;
 	int ends[2];
 
 	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends) != 0) {
-		clients_end(front, client, FRONT_COUNT_services_busy);
+		clients_end(front, client, busy);
 		return true;
 	}
 	for (unsigned i = 0; i < 2; i++)
 		setsockopt(ends[i], SOL_SOCKET, SO_SNDBUF, &size, sizeof(size));
-	const int given = services_give(front, client, ends[1]);
+	const int given =
+		to_services ? services_give(front, client, ends[1]) : credentials_give(ends[1]);
 	close(ends[1]);
 	if (given == -ENOTCONN) {
 		close(ends[0]);
@@ -50,13 +56,13 @@ bool tunnel_begin(struct front *front, struct client *client, const uint8_t *req
 	client->state = CLIENT_TUNNEL;
 	client->tunnel = ends[0];
 	if (given == 0 && client_keep(client, request, length) && arm(front, client, true))
-		count(front, FRONT_COUNT_to_services);
+		count(front, to_services ? FRONT_COUNT_to_services : FRONT_COUNT_pages);
 	else
-		clients_end(front, client, FRONT_COUNT_services_busy);
+		clients_end(front, client, busy);
 	return true;
 }
 
-// Moves bytes towards relay-services. Returns how many, 0 at the end, or a negative errno.
+// Moves bytes towards the server. Returns how many, 0 at the end, or a negative errno.
 static ssize_t copy_request(struct client *client)
 {
 	if (!client->partial) {
@@ -71,7 +77,7 @@ static ssize_t copy_request(struct client *client)
 	ssize_t sent = send(client->tunnel, client->partial, client->partial_length, MSG_NOSIGNAL);
 	if (sent < 0 && errno == EAGAIN)
 		return -EAGAIN;
-	if (sent < 0) // relay-services has closed, and its answer may still wait
+	if (sent < 0) // the server has closed, and its answer may still wait
 		sent = client->partial_length;
 	client->partial_length -= (uint32_t)sent;
 	memmove(client->partial, client->partial + sent, client->partial_length);
@@ -83,7 +89,7 @@ static ssize_t copy_request(struct client *client)
 	return sent;
 }
 
-// Moves bytes towards the browser, with the same results.
+// Moves bytes towards the client, with the same results.
 static ssize_t copy_answer(struct client *client)
 {
 	ssize_t sent = client->tls ? tls_write(client->tls, bytes, 0) : 0;

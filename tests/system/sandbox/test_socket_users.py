@@ -62,7 +62,8 @@ os.chdir(DIR / "run")  # other users may not pass the lab's folder
 @check("without the daemons' accounts, each socket refuses the user nobody")
 def _():
     start({})
-    seen = {name: answer(name, NOBODY) for name in ("front.sock", "metrics.sock", "rings.sock", "desk.sock")}
+    seen = {name: answer(name, NOBODY) for name in ("front.sock", "metrics.sock", "credentials.sock", "rings.sock",
+                                                    "desk.sock")}
     lab.shell("lab_services_start")
     seen["services.sock"] = answer("services.sock", NOBODY)
     lab.shell("lab_stop services TERM")
@@ -72,7 +73,7 @@ def _():
 @check("with these accounts, a socket serves only its own daemon's user")
 def _():
     start({"relay-front": FRONT, "relay-services": SERVICES})
-    for name in "front.sock", "metrics.sock":
+    for name in "front.sock", "metrics.sock", "credentials.sock":
         expect(name, [answer(name, uid) for uid in (NOBODY, SERVICES, FRONT)], ["closes", "closes", "speaks"])
     expect("desk.sock", [answer("desk.sock", uid) for uid in (NOBODY, FRONT)], ["closes", "closes"])
 
