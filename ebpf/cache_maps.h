@@ -28,7 +28,7 @@ struct steer_cache_program {
 	int program, instead, tallies;
 };
 
-int steer_cache_open(struct steer_cache *cache);
+[[nodiscard]] int steer_cache_open(struct steer_cache *cache);
 // Wipes and releases the table. Does nothing if it is not open.
 void steer_cache_close(struct steer_cache *cache);
 // Returns the current time in ns, on the kernel clock that cache_entry.expires uses. Any thread may
@@ -37,7 +37,7 @@ uint64_t steer_cache_now(const struct steer_cache *cache);
 
 // Loads the cache program for one port. It shares the BPF maps of the port's steering program,
 // whose descriptor is `steering_fd`. The cache program starts switched off.
-int steer_cache_load(
+[[nodiscard]] int steer_cache_load(
 	const struct steer_cache *cache, int steering_fd, struct steer_cache_program *out);
 void steer_cache_unload(struct steer_cache_program *program);
 // Switches the cache program on or off. While on, it runs instead of the port's steering program.

@@ -36,6 +36,6 @@ struct steer_door {
 //
 // Returns 0 or a negative errno: -EINVAL on kernels before 5.9, which lack sk_lookup. Call
 // steer_door_close even after an error.
-int steer_door_open(struct steer_door *door, const int *sockets, unsigned workers,
+[[nodiscard]] int steer_door_open(struct steer_door *door, const int *sockets, unsigned workers,
 	const struct steer_config *config);
 void steer_door_close(struct steer_door *door);

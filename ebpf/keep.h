@@ -24,8 +24,8 @@ int steer_keep(const char *ifname, struct steer_kept *kept);
 int steer_tc_keep(const char *ifname, struct steer_kept *kept);
 // Loads and configures the XDP or the tc program, and attaches it nowhere. The functions below can
 // attach it later. Changes *handles and *kept only if it succeeds.
-int steer_load_spare(bool xdp, const struct steer_config *config, struct steer_handles *handles,
-	struct steer_kept *kept);
+[[nodiscard]] int steer_load_spare(bool xdp, const struct steer_config *config,
+	struct steer_handles *handles, struct steer_kept *kept);
 void steer_kept_close(struct steer_kept *kept);
 
 // Creates an in-memory file that holds a placeholder XDP program. Writes the file's path to `path`,

@@ -9,7 +9,7 @@
 
 // Replaces the rules by those in `fd`, the memfd that the control plane has sent with a
 // CONTROL_RULES message. Closes fd. Returns false on failure, which leaves the old rules in force.
-bool blocklist_load(int fd);
+[[nodiscard]] bool blocklist_load(int fd);
 // Returns a version number, which changes whenever the rules change.
 unsigned blocklist_version(void);
 // Tells if the rules block an address.

@@ -36,7 +36,7 @@ enum {
 	LISTENERS_MAX = LISTENERS_OF_PORTS + FRONT_EXTRA_MAX,
 };
 
-enum client_state {
+enum client_state : uint8_t {
 	CLIENT_NEW,       // its first bytes are looked at, and stay in the socket
 	CLIENT_PROXY,     // a proxy has not yet sent its whole header
 	CLIENT_WAITS,     // for its turn to shake hands
@@ -64,13 +64,13 @@ struct client {
 	uint16_t wanted;  // bytes in the socket before epoll tells of them
 	uint16_t unasked; // bytes that may be written without asking unsent_room
 	uint8_t listen, way;
-	uint8_t state; // enum client_state
-	uint8_t kind;  // enum stream_kind
-	bool listed;   // in the flush list
-	bool blocked;  // epoll tells when it can be written
-	bool once;     // epoll tells of each segment once (EPOLLET)
-	bool proxied;  // the address is from a PROXY header
-	bool pins;     // it wants the TLS key of relay-services, so a tunnel would look forged
+	enum client_state state;
+	enum stream_kind kind;
+	bool listed;  // in the flush list
+	bool blocked; // epoll tells when it can be written
+	bool once;    // epoll tells of each segment once (EPOLLET)
+	bool proxied; // the address is from a PROXY header
+	bool pins;    // it wants the TLS key of relay-services, so a tunnel would look forged
 	uint16_t requests_cost;        // of `requests`, in bytes
 	struct kept_request *requests; // the oldest first; NULL: none
 	struct queue queue;
@@ -291,7 +291,7 @@ void front_control_ready(struct front *front);
 void links_tick(struct front *front);
 void links_ready(struct front *front);
 // Whether this thread has rings.
-bool links_open(const struct front *front);
+[[nodiscard]] bool links_open(const struct front *front);
 // Whether all threads have some.
 bool links_complete(const struct front *front);
 // Tells if new connections are accepted: all threads have rings, or wait for the next dataplane.
@@ -374,7 +374,7 @@ void handover_asked(struct front *front, int fd);
 
 // ---- clients.c ----
 // limits: of the other threads; NULL: this one makes them. 0 or -errno.
-int clients_open(struct front *front, struct front_limits *limits);
+[[nodiscard]] int clients_open(struct front *front, struct front_limits *limits);
 // Takes the descriptor. NULL: there is no room, and it is closed.
 struct client *clients_add(struct front *front, const struct client *from);
 struct client *clients_find(const struct front *front, const struct front_message *message);
@@ -401,7 +401,7 @@ void batches_flush(struct front *front);
 
 // ---- handshakes.c ----
 // Returns 0 or -errno.
-int handshakes_open(struct front *front);
+[[nodiscard]] int handshakes_open(struct front *front);
 // Ends some of the waiting clients that have given up.
 void handshakes_ready(struct front *front);
 // Returns true if the client may shake hands now. Otherwise it queues the client.

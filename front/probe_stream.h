@@ -26,7 +26,7 @@ struct probe_stream {
 };
 
 // Starts to connect, and adds the socket to epoll. Returns false if the stream stays closed.
-bool probe_stream_open(
+[[nodiscard]] bool probe_stream_open(
 	struct probe_stream *stream, int epoll, const struct net_endpoint *to, unsigned options);
 void probe_stream_close(struct probe_stream *stream);
 // Queues an HTTP request such as "GET /site", and drops the last answer.

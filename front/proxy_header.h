@@ -16,4 +16,4 @@ struct proxy_header {
 
 // Returns the length of the header with which the bytes begin, and fills *out. Returns 0 if bytes
 // are missing, and -EBADMSG if this is no valid header. Skips the extensions of version 2.
-int proxy_header_parse(const uint8_t *bytes, size_t count, struct proxy_header *out);
+[[nodiscard]] int proxy_header_parse(const uint8_t *bytes, size_t count, struct proxy_header *out);

@@ -56,8 +56,8 @@ int records_begin(struct records *records, gnutls_cipher_algorithm_t cipher);
 // `size` bytes. No other plaintext stays there. Returns 0, or the reason why the session ends:
 // -ESHUTDOWN for close_notify, -ECONNRESET for another alert, or -EPROTO. *progress is also valid
 // then.
-int records_open(struct records *records, const uint8_t *in, size_t size, uint8_t *out,
-	struct records_progress *progress);
+[[nodiscard]] int records_open(struct records *records, const uint8_t *in, size_t size,
+	uint8_t *out, struct records_progress *progress);
 // Tells the time for RECORDS_EMPTY_MAX. Call it before records_open, unless `empty` is 0.
 static inline void records_set_second(struct records *records, uint16_t second)
 {
@@ -68,8 +68,9 @@ static inline void records_set_second(struct records *records, uint16_t second)
 // Seals up to RECORDS_CONTENT_MAX bytes in one record, after a KeyUpdate if one is due. `out` has
 // room for length + RECORDS_ADDED_MAX bytes. Returns how many it has written, or -EPROTO. After
 // that error, nothing more can be sealed.
-ssize_t records_seal(struct records *records, const uint8_t *bytes, size_t length, uint8_t *out);
+[[nodiscard]] ssize_t records_seal(
+	struct records *records, const uint8_t *bytes, size_t length, uint8_t *out);
 // The same for an alert, with room for RECORDS_ADDED_MAX bytes.
-ssize_t records_seal_alert(struct records *records, uint8_t alert, uint8_t *out);
+[[nodiscard]] ssize_t records_seal_alert(struct records *records, uint8_t alert, uint8_t *out);
 // Wipes keys and secrets. Also accepts a zeroed struct.
 void records_end(struct records *records);

@@ -43,11 +43,13 @@ ssize_t tls_write(struct tls_session *session, const uint8_t *bytes, size_t leng
 // Tells if the caller may read the socket: the session holds no part of a record.
 bool tls_is_between_records(const struct tls_session *session);
 // Works as tls_read, for up to 32 KiB that the caller has read.
-ssize_t tls_open(struct tls_session *session, const uint8_t *received, size_t size, uint8_t *bytes);
+[[nodiscard]] ssize_t tls_open(
+	struct tls_session *session, const uint8_t *received, size_t size, uint8_t *bytes);
 // Returns how many bytes tls_seal takes now. 0: use tls_write.
 size_t tls_seal_room(const struct tls_session *session);
 // Writes a record of at most length + TLS_SEAL_ADDS bytes. Returns its size, or a negative errno.
-ssize_t tls_seal(struct tls_session *session, const uint8_t *bytes, size_t length, uint8_t *out);
+[[nodiscard]] ssize_t tls_seal(
+	struct tls_session *session, const uint8_t *bytes, size_t length, uint8_t *out);
 // Keeps the rest of a record for tls_write. sent: the result of send, or a negative errno. Returns
 // 0, or a negative errno if the session is broken.
 int tls_sent(struct tls_session *session, const uint8_t *sealed, size_t size, ssize_t sent);

@@ -24,7 +24,7 @@
 	"+GROUP-SECP256R1:+GROUP-SECP384R1:+GROUP-SECP521R1:+GROUP-FFDHE2048"
 
 // How a certificate matches a name, the best first.
-enum match { MATCH_EXACT, MATCH_WILDCARD, MATCH_COMMON_NAME, MATCH_NONE };
+enum match : uint8_t { MATCH_EXACT, MATCH_WILDCARD, MATCH_COMMON_NAME, MATCH_NONE };
 
 struct pair {
 	gnutls_datum_t chain, key; // PEM, in one allocation
@@ -37,7 +37,7 @@ struct pair {
 // number of these, whatever names clients send.
 struct choice {
 	struct choice *next;
-	uint8_t matches[FRONT_CERTIFICATES_MAX]; // enum match
+	enum match matches[FRONT_CERTIFICATES_MAX];
 	gnutls_certificate_credentials_t credentials;
 };
 

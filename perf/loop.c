@@ -176,7 +176,7 @@ int main(int argc, char **argv)
 	if (pool == NULL)
 		fail("no packet buffers");
 	if (has_browsers) {
-		ciphers_open(workers);
+		(void)ciphers_open(workers);
 		world_open_carrier(&world, WORLD_EMPTY, &carrier, workers, 2 * mappings, pool);
 		browser_world_install(&world, workers * mappings, senders);
 	} else {

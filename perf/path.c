@@ -254,7 +254,7 @@ static void run_indications(struct run *run, unsigned repeats)
 	static const unsigned sizes[] = {172, 1200};
 	struct rte_mempool *pool = run->mbufs[0][0]->pool;
 	struct mapping_world *channels = run->world, permissions, hairpins;
-	ciphers_open(1);
+	(void)ciphers_open(1);
 	world_open_kind(&permissions, WORLD_PERMISSIONS, 1, channels->mappings, pool);
 	world_open_kind(&hairpins, WORLD_HAIRPINS, 1, channels->mappings, pool);
 	warm_up(&permissions, pool, WORLD_PEER_TO_CLIENT, WORLD_SEND);

@@ -16,7 +16,7 @@ struct budget {
 };
 
 // Allocates `places` slots, a power of 2. Returns 0 or -ENOMEM.
-int budget_open(struct budget *budget, uint32_t places);
+[[nodiscard]] int budget_open(struct budget *budget, uint32_t places);
 void budget_close(struct budget *budget);
 // Returns the amount that the key `who` has used in its window, or 0 if the window has ended.
 uint32_t budget_used(const struct budget *budget, const void *who, size_t size, uint32_t now);

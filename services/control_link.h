@@ -50,8 +50,8 @@ struct control_output {
 
 // Starts connecting to the control plane. A lost connection is reopened automatically. `run` is the
 // directory that holds desk.sock. Returns 0, -ENOMEM or -ENAMETOOLONG.
-int control_link_open(struct uv_loop_s *loop, const char *run, const struct tls_key *tls,
-	const struct control_output *output, struct control_link **out);
+[[nodiscard]] int control_link_open(struct uv_loop_s *loop, const char *run,
+	const struct tls_key *tls, const struct control_output *output, struct control_link **out);
 // Closes the connection. This runs the event loop, so no callback of the loop may call it.
 void control_link_close(struct control_link *control);
 bool control_link_is_up(const struct control_link *control);

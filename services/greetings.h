@@ -29,7 +29,7 @@ struct greeting {
 };
 
 // seconds: for a handshake, before its connection is ended. 0 or a negative errno.
-int greetings_open(
+[[nodiscard]] int greetings_open(
 	struct uv_loop_s *loop, struct pacer *pacer, unsigned seconds, struct greetings **out);
 // When the connection has begun, and when it has ended.
 void greeting_begin(

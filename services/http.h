@@ -91,7 +91,7 @@ struct http_config {
 };
 
 // Starts the server. Returns 0 or a negative errno.
-int http_open(const struct http_config *config, struct http **out);
+[[nodiscard]] int http_open(const struct http_config *config, struct http **out);
 // Serves a connection that was accepted elsewhere, and owns its descriptor. Limits apply to
 // `client`, or to the socket's peer if `client` is NET_UNSPECIFIED. A tunnel has no TLS.
 void http_add(struct http *http, int fd, const struct net_address *client, bool is_tunnel);

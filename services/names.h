@@ -14,7 +14,7 @@ struct server_names {
 };
 
 // Returns 0 or -ENOMEM.
-int names_open(struct server_names *names);
+[[nodiscard]] int names_open(struct server_names *names);
 void names_close(struct server_names *names);
 void names_tick(struct server_names *names);
 

@@ -91,7 +91,7 @@ uint32_t server_epoch(const struct server *server);
 
 // Starts serving. The caller has set the members `settings`, `control`, `tls` and `loop`. Returns
 // 0, or a negative errno and a one-line message in `error`.
-int server_open(struct server *server, char error[static STORE_ERROR_SIZE]);
+[[nodiscard]] int server_open(struct server *server, char error[static STORE_ERROR_SIZE]);
 // Stops serving. Runs the event loop until all requests are answered, so no callback of the loop
 // may call it. Set `exits` if the process ends afterwards: waiting push notifications are then sent
 // first.
@@ -192,13 +192,13 @@ void blobs_check_delete(const struct server *server, struct exchange *exchange);
 void blobs_run_delete(struct server *server, struct exchange *exchange);
 
 // ---- notices.c: tells online devices that a letter has arrived ----
-int notices_open(struct server *server);
+[[nodiscard]] int notices_open(struct server *server);
 void notices_close(struct server *server);
 void notices_add(struct server *server, const uint8_t address[static EPOCH_ADDRESS_SIZE]);
 void notices_tick(struct server *server);
 
 // ---- waiting.c: long polls, which are pull requests that wait for a letter ----
-int waiting_open(struct server *server);
+[[nodiscard]] int waiting_open(struct server *server);
 void waiting_close(struct server *server); // answers all long polls, and refuses new ones
 void waiting_tick(struct server *server);
 unsigned waiting_count(const struct server *server);
@@ -218,7 +218,7 @@ void waiting_wake(struct server *server, const uint8_t address[static EPOCH_ADDR
 // ---- forward.c: requests for other relays ----
 
 extern const struct route_stream forward_stream;
-int forward_open(struct server *server);
+[[nodiscard]] int forward_open(struct server *server);
 // Answers all requests that are still being forwarded, and refuses new ones.
 void forward_drain(struct server *server);
 // Frees the forwarding state. Call it after all requests have ended.
@@ -239,7 +239,7 @@ void middles_tick(struct server *server);
 
 // ---- target.c: requests that other relays have forwarded ----
 
-int target_open(struct server *server);
+[[nodiscard]] int target_open(struct server *server);
 // Runs the event loop until all requests that other relays have forwarded are answered.
 void target_close(struct server *server);
 void target_tick(struct server *server);

@@ -20,7 +20,7 @@ struct shards_config {
 };
 
 // Returns 0 or a negative errno.
-int shards_open(const struct shards_config *config, struct shards **out);
+[[nodiscard]] int shards_open(const struct shards_config *config, struct shards **out);
 // Ends all connections, none of which may be suspended. NULL is fine.
 void shards_close(struct shards *shards);
 // Takes a connected socket. Returns 0, or closes it and returns -ENFILE or -ENOMEM. Only one thread

@@ -22,7 +22,8 @@ struct node_key {
 // missing. Returns 0 or a negative errno. On failure, zeroes *key and writes the fault and its
 // remedy to `trouble`. -EPERM: another user owns the file. -EACCES: other users have access.
 // -EINVAL: it is not a regular file of 32 bytes. Other errors come from system calls.
-int node_key_open(const char *state, struct node_key *key, char trouble[static NODE_KEY_TEXT_SIZE]);
+[[nodiscard]] int node_key_open(
+	const char *state, struct node_key *key, char trouble[static NODE_KEY_TEXT_SIZE]);
 // Copies the relay's key into `pair` for use in Noise handshakes, and returns `pair`. Returns NULL
 // if `key` is NULL, or if the CPU lacks PCLMULQDQ. The caller must wipe `pair`.
 const struct noise_key_pair *node_key_for_trunks(

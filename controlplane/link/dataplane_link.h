@@ -56,7 +56,7 @@ struct dataplane_link;
 
 // Creates a link, which connects in the loop's first turn. Borrows `path`. Returns 0 and sets *out,
 // or returns a negative errno.
-int dataplane_link_open(uv_loop_t *loop, const char *path,
+[[nodiscard]] int dataplane_link_open(uv_loop_t *loop, const char *path,
 	const struct dataplane_link_events *events, struct dataplane_link **out);
 // Disconnects, fails pending requests with -ENOTCONN, and calls events.down. The loop frees the
 // link in its next turns. link may be NULL.

@@ -9,10 +9,12 @@
 #include <stddef.h>
 #include <stdint.h>
 
+enum api_type : uint32_t;
+
 // A table row that describes an event: a message that the dataplane sends without a request. A row
 // of zeros ends a table.
 struct dataplane_event {
-	uint32_t type; // enum api_type
+	enum api_type type;
 	uint32_t size; // size of the event's struct; 0 if the event has no payload
 	bool has_packet;
 	// If has_packet is set, a network packet follows the event's struct. That struct holds the
@@ -37,7 +39,7 @@ struct dataplane_event {
 // A table row that describes the payload of the dataplane's answer to one request type. An empty
 // answer needs no row. A row of zeros ends a table.
 struct dataplane_layout {
-	uint32_t type; // enum api_type
+	enum api_type type;
 	uint32_t size; // bytes of the answer, or of each item if is_list is set
 	bool is_list;
 };

@@ -55,10 +55,12 @@ bool certificate_file_is_hidden(const char *file);
 int certificate_read(const char *chain, const char *key, struct certificate *out, char *trouble);
 // Reads the PEM files at the paths `chain` and `key` into *out, without checking their contents.
 // Returns 0, or a negative errno with an error message in `trouble`, which may be NULL.
-int certificate_load(const char *chain, const char *key, struct certificate *out, char *trouble);
+[[nodiscard]] int certificate_load(
+	const char *chain, const char *key, struct certificate *out, char *trouble);
 // Decrypts the key in *loaded, if it is encrypted and `password` is not empty. Returns 0 or a
 // negative errno. On failure, frees the buffers of *loaded, and writes a message to `trouble`.
-int certificate_decrypt(struct certificate *loaded, const char *password, char *trouble);
+[[nodiscard]] int certificate_decrypt(
+	struct certificate *loaded, const char *password, char *trouble);
 // Checks that the certificate chain in *loaded is complete and matches its private key. `chain` and
 // `key` are the files' paths, for use in error messages. Returns 0 or a negative errno. On failure,
 // frees the buffers of *loaded, and writes a message to `trouble` unless that is NULL.

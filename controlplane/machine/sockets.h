@@ -9,7 +9,8 @@
 // Parses one line of either file. False: the heading, a connected socket unless `connected_too`, a
 // sink socket of the dataplane, or nothing that can be understood. An address of
 // zeros takes packets to all addresses of its family; the one of IPv6 those to IPv4 addresses, too.
-bool sockets_parse_line(const char *line, bool connected_too, struct net_endpoint *out);
+[[nodiscard]] bool sockets_parse_line(
+	const char *line, bool connected_too, struct net_endpoint *out);
 
 // Lists the sockets of this process's network namespace; free(*out). 0 or -errno.
 int sockets_read(bool connected_too, struct net_endpoint **out, size_t *count);

@@ -85,7 +85,7 @@ static void claims_of(
 	const struct mesh_book *book, const struct mesh_entry *entry, struct mesh_claims *out)
 {
 	struct record record;
-	record_parse(entry->record, entry->size, &record);
+	(void)record_parse(entry->record, entry->size, &record);
 	mesh_claims_take(book, &record, out);
 }
 

@@ -113,7 +113,7 @@ int mesh_core_read(struct mesh_core *core, const uint8_t *data, size_t size, uin
 // Whether the dataplane serves trunks, and has told which there are.
 bool mesh_core_ready(const struct mesh_core *core);
 
-enum mesh_state {
+enum mesh_state : uint8_t {
 	MESH_RESTING,
 	MESH_ASKING,   // HELLO was sent
 	MESH_PROVING,  // the handshake is under way
@@ -122,7 +122,7 @@ enum mesh_state {
 };
 
 // Why a configured relay has no trunk.
-enum mesh_trouble {
+enum mesh_trouble : uint8_t {
 	MESH_FINE,
 	MESH_NO_ANSWER,
 	MESH_NO_ADDRESS,    // none is configured: it has to dial
@@ -136,9 +136,9 @@ struct mesh_relay_status {
 	uint8_t id[TRUNK_ID_SIZE];
 	bool peer; // configured
 	bool up;
-	uint8_t state;             // enum mesh_state
-	uint8_t trouble;           // enum mesh_trouble
-	uint8_t bye;               // enum trunk_bye_reason
+	enum mesh_state state;
+	enum mesh_trouble trouble;
+	enum trunk_bye_reason bye;
 	uint64_t since_ms;         // in this state of being up or not
 	bool proven;               // has shown its key at an address of its record, within a day
 	bool has_clone;            // two relays use its key, at two addresses

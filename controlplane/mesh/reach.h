@@ -135,7 +135,7 @@ void mesh_way_set(struct mesh_core *core, const uint8_t *id, const struct api_tr
 
 // ---- meeting.c ----
 
-enum mesh_meeting_phase {
+enum mesh_meeting_phase : uint8_t {
 	MESH_MEETING_RESTS,
 	MESH_MEETING_LOOKS_OUT, // asks the carrier where we are seen
 	MESH_MEETING_ASKS,      // MEET was sent
@@ -145,8 +145,8 @@ enum mesh_meeting_phase {
 };
 
 struct mesh_meeting {
-	uint8_t phase; // enum mesh_meeting_phase
-	bool met;      // the trunk has left its carrier, for one of `places`
+	enum mesh_meeting_phase phase;
+	bool met; // the trunk has left its carrier, for one of `places`
 	uint8_t sent, tries, count;
 	uint8_t transaction[NATIVE_TRANSACTION_SIZE];
 	uint64_t due_ms, since_ms; // 0: nothing is due

@@ -5,4 +5,4 @@
 struct tenants;
 
 // Returns a descriptor with the series as text, or -1 if there are none. tenants may be NULL.
-int tenant_series_open(const struct tenants *tenants);
+[[nodiscard]] int tenant_series_open(const struct tenants *tenants);

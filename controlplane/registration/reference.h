@@ -23,14 +23,14 @@ struct registration_reference {
 
 // relay: the id of the relay that will bring it back. 0; -ENOENT: the caller has come by an address
 // that the configuration does not name.
-int registration_reference_seal(uint8_t out[static TRUNK_REFERENCE_SIZE],
+[[nodiscard]] int registration_reference_seal(uint8_t out[static TRUNK_REFERENCE_SIZE],
 	const struct registration_reference *reference, const struct config *config,
 	const uint8_t key[static REGISTRATION_TICKET_KEY_SIZE],
 	const uint8_t open_id[static NATIVE_OPEN_ID_SIZE],
 	const uint8_t relay[static NATIVE_RELAY_ID_SIZE], uint64_t now_ms);
 
 // 0; -EBADMSG: not sealed with this key for this open id and relay; -ETIME: not good any more.
-int registration_reference_open(struct registration_reference *reference,
+[[nodiscard]] int registration_reference_open(struct registration_reference *reference,
 	const uint8_t in[static TRUNK_REFERENCE_SIZE], const struct config *config,
 	const uint8_t key[static REGISTRATION_TICKET_KEY_SIZE],
 	const uint8_t open_id[static NATIVE_OPEN_ID_SIZE],

@@ -32,7 +32,7 @@ size_t relayctl_answer_table_end(const struct relayctl_answer *answer, size_t fi
 
 // Decodes the joined parts of an answer, whatever they hold, and puts each field into `out`.
 // Returns 0 or -EBADMSG.
-int relayctl_answer_parse(const uint8_t *bytes, size_t size, struct admin_table *out);
+[[nodiscard]] int relayctl_answer_parse(const uint8_t *bytes, size_t size, struct admin_table *out);
 
 // ---- answer_text.c, answer_json.c ----
 

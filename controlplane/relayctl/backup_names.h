@@ -10,7 +10,7 @@
 
 // Copies the records to an empty file, while relay-services may write. Warns of damaged ones.
 // Returns 0 or a negative errno.
-int backup_names_save(int from, const char *folder, const char *name);
+[[nodiscard]] int backup_names_save(int from, const char *folder, const char *name);
 // Returns true if relay-services has the store open.
 bool backup_names_in_use(const struct config *config);
 // Makes the file's folders. Gives them, and the file if it exists, to the store's owner. Returns 0

@@ -12,7 +12,7 @@ struct relayctl_client;
 
 // Connects and says hello. 0 and *out, or -errno of socket calls; -EPROTONOSUPPORT: the control
 // plane speaks another version; -EPROTO: what listens there is no control plane; -ETIMEDOUT.
-int relayctl_client_open(const char *path, struct relayctl_client **out);
+[[nodiscard]] int relayctl_client_open(const char *path, struct relayctl_client **out);
 // NULL is fine.
 void relayctl_client_close(struct relayctl_client *client);
 

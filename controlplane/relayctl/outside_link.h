@@ -27,7 +27,7 @@ struct outside_link {
 bool outside_link_has_route(const struct net_endpoint *to);
 // Connects to `to`, with the transport and the host name of `server`. It checks no certificate.
 // Returns 0, -EPROTO if the TLS handshake fails, or the socket's error. Close the link in any case.
-int outside_link_open(
+[[nodiscard]] int outside_link_open(
 	struct outside_link *link, const struct server_name *server, const struct net_endpoint *to);
 void outside_link_close(struct outside_link *link);
 // Sends one STUN message. Returns 0 or a negative errno.

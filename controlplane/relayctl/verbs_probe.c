@@ -140,7 +140,7 @@ int relayctl_probe(const struct relayctl_options *options)
 		return relayctl_complain("probe: standard input has no password");
 	results.list = options->json ? json_array() : NULL;
 	for (unsigned i = 0; i < options->word_count; i++) {
-		server_name_parse(options->words[i], &test.server);
+		(void)server_name_parse(options->words[i], &test.server);
 		test_server(&test);
 	}
 	sodium_memzero(line, sizeof(line));

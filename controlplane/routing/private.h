@@ -92,5 +92,5 @@ static inline bool is_multicast(const struct net_address *address)
 }
 
 // Messages about nexthop objects and routes, as routes_decode.
-int routes_decode_nexthop(const struct nlmsghdr *message, struct routes_event *out);
-int routes_decode_route(const struct nlmsghdr *message, struct routes_event *out);
+[[nodiscard]] int routes_decode_nexthop(const struct nlmsghdr *message, struct routes_event *out);
+[[nodiscard]] int routes_decode_route(const struct nlmsghdr *message, struct routes_event *out);

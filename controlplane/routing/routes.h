@@ -51,7 +51,8 @@ struct routes;
 
 // Opens the socket, subscribes, and starts reading with the loop's first turn. 0 and *out, or a
 // negative errno.
-int routes_open(uv_loop_t *loop, const struct routes_owner *owner, struct routes **out);
+[[nodiscard]] int routes_open(
+	uv_loop_t *loop, const struct routes_owner *owner, struct routes **out);
 // Frees by the loop's next turns. NULL is fine.
 void routes_close(struct routes *routes);
 

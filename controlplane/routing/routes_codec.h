@@ -121,7 +121,7 @@ static inline uint32_t routes_sequence_after(uint32_t sequence)
 // Decodes a message whose nlmsg_len was checked against the buffer. Returns 1 and sets *out, or
 // -EBADMSG. Returns 0 for an ignored message (the local table, multicast, link-local and cloned
 // routes, other families...).
-int routes_decode(const struct nlmsghdr *message, struct routes_event *out);
+[[nodiscard]] int routes_decode(const struct nlmsghdr *message, struct routes_event *out);
 
 // Builds a dump request in `buffer`, which has ROUTES_REQUEST_SIZE bytes. family: AF_INET or
 // AF_INET6 for routes, else 0. table: the routing table to dump; 0: all tables.

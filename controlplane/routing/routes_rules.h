@@ -24,7 +24,7 @@ struct routes_rule {
 
 // Decodes RTM_NEWRULE or RTM_DELRULE. Returns 1 and sets *out, 0 if the rule matches no packet of
 // the relay, or -EBADMSG.
-int routes_rule_decode(const struct nlmsghdr *message, struct routes_rule *out);
+[[nodiscard]] int routes_rule_decode(const struct nlmsghdr *message, struct routes_rule *out);
 
 // The routing tables for one source address, in lookup order: `table`, main, then `behind`.
 struct routes_lookup {

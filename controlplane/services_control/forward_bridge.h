@@ -14,5 +14,5 @@ struct forward_bridge {
 // Registers the bridge in context->forwarding.
 void forward_bridge_begin(struct forward_bridge *bridge, struct service_context *context);
 // Replaces the socket pair. Returns the end for relay-services, which the caller closes, or -1.
-int forward_bridge_open(struct forward_bridge *bridge);
+[[nodiscard]] int forward_bridge_open(struct forward_bridge *bridge);
 void forward_bridge_close(struct forward_bridge *bridge);

@@ -12,7 +12,7 @@ struct warnings;
 
 // Opens the file of services/wake/backlog.h, before the sandbox forbids that. It is <run>/pushes if
 // that folder lies in memory. Else it has no name. Returns the descriptor, or -1.
-int pushes_open_backlog(const struct config *config);
+[[nodiscard]] int pushes_open_backlog(const struct config *config);
 // Empties that file if waking is off.
 void pushes_clean_backlog(int backlog, const struct config *config);
 

@@ -63,7 +63,7 @@ struct token_ring {
 };
 
 // The keys as they are on disk; -EPROTO when a secret there is none. Wipes what was there before.
-int token_ring_load(struct token_ring *ring, struct token_store *store);
+[[nodiscard]] int token_ring_load(struct token_ring *ring, struct token_store *store);
 // Does the same with keys from elsewhere.
 int token_ring_fill(struct token_ring *ring, const struct token_store_key *stored, unsigned count);
 // NULL: there is none.

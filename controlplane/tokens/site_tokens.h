@@ -16,7 +16,7 @@
 // `state` is the folder of this machine's local token database, if it has one. If that database
 // exists and Ceph has no keys yet, the operator must run `relayctl store move`. Until then, no
 // token is accepted.
-int tokens_open_site(
+[[nodiscard]] int tokens_open_site(
 	struct uv_loop_s *loop, const char *state, uint64_t spent_max, struct tokens **out);
 
 // Sends a message to relay-services. Returns false if it was not sent.

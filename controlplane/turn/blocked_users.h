@@ -13,7 +13,7 @@ struct blocked_user {
 };
 
 // Parses "TENANT:USER", where one of the two may be empty. Returns false for any other text.
-bool blocked_user_parse(const char *text, struct blocked_user *out);
+[[nodiscard]] bool blocked_user_parse(const char *text, struct blocked_user *out);
 // Returns the list, which is valid until the next change.
 const struct blocked_user *blocked_users_list(const struct turn_core *core, unsigned *count);
 // Adds an entry unless it is there. Returns 0, -ENOSPC or -ENOMEM.

@@ -25,4 +25,5 @@ struct rest_name {
 
 // Any bytes. False when no field is a number. Without a NAME the user is the whole name: then the
 // credential is all that tells one user from another.
-bool rest_name_parse(const char *name, size_t length, uint64_t now_s, struct rest_name *out);
+[[nodiscard]] bool rest_name_parse(
+	const char *name, size_t length, uint64_t now_s, struct rest_name *out);

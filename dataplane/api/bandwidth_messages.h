@@ -22,7 +22,7 @@ enum {
 };
 static_assert(API_TENANTS_MAX << API_TENANT_SHIFT == 1 << 16, "all flags name a valid number");
 
-enum api_direction { API_TO_CLIENT, API_TO_PEER, API_DIRECTIONS };
+enum api_direction : uint8_t { API_TO_CLIENT, API_TO_PEER, API_DIRECTIONS };
 
 struct api_bandwidth {
 	uint64_t allocation, relay;

@@ -32,6 +32,8 @@
 #include <assert.h>
 #include <stdint.h>
 
+enum cell_class : uint8_t;
+
 enum { API_CIRCUITS_MAX = 65535 };
 
 // Sent with every connection, after API_MESH_SETTINGS, if there are to be circuits. The first
@@ -57,8 +59,8 @@ struct api_circuit_set {
 	uint8_t key_away[32]; // AES-256, of cells from the client
 	uint8_t key_back[32]; // and of those to it
 	uint32_t lifetime_ms; // at which it ends in any case; at most CELL_CIRCUIT_S
-	uint8_t class;        // enum cell_class
-	uint8_t paced;        // 1: exactly one cell goes back for each one that ends here
+	enum cell_class class;
+	uint8_t paced; // 1: exactly one cell goes back for each one that ends here
 	uint8_t reserved[2];
 };
 static_assert(sizeof(struct api_circuit_set) == 136, "wire");

@@ -67,7 +67,7 @@ struct front_more {
 };
 static_assert(sizeof(struct front_more) == 16, "crosses a process boundary");
 
-enum front_kind {
+enum front_kind : uint16_t {
 	FRONT_DATAGRAM = 0,
 	FRONT_CLOSED = 1, // to the worker: the client's connection has ended
 	// To the worker, after a dataplane restart: this client is still connected, so keep its
@@ -86,7 +86,7 @@ struct front_message {
 	// from front_welcome.ways + 1 upwards. 0 is reserved for UDP.
 	uint8_t way;
 	uint16_t length;
-	uint16_t kind; // the message's type (enum front_kind)
+	enum front_kind kind; // the message's type
 	// The message's direction decides which member is valid.
 	union {
 		// In a message to the front: how long the front may delay datagrams to batch them.

@@ -9,12 +9,12 @@
 
 enum { API_GUARD_RULES_MAX = 4096 };
 
-enum api_guard_action {
+enum api_guard_action : uint8_t {
 	API_GUARD_BLOCK = 1,
 	API_GUARD_ALLOW = 2, // an exception within a blocked prefix
 };
 
-enum api_guard_origin {
+enum api_guard_origin : uint8_t {
 	API_GUARD_CONFIGURED = 1, // stands in the configuration
 	API_GUARD_ADDED = 2,      // set since the start
 };
@@ -24,8 +24,8 @@ enum api_guard_origin {
 // rules. API_GUARD_REMOVE: -ENOENT the prefix has none. No live mapping ends by a rule.
 struct api_guard_rule {
 	struct net_prefix prefix;
-	uint8_t action; // enum api_guard_action
-	uint8_t origin; // enum api_guard_origin
+	enum api_guard_action action;
+	enum api_guard_origin origin;
 	uint16_t reserved;
 };
 static_assert(sizeof(struct api_guard_rule) == 28, "wire");

@@ -21,7 +21,7 @@ enum {
 	KEEPER_GROUPS = 32768,
 };
 
-enum keeper_kind {
+enum keeper_kind : uint32_t {
 	// The keeper's first message on each connection. It carries the previous dataplane's
 	// ledger, if there is one. A starting dataplane connects twice: first only to learn whether
 	// a ledger exists, before it opens its network ports, and later to restore its tables.
@@ -60,8 +60,8 @@ struct keeper_counts {
 // A message between the dataplane and the keeper. `replayed` and `instance` are valid only in
 // KEEPER_DEPOSIT.
 struct keeper_message {
-	uint32_t kind;     // the message's type (enum keeper_kind)
-	uint32_t replayed; // 1: the dataplane got a readable ledger at its start
+	enum keeper_kind kind; // the message's type
+	uint32_t replayed;     // 1: the dataplane got a readable ledger at its start
 	uint64_t instance; // identifies this run of the dataplane, as in struct api_hello_answer
 	union {
 		struct keeper_counts restored; // the payload of KEEPER_DEPOSIT

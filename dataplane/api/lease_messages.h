@@ -10,6 +10,8 @@
 #include <assert.h>
 #include <stdint.h>
 
+enum native_admission : uint8_t;
+
 // SET makes, renews or moves the lease of (address, device). issued: of the cookie that the message
 // showed, as API_NATIVE_PUNT told. 0; -ESTALE: an equal one on another transport address, or an
 // older one, than of the last change of this device; -EMLINK the address has 8 other devices;
@@ -116,8 +118,8 @@ struct api_native_settings {
 	uint32_t address_bytes; // per second and worker, of data and invitations for one address
 	uint32_t new_leases;    // per second
 	uint8_t difficulty;     // zero bits
-	uint8_t admission;      // enum native_admission
-	uint16_t flags;         // API_NATIVE_*
+	enum native_admission admission;
+	uint16_t flags; // API_NATIVE_*
 };
 static_assert(sizeof(struct api_native_settings) == 24, "wire");
 

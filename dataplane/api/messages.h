@@ -38,7 +38,7 @@ enum {
 	API_PAYLOAD_MAX = 16384,
 };
 
-enum api_type {
+enum api_type : uint32_t {
 	API_HELLO = 1,
 	// installs; control role only
 	API_ALLOCATION_INSTALL = 16,
@@ -134,7 +134,7 @@ static inline uint32_t api_padded(uint32_t length)
 	return (length + 3u) & ~3u;
 }
 
-enum api_role {
+enum api_role : uint32_t {
 	API_ROLE_CONTROL =
 		1, // one connection at a time; a second gets -EBUSY while the first lives
 	API_ROLE_OBSERVER = 2,

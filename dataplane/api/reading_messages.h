@@ -23,7 +23,7 @@ struct api_counter {
 static_assert(sizeof(struct api_counter) == 56, "wire");
 
 // How what peers send to a relayed port gets to the worker that owns it, per port and family.
-enum api_steering_way {
+enum api_steering_way : uint8_t {
 	API_STEERING_NONE = 0,   // no address of this family
 	API_STEERING_ONE_WORKER, // all of the port comes to one worker
 	API_STEERING_RSS,        // hash key and redirection table of the device
@@ -49,7 +49,7 @@ static inline const char *api_steering_name(unsigned way)
 }
 
 // Bits of api_port.has_exception. Each one after the first is a fault of a port.
-enum api_tap {
+enum api_tap : uint8_t {
 	API_TAP = 1,            // packets for the kernel go through a TAP
 	API_TAP_MTU_PORT = 2,   // the MTU was set back, because of the NIC or a port's type
 	API_TAP_MTU_MEMORY = 4, // the MTU was set back, because larger buffers do not fit
@@ -68,13 +68,13 @@ struct api_port {
 	uint16_t queues;
 	uint8_t mac[6];
 	uint8_t up;
-	uint8_t has_exception; // enum api_tap
-	uint32_t speed_mbps;   // 0: unknown
-	char name[64];         // as configured
+	enum api_tap has_exception;
+	uint32_t speed_mbps; // 0: unknown
+	char name[64];       // as configured
 	char driver[32];
 	char kernel_interface[16]; // whose addresses, routes and neighbours count for this port
-	uint8_t steering[2];       // enum api_steering_way: IPv4, IPv6
-	uint16_t stalls;           // how often it was opened again because it no longer sent
+	enum api_steering_way steering[2]; // IPv4, IPv6
+	uint16_t stalls; // how often it was opened again because it no longer sent
 	uint64_t rx_packets, rx_bytes, rx_missed, rx_errors;
 	uint64_t tx_packets, tx_bytes, tx_errors;
 };

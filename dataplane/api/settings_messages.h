@@ -7,6 +7,9 @@
 #include <assert.h>
 #include <stdint.h>
 
+enum config_idle : uint16_t;
+enum peer_list : uint32_t;
+
 enum { API_EXTERNAL_MAX = 16 };
 
 struct api_drain {
@@ -24,7 +27,7 @@ static_assert(sizeof(struct api_drain) == 8, "wire");
 struct api_settings {
 	uint16_t relay_first, relay_last; // inclusive
 	uint16_t channel_last;            // highest channel number clients may bind
-	uint16_t idle;                    // enum config_idle
+	enum config_idle idle;
 };
 static_assert(sizeof(struct api_settings) == 8, "wire");
 
@@ -47,7 +50,7 @@ static_assert(sizeof(struct api_external) == 40, "wire");
 // no such list, or the piece ends behind PEER_LIST_MAX.
 enum { API_PEER_RANGES = 16 };
 struct api_peer_list {
-	uint32_t list;  // enum peer_list
+	enum peer_list list;
 	uint32_t first; // place of ranges[0] in the list
 	struct net_range ranges[API_PEER_RANGES];
 };

@@ -196,7 +196,7 @@ struct api_handles_join {
 };
 static_assert(sizeof(struct api_handles_join) == 24, "wire");
 
-enum api_trunk_punt_kind {
+enum api_trunk_punt_kind : uint16_t {
 	// A COOKIE or PART with a good cookie of ours, of who is at `remote`. `cookie` is a fresh
 	// one for it, to be put into the answer. No slot.
 	API_TRUNK_HANDSHAKE = 1,
@@ -233,7 +233,7 @@ struct api_trunk_punt {
 	struct net_endpoint remote; // of packets: the source
 	struct net_endpoint server; // and where they came to
 	uint8_t cookie[12];
-	uint16_t kind; // enum api_trunk_punt_kind
+	enum api_trunk_punt_kind kind;
 	uint16_t worker;
 };
 static_assert(sizeof(struct api_trunk_punt) == 72, "wire");

@@ -42,8 +42,8 @@ bool kernel_socket_bind(int fd, const struct net_endpoint *at);
 //
 // `own` lists up to 16 of the relay's own IP addresses. An IPv6 socket drops datagrams with such a
 // source address as spoofed, unless they arrive on loopback. For IPv4 the kernel does that itself.
-int kernel_socket_open(const struct net_endpoint *at, unsigned flags, const struct net_address *own,
-	unsigned own_count);
+[[nodiscard]] int kernel_socket_open(const struct net_endpoint *at, unsigned flags,
+	const struct net_address *own, unsigned own_count);
 
 // Enlarges a socket's receive and send buffers, within the process's limits. With
 // KERNEL_SOCKET_BUSY in `flags`, it asks for a larger size.

@@ -79,8 +79,8 @@ struct port {
 	uint16_t mtu_max; // the highest that a pci port's driver reports
 	// The MTU with which a pci port was to be opened, or 0. If `mtu` is lower, that failed.
 	uint16_t mtu_tried;
-	uint8_t mtu_fault;   // why it cannot follow an MTU: one of enum api_tap, or 0
-	uint32_t frame_size; // bytes of one frame in the AF_PACKET rings
+	enum api_tap mtu_fault; // why it cannot follow an MTU, or 0
+	uint32_t frame_size;    // bytes of one frame in the AF_PACKET rings
 	bool made, started;
 	// True while the NIC or interface is reset or missing. Only server/recovery.h uses the
 	// port's device then.

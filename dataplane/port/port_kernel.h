@@ -28,7 +28,7 @@ int port_kernel_prepare(
 	struct port *port, const struct steer_config *config, char error[static PORT_ERROR_SIZE]);
 // Loads the steering program of a port of `type` into *port, and attaches it nowhere. Returns 0 or
 // a negative errno.
-int port_load_spare(
+[[nodiscard]] int port_load_spare(
 	struct port *port, enum config_port_type type, const struct steer_config *config);
 // Attaches an open port's steering program again, if something has removed it. Returns 1 after
 // that, 0 if a program is there, or a negative errno.

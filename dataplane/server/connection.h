@@ -42,9 +42,9 @@ struct connection_stream {
 
 struct connection {
 	struct api_server *server;
-	uint64_t serial; // never 0, never used twice
-	int fd;          // socket.c's
-	uint32_t role;   // enum api_role, 0 before hello
+	uint64_t serial;    // never 0, never used twice
+	int fd;             // socket.c's
+	enum api_role role; // 0 before hello
 	bool may_control, may_observe;
 	bool resync;          // API_RESYNC is due, as after a dropped API_EXPIRED
 	bool closing;         // answer what is queued, then close

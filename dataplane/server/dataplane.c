@@ -131,7 +131,7 @@ static int make_tables(
 	dataplane->relay_ports = relay_ports_create(&dataplane->publish.slots[0].addresses);
 	dataplane->next_hops = next_hops_create_for(dataplane->config->dataplane.routes);
 	dataplane->guard_rules = guard_rules_create();
-	ciphers_open(dataplane->config->dataplane.workers); // for the CRC, which has a fallback
+	(void)ciphers_open(dataplane->config->dataplane.workers); // the CRC has a fallback
 	int result = dataplane->relay_ports && dataplane->next_hops && dataplane->guard_rules
 			     ? 0
 			     : -ENOMEM;

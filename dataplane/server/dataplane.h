@@ -102,8 +102,8 @@ struct dataplane {
 // Makes ports, packet buffers, tables and workers, and starts the ports. The caller zeroes
 // *dataplane, except for the doorbell, `configured` and `fallback`. Returns 0, or a negative errno
 // and a message. Call dataplane_close in both cases.
-int dataplane_open(struct dataplane *dataplane, const struct config *config, const struct eal *eal,
-	char error[static DATAPLANE_ERROR_SIZE]);
+[[nodiscard]] int dataplane_open(struct dataplane *dataplane, const struct config *config,
+	const struct eal *eal, char error[static DATAPLANE_ERROR_SIZE]);
 // Returns the initial configuration of the steering programs.
 struct steer_config dataplane_steering(const struct dataplane *dataplane);
 // Starts the workers on their lcores.

@@ -14,7 +14,7 @@ struct dataplane;
 // Creates the TAP called port->kernel_interface, gives each worker a queue, and brings it up.
 // Joins the previous dataplane's TAP if the keeper holds it, so its MTU, addresses and routes stay.
 // Returns 0 or a negative errno: -EEXIST another interface has that name.
-int exception_open(const struct dataplane *dataplane, struct port *port);
+[[nodiscard]] int exception_open(const struct dataplane *dataplane, struct port *port);
 
 // Takes the TAP from a port that no longer needs one. The workers must be stopped. Writes each
 // worker's descriptor to `queues`. Closing these deletes the TAP, which is too slow to do

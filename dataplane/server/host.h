@@ -31,7 +31,8 @@ extern const char *const host_counter_names[HOST_COUNTER_COUNT];
 
 // Makes dataplane->host with its large buffers, after the ports have started. with_door: also opens
 // the sockets, and has the kernel give them what is the relay's. False: the cause is in `error`.
-bool host_open(struct dataplane *dataplane, bool with_door, char error[static HOST_ERROR_SIZE]);
+[[nodiscard]] bool host_open(
+	struct dataplane *dataplane, bool with_door, char error[static HOST_ERROR_SIZE]);
 // Closes it and the workers' sockets. No worker may run.
 void host_close(struct dataplane *dataplane);
 // For AF_PACKET ports that were opened a second time: their sockets shall not get what comes by the

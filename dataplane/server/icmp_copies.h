@@ -8,6 +8,6 @@ struct dataplane;
 
 // Opens the raw socket of a family (AF_INET, AF_INET6). Returns its descriptor, or a negative
 // errno.
-int icmp_copies_open(int family);
+[[nodiscard]] int icmp_copies_open(int family);
 // Gives the workers one batch of the socket's errors that quote UDP. Returns how many it has read.
 unsigned icmp_copies_receive(struct dataplane *dataplane, int fd, int family);

@@ -26,7 +26,7 @@ struct native {
 
 // Creates the tables and keys, before the workers run. Returns 0, -ENOMEM or -EIO. Call
 // native_tables_close after a failure too.
-int native_tables_open(struct dataplane *dataplane, const struct config *config);
+[[nodiscard]] int native_tables_open(struct dataplane *dataplane, const struct config *config);
 void native_tables_close(struct dataplane *dataplane);
 
 // Executes API_LEASE_SET or API_LEASE_REMOVE. Returns 0, or a -errno that messages.h lists.

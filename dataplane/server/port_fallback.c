@@ -18,7 +18,7 @@
 enum { REFUSALS_MAX = 5 };
 
 struct reason {
-	uint8_t code; // of enum api_tap; 0: none
+	enum api_tap code; // 0: none
 	char text[DATAPLANE_ERROR_SIZE];
 };
 

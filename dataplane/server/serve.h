@@ -29,7 +29,7 @@ struct serve {
 
 // Creates the epoll set, the doorbell by which workers wake the main lcore, and a signalfd. Blocks
 // SIGTERM, SIGINT and SIGHUP, so that they arrive on the signalfd. Returns 0 or a negative errno.
-int serve_open(struct serve *serve, struct dataplane *dataplane);
+[[nodiscard]] int serve_open(struct serve *serve, struct dataplane *dataplane);
 // Opens a TAP interface for each DPDK port that has no kernel interface, such as a PCI NIC. The TAP
 // carries non-relay traffic between that port and the kernel. Returns 0, or a negative errno and a
 // message.

@@ -22,7 +22,7 @@ struct sharing {
 enum steer_unallocated sharing_wanted(const struct config *config);
 // Configures the BPF programs. Call it after all are attached and before the workers start. Returns
 // 0 or -errno.
-int sharing_open(struct sharing *sharing, struct dataplane *dataplane);
+[[nodiscard]] int sharing_open(struct sharing *sharing, struct dataplane *dataplane);
 // Applies a change of the kernel's IP forwarding setting. Call it when `events` is readable.
 void sharing_follow(const struct sharing *sharing, struct dataplane *dataplane);
 // Call it after the workers have ended.

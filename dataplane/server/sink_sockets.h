@@ -14,7 +14,7 @@
 //
 // Call it before the process drops its privileges. It needs CAP_CHOWN to give the sockets their own
 // user id, which tells them apart from other programs' sockets.
-int sink_sockets_open(const struct steer_config *config);
+[[nodiscard]] int sink_sockets_open(const struct steer_config *config);
 // Returns true if the UDP ports `first` to `last` lie within the port range for TURN allocations
 // that was passed to sink_sockets_open. Always returns true if sink_sockets_open was not called.
 bool sink_sockets_have_port(uint16_t first, uint16_t last);

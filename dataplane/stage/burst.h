@@ -14,7 +14,7 @@ struct worker;
 
 // Per-buffer private area of every mbuf (rte_pktmbuf_priv): what must survive a ring between two
 // lcores.
-enum packet_kind {
+enum packet_kind : uint8_t {
 	PACKET_RECEIVED = 0,    // process as if it came from a port
 	PACKET_HANDED_TO_OWNER, // the receiver's tables own its mapping
 	PACKET_TRANSMIT,        // finished frame: transmit on `port`
@@ -26,7 +26,7 @@ enum packet_kind {
 };
 
 struct packet_private {
-	uint8_t kind;   // enum packet_kind
+	enum packet_kind kind;
 	uint8_t worker; // sender
 	uint16_t port;
 	uint32_t flow; // identifies the mapping in the ring to another worker
@@ -47,5 +47,5 @@ struct burst {
 	struct rte_mbuf *mbufs[BURST_MAX];
 	struct headers
 		headers[BURST_MAX]; // valid where verdict is HEADERS_UDP or HEADERS_ICMP_ERROR
-	uint8_t verdict[BURST_MAX]; // enum headers_verdict
+	enum headers_verdict verdict[BURST_MAX];
 };

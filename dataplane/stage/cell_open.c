@@ -27,7 +27,7 @@ struct opening {
 	uint32_t number;
 	uint8_t at;
 	uint8_t class;
-	uint8_t way; // enum circuit_way
+	enum circuit_way way;
 };
 
 static inline uint32_t load32(const uint8_t *p)

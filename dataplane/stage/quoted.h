@@ -16,7 +16,8 @@ struct quoted {
 
 // The kinds that RFC 8656 11.5 knows: unreachable, too big, time exceeded. False: another one, no
 // whole UDP datagram or first fragment of one, or too short for its ports.
-bool quoted_parse(const uint8_t *frame, const struct headers *headers, struct quoted *out);
+[[nodiscard]] bool quoted_parse(
+	const uint8_t *frame, const struct headers *headers, struct quoted *out);
 
 // Whether the error's own checksum is right.
 bool quoted_checksum_right(const uint8_t *frame, const struct headers *headers);

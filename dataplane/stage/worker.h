@@ -103,7 +103,7 @@ void worker_expired(struct worker *worker, uint64_t allocation_id);
 // - `port` is the UDP port. Reserve it with relay_ports_claim first.
 // Returns 0 or a negative errno: -EADDRINUSE if another program has the port, -EMFILE if no
 // descriptor is left.
-int worker_open_port(struct worker *worker, unsigned own, uint16_t port);
+[[nodiscard]] int worker_open_port(struct worker *worker, unsigned own, uint16_t port);
 // Stops receiving from kernel sockets for an allocation's relayed UDP port: undoes
 // worker_open_port. Call it before the UDP port is released for other allocations.
 void worker_close_port(struct worker *worker, unsigned own, uint16_t port);

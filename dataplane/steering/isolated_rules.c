@@ -21,7 +21,7 @@ enum {
 	RULES_MAX = 4096,
 };
 
-enum port_use { USE_NONE, USE_SPREAD, USE_HOME };
+enum port_use : uint8_t { USE_NONE, USE_SPREAD, USE_HOME };
 
 // What a rule matches and does. It has no padding, because memcmp compares two.
 struct match {
@@ -40,7 +40,7 @@ struct list {
 	const struct isolated_wish *wish;
 	struct isolated_rule *rules; // room for RULES_MAX
 	unsigned count;
-	uint8_t use[1 << 16]; // enum port_use of each port
+	enum port_use use[1 << 16]; // of each port
 };
 
 // ---- the hash that sees only the destination port ----

@@ -42,7 +42,7 @@ struct byte_budget {
 
 // Allocates the table on NUMA node `socket`. `hz` is the TSC frequency. Returns false if out of
 // memory.
-bool byte_budget_open(struct byte_budget *budget, uint64_t hz, int socket);
+[[nodiscard]] bool byte_budget_open(struct byte_budget *budget, uint64_t hz, int socket);
 void byte_budget_close(struct byte_budget *budget);
 // Refills all buckets up to the current time `tick`, by advancing budget->clock. The limit is
 // `rate` bytes a second from then on.

@@ -61,9 +61,9 @@ static inline void cipher_seal(const struct cipher *cipher, const struct gcm_key
 
 // Decrypts `size` bytes of `text`. Returns false if the tag is wrong; the text is then not to be
 // used. The comparison takes the same time for all tags.
-static inline bool cipher_open(const struct cipher *cipher, const struct gcm_key_data *key,
-	const uint8_t *nonce, const uint8_t *aad, size_t aad_size, uint8_t *text, size_t size,
-	const uint8_t tag[static AES256GCM_TAG_SIZE])
+[[nodiscard]] static inline bool cipher_open(const struct cipher *cipher,
+	const struct gcm_key_data *key, const uint8_t *nonce, const uint8_t *aad, size_t aad_size,
+	uint8_t *text, size_t size, const uint8_t tag[static AES256GCM_TAG_SIZE])
 {
 	uint64_t right[2], given[2];
 #ifdef __x86_64__
@@ -88,7 +88,7 @@ static inline uint32_t cipher_crc(const struct cipher *cipher, const uint8_t *da
 
 // Prepares one cipher for each of `workers` workers. Ciphers that are already prepared stay as they
 // are. Returns false if out of memory, or if the processor lacks AES or carry-less multiplication.
-bool ciphers_open(unsigned workers);
+[[nodiscard]] bool ciphers_open(unsigned workers);
 // Computes the AES-GCM key schedule, which any worker may then use. Call ciphers_open first.
 // `out` must be aligned to 16 bytes, which its type does not ensure.
 void ciphers_expand(const uint8_t key[static AES256GCM_KEY_SIZE], struct gcm_key_data *out);

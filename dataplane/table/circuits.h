@@ -47,7 +47,7 @@ enum {
 };
 
 // The direction of a cell: away from the client, or back to it.
-enum circuit_way { CIRCUIT_AWAY, CIRCUIT_BACK, CIRCUIT_WAYS };
+enum circuit_way : uint8_t { CIRCUIT_AWAY, CIRCUIT_BACK, CIRCUIT_WAYS };
 
 // One slot of the table. Main sets a new circuit's `generation` last, and a worker reads it first.
 // The fields from `class` to `deadline` never change while the circuit lives. Main reuses a slot
@@ -62,7 +62,7 @@ struct circuit {
 	// Address family of `client`: enum net_family, or NET_TRUNK if the cells come from another
 	// relay.
 	uint8_t family;
-	uint8_t place_family; // enum net_family of the client's placeholder address
+	enum net_family place_family; // of the client's placeholder address
 	uint16_t client_port;
 	// The client's IP address. If `family` is NET_TRUNK, it names the trunk from the previous
 	// relay instead (struct api_trunk_place).
@@ -304,7 +304,7 @@ struct circuit_ended {
 	// The trunk to the next relay, and the circuit's handle there. If there is no next relay,
 	// next.slot is API_TRUNK_NEW.
 	struct api_trunk_place next;
-	uint8_t reason; // enum native_close_reason
+	enum native_close_reason reason;
 	// Tells which sides need no notice that the circuit has ended. An element is true if that
 	// side closed the circuit itself, or is unreachable.
 	// - told[CIRCUIT_AWAY] is for the client or the previous relay.

@@ -130,8 +130,8 @@ struct flow_packet {
 	uint64_t first;  // version, TOS and DF, where an IPv4 header has them in its first 8 bytes
 	uint16_t length; // of the data
 	uint8_t ttl;
-	uint8_t at;        // in the burst
-	uint8_t direction; // enum api_direction, for the allocation that takes it first
+	uint8_t at;                   // in the burst
+	enum api_direction direction; // for the allocation that takes it first
 	uint8_t marks;
 } __attribute__((aligned(64)));
 
@@ -146,7 +146,7 @@ struct flow_search {
 };
 
 // Makes room for `capacity` entries. Returns 0 or -ENOMEM.
-int flow_cache_open(struct flow_cache *cache, uint32_t capacity);
+[[nodiscard]] int flow_cache_open(struct flow_cache *cache, uint32_t capacity);
 // Wipes and frees it. A zeroed cache is fine.
 void flow_cache_close(struct flow_cache *cache);
 

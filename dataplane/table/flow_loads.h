@@ -23,10 +23,10 @@ enum {
 	FLOW_LOAD_TIME_SHIFT = 12,
 };
 
-enum flow_kind { FLOW_ALLOCATION, FLOW_ENDPOINT, FLOW_ROOM, FLOW_IN_TRUNK };
+enum flow_kind : uint32_t { FLOW_ALLOCATION, FLOW_ENDPOINT, FLOW_ROOM, FLOW_IN_TRUNK };
 
 struct flow_name {
-	uint32_t kind; // enum flow_kind
+	enum flow_kind kind;
 	uint32_t number;
 	uint64_t words[2];
 };

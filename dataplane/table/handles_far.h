@@ -71,7 +71,7 @@ bool handles_far_closed(const struct handles *handles, struct native_handle hand
 
 // Allocates an empty list of calls for each of `trunks` trunks. No call can go through a trunk
 // before this function has run. Returns false if out of memory.
-bool handles_far_open(struct handles *handles, uint32_t trunks);
+[[nodiscard]] bool handles_far_open(struct handles *handles, uint32_t trunks);
 // Frees the lists of calls that handles_far_open has allocated.
 void handles_far_close(struct handles *handles);
 // Returns true if any call goes through the trunk in `slot`.

@@ -103,7 +103,7 @@ size_t ledger_size(const struct ledger_head *head);
 void ledger_format(struct ledger_view *ledger, void *memory, const struct ledger_head *head);
 // Opens the ledger that another process has left in `memory`. Returns 0, -EPROTONOSUPPORT if its
 // format is not LEDGER_VERSION, or -EBADMSG if its header or size is invalid.
-int ledger_parse(struct ledger_view *ledger, void *memory, size_t size);
+[[nodiscard]] int ledger_parse(struct ledger_view *ledger, void *memory, size_t size);
 struct ledger_part ledger_part_of(const struct ledger_view *ledger, unsigned worker);
 
 void ledger_write_summary(const struct ledger_view *ledger, const struct ledger_summary *summary);

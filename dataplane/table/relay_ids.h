@@ -27,7 +27,7 @@ struct relay_ids {
 };
 
 // Allocates a table for `count` slots, at most RELAY_IDS_MAX. Returns false without memory.
-bool relay_ids_open(struct relay_ids *ids, uint32_t count);
+[[nodiscard]] bool relay_ids_open(struct relay_ids *ids, uint32_t count);
 void relay_ids_close(struct relay_ids *ids);
 
 // Maps the id to a slot. Returns false if the bucket is full.

@@ -26,7 +26,7 @@ struct relay_ways {
 };
 
 // Allocates the table. Returns false without memory.
-bool relay_ways_open(struct relay_ways *ways);
+[[nodiscard]] bool relay_ways_open(struct relay_ways *ways);
 void relay_ways_close(struct relay_ways *ways);
 
 // Copies the route to a relay. Returns false if there is none. Any worker.

@@ -91,7 +91,7 @@ static_assert(sizeof(struct trunk_line) == 128, "two cache lines");
 
 // A trunk has two key sets, so that a handshake can install new keys while traffic runs. Each set
 // has a receive key and a send key, and passes through these states.
-enum trunk_set_state {
+enum trunk_set_state : uint8_t {
 	TRUNK_SET_FREE,    // empty
 	TRUNK_SET_WAITING, // only receives, until a frame shows that the other relay has the keys
 	// Sends and receives. The responder of a handshake installs new keys directly in this
@@ -103,7 +103,7 @@ enum trunk_set_state {
 
 // The state of one set of keys: a receive key and a send key. Only the main lcore uses it.
 struct trunk_set {
-	uint8_t state; // enum trunk_set_state
+	enum trunk_set_state state;
 	uint32_t receive_index, send_index;
 	// When the keys expire, in ticks. Replaced keys expire 30 s after their replacement.
 	uint32_t deadline;

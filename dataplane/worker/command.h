@@ -11,6 +11,8 @@
 
 #include <stdint.h>
 
+enum api_type : uint32_t;
+
 struct api_snapshot_item;
 struct peer_lists;
 struct rte_ring;
@@ -27,7 +29,7 @@ enum {
 	COMMAND_SNAPSHOT_ITEMS = 200,
 };
 
-enum command_kind {
+enum command_kind : uint32_t {
 	// Changes a TURN allocation, permission or channel (API_ALLOCATION_INSTALL to
 	// API_CHANNEL_BIND).
 	COMMAND_INSTALL = 1,
@@ -78,8 +80,8 @@ struct command_trunk {
 };
 
 struct command {
-	uint32_t kind;       // enum command_kind
-	uint32_t type;       // which API request this command executes (enum api_type)
+	enum command_kind kind;
+	enum api_type type;  // which API request this command executes
 	uint32_t id;         // id of the API request that this command executes
 	uint32_t size;       // bytes of payload
 	uint64_t connection; // serial number of the API connection that gets the answer; 0: none

@@ -43,11 +43,13 @@ enum account_order { ACCOUNT_FOREIGN, ACCOUNT_OLDER, ACCOUNT_SAME, ACCOUNT_NEWER
 // Reads or writes a record, also an empty one.
 void account_record_fields(struct native_fields *f, struct account_record *record);
 // Parses a record, and checks no signature. Returns false if it is malformed or empty.
-bool account_record_parse(struct account_record *out, const uint8_t *data, size_t size);
+[[nodiscard]] bool account_record_parse(
+	struct account_record *out, const uint8_t *data, size_t size);
 // Returns the size, which is 0 for an empty record.
 size_t account_record_write(struct account_record *record, uint8_t out[static ACCOUNT_RECORD_MAX]);
 // Returns true and the card if all signatures are valid.
-bool account_record_verify(const struct account_record *record, struct endpoint_contact *card);
+[[nodiscard]] bool account_record_verify(
+	const struct account_record *record, struct endpoint_contact *card);
 // Signs the record's card and these devices. Replaces the signer's own link, or appends one if the
 // signer is listed. Any other signer begins a new record. revokes: the new link outranks all that
 // the replaced one allows. now: s since 1970.

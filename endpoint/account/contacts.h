@@ -111,7 +111,7 @@ void contacts_store_clear(struct contacts_store *store);
 
 // Reads the contacts from the storage. A missing file gives an empty book. Returns 0, or a negative
 // errno and a message in `error`. A failure leaves nothing to free.
-int contacts_load(struct contacts *contacts, const struct br_storage *storage,
+[[nodiscard]] int contacts_load(struct contacts *contacts, const struct br_storage *storage,
 	char error[CONTACTS_ERROR_SIZE]);
 void contacts_free(struct contacts *contacts);
 // Parses a stored contact's card, and returns it.
@@ -221,7 +221,7 @@ int contacts_note_token(struct contacts_store *store, const char *key_id, struct
 // Parses the book's text and adds its entries to *contacts. `text` has `size` arbitrary bytes and a
 // terminating 0, and is modified. Returns 0, or -EINVAL, -ENOSPC or -ENOMEM and a message in
 // `error`. The caller frees the book in either case.
-int contacts_parse(
+[[nodiscard]] int contacts_parse(
 	struct contacts *contacts, char *text, size_t size, char error[CONTACTS_ERROR_SIZE]);
 // Returns the book's text in memory from malloc, or NULL if out of memory. The text has one line
 // for each contact. Comment lines ("# ...") of the original file are lost.

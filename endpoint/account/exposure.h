@@ -56,4 +56,4 @@ bool exposure_allows_caller(
 // Returns "direct", "relay" or "hidden".
 const char *privacy_name(enum privacy privacy);
 // Parses "direct", "relay" or "hidden", ignoring case. Returns false for any other word.
-bool privacy_parse(const char *word, enum privacy *out);
+[[nodiscard]] bool privacy_parse(const char *word, enum privacy *out);

@@ -51,13 +51,13 @@ struct identity {
 // Reads the identity file. If there is none, creates it and sets *made. Concurrent clients get the
 // same identity. Upgrades a file of version 1 by adding an identity seed. Returns 0, or a negative
 // errno and a message in `error`.
-int identity_load(struct identity *identity, const struct br_storage *storage, bool *made,
-	char error[IDENTITY_ERROR_SIZE]);
+[[nodiscard]] int identity_load(struct identity *identity, const struct br_storage *storage,
+	bool *made, char error[IDENTITY_ERROR_SIZE]);
 // Works as identity_load, but refuses an identity that was created for another application. `app`
 // is the number that identifies the calling application (contact/app.h). An `app` of 0 accepts any
 // identity.
-int identity_load_app(struct identity *identity, const struct br_storage *storage, uint64_t app,
-	bool *made, struct reason *why);
+[[nodiscard]] int identity_load_app(struct identity *identity, const struct br_storage *storage,
+	uint64_t app, bool *made, struct reason *why);
 // Reads the identity file, but never creates it. Unlike identity_load, it also succeeds on a new
 // device that still waits to be added to a user's account.
 int identity_read(struct identity *identity, const struct br_storage *storage,
@@ -89,10 +89,10 @@ void identity_contact(const struct identity *identity, struct endpoint_contact *
 // Parses the identity file. `text` has `size` arbitrary bytes and a terminating 0, and is modified.
 // Sets *version to 1 or 2; version 1 has no version line and no identity seed. Returns 0, or
 // -EINVAL or -EPROTONOSUPPORT and a message in `error` that begins with the identity's path.
-int identity_parse(struct identity *identity, char *text, size_t size, unsigned *version,
-	char error[IDENTITY_ERROR_SIZE]);
+[[nodiscard]] int identity_parse(struct identity *identity, char *text, size_t size,
+	unsigned *version, char error[IDENTITY_ERROR_SIZE]);
 // Writes the text of the identity file, and returns its length.
 size_t identity_format(const struct identity *identity, char text[IDENTITY_TEXT_SIZE]);
 
 // Decodes 32 bytes from base64 or base64url, with or without padding. Returns false for other text.
-bool identity_key_parse(const char *text, uint8_t out[ENDPOINT_KEY_SIZE]);
+[[nodiscard]] bool identity_key_parse(const char *text, uint8_t out[ENDPOINT_KEY_SIZE]);

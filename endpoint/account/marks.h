@@ -79,10 +79,10 @@ const char *marks_key(const uint8_t key[ENDPOINT_KEY_SIZE], char text[MARK_VALUE
 void marks_key_forms(const uint8_t key[ENDPOINT_KEY_SIZE], char forms[MARK_FORMS][MARK_VALUE_SIZE]);
 // Parses user input in a form of marks_key_forms. Short forms need "unknown" in front, so that a
 // mistyped name is not taken for a key. Returns false for any other input.
-bool marks_form_parse(const char *word, char form[MARK_VALUE_SIZE]);
+[[nodiscard]] bool marks_form_parse(const char *word, char form[MARK_VALUE_SIZE]);
 
 // Parses `size` bytes of NUL-terminated text into an empty set, and modifies the text. Returns 0,
 // or a negative errno and the line number. The caller frees the set in both cases.
-int marks_parse(struct marks *marks, char *text, size_t size, unsigned *line);
+[[nodiscard]] int marks_parse(struct marks *marks, char *text, size_t size, unsigned *line);
 // Returns the text from malloc, or NULL without memory.
 char *marks_format(const struct marks *marks, size_t *size);

@@ -40,7 +40,8 @@ struct name_book {
 
 // Reads the file "names" into `book`. To modify the file, pass true for `changes`, which locks it
 // first. After a failure, the caller need not close the book.
-int name_book_open(struct name_book *book, const struct br_storage *storage, bool changes);
+[[nodiscard]] int name_book_open(
+	struct name_book *book, const struct br_storage *storage, bool changes);
 // Frees the book. If the book was opened for modification, first writes it to the file "names".
 int name_book_close(struct name_book *book);
 

@@ -113,7 +113,7 @@ typedef void own_change_fn(struct own_account *own, const void *context);
 // Loads the file "account" into *out. If the user's keys, relays or devices have changed in the
 // file "identity", first updates the file "account" accordingly. `card` is the user's current card.
 // Returns 0, or a negative errno and a message in `error`. The caller wipes *out.
-int own_account_load(struct own_account *out, const struct identity *identity,
+[[nodiscard]] int own_account_load(struct own_account *out, const struct identity *identity,
 	const struct endpoint_contact *card, uint32_t now, char error[RECORD_ERROR_SIZE]);
 // Locks and reads the file "account", calls `change` unless it is NULL, and writes the result to
 // the file and to *out. Returns 0, or a negative errno and a message in `error`.
@@ -123,7 +123,7 @@ int own_account_load(struct own_account *out, const struct identity *identity,
 int own_account_change(struct own_account *out, const struct br_storage *storage, uint32_t now,
 	own_change_fn *change, const void *context, char error[RECORD_ERROR_SIZE]);
 // Parses the contents of the file "account". Returns false if the data is malformed.
-bool own_account_parse(struct own_account *out, const void *data, size_t size);
+[[nodiscard]] bool own_account_parse(struct own_account *out, const void *data, size_t size);
 // Makes this device the first device. `code` authorizes this: it is the user's recovery code, the
 // secret for backups, which also serves as a private signing key. Adds two signed statements to the
 // account record own->record:
@@ -135,7 +135,7 @@ void own_account_wipe(struct own_account *own);
 
 // Parses the user's keys from `data` into update->ring. Returns false unless they match the public
 // keys in the account record update->record.
-bool own_update_parse(struct own_update *update, const uint8_t *data, size_t size);
+[[nodiscard]] bool own_update_parse(struct own_update *update, const uint8_t *data, size_t size);
 enum account_order own_account_compare(
 	const struct own_account *own, const struct account_record *record);
 // Returns true if this device may have missed a letter with new keys of the user. That is possible

@@ -40,7 +40,7 @@ void contacts_index_rebuild(struct contacts *contacts);
 int contacts_draft(
 	struct contacts_store *store, struct contacts **out, char error[CONTACTS_ERROR_SIZE]);
 // Makes a draft the newest snapshot if result is 0, and else releases it. Returns result.
-int contacts_commit(struct contacts_store *store, struct contacts *draft, int result);
+[[nodiscard]] int contacts_commit(struct contacts_store *store, struct contacts *draft, int result);
 
 // -EEXIST, and what it means that a card names another place than the one that is noted.
 int contacts_moved(const struct contacts_entry *entry, struct reason *why);

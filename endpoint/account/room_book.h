@@ -56,7 +56,7 @@ struct room_book {
 void room_card_make(struct endpoint_contact *out, const uint8_t owner[static ENDPOINT_KEY_SIZE],
 	const struct endpoint_contact_relay *relay);
 // Parses a room card, and skips any text before it. Returns false if the text has no valid card.
-bool room_card_parse(const char *text, struct endpoint_contact *out);
+[[nodiscard]] bool room_card_parse(const char *text, struct endpoint_contact *out);
 bool room_card_format(const struct endpoint_contact *room, char text[ROOM_CARD_SIZE]);
 
 // Writes a room's current card as text. The card names only the room's first relay. A relay in the
@@ -85,7 +85,7 @@ const char *room_invitation_command(const char *text);
 
 // Reads all stored rooms. If `locks` is true, first locks the file, so that the caller can change
 // it. The caller must close the book even after a failure.
-int room_book_open(
+[[nodiscard]] int room_book_open(
 	struct room_book *book, const struct br_storage *storage, bool locks, struct reason *why);
 // Frees the book. If `stores` is true and the book is locked, first writes its changes to the
 // storage.

@@ -84,7 +84,7 @@ enum agent_candidate_type {
 
 // What kind of interface a host address is on. Decides priority, and how many may be signalled, so
 // that a machine with forty bridges still offers its real address first.
-enum agent_class {
+enum agent_class : uint8_t {
 	AGENT_NORMAL,  // at most 8 host candidates
 	AGENT_METERED, // cellular; at most 4
 	AGENT_VPN,     // at most 4
@@ -92,7 +92,7 @@ enum agent_class {
 		       // most 2
 };
 
-enum agent_base_kind {
+enum agent_base_kind : uint8_t {
 	AGENT_SOCKET,
 	AGENT_TURN,  // an allocation: what is sent goes by the relay; the only kind with relay_only
 	AGENT_QUIET, // nothing is gathered for it and no check begins there, but it answers, and a

@@ -73,7 +73,7 @@ enum {
 struct ice_base {
 	bool used;
 	uint8_t family;
-	uint8_t kind;     // enum agent_base_kind
+	enum agent_base_kind kind;
 	uint16_t ordinal; // of adding: decides between equals
 };
 
@@ -82,7 +82,7 @@ enum { ICE_TOLD_BY_OWNER = 1 }; // and 2 << server
 struct ice_local {
 	bool used, tell;
 	uint8_t told_by;
-	uint8_t class; // enum agent_class
+	enum agent_class class;
 	unsigned base;
 	struct agent_candidate candidate;
 };

@@ -7,4 +7,4 @@
 // Parses a card from the client's own storage. Works as endpoint_contact_parse, but does not check
 // that the keys are curve points. That check would take nearly all of the parsing time, and was
 // already made when the card was stored.
-int contact_parse_stored(const char *text, struct endpoint_contact *out);
+[[nodiscard]] int contact_parse_stored(const char *text, struct endpoint_contact *out);

@@ -58,30 +58,34 @@ void seal_identity_make(struct seal_identity *identity,
 // Encrypts an offer for `peer` into out (SEAL_OFFER_OVERHEAD + size bytes). binding: context that
 // both ends know, outside of which the offer is invalid. ephemeral: 32 random bytes, used once.
 // handshake: NULL if no answer is wanted. -EINVAL: the peer's key is invalid.
-int seal_offer(struct seal_handshake *handshake, const struct seal_identity *self,
+[[nodiscard]] int seal_offer(struct seal_handshake *handshake, const struct seal_identity *self,
 	const struct endpoint_peer *peer, const void *binding, size_t binding_size,
 	const uint8_t ephemeral[static 32], const void *payload, size_t size, uint8_t *out);
 // Decrypts an offer into payload (size - SEAL_OFFER_OVERHEAD bytes), and sets *caller to its
 // sender. -EBADMSG: the offer is altered, too short, or for another recipient or binding.
-int seal_offer_open(struct seal_handshake *handshake, const struct seal_identity *self,
-	const void *binding, size_t binding_size, const uint8_t *in, size_t size,
-	struct endpoint_peer *caller, uint8_t *payload);
+[[nodiscard]] int seal_offer_open(struct seal_handshake *handshake,
+	const struct seal_identity *self, const void *binding, size_t binding_size,
+	const uint8_t *in, size_t size, struct endpoint_peer *caller, uint8_t *payload);
 
 // Encrypts the callee's answer into out (SEAL_ANSWER_OVERHEAD + size bytes), and sets up the
 // session. `handshake` comes from seal_offer_open, and is not changed.
-int seal_answer(const struct seal_handshake *handshake, const uint8_t ephemeral[static 32],
-	const void *payload, size_t size, uint8_t *out, struct seal_session *session);
+[[nodiscard]] int seal_answer(const struct seal_handshake *handshake,
+	const uint8_t ephemeral[static 32], const void *payload, size_t size, uint8_t *out,
+	struct seal_session *session);
 // Decrypts the callee's answer into payload, and sets up the session. -EBADMSG: the data is not the
 // called peer's answer to this offer.
-int seal_answer_open(const struct seal_handshake *handshake, const struct seal_identity *self,
-	const uint8_t *in, size_t size, uint8_t *payload, struct seal_session *session);
+[[nodiscard]] int seal_answer_open(const struct seal_handshake *handshake,
+	const struct seal_identity *self, const uint8_t *in, size_t size, uint8_t *payload,
+	struct seal_session *session);
 
 // Encrypts a frame into out (SEAL_FRAME_OVERHEAD + size bytes). -EOVERFLOW: the sequence numbers
 // are used up.
-int seal_frame(struct seal_session *session, const void *payload, size_t size, uint8_t *out);
+[[nodiscard]] int seal_frame(
+	struct seal_session *session, const void *payload, size_t size, uint8_t *out);
 // Decrypts a frame into payload (size - SEAL_FRAME_OVERHEAD bytes). -EBADMSG: the frame is altered
 // or too short; -EALREADY: it is a replay, or older than the replay window.
-int seal_frame_open(struct seal_session *session, const uint8_t *in, size_t size, uint8_t *payload);
+[[nodiscard]] int seal_frame_open(
+	struct seal_session *session, const uint8_t *in, size_t size, uint8_t *payload);
 
 void seal_handshake_wipe(struct seal_handshake *handshake);
 void seal_session_wipe(struct seal_session *session);

@@ -10,7 +10,7 @@ enum { SEALED_MESSAGE_OVERHEAD = 1 + SEAL_OFFER_OVERHEAD };
 // Encrypts `data` for `peer` into `out`, which needs size + SEALED_MESSAGE_OVERHEAD bytes. Writes
 // the destination to `address`: the pseudonym under which relays currently reach the peer. Returns
 // 0, or -EINVAL for an invalid peer key. The callbacks of `endpoint` may run inside this function.
-int endpoint_seal_message(struct endpoint *endpoint, const struct endpoint_peer *peer,
+[[nodiscard]] int endpoint_seal_message(struct endpoint *endpoint, const struct endpoint_peer *peer,
 	const void *data, size_t size, struct endpoint_time now,
 	uint8_t address[static ENDPOINT_ADDRESS_SIZE], uint8_t *out);
 // Returns 16 bytes that only the sealed message of the current ENDPOINT_MESSAGE has. The endpoint

@@ -44,8 +44,8 @@ void state_close(struct state *state);
 //
 // With the flag STATE_SEEDS, *out gets the identity and its secrets. Without the flag, a cache hit
 // leaves *out unset. The caller wipes *out.
-int state_load_identity(struct state *state, uint64_t app, unsigned flags, struct identity *out,
-	struct reason *why);
+[[nodiscard]] int state_load_identity(struct state *state, uint64_t app, unsigned flags,
+	struct identity *out, struct reason *why);
 // Returns true if the storage has an identity with several devices.
 bool state_has_devices(struct state *state);
 // Returns true if the storage has an identity with this key.

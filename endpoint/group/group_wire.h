@@ -30,7 +30,7 @@ struct group_word {
 	const uint8_t *entries; // STATE: the bytes after the keys, which have no meaning
 	size_t entries_size;
 };
-bool group_word_parse(const uint8_t *data, size_t size, struct group_word *out);
+[[nodiscard]] bool group_word_parse(const uint8_t *data, size_t size, struct group_word *out);
 size_t group_word_build(uint8_t *out, size_t room, struct group_word word);
 
 // The content of a frame.
@@ -42,5 +42,5 @@ struct group_frame {
 	const uint8_t *voice;
 	size_t voice_size; // may be 0
 };
-bool group_frame_parse(const uint8_t *data, size_t size, struct group_frame *out);
+[[nodiscard]] bool group_frame_parse(const uint8_t *data, size_t size, struct group_frame *out);
 size_t group_frame_build(uint8_t *out, size_t room, struct group_frame frame);

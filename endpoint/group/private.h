@@ -147,7 +147,7 @@ unsigned group_others(const struct group *g);
 void greeting_hello(struct group *g, struct member *m, const uint8_t *body, size_t size);
 void greeting_part(struct group *g, struct member *m, const uint8_t *body, size_t size);
 // Opens an envelope. The first one proves the member that has offered.
-bool greeting_open(
+[[nodiscard]] bool greeting_open(
 	struct group *g, struct member *m, const uint8_t *body, size_t size, uint8_t *plain);
 void greeting_tick(struct group *g, struct member *m);
 

@@ -54,6 +54,7 @@ void sender_keys_learn(struct sender_keys *keys, const struct group_word *state,
 void sender_keys_expire(struct sender_keys *keys, uint64_t now);
 // Opens a frame into size - SENDER_OVERHEAD bytes. Returns false for a forgery, a replay, or a key
 // that is not known.
-bool sender_keys_open(struct sender_keys *keys, const uint8_t *frame, size_t size, uint8_t *plain);
+[[nodiscard]] bool sender_keys_open(
+	struct sender_keys *keys, const uint8_t *frame, size_t size, uint8_t *plain);
 // Returns the number in a frame's header.
 uint32_t sender_frame_number(const uint8_t frame[static SENDER_HEADER]);

@@ -17,7 +17,7 @@ struct uv_loop_s;
 // Opens the UDP sockets, and creates the struct hidden_boxes that uses them. Returns 0 or a
 // negative errno. `calls` holds the caller's callbacks: fill in `context`, `event` and `write`.
 // This module supplies the others.
-int box_way_open(struct box_way **out, struct uv_loop_s *loop,
+[[nodiscard]] int box_way_open(struct box_way **out, struct uv_loop_s *loop,
 	const struct hidden_boxes_config *config, const struct hidden_boxes_calls *calls);
 struct hidden_boxes *box_way_boxes(const struct box_way *way);
 // Runs the work that is due, and reschedules the timer. Call it after a hidden_boxes_* function

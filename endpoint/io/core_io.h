@@ -49,7 +49,8 @@ struct core_io *core_io_create(
 // Opens a UDP socket. The other functions name the socket by `number`, an index below
 // CORE_IO_SOCKETS that must be unused. CORE_IO_ANY picks the lowest unused index. Returns the
 // index, or a negative errno: -EMFILE if all are in use.
-int core_io_open(struct core_io *io, int number, const struct udp_socket_options *options);
+[[nodiscard]] int core_io_open(
+	struct core_io *io, int number, const struct udp_socket_options *options);
 bool core_io_is_open(const struct core_io *io, unsigned number);
 // Returns the socket's descriptor, for setting socket options, or -1 if the socket is not open.
 int core_io_descriptor(const struct core_io *io, unsigned number);

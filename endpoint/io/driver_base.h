@@ -51,7 +51,7 @@ struct driver_base {
 // moved: a callback that runs when the traffic to a relay switches between UDP and TLS. NULL
 // disables the fallback to TLS.
 // Returns 0 or -ENOMEM. After a failure, the caller frees the driver.
-int driver_base_open(struct driver_base *base, struct uv_loop_s *loop,
+[[nodiscard]] int driver_base_open(struct driver_base *base, struct uv_loop_s *loop,
 	const struct core_io_calls *core, driver_way_fn *moved);
 // Closes circuits and sockets. The loop then frees the driver, and calls `closed` unless it is
 // NULL.

@@ -16,7 +16,8 @@ struct family_sockets {
 
 // Opens the IPv4 socket if `v4` is set, and the IPv6 socket if `v6` is set. Returns 0 if at least
 // one opens, because a host may lack IPv4 or IPv6. Otherwise returns a negative errno.
-int family_sockets_open(struct family_sockets *sockets, struct core_io *io, bool v4, bool v6);
+[[nodiscard]] int family_sockets_open(
+	struct family_sockets *sockets, struct core_io *io, bool v4, bool v6);
 // Sends a datagram, and first opens the socket if necessary. Returns false if there is no route.
 bool family_sockets_send(struct family_sockets *sockets,
 	const struct endpoint_transport *destination, const uint8_t *data, size_t size);

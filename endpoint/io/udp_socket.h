@@ -26,7 +26,7 @@ struct udp_error {
 
 // Opens a non-blocking UDP socket, and returns its descriptor. IPv6 sockets prefer temporary source
 // addresses (RFC 8981).
-int udp_socket_open(const struct udp_socket_options *options);
+[[nodiscard]] int udp_socket_open(const struct udp_socket_options *options);
 // Returns the local port, or 0 on failure.
 uint16_t udp_socket_port(int fd);
 // Sends a datagram with the TTL `hops`, or with the default TTL if `hops` is 0. Tries up to three

@@ -32,7 +32,7 @@ struct lan_message {
 };
 
 // Returns false if the bytes are no message.
-bool lan_parse(const uint8_t *data, size_t size, struct lan_message *out);
+[[nodiscard]] bool lan_parse(const uint8_t *data, size_t size, struct lan_message *out);
 // Returns the size.
 size_t lan_build(const struct lan_message *message, uint8_t out[static LAN_DATAGRAM_MAX]);
 

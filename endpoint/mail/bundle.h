@@ -57,22 +57,24 @@ struct bundle_item {
 
 // identity_seed: the owner's; nonce: random, for one use. -EINVAL: a field is not allowed, or
 // `identity` is not the seed's.
-int bundle_seal(uint8_t sealed[static SERVICES_BUNDLE_SIZE], const struct bundle *bundle,
-	const struct bundle_month *month, const uint8_t identity_seed[static PQXDH_KEY_SIZE],
+[[nodiscard]] int bundle_seal(uint8_t sealed[static SERVICES_BUNDLE_SIZE],
+	const struct bundle *bundle, const struct bundle_month *month,
+	const uint8_t identity_seed[static PQXDH_KEY_SIZE],
 	const uint8_t nonce[static BUNDLE_NONCE_SIZE]);
-int bundle_item_seal(uint8_t sealed[static SERVICES_ITEM_SIZE], const struct bundle_item *item,
-	const struct bundle_month *month, const uint8_t identity_seed[static PQXDH_KEY_SIZE],
+[[nodiscard]] int bundle_item_seal(uint8_t sealed[static SERVICES_ITEM_SIZE],
+	const struct bundle_item *item, const struct bundle_month *month,
+	const uint8_t identity_seed[static PQXDH_KEY_SIZE],
 	const uint8_t nonce[static BUNDLE_NONCE_SIZE]);
 
 // identity: of the contact card. -EBADMSG: somebody else's, of another month, or altered. A relay
 // can keep an old bundle of the month: the caller refuses one with an earlier time than it has
 // seen. memo may be NULL.
-int bundle_open(struct bundle *out, const uint8_t sealed[static SERVICES_BUNDLE_SIZE],
+[[nodiscard]] int bundle_open(struct bundle *out, const uint8_t sealed[static SERVICES_BUNDLE_SIZE],
 	const struct bundle_month *month, const uint8_t identity[static PQXDH_KEY_SIZE],
 	struct memo *memo);
-int bundle_item_open(struct bundle_item *out, const uint8_t sealed[static SERVICES_ITEM_SIZE],
-	const struct bundle_month *month, const uint8_t identity[static PQXDH_KEY_SIZE],
-	struct memo *memo);
+[[nodiscard]] int bundle_item_open(struct bundle_item *out,
+	const uint8_t sealed[static SERVICES_ITEM_SIZE], const struct bundle_month *month,
+	const uint8_t identity[static PQXDH_KEY_SIZE], struct memo *memo);
 
 // Set and return the first device's term. Released readers allow no new field, so the term is the
 // difference between the low bits of both ids. Setting it changes last_resort_id.

@@ -40,7 +40,7 @@ void chunk_cipher_make(
 	struct chunk_cipher *cipher, const uint8_t key[static CHUNK_KEY_SIZE], uint32_t number);
 // part has CHUNK_PART bytes and block SERVICES_BLOCK_SIZE. 0; -EBADMSG: another key, or altered;
 // -EIO: GnuTLS cannot.
-int chunk_seal(const struct chunk_cipher *cipher, uint32_t block_number, const uint8_t *part,
-	uint8_t *block);
-int chunk_open(const struct chunk_cipher *cipher, uint32_t block_number, const uint8_t *block,
-	uint8_t *part);
+[[nodiscard]] int chunk_seal(const struct chunk_cipher *cipher, uint32_t block_number,
+	const uint8_t *part, uint8_t *block);
+[[nodiscard]] int chunk_open(const struct chunk_cipher *cipher, uint32_t block_number,
+	const uint8_t *block, uint8_t *part);

@@ -62,7 +62,7 @@ struct mail_store {
 
 // Takes the lock and loads the state, which is empty if there is no record. Returns 0, or an error
 // of the storage or of mail_state_read. There is nothing to close after an error.
-int mail_store_open(struct mail_store *store, struct mail_state *state);
+[[nodiscard]] int mail_store_open(struct mail_store *store, struct mail_state *state);
 // Loads the state as mail_store_open does, but read-only and without the lock.
 int mail_store_read(struct mail_store *store, struct mail_state *state);
 // Writes what has changed, wipes the state and unlocks. Returns 0 or the first failure.

@@ -17,7 +17,7 @@ bool name_card_pack(struct name_card *out, const struct endpoint_contact *card);
 void name_card_seal(struct names_record *record, const struct name_card *card,
 	const struct voprf_output *output);
 // Returns false unless the record holds a card of its owner's identity.
-bool name_card_open(struct endpoint_contact *out, const struct names_record *record,
+[[nodiscard]] bool name_card_open(struct endpoint_contact *out, const struct names_record *record,
 	const struct voprf_output *output);
 
 // Blind an identity key and its secret for one name.

@@ -240,8 +240,8 @@ struct mail_taken {
 int mail_ask_bundle(struct mail *m, const uint8_t *namespace_id, const struct mail_person *owner,
 	struct mail_request *request);
 // Opens the answer. Returns false if the prekeys are not the owner's.
-bool mail_open_bundle(const struct mail *m, const struct mail_person *owner, const uint8_t *body,
-	size_t size, struct mail_taken *out);
+[[nodiscard]] bool mail_open_bundle(const struct mail *m, const struct mail_person *owner,
+	const uint8_t *body, size_t size, struct mail_taken *out);
 // Opens the answer for m->person, refuses an outdated bundle, and notes its time and its devices.
 enum mail_trouble mail_take_bundle(struct mail *m, struct mail_state *state, const uint8_t *body,
 	size_t size, struct mail_taken *out);
@@ -418,7 +418,7 @@ void mail_pull_ensure_start(struct mail *m, struct mail_state *state, bool had_p
 // ---- mail_open.c ----
 
 // Opens a letter and acts on it. Returns false if it has to come again.
-bool mail_open_letter(
+[[nodiscard]] bool mail_open_letter(
 	struct mail *m, struct mail_state *state, const struct services_pulled_letter *letter);
 // Passes a letter about a room to the callback `update`, and changes no state. In a preview, passes
 // missed updates instead.

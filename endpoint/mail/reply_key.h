@@ -52,4 +52,4 @@ void reply_key_fields(struct native_fields *f, struct reply_key *key);
 // Returns the size of the note.
 size_t reply_note_build(uint8_t out[static REPLY_NOTE_MAX], struct reply_note *note);
 // Returns 0 or -EBADMSG. The caller wipes *out.
-int reply_note_parse(const uint8_t *data, size_t size, struct reply_note *out);
+[[nodiscard]] int reply_note_parse(const uint8_t *data, size_t size, struct reply_note *out);

@@ -10,7 +10,7 @@
 
 enum { WAKE_RELAYS = 4, WAKE_PAYLOADS = 4 };
 
-enum wake_phase {
+enum wake_phase : uint8_t {
 	WAKE_UNTESTED,
 	WAKE_TESTED,    // `code` is the hash of the code, or zeros if no answer has come
 	WAKE_CONFIRMED, // `code` is the code
@@ -28,7 +28,7 @@ struct wake_state {
 	uint8_t payloads[WAKE_PAYLOADS][SERVICES_CODE_SIZE];
 	struct wake_relay {
 		uint8_t key[SERVICES_KEY_SIZE];
-		uint8_t phase; // enum wake_phase
+		enum wake_phase phase;
 		uint8_t code[SERVICES_CODE_SIZE];
 		uint8_t tested[4]; // time of the last test push
 		uint8_t filed[4];  // the first epoch that the relay lacks

@@ -41,7 +41,7 @@ struct hidden_circuit {
 	uint8_t keys[CELL_HOPS_MAX][NATIVE_KEY_SIZE]; // of its relays
 	uint8_t count, built;                         // relays, and those that have answered
 	uint16_t slot_ms;                             // 0: cells leave at once
-	uint8_t reason; // HIDDEN_FAILED: enum native_reason of relay `built`; 0: silence
+	enum native_reason reason; // HIDDEN_FAILED: that of relay `built`; 0: silence
 	struct cell_path path;
 	uint8_t path_key[NATIVE_PATH_KEY_SIZE];
 

@@ -38,7 +38,7 @@ struct hidden_text {
 // Serializes a text message into `out`. Returns its size, HIDDEN_TEXT_HEADER + text->size.
 size_t hidden_text_build(uint8_t *out, const struct hidden_text *text);
 // Parses a text. Returns false if the data has another format.
-bool hidden_text_parse(const uint8_t *data, size_t size, struct hidden_text *out);
+[[nodiscard]] bool hidden_text_parse(const uint8_t *data, size_t size, struct hidden_text *out);
 
 void hidden_receipt_build(
 	uint8_t out[static HIDDEN_RECEIPT_SIZE], const uint8_t id[static HIDDEN_TEXT_ID]);

@@ -37,7 +37,7 @@ enum reason_code trouble_of_circuit(const struct hidden_circuit *circuit)
 		return REASON_CIRCUIT_BROKEN;
 	if (circuit->built == 0 || circuit->must_pay)
 		at = OWN;
-	switch (circuit->reason) {
+	switch ((unsigned)circuit->reason) {
 	case 0:
 	case NATIVE_REFUSED_RELAY_SILENT:
 		return silent[at];

@@ -43,5 +43,5 @@ bool threaded_is_box(const uint8_t *data, size_t size);
 // Returns true if the bytes have the format of a message under a thread key. Checks no key.
 bool threaded_is(const uint8_t *data, size_t size);
 // Decrypts a message. Returns false if the bytes are not a valid message under this key.
-bool threaded_open(const uint8_t key[static THREADS_KEY_SIZE], const uint8_t *data, size_t size,
-	struct threaded *out);
+[[nodiscard]] bool threaded_open(const uint8_t key[static THREADS_KEY_SIZE], const uint8_t *data,
+	size_t size, struct threaded *out);

@@ -28,7 +28,7 @@ enum {
 	FRAME_SIZE_MAX = FRAME_HEADER_SIZE + FRAME_VOICE_PREFIX + FRAME_VOICE_MAX,
 };
 
-enum frame_kind {
+enum frame_kind : uint8_t {
 	FRAME_VOICE = 1,
 	FRAME_CONTROL = 2,
 	FRAME_PROBE = 3,
@@ -53,7 +53,7 @@ enum {
 };
 
 struct frame_header {
-	uint8_t kind; // enum frame_kind
+	enum frame_kind kind;
 	uint8_t path; // 0-3
 	uint8_t ages[FRAME_PATHS];
 	uint16_t clock_ms; // modulo 65536
@@ -86,7 +86,7 @@ struct frame {
 };
 
 // Reads all of a frame, header and payload. Returns 0 or -EBADMSG.
-int frame_decode(struct frame *frame, const uint8_t *data, size_t size);
+[[nodiscard]] int frame_decode(struct frame *frame, const uint8_t *data, size_t size);
 
 // Converts an age field to ms, rounded down. Returns UINT32_MAX for FRAME_AGE_NEVER.
 uint32_t frame_age_ms(uint8_t age);

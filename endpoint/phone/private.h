@@ -546,7 +546,7 @@ enum word {
 };
 
 // Why a call that rings is not answered.
-enum farewell { FAREWELL_DECLINED, FAREWELL_BUSY, FAREWELL_NO_ANSWER };
+enum farewell : uint8_t { FAREWELL_DECLINED, FAREWELL_BUSY, FAREWELL_NO_ANSWER };
 
 void words_say(struct talk *talk, enum word word, const void *body, size_t size);
 void words_hear(struct talk *talk, uint8_t word, const uint8_t *body, size_t size);

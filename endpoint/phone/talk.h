@@ -20,6 +20,8 @@
 #include "endpoint/session/handshake.h"
 #include "endpoint/session/handshake_fragment.h"
 
+enum farewell : uint8_t;
+
 enum { PHONE_LEGS = PHONE_RELAYS_MAX, PHONE_CALL_ID_SIZE = FRAGMENT_ID_SIZE, PHONE_NEWS_MAX = 8 };
 
 struct known_relay;
@@ -178,12 +180,12 @@ struct talk {
 	bool forked;
 	uint64_t
 		fork_at; // callee: it rings no sooner; caller: it stops the other devices once more
-	uint64_t give_up_at;  // this state lasts no longer
-	uint64_t waiting_at;  // caller: when the callee is told that we still wait
-	uint8_t farewell;     // enum farewell, for the word HANGUP
-	uint64_t spare_at;    // caller: when our other relay is asked as well
-	uint64_t itself_at;   // caller: when the callee's relays are asked as well
-	uint64_t failover_at; // caller: a silent call tries other relays no sooner
+	uint64_t give_up_at;    // this state lasts no longer
+	uint64_t waiting_at;    // caller: when the callee is told that we still wait
+	enum farewell farewell; // for the word HANGUP
+	uint64_t spare_at;      // caller: when our other relay is asked as well
+	uint64_t itself_at;     // caller: when the callee's relays are asked as well
+	uint64_t failover_at;   // caller: a silent call tries other relays no sooner
 	struct phone_call_info info;
 
 	bool has_session;

@@ -125,7 +125,7 @@ bool asking_wants(const struct asking *asking, enum portmap_protocol protocol);
 void asking_gave_back(struct asking *asking, enum portmap_protocol protocol);
 // Opens a socket that is bound to our address towards the router, or to a port of all addresses. 0
 // or a negative errno.
-int asking_open(struct asking *asking, enum asking_socket socket, uint16_t port);
+[[nodiscard]] int asking_open(struct asking *asking, enum asking_socket socket, uint16_t port);
 
 // ---- ways: begin, a datagram, what is due, its next time, giving back (true: nothing to wait
 // for), closing what is not core_io's ----

@@ -105,7 +105,7 @@ void pcp_way_begin(struct asking *asking)
 
 	if (asking_open(asking, ASKING_PCP, 0) != 0)
 		return; // pcp_deadline of what never began: never
-	asking_open(asking, ASKING_ANNOUNCEMENTS, PCP_CLIENT_PORT);
+	(void)asking_open(asking, ASKING_ANNOUNCEMENTS, PCP_CLIENT_PORT);
 	pcp_begin(&asking->pcp.core, &config, &output, asking_now(asking));
 }
 

@@ -147,7 +147,7 @@ struct punch {
 void punch_random(struct punch *punch, void *out, size_t size);
 uint32_t punch_random_below(struct punch *punch, uint32_t bound);
 // Another socket: its number, or -1.
-int punch_socket_open(struct punch *punch);
+[[nodiscard]] int punch_socket_open(struct punch *punch);
 // keep: one that stays open and is not ours any more; -1: none.
 void punch_sockets_close(struct punch *punch, int keep);
 void punch_tell(struct punch *punch, bool begins, enum punch_method method, enum punch_why why);

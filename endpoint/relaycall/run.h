@@ -27,7 +27,7 @@ struct run_relay {
 };
 
 // Opens the client with the settings of the options. Returns an exit code.
-int run_open(struct run *run);
+[[nodiscard]] int run_open(struct run *run);
 // Gives the client the sentences of advice.c.
 int run_add_advice(struct br *br);
 // Formats a relay as br_set and br_relay take it. A missing part is "".

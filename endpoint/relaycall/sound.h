@@ -17,7 +17,7 @@ struct sound {
 };
 
 // Opens source and sink, unless they are open. Returns false after a message.
-bool sound_open(struct sound *c);
+[[nodiscard]] bool sound_open(struct sound *c);
 // Makes the file of --out, when the call is answered.
 void sound_begin_recording(struct sound *c);
 // Work as the callbacks of struct br_sound.

@@ -167,7 +167,7 @@ uint64_t map_measure_deadline(const struct relaymap *map);
 bool map_measure_answer(struct relaymap *map, const struct endpoint_transport *source,
 	const uint8_t *data, size_t size);
 // Whether a measurement is not over yet: an answer may still come, or a request is to be sent.
-bool map_measure_open(const struct relaymap *map, const struct map_relay *relay);
+[[nodiscard]] bool map_measure_open(const struct relaymap *map, const struct map_relay *relay);
 
 static inline bool map_address_answers(const struct map_address *address)
 {

@@ -43,7 +43,7 @@ enum {
 //     SMALL   FRAGMENT_SMALL_ROOM   a path on which one relay forwards to another
 //     CELL    FRAGMENT_CELL_ROOM    an onion-routed path through several relays
 //     TINY    FRAGMENT_TINY_ROOM    a path with an MTU of 576 bytes
-enum fragment_cut { FRAGMENT_LARGE, FRAGMENT_SMALL, FRAGMENT_CELL, FRAGMENT_TINY };
+enum fragment_cut : uint8_t { FRAGMENT_LARGE, FRAGMENT_SMALL, FRAGMENT_CELL, FRAGMENT_TINY };
 
 // Returns the number of parts that a message of `size` bytes needs in the size class `cut`. `size`
 // is 1 to FRAGMENT_MESSAGE_MAX. The message can be sent only if the result is at most
@@ -75,8 +75,8 @@ struct fragment_slot {
 	// which: FRAGMENT_OFFER or FRAGMENT_ANSWER. count: the number of parts. have: a bit for
 	// each received part.
 	uint8_t which, count, have;
-	uint8_t cut; // the size class of the message's parts (enum fragment_cut)
-	size_t size; // the message's size, known once its last part has arrived
+	enum fragment_cut cut; // the size class of the message's parts
+	size_t size;           // the message's size, known once its last part has arrived
 	uint8_t bytes[FRAGMENT_MESSAGE_MAX];
 };
 

@@ -22,7 +22,7 @@ enum {
 };
 
 // The state of the relay's TURN service. relay-front reports it to HTTP clients at GET /health.
-enum metrics_calls {
+enum metrics_calls : uint8_t {
 	METRICS_UNKNOWN,
 	METRICS_SERVING,
 	METRICS_DRAINING,
@@ -34,7 +34,7 @@ enum metrics_calls {
 // The relay's state and enabled features, which relay-front needs for its health reports.
 struct metrics_offer {
 	uint16_t udp_port;
-	uint8_t calls; // enum metrics_calls
+	enum metrics_calls calls;
 	// 1 if the relay forwards packets between two of its own TURN clients. The [peers] settings
 	// decide that.
 	uint8_t hairpin;

@@ -99,7 +99,7 @@ enum config_switch {
 	CONFIG_NO,
 };
 
-enum config_idle {
+enum config_idle : uint16_t {
 	CONFIG_IDLE_POLL,
 	CONFIG_IDLE_SLEEP, // until a packet comes; under load packets gather
 };

@@ -33,7 +33,7 @@ struct last_good {
 int last_good_start(struct last_good *copy, const char *file, struct config **out,
 	char error[static CONFIG_ERROR_SIZE]);
 // Works like config_load, and holds the text for last_good_commit or last_good_discard.
-int last_good_load(struct last_good *copy, const char *file, struct config **out,
+[[nodiscard]] int last_good_load(struct last_good *copy, const char *file, struct config **out,
 	char error[static CONFIG_ERROR_SIZE]);
 // Writes the text that was loaded last, once the daemon runs with it. Sets copy->error.
 void last_good_commit(struct last_good *copy);

@@ -28,7 +28,7 @@ struct user_table {
 // Else they return a negative errno: -EAGAIN if the file has changed during the reading.
 int user_file_read(
 	const char *path, struct user_table *out, char trouble[static USER_FILE_TROUBLE_SIZE]);
-int user_file_parse(const char *bytes, size_t length, struct user_table *out,
+[[nodiscard]] int user_file_parse(const char *bytes, size_t length, struct user_table *out,
 	char trouble[static USER_FILE_TROUBLE_SIZE]);
 
 // Makes an empty table with room for `count` users. Returns 0 or -ENOMEM.

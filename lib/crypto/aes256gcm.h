@@ -25,10 +25,12 @@ struct aes256gcm {
 
 // Expands a key, and keeps no pointer to it. Returns 0, or -ENOMEM from GnuTLS. After a failure,
 // the caller need not call aes256gcm_end.
-int aes256gcm_begin(struct aes256gcm *cipher, const uint8_t key[static AES256GCM_KEY_SIZE]);
+[[nodiscard]] int aes256gcm_begin(
+	struct aes256gcm *cipher, const uint8_t key[static AES256GCM_KEY_SIZE]);
 // Works as aes256gcm_begin, but uses GnuTLS, which is faster than libsodium 1.0.18 for long
 // messages.
-int aes256gcm_begin_bulk(struct aes256gcm *cipher, const uint8_t key[static AES256GCM_KEY_SIZE]);
+[[nodiscard]] int aes256gcm_begin_bulk(
+	struct aes256gcm *cipher, const uint8_t key[static AES256GCM_KEY_SIZE]);
 // Encrypts `in`, and writes size + AES256GCM_TAG_SIZE bytes. The caller must never reuse a nonce
 // with a key. out must not overlap in. in and aad may be NULL when their size is 0.
 void aes256gcm_seal(const struct aes256gcm *cipher,
@@ -36,7 +38,8 @@ void aes256gcm_seal(const struct aes256gcm *cipher,
 	const void *in, size_t size, uint8_t *out);
 // Decrypts `in`, the ciphertext followed by its tag. size includes the tag. Returns 0, or -EBADMSG
 // if it is not authentic; out is then zeroed.
-int aes256gcm_open(const struct aes256gcm *cipher, const uint8_t nonce[static AES256GCM_NONCE_SIZE],
-	const void *aad, size_t aad_size, const uint8_t *in, size_t size, uint8_t *out);
+[[nodiscard]] int aes256gcm_open(const struct aes256gcm *cipher,
+	const uint8_t nonce[static AES256GCM_NONCE_SIZE], const void *aad, size_t aad_size,
+	const uint8_t *in, size_t size, uint8_t *out);
 // Wipes the key. Also accepts a zeroed struct.
 void aes256gcm_end(struct aes256gcm *cipher);

@@ -27,7 +27,7 @@ struct hpke_text {
 //
 //     -EBADMSG   the message was altered, or made for another key, `info` or `aad`
 //     -EINVAL    `encapsulated` is an invalid key, or `info` has more than 256 bytes
-int hpke_open(const uint8_t secret_key[static HPKE_KEY_SIZE],
+[[nodiscard]] int hpke_open(const uint8_t secret_key[static HPKE_KEY_SIZE],
 	const uint8_t public_key[static HPKE_KEY_SIZE],
 	const uint8_t encapsulated[static HPKE_KEY_SIZE], struct hpke_text info,
 	struct hpke_text aad, struct hpke_text sealed, uint8_t *out);
@@ -48,7 +48,8 @@ struct hpke_sender {
 // - encapsulated: gets the ephemeral public key. Send it with the message.
 //
 // Returns 0, -ENOMEM, or -EINVAL if `public_key` is invalid or `info` is too long.
-int hpke_sender_begin(struct hpke_sender *sender, const uint8_t ephemeral[static HPKE_KEY_SIZE],
+[[nodiscard]] int hpke_sender_begin(struct hpke_sender *sender,
+	const uint8_t ephemeral[static HPKE_KEY_SIZE],
 	const uint8_t public_key[static HPKE_KEY_SIZE], struct hpke_text info,
 	uint8_t encapsulated[static HPKE_KEY_SIZE]);
 // Encrypts `plain`, and writes plain.size + HPKE_OVERHEAD bytes to `out`. The buffers must not
@@ -72,5 +73,6 @@ struct hpke_context {
 //   public key as `theirs`.
 // - The receiver passes its own secret key as `secret`, and the sender's encapsulated key as
 //   `theirs`.
-int hpke_context_make(struct hpke_context *out, const uint8_t secret[static HPKE_KEY_SIZE],
-	const uint8_t theirs[static HPKE_KEY_SIZE], bool sends, struct hpke_text info);
+[[nodiscard]] int hpke_context_make(struct hpke_context *out,
+	const uint8_t secret[static HPKE_KEY_SIZE], const uint8_t theirs[static HPKE_KEY_SIZE],
+	bool sends, struct hpke_text info);

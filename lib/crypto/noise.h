@@ -100,20 +100,21 @@ size_t noise_overhead(const struct noise_handshake *handshake);
 // Writes the next message, noise_overhead + size bytes. Returns -EMSGSIZE if it is too long, and
 // leaves the handshake unchanged. Other errors make the handshake unusable: -EBADMSG if a key of
 // the peer has small order or is no valid ML-KEM key; -ENOMEM.
-int noise_write(struct noise_handshake *handshake, const struct noise_fresh *fresh,
+[[nodiscard]] int noise_write(struct noise_handshake *handshake, const struct noise_fresh *fresh,
 	const void *payload, size_t size, uint8_t *out);
 // Write the next message in two steps, for a payload that depends on the keys. noise_write_keys
 // returns the bytes written, and the payload follows them. In the last message, noise_split may be
 // called between the steps.
-int noise_write_keys(
+[[nodiscard]] int noise_write_keys(
 	struct noise_handshake *handshake, const struct noise_fresh *fresh, uint8_t *out);
-int noise_write_payload(
+[[nodiscard]] int noise_write_payload(
 	struct noise_handshake *handshake, const void *payload, size_t size, uint8_t *out);
 
 // Reads the next message of size bytes into payload (size - noise_overhead bytes, which is written
 // only on success). The failures leave the handshake unusable: to survive a forged message, read
 // with a copy. -EBADMSG: not authentic, too short or too long, or an invalid key; -ENOMEM.
-int noise_read(struct noise_handshake *handshake, const uint8_t *in, size_t size, uint8_t *payload);
+[[nodiscard]] int noise_read(
+	struct noise_handshake *handshake, const uint8_t *in, size_t size, uint8_t *payload);
 
 // Derives the sending keys of the initiator and the responder, after the last message. exporter,
 // unless NULL, gets a third, independent output of the same HKDF, one digest long.
@@ -123,9 +124,9 @@ void noise_split(const struct noise_handshake *handshake, uint8_t initiator_key[
 // Implement EncryptWithAd and DecryptWithAd. If the cipher has a key, the ciphertext is
 // NOISE_TAG_SIZE longer than the plaintext; otherwise both have the same size. -EOVERFLOW: no nonce
 // is left; -EBADMSG: not authentic, the nonce is not used up; -ENOMEM.
-int noise_encrypt(struct noise_cipher *cipher, const void *aad, size_t aad_size, const void *in,
-	size_t size, uint8_t *out);
-int noise_decrypt(struct noise_cipher *cipher, const void *aad, size_t aad_size, const uint8_t *in,
-	size_t size, uint8_t *out);
+[[nodiscard]] int noise_encrypt(struct noise_cipher *cipher, const void *aad, size_t aad_size,
+	const void *in, size_t size, uint8_t *out);
+[[nodiscard]] int noise_decrypt(struct noise_cipher *cipher, const void *aad, size_t aad_size,
+	const uint8_t *in, size_t size, uint8_t *out);
 
 void noise_wipe(struct noise_handshake *handshake);

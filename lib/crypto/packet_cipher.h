@@ -22,8 +22,9 @@ void packet_cipher_free(struct packet_cipher *cipher); // also wipes the key
 void packet_cipher_seal(const struct packet_cipher *cipher, const uint8_t nonce[static 12],
 	const void *aad, size_t aad_size, const void *in, size_t size, uint8_t *out);
 // Decrypts as aes256gcm_open does, except that `out` may equal `in`.
-int packet_cipher_open(const struct packet_cipher *cipher, const uint8_t nonce[static 12],
-	const void *aad, size_t aad_size, const uint8_t *in, size_t size, uint8_t *out);
+[[nodiscard]] int packet_cipher_open(const struct packet_cipher *cipher,
+	const uint8_t nonce[static 12], const void *aad, size_t aad_size, const uint8_t *in,
+	size_t size, uint8_t *out);
 // Encrypts one block with plain AES-256.
 void packet_cipher_block(
 	const struct packet_cipher *cipher, const uint8_t in[static 16], uint8_t out[static 16]);

@@ -9,17 +9,17 @@
 
 // Reads a file of at most `room` bytes. Returns 0 and sets *size, -EFBIG if the file is larger, or
 // another negative errno.
-int file_read(const char *path, void *out, size_t room, size_t *size);
+[[nodiscard]] int file_read(const char *path, void *out, size_t room, size_t *size);
 // Reads `size` bytes of an open file from offset on. Returns false if the file is too short or
 // cannot be read.
-bool file_read_at(int fd, uint64_t offset, uint8_t *out, size_t size);
+[[nodiscard]] bool file_read_at(int fd, uint64_t offset, uint8_t *out, size_t size);
 // Writes all bytes to an open file. Returns 0 or a negative errno.
-int file_write(int fd, const void *data, size_t size);
+[[nodiscard]] int file_write(int fd, const void *data, size_t size);
 // Replaces or creates a file with these bytes and this mode, atomically and durably. If `path` is a
 // symbolic link, the link stays and its target is replaced.
-int file_replace(const char *path, const void *data, size_t size, mode_t mode);
+[[nodiscard]] int file_replace(const char *path, const void *data, size_t size, mode_t mode);
 // Creates a file as file_replace does. Returns -EEXIST if a file or a link has that path.
-int file_create(const char *path, const void *data, size_t size, mode_t mode);
+[[nodiscard]] int file_create(const char *path, const void *data, size_t size, mode_t mode);
 // Removes PATH.~new~, the temporary file that remains if a process is killed while it writes
 // `path`. Call it before you unlink a file with secrets, so that no copy of them remains.
 // file_replace and file_lock remove the temporary file by themselves.
@@ -38,7 +38,7 @@ int file_remove(const char *path);
 // terminating 0. Release the buffer with file_private_free, which also wipes it. Returns 0 or a
 // negative errno. -ENOENT or -EISDIR: the path names no file. -EPERM: other users may read or write
 // it. -EFBIG: it has more than `most` bytes.
-int file_private_read(const char *path, size_t most, char **text, size_t *size);
+[[nodiscard]] int file_private_read(const char *path, size_t most, char **text, size_t *size);
 void file_private_free(char *text, size_t size);
 // Writes the message for an error that file_private_read has returned.
 void file_private_explain(const char *path, int result, char *error, size_t size);
@@ -47,7 +47,7 @@ void file_private_explain(const char *path, int result, char *error, size_t size
 // it before reading it. If another process replaces the file while this function waits for the
 // lock, it locks the new file. If `make` is true, a missing file is created empty. Returns a
 // descriptor or a negative errno.
-int file_lock(const char *path, bool make);
+[[nodiscard]] int file_lock(const char *path, bool make);
 void file_unlock(int fd);
 
 // Creates the missing parent folders of `path`, with access for their owner only. It reports no
@@ -56,4 +56,4 @@ void file_make_folders(const char *path);
 
 // Creates an unnamed, empty file in a folder. The file disappears when it is closed. Returns the
 // descriptor or a negative errno.
-int file_open_unnamed(const char *folder);
+[[nodiscard]] int file_open_unnamed(const char *folder);

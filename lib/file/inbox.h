@@ -24,18 +24,19 @@ struct inbox {
 // Checks that a file of this name and size can be stored, and creates the partial file. Returns 0
 // or a negative errno, such as -ENOSPC. -EFBIG means that the file is too large for the file
 // system. A failure leaves no file.
-int inbox_open(struct inbox *inbox, const char *directory, const char *name, uint64_t size);
+[[nodiscard]] int inbox_open(
+	struct inbox *inbox, const char *directory, const char *name, uint64_t size);
 // Works as inbox_open, but continues the partial file of an earlier attempt, if there is one. `id`
 // is the transfer's unique id, as 32 hexadecimal digits. Sets *have to the number of bytes that are
 // already stored. Returns -EBUSY if another program is receiving the file.
-int inbox_resume(struct inbox *inbox, const char *directory, const char *name, uint64_t size,
-	const char *id, uint64_t *have);
+[[nodiscard]] int inbox_resume(struct inbox *inbox, const char *directory, const char *name,
+	uint64_t size, const char *id, uint64_t *have);
 // Returns true if a partial file can be read back, which inbox_resume needs to continue it. The npm
 // package replaces these functions, and only appends to its files.
 bool inbox_is_readable(void);
 // Gives the file its final name, and sets inbox->path. Adds a number to the name if it is taken.
 // Returns 0 or a negative errno.
-int inbox_keep(struct inbox *inbox);
+[[nodiscard]] int inbox_keep(struct inbox *inbox);
 // Closes the file. Removes a partial file unless `stays` is set.
 void inbox_close(struct inbox *inbox);
 
@@ -44,4 +45,4 @@ void inbox_close(struct inbox *inbox);
 void inbox_sweep(const char *directory);
 // Checks that files can be stored in a folder, and removes abandoned partial files there
 // (inbox_sweep). Returns 0, -ENOTDIR or another negative errno.
-int inbox_prepare(const char *directory);
+[[nodiscard]] int inbox_prepare(const char *directory);

@@ -40,7 +40,8 @@ void conntrack_ask_all(struct conntrack_request *out);
 
 // Parses a ctnetlink message of nlmsg_len bytes. Malformed contents are safe. Returns false unless
 // it describes a UDP connection.
-bool conntrack_parse(const struct nlmsghdr *message, struct conntrack_entry *out);
+[[nodiscard]] bool conntrack_parse(const struct nlmsghdr *message, struct conntrack_entry *out);
 // Parses such a message, too. Returns false unless it describes a connection with ports and without
 // NAT.
-bool conntrack_parse_untranslated(const struct nlmsghdr *message, struct conntrack_flow *out);
+[[nodiscard]] bool conntrack_parse_untranslated(
+	const struct nlmsghdr *message, struct conntrack_flow *out);

@@ -11,7 +11,7 @@ enum { LISTENER_LOOK_MS = 500 };
 
 // Listens at a path that does not exist yet. The file's permissions never exceed `mode`. Returns
 // the descriptor or a negative errno.
-int listener_open(const char *path, mode_t mode);
+[[nodiscard]] int listener_open(const char *path, mode_t mode);
 
 // Does the same at FOLDER/NAME, in place of any file there. The caller knows that no other daemon
 // of its kind uses the folder.

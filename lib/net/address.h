@@ -8,7 +8,7 @@
 #include <stdint.h>
 #include <string.h>
 
-enum net_family {
+enum net_family : uint8_t {
 	NET_UNSPECIFIED = 0,
 	NET_IPV4 = 4,
 	NET_IPV6 = 6,

@@ -10,7 +10,7 @@
 
 #include "lib/net/address.h"
 
-enum peer_list {
+enum peer_list : uint32_t {
 	PEER_LIST_DENY,
 	PEER_LIST_ALLOW,
 	// The allow list's entries that name exactly one address. A TURN client may reach other

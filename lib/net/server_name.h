@@ -15,4 +15,4 @@ struct server_name {
 
 // Takes HOST, HOST:PORT, IPV6 and [IPV6]:PORT, also as a turn: or turns: URI (RFC 7065).
 // Returns 0 or -EINVAL. Any thread.
-int server_name_parse(const char *text, struct server_name *out);
+[[nodiscard]] int server_name_parse(const char *text, struct server_name *out);

@@ -75,7 +75,7 @@ static void on_signal(int number)
 {
 	const int saved = errno;
 	(void)number;
-	sandbox_limit_self(threads_keep);
+	(void)sandbox_limit_self(threads_keep);
 	errno = saved;
 }
 

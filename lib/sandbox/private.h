@@ -5,8 +5,8 @@
 #include "lib/sandbox/sandbox.h"
 
 // Drops all other capabilities of the calling thread.
-int sandbox_limit_self(uint64_t keep);
+[[nodiscard]] int sandbox_limit_self(uint64_t keep);
 // Drops all other capabilities of every other thread.
-int sandbox_limit_threads(uint64_t keep);
+[[nodiscard]] int sandbox_limit_threads(uint64_t keep);
 // Sets no_new_privs and loads the seccomp filter, in all threads.
-int sandbox_filter_calls(const struct sandbox *sandbox);
+[[nodiscard]] int sandbox_filter_calls(const struct sandbox *sandbox);

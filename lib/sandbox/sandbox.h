@@ -48,13 +48,14 @@ struct sandbox {
 
 // Forbids core dumps and tracing, and raises the limit of open files. Call it before any secret is
 // in memory. Returns 0, or a negative errno and a message for the operator.
-int sandbox_begin(char error[static SANDBOX_ERROR_SIZE]);
+[[nodiscard]] int sandbox_begin(char error[static SANDBOX_ERROR_SIZE]);
 
 // Drops capabilities and filters system calls, in all threads and permanently. It is no error if
 // the process lacks a capability that `sandbox` wants to keep. From now on, an attempt to start a
 // process or a program kills the daemon. Interrupts the other threads with SIGURG. Returns 0, or a
 // negative errno and a message for the operator.
-int sandbox_enter(const struct sandbox *sandbox, char error[static SANDBOX_ERROR_SIZE]);
+[[nodiscard]] int sandbox_enter(
+	const struct sandbox *sandbox, char error[static SANDBOX_ERROR_SIZE]);
 
 // Returns true if the capability (CAP_NET_ADMIN, ...) is effective in the calling thread.
 bool sandbox_has_capability(unsigned capability);

@@ -10,4 +10,4 @@ enum { APP_ID_MAX = 128 };
 
 // Hashes an application id, such as org.example.chat, to a 64-bit number, and stores it in *tag.
 // Ignores letter case and surrounding spaces. Returns false if `id` is not a valid application id.
-bool app_tag_parse(const char *id, uint64_t *tag);
+[[nodiscard]] bool app_tag_parse(const char *id, uint64_t *tag);

@@ -64,7 +64,7 @@ struct box {
 	const uint8_t *cookie, *key;
 };
 // Parses a box without decrypting it. Returns 0 or -EBADMSG.
-int box_parse(const uint8_t *data, size_t size, struct box *out);
+[[nodiscard]] int box_parse(const uint8_t *data, size_t size, struct box *out);
 
 struct box_opened {
 	uint32_t made; // when the sender made the box, in minutes since 1970
@@ -83,7 +83,7 @@ struct box_opened {
 // day that the box names. Returns 0 or a negative errno:
 // -EBADMSG: the box is for another key, altered or malformed.
 // -EINVAL: its encapsulated key is invalid.
-int box_open(const uint8_t *data, const uint8_t secret[static HPKE_KEY_SIZE],
+[[nodiscard]] int box_open(const uint8_t *data, const uint8_t secret[static HPKE_KEY_SIZE],
 	const uint8_t public_key[static HPKE_KEY_SIZE], struct box_opened *out);
 // Returns the id of the relay to forward the box to (NATIVE_RELAY_ID_SIZE bytes). The last relay
 // (opened->here is true) calls box_address and box_payload instead.
@@ -146,6 +146,6 @@ struct box_random {
 //   -EMSGSIZE  the payload exceeds BOX_PAYLOAD_MAX
 //   -EINVAL    `count`, `hops` or a key is invalid
 //   -ENOMEM    out of memory
-int box_seal(const struct box_relay *relays, unsigned count, unsigned hops,
+[[nodiscard]] int box_seal(const struct box_relay *relays, unsigned count, unsigned hops,
 	const struct box_letter *letter, const struct box_random *random,
 	uint8_t out[static BOX_SIZE]);

@@ -79,7 +79,7 @@ static_assert(CELL_SMALL_SIZE == 316 && CELL_LARGE_SIZE == 1148, "docs/protocol/
 #define CELL_INDEX_BIT UINT32_C(0x80000000)
 
 // The two cell sizes, as byte 1 of a cell encodes them.
-enum cell_class { CELL_SMALL = 1, CELL_LARGE = 2 };
+enum cell_class : uint8_t { CELL_SMALL = 1, CELL_LARGE = 2 };
 
 // Returns the size of a cell's ciphertext, or 0 for an unknown class.
 static inline size_t cell_text(unsigned class)
@@ -118,7 +118,7 @@ struct cell_hop {
 //    length = cell_open(&path, cell, size, datagram);  // for each cell from the first relay
 //    cell_path_end(&path);                             // wipes the keys
 struct cell_path {
-	uint8_t class; // enum cell_class
+	enum cell_class class;
 	uint8_t count; // number of relays that were added so far
 	struct native_handle handle;
 	struct cell_hop hops[CELL_HOPS_MAX];
@@ -145,9 +145,10 @@ void cell_path_end(struct cell_path *path); // wipes the keys; also accepts a ze
 //   -EMSGSIZE   the datagram is longer than cell_room() allows
 //   -ENOTCONN   the path has no relay yet
 //   -EOVERFLOW  the sequence numbers have run out (impossible within a circuit's lifetime)
-int cell_seal(struct cell_path *path, const void *datagram, size_t size, uint8_t *out);
+[[nodiscard]] int cell_seal(
+	struct cell_path *path, const void *datagram, size_t size, uint8_t *out);
 
 // Decrypts a cell from the last relay. `out` needs CELL_LARGE_TEXT bytes. Returns the datagram's
 // size, 0 for an empty cell, or a negative errno. -EBADMSG: the cell is altered, or not of this
 // path. -EALREADY: it is a replay.
-int cell_open(struct cell_path *path, const uint8_t *cell, size_t size, uint8_t *out);
+[[nodiscard]] int cell_open(struct cell_path *path, const uint8_t *cell, size_t size, uint8_t *out);

@@ -53,7 +53,8 @@ static inline bool far_data_hops_allowed(unsigned hops)
 }
 
 // Parses the form that a client sends. Returns 0 or -EBADMSG.
-static inline int far_data_parse(const uint8_t *data, size_t size, struct far_data *out)
+[[nodiscard]] static inline int far_data_parse(
+	const uint8_t *data, size_t size, struct far_data *out)
 {
 	if (size < FAR_DATA_HEADER || size > FAR_DATA_HEADER + FAR_DATA_PAYLOAD_MAX ||
 		!far_data_first_bytes(data) || !far_data_hops_allowed(data[2]))
@@ -75,7 +76,8 @@ size_t far_data_build(uint8_t *out, size_t room, const struct far_data *in);
 
 // Parses the relay-to-relay format. Relays encrypt the traffic between them, so decrypt the
 // datagram first. Returns 0 or -EBADMSG.
-static inline int far_data_inner_parse(const uint8_t *data, size_t size, struct far_data *out)
+[[nodiscard]] static inline int far_data_inner_parse(
+	const uint8_t *data, size_t size, struct far_data *out)
 {
 	if (size < FAR_DATA_INNER_HEADER || size > FAR_DATA_INNER_MAX ||
 		!far_data_first_bytes(data) || !far_data_hops_allowed(data[2]))

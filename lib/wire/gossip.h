@@ -38,10 +38,10 @@ struct gossip_update {
 	const uint8_t *record;
 	size_t size; // bytes of `record`, 1 to RECORD_MAX; the record itself is not validated
 };
-int gossip_update_parse(const uint8_t *data, size_t size, struct gossip_update *out);
+[[nodiscard]] int gossip_update_parse(const uint8_t *data, size_t size, struct gossip_update *out);
 size_t gossip_update_build(uint8_t *out, size_t room, const struct gossip_update *in);
 
-enum gossip_have_kind {
+enum gossip_have_kind : uint8_t {
 	// announces new records
 	GOSSIP_HAVE_UPDATES,
 	GOSSIP_HAVE_LIST, // lists records in answer to a SUM message
@@ -49,13 +49,13 @@ enum gossip_have_kind {
 
 struct gossip_have {
 	const uint8_t *transaction;
-	uint8_t kind;   // enum gossip_have_kind; unknown values are allowed
-	uint16_t count; // number of records listed, 1 to GOSSIP_HAVE_MAX
+	enum gossip_have_kind kind; // unknown values are allowed
+	uint16_t count;             // number of records listed, 1 to GOSSIP_HAVE_MAX
 	// GOSSIP_HAVE_ITEM bytes for each listed record: a prefix of its relay's id, and the
 	// record's creation time. gossip_item_write encodes them.
 	const uint8_t *items;
 };
-int gossip_have_parse(const uint8_t *data, size_t size, struct gossip_have *out);
+[[nodiscard]] int gossip_have_parse(const uint8_t *data, size_t size, struct gossip_have *out);
 size_t gossip_have_build(uint8_t *out, size_t room, const struct gossip_have *in);
 
 // Writes one item of a HAVE message: the first bytes of a relay's id, and the time of its record in
@@ -68,7 +68,7 @@ struct gossip_want {
 	uint16_t count;     // number of records requested, 1 to GOSSIP_WANT_MAX
 	const uint8_t *ids; // the first GOSSIP_PART_SIZE bytes of each wanted relay's id
 };
-int gossip_want_parse(const uint8_t *data, size_t size, struct gossip_want *out);
+[[nodiscard]] int gossip_want_parse(const uint8_t *data, size_t size, struct gossip_want *out);
 size_t gossip_want_build(uint8_t *out, size_t room, const struct gossip_want *in);
 
 struct gossip_sum {
@@ -77,5 +77,5 @@ struct gossip_sum {
 	// whose id begins with the byte n.
 	const uint8_t *sums;
 };
-int gossip_sum_parse(const uint8_t *data, size_t size, struct gossip_sum *out);
+[[nodiscard]] int gossip_sum_parse(const uint8_t *data, size_t size, struct gossip_sum *out);
 size_t gossip_sum_build(uint8_t *out, size_t room, const struct gossip_sum *in);

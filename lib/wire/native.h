@@ -99,7 +99,7 @@ enum native_type {
 	NATIVE_TYPE_LAST = NATIVE_ENTER,
 };
 
-enum native_reason {
+enum native_reason : uint8_t {
 	NATIVE_REFUSED_MALFORMED = 1,
 	NATIVE_REFUSED_EPOCH, // detail: the relay's epoch
 	NATIVE_REFUSED_KEY,
@@ -126,7 +126,7 @@ enum native_reason {
 	NATIVE_REFUSED_SEATS,
 };
 
-enum native_close_reason {
+enum native_close_reason : uint8_t {
 	NATIVE_CLOSED_BY_PEER = 1,
 	NATIVE_CLOSED_BY_YOU,
 	NATIVE_CLOSED_PEER_SILENT,
@@ -134,7 +134,11 @@ enum native_close_reason {
 	NATIVE_CLOSED_YOU_SILENT,
 };
 
-enum native_admission { NATIVE_ADMISSION_OPEN, NATIVE_ADMISSION_PUZZLE, NATIVE_ADMISSION_TOKEN };
+enum native_admission : uint8_t {
+	NATIVE_ADMISSION_OPEN,
+	NATIVE_ADMISSION_PUZZLE,
+	NATIVE_ADMISSION_TOKEN
+};
 
 // What every control message begins with. transaction: 8 bytes.
 struct native_header {

@@ -94,14 +94,14 @@ struct onion_create {
 	uint8_t hops;
 	struct onion_part part;
 };
-int onion_create_parse(const uint8_t *data, size_t size, struct onion_create *out);
+[[nodiscard]] int onion_create_parse(const uint8_t *data, size_t size, struct onion_create *out);
 size_t onion_create_build(uint8_t *out, size_t room, const struct onion_create *in);
 
 struct onion_created {
 	const uint8_t *transaction;
 	struct onion_part part;
 };
-int onion_created_parse(const uint8_t *data, size_t size, struct onion_created *out);
+[[nodiscard]] int onion_created_parse(const uint8_t *data, size_t size, struct onion_created *out);
 size_t onion_created_build(uint8_t *out, size_t room, const struct onion_created *in);
 
 // One byte of an EXTEND message's transaction id holds flags. The flags have no field of their own,
@@ -120,7 +120,7 @@ struct onion_extend {
 	uint8_t hops;               // how many more relays may follow, below ONION_HOPS_MAX
 	struct onion_part part;
 };
-int onion_extend_parse(const uint8_t *data, size_t size, struct onion_extend *out);
+[[nodiscard]] int onion_extend_parse(const uint8_t *data, size_t size, struct onion_extend *out);
 size_t onion_extend_build(uint8_t *out, size_t room, const struct onion_extend *in);
 
 struct onion_extended {
@@ -130,7 +130,8 @@ struct onion_extended {
 	struct native_handle end; // the handle by which the sending relay knows the circuit
 	struct onion_part part;
 };
-int onion_extended_parse(const uint8_t *data, size_t size, struct onion_extended *out);
+[[nodiscard]] int onion_extended_parse(
+	const uint8_t *data, size_t size, struct onion_extended *out);
 size_t onion_extended_build(uint8_t *out, size_t room, const struct onion_extended *in);
 
 // The payload of the client's handshake message. struct onion_grant is the payload of the answer.
@@ -141,7 +142,7 @@ struct onion_terms {
 	// an observer cannot tell when data arrives for the client.
 	uint8_t paced;
 };
-int onion_terms_parse(const uint8_t *data, size_t size, struct onion_terms *out);
+[[nodiscard]] int onion_terms_parse(const uint8_t *data, size_t size, struct onion_terms *out);
 size_t onion_terms_build(uint8_t *out, size_t room, const struct onion_terms *in);
 
 struct onion_grant {
@@ -151,7 +152,7 @@ struct onion_grant {
 	uint32_t lifetime;  // the circuit's longest lifetime in seconds
 	uint16_t keepalive; // seconds for which the circuit survives without a cell
 };
-int onion_grant_parse(const uint8_t *data, size_t size, struct onion_grant *out);
+[[nodiscard]] int onion_grant_parse(const uint8_t *data, size_t size, struct onion_grant *out);
 size_t onion_grant_build(uint8_t *out, size_t room, const struct onion_grant *in);
 
 // A RECORDS message asks a relay for one page of its list of relays that serve circuits. Each entry
@@ -168,7 +169,7 @@ struct onion_records {
 	uint16_t padding; // bytes of padding, up to ONION_PADDING_MAX
 };
 enum { ONION_PADDING_MAX = NATIVE_MESSAGE_MAX - ONION_RECORDS_HEADER };
-int onion_records_parse(const uint8_t *data, size_t size, struct onion_records *out);
+[[nodiscard]] int onion_records_parse(const uint8_t *data, size_t size, struct onion_records *out);
 size_t onion_records_build(uint8_t *out, size_t room, const struct onion_records *in);
 
 // Returns true if a client's request for a list of relays (a RECORDS message) asks for a random
@@ -193,7 +194,8 @@ struct onion_recorded {
 	// their format, but not their signatures.
 	const uint8_t *records;
 };
-int onion_recorded_parse(const uint8_t *data, size_t size, struct onion_recorded *out);
+[[nodiscard]] int onion_recorded_parse(
+	const uint8_t *data, size_t size, struct onion_recorded *out);
 size_t onion_recorded_build(uint8_t *out, size_t room, const struct onion_recorded *in);
 // Iterates over the relay descriptions (record.h) in onion_recorded.records. Parses the one at
 // *offset (0 at first), and advances *offset. Returns its size, or 0 at the end or if it is

@@ -28,7 +28,7 @@ struct reach_reserve {
 	const uint8_t *transaction; // the transaction id, 8 bytes
 	uint32_t lifetime;          // seconds, up to REACH_LIFETIME_MAX; 0 ends the reservation
 };
-int reach_reserve_parse(const uint8_t *data, size_t size, struct reach_reserve *out);
+[[nodiscard]] int reach_reserve_parse(const uint8_t *data, size_t size, struct reach_reserve *out);
 size_t reach_reserve_build(uint8_t *out, size_t room, const struct reach_reserve *in);
 
 // The anchor's answer to RESERVE, with the same transaction id.
@@ -37,7 +37,8 @@ struct reach_reserved {
 	uint32_t lifetime;            // seconds granted; 0 if the reservation was ended or refused
 	struct net_endpoint observed; // the source address of RESERVE, as the anchor saw it
 };
-int reach_reserved_parse(const uint8_t *data, size_t size, struct reach_reserved *out);
+[[nodiscard]] int reach_reserved_parse(
+	const uint8_t *data, size_t size, struct reach_reserved *out);
 size_t reach_reserved_build(uint8_t *out, size_t room, const struct reach_reserved *in);
 
 // A MEET message lists transport addresses at which the sender may be reached directly, without its
@@ -50,5 +51,5 @@ struct reach_meet {
 	uint8_t count; // number of addresses in `places`, 1 to REACH_PLACES_MAX
 	struct net_endpoint places[REACH_PLACES_MAX];
 };
-int reach_meet_parse(const uint8_t *data, size_t size, struct reach_meet *out);
+[[nodiscard]] int reach_meet_parse(const uint8_t *data, size_t size, struct reach_meet *out);
 size_t reach_meet_build(uint8_t *out, size_t room, const struct reach_meet *in);

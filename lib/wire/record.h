@@ -72,7 +72,7 @@ struct record {
 };
 
 // Parses a record. Checks neither its times nor its signature. Returns 0 or -EBADMSG.
-int record_parse(const uint8_t *data, size_t size, struct record *out);
+[[nodiscard]] int record_parse(const uint8_t *data, size_t size, struct record *out);
 
 // Converts the record's Ed25519 key to the relay's X25519 public key. Users know the relay by that
 // key, for example from `relayctl status`. Returns false if the key is invalid.

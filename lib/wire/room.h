@@ -63,7 +63,7 @@ struct room_enter {
 	// hides the member's address.
 	const uint8_t *relay;
 };
-int room_enter_parse(const uint8_t *data, size_t size, struct room_enter *out);
+[[nodiscard]] int room_enter_parse(const uint8_t *data, size_t size, struct room_enter *out);
 size_t room_enter_build(uint8_t *out, size_t room, const struct room_enter *in);
 
 // Writes a copy of an ENTER message that hides the member's address from the room's host. The
@@ -91,7 +91,7 @@ struct room_measure {
 	// there. False in a two-party call.
 	bool far;
 };
-int room_measure_parse(const uint8_t *data, size_t size, struct room_measure *out);
+[[nodiscard]] int room_measure_parse(const uint8_t *data, size_t size, struct room_measure *out);
 size_t room_measure_build(uint8_t *out, size_t room, const struct room_measure *in);
 
 struct room_measured {
@@ -104,5 +104,5 @@ struct room_measured {
 	bool has_handle;
 	struct native_handle handle;
 };
-int room_measured_parse(const uint8_t *data, size_t size, struct room_measured *out);
+[[nodiscard]] int room_measured_parse(const uint8_t *data, size_t size, struct room_measured *out);
 size_t room_measured_build(uint8_t *out, size_t room, const struct room_measured *in);

@@ -60,17 +60,17 @@ int sealed_context_make(struct hpke_context *out, const uint8_t ephemeral[static
 	const uint8_t key[static HPKE_KEY_SIZE]);
 // Encrypts a request to the relay's sealing key `key`, and writes size + SEALED_REQUEST_OVERHEAD
 // bytes. Sets *context to the keys that decrypt the answer. Returns 0 or a negative errno.
-int sealed_request_seal(struct hpke_context *context, const uint8_t key[static HPKE_KEY_SIZE],
-	const uint8_t *plain, size_t size, uint8_t *out);
+[[nodiscard]] int sealed_request_seal(struct hpke_context *context,
+	const uint8_t key[static HPKE_KEY_SIZE], const uint8_t *plain, size_t size, uint8_t *out);
 // Decrypts a request into `out`, and sets *context to the keys that encrypt the answer. The
 // plaintext is SEALED_REQUEST_OVERHEAD bytes shorter than `size`. For a greeting, which has no
 // ciphertext, only *context is set. Returns 0 or a negative errno.
-int sealed_request_open(struct hpke_context *context, const struct sealed_key *key,
+[[nodiscard]] int sealed_request_open(struct hpke_context *context, const struct sealed_key *key,
 	const uint8_t *sealed, size_t size, uint8_t *out);
 
 // Encrypts an answer. Writes size + SEALED_ANSWER_OVERHEAD bytes. Returns 0 or a negative errno.
-int sealed_answer_seal(const struct hpke_context *context, unsigned status, const uint8_t *body,
-	size_t size, uint8_t *out);
+[[nodiscard]] int sealed_answer_seal(const struct hpke_context *context, unsigned status,
+	const uint8_t *body, size_t size, uint8_t *out);
 // Decrypts an answer. Returns 0 or a negative errno.
-int sealed_answer_open(const struct hpke_context *context, const uint8_t *sealed, size_t size,
-	struct sealed_answer *out);
+[[nodiscard]] int sealed_answer_open(const struct hpke_context *context, const uint8_t *sealed,
+	size_t size, struct sealed_answer *out);

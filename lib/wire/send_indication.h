@@ -24,7 +24,8 @@ struct send_indication {
 };
 
 // Parses a Send indication of any form. Returns false if the message must be dropped.
-bool send_indication_parse(const uint8_t *message, unsigned size, struct send_indication *out);
+[[nodiscard]] bool send_indication_parse(
+	const uint8_t *message, unsigned size, struct send_indication *out);
 
 static inline uint32_t send_indication_word(const uint8_t *p)
 {

@@ -91,7 +91,7 @@ struct services_node {
 	// Reserved; relays send no value. NULL stands for SERVICES_KEY_SIZE zeros in the body.
 	const uint8_t *names_key;
 };
-int services_node_parse(const uint8_t *data, size_t size, struct services_node *out);
+[[nodiscard]] int services_node_parse(const uint8_t *data, size_t size, struct services_node *out);
 size_t services_node_build(uint8_t *out, size_t room, const struct services_node *in);
 
 // Signs `tls_key` and `valid_until` with the relay's long-term key. `tls_key` is the hash of the
@@ -139,7 +139,8 @@ struct services_error {
 	// request. SERVICES_SILENT_SIZE bytes, or NULL.
 	const uint8_t *silent;
 };
-int services_error_parse(const uint8_t *data, size_t size, struct services_error *out);
+[[nodiscard]] int services_error_parse(
+	const uint8_t *data, size_t size, struct services_error *out);
 size_t services_error_build(uint8_t *out, size_t room, const struct services_error *in);
 
 // ---- POST /v1/credit ----
@@ -249,7 +250,8 @@ struct services_pulled {
 	bool more; // true if the queues hold more letters than this answer returns
 	struct services_pulled_letter letters[UINT8_MAX];
 };
-int services_pulled_parse(const uint8_t *data, size_t size, struct services_pulled *out);
+[[nodiscard]] int services_pulled_parse(
+	const uint8_t *data, size_t size, struct services_pulled *out);
 size_t services_pulled_build(uint8_t *out, size_t room, const struct services_pulled *in);
 
 // ---- proofs: signatures that show that a client owns an address ----

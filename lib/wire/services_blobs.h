@@ -58,7 +58,8 @@ size_t services_chunk_build(uint8_t *out, size_t room, const struct services_chu
 struct services_stored {
 	uint32_t bytes; // bytes of the chunk that the relay has stored so far
 };
-int services_stored_parse(const uint8_t *data, size_t size, struct services_stored *out);
+[[nodiscard]] int services_stored_parse(
+	const uint8_t *data, size_t size, struct services_stored *out);
 size_t services_stored_build(uint8_t *out, size_t room, const struct services_stored *in);
 
 // ---- PUT, GET and DELETE ----
@@ -82,14 +83,15 @@ struct services_range {
 
 // Parses the Content-Range of a PUT or of an answer with status 206, such as "bytes
 // 0-65535/4194304". Sets *size to the size of the whole chunk.
-int services_content_range_parse(const char *text, struct services_range *out, uint32_t *size);
+[[nodiscard]] int services_content_range_parse(
+	const char *text, struct services_range *out, uint32_t *size);
 void services_content_range_build(
 	char out[static SERVICES_RANGE_SIZE], const struct services_range *in, uint32_t size);
 
 // Parses the Range of a GET for a chunk of `size` bytes: "bytes=0-65535", "bytes=65536-" or
 // "bytes=-1000". Returns 0, or -ERANGE if the range contains no byte of the chunk. Returns -EBADMSG
 // for any other form, which HTTP lets a server ignore.
-int services_range_parse(const char *text, uint32_t size, struct services_range *out);
+[[nodiscard]] int services_range_parse(const char *text, uint32_t size, struct services_range *out);
 void services_range_build(char out[static SERVICES_RANGE_SIZE], const struct services_range *in);
 
 // ---- in letters ----
@@ -106,5 +108,5 @@ struct services_file {
 	const uint8_t *name; // the file's name in UTF-8; not terminated, and not to be trusted
 	uint8_t name_size;
 };
-int services_file_parse(const uint8_t *data, size_t size, struct services_file *out);
+[[nodiscard]] int services_file_parse(const uint8_t *data, size_t size, struct services_file *out);
 size_t services_file_build(uint8_t *out, size_t room, const struct services_file *in);

@@ -38,7 +38,8 @@ struct services_forward {
 	// - From a client: 1 lets its relay forward even a small request by HTTPS instead of UDP.
 	uint8_t hops;
 };
-int services_forward_parse(const uint8_t *data, size_t size, struct services_forward *out);
+[[nodiscard]] int services_forward_parse(
+	const uint8_t *data, size_t size, struct services_forward *out);
 size_t services_forward_build(uint8_t *out, size_t room, const struct services_forward *in);
 
 // The target relay's answer to the relay that has forwarded a request.
@@ -55,7 +56,8 @@ struct services_forwarded {
 	uint32_t size;
 	const uint8_t *sealed;
 };
-int services_forwarded_parse(const uint8_t *data, size_t size, struct services_forwarded *out);
+[[nodiscard]] int services_forwarded_parse(
+	const uint8_t *data, size_t size, struct services_forwarded *out);
 size_t services_forwarded_build(uint8_t *out, size_t room, const struct services_forwarded *in);
 
 // The header at the start of a forwarded request's plaintext. The HTTP body follows it.
@@ -63,5 +65,5 @@ struct services_head {
 	const char *method, *path;
 	const char *range; // the request's Content-Range header value, or "" if it has none
 };
-int services_head_parse(const uint8_t *data, size_t size, struct services_head *out);
+[[nodiscard]] int services_head_parse(const uint8_t *data, size_t size, struct services_head *out);
 size_t services_head_build(uint8_t *out, size_t room, const struct services_head *in);

@@ -76,7 +76,8 @@ struct services_taken {
 	// The sender then uses the reusable key in the bundle (the last-resort key).
 	const uint8_t *item;
 };
-int services_taken_parse(const uint8_t *data, size_t size, struct services_taken *out);
+[[nodiscard]] int services_taken_parse(
+	const uint8_t *data, size_t size, struct services_taken *out);
 size_t services_taken_build(uint8_t *out, size_t room, const struct services_taken *in);
 
 // ---- POST /v1/prekeys/left ----
@@ -101,5 +102,5 @@ struct services_left {
 	// one-time prekeys. Saturates at SERVICES_TAKES_MAX.
 	uint32_t missed;
 };
-int services_left_parse(const uint8_t *data, size_t size, struct services_left *out);
+[[nodiscard]] int services_left_parse(const uint8_t *data, size_t size, struct services_left *out);
 size_t services_left_build(uint8_t *out, size_t room, const struct services_left *in);

@@ -32,10 +32,10 @@ enum {
 	SERVICES_WAKE_ANSWER_SIZE = 1 + SERVICES_CODE_SIZE,
 };
 
-enum services_platform { SERVICES_APNS = 1, SERVICES_FCM, SERVICES_WEB_PUSH };
+enum services_platform : uint8_t { SERVICES_APNS = 1, SERVICES_FCM, SERVICES_WEB_PUSH };
 
 // The result in the first byte of the answer to a /v1/wake request.
-enum services_wake_result {
+enum services_wake_result : uint8_t {
 	SERVICES_WAKE_OK,
 	SERVICES_WAKE_UNKNOWN, // the relay has no such push token
 	SERVICES_WAKE_GONE,    // the provider says that the push token is no longer valid
@@ -56,7 +56,8 @@ struct services_wake_reason {
 };
 #define SERVICES_REASON_ALPHABET "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz_"
 enum { SERVICES_REASON_MAX = 37, SERVICES_REASON_TEXT_SIZE = 48 };
-int services_wake_reason_parse(const uint8_t *data, size_t size, struct services_wake_reason *out);
+[[nodiscard]] int services_wake_reason_parse(
+	const uint8_t *data, size_t size, struct services_wake_reason *out);
 size_t services_wake_reason_build(uint8_t *out, size_t room, const struct services_wake_reason *in);
 // Writes a text like "BadJwtToken (HTTP 403)", and returns it.
 const char *services_wake_reason_format(
@@ -71,8 +72,8 @@ static inline bool services_wake_reason_is_set(const struct services_wake_reason
 // A push token, which tells the relay where to send a device's pushes. No string contains a
 // character that needs escaping in an HTTP header.
 struct services_token {
-	uint8_t platform; // enum services_platform
-	bool is_visible;  // for iPhones: send an alert instead of a background push
+	enum services_platform platform;
+	bool is_visible; // for iPhones: send an alert instead of a background push
 	bool takes_calls;
 	char device[1400]; // APNs and FCM: the device token; Web Push: the endpoint's URL
 	char app[156];     // APNs: the topic; FCM: the project id
@@ -81,7 +82,8 @@ struct services_token {
 	uint8_t p256dh[SERVICES_POINT_SIZE], auth[SERVICES_AUTH_SIZE];
 	uint8_t vapid[SERVICES_KEY_SIZE]; // for Web Push: the secret VAPID key
 };
-int services_token_parse(const uint8_t *data, size_t size, struct services_token *out);
+[[nodiscard]] int services_token_parse(
+	const uint8_t *data, size_t size, struct services_token *out);
 size_t services_token_build(uint8_t *out, size_t room, const struct services_token *in);
 
 // The body of POST /v1/wake/test, which asks for a test push to the token.

@@ -7,7 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum stream_kind { STREAM_TURN, STREAM_NATIVE };
+enum stream_kind : uint8_t { STREAM_TURN, STREAM_NATIVE };
 
 enum {
 	STREAM_FIRST_TURN_LAST = 3, // a TURN connection's first byte is between 0 and this value

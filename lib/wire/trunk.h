@@ -76,7 +76,7 @@ enum trunk_type { TRUNK_FRAME, TRUNK_HELLO, TRUNK_COOKIE, TRUNK_PART, TRUNK_TRAN
 // FRAME, and begins with a struct native_header.
 enum trunk_control { TRUNK_PING = 128, TRUNK_PONG, TRUNK_BYE, TRUNK_CLONE = 151 };
 
-enum trunk_bye_reason {
+enum trunk_bye_reason : uint8_t {
 	TRUNK_BYE_NOT_ADMITTED = 1,
 	TRUNK_BYE_FULL,
 	TRUNK_BYE_DRAINING,
@@ -96,7 +96,8 @@ struct trunk_frame {
 };
 
 // Parses a FRAME's header. Returns false if it is invalid, or size is below TRUNK_FRAME_OVERHEAD.
-static inline bool trunk_frame_parse(const uint8_t *data, size_t size, struct trunk_frame *out)
+[[nodiscard]] static inline bool trunk_frame_parse(
+	const uint8_t *data, size_t size, struct trunk_frame *out)
 {
 	if (size < TRUNK_FRAME_OVERHEAD || data[0] != TRUNK_FIRST || data[1] != TRUNK_FRAME ||
 		data[2] >= TRUNK_SPACES_MAX || data[3] != 0)
@@ -121,7 +122,7 @@ struct trunk_hello {
 	const uint8_t *session; // 8 bytes that identify this handshake
 	const uint8_t *relay;   // 16-byte id of the relay that the sender wants to reach
 };
-int trunk_hello_parse(const uint8_t *data, size_t size, struct trunk_hello *out);
+[[nodiscard]] int trunk_hello_parse(const uint8_t *data, size_t size, struct trunk_hello *out);
 size_t trunk_hello_build(uint8_t *out, size_t room, const struct trunk_hello *in);
 
 struct trunk_cookie {
@@ -131,7 +132,7 @@ struct trunk_cookie {
 	// 12 bytes: a new cookie, which the sender of HELLO must return in PART.
 	const uint8_t *fresh;
 };
-int trunk_cookie_parse(const uint8_t *data, size_t size, struct trunk_cookie *out);
+[[nodiscard]] int trunk_cookie_parse(const uint8_t *data, size_t size, struct trunk_cookie *out);
 size_t trunk_cookie_build(uint8_t *out, size_t room, const struct trunk_cookie *in);
 
 struct trunk_part {
@@ -146,7 +147,7 @@ struct trunk_part {
 	const uint8_t *bytes;
 	size_t size; // length of `bytes`, 1 to TRUNK_PART_BYTES_MAX
 };
-int trunk_part_parse(const uint8_t *data, size_t size, struct trunk_part *out);
+[[nodiscard]] int trunk_part_parse(const uint8_t *data, size_t size, struct trunk_part *out);
 size_t trunk_part_build(uint8_t *out, size_t room, const struct trunk_part *in);
 
 // A TRANSIT message wraps a datagram for a relay that can only be reached through other relays.
@@ -163,7 +164,7 @@ struct trunk_transit {
 	const uint8_t *datagram;
 	size_t size;
 };
-int trunk_transit_parse(const uint8_t *data, size_t size, struct trunk_transit *out);
+[[nodiscard]] int trunk_transit_parse(const uint8_t *data, size_t size, struct trunk_transit *out);
 size_t trunk_transit_build(uint8_t *out, size_t room, const struct trunk_transit *in);
 
 // The parameters that each relay sends to the other in the trunk's handshake.
@@ -180,7 +181,7 @@ struct trunk_terms {
 	uint64_t instance;
 	uint64_t time; // the sender's time, in ms since 1970
 };
-int trunk_terms_parse(const uint8_t *data, size_t size, struct trunk_terms *out);
+[[nodiscard]] int trunk_terms_parse(const uint8_t *data, size_t size, struct trunk_terms *out);
 size_t trunk_terms_build(uint8_t *out, size_t room, const struct trunk_terms *in);
 
 // ---- control messages inside a trunk; their parsers return 0 or -EBADMSG ----
@@ -189,7 +190,7 @@ struct trunk_ping {
 	const uint8_t *transaction; // 8-byte id of this PING; the answering PONG repeats it
 	uint64_t time;              // any value of the sender's choice; PONG repeats it
 };
-int trunk_ping_parse(const uint8_t *data, size_t size, struct trunk_ping *out);
+[[nodiscard]] int trunk_ping_parse(const uint8_t *data, size_t size, struct trunk_ping *out);
 size_t trunk_ping_build(uint8_t *out, size_t room, const struct trunk_ping *in);
 
 struct trunk_pong {
@@ -197,19 +198,19 @@ struct trunk_pong {
 	uint64_t time;
 	struct net_endpoint observed; // where the PING came from
 };
-int trunk_pong_parse(const uint8_t *data, size_t size, struct trunk_pong *out);
+[[nodiscard]] int trunk_pong_parse(const uint8_t *data, size_t size, struct trunk_pong *out);
 size_t trunk_pong_build(uint8_t *out, size_t room, const struct trunk_pong *in);
 
 struct trunk_bye {
 	const uint8_t *transaction;
-	uint8_t reason; // enum trunk_bye_reason; unknown values are allowed, but 0 is not
+	enum trunk_bye_reason reason; // unknown values are allowed, but 0 is not
 };
-int trunk_bye_parse(const uint8_t *data, size_t size, struct trunk_bye *out);
+[[nodiscard]] int trunk_bye_parse(const uint8_t *data, size_t size, struct trunk_bye *out);
 size_t trunk_bye_build(uint8_t *out, size_t room, const struct trunk_bye *in);
 
 // Tells a relay that another one uses its key at another address.
 struct trunk_clone {
 	const uint8_t *transaction;
 };
-int trunk_clone_parse(const uint8_t *data, size_t size, struct trunk_clone *out);
+[[nodiscard]] int trunk_clone_parse(const uint8_t *data, size_t size, struct trunk_clone *out);
 size_t trunk_clone_build(uint8_t *out, size_t room, const struct trunk_clone *in);

@@ -35,7 +35,7 @@ struct trunk_call {
 	uint16_t sealed_size;
 	const uint8_t *sealed;
 };
-int trunk_call_parse(const uint8_t *data, size_t size, struct trunk_call *out);
+[[nodiscard]] int trunk_call_parse(const uint8_t *data, size_t size, struct trunk_call *out);
 size_t trunk_call_build(uint8_t *out, size_t room, const struct trunk_call *in);
 
 struct trunk_answer {
@@ -50,7 +50,7 @@ struct trunk_answer {
 	uint16_t sealed_size;
 	const uint8_t *sealed;
 };
-int trunk_answer_parse(const uint8_t *data, size_t size, struct trunk_answer *out);
+[[nodiscard]] int trunk_answer_parse(const uint8_t *data, size_t size, struct trunk_answer *out);
 size_t trunk_answer_build(uint8_t *out, size_t room, const struct trunk_answer *in);
 
 struct trunk_join {
@@ -59,5 +59,5 @@ struct trunk_join {
 	struct native_handle receivers; // the handle of the callee's relay, copied from ANSWER
 	struct native_handle senders;
 };
-int trunk_join_parse(const uint8_t *data, size_t size, struct trunk_join *out);
+[[nodiscard]] int trunk_join_parse(const uint8_t *data, size_t size, struct trunk_join *out);
 size_t trunk_join_build(uint8_t *out, size_t room, const struct trunk_join *in);

@@ -15,7 +15,7 @@ enum {
 	FORWARD_MAX = NATIVE_HEADER_SIZE + 8 + FORWARD_PIECE,
 };
 
-enum forward_kind {
+enum forward_kind : uint8_t {
 	// From the forwarding relay to the target:
 	FORWARD_REQUEST, // carries a piece of the request
 	FORWARD_END,     // tells the target that it can discard its state for this request
@@ -28,12 +28,12 @@ enum forward_kind {
 
 struct trunk_forward {
 	const uint8_t *transaction; // 8 bytes; the same in all messages of one request
-	uint8_t kind;               // enum forward_kind
-	uint16_t number;            // index of the piece, from 0
-	uint32_t total;             // bytes of the whole request or answer
-	const uint8_t *bytes;       // the piece's data; forward_piece_size gives its length
+	enum forward_kind kind;
+	uint16_t number;      // index of the piece, from 0
+	uint32_t total;       // bytes of the whole request or answer
+	const uint8_t *bytes; // the piece's data; forward_piece_size gives its length
 };
-int trunk_forward_parse(const uint8_t *data, size_t size, struct trunk_forward *out);
+[[nodiscard]] int trunk_forward_parse(const uint8_t *data, size_t size, struct trunk_forward *out);
 size_t trunk_forward_build(uint8_t *out, size_t room, const struct trunk_forward *in);
 
 static inline size_t forward_piece_size(const struct trunk_forward *piece)

@@ -234,7 +234,7 @@ int main(int argc, char **argv)
 		"packets", 8191, 0, PACKET_PRIVATE_SIZE, RTE_MBUF_DEFAULT_BUF_SIZE, SOCKET_ID_ANY);
 	if (pool == NULL)
 		fail("no packet buffers", NULL);
-	ciphers_open(WORLD_WORKERS_MAX);
+	(void)ciphers_open(WORLD_WORKERS_MAX);
 	struct carrier carrier = {.seed = SEED,
 		.family = is_ipv6 ? NET_IPV6 : NET_IPV4,
 		.divisor = strstr(server, "-tenth") ? 10 : 1};

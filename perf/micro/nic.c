@@ -124,7 +124,7 @@ static void open_nic(struct nic *nic, bool has_browsers, unsigned count, bool wi
 		fail("no packet buffers", NULL);
 	nic->pool = pool;
 	if (has_browsers) {
-		ciphers_open(1);
+		(void)ciphers_open(1);
 		world_open_carrier(&nic->world, WORLD_EMPTY, &carrier, 1, 2 * count, nic->pool);
 		browser_world_install(&nic->world, count, &nic->senders);
 	} else {

@@ -74,13 +74,13 @@ struct control_token_keys {
 };
 static_assert(sizeof(struct control_token_keys) == 536, "crosses a process boundary");
 
-enum site_token_kind { SITE_TOKEN_SPEND, SITE_TOKEN_RETURN, SITE_TOKEN_ISSUED };
+enum site_token_kind : uint32_t { SITE_TOKEN_SPEND, SITE_TOKEN_RETURN, SITE_TOKEN_ISSUED };
 
 // Asks relay-services to record in Ceph that tokens were issued, spent, or returned (made spendable
 // again). The members mean the same as in struct token_store_change (tokens/store.h).
 struct control_token_change {
 	uint32_t type, id;
-	uint32_t kind; // whether tokens were spent, returned or issued (enum site_token_kind)
+	enum site_token_kind kind; // whether tokens were spent, returned or issued
 	uint32_t key_id, count;
 	uint8_t tag[16], mark[12];
 };

@@ -17,9 +17,10 @@ struct ece_receiver {
 };
 
 // Encrypts a message into size + ECE_OVERHEAD bytes. Returns false for an invalid key.
-bool ece_seal(uint8_t *out, const void *plain, size_t size, const struct ece_sender *sender,
-	const uint8_t p256dh[static P256_POINT_SIZE], const uint8_t auth[static ECE_AUTH_SIZE]);
+[[nodiscard]] bool ece_seal(uint8_t *out, const void *plain, size_t size,
+	const struct ece_sender *sender, const uint8_t p256dh[static P256_POINT_SIZE],
+	const uint8_t auth[static ECE_AUTH_SIZE]);
 // Decrypts a body that has no padding, and writes size - ECE_OVERHEAD bytes. Returns false if the
 // body is invalid.
-bool ece_open(uint8_t out[static ECE_PLAIN_MAX], const uint8_t *body, size_t size,
+[[nodiscard]] bool ece_open(uint8_t out[static ECE_PLAIN_MAX], const uint8_t *body, size_t size,
 	const struct ece_receiver *receiver);

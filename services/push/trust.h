@@ -21,5 +21,5 @@ struct push_trust {
 
 // Tells if a transfer's connection has a valid certificate for the URL's host. Reloads CA files
 // that have changed. own_file: [push] ca, or empty.
-bool push_trust_verify(struct push_trust *trust, const char *own_file, CURL *curl);
+[[nodiscard]] bool push_trust_verify(struct push_trust *trust, const char *own_file, CURL *curl);
 void push_trust_free(struct push_trust *trust);

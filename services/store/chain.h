@@ -39,11 +39,11 @@ struct chain_keys {
 //
 // Returns 0 or a negative errno: -ENOENT if the file is missing, -EBADMSG if both copies in it are
 // damaged.
-int chain_open(struct chain *chain, int folder, uint32_t epoch, bool is_new);
+[[nodiscard]] int chain_open(struct chain *chain, int folder, uint32_t epoch, bool is_new);
 // Opens the chain read-only, while another process may own the store.
-int chain_open_readonly(struct chain *chain, int folder);
+[[nodiscard]] int chain_open_readonly(struct chain *chain, int folder);
 // Parses the contents of a chain file. Returns 0 or -EBADMSG.
-int chain_parse(struct chain *chain, const uint8_t *bytes, size_t size);
+[[nodiscard]] int chain_parse(struct chain *chain, const uint8_t *bytes, size_t size);
 // Writes a chain that exists only in memory to a new file, which replaces any existing file.
 // Returns 0 or a negative errno.
 int chain_create(struct chain *chain, int folder);

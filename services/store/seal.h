@@ -27,8 +27,9 @@ void seal_bytes(const struct chain_keys *keys, const uint8_t mark[static SEAL_MA
 	unsigned number, const uint8_t *bytes, size_t size, uint8_t *out);
 // Decrypts the output of seal_bytes, whose plaintext has `size` bytes. Returns false if keys, mark
 // or number differ from those used to encrypt, or if the data is damaged.
-bool seal_open(const struct chain_keys *keys, const uint8_t mark[static SEAL_MARK_SIZE],
-	unsigned number, const uint8_t *sealed, size_t size, uint8_t *out);
+[[nodiscard]] bool seal_open(const struct chain_keys *keys,
+	const uint8_t mark[static SEAL_MARK_SIZE], unsigned number, const uint8_t *sealed,
+	size_t size, uint8_t *out);
 
 // ---- records ----
 
@@ -42,8 +43,9 @@ void seal_record_mark(const struct chain_keys *keys, const struct store_key *key
 	uint8_t out[static SEAL_MARK_SIZE]);
 // Decrypts a record. Returns the size of its data, -ENOENT if the record has expired before now_s,
 // or -EBADMSG.
-int seal_record_open(const struct chain_keys *keys, const uint8_t mark[static SEAL_MARK_SIZE],
-	const uint8_t *sealed, size_t size, uint32_t now_s, struct plain_record *out);
+[[nodiscard]] int seal_record_open(const struct chain_keys *keys,
+	const uint8_t mark[static SEAL_MARK_SIZE], const uint8_t *sealed, size_t size,
+	uint32_t now_s, struct plain_record *out);
 // Encrypts a key-value record, made of change->data and change->expiry. `version` is the record's
 // previous version, and the new record gets the next one. Returns the bytes written to `out`.
 size_t seal_record(const struct chain_keys *keys, const uint8_t mark[static SEAL_MARK_SIZE],
@@ -83,7 +85,7 @@ void seal_chunk_header(
 bool seal_chunk_is_sound(const struct chunk_header *header);
 // Looks up a recipient of the chunk by `mark`, the keyed hash of its download secret. Returns its
 // index in header->reader, or -1.
-int seal_chunk_reader(
+[[nodiscard]] int seal_chunk_reader(
 	const struct chunk_header *header, const uint8_t mark[static CHUNK_MARK_SIZE]);
 // Derives a chunk's encryption key from the salt in its header and from the master key `secret`.
 // The store has one master key for each epoch (an hour by default). Pass the key of the last epoch
@@ -93,5 +95,5 @@ void seal_chunk_key(
 // seal_block encrypts a block of a chunk in place, and seal_block_open decrypts it in place.
 void seal_block(
 	const uint8_t key[static 32], uint32_t number, uint8_t block[static CHUNK_SEALED_SIZE]);
-bool seal_block_open(
+[[nodiscard]] bool seal_block_open(
 	const uint8_t key[static 32], uint32_t number, uint8_t block[static CHUNK_SEALED_SIZE]);

@@ -119,8 +119,8 @@ typedef void (*store_pulled)(
 
 // Opens the store. `epoch` is the current epoch. Returns 0 and sets *out, or returns a negative
 // errno and writes the fault and its remedy to `error`.
-int store_open(const struct store_config *config, struct uv_loop_s *loop, uint32_t epoch,
-	struct store **out, char error[static STORE_ERROR_SIZE]);
+[[nodiscard]] int store_open(const struct store_config *config, struct uv_loop_s *loop,
+	uint32_t epoch, struct store **out, char error[static STORE_ERROR_SIZE]);
 // Finishes all pending requests before shutdown, and runs their callbacks. Do not call it from an
 // event loop callback, because it runs the loop itself. Until store_close, the only operations
 // still allowed are reading and closing file chunks (store_file_*).
@@ -237,12 +237,12 @@ int store_prekeys_look(struct store *store, uint32_t month, const uint8_t addres
 
 // ---- records: small values under an id ----
 
-enum store_kind { STORE_NAME = 1, STORE_WAKE_TOKEN, STORE_WAKE_ADDRESS };
+enum store_kind : uint8_t { STORE_NAME = 1, STORE_WAKE_TOKEN, STORE_WAKE_ADDRESS };
 enum { STORE_RECORD_MAX = 1900, STORE_LASTING = 0, STORE_MONTHS_AHEAD = 2 };
 #define STORE_ANY_VERSION UINT32_MAX
 
 struct store_key {
-	uint8_t kind; // the record's type (enum store_kind)
+	enum store_kind kind; // the record's type
 	// The last month in which the record is kept (see services_month). The store then deletes
 	// the record, and the key that encrypts it. With STORE_LASTING, the record outlives all
 	// months, but store_change.expiry still applies. Only STORE_LASTING records are backed up.
@@ -326,8 +326,8 @@ int store_file_release(struct store *store, const struct services_chunk_path *pa
 //
 // While the store is open, any thread may call store_file_open, _size, _stored, _write, _read and
 // _close. With Ceph they block on the network, so run them through site_defer (site.h).
-int store_file_open(struct store *store, const struct services_chunk_path *path, bool writes,
-	struct store_file **out);
+[[nodiscard]] int store_file_open(struct store *store, const struct services_chunk_path *path,
+	bool writes, struct store_file **out);
 uint32_t store_file_size(const struct store_file *file);
 uint32_t store_file_stored(const struct store_file *file);
 // Appends a block to a chunk that is open for writing. Overwrites the buffer `block`. Returns

@@ -161,7 +161,7 @@ struct inquiry {
 	struct wake_search search;
 	struct exchange *exchange;
 	bool is_at_last; // the token is there, and the search is for put.last
-	uint8_t state;   // enum services_wake_result
+	enum services_wake_result state;
 };
 
 // Answers a query, with the reason if a push has failed since the last one.

@@ -8,7 +8,7 @@
 #include "services/server.h"
 #include "lib/wire/services_wake.h"
 
-int wake_open(struct server *server);
+[[nodiscard]] int wake_open(struct server *server);
 // Requeues the pushes that were still unsent before a restart or a reload. Logs a warning if they
 // were lost, as happens in a reboot. Call it after store_open.
 void wake_restore(struct server *server);

@@ -47,7 +47,7 @@ static unsigned alike(const struct mesh_book *book, const uint8_t *prefix, size_
 	unsigned count = 0;
 	for (unsigned i = 0; i < book->count; i++) {
 		struct record record;
-		record_parse(book->list[i]->record, book->list[i]->size, &record);
+		(void)record_parse(book->list[i]->record, book->list[i]->size, &record);
 		for (unsigned k = 0; k < record.address_count; k++)
 			count += record.addresses[k].address.family == NET_IPV4 &&
 				 memcmp(record.addresses[k].address.bytes, prefix, size) == 0;
@@ -77,7 +77,7 @@ static void check_book(const struct node *node)
 	// Of this one, the signature is looked at, too: a liar changes that and leaves the rest.
 	if (!record_signed(entry->record, entry->size))
 		mesh_fail("relay %u believes a forged record", node->number);
-	record_parse(entry->record, entry->size, &record);
+	(void)record_parse(entry->record, entry->size, &record);
 	if (record.address_count == 0 || record.addresses[0].address.family != NET_IPV4)
 		return;
 	const uint8_t *bytes = record.addresses[0].address.bytes;

@@ -155,7 +155,7 @@ void probe_break_x25519(struct person *p)
 		&(struct mail_calls){.trust = trust_all, .text = on_opened});
 	mail->epoch_seconds = EPOCH_SECONDS;
 	sim.lacks_kem = true;
-	mail_open_letter(mail, &r.state, &letter);
+	(void)mail_open_letter(mail, &r.state, &letter);
 	sim.lacks_kem = false;
 	mail_free(mail);
 	(void)mail_store_close(&r.state);

@@ -37,5 +37,5 @@ struct image_file {
 // update; -EPROTONOSUPPORT: a later format; -EKEYREJECTED: altered, or not signed with such a key;
 // -EXDEV: for another kind of machine; -EBADMSG: signed, and still wrong. *out is set on success
 // only.
-int image_file_parse(const void *text, size_t size, const uint8_t (*keys)[IMAGE_KEY_SIZE],
-	unsigned key_count, struct image_file *out);
+[[nodiscard]] int image_file_parse(const void *text, size_t size,
+	const uint8_t (*keys)[IMAGE_KEY_SIZE], unsigned key_count, struct image_file *out);

@@ -24,7 +24,7 @@ struct image_place {
 };
 
 // What the command line tells. 0, or -ENOTTY: this is no appliance; -EINVAL: a key that is none.
-int image_place_parse(const char *cmdline, struct image_place *out);
+[[nodiscard]] int image_place_parse(const char *cmdline, struct image_place *out);
 // Finds all of it on this machine, and mounts the partition `esp` for this process alone. 0 or
 // -errno; -ENOTTY: this is no appliance.
 int image_place_find(struct image_place *out);

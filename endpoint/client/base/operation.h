@@ -271,7 +271,7 @@ int operation_find_self(struct operation *op);
 // Loads the card of the recipient `word` into op->contact, the user's card into op->self, and the
 // relays of both into op->relays. Also sets op->flags and op->privacy. It applies no privacy
 // setting to the relays, so operations call gate_find_contact instead.
-int operation_load_contact(struct operation *op, const char *word, unsigned flags);
+[[nodiscard]] int operation_load_contact(struct operation *op, const char *word, unsigned flags);
 // Warns the user if the client reaches the relays through a proxy on the LAN (br_lan), but this
 // operation cannot use that proxy. Set op->lan before the call.
 void operation_check_loan(struct operation *op);

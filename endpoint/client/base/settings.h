@@ -29,4 +29,4 @@ struct settings {
 extern const struct settings settings_default;
 
 // Sets a relay's addresses from a space-separated list. Returns false if the list is invalid.
-bool settings_parse_addresses(const char *list, struct endpoint_contact_relay *relay);
+[[nodiscard]] bool settings_parse_addresses(const char *list, struct endpoint_contact_relay *relay);

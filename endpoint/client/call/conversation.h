@@ -40,7 +40,7 @@ struct conversation {
 void conversation_begin(struct conversation *conversation, const struct calling *calling,
 	void (*over)(void *context), void *context);
 // Prepares the codec and the application's sound. Returns false if the call cannot begin.
-bool conversation_open(struct conversation *conversation);
+[[nodiscard]] bool conversation_open(struct conversation *conversation);
 // Whether a call runs whose other side was heard within PRESENCE_HEARD_MS.
 bool conversation_hears(const struct conversation *conversation);
 // A new record: called now, or by somebody.

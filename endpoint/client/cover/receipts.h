@@ -35,5 +35,5 @@ void receipts_confirm(struct receipts *receipts, struct session_relay *relay,
 bool receipts_take(struct receipts *receipts, struct receipt *out);
 void receipts_end(struct receipts *receipts);
 // Opens boxes that begin at a relay of the listener. Returns 0 or a negative errno.
-int receipts_open_way(struct box_way **out, const struct session_relay *relay,
+[[nodiscard]] int receipts_open_way(struct box_way **out, const struct session_relay *relay,
 	const struct hidden_boxes_calls *calls);

@@ -25,7 +25,8 @@ struct rooms;
 
 // Reads the account into *own and g->updates. identity NULL: reads that, too. Returns false after a
 // failure. Otherwise the caller wipes *own.
-bool updates_load(struct mailing *g, const struct identity *identity, struct own_account *own);
+[[nodiscard]] bool updates_load(
+	struct mailing *g, const struct identity *identity, struct own_account *own);
 // Gives the core the record for this dialog. A person who has never answered gets a name's proof,
 // too.
 void updates_set_record(struct mailing *g);

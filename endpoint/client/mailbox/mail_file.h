@@ -11,7 +11,7 @@ struct mail_file {
 	struct mail_state state; // until mail_file_close
 };
 
-int mail_file_open(struct mail_file *file);
+[[nodiscard]] int mail_file_open(struct mail_file *file);
 int mail_file_read(struct mail_file *file);
 int mail_file_close(struct mail_file *file);
 // Returns true if the contact's last bundle has listed further devices. Reports no failure.

@@ -7,7 +7,7 @@
 #include "endpoint/storage.h"
 
 // Parses "ADDRESS:PORT". Accepts no host name, by which a relay could watch the client's resolver.
-bool entrance_parse(const char *text, struct endpoint_contact_address *out);
+[[nodiscard]] bool entrance_parse(const char *text, struct endpoint_contact_address *out);
 // Returns false if no entrance is known.
 bool entrance_read(const struct br_storage *storage, const struct endpoint_contact_relay *relay,
 	struct endpoint_contact_address *out);

@@ -27,8 +27,8 @@ struct link_user {
 struct link;
 
 // Makes a link. Ignores the token callback of `config`. Returns 0 or a negative errno.
-int link_open(struct link **out, struct operation *op, const struct endpoint_config *config,
-	const struct link_user *user);
+[[nodiscard]] int link_open(struct link **out, struct operation *op,
+	const struct endpoint_config *config, const struct link_user *user);
 // Returns an idle link of op->self with this configuration, or NULL.
 struct link *link_borrow(
 	struct operation *op, const struct endpoint_config *config, const struct link_user *user);

@@ -65,7 +65,7 @@ void meeting_begin(struct meeting *m, uint64_t now);
 // ---- meeting_record.c ----
 
 // Sets the record, op.contact and is_signed from a room's name or card. Returns a code of client.h.
-int meeting_record_load(struct meeting *m, const char *word);
+[[nodiscard]] int meeting_record_load(struct meeting *m, const char *word);
 // Run the stages that read the owner's letters before the meeting, and send ours after it.
 void meeting_record_begin(struct meeting *m);
 void meeting_record_end(struct meeting *m);

@@ -20,7 +20,7 @@ struct rooms {
 
 // Reads the rooms, with the current keys of their owners. The user's own rooms follow blocks, new
 // keys and moves. changes: takes the lock, so that rooms_close stores all changes.
-int rooms_open(struct rooms *rooms, struct operation *op, bool changes);
+[[nodiscard]] int rooms_open(struct rooms *rooms, struct operation *op, bool changes);
 // Ends the use of the rooms, also after rooms_open has failed. Stores nothing unless code is BR_OK.
 // Returns code, or its own failure.
 int rooms_close(struct rooms *rooms, int code);
@@ -28,7 +28,7 @@ int rooms_close(struct rooms *rooms, int code);
 int rooms_report(struct operation *op, int result, const struct reason *why);
 // Parses a card or an invitation, and keeps the entries that the owner has signed. The caller frees
 // *out. Returns 0, or a negative errno and the reason.
-int rooms_parse(
+[[nodiscard]] int rooms_parse(
 	struct operation *op, const char *text, struct room_record *out, struct reason *why);
 // Finds the stored room that a name or a card means.
 int rooms_find(struct rooms *rooms, const char *word, struct room **out);

@@ -24,7 +24,7 @@ struct sent_file {
 // recipient. The path "-" is standard input, which gets the name "stdin". A folder is sent as
 // NAME.tar. Returns BR_OK, or a failure that is already reported. Call sent_file_close in either
 // case.
-int sent_file_open(struct operation *op, struct sent_file *file, const char *path,
+[[nodiscard]] int sent_file_open(struct operation *op, struct sent_file *file, const char *path,
 	struct endpoint_offer *offer);
 // Reads `size` bytes from offset on. Returns false if the file has changed, or cannot be read.
 bool sent_file_read(struct sent_file *file, uint64_t offset, uint8_t *out, size_t size);

@@ -27,10 +27,10 @@ struct chunk {
 int chunk_make(struct chunk *chunk, struct spares *spares, int folder, const char *name,
 	const struct chunk_header *header, const uint8_t secret[static 32]);
 // Opens an existing chunk. Returns 0 or a negative errno; -EBADMSG: the header is damaged.
-int chunk_open_file(
+[[nodiscard]] int chunk_open_file(
 	struct chunk *chunk, int folder, const char *name, const uint8_t secret[static 32]);
 // Works like chunk_open_file, but opens the chunk read-only.
-int chunk_open_readonly(
+[[nodiscard]] int chunk_open_readonly(
 	struct chunk *chunk, int folder, const char *name, const uint8_t secret[static 32]);
 // Prepares an open chunk for more writes. `run` is an id that is new at each start of the program.
 // If the program has restarted since the last write, a power cut may have damaged the file. The
@@ -49,7 +49,7 @@ static inline uint32_t chunk_stored(const struct chunk *chunk)
 // Encrypts a block in place, and appends it.
 int chunk_write(struct chunk *chunk, uint8_t block[static CHUNK_SEALED_SIZE]);
 // Syncs all blocks to disk. If that fails, the next chunk_resume_writing verifies them.
-int chunk_sync(struct chunk *chunk);
+[[nodiscard]] int chunk_sync(struct chunk *chunk);
 // Reads a block. Returns -EBADMSG if it does not decrypt.
 int chunk_read(const struct chunk *chunk, uint32_t number, uint8_t block[static CHUNK_SEALED_SIZE]);
 // Records on disk that one recipient has finished downloading the chunk. `mark` is the keyed hash

@@ -64,7 +64,7 @@ struct pool_job {
 	int result;
 };
 
-int files_open(struct local_store *store);
+[[nodiscard]] int files_open(struct local_store *store);
 // The last epoch of which there is a chunk; 0: there is none.
 uint32_t files_newest(const struct files *files);
 void files_close(struct local_store *store);
@@ -85,4 +85,5 @@ void files_count(struct files *files, const struct files_place *place, int diffe
 bool files_has_room(struct local_store *store, uint32_t size);
 void files_add_counts(struct files *files, struct store_counts *counts);
 // The file is there after a power cut.
-int files_sync_folder(const struct files *files, const struct files_place *place, bool finished);
+[[nodiscard]] int files_sync_folder(
+	const struct files *files, const struct files_place *place, bool finished);

@@ -18,7 +18,7 @@ struct letter_index {
 int letter_index_write(int folder, const struct letter_table *table, uint32_t highest);
 // Maps the index. Returns 0, -ENOENT if it is missing, -EBADMSG if it is damaged, or another
 // -errno.
-int letter_index_open(struct letter_index *index, int folder);
+[[nodiscard]] int letter_index_open(struct letter_index *index, int folder);
 // Works as letter_index_open, but read-only, for a process that does not own the store.
 int letter_index_look(struct letter_index *index, int folder);
 // Returns true if the index is consistent in itself. Call it at startup. kib: the size of the file

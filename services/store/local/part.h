@@ -80,12 +80,12 @@ static inline uint32_t part_behind(const struct part *part)
 int part_make(struct part *part, struct spares *spares, int letters);
 // Loads a part that an earlier run of the program has left. `letters` is the descriptor of its
 // parent folder. Blocks while it reads the disk. Returns 0 or a negative errno.
-int part_load(struct part *part, int letters);
+[[nodiscard]] int part_load(struct part *part, int letters);
 // Loads a part read-only, so another process may use the store meanwhile.
 //
 // If the part has no index yet, loads only the letters that have an intact entry in the file
 // `entries`. part->end is then the offset just after the last of these letters.
-int part_load_readonly(struct part *part, int letters);
+[[nodiscard]] int part_load_readonly(struct part *part, int letters);
 void part_close(struct part *part);
 // Closes the part's folder and its file `entries`, once the index exists. No thread may be using
 // the part.
@@ -109,7 +109,7 @@ void part_digest(const struct part *part, const uint8_t *body, size_t size,
 void part_seal(const struct part *part, const struct store_entry *entry,
 	const uint8_t nonce[static 24], const uint8_t *body, uint8_t *out);
 // Decrypts header and body in place. Returns false for an invalid or deleted letter.
-bool part_unseal(const struct part *part, uint8_t *letter, size_t size);
+[[nodiscard]] bool part_unseal(const struct part *part, uint8_t *letter, size_t size);
 // Erases a letter on disk, by zeroing its nonce, authentication tag and hashed recipient address.
 // Also erases the letter's entry, unless `entry` is UINT32_MAX.
 //   position  the letter's offset in the file `letters`, in KiB

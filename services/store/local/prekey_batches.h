@@ -36,7 +36,7 @@ struct prekey_batches {
 	int result;
 };
 
-int prekey_batches_open(struct local_store *store, const char *folder);
+[[nodiscard]] int prekey_batches_open(struct local_store *store, const char *folder);
 void prekey_batches_close(struct local_store *store);
 // Returns the first month that is not over.
 uint32_t prekey_oldest_month(const struct local_store *store);

@@ -41,7 +41,7 @@ struct prekey_batch_new {
 
 // folder: where the months are. -ENOENT: there is none; with `make` it is made. The keys are
 // copied.
-int prekey_month_open(struct prekey_month *month, const char *folder, uint32_t number,
+[[nodiscard]] int prekey_month_open(struct prekey_month *month, const char *folder, uint32_t number,
 	const struct chain_keys *keys, bool make);
 void prekey_month_close(struct prekey_month *month);
 // Returns the bytes that a month takes on the disk. Any thread, at any time.

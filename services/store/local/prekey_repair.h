@@ -17,4 +17,4 @@ int prekey_repair(const char *path, bool *mended);
 // Returns 0 or a negative errno.
 int prekey_records_copy(int from, const char *to, bool *damaged);
 // Opens an LMDB file of records. Returns LMDB's result code.
-int prekey_records_open(const char *name, MDB_env **out);
+[[nodiscard]] int prekey_records_open(const char *name, MDB_env **out);

@@ -98,7 +98,7 @@ struct part *store_part_add(struct local_store *store, uint32_t epoch);
 uint32_t store_part_delete(struct local_store *store, struct part *part, uint32_t at);
 
 // ---- group.c ----
-int store_group_open(struct local_store *store);
+[[nodiscard]] int store_group_open(struct local_store *store);
 void store_group_close(struct local_store *store);
 // Returns the bytes that the store may still take. Any thread.
 uint64_t store_usable(const struct local_store *store);

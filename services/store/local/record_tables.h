@@ -32,7 +32,7 @@ struct record_tables {
 	int result;
 };
 
-int record_tables_open(struct local_store *store, const char *folder);
+[[nodiscard]] int record_tables_open(struct local_store *store, const char *folder);
 void record_tables_close(struct local_store *store);
 // Starts the collected requests, and a sweep if one is due.
 void record_tables_send(struct local_store *store);

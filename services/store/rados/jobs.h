@@ -58,7 +58,7 @@ static inline uint64_t jobs_now_ms(void)
 unsigned jobs_queue_tag(const uint8_t bytes[static 32]);
 
 // Returns 0 or a negative errno. jobs_close follows in both cases.
-int jobs_open(struct jobs *jobs, uv_loop_t *loop);
+[[nodiscard]] int jobs_open(struct jobs *jobs, uv_loop_t *loop);
 // Takes a job from calloc. Returns 0, or -EAGAIN and frees it. Any thread.
 int jobs_add(struct jobs *jobs, struct job *job);
 // Refuses new jobs, and runs the loop until all are answered.

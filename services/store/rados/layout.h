@@ -114,7 +114,7 @@ enum { LETTER_HEAD = 'h', LETTER_DIGESTS = 'd', LETTER_BODY = 'l' };
 // The key of a parent object that takes no more letters. It sorts behind the keys of letters, and
 // its value is one byte.
 #define SPLIT_KEY "split"
-enum split {
+enum split : uint8_t {
 	SPLIT_NONE,
 	SPLIT_CLOSED,
 	SPLIT_DRAINED, // it has no letters left

@@ -69,7 +69,7 @@ int member_open(struct member *member, const char *path, char error[static STORE
 	if (result != 0)
 		member_close(member);
 	else // a damaged chain counts as missing, because another machine can replace it
-		chain_open(&member->chain, member->folder, 0, false);
+		(void)chain_open(&member->chain, member->folder, 0, false);
 	return result;
 }
 

@@ -22,7 +22,8 @@ struct member {
 
 // Locks the folder, and reads the chain if there is one. -EBUSY: another process has the lock, and
 // only `state` is valid.
-int member_open(struct member *member, const char *path, char error[static STORE_ERROR_SIZE]);
+[[nodiscard]] int member_open(
+	struct member *member, const char *path, char error[static STORE_ERROR_SIZE]);
 void member_close(struct member *member);
 // Returns true if the local store has letters, files, prekeys or records.
 bool member_has_data(const struct member *member);

@@ -27,8 +27,8 @@ __attribute__((format(printf, 3, 4))) int pool_fail(
 int pool_explain(char error[static STORE_ERROR_SIZE], int result);
 
 // Returns 0, or a negative errno and one line in error. least_ms: the shortest time-out.
-int pool_open(struct pool *pool, const char *conf, const char *name, unsigned least_ms,
-	char error[static STORE_ERROR_SIZE]);
+[[nodiscard]] int pool_open(struct pool *pool, const char *conf, const char *name,
+	unsigned least_ms, char error[static STORE_ERROR_SIZE]);
 void pool_close(struct pool *pool);
 // Returns false if the connection must not be used. pool_leave follows in both cases.
 bool pool_enter(struct pool *pool);

@@ -46,7 +46,7 @@ struct ceph_store {
 	unsigned swept_slice; // of the monthly sweep
 
 	// Any thread writes these.
-	_Atomic uint8_t splits[LETTER_SHARDS]; // enum split, as last read; never back to SPLIT_NONE
+	_Atomic enum split splits[LETTER_SHARDS]; // as last read; never back to SPLIT_NONE
 
 	// The loop writes these.
 	bool beats, beats_again, sweeps;

@@ -35,7 +35,7 @@ static void test_standing_relay_keeps_no_key_alive(void **state)
 	set_own_clocks(w.relay->now + 8 * DAY);
 	fetch(&w.bob);
 	assert_int_equal(say(&w.alice, &w.bob, "text"), MAIL_NO_TROUBLE);
-	mail_open_letter(w.bob.mail, &stolen,
+	(void)mail_open_letter(w.bob.mail, &stolen,
 		&(struct services_pulled_letter){.size = 1, .bytes = w.relay->letters[0].bytes});
 	assert_int_equal(w.bob.texts, 0);
 	set_own_clocks(w.relay->now + 40 * DAY);

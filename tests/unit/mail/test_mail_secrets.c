@@ -222,7 +222,7 @@ static void a_stolen_state_opens_no_letter_that_was_read(void **state)
 
 	struct mail_state stolen = load(&w.bob);
 	stolen.read_count = 0; // a thief does not check for replays
-	mail_open_letter(
+	(void)mail_open_letter(
 		w.bob.mail, &stolen, &(struct services_pulled_letter){.size = 1, .bytes = letter});
 	key_watch_stack();
 	assert_int_equal(w.bob.texts, 1);

@@ -530,7 +530,7 @@ static void a_draw_chooses_the_network_first(void **state)
 	for (unsigned i = 0; i < 1100; i++) {
 		const struct mesh_entry *entry = mesh_book_draw(book, fits_all, NULL);
 		struct record record;
-		record_parse(entry->record, entry->size, &record);
+		(void)record_parse(entry->record, entry->size, &record);
 		large += record.addresses[0].address.bytes[0] == 9;
 	}
 	assert_in_range(large, 60, 150);

@@ -88,7 +88,7 @@ static void test_there_and_back(void **state)
 {
 	struct world w;
 	(void)state;
-	for (unsigned class = CELL_SMALL; class <= CELL_LARGE; class ++)
+	for (enum cell_class class = CELL_SMALL; class <= CELL_LARGE; class ++)
 		for (unsigned hops = 1; hops <= CELL_HOPS_MAX; hops++) {
 			build(&w, class, hops);
 			const size_t room = cell_room(class, hops);
@@ -125,12 +125,12 @@ static void test_altered(void **state)
 	(void)state;
 	build(&w, CELL_SMALL, 3);
 	for (unsigned bit = 8 * CELL_NUMBER; bit < 8 * CELL_SMALL_SIZE; bit++) {
-		cell_seal(&w.path, w.datagram, 160, cell);
+		(void)cell_seal(&w.path, w.datagram, 160, cell);
 		cell[bit / 8] ^= (uint8_t)(1u << bit % 8);
 		assert_int_equal(
 			cell_relay_open(&w.relays[0].away, cell, CELL_SMALL_SIZE), -EBADMSG);
 		// The first relay itself alters what it has opened.
-		cell_seal(&w.path, w.datagram, 160, cell);
+		(void)cell_seal(&w.path, w.datagram, 160, cell);
 		assert_int_equal(
 			cell_relay_open(&w.relays[0].away, cell, CELL_SMALL_SIZE), CELL_SMALL_SIZE);
 		cell[bit / 8] ^= (uint8_t)(1u << bit % 8);

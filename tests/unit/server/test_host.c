@@ -497,7 +497,7 @@ static void a_door_that_does_not_open_says_why(void **state)
 	close(before);
 	host_close(&dataplane);
 	old_kernel = true;
-	host_open(&dataplane, true, error);
+	(void)host_open(&dataplane, true, error);
 	old_kernel = false;
 	assert_null(dataplane.host);
 	assert_int_equal(host_error(), EINVAL);
@@ -516,7 +516,7 @@ static void opens_when_every_local_port_is_reserved(void **state)
 	char error[HOST_ERROR_SIZE] = "";
 	host_close(&dataplane);
 	command("echo 1024-65535 >/proc/sys/net/ipv4/ip_local_reserved_ports");
-	host_open(&dataplane, true, error);
+	(void)host_open(&dataplane, true, error);
 	command("echo >/proc/sys/net/ipv4/ip_local_reserved_ports");
 	assert_string_equal(error, "");
 	assert_non_null(dataplane.host);

@@ -115,7 +115,7 @@ static void an_allocation_gets_its_rate_and_its_neighbour_all(void **state)
 {
 	(void)state;
 	for (unsigned kind = 0; kind < 8; kind++) {
-		const enum api_direction direction = kind >> 2;
+		const enum api_direction direction = (enum api_direction)(kind >> 2);
 		struct call calls[] = {{2, ACME, kind & 1, kind & 2, direction, 1, SIZE, 0},
 			{4, OTHER, 0, false, direction, 10, SIZE, 0},
 			{2, ACME, kind & 1, false, !direction, 10, SIZE, 0}};
