@@ -5,7 +5,6 @@
 #include "ebpf/embed.h"
 #include "ebpf/keep.h"
 #include "ebpf/load.h"
-#include "lib/host/embed.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -13,12 +12,27 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-// The paths are the Makefile's.
-EMBED("steer_xdp_object", "build/obj/ebpf/steer.bpf.o");
-EMBED("steer_cache_object", "build/obj/ebpf/cache.bpf.o");
-EMBED("steer_pass_object", "build/obj/ebpf/pass.bpf.o");
-EMBED("steer_tc_object", "build/obj/ebpf/steer_tc.bpf.o");
-EMBED("steer_lookup_object", "build/obj/ebpf/door.bpf.o");
+// libelf reads the headers of these objects in place, so they are aligned.
+alignas(8) const unsigned char steer_xdp_object[] = {
+#embed "../build/obj/ebpf/steer.bpf.o"
+};
+const size_t steer_xdp_object_length = sizeof(steer_xdp_object);
+alignas(8) const unsigned char steer_cache_object[] = {
+#embed "../build/obj/ebpf/cache.bpf.o"
+};
+const size_t steer_cache_object_length = sizeof(steer_cache_object);
+alignas(8) const unsigned char steer_pass_object[] = {
+#embed "../build/obj/ebpf/pass.bpf.o"
+};
+const size_t steer_pass_object_length = sizeof(steer_pass_object);
+alignas(8) const unsigned char steer_tc_object[] = {
+#embed "../build/obj/ebpf/steer_tc.bpf.o"
+};
+const size_t steer_tc_object_length = sizeof(steer_tc_object);
+alignas(8) const unsigned char steer_lookup_object[] = {
+#embed "../build/obj/ebpf/door.bpf.o"
+};
+const size_t steer_lookup_object_length = sizeof(steer_lookup_object);
 
 static int write_all(int fd, const unsigned char *bytes, size_t length)
 {

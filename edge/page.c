@@ -2,15 +2,16 @@
 // See page.h.
 #include "edge/page.h"
 
-#include "lib/host/embed.h"
-
 #include <sodium.h>
 
 #include <pthread.h>
 #include <stdio.h>
 #include <string.h>
 
-EMBED("front_page", "build/obj/edge/page.http");
+const char front_page[] = {
+#embed "../build/obj/edge/page.http"
+};
+const size_t front_page_length = sizeof(front_page);
 
 static const char end[] = "\r\n\r\n";
 static const char missing[] = "HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n"

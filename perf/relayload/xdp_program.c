@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "perf/relayload/xdp_program.h"
 
-#include "lib/host/embed.h"
-
 #include <bpf/bpf.h>
 #include <bpf/libbpf.h>
 #include <errno.h>
@@ -10,9 +8,10 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-EMBED("relayload_xdp_object", "build/obj/perf/relayload/xdp_program.bpf.o");
-extern const unsigned char relayload_xdp_object[];
-extern const size_t relayload_xdp_object_length;
+// libelf reads the headers in place.
+alignas(8) static const unsigned char xdp_object[] = {
+#embed "../../build/obj/perf/relayload/xdp_program.bpf.o"
+};
 
 static int add_addresses(int map, const struct sockets_sources sources[static 2])
 {
@@ -52,8 +51,7 @@ int xdp_program_load(
 	libbpf_set_print(NULL);
 	*filter = (struct xdp_filter){.link = -1,
 		.address_count = sources[0].count + sources[1].count,
-		.object = bpf_object__open_mem(
-			relayload_xdp_object, relayload_xdp_object_length, NULL)};
+		.object = bpf_object__open_mem(xdp_object, sizeof(xdp_object), NULL)};
 	if (filter->object == NULL)
 		return -errno;
 	const int error = load(filter, sources, queues);

@@ -118,7 +118,7 @@ client: $(OUT)/bin/relaycall $(OUT)/lib/$(libendpoint)
 # ---- objects ----
 
 $(OUT)/obj/dataplane/%.o $(OUT)/obj/ebpf/%.o: CFLAGS += $(DATAPLANE_CPU) $(DPDK_CFLAGS)
-# ebpf/embed.c takes them in with .incbin, which no compiler lists as a dependency.
+# The files of #embed have to exist before the first compilation.
 $(OUT)/obj/ebpf/embed.o: $(bpf_objects)
 $(OUT)/obj/perf/relayload/xdp_program.o: build/obj/perf/relayload/xdp_program.bpf.o
 $(OUT)/obj/edge/page.o: build/obj/edge/page.http
