@@ -25,7 +25,7 @@ struct queue_item {
 	uint64_t since_ms;
 	uint32_t length;
 	bool data;
-	uint8_t bytes[];
+	uint8_t bytes[] __attribute__((counted_by(length)));
 };
 
 struct queue {

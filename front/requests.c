@@ -33,7 +33,7 @@ struct kept_request {
 	uint64_t until_ms;         // when it is forgotten
 	uint16_t pause_ms, length;
 	enum request_state state;
-	uint8_t bytes[];
+	uint8_t bytes[] __attribute__((counted_by(length)));
 };
 
 static uint16_t cost_of(size_t length)

@@ -68,7 +68,7 @@ struct worker {
 struct shards {
 	struct shards_config config;
 	unsigned threads;
-	struct worker workers[];
+	struct worker workers[] __attribute__((counted_by(threads)));
 };
 
 // ---- one shard ----

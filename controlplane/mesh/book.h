@@ -62,7 +62,7 @@ struct mesh_entry {
 	uint8_t flags;
 	uint8_t families; // of its addresses: 1 IPv4, 2 IPv6
 	uint16_t size;
-	uint8_t record[];
+	uint8_t record[] __attribute__((counted_by(size)));
 };
 
 enum mesh_verdict {

@@ -9,6 +9,7 @@
 
 #include <sodium.h>
 
+#include <stdckdint.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -65,19 +66,17 @@ static int take_credentials(struct proxy *out, const char *text, size_t length)
 
 static int take_port(struct proxy *out, const char *text, size_t length)
 {
-	unsigned long port = 0;
+	uint16_t port = 0;
 
 	out->port = PORT;
 	if (length == 0)
 		return 0;
-	for (size_t i = 1; i < length && port <= UINT16_MAX; i++) {
-		if (text[i] < '0' || text[i] > '9')
+	for (size_t i = 1; i < length; i++)
+		if (text[i] < '0' || text[i] > '9' || ckd_add(&port, port * 10, text[i] - '0'))
 			return -EINVAL;
-		port = port * 10 + (unsigned long)(text[i] - '0');
-	}
-	if (text[0] != ':' || length == 1 || port == 0 || port > UINT16_MAX)
+	if (text[0] != ':' || port == 0)
 		return -EINVAL;
-	out->port = (uint16_t)port;
+	out->port = port;
 	return 0;
 }
 

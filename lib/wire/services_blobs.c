@@ -6,6 +6,7 @@
 
 #include <sodium.h>
 
+#include <stdckdint.h>
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -63,13 +64,14 @@ static bool take_word(const char **text, const char *word)
 static bool take_number(const char **text, uint32_t *out)
 {
 	const char *at = *text;
-	uint64_t value = 0;
-	for (; *at >= '0' && *at <= '9' && value <= UINT32_MAX; at++)
-		value = 10 * value + (uint64_t)(*at - '0');
-	if (at == *text || value > UINT32_MAX || (**text == '0' && at - *text > 1))
+	uint32_t value = 0;
+	for (; *at >= '0' && *at <= '9'; at++)
+		if (ckd_mul(&value, value, 10) || ckd_add(&value, value, *at - '0'))
+			return false;
+	if (at == *text || (**text == '0' && at - *text > 1))
 		return false;
 	*text = at;
-	*out = (uint32_t)value;
+	*out = value;
 	return true;
 }
 

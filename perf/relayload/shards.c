@@ -28,7 +28,7 @@ struct shards {
 	void (*job)(struct shard *);
 	atomic_uint working; // shards that have not finished the job; all threads: rw
 	unsigned count;
-	struct shard list[];
+	struct shard list[] __attribute__((counted_by(count)));
 };
 
 // Returns the next CPU that the process may use, and begins again after the last. -1: not known.

@@ -16,7 +16,7 @@ struct sockets {
 	int epoll;
 	unsigned count;
 	uint64_t dropped; // when sending, and by sockets that are closed
-	int fds[];        // of each end; -1: closed
+	int fds[] __attribute__((counted_by(count))); // of each end; -1: closed
 };
 
 // Opens a socket at an address, and connects it unless `to` is NULL. Returns it, or -errno.

@@ -11,7 +11,7 @@ enum { LIFE_S = 12 * 3600, PERIOD_S = LIFE_S / 2 };
 struct vapid_entry {
 	uint8_t nonce[crypto_secretbox_NONCEBYTES];
 	size_t size;
-	uint8_t sealed[];
+	uint8_t sealed[] __attribute__((counted_by(size)));
 };
 
 struct place {

@@ -18,6 +18,7 @@
 
 #include <sodium.h>
 
+#include <stdckdint.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -159,7 +160,8 @@ static enum phone_stream_answer take(struct direct_inbox *inbox, struct direct_f
 	const struct arrival_from from = from_of(file);
 	char hex[33];
 	if (thing->kind == PHONE_LINE) {
-		file->text = calloc(1, thing->size + 1);
+		size_t size;
+		file->text = ckd_add(&size, thing->size, 1) ? nullptr : calloc(1, size);
 		file->open = file->text != NULL;
 		return file->open ? PHONE_STREAM_GO_ON : PHONE_STREAM_DECLINED;
 	}

@@ -9,6 +9,7 @@
 
 #include <sodium.h>
 
+#include <stdckdint.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -129,7 +130,8 @@ static void take(struct incoming *in)
 	if (in->offer->kind == ENDPOINT_OFFER_FILE) {
 		state = begin_file(in);
 	} else {
-		in->text = malloc(in->offer->size + 1);
+		size_t size;
+		in->text = ckd_add(&size, in->offer->size, 1) ? nullptr : malloc(size);
 		state = in->text != NULL ? state : ENDPOINT_TRANSFER_UNKEPT;
 	}
 	in->taken = state == ENDPOINT_TRANSFER_RUNNING;

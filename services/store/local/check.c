@@ -12,6 +12,7 @@
 #include <sodium.h>
 
 #include <dirent.h>
+#include <stdckdint.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdarg.h>
@@ -233,8 +234,9 @@ static int check_chunks(struct checking *checking, int blobs, uint32_t epoch)
 	struct chain_keys keys;
 	unsigned damaged = 0;
 	int result = 0;
-	if (epoch > UINT32_MAX - SERVICES_CHUNK_EPOCHS ||
-		!chain_keys_of(&checking->chain, epoch + SERVICES_CHUNK_EPOCHS, &keys))
+	uint32_t last;
+	if (ckd_add(&last, epoch, (int)SERVICES_CHUNK_EPOCHS) ||
+		!chain_keys_of(&checking->chain, last, &keys))
 		return 0;
 	snprintf(name, sizeof(name), "%u", epoch);
 	int fd = openat(blobs, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);

@@ -7,6 +7,7 @@
 #include <sodium.h>
 
 #include <dirent.h>
+#include <stdckdint.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -46,9 +47,10 @@ static int add_epoch(struct local_store *store, uint32_t epoch)
 	struct chain_keys keys;
 	if (find_epoch(files, epoch))
 		return 0;
-	if (epoch > UINT32_MAX - SERVICES_CHUNK_EPOCHS || has_expired(store, epoch))
+	uint32_t last;
+	if (ckd_add(&last, epoch, (int)SERVICES_CHUNK_EPOCHS) || has_expired(store, epoch))
 		return -ESTALE;
-	const uint32_t last = epoch + SERVICES_CHUNK_EPOCHS, oldest = store->chain.epoch;
+	const uint32_t oldest = store->chain.epoch;
 	chain_keys_of(&store->chain, last > oldest ? last : oldest, &keys);
 	struct files_epoch *grown =
 		realloc(files->epochs, (files->epoch_count + 1) * sizeof(*grown));
