@@ -22,7 +22,14 @@ else
 OUT := build
 # DEBUG_INFO=-g1 leaves out types and variables, and saves a twelfth of the time. The code stays the same.
 DEBUG_INFO ?= -g
-MODE_FLAGS := -O3 $(DEBUG_INFO) -D_FORTIFY_SOURCE=2 -fstack-protector-strong
+MODE_FLAGS := -O3 $(DEBUG_INFO)
+# Clang lacks -fhardened, and gets its parts. GCC would warn wherever a later flag overrides a part, as -fPIC does.
+$(OUT)/obj/%.o: CFLAGS += $(if $(findstring clang,$(CC)),-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=3 -fstack-protector-strong \
+	-fstack-clash-protection -ftrivial-auto-var-init=zero $(if $(filter x86_64,$(machine)),-fcf-protection),-fhardened -Wno-hardened)
+# These have large arrays on the stack for each packet or letter. Zeroing them doubles the instructions of a relayed packet.
+per_packet := dataplane front services perf tests controlplane/link $(addprefix lib/,crypto net wire) \
+	$(addprefix endpoint/,agent core io paths phone quic session stream voice)
+$(foreach place,$(per_packet),$(OUT)/obj/$(place)/%.o): CFLAGS += -ftrivial-auto-var-init=uninitialized
 # gcc spends a fifth of its time on following variables through optimised code, for a debugger. The code stays the same.
 MODE_FLAGS += $(if $(findstring clang,$(CC)),,-fno-var-tracking-assignments)
 endif
