@@ -50,14 +50,15 @@ const struct limit limits_table[] = {
 	{"relay_ports_ipv6", COUNTER_TURN(no_port_ipv6), "allocations were refused",
 		"no relayed port was free for IPv6", "widen [address] relay-ports" RELOAD},
 	{"dataplane_tables", COUNTER_TURN(no_room_in_dataplane), "requests were refused",
-		"the tables of relay-dataplane were full, or an allocation had 64 permissions or "
-		"channels",
+		"the tables of relay-dataplane were full, or had no more room for allocations with "
+		"over 64 peers",
 		"raise [dataplane] mappings and allocations" ENLARGE},
 	{"dataplane_files", COUNTER_TURN(no_descriptor), "allocations were refused",
 		"relay-dataplane could open no more sockets",
 		"raise its limit of open files (ulimit -Hn, LimitNOFILE)" RESTART},
 	{"turn_peers", COUNTER_TURN(too_many_peers), "requests were refused",
-		"they named more than 32 peers", "have the client split its CreatePermission"},
+		"an allocation would have had more than 1,024 permissions or channels",
+		"have the client spread its peers over several allocations"},
 	{"turn_pending", COUNTER_TURN(in_flight_full), "requests were dropped",
 		"too many requests were waiting for relay-dataplane", ADD_RELAY},
 	{"turn_token_checks", COUNTER_TURN(token_rationed), "requests were dropped",

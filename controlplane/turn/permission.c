@@ -24,66 +24,99 @@ static void mark(const struct turn_core *core, struct net_address *peer)
 		peer->reserved[0] = API_PEER_HOST;
 }
 
-// All XOR-PEER-ADDRESS of the request. 0 or an error code; all or none (10.2).
-static unsigned read_peers(const struct turn_core *core, const struct turn_call *call,
-	struct net_address peers[static API_PERMISSIONS_MAX], uint16_t *count)
+// Reads the request's next XOR-PEER-ADDRESS from *offset on. Returns 1, 0 at the end, or -EBADMSG.
+static int next_peer(const struct turn_core *core, const struct turn_call *call, size_t *offset,
+	struct net_endpoint *peer)
 {
 	struct stun_attribute attribute;
-	struct net_endpoint peer;
-	bool mismatch = false, forbidden = false, too_many = false;
-	size_t offset = 0;
-	*count = 0;
-	while (stun_next(call->message, &offset, &attribute)) {
+	while (stun_next(call->message, offset, &attribute)) {
 		if (attribute.type != STUN_XOR_PEER_ADDRESS)
 			continue;
-		if (stun_read_xor_address(call->message, &attribute, &peer) != 0)
-			return 400;
-		external_take(core->config, &peer.address);
+		if (stun_read_xor_address(call->message, &attribute, peer) != 0)
+			return -EBADMSG;
+		external_take(core->config, &peer->address);
+		return 1;
+	}
+	return 0;
+}
+
+// Judges and counts all peers of the request. 0 or an error code; all or none (10.2).
+static unsigned judge_peers(
+	const struct turn_core *core, const struct turn_call *call, unsigned *count)
+{
+	struct net_endpoint peer;
+	bool mismatch = false, forbidden = false;
+	size_t offset = 0;
+	int found;
+	for (*count = 0; (found = next_peer(core, call, &offset, &peer)) > 0; ++*count) {
 		mismatch = mismatch || !family_matches(call->context, &peer.address);
 		forbidden = forbidden || !peer_rules_permit_address(&core->peers, &peer.address);
-		if (*count == API_PERMISSIONS_MAX)
-			too_many = true;
-		else {
-			mark(core, &peer.address);
-			peers[(*count)++] = peer.address;
-		}
 	}
-	if (*count == 0)
+	if (found < 0 || *count == 0)
 		return 400;
 	if (mismatch)
 		return 443;
 	if (forbidden)
 		return 403;
-	return too_many ? 508 : 0;
+	return *count > API_PEERS_MAX ? 508 : 0;
+}
+
+// Writes an install for as many peers from *offset on as it holds. Returns its size.
+static uint32_t write_install(const struct turn_core *core, const struct turn_call *call,
+	size_t *offset, struct api_permissions_install *install)
+{
+	const unsigned lifetime_s = call->request.tenant == API_TENANT_PROBE
+					    ? CONFIG_PERMISSION_LIFETIME
+					    : core->config->turn.permission_lifetime;
+	struct net_endpoint peer;
+	*install = (struct api_permissions_install){.allocation_id = call->context->allocation_id,
+		.lifetime_ms = lifetime_s * 1000,
+		.worker = call->context->worker};
+	while (install->count < API_PERMISSIONS_MAX && next_peer(core, call, offset, &peer) > 0) {
+		mark(core, &peer.address);
+		install->peers[install->count++] = peer.address;
+	}
+	return (uint32_t)(sizeof(*install) + install->count * sizeof(install->peers[0]));
+}
+
+// Many peers take several installs, so that the worker relays packets between them.
+static void install_peers(struct turn_core *core, const struct turn_call *call, unsigned count)
+{
+	union {
+		struct api_permissions_install install;
+		uint8_t bytes[sizeof(struct api_permissions_install) +
+			      API_PERMISSIONS_MAX * sizeof(struct net_address)];
+	} payload;
+	const unsigned more = (count - 1) / API_PERMISSIONS_MAX;
+	size_t offset = 0;
+	if (more > 0 && !turn_in_flight_reserve_parts(&core->in_flight, more)) {
+		turn_count(core, TURN_COUNTER_in_flight_full);
+		return;
+	}
+	uint32_t size = write_install(core, call, &offset, &payload.install);
+	const bool waits = turn_install(
+		core, &call->request, API_PERMISSIONS_INSTALL, &payload, size, call->now_ms);
+	for (unsigned i = 0; waits && i < more; i++) {
+		size = write_install(core, call, &offset, &payload.install);
+		const uint32_t id = core->output.install(
+			core->output.context, API_PERMISSIONS_INSTALL, &payload, size);
+		turn_in_flight_add_part(&core->in_flight, id, &call->request);
+	}
+	sodium_memzero(&payload, sizeof(payload));
 }
 
 void turn_create_permission(struct turn_core *core, struct turn_call *call)
 {
-	struct net_address peers[API_PERMISSIONS_MAX];
-	_Alignas(struct api_permissions_install)
-		uint8_t payload[sizeof(struct api_permissions_install) + sizeof(peers)] = {0};
+	unsigned count;
 	if (!turn_owns_allocation(core, call))
 		return;
-	const unsigned lifetime_s = call->request.tenant == API_TENANT_PROBE
-					    ? CONFIG_PERMISSION_LIFETIME
-					    : core->config->turn.permission_lifetime;
-	struct api_permissions_install head = {.allocation_id = call->context->allocation_id,
-		.lifetime_ms = lifetime_s * 1000,
-		.worker = call->context->worker};
-	unsigned code = read_peers(core, call, peers, &head.count);
+	const unsigned code = judge_peers(core, call, &count);
 	if (code == 508)
 		turn_count(core, TURN_COUNTER_too_many_peers);
-	if (code != 0) {
+	if (code != 0)
 		turn_reply_error(core, &call->request, code);
-	} else {
-		size_t list = head.count * sizeof(peers[0]);
-		memcpy(payload, &head, sizeof(head));
-		memcpy(payload + sizeof(head), peers, list);
-		turn_install(core, &call->request, API_PERMISSIONS_INSTALL, payload,
-			(uint32_t)(sizeof(head) + list), call->now_ms);
-	}
-	sodium_memzero(peers, sizeof(peers));
-	sodium_memzero(payload, sizeof(payload));
+	else
+		install_peers(core, call, count);
 }
 
 // CHANNEL-NUMBER: 16 bits and 16 reserved ones (18.1). 0 or an error code.
@@ -138,11 +171,14 @@ static void done(
 		unsigned code = 500;
 		if (result == -ENOSPC)
 			turn_count(core, TURN_COUNTER_no_room_in_dataplane);
+		if (result == -E2BIG)
+			turn_count(core, TURN_COUNTER_too_many_peers);
 		if (result == -ENOENT)
 			code = 437;
 		else if (result == -EADDRINUSE)
 			code = 400; // bound to another peer, or the peer to another channel
-		else if (result == -ENOSPC || result == -EAGAIN || result == -ESHUTDOWN)
+		else if (result == -ENOSPC || result == -E2BIG || result == -EAGAIN ||
+			 result == -ESHUTDOWN)
 			code = 508;
 		turn_reply_error(core, request, code);
 		return;

@@ -424,7 +424,8 @@ void turn_core_punt(struct turn_core *core, const struct api_punt *punt, const u
 void turn_core_answer(struct turn_core *core, uint32_t id, int result, uint64_t now_ms)
 {
 	struct turn_request request;
-	if (!turn_in_flight_take(&core->in_flight, id, &request))
+	if (turn_in_flight_end_part(&core->in_flight, id, &result) ||
+		!turn_in_flight_take(&core->in_flight, id, &request))
 		return;
 	// The connection to answer over is gone; the client will ask again.
 	if (result == -ENOTCONN)

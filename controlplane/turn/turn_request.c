@@ -12,7 +12,7 @@ int turn_in_flight_init(struct turn_in_flight *flight)
 {
 	*flight = (struct turn_in_flight){0};
 	id_table_init(&flight->by_install, sizeof(uint16_t));
-	id_table_init(&flight->by_duplicate, sizeof(uint64_t));
+	id_table_init(&flight->by_duplicate, sizeof(uint16_t));
 	flight->slots = calloc(TURN_IN_FLIGHT_MAX, sizeof(*flight->slots));
 	flight->unused = calloc(TURN_IN_FLIGHT_MAX, sizeof(*flight->unused));
 	if (flight->slots == NULL || flight->unused == NULL) {
@@ -54,9 +54,16 @@ uint32_t turn_in_flight_count(const struct turn_in_flight *flight)
 // The indexes grow only as far as needed, because small ones stay in the cache.
 bool turn_in_flight_reserve(struct turn_in_flight *flight)
 {
-	const uint32_t count = turn_in_flight_count(flight) + 1;
-	return flight->unused_count > 0 && id_table_reserve(&flight->by_install, count) &&
-	       id_table_reserve(&flight->by_duplicate, count);
+	return flight->unused_count > 0 &&
+	       id_table_reserve(&flight->by_install, flight->by_install.count + 1) &&
+	       id_table_reserve(&flight->by_duplicate, turn_in_flight_count(flight) + 1);
+}
+
+bool turn_in_flight_reserve_parts(struct turn_in_flight *flight, unsigned count)
+{
+	const uint32_t installs = flight->by_install.count + count;
+	return installs - turn_in_flight_count(flight) <= TURN_PARTS_MAX &&
+	       id_table_reserve(&flight->by_install, installs + 1);
 }
 
 static uint64_t duplicate_key(
@@ -94,18 +101,49 @@ bool turn_in_flight_add(struct turn_in_flight *flight, uint64_t install,
 	uint16_t *by_install = id_table_insert(&flight->by_install, install);
 	if (by_install == NULL)
 		return false;
-	uint64_t *by_duplicate = id_table_insert(&flight->by_duplicate, key);
+	uint16_t *by_duplicate = id_table_insert(&flight->by_duplicate, key);
 	if (by_duplicate == NULL) {
 		id_table_remove(&flight->by_install, install);
 		return false;
 	}
 	uint16_t number = flight->unused[--flight->unused_count];
 	*by_install = number;
-	*by_duplicate = install;
+	*by_duplicate = number;
 	flight->slots[number] = *request;
 	flight->slots[number].duplicate_key = key;
 	flight->slots[number].deadline_ms = now_ms + TURN_IN_FLIGHT_TIMEOUT_MS;
 	TAILQ_INSERT_TAIL(&flight->by_age, &flight->slots[number], link);
+	return true;
+}
+
+void turn_in_flight_add_part(
+	struct turn_in_flight *flight, uint32_t install, const struct turn_request *request)
+{
+	const uint16_t *number =
+		id_table_find(&flight->by_duplicate, duplicate_key(flight, request));
+	assert(number != nullptr);
+	uint16_t *part = install != 0 ? id_table_insert(&flight->by_install, install) : nullptr;
+	if (part == nullptr) {
+		flight->slots[*number].part_error = -ENOTCONN;
+		return;
+	}
+	*part = *number;
+	flight->slots[*number].more_parts++;
+}
+
+bool turn_in_flight_end_part(struct turn_in_flight *flight, uint32_t install, int *result)
+{
+	const uint16_t *number = id_table_find(&flight->by_install, install);
+	if (number == nullptr)
+		return false;
+	struct turn_request *request = &flight->slots[*number];
+	if (request->part_error != 0)
+		*result = request->part_error;
+	if (request->more_parts == 0)
+		return false;
+	request->part_error = (int16_t)*result;
+	request->more_parts--;
+	id_table_remove(&flight->by_install, install);
 	return true;
 }
 
@@ -140,6 +178,7 @@ uint64_t turn_in_flight_give_up(struct turn_in_flight *flight, uint64_t now_ms)
 			.by_token = request->by_token,
 			.paid = request->paid,
 			.key_id = request->key_id,
+			.more_parts = request->more_parts,
 			.given_up = true};
 		memcpy(kept.nonce, request->nonce, sizeof(kept.nonce));
 		sodium_memzero(request, sizeof(*request));

@@ -53,13 +53,16 @@ struct turn_request {
 	// Only while it waits.
 	uint64_t deadline_ms;
 	uint64_t duplicate_key;
-	bool given_up; // wiped but for what undoes an Allocate; nobody is answered
+	uint8_t more_parts; // installs without an answer, beside one
+	int16_t part_error; // the first error among those with an answer
+	bool given_up;      // wiped but for what undoes an Allocate; nobody is answered
 };
 
 enum {
 	// Enough for a burst at the flood rule's rate; beyond it requests are dropped and clients
 	// retransmit (RFC 8489 6.2.1).
 	TURN_IN_FLIGHT_MAX = 4096,
+	TURN_PARTS_MAX = 1024, // further installs of all requests that need several
 	TURN_IN_FLIGHT_TIMEOUT_MS = 5000,
 };
 
@@ -69,8 +72,8 @@ struct turn_in_flight {
 	struct turn_request *slots;
 	uint16_t *unused;
 	uint32_t unused_count;
-	struct id_table by_install;   // install id or purchase -> slot number
-	struct id_table by_duplicate; // duplicate key -> install id or purchase
+	struct id_table by_install;                         // install id or purchase -> slot number
+	struct id_table by_duplicate;                       // duplicate key -> slot number
 	TAILQ_HEAD(turn_request_list, turn_request) by_age; // those that are not given up
 	uint8_t key[16];
 };
@@ -92,6 +95,17 @@ bool turn_in_flight_duplicate(
 // without room, or when the id is in use.
 bool turn_in_flight_add(struct turn_in_flight *flight, uint64_t install,
 	const struct turn_request *request, uint64_t now_ms);
+// Makes room for further installs of one request. Returns false above TURN_PARTS_MAX, or without
+// memory.
+[[nodiscard]] bool turn_in_flight_reserve_parts(struct turn_in_flight *flight, unsigned count);
+// Lets a waiting request wait for a further install, too. install 0: that one could not be sent, so
+// the request ends with -ENOTCONN.
+void turn_in_flight_add_part(
+	struct turn_in_flight *flight, uint32_t install, const struct turn_request *request);
+// Notes the result of an install. Returns true if its request still waits for others. Otherwise
+// *result becomes the first error of all its installs.
+[[nodiscard]] bool turn_in_flight_end_part(
+	struct turn_in_flight *flight, uint32_t install, int *result);
 // Moves the request out, wipes its slot. False when there is none of that id.
 bool turn_in_flight_take(struct turn_in_flight *flight, uint64_t install, struct turn_request *out);
 // Wipes addresses and keys of those that waited too long; they stay, unanswerable, until the

@@ -7,7 +7,10 @@
 #include <assert.h>
 #include <stdint.h>
 
-enum { API_PERMISSIONS_MAX = 32 };
+enum {
+	API_PERMISSIONS_MAX = 32, // of one install
+	API_PEERS_MAX = 1024,     // permissions of one allocation, and as many channels
+};
 
 // Flags of an allocation, chosen by the control plane, given back in every punt's context; the
 // dataplane reads only API_ALLOCATION_ICMP_ERRORS, and the tenant from API_TENANT_SHIFT on.
@@ -50,7 +53,7 @@ struct api_allocation_change {
 static_assert(sizeof(struct api_allocation_change) == 16, "wire");
 
 // Installs or refreshes all of them or none. A refresh never shortens a permission. -ENOENT;
-// -ENOSPC more than the allocation or the worker may have.
+// -E2BIG more than API_PEERS_MAX; -ENOSPC more than the worker's table has room for.
 struct api_permissions_install {
 	uint64_t allocation_id;
 	uint32_t lifetime_ms;
@@ -62,7 +65,7 @@ static_assert(sizeof(struct api_permissions_install) == 16, "wire");
 
 // Binds or refreshes, and installs or refreshes the permission of the peer's address. -ENOENT;
 // -EADDRINUSE channel bound to another peer, or peer to another channel, of this allocation;
-// -ENOSPC.
+// -E2BIG and -ENOSPC as above.
 struct api_channel_bind {
 	uint64_t allocation_id;
 	uint32_t lifetime_ms;

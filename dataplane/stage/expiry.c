@@ -25,7 +25,7 @@ static bool pool_scan(struct mappings_pool *pool, uint32_t now, unsigned *budget
 	return false;
 }
 
-// At most this many ends per pool and call: ending an allocation is itself up to 128 removals.
+// At most this many ends per pool and call: an allocation takes all its peers with it.
 enum { ENDS_PER_CALL = 16 };
 
 unsigned expiry_scan(struct worker *worker, uint64_t now, unsigned budget)

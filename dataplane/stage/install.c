@@ -20,8 +20,8 @@
 #include <errno.h>
 
 enum {
-	// Of install_end_some: slots looked at, and allocations ended, each of them up to 128
-	// removals.
+	// Of install_end_some: slots looked at, and allocations ended, each with all its channels
+	// and permissions.
 	END_SCAN = 8192,
 	END_MAX = 32,
 	// The lifetime of a restored allocation until its front names the connection.
@@ -285,16 +285,15 @@ static int permissions(struct worker *worker, uint32_t slot, const struct net_ad
 			permission_end(m, added[--added_count]);
 		return result;
 	}
+	// A CreatePermission must not cut the longer time that a ChannelBind has given.
+	permissions_extend(m, slot, all, count, deadline);
 	for (unsigned i = 0; i < count; i++) {
 		struct permission *p = &m->permissions[all[i]];
+		const uint32_t due = m->permission_pool.due[all[i]];
 		transmit_refreshed(worker, &(struct hop_cache){&p->to_peer, NULL, &p->hop_epoch});
-		// A CreatePermission must not cut the longer time that a ChannelBind has given.
-		const uint32_t before = m->permission_pool.due[all[i]];
-		const uint32_t later = ticks_passed(before, deadline) ? deadline : before;
-		permission_set_deadline(m, all[i], later);
 		p->peer_ours = peer_ours(worker, &peers[i]); // the rules may have changed
-		record_permission(m, all[i],
-			later == deadline ? lifetime_ms : ticks_left_ms(later, now, m->hz));
+		record_permission(
+			m, all[i], due == deadline ? lifetime_ms : ticks_left_ms(due, now, m->hz));
 	}
 	for (unsigned i = 0; i < added_count; i++)
 		prepare_peer(worker, &m->allocations[slot], &m->permissions[added[i]], now);
@@ -366,9 +365,8 @@ static bool channel_valid(const struct worker *worker, const struct allocation *
 	       channel >= CHANNEL_NUMBER_FIRST && channel <= worker->addresses->channel_last;
 }
 
-// Adds a channel whose peer has no permission until permission_set_deadline gives it one.
 static int add_channel(const struct worker *worker, uint32_t slot, const struct net_endpoint *peer,
-	uint16_t channel, uint32_t deadline, uint64_t now, uint32_t *index)
+	uint16_t channel, uint32_t deadline, uint32_t permission_deadline, uint32_t *index)
 {
 	const struct allocation *a = &worker->mappings->allocations[slot];
 	const unsigned side = peer->address.family == NET_IPV6;
@@ -380,7 +378,7 @@ static int add_channel(const struct worker *worker, uint32_t slot, const struct 
 		.channel = channel,
 		.peer_ours = peer_ours(worker, &peer->address),
 	};
-	return session_add(worker->mappings, slot, &parts, deadline, ticks_of(now), index);
+	return session_add(worker->mappings, slot, &parts, deadline, permission_deadline, index);
 }
 
 static void record_channel(const struct mappings *m, uint32_t index, uint32_t lifetime_ms)
@@ -413,7 +411,9 @@ static int bind_channel(struct worker *worker, const struct api_channel_bind *bi
 	uint32_t deadline = deadline_of(m, now, bind->lifetime_ms);
 	bool fresh = bound == MAPPINGS_NONE;
 	if (fresh) {
-		int result = add_channel(worker, slot, peer, bind->channel, deadline, now, &bound);
+		// Its peer has no permission until permissions_extend gives it one.
+		int result = add_channel(
+			worker, slot, peer, bind->channel, deadline, ticks_of(now), &bound);
 		if (result < 0)
 			return result;
 	}
@@ -521,7 +521,6 @@ static int restore_permission(
 	const int result = permission_add(m, slot, peer, record->flags, deadline, &index);
 	if (result < 0)
 		return result;
-	permission_set_deadline(m, index, deadline);
 	record_permission(m, index, record->left_ms);
 	return 0;
 }
@@ -538,8 +537,11 @@ static int restore_channel(const struct worker *worker, uint32_t slot,
 		session_of_channel(m, &m->allocations[slot], channel) != MAPPINGS_NONE ||
 		session_of_peer(m, slot, &peer) != MAPPINGS_NONE)
 		return -EINVAL;
-	const int result = add_channel(
-		worker, slot, &peer, channel, deadline_of(m, now, record->left_ms), now, &index);
+	const uint32_t permission = permission_of(m, slot, &peer.address);
+	const uint32_t permitted_until =
+		permission != MAPPINGS_NONE ? m->permission_pool.due[permission] : ticks_of(now);
+	const int result = add_channel(worker, slot, &peer, channel,
+		deadline_of(m, now, record->left_ms), permitted_until, &index);
 	if (result == 0)
 		record_channel(m, index, record->left_ms);
 	return result;

@@ -17,7 +17,7 @@
 enum { BATCH = 32 };
 
 struct buckets {
-	const void *lines[4 * BATCH];
+	const void *lines[6 * BATCH];
 	unsigned count;
 };
 
@@ -66,11 +66,10 @@ static void list_peer(
 		struct client_key client;
 		struct peer_key peer;
 	} key;
-	if (peer->channel == 0) {
-		permission_key_set(&key.permission, peer->address.bytes, family,
-			mappings_handle(slot, a->generation));
-		list_key(list, &m->by_permission, permission_key_hash(m, &key.permission));
-	} else {
+	permission_key_set(
+		&key.permission, peer->address.bytes, family, mappings_handle(slot, a->generation));
+	list_key(list, &m->by_permission, permission_key_hash(m, &key.permission));
+	if (peer->channel != 0) {
 		client_key_set(&key.client, a->client, a->client_family, a->client_port,
 			peer->channel, a->server);
 		list_key(list, &m->by_channel, client_key_hash(m, &key.client));
@@ -147,9 +146,9 @@ struct keeper_counts restore_mappings(struct worker *worker, unsigned workers,
 			continue;
 		const struct source from = {ledger_part_of(earlier, w), w, workers};
 		n.allocations += restore_pool(worker, &from, LEDGER_ALLOCATIONS, clock, &n.skipped);
-		// Channels precede permissions, because a permission tells them its deadline.
-		n.channels += restore_pool(worker, &from, LEDGER_CHANNELS, clock, &n.skipped);
+		// Permissions precede channels, because a channel copies its permission's deadline.
 		n.permissions += restore_pool(worker, &from, LEDGER_PERMISSIONS, clock, &n.skipped);
+		n.channels += restore_pool(worker, &from, LEDGER_CHANNELS, clock, &n.skipped);
 	}
 	return n;
 }

@@ -25,6 +25,35 @@ static void pool_give(struct mappings_pool *pool, uint32_t index)
 	pool->free_indices[pool->free_count++] = index;
 }
 
+// The lowest bits of a credential's tag are its user's. Without credentials, a network is a user.
+static uint32_t *group_of(struct mappings_surplus *surplus, const struct allocation *a)
+{
+	const uint64_t tag = a->credential_tag != 0 ? a->credential_tag : a->prefix_tag;
+	return &surplus->of_group[tag % MAPPINGS_USER_GROUPS];
+}
+
+// Returns 0 if an allocation that has `held` entries of a pool may take one more.
+static int surplus_check(struct mappings_surplus *surplus, const struct mappings_pool *pool,
+	const struct allocation *a, unsigned held)
+{
+	if (held < MAPPINGS_PEERS_USUAL)
+		return 0;
+	if (held >= API_PEERS_MAX)
+		return -E2BIG;
+	return surplus->all < pool->size / 2 && *group_of(surplus, a) < pool->size / 4 ? 0
+										       : -ENOSPC;
+}
+
+// Counts an entry that comes (1) or goes (-1). others: the allocation's entries without it.
+static void surplus_count(
+	struct mappings_surplus *surplus, const struct allocation *a, unsigned others, int change)
+{
+	if (others < MAPPINGS_PEERS_USUAL)
+		return;
+	surplus->all += (uint32_t)change;
+	*group_of(surplus, a) += (uint32_t)change;
+}
+
 static void count(_Atomic uint64_t *counter, int64_t change)
 {
 	// One writer: no read-modify-write instruction needed.
@@ -155,8 +184,10 @@ int permission_add(struct mappings *m, uint32_t allocation, const struct net_add
 	uint8_t peer_ours, uint32_t deadline, uint32_t *index)
 {
 	struct allocation *a = &m->allocations[allocation];
-	if (a->permissions >= MAPPINGS_PERMISSIONS_MAX)
-		return -ENOSPC;
+	const int refusal =
+		surplus_check(&m->permission_surplus, &m->permission_pool, a, a->permissions);
+	if (refusal < 0)
+		return refusal;
 	uint32_t i = pool_take(&m->permission_pool, deadline);
 	if (i == MAPPINGS_NONE)
 		return -ENOSPC;
@@ -177,36 +208,42 @@ int permission_add(struct mappings *m, uint32_t allocation, const struct net_add
 	allocation_change_begin(m, allocation);
 	a->first_permission = i;
 	allocation_change_end(m, allocation);
-	a->permissions++;
-	note_earliest(m, a);
+	a->all_permitted = a->permissions ? ticks_earlier(a->all_permitted, deadline) : deadline;
+	surplus_count(&m->permission_surplus, a, a->permissions++, 1);
 	count(&m->used_permissions, 1);
 	*index = i;
 	return 0;
 }
 
-// Channels to that address learn it too: what a peer sends is then decided in one cache line.
-static void permission_tell_sessions(
-	struct mappings *m, const struct permission *p, uint32_t deadline)
+// Channels to those addresses learn it too: what a peer sends is then decided in one cache line.
+static void permissions_tell_sessions(
+	struct mappings *m, const struct allocation *a, const uint32_t *indices, unsigned listed)
 {
-	const struct allocation *a = &m->allocations[mappings_slot(p->handle)];
 	for (uint32_t i = a->first_session; i != MAPPINGS_NONE; i = m->session_chains[i].next) {
 		struct session *s = &m->sessions[i];
-		unsigned family = s->relay & SESSION_PEER_IPV6 ? NET_IPV6 : NET_IPV4;
-		if (family == p->peer_family && mappings_address_equal(s->peer, p->peer)) {
-			s->permission_deadline = deadline;
-			cached_channels_changed(m->cached, i);
+		const unsigned family = s->relay & SESSION_PEER_IPV6 ? NET_IPV6 : NET_IPV4;
+		for (unsigned n = 0; n < listed; n++) {
+			const struct permission *p = &m->permissions[indices[n]];
+			if (family == p->peer_family && mappings_address_equal(s->peer, p->peer)) {
+				s->permission_deadline = m->permission_pool.due[indices[n]];
+				cached_channels_changed(m->cached, i);
+				break;
+			}
 		}
 	}
 }
 
-void permission_set_deadline(struct mappings *m, uint32_t index, uint32_t deadline)
+void permissions_extend(struct mappings *m, uint32_t allocation, const uint32_t *indices,
+	unsigned listed, uint32_t deadline)
 {
-	const uint32_t slot = mappings_slot(m->permissions[index].handle);
-	allocation_change_begin(m, slot);
-	m->permission_pool.due[index] = deadline;
-	note_earliest(m, &m->allocations[slot]);
-	permission_tell_sessions(m, &m->permissions[index], deadline);
-	allocation_change_end(m, slot);
+	struct allocation *a = &m->allocations[allocation];
+	allocation_change_begin(m, allocation);
+	for (unsigned n = 0; n < listed; n++)
+		if (ticks_passed(m->permission_pool.due[indices[n]], deadline))
+			m->permission_pool.due[indices[n]] = deadline;
+	note_earliest(m, a);
+	permissions_tell_sessions(m, a, indices, listed);
+	allocation_change_end(m, allocation);
 }
 
 void permission_end(struct mappings *m, uint32_t index)
@@ -217,12 +254,12 @@ void permission_end(struct mappings *m, uint32_t index)
 	allocation_change_begin(m, slot);
 	ledger_erase(&m->ledger, LEDGER_PERMISSIONS, index);
 	flow_table_remove(&m->by_permission, permission_hash(m, p), index);
-	// At most MAPPINGS_PERMISSIONS_MAX steps, and one where the whole allocation ends.
+	// At most API_PEERS_MAX steps, and one where the whole allocation ends.
 	uint32_t *link = &a->first_permission;
 	while (*link != index)
 		link = &m->permissions[*link].next;
 	*link = p->next;
-	a->permissions--;
+	surplus_count(&m->permission_surplus, a, --a->permissions, -1);
 	table_memory_wipe(p, sizeof(*p));
 	pool_give(&m->permission_pool, index);
 	count(&m->used_permissions, -1);
@@ -257,8 +294,9 @@ int session_add(struct mappings *m, uint32_t allocation, const struct session_pa
 	uint32_t deadline, uint32_t permission_deadline, uint32_t *index)
 {
 	struct allocation *a = &m->allocations[allocation];
-	if (a->channels >= MAPPINGS_CHANNELS_MAX)
-		return -ENOSPC;
+	const int refusal = surplus_check(&m->session_surplus, &m->session_pool, a, a->channels);
+	if (refusal < 0)
+		return refusal;
 	uint32_t i = pool_take(&m->session_pool, deadline);
 	if (i == MAPPINGS_NONE)
 		return -ENOSPC;
@@ -297,7 +335,7 @@ int session_add(struct mappings *m, uint32_t allocation, const struct session_pa
 	allocation_change_begin(m, allocation);
 	a->first_session = i;
 	allocation_change_end(m, allocation);
-	a->channels++;
+	surplus_count(&m->session_surplus, a, a->channels++, 1);
 	m->port_channels[s->relayed_port]++;
 	m->bound_ports[s->relayed_port / 64] |= 1ull << s->relayed_port % 64;
 	count(&m->used_channels, 1);
@@ -342,7 +380,7 @@ void session_end(struct mappings *m, uint32_t index)
 		a->first_session = chain->next;
 	if (chain->next != MAPPINGS_NONE)
 		m->session_chains[chain->next].previous = chain->previous;
-	a->channels--;
+	surplus_count(&m->session_surplus, a, --a->channels, -1);
 	if (--m->port_channels[s->relayed_port] == 0)
 		m->bound_ports[s->relayed_port / 64] &= ~(1ull << s->relayed_port % 64);
 	table_memory_wipe(s, sizeof(*s));

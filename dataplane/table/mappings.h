@@ -9,9 +9,9 @@
 // (relay_ports.h leads from a relayed port to the allocation.)
 //
 // Rooms: `allocations` allocations, and `entries` permissions and as many channels in all. One
-// allocation may have 64 of each; a WebRTC client has 2-5. A channel takes 64 bytes, its two table
-// slots 16.5 at 97 % load (33 after a doubling), chain, deadline and free list 16; a permission 32
-// + 8 + 8; an allocation 128 + 17 + 8.
+// allocation may have API_PEERS_MAX of each; a WebRTC client has 2-5. A channel takes 64 bytes, its
+// two table slots 16.5 at 97 % load (33 after a doubling), chain, deadline and free list 16; a
+// permission 32 + 8 + 8; an allocation 128 + 17 + 8.
 //
 // Generations. Everything that belongs to an allocation carries its handle: pool slot and the low 8
 // bits of its generation, which changes each time the slot is used. The full generation stands in
@@ -37,8 +37,8 @@
 #include <string.h>
 
 enum {
-	MAPPINGS_PERMISSIONS_MAX = 64, // per allocation
-	MAPPINGS_CHANNELS_MAX = 64,
+	MAPPINGS_PEERS_USUAL = 64, // an allocation's further permissions and channels are surplus
+	MAPPINGS_USER_GROUPS = 256,
 	MAPPINGS_HANDLE_SLOT_BITS = 24,
 };
 #define MAPPINGS_NONE UINT32_MAX
@@ -139,6 +139,12 @@ struct mappings_pool {
 	uint32_t size, free_count, scan;
 };
 
+// Counts a pool's surplus entries. They may take half of the pool, and those of one user a quarter,
+// so that large allocations leave room for all others. Users are grouped by a keyed hash.
+struct mappings_surplus {
+	uint32_t all, of_group[MAPPINGS_USER_GROUPS];
+};
+
 struct held_packets;
 struct cached_channels;
 struct meters;
@@ -169,6 +175,7 @@ struct mappings {
 	struct ledger_part ledger; // stage/install.c writes records, and entries.c erases them
 	// A bit for each port whose port_channels is not 0. Unlike the counts, these fit in L1.
 	uint64_t bound_ports[(UINT16_MAX + 1) / 64];
+	struct mappings_surplus session_surplus, permission_surplus;
 };
 
 // Tells if a relayed port has a channel, on any address.
@@ -397,20 +404,23 @@ void allocation_change_end(struct mappings *m, uint32_t slot);
 int allocation_add(struct mappings *m, const struct allocation *from, uint32_t *slot);
 void allocation_set_deadline(struct mappings *m, uint32_t slot, uint32_t deadline);
 // Takes the allocation out with its channels and permissions, and wipes them. Bounded by
-// MAPPINGS_PERMISSIONS_MAX + MAPPINGS_CHANNELS_MAX. Relayed ports are the caller's.
+// 2 * API_PEERS_MAX. Relayed ports are the caller's.
 void allocation_remove(struct mappings *m, uint32_t slot);
 // The same for one relayed address of a dual allocation and what belongs to its family; the rest of
 // the allocation stays. side: 0 IPv4, 1 IPv6; both are there.
 void allocation_remove_family(struct mappings *m, uint32_t slot, unsigned side);
 
-// A permission of the allocation that does not exist yet. 0, -ENOSPC.
+// A permission of the allocation that does not exist yet. 0, -E2BIG, -ENOSPC.
 int permission_add(struct mappings *m, uint32_t allocation, const struct net_address *peer,
 	uint8_t peer_ours, uint32_t deadline, uint32_t *index);
-void permission_set_deadline(struct mappings *m, uint32_t index, uint32_t deadline);
+// Lets permissions of one allocation last at least until the deadline, and tells their channels.
+// It walks the allocation's chains once for all of them.
+void permissions_extend(struct mappings *m, uint32_t allocation, const uint32_t *indices,
+	unsigned listed, uint32_t deadline);
 void permission_end(struct mappings *m, uint32_t index);
 
-// A channel that is not bound, to a peer that has none. 0, -ENOSPC. relay_address: the listen
-// address relayed from; server_address, server_port: where the client talks to.
+// A channel that is not bound, to a peer that has none. 0, -E2BIG, -ENOSPC. relay_address: the
+// listen address relayed from; server_address, server_port: where the client talks to.
 struct session_parts {
 	struct net_endpoint peer;
 	const struct net_address *relay_address, *server_address;

@@ -3,24 +3,30 @@
 // and each walk is bounded.
 #include "dataplane/table/receiver.h"
 
-static const struct session *live_channel(const struct mappings *m, const struct allocation *a,
-	const struct peer_key *from, uint32_t tick)
+// Sets *out to the peer's live channel, or to nullptr. Returns false if the chain is too long to
+// tell.
+static bool find_channel(const struct mappings *m, const struct allocation *a,
+	const struct peer_key *from, uint32_t tick, const struct session **out)
 {
 	uint32_t i = __atomic_load_n(&a->first_session, __ATOMIC_RELAXED);
-	for (unsigned n = 0; n < MAPPINGS_CHANNELS_MAX && i < m->session_pool.size; n++) {
-		if (session_matches_peer(m->sessions, i, from))
-			return ticks_passed(m->sessions[i].deadline, tick) ? NULL : &m->sessions[i];
+	*out = nullptr;
+	for (unsigned n = 0; n < MAPPINGS_PEERS_USUAL && i < m->session_pool.size; n++) {
+		if (session_matches_peer(m->sessions, i, from)) {
+			if (!ticks_passed(m->sessions[i].deadline, tick))
+				*out = &m->sessions[i];
+			return true;
+		}
 		i = __atomic_load_n(&m->session_chains[i].next, __ATOMIC_RELAXED);
 	}
-	return NULL;
+	return i >= m->session_pool.size;
 }
 
-// Returns the permission's deadline, or `tick` if there is none.
+// Returns the permission's deadline, or `tick` if the walk finds none.
 static uint32_t permitted_until(const struct mappings *m, const struct allocation *a,
 	const struct permission_key *key, uint32_t tick)
 {
 	uint32_t i = __atomic_load_n(&a->first_permission, __ATOMIC_RELAXED);
-	for (unsigned n = 0; n < MAPPINGS_PERMISSIONS_MAX && i < m->permission_pool.size; n++) {
+	for (unsigned n = 0; n < MAPPINGS_PEERS_USUAL && i < m->permission_pool.size; n++) {
 		if (permission_matches(m->permissions, i, key))
 			return m->permission_pool.due[i];
 		i = __atomic_load_n(&m->permissions[i].next, __ATOMIC_RELAXED);
@@ -52,7 +58,9 @@ bool receiver_find(const struct relay_ports *ports, const struct peer_key *from,
 		.meters = m->meters,
 	};
 	memcpy(out->client, a->client, sizeof(out->client));
-	const struct session *s = live_channel(m, a, from, tick);
+	const struct session *s;
+	if (!find_channel(m, a, from, tick, &s))
+		return false;
 	if (s != NULL) {
 		out->channel = s->channel;
 		out->hop = s->to_client;

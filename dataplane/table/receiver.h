@@ -3,7 +3,8 @@
 // pair's entry in the flow cache. Any worker may call it, whichever worker owns the allocation.
 //
 // The allocation's stamp is the seqlock (meters.h). The reader walks the allocation's own chains,
-// because a key of another allocation may move in the hash tables at any time.
+// because a key of another allocation may move in the hash tables at any time. It looks only
+// at the newest MAPPINGS_PEERS_USUAL entries of each, and leaves older peers to the general path.
 #pragma once
 
 #include "dataplane/table/mappings.h"

@@ -10,7 +10,7 @@
 #include "perf/generator/turn_frames.h"
 
 enum {
-	TURN_CALLS_CHANNELS_MAX = 64, // per allocation, the relay's limit
+	TURN_CALLS_CHANNELS_MAX = 64, // per allocation; the relay rations further ones
 	TURN_CALLS_PREFIXES = 16384,
 	TURN_CALLS_MAX = 4 * TURN_CALLS_PREFIXES,
 	TURN_CALLS_PEER_PORT = 5000,

@@ -180,7 +180,7 @@ static unsigned count_channels(const struct mapping_world *world)
 	const unsigned ports =
 		WORLD_RELAY_COUNT * (world->carrier ? carrier_listen_count(world->carrier) : 1);
 	unsigned channels = CHANNELS_USUAL;
-	while (channels < MAPPINGS_CHANNELS_MAX &&
+	while (channels < MAPPINGS_PEERS_USUAL &&
 		(world->mappings + channels - 1) / channels * world->worker_count > ports)
 		channels *= 2;
 	return world->kind == WORLD_EMPTY ? 1 : channels;

@@ -57,7 +57,7 @@ static void an_allocation_takes_all_with_it(void **state)
 	struct api_allocation_install a = allocation_for(0, 1);
 	a.lifetime_ms = 1000;
 	assert_int_equal(install(0, API_ALLOCATION_INSTALL, &a, sizeof(a)), 0);
-	for (uint16_t i = 0; i < MAPPINGS_CHANNELS_MAX; i++)
+	for (uint16_t i = 0; i < MAPPINGS_PEERS_USUAL; i++)
 		assert_int_equal(install_channel(0, 1, (uint16_t)(0x4000 + i), world_peer[i & 1],
 					 (uint16_t)(5000 + i)),
 			0);

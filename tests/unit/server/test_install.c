@@ -189,6 +189,7 @@ static int permissions_many(uint64_t id, unsigned first, unsigned count)
 		.allocation_id = id, .lifetime_ms = 300000, .count = (uint16_t)count};
 	for (unsigned i = 0; i < count && i < API_PERMISSIONS_MAX; i++) {
 		p.peers[i] = address("203.0.113.0");
+		p.peers[i].bytes[2] = (uint8_t)((first + i) >> 8);
 		p.peers[i].bytes[3] = (uint8_t)(first + i);
 	}
 	return install(0, API_PERMISSIONS_INSTALL, &p,
@@ -198,16 +199,16 @@ static int permissions_many(uint64_t id, unsigned first, unsigned count)
 static void permissions_all_or_none(void **state)
 {
 	(void)state;
-	world_open();
+	world_open_with(false, 1024);
 	assert_int_equal(install_allocation_for(0, 0, 1), 0);
-	assert_int_equal(permissions_many(1, 0, 32), 0);
-	assert_int_equal(permissions_many(1, 32, 20), 0);
-	assert_int_equal(usage().permissions, 52);
-	// Twenty old, twelve new: exactly the limit of 64. Then one more than there is room for.
-	assert_int_equal(permissions_many(1, 32, 32), 0);
-	assert_int_equal(usage().permissions, 64);
-	assert_int_equal(permissions_many(1, 60, 5), -ENOSPC);
-	assert_int_equal(usage().permissions, 64);
+	for (unsigned first = 0; first < 992; first += 32)
+		assert_int_equal(permissions_many(1, first, 32), 0);
+	assert_int_equal(permissions_many(1, 992, 20), 0);
+	// Twelve would fit, but not thirteen. Then twenty old and twelve new reach the limit.
+	assert_int_equal(permissions_many(1, 1012, 13), -E2BIG);
+	assert_int_equal(usage().permissions, 1012);
+	assert_int_equal(permissions_many(1, 992, 32), 0);
+	assert_int_equal(usage().permissions, 1024);
 	assert_int_equal(permissions_many(2, 0, 1), -ENOENT);
 	assert_int_equal(permissions_many(1, 0, 0), -EINVAL);
 	assert_int_equal(permissions_many(1, 0, 33), -EINVAL);
@@ -221,7 +222,7 @@ static void permissions_all_or_none(void **state)
 	assert_int_equal(install(0, API_PERMISSIONS_INSTALL, &twice,
 				 sizeof(twice.head) + sizeof(twice.peers)),
 		0);
-	assert_int_equal(usage().permissions, 65);
+	assert_int_equal(usage().permissions, 1025);
 	world_close();
 }
 
@@ -250,17 +251,39 @@ static void channel_conflicts(void **state)
 	world_close();
 }
 
+// Binds channels until one is refused, and returns their number. Each has a new peer address.
+static unsigned bind_all(uint64_t id, uint64_t user, int refusal)
+{
+	struct api_allocation_install a = allocation_for(0, id);
+	char peer[sizeof("203.0.255.255")];
+	unsigned count = 0;
+	int result;
+	a.client.port = (uint16_t)(1000 + id);
+	a.credential_tag = id << 40 | user;
+	assert_int_equal(install(0, API_ALLOCATION_INSTALL, &a, sizeof(a)), 0);
+	do {
+		snprintf(peer, sizeof(peer), "203.0.%u.%u", count >> 8 & 255, count & 255);
+		result = install_channel(0, id, (uint16_t)(0x4000 + count), peer, 5000);
+	} while (result == 0 && ++count);
+	assert_int_equal(result, refusal);
+	return count;
+}
+
+// The tables have 4,096 entries. Those beyond an allocation's 64 get half, and one user's a
+// quarter.
 static void channel_limit(void **state)
 {
 	(void)state;
-	world_open();
-	assert_int_equal(install_allocation_for(0, 0, 1), 0);
-	for (uint16_t i = 0; i < MAPPINGS_CHANNELS_MAX; i++)
-		assert_int_equal(install_channel(0, 1, (uint16_t)(0x4000 + i), world_peer[0],
-					 (uint16_t)(5000 + i)),
-			0);
-	assert_int_equal(install_channel(0, 1, 0x4FFF, world_peer[0], 9), -ENOSPC);
-	assert_int_equal(usage().channels, MAPPINGS_CHANNELS_MAX);
+	world_open_with(false, 1024);
+	assert_int_equal(bind_all(1, 1, -E2BIG), 1024);
+	assert_int_equal(bind_all(2, 1, -ENOSPC), 64 + 64);
+	assert_int_equal(bind_all(3, 1, -ENOSPC), 64);
+	assert_int_equal(bind_all(4, 2, -E2BIG), 1024);
+	assert_int_equal(bind_all(5, 3, -ENOSPC), 64 + 64);
+	assert_int_equal(bind_all(6, 4, -ENOSPC), 64);
+	const struct api_allocation_change end = {.allocation_id = 1};
+	assert_int_equal(install(0, API_ALLOCATION_REMOVE, &end, sizeof(end)), 0);
+	assert_int_equal(bind_all(7, 1, -E2BIG), 1024);
 	world_close();
 }
 

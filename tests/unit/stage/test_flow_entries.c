@@ -35,8 +35,7 @@ static void end_allocation(unsigned worker, uint64_t id)
 // Alice at the first worker has a channel to Bob at the second.
 static int open_call(void **state)
 {
-	(void)state;
-	world_open_with(false, 16);
+	world_open_with(false, *state != nullptr ? *(const unsigned *)*state : 16);
 	assert_int_equal(install_allocation_for(0, 0, ALICE), 0);
 	assert_int_equal(
 		install_channel(0, ALICE, CHANNEL, world_server[0], relayed_of_id(0, BOB).port), 0);
@@ -236,6 +235,20 @@ static void a_receiver_that_is_changing_gets_packets_by_its_own_worker(void **st
 	assert_goes_to(0, bob, 40000);
 }
 
+// The reader's walk ends before Alice's channel. Bob must not get a Data indication instead.
+static void a_receiver_with_many_channels_gets_packets_on_the_right_one(void **state)
+{
+	(void)state;
+	for (unsigned i = 1; i <= MAPPINGS_PEERS_USUAL; i++)
+		assert_int_equal(install_channel(1, BOB, (uint16_t)(CHANNEL + i), world_peer[0],
+					 (uint16_t)i),
+			0);
+	alice_speaks();
+	pipeline_handed(&world.workers[1], world.handed, (uint16_t)world.handed_count, world.now);
+	assert_goes_to(0, bob, 40000);
+	assert_memory_equal(seen_at(0).payload, data, 104);
+}
+
 #ifdef SINGLE_STEP
 static struct receiver found;
 static bool is_found;
@@ -284,6 +297,7 @@ static void a_reader_never_mixes_two_clients(void **state)
 
 int main(void)
 {
+	static unsigned many_allocations = 64;
 	const struct CMUnitTest tests[] = {
 		WITH_A_CALL(no_packet_of_a_call_changes_worker),
 		WITH_A_CALL(entries_end_with_their_allocation),
@@ -295,6 +309,9 @@ int main(void)
 		WITH_A_CALL(no_packet_overtakes_one_that_is_hairpinned),
 		WITH_A_CALL(an_entry_serves_only_the_way_that_made_it),
 		WITH_A_CALL(a_receiver_that_is_changing_gets_packets_by_its_own_worker),
+		cmocka_unit_test_prestate_setup_teardown(
+			a_receiver_with_many_channels_gets_packets_on_the_right_one, open_call,
+			close_call, &many_allocations),
 #ifdef SINGLE_STEP
 		WITH_A_CALL(a_reader_never_mixes_two_clients),
 #endif

@@ -327,14 +327,9 @@ static void test_permission_errors(void **state)
 	for (unsigned i = 0; i < API_PERMISSIONS_MAX; i++)
 		stun_add_xor_address(&desk->builder, STUN_XOR_PEER_ADDRESS, &good);
 	desk_succeed(desk);
-	desk_request(desk, STUN_CREATE_PERMISSION);
-	for (unsigned i = 0; i < API_PERMISSIONS_MAX + 1; i++)
-		stun_add_xor_address(&desk->builder, STUN_XOR_PEER_ADDRESS, &good);
-	desk_refuse(desk, 508);
-	assert_int_equal(turn_core_recent(desk->core, TURN_COUNTER_too_many_peers), 1);
 
-	static const uint32_t bad_channels[] = {0, 0x3FFF0000, 0x50000000, 0x7FFF0000, 0xFFFF0000};
-	for (unsigned i = 0; i < 5; i++) {
+	static const uint32_t bad_channels[] = {0, 0x3FFF0000, 0x80000000, 0xFFFF0000};
+	for (unsigned i = 0; i < 4; i++) {
 		stun_add_u32(desk_request(desk, STUN_CHANNEL_BIND), STUN_CHANNEL_NUMBER,
 			bad_channels[i]);
 		stun_add_xor_address(&desk->builder, STUN_XOR_PEER_ADDRESS, &good);
