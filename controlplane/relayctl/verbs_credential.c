@@ -66,7 +66,7 @@ static int print_for_people(const struct config *config, const struct ice_creden
 		return relayctl_complain("credential: cannot write the output");
 	print_probe(config, credential);
 	printf("\nFrom another machine (Debian package coturn):\n"
-	       "  turnutils_uclient -y -s%s -p %u -u %s -w %s %s\n",
+	       "  turnutils_uclient -y%s -p %u -u %s -w %s %s\n",
 		config->turn.udp ? "" : " -t", ice_server_plain_port(config),
 		SHELL_WORD(credential->name), credential->password,
 		config->address.external_name[0][0] != 0

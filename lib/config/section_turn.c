@@ -228,10 +228,10 @@ static const struct config_key keys[] = {
 	{
 		.name = "channels",
 		CONFIG_CHOICE(turn.channel_last, channel_ranges),
-		.usual = "rfc8656",
+		.usual = "rfc5766",
 		.help = "Channel numbers that clients may bind.\n\n"
-			"Older clients, such as coturn's `turnutils_uclient`, choose higher "
-			"channel numbers and need `rfc5766`.",
+			"`rfc8656` refuses older clients that choose higher numbers, such as "
+			"coturn's `turnutils_uclient`.",
 	},
 	{
 		.name = "max-lifetime",
