@@ -62,8 +62,6 @@ everything)
 	: "${LAB_FRONT_LINES=$(printf '%s\n' 'enabled = yes' 'metrics = 127.0.0.1:9478')}" "${LAB_SERVICES_LINES=enabled = yes}"
 	: "${LAB_FEDERATION_LINES=$(printf '%s\n' 'mode = open' 'trunks = 16')}" "${LAB_ONION_LINES=circuits = 256}"
 	: "${LAB_PUSH_LINES=enabled = yes}"
-	# turnutils_uclient binds channel numbers of RFC 5766.
-	: "${LAB_TURN_LINES=channels = rfc5766}"
 	;;
 carrier)
 	: "${LAB_SECRET:=queen-of-hearts-and-her-tarts}"

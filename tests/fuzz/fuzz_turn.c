@@ -84,7 +84,7 @@ static uint32_t on_install(void *context, enum api_type type, const void *payloa
 			DEMAND(may_be_peer(world, &install->peers[i]));
 	} else if (type == API_CHANNEL_BIND) {
 		const struct api_channel_bind *bind = (void *)pending->payload;
-		DEMAND(bind->channel >= 0x4000 && bind->channel <= 0x4FFF && bind->peer.port != 0);
+		DEMAND(bind->channel >= 0x4000 && bind->channel <= 0x7FFF && bind->peer.port != 0);
 		DEMAND(may_be_peer(world, &bind->peer.address));
 	} else if (type == API_ALLOCATION_INSTALL) {
 		const struct api_allocation_install *install = (void *)pending->payload;

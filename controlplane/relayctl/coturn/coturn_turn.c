@@ -226,8 +226,6 @@ static void take_limits(const struct coturn_file *file, struct draft *out)
 {
 	struct coturn_line *family = coturn_file_last(file, "allocation-default-address-family");
 
-	draft_add(out, 0, "turn", "channels", "Clients of coturn may bind channels up to 0x7FFF.",
-		"rfc5766");
 	if (!take_limit(file, "user-quota", "quota", out))
 		draft_add(out, 0, "turn", "quota", "coturn had no allocation limit per user.", "0");
 	draft_add(out, 0, "turn", "prefix-quota",

@@ -128,7 +128,7 @@ print("a file with a mistake, or none, changes nothing")
 before = traffic.sent
 change(r"^relay-ports = .*", "relay-ports = 60000-60099")
 change(r"^idle = sleep", "idle = poll")
-change(r"^user = bob:the-builder\n", "user = carol:the-singer\nchannels = rfc5766\nmax-lifetime = 900\nquota = 16\n"
+change(r"^user = bob:the-builder\n", "user = carol:the-singer\nchannels = rfc8656\nmax-lifetime = 900\nquota = 16\n"
        "prefix-quota = 300\n[peers]\ndeny = 11.0.1.3\n")
 applied = reload()
 expect("applied", applied, {key: [] for key in (
@@ -142,7 +142,7 @@ fresh, response = allocate(100)
 expect("a new Allocate", response.code, 0)
 expect("its port", 60000 <= fresh.relayed[0][1] <= 60099, True)
 talks(1, fresh)
-expect("a channel that rfc5766 allows", fresh.bind(0x7000, (lab.PEER4, 9)).code, 0)
+expect("a channel that rfc8656 reserves", fresh.bind(0x7000, (lab.PEER4, 9)).code, 400)
 expect("a denied peer", fresh.permit((lab.PEER4B, 9)).code, 403)
 expect("the longest lifetime", fresh.refresh(3600).number(LIFETIME), 900)
 expect("carol's Allocate", allocate(101, user="carol", password="the-singer")[1].code, 0)

@@ -74,7 +74,7 @@ user=$(sed -n 's/^ *user *//p' "$LAB_DIR/served.log")
 password=$(sed -n 's/^ *password *//p' "$LAB_DIR/served.log")
 grep -q "turn:$RELAY4:3478" "$LAB_DIR/served.log" || fail "it does not say how to connect"
 "$LAB_BIN/relayctl" -s "$LAB_DIR/served/control.sock" status | grep -q '^registration  *off' || fail "it serves strangers unasked"
-lab_in client turnutils_uclient -y -s -c -n 20 -m 2 -u "$user" -w "$password" "$RELAY4" >"$LAB_DIR/uclient.log" 2>&1
+lab_in client turnutils_uclient -y -c -n 20 -m 2 -u "$user" -w "$password" "$RELAY4" >"$LAB_DIR/uclient.log" 2>&1
 uclient_report "$LAB_DIR/uclient.log" 40
 pid=$(cat "$LAB_DIR/served.pid")
 # A shell starts what is in the background with SIGINT ignored; SIGTERM takes the same way out.

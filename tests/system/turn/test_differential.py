@@ -36,7 +36,6 @@ INTENDED = [
     (r"allocate unknown token", "error 404>error 508", "RFC 8656 7.2 item 5 says 508"),
     (r"create permission private|channel bind private", "success>error 403",
      "every special-purpose range is denied unless the operator allows it"),
-    (r"channel bind 0x5000", "success>error 400", "RFC 8656 12: 0x4000-0x4FFF; turnserver follows RFC 5766"),
     (r"unknown method", "error 401>silence", "RFC 8489 6.3: a method that is not supported is dropped"),
     (r"allocate twice", "+MESSAGE-INTEGRITY", "RFC 8489 9.2.4: errors of authenticated requests are signed"),
     (r"refresh after end|create permission without allocation|channel bind without allocation", r".*",

@@ -44,7 +44,7 @@ static void test_minimal_file_gets_documented_defaults(void **state)
 	assert_int_equal(c->address.relay_first, 49152);
 	assert_int_equal(c->address.relay_last, 65535);
 	assert_string_equal(c->turn.realm, "relay");
-	assert_int_equal(c->turn.channel_last, 0x4FFF);
+	assert_int_equal(c->turn.channel_last, 0x7FFF);
 	assert_int_equal(c->turn.max_lifetime, 3600);
 	assert_int_equal(c->turn.quota, CONFIG_QUOTA_AUTO);
 	assert_int_equal(c->turn.prefix_quota, 2048);
@@ -155,7 +155,7 @@ static void test_every_key_arrives(void **state)
 		      "secret = second\n"
 		      "user = alice:pass:word\n"
 		      "user = böb:x\n"
-		      "channels = rfc5766\n"
+		      "channels = rfc8656\n"
 		      "max-lifetime = 600\n"
 		      "quota = 0\n"
 		      "prefix-quota = 1000000\n"
@@ -297,7 +297,7 @@ static void test_every_key_arrives(void **state)
 	assert_string_equal(c->turn.users[0].name, "alice");
 	assert_string_equal(c->turn.users[0].password, "pass:word");
 	assert_string_equal(c->turn.users[1].name, "böb");
-	assert_int_equal(c->turn.channel_last, 0x7FFF);
+	assert_int_equal(c->turn.channel_last, 0x4FFF);
 	assert_int_equal(c->turn.max_lifetime, 600);
 	assert_int_equal(c->turn.quota, 0);
 	assert_int_equal(c->turn.prefix_quota, 1000000);

@@ -355,7 +355,7 @@ static void test_permission_errors(void **state)
 static void test_channels_of_rfc5766(void **state)
 {
 	(void)state;
-	struct desk *desk = desk_open(OPEN "channels = rfc5766\n");
+	struct desk *desk = desk_open(OPEN);
 	struct net_endpoint peer = desk_endpoint("8.8.8.8", 1);
 	desk_have_allocation(desk);
 	for (uint32_t channel = 0x4000; channel <= 0x8000; channel += 0x1000) {

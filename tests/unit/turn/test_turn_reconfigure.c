@@ -238,11 +238,11 @@ static void test_peer_rules(void **state)
 static void test_channels(void **state)
 {
 	(void)state;
-	struct desk *desk = desk_open(OPEN "channels = rfc5766\n");
+	struct desk *desk = desk_open(OPEN);
 	desk_have_allocation(desk);
 	bind_channel(desk, 0x7000, "8.8.8.8", 1);
 	desk_succeed(desk);
-	desk_reconfigure(desk, OPEN);
+	desk_reconfigure(desk, OPEN "channels = rfc8656\n");
 	bind_channel(desk, 0x7000, "8.8.8.8", 1);
 	desk_refuse(desk, 400);
 	desk_close(desk);
