@@ -82,6 +82,13 @@ static __always_inline bool port_listens(const struct steer_settings *settings, 
 	       (__u32)port - settings->stun_first < settings->stun_count;
 }
 
+static __always_inline bool is_on_loopback(const struct bpf_sk_lookup *context)
+{
+	if (context->family == 2)
+		return bpf_ntohl(context->local_ip4) >> 24 == 127;
+	return context->local_ip6[0] == 0;
+}
+
 // Tells if a lookup for a relayed port goes on to the sockets of other programs.
 static __always_inline bool is_for_host(
 	const struct bpf_sk_lookup *context, const struct steer_settings *settings, __u32 address)
@@ -94,6 +101,9 @@ static __always_inline bool is_for_host(
 	__u32 first;
 
 	if (is_local && port_listens(settings, remote_port)) // to a client on this machine
+		return true;
+	// With [address] loopback, programs go on talking to each other there, on any port.
+	if (is_on_loopback(context) && !port_allocated(address, (__u16)port))
 		return true;
 	if (!until || settings->unallocated == STEER_UNALLOCATED_DROP)
 		return false;

@@ -208,6 +208,7 @@ static void check_external(const struct config *config, struct warnings *warning
 		if (config->address.external[i].family != NET_UNSPECIFIED ||
 			config->address.external_name[i][0] != 0 ||
 			special_range_loopback(&config->address.listen[i]) ||
+			config_role_of(config, i) == CONFIG_ROLE_UNLISTED ||
 			!special_range_denied(&config->address.listen[i], &name))
 			continue;
 		const enum config_role role = config_role_of(config, i);
@@ -281,7 +282,8 @@ static void check_sockets(
 		if (is_served(config, socket->port) && (!served || socket->port < served))
 			served = socket->port;
 		if (socket->port >= config->address.relay_first &&
-			socket->port <= config->address.relay_last) {
+			socket->port <= config->address.relay_last &&
+			!special_range_loopback(&socket->address)) {
 			relayed_count++;
 			if (!relayed || socket->port < relayed)
 				relayed = socket->port;

@@ -45,6 +45,8 @@ static void take_addresses(struct node_addresses *out, const struct config *conf
 		out->listen[i] = config->address.listen[i];
 		if (!config_is_native(config, i))
 			out->turn_only |= (uint16_t)(1u << i);
+		if (config_role_of(config, i) == CONFIG_ROLE_UNLISTED)
+			out->unlisted |= (uint16_t)(1u << i);
 	}
 	own_addresses_index(out);
 	out->port = config->address.port;

@@ -5,6 +5,7 @@
 #include "dataplane/port/kernel_socket.h"
 #include "dataplane/port/lasting.h"
 #include "lib/host/sink_owner.h"
+#include "lib/net/special_ranges.h"
 
 #include <linux/filter.h>
 #include <netinet/in.h>
@@ -52,7 +53,8 @@ int sink_sockets_open(const struct steer_config *config)
 	covered_last = config->relay_last;
 	for (unsigned i = 0; i < config->address_count; i++)
 		for (unsigned port = 1; result == 0 && port <= UINT16_MAX; port++)
-			if (is_served(config, port))
+			if (is_served(config, port) &&
+				!special_range_loopback(&config->addresses[i]))
 				result = open_one(&config->addresses[i], (uint16_t)port);
 	return result;
 }

@@ -22,12 +22,24 @@ enum {
 	STUN_CLASS_MASK = 0x0110,
 };
 
+// At an unlisted address, only programs on this machine get an answer.
+static void add_request(struct pass *pass, struct pass_list *list, unsigned at)
+{
+	const struct node_addresses *addresses = pass->burst.worker->addresses;
+	const struct headers *h = &pass->burst.headers[at];
+	if (addresses->unlisted >> pass->own[at] & 1 &&
+		own_address_find(addresses, h->family, h->source) == OWN_ADDRESS_NONE)
+		pass_drop(pass, at, DROP_not_ours);
+	else
+		pass_list_add(list, at);
+}
+
 static void classify_stun(struct pass *pass, unsigned at, const uint8_t *payload)
 {
 	unsigned type = (unsigned)payload[0] << 8 | payload[1];
 	switch (type & STUN_CLASS_MASK) {
 	case 0x0000:
-		pass_list_add(type == STUN_BINDING ? &pass->binding : &pass->punt, at);
+		add_request(pass, type == STUN_BINDING ? &pass->binding : &pass->punt, at);
 		return;
 	case 0x0010:
 		if (type == (STUN_SEND | 0x0010)) {
@@ -90,7 +102,7 @@ static __attribute__((noinline)) void classify_stun_port(struct pass *pass, unsi
 	if (payload[0] > FIRST_BYTE_STUN_LAST)
 		pass_drop(pass, at, DROP_first_byte_unknown);
 	else if (((unsigned)payload[0] << 8 | payload[1]) == STUN_BINDING)
-		pass_list_add(&pass->binding, at);
+		add_request(pass, &pass->binding, at);
 	else
 		pass_drop(pass, at, DROP_stun_unexpected);
 }

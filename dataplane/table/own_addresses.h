@@ -23,6 +23,7 @@ struct node_addresses {
 	uint16_t shared_count;         // the last ones are a site's: home addresses and entrances
 	uint16_t entrance_count;       // the very last ones
 	uint16_t turn_only;            // bit i: listen[i] serves no native protocol and no trunks
+	uint16_t unlisted;             // bit i: listen[i] serves no client on the network
 	uint16_t port, alternate_port; // host order
 	uint16_t stun_ports;           // how many: lib/wire/stun_ports.h
 	uint16_t relay_first, relay_last;
@@ -160,13 +161,15 @@ static inline unsigned own_address_find_named(
 }
 
 // The RFC 5780 alternate of a listen address: the next other one of its family. A site's addresses
-// have none and are none, because a request to one may reach another machine.
+// have none and are none, because a request to one may reach another machine. The same holds for
+// unlisted addresses.
 static inline unsigned own_address_other(const struct node_addresses *addresses, unsigned index)
 {
 	const unsigned count = addresses->listen_count - addresses->shared_count;
 	for (unsigned i = 1; index < count && i < count; i++) {
 		unsigned other = (index + i) % count;
-		if (addresses->listen[other].family == addresses->listen[index].family)
+		if (addresses->listen[other].family == addresses->listen[index].family &&
+			!(addresses->unlisted & (1u << index | 1u << other)))
 			return other;
 	}
 	return OWN_ADDRESS_NONE;

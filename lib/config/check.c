@@ -96,6 +96,7 @@ static void check_address(struct config_parser *parser)
 		config->address.alternate_port);
 	check_stun_ports(parser);
 	config_check_roles(parser);
+	config_add_unlisted(parser);
 	config_check_external(parser);
 }
 
@@ -133,8 +134,8 @@ static void check_turn(struct config_parser *parser)
 		config->turn.default_family != CONFIG_FAMILY_OF_CLIENT &&
 		config_default_family(config) != config->turn.default_family)
 		config_fail_key(parser, CONFIG_KEY(turn.default_family),
-			"ipv%d, but no listen address is of that family; expected auto, or a "
-			"listen address of that family",
+			"ipv%d, but no listen address is of that family, or no relay address; "
+			"expected auto, or such an address of that family",
 			config->turn.default_family);
 	if (config->turn.realm[0] == 0)
 		memcpy(config->turn.realm, config->node.name, sizeof(config->node.name));

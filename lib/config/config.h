@@ -56,8 +56,9 @@ enum {
 	CONFIG_ALTERNATE_PORT = 3479, // is served for RFC 5780 only; any other one always
 };
 
-// What a listen address is for. docs/operators/sites.md explains the last two.
-enum config_role { CONFIG_ROLE_OWN, CONFIG_ROLE_HOME, CONFIG_ROLE_ENTRANCE };
+// What a listen address is for. docs/operators/sites.md explains homes and entrances. An unlisted
+// address comes from [address] relay or loopback, and serves no client on the network.
+enum config_role { CONFIG_ROLE_OWN, CONFIG_ROLE_HOME, CONFIG_ROLE_ENTRANCE, CONFIG_ROLE_UNLISTED };
 
 enum config_transport { CONFIG_BY_UDP = 1, CONFIG_BY_TCP = 2, CONFIG_BY_TLS = 4 };
 
@@ -224,11 +225,14 @@ struct config {
 		enum config_switch channel_cache; // auto: on cards whose driver has XDP and copies
 	} dataplane;
 	struct {
-		// No duplicates. This machine's own come first (at least one), then the site's home
-		// addresses, then its entrances.
+		// No duplicates. This machine's own come first (at least one, the unlisted ones
+		// last), then the site's home addresses, then its entrances.
 		struct net_address listen[CONFIG_LISTEN_MAX];
-		unsigned home_count, entrance_count;
-		unsigned listen_count;   // all three kinds
+		unsigned home_count, entrance_count, unlisted_count;
+		unsigned listen_count; // all kinds
+		struct net_address relay[CONFIG_LISTEN_MAX];
+		unsigned relay_count;    // 0: each listed address of this machine relays
+		unsigned loopback;       // 0 or 1
 		unsigned entrance_delay; // seconds
 		struct config_machines machines;
 		// What the world sees instead of listen[i], behind 1:1 NAT; the same family, or
@@ -466,10 +470,18 @@ static inline unsigned config_own_count(const struct config *config)
 static inline enum config_role config_role_of(const struct config *config, unsigned listen)
 {
 	const unsigned own = config_own_count(config);
-	return listen < own                                ? CONFIG_ROLE_OWN
-	       : listen < own + config->address.home_count ? CONFIG_ROLE_HOME
-							   : CONFIG_ROLE_ENTRANCE;
+	return listen < own - config->address.unlisted_count ? CONFIG_ROLE_OWN
+	       : listen < own                                ? CONFIG_ROLE_UNLISTED
+	       : listen < own + config->address.home_count   ? CONFIG_ROLE_HOME
+							     : CONFIG_ROLE_ENTRANCE;
 }
+
+// Tells if new allocations may get their relayed address on a listen address.
+bool config_relays_from(const struct config *config, unsigned listen);
+// Returns the key of [address] from which a listen address comes.
+const char *config_key_of_address(const struct config *config, unsigned listen);
+// Tells if a listen address is there only because of [address] loopback.
+bool config_is_for_programs(const struct config *config, unsigned listen);
 
 // Tells if a listen address serves the native protocol and the mesh.
 static inline bool config_is_native(const struct config *config, unsigned listen)
@@ -479,7 +491,7 @@ static inline bool config_is_native(const struct config *config, unsigned listen
 }
 
 // The family of a relayed address for clients that name none: the configured one, by default IPv4;
-// the other one while the relay listens on no address of it. CONFIG_FAMILY_OF_CLIENT counts as the
+// the other one while the relay relays from no address of it. CONFIG_FAMILY_OF_CLIENT counts as the
 // default here.
 enum net_family config_default_family(const struct config *config);
 

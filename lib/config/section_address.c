@@ -248,7 +248,8 @@ static int listen_of(struct config_parser *parser, const struct config_external 
 		const struct net_address *listen = &config->address.listen[i];
 		if (entry->listen.family != NET_UNSPECIFIED
 				? !net_address_equal(listen, &entry->listen)
-				: listen->family != family_of(config, entry))
+				: listen->family != family_of(config, entry) ||
+					  config_is_for_programs(config, i))
 			continue;
 		if (found >= 0) {
 			config_fail_line(parser, entry->line, CONFIG_KEY(address.external),
@@ -339,18 +340,23 @@ static void print_listen(const struct config *config, unsigned item, struct conf
 	char text[NET_ADDRESS_TEXT_SIZE];
 	const enum config_role role = config_role_of(config, item);
 
-	config_print(out, "%s%s%s", out->address(&config->address.listen[item], text),
-		role != CONFIG_ROLE_OWN ? " " : "", role_words[role]);
+	if (role != CONFIG_ROLE_UNLISTED)
+		config_print(out, "%s%s%s", out->address(&config->address.listen[item], text),
+			role != CONFIG_ROLE_OWN ? " " : "", role_words[role]);
 }
 
 // Without roles the digest is that of released dataplanes, which know none.
 static void walk_listen(const struct config *config, struct config_feed *feed)
 {
 	const unsigned roles[] = {config->address.home_count, config->address.entrance_count};
-	const unsigned count =
-		config_feed_count(feed, config->address.listen_count, CONFIG_LISTEN_MAX);
+	struct net_address listed[CONFIG_LISTEN_MAX];
+	unsigned count = 0;
 
-	config_feed_bytes(feed, config->address.listen, count * sizeof(struct net_address));
+	for (unsigned i = 0; i < config->address.listen_count && i < CONFIG_LISTEN_MAX; i++)
+		if (config_role_of(config, i) != CONFIG_ROLE_UNLISTED)
+			listed[count++] = config->address.listen[i];
+	config_feed_count(feed, count, CONFIG_LISTEN_MAX);
+	config_feed_bytes(feed, listed, count * sizeof(struct net_address));
 	if (roles[0] || roles[1])
 		config_feed_bytes(feed, roles, sizeof(roles));
 }
@@ -385,9 +391,9 @@ static void print_relay_ports(
 	config_print(out, "%u-%u", config->address.relay_first, config->address.relay_last);
 }
 
-static void parse_machine(struct config_parser *parser, const char *value)
+static void parse_addresses(struct config_parser *parser, const char *value,
+	struct net_address *list, unsigned *count, unsigned most)
 {
-	struct config_machines *machines = &parser->config->address.machines;
 	struct net_address address;
 	char word[WORD_SIZE];
 
@@ -398,12 +404,32 @@ static void parse_machine(struct config_parser *parser, const char *value)
 				word);
 			return;
 		}
-		if (machines->count == CONFIG_MACHINES_MAX) {
-			config_fail(parser, "too many; expected at most %d", CONFIG_MACHINES_MAX);
+		if (*count == most) {
+			config_fail(parser, "too many; expected at most %u", most);
 			return;
 		}
-		machines->list[machines->count++] = address;
+		list[(*count)++] = address;
 	}
+}
+
+static void parse_relay(struct config_parser *parser, const char *value)
+{
+	parse_addresses(parser, value, parser->config->address.relay,
+		&parser->config->address.relay_count, CONFIG_LISTEN_MAX);
+}
+
+static void print_relay(const struct config *config, unsigned item, struct config_printer *out)
+{
+	char text[NET_ADDRESS_TEXT_SIZE];
+
+	config_print(out, "%s", out->address(&config->address.relay[item], text));
+}
+
+static void parse_machine(struct config_parser *parser, const char *value)
+{
+	struct config_machines *machines = &parser->config->address.machines;
+
+	parse_addresses(parser, value, machines->list, &machines->count, CONFIG_MACHINES_MAX);
 }
 
 static void print_machine(const struct config *config, unsigned item, struct config_printer *out)
@@ -420,7 +446,7 @@ static const struct config_key keys[] = {
 		.name = "listen",
 		.type = CONFIG_TYPE_OWN,
 		.value = {offsetof(struct config, address.listen),
-			CONFIG_SIZE_OF(address.listen) + 2 * sizeof(unsigned)}, // with the roles
+			CONFIG_SIZE_OF(address.listen) + 3 * sizeof(unsigned)}, // with the roles
 		.count = CONFIG_PART(address.listen_count),
 		.most = CONFIG_LISTEN_MAX,
 		.walk = walk_listen,
@@ -441,6 +467,35 @@ static const struct config_key keys[] = {
 			   "`home` after an address marks it as shared. A marked address needs a "
 			   "second `listen` address of its family without such a word. Marked "
 			   "addresses do not count for RFC 5780.",
+	},
+	{
+		.name = "relay",
+		CONFIG_LIST(address.relay, address.relay_count),
+		.repeatable = true,
+		.restart = CONFIG_RESTART_BOTH,
+		.parse = parse_relay,
+		.print = print_relay,
+		.without = "those of `listen`",
+		.values = "unicast address",
+		.example = "192.168.1.1",
+		.help = "An address of this machine that peers see, such as the inner one of a "
+			"relay in a DMZ.\n\n"
+			"With `relay` lines, allocations get only these addresses, so a family "
+			"without one is refused.",
+		.details = "If `listen` lacks the address, it serves no client on the network. "
+			   "Behind 1:1 NAT, add `external = PUBLIC/ADDRESS`. The native protocol "
+			   "uses `listen` alone.",
+	},
+	{
+		.name = "loopback",
+		CONFIG_CHOICE(address.loopback, config_yes_no),
+		.usual = "no",
+		.restart = CONFIG_RESTART_BOTH,
+		.help = "Whether programs on this machine also reach STUN and TURN by UDP at "
+			"127.0.0.1 and ::1.",
+		.details = "The relay serves the loopback address of each family in `listen`. "
+			   "Relayed addresses are never on it. For TCP and TLS, use `[front] "
+			   "listen`.",
 	},
 	{
 		.name = "external",

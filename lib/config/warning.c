@@ -156,6 +156,8 @@ static void judge_peers(const struct config *config, struct search *search)
 	memcpy(denied, config->peers.deny, config->peers.deny_count * sizeof(*denied));
 	const unsigned count = net_ranges_merge(denied, config->peers.deny_count);
 	for (unsigned i = 0; i < config->address.listen_count; i++) {
+		if (config_is_for_programs(config, i))
+			continue;
 		judge_own(&config->address.listen[i], denied, count, search);
 		if (config->address.external_name[i][0] == 0)
 			judge_own(&config->address.external[i], denied, count, search);

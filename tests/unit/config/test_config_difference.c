@@ -53,6 +53,8 @@ static const struct change {
 	{"address", "external", NULL, "203.0.113.9", 0},
 	{"address", "port", "3000", "3001", CONFIG_RESTART_DATAPLANE | CONFIG_RESTART_CONTROLPLANE},
 	{"address", "entrance-delay", "3", "4", 0},
+	{"address", "relay", "192.0.2.11", "192.0.2.12", CONFIG_RESTART_BOTH},
+	{"address", "loopback", "no", "yes", CONFIG_RESTART_BOTH},
 	{"address", "machine", "192.0.2.11", "192.0.2.12", 0},
 	{"address", "stun-ports", "3", "4", CONFIG_RESTART_DATAPLANE | CONFIG_RESTART_CONTROLPLANE},
 	{"address", "alternate-port", "3000", "3001",
