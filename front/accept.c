@@ -67,7 +67,8 @@ static struct net_endpoint endpoint_at(const struct front_settings *settings, un
 	const unsigned listen = place / FRONT_PORTS_MAX, port = place % FRONT_PORTS_MAX;
 	if (place >= LISTENERS_OF_PORTS && place - LISTENERS_OF_PORTS < settings->extra_count)
 		return settings->extra[place - LISTENERS_OF_PORTS];
-	if (listen >= settings->listen_count || port >= settings->port_count)
+	if (listen >= settings->listen_count || port >= settings->port_count ||
+		settings->listen[listen].family == NET_UNSPECIFIED)
 		return (struct net_endpoint){0};
 	return (struct net_endpoint){
 		.address = settings->listen[listen], .port = settings->ports[port]};

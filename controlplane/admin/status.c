@@ -158,9 +158,10 @@ static void fill_configured(const struct status_sources *sources, struct admin_s
 	}
 	status->relay_first = config->address.relay_first;
 	status->relay_last = config->address.relay_last;
-	status->listen_count = config->address.listen_count;
-	for (unsigned i = 0; i < status->listen_count; i++)
-		status->listen[i] = config->address.listen[i];
+	status->listen_count = 0;
+	for (unsigned i = 0; i < config->address.listen_count; i++)
+		if (config_role_of(config, i) != CONFIG_ROLE_UNLISTED)
+			status->listen[status->listen_count++] = config->address.listen[i];
 	status->state = ADMIN_STATE_UNREACHABLE;
 	status->drain_left_ms = ADMIN_NO_DEADLINE;
 }

@@ -134,6 +134,9 @@ static void tell(struct front_process *front)
 			      (int)CONFIG_CERTIFICATES_MAX == (int)FRONT_CERTIFICATES_MAX,
 		"each has room");
 	memcpy(settings.listen, config->address.listen, sizeof(settings.listen));
+	for (unsigned i = 0; i < settings.listen_count; i++)
+		if (config_role_of(config, i) == CONFIG_ROLE_UNLISTED)
+			settings.listen[i] = (struct net_address){0};
 	memcpy(settings.extra, config->front.listen, sizeof(settings.extra));
 	memcpy(settings.proxies, config->front.proxies, sizeof(settings.proxies));
 	while (settings.port_count < FRONT_PORTS_MAX && config->front.ports[settings.port_count]) {

@@ -33,6 +33,8 @@ static int fill(
 		gnutls_x509_crt_set_key(certificate, key) != 0)
 		return -EIO;
 	for (unsigned i = 0; i < config->address.listen_count; i++) {
+		if (config_role_of(config, i) == CONFIG_ROLE_UNLISTED)
+			continue;
 		const struct net_address *external = &config->address.external[i];
 		const struct net_address *told =
 			external->family ? external : &config->address.listen[i];

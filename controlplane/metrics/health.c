@@ -41,6 +41,7 @@ static bool relays_to_itself(const struct config *config, unsigned family)
 	for (unsigned i = 0; i < config->peers.deny_count; i++)
 		for (unsigned a = 0; a < config_own_count(config); a++)
 			if (config->address.listen[a].family == family &&
+				config_relays_from(config, a) &&
 				(net_range_contains(
 					 &config->peers.deny[i], &config->address.listen[a]) ||
 					(config->address.external_name[a][0] == 0 &&
@@ -55,7 +56,9 @@ static void plan_probe(const struct service_context *context, const struct servi
 {
 	const struct config *config = context->config;
 	unsigned i = 0;
-	while (i < config_own_count(config) && health->unprobed[i])
+	// The probe expects its relayed addresses on the address that it calls.
+	while (i < config_own_count(config) &&
+		(health->unprobed[i] || !config_relays_from(config, i)))
 		i++;
 	if (i == config_own_count(config))
 		return;

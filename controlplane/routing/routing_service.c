@@ -265,16 +265,30 @@ static void warn_of_dataplane(const struct routing *routing, struct warnings *wa
 			routing->context->config->dataplane.routes);
 }
 
+// Returns why the machine's addresses can carry no call, or nullptr.
+static const char *find_lack(const struct routing *routing)
+{
+	const struct config *config = routing->context->config;
+	bool listens = false, relays = false;
+	for (unsigned i = 0; i < config_own_count(config); i++) {
+		if (routing->listen_missing[i])
+			continue;
+		listens |= config_role_of(config, i) == CONFIG_ROLE_OWN;
+		relays |= config_relays_from(config, i);
+	}
+	return !listens  ? "no listen address is on this machine"
+	       : !relays ? "no address of [address] relay is on this machine"
+			 : nullptr;
+}
+
 static void health(const void *self, struct service_health *out)
 {
 	const struct routing *routing = self;
-	bool any_there = false;
-	for (unsigned i = 0; i < config_own_count(routing->context->config); i++) {
-		any_there |= !routing->listen_missing[i];
+	const char *lack = find_lack(routing);
+	for (unsigned i = 0; i < config_own_count(routing->context->config); i++)
 		out->unprobed[i] |= routing->listen_missing[i];
-	}
-	if (!any_there)
-		out->calls = "no listen address is on this machine";
+	if (lack != nullptr)
+		out->calls = lack;
 }
 
 static void warn(const void *self, struct warnings *warnings)
@@ -283,9 +297,6 @@ static void warn(const void *self, struct warnings *warnings)
 	const struct config *config = routing->context->config;
 	// A standby lacks the home address, and the site service reports on entrances.
 	const unsigned count = config_own_count(config);
-	bool any_there = false;
-	for (unsigned i = 0; i < count; i++)
-		any_there |= !routing->listen_missing[i];
 	if (dataplane_link_up(routing->context->link))
 		warn_of_dataplane(routing, warnings);
 	for (unsigned i = 0; routing->addresses_known && i < count; i++) {
@@ -293,10 +304,11 @@ static void warn(const void *self, struct warnings *warnings)
 		if (!routing->listen_missing[i])
 			continue;
 		net_address_format(&config->address.listen[i], text);
-		status_warn_priority(warnings, any_there ? LOG_WARNING : LOG_CRIT,
-			"[address] listen %s is on no interface of this host: add it (ip address "
+		// told: an address of the configuration
+		status_warn_priority(warnings, find_lack(routing) ? LOG_CRIT : LOG_WARNING,
+			"[address] %s %s is on no interface of this host: add it (ip address "
 			"add) or correct the configuration",
-			text);
+			config_key_of_address(config, i), text);
 	}
 	routes_warn(routes_mirror_of(routing->routes), config->address.listen,
 		config->address.listen_count, warnings);

@@ -140,7 +140,8 @@ static void send_site(struct services_control *control)
 			external->family ? external : &config->address.listen[i];
 		const enum config_role role = config_role_of(config, i);
 		struct net_address *list = role == CONFIG_ROLE_OWN ? site.own : site.entrances;
-		if (role != CONFIG_ROLE_HOME && !config->address.external_name[i][0])
+		if (role != CONFIG_ROLE_HOME && role != CONFIG_ROLE_UNLISTED &&
+			!config->address.external_name[i][0])
 			list[seen->family == NET_IPV6] = *seen;
 	}
 	if (!send_message(control, &site, sizeof(site)))

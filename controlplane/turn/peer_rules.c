@@ -98,11 +98,13 @@ static bool in_list(const struct net_address *list, size_t count, const struct n
 	return false;
 }
 
-// A listen address, or an external one.
+// A listen address, or an external one. That of [address] loopback has no relayed ports.
 static bool is_ours(const struct config *config, const struct net_address *address)
 {
-	return in_list(config->address.listen, config->address.listen_count, address) ||
-	       in_list(config->address.external, config->address.listen_count, address);
+	for (unsigned i = 0; i < config->address.listen_count; i++)
+		if (net_address_equal(&config->address.listen[i], address))
+			return !config_is_for_programs(config, i);
+	return in_list(config->address.external, config->address.listen_count, address);
 }
 
 bool peer_rules_reach_host(const struct peer_rules *rules, const struct net_address *peer)

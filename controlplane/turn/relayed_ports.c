@@ -13,10 +13,16 @@ enum { BUSY_DRAWS_MAX = 256 };
 static const uint8_t slot_family[2] = {NET_IPV4, NET_IPV6};
 const uint8_t turn_slot_stun_family[2] = {STUN_FAMILY_IPV4, STUN_FAMILY_IPV6};
 
+static bool pool_serves(const struct turn_core *core, unsigned pool, unsigned slot)
+{
+	return core->pools[pool].address.family == slot_family[slot] &&
+	       config_relays_from(core->config, pool);
+}
+
 bool turn_family_configured(const struct turn_core *core, unsigned slot)
 {
 	for (unsigned i = 0; i < core->pool_count; i++) {
-		if (core->pools[i].address.family == slot_family[slot])
+		if (pool_serves(core, i, slot))
 			return true;
 	}
 	return false;
@@ -84,7 +90,7 @@ static unsigned list_pools(const struct turn_core *core, const struct turn_reque
 	for (unsigned pass = 0; pass < 2; pass++) {
 		for (unsigned i = 0; i < core->pool_count; i++) {
 			const struct net_address *address = &core->pools[i].address;
-			if (address->family == slot_family[slot] &&
+			if (pool_serves(core, i, slot) &&
 				net_address_equal(address, &request->server.address) == (pass == 0))
 				pools[count++] = (uint8_t)i;
 		}

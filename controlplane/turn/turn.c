@@ -504,6 +504,8 @@ void turn_core_usage(const struct turn_core *core, struct turn_usage *out)
 			  core->prefix_quota.counts.count};
 	for (unsigned i = 0; i < core->pool_count; i++) {
 		const struct relay_pool *pool = &core->pools[i];
+		if (!config_relays_from(core->config, i))
+			continue;
 		unsigned slot = pool->address.family == NET_IPV4 ? 0 : 1;
 		const struct busy_ports *busy = core->output.busy_ports;
 		const uint32_t available = busy != NULL ? relay_pool_available(pool, &busy->used)

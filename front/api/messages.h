@@ -41,7 +41,7 @@ struct front_settings {
 	// After an upgrade, the old relay-front keeps serving its open connections for at most this
 	// many seconds.
 	uint16_t linger;
-	struct net_address listen[FRONT_LISTEN_MAX];
+	struct net_address listen[FRONT_LISTEN_MAX]; // NET_UNSPECIFIED: not for the front
 	// 1 if clients must use TLS 1.3.
 	uint32_t tls13_only;
 	uint16_t extra_count, proxy_count;

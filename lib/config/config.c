@@ -257,7 +257,7 @@ enum net_family config_default_family(const struct config *config)
 		config->turn.default_family == NET_IPV6 ? NET_IPV6 : NET_IPV4;
 
 	for (unsigned i = 0; i < config->address.listen_count; i++)
-		if (config->address.listen[i].family == wanted)
+		if (config->address.listen[i].family == wanted && config_relays_from(config, i))
 			return wanted;
 	return wanted == NET_IPV4 ? NET_IPV6 : NET_IPV4;
 }

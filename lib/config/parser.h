@@ -73,6 +73,8 @@ void config_read_text(struct config_parser *parser, const char *text, size_t len
 
 // Sorts the listen addresses by their roles, and counts each role.
 void config_check_roles(struct config_parser *parser);
+// Adds the addresses of [address] relay and loopback to the sorted listen addresses.
+void config_add_unlisted(struct config_parser *parser);
 // Gives the "external =" lines to the listen addresses they belong to, and judges all of them.
 void config_check_external(struct config_parser *parser);
 
