@@ -234,6 +234,8 @@ void relayctl_setup_fit(struct setup *setup)
 		census.all > 0 && census.here == census.all && wish->interface_count == 0 &&
 		setup->options->external_count == 0 && (names_none || setup->same_addresses);
 	renew_dataplane(setup, census.all > 0 && census.here == 0);
+	if (census.all > 0 && census.here == 0 && setup->named.relay_count == 0)
+		draft_remove(&setup->kept, "address", "relay"); // of the other machine
 	if (!keeps_addresses) {
 		renew_addresses(&setup->kept);
 		return;
