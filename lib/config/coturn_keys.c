@@ -11,7 +11,7 @@ static const struct {
 	const char *ours, *reason;
 } rows[] = {
 	{"listening-ip", "[address] listen", NULL},
-	{"relay-ip", "[address] listen", NULL},
+	{"relay-ip", "[address] relay", NULL},
 	{"external-ip", "[address] external", NULL},
 	{"listening-port", "[address] port", NULL},
 	{"alt-listening-port aux-server", "[address] alternate-port", NULL},

@@ -126,7 +126,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (coturn_file_read(text, &file) == 0) {
 		if (rows < rows_end)
 			read_database(&file, &warnings);
-		coturn_import_addresses(&file, &(struct machine){0}, &addresses);
+		coturn_import_addresses(&file, &(struct machine){0}, &addresses, &draft);
 		coturn_import_ports(&file, &addresses, &draft, &warnings);
 		coturn_import_turn(&file, &draft, &warnings);
 		coturn_import_peers(&file, &addresses, &draft, &warnings);

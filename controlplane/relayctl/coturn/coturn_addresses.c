@@ -51,11 +51,43 @@ static void take_listening(const struct coturn_file *file, struct coturn_address
 		"all addresses instead");
 }
 
-// Adds an address that coturn relays from. The relay listens on each of those, too.
-static int add_relaying(
+// Returns the place of an address among those of relay-ip, or -1.
+static int relay_place_of(const struct coturn_addresses *out, const struct net_address *address)
+{
+	for (unsigned i = 0; i < out->relay_count; i++)
+		if (net_address_equal(&out->relay[i], address))
+			return (int)i;
+	return -1;
+}
+
+bool coturn_is_relay_only(
+	const struct coturn_addresses *addresses, const struct net_address *address)
+{
+	const int place = relay_place_of(addresses, address);
+	return place >= 0 && addresses->relay_only[place];
+}
+
+static bool is_known(const struct coturn_addresses *out, const struct net_address *address)
+{
+	return place_of(out, address) >= 0 || out->any[address->family == NET_IPV6];
+}
+
+static void add_relaying(
 	struct coturn_addresses *out, struct coturn_line *line, const struct net_address *at)
 {
-	if (place_of(out, at) >= 0 || out->any[at->family == NET_IPV6])
+	const bool relay_only = !is_known(out, at);
+
+	if (relay_place_of(out, at) >= 0 || add(out, line, at) < 0)
+		return;
+	out->relay_only[out->relay_count] = relay_only;
+	out->relay[out->relay_count++] = *at;
+}
+
+// Adds the private address of external-ip=PUBLIC/PRIVATE.
+static int add_paired(
+	struct coturn_addresses *out, struct coturn_line *line, const struct net_address *at)
+{
+	if (is_known(out, at))
 		return add(out, line, at);
 	coturn_line_refuse(line, "the relay would serve clients at this address too, but no "
 				 "listening-ip line lists the address");
@@ -71,10 +103,13 @@ static void take_relaying(const struct coturn_file *file, struct coturn_addresse
 		else if (special_range_loopback(&address))
 			coturn_line_refuse(line, "the relay cannot relay from a loopback address");
 		else if (is_any(&address))
-			line->left_out =
-				"the relay always uses its listen addresses as relayed addresses";
+			line->left_out = "the relay takes no wildcard for its relayed addresses";
 		else
 			add_relaying(out, line, &address);
+	for (struct coturn_line *line = NULL;
+		out->relay_count > 0 && (line = coturn_file_next(file, "relay-ip", line));)
+		if (line->left_out != NULL && !line->restricts)
+			coturn_line_lose(line, "add the IP address to [address] relay");
 }
 
 // Takes "PUBLIC" or "PUBLIC/PRIVATE". PUBLIC may be a host name. coturn follows the first PUBLIC
@@ -98,9 +133,15 @@ static void take_external(struct coturn_line *line, struct coturn_addresses *out
 	}
 	out->alternate_ports &= paired;
 	if (paired)
-		place = add_relaying(out, line, &inside);
+		place = add_paired(out, line, &inside);
+	else if (out->relay_count > 0 && place_of(out, &outside) >= 0 &&
+		 relay_place_of(out, &outside) < 0)
+		coturn_line_lose(line, "a listen address cannot stand for another relayed address");
 	if (paired ? place < 0 : place_of(out, &outside) >= 0)
 		return;
+	for (unsigned i = 0; place < 0 && i < out->relay_count; i++)
+		if (out->relay[i].family == outside.family)
+			place = place_of(out, &out->relay[i]);
 	for (unsigned i = 0; place < 0 && i < out->count; i++)
 		if (out->listen[i].family == outside.family)
 			place = (int)i;
@@ -122,7 +163,56 @@ static void take_own(const struct machine *machine, struct coturn_addresses *out
 			out->own[out->own_count++] = machine->addresses[i].address;
 }
 
-void coturn_import_addresses(
+// If coturn listens everywhere and relays only from an inner network, its clients come to the
+// machine's public address.
+static void add_public(struct coturn_addresses *out, enum net_family family)
+{
+	bool has_inner = false;
+
+	for (unsigned i = 0; i < out->count; i++) {
+		if (out->listen[i].family != family)
+			continue;
+		if (out->external[i][0] != 0 || !special_range_denied(&out->listen[i], nullptr))
+			return;
+		has_inner = true;
+	}
+	for (unsigned i = 0; has_inner && i < out->own_count && out->count < CONFIG_LISTEN_MAX; i++)
+		if (out->own[i].family == family && !special_range_denied(&out->own[i], nullptr)) {
+			out->listen[out->count++] = out->own[i];
+			return;
+		}
+}
+
+// Tells if the relay may listen on other addresses than it relays from.
+static bool relays_apart(const struct coturn_addresses *addresses)
+{
+	bool apart = addresses->relay_count < addresses->count;
+
+	for (unsigned i = 0; i < addresses->relay_count; i++)
+		apart |= addresses->relay_only[i];
+	for (unsigned i = 0; i < addresses->own_count; i++)
+		apart |= addresses->any[addresses->own[i].family == NET_IPV6];
+	return apart;
+}
+
+static void write_lines(
+	const struct coturn_file *file, const struct coturn_addresses *addresses, struct draft *out)
+{
+	// The proposal may add two addresses of a family, and loopback takes one of each.
+	const bool has_room = addresses->count + 4 <= CONFIG_LISTEN_MAX;
+	char text[NET_ADDRESS_TEXT_SIZE];
+
+	for (unsigned i = 0; i < addresses->relay_count && relays_apart(addresses); i++)
+		draft_add(out, 0, "address", "relay",
+			i == 0 ? "coturn relayed only from these addresses." : nullptr, "%s",
+			net_address_format(&addresses->relay[i], text));
+	if (addresses->loopback.family != NET_UNSPECIFIED && has_room &&
+		!coturn_file_is_on(file, "no-udp"))
+		draft_add(out, 0, "address", "loopback",
+			"Programs on this machine could reach coturn on loopback.", "yes");
+}
+
+static void read_addresses(
 	const struct coturn_file *file, const struct machine *machine, struct coturn_addresses *out)
 {
 	const struct coturn_line *first = coturn_file_next(file, "listening-ip", NULL);
@@ -143,6 +233,16 @@ void coturn_import_addresses(
 		take_relaying(file, out);
 	for (struct coturn_line *line = NULL; (line = coturn_file_next(file, "external-ip", line));)
 		take_external(line, out);
+	for (unsigned f = 0; f < 2; f++)
+		if (out->all[f])
+			add_public(out, f ? NET_IPV6 : NET_IPV4);
 	for (unsigned i = 0; i < out->count; i++)
 		out->any[out->listen[i].family == NET_IPV6] = false;
+}
+
+void coturn_import_addresses(const struct coturn_file *file, const struct machine *machine,
+	struct coturn_addresses *addresses, struct draft *out)
+{
+	read_addresses(file, machine, addresses);
+	write_lines(file, addresses, out);
 }

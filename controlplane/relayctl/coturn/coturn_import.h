@@ -18,6 +18,10 @@ struct coturn_addresses {
 	char external[CONFIG_LISTEN_MAX][CONFIG_HOST_SIZE]; // an address, a host name, or empty
 	bool paired[CONFIG_LISTEN_MAX];                     // by external-ip=PUBLIC/PRIVATE
 	unsigned count;
+	// Those of relay-ip. Each is in `listen`, too, even if coturn serves no client there.
+	struct net_address relay[CONFIG_LISTEN_MAX];
+	bool relay_only[CONFIG_LISTEN_MAX];
+	unsigned relay_count;
 	// Of each family, IPv4 first.
 	bool all[2];                       // coturn listens on all addresses
 	bool any[2];                       // the proposal chooses among them
@@ -53,15 +57,19 @@ bool coturn_import_has_dtls(const struct coturn_file *file);
 bool coturn_import_relays(const struct coturn_file *file);
 // Tells if clients reach coturn by TLS.
 bool coturn_import_has_tls(const struct coturn_file *file);
+// Tells if coturn relays from an address, but serves no client there.
+bool coturn_is_relay_only(
+	const struct coturn_addresses *addresses, const struct net_address *address);
 // Refuses the lines with a restriction for which the relay has no key.
 void coturn_import_restrictions(const struct coturn_file *file);
 
 // Each appends lines to `out`, and sets left_out of the file's lines that have no effect. It
 // refuses a line whose restriction it cannot keep.
 
-// Reads listening-ip, relay-ip and external-ip. It appends nothing.
+// Reads listening-ip, relay-ip and external-ip. It appends no listen line, because those also
+// depend on the machine.
 void coturn_import_addresses(const struct coturn_file *file, const struct machine *machine,
-	struct coturn_addresses *out);
+	struct coturn_addresses *addresses, struct draft *out);
 // Takes ports and TLS.
 void coturn_import_ports(const struct coturn_file *file, struct coturn_addresses *addresses,
 	struct draft *out, struct warnings *warnings);

@@ -49,7 +49,7 @@ static void add_auxiliary(const struct coturn_file *file, const struct coturn_ad
 		bool listens = addresses->all[at.address.family == NET_IPV6];
 		for (unsigned i = 0; i < addresses->count; i++)
 			listens |= net_address_equal(&addresses->listen[i], &at.address);
-		if (!listens)
+		if (!listens || coturn_is_relay_only(addresses, &at.address))
 			coturn_line_lose(line, "no listening-ip line lists this address: add the "
 					       "address to [address] listen");
 		add_port(ports, true, at.port);

@@ -49,7 +49,8 @@ static bool serves_default_alternate(const struct config *config)
 	unsigned count[2] = {0};
 
 	for (unsigned i = 0; i < config->address.listen_count; i++)
-		count[config->address.listen[i].family == NET_IPV6]++;
+		count[config->address.listen[i].family == NET_IPV6] +=
+			config_role_of(config, i) != CONFIG_ROLE_UNLISTED;
 	return config->address.alternate_port == CONFIG_ALTERNATE_PORT && count[0] != 1 &&
 	       count[1] != 1;
 }
@@ -86,7 +87,8 @@ void coturn_unserved_places(const struct coturn_addresses *addresses, const stru
 			"a media server on this machine with ports in %u-%u: change [address] "
 			"relay-ports so that it excludes the media server's ports",
 			config->address.relay_first, config->address.relay_last);
-	if (addresses->loopback.family != NET_UNSPECIFIED)
+	if (addresses->loopback.family != NET_UNSPECIFIED && config->turn.udp &&
+		!listens_on(config, &addresses->loopback))
 		status_warn(warnings,
 			COTURN_UNSERVED "clients on loopback, except over TCP at [front] listen: "
 					"configure them to use an address from [address] listen");

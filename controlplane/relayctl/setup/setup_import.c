@@ -143,7 +143,7 @@ static int translate(struct import *import, const char *path)
 		return relayctl_complain("config import: nothing was written, because %s", error);
 	}
 	setup->by_users = coturn_import_auth(file) == COTURN_AUTH_USERS;
-	coturn_import_addresses(file, &setup->machine, &setup->named);
+	coturn_import_addresses(file, &setup->machine, &setup->named, &lines);
 	follow_addresses(setup);
 	coturn_import_ports(file, &setup->named, &lines, &setup->warnings);
 	coturn_import_turn(file, &lines, &setup->warnings);

@@ -65,7 +65,8 @@ static void keep_own(struct setup *setup, struct draft *lines, const char *secti
 static void merge_first(struct setup *setup, struct draft *lines)
 {
 	static const char *const replaced[][18] = {
-		{"address", "port", "alternate-port", "stun-ports", "relay-ports"},
+		{"address", "relay", "loopback", "port", "alternate-port", "stun-ports",
+			"relay-ports"},
 		{"turn", "enabled", "udp", "stun", "realm", "auth", "secret", "user", "channels",
 			"max-lifetime", "permission-lifetime", "channel-lifetime", "nonce-lifetime",
 			"default-family", "alternate-server"},

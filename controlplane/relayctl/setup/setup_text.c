@@ -228,9 +228,13 @@ static void name_addresses(const struct coturn_addresses *named, struct draft *p
 	}
 	for (unsigned i = 0; i < named->count; i++) {
 		const bool has = named->external[i][0] != 0;
-		draft_add(proposal, 0, "address", "listen", NULL, "%s%s%s",
-			net_address_format(&named->listen[i], inside), has ? " external=" : "",
-			named->external[i]);
+		net_address_format(&named->listen[i], inside);
+		if (!coturn_is_relay_only(named, &named->listen[i]))
+			draft_add(proposal, 0, "address", "listen", NULL, "%s%s%s", inside,
+				has ? " external=" : "", named->external[i]);
+		else if (has)
+			draft_add(proposal, 0, "address", "external", NULL, "%s/%s",
+				named->external[i], inside);
 	}
 }
 

@@ -138,7 +138,7 @@ def excuses(address, port, transport):
     """Returns the words by which the import may give up such a client."""
     words = [f"clients at {address}:", f"clients by {'UDP' if transport == 'UDP' else 'TCP or TLS'} on port {port}:"]
     if address == "127.0.0.1":
-        return words + ["clients on loopback"] * (transport == "UDP")
+        return words
     return words + ["clients of a proxy"] * (transport == "PROXY")
 
 

@@ -188,7 +188,7 @@ def _():
 @check("a restriction that the relay cannot keep stops the import")
 def _():
     lines = ["secure-stun", "listening-device=r0", "relay-device=r0",
-             "check-origin-consistency", "rest-api-separator=#", f"CA-file={DIR}/tls.pem", "relay-ip=11.0.1.1",
+             "check-origin-consistency", "rest-api-separator=#", f"CA-file={DIR}/tls.pem", "relay-ip=127.0.0.1",
              "external-ip=11.9.0.9/11.0.1.1", "denied-peer-ip=db.example.org", "denied-peer-ip=10.0.0.0-",
              *(f"{kind}alternate-server=turn.example.org" for kind in ("udp-", "tcp-", "tls-")), "total-quota=-1",
              "max-bps=5"]
