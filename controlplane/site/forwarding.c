@@ -24,7 +24,8 @@ static int source_of(const struct config *config, unsigned family)
 {
 	int first = -1;
 	for (int i = 0; i < (int)config_own_count(config); i++) {
-		if (config->address.listen[i].family != family)
+		if (config->address.listen[i].family != family ||
+			config_is_for_programs(config, (unsigned)i))
 			continue;
 		if (contains(&config->address.machines, &config->address.listen[i]) ||
 			contains(&config->address.machines, &config->address.external[i]))
