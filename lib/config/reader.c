@@ -217,14 +217,19 @@ static const struct config_key *find_key(const struct config_section *section, c
 	return NULL;
 }
 
-static void fail_unknown_key(struct config_parser *parser, const struct config_section *section)
+// A secret that has slipped onto a line of its own may contain "=", as base64 does. So the message
+// repeats only a name that has a value, and neither digits nor other signs of such a secret.
+static void fail_unknown_key(struct config_parser *parser, const struct config_section *section,
+	const char *name, const char *value)
 {
 	char known[CONFIG_ERROR_SIZE] = "";
+	const bool is_word = *value != 0 && *value != '=' && !strpbrk(name, "0123456789+/:!$%&*?@");
 
+	parser->key = is_word ? name : nullptr;
 	for (unsigned k = 0; k < section->key_count; k++)
 		config_list_add(known, section->key_count - 1 - k, "%s", section->keys[k].name);
 	config_fail(parser, "unknown key; expected %s", known);
-	name_coturn(parser, parser->key, strlen(parser->key));
+	name_coturn(parser, name, strlen(name));
 }
 
 static void parse_by_row(struct config_parser *parser, const char *value)
@@ -284,9 +289,9 @@ static int take_key(void *user, const char *section_name, const char *name, cons
 	(void)section_name;
 	if (parser->failure != 0)
 		return 1;
-	parser->key = key != NULL ? key->name : name;
+	parser->key = key != NULL ? key->name : NULL;
 	if (key == NULL)
-		fail_unknown_key(parser, section);
+		fail_unknown_key(parser, section, name, value);
 	else
 		take_value(parser,
 			config_section_first_key(parser->section) + (unsigned)(key - section->keys),
