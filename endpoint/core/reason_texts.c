@@ -30,7 +30,7 @@ const char *endpoint_refusal_text(enum endpoint_refusal reason)
 	case ENDPOINT_REFUSED_RELAY_KEY:
 		return "its key is not the one that is expected; is it the right relay?";
 	case ENDPOINT_REFUSED_VERSION:
-		return "it uses a different protocol version";
+		return "it uses a different protocol version; upgrade the relay or this program";
 	default:
 		return "it gives a reason that this program does not know";
 	}
