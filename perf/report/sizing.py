@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Calculates the calls to plan for each core, and the cores that fill a link. docs/operators/performance.md explains both."""
+"""Calculates the calls to plan for each core, and the cores that fill a link. perf/README.md explains both."""
 import math
 
 from . import origin
