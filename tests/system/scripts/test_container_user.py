@@ -110,11 +110,11 @@ def _():
 
 @check("with such a volume, the chart's pod serves both protocols, too")
 def _():
-    run(f"cd {ROOT}; cp '{lab.ROOT}'/scripts/packaging/helm/{{configure,serve}} blocks; : >blocks/blocks.conf; chmod a+r blocks/*",
-        who=[])
-    values = ["ADDRESSES=none", "NODE_ADDRESS=10.0.0.1", f"CONFIG=[turn]\nauth = rest\nsecret = {'s' * 32}\n[front]\nenabled = yes\n"
-              "port = 5349"]
-    with volume_of_release_0_5(), Container(0, command=[*values, "sh", "-ec", "bash /blocks/configure; exec bash /blocks/serve"]) as pod:
+    run(f"cd {ROOT}/blocks; cp '{lab.ROOT}'/scripts/packaging/helm/{{configure,serve}} .; : >blocks.conf; chmod a+r *", who=[])
+    values = f"[turn]\nauth = rest\nsecret = {'s' * 32}\n[front]\nenabled = yes\nport = 5349"
+    command = ["ADDRESSES=none", "NODE_ADDRESS=10.0.0.1", f"CONFIG={values}",
+               "sh", "-ec", "bash /blocks/configure; exec bash /blocks/serve"]
+    with volume_of_release_0_5(), Container(0, command=command) as pod:
         expect("TURN and the native protocol", (pod.client().allocate().code, registers()), (0, True))
 
 
