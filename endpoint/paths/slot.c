@@ -51,7 +51,7 @@ void slot_build(struct slot_queue *queue, struct frame_header header, uint8_t ou
 {
 	size_t size = FRAME_HEADER_SIZE;
 
-	header.kind = SLOT_KIND;
+	header.kind = (enum frame_kind)SLOT_KIND;
 	frame_header_encode(&header, out);
 	size += move_items(&queue->voice, out + size, SLOT_VOICE_ROOM);
 	size += move_items(&queue->others, out + size, SLOT_SIZE - size);
