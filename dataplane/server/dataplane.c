@@ -36,7 +36,7 @@ uint32_t dataplane_drain_left(const struct dataplane *dataplane)
 	return now >= drain->deadline_ms ? 0 : (uint32_t)(drain->deadline_ms - now);
 }
 
-static void take_addresses(struct node_addresses *out, const struct config *config)
+void dataplane_take_addresses(struct node_addresses *out, const struct config *config)
 {
 	out->listen_count = config->address.listen_count;
 	out->shared_count = (uint16_t)(out->listen_count - config_own_count(config));
@@ -207,7 +207,7 @@ int dataplane_open(struct dataplane *dataplane, const struct config *config, con
 	for (unsigned w = 0; w < config->dataplane.workers; w++)
 		dataplane->lcores[w] = eal->worker_lcores[w];
 	dataplane->started_ms = dataplane_now_ms();
-	take_addresses(&dataplane->publish.slots[0].addresses, config);
+	dataplane_take_addresses(&dataplane->publish.slots[0].addresses, config);
 	dataplane->publish.slots[0].may_rest = config->dataplane.idle == CONFIG_IDLE_SLEEP;
 	dataplane->publish.slots[0].latency_us = config->dataplane.latency;
 	if (getrandom(&dataplane->instance, sizeof(dataplane->instance), 0) !=

@@ -104,6 +104,8 @@ struct dataplane {
 // and a message. Call dataplane_close in both cases.
 [[nodiscard]] int dataplane_open(struct dataplane *dataplane, const struct config *config,
 	const struct eal *eal, char error[static DATAPLANE_ERROR_SIZE]);
+// Fills the zeroed *out with the addresses and ports of the configuration.
+void dataplane_take_addresses(struct node_addresses *out, const struct config *config);
 // Returns the initial configuration of the steering programs.
 struct steer_config dataplane_steering(const struct dataplane *dataplane);
 // Starts the workers on their lcores.
