@@ -6,8 +6,8 @@
 // for all of them now and then, so that ended ones are forgotten. Its messages name other hosts:
 // only the port is kept, and the message is wiped.
 //
-// With a socket port, the list has a socket for each allocation. So a thread reads
-// it, and sockets at the ports that TURN held just before or after count as the relay's own.
+// The kernel's list has a socket for each allocation, so a thread reads it. With a socket port,
+// sockets at the ports that TURN held just before or after count as the relay's own.
 #include "controlplane/machine/local_ports.h"
 #include "controlplane/machine/sockets.h"
 #include "controlplane/service.h"
@@ -191,13 +191,20 @@ static void publish(const struct busy *busy)
 	update_avoided(ports);
 }
 
-static void finish_listing(struct busy *busy)
+// Returns false if TURN does not know its ports yet.
+static bool add_own_ports(struct busy *busy)
 {
 	const struct service_context *context = busy->context;
 
+	return context->config->dataplane.ports[0].type != CONFIG_PORT_SOCKET ||
+	       context->add_held_ports(context->turn, &busy->own);
+}
+
+static void finish_listing(struct busy *busy)
+{
 	busy->listing = false;
 	uv_thread_join(&busy->thread);
-	if (!context->add_held_ports(context->turn, &busy->own))
+	if (!add_own_ports(busy))
 		return;
 	busy->look_ms += REST_FACTOR * busy->cost_ms;
 	port_set_remove(&busy->bound, &busy->own);
@@ -209,7 +216,6 @@ static uint64_t tick(void *self)
 	struct busy *busy = self;
 	const struct service_context *context = busy->context;
 	const struct config *config = context->config;
-	const bool by_sockets = config->dataplane.ports[0].type == CONFIG_PORT_SOCKET;
 	const uint64_t now_ms = uv_now(context->loop);
 
 	if (busy->listing && !busy->finished)
@@ -219,20 +225,15 @@ static uint64_t tick(void *self)
 	if (now_ms < busy->look_ms)
 		return busy->look_ms - now_ms < LOOK_MS ? busy->look_ms - now_ms : LOOK_MS;
 	busy->own = (struct port_set){0};
-	if (by_sockets && !context->add_held_ports(context->turn, &busy->own))
+	if (!add_own_ports(busy))
 		return RETRY_MS;
 	busy->look_ms = now_ms + LOOK_MS;
 	look_at_nat(busy, now_ms);
 	memcpy(busy->listen, config->address.listen, sizeof(busy->listen));
 	busy->listen_count = config->address.listen_count;
-	if (by_sockets) {
-		busy->finished = false;
-		busy->listing = uv_thread_create(&busy->thread, list_sockets, busy) == 0;
-		return RETRY_MS;
-	}
-	list_sockets(busy);
-	publish(busy);
-	return LOOK_MS;
+	busy->finished = false;
+	busy->listing = uv_thread_create(&busy->thread, list_sockets, busy) == 0;
+	return RETRY_MS;
 }
 
 static void warn(const void *self, struct warnings *warnings)

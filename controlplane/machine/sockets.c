@@ -2,82 +2,86 @@
 // The reader of sockets.h.
 #include "controlplane/machine/sockets.h"
 
+#include "controlplane/machine/netlink.h"
 #include "lib/host/sink_owner.h"
+#include "lib/net/special_ranges.h"
 
-#include <errno.h>
-#include <stdio.h>
+#include <linux/inet_diag.h>
+#include <linux/sock_diag.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <stdlib.h>
-#include <string.h>
 
-enum { LINE_SIZE = 512 };
+struct list {
+	struct net_endpoint *sockets;
+	size_t count, room;
+};
 
-// The kernel prints each 32 bits of an address as the number that they are in memory.
-static bool parse_address(const char *text, size_t digits, struct net_address *out)
+static struct net_address address_of(unsigned family, const uint32_t words[static 4])
 {
-	static const uint8_t mapped[12] = {[10] = 0xff, [11] = 0xff};
-	uint8_t bytes[16] = {0};
-	if (digits != 8 && digits != 32)
-		return false;
-	for (size_t i = 0; i < digits; i += 8) {
-		unsigned word;
-		if (sscanf(text + i, "%8x", &word) != 1)
-			return false;
-		memcpy(bytes + i / 2, &word, sizeof(word));
-	}
-	if (digits == 8)
-		*out = net_address_v4(bytes);
-	else if (memcmp(bytes, mapped, sizeof(mapped)) == 0)
-		*out = net_address_v4(bytes + sizeof(mapped));
-	else
-		*out = net_address_v6(bytes);
-	return true;
+	if (family == AF_INET)
+		return net_address_v4(words);
+	const bool is_mapped = words[0] == 0 && words[1] == 0 && words[2] == htonl(0xffff);
+	return is_mapped ? net_address_v4(&words[3]) : net_address_v6(words);
 }
 
-bool sockets_parse_line(const char *line, bool connected_too, struct net_endpoint *out)
+static bool is_hold(const struct inet_diag_msg *socket)
 {
-	char local[33], remote[33];
-	unsigned port, remote_port, uid = 0;
-	struct net_endpoint found = {0};
-	if (sscanf(line, " %*u: %32[0-9A-F]:%4x %32[0-9A-F]:%4x %*s %*s %*s %*s %u", local, &port,
-		    remote, &remote_port, &uid) < 4 ||
-		uid == SINK_UID || (remote_port != 0 && !connected_too) || port == 0 ||
-		!parse_address(local, strlen(local), &found.address))
-		return false;
-	found.port = (uint16_t)port;
-	*out = found;
-	return true;
+	const struct net_address remote = address_of(socket->idiag_family, socket->id.idiag_dst);
+	return socket->idiag_uid == SINK_UID ||
+	       (ntohs(socket->id.idiag_dport) == HOLD_REMOTE_PORT &&
+		       special_range_loopback(&remote));
 }
 
-static int read_file(const char *path, bool connected_too, struct net_endpoint **out, size_t *count)
+static int take_socket(const struct nlmsghdr *message, void *context)
 {
-	char line[LINE_SIZE];
-	struct net_endpoint socket;
-	int result = 0;
-	FILE *file = fopen(path, "re");
-	// Without IPv6 there is no udp6.
-	if (!file)
-		return errno == ENOENT ? 0 : -errno;
-	while (!result && fgets(line, sizeof(line), file)) {
-		if (!sockets_parse_line(line, connected_too, &socket))
-			continue;
-		struct net_endpoint *grown = reallocarray(*out, *count + 1, sizeof(*grown));
-		if (!grown) {
-			result = -ENOMEM;
-			break;
-		}
-		*out = grown;
-		grown[(*count)++] = socket;
+	struct list *list = context;
+	const struct inet_diag_msg *socket = mnl_nlmsg_get_payload(message);
+
+	if (mnl_nlmsg_get_payload_len(message) < sizeof(*socket) || !socket->id.idiag_sport ||
+		is_hold(socket))
+		return MNL_CB_OK;
+	if (list->count == list->room) {
+		list->room = 2 * list->room + 16;
+		struct net_endpoint *grown =
+			reallocarray(list->sockets, list->room, sizeof(*grown));
+		if (!grown)
+			return MNL_CB_ERROR;
+		list->sockets = grown;
 	}
-	fclose(file);
-	return result;
+	list->sockets[list->count++] = (struct net_endpoint){
+		.address = address_of(socket->idiag_family, socket->id.idiag_src),
+		.port = ntohs(socket->id.idiag_sport)};
+	return MNL_CB_OK;
+}
+
+static int read_family(uint8_t family, bool connected_too, struct list *list)
+{
+	struct {
+		struct nlmsghdr header;
+		struct inet_diag_req_v2 body;
+	} request = {
+		.header = {.nlmsg_len = sizeof(request),
+			.nlmsg_type = SOCK_DIAG_BY_FAMILY,
+			.nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP},
+		.body = {.sdiag_family = family,
+			.sdiag_protocol = IPPROTO_UDP,
+			.idiag_states =
+				1u << TCP_CLOSE | (connected_too ? 1u << TCP_ESTABLISHED : 0)},
+	};
+	return netlink_ask(NETLINK_SOCK_DIAG, &request.header, take_socket, list);
 }
 
 int sockets_read(bool connected_too, struct net_endpoint **out, size_t *count)
 {
-	*out = NULL;
-	*count = 0;
-	int result = read_file("/proc/net/udp", connected_too, out, count);
-	return result ? result : read_file("/proc/net/udp6", connected_too, out, count);
+	struct list list = {};
+	int result = read_family(AF_INET, connected_too, &list);
+
+	if (result == 0)
+		result = read_family(AF_INET6, connected_too, &list);
+	*out = list.sockets;
+	*count = list.count;
+	return result;
 }
 
 bool sockets_meet(

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Defines the user id that owns the dataplane's sink sockets (dataplane/server/sink_sockets.h).
+// Tells how the sockets that hold the dataplane's UDP ports (dataplane/port/udp_holds.h) differ
+// from those of other programs in the kernel's list.
 //
-// A sink socket is a UDP socket that discards all that it receives. With AF_PACKET and without BPF,
-// the dataplane binds one to each UDP port of the relay. The kernel then sends no ICMP "port
-// unreachable". In /proc/net/udp, the user id distinguishes sink sockets from the sockets of other
-// programs.
+// A hold is connected to HOLD_REMOTE_PORT of the loopback address. A sink
+// (dataplane/server/sink_sockets.h) has to take all datagrams of its port, so it cannot be
+// connected. It belongs to the user SINK_UID instead.
 #pragma once
 
 // Debian assigns this id to no user. It is below 65,536, so it also exists in a container's user
 // namespace.
 enum { SINK_UID = 65533 };
+
+constexpr unsigned short HOLD_REMOTE_PORT = 9; // discard, RFC 863

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What the kernel tells about a machine as text: a line of /proc/net/udp, the files of sysfs about
-// CPUs and nodes. Held: a socket that is found has a port and a family; and whatever those files
-// say, the proposal is a configuration that the programs take, and names only allowed CPUs.
+// What the kernel tells about a machine as text: the files of sysfs about CPUs and nodes. Held:
+// whatever those files say, the proposal is a configuration that the programs take, and names only
+// allowed CPUs.
 //
 // topic: machine
 #include "controlplane/machine/proposal.h"
-#include "controlplane/machine/sockets.h"
 #include "lib/config/config.h"
 
 #include <linux/if_arp.h>
@@ -81,14 +80,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	struct net_endpoint socket;
 	char *text = malloc(size + 1);
 
 	require(text != NULL);
 	memcpy(text, data, size);
 	text[size] = 0;
-	if (sockets_parse_line(text, true, &socket))
-		require(socket.port && socket.address.family);
 	propose(text);
 	free(text);
 	return 0;

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Netlink messages of any bytes where the kernel's answers about interfaces, addresses, routes, XDP
-// and packet filters are read. Held: every name ends, whatever is told.
+// and sockets are read. Held: every name ends, whatever is told.
 //
 // topic: machine
 // wrap: netlink_ask
 #include "controlplane/machine/netlink.h"
 #include "controlplane/machine/network.h"
+#include "controlplane/machine/sockets.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -52,7 +53,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	network_read_addresses(&machine);
 	network_egress_interface(&from);
 	network_read_xdp(&machine);
-	network_is_filtered();
+	sockets_read(true, &machine.sockets, &machine.socket_count);
 	for (size_t i = 0; i < machine.interface_count; i++) {
 		const struct interface_facts *facts = &machine.interfaces[i].facts;
 		if (!memchr(facts->name, 0, sizeof(facts->name)) ||
