@@ -6,7 +6,9 @@
 #include "dataplane/port/eal.h"
 #include "dataplane/port/fallback.h"
 #include "dataplane/port/port_kernel.h"
+#include "dataplane/port/udp_holds.h"
 #include "dataplane/server/dataplane.h"
+#include "dataplane/server/listen_ports.h"
 #include "dataplane/server/sink_sockets.h"
 #include "dataplane/server/progress.h"
 #include "dataplane/server/privileges.h"
@@ -39,9 +41,9 @@ enum exit_code {
 enum { INTERRUPTED = 1 };
 
 enum {
-	INTERFACES_WAIT_MS = 30000, // well within the unit's TimeoutStartSec
-	BIFURCATED_WAIT_MS = 3000,  // beside a port that can open, whose calls wait too
-	INTERFACES_LOOK_MS = 200,
+	START_WAIT_MS = 30000,     // twice that is within the unit's TimeoutStartSec
+	BIFURCATED_WAIT_MS = 3000, // beside a port that can open, whose calls wait too
+	START_LOOK_MS = 200,
 };
 
 static void usage(FILE *out)
@@ -113,6 +115,7 @@ struct program {
 	struct eal eal;
 	struct dataplane *dataplane;
 	struct serve serve;
+	bool ports_may_be_taken; // listen_ports.h
 	char error[DATAPLANE_ERROR_SIZE];
 };
 
@@ -211,20 +214,31 @@ static int check_ports(struct program *program, bool waited)
 	return any ? 0 : first;
 }
 
-// An interface may come late: a card that is slow, a VLAN or tunnel that another service makes. A
-// person who starts the relay by hand is told at once. The service manager is told that we wait; it
-// starts us again without a limit, so that everything else of the unit gets its turn as well.
-// Returns as start() does.
-static int wait_for_interfaces(struct program *program)
+// Returns 0, or the failure of a listen port that keeps the relay from starting now.
+static int check_listen_ports(struct program *program, bool)
 {
-	uint64_t end = dataplane_now_ms() + (getenv("NOTIFY_SOCKET") ? INTERFACES_WAIT_MS : 0);
+	return listen_ports_take(program->config, program->ports_may_be_taken, program->error);
+}
+
+static bool is_taken(int result)
+{
+	return result == -EADDRINUSE;
+}
+
+// An interface may come late: a card that is slow, a VLAN or tunnel that another service makes. The
+// server that has our UDP port may be about to stop. A person who starts the relay by hand is told
+// at once. The service manager is told that we wait; it starts us again without a limit, so that
+// everything else of the unit gets its turn as well. Returns as start() does.
+static int wait_for(struct program *program, int (*check)(struct program *program, bool waited),
+	bool (*may_pass)(int result))
+{
+	uint64_t end = dataplane_now_ms() + (getenv("NOTIFY_SOCKET") ? START_WAIT_MS : 0);
 	char said[DATAPLANE_ERROR_SIZE] = "";
 	for (;;) {
 		program->error[0] = '\0';
 		const uint64_t now = dataplane_now_ms();
-		int result =
-			check_ports(program, now + INTERFACES_WAIT_MS - BIFURCATED_WAIT_MS >= end);
-		if (!port_may_come(result) || now >= end)
+		int result = check(program, now + START_WAIT_MS - BIFURCATED_WAIT_MS >= end);
+		if (!may_pass(result) || now >= end)
 			return result;
 		if (strcmp(said, program->error) != 0) {
 			dataplane_say(LOG_WARNING, "%s. Waiting for it", program->error);
@@ -233,8 +247,20 @@ static int wait_for_interfaces(struct program *program)
 		memcpy(said, program->error, sizeof(said));
 		if (serve_interrupted(&program->serve))
 			return INTERRUPTED;
-		usleep(INTERFACES_LOOK_MS * 1000);
+		usleep(START_LOOK_MS * 1000);
 	}
+}
+
+static int take_listen_ports(struct program *program)
+{
+	const struct config *config = program->config;
+	if (config->dataplane.ports[0].type != CONFIG_PORT_SOCKET &&
+		udp_holds_begin(config->address.listen_count, privileges_without_programs()) != 0)
+		return -ENOMEM;
+	const struct restart_outlook outlook = restart_prepare(config);
+	program->ports_may_be_taken = listen_ports_may_be_taken(config, &outlook);
+	progress_step("taking the listen ports");
+	return wait_for(program, check_listen_ports, is_taken);
 }
 
 static int open_sink_sockets(struct program *program)
@@ -269,7 +295,7 @@ static int start(struct program *program)
 	}
 	int result = socket_claim(&program->serve.api, program->config, program->error);
 	if (result == 0)
-		result = wait_for_interfaces(program);
+		result = wait_for(program, check_ports, port_may_come);
 	warn_of_fallbacks(program);
 	progress_begin();
 	progress_step("starting DPDK");
@@ -281,7 +307,9 @@ static int start(struct program *program)
 		return result;
 	if (serve_interrupted(&program->serve))
 		return INTERRUPTED;
-	restart_prepare(program->config);
+	result = take_listen_ports(program);
+	if (result)
+		return result;
 	dataplane->configured = program->config;
 	dataplane->fallback = &program->fallback;
 	result =

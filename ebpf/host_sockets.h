@@ -16,8 +16,9 @@
 
 enum { HOST_QUERY = 1, HOST_ANNOUNCE = 2 }; // source ports
 
-// Tells if another program may get a datagram to this relayed port. The kernel can also pick an
-// allocated port. There only DNS and NTP replies count, so that relayed media needs no lookup.
+// Tells if another program may get a datagram to this relayed port. It can have an allocated
+// port only if the dataplane could not hold that (dataplane/port/udp_holds.h). There only DNS and
+// NTP replies count, so that relayed media needs no lookup.
 static __always_inline bool host_may_receive(__u32 address, __u16 port, __u16 source_port)
 {
 	return steer_is_host_service(source_port) || !port_allocated(address, port);

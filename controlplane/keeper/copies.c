@@ -53,7 +53,11 @@ void copies_retire(const struct copies *copies)
 	// SO_REUSEPORT admits only sockets of the same user.
 	for (size_t i = 0; i < copies->size; i++) {
 		const int fd = copies->fds[i];
-		if (fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &on, sizeof(on)) == 0)
+		struct sockaddr peer;
+		socklen_t size = sizeof(peer);
+		// A connected socket only holds its port, and needs no costly filter.
+		if (fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &on, sizeof(on)) == 0 &&
+			getpeername(fd, &peer, &size) != 0)
 			setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof(filter));
 	}
 }

@@ -7,10 +7,12 @@
 #include "dataplane/port/descriptors.h"
 #include "dataplane/port/kernel_socket.h"
 #include "dataplane/port/lasting.h"
+#include "dataplane/port/udp_holds.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/pool.h"
 #include "dataplane/server/privileges.h"
 #include "dataplane/server/redirects.h"
+#include "dataplane/server/say.h"
 #include "dataplane/table/client_index.h"
 #include "dataplane/table/next_hops.h"
 #include "dataplane/table/own_addresses.h"
@@ -52,6 +54,7 @@ struct host {
 	struct prefix_shares shares; // of the window
 	uint64_t window_ms, used_ms; // when it began; when a datagram came last
 	uint32_t taken;              // in the window
+	bool told_of_holds;          // the log has said that a relayed port could not be held
 	bool dirty;                  // free buffers may hold something
 	bool unasked;                // flows were added while the kernel tracked no connection
 	uint64_t age_ms;             // when flows are a second older; 0: there are none
@@ -379,9 +382,21 @@ static void age_flows(struct host *host, uint64_t now_ms)
 		host->age_ms = door_flows_age(host->door.workers) ? now_ms + 1000 : 0;
 }
 
+static void tell_of_holds(struct host *host)
+{
+	if (host->told_of_holds || udp_holds_failure() == 0)
+		return;
+	host->told_of_holds = true;
+	dataplane_say(LOG_WARNING,
+		"cannot hold all relayed ports (%s), so another program that binds one gets no "
+		"packets; raise the limit of open files (ulimit -Hn, LimitNOFILE)",
+		strerror(udp_holds_failure()));
+}
+
 void host_tick(struct dataplane *dataplane, uint64_t now_ms)
 {
 	struct host *host = dataplane->host;
+	tell_of_holds(host);
 	if (host->age_ms)
 		age_flows(host, now_ms);
 	for (unsigned w = 0; w < dataplane->worker_count; w++) {

@@ -91,16 +91,6 @@ static void leave(int *keeper)
 	descriptors_close(keeper, 1);
 }
 
-void restart_prepare(const struct config *config)
-{
-	int keeper = connect_keeper(config);
-	tell(keeper, KEEPER_RESTARTS);
-	int ledger = take_offer(keeper);
-	lasting_set_inherited(ledger >= 0);
-	descriptors_close(&ledger, 1);
-	leave(&keeper);
-}
-
 void restart_report_failure(const struct config *config)
 {
 	int keeper = connect_keeper(config);
@@ -163,6 +153,40 @@ static int map_earlier(int fd, struct ledger_view *earlier)
 	if (result)
 		munmap(memory, (size_t)size);
 	return result;
+}
+
+// Returns the listen address and port of one of the ledger's calls, or zeros.
+static struct net_endpoint server_of_a_call(int fd)
+{
+	struct ledger_view earlier = {};
+	struct ledger_record record = {};
+	struct net_endpoint server = {};
+	if (fd < 0 || map_earlier(fd, &earlier) != 0)
+		return server;
+	for (unsigned w = 0; w < earlier.head.workers; w++) {
+		const struct ledger_part part = ledger_part_of(&earlier, w);
+		const uint32_t slots = ledger_slots_to_scan(&part, LEDGER_ALLOCATIONS);
+		for (uint32_t slot = 0; server.port == 0 && slot < slots; slot++)
+			if (ledger_read(&part, LEDGER_ALLOCATIONS, slot, &record) == 0)
+				server = record.allocation.server;
+	}
+	munmap(earlier.memory, ledger_size(&earlier.head));
+	explicit_bzero(&earlier, sizeof(earlier));
+	explicit_bzero(&record, sizeof(record));
+	return server;
+}
+
+struct restart_outlook restart_prepare(const struct config *config)
+{
+	int keeper = connect_keeper(config);
+	tell(keeper, KEEPER_RESTARTS);
+	const bool hangs = keeper >= 0 && !wait_for_keeper(keeper, POLLIN, OFFER_MS);
+	int ledger = hangs ? -1 : take_offer(keeper);
+	const struct restart_outlook outlook = {hangs, server_of_a_call(ledger)};
+	lasting_set_inherited(ledger >= 0);
+	descriptors_close(&ledger, 1);
+	leave(&keeper);
+	return outlook;
 }
 
 // Maps the offered ledger, and takes over its keys. Without them, each Refresh would fail.

@@ -22,9 +22,15 @@ struct restart {
 
 enum restart_end { RESTART_PLANNED, RESTART_FAILED, RESTART_NEVER };
 
+struct restart_outlook {
+	bool keeper_hangs; // so it cannot give up the previous dataplane's sockets
+	struct net_endpoint
+		server; // where the client of a waiting call sends; zeros: no call waits
+};
+
 // Asks the keeper if it holds the previous dataplane's sockets and TAPs (port/lasting.h). Call it
 // before any port is made.
-void restart_prepare(const struct config *config);
+struct restart_outlook restart_prepare(const struct config *config);
 // Makes the ledger and restores the earlier one. Call it just before dataplane_launch.
 void restart_begin(struct dataplane *dataplane);
 // Updates the keeper's copies, and deposits the ledger again if the control plane has restarted.

@@ -4,6 +4,7 @@
 
 #include "dataplane/port/kernel_socket.h"
 #include "dataplane/server/host.h"
+#include "dataplane/server/listen_ports.h"
 #include "dataplane/server/site_settings.h"
 #include "dataplane/table/next_hops.h"
 #include "dataplane/worker/sockets.h"
@@ -12,22 +13,11 @@
 #include <rte_common.h>
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <unistd.h>
 
 // Descriptors that allocations leave to the connections of the control plane and the fronts.
 enum { SPARE = 128, SPARE_OF_WORKER = 4 };
-
-// Grows the table of descriptors now. Later each doubling would stop a worker for an RCU grace
-// period.
-static void grow_descriptors(int fd, int count)
-{
-	const int last = fcntl(fd, F_DUPFD_CLOEXEC, count);
-
-	if (last >= 0)
-		close(last);
-}
 
 // The descriptors that were in use when there last was no allocation; 0: not port = socket.
 static int fixed_descriptors;
@@ -45,39 +35,18 @@ static int equip(struct dataplane *dataplane, struct worker *worker)
 		return -ENOMEM;
 	sockets->fd_limit =
 		getdtablesize() - SPARE - SPARE_OF_WORKER * (int)dataplane->worker_count;
-	grow_descriptors(epoll, RTE_MIN(sockets->fd_limit, (int)(addresses << 16) - 1));
+	descriptor_table_grow((int)(addresses << 16));
 	return 0;
 }
 
 static int listen_at(struct dataplane *dataplane, unsigned own, const struct net_endpoint *at)
 {
 	const unsigned shared = dataplane->worker_count > 1 ? KERNEL_SOCKET_SHARED : 0;
-	// SO_REUSEPORT alone would silently share the port with another server of the same user.
-	const int probe = kernel_socket_open(at, 0, NULL, 0);
 	int result = 0;
 
-	if (probe < 0)
-		return probe;
-	close(probe);
 	for (unsigned w = 0; result == 0 && w < dataplane->worker_count; w++)
 		result = sockets_bind(
 			dataplane->workers[w], own, at->port, KERNEL_SOCKET_BUSY | shared);
-	return result;
-}
-
-static int explain(const struct net_endpoint *at, int result, char *error)
-{
-	const char *advice = "check [address] listen";
-
-	if (result == -EADDRINUSE)
-		advice = "find the other program with \"ss -lunp\" and stop it, or change the port "
-			 "in [address]";
-	else if (result == -EACCES)
-		advice = "use ports above 1023, or grant CAP_NET_BIND_SERVICE";
-	else if (result == -EMFILE)
-		advice = "raise the limit of open files (ulimit -Hn)";
-	snprintf(error, SOCKET_ERROR_SIZE, "cannot listen on UDP port %u (%s): %s; %s", at->port,
-		at->address.family == NET_IPV4 ? "IPv4" : "IPv6", strerror(-result), advice);
 	return result;
 }
 
@@ -100,7 +69,7 @@ int socket_port_open(struct dataplane *dataplane, char error[static SOCKET_ERROR
 				.address = addresses->listen[own], .port = port};
 			const int result = listen_at(dataplane, own, &at);
 			if (result)
-				return explain(&at, result, error);
+				return listen_ports_explain(&at, result, error);
 		}
 	site_settings_prepare_sockets(dataplane);
 	fixed_descriptors = descriptor_lowest_free();

@@ -6,7 +6,8 @@
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/socket.h"
 
-// Opens the sockets, after host_open. Returns 0, or a negative errno and a message.
+// Opens the sockets, after listen_ports_take and host_open. Returns 0, or a negative errno and a
+// message.
 [[nodiscard]] int socket_port_open(
 	struct dataplane *dataplane, char error[static SOCKET_ERROR_SIZE]);
 // Returns how many allocations the limit on open files allows, or UINT64_MAX for other port types.

@@ -4,6 +4,7 @@
 
 #include "dataplane/port/kernel_socket.h"
 #include "dataplane/port/lasting.h"
+#include "dataplane/port/udp_holds.h"
 #include "dataplane/stage/pipeline.h"
 #include "dataplane/table/own_addresses.h"
 #include "dataplane/table/tsc.h"
@@ -97,10 +98,13 @@ int worker_open_port(struct worker *worker, unsigned own, uint16_t port)
 {
 	struct worker_sockets *sockets = worker->machine->sockets;
 
-	if (sockets && sockets->door)
+	if (sockets && sockets->bound)
+		return sockets_bind(worker, own, port, KERNEL_SOCKET_ERRORS);
+	const struct net_endpoint at = {.address = worker->addresses->listen[own], .port = port};
+	const int result = udp_holds_take(own, &at);
+	if (result == 0 && sockets && sockets->door)
 		*owner_of(sockets, port) = (uint8_t)worker->id;
-	return sockets && sockets->bound ? sockets_bind(worker, own, port, KERNEL_SOCKET_ERRORS)
-					 : 0;
+	return result;
 }
 
 void worker_close_port(struct worker *worker, unsigned own, uint16_t port)
@@ -110,8 +114,10 @@ void worker_close_port(struct worker *worker, unsigned own, uint16_t port)
 
 	if (sockets && sockets->door)
 		atomic_compare_exchange_strong(owner_of(sockets, port), &id, 0);
-	if (!sockets || !sockets->bound)
+	if (!sockets || !sockets->bound) {
+		udp_holds_release(own, port);
 		return;
+	}
 	struct udp_source *source = &sockets->bound[own << 16 | port];
 	udp_writer_flush(
 		worker, &sockets->writer, source->fd); // queued packets name the descriptor

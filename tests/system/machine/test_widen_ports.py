@@ -24,8 +24,8 @@ def reserved():
     return lab.run_in("relay", "sysctl", "-n", "net.ipv4.ip_local_reserved_ports").stdout.strip()
 
 
-def local_client(port=0):
-    lab.CLIENTS.append(Client(lab.udp("relay", lab.RELAY4, port), (lab.RELAY4, 3478), lab.LAB_USER, lab.LAB_PASSWORD))
+def local_client():
+    lab.CLIENTS.append(Client(lab.udp("relay", lab.RELAY4), (lab.RELAY4, 3478), lab.LAB_USER, lab.LAB_PASSWORD))
     return lab.CLIENTS[-1]
 
 
@@ -49,7 +49,6 @@ def local_calls():
 def serves_new_clients():
     for client, peer in local_calls():
         talk(client, peer)
-    talk(*call(local_client(port=client.relayed[0][1]), peer))  # the kernel does not know that the port is allocated
     here, there = native_lab.registered("relay", lab.RELAY4), native_lab.registered("peer", lab.PEER4)
     there.send(native.call(here, there)[1], b"voice")
     assert native_lab.arrived(here, b"voice") is not None

@@ -158,10 +158,12 @@ for port in af_xdp af_packet; do
 	ends INT
 done
 
-# A second instance with a run directory of its own keeps off the first one's interface.
+# A second instance with a run directory of its own keeps off the first one's UDP ports and interface.
 configure af_xdp:r0
 start
 sed "s,^run = .*,run = $LAB_DIR/other," "$CONFIG" >"$LAB_DIR/other.conf"
+refuses 1 "cannot listen on UDP port 3478" -c "$LAB_DIR/other.conf"
+printf '[address]\nport = 4478\nalternate-port = 4479\n' >>"$LAB_DIR/other.conf"
 refuses 1 "port af_xdp:r0: another relay-dataplane serves this interface" -c "$LAB_DIR/other.conf"
 lab_in relay ip link show r0 | grep -q xdp || fail "the second one took the first one's XDP program away"
 ends TERM
