@@ -3,6 +3,7 @@
 #include "controlplane/machine/checks.h"
 
 #include "controlplane/machine/entrance.h"
+#include "controlplane/machine/firewall.h"
 #include "controlplane/machine/local_ports.h"
 #include "controlplane/machine/sockets.h"
 #include "lib/crypto/cpu.h"
@@ -292,7 +293,8 @@ static void check_sockets(
 	if (served)
 		status_warn(warnings,
 			"another program has a socket on the relay's UDP port %u, perhaps another "
-			"TURN server: find it with \"ss -lunp sport = :%u\" and stop it %s",
+			"TURN server, which keeps relay-dataplane from starting: find it with \"ss "
+			"-lunp sport = :%u\" and stop it %s",
 			served, served,
 			ADVICE("(Debian's coturn: systemctl disable --now coturn)", "on the host"));
 	if (relayed && !shares_ports(config) && !uses_sockets(config))
@@ -421,10 +423,27 @@ static void check_cpus(
 static void check_firewall(
 	const struct machine *machine, const struct config *config, struct warnings *warnings)
 {
-	if (machine->filtered && !uses_sockets(config) && !config->guard.block_count)
-		status_warn(warnings, "this machine's firewall does not see the relay's packets, "
-				      "so sources that the firewall blocks still reach the relay: "
-				      "block them with [guard] block or \"relayctl guard block\"");
+	struct firewall_subject subject = firewall_subject_of(machine, config);
+	struct firewall_finding finding = firewall_judge(machine, &subject);
+	if (!uses_sockets(config))
+		firewall_warn(&finding, warnings);
+	if (finding.effect == FIREWALL_UNKNOWN && !uses_sockets(config) &&
+		!config->guard.block_count)
+		status_warn(warnings,
+			"this machine's firewall does not see the relay's packets, and its rules "
+			"are "
+			"of iptables-legacy or too many to check: if they name addresses, set "
+			"[dataplane] port = socket, or use [guard] block or \"relayctl guard "
+			"block\"");
+	if (firewall_needs_sockets(&finding) || !machine->coturn_user)
+		return;
+	subject.user = machine->coturn_user;
+	finding = firewall_judge(machine, &subject);
+	if (firewall_needs_sockets(&finding))
+		status_warn(warnings,
+			"%s, but only for the user turnserver, and the relay does not run as that "
+			"user: move the rule to [peers] deny",
+			finding.text);
 }
 
 void machine_check(

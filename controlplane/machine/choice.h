@@ -4,6 +4,7 @@
 #pragma once
 
 #include "controlplane/machine/checks.h"
+#include "controlplane/machine/firewall.h"
 #include "controlplane/machine/proposal.h"
 
 enum {
@@ -31,9 +32,10 @@ struct choice {
 	const struct machine *machine;
 	bool cards;
 	enum machine_rights rights;
-	bool keeps_type; // the operator has chosen a slower port type
-	bool loopback;   // the wish names that interface
-	bool sockets;    // one socket port serves all chosen interfaces
+	bool keeps_type;                  // the operator has chosen a slower port type
+	bool loopback;                    // the wish names that interface
+	bool sockets;                     // one socket port serves all chosen interfaces
+	struct firewall_finding firewall; // may be the reason for that
 	struct chosen_port ports[CONFIG_PORTS_MAX];
 	unsigned port_count;
 	struct served served[CHOICE_SERVED_MAX];

@@ -16,6 +16,7 @@
 #include <limits.h>
 #include <linux/capability.h>
 #include <linux/ethtool.h>
+#include <pwd.h>
 #include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -226,6 +227,7 @@ int machine_read(struct machine *out, bool with_sockets)
 		sizeof(out->local_ports));
 	topology_read_line("/proc/sys/net/ipv4/ip_local_reserved_ports", out->reserved_ports,
 		sizeof(out->reserved_ports));
+	out->user = geteuid();
 	out->masquerades = conntrack_is_forwarding() && conntrack_in_use();
 	return 0;
 }
@@ -236,7 +238,9 @@ int machine_read_whole(struct machine *out)
 	if (result)
 		return result;
 	network_read_xdp(out);
-	out->filtered = network_is_filtered();
+	ruleset_read(&out->ruleset);
+	const struct passwd *coturn = getpwnam("turnserver");
+	out->coturn_user = coturn ? coturn->pw_uid : 0;
 	out->rights = read_rights();
 	read_host(out);
 	return 0;
@@ -255,5 +259,6 @@ void machine_forget(struct machine *machine)
 	free(machine->interfaces);
 	free(machine->addresses);
 	free(machine->sockets);
+	ruleset_forget(&machine->ruleset);
 	*machine = (struct machine){0};
 }

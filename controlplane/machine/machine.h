@@ -3,6 +3,7 @@
 // privileges and runs no other program. checks.h and proposal.h judge the facts.
 #pragma once
 
+#include "controlplane/machine/ruleset.h"
 #include "lib/host/topology.h"
 #include "lib/net/address.h"
 #include "lib/net/interface_verdict.h"
@@ -72,8 +73,10 @@ struct machine {
 	bool masquerades;
 	bool lacks_clmul; // the CPU has no PCLMULQDQ
 	bool iommu;
-	bool vfio;     // the kernel module vfio-pci is available
-	bool filtered; // a packet filter checks incoming packets
+	bool vfio; // the kernel module vfio-pci is available
+	struct ruleset ruleset;
+	uint32_t user;        // who runs this program, and so the relay
+	uint32_t coturn_user; // of Debian's coturn; 0: there is none
 	enum machine_rights rights;
 	bool dataplane_runs; // a running dataplane already holds its memory and sockets
 };

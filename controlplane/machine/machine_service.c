@@ -3,6 +3,7 @@
 // the relay runs. Each check also removes past clients from the kernel's tables.
 #include "controlplane/machine/checks.h"
 #include "controlplane/machine/client_tables.h"
+#include "controlplane/machine/firewall_watch.h"
 #include "controlplane/machine/tcp_metrics.h"
 #include "controlplane/service.h"
 #include "lib/host/clock_ms.h"
@@ -18,6 +19,7 @@ struct machine_seen {
 	struct machine machine; // empty at first
 	enum tcp_metrics_state tcp_metrics;
 	struct client_tables client_tables;
+	struct firewall_watch firewall;
 	uint64_t read_ms;
 };
 
@@ -41,6 +43,7 @@ static void stop(void *self)
 static void free_state(void *self)
 {
 	struct machine_seen *seen = self;
+	firewall_watch_end(&seen->firewall);
 	machine_forget(&seen->machine);
 	free(seen);
 }
@@ -52,9 +55,11 @@ static void look(void *self, uint64_t age_ms)
 	if (seen->machine.interface_count && now - seen->read_ms < age_ms)
 		return;
 	machine_forget(&seen->machine);
-	// With a socket port, the list would grow with the allocations, and no check needs it.
-	machine_read(&seen->machine,
-		seen->context->config->dataplane.ports[0].type != CONFIG_PORT_SOCKET);
+	// A socket port shares nothing behind the kernel's back, and obeys the firewall.
+	const bool bypasses = seen->context->config->dataplane.ports[0].type != CONFIG_PORT_SOCKET;
+	machine_read(&seen->machine, bypasses);
+	if (bypasses)
+		firewall_watch_look(&seen->firewall, &seen->machine, seen->context->config, now);
 	seen->tcp_metrics = tcp_metrics_flush(seen->context->config);
 	client_tables_check(&seen->client_tables, seen->context->config);
 	seen->read_ms = now;
@@ -76,6 +81,7 @@ static void warn(const void *self, struct warnings *warnings)
 	const struct machine_seen *seen = self;
 	if (seen->machine.interface_count)
 		machine_check(&seen->machine, seen->context->config, warnings);
+	firewall_warn(&seen->firewall.finding, warnings);
 	tcp_metrics_warn(seen->tcp_metrics, warnings);
 	client_tables_warn(&seen->client_tables, warnings);
 	warn_of_file(seen->context->config, warnings);

@@ -13,10 +13,6 @@ int network_read_addresses(struct machine *out);
 // Sets the XDP support of each interface in *out. Kernels before 6.3 do not report it.
 void network_read_xdp(struct machine *out);
 
-// Returns true if a packet filter checks incoming packets. Without CAP_NET_ADMIN, it cannot tell,
-// and returns false.
-bool network_is_filtered(void);
-
 // Looks up the kernel's rules and routes from this source address to the Internet. Returns the
 // index of the egress interface, or 0 if there is no route. Sends no packet.
 int network_egress_interface(const struct net_address *from);

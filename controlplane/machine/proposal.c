@@ -10,8 +10,8 @@
 #include <string.h>
 #include <sys/param.h>
 
-static void choose(
-	const struct machine *machine, const struct proposal_wish *wish, struct choice *choice)
+static void choose_as(const struct machine *machine, const struct proposal_wish *wish, bool sockets,
+	struct choice *choice)
 {
 	memset(choice, 0, sizeof(*choice));
 	const struct machine_interface *only =
@@ -21,9 +21,39 @@ static void choose(
 	choice->rights = MAX(machine->rights, wish->fastest);
 	choice->keeps_type = wish->fastest != MACHINE_MAY_XDP;
 	choice->loopback = only && only->facts.hardware == ARPHRD_LOOPBACK;
-	choice->sockets = choice->loopback || choice->rights == MACHINE_MAY_SOCKET;
+	choice->sockets = sockets || choice->loopback || choice->rights == MACHINE_MAY_SOCKET;
 	choice_ports(machine, wish, choice);
 	choice_addresses(machine, wish, choice);
+}
+
+static struct firewall_finding judge_firewall(const struct machine *machine,
+	const struct proposal_wish *wish, const struct choice *choice)
+{
+	struct firewall_subject subject = firewall_subject_of(machine, wish->kept);
+	struct net_address addresses[CHOICE_ADDRESSES_MAX + CONFIG_LISTEN_MAX];
+
+	if (wish->kept && config_own_count(wish->kept) > 0)
+		return firewall_judge(machine, &subject);
+	subject.addresses = addresses;
+	subject.address_count = 0;
+	for (unsigned i = 0; i < choice->listen_count; i++)
+		addresses[subject.address_count++] = choice->listen[i]->address;
+	for (unsigned i = 0; i < wish->named_count && i < CONFIG_LISTEN_MAX; i++)
+		addresses[subject.address_count++] = wish->named[i];
+	return firewall_judge(machine, &subject);
+}
+
+static void choose(
+	const struct machine *machine, const struct proposal_wish *wish, struct choice *choice)
+{
+	choose_as(machine, wish, false, choice);
+	if (choice->sockets || wish->cards || wish->keeps_ports)
+		return;
+	const struct firewall_finding finding = judge_firewall(machine, wish, choice);
+	if (!firewall_needs_sockets(&finding))
+		return;
+	choose_as(machine, wish, true, choice);
+	choice->firewall = finding;
 }
 
 enum proposal_lack proposal_lacks_external(

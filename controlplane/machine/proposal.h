@@ -17,6 +17,10 @@ enum { PROPOSAL_ERROR_SIZE = 512 };
 // Part of the comment that proposal_write puts into the configuration file if it falls back from
 // AF_XDP to AF_PACKET. The interface's name precedes this text, and the cause follows it.
 #define PROPOSAL_NO_XDP " leads to the clients. AF_XDP would be faster, but: "
+// Part of each comment above a port that proposal_write has chosen as the fastest.
+#define PROPOSAL_FASTEST " leads to the clients. The "
+// Begins the comment that says which rule has led to UDP sockets, and how to get a faster port.
+#define PROPOSAL_FIREWALL "The relay uses the slower port type socket, because "
 // The comment above `hugepages` if the port is of the type socket.
 #define PROPOSAL_NO_HUGEPAGES "UDP sockets gain nothing from hugepages, so the relay takes none."
 
@@ -39,6 +43,10 @@ struct proposal_wish {
 	enum machine_rights fastest; // the fastest kind of packet I/O that may be proposed
 	unsigned workers; // number of packet threads; with 0, as many as fit are proposed
 	bool cards;       // let DPDK take over each NIC that it can drive
+	bool keeps_ports; // the existing configuration's ports stay, whatever the firewall says
+	// Addresses that will replace or join the proposed ones.
+	const struct net_address *named;
+	unsigned named_count;
 	// For a machine behind a NAT: its public address or host name, for each address family.
 	// Empty if there is none.
 	char external[2][CONFIG_HOST_SIZE];

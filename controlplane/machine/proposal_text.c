@@ -35,6 +35,8 @@ static const char *why_sockets(const struct machine *machine, const struct choic
 {
 	if (choice->loopback)
 		return "they cannot serve the loopback interface";
+	if (firewall_needs_sockets(&choice->firewall))
+		return "they bypass the firewall";
 	if (machine->rights == MACHINE_MAY_SOCKET)
 		return "capabilities are missing; they need at least NET_RAW and CHOWN, outside a "
 		       "user namespace";
@@ -112,6 +114,16 @@ static void write_ports(const struct machine *machine, const struct choice *choi
 		because(out, PROPOSAL_SOCKETS);
 		because(out, "The other port types are faster, but %s.",
 			why_sockets(machine, choice));
+		if (firewall_needs_sockets(&choice->firewall))
+			because(out,
+				PROPOSAL_FIREWALL "%s. %s, then run \"relayctl setup --replace\".",
+				choice->firewall.text,
+				choice->firewall.effect == FIREWALL_REWRITES
+					? "For full speed, exempt the relay's UDP ports from that "
+					  "rule"
+					: "For full speed, move that rule to [guard] block or "
+					  "[peers] "
+					  "deny");
 		fputs("port = socket\n", out);
 		return;
 	}
@@ -271,8 +283,8 @@ static void write_relay_ports(const struct machine *machine, FILE *out)
 
 bool proposal_is_reason(const char *comment, size_t length)
 {
-	static const char *const marks[] = {PROPOSAL_SOCKETS, PROPOSAL_NO_XDP,
-		" leads to the clients. The ", "The other port types are faster, but ",
+	static const char *const marks[] = {PROPOSAL_SOCKETS, PROPOSAL_NO_XDP, PROPOSAL_FASTEST,
+		PROPOSAL_FIREWALL, "The other port types are faster, but ",
 		"The relay does not take over the whole NIC ", NO_MEMBERS,
 		"The number of workers is also limited by", "is attached: one for the main thread",
 		"The relay cannot connect to other relays: ",

@@ -275,6 +275,15 @@ static void warn_external(
 	}
 }
 
+// Repeats the proposal's comment on the firewall, which a person who saves the file would miss.
+static void warn_of_firewall(struct setup *setup)
+{
+	const char *reason = strstr(setup->text, PROPOSAL_FIREWALL);
+
+	if (reason != nullptr)
+		status_warn(&setup->warnings, "t%.*s", (int)strcspn(reason, "\n") - 2, reason + 1);
+}
+
 static void print_remarks(const struct setup *setup)
 {
 	const struct warnings *warnings = &setup->warnings;
@@ -308,6 +317,8 @@ static int finish(struct setup *setup)
 		const char *rights = proposal_lacks_rights(&setup->machine, &setup->wish);
 		if (rights != NULL)
 			status_warn(&setup->warnings, "%s", rights);
+		if (config->dataplane.ports[0].type == CONFIG_PORT_SOCKET)
+			warn_of_firewall(setup);
 		warn_external(setup, config, &setup->warnings);
 		relayctl_check_machine(&setup->machine, config, &setup->warnings);
 	}

@@ -3,6 +3,7 @@
 // fits the machine, unless the command asks for another value, or setup itself has chosen it.
 #include "controlplane/relayctl/setup/setup.h"
 
+#include "controlplane/machine/firewall.h"
 #include "lib/net/address_text.h"
 #include "lib/net/special_ranges.h"
 
@@ -130,6 +131,15 @@ static bool has_reason(const struct draft *kept, const char *reason)
 	return false;
 }
 
+// Tells if setup has chosen ports that bypass a rule of today's firewall.
+static bool must_obey_firewall(const struct setup *setup)
+{
+	const struct firewall_subject subject = firewall_subject_of(&setup->machine, setup->old);
+	const struct firewall_finding finding = firewall_judge(&setup->machine, &subject);
+
+	return firewall_needs_sockets(&finding) && has_reason(&setup->kept, PROPOSAL_FASTEST);
+}
+
 // Tells if the ports stay. Passes the operator's port type and interfaces on to the proposal.
 static bool follow_ports(struct setup *setup, bool has_moved)
 {
@@ -156,6 +166,7 @@ static bool follow_ports(struct setup *setup, bool has_moved)
 			wish->fastest = MACHINE_MAY_PACKET;
 		is_fallback |=
 			setup->machine.rights > (is_packet ? MACHINE_MAY_PACKET : MACHINE_MAY_XDP);
+		is_fallback |= !is_packet && must_obey_firewall(setup);
 		fit &= machine_find(&setup->machine, port->target) != NULL;
 		setup->interfaces[count++] = port->target;
 	}
@@ -211,6 +222,7 @@ static void renew_dataplane(struct setup *setup, bool has_moved)
 		if (is_proposed && follows_sizes(setup, line))
 			vacate(line);
 	}
+	setup->wish.keeps_ports = keeps_ports;
 	if (keeps_ports)
 		keep_nics(setup);
 	if (draft_has(&setup->kept, "dataplane", "workers") ||
@@ -223,6 +235,8 @@ void relayctl_setup_fit(struct setup *setup)
 	struct census census = {0};
 	struct proposal_wish *wish = &setup->wish;
 
+	wish->named = setup->named.listen;
+	wish->named_count = setup->named.count;
 	if (setup->old == NULL)
 		return;
 	for (size_t i = 0; i < setup->kept.count; i++)

@@ -286,14 +286,15 @@ def _():
     expect("report", answer("report", "/run/report.txt"), {"file": "/run/report.txt"})
 
 
-@lab.check("another server on the relay's port is warned of, and that it is gone")
-def another_server():
-    other = lab.udp("relay", "0.0.0.0", 3478)
-    lab.wait_for(lambda: machine.warns("UDP port 3478", "ss -lunp"), 15, "the warning")
-    lab.wait_for(lambda: machine.log_says("warning: another program has a socket"), 5, "the warning in the log")
-    expect("config check", "UDP port 3478" in machine.run("relayctl", "config", "check").stdout, True)
-    other.close()
-    lab.wait_for(lambda: machine.log_says("resolved: another program has a socket"), 15, "the log to say that it is mended")
+@lab.check("a firewall rule for the relay's UDP is warned of, and that it is gone")
+def later_rule():
+    rule = "table inet later { chain in { type filter hook input priority 0; ip saddr 198.51.100.0/24 drop; }; }"
+    expect("nft", lab.run_in("relay", "nft", rule).stderr, "")
+    lab.wait_for(lambda: machine.warns("chain in of table inet later", "port = socket"), 15, "the warning")
+    lab.wait_for(lambda: machine.log_says("warning: this machine's firewall restricts"), 15, "the warning in the log")
+    expect("config check", "table inet later" in machine.run("relayctl", "config", "check").stdout, True)
+    lab.run_in("relay", "nft", "delete table inet later")
+    lab.wait_for(lambda: machine.log_says("resolved: this machine's firewall restricts"), 15, "the log to say that it is mended")
     expect("warnings", machine.status()["warnings"], [])
 
 

@@ -233,7 +233,7 @@ static void a_firewall_that_does_not_see_the_relay(void **state)
 	(void)state;
 	machine_add("eth0", "");
 	machine_add_address("185.1.1.1", "eth0", "eth0");
-	machine.filtered = true;
+	machine.ruleset.incomplete = true;
 	expect(say("port = af_xdp:eth0\n", "listen = 185.1.1.1\n"), '4', "firewall does not see",
 		"relayctl guard block");
 	assert_string_equal(
