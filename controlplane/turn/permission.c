@@ -140,6 +140,24 @@ static unsigned read_channel(const struct turn_core *core, const struct turn_cal
 	return peer_rules_permit_endpoint(&core->peers, peer) ? 0 : 403;
 }
 
+// libre, the library of baresip, gives up its allocation at any error, and ICE asks for the peer's
+// private addresses in most calls. So its request for a forbidden peer succeeds, but binds nothing.
+static void refuse_channel(struct turn_core *core, const struct turn_call *call, unsigned code)
+{
+	static constexpr char libre[] = "libre v";
+	struct stun_attribute software;
+	if (code != 403 || !stun_find(call->message, STUN_SOFTWARE, &software) ||
+		software.length < sizeof(libre) - 1 ||
+		memcmp(software.value, libre, sizeof(libre) - 1) != 0) {
+		turn_reply_error(core, &call->request, code);
+		return;
+	}
+	turn_count(core, TURN_COUNTER_error_403);
+	struct turn_reply reply;
+	turn_reply_begin(&reply, &call->request, STUN_SUCCESS);
+	turn_reply_send(core, &reply, &call->request);
+}
+
 void turn_channel_bind(struct turn_core *core, struct turn_call *call)
 {
 	if (!turn_owns_allocation(core, call))
@@ -153,7 +171,7 @@ void turn_channel_bind(struct turn_core *core, struct turn_call *call)
 		.worker = call->context->worker};
 	unsigned code = read_channel(core, call, &payload.channel, &payload.peer);
 	if (code != 0)
-		turn_reply_error(core, &call->request, code);
+		refuse_channel(core, call, code);
 	else
 		turn_install(core, &call->request, API_CHANNEL_BIND, &payload, sizeof(payload),
 			call->now_ms);
