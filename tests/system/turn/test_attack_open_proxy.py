@@ -155,6 +155,28 @@ def _():
     inside.close()
 
 
+@check("ACL on one path: libre's ChannelBind to a denied peer succeeds, but passes nothing", coturn="other defaults")
+def _():
+    def bind(number, peer, software):
+        transaction = new_transaction()
+        return client.request(CHANNEL_BIND, [(CHANNEL_NUMBER, channel_number(number)), (SOFTWARE, software),
+                                             *client.peer_attributes(transaction, [peer])], transaction=transaction).code
+    inside, there = lab.udp("relay", "11.0.1.1", 7778), lab.udp("peer", lab.PEER4)
+    client, libre = allocated(), b"libre v1.1.0 (x86_64/linux)"
+    expect("libre and others", [bind(0x4000, endpoint(inside), name) for name in (libre, b"libre", b"another v1")], [0, 403, 403])
+    expect("another error", bind(0x3FFF, endpoint(inside), libre), 400)
+    client.send(endpoint(inside), b"by Send")
+    client.send_channel(0x4000, b"by channel")
+    inside.sendto(b"from inside", client.relayed[0])
+    expect("a permitted peer", bind(0x4001, endpoint(there), libre), 0)
+    client.send_channel(0x4001, b"mark")
+    expect("at the peer", receive(there)[0], b"mark")
+    there.sendto(b"mark", client.relayed[0])
+    expect("at the client", client.receive(), ("channel", 0x4001, b"mark"))
+    expect("at the relay's own address", receive(inside, 0.2)[0], None)
+    inside.close()
+
+
 @check("ACL on one path: one denied peer among permitted ones denies the whole CreatePermission",
        coturn="installs what it may")
 def _():
