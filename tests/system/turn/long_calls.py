@@ -1,6 +1,6 @@
 #!/usr/bin/env tests/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Real clients talk through the relay for 70 minutes, side by side: `make test-long T=clients`. MINUTES sets another length.
+"""Real clients talk through the relay for 70 minutes, side by side: `make test-long T=lifetimes`. MINUTES sets another length.
 
 The calls outlast each default lifetime: of a permission, a channel and an allocation. Each call has a shared-secret
 credential that expires after its first minute. Both ends must receive packets in each interval.
@@ -68,16 +68,6 @@ class Watched:
             print(f"{self.name} {self.failure}", flush=True)
 
 
-def forbid_direct_paths():
-    """Both ends of a call share a host. Only SIP may pass between them."""
-    ports = ", ".join(map(str, endless_calls.SIP_PORTS))
-    done = lab.run_in("client", "nft", "add table inet calls; add chain inet calls input { type filter hook input priority 0; };"
-                      f"add rule inet calls input udp dport {{ {ports} }} accept;"
-                      "add rule inet calls input iif lo ip daddr != 127.0.0.1 drop;"
-                      "add rule inet calls input iif lo meta l4proto udp drop")
-    expect(f"nft ({done.stderr})", done.returncode, 0)
-
-
 def clients(stack):
     """Returns for each client what starts a call, and the URL of each transport."""
     chromium, fox = (functools.partial(endless_calls.InBrowser, stack.enter_context(program(DIR)).open("about:blank"))
@@ -131,7 +121,7 @@ def main():
     browser.certify(DIR, firefox.HOST)
     os.environ.update(SSL_CERT_FILE=str(DIR / "ca.pem"), NODE_EXTRA_CA_CERTS=str(DIR / "ca.pem"),
                       NODE_PATH=str(lab.ROOT / "build/webrtc/node_modules"))
-    forbid_direct_paths()
+    endless_calls.forbid_direct_paths()
     with contextlib.ExitStack() as stack:
         calls = start_calls(stack)
         watch(calls)
