@@ -70,6 +70,29 @@ void admin_server_forget(struct admin_client *client)
 		client->reply->client = NULL;
 		client->reply = NULL;
 	}
+	if (client->tie != nullptr)
+		admin_tie_cut(client->tie);
+}
+
+// ---- ties ----
+
+void admin_tie_make(struct admin_tie *tie, const struct admin_reply *reply)
+{
+	tie->client = reply->client;
+	if (tie->client != nullptr)
+		tie->client->tie = tie;
+}
+
+bool admin_tie_holds(const struct admin_tie *tie, const struct admin_reply *reply)
+{
+	return tie->client != nullptr && tie->client == reply->client;
+}
+
+void admin_tie_cut(struct admin_tie *tie)
+{
+	if (tie->client != nullptr)
+		tie->client->tie = nullptr;
+	tie->client = nullptr;
 }
 
 // ---- requests ----

@@ -71,5 +71,17 @@ void admin_reply_line(struct admin_reply *reply, const char *name, const char *f
 // ADMIN_SERVICE_TABLE. It is valid until admin_reply_end.
 struct admin_table *admin_reply_table(struct admin_reply *reply);
 
+// Ties a service's state to one connection, so that the state can end with it. The service owns the
+// struct. A connection has one tie at most.
+struct admin_tie {
+	struct admin_client *client; // nullptr: not tied, or the connection has closed
+};
+// Ties to the connection of this request.
+void admin_tie_make(struct admin_tie *tie, const struct admin_reply *reply);
+// Tells if the request came over the tied connection.
+bool admin_tie_holds(const struct admin_tie *tie, const struct admin_reply *reply);
+// Undoes the tie, if there is one. The connection stays open.
+void admin_tie_cut(struct admin_tie *tie);
+
 // Ends the answer with 0 or a negative errno and frees reply.
 void admin_reply_end(struct admin_reply *reply, int result);

@@ -22,6 +22,7 @@ struct admin_client {
 	bool closing_when_sent; // nothing more is read
 	struct admin_session session;
 	struct admin_reply *reply; // the request in work, or NULL
+	struct admin_tie *tie;     // or NULL
 	struct admin_block *first; // unsent answers, oldest first
 	struct admin_block *last;
 	unsigned queued;

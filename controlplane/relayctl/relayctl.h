@@ -75,6 +75,7 @@ int relayctl_store_restore(const struct relayctl_options *options);
 int relayctl_workers(const struct relayctl_options *options);
 int relayctl_stats(const struct relayctl_options *options);
 int relayctl_top(const struct relayctl_options *options);
+int relayctl_watch(const struct relayctl_options *options);
 int relayctl_drain(const struct relayctl_options *options);
 int relayctl_undrain(const struct relayctl_options *options);
 int relayctl_site(const struct relayctl_options *options);

@@ -20,6 +20,9 @@ const struct relayctl_verb relayctl_verbs[] = {
 		.run = relayctl_stats},
 	{"top [-d|--delay SECONDS] [-n|--count COUNT]", RELAYCTL_READS,
 		"current rates, refreshed continuously", .run = relayctl_top},
+	{"watch NAME [--tenant TENANT]", RELAYCTL_ACTS,
+		"follow one TURN user's requests, rates and drops, without addresses",
+		.run = relayctl_watch},
 	{"ports", RELAYCTL_READS, "network ports", .run = relayctl_ports},
 	{"workers", RELAYCTL_READS, "worker threads", .run = relayctl_workers},
 	{"tenants", RELAYCTL_READS, "allocations and traffic of each tenant",
@@ -123,6 +126,7 @@ const struct relayctl_verb relayctl_verbs[] = {
 	SERVICE("turn blocked", RELAYCTL_READS),
 	SERVICE("turn remove", RELAYCTL_ACTS),
 	SERVICE("turn tenants", RELAYCTL_READS),
+	SERVICE("turn watch", RELAYCTL_ACTS),
 	{"service NAME VERB [WORD...]", RELAYCTL_ACTS, "run one of them", .run = relayctl_service},
 
 	{"setup [INTERFACE...] " SETUP_OPTIONS, RELAYCTL_PROPOSES,

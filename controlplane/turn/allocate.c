@@ -279,6 +279,7 @@ static struct turn_allocation *new_allocation(struct turn_core *core, struct tur
 		.prefix_tag = request->prefix_tag,
 		.pool = {TURN_NO_POOL, TURN_NO_POOL},
 		.tenant = request->tenant,
+		.worker = request->worker,
 		.flags = (uint8_t)request->flags};
 	core->tenants.list[allocation->tenant].allocations++;
 	return allocation;

@@ -33,16 +33,16 @@ static uint64_t tenant_key(unsigned tenant)
 	return UINT64_C(1) << 63 | tenant;
 }
 
-static uint64_t user_key(uint64_t tag, unsigned tenant)
+uint64_t blocked_user_key(uint64_t tag, unsigned tenant)
 {
 	return (tenant + 1) * (TURN_TAG_USER_BITS + 1) | (tag & TURN_TAG_USER_BITS);
 }
 
-static void index_name(
-	struct turn_core *core, enum turn_tag_domain domain, const char *name, unsigned tenant)
+static void index_name(const struct turn_core *core, struct id_table *keys,
+	enum turn_tag_domain domain, const char *name, unsigned tenant)
 {
-	id_table_insert(&core->blocked.keys,
-		user_key(turn_tag(core, domain, name, strlen(name)) ^ tenant, tenant));
+	id_table_insert(keys,
+		blocked_user_key(turn_tag(core, domain, name, strlen(name)) ^ tenant, tenant));
 }
 
 // Skips "EXPIRY:" in a name that was pasted from a credential.
@@ -53,7 +53,8 @@ static const char *without_expiry(const char *user)
 }
 
 // Adds a tenant's user as NAME and as NAME@TENANT.
-static void index_of_tenant(struct turn_core *core, const char *user, const char *tenant_name)
+static void index_of_tenant(const struct turn_core *core, struct id_table *keys, const char *user,
+	const char *tenant_name)
 {
 	char name[sizeof(struct blocked_user)];
 	const unsigned tenant = tenants_number(&core->tenants, tenant_name);
@@ -64,23 +65,33 @@ static void index_of_tenant(struct turn_core *core, const char *user, const char
 		snprintf(name, sizeof(name), "%.*s", (int)(at - user), user);
 	else
 		snprintf(name, sizeof(name), "%s@%s", user, tenant_name);
-	index_name(core, TURN_TAG_REST_USER, user, tenant);
-	index_name(core, TURN_TAG_REST_USER, name, tenant);
+	index_name(core, keys, TURN_TAG_REST_USER, user, tenant);
+	index_name(core, keys, TURN_TAG_REST_USER, name, tenant);
+	explicit_bzero(name, sizeof(name));
 }
 
-static void index_user(struct turn_core *core, const char *user, const char *tenant_name)
+static void index_user(const struct turn_core *core, struct id_table *keys, const char *user,
+	const char *tenant_name)
 {
 	if (tenant_name[0]) {
-		index_of_tenant(core, user, tenant_name);
+		index_of_tenant(core, keys, user, tenant_name);
 		return;
 	}
 	const char *at = strrchr(user, '@');
 	const struct config_tenant *named =
 		at ? config_tenant_find(core->config, at + 1, strlen(at + 1)) : NULL;
-	index_name(core, TURN_TAG_REST_USER, user, API_TENANT_NONE);
-	index_name(core, TURN_TAG_CREDENTIAL, user, API_TENANT_NONE);
+	index_name(core, keys, TURN_TAG_REST_USER, user, API_TENANT_NONE);
+	index_name(core, keys, TURN_TAG_CREDENTIAL, user, API_TENANT_NONE);
 	if (named)
-		index_of_tenant(core, user, named->name);
+		index_of_tenant(core, keys, user, named->name);
+}
+
+void blocked_user_add_keys(const struct turn_core *core, struct id_table *keys, const char *user,
+	const char *tenant_name)
+{
+	index_user(core, keys, user, tenant_name);
+	if (without_expiry(user) != user)
+		index_user(core, keys, without_expiry(user), tenant_name);
 }
 
 // Adds at most KEYS_OF_ENTRY keys.
@@ -88,11 +99,9 @@ static void index_entry(struct turn_core *core, const char *user, const char *te
 {
 	const unsigned tenant = tenants_number(&core->tenants, tenant_name);
 	if (user[0])
-		index_user(core, user, tenant_name);
+		blocked_user_add_keys(core, &core->blocked.keys, user, tenant_name);
 	else if (tenant != API_TENANT_NONE)
 		id_table_insert(&core->blocked.keys, tenant_key(tenant));
-	if (without_expiry(user) != user)
-		index_user(core, without_expiry(user), tenant_name);
 }
 
 static bool has_blocks(const struct turn_core *core)
@@ -118,7 +127,8 @@ bool blocked_users_match(const struct turn_core *core, uint64_t credential_tag, 
 {
 	return has_blocks(core) && core->ready &&
 	       (id_table_find(&core->blocked.keys, tenant_key(tenant)) ||
-		       id_table_find(&core->blocked.keys, user_key(credential_tag, tenant)));
+		       id_table_find(
+			       &core->blocked.keys, blocked_user_key(credential_tag, tenant)));
 }
 
 unsigned blocked_users_allocations(const struct turn_core *core)

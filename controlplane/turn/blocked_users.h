@@ -3,6 +3,7 @@
 // a keyed hash, so it hashes the blocked names in the same way. No I/O; the event loop's thread.
 #pragma once
 
+#include "controlplane/table/id_table.h"
 #include "controlplane/turn/turn.h"
 
 enum { BLOCKED_USERS_MAX = 4096, BLOCKED_USER_SIZE = CONFIG_BLOCKED_SIZE };
@@ -14,6 +15,12 @@ struct blocked_user {
 
 // Parses "TENANT:USER", where one of the two may be empty. Returns false for any other text.
 [[nodiscard]] bool blocked_user_parse(const char *text, struct blocked_user *out);
+// Adds the keys of all names that stand for a user: with and without "EXPIRY:" and "@TENANT". An
+// empty tenant_name means a user of [turn] itself.
+void blocked_user_add_keys(const struct turn_core *core, struct id_table *keys, const char *user,
+	const char *tenant_name);
+// Returns the key by which such a table finds the user of a request or an allocation.
+uint64_t blocked_user_key(uint64_t tag, unsigned tenant);
 // Returns the list, which is valid until the next change.
 const struct blocked_user *blocked_users_list(const struct turn_core *core, unsigned *count);
 // Adds an entry unless it is there. Returns 0, -ENOSPC or -ENOMEM.

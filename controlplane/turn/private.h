@@ -26,6 +26,7 @@ struct turn_allocation {
 	uint64_t credential_tag, prefix_tag;
 	uint16_t port[2]; // [0] IPv4, [1] IPv6; meaningless without a pool
 	uint16_t tenant;  // its number
+	uint16_t worker;  // that owns it
 	uint8_t pool[2];  // index into pools, or TURN_NO_POOL
 	uint8_t flags;    // API_ALLOCATION_*
 	uint8_t round;    // the last snapshot that knew it; 0: the dataplane has not answered yet
@@ -92,6 +93,8 @@ struct turn_core {
 		unsigned count;
 		struct id_table keys; // of users and tenants; valid while `ready`
 	} blocked;
+	struct watch *watches;                        // watch.h; nullptr: none
+	uint64_t counters_before[TURN_COUNTER_COUNT]; // the request in work, if there is a watch
 };
 
 // A punted request being looked at, with what it was parsed into.

@@ -49,6 +49,7 @@ void turn_core_snapshot_item(struct turn_core *core, const struct api_snapshot_i
 		.pool = {TURN_NO_POOL, TURN_NO_POOL},
 		.flags = (uint8_t)item->flags,
 		.tenant = item->flags >> API_TENANT_SHIFT,
+		.worker = item->worker,
 		.round = core->round};
 	core->tenants.list[allocation->tenant].allocations++;
 	// Without memory to count it, it is nobody's, so that nothing is given back for it later.

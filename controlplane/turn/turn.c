@@ -8,6 +8,7 @@
 #include "controlplane/turn/rest_name.h"
 #include "controlplane/turn/secret_uses.h"
 #include "controlplane/turn/stun_reply.h"
+#include "controlplane/turn/watch.h"
 #include "dataplane/api/ways.h"
 #include "lib/net/special_ranges.h"
 
@@ -403,6 +404,7 @@ void turn_core_punt(struct turn_core *core, const struct api_punt *punt, const u
 			.method = message.method,
 			.length = (uint16_t)message.length,
 			.worker = punt->worker,
+			.flags = watch_transport(punt),
 			.has_fingerprint = message.has_fingerprint}};
 	memcpy(call.request.transaction, stun_transaction(&message), STUN_TRANSACTION_LENGTH);
 	if (message.method == STUN_ALLOCATE) {
@@ -410,6 +412,7 @@ void turn_core_punt(struct turn_core *core, const struct api_punt *punt, const u
 		call.request.prefix_tag = turn_prefix_tag(core, &punt->source.address);
 		quota_prefetch(&core->prefix_quota, call.request.prefix_tag);
 	}
+	watch_request_begin(core);
 	if (is_barred_by_udp(core, &call))
 		turn_count(core, TURN_COUNTER_udp_off);
 	else if (!core->config->turn.enabled)
@@ -418,6 +421,7 @@ void turn_core_punt(struct turn_core *core, const struct api_punt *punt, const u
 		turn_count(core, TURN_COUNTER_retransmissions);
 	else if (!turn_redirect(core, &call) && authenticate(core, &call, wall_s))
 		dispatch(core, &call);
+	watch_request_end(core, &call.request, &call, now_ms, wall_s);
 	sodium_memzero(&call, sizeof(call));
 }
 
@@ -427,6 +431,7 @@ void turn_core_answer(struct turn_core *core, uint32_t id, int result, uint64_t 
 	if (turn_in_flight_end_part(&core->in_flight, id, &result) ||
 		!turn_in_flight_take(&core->in_flight, id, &request))
 		return;
+	watch_request_begin(core);
 	// The connection to answer over is gone; the client will ask again.
 	if (result == -ENOTCONN)
 		request.given_up = true;
@@ -446,6 +451,7 @@ void turn_core_answer(struct turn_core *core, uint32_t id, int result, uint64_t 
 		turn_channel_bind_done(core, &request, result);
 		break;
 	}
+	watch_request_end(core, &request, nullptr, now_ms, 0);
 	sodium_memzero(&request, sizeof(request));
 }
 

@@ -33,6 +33,7 @@ static void install_answered(void *context, const struct dataplane_answer *answe
 {
 	struct turn_service *turn = context;
 	turn_core_answer(turn->core, answer->id, answer->result, uv_now(turn->context->loop));
+	turn_watches_step(turn); // a new allocation is measured from its first packet
 }
 
 static uint32_t core_install(void *context, enum api_type type, const void *payload, uint32_t size)
@@ -232,6 +233,7 @@ static const struct dataplane_layout answers[] = {
 	DATAPLANE_LIST(API_TENANTS, struct api_tenant),
 	DATAPLANE_LIST(API_STEERING, struct api_steering),
 	DATAPLANE_ANSWER(API_OPEN_FILES, struct api_open_files),
+	DATAPLANE_ANSWER(API_WATCH, struct api_watch_reading),
 	{0},
 };
 
@@ -306,6 +308,7 @@ static void free_core(void *self)
 	user_table_clear(&turn->dropped_users);
 	file_users_close(turn->users);
 	saved_lines_close(&turn->blocks);
+	turn_watches_end(turn);
 	turn_core_free(turn->core);
 	free(turn);
 }
@@ -316,6 +319,7 @@ static uint64_t tick(void *self)
 	const uint64_t core_ms = turn_core_tick(turn->core, clock_ms(CLOCK_MONOTONIC));
 	const uint64_t sums_ms = turn_bandwidth_tick(turn, clock_ms(CLOCK_MONOTONIC));
 	turn_blocks_tick(turn);
+	turn_watches_step(turn);
 	file_users_follow(turn->users, turn->context->config->turn.user_file);
 	return core_ms < sums_ms ? core_ms : sums_ms;
 }
@@ -452,6 +456,7 @@ static const struct service_verb verbs[] = {
 	{.name = "block", .privileged = true, .run = turn_blocks_add},
 	{.name = "remove", .privileged = true, .run = turn_blocks_remove},
 	{.name = "blocked", .is_table = true, .privileged = true, .run = turn_blocks_table},
+	{.name = "watch", .is_table = true, .privileged = true, .run = turn_watches_run},
 	{0},
 };
 

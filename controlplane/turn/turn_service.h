@@ -3,10 +3,12 @@
 // the store of tokens and the clock. Private to controlplane/turn. The event loop's thread.
 #pragma once
 
+#include "controlplane/admin/admin.h"
 #include "controlplane/admin/saved_lines.h"
 #include "controlplane/service.h"
 #include "controlplane/turn/file_users.h"
 #include "controlplane/turn/turn.h"
+#include "controlplane/turn/watch.h"
 
 struct turn_service {
 	struct service_context *context;
@@ -32,6 +34,11 @@ struct turn_service {
 	struct file_users *users;
 	struct saved_lines blocks;
 	unsigned blocked_allocations; // that have yet to end
+	struct turn_watcher {
+		struct watch *watch; // nullptr: free
+		struct admin_tie tie;
+		uint64_t read_ms; // when relayctl last fetched events
+	} watchers[WATCHES_MAX];
 };
 
 // Users by token, for struct turn_output, whose context is a struct turn_service; empty without a
@@ -81,3 +88,13 @@ void turn_blocks_judge(struct turn_service *turn, const struct api_snapshot_item
 void turn_blocks_add(void *self, const struct admin_request *request, struct admin_reply *reply);
 void turn_blocks_remove(void *self, const struct admin_request *request, struct admin_reply *reply);
 void turn_blocks_table(void *self, const struct admin_request *request, struct admin_reply *reply);
+
+// ---- turn_watches.c ----
+
+// Runs the verb. The argument "TENANT:USER" begins a watch, and an empty one continues it. -EACCES:
+// [turn] watch is off; -EUSERS: too many watches; -ENXIO: no such tenant; -EOPNOTSUPP: clients have
+// no names; -ESTALE: this connection has no watch.
+void turn_watches_run(void *self, const struct admin_request *request, struct admin_reply *reply);
+// Ends the watches that have lost their relayctl, and asks for the readings that are due.
+void turn_watches_step(struct turn_service *turn);
+void turn_watches_end(struct turn_service *turn);

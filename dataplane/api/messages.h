@@ -28,6 +28,7 @@
 #include "dataplane/api/site_messages.h"
 #include "dataplane/api/trunk_messages.h"
 #include "dataplane/api/turn_messages.h"
+#include "dataplane/api/watch_messages.h"
 
 #include <assert.h>
 #include <stdint.h>
@@ -49,6 +50,7 @@ enum api_type : uint32_t {
 	API_PACKET_SEND, // not answered
 	API_SNAPSHOT,    // stream of api_snapshot_item
 	API_DRAIN,
+	API_WATCH = 28, // struct api_watch; answer: struct api_watch_reading
 	// routing, mirrored from the kernel; control role only
 	API_LINK_SET = 32,
 	API_LINK_DELETE,

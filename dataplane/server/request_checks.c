@@ -33,6 +33,8 @@ bool request_size_is_right(const struct api_frame *frame)
 		memcpy(&send, frame->payload, sizeof(send));
 		return frame->size == sizeof(send) + send.length;
 	}
+	case API_WATCH:
+		return frame->size == sizeof(struct api_watch);
 	case API_DRAIN:
 		return frame->size == sizeof(struct api_drain);
 	case API_SETTINGS:

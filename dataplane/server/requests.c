@@ -96,6 +96,9 @@ static uint16_t worker_of(const struct api_frame *frame)
 	case API_NATIVE_DELIVER:
 		offset = offsetof(struct api_native_deliver, worker);
 		break;
+	case API_WATCH:
+		offset = offsetof(struct api_watch, worker);
+		break;
 	default:
 		offset = offsetof(struct api_allocation_change, worker);
 		break;
@@ -126,6 +129,7 @@ static int send_command(struct connection *connection, const struct api_frame *f
 		return -EAGAIN;
 	command->kind = !answered                    ? COMMAND_SEND
 			: type == API_NATIVE_DELIVER ? COMMAND_DELIVER
+			: type == API_WATCH          ? COMMAND_WATCH
 						     : COMMAND_INSTALL;
 	command->type = type;
 	command->id = frame->header.id;
@@ -206,6 +210,9 @@ void connection_completed(struct connection *connection, const struct command *c
 		const struct api_native_delivered delivered = {(uint32_t)command->result, 0};
 		connection_append(connection, command->id, command->type, &delivered,
 			sizeof(delivered), NULL, 0);
+	} else if (command->kind == COMMAND_WATCH && command->result == 0) {
+		connection_append(connection, command->id, command->type, command->payload,
+			sizeof(struct api_watch_reading), NULL, 0);
 	} else {
 		connection_append_result(connection, command->id, command->type, command->result);
 	}
@@ -365,6 +372,7 @@ int request_execute(struct connection *connection, const struct api_frame *frame
 	case API_CHANNEL_BIND:
 	case API_PACKET_SEND:
 	case API_NATIVE_DELIVER:
+	case API_WATCH:
 		return send_command(connection, frame);
 	case API_SNAPSHOT:
 	case API_COUNTERS:

@@ -4,6 +4,7 @@
 #include "dataplane/stage/cache_upkeep.h"
 
 #include "dataplane/stage/relay.h"
+#include "dataplane/stage/watch_count.h"
 #include "dataplane/table/cached_channels.h"
 #include "dataplane/table/meters.h"
 
@@ -129,6 +130,7 @@ static void review(struct worker *worker, uint32_t session, enum cache_direction
 	struct cache_rewrite rewrite;
 	// The XDP program does not meter, so metered packets have to reach a worker.
 	if (lease == 0 || meter_limits_on(worker->limits) || meter_limits_node(worker->limits) ||
+		(worker->watched && watch_count_is_on(m->meters, mappings_slot(s->handle))) ||
 		!is_plain(worker, s) || !find_rewrite(worker, s, &sides, direction, &rewrite)) {
 		if (channel != NULL)
 			cached_channels_remove(m->cached, channel);

@@ -5,6 +5,7 @@
 #include "dataplane/stage/header_fields.h"
 #include "dataplane/stage/meter.h"
 #include "dataplane/stage/relay.h"
+#include "dataplane/stage/watch_count.h"
 #include "lib/wire/channel_data.h"
 
 // What goes and what comes under the checksum: the channel's constant part, its length, the padding
@@ -52,6 +53,7 @@ static void rewrite(
 	worker->stats.event[EVENT_relayed_to_peer_packets]++;
 	worker->stats.event[EVENT_relayed_to_peer_bytes] += data->length;
 	meter_charge_one(pass, mappings_slot(s->handle), API_TO_PEER, data->length);
+	watch_count_relayed(worker, mappings_slot(s->handle), API_TO_PEER, data->length);
 	relay_send(pass, pass->burst.mbufs[at], &path, checksum);
 }
 

@@ -7,6 +7,7 @@
 #include "dataplane/stage/expiry.h"
 
 #include "dataplane/stage/end.h"
+#include "dataplane/stage/watch_count.h"
 #include "dataplane/stage/worker.h"
 #include "dataplane/table/mappings.h"
 
@@ -60,6 +61,8 @@ unsigned expiry_scan(struct worker *worker, uint64_t now, unsigned budget)
 	while ((index = flow_cache_sweep(&m->flows, now, m->hz, &left)) != FLOW_NONE)
 		flow_cache_remove(
 			&m->flows, &m->allocations[flow_slot(&m->flows.flows[index])].flows, index);
+	if (worker->watched != nullptr)
+		watch_count_sweep(worker, tick);
 	worker->stats.stage[STAGE_expiry].packets += ended;
 	return ended;
 }

@@ -4,6 +4,7 @@
 
 #include "dataplane/stage/flow_relay.h"
 #include "dataplane/stage/relay.h"
+#include "dataplane/stage/watch_count.h"
 #include "dataplane/table/narrow.h"
 #include "dataplane/table/receiver.h"
 #include "lib/wire/channel_data.h"
@@ -56,6 +57,7 @@ static bool lead_on(const struct pass *pass, const struct headers *received, str
 		own_address_find(worker->addresses, d->family, d->destination));
 	// Between two clients of IPv4, relayed addresses of IPv6 change DF and the checksum.
 	if (!receiver_find(worker->relay_ports, &from, d->family, pass->tick, to) ||
+		watch_count_is_on(to->meters, to->slot) ||
 		(d->family == NET_IPV6 && received->family == NET_IPV4 &&
 			to->client_family == NET_IPV4))
 		return false;
@@ -149,6 +151,8 @@ static bool learn(struct pass *pass, unsigned at, struct leg *leg)
 	if (!(pass->flows.left >> at & 1) || (leg->to_own && pass->hairpin_count > 0))
 		return false;
 	struct mappings *m = pass->burst.worker->mappings;
+	if (pass->burst.worker->watched != nullptr && watch_count_is_on(m->meters, leg->slot))
+		return false;
 	const unsigned n = pass->flows.place[at];
 	const struct flow_entry *known = find(pass, n);
 	if (known != NULL) {

@@ -6,6 +6,7 @@
 #include "dataplane/stage/kernel.h"
 #include "dataplane/stage/meter.h"
 #include "dataplane/stage/relay.h"
+#include "dataplane/stage/watch_count.h"
 #include "dataplane/table/relay_ports.h"
 #include "ebpf/maps.h"
 
@@ -66,6 +67,7 @@ static inline void peer_side_count(const struct pass *pass, uint32_t slot, unsig
 {
 	struct worker *worker = pass->burst.worker;
 	meter_charge_one(pass, slot, API_TO_CLIENT, bytes);
+	watch_count_relayed(worker, slot, API_TO_CLIENT, bytes);
 	worker->stats.event[EVENT_relayed_to_client_packets]++;
 	worker->stats.event[EVENT_relayed_to_client_bytes] += bytes;
 }

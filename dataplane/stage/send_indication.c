@@ -8,6 +8,7 @@
 #include "dataplane/stage/hold.h"
 #include "dataplane/stage/meter.h"
 #include "dataplane/stage/relay.h"
+#include "dataplane/stage/watch_count.h"
 #include "dataplane/table/ciphers.h"
 #include "lib/wire/send_indication.h"
 
@@ -97,6 +98,7 @@ static void rewrite(struct pass *pass, unsigned at, const struct send_indication
 	worker->stats.event[EVENT_relayed_to_peer_packets]++;
 	worker->stats.event[EVENT_relayed_to_peer_bytes] += send->length;
 	meter_charge_one(pass, mappings_slot(permission->handle), API_TO_PEER, send->length);
+	watch_count_relayed(worker, mappings_slot(permission->handle), API_TO_PEER, send->length);
 	relay_send(pass, pass->burst.mbufs[at], &path, checksum);
 }
 

@@ -64,6 +64,7 @@ struct worker {
 	// The worker's packet I/O state: device queues, rings to other threads, and buffers. The
 	// stages do not use it.
 	struct worker_machine *machine;
+	struct watched *watched; // stage/watch_count.h; nullptr while no allocation is watched
 };
 
 // ---- The functions ("doors") by which packets leave the stages. worker/doors.c implements them,

@@ -18,6 +18,7 @@
 
 #include "dataplane/api/bandwidth_messages.h"
 #include "dataplane/table/flow_loads.h"
+#include "dataplane/table/watched.h"
 #include "lib/rate/token_bucket.h"
 
 #include <stdatomic.h>
@@ -71,6 +72,9 @@ struct allocation_meter {
 	// Differs after each change of the allocation's mappings, and is 0 during one. It lies here
 	// because a pair's packet needs this cache line anyway. Owner worker: rw, others: ro.
 	_Atomic uint32_t stamp;
+	// 1 + its index in meters.watched, or 0. It changes with the stamp, and has the same
+	// writer.
+	_Atomic uint8_t watch;
 } __attribute__((aligned(32)));
 
 struct tenant_meter {
@@ -91,6 +95,7 @@ struct meters {
 	// burst of packets, the one whose TSC time is `pending_at`.
 	uint64_t pending, pending_at;
 	struct flow_loads loads;
+	struct watched watched;
 	// One bit for each allocation. If it is set, the allocation is so far below all its limits
 	// that its packets need no check. All workers write it, but seldom.
 	_Atomic uint64_t has_room[METER_SLOTS / 64];

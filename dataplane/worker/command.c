@@ -6,6 +6,7 @@
 #include "dataplane/stage/install.h"
 #include "dataplane/stage/pipeline.h"
 #include "dataplane/stage/revoke.h"
+#include "dataplane/stage/watch_count.h"
 #include "dataplane/stage/worker.h"
 #include "dataplane/stage/worker_settings.h"
 #include "dataplane/table/mappings.h"
@@ -20,80 +21,82 @@
 #include <stdlib.h>
 #include <string.h>
 
-int command_lane_create(struct command_lane *lane)
+int command_lane_create(struct command_lane *queue)
 {
-	memset(lane, 0, sizeof(*lane));
+	memset(queue, 0, sizeof(*queue));
 	// One more than the slots: an rte_ring of n holds n-1.
-	lane->to_worker = machine_ring_create("to_worker", COMMAND_SLOTS * 2);
-	lane->to_main = machine_ring_create("to_main", COMMAND_SLOTS * 2);
-	lane->slots = calloc(COMMAND_SLOTS, sizeof(*lane->slots));
-	lane->snapshot = calloc(COMMAND_SNAPSHOT_ITEMS, sizeof(*lane->snapshot));
-	if (!lane->to_worker || !lane->to_main || !lane->slots || !lane->snapshot) {
-		command_lane_free(lane);
+	queue->to_worker = machine_ring_create("to_worker", COMMAND_SLOTS * 2);
+	queue->to_main = machine_ring_create("to_main", COMMAND_SLOTS * 2);
+	queue->slots = calloc(COMMAND_SLOTS, sizeof(*queue->slots));
+	queue->snapshot = calloc(COMMAND_SNAPSHOT_ITEMS, sizeof(*queue->snapshot));
+	if (!queue->to_worker || !queue->to_main || !queue->slots || !queue->snapshot) {
+		command_lane_free(queue);
 		return -ENOMEM;
 	}
-	while (lane->free_count < COMMAND_SLOTS) {
-		lane->free[lane->free_count] = &lane->slots[lane->free_count];
-		lane->free_count++;
+	while (queue->free_count < COMMAND_SLOTS) {
+		queue->free[queue->free_count] = &queue->slots[queue->free_count];
+		queue->free_count++;
 	}
 	return 0;
 }
 
-void command_lane_free(struct command_lane *lane)
+void command_lane_free(struct command_lane *queue)
 {
-	if (lane->slots)
-		explicit_bzero(lane->slots, COMMAND_SLOTS * sizeof(*lane->slots));
-	if (lane->snapshot)
-		explicit_bzero(lane->snapshot, COMMAND_SNAPSHOT_ITEMS * sizeof(*lane->snapshot));
-	free(lane->slots);
-	free(lane->snapshot);
-	machine_ring_free(lane->to_worker);
-	machine_ring_free(lane->to_main);
-	memset(lane, 0, sizeof(*lane));
+	if (queue->slots)
+		explicit_bzero(queue->slots, COMMAND_SLOTS * sizeof(*queue->slots));
+	if (queue->snapshot)
+		explicit_bzero(queue->snapshot, COMMAND_SNAPSHOT_ITEMS * sizeof(*queue->snapshot));
+	free(queue->slots);
+	free(queue->snapshot);
+	machine_ring_free(queue->to_worker);
+	machine_ring_free(queue->to_main);
+	memset(queue, 0, sizeof(*queue));
 }
 
-struct command *command_take(struct command_lane *lane)
+struct command *command_take(struct command_lane *queue)
 {
-	return lane->free_count ? lane->free[--lane->free_count] : NULL;
+	return queue->free_count ? queue->free[--queue->free_count] : NULL;
 }
 
-struct command *command_take_snapshot(struct command_lane *lane)
+struct command *command_take_snapshot(struct command_lane *queue)
 {
-	struct command *command = lane->snapshot_taken ? NULL : command_take(lane);
+	struct command *command = queue->snapshot_taken ? NULL : command_take(queue);
 	if (!command)
 		return NULL;
 	command->kind = COMMAND_SNAPSHOT;
-	lane->snapshot_taken = true;
+	queue->snapshot_taken = true;
 	return command;
 }
 
-void command_submit(struct command_lane *lane, struct command *command)
+void command_submit(struct command_lane *queue, struct command *command)
 {
-	int result = rte_ring_sp_enqueue(lane->to_worker, command);
+	int result = rte_ring_sp_enqueue(queue->to_worker, command);
 	assert(result == 0);
 	(void)result;
 }
 
-struct command *command_completed(struct command_lane *lane)
+struct command *command_completed(struct command_lane *queue)
 {
 	void *command;
-	return rte_ring_sc_dequeue(lane->to_main, &command) == 0 ? command : NULL;
+	return rte_ring_sc_dequeue(queue->to_main, &command) == 0 ? command : NULL;
 }
 
-void command_release(struct command_lane *lane, struct command *command)
+void command_release(struct command_lane *queue, struct command *command)
 {
 	if (command->kind == COMMAND_SNAPSHOT) {
-		explicit_bzero(lane->snapshot, COMMAND_SNAPSHOT_ITEMS * sizeof(*lane->snapshot));
-		lane->snapshot_taken = false;
+		explicit_bzero(queue->snapshot, COMMAND_SNAPSHOT_ITEMS * sizeof(*queue->snapshot));
+		queue->snapshot_taken = false;
 	}
-	// The worker has wiped the payload.
+	// The worker has wiped each other payload.
+	if (command->kind == COMMAND_WATCH)
+		explicit_bzero(command->payload, sizeof(struct api_watch_reading));
 	explicit_bzero(command, offsetof(struct command, payload));
-	lane->free[lane->free_count++] = command;
+	queue->free[queue->free_count++] = command;
 }
 
-bool command_lane_idle(const struct command_lane *lane)
+bool command_lane_idle(const struct command_lane *queue)
 {
-	return rte_ring_empty(lane->to_main);
+	return rte_ring_empty(queue->to_main);
 }
 
 static void use_settings(struct worker *worker, const struct worker_settings *settings)
@@ -114,7 +117,7 @@ static int use_front(
 }
 
 static void execute(
-	struct worker *worker, struct command_lane *lane, struct command *command, uint64_t now)
+	struct worker *worker, struct command_lane *queue, struct command *command, uint64_t now)
 {
 	switch ((enum command_kind)command->kind) {
 	case COMMAND_INSTALL:
@@ -129,7 +132,7 @@ static void execute(
 	}
 	case COMMAND_SNAPSHOT:
 		command->result = (int32_t)mappings_snapshot(worker->mappings, &command->position,
-			lane->snapshot, COMMAND_SNAPSHOT_ITEMS, now);
+			queue->snapshot, COMMAND_SNAPSHOT_ITEMS, now);
 		break;
 	case COMMAND_END_ALL:
 		command->result = install_end_some(worker, &command->position) ? 0 : -EAGAIN;
@@ -158,6 +161,9 @@ static void execute(
 		command->result = 0;
 		break;
 	}
+	case COMMAND_WATCH:
+		command->result = watch_count_execute(worker, command->payload, now);
+		return;
 	case COMMAND_FRONT:
 		command->result = use_front(worker, (const void *)command->payload, command);
 		break;
@@ -172,20 +178,20 @@ static void execute(
 }
 
 unsigned command_execute(
-	struct worker *worker, struct command_lane *lane, uint64_t now, unsigned budget)
+	struct worker *worker, struct command_lane *queue, uint64_t now, unsigned budget)
 {
-	if (rte_ring_empty(lane->to_worker))
+	if (rte_ring_empty(queue->to_worker))
 		return 0;
 	struct command *commands[COMMAND_SLOTS] = {NULL};
-	unsigned count = rte_ring_sc_dequeue_burst(lane->to_worker, (void **)commands,
+	unsigned count = rte_ring_sc_dequeue_burst(queue->to_worker, (void **)commands,
 		budget < COMMAND_SLOTS ? budget : COMMAND_SLOTS, NULL);
 	for (unsigned i = 0; i < count; i++) {
 		assert(commands[i] != NULL); // nobody submits nothing
 		if (i + 1 < count)
 			rte_prefetch0(&commands[i + 1]->payload);
-		execute(worker, lane, commands[i], now);
+		execute(worker, queue, commands[i], now);
 	}
-	unsigned given = rte_ring_sp_enqueue_bulk(lane->to_main, (void **)commands, count, NULL);
+	unsigned given = rte_ring_sp_enqueue_bulk(queue->to_main, (void **)commands, count, NULL);
 	assert(given == count);
 	(void)given;
 	return count;

@@ -54,6 +54,8 @@ enum command_kind : uint32_t {
 	// Ends the TURN permissions and channels to peer addresses that are no longer allowed. The
 	// payload is a struct command_revoke. The result is -EAGAIN if more remain to be checked.
 	COMMAND_REVOKE,
+	// Executes API_WATCH. The worker replaces the payload by a struct api_watch_reading.
+	COMMAND_WATCH,
 };
 
 // Tells a worker to end its TURN permissions and channels to the peer addresses that `lists`
@@ -106,21 +108,21 @@ struct command_lane {
 };
 
 // Allocates a worker's slots and rings. Returns 0 or -ENOMEM.
-int command_lane_create(struct command_lane *lane);
-void command_lane_free(struct command_lane *lane);
+int command_lane_create(struct command_lane *queue);
+void command_lane_free(struct command_lane *queue);
 
 // Returns an empty slot, or NULL while all are in use. Main lcore.
-struct command *command_take(struct command_lane *lane);
+struct command *command_take(struct command_lane *queue);
 // Returns an empty slot for COMMAND_SNAPSHOT, which lists TURN allocations. Returns NULL while all
 // slots are in use, or until main has released the previous COMMAND_SNAPSHOT.
-struct command *command_take_snapshot(struct command_lane *lane);
-void command_submit(struct command_lane *lane, struct command *command);
+struct command *command_take_snapshot(struct command_lane *queue);
+void command_submit(struct command_lane *queue, struct command *command);
 // Returns the next command that the worker has executed, or NULL. The main lcore then releases the
 // command, or submits it again if its work is unfinished.
-struct command *command_completed(struct command_lane *lane);
-void command_release(struct command_lane *lane, struct command *command);
-bool command_lane_idle(const struct command_lane *lane);
+struct command *command_completed(struct command_lane *queue);
+void command_release(struct command_lane *queue, struct command *command);
+bool command_lane_idle(const struct command_lane *queue);
 
 // Executes up to `budget` waiting commands, and returns how many. Only the worker calls it.
 unsigned command_execute(
-	struct worker *worker, struct command_lane *lane, uint64_t now, unsigned budget);
+	struct worker *worker, struct command_lane *queue, uint64_t now, unsigned budget);

@@ -4,6 +4,7 @@
 
 #include "dataplane/port/nic_stall.h"
 #include "dataplane/port/scrub.h"
+#include "dataplane/stage/watch_count.h"
 #include "dataplane/stage/worker.h"
 #include "dataplane/table/next_hops.h"
 #include "dataplane/table/spread_ports.h"
@@ -29,6 +30,7 @@ enum {
 void worker_drop(struct worker *worker, struct rte_mbuf *mbuf, enum stats_drop reason)
 {
 	worker->stats.drop[reason]++;
+	watch_count_dropped(worker, &mbuf, 1, reason);
 	rte_pktmbuf_free(mbuf);
 }
 
@@ -38,6 +40,7 @@ static void drop_all(
 	if (count == 0)
 		return;
 	worker->stats.drop[reason] += count;
+	watch_count_dropped(worker, mbufs, count, reason);
 	rte_pktmbuf_free_bulk(mbufs, count);
 }
 

@@ -7,6 +7,7 @@
 #include "dataplane/stage/datagram.h"
 #include "dataplane/stage/install.h"
 #include "dataplane/stage/pipeline.h"
+#include "dataplane/stage/watch_count.h"
 #include "dataplane/stage/worker.h"
 #include "dataplane/table/next_hops.h"
 #include "dataplane/table/own_addresses.h"
@@ -274,10 +275,12 @@ void front_transmit(struct worker *worker, struct worker_front *front, struct rt
 {
 	for (unsigned i = 0; i < count; i++) {
 		enum stats_drop reason = send_one(worker, front, mbufs[i], port);
-		if (reason == STATS_DROP_COUNT)
+		if (reason == STATS_DROP_COUNT) {
 			worker->stats.event[EVENT_front_sent]++;
-		else
+		} else {
 			worker->stats.drop[reason]++;
+			watch_count_dropped(worker, &mbufs[i], 1, reason);
+		}
 	}
 	rte_pktmbuf_free_bulk(mbufs, count);
 }

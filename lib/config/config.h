@@ -247,6 +247,7 @@ struct config {
 	} address;
 	struct {
 		unsigned enabled, udp, stun, security_features, icmp_errors; // 0 or 1
+		unsigned watch;                                              // 0 or 1
 		char realm[CONFIG_REALM_SIZE];
 		unsigned auth; // set of enum config_auth; not empty if enabled
 		char secrets[CONFIG_SECRETS_MAX][CONFIG_SECRET_SIZE];

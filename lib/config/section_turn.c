@@ -226,6 +226,14 @@ static const struct config_key keys[] = {
 		.help = "A user whose allocations the relay ends and refuses.",
 	},
 	{
+		.name = "watch",
+		CONFIG_CHOICE(turn.watch, config_yes_no),
+		.usual = "yes",
+		.help = "Whether `relayctl watch` may show the requests, rates and drops of one "
+			"user.",
+		.details = "A change to `no` ends the running watches.",
+	},
+	{
 		.name = "channels",
 		CONFIG_CHOICE(turn.channel_last, channel_ranges),
 		.usual = "rfc5766",

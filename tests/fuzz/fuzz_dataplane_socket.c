@@ -9,6 +9,7 @@
 // wrap: install_addresses
 // wrap: install_end_some
 // wrap: revoke_some
+// wrap: watch_count_execute
 // wrap: pipeline_send
 // wrap: pipeline_deliver
 // wrap: pipeline_trunk_send
@@ -102,6 +103,16 @@ bool __wrap_revoke_some(struct worker *worker, const struct peer_lists *lists, u
 	for (unsigned list = 0; list < PEER_LISTS; list++)
 		DEMAND(lists->count[list] <= PEER_LIST_MAX);
 	return __wrap_install_end_some(worker, position);
+}
+
+int __wrap_watch_count_execute(struct worker *worker, uint8_t *payload, uint64_t now);
+int __wrap_watch_count_execute(struct worker *worker, uint8_t *payload, uint64_t now)
+{
+	(void)now;
+	DEMAND(worker->id < WORKERS);
+	const int result = payload[0] & 1 ? -ENOENT : 0;
+	memset(payload, 0, sizeof(struct api_watch_reading));
+	return result;
 }
 
 // Whatever a peer asks for, clients' packets stay clients'.

@@ -83,6 +83,7 @@ static const struct change {
 	{"turn", "udp", "yes", "no", 0},
 	{"turn", "stun", "yes", "no", 0},
 	{"turn", "icmp-errors", "yes", "no", 0},
+	{"turn", "watch", "yes", "no", 0},
 	{"turn", "credential-grace", "7", "8", 0},
 	{"turn", "quota", "7", "8", 0},
 	{"turn", "quota", "auto", "64", 0},

@@ -182,6 +182,7 @@ static const struct {
 	{API_PACKET_SEND, sizeof(struct api_packet_send)},
 	{API_SNAPSHOT, 0},
 	{API_DRAIN, sizeof(struct api_drain)},
+	{API_WATCH, sizeof(struct api_watch)},
 	{API_LINK_SET, sizeof(struct api_link_set)},
 	{API_LINK_DELETE, sizeof(struct api_link_delete)},
 	{API_ROUTE_SET, sizeof(struct api_route)},

@@ -1,0 +1,245 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The verb `watch`, outside the core. A watch (watch.h) belongs to one connection of relayctl. The
+// connection's first request names the user, and each request fetches the events that wait. So
+// nothing here waits for relayctl. The watch ends with the connection, or when relayctl stops
+// asking.
+#include "controlplane/turn/turn_service.h"
+
+#include "controlplane/admin/verbs.h"
+#include "controlplane/link/dataplane_link.h"
+#include "controlplane/turn/private.h"
+#include "controlplane/turn/watch.h"
+#include "lib/host/clock_ms.h"
+
+#include <errno.h>
+#include <sodium.h>
+
+constexpr unsigned UNREAD_MS = 10000;
+
+static void end(struct turn_service *turn, struct turn_watcher *watcher)
+{
+	admin_tie_cut(&watcher->tie);
+	watch_end(turn->core, watcher->watch);
+	*watcher = (struct turn_watcher){};
+}
+
+void turn_watches_end(struct turn_service *turn)
+{
+	for (unsigned i = 0; i < WATCHES_MAX; i++)
+		if (turn->watchers[i].watch != nullptr)
+			end(turn, &turn->watchers[i]);
+}
+
+// ---- the dataplane ----
+
+// The last release's dataplane would close the connection at API_WATCH.
+static bool can_measure(const struct turn_service *turn)
+{
+	return strverscmp(turn->context->hello.program_version, API_WATCH_RELEASE) >= 0;
+}
+
+static void reading_answered(void *context, const struct dataplane_answer *answer)
+{
+	struct turn_service *turn = context;
+	const void *reading = answer->result == 0 ? answer->payload : nullptr;
+
+	for (struct watch *watch = turn->core->watches; watch != nullptr; watch = watch->next) {
+		for (unsigned i = 0; i < WATCH_ALLOCATIONS_MAX; i++) {
+			struct watch_allocation *of = &watch->allocations[i];
+			if (of->request != answer->id)
+				continue;
+			of->request = 0;
+			watch_take_reading(
+				turn->core, watch, of, reading, uv_now(turn->context->loop));
+		}
+	}
+}
+
+static void measure(struct turn_service *turn, struct watch *watch, struct watch_allocation *of,
+	uint64_t now_ms)
+{
+	const struct turn_allocation *live = id_table_find(&turn->core->allocations, of->id);
+
+	of->due_ms = now_ms + WATCH_READING_MS;
+	if (live != nullptr) // a restarted dataplane may have moved it
+		of->worker = live->worker;
+	const struct api_watch request = {.allocation_id = of->id, .worker = of->worker};
+	if (can_measure(turn))
+		of->request = dataplane_link_request(turn->context->link, API_WATCH, &request,
+			sizeof(request), reading_answered, turn);
+	else
+		watch_take_reading(turn->core, watch, of, nullptr, now_ms);
+}
+
+void turn_watches_step(struct turn_service *turn)
+{
+	if (turn->core->watches == nullptr)
+		return;
+	const uint64_t now_ms = uv_now(turn->context->loop);
+	for (unsigned i = 0; i < WATCHES_MAX; i++) {
+		struct turn_watcher *watcher = &turn->watchers[i];
+		struct watch *watch = watcher->watch;
+		if (watch == nullptr)
+			continue;
+		if (watcher->tie.client == nullptr || now_ms - watcher->read_ms >= UNREAD_MS ||
+			!turn->context->config->turn.watch) {
+			end(turn, watcher);
+			continue;
+		}
+		if (!watch_update(turn->core, watch, now_ms))
+			continue;
+		for (unsigned k = 0; k < WATCH_ALLOCATIONS_MAX; k++) {
+			struct watch_allocation *of = &watch->allocations[k];
+			if (of->id != 0 && of->request == 0 && now_ms >= of->due_ms)
+				measure(turn, watch, of, now_ms);
+		}
+	}
+}
+
+// ---- relayctl ----
+
+static void put_text(struct admin_table *table, const char *key, const char *text)
+{
+	if (text != nullptr && text[0] != 0)
+		admin_table_text(table, key, key, "%s", text);
+}
+
+static void put_count(struct admin_table *table, const char *key, uint64_t count)
+{
+	if (count != 0)
+		admin_table_count(table, key, key, count);
+}
+
+static void put_traffic(struct admin_table *table, const struct watch_traffic *traffic)
+{
+	const struct {
+		const char *key;
+		uint64_t count;
+	} values[] = {
+		{"interval_ms", traffic->interval_ms},
+		{"to_peer.packets", traffic->packets[API_TO_PEER]},
+		{"to_peer.bytes", traffic->bytes[API_TO_PEER]},
+		{"to_client.packets", traffic->packets[API_TO_CLIENT]},
+		{"to_client.bytes", traffic->bytes[API_TO_CLIENT]},
+		{"permissions", traffic->permissions},
+		{"channels", traffic->channels},
+		{"remaining_ms", traffic->remaining_ms},
+	};
+	for (size_t i = 0; i < sizeof(values) / sizeof(*values); i++)
+		admin_table_count(table, values[i].key, values[i].key, values[i].count);
+}
+
+// Writes an event as a table of its own.
+static void put_event(
+	const struct turn_service *turn, struct admin_table *table, const struct watch_event *event)
+{
+	static const char *const kinds[] = {[WATCH_NOTE] = "note",
+		[WATCH_ALLOCATION] = "allocation",
+		[WATCH_REQUEST] = "request",
+		[WATCH_TRAFFIC] = "traffic",
+		[WATCH_DROP] = "drop",
+		[WATCH_END] = "end"};
+	static const char *const transports[API_ALLOCATION_BY_MASK + 1] = {
+		[API_ALLOCATION_BY_UDP] = "udp",
+		[API_ALLOCATION_BY_TCP] = "tcp",
+		[API_ALLOCATION_BY_TLS] = "tls"};
+	const uint64_t age_ms = uv_now(turn->context->loop) - event->at_ms;
+
+	admin_table_record(table, "event", nullptr, nullptr);
+	put_count(table, "time_ms", clock_ms(CLOCK_REALTIME) - age_ms);
+	put_text(table, "event", kinds[event->kind]);
+	put_count(table, "allocation", event->number);
+	put_text(table, "transport", transports[event->transport]);
+	put_text(table, "tenant", turn->core->tenants.list[event->tenant].name);
+	put_text(table, "method", event->method);
+	put_text(table, "result", event->result);
+	put_count(table, "code", event->code);
+	put_text(table, "reason", event->reason);
+	put_text(table, "rule", event->rule);
+	put_count(table, "dropped", event->dropped);
+	if (event->kind == WATCH_TRAFFIC)
+		put_traffic(table, &event->traffic);
+	put_text(table, "text", event->text);
+	put_text(table, "remedy", event->remedy);
+}
+
+static void put_events(struct turn_service *turn, struct watch *watch, struct admin_table *table)
+{
+	for (unsigned i = 0; i < watch->count; i++)
+		put_event(turn, table, &watch->events[i]);
+	sodium_memzero(watch->events, watch->count * sizeof(*watch->events));
+	watch->count = 0;
+	if (watch->skipped == 0)
+		return;
+	watch_report(watch, nullptr,
+		(struct watch_event){.reason = "skipped", .at_ms = uv_now(turn->context->loop)},
+		"left out %llu lines, because they came too fast",
+		(unsigned long long)watch->skipped);
+	watch->skipped = 0;
+}
+
+static int refusal_of(const struct config *config, const struct blocked_user *name)
+{
+	if (name->user[0] == 0)
+		return -EINVAL;
+	if (name->tenant[0] != 0 && !config_tenant_find(config, name->tenant, strlen(name->tenant)))
+		return -ENXIO;
+	return config->turn.auth == CONFIG_AUTH_OPEN ? -EOPNOTSUPP : 0;
+}
+
+static int begin(struct turn_service *turn, const char *argument, struct admin_reply *reply)
+{
+	struct turn_watcher *watcher = turn->watchers;
+	struct blocked_user name;
+
+	while (watcher < turn->watchers + WATCHES_MAX && watcher->watch != nullptr)
+		watcher++;
+	if (watcher == turn->watchers + WATCHES_MAX)
+		return -EUSERS;
+	int result = blocked_user_parse(argument, &name) ? refusal_of(turn->context->config, &name)
+							 : -EINVAL;
+	if (result == 0 && (watcher->watch = watch_begin(turn->core, &name)) == nullptr)
+		result = -ENOMEM;
+	sodium_memzero(&name, sizeof(name));
+	if (result != 0)
+		return result;
+	watcher->read_ms = uv_now(turn->context->loop);
+	admin_tie_make(&watcher->tie, reply);
+	if (!dataplane_link_up(turn->context->link) || !can_measure(turn))
+		watch_report(watcher->watch, nullptr,
+			(struct watch_event){.reason = "not_measured",
+				.at_ms = watcher->read_ms,
+				.remedy = "start or restart relay-dataplane"},
+			"rates and drops are missing, because relay-dataplane is stopped or of an "
+			"earlier release");
+	return 0;
+}
+
+static struct turn_watcher *watcher_of(struct turn_service *turn, const struct admin_reply *reply)
+{
+	for (unsigned i = 0; i < WATCHES_MAX; i++)
+		if (admin_tie_holds(&turn->watchers[i].tie, reply))
+			return &turn->watchers[i];
+	return nullptr;
+}
+
+void turn_watches_run(void *self, const struct admin_request *request, struct admin_reply *reply)
+{
+	struct turn_service *turn = self;
+	int result = turn->context->config->turn.watch ? 0 : -EACCES;
+
+	turn_watches_step(turn);
+	if (result == 0 && request->words.argument[0] != 0) {
+		result = watcher_of(turn, reply) ? -EALREADY
+						 : begin(turn, request->words.argument, reply);
+		turn_watches_step(turn);
+	}
+	struct turn_watcher *watcher = watcher_of(turn, reply);
+	if (result == 0 && watcher == nullptr) {
+		result = -ESTALE;
+	} else if (result == 0) {
+		watcher->read_ms = uv_now(turn->context->loop);
+		put_events(turn, watcher->watch, admin_reply_table(reply));
+	}
+	admin_reply_end(reply, result);
+}
