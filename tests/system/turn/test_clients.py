@@ -131,7 +131,7 @@ def unlisted_differences(relay, coturn):
 
 
 def check_manual():
-    page = (lab.ROOT / sent_messages.PAGE).read_text()
+    page = (lab.ROOT / "docs/operators/clients.md").read_text()
     rows = re.findall(r"(?m)^\| (\w+) \| [^|]+ \| (yes|no) \| (yes|no) \| (yes|no) \|", page)
     lab.expect("the manual's table of clients", {name.lower(): words for name, *words in rows},
                {name: ["no" if way in client.lacks else "yes" for way in PORTS] for name, client in CLIENTS.items()})
