@@ -421,7 +421,10 @@ static void begin_tls(struct front *front, struct client *client, const struct h
 {
 	want(client, 1);
 	watch_hello(front, client, false);
-	client->pins = hello_is_for_services(hello);
+	client->pins =
+		hello_is_for_services(hello) &&
+		(client->proxied || !credentials_own_port(client->fd,
+					    &front->control.settings.listen[client->listen]));
 	int given = client->pins ? services_give(front, client, client->fd) : -ENOTCONN;
 	if (given != -ENOTCONN) {
 		if (given != 0)

@@ -9,6 +9,7 @@
 #include "lib/host/clock_ms.h"
 #include "lib/host/descriptors.h"
 #include "lib/host/listener.h"
+#include "lib/net/socket_endpoint.h"
 
 #include <sodium.h>
 #include <sys/epoll.h>
@@ -330,6 +331,19 @@ void credentials_tick(struct credentials *credentials)
 }
 
 // ---- any thread ----
+
+bool credentials_own_port(int fd, const struct net_address *address)
+{
+	const struct net_endpoint wanted = {.address = *address, .port = 5349};
+	struct sockaddr_storage name;
+	socklen_t size = sizeof(name);
+	struct net_endpoint at;
+
+	if (!is_on || getsockname(fd, (struct sockaddr *)&name, &size) != 0)
+		return false;
+	socket_endpoint_read(&name, &at);
+	return net_endpoint_equal(&at, &wanted);
+}
 
 bool credentials_are_asked(const uint8_t *request, size_t length)
 {

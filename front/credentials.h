@@ -2,8 +2,10 @@
 // Serves TURN credentials at /credentials (draft-uberti-behave-turn-rest). The control plane checks
 // the API key and makes the answer, so this process holds no secret. Requests come without TLS to
 // [credentials] listen, or through a tunnel from a TLS connection. Nothing here waits. The main
-// thread calls these functions, except for the last two.
+// thread calls these functions, except for the last three.
 #pragma once
+
+#include "lib/net/address.h"
 
 #include <stddef.h>
 #include <stdint.h>
@@ -20,6 +22,10 @@ void credentials_ready(struct credentials *credentials);
 // Runs every 100 ms, before credentials_ready.
 void credentials_tick(struct credentials *credentials);
 
+// Tells if credentials are served, and `fd` has come to their TLS port of `address`. The hello of
+// Python looks like that of a client of letters, so that port is not for relay-services. Any
+// thread.
+bool credentials_own_port(int fd, const struct net_address *address);
 // Tells if credentials are served, and the beginning of an HTTP request asks for them. Any thread.
 bool credentials_are_asked(const uint8_t *request, size_t length);
 // Gives the main thread a copy of a tunnel's end. Returns 0 or a negative errno. Any thread.

@@ -11,8 +11,6 @@ import http.client
 import json
 import pathlib
 import re
-import socket
-import ssl
 import subprocess
 
 from aiortc import RTCConfiguration, RTCPeerConnection, RTCSessionDescription
@@ -105,7 +103,7 @@ def call(where, url, method):
 
 @check("Janus on another machine, by HTTPS with POST")
 def _():
-    call("client", "https://relay.lab/credentials", "POST")
+    call("client", "https://relay.lab:5349/credentials", "POST")
 
 
 @check("Janus on another machine, by HTTPS with GET")
@@ -118,24 +116,6 @@ def _():
     call("relay", "http://127.0.0.1:9480/credentials", "POST")
 
 
-@check("beside relay-services, other clients get through as the manual says")
-def _():
-    def status(protocols, version=ssl.TLSVersion.TLSv1_3):
-        context = authority.trusting()
-        context.maximum_version = version
-        context.set_alpn_protocols(protocols)
-        with lab.namespace("client"), contextlib.closing(http.client.HTTPConnection("relay.lab")) as connection:
-            try:
-                connection.sock = context.wrap_socket(socket.create_connection((lab.RELAY4, 443), 30),
-                                                      server_hostname="relay.lab")
-            except ssl.SSLCertVerificationError:
-                return None
-            connection.request("GET", f"/credentials?key={KEY}")
-            return connection.getresponse().status
-    expect("the statuses", [status(["http/1.1"]), status(["h2", "http/1.1"]), status(["http/1.1"], ssl.TLSVersion.TLSv1_2)],
-           [None, 200, 200])
-
-
 @check("a front that replaces another serves Janus, too")
 def _():
     old = lab.pid("front")
@@ -145,7 +125,7 @@ def _():
     new, = set(re.findall(r"pid=(\d+)", lab.run_in("relay", "ss", "-Hltnp", "sport = :9480").stdout)) - {str(old)}
     (FOLDER / "front.pid").write_text(new)
     call("relay", "http://127.0.0.1:9480/credentials", "GET")
-    call("client", "https://relay.lab/credentials", "POST")
+    call("client", "https://relay.lab:5349/credentials", "POST")
 
 
 lab.run_checks()

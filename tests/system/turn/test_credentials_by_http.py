@@ -17,6 +17,7 @@ import pathlib
 import re
 import signal
 import socket
+import ssl
 import time
 import urllib.parse
 
@@ -25,7 +26,8 @@ from fixtures import authority, front_lab
 from lab import check, expect, wait_for
 from turn_client import rest_credentials
 
-lab.enter(auth="rest", secret="the-old-secret-of-the-relay", front_lines="enabled = yes\nthreads = 2")
+lab.enter(auth="rest", secret="the-old-secret-of-the-relay", front_lines="enabled = yes\nthreads = 2",
+          services_lines="enabled = yes")
 if lab.coturn():
     lab.skip("this is about our own programs")
 CONFIG, FOLDER = pathlib.Path(lab.LAB_CONFIG), pathlib.Path(lab.LAB_DIR)
@@ -35,7 +37,7 @@ OLD, NEW, ACME = lab.LAB_SECRET, "the-new-secret-of-the-relay", "the-secret-of-t
 KEY, NEXT_KEY, ACME_KEY = "conspicuous-key-of-janus", "conspicuous-key-of-tomorrow", "conspicuous-key-of-acme"
 FORM = {"Content-Type": "application/x-www-form-urlencoded"}
 TLS = authority.trusting()
-TLS.set_alpn_protocols(["http/1.1"])  # as Python and Node.js do
+TLS.set_alpn_protocols(["http/1.1"])  # as Python does, and as a client of letters does
 
 
 def reload(*lines, secrets=(OLD,), tenants=(f"acme secret={ACME} api-key={ACME_KEY}",), keys=(KEY,)):
@@ -49,9 +51,9 @@ def reload(*lines, secrets=(OLD,), tenants=(f"acme secret={ACME} api-key={ACME_K
 def connect(tls=False, port=9480):
     connection = http.client.HTTPConnection("relay.lab", timeout=30)
     with lab.namespace("client" if tls else "relay"):
-        connection.sock = socket.create_connection((lab.RELAY4, 443) if tls else ("127.0.0.1", port), 30)
+        connection.sock = socket.create_connection((lab.RELAY4, 5349) if tls else ("127.0.0.1", port), 30)
     if tls:
-        connection.sock = TLS.wrap_socket(connection.sock, server_hostname="relay.lab")
+        connection.sock = (TLS if tls is True else tls).wrap_socket(connection.sock, server_hostname="relay.lab")
     return connection
 
 
@@ -118,7 +120,7 @@ def restart():
 @check("without an API key, no port is open and no path answers")
 def _():
     reload(keys=(), tenants=())
-    wait_for(lambda: ask(f"key={KEY}", tls=True)[0] == 404, 10, "the certificate, and status 404")
+    wait_for(lambda: ask(f"key={KEY}", tls=authority.trusting())[0] == 404, 10, "the certificate, and status 404")
     expect("the port", type(ask(f"key={KEY}")[1]), ConnectionRefusedError)
 
 
@@ -179,6 +181,17 @@ def _():
 def _():
     reload(f"listen = {lab.RELAY4}:9480")
     expect("the warning", "API keys cross the network unencrypted" in " ".join(lab.status()["warnings"]), True)
+
+
+@check("port 443 still takes clients of letters to relay-services")
+def _():
+    switch_on()
+    with lab.namespace("client"), socket.create_connection((lab.RELAY4, 443), 30) as sock:
+        try:
+            TLS.wrap_socket(sock, server_hostname="relay.lab").close()
+        except ssl.SSLCertVerificationError:
+            return
+    raise AssertionError("the connection got the operator's certificate")
 
 
 @check("a name stays a name")
