@@ -59,7 +59,7 @@ static void say_back(struct onion *onion, struct part *part, const void *data, s
 {
 	uint8_t cell[CELL_SIZE_MAX] = {CELL_FIRST, part->set.class};
 	struct aes256gcm key;
-	aes256gcm_begin(&key, part->set.key_back);
+	(void)aes256gcm_begin(&key, part->set.key_back);
 	const int length = cell_relay_seal(&key, part->set.class, ++part->number, data, size, cell);
 	aes256gcm_end(&key);
 	if (length > 0)
@@ -110,7 +110,7 @@ void cells_take(struct onion *onion, uint32_t slot, uint8_t *cell, size_t size)
 		slot != (index & 1 ? part->ahead.slot : near))
 		return;
 	if (index & 1) {
-		aes256gcm_begin(&key, part->set.key_back);
+		(void)aes256gcm_begin(&key, part->set.key_back);
 		cell_relay_wrap(&key, ++part->number, cell, size);
 		aes256gcm_end(&key);
 		go_back(onion, part, cell, size);
@@ -119,7 +119,7 @@ void cells_take(struct onion *onion, uint32_t slot, uint8_t *cell, size_t size)
 	const uint64_t number = read_number(cell + CELL_NUMBER) & ~CELL_NUMBER_BIT;
 	if (replay_window_seen(&part->window, number))
 		return;
-	aes256gcm_begin(&key, part->set.key_away);
+	(void)aes256gcm_begin(&key, part->set.key_away);
 	const int length = cell_relay_open(&key, cell, size);
 	aes256gcm_end(&key);
 	if (length < 0)

@@ -8,7 +8,8 @@
 
 #include <cmocka.h>
 
-enum { KNOCK = 900, FORWARD };
+static constexpr enum api_type KNOCK = 900;
+static constexpr enum api_type FORWARD = 901;
 
 struct knock {
 	uint32_t times;

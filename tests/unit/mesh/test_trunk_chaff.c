@@ -146,8 +146,8 @@ static void make_client(struct client *client)
 	client->over_ms = play.now_ms + random_wait(LIFE_MS, draw, NULL);
 	cell_path_begin(&client->circuit.path, CELL_LARGE);
 	assert_int_equal(cell_path_add(&client->circuit.path, keys[0], keys[1], 0), 0);
-	aes256gcm_begin(&client->away, keys[0]);
-	aes256gcm_begin(&client->back, keys[1]);
+	assert_int_equal(aes256gcm_begin(&client->away, keys[0]), 0);
+	assert_int_equal(aes256gcm_begin(&client->back, keys[1]), 0);
 }
 
 static void end_client(struct client *client)
