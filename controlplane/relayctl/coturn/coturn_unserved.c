@@ -55,17 +55,6 @@ static bool serves_default_alternate(const struct config *config)
 	       count[1] != 1;
 }
 
-static bool opens_listen_address(const struct config *config)
-{
-	for (unsigned i = 0; i < config->peers.allow_count; i++) {
-		const struct net_range *range = &config->peers.allow[i];
-		if (net_address_equal(&range->first, &range->last) &&
-			listens_on(config, &range->first))
-			return true;
-	}
-	return false;
-}
-
 void coturn_unserved_places(const struct coturn_addresses *addresses, const struct config *config,
 	struct warnings *warnings)
 {
@@ -80,13 +69,6 @@ void coturn_unserved_places(const struct coturn_addresses *addresses, const stru
 				"clients at %s: add this address to [address] listen",
 				net_address_format(own, text));
 	}
-	if (opens_listen_address(config))
-		// told: the configured range
-		status_warn(warnings,
-			COTURN_UNSERVED
-			"a media server on this machine with ports in %u-%u: change [address] "
-			"relay-ports so that it excludes the media server's ports",
-			config->address.relay_first, config->address.relay_last);
 	if (addresses->loopback.family != NET_UNSPECIFIED && config->turn.udp &&
 		!listens_on(config, &addresses->loopback))
 		status_warn(warnings,

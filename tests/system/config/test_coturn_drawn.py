@@ -37,7 +37,7 @@ PEERS = {(lab.CLIENT4B, 7000): ("client", None), (lab.CLIENT6B, 7000): ("client"
          ("fd00::7", 7000): ("client", "fc00::/7"), ("198.18.0.7", 7000): ("client", "198.18.0.0/15"),
          (lab.PEER4, 7000): ("peer", None), (lab.PEER6, 7000): ("peer", None),
          (lab.RELAY4, 10000): ("relay", None), (lab.RELAY6, 10000): ("relay", None), ("11.0.1.1", 10000): ("relay", None),
-         (lab.RELAY4, 50050): ("relay", "this machine with ports in"),
+         (lab.RELAY4, 50050): ("relay", None),
          ("127.0.0.1", 10000): ("relay", "peers on loopback")}
 RANGES = ["10.0.0.0-10.255.255.255", "10.1.0.7", "192.168.0.0-192.168.1.6", "192.168.0.0-192.168.255.255", lab.RELAY4,
           "11.0.0.0-11.0.0.255", "11.0.1.0-11.0.1.255", "fd00::-fd00::ffff", "2a00:b10c:1::-2a00:b10c:1::ff",
