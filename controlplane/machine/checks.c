@@ -170,9 +170,10 @@ static const char *place_for_port(
 	return interface->facts.name;
 }
 
-static void check_ways(const struct machine *machine, const struct config *config,
-	const struct net_address *listen, struct warnings *warnings)
+static void check_ways(const struct machine *machine, const struct config *config, unsigned index,
+	struct warnings *warnings)
 {
+	const struct net_address *listen = &config->address.listen[index];
 	const struct machine_address *address = machine_find_address(machine, listen);
 	char text[NET_ADDRESS_TEXT_SIZE];
 	if (!address || uses_sockets(config))
@@ -194,10 +195,11 @@ static void check_ways(const struct machine *machine, const struct config *confi
 	if (in && in->facts.hardware == ARPHRD_ETHER && strcmp(in->facts.kind, "dummy") != 0 &&
 		strcmp(in->facts.name, ENTRANCE_LINK) != 0 && !is_covered(machine, config, in))
 		status_warn(warnings,
-			"[address] listen %s is on %s, which is not a dataplane port: add \"port = "
-			"af_xdp:%s\" and restart relay-dataplane, or listen on an address of a "
+			"[address] %s %s is on %s, which is not a dataplane port: add \"port = "
+			"af_xdp:%s\" and restart relay-dataplane, or use an address of a "
 			"dataplane port",
-			text, in->facts.name, place_for_port(machine, in));
+			config_key_of_address(config, index), text, in->facts.name,
+			place_for_port(machine, in));
 }
 
 // Clients on the Internet cannot reach an address of a private network.
@@ -452,7 +454,7 @@ void machine_check(
 	check_ports(machine, config, false, warnings);
 	check_bonds(machine, config, warnings);
 	for (unsigned i = 0; i < config->address.listen_count; i++)
-		check_ways(machine, config, &config->address.listen[i], warnings);
+		check_ways(machine, config, i, warnings);
 	check_external(config, warnings);
 	check_shared_store(config, warnings);
 	if (uses_sockets(config))
