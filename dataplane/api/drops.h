@@ -28,6 +28,8 @@
 	X(ip_options, "a worker saw IPv4 options or IPv6 extension headers, which it leaves to the kernel", REMEDY_NOTHING) \
 	X(not_ours, "a worker saw a packet that was not UDP to an address and port of the relay", \
 		REMEDY_NOTHING ", because other traffic shares the interface") \
+	X(own_port, "a client sent to a port of the relay's own address that is no relayed port", \
+		"if a media server on this machine is to get it, add the relay's address to [peers] allow" REMEDY_RELOAD) \
 	X(no_kernel_path, "a packet had to go to the kernel, and no TAP or socket took it", \
 		"if this continues, check that the port's TAP is up, and read the warnings of \"relayctl status\"") \
 	X(stun_malformed, "a STUN message was malformed", REMEDY_STRAY) \

@@ -213,7 +213,7 @@ static void classify_hairpin(struct pass *pass, unsigned at, const struct header
 	if (relay_ports_contains(worker->relay_ports, own, h->destination_port))
 		pass_add_peer(pass, at, h, own);
 	else
-		pass_drop(pass, at, DROP_not_ours);
+		pass_drop(pass, at, DROP_own_port);
 }
 
 // The worker has written these frames itself, so they are plain.

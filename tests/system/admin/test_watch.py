@@ -210,6 +210,9 @@ def _():
                              ("11.0.1.1", 9): "peer_on_this_machine", (lab.RELAY4, 22): "peer_port"}.items():
             expect("ChannelBind", client.bind(0x4000, peer).code, 403)
             watch.wait(method="ChannelBind", reason=reason, rule="[peers] allow")
+        expect("CreatePermission", client.permit((lab.RELAY4, 5004)).code, 0)
+        wait_for(lambda: client.send((lab.RELAY4, 5004), b"media") or watch.events(reason="own_port"), 20, "the drop")
+        assert "[peers] allow" in watch.wait(reason="own_port")["remedy"]
         expect("ChannelBind", client.bind(0x4000, (lab.PEER6, 9)).code, 443)
         watch.wait(code=443, reason="peer_family")
         expect("the block", lab.relayctl("guard", "block", "user", "carol").returncode, 0)

@@ -256,7 +256,7 @@ static void peers_that_are_ourselves(void **state)
 		if (ports[i] == 60000)
 			assert_dropped(no_allocation);
 		else
-			assert_dropped(not_ours);
+			assert_dropped(own_port);
 		world_close();
 	}
 	// To one's own relayed address: comes back to oneself, once, and only because one allowed
