@@ -223,7 +223,7 @@ static void fail_unknown_key(struct config_parser *parser, const struct config_s
 	const char *name, const char *value)
 {
 	char known[CONFIG_ERROR_SIZE] = "";
-	const bool is_word = *value != 0 && *value != '=' && !strpbrk(name, "0123456789+/:!$%&*?@");
+	const bool is_word = *value != 0 && *value != '=' && !strpbrk(name, "0123456789+/!$%&*?@");
 
 	parser->key = is_word ? name : nullptr;
 	for (unsigned k = 0; k < section->key_count; k++)

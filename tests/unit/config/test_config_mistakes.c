@@ -32,7 +32,7 @@ static const struct mistake mistakes[] = {
 	// a secret on a line of its own is not repeated
 	{"[turn]\nBmQrXhzKvLwaTpEoYcNdUfGiSjMbRkZeWqAxVyDlHsg=\n", "2: [turn]: ", "unknown key"},
 	{"[turn]\nBmQrXhzKvLwaTpEoYcNdUg==\n", "2: [turn]: ", "unknown key"},
-	{"[turn]\nalice:open=sesame\n", "2: [turn]: ", "unknown key"},
+	{"[turn]\n0pen=sesame\n", "2: [turn]: ", "unknown key"},
 	{"[node]\nNOM = x\n", "2: [node] NOM: ", "unknown key"},
 	{"[node]\nlisten = 192.0.2.1\n", "2: [node] listen: ", "unknown key"},
 	{"[node]\nname = x\nstate = /s\nname = y\n", "4: [node] name: ", "first on line 2"},
