@@ -45,7 +45,7 @@
 	X(no_allocation, "a packet came from a client without an allocation, or to a relayed port without one", \
 		REMEDY_AFTER_CALLS "; if calls break, a NAT may have changed the client's address or port") \
 	X(site_refused, "a packet that was forwarded within a site came from an unknown machine, or was malformed", \
-		"if calls break, give all machines the same [address] lines for machine, ports and shared addresses" REMEDY_RELOAD) \
+		"if calls break, give all machines the same ports, shared addresses and [address] machine" REMEDY_RELOAD) \
 	X(no_channel, "a client sent on a channel that it had not bound, or that had expired", \
 		"if calls break, have the client repeat its ChannelBind in time") \
 	X(no_permission, "the client had no permission for the peer, or it had expired", \

@@ -14,7 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { SERIES_MAX = 417 };
+enum { SERIES_MAX = 419 };
 
 static struct series_facts facts;
 static struct service_certificate certificates[CONFIG_CERTIFICATES_MAX];
