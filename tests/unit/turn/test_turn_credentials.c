@@ -34,7 +34,7 @@ static void test_static_user(void **state)
 	assert_true(signed_with(desk, false));
 	assert_int_equal(desk->sent.flags, 0);
 	const struct api_allocation_install *install = (void *)desk_last(desk)->payload;
-	assert_int_equal(install->flags, 0);
+	assert_int_equal(install->flags, API_ALLOCATION_BY_UDP);
 	assert_true(install->credential_tag != 0);
 	desk_adopt(desk);
 	desk_request(desk, STUN_REFRESH);

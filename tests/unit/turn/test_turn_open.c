@@ -19,7 +19,7 @@ static void test_life_of_an_allocation(void **state)
 	assert_true(net_endpoint_equal(&install->server, &desk->server));
 	assert_int_equal(install->lifetime_ms, 600000);
 	assert_int_equal(install->worker, 3);
-	assert_int_equal(install->flags, API_ALLOCATION_OPEN);
+	assert_int_equal(install->flags, API_ALLOCATION_OPEN | API_ALLOCATION_BY_UDP);
 	assert_memory_equal(install->transaction, desk->transaction, 12);
 	assert_int_equal(install->relayed[1].address.family, NET_UNSPECIFIED);
 	assert_in_range(install->relayed[0].port, 49152, 65535);
