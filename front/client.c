@@ -417,14 +417,19 @@ static void watch_hello(struct front *front, struct client *client, bool once)
 		EPOLLIN | EPOLLRDHUP | (once ? EPOLLET : 0u), false);
 }
 
+// A front with only one port, or behind a proxy, needs that port for letters.
+static bool is_at_port_of_credentials(const struct front *front, const struct client *client)
+{
+	const struct front_settings *settings = &front->control.settings;
+	return !client->proxied && settings->port_count > 1 &&
+	       credentials_own_port(client->fd, &settings->listen[client->listen]);
+}
+
 static void begin_tls(struct front *front, struct client *client, const struct hello *hello)
 {
 	want(client, 1);
 	watch_hello(front, client, false);
-	client->pins =
-		hello_is_for_services(hello) &&
-		(client->proxied || !credentials_own_port(client->fd,
-					    &front->control.settings.listen[client->listen]));
+	client->pins = hello_is_for_services(hello) && !is_at_port_of_credentials(front, client);
 	int given = client->pins ? services_give(front, client, client->fd) : -ENOTCONN;
 	if (given != -ENOTCONN) {
 		if (given != 0)
