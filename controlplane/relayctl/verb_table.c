@@ -126,6 +126,7 @@ const struct relayctl_verb relayctl_verbs[] = {
 	SERVICE("turn blocked", RELAYCTL_READS),
 	SERVICE("turn remove", RELAYCTL_ACTS),
 	SERVICE("turn tenants", RELAYCTL_READS),
+	SERVICE("secret list", RELAYCTL_READS),
 	SERVICE("turn watch", RELAYCTL_ACTS),
 	{"service NAME VERB [WORD...]", RELAYCTL_ACTS, "run one of them", .run = relayctl_service},
 
