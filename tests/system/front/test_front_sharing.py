@@ -52,10 +52,14 @@ def _():
     for client in clients:
         expect("Allocate", client.allocate().code, 0)
         expect("ChannelBind", client.bind(0x4000, lab.endpoint(peer)).code, 0)
-    relay_once(clients, peer)
-    tell(signal.SIGWINCH, "trace begun")
-    relay_once(clients, peer)
-    tell(signal.SIGUSR2, "trace ended")
+    os.kill(lab.pid("controlplane"), signal.SIGSTOP)  # its metrics, every 10 s, are no work for a packet
+    try:
+        relay_once(clients, peer)
+        tell(signal.SIGWINCH, "trace begun")
+        relay_once(clients, peer)
+        tell(signal.SIGUSR2, "trace ended")
+    finally:
+        os.kill(lab.pid("controlplane"), signal.SIGCONT)
     accesses = [int(count) for count in re.findall(r"thread with (\d+) accesses", LOG.read_text())]
     print(f"accesses of each thread: {accesses}")
     expect("threads that were traced", sum(count > 100 for count in accesses), THREADS)
