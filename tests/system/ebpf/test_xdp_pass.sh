@@ -5,7 +5,7 @@
 # that survives a dataplane that is killed.
 #
 #   br$$-client                      br$$-relay
-#     near 10.9.0.2/24 ==== veth ==== far 10.9.0.1/24     kernel: TCP 22, UDP 5000, 3478, 3480
+#     near 10.9.0.2/24 ==== veth ==== far 10.9.0.1/24     kernel: TCP 22, UDP 5000
 #          fd09::2/64                     fd09::1/64      AF_XDP: the dataplane
 #
 # test_steer.c shows that the program passes everything until it is configured.
@@ -58,7 +58,7 @@ done
 # ---- what the kernel serves, and who asks ----
 
 cat >"$work/serve.py" <<'PYTHON'
-# Echoes on TCP 22 and UDP 5000; on UDP 3478 and 3480 it only counts, into the file argv[1].
+# Echoes on TCP 22 and UDP 5000, and then makes the file argv[1].
 import selectors, socket, sys
 selector = selectors.DefaultSelector()
 def tcp_accept(listener):
@@ -73,23 +73,14 @@ def tcp_echo(connection):
         connection.close()
 def udp_echo(sock):
     sock.sendto(*sock.recvfrom(65536))
-count = 0
-def udp_count(sock):
-    global count
-    sock.recvfrom(65536)
-    count += 1
-    open(sys.argv[1], "w").write(str(count))
 def udp(port, handler):
     sock = socket.socket(socket.AF_INET6, socket.SOCK_DGRAM)
     sock.bind(("::", port))
     selector.register(sock, selectors.EVENT_READ, handler)
-open(sys.argv[1], "w").write("0")
 udp(5000, udp_echo)
-udp(3478, udp_count)
-udp(3480, udp_count)
 listener = socket.create_server(("::", 22), family=socket.AF_INET6, dualstack_ipv6=True)
 selector.register(listener, selectors.EVENT_READ, tcp_accept)
-open(sys.argv[1] + ".ready", "w").close()
+open(sys.argv[1], "w").close()
 while True:
     for key, _ in selector.select():
         key.data(key.fileobj)
@@ -134,9 +125,10 @@ globals()[sys.argv[1]](*sys.argv[2:])
 PYTHON
 
 ask() { on_client /usr/bin/python3 "$work/ask.py" "$@"; }
-kernel_saw() { cat "$work/kernel"; }
+# The relay lets no other program have its ports, so the kernel counts such a datagram as one without a socket.
+kernel_saw() { ip netns exec "$relay" nstat -asz UdpNoPorts Udp6NoPorts | awk '/NoPorts/ { n += $2 } END { print n }'; }
 
-ip netns exec "$relay" /usr/bin/python3 "$work/serve.py" "$work/kernel" &
+ip netns exec "$relay" /usr/bin/python3 "$work/serve.py" "$work/kernel.ready" &
 server=$!
 lab_wait 20 "the kernel's services" test -e "$work/kernel.ready" || fail "the kernel's services did not start"
 
