@@ -146,19 +146,21 @@ static void run_meta(struct run *run, struct attribute data)
 	static const char no_name[INTERFACE_NAME_SIZE];
 	const struct rule_packet *packet = run->packet;
 	const bool v4 = packet->local.family == NET_IPV4;
+	const uint8_t family = v4 ? NFPROTO_IPV4 : NFPROTO_IPV6;
+	const uint16_t ether_type = htons(v4 ? ETH_P_IP : ETH_P_IPV6);
 	const uint32_t key = ruleset_number(data, NFTA_META_KEY);
 	const bool on_interface =
 		(key == NFT_META_IIF || key == NFT_META_IIFNAME) == packet->inbound;
 
 	switch (key) {
 	case NFT_META_NFPROTO:
-		load(run, data, NFTA_META_DREG, &(uint8_t){v4 ? NFPROTO_IPV4 : NFPROTO_IPV6}, 1);
+		load(run, data, NFTA_META_DREG, &family, 1);
 		break;
 	case NFT_META_L4PROTO:
 		load(run, data, NFTA_META_DREG, &(uint8_t){IPPROTO_UDP}, 1);
 		break;
 	case NFT_META_PROTOCOL:
-		load(run, data, NFTA_META_DREG, &(uint16_t){htons(v4 ? ETH_P_IP : ETH_P_IPV6)}, 2);
+		load(run, data, NFTA_META_DREG, &ether_type, 2);
 		break;
 	case NFT_META_IIF:
 	case NFT_META_OIF:
@@ -318,7 +320,8 @@ static struct attribute find_element(
 			continue;
 		const int nearer = best_key ? memcmp(first.data, best_key, size) : 1;
 		if (nearer > 0 || (nearer == 0 && !ends)) {
-			best = ends ? (struct attribute){} : element;
+			const struct attribute none = {};
+			best = ends ? none : element;
 			best_key = first.data;
 		}
 	}

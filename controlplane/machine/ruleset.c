@@ -117,8 +117,8 @@ static int take_item(const struct nlmsghdr *message, void *context)
 	uint8_t *copy = malloc(given.length);
 	if (!copy)
 		return MNL_CB_ERROR;
-	const struct attribute all = {
-		.data = memcpy(copy, given.data, given.length), .length = given.length};
+	memcpy(copy, given.data, given.length);
+	const struct attribute all = {.data = copy, .length = given.length};
 	list->items[list->count] = (struct ruleset_item){.family = head->nfgen_family,
 		.table = attribute_find(all, NFTA_CHAIN_TABLE),
 		.name = attribute_find(all, dump->name_type),

@@ -12,7 +12,7 @@
 struct watch *watch_begin(struct turn_core *core, const struct blocked_user *name)
 {
 	struct watch *watch = calloc(1, sizeof(*watch));
-	if (watch == nullptr)
+	if (!watch)
 		return nullptr;
 	watch->name = *name;
 	id_table_init(&watch->keys, 0);
