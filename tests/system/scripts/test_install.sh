@@ -155,7 +155,7 @@ for section in node dataplane address turn peers guard registration tokens relay
 done
 
 # Values that the sample shows as defaults are: switching one on changes nothing but its own line.
-sed -E 's/^#([a-z-]+ = )/\1/; /^(cores|realm|user|api-key|deny|allow|listen = (10|2001))/d' "$config" >"$dir/defaults.conf"
+sed -E 's/^#([a-z-]+ = )/\1/; /^(cores|realm|user|api-key|deny|allow|relay = 192|listen = (10|2001))/d' "$config" >"$dir/defaults.conf"
 chmod 600 "$dir/defaults.conf"
 "$relayctl" config check "$dir/defaults.conf" >/dev/null || wrong "the sample's defaults are refused"
 
