@@ -48,7 +48,6 @@ struct warnings;
 	X(keeper)                                                                                  \
 	X(tokens)                                                                                  \
 	X(external)                                                                                \
-	X(secret)                                                                                  \
 	X(turn)                                                                                    \
 	X(routing)                                                                                 \
 	X(guard)                                                                                   \
@@ -62,7 +61,8 @@ struct warnings;
 	X(services)                                                                                \
 	X(programs)                                                                                \
 	X(machine)                                                                                 \
-	X(busy_ports)
+	X(busy_ports)                                                                              \
+	X(secret)
 
 enum { SERVICE_ERROR_SIZE = 512 };
 

@@ -319,7 +319,7 @@ static bool authenticate(struct turn_core *core, struct turn_call *call, uint64_
 			turn_count(core, TURN_COUNTER_expired_credentials);
 		} else if (result.rest_user != NULL && core->output.secret_uses != NULL) {
 			secret_uses_note(
-				core->output.secret_uses, result.tenant, result.secret, wall_s);
+				*core->output.secret_uses, result.tenant, result.secret, wall_s);
 		}
 	} else if (result.error == 401) {
 		count_refused(core, result.failure);

@@ -47,8 +47,8 @@ struct turn_output {
 	bool (*find_user)(void *context, const char *name, size_t length, uint8_t *key);
 	// The relay's own client, which may always allocate. NULL, or an empty name: there is none.
 	const char *own_user, *own_password;
-	const struct busy_ports *busy_ports; // NULL: none
-	struct secret_uses *secret_uses;     // NULL: none are noted
+	const struct busy_ports *busy_ports;    // NULL: none
+	struct secret_uses *const *secret_uses; // filled later; NULL: none are noted
 	// The machines that get the new clients of a site's shared addresses. NULL or empty: this
 	// one.
 	const struct config_machines *overflow;

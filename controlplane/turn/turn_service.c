@@ -280,7 +280,7 @@ static int open_core(struct service_context *context, void **self, char error[SE
 		.send = core_send,
 		.tokens = turn_service_tokens(turn),
 		.find_user = core_find_user,
-		.secret_uses = context->secret_uses,
+		.secret_uses = &context->secret_uses,
 		.own_user = context->probe_user,
 		.own_password = context->probe_password,
 		.overflow = &context->overflow,
