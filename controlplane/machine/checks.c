@@ -194,6 +194,7 @@ static void check_ways(const struct machine *machine, const struct config *confi
 	// An address on a loopback or dummy interface is reached by any port. So is an entrance.
 	if (in && in->facts.hardware == ARPHRD_ETHER && strcmp(in->facts.kind, "dummy") != 0 &&
 		strcmp(in->facts.name, ENTRANCE_LINK) != 0 && !is_covered(machine, config, in))
+		// told: a key and its address
 		status_warn(warnings,
 			"[address] %s %s is on %s, which is not a dataplane port: add \"port = "
 			"af_xdp:%s\" and restart relay-dataplane, or use an address of a "
