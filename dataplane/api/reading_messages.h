@@ -119,7 +119,8 @@ struct api_gauges {
 	uint64_t mbufs_free, mbufs_total;
 	uint32_t draining, drain_left_ms;
 	uint32_t hugepages;  // 1: in use
-	uint32_t host_error; // errno: why the kernel's door did not open (server/host.h); 0: it did
+	uint32_t host_error; // errno: why the kernel's door did not open (server/host/host.h); 0:
+			     // it did
 	uint64_t leases, leases_max;   // of the native protocol: devices of addresses
 	uint64_t handles, handles_max; // ends of pairs
 };

@@ -4,7 +4,7 @@
 #include "dataplane/port/eal.h"
 
 #include "dataplane/port/hugepages.h"
-#include "dataplane/port/port_pci.h"
+#include "dataplane/port/kinds/pci.h"
 
 #include <rte_cpuflags.h>
 #include <rte_eal.h>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Opens ordinary UDP sockets. The dataplane uses them for datagrams that DPDK does not deliver,
-// such as fragmented ones (server/host.h). If the configured port type is `socket`, it uses them
-// for all traffic. Any thread may call these functions.
+// such as fragmented ones (server/host/host.h). If the configured port type is `socket`, it uses
+// them for all traffic. Any thread may call these functions.
 #pragma once
 
 #include "lib/net/address.h"

@@ -11,14 +11,14 @@
 #include "dataplane/port/interface_link.h"
 #include "dataplane/port/lasting.h"
 #include "dataplane/port/memif_ring.h"
-#include "dataplane/port/fanout.h"
-#include "dataplane/port/port_bifurcated.h"
-#include "dataplane/port/port_calls.h"
+#include "dataplane/port/kinds/fanout.h"
+#include "dataplane/port/kinds/bifurcated.h"
+#include "dataplane/port/kinds/port_calls.h"
 #include "dataplane/port/port_error.h"
-#include "dataplane/port/port_frames.h"
-#include "dataplane/port/port_kernel.h"
-#include "dataplane/port/port_pci.h"
-#include "dataplane/port/port_rings.h"
+#include "dataplane/port/kinds/port_frames.h"
+#include "dataplane/port/kinds/on_interface.h"
+#include "dataplane/port/kinds/pci.h"
+#include "dataplane/port/kinds/ring.h"
 #include "ebpf/load.h"
 #include "lib/config/footprint.h"
 #include "lib/host/listener.h"
@@ -182,7 +182,7 @@ int port_make(struct port *port, const struct config_port *config, unsigned inde
 	if (!port->inherits)
 		port_forget_program(port);
 	name_port(port);
-	if (config->type == CONFIG_PORT_SOCKET) { // no device: server/socket_port.h
+	if (config->type == CONFIG_PORT_SOCKET) { // no device: server/host/socket_port.h
 		port->has_kernel = true;
 		strcpy(port->driver, "socket");
 		return 0;

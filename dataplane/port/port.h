@@ -3,8 +3,8 @@
 // Closing a port undoes its changes to the kernel's interface. On a kernel interface,
 // a BPF "steering program" (XDP or tc) separates the relay's packets from all other traffic.
 //
-// DPDK's main lcore calls these functions. The thread of server/recovery.h calls them for its own
-// copy of a port.
+// DPDK's main lcore calls these functions. The thread of server/ports/recovery.h calls them for its
+// own copy of a port.
 #pragma once
 
 #include "dataplane/port/descriptors.h"
@@ -45,7 +45,7 @@ struct port {
 	uint16_t queues;
 	uint16_t pooled_queues;                     // for how many the workers' pools have buffers
 	struct rte_mempool *pools[PORT_QUEUES_MAX]; // into which each queue receives
-	// For each queue, the id of the worker that owns it. server/queues.c assigns them.
+	// For each queue, the id of the worker that owns it. server/ports/queues.c assigns them.
 	uint16_t queue_owner[PORT_QUEUES_MAX];
 	struct wake wake[PORT_QUEUES_MAX];
 	struct stall stall[PORT_QUEUES_MAX];
@@ -82,8 +82,8 @@ struct port {
 	enum api_tap mtu_fault; // why it cannot follow an MTU, or 0
 	uint32_t frame_size;    // bytes of one frame in the AF_PACKET rings
 	bool made, started;
-	// True while the NIC or interface is reset or missing. Only server/recovery.h uses the
-	// port's device then.
+	// True while the NIC or interface is reset or missing. Only server/ports/recovery.h uses
+	// the port's device then.
 	bool away;
 	bool left_out;                     // away, because the ports could not be reopened with it
 	char warning[INTERFACE_TEXT_SIZE]; // a warning about the interface or NIC; "": none

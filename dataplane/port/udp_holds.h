@@ -12,8 +12,8 @@
 #include "lib/net/address.h"
 
 // Switches holds on. Without this call, udp_holds_take holds nothing. With `as_sinks`, each hold
-// also takes and discards its port's datagrams (server/sink_sockets.h). Returns 0 or -ENOMEM. Main
-// lcore, before the workers start.
+// also takes and discards its port's datagrams (server/host/sink_sockets.h). Returns 0 or -ENOMEM.
+// Main lcore, before the workers start.
 [[nodiscard]] int udp_holds_begin(unsigned addresses, bool as_sinks);
 
 // Holds a port until the process ends. Returns 0, also if it is pinned already, or a negative

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A connection's buffers and framing; see connection.h.
 
-#include "dataplane/server/private.h"
+#include "dataplane/server/requests/private.h"
 
 #include "dataplane/server/dataplane.h"
 #include "dataplane/worker/command.h"

@@ -5,10 +5,10 @@
 
 #include "dataplane/port/eal.h"
 #include "dataplane/port/nic_queues.h"
-#include "dataplane/server/guard_requests.h"
+#include "dataplane/server/requests/guard_requests.h"
 #include "dataplane/server/port_fallback.h"
-#include "dataplane/server/ports.h"
-#include "dataplane/server/site_settings.h"
+#include "dataplane/server/ports/ports.h"
+#include "dataplane/server/mesh/site_settings.h"
 #include "dataplane/table/client_index.h"
 #include "dataplane/table/guard_rules.h"
 #include "dataplane/table/next_hops.h"

@@ -6,23 +6,23 @@
 #pragma once
 
 #include "dataplane/port/port.h"
-#include "dataplane/server/buffers.h"
-#include "dataplane/server/front_server.h"
-#include "dataplane/server/native_requests.h"
-#include "dataplane/server/peer_review.h"
+#include "dataplane/server/ports/buffers.h"
+#include "dataplane/server/requests/front_server.h"
+#include "dataplane/server/mesh/native_requests.h"
+#include "dataplane/server/requests/peer_review.h"
 #include "dataplane/server/publish.h"
-#include "dataplane/server/recovery.h"
-#include "dataplane/server/restart.h"
-#include "dataplane/server/circuit_requests.h"
-#include "dataplane/server/trunk_requests.h"
-#include "dataplane/server/xdp_cache.h"
+#include "dataplane/server/ports/recovery.h"
+#include "dataplane/server/start/restart.h"
+#include "dataplane/server/mesh/circuit_requests.h"
+#include "dataplane/server/mesh/trunk_requests.h"
+#include "dataplane/server/ports/xdp_cache.h"
 #include "dataplane/stage/worker.h"
 #include "dataplane/steering/homes.h"
 #include "dataplane/table/guard_budgets.h"
 #include "dataplane/table/own_addresses.h"
 #include "dataplane/worker/worker_machine.h"
 #include "lib/config/config.h"
-#include "dataplane/server/bandwidth.h"
+#include "dataplane/server/requests/bandwidth.h"
 
 #include <stdint.h>
 
@@ -49,7 +49,7 @@ struct settings {
 
 struct dataplane {
 	const struct config *config;         // as at start; port_fallback.h may replace a port
-	const struct config *configured;     // before port/fallback.h has replaced ports
+	const struct config *configured;     // before port/kinds/fallback.h has replaced ports
 	struct fallback *fallback;           // NULL only without pci ports; late_nics.h changes it
 	uint8_t fallback_reasons[PORTS_MAX]; // why each bifurcated port falls back, or 0
 	uint8_t fallback_refused[PORTS_MAX]; // the logged reason of one that cannot, or 0
@@ -70,7 +70,7 @@ struct dataplane {
 
 	struct steering_homes homes[2]; // [0] IPv4, [1] IPv6
 
-	struct host *host;            // server/host.h; NULL: no door
+	struct host *host;            // server/host/host.h; NULL: no door
 	struct front_server front;    // main: rw
 	struct xdp_cache xdp_cache;   // main: rw; its table: workers, too
 	struct port ports[PORTS_MAX]; // in the order of the configuration

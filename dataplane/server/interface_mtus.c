@@ -5,10 +5,10 @@
 
 #include "dataplane/api/messages.h"
 #include "dataplane/port/interface.h"
-#include "dataplane/port/port_kernel.h"
+#include "dataplane/port/kinds/on_interface.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/larger_buffers.h"
-#include "dataplane/server/ports.h"
+#include "dataplane/server/ports/ports.h"
 #include "dataplane/server/reopen.h"
 #include "dataplane/server/say.h"
 #include "dataplane/table/next_hops.h"

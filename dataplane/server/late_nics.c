@@ -3,7 +3,7 @@
 
 #include "dataplane/server/late_nics.h"
 
-#include "dataplane/port/fallback.h"
+#include "dataplane/port/kinds/fallback.h"
 #include "dataplane/port/interface.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/port_fallback.h"

@@ -3,13 +3,13 @@
 
 #include "dataplane/server/port_fallback.h"
 
-#include "dataplane/port/fallback.h"
-#include "dataplane/port/port_bifurcated.h"
-#include "dataplane/port/port_kernel.h"
+#include "dataplane/port/kinds/fallback.h"
+#include "dataplane/port/kinds/bifurcated.h"
+#include "dataplane/port/kinds/on_interface.h"
 #include "dataplane/server/late_nics.h"
-#include "dataplane/server/ports.h"
+#include "dataplane/server/ports/ports.h"
 #include "dataplane/server/say.h"
-#include "dataplane/server/sharing.h"
+#include "dataplane/server/host/sharing.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Decides when a bifurcated pci port (port/port_bifurcated.h) gives way to an af_xdp or af_packet
+// Decides when a bifurcated pci port (port/kinds/bifurcated.h) gives way to an af_xdp or af_packet
 // port on its interface. It stays so until the next start. At the start, all such ports fall back
 // together. Later each does so alone, because the others carry calls. Main lcore.
 #pragma once

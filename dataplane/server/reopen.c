@@ -4,13 +4,13 @@
 
 #include "dataplane/server/reopen.h"
 
-#include "dataplane/port/port_kernel.h"
-#include "dataplane/server/exception.h"
-#include "dataplane/server/host.h"
+#include "dataplane/port/kinds/on_interface.h"
+#include "dataplane/server/host/exception.h"
+#include "dataplane/server/host/host.h"
 #include "dataplane/server/port_fallback.h"
-#include "dataplane/server/ports.h"
+#include "dataplane/server/ports/ports.h"
 #include "dataplane/server/say.h"
-#include "dataplane/server/xdp_hold.h"
+#include "dataplane/port/kinds/xdp_hold.h"
 #include "lib/sandbox/watchdog.h"
 #include "dataplane/table/held.h"
 #include "dataplane/table/mappings.h"

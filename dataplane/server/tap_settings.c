@@ -5,12 +5,12 @@
 
 #include "dataplane/api/messages.h"
 #include "dataplane/port/interface.h"
-#include "dataplane/port/port_bifurcated.h"
-#include "dataplane/port/port_kernel.h"
-#include "dataplane/port/port_pci.h"
+#include "dataplane/port/kinds/bifurcated.h"
+#include "dataplane/port/kinds/on_interface.h"
+#include "dataplane/port/kinds/pci.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/larger_buffers.h"
-#include "dataplane/server/ports.h"
+#include "dataplane/server/ports/ports.h"
 #include "dataplane/server/reopen.h"
 #include "dataplane/server/say.h"
 

@@ -18,8 +18,8 @@ enum packet_kind : uint8_t {
 	PACKET_RECEIVED = 0,    // process as if it came from a port
 	PACKET_HANDED_TO_OWNER, // the receiver's tables own its mapping
 	PACKET_TRANSMIT,        // finished frame: transmit on `port`
-	PACKET_FROM_HOST,       // main -> worker: by the kernel's door (server/host.h), process it
-	PACKET_ROUTE,           // L3 packet without Ethernet header: find next hop, then transmit
+	PACKET_FROM_HOST, // main -> worker: by the kernel's door (server/host/host.h), process it
+	PACKET_ROUTE,     // L3 packet without Ethernet header: find next hop, then transmit
 	PACKET_PUNT, // worker -> main: UDP payload for the control plane, see struct packet_private
 	PACKET_PUNT_NATIVE, // as PACKET_PUNT, for the native protocol
 	PACKET_PUNT_TRUNK,  // as PACKET_PUNT, for trunks

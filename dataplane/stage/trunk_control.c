@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Control messages from inside frames: PING and PONG are main's (server/trunk_life.c), what is
+// Control messages from inside frames: PING and PONG are main's (server/mesh/trunk_life.c), what is
 // about a pair of handles is far_control.c's, everything else is the control plane's. Owner worker.
 #include "dataplane/stage/far.h"
 #include "dataplane/stage/trunk.h"

@@ -96,7 +96,7 @@ static uint16_t poll_queue(const struct worker *worker, struct machine_queue *qu
 
 static_assert((int)BURST_MAX <= SCRUB_MOVE_MAX, "a burst can move");
 
-// A worker keeps only buffers of its own pool (server/buffers.h). Returns how many are left.
+// A worker keeps only buffers of its own pool (server/ports/buffers.h). Returns how many are left.
 static unsigned move_in(struct worker *worker, struct rte_mbuf **mbufs, unsigned count)
 {
 	const unsigned kept = scrub_move(worker->pool, mbufs, count);

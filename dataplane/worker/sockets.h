@@ -36,7 +36,8 @@ struct worker_sockets {
 	struct epoll_event ready[BURST_MAX];
 	int ready_count, ready_next;
 
-	// `raw` and `door` are used only in slow-path mode. server/host.c opens and closes them.
+	// `raw` and `door` are used only in slow-path mode. server/host/host.c opens and closes
+	// them.
 	int raw[2];                      // raw sockets for sending: [0] IPv4, [1] IPv6
 	struct steer_door_workers *door; // tells which worker gets a datagram (ebpf/door_map.h)
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Moves frames between DPDK ports and the kernel. If the kernel has no access to a port, a TAP
-// interface stands in for that port (server/exception.h). The TAP carries the kernel's traffic:
-// ARP, ND, ssh and other TCP. Each worker has its own queue of each TAP.
+// interface stands in for that port (server/host/exception.h). The TAP carries the kernel's
+// traffic: ARP, ND, ssh and other TCP. Each worker has its own queue of each TAP.
 //
 // One system call (an exchange) writes the frames that wait in machine->kernel, and then reads the
 // kernel's frames. At a high packet rate, the worker's naps are shorter than [dataplane] latency.

@@ -45,9 +45,9 @@ struct machine_queue {
 	// This is a queue of DPDK's memif driver, and the worker prefetches its packets into the
 	// CPU cache (port/memif_ring.h).
 	bool memif;
-	bool own_pool;        // its packets are copied to the worker's pool (server/buffers.h)
-	uint8_t full_bursts;  // consecutive polls that returned a full burst, up to BACKLOG_BURSTS
-	uint16_t sends_to;    // the egress port of the last packets from this queue
+	bool own_pool;       // its packets are copied to the worker's pool (server/ports/buffers.h)
+	uint8_t full_bursts; // consecutive polls that returned a full burst, up to BACKLOG_BURSTS
+	uint16_t sends_to;   // the egress port of the last packets from this queue
 	uint32_t audit_round; // the round of `audit` in which the queue was last found empty
 	uint32_t run;         // for nic_stall_note_received
 	struct steering_audit *audit; // the port's; NULL: there is nothing to steer
@@ -115,8 +115,8 @@ struct worker_machine {
 	uint64_t received, transmitted, handed_in_count, handed_out_count;
 };
 
-// Allocates a worker's I/O state and its rings. server/queues.c adds the rings between workers
-// later. Returns NULL if out of memory.
+// Allocates a worker's I/O state and its rings. server/ports/queues.c adds the rings between
+// workers later. Returns NULL if out of memory.
 struct worker_machine *machine_create(struct doorbell *main, const _Atomic bool *stop);
 // Frees the mbufs in the rings that lead to this worker, and in its ring to main. No worker may be
 // running.

@@ -89,7 +89,7 @@ struct config_port {
 	char kernel[16];   // name of the exception TAP; empty: "relayN" for ports without a kernel
 			   // interface of their own
 	// A pci port whose NIC stays with the kernel, as the interface `kernel`. No file sets this;
-	// dataplane/port/fallback.h does.
+	// dataplane/port/kinds/fallback.h does.
 	bool bifurcated;
 };
 

@@ -3,7 +3,7 @@
 // from those of other programs in the kernel's list.
 //
 // A hold is connected to HOLD_REMOTE_PORT of the loopback address. A sink
-// (dataplane/server/sink_sockets.h) has to take all datagrams of its port, so it cannot be
+// (dataplane/server/host/sink_sockets.h) has to take all datagrams of its port, so it cannot be
 // connected. It belongs to the user SINK_UID instead.
 #pragma once
 

@@ -95,7 +95,7 @@ sources = $(filter-out %/main.c %/relayctl.c %/relaycall.c,$(wildcard $(1:%=%/*.
 lib_c := $(filter-out lib/sandbox/freed_memory.c,$(wildcard lib/*/*.c))
 # What relaycall and libendpoint may use of it: they build without the libraries of the daemons.
 client_lib_c := $(filter-out lib/config/% lib/sandbox/%,$(lib_c))
-dataplane_c := $(filter-out dataplane/main.c $(other_machines),$(wildcard dataplane/*.c dataplane/*/*.c)) $(filter-out %.bpf.c,$(wildcard ebpf/*.c))
+dataplane_c := $(filter-out dataplane/main.c $(other_machines),$(wildcard dataplane/*.c dataplane/*/*.c dataplane/*/*/*.c)) $(filter-out %.bpf.c,$(wildcard ebpf/*.c))
 relayctl_c := $(call sources,controlplane/relayctl controlplane/relayctl/* controlplane/machine) controlplane/admin/warnings.c $(wildcard controlplane/tokens/store*.c)
 edge_c := $(wildcard edge/*.c) $(wildcard dataplane/api/guard_*.c)
 front_c := $(call sources,front)

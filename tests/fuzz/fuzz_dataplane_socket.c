@@ -31,8 +31,8 @@
 
 #include "dataplane/server/connection.h"
 #include "dataplane/server/dataplane.h"
-#include "dataplane/server/native_requests.h"
-#include "dataplane/server/settings.h"
+#include "dataplane/server/mesh/native_requests.h"
+#include "dataplane/server/requests/settings.h"
 #include "dataplane/table/guard_rules.h"
 #include "dataplane/table/handles.h"
 #include "dataplane/table/leases.h"

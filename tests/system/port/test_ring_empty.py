@@ -11,7 +11,7 @@ import lab
 from lab import check, endpoint, expect, receive
 
 lab.enter()
-BUFFERS = 3840  # dataplane/port/port_frames.h
+BUFFERS = 3840  # dataplane/port/kinds/port_frames.h
 PACKETS = 2 * BUFFERS
 
 

@@ -2,7 +2,7 @@
 // DPDK 24.11 maps ordinary memory page by page (vfio_type1_dma_map). A model of vfio answers it: it
 // refuses an overlap with EEXIST, and then a mapping above its limit with ENOSPC (vfio_dma_do_map).
 // wrap: syscall
-#include "dataplane/port/port_calls.h"
+#include "dataplane/port/kinds/port_calls.h"
 #include "tests/unit/fixtures/dpdk_env.h"
 
 #include <rte_memory.h>

@@ -2,7 +2,7 @@
 // The port that takes the place of a pci port while the kernel drives its NIC.
 // wrap: glob
 // wrap: interface_facts
-#include "dataplane/port/fallback.h"
+#include "dataplane/port/kinds/fallback.h"
 
 #include <glob.h>
 #include <net/if_arp.h>

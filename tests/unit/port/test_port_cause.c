@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What an operator is told when the kernel refuses an AF_XDP port: in a container, on an old
 // kernel.
-#include "dataplane/port/port_cause.h"
+#include "dataplane/port/kinds/port_cause.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

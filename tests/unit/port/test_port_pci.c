@@ -22,7 +22,7 @@
 // wrap: rte_eth_allmulticast_enable
 // wrap: rte_eth_dev_set_mc_addr_list
 // wrap: fopen
-#include "dataplane/port/port_pci.h"
+#include "dataplane/port/kinds/pci.h"
 #include "tests/unit/fixtures/mock_nic.h"
 
 #include <errno.h>

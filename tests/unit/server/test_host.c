@@ -9,7 +9,7 @@
 #include "tests/unit/fixtures/dpdk_env.h"
 
 #include "dataplane/server/dataplane.h"
-#include "dataplane/server/host.h"
+#include "dataplane/server/host/host.h"
 #include "dataplane/stage/datagram.h"
 #include "dataplane/table/relay_ports.h"
 #include "dataplane/worker/sockets.h"

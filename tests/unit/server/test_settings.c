@@ -10,7 +10,7 @@
 #include "tests/unit/fixtures/socket_bench.h"
 
 #include "dataplane/server/command_all.h"
-#include "dataplane/server/guard_requests.h"
+#include "dataplane/server/requests/guard_requests.h"
 #include "dataplane/table/relay_ports.h"
 #include "ebpf/load.h"
 #include "lib/config/difference.h"

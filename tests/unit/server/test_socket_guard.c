@@ -6,7 +6,7 @@
 
 #include "tests/unit/fixtures/socket_bench.h"
 
-#include "dataplane/server/guard_requests.h"
+#include "dataplane/server/requests/guard_requests.h"
 
 enum { MANY = 800 };
 

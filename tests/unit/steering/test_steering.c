@@ -7,7 +7,7 @@
 // wrap: rte_flow_create
 // wrap: rte_flow_destroy
 #include "dataplane/server/dataplane.h"
-#include "dataplane/server/ports.h"
+#include "dataplane/server/ports/ports.h"
 #include "dataplane/steering/rss.h"
 #include "dataplane/steering/steering.h"
 #include "dataplane/table/relay_ports.h"
