@@ -4,16 +4,16 @@
 // about the start, the end and what is wrong, never about a packet.
 
 #include "dataplane/port/eal.h"
+#include "dataplane/port/kind.h"
 #include "dataplane/port/kinds/fallback.h"
-#include "dataplane/port/kinds/on_interface.h"
 #include "dataplane/port/udp_holds.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/host/listen_ports.h"
 #include "dataplane/server/host/sink_sockets.h"
 #include "dataplane/server/progress.h"
 #include "dataplane/server/privileges.h"
-#include "dataplane/server/reopen.h"
 #include "dataplane/server/say.h"
+#include "dataplane/server/start/open.h"
 #include "dataplane/server/start/serve.h"
 #include "lib/sandbox/watchdog.h"
 #include "lib/config/config.h"
@@ -35,7 +35,8 @@ enum exit_code {
 	EXIT_CLEAN = 0,
 	EXIT_FAILED = 1,
 	EXIT_USAGE = 2,
-	EXIT_CONFIG = 78, // EX_CONFIG of sysexits.h; the unit does not restart after it
+	EXIT_RESTART = 75, // EX_TEMPFAIL: the supervisor has to start the dataplane again
+	EXIT_CONFIG = 78,  // EX_CONFIG of sysexits.h; the unit does not restart after it
 };
 
 enum { INTERRUPTED = 1 };
@@ -164,30 +165,12 @@ static void warn(const struct program *program)
 			strerror(-result));
 }
 
-static void warn_of_fallbacks(const struct program *program)
-{
-	const struct fallback *fallback = &program->fallback;
-	for (unsigned i = 0; i < fallback->config.dataplane.port_count; i++) {
-		const struct config_port *wanted = &program->config->dataplane.ports[i];
-		const struct config_port *port = &fallback->config.dataplane.ports[i];
-		const bool xdp = port->type == CONFIG_PORT_AF_XDP;
-		if (port->type != wanted->type)
-			// told: the relay's own port
-			dataplane_say(LOG_WARNING,
-				"port pci:%s: the NIC is not bound to vfio-pci; falling back to "
-				"%s:%s%s%s",
-				wanted->target, xdp ? "af_xdp" : "af_packet", port->target,
-				xdp ? "" : ". af_xdp would be faster, but: ", fallback->no_xdp[i]);
-	}
-}
-
 // Tells if the relay can start without a port whose check has failed, beside another port. A
 // bifurcated port would then fall back for good, so it is first waited for.
 static bool may_lack(const struct config *config, unsigned index, int result, bool waited)
 {
-	const struct config_port *port = &config->dataplane.ports[index];
-	return port_may_come(result) && reopen_is_possible(config) &&
-	       (port_sits_on_interface(port) || waited);
+	return port_may_come(result) &&
+	       (port_kind_of(&config->dataplane.ports[index])->on_interface || waited);
 }
 
 // Returns 0, or the failure of a port that keeps the relay from starting now.
@@ -197,7 +180,8 @@ static int check_ports(struct program *program, bool waited)
 	char error[PORT_ERROR_SIZE];
 	int first = 0;
 	bool any = false;
-	fallback_choose(program->config, &program->fallback);
+	fallback_choose(program->config, &program->dataplane->self_restart.note.reasons,
+		&program->fallback);
 	for (unsigned i = 0; i < config->dataplane.port_count; i++) {
 		const int result = port_check(&config->dataplane.ports[i], error);
 		const bool fatal = result != 0 && !may_lack(config, i, result, waited);
@@ -254,7 +238,7 @@ static int wait_for(struct program *program, int (*check)(struct program *progra
 static int take_listen_ports(struct program *program)
 {
 	const struct config *config = program->config;
-	if (config->dataplane.ports[0].type != CONFIG_PORT_SOCKET &&
+	if (!port_kind_of(config->dataplane.ports)->by_sockets &&
 		udp_holds_begin(config->address.listen_count, privileges_without_programs()) != 0)
 		return -ENOMEM;
 	const struct restart_outlook outlook = restart_prepare(config);
@@ -294,9 +278,12 @@ static int start(struct program *program)
 		return -EPERM;
 	}
 	int result = socket_claim(&program->serve.api, program->config, program->error);
-	if (result == 0)
-		result = wait_for(program, check_ports, port_may_come);
-	warn_of_fallbacks(program);
+	if (result)
+		return result;
+	if (!self_restart_open(&dataplane->self_restart, program->config) &&
+		program->last_good.restored)
+		dataplane_say(LOG_NOTICE, LAST_GOOD_RESTORED, program->file);
+	result = wait_for(program, check_ports, port_may_come);
 	progress_begin();
 	progress_step("starting DPDK");
 	if (result == 0)
@@ -310,10 +297,8 @@ static int start(struct program *program)
 	result = take_listen_ports(program);
 	if (result)
 		return result;
-	dataplane->configured = program->config;
 	dataplane->fallback = &program->fallback;
-	result =
-		dataplane_open(dataplane, &program->fallback.config, &program->eal, program->error);
+	result = dataplane_open(dataplane, &program->eal, program->error);
 	if (result == 0)
 		result = serve_exceptions(&program->serve, program->error);
 	if (result == 0 && privileges_without_programs())
@@ -324,7 +309,7 @@ static int start(struct program *program)
 		return INTERRUPTED;
 	progress_step("opening the slow path through the kernel");
 	result = serve_host(&program->serve, program->error);
-	if (result && program->config->dataplane.ports[0].type == CONFIG_PORT_SOCKET)
+	if (result && dataplane->ports[0].kind->by_sockets)
 		return result;
 	if (result) {
 		dataplane_say(LOG_WARNING, "%s", program->error);
@@ -370,8 +355,11 @@ static int run(struct program *program)
 		if (!serve_run(&program->serve))
 			result = -EIO;
 	}
-	if (result >= 0) {
+	// A restart keeps the settings, because the file may have got a mistake meanwhile.
+	const bool restarts = program->dataplane->self_restart.is_due;
+	if (result >= 0 && !restarts) {
 		last_good_remove(&program->last_good);
+		self_restart_forget(&program->dataplane->self_restart);
 		sd_notify(0, "STOPPING=1");
 		dataplane_say(LOG_NOTICE, "stopping");
 	}
@@ -382,7 +370,7 @@ static int run(struct program *program)
 									 : RESTART_PLANNED);
 	if (result < 0)
 		restart_report_failure(program->config);
-	const int code = result < 0 ? EXIT_FAILED : EXIT_CLEAN;
+	const int code = result < 0 ? EXIT_FAILED : restarts ? EXIT_RESTART : EXIT_CLEAN;
 	if (!recovery_end(&program->dataplane->recovery)) {
 		dataplane_say(
 			LOG_WARNING, "the driver of a NIC does not answer; ending without it");
@@ -417,8 +405,6 @@ int main(int argc, char **argv)
 	}
 	log_limit((int)program.config->node.log);
 	dataplane_say(LOG_INFO, "version " FULL_VERSION " starts");
-	if (program.last_good.restored)
-		dataplane_say(LOG_NOTICE, LAST_GOOD_RESTORED, file);
 	// The dataplane checks the whole file, as every program does, and keeps none of its
 	// secrets.
 	config_forget_secrets(program.config);

@@ -24,7 +24,7 @@ struct dataplane {
 	uint64_t looked_ms;
 	int host_error; // errno: the kernel refused what the dataplane needs; 0: it did not
 	struct api_port stalled;  // the port that stopped sending most often; stalls 0: none
-	struct api_port fallback; // a pci port that runs on a kernel interface; name "": none
+	struct api_port fallback; // a port of another type than configured; name "": none
 	struct api_port ports[CONFIG_PORTS_MAX]; // by id; name "": not known
 	uint64_t received[CONFIG_CORES_MAX];     // each worker's packets
 };
@@ -106,7 +106,8 @@ static void ports_answered(void *context, const struct dataplane_answer *answer)
 	memcpy(&port, answer->payload, sizeof(port));
 	if (port.port < CONFIG_PORTS_MAX)
 		dataplane->ports[port.port] = port;
-	if (strncmp(port.name, "pci:", 4) == 0 && strncmp(port.driver, "net_af_", 7) == 0)
+	if (port.has_exception & API_FALLBACK ||
+		(strncmp(port.name, "pci:", 4) == 0 && strncmp(port.driver, "net_af_", 7) == 0))
 		dataplane->fallback = port;
 	// The same port again may have fewer: the dataplane was restarted.
 	if (port.port != dataplane->stalled.port && port.stalls <= dataplane->stalled.stalls)
@@ -242,7 +243,8 @@ static const char *fallback_reason(const struct api_port *port)
 {
 	switch (port->has_exception & API_FALLBACK) {
 	case API_FALLBACK_FAILED:
-		return "DPDK could not drive the NIC";
+		return strncmp(port->name, "pci:", 4) == 0 ? "DPDK could not drive the NIC"
+							   : "the driver refuses XDP";
 	case API_FALLBACK_STEERING:
 		return "the NIC put packets on other queues than its flow rules say";
 	case API_FALLBACK_SHARING:

@@ -56,9 +56,9 @@ enum api_tap : uint8_t {
 	API_TAP_MACS = 8,       // the NIC has refused a MAC address
 	API_TAP_VLANS = 16,     // the NIC has refused a VLAN
 	API_TAP_AWAY = 32,      // the NIC is reset or missing
-	// Two bits that tell why a bifurcated pci port runs on its kernel interface instead:
+	// Two bits that tell why a bifurcated pci port or an af_xdp port has fallen back:
 	API_FALLBACK = 192,
-	API_FALLBACK_FAILED = 64,    // DPDK could not open it, or the NIC refused a flow rule
+	API_FALLBACK_FAILED = 64,    // it did not open, or the NIC refused a flow rule
 	API_FALLBACK_STEERING = 128, // it has failed the steering audit
 	API_FALLBACK_SHARING = 192,  // the kernel needs the unallocated relayed ports
 };

@@ -4,7 +4,7 @@
 #include "dataplane/port/eal.h"
 
 #include "dataplane/port/hugepages.h"
-#include "dataplane/port/kinds/pci.h"
+#include "dataplane/port/kind.h"
 
 #include <rte_cpuflags.h>
 #include <rte_eal.h>
@@ -179,13 +179,14 @@ static void arguments_build(
 		argument(arguments, "--no-shconf");
 	}
 	bool pci = false;
-	for (unsigned i = 0; i < config->dataplane.port_count; i++)
-		if (config->dataplane.ports[i].type == CONFIG_PORT_PCI) {
-			pci = true;
-			const char *more = port_pci_arguments(&config->dataplane.ports[i]);
-			argument(arguments, "-a%.32s%s%s", config->dataplane.ports[i].target,
-				more[0] ? "," : "", more);
-		}
+	for (unsigned i = 0; i < config->dataplane.port_count; i++) {
+		const struct config_port *port = &config->dataplane.ports[i];
+		if (!port_kind_of(port)->on_bus)
+			continue;
+		pci = true;
+		const char *more = port_kind_of(port)->bus_arguments(port);
+		argument(arguments, "-a%.32s%s%s", port->target, more[0] ? "," : "", more);
+	}
 	// Virtual addresses keep the packet pool in one piece, which AF_XDP needs of its memory. A
 	// NIC behind UIO needs physical ones, so with one of those DPDK chooses.
 	if (!pci) {

@@ -3,6 +3,7 @@
 
 #include "dataplane/port/hugepages.h"
 
+#include "dataplane/port/kind.h"
 #include "lib/host/architecture.h"
 
 #include <rte_config.h>
@@ -75,12 +76,12 @@ static int find_short_node(const struct config *config, int home)
 	for (unsigned i = 0; i < config->dataplane.port_count; i++) {
 		const struct config_port *port = &config->dataplane.ports[i];
 		char path[PATH_SIZE];
-		if (free_mib(home) < (port->type == CONFIG_PORT_AF_XDP
+		if (free_mib(home) < (port_kind_of(port)->lends_pool
 						     ? (long)config->dataplane.memory
 						     : DRIVER_MIB))
 			return home;
 		snprintf(path, sizeof(path), "/sys/bus/pci/devices/%.32s/numa_node", port->target);
-		const int node = port->type == CONFIG_PORT_PCI ? (int)read_number(path) : -1;
+		const int node = port_kind_of(port)->on_bus ? (int)read_number(path) : -1;
 		if (node >= 0 && free_mib(node) < DRIVER_MIB)
 			return node;
 	}
@@ -105,7 +106,7 @@ int hugepages_choose(
 	if (config->dataplane.hugepages == CONFIG_NO || all < memory)
 		return 0;
 	// Sockets gain nothing by them, and an ordinary user may be refused them.
-	if (!demanded && config->dataplane.ports[0].type == CONFIG_PORT_SOCKET)
+	if (!demanded && port_kind_of(config->dataplane.ports)->by_sockets)
 		return 0;
 	const int home = node_of_cpu(eal->main_core);
 	int lacking = find_short_node(config, home);

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Creates, starts and closes the configured ports. A port is a DPDK ethdev.
-// Closing a port undoes its changes to the kernel's interface. On a kernel interface,
+// Opens and closes the configured ports, by the operations of their kinds (kind.h). A port is a
+// DPDK ethdev. Closing a port undoes its changes to the kernel's interface. On a kernel interface,
 // a BPF "steering program" (XDP or tc) separates the relay's packets from all other traffic.
 //
 // DPDK's main lcore calls these functions. The thread of server/ports/recovery.h calls them for its
-// own copy of a port.
+// own copy of a port. A function that takes `error` returns 0, or a negative errno and a message.
 #pragma once
 
 #include "dataplane/port/descriptors.h"
+#include "dataplane/port/life.h"
 #include "dataplane/port/multicast.h"
 #include "dataplane/port/nic_filters.h"
 #include "dataplane/port/nic_stall.h"
@@ -33,12 +34,14 @@ enum {
 	PORT_MTU_MAX = 10000, // of a pci port. mlx5 reports 65,535, which no buffer holds
 };
 
+struct port_kind;
 struct rte_mempool;
 
 struct port {
 	uint16_t index; // its place in the configuration, by which all tables know it
 	uint16_t id;    // DPDK's port id, which may be another one after each port_make
 	const struct config_port *config;
+	const struct port_kind *kind;
 	char name[PORT_NAME_SIZE]; // as configured: "af_xdp:eth0"
 	char device[32];           // DPDK's device name
 	char driver[32];
@@ -75,17 +78,20 @@ struct port {
 	bool card;
 	bool memif; // a memif port whose ring layout memif_ring.c knows
 	uint8_t mac[6];
-	uint16_t mtu;     // for which the device and the buffers are set up
-	uint16_t mtu_max; // the highest that a pci port's driver reports
-	// The MTU with which a pci port was to be opened, or 0. If `mtu` is lower, that failed.
-	uint16_t mtu_tried;
+	uint16_t mtu;           // for which the device and the buffers are set up
+	uint16_t mtu_max;       // the highest that a pci port's driver reports
+	uint16_t mtu_limit;     // the highest that the open port carries
 	enum api_tap mtu_fault; // why it cannot follow an MTU, or 0
 	uint32_t frame_size;    // bytes of one frame in the AF_PACKET rings
 	bool made, started;
-	// True while the NIC or interface is reset or missing. Only server/ports/recovery.h uses
-	// the port's device then.
-	bool away;
-	bool left_out;                     // away, because the ports could not be reopened with it
+	bool away;          // its life (life.h) is not in the state LIFE_SERVING
+	bool refused;       // the driver refuses the port's kind, so only a fallback helps
+	uint64_t zero_copy; // a bit for each queue whose driver receives into the pool
+	// The queues of a closed port whose buffers the kernel may still have.
+	struct port_hold {
+		int interface;   // its ifindex
+		uint64_t queues; // a bit for each
+	} hold;
 	char warning[INTERFACE_TEXT_SIZE]; // a warning about the interface or NIC; "": none
 	struct multicast multicast;        // the multicast groups that a pci port's NIC receives
 	struct nic_filters filters;        // its further MAC addresses and VLANs
@@ -98,8 +104,6 @@ struct port {
 	struct steer_guard guard;
 	// Descriptors that keep the BPF steering program loaded while the port is reopened.
 	struct steer_kept kept;
-	// True if this port replaces a closed one, and reuses its BPF program (port_inherit).
-	bool inherits;
 	// The descriptor of the file from which DPDK's driver loads the XDP program, or -1. It
 	// stays open until the queues are set up.
 	int program_file;
@@ -109,32 +113,36 @@ struct port {
 	char program[STEER_PATH_SIZE];
 };
 
-// Checks that the port's interface exists and is usable, before DPDK starts. Returns 0, or a
-// negative errno and a message.
-int port_check(const struct config_port *config, char error[static PORT_ERROR_SIZE]);
+// Writes the name of a configured port: "af_xdp:eth0".
+void port_name(const struct config_port *config, char name[static PORT_NAME_SIZE]);
+// Checks that the port's interface exists and is usable. DPDK need not run.
+[[nodiscard]] int port_check(const struct config_port *config, char error[static PORT_ERROR_SIZE]);
 // Tells if port_check has failed only because the interface is missing or down.
 bool port_may_come(int result);
-// Creates the ethdev of one configured port. Returns 0, or a negative errno and a message. Before
-// the call:
-// - Zero *port, and then set `sleeps`, `may_lock` and `without_program`.
-// - If the port replaces an old one, call port_inherit.
-// - If `away` is set, the port gets its names and defaults, but no ethdev.
-int port_make(struct port *port, const struct config_port *config, unsigned index, unsigned workers,
-	char error[static PORT_ERROR_SIZE]);
-// Sets up the queues with `pools`, and starts the port. On a kernel interface, also configures the
-// BPF steering program from `steer`. Returns 0, or a negative errno and a message.
-int port_start(
+
+// Gives a port its kind, its names and its defaults. The caller then sets `sleeps`, `may_lock` and
+// `without_program`.
+void port_init(
+	struct port *port, const struct config_port *config, unsigned index, unsigned workers);
+// Loads the port's steering program. Call it once, before the process drops its privileges.
+[[nodiscard]] int port_prepare(
 	struct port *port, const struct steer_config *steer, char error[static PORT_ERROR_SIZE]);
-// Returns how many packets an af_packet or af_xdp port has lost so far because a receive ring of
+// Creates the ethdev, and sets `queues` and `mtu` to what it has.
+[[nodiscard]] int port_make(struct port *port, char error[static PORT_ERROR_SIZE]);
+// Sets up the queues with `pools`, starts the port, and attaches its steering program.
+[[nodiscard]] int port_start(struct port *port, char error[static PORT_ERROR_SIZE]);
+// Closes the ethdev, if there is one. The port keeps its steering program.
+void port_close(struct port *port);
+// Waits about a second at most until a closed port's buffers may be used again. Returns false if
+// the kernel still has them.
+bool port_release(struct port *port);
+// Resets all that belongs to one opening, without closing anything. port_make may follow.
+void port_reset(struct port *port, unsigned workers);
+// Closes the port for good. Also accepts a zeroed port.
+void port_end(struct port *port);
+
+// Returns true if the port serves, and its driver may be called.
+bool port_is_healthy(const struct port *port);
+// Returns how many packets a port on an interface has lost so far because a receive ring of
 // AF_PACKET or of the NIC was full. DPDK's statistics omit these packets.
 uint64_t port_ring_drops(struct port *port);
-
-// Closes the port. Also accepts a port that is already closed or was never created.
-void port_close(struct port *port);
-// Closes the port and marks it as away. It keeps its steering program.
-void port_put_away(struct port *port);
-// Moves the BPF steering program and its maps from the old port `before` to its replacement `port`,
-// which also gets its TAP. Call it before closing the old port.
-void port_inherit(struct port *port, struct port *before);
-// Drops the descriptors of the BPF steering program from a copy of a port, without closing them.
-void port_forget_program(struct port *port);

@@ -33,7 +33,7 @@ enum {
 };
 
 struct scrub {
-	struct rte_mempool *store, *former;
+	struct rte_mempool *store;
 	bool paged;
 	unsigned count;
 	struct rte_mbuf *buffers[]; // all of the pool
@@ -138,18 +138,6 @@ bool scrub_finish(struct rte_mbuf *mbuf)
 	return true;
 }
 
-void scrub_finish_free(struct rte_mempool *pool)
-{
-	struct rte_mempool *store = scrub_of(pool)->store;
-	void *mbuf;
-	// The store is first in, first out.
-	for (unsigned left = rte_mempool_avail_count(store);
-		left > 0 && rte_mempool_generic_get(store, &mbuf, 1, NULL) == 0; left--) {
-		scrub_finish(mbuf);
-		rte_mempool_generic_put(store, &mbuf, 1, NULL);
-	}
-}
-
 // A NIC writes a packet from its start, and this goes the other way. So if both meet, the packet
 // also loses its headers, and is dropped.
 static void wipe_backwards(struct rte_mbuf *mbuf)
@@ -190,17 +178,12 @@ static bool sweep_buffer(struct rte_mbuf *mbuf, struct scrub_sweep *sweep)
 unsigned scrub_sweep(
 	struct rte_mempool *pool, struct scrub_sweep *sweep, unsigned looks, unsigned most)
 {
-	const struct scrub *scrub = scrub_of(pool);
-	uint32_t first = 0; // the number of the first buffer of `scrub`
-	for (; sweep->left > first + scrub->count && scrub->former; scrub = scrub_of(scrub->former))
-		first += scrub->count;
-	sweep->left = RTE_MIN(sweep->left, first + scrub->count); // a former pool may have ended
-	struct rte_mbuf *const *buffers = scrub->buffers;
+	struct rte_mbuf *const *buffers = scrub_of(pool)->buffers;
 	unsigned wiped = 0;
-	for (; sweep->left > first && looks > 0 && wiped < most; looks--) {
+	for (; sweep->left > 0 && looks > 0 && wiped < most; looks--) {
 		if (!ring_wipe_has_room(&sweep->wipe, buffers[0]))
 			break;
-		const uint32_t at = --sweep->left - first;
+		const uint32_t at = --sweep->left;
 		if (at >= SWEEP_AHEAD)
 			rte_prefetch1(note_of(buffers[at - SWEEP_AHEAD]));
 		wiped += sweep_buffer(buffers[at], sweep);
@@ -218,7 +201,6 @@ static int open_pool(struct rte_mempool *pool)
 
 static void close_pool(struct rte_mempool *pool)
 {
-	rte_mempool_free(scrub_of(pool)->former);
 	rte_mempool_free(scrub_of(pool)->store);
 	free(scrub_of(pool));
 }
@@ -269,7 +251,7 @@ static unsigned count_free(const struct rte_mempool *pool)
 
 // ---- buffers that a driver has lost ----
 
-static void reclaim(struct rte_mempool *pool, unsigned port)
+void scrub_reclaim(struct rte_mempool *pool, unsigned port)
 {
 	const struct scrub *scrub = scrub_of(pool);
 	for (unsigned i = 0; i < scrub->count; i++) {
@@ -283,35 +265,7 @@ static void reclaim(struct rte_mempool *pool, unsigned port)
 	}
 }
 
-void scrub_reclaim(struct rte_mempool *pool, unsigned port)
-{
-	for (; pool; pool = scrub_of(pool)->former)
-		reclaim(pool, port);
-}
-
 // ---- from pool to pool ----
-
-void scrub_replace(struct rte_mempool *pool, struct rte_mempool *successor)
-{
-	struct rte_mempool *store = scrub_of(pool)->store;
-	for (unsigned lcore = 0; store->cache_size > 0 && lcore < RTE_MAX_LCORE; lcore++)
-		rte_mempool_cache_flush(rte_mempool_default_cache(store, lcore), store);
-	store->cache_size = 0;
-	scrub_of(successor)->former = pool;
-}
-
-struct rte_mempool **scrub_former(const struct rte_mempool *pool)
-{
-	return &scrub_of(pool)->former;
-}
-
-unsigned scrub_count(const struct rte_mempool *pool)
-{
-	unsigned count = 0;
-	for (; pool; pool = scrub_of(pool)->former)
-		count += scrub_of(pool)->count;
-	return count;
-}
 
 // Copies the packet as it came and as it is now, because a later stage may read either.
 static void copy_buffer(struct rte_mbuf *to, struct rte_mbuf *from)
@@ -339,12 +293,9 @@ static void copy_buffer(struct rte_mbuf *to, struct rte_mbuf *from)
 // Frees buffers of one pool past this lcore's cache, from which it would never take them.
 static void send_home(struct rte_mbuf **mbufs, unsigned count)
 {
-	if (count == 0)
-		return;
-	struct rte_mempool *store = scrub_of(mbufs[0]->pool)->store;
-	for (unsigned i = 0; store->cache_size == 0 && i < count; i++)
-		scrub_finish(mbufs[i]);
-	rte_mempool_generic_put(store, (void **)mbufs, count, NULL);
+	if (count > 0)
+		rte_mempool_generic_put(
+			scrub_of(mbufs[0]->pool)->store, (void **)mbufs, count, NULL);
 }
 
 unsigned scrub_move(struct rte_mempool *pool, struct rte_mbuf **mbufs, unsigned count)

@@ -7,7 +7,6 @@
 //    used again and again              when it is first taken in a new period
 //    taken by a slow receive queue     at once, because it would rest in the NIC's ring
 //    freed by another thread           at once; only workers have periods
-//    freed to a store without caches   at once; no worker walks over such a pool
 //    free                              by scrub_finish
 //    resting in a NIC's ring           by scrub_sweep
 //    lost by a closed port's driver    by scrub_reclaim
@@ -44,15 +43,6 @@ bool scrub_is_paged(const struct rte_mempool *pool);
 // scrub_attach, or `pool` itself if it does not scrub.
 struct rte_mempool *scrub_store(struct rte_mempool *pool);
 
-// Makes `successor` the owner of `pool`, which becomes its former pool. Drivers may go on using
-// `pool`, whose buffers are from now on scrubbed when they are freed. Sweeping, reclaiming and
-// freeing a pool include its former pools. No worker may run.
-void scrub_replace(struct rte_mempool *pool, struct rte_mempool *successor);
-// Returns the place of a pool's former pool, which holds NULL if there is none.
-struct rte_mempool **scrub_former(const struct rte_mempool *pool);
-// Returns how many buffers a pool and its former pools have.
-unsigned scrub_count(const struct rte_mempool *pool);
-
 // Makes the calling thread a worker, and tells it the current period. All workers of a pool must
 // count periods alike.
 void scrub_set_period(uint64_t period);
@@ -84,8 +74,6 @@ unsigned scrub_move(struct rte_mempool *pool, struct rte_mbuf **mbufs, unsigned 
 
 // Scrubs a free buffer that the caller has taken from the store. Returns false if it was clean.
 bool scrub_finish(struct rte_mbuf *mbuf);
-// Scrubs all free buffers of a former pool. The workers may run.
-void scrub_finish_free(struct rte_mempool *pool);
 
 struct scrub_sweep {
 	unsigned worker;
@@ -95,7 +83,7 @@ struct scrub_sweep {
 	// The kernel reads the packets of these ports before the worker could restore them.
 	unsigned zero_copy_ports;
 	unsigned wiped_ports;  // a bit for each port with a buffer in `wipe`
-	uint32_t left;         // buffers that remain; scrub_count at first
+	uint32_t left;         // buffers that remain; the pool's size at first
 	struct ring_wipe wipe; // of the other ports' receive rings
 };
 

@@ -21,6 +21,14 @@ struct wake {
 	int fd; // of WAKE_MEMIF: changes with every connection, so wake_arm returns it
 };
 
+// Returns the way to wait for a descriptor, or none if `fd` is negative.
+static inline struct wake wake_by(int fd)
+{
+	struct wake wake = {.fd = fd};
+	wake.kind = fd < 0 ? WAKE_NONE : WAKE_DESCRIPTOR;
+	return wake;
+}
+
 // Finds the eventfd of a PCI device's receive queue that was configured with interrupts. Leaves
 // *wake alone where there is none.
 void wake_find_interrupt(struct wake *wake, uint16_t port, uint16_t queue);

@@ -1,12 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A connection's buffers and framing; see connection.h.
 
-#include "dataplane/server/requests/private.h"
+#include "dataplane/server/connection.h"
 
-#include "dataplane/server/dataplane.h"
-#include "dataplane/worker/command.h"
-
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -104,7 +100,7 @@ bool connection_append_result(struct connection *connection, uint32_t id, uint32
 	APPEND(&connection->out, api_batch_append_result(&batch, id, type, result));
 }
 
-static void tell_resync(struct connection *connection)
+void connection_tell_resync(struct connection *connection)
 {
 	if (connection->resync &&
 		connection_room(connection) >= CONNECTION_EVENT_RESERVE + API_DATAGRAM_MAX &&
@@ -116,7 +112,7 @@ bool connection_event(
 	struct connection *connection, uint32_t type, const void *payload, uint32_t length)
 {
 	uint32_t need = (uint32_t)sizeof(struct api_header) + api_padded(length);
-	tell_resync(connection);
+	connection_tell_resync(connection);
 	// The snapshot that is due tells it as well.
 	if (connection->resync && type == API_EXPIRED)
 		return false;
@@ -148,55 +144,4 @@ void connection_sent(struct connection *connection)
 	queue->length[index] = 0;
 	queue->head = (queue->head + 1) % queue->datagrams;
 	queue->used--;
-}
-
-// ---- input ----
-
-bool connection_wants_input(const struct connection *connection)
-{
-	return connection->in_length == 0 && !connection->closing && connection->stream.type == 0;
-}
-
-// Every command at a worker will want room for a result; a list keeps the connection to itself.
-static bool may_go_on(const struct connection *connection)
-{
-	return connection->stream.type == 0 && !connection->closing &&
-	       connection_room(connection) >=
-		       CONNECTION_ANSWER_RESERVE +
-			       connection->outstanding * (uint32_t)sizeof(struct api_header);
-}
-
-static void input_done(struct connection *connection)
-{
-	explicit_bzero(connection->in, connection->in_length);
-	connection->in_length = connection->in_position = 0;
-}
-
-int connection_work(struct connection *connection)
-{
-	tell_resync(connection);
-	if (connection->stream.type == API_SNAPSHOT)
-		request_snapshot_continue(connection);
-	else if (connection->stream.type)
-		reading_continue(connection);
-	while (connection->in_length && may_go_on(connection)) {
-		const uint8_t *position = connection->in + connection->in_position;
-		struct api_frame frame;
-		int result =
-			api_frame_next(&position, connection->in + connection->in_length, &frame);
-		if (result == 1)
-			result = request_execute(connection, &frame);
-		else if (result == 0)
-			result = -ENODATA;
-		if (result == -EAGAIN)
-			return 0;
-		if (result < 0 && result != -ENODATA) {
-			input_done(connection);
-			return result;
-		}
-		connection->in_position = (uint32_t)(position - connection->in);
-		if (connection->in_position == connection->in_length)
-			input_done(connection);
-	}
-	return 0;
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // One connection of the API socket, without I/O. It parses and checks requests, executes them or
-// passes them to workers, and queues answers and events. socket.c does the I/O; tests and fuzzers
-// replace it. Main lcore.
+// passes them to workers, and queues answers and events. api_socket.c does the I/O; tests and
+// fuzzers replace it. Main lcore.
 //
 // Nothing here blocks. A request is executed only if its answer fits the output queue, so a peer
 // that stops reading gets backpressure. Events are dropped above a high-water mark, which is higher
@@ -43,19 +43,19 @@ struct connection_stream {
 struct connection {
 	struct api_server *server;
 	uint64_t serial;    // never 0, never used twice
-	int fd;             // socket.c's
+	int fd;             // api_socket.c's
 	enum api_role role; // 0 before hello
 	bool may_control, may_observe;
 	bool resync;          // API_RESYNC is due, as after a dropped API_EXPIRED
 	bool closing;         // answer what is queued, then close
-	bool want_write;      // socket.c's: the kernel's buffer is full
-	uint32_t armed;       // socket.c's: epoll events asked for
+	bool want_write;      // api_socket.c's: the kernel's buffer is full
+	uint32_t armed;       // api_socket.c's: epoll events asked for
 	unsigned outstanding; // commands at workers
 	struct connection_stream stream;
 	uint8_t *in; // API_DATAGRAM_MAX
 	uint32_t in_length, in_position;
 	struct connection_queue out;
-	uint64_t heard_ms; // socket.c's: when the peer last sent something, or was accepted
+	uint64_t heard_ms; // api_socket.c's: when the peer last sent something, or was accepted
 };
 
 struct api_server {
@@ -68,7 +68,7 @@ struct api_server {
 	bool (*alive)(const struct connection *connection);
 };
 
-// Creates a connection, and stores fd for socket.c. Returns NULL without memory or a free slot.
+// Creates a connection, and stores fd for api_socket.c. Returns NULL without memory or a free slot.
 struct connection *connection_create(
 	struct api_server *server, int fd, bool may_control, bool may_observe);
 // Removes the connection from the server, wipes it and frees it. The results of its commands that
@@ -97,5 +97,7 @@ bool connection_append_result(
 // makes API_RESYNC due.
 bool connection_event(
 	struct connection *connection, uint32_t type, const void *payload, uint32_t length);
+// Queues API_RESYNC, if that is due and there is space.
+void connection_tell_resync(struct connection *connection);
 // Returns how many bytes are certain to fit into the output queue.
 uint32_t connection_room(const struct connection *connection);

@@ -2,11 +2,12 @@
 // The whole dataplane of one process, as the main lcore sees it: what was configured, the ports,
 // the workers, the tables they share, and the few facts that outlive a control plane connection
 // (instance, tag key, drain). Made once before the workers start and only read after that, unless a
-// member says otherwise.
+// member says otherwise. start/open.h makes it and takes it down.
 #pragma once
 
 #include "dataplane/port/port.h"
 #include "dataplane/server/ports/buffers.h"
+#include "dataplane/server/ports/self_restart.h"
 #include "dataplane/server/requests/front_server.h"
 #include "dataplane/server/mesh/native_requests.h"
 #include "dataplane/server/requests/peer_review.h"
@@ -26,7 +27,6 @@
 
 #include <stdint.h>
 
-struct eal;
 struct fallback;
 struct host;
 struct steer_config;
@@ -48,13 +48,11 @@ struct settings {
 };
 
 struct dataplane {
-	const struct config *config;         // as at start; port_fallback.h may replace a port
-	const struct config *configured;     // before port/kinds/fallback.h has replaced ports
-	struct fallback *fallback;           // NULL only without pci ports; late_nics.h changes it
-	uint8_t fallback_reasons[PORTS_MAX]; // why each bifurcated port falls back, or 0
-	uint8_t fallback_refused[PORTS_MAX]; // the logged reason of one that cannot, or 0
-	struct publish publish;              // main: rw
-	struct last_good *last_good;         // for a start after a crash; NULL: none
+	const struct config *config;     // as at start, with the ports that `fallback` has chosen
+	const struct config *configured; // before that choice
+	struct fallback *fallback;
+	struct publish publish;      // main: rw
+	struct last_good *last_good; // for a start after a crash; NULL: none
 	struct settings settings;
 	struct buffers buffers;
 	struct relay_ports *relay_ports;
@@ -74,9 +72,9 @@ struct dataplane {
 	struct front_server front;    // main: rw
 	struct xdp_cache xdp_cache;   // main: rw; its table: workers, too
 	struct port ports[PORTS_MAX]; // in the order of the configuration
-	struct port *earlier;         // the old ports while they are reopened; else NULL
 	unsigned port_count;
 	struct recovery recovery;
+	struct self_restart self_restart;
 	struct worker *workers[WORKERS_MAX];
 	unsigned worker_count;
 	unsigned lcores[WORKERS_MAX]; // EAL's lcore id of each worker
@@ -99,11 +97,6 @@ struct dataplane {
 	_Atomic bool stop;        // main: rw, workers: ro
 };
 
-// Makes ports, packet buffers, tables and workers, and starts the ports. The caller zeroes
-// *dataplane, except for the doorbell, `configured` and `fallback`. Returns 0, or a negative errno
-// and a message. Call dataplane_close in both cases.
-[[nodiscard]] int dataplane_open(struct dataplane *dataplane, const struct config *config,
-	const struct eal *eal, char error[static DATAPLANE_ERROR_SIZE]);
 // Fills the zeroed *out with the addresses and ports of the configuration.
 void dataplane_take_addresses(struct node_addresses *out, const struct config *config);
 // Returns the initial configuration of the steering programs.
@@ -112,8 +105,6 @@ struct steer_config dataplane_steering(const struct dataplane *dataplane);
 int dataplane_launch(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_SIZE]);
 // Ends the workers and waits for them. Safe when they never ran.
 void dataplane_stop(struct dataplane *dataplane);
-// Takes ports down, wipes and frees tables.
-void dataplane_close(struct dataplane *dataplane);
 
 // Return the main lcore's monotonic clock in milliseconds, and the workers' clock. Shared tables
 // use the workers' clock.

@@ -15,8 +15,8 @@ static int attach_store(struct rte_mempool *pool, unsigned flags)
 {
 	char name[RTE_MEMPOOL_NAMESIZE];
 	snprintf(name, sizeof(name), "%.16s_store", pool->name);
-	struct rte_mempool *store = rte_mempool_create_empty(
-		name, pool->size, 0, flags & POOL_UNCACHED ? 0 : POOL_CACHE, 0, pool->socket_id, 0);
+	struct rte_mempool *store =
+		rte_mempool_create_empty(name, pool->size, 0, POOL_CACHE, 0, pool->socket_id, 0);
 	if (!store)
 		return -ENOMEM;
 	int result = rte_mempool_set_ops_byname(store, POOL_RING, NULL);
@@ -29,12 +29,6 @@ static int attach_store(struct rte_mempool *pool, unsigned flags)
 
 int pool_create(unsigned count, uint16_t room, unsigned flags, struct rte_mempool **out)
 {
-	return pool_create_on(SOCKET_ID_ANY, count, room, flags, out);
-}
-
-int pool_create_on(
-	int node, unsigned count, uint16_t room, unsigned flags, struct rte_mempool **out)
-{
 	static uint16_t made; // DPDK wants another name for each
 	const bool scrubbed = flags & POOL_SCRUBBED;
 	char name[RTE_MEMPOOL_NAMESIZE];
@@ -46,7 +40,7 @@ int pool_create_on(
 	// The AF_XDP driver lets the kernel write up to a buffer's end, with any padding.
 	struct rte_mempool *pool = rte_mempool_create_empty(name, count,
 		(unsigned)sizeof(struct rte_mbuf) + PACKET_PRIVATE_SIZE + room,
-		scrubbed ? 0 : POOL_CACHE, sizeof(sizes), node,
+		scrubbed ? 0 : POOL_CACHE, sizeof(sizes), SOCKET_ID_ANY,
 		(flags & POOL_PHYSICAL ? 0 : RTE_MEMPOOL_F_NO_IOVA_CONTIG) |
 			(scrubbed ? RTE_MEMPOOL_F_NO_SPREAD : 0));
 	if (!pool)

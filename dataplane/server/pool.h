@@ -19,13 +19,9 @@ enum pool_flags {
 	// With POOL_SCRUBBED: none crosses a page. The kernel drops such a buffer of a driver
 	// without copies, unless the card sees the two pages side by side.
 	POOL_PAGED = 8,
-	POOL_UNCACHED = 16, // with POOL_SCRUBBED: each buffer is scrubbed when it is freed
 };
 
 // Makes `count` buffers of `room` bytes, headroom included, which are used first in, first out.
 // They lie on the caller's NUMA node if it has memory.
 // 0 and *out, or -errno.
 int pool_create(unsigned count, uint16_t room, unsigned flags, struct rte_mempool **out);
-// The same in the hugepages of a given node. It fails if that node has too few.
-int pool_create_on(
-	int node, unsigned count, uint16_t room, unsigned flags, struct rte_mempool **out);

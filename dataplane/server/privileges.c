@@ -3,6 +3,7 @@
 
 #include "dataplane/server/privileges.h"
 
+#include "dataplane/port/kind.h"
 #include "dataplane/worker/real_time.h"
 
 #include <rte_memory.h>
@@ -54,11 +55,11 @@ static bool without_programs, by_sockets;
 
 const char *privileges_missing(const struct config *config)
 {
-	by_sockets = config->dataplane.ports[0].type == CONFIG_PORT_SOCKET;
+	by_sockets = port_kind_of(config->dataplane.ports)->by_sockets;
 	const char *missing = by_sockets ? NULL : missing_for_programs();
 	without_programs = missing != NULL;
 	for (unsigned i = 0; i < config->dataplane.port_count; i++)
-		if (!missing || config->dataplane.ports[i].type != CONFIG_PORT_AF_PACKET)
+		if (!missing || !port_kind_of(&config->dataplane.ports[i])->without_bpf)
 			return missing;
 	if (!sandbox_has_capability(CAP_NET_RAW))
 		return "CAP_NET_RAW";
@@ -121,7 +122,8 @@ int privileges_drop(char error[static SANDBOX_ERROR_SIZE])
 {
 	// Later memory is locked too, such as that of a memif peer, and may exceed RLIMIT_MEMLOCK.
 	const uint64_t lock = SANDBOX_BIT(CAP_IPC_LOCK);
-	// Taking a port down and opening it again (reopen.h) needs its socket and its programs.
+	// Taking a port down and opening it again (ports/recovery.h) needs its socket and its
+	// programs.
 	const uint64_t ports =
 		SANDBOX_BIT(CAP_NET_ADMIN) | SANDBOX_BIT(CAP_NET_RAW) | SANDBOX_BIT(CAP_BPF);
 	const struct sandbox sandbox = {

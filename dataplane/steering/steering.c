@@ -38,9 +38,9 @@ static unsigned count_addresses(const struct steering_relay *relay, enum net_fam
 
 // ---- RSS ----
 
-static bool is_xdp(const struct steering_port *port)
+static bool by_ethtool(const struct steering_port *port)
 {
-	return port->config->type == CONFIG_PORT_AF_XDP;
+	return port->means == STEERING_BY_ETHTOOL;
 }
 
 // The NIC hashes TCP by the plan's key, too. Without a row that spreads, all clients of a TCP port
@@ -61,8 +61,8 @@ static unsigned table_of(const struct steering_relay *relay, const struct steeri
 	struct rte_eth_dev_info info;
 	if (!port->made || port->ways->isolated.on || port->queues < relay->workers)
 		return 0;
-	if (is_xdp(port))
-		return rss_kernel_table_size(port->config->target);
+	if (by_ethtool(port))
+		return rss_kernel_table_size(port->interface);
 	return rte_eth_dev_info_get(port->id, &info) == 0 ? rss_table_size(&info, family) : 0;
 }
 
@@ -70,7 +70,7 @@ void steering_plan(const struct steering_relay *relay)
 {
 	struct listen_ports listen = listen_of(relay);
 	unsigned tables[PORTS_MAX];
-	bool has_xdp = false;
+	bool any_by_ethtool = false;
 	unsigned workers = relay->workers, smallest = UINT32_MAX;
 	// One key, one family (rss_plan.h): most of the world's peers are where IPv4 is.
 	enum net_family family = count_addresses(relay, NET_IPV4) ? NET_IPV4 : NET_IPV6;
@@ -79,15 +79,16 @@ void steering_plan(const struct steering_relay *relay)
 		if (tables[p] != 0 && tables[p] < smallest)
 			smallest = tables[p];
 		// A port that is away gets another port's plan when it comes.
-		has_xdp |= is_xdp(&relay->ports[p]) && (tables[p] != 0 || !relay->ports[p].made);
+		any_by_ethtool |=
+			by_ethtool(&relay->ports[p]) && (tables[p] != 0 || !relay->ports[p].made);
 	}
 	if (smallest == UINT32_MAX)
 		return;
 	const unsigned udp_ports = listen.count;
 	add_tcp_ports(relay->config, &listen);
 	// Behind a pci port the workers can spread TCP themselves, so UDP gives up nothing for it.
-	const unsigned class_bits =
-		rss_class_bits(smallest, workers, listen.ports, has_xdp ? listen.count : udp_ports);
+	const unsigned class_bits = rss_class_bits(
+		smallest, workers, listen.ports, any_by_ethtool ? listen.count : udp_ports);
 	if (class_bits != rss_class_bits(smallest, workers, listen.ports, listen.count))
 		listen.count = udp_ports;
 	if (class_bits == 0)
@@ -144,8 +145,8 @@ static bool every_worker_has_queue(
 static int program_rss(const struct steering_port *port)
 {
 	struct rte_eth_dev_info info;
-	if (is_xdp(port)) {
-		const char *interface = port->config->target;
+	if (by_ethtool(port)) {
+		const char *interface = port->interface;
 		// The plan may have been made for another NIC.
 		if (!rss_plan_resize(&port->ways->plan, rss_kernel_table_size(interface)))
 			return -ENOTSUP;
@@ -158,8 +159,8 @@ static int program_rss(const struct steering_port *port)
 static void make_plain(const struct steering_port *port)
 {
 	struct rte_eth_dev_info info;
-	if (is_xdp(port))
-		rss_kernel_make_plain(port->config->target, port->queues);
+	if (by_ethtool(port))
+		rss_kernel_make_plain(port->interface, port->queues);
 	else if (rte_eth_dev_info_get(port->id, &info) == 0)
 		rss_make_plain(port->id, &info);
 }
@@ -199,11 +200,11 @@ static bool try_rules(
 		rules, &relay->homes[slot], first, last, listen.ports, listen.count);
 	if (count <= 0)
 		return false;
-	if (port->config->type == CONFIG_PORT_AF_PACKET)
+	if (port->means == STEERING_BY_NOTHING)
 		return false;
-	if (is_xdp(port)) {
+	if (by_ethtool(port)) {
 		port->ways->way[slot] = API_STEERING_NTUPLE;
-		return ntuple_add(&port->ways->ntuple, port->config->target, families[slot], rules,
+		return ntuple_add(&port->ways->ntuple, port->interface, families[slot], rules,
 			       (unsigned)count, queues) == 0;
 	}
 	port->ways->way[slot] = API_STEERING_RULES;

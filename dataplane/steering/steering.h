@@ -13,7 +13,6 @@
 #include "dataplane/table/steering_audit.h"
 
 struct config;
-struct config_port;
 struct node_addresses; // table/own_addresses.h
 struct relay_ports;    // table/relay_ports.h
 
@@ -29,13 +28,17 @@ struct port_steering {
 	struct steering_audit audit; // workers: rw
 };
 
+// How a port's NIC is told where packets go.
+enum steering_means : uint8_t { STEERING_BY_DPDK, STEERING_BY_ETHTOOL, STEERING_BY_NOTHING };
+
 // What of a port decides its way.
 struct steering_port {
 	uint16_t id; // DPDK's
 	uint16_t queues;
 	bool made, started;
 	const uint16_t *queue_owner; // the worker of each queue
-	const struct config_port *config;
+	enum steering_means means;
+	const char *interface; // for STEERING_BY_ETHTOOL
 	struct port_steering *ways;
 };
 

@@ -156,7 +156,7 @@ static void begin_round(struct worker *worker, struct launder *launder)
 	reclaim(worker);
 	launder_stack();
 	launder->left = rte_mempool_avail_count(worker->pool);
-	launder->sweep.left = scrub_is_attached(worker->pool) ? scrub_count(worker->pool) : 0;
+	launder->sweep.left = scrub_is_attached(worker->pool) ? worker->pool->size : 0;
 	launder->packet_rings_due = true;
 }
 

@@ -128,8 +128,6 @@ static unsigned receive(struct worker *worker, struct machine_queue *queue, uint
 	queue->packet_ring.taken += count;
 	worker->machine->received += count;
 	queue->rate.in_interval += count;
-	if (queue->own_pool)
-		count = (uint16_t)move_in(worker, mbufs, count);
 	if (queue->vlan_reported)
 		count = restore_tags(worker, mbufs, count);
 	uint64_t after = tsc_now();

@@ -67,15 +67,6 @@ static void stop_reading(struct worker_taps *taps, uint16_t port)
 	taps->reads[port] = 0;
 }
 
-int taps_remove(struct worker_machine *machine, uint16_t port)
-{
-	struct worker_taps *taps = machine->taps;
-	stop_reading(taps, port); // the keeper's duplicate would keep the queue in the epoll set
-	const int fd = taps->queues[port];
-	taps->queues[port] = -1;
-	return fd;
-}
-
 void taps_free(struct worker_machine *machine)
 {
 	struct worker_taps *taps = machine->taps;

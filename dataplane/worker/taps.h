@@ -42,9 +42,6 @@ struct worker_taps {
 // Gives the worker `fd` as its queue of a port's TAP, and takes ownership of `fd`. Returns 0 or a
 // negative errno.
 int taps_add(struct worker_machine *machine, uint16_t port, int fd);
-// Takes the worker's queue of one port's TAP away, and returns it for the caller to close. The
-// worker must not be running.
-int taps_remove(struct worker_machine *machine, uint16_t port);
 // Closes the worker's queues, if it has any. The worker must not be running.
 void taps_free(struct worker_machine *machine);
 

@@ -45,9 +45,8 @@ struct machine_queue {
 	// This is a queue of DPDK's memif driver, and the worker prefetches its packets into the
 	// CPU cache (port/memif_ring.h).
 	bool memif;
-	bool own_pool;       // its packets are copied to the worker's pool (server/ports/buffers.h)
-	uint8_t full_bursts; // consecutive polls that returned a full burst, up to BACKLOG_BURSTS
-	uint16_t sends_to;   // the egress port of the last packets from this queue
+	uint8_t full_bursts;  // consecutive polls that returned a full burst, up to BACKLOG_BURSTS
+	uint16_t sends_to;    // the egress port of the last packets from this queue
 	uint32_t audit_round; // the round of `audit` in which the queue was last found empty
 	uint32_t run;         // for nic_stall_note_received
 	struct steering_audit *audit; // the port's; NULL: there is nothing to steer

@@ -70,6 +70,13 @@ unsigned footprint_room(const struct footprint_port *port)
 	       in_steps(port->mtu + FRAME_HEADERS);
 }
 
+bool footprint_suits_xdp(unsigned room)
+{
+	const struct footprint_port largest = {
+		.type = CONFIG_PORT_AF_XDP, .mtu = INTERFACE_XDP_MTU_MAX};
+	return room <= footprint_room(&largest);
+}
+
 // Computes the bytes of an index: a power of two of lines, of which each has 7.75 entries.
 static uint64_t index_of(uint64_t entries)
 {
@@ -139,6 +146,5 @@ struct footprint footprint_of(const struct config *config, const struct footprin
 		in_mib(tables_of(config, 1) + further_pools + out.buffers * (dense + place));
 	const uint64_t ample = further_pools + (out.buffers + out.deep_buffers) * (roomy + place);
 	out.ample_mib = in_mib(tables_of(config, LEASES_OF_CLIENT) + ample);
-	out.pools_mib = in_mib(POOL + ample);
 	return out;
 }

@@ -52,7 +52,6 @@ struct footprint {
 	// - With AF_XDP on a NIC, each packet buffer gets a whole page, as zero copy needs.
 	// - Without AF_XDP and jumbo frames, each queue of a pci port gets a deep receive ring.
 	unsigned ample_mib;
-	unsigned pools_mib; // the packet buffers' part of `ample_mib`
 };
 
 // Returns the type, queue count and MTU of the configured port number `index`, as input for
@@ -72,6 +71,9 @@ unsigned footprint_queue_buffers(enum config_port_type type);
 
 // Returns the bytes that a port needs in each buffer's data area, including its headroom.
 unsigned footprint_room(const struct footprint_port *port);
+
+// Tells if AF_XDP can use buffers with a data area of `room` bytes. Each must fit into a page.
+bool footprint_suits_xdp(unsigned room);
 
 // Returns the size in bytes of one packet slot (tp_frame_size) in an AF_PACKET ring with this MTU.
 unsigned footprint_packet_frame(unsigned mtu);

@@ -1,63 +1,51 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// See port_bifurcated.h.
-
-#include "dataplane/port/kinds/bifurcated.h"
+// A pci port whose NIC stays with the kernel's driver, such as a ConnectX. The kernel keeps the
+// interface, so the port has no TAP. fallback.h finds such ports. ../README.md has the driver's
+// facts.
 
 #include "dataplane/port/interface.h"
 #include "dataplane/port/interface_link.h"
-#include "dataplane/port/port_error.h"
 #include "dataplane/port/kinds/on_interface.h"
+#include "dataplane/port/kinds/pci.h"
+#include "dataplane/port/kinds/table.h"
+#include "dataplane/port/port_error.h"
 
-#include <rte_flow.h>
+#include <rte_common.h>
 
 #include <linux/if_bonding.h>
 
 #include <errno.h>
 #include <string.h>
 
-static int check_as(
-	struct port *port, enum config_port_type type, char error[static PORT_ERROR_SIZE])
-{
-	const struct config_port *config = port->config;
-	struct config_port on_interface = {.type = type};
-	memcpy(on_interface.target, config->kernel, sizeof(config->kernel));
-	port->config = &on_interface;
-	const int result = port_kernel_check(port, error);
-	port->config = config;
-	return result;
-}
-
-int port_bifurcated_check(struct port *port, char error[static PORT_ERROR_SIZE])
+static int check(struct port *port, char error[static PORT_ERROR_SIZE])
 {
 	struct interface_facts facts;
 	// The limits of only one of these two, such as AF_XDP's MTU, do not hold for this port.
-	int result = check_as(port, CONFIG_PORT_AF_XDP, error);
+	int result = on_interface_check(port, INTERFACE_AF_XDP, &facts, error);
 	if (result == -EINVAL)
-		result = check_as(port, CONFIG_PORT_AF_PACKET, error);
+		result = on_interface_check(port, INTERFACE_AF_PACKET, &facts, error);
 	if (result)
 		return result;
-	if (interface_link_facts(port->config->kernel, &facts) == 0 &&
-		interface_is_bonded(&facts) && facts.bond.mode == BOND_MODE_ACTIVEBACKUP)
+	if (interface_is_bonded(&facts) && facts.bond.mode == BOND_MODE_ACTIVEBACKUP)
 		return port_fail(error, port, -EINVAL,
 			"it is a member of the bond %s, and would also take the frames of a backup "
 			"member; set port = af_xdp:%s",
 			facts.master, facts.name);
 	error[0] = port->warning[0] = '\0';
-	port->card = false;
-	port->ways.isolated.on = true;
-	port_bifurcated_follow_macs(port);
 	return 0;
 }
 
-int port_bifurcated_isolate(struct port *port, char error[static PORT_ERROR_SIZE])
+// A dataplane that was killed after a fallback has left its program on the interface.
+static int prepare(struct port *port, const struct steer_config *, char[static PORT_ERROR_SIZE])
 {
-	struct rte_flow_error details;
-	const int result = rte_flow_isolate(port->id, 1, &details);
-	return result ? port_fail_device(error, port, result, "leaving other traffic to the kernel")
-		      : 0;
+	char foreign[STEER_NAME_SIZE];
+	steer_detach_stale(port->config->kernel, foreign);
+	steer_tc_detach(port->config->kernel);
+	return 0;
 }
 
-bool port_bifurcated_follow_macs(struct port *port)
+// Reads the interface's MAC addresses. Returns true if the rules need an update for them.
+static bool read_macs(struct port *port)
 {
 	struct isolated_rules *rules = &port->ways.isolated;
 	struct interface_filters wanted;
@@ -73,12 +61,42 @@ bool port_bifurcated_follow_macs(struct port *port)
 	return true;
 }
 
-int port_bifurcated_prepare(
-	struct port *port, enum config_port_type type, const struct steer_config *config)
+static int make(struct port *port, char error[static PORT_ERROR_SIZE])
 {
-	char foreign[STEER_NAME_SIZE];
-	// A dataplane that was killed after a fallback has left its program on the interface.
-	steer_detach_stale(port->config->kernel, foreign);
-	steer_tc_detach(port->config->kernel);
-	return port_load_spare(port, type, config);
+	const int result = check(port, error);
+	if (result)
+		return result;
+	port->ways.isolated.on = true;
+	read_macs(port);
+	return pci_make(port, error);
 }
+
+static struct port_fault find_fault(struct port *port, unsigned looks)
+{
+	const struct port_fault fault = pci_fault(port, looks);
+	if (fault.degree == LIFE_FINE && looks & PORT_LOOK_DEVICE)
+		return on_interface_fault(port, nullptr);
+	return fault;
+}
+
+static bool follow(struct port *port, unsigned, char[static PORT_ERROR_SIZE])
+{
+	return read_macs(port);
+}
+
+const struct port_kind port_bifurcated = {
+	.name = "pci",
+	.has_kernel = true,
+	.on_bus = true,
+	.misses_icmp = true,
+	.check = check,
+	.prepare = prepare,
+	.make = make,
+	.start = pci_start,
+	.close = pci_close,
+	.fault = find_fault,
+	.is_healthy = pci_is_healthy,
+	.follow = follow,
+	.check_mtu = pci_check_mtu,
+	.bus_arguments = pci_arguments,
+};

@@ -4,7 +4,7 @@
 #include "dataplane/port/kinds/fallback.h"
 
 #include "dataplane/port/interface.h"
-#include "dataplane/port/kinds/on_interface.h"
+#include "dataplane/port/kind.h"
 #include "lib/config/footprint.h"
 
 #include <glob.h>
@@ -33,10 +33,10 @@ bool fallback_is_bifurcated(const char *address)
 	return found;
 }
 
-// Writes why af_xdp would not start on a port. Leaves `out` alone if it would. If it starts
-// `later`, the tables have taken all that they can use by then.
+// Writes why af_xdp would not start on a port. Leaves `out` alone if it would. `ample`: the least
+// memory is not enough, because DPDK may have used some for the NIC before.
 static void judge_xdp(const struct config *config, const struct interface_facts *facts,
-	unsigned index, bool later, char out[static INTERFACE_TEXT_SIZE])
+	unsigned index, bool ample, char out[static INTERFACE_TEXT_SIZE])
 {
 	struct footprint_port ports[CONFIG_PORTS_MAX] = {0};
 	for (unsigned i = 0; i < config->dataplane.port_count; i++)
@@ -49,90 +49,99 @@ static void judge_xdp(const struct config *config, const struct interface_facts 
 		memcpy(out, verdict.text, INTERFACE_TEXT_SIZE);
 	else if (doubt.judgement != INTERFACE_FINE)
 		memcpy(out, doubt.text, INTERFACE_TEXT_SIZE);
-	else if (config->dataplane.memory < (later ? need.ample_mib : need.least_mib))
+	else if (!footprint_suits_xdp(need.room))
+		snprintf(out, INTERFACE_TEXT_SIZE, "another port's MTU needs too large buffers");
+	else if (config->dataplane.memory < (ample ? need.ample_mib : need.least_mib))
 		snprintf(out, INTERFACE_TEXT_SIZE, "it needs [dataplane] memory = %u",
 			need.ample_mib);
 }
 
-// Replaces the pci ports that have an interface and are not marked as bifurcated.
-static void replace(struct config *config, const struct interface_facts *facts, bool later,
-	char no_xdp[][INTERFACE_TEXT_SIZE])
-{
-	struct config_port *ports = config->dataplane.ports;
-	bool replaced[CONFIG_PORTS_MAX] = {0};
-	for (unsigned i = 0; i < config->dataplane.port_count; i++) {
-		replaced[i] =
-			ports[i].type == CONFIG_PORT_PCI && facts[i].index && !ports[i].bifurcated;
-		if (!replaced[i])
-			continue;
-		ports[i] = (struct config_port){.type = CONFIG_PORT_AF_XDP};
-		memcpy(ports[i].target, facts[i].name, sizeof(facts[i].name));
-	}
-	for (unsigned i = 0; i < config->dataplane.port_count; i++) {
-		if (!replaced[i])
-			continue;
-		judge_xdp(config, facts, i, later, no_xdp[i]);
-		if (no_xdp[i][0])
-			ports[i].type = CONFIG_PORT_AF_PACKET;
-	}
-}
-
-void fallback_choose(const struct config *configured, struct fallback *out)
+void fallback_choose(const struct config *configured, const struct fallback_reasons *reasons,
+	struct fallback *out)
 {
 	struct interface_facts facts[CONFIG_PORTS_MAX] = {0};
 	struct config_port *ports = out->config.dataplane.ports;
 	out->config = *configured;
+	out->configured = configured;
+	out->reasons = *reasons;
 	memset(out->no_xdp, 0, sizeof(out->no_xdp));
+	memset(out->shares_nic, 0, sizeof(out->shares_nic));
 	for (unsigned i = 0; i < configured->dataplane.port_count; i++) {
-		if (port_sits_on_interface(&ports[i])) {
+		if (port_kind_of(&ports[i])->on_interface)
 			interface_facts(ports[i].target, &facts[i]); // port_check reports a failure
-		} else if (ports[i].type == CONFIG_PORT_PCI &&
-			   find_interface(ports[i].target, &facts[i]) &&
-			   fallback_is_bifurcated(ports[i].target)) {
-			ports[i].bifurcated = true;
+		if (ports[i].type != CONFIG_PORT_PCI || !find_interface(ports[i].target, &facts[i]))
+			continue;
+		out->shares_nic[i] = fallback_is_bifurcated(ports[i].target);
+		ports[i].bifurcated = out->shares_nic[i] && reasons->bifurcated == 0;
+		if (ports[i].bifurcated) {
 			memcpy(ports[i].kernel, facts[i].name, sizeof(ports[i].kernel));
+			continue;
 		}
+		ports[i] = (struct config_port){.type = CONFIG_PORT_AF_XDP};
+		memcpy(ports[i].target, facts[i].name, sizeof(facts[i].name));
 	}
-	replace(&out->config, facts, false, out->no_xdp);
-	out->spare = out->config;
-	for (unsigned i = 0; i < configured->dataplane.port_count; i++)
-		out->spare.dataplane.ports[i].bifurcated = false;
-	replace(&out->spare, facts, true, out->no_xdp);
+	for (unsigned i = 0; i < configured->dataplane.port_count; i++) {
+		if (ports[i].type != CONFIG_PORT_AF_XDP)
+			continue;
+		if (reasons->refuses_xdp[i])
+			snprintf(out->no_xdp[i], INTERFACE_TEXT_SIZE, "the driver refuses XDP");
+		else if (configured->dataplane.ports[i].type == CONFIG_PORT_PCI)
+			judge_xdp(&out->config, facts, i, out->shares_nic[i], out->no_xdp[i]);
+		if (out->no_xdp[i][0])
+			ports[i].type = CONFIG_PORT_AF_PACKET;
+	}
 }
 
-bool fallback_find_late(const struct config_port *port, struct config_port *out)
+bool fallback_describe(
+	const struct fallback *fallback, unsigned index, char text[static PORT_ERROR_SIZE])
 {
-	struct interface_facts facts;
-	if (!find_interface(port->target, &facts))
-		return false;
-	*out = *port;
-	out->bifurcated = true;
-	memcpy(out->kernel, facts.name, sizeof(out->kernel));
-	return true;
+	const struct config_port *wanted = &fallback->configured->dataplane.ports[index];
+	const struct config_port *port = &fallback->config.dataplane.ports[index];
+	char names[2][PORT_NAME_SIZE];
+	port_name(wanted, names[0]);
+	port_name(port, names[1]);
+	snprintf(text, PORT_ERROR_SIZE, "port %s: %sfalling back to %s%s%s", names[0],
+		fallback_code(fallback, index) ? "" : "the NIC is not bound to vfio-pci; ",
+		names[1], fallback->no_xdp[index][0] ? ". af_xdp would be faster, but: " : "",
+		fallback->no_xdp[index]);
+	return port->type != wanted->type;
 }
 
-enum config_port_type fallback_late_type(const struct fallback *fallback)
+enum api_tap fallback_code(const struct fallback *fallback, unsigned index)
 {
-	for (unsigned i = 0; i < fallback->spare.dataplane.port_count; i++)
-		if (fallback->spare.dataplane.ports[i].type == CONFIG_PORT_AF_PACKET)
-			return CONFIG_PORT_AF_PACKET;
-	return CONFIG_PORT_AF_XDP;
+	const enum config_port_type wanted = fallback->configured->dataplane.ports[index].type;
+	if (wanted == fallback->config.dataplane.ports[index].type)
+		return 0;
+	if (wanted == CONFIG_PORT_AF_XDP)
+		return API_FALLBACK_FAILED;
+	return fallback->shares_nic[index] ? fallback->reasons.bifurcated : 0;
 }
 
-struct config_port fallback_late_spare(
-	const struct fallback *fallback, const struct config_port *late)
+bool fallback_judge(const struct port *port, bool has_failed, bool shares_ports,
+	struct fallback_reasons *reasons, char text[static PORT_ERROR_SIZE])
 {
-	struct config_port spare = {.type = fallback_late_type(fallback)};
-	memcpy(spare.target, late->kernel, sizeof(late->kernel));
-	return spare;
-}
-
-void fallback_add_late(struct fallback *fallback, unsigned index, const struct config_port *late)
-{
-	const struct config_port spare = fallback_late_spare(fallback, late);
-	fallback->config.dataplane.ports[index] = *late;
-	fallback->spare.dataplane.ports[index] = spare;
-	if (spare.type == CONFIG_PORT_AF_PACKET)
-		snprintf(fallback->no_xdp[index], INTERFACE_TEXT_SIZE,
-			"the NIC was missing at the start, and another port needs af_packet");
+	const struct port_steering *ways = &port->ways;
+	reasons->refuses_xdp[port->index] |= port->refused;
+	if (!port->config->bifurcated)
+		return port->refused;
+	if (shares_ports) {
+		// A datagram that a flow rule has taken has no way back to the kernel.
+		reasons->bifurcated = API_FALLBACK_SHARING;
+		snprintf(text, PORT_ERROR_SIZE,
+			"the kernel needs the unallocated relayed ports, and a bifurcated port "
+			"takes "
+			"them all. If no container or NAT needs them, set [guard] unallocated = "
+			"drop");
+	} else if (ways->way[0] == API_STEERING_FAILED || ways->way[1] == API_STEERING_FAILED) {
+		reasons->bifurcated = API_FALLBACK_STEERING;
+		snprintf(text, PORT_ERROR_SIZE,
+			"port %s: the NIC does not steer as its flow rules say", port->name);
+	} else if (ways->isolated.refusal[0]) {
+		reasons->bifurcated = API_FALLBACK_FAILED;
+		snprintf(text, PORT_ERROR_SIZE, "port %s: the NIC refused a flow rule: %s",
+			port->name, ways->isolated.refusal);
+	} else if (has_failed) {
+		reasons->bifurcated = API_FALLBACK_FAILED;
+	}
+	return reasons->bifurcated != 0;
 }

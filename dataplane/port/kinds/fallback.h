@@ -1,41 +1,49 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Chooses a fallback for each port (DPDK device) of the type pci whose NIC is still bound to a
-// kernel driver. The fallback is an af_xdp or af_packet port on that NIC's interface. The main
-// thread does this before DPDK starts.
+// Chooses the kind of each configured port. Main thread; DPDK need not run.
 //
-// DPDK can drive a bifurcated NIC beside its kernel driver. Such a port stays, and its fallback is
-// kept as a spare (server/port_fallback.h).
+//     a pci port whose NIC is bound to    becomes
+//     vfio-pci, or is missing             pci
+//     a bifurcated driver                 bifurcated; after a fault, as in the next line
+//     another driver of the kernel        af_xdp on its interface, or else af_packet
+//
+// An af_xdp port whose driver refuses XDP becomes af_packet.
 #pragma once
 
-#include "lib/config/config.h"
-#include "lib/net/interface_verdict.h"
+#include "dataplane/port/port.h"
+
+// What has gone wrong so far. Starts zeroed.
+struct fallback_reasons {
+	// Why the bifurcated ports fall back, or 0. They do so together, because af_xdp and pci
+	// ports cannot share their buffers in all kinds of memory.
+	enum api_tap bifurcated;
+	bool refuses_xdp[CONFIG_PORTS_MAX];
+};
 
 struct fallback {
-	struct config config; // a shallow copy of the configuration, with the fallbacks applied
-	struct config spare;  // the same, with the fallbacks of bifurcated ports, too
+	const struct config *configured;
+	struct config config; // a shallow copy of it, with the chosen ports
+	struct fallback_reasons reasons;
+	bool shares_nic[CONFIG_PORTS_MAX]; // the port's NIC has a bifurcated driver
 	// For each port whose fallback is af_packet, the reason why it is not af_xdp. Empty for all
 	// other ports.
 	char no_xdp[CONFIG_PORTS_MAX][INTERFACE_TEXT_SIZE];
 };
 
-// Copies *configured to out->config, and replaces each pci port that DPDK cannot drive by an af_xdp
-// or af_packet port. Marks the bifurcated ports. The copy is shallow, so *configured must outlive
-// *out.
-void fallback_choose(const struct config *configured, struct fallback *out);
+// Fills *out by the machine as it is now. *configured must outlive *out.
+void fallback_choose(const struct config *configured, const struct fallback_reasons *reasons,
+	struct fallback *out);
+// Returns true if a port has another type than the configured one, and writes that for the log.
+bool fallback_describe(
+	const struct fallback *fallback, unsigned index, char text[static PORT_ERROR_SIZE]);
+// Returns the bits of enum api_tap that tell why a port has fallen back, or 0.
+enum api_tap fallback_code(const struct fallback *fallback, unsigned index);
+
+// Returns true if a port has to fall back, and adds that to *reasons. Writes the cause into `text`,
+// unless it is the port's failure to open.
+// `shares_ports`: the kernel needs the relayed ports that have no allocation.
+[[nodiscard]] bool fallback_judge(const struct port *port, bool has_failed, bool shares_ports,
+	struct fallback_reasons *reasons, char text[static PORT_ERROR_SIZE]);
 
 // Returns true if DPDK drives the NIC at this PCI address through the kernel's driver, without
 // vfio.
 bool fallback_is_bifurcated(const char *address);
-
-// The rest is for a bifurcated NIC that comes after the start (server/late_nics.h).
-
-// Writes the bifurcated form of its port. Returns false while the NIC has no interface.
-bool fallback_find_late(const struct config_port *port, struct config_port *out);
-// Returns the type of its fallback. That is chosen without the NIC, because the steering program
-// must be loaded at the start. Uplinks are mostly alike, so it is af_packet if another port's is.
-enum config_port_type fallback_late_type(const struct fallback *fallback);
-// Returns the fallback of a port from fallback_find_late.
-struct config_port fallback_late_spare(
-	const struct fallback *fallback, const struct config_port *late);
-// Enters that port into both configurations.
-void fallback_add_late(struct fallback *fallback, unsigned index, const struct config_port *late);

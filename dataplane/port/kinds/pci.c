@@ -1,15 +1,20 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// See port_pci.h.
+// A port on a PCI NIC that DPDK drives; see pci.h.
 
 #include "dataplane/port/kinds/pci.h"
 
 #include "dataplane/port/eal.h"
-#include "dataplane/port/kinds/bifurcated.h"
+#include "dataplane/port/interface.h"
+#include "dataplane/port/interface_link.h"
+#include "dataplane/port/kinds/device.h"
+#include "dataplane/port/kinds/fallback.h"
+#include "dataplane/port/kinds/table.h"
 #include "dataplane/port/port_error.h"
 #include "dataplane/steering/rss.h"
 
 #include <rte_dev.h>
 #include <rte_ethdev.h>
+#include <rte_flow.h>
 
 #include <errno.h>
 #include <glob.h>
@@ -19,14 +24,20 @@
 
 // ---- resets ----
 
-static _Atomic enum port_health health[RTE_MAX_ETHPORTS]; // drivers' threads: w, main: rw
+enum health : uint8_t {
+	HEALTHY,
+	RECOVERING, // the driver is recovering from an error: do not stop the device
+	RESET,      // the driver has reported a reset, or the end of a recovery
+};
+
+static _Atomic enum health health[RTE_MAX_ETHPORTS]; // drivers' threads: w, main: rw
 
 static int note_event(uint16_t id, enum rte_eth_event_type event, void *context, void *details)
 {
 	(void)context;
 	(void)details;
 	// Even a successful recovery replaces the descriptors of the interrupts.
-	health[id] = event == RTE_ETH_EVENT_ERR_RECOVERING ? PORT_RECOVERING : PORT_RESET;
+	health[id] = event == RTE_ETH_EVENT_ERR_RECOVERING ? RECOVERING : RESET;
 	return 0;
 }
 
@@ -37,17 +48,33 @@ static int follow_events(uint16_t id)
 		RTE_ETH_EVENT_ERR_RECOVERING, RTE_ETH_EVENT_RECOVERY_SUCCESS,
 		RTE_ETH_EVENT_RECOVERY_FAILED, RTE_ETH_EVENT_INTR_RMV};
 	int result = 0;
-	health[id] = PORT_HEALTHY;
+	health[id] = HEALTHY;
 	for (size_t i = 0; result == 0 && i < RTE_DIM(events); i++)
 		result = rte_eth_dev_callback_register(id, events[i], note_event, NULL);
 	return result;
 }
 
-enum port_health port_pci_health(const struct port *port)
+bool pci_is_healthy(const struct port *port)
 {
-	if (port->away)
-		return PORT_AWAY;
-	return port->config->type == CONFIG_PORT_PCI ? health[port->id] : PORT_HEALTHY;
+	return health[port->id] == HEALTHY;
+}
+
+struct port_fault pci_fault(struct port *port, unsigned looks)
+{
+	static const char *const faults[] = {
+		[NIC_STALL_SENDS_NOTHING] =
+			"the NIC sends nothing although its link is up; opening it again",
+		[NIC_STALL_NO_FIRMWARE] = "the NIC's firmware does not answer; opening it again",
+		[NIC_STALL_QUEUE_HANGS] = "a transmit queue of the NIC hangs; opening it again",
+		[NIC_STALL_RECEIVE_HANGS] = "a receive queue of the NIC hangs; opening it again",
+	};
+	struct port_fault fault = {};
+	if (health[port->id] == RESET)
+		fault.text = "the NIC was reset; opening it again";
+	else if (looks & PORT_LOOK_DEVICE && pci_is_healthy(port))
+		fault.text = faults[nic_stall_look(&port->nic_stall, port->id, port->driver)];
+	fault.degree = fault.text ? LIFE_BROKEN : LIFE_FINE;
+	return fault;
 }
 
 // ---- the device ----
@@ -68,7 +95,7 @@ static const char *advise(const struct port *port, const char *words)
 	       "librte-net package";
 }
 
-const char *port_pci_arguments(const struct config_port *config)
+const char *pci_arguments(const struct config_port *config)
 {
 	char path[80];
 	snprintf(path, sizeof(path), "/sys/bus/pci/drivers/mlx5_core/%.31s", config->target);
@@ -79,14 +106,14 @@ const char *port_pci_arguments(const struct config_port *config)
 	return mlx5 ? "txq_inline_max=0" : "";
 }
 
-int port_pci_probe(struct port *port, char error[static PORT_ERROR_SIZE])
+static int probe(struct port *port, char error[static PORT_ERROR_SIZE])
 {
 	uint16_t id;
 	snprintf(port->device, sizeof(port->device), "%.31s", port->config->target);
 	if (rte_eth_dev_get_port_by_name(port->device, &id) == 0)
 		return 0;
 	eal_clear_log();
-	if (rte_eal_hotplug_add("pci", port->device, port_pci_arguments(port->config)) == 0)
+	if (rte_eal_hotplug_add("pci", port->device, pci_arguments(port->config)) == 0)
 		return 0;
 	char words[640];
 	eal_read_log_tail(words, sizeof(words));
@@ -94,19 +121,26 @@ int port_pci_probe(struct port *port, char error[static PORT_ERROR_SIZE])
 		advise(port, words), words[0] ? "; DPDK says: " : "", words);
 }
 
-bool port_pci_is_missing(const struct port *port)
+static bool is_missing(const struct port *port)
 {
 	char path[64];
 	snprintf(path, sizeof(path), "/sys/bus/pci/devices/%.31s", port->config->target);
 	return access(path, F_OK) != 0;
 }
 
+void pci_close(struct port *port)
+{
+	if (!port->made)
+		return;
+	rte_eth_dev_close(port->id);
+	rte_eal_hotplug_remove("pci", port->device);
+}
+
 // Replaces the device by a fresh one, because drivers do not undo a failed start.
 static int probe_again(struct port *port, char error[static PORT_ERROR_SIZE])
 {
-	rte_eth_dev_close(port->id);
-	rte_eal_hotplug_remove("pci", port->device);
-	int result = port_pci_probe(port, error);
+	pci_close(port);
+	int result = probe(port, error);
 	if (result == 0)
 		result = rte_eth_dev_get_port_by_name(port->device, &port->id);
 	port->made = result == 0;
@@ -120,7 +154,7 @@ static bool is_e1000(const struct port *port)
 	return strcmp(port->driver, "net_e1000_em") == 0;
 }
 
-void port_pci_take_limits(struct port *port, const struct rte_eth_dev_info *info)
+static void take_limits(struct port *port, const struct rte_eth_dev_info *info)
 {
 	uint16_t most = (uint16_t)RTE_MIN(info->max_rx_queues, info->max_tx_queues);
 	if (is_e1000(port))
@@ -130,6 +164,24 @@ void port_pci_take_limits(struct port *port, const struct rte_eth_dev_info *info
 		is_e1000(port) ? RTE_ETHER_MTU : (uint16_t)RTE_MIN(info->max_mtu, PORT_MTU_MAX);
 	if (port->config->queues == 0 && most > 0 && port->queues > most)
 		port->queues = most;
+}
+
+int pci_make(struct port *port, char error[static PORT_ERROR_SIZE])
+{
+	int result = probe(port, error);
+	if (result == 0)
+		result = device_take(port, take_limits, error);
+	// A wire's checksums are whole. A hypervisor may hand over only the pseudo-header's sum.
+	port->checksums_whole = !strstr(port->driver, "virtio") && !strstr(port->driver, "vmxnet");
+	return result;
+}
+
+int pci_check_mtu(const struct port *port, uint16_t mtu, char error[static PORT_ERROR_SIZE])
+{
+	if (mtu <= port->mtu_max)
+		return 0;
+	snprintf(error, PORT_ERROR_SIZE, "the NIC takes %u at most", port->mtu_max);
+	return -EMSGSIZE;
 }
 
 // ---- settings ----
@@ -176,9 +228,10 @@ static int configure(
 		return port_fail(error, port, -EBUSY,
 			"the NIC has got a kernel interface since the start; restart "
 			"relay-dataplane");
-	result = port->config->bifurcated ? port_bifurcated_isolate(port, error) : 0;
+	struct rte_flow_error details;
+	result = port->config->bifurcated ? rte_flow_isolate(port->id, 1, &details) : 0;
 	if (result)
-		return result;
+		return port_fail_device(error, port, result, "leaving other traffic to the kernel");
 	port->queues = settings->queues;
 	port->mtu = settings->mtu;
 	port->ways.planned = settings->planned;
@@ -273,8 +326,13 @@ static void warn(struct port *port, const char *refusal)
 			reason ? ". It refused better settings" : "", reason ? reason : "");
 }
 
-int port_pci_start(struct port *port, int (*start)(struct port *, char[static PORT_ERROR_SIZE]),
-	char error[static PORT_ERROR_SIZE])
+static uint16_t receive_size(const struct port *port)
+{
+	const uint16_t size = port->deep_rings ? PORT_DESCRIPTORS_DEEP : PORT_DESCRIPTORS;
+	return strcmp(port->driver, "net_vmxnet3") == 0 ? size / 2 : size; // it fills two rings
+}
+
+int pci_start(struct port *port, char error[static PORT_ERROR_SIZE])
 {
 	const struct settings wanted = {
 		port->queues, port->mtu, port->sleeps && !is_e1000(port), port->ways.planned};
@@ -283,7 +341,7 @@ int port_pci_start(struct port *port, int (*start)(struct port *, char[static PO
 	for (;;) {
 		int result = configure(port, &settings, error);
 		if (result == 0)
-			result = start(port, error);
+			result = device_run(port, receive_size(port), device_receive, error);
 		if (result == 0)
 			break;
 		if (!refusal[0])
@@ -295,6 +353,7 @@ int port_pci_start(struct port *port, int (*start)(struct port *, char[static PO
 		}
 	}
 	error[0] = '\0';
+	port->mtu_limit = port->mtu;
 	if (settings.interrupts)
 		find_interrupts(port);
 	warn(port, refusal);
@@ -303,3 +362,61 @@ int port_pci_start(struct port *port, int (*start)(struct port *, char[static PO
 		multicast_begin(&port->multicast, port->id);
 	return 0;
 }
+
+// ---- a NIC that the relay has alone ----
+
+// The kind of a missing NIC is unknown, so its port begins as one for vfio. DPDK must not probe a
+// bifurcated NIC for such a port.
+static int check(struct port *port, char error[static PORT_ERROR_SIZE])
+{
+	if (!fallback_is_bifurcated(port->config->target))
+		return 0;
+	return port_fail(error, port, -ERESTART, "its NIC has come with a driver of the kernel");
+}
+
+static void tell_refused(const struct port *port, const char *what, const char *effect,
+	char news[static PORT_ERROR_SIZE])
+{
+	snprintf(news, PORT_ERROR_SIZE,
+		"the NIC did not take %s of %s, so %s. If it is a virtual function, set \"trust "
+		"on\" "
+		"for it on the host",
+		what, port->kernel_interface, effect);
+}
+
+// Gives the NIC the multicast groups, further MAC addresses and VLANs of its TAP.
+static bool follow(struct port *port, unsigned, char news[static PORT_ERROR_SIZE])
+{
+	struct nic_filters *filters = &port->filters;
+	const bool lacked_macs = filters->lacks_macs, lacked_vlans = filters->lacks_vlans;
+	const int index = interface_index(port->kernel_interface);
+	struct interface_filters wanted;
+	if (multicast_follow(&port->multicast, port->id, port->kernel_interface) != 0)
+		tell_refused(port, "all multicast groups", "IPv6 may be unreachable", news);
+	if (index <= 0 || interface_filters_ask((uint32_t)index,
+				  nic_filters_need_vlans(port->driver), &wanted) != 0)
+		return false;
+	nic_filters_follow(filters, port->id, port->mac, &wanted);
+	// The status warns of these two as well, so the news of the multicast groups goes first.
+	if (!news[0] && filters->lacks_macs && !lacked_macs)
+		tell_refused(port, "all MAC addresses", "some are unreachable", news);
+	if (!news[0] && filters->lacks_vlans && !lacked_vlans)
+		tell_refused(port, "all VLANs", "some are unreachable", news);
+	return false;
+}
+
+const struct port_kind port_pci = {
+	.name = "pci",
+	.on_bus = true,
+	.check = check,
+	.is_missing = is_missing,
+	.make = pci_make,
+	.start = pci_start,
+	.close = pci_close,
+	.fault = pci_fault,
+	.is_healthy = pci_is_healthy,
+	.has_link = device_has_link,
+	.follow = follow,
+	.check_mtu = pci_check_mtu,
+	.bus_arguments = pci_arguments,
+};

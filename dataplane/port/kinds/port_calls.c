@@ -98,6 +98,7 @@ int ioctl(int fd, unsigned long request, ...)
 		return 0;
 	if (!combine || request != SIOCETHTOOL || result < 0)
 		return result;
+	errno = 0; // the driver takes an old EOPNOTSUPP for this call's
 	struct ethtool_channels *channels = (void *)((struct ifreq *)argument)->ifr_data;
 	if (channels->cmd == ETHTOOL_GCHANNELS && channels->combined_count == 0) {
 		channels->max_combined = channels->combined_count = channels->rx_count;

@@ -1,19 +1,23 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Ports of plain rings; see port_rings.h.
+// A port made of plain rings, for tests inside one process. The rings of the port with index I are
+// called "relayI_rxQ" (a test enqueues mbufs there as if they had arrived) and "relayI_txQ" (and
+// takes from there what the relay has sent); rte_ring_lookup finds them.
 
-#include "dataplane/port/kinds/ring.h"
+#include "dataplane/port/kinds/device.h"
+#include "dataplane/port/kinds/table.h"
+#include "dataplane/port/port_error.h"
 
 #include <rte_errno.h>
 #include <rte_eth_ring.h>
+#include <rte_ethdev.h>
 #include <rte_ring.h>
 
 #include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 enum {
 	RING_SIZE = 1024,
+	QUEUES_MAX = 16, // of DPDK's ring driver
 };
 
 static struct rte_ring *ring_make(unsigned index, const char *direction, unsigned queue)
@@ -23,36 +27,49 @@ static struct rte_ring *ring_make(unsigned index, const char *direction, unsigne
 	return rte_ring_create(name, RING_SIZE, SOCKET_ID_ANY, RING_F_SP_ENQ | RING_F_SC_DEQ);
 }
 
-int port_rings_make(char device[static 32], unsigned index, uint16_t queues)
+static int make(struct port *port, char error[static PORT_ERROR_SIZE])
 {
-	struct rte_ring *receive[PORT_RINGS_QUEUES_MAX], *transmit[PORT_RINGS_QUEUES_MAX];
-	if (queues > PORT_RINGS_QUEUES_MAX)
-		return -EINVAL;
-	for (unsigned q = 0; q < queues; q++) {
-		receive[q] = ring_make(index, "rx", q);
-		transmit[q] = ring_make(index, "tx", q);
+	struct rte_ring *receive[QUEUES_MAX], *transmit[QUEUES_MAX];
+	if (port->queues > QUEUES_MAX)
+		return port_fail(error, port, -EINVAL,
+			"queues=%u, but a ring port has at most %d queues", port->queues,
+			QUEUES_MAX);
+	for (unsigned q = 0; q < port->queues; q++) {
+		receive[q] = ring_make(port->index, "rx", q);
+		transmit[q] = ring_make(port->index, "tx", q);
 		if (!receive[q] || !transmit[q])
-			return -ENOMEM;
+			return port_fail_device(error, port, -ENOMEM, "making rings");
 	}
 	char name[32];
-	snprintf(name, sizeof(name), "relay%u", index);
-	int port = rte_eth_from_rings(name, receive, queues, transmit, queues, 0);
-	if (port < 0)
-		return rte_errno > 0 ? -rte_errno : -EIO;
-	snprintf(device, 32, "net_ring_relay%u", index);
-	return 0;
+	snprintf(name, sizeof(name), "relay%u", port->index);
+	if (rte_eth_from_rings(name, receive, port->queues, transmit, port->queues, 0) < 0)
+		return port_fail_device(
+			error, port, rte_errno > 0 ? -rte_errno : -EIO, "making rings");
+	snprintf(port->device, sizeof(port->device), "net_ring_relay%u", port->index);
+	port->checksums_whole = true;
+	return device_take(port, nullptr, error);
 }
 
-void port_rings_free(const char *device)
+static int start(struct port *port, char error[static PORT_ERROR_SIZE])
 {
-	unsigned index;
+	return device_start(port, PORT_DESCRIPTORS, device_receive, error);
+}
+
+static void close_rings(struct port *port)
+{
 	char name[32];
-	if (sscanf(device, "net_ring_relay%u", &index) != 1)
-		return;
-	for (unsigned q = 0; q < PORT_RINGS_QUEUES_MAX; q++) {
-		snprintf(name, sizeof(name), "relay%u_rx%u", index, q);
+	device_remove(port);
+	for (unsigned q = 0; q < QUEUES_MAX; q++) {
+		snprintf(name, sizeof(name), "relay%u_rx%u", port->index, q);
 		rte_ring_free(rte_ring_lookup(name));
-		snprintf(name, sizeof(name), "relay%u_tx%u", index, q);
+		snprintf(name, sizeof(name), "relay%u_tx%u", port->index, q);
 		rte_ring_free(rte_ring_lookup(name));
 	}
 }
+
+const struct port_kind port_ring = {
+	.name = "ring",
+	.make = make,
+	.start = start,
+	.close = close_rings,
+};

@@ -30,16 +30,11 @@ bool xdp_is_zero_copy(int fd)
 	       options.flags & XDP_OPTIONS_ZEROCOPY;
 }
 
-struct xdp_hold xdp_hold_of(const struct port *port)
+struct port_hold xdp_hold_of(const struct port *port)
 {
-	struct xdp_hold hold = {.interface = port->interface_index};
-	if (port->config->type != CONFIG_PORT_AF_XDP)
-		return hold;
 	// If the port has not started, another program may have one of its queues.
-	for (uint16_t q = 0; q < port->queues; q++)
-		if (port->started || xdp_is_zero_copy(port->wake[q].fd))
-			hold.queues |= UINT64_C(1) << q;
-	return hold;
+	const uint64_t queues = port->started ? UINT64_MAX >> (64 - port->queues) : port->zero_copy;
+	return (struct port_hold){port->interface_index, queues};
 }
 
 // Gives a socket the least that a bind needs.
@@ -77,7 +72,7 @@ static int probe(int interface, unsigned queue)
 	return result;
 }
 
-bool xdp_hold_wait(struct xdp_hold *hold)
+bool xdp_hold_wait(struct port_hold *hold)
 {
 	bool bound = false;
 	for (unsigned pauses = 0; hold->queues && pauses < PAUSES;) {

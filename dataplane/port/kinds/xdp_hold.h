@@ -6,22 +6,15 @@
 // The same step frees the interface's queue for another socket. So a bind to that queue fails with
 // EBUSY for just as long as the driver has the buffers.
 //
-// The thread of recovery.h, or the main lcore while that thread does not run.
+// The threads of port.h call these functions.
 #pragma once
 
 #include "dataplane/port/port.h"
 
-#include <stdint.h>
-
-struct xdp_hold {
-	int interface;   // its ifindex
-	uint64_t queues; // a bit for each queue that may still have buffers
-};
-
 // Returns true if the driver receives into the buffers of this AF_XDP socket.
 bool xdp_is_zero_copy(int fd);
 // Returns what the kernel holds of a port. Call it before the port is closed.
-struct xdp_hold xdp_hold_of(const struct port *port);
+struct port_hold xdp_hold_of(const struct port *port);
 // Waits about a second at most, and also while another task has the RTNL lock. Clears the bits of
 // the queues that are free, and returns true if all are.
-bool xdp_hold_wait(struct xdp_hold *hold);
+bool xdp_hold_wait(struct port_hold *hold);

@@ -7,7 +7,7 @@
 #include "dataplane/port/interface_link.h"
 #include "dataplane/port/lasting.h"
 #include "dataplane/port/port_error.h"
-#include "dataplane/port/kinds/pci.h"
+#include "dataplane/port/kind.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/say.h"
 #include "dataplane/table/next_hops.h"
@@ -46,8 +46,7 @@ static bool keeps_mac(const struct port *port, const struct interface_facts *tap
 	memcpy(mac.addr_bytes, tap->mac, sizeof(mac.addr_bytes));
 	// Setting even the same MAC would flush the kernel's neighbours.
 	return memcmp(tap->mac, port->mac, sizeof(port->mac)) == 0 ||
-	       (port->config->type == CONFIG_PORT_PCI &&
-		       rte_eth_dev_mac_addr_add(port->id, &mac, 0) == 0);
+	       (port->kind->on_bus && rte_eth_dev_mac_addr_add(port->id, &mac, 0) == 0);
 }
 
 static void warn_without_batches(const struct dataplane *dataplane, const struct port *port)
@@ -78,17 +77,11 @@ int exception_open(const struct dataplane *dataplane, struct port *port)
 	lasting_add(dataplane->workers[0]->machine->taps->queues[port->index]);
 	if (!exists || (!port->away && !keeps_mac(port, &facts)))
 		result = interface_set_mac(port->kernel_interface, port->mac);
+	if (result == 0 && !exists && port->mtu > RTE_ETHER_MTU) // it has restarted for that MTU
+		result = interface_set_mtu(port->kernel_interface, port->mtu);
 	if (result == 0)
 		result = interface_set_up(port->kernel_interface);
 	return result;
-}
-
-void exception_close(const struct dataplane *dataplane, struct port *port, int *queues)
-{
-	lasting_remove(dataplane->workers[0]->machine->taps->queues[port->index]);
-	for (unsigned w = 0; w < dataplane->worker_count; w++)
-		queues[w] = taps_remove(dataplane->workers[w]->machine, port->index);
-	port->tap_index = 0;
 }
 
 // Asks by index, because the TAP may have been renamed a moment ago.
@@ -138,21 +131,10 @@ uint64_t exception_drops(const struct dataplane *dataplane)
 	return sum;
 }
 
-static bool has_link(const struct port *port)
-{
-	struct rte_eth_link link;
-	// The driver of tap cannot see an interface that has moved to another network namespace.
-	const bool knows = port->config->type == CONFIG_PORT_PCI ||
-			   (port->config->type == CONFIG_PORT_TAP &&
-				   interface_index(port->config->target) != 0);
-	return port_pci_health(port) == PORT_HEALTHY &&
-	       (!knows || rte_eth_link_get_nowait(port->id, &link) != 0 ||
-		       link.link_status == RTE_ETH_LINK_UP);
-}
-
 void exception_follow_link(const struct dataplane *dataplane, const struct port *port)
 {
-	int carrier = has_link(port);
+	int carrier =
+		port_is_healthy(port) && (!port->kind->has_link || port->kind->has_link(port));
 	// The kernel ignores a state that it has already.
 	ioctl(dataplane->workers[0]->machine->taps->queues[port->index], TUNSETCARRIER, &carrier);
 	// After any other link's event, the kernel delays ours by up to 1 s, and TCP backs off

@@ -16,11 +16,6 @@ struct dataplane;
 // Returns 0 or a negative errno: -EEXIST another interface has that name.
 [[nodiscard]] int exception_open(const struct dataplane *dataplane, struct port *port);
 
-// Takes the TAP from a port that no longer needs one. The workers must be stopped. Writes each
-// worker's descriptor to `queues`. Closing these deletes the TAP, which is too slow to do
-// meanwhile.
-void exception_close(const struct dataplane *dataplane, struct port *port, int *queues);
-
 // Gives the port and the next hops the TAP's new name, if the operator has renamed it. Returns true
 // then: the control plane has to ask for the ports again.
 bool exception_follow_name(const struct dataplane *dataplane, struct port *port);

@@ -76,9 +76,12 @@ int host_socket(const struct host *host)
 	return host->socket.fd;
 }
 
-const struct steer_handles *host_steering(const struct host *host)
+const struct steer_handles *host_steering(const struct dataplane *dataplane, unsigned index)
 {
-	return &host->door.steering;
+	static const struct steer_handles none = STEER_HANDLES_NONE;
+	if (index < dataplane->port_count)
+		return &dataplane->ports[index].steering;
+	return dataplane->host ? &dataplane->host->door.steering : &none;
 }
 
 uint64_t host_count(const struct dataplane *dataplane, enum host_counter counter)

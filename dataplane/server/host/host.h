@@ -43,8 +43,9 @@ int host_error(void);
 
 // To be watched for reading.
 int host_socket(const struct host *host);
-// For settings.c, when other ports are relayed.
-const struct steer_handles *host_steering(const struct host *host);
+// Returns the steering program of the port with this index. The index behind the last port is that
+// of the door, whose descriptors are -1 if there is none.
+const struct steer_handles *host_steering(const struct dataplane *dataplane, unsigned index);
 // Returns the sum of the main thread and the workers.
 uint64_t host_count(const struct dataplane *dataplane, enum host_counter counter);
 

@@ -3,8 +3,8 @@
 #include "dataplane/server/host/listen_ports.h"
 
 #include "dataplane/port/kernel_socket.h"
+#include "dataplane/port/kind.h"
 #include "dataplane/port/udp_holds.h"
-#include "dataplane/server/dataplane.h"
 #include "dataplane/server/say.h"
 #include "lib/log/advice.h"
 
@@ -13,13 +13,13 @@
 #include <unistd.h>
 
 int listen_ports_explain(
-	const struct net_endpoint *at, int result, char error[static SOCKET_ERROR_SIZE])
+	const struct net_endpoint *at, int result, char error[static DATAPLANE_ERROR_SIZE])
 {
 	const char *family = at->address.family == NET_IPV4 ? "IPv4" : "IPv6";
 	const char *advice = "check [address] listen";
 
 	if (result == -EADDRINUSE) {
-		snprintf(error, SOCKET_ERROR_SIZE,
+		snprintf(error, DATAPLANE_ERROR_SIZE,
 			"cannot listen on UDP port %u (%s), because another program has it: find "
 			"it "
 			"with \"ss -aunp sport = :%u\" and stop it %s, or change the port in "
@@ -32,7 +32,7 @@ int listen_ports_explain(
 		advice = "use ports above 1023, or grant CAP_NET_BIND_SERVICE";
 	else if (result == -EMFILE)
 		advice = "raise the limit of open files (ulimit -Hn)";
-	snprintf(error, SOCKET_ERROR_SIZE, "cannot listen on UDP port %u (%s): %s; %s", at->port,
+	snprintf(error, DATAPLANE_ERROR_SIZE, "cannot listen on UDP port %u (%s): %s; %s", at->port,
 		family, strerror(-result), advice);
 	return result;
 }
@@ -47,17 +47,17 @@ static int probe(const struct net_endpoint *at)
 
 bool listen_ports_may_be_taken(const struct config *config, const struct restart_outlook *outlook)
 {
-	return config->dataplane.ports[0].type != CONFIG_PORT_SOCKET &&
+	return !port_kind_of(config->dataplane.ports)->by_sockets &&
 	       (outlook->keeper_hangs || (outlook->server.port == config->address.port &&
 						 probe(&outlook->server) == -EADDRINUSE));
 }
 
 int listen_ports_take(
-	const struct config *config, bool may_be_taken, char error[static SOCKET_ERROR_SIZE])
+	const struct config *config, bool may_be_taken, char error[static DATAPLANE_ERROR_SIZE])
 {
-	const bool by_sockets = config->dataplane.ports[0].type == CONFIG_PORT_SOCKET;
+	const bool by_sockets = port_kind_of(config->dataplane.ports)->by_sockets;
 	struct node_addresses addresses = {};
-	char unheld[SOCKET_ERROR_SIZE] = "";
+	char unheld[DATAPLANE_ERROR_SIZE] = "";
 
 	dataplane_take_addresses(&addresses, config);
 	for (unsigned port = 1; port <= UINT16_MAX; port++)

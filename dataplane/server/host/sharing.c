@@ -3,7 +3,7 @@
 #include "dataplane/server/host/sharing.h"
 
 #include "dataplane/server/dataplane.h"
-#include "dataplane/server/requests/settings.h"
+#include "dataplane/server/host/host.h"
 #include "dataplane/table/relay_ports.h"
 #include "ebpf/guard_maps.h"
 #include "lib/host/conntrack.h"
@@ -27,8 +27,8 @@ static void apply(struct dataplane *dataplane)
 {
 	const enum steer_unallocated wanted = sharing_wanted(dataplane->config);
 	for (unsigned i = 0; i <= dataplane->port_count; i++)
-		if (settings_steering(dataplane, i)->settings >= 0)
-			steer_unallocated(settings_steering(dataplane, i), wanted);
+		if (host_steering(dataplane, i)->settings >= 0)
+			steer_unallocated(host_steering(dataplane, i), wanted);
 	atomic_store_explicit(
 		&dataplane->relay_ports->unallocated, (uint8_t)wanted, memory_order_relaxed);
 }
@@ -53,7 +53,7 @@ int sharing_open(struct sharing *sharing, struct dataplane *dataplane)
 		return 0;
 	// The guard of an XDP program has the owned ports already.
 	for (unsigned i = 0; i <= dataplane->port_count; i++) {
-		const struct steer_handles *steering = settings_steering(dataplane, i);
+		const struct steer_handles *steering = host_steering(dataplane, i);
 		if (steering->ports < 0 ||
 			(i < dataplane->port_count && dataplane->ports[i].guard.ports))
 			continue;

@@ -50,7 +50,7 @@ static int listen_at(struct dataplane *dataplane, unsigned own, const struct net
 	return result;
 }
 
-int socket_port_open(struct dataplane *dataplane, char error[static SOCKET_ERROR_SIZE])
+int socket_port_open(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_SIZE])
 {
 	const struct node_addresses *addresses = &publish_current(dataplane)->addresses;
 
@@ -58,7 +58,7 @@ int socket_port_open(struct dataplane *dataplane, char error[static SOCKET_ERROR
 	for (unsigned w = 0; w < dataplane->worker_count; w++) {
 		const int result = equip(dataplane, dataplane->workers[w]);
 		if (result) {
-			snprintf(error, SOCKET_ERROR_SIZE, "port socket: %s", strerror(-result));
+			snprintf(error, DATAPLANE_ERROR_SIZE, "port socket: %s", strerror(-result));
 			return result;
 		}
 	}

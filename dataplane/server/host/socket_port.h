@@ -4,12 +4,11 @@
 #pragma once
 
 #include "dataplane/server/dataplane.h"
-#include "dataplane/server/requests/socket.h"
 
 // Opens the sockets, after listen_ports_take and host_open. Returns 0, or a negative errno and a
 // message.
 [[nodiscard]] int socket_port_open(
-	struct dataplane *dataplane, char error[static SOCKET_ERROR_SIZE]);
+	struct dataplane *dataplane, char error[static DATAPLANE_ERROR_SIZE]);
 // Returns how many allocations the limit on open files allows, or UINT64_MAX for other port types.
 // It is exact when no descriptor is left, and may be a few too high before.
 uint64_t socket_port_capacity(const struct dataplane *dataplane);

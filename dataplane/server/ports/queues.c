@@ -8,8 +8,8 @@
 
 #include "dataplane/server/ports/queues.h"
 
+#include "dataplane/port/kind.h"
 #include "dataplane/server/dataplane.h"
-#include "dataplane/port/kinds/xdp_hold.h"
 #include "dataplane/worker/handoff.h"
 
 #include <rte_ring.h>
@@ -21,7 +21,7 @@
 static int add_queue(struct dataplane *dataplane, struct port *port, uint16_t queue)
 {
 	struct worker_machine *machine = dataplane->workers[port->queue_owner[queue]]->machine;
-	if (port->config->type == CONFIG_PORT_SOCKET || port->away)
+	if (port->kind->by_sockets || port->away)
 		return 0;
 	if (machine->queue_count == MACHINE_QUEUES_MAX)
 		return -ENOSPC;
@@ -31,13 +31,11 @@ static int add_queue(struct dataplane *dataplane, struct port *port, uint16_t qu
 	entry->queue = queue;
 	entry->vlan_reported = port->vlan_reported;
 	entry->memif = port->memif;
-	entry->own_pool = buffers_are_foreign(&dataplane->buffers, port, queue);
 	entry->sends_to = port->index;
 	entry->audit = port->queues > 1 ? &port->ways.audit : NULL;
 	entry->audit_round = 0;
 	entry->full_bursts = 0;
-	entry->rate.zero_copy =
-		port->config->type == CONFIG_PORT_AF_XDP && xdp_is_zero_copy(port->wake[queue].fd);
+	entry->rate.zero_copy = port->zero_copy >> queue & 1;
 	entry->packet_ring = port->packet_ring[queue];
 	entry->wake = port->wake[queue];
 	struct machine_transmit *transmit = &machine->transmit[port->index];
@@ -46,8 +44,8 @@ static int add_queue(struct dataplane *dataplane, struct port *port, uint16_t qu
 		transmit->device = port->id;
 		transmit->queue = queue;
 		transmit->memif = port->memif;
-		transmit->xdp = port->config->type == CONFIG_PORT_AF_XDP;
-		transmit->keeps = port->config->type == CONFIG_PORT_PCI;
+		transmit->xdp = port->kind->lends_pool;
+		transmit->keeps = port->kind->on_bus;
 	}
 	return 0;
 }

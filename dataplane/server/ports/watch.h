@@ -4,14 +4,8 @@
 // Workers: the service manager gets its keep-alive (WatchdogSec= of the unit) only while all
 // workers make progress. So it restarts the dataplane if a worker or the main lcore hangs.
 //
-// Interfaces: one that was deleted and made again has another index. One that has left the network
-// namespace and returned has unbound sockets. recovery.h opens such a port again.
-//
-// AF_XDP sockets: one whose packets the kernel no longer takes (stall.h) is noticed within a
-// second, and opened again. The NIC's RSS table must lead to queues that have a socket.
-//
-// NICs of pci ports: they follow their TAPs (tap_settings.h), and are opened again after a reset
-// (recovery.h). Their drivers' timers run here.
+// Ports: each kind tells of its faults, and follows its interface (port/kind.h). recovery.h then
+// opens a port again, or has the dataplane restart. The drivers' timers run here.
 //
 // Bonds: ports follow the state of their members (bonds.h).
 //
@@ -26,8 +20,6 @@ struct dataplane;
 
 enum {
 	WATCH_INTERVAL_MS = 1000, // between checks of workers and interfaces
-	// Least time between reopenings of a dead socket, which may not help.
-	WATCH_REOPEN_MS = 10000,
 	// Intervals between checks of RSS tables, queues and steering programs. These take the
 	// kernel's RTNL lock, and a driver may have to ask its firmware.
 	WATCH_SETTINGS_LOOKS = 5,
@@ -36,14 +28,12 @@ enum {
 struct watch {
 	uint64_t looked_ms;
 	unsigned looks;
-	bool ports_changed; // they steer differently or have other interfaces; the caller clears it
-	uint64_t cycles[64];  // each worker's cycle count at the last check
-	unsigned launches;    // the dataplane's count at the last check
-	bool hung;            // a hang was reported to the service manager
-	uint64_t sockets_ms;  // when the AF_XDP sockets were last checked
-	uint64_t reopened_ms; // when a dead socket was last reopened; 0: never
-	uint64_t ticked_ms;   // the last call of watch_tick
-	uint64_t timers_ms;   // the drivers' timers do not run earlier
+	uint64_t cycles[64]; // each worker's cycle count at the last check
+	unsigned launches;   // the dataplane's count at the last check
+	bool hung;           // a hang was reported to the service manager
+	uint64_t sockets_ms; // when the AF_XDP sockets were last checked
+	uint64_t ticked_ms;  // the last call of watch_tick
+	uint64_t timers_ms;  // the drivers' timers do not run earlier
 	struct bonds bonds;
 };
 

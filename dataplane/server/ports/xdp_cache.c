@@ -3,30 +3,14 @@
 
 #include "dataplane/server/ports/xdp_cache.h"
 
+#include "dataplane/port/kind.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/say.h"
 #include "dataplane/table/cached_channels.h"
 
-#include <linux/if_xdp.h>
-#include <sys/socket.h>
-
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
-
-static unsigned place_of(const struct dataplane *dataplane, const struct port *port)
-{
-	return (unsigned)(port->config - dataplane->config->dataplane.ports);
-}
-
-static bool copies(const struct port *port)
-{
-	struct xdp_options options = {0};
-	socklen_t size = sizeof(options);
-	return port->config->type == CONFIG_PORT_AF_XDP &&
-	       getsockopt(port->wake[0].fd, SOL_XDP, XDP_OPTIONS, &options, &size) == 0 &&
-	       !(options.flags & XDP_OPTIONS_ZEROCOPY);
-}
 
 // A program does not learn that its frame was lost. So `auto` takes only the way that each driver
 // with XDP has: back out of the same card. A veth loses frames unless its far end has NAPI.
@@ -37,7 +21,8 @@ static bool is_wanted(const struct dataplane *dataplane, const struct port *port
 		return false;
 	// Generic XDP sends the received skb, with a VLAN tag or a checksum offset that is then
 	// wrong.
-	return copies(port) && steer_runs_in_driver(port->interface_index);
+	return port->kind->lends_pool && !(port->zero_copy & 1) &&
+	       steer_runs_in_driver(port->interface_index);
 }
 
 static int load(struct dataplane *dataplane, const struct port *port)
@@ -54,21 +39,21 @@ static int load(struct dataplane *dataplane, const struct port *port)
 		if (m->cached == NULL)
 			return -ENOMEM;
 	}
-	return steer_cache_load(
-		&cache->table, port->kept.program, &cache->programs[place_of(dataplane, port)]);
+	return steer_cache_load(&cache->table, port->kept.program, &cache->programs[port->index]);
 }
 
 // Fills *exit if the port has the cache afterwards.
 static int arrange_port(
 	struct dataplane *dataplane, const struct port *port, struct cached_exit *exit)
 {
-	const unsigned place = place_of(dataplane, port);
+	const unsigned place = port->index;
 	const struct steer_cache_program *program = &dataplane->xdp_cache.programs[place];
+	const bool is_first = dataplane->launches == 0; // later, the process may not load a program
 	const bool wanted = is_wanted(dataplane, port);
-	int result = wanted && !port->inherits ? load(dataplane, port) : 0;
+	int result = wanted && is_first ? load(dataplane, port) : 0;
 	if (result == 0 && program->loaded)
 		result = steer_cache_switch(program, wanted);
-	if (!wanted && !port->away && !port->inherits &&
+	if (!wanted && !port->away && is_first &&
 		dataplane->config->dataplane.channel_cache == CONFIG_YES)
 		dataplane_say(LOG_NOTICE,
 			"port %s: the channel cache is not used: it needs an af_xdp port whose "
@@ -81,7 +66,7 @@ static int arrange_port(
 		.tally = (uint8_t)place,
 		.redirects = dataplane->config->dataplane.channel_cache == CONFIG_YES,
 	};
-	if (!port->inherits)
+	if (is_first)
 		dataplane_say(LOG_NOTICE,
 			"port %s: the driver lacks zero-copy, so TURN channels are relayed in the "
 			"kernel by the XDP program",
@@ -182,7 +167,7 @@ uint64_t xdp_cache_event(const struct dataplane *dataplane, unsigned worker, enu
 void xdp_cache_add_frames(
 	const struct dataplane *dataplane, const struct port *port, struct api_port *out)
 {
-	const unsigned place = place_of(dataplane, port);
+	const unsigned place = port->index;
 	const struct steer_cache_program *program = &dataplane->xdp_cache.programs[place];
 	struct cache_tally received = {0};
 	if (!program->loaded)

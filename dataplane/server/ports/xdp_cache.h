@@ -19,11 +19,10 @@ struct xdp_cache {
 	struct steer_cache_program programs[PORTS_MAX];
 };
 
-// Switches the cache on or off for each port. Call it whenever the ports were started, while no
-// worker runs. Only the first call loads programs, because that takes privileges. Returns 0, or
-// -errno and a message if the configuration asks for a cache that the kernel refuses.
+// Loads the cache for the ports that are to have it. Call it once, after the ports were started.
+// Returns 0, or -errno and a message if the configuration asks for a cache that the kernel refuses.
 int xdp_cache_arrange(struct dataplane *dataplane, char *error, size_t size);
-// Does that for one port, which has gone away or returned. No worker may run.
+// Switches it off or on for a port that has gone away or returned. No worker may run.
 void xdp_cache_follow(struct dataplane *dataplane, const struct port *port);
 // Wipes and unloads the cache. Call it before the workers' mappings are freed.
 void xdp_cache_close(struct dataplane *dataplane);

@@ -3,16 +3,16 @@
 // identity. Lists are told from a position on, as far as there is room, and go on later. Main
 // lcore, which reads the workers' counters as they are.
 
-#include "dataplane/server/port_fallback.h"
 #include "dataplane/server/requests/private.h"
 
 #include "dataplane/port/interface.h"
+#include "dataplane/port/kind.h"
+#include "dataplane/port/kinds/fallback.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/host/exception.h"
 #include "dataplane/server/requests/guard_requests.h"
 #include "dataplane/server/host/host.h"
 #include "dataplane/server/host/socket_port.h"
-#include "dataplane/server/tap_settings.h"
 #include "dataplane/table/handles.h"
 #include "dataplane/table/leases.h"
 #include "ebpf/load.h"
@@ -158,21 +158,17 @@ static bool port_item(struct dataplane *dataplane, uint32_t position, struct api
 	out->port = port->index;
 	out->queues = port->queues;
 	out->has_exception =
-		(uint8_t)((port->has_kernel ? 0 : API_TAP) | tap_settings_faults(port) |
-			  port_fallback_reason(dataplane, port));
+		(uint8_t)((port->has_kernel ? 0 : API_TAP) | port->mtu_fault |
+			  (port->filters.lacks_macs ? API_TAP_MACS : 0) |
+			  (port->filters.lacks_vlans ? API_TAP_VLANS : 0) |
+			  (port->away ? 0 : fallback_code(dataplane->fallback, position)));
 	out->stalls = port->stalls;
 	memcpy(out->steering, port->ways.way, sizeof(out->steering));
 	memcpy(out->mac, port->mac, sizeof(out->mac));
-	memcpy(out->name, port->name, sizeof(out->name));
-	for (unsigned i = 0; i < dataplane->configured->dataplane.port_count; i++) {
-		const struct config_port *wanted = &dataplane->configured->dataplane.ports[i];
-		if (port->config == &dataplane->config->dataplane.ports[i] &&
-			port->config->type != wanted->type)
-			snprintf(out->name, sizeof(out->name), "pci:%.50s", wanted->target);
-	}
+	port_name(&dataplane->configured->dataplane.ports[position], out->name);
 	memcpy(out->driver, port->driver, sizeof(out->driver));
 	memcpy(out->kernel_interface, port->kernel_interface, sizeof(out->kernel_interface));
-	if (port->config->type == CONFIG_PORT_SOCKET) {
+	if (port->kind->by_sockets) {
 		out->up = true;
 		socket_port_count(dataplane, out);
 		return true;
@@ -184,8 +180,7 @@ static bool port_item(struct dataplane *dataplane, uint32_t position, struct api
 	if (rte_eth_link_get_nowait(port->id, &link) == 0) {
 		out->up = link.link_status == RTE_ETH_LINK_UP;
 		// Drivers without a wire name a speed all the same; it would mislead.
-		if (port->config->type == CONFIG_PORT_PCI &&
-			link.link_speed != RTE_ETH_SPEED_NUM_UNKNOWN)
+		if (port->kind->on_bus && link.link_speed != RTE_ETH_SPEED_NUM_UNKNOWN)
 			out->speed_mbps = link.link_speed;
 	}
 	// Drivers of sockets say "up" whatever becomes of their interface.

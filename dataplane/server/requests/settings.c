@@ -78,24 +78,16 @@ static int steer_one(const struct steer_handles *steering, const struct ranges *
 		ranges->earlier.first, ranges->earlier.last);
 }
 
-const struct steer_handles *settings_steering(const struct dataplane *dataplane, unsigned index)
-{
-	static const struct steer_handles none = STEER_HANDLES_NONE;
-	if (index < dataplane->port_count)
-		return &dataplane->ports[index].steering;
-	return dataplane->host ? host_steering(dataplane->host) : &none;
-}
-
 // All ports or, as far as the kernel lets us, none.
 static int steer(
 	const struct dataplane *dataplane, const struct ranges *wanted, const struct ranges *before)
 {
 	for (unsigned p = 0; p <= dataplane->port_count; p++) {
-		int result = steer_one(settings_steering(dataplane, p), wanted);
+		int result = steer_one(host_steering(dataplane, p), wanted);
 		if (result == 0)
 			continue;
 		for (unsigned back = 0; back <= p; back++)
-			steer_one(settings_steering(dataplane, back), before);
+			steer_one(host_steering(dataplane, back), before);
 		return result;
 	}
 	return 0;

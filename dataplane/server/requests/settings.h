@@ -42,6 +42,3 @@ int settings_stun(struct dataplane *dataplane, const struct api_stun *stun,
 void settings_restore(struct dataplane *dataplane, const struct ledger_summary *summary);
 // Once per turn of the loop: gives the earlier range up when nobody has a port there any more.
 void settings_tick(struct dataplane *dataplane);
-
-// Returns the maps of a port's program; with index port_count, those of the kernel's door.
-const struct steer_handles *settings_steering(const struct dataplane *dataplane, unsigned index);

@@ -5,6 +5,7 @@
 #include "dataplane/port/lasting.h"
 #include "dataplane/server/connection.h"
 #include "dataplane/server/dataplane.h"
+#include "dataplane/server/host/listen_ports.h"
 #include "dataplane/server/say.h"
 #include "dataplane/server/requests/summary.h"
 #include "dataplane/stage/restore.h"
@@ -328,7 +329,8 @@ void restart_finish(struct dataplane *dataplane, enum restart_end end)
 		return;
 	const bool kept = end != RESTART_NEVER && keeper_lives(restart);
 	// An operator who drains and then restarts expects the new dataplane to serve.
-	if (end == RESTART_PLANNED && !has_allocations(dataplane))
+	if (end == RESTART_PLANNED && !dataplane->self_restart.is_due &&
+		!has_allocations(dataplane))
 		dataplane->drain.on = false;
 	summary_save(dataplane);
 	dataplane->front.keeps = kept;

@@ -10,6 +10,7 @@
 struct config;
 struct connection;
 struct dataplane;
+struct restart_outlook; // host/listen_ports.h
 
 struct restart {
 	struct ledger_view ledger; // if the ledger has no memory, the other members are invalid
@@ -21,12 +22,6 @@ struct restart {
 };
 
 enum restart_end { RESTART_PLANNED, RESTART_FAILED, RESTART_NEVER };
-
-struct restart_outlook {
-	bool keeper_hangs; // so it cannot give up the previous dataplane's sockets
-	struct net_endpoint
-		server; // where the client of a waiting call sends; zeros: no call waits
-};
 
 // Asks the keeper if it holds the previous dataplane's sockets and TAPs (port/lasting.h). Call it
 // before any port is made.

@@ -4,6 +4,7 @@
 #include "dataplane/server/start/serve.h"
 
 #include "dataplane/port/buffer.h"
+#include "dataplane/port/kind.h"
 #include "dataplane/port/scrub.h"
 #include "dataplane/server/command_all.h"
 #include "dataplane/server/dataplane.h"
@@ -11,9 +12,6 @@
 #include "dataplane/server/requests/guard_requests.h"
 #include "dataplane/server/host/host.h"
 #include "dataplane/server/host/icmp_copies.h"
-#include "dataplane/server/late_nics.h"
-#include "dataplane/server/port_fallback.h"
-#include "dataplane/server/ports/ports.h"
 #include "dataplane/server/say.h"
 #include "dataplane/server/requests/settings.h"
 #include "dataplane/server/mesh/site_settings.h"
@@ -82,7 +80,7 @@ int serve_open(struct serve *serve, struct dataplane *dataplane)
 	return result ? result : watch(serve, dataplane->doorbell.fd, READY_DOORBELL);
 }
 
-int serve_exceptions(struct serve *serve, char error[static SOCKET_ERROR_SIZE])
+int serve_exceptions(struct serve *serve, char error[static DATAPLANE_ERROR_SIZE])
 {
 	for (unsigned p = 0; p < serve->dataplane->port_count; p++) {
 		struct port *port = &serve->dataplane->ports[p];
@@ -90,7 +88,7 @@ int serve_exceptions(struct serve *serve, char error[static SOCKET_ERROR_SIZE])
 			continue;
 		const int result = exception_open(serve->dataplane, port);
 		if (result < 0) {
-			snprintf(error, SOCKET_ERROR_SIZE,
+			snprintf(error, DATAPLANE_ERROR_SIZE,
 				"port %s: making its kernel interface %s: %s; choose another name "
 				"with kernel=NAME, and check that /dev/net/tun exists",
 				port->name, port->kernel_interface, strerror(-result));
@@ -110,47 +108,46 @@ static void follow_links(struct serve *serve, uint64_t now_ms)
 			exception_follow_link(serve->dataplane, &serve->dataplane->ports[p]);
 }
 
-// After a fallback, the sockets get no more of the relay's errors: the steering program takes them.
-static int watch_icmp(struct serve *serve, char error[static SOCKET_ERROR_SIZE])
+static int watch_icmp(struct serve *serve, char error[static DATAPLANE_ERROR_SIZE])
 {
 	for (unsigned v6 = 0; v6 < 2; v6++) {
 		const int fd = serve->icmp[v6] = icmp_copies_open(v6 ? AF_INET6 : AF_INET);
 		const int result = fd < 0 ? fd : watch(serve, fd, v6 ? READY_ICMP6 : READY_ICMP4);
 		if (result == 0 || result == -EAFNOSUPPORT)
 			continue;
-		snprintf(error, SOCKET_ERROR_SIZE,
+		snprintf(error, DATAPLANE_ERROR_SIZE,
 			"ICMP errors are not relayed: opening a raw socket: %s", strerror(-result));
 		return result;
 	}
 	return 0;
 }
 
-int serve_host(struct serve *serve, char error[static SOCKET_ERROR_SIZE])
+int serve_host(struct serve *serve, char error[static DATAPLANE_ERROR_SIZE])
 {
 	struct dataplane *dataplane = serve->dataplane;
-	const bool by_sockets = ports_include(dataplane, CONFIG_PORT_SOCKET);
+	const bool by_sockets = dataplane->ports[0].kind->by_sockets;
 	char cause[HOST_ERROR_SIZE];
 	if (!host_open(dataplane, !by_sockets, cause)) {
-		snprintf(error, SOCKET_ERROR_SIZE,
+		snprintf(error, DATAPLANE_ERROR_SIZE,
 			"fragmented datagrams and local programs are not served: %s", cause);
 		return -ENOTSUP;
 	}
 	if (by_sockets)
 		return socket_port_open(dataplane, error);
 	const int result = watch(serve, host_socket(dataplane->host), READY_HOST);
-	bool bifurcated = port_fallback_has_spare(dataplane); // now, or perhaps later
-	for (unsigned p = 0; p < dataplane->port_count; p++)
-		bifurcated |= late_nics_awaits(&dataplane->ports[p]);
-	return result == 0 && bifurcated ? watch_icmp(serve, error) : result;
+	for (unsigned p = 0; result == 0 && p < dataplane->port_count; p++)
+		if (dataplane->ports[p].kind->misses_icmp)
+			return watch_icmp(serve, error);
+	return result;
 }
 
-int serve_sharing(struct serve *serve, char error[static SOCKET_ERROR_SIZE])
+int serve_sharing(struct serve *serve, char error[static DATAPLANE_ERROR_SIZE])
 {
 	int result = sharing_open(&serve->sharing, serve->dataplane);
 	if (result == 0 && serve->sharing.events >= 0)
 		result = watch(serve, serve->sharing.events, READY_SHARING);
 	if (result)
-		snprintf(error, SOCKET_ERROR_SIZE,
+		snprintf(error, DATAPLANE_ERROR_SIZE,
 			"relayed ports cannot be shared with the kernel: %s; set [guard] "
 			"unallocated = "
 			"drop",
@@ -433,8 +430,10 @@ bool serve_run(struct serve *serve)
 		follow_links(serve, dataplane_now_ms());
 		if (!watch_tick(&serve->watch, dataplane, dataplane_now_ms()))
 			return false;
-		if (serve->watch.ports_changed && serve->api.server.control)
+		if (dataplane->self_restart.is_due)
+			return true;
+		if (dataplane->recovery.ports_changed && serve->api.server.control)
 			serve->api.server.control->resync = true;
-		serve->watch.ports_changed = false;
+		dataplane->recovery.ports_changed = false;
 	}
 }

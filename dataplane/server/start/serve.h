@@ -4,11 +4,10 @@
 // an event or a worker wakes it.
 #pragma once
 
+#include "dataplane/server/dataplane.h"
 #include "dataplane/server/host/sharing.h"
-#include "dataplane/server/requests/socket.h"
+#include "dataplane/server/requests/api_socket.h"
 #include "dataplane/server/ports/watch.h"
-
-struct dataplane;
 
 struct serve {
 	struct dataplane *dataplane;
@@ -33,19 +32,20 @@ struct serve {
 // Opens a TAP interface for each DPDK port that has no kernel interface, such as a PCI NIC. The TAP
 // carries non-relay traffic between that port and the kernel. Returns 0, or a negative errno and a
 // message.
-int serve_exceptions(struct serve *serve, char error[static SOCKET_ERROR_SIZE]);
+int serve_exceptions(struct serve *serve, char error[static DATAPLANE_ERROR_SIZE]);
 // Opens kernel UDP sockets for datagrams that DPDK does not deliver, such as fragmented ones
 // (server/host/host.h). The relay can run without them. If the configured port type is `socket`,
 // opens the listening sockets instead. Returns 0, or a negative errno and a message.
-int serve_host(struct serve *serve, char error[static SOCKET_ERROR_SIZE]);
+int serve_host(struct serve *serve, char error[static DATAPLANE_ERROR_SIZE]);
 // Sets what happens to a datagram for an unused UDP port in the range for TURN allocations. The
 // relay's BPF programs either drop it or pass it to the kernel, as the setting `unallocated` in
 // [guard] says. Call it after serve_host. Returns 0, or a negative errno and a message.
-int serve_sharing(struct serve *serve, char error[static SOCKET_ERROR_SIZE]);
+int serve_sharing(struct serve *serve, char error[static DATAPLANE_ERROR_SIZE]);
 // Checks for signals during the start, before serve_run reads them. Returns true after SIGTERM or
 // SIGINT.
 bool serve_interrupted(struct serve *serve);
-// Runs the loop. Returns true after SIGTERM or SIGINT, and false if the DPDK ports are lost. A
-// second signal ends the process at once.
+// Runs the loop. Returns true after SIGTERM or SIGINT, and when a restart is due
+// (ports/self_restart.h). Returns false if the DPDK ports are lost. A second signal ends the
+// process at once.
 bool serve_run(struct serve *serve);
 void serve_close(struct serve *serve);

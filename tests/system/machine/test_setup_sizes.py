@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """What `relayctl setup` writes starts, with many queues and with a large MTU. So does a dataplane with just the memory that
-`config check` asks for. A driver that refuses XDP is answered with the port that works. A machine with two NUMA nodes
+`config check` asks for. A driver that refuses XDP makes the port fall back. A machine with two NUMA nodes
 gets the cores and hugepages of the right one.
 
     eth0 == wire, both in a namespace that each case makes anew
@@ -114,14 +114,13 @@ def _():
             assert_starts(one)
 
 
-@check("a driver that refuses XDP: the message names af_packet, which starts")
+@check("a driver that refuses XDP: the port falls back to af_packet")
 def _():
     with machine(far_mtu=9000) as one:
         one.configure()
         said = one.start()
-        assert "set port = af_packet:eth0" in said, said
-        one.configure(port="af_packet:eth0")
-        assert_starts(one)
+        for words in "the driver refuses XDP", "falling back to af_packet:eth0", "serving UDP port":
+            assert words in said, said
 
 
 RELEASED = """[dataplane]

@@ -178,7 +178,7 @@ if lab.LAB_PORT == "af_xdp":
         assert not warns(), log.read_text()
         ip("relay", "link", "del", "r1")
         lay_peer_wire("numrxqueues", "48", "numtxqueues", "48")
-        logged("do not fit into memory", 1)
+        logged("the packet buffers do not fit", 1)
         lab.wait_for(warns, 15, lab.status)
         expect("Allocate by the other port", lab.client().allocate().code, 0)
 

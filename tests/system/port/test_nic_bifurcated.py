@@ -60,7 +60,7 @@ def port(relay):
 
 
 def drivers_of(relay):
-    return [each["driver"] for each in relay.ask("ports") if each["up"]]
+    return [each["driver"] for each in relay.ask("ports") or [] if "up" in each and each["up"]]
 
 
 def by_dpdk(relay, call, size=100):
@@ -153,13 +153,14 @@ def _():
 
 @check("the port keeps and follows the kernel's MTU, outlives a reset, and falls back if it stays away")
 def _():
-    with nic_lab.Relay("mlx5", 2, (4,), memory=512, mtu=2000) as relay:
+    with nic_lab.Relay("mlx5", 2, (4,), memory=512, mtu=2000, keep_calls="yes") as relay:
         ssh, call = open_ssh(relay), begin_call(relay)
         expect("the MTU, and datagrams by DPDK", (relay.link("eth0")["mtu"], by_dpdk(relay, call, 1900)), (2000, 2))
         with relay.inside():
             ip("link set eth0 mtu 3000")
         ip("link set cable mtu 3000")
-        lab.wait_for(lambda: "the ports are open again" in relay.log(), 15, relay.log)
+        relay.has_restarted()
+        resumes(call)
         expect("larger datagrams by DPDK", by_dpdk(relay, call, 2900), 2)
         relay.dataplane.send_signal(signal.SIGUSR1)
         lab.wait_for(lambda: "00.0 is open again" in relay.log(), 15, relay.log)
@@ -174,7 +175,7 @@ def _():
         lab.wait_for(lambda: "cannot follow the MTU" not in relay.warnings(), 15, relay.warnings)
         (relay.folder / "nic0.away").touch()
         relay.dataplane.send_signal(signal.SIGUSR1)
-        has_fallen_back(relay, "cannot open the NIC since its reset", "DPDK could not drive the NIC")
+        has_fallen_back(relay, "DPDK cannot drive this NIC", "DPDK could not drive the NIC")
         resumes(call)
         ssh()
 
@@ -191,7 +192,7 @@ def _():
 
 @check("a NIC that fails the audit falls back to af_xdp; calls and TCP go on")
 def _():
-    with nic_lab.Relay("mlx5-deaf", 4, (4,)) as relay:
+    with nic_lab.Relay("mlx5-deaf", 4, (4,), keep_calls="yes") as relay:
         ssh, calls = open_ssh(relay), []
         while "does not steer" not in relay.log() and "other queues" not in relay.log():
             assert len(calls) < 200, "the audit has not noticed"
@@ -215,7 +216,7 @@ def _():
         has_fallen_back(relay, "refused a flow rule", "DPDK could not drive the NIC")
         resumes(call)
         (relay.folder / "nic0.refuses").unlink()
-        relay.restart_dataplane()
+        relay.restart_dataplane(signal.SIGTERM)
         resumes(call)
         expect("driver, XDP program, datagrams by DPDK", (port(relay)["driver"], relay.link("eth0").get("xdp"),
                                                           by_dpdk(relay, call)), ("mlx5_pci", None, 2))
@@ -232,7 +233,7 @@ def _():
 
 @check("when the machine begins to forward, both NICs fall back, so that the kernel's NAT gets its ports")
 def _():
-    with nic_lab.Relay("mlx5", 2, (4,), memory=768, mtu=9000, uplinks=2) as relay:
+    with nic_lab.Relay("mlx5", 2, (4,), memory=768, mtu=9000, uplinks=2, keep_calls="yes") as relay:
         call = begin_call(relay)
         with relay.inside():
             pathlib.Path("/proc/sys/net/ipv4/ip_forward").write_text("1")
@@ -249,7 +250,7 @@ def undisturbed(relay, call):
     before = port(relay)["tx_packets"]
     with Stream(*call) as stream:
         yield
-    assert "the ports are open again" not in relay.log(), relay.log()
+    expect("restarts", relay.restarts, 0)
     assert port(relay)["tx_packets"] - before >= stream.packets, "the first port has not sent the whole stream"
 
 
@@ -261,7 +262,7 @@ def set_up_second(relay):
 def second_serves(relay, driver, size=100):
     """The second port has this driver and no TAP, and both receives and sends the packets of new calls."""
     def is_open():
-        second = (relay.ask("ports") or [{}, {}])[1]
+        second = (relay.ask("ports") if relay.serves() else [{}, {}])[1]
         return [second.get(key) for key in ("driver", "kernel_interface", "exception_tap", "up")] == [driver, "eth1", False, True]
 
     def sent_by_kernel():
@@ -291,9 +292,11 @@ def _():
         with undisturbed(relay, call):
             relay.plug_in(1)
             (relay.folder / "nic1.away").unlink()
-            lab.wait_for(lambda: "has come as eth1" in relay.log(), 15, relay.log)
-            set_up_second(relay)
-            client, peer = second_serves(relay, "mlx5_pci", 2900)
+            lab.wait_for(lambda: "ip link set eth1 up" in relay.log(), 15, relay.log)
+        set_up_second(relay)
+        relay.has_restarted()
+        client, peer = second_serves(relay, "mlx5_pci", 2900)
+        resumes(call)
         expect("the MTU, the method", (relay.link("eth1")["mtu"], relay.ask("ports")[1]["steering_ipv4"]), (3000, "rules"))
         expect("the first port's call by DPDK", by_dpdk(relay, call), 2)
         gone = lab.endpoint(peer)
@@ -304,92 +307,81 @@ def _():
 
 @check("a late NIC that DPDK cannot open falls back to af_xdp; one that comes after a fallback joins it")
 def _():
-    for states, mtu, logged, driver in (([], 1500, "port pci:0000:ee:00.1: DPDK cannot open the NIC", "af_xdp"),
-                                        (["nic0.refuses"], 9000, "as the other ports have", "af_packet")):
-        with nic_lab.Relay("mlx5", 2, (4,), memory=768, mtu=mtu, uplinks=2, late=True, states=states) as relay:
+    for states, mtu, driver in ([], 1500, "af_xdp"), (["nic0.refuses"], 9000, "af_packet"):
+        with nic_lab.Relay("mlx5", 2, (4,), memory=768, mtu=mtu, uplinks=2, late=True, states=states, keep_calls="yes") as relay:
             call = begin_call(relay)
-            with undisturbed(relay, call):
-                relay.plug_in(1)
-                set_up_second(relay)
-                second_serves(relay, f"net_{driver}")
-            assert logged in relay.log() and f"falling back to {driver}:eth1" in relay.log(), relay.log()
-            expect("the first port's driver", port(relay)["driver"], "net_af_packet" if states else "mlx5_pci")
+            relay.plug_in(1)
+            set_up_second(relay)
+            relay.has_restarted()
+            second_serves(relay, f"net_{driver}")
+            resumes(call)
+            assert f"falling back to {driver}:eth1" in relay.log(), relay.log()
 
 
 @check("a late NIC whose MTU needs too much memory waits for a lower one, and the other port goes on")
 def _():
-    with nic_lab.Relay("mlx5", 4, (4,), memory=256, uplinks=2, late=True) as relay:
+    with nic_lab.Relay("mlx5", 4, (4,), memory=256, uplinks=2, late=True, keep_calls="yes") as relay:
         call = begin_call(relay)
         with relay.inside():
             ip("link set eth1 mtu 9000")
         relay.plug_in(1)
         (relay.folder / "nic1.away").unlink()
         set_up_second(relay)
-        lab.wait_for(lambda: "it needs [dataplane] memory" in relay.log(), 15, relay.log)
+        lab.wait_for(lambda: "set [dataplane] memory" in relay.log(), 15, relay.log)
         expect("the MTU, and datagrams by DPDK", (relay.link("eth1")["mtu"], by_dpdk(relay, call)), (9000, 2))
         with relay.inside():
             ip("link set eth1 mtu 1500")
+        relay.has_restarted()
         second_serves(relay, "mlx5_pci")
 
 
-@check("a late NIC with jumbo frames gets larger buffers, and the other port loses nothing")
+@check("a NIC falls back to af_packet beside one that has jumbo frames, because af_xdp cannot share its buffers")
 def _():
-    with nic_lab.Relay("mlx5", 2, (4,), memory=400, uplinks=2, late=True) as relay:
+    with nic_lab.Relay("mlx5", 2, (4,), memory=768, uplinks=2, keep_calls="yes") as relay:
         call = begin_call(relay)
-        ip("link set cable1 mtu 9000")
         with relay.inside():
             ip("link set eth1 mtu 9000")
-        with undisturbed(relay, call):
-            relay.plug_in(1)
-            (relay.folder / "nic1.away").unlink()
-            set_up_second(relay)
-            second_serves(relay, "mlx5_pci", 8900)
-
-
-@check("if the buffers for a late NIC's fallback do not fit, the other port goes on without it")
-def _():
-    with nic_lab.Relay("mlx5", 2, (4,), memory=116, uplinks=2, late=True) as relay:
-        call = begin_call(relay)
-        with undisturbed(relay, call):
-            relay.plug_in(1)
-            set_up_second(relay)
-            lab.wait_for(lambda: re.search("eth1: .* do not fit .* Serving without this port", relay.log()), 20, relay.log)
-
-
-def raise_mtu(relay, name, mtu):
-    with relay.inside():
-        ip(f"link set {name} mtu {mtu}")
-    lab.wait_for(lambda: "is open again" in relay.log(), 15, relay.log)
-
-
-@check("a NIC does not fall back to af_xdp beside one that has got jumbo frames, and goes on serving")
-def _():
-    with nic_lab.Relay("mlx5", 2, (4,), memory=768, uplinks=2) as relay:
-        call = begin_call(relay)
-        with undisturbed(relay, call):
-            raise_mtu(relay, "eth1", 9000)
+        relay.has_restarted()
         with relay.inside():
             pathlib.Path("/proc/sys/net/ipv4/ip_forward").write_text("1")
-        lab.wait_for(lambda: relay.log().count("Restart the dataplane to choose") >= 2, 15, relay.log)
-        time.sleep(1)  # the dataplane looks for fallbacks twice a second
-        assert "falling back" not in relay.log() and relay.log().count("Restart the dataplane to choose") == 2, relay.log()
-        expect("drivers, and datagrams by DPDK", (drivers_of(relay), by_dpdk(relay, call)), (["mlx5_pci"] * 2, 2))
+        relay.has_restarted(2)
+        resumes(call)
+        expect("drivers, and datagrams by the port", (drivers_of(relay), by_dpdk(relay, call)), (["net_af_packet"] * 2, 2))
 
 
-def falls_back_with(memory):
-    with nic_lab.Relay("mlx5", 16, (4,), memory=memory, uplinks=2, kernel_queues=16) as relay:
+@check("if the fallback could not start, the port stays as it is, and the log says so once")
+def _():
+    with nic_lab.Relay("mlx5", 2, (4,), keep_calls="yes", settings=["[dataplane]", "port = af_xdp:v0"]) as relay:
+        call = begin_call(relay)
+        with undisturbed(relay, call):
+            with relay.inside():
+                ip("link add v0 mtu 9000 up type veth peer name v1")
+                lab.wait_for(lambda: "ip link set v0 mtu" in relay.log(), 15, relay.log)
+                pathlib.Path("/proc/sys/net/ipv4/ip_forward").write_text("1")
+            lab.wait_for(lambda: "The port stays as it is" in relay.log(), 15, relay.log)
+            lab.stays(lambda: relay.log().count("The port stays as it is") == 1, 1.5, "the log says it once")
         with relay.inside():
-            pathlib.Path("/proc/sys/net/ipv4/ip_forward").write_text("1")
-        lab.wait_for(lambda: "open again" in relay.log() and len(drivers_of(relay)) == 2, 60, relay.log)
+            ip("link delete v0")
+        has_fallen_back(relay, "the kernel needs the unallocated", "leaves relayed ports to the kernel")
+        resumes(call)
+
+
+def falls_back_with(memory, states):
+    with nic_lab.Relay("mlx5", 16, (4,), memory=memory, uplinks=2, kernel_queues=16, states=states) as relay:
+        if not states:
+            with relay.inside():
+                pathlib.Path("/proc/sys/net/ipv4/ip_forward").write_text("1")
+            relay.has_restarted()
         return relay.log(), drivers_of(relay)
 
 
 if os.environ.get("LONG"):
     @check("two NICs with 16 workers fall back to af_xdp with just the memory that the log asks for")
     def _():
-        log, drivers = falls_back_with(640)
+        log, drivers = falls_back_with(640, [])
         expect("drivers", drivers, ["net_af_packet"] * 2)
-        expect("drivers", falls_back_with(max(map(int, re.findall(r"memory = (\d+)", log))))[1], ["net_af_xdp"] * 2)
+        for states in [], ["nic0.refuses"]:  # after a restart, and within the start
+            expect("drivers", falls_back_with(max(map(int, re.findall(r"memory = (\d+)", log))), states)[1], ["net_af_xdp"] * 2)
 
     @check("an af_xdp port with more queues serves while a NIC's driver blocks, and returns before the next one blocks")
     def _():
@@ -417,17 +409,6 @@ if os.environ.get("LONG"):
             (relay.folder / "nic0.blocks").unlink()
             logs("v0 is open again", 2)
             expect("queues", relay.ask("ports")[2]["queues"], 2)
-
-    @check("a NIC whose own buffers were too large for af_xdp falls back with new ones")
-    def _():
-        with nic_lab.Relay("mlx5", 2, (4,), memory=768, uplinks=2) as relay:
-            call = begin_call(relay)
-            raise_mtu(relay, "eth0", 3200)
-            (relay.folder / "nic0.refuses").touch()
-            reload(relay, "[address]", "relay-ports = 40000-65535")
-            has_fallen_back(relay, "refused a flow rule", "DPDK could not drive the NIC")
-            resumes(call)
-            expect("datagrams by af_xdp", by_dpdk(relay, call), 2)
 
 
 lab.run_checks()

@@ -2,12 +2,11 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # needs: build/tests/nic.so
 # limit: 300
-"""One of two uplinks gets a higher MTU, and a call on the other loses nothing. nic_lab.py has the topology.
+"""Two uplinks get a higher MTU: by a restart if the buffers are too small, and else alone. nic_lab.py has the topology.
 
 The modelled NICs hold buffers in their rings (tests/nic/rings.h).
 """
 import os
-import re
 import socket
 
 import lab
@@ -53,69 +52,64 @@ def carries(call, size):
     lab.wait_for(passes, 5, f"{size} bytes to pass")
 
 
-def raises_alone(relay, calls, nic, mtu):
-    before, start = openings(relay), len(relay.log())
-    with Stream(*calls[1 - nic]):
-        set_mtu(relay, nic, mtu)
-        lab.wait_for(lambda: openings(relay) > before, 20, relay.log)
-        carries(calls[nic], mtu - 40)
-    assert "the ports are open again" not in relay.log()[start:], relay.log()
-
-
-@check("with the advised memory, the uplinks get jumbo frames in turn; the former buffers end with their last port")
+@check("larger buffers take one restart, which is no crash and ends no call; the second uplink then follows alone")
 def _():
-    with nic_lab.Relay("ice", 2, (4,), memory=200, keep_calls="yes", uplinks=2) as relay:
-        set_mtu(relay, 0, 4000)
-        lab.wait_for(lambda: "the ports are open again" in relay.log(), 20, relay.log)  # no client would notice
-        set_mtu(relay, 0, 9000)
-        # That figure has no room for the smallest buffers beside the other two sizes.
-        relay.memory = int(lab.wait_for(lambda: re.search(r"memory = (\d+) or more", relay.log()), 15, relay.log)[1])
-        set_mtu(relay, 0, 1500)
-        relay.restart_dataplane()
+    with nic_lab.Relay("ice", 2, (4,), memory=256, keep_calls="yes", uplinks=2) as relay:
         calls = [begin_call(relay, nic) for nic in (0, 1)]
-        for mtu in 4000, 9000:
-            for nic in 0, 1:
-                raises_alone(relay, calls, nic, mtu)
-        expect("warnings of copies", re.findall(r"00\.(\d): the workers copy its packets", relay.log()), ["1", "1"])
+        for count, mtu in enumerate((3000, 5000, 9000), 1):  # three crashes in a minute would end the calls
+            set_mtu(relay, 0, mtu)
+            relay.has_restarted(count)
+            assert f"the MTU {mtu} of relay0 needs larger buffers. Restarting for that" in relay.log(), relay.log()
+            carries(calls[0], mtu - 40)
+            carries(calls[1], 1400)
+        with Stream(*calls[0]):
+            set_mtu(relay, 1, 9000)
+            lab.wait_for(lambda: openings(relay), 20, relay.log)
+            carries(calls[1], 8960)
+        expect("restarts", relay.restarts, 3)
 
 
-@check("an MTU that the NIC refuses is tried once, and the other uplink loses nothing")
+@check("an MTU that the NIC refuses is tried once, also if each new TAP gets it again")
 def _():
     with nic_lab.Relay("iavf", 1, (4,), uplinks=2) as relay:
-        calls = [begin_call(relay, nic) for nic in (0, 1)]
-        with Stream(*calls[1]):
-            for count in 1, 2:
-                set_mtu(relay, 0, 9500)
-                lab.wait_for(lambda count=count: relay.log().count("did not start with it") == count, 20, relay.log)
-        expect("MTU, openings", (relay.link("relay0")["mtu"], openings(relay)), (1500, 1))
-        carries(calls[0], 1400)
+        for nic in 0, 1:
+            set_mtu(relay, nic, 9500)
+            lab.wait_for(lambda: relay.restarts or openings(relay), 20, relay.log)
+            relay.has_restarted()
+        for count in 1, 2:
+            lab.wait_for(lambda count=count: set_mtu(relay, 0, 9500) or relay.log().count("of relay0 is back") >= count, 20,
+                         relay.log)
+        lab.wait_for(lambda: "of relay1 is back" in relay.log(), 20, relay.log)
+        expect("restarts, openings", (relay.restarts, openings(relay)), (1, 1))
+        expect("causes", relay.log().count("the NIC did not start with it"), relay.log().count(" is back at 1500"))
 
 
-@check("packets that rest in the other uplink's former buffers are wiped")
+@check("without the ledger, the new TAP has the higher MTU; a drain outlives the restart")
 def _():
-    with nic_lab.Relay("ice", 1, (4,), uplinks=2) as relay:
-        call = begin_call(relay, 1)
-        (relay.folder / "nic0.blocks").touch()
+    with nic_lab.Relay("ice", 1, (4,), memory=256) as relay:
         set_mtu(relay, 0, 9000)
-        lab.wait_for(lambda: "opening the port again" in relay.log(), 15, relay.log)
-        with old_packets.sending(call, old_packets.LONG, 0):
-            old_packets.fill_the_rings(lambda: sum(relay.counters("tx_packets")))
-            (relay.folder / "nic0.blocks").unlink()
-        lab.wait_for(lambda: openings(relay), 20, relay.log)
-
-        def found():
-            return old_packets.SEARCH.in_memory(relay.dataplane.pid)[0]
-        lab.wait_for(lambda: not found(), 4, lambda: "no trace of the call:\n" + "\n".join(found()[:5]))
-
-
-@check("if the memory holds only the larger buffers, all ports are opened again, and calls go on")
-def _():
-    with nic_lab.Relay("ice", 1, (4,), memory=150, uplinks=2) as relay:
-        calls = [begin_call(relay, nic) for nic in (0, 1)]
+        relay.has_restarted()
+        expect("the MTU", relay.link("relay0")["mtu"], 9000)
+    with nic_lab.Relay("ice", 1, (4,), memory=256, keep_calls="yes") as relay:
+        relay.ask("drain")
         set_mtu(relay, 0, 9000)
-        lab.wait_for(lambda: "the ports are open again" in relay.log(), 20, relay.log)
-        carries(calls[0], 8960)
-        carries(calls[1], 1400)
+        lab.wait_for(lambda: relay.log().count("connected to relay-dataplane") == 2, 20, relay.log)
+        lab.wait_for(lambda: relay.ask("status").get("dataplane_uptime_ms"), 15, relay.log)
+        expect("the state", relay.ask("status")["state"], "draining")
+
+
+if os.environ.get("LONG"):
+    @check("the sixth restart within ten minutes waits, and the MTU goes back")
+    def _():
+        with nic_lab.Relay("ice", 1, (4,), memory=256, keep_calls="yes") as relay:
+            call = begin_call(relay, 0)
+            for count, mtu in enumerate(range(3000, 8000, 1024), 1):
+                set_mtu(relay, 0, mtu)
+                relay.has_restarted(count)
+            set_mtu(relay, 0, 9000)
+            lab.wait_for(lambda: "restarted 5 times within 10 minutes" in relay.log(), 15, relay.log)
+            expect("restarts, the MTU", (relay.restarts, relay.link("relay0")["mtu"]), (5, 7096))
+            carries(call, 7000)
 
 
 lab.run_checks()

@@ -100,7 +100,7 @@ def _():
         nic_lab.ip("neighbour flush dev cable")
         resumes(calls[0])
         steers(relay, 0)
-        assert "the ports are open again" not in relay.log(), relay.log()
+        expect("restarts", relay.restarts, 0)
 
 
 @check("two NICs that are reset together come back in the other order; a blocked driver does not hold up a stop")
@@ -122,13 +122,13 @@ def _():
 
 @check("the relay starts without a missing NIC, follows a higher MTU meanwhile, and takes the NIC when it comes")
 def _():
-    with nic_lab.Relay("ice", 2, (4,), memory=512, uplinks=2, states=["nic0.away"]) as relay:
+    with nic_lab.Relay("ice", 2, (4,), memory=512, keep_calls="yes", uplinks=2, states=["nic0.away"]) as relay:
         call = begin_call(relay, 1)
         lab.wait_for(lambda: is_away(relay, 0), 15, "the first port to be away")
         assert "no such PCI device" in relay.log(), relay.log()
         with relay.inside():
             nic_lab.ip("link set relay1 mtu 9000")
-        lab.wait_for(lambda: "the ports are open again" in relay.log(), 15, relay.log)
+        relay.has_restarted()
         resumes(call)
         end(relay, 0, "away")
         meanwhile(call, lambda: is_back(relay, 0), "the first port to come")
@@ -158,7 +158,7 @@ def _():
         free = relay.ask("status")["buffers_free"]
         reset(relay, 1, "leaks")
         lab.wait_for(lambda: "port pci:0000:ee:00.1 is open again" in relay.log(), 15, relay.log)
-        assert "the ports are open again" not in relay.log(), relay.log()
+        expect("restarts", relay.restarts, 0)
         lab.wait_for(lambda: relay.ask("status")["buffers_free"] >= free, 5, "the buffers")
         for call in calls:
             resumes(call)
@@ -166,7 +166,7 @@ def _():
 
 @check("an igb virtual function stays away while its host does not answer, and its TAP keeps the MAC address")
 def _():
-    with nic_lab.Relay("igbvf", 1, (4,), memory=150, uplinks=2, states=["nic1.hostless"]) as relay:
+    with nic_lab.Relay("igbvf", 1, (4,), memory=150, keep_calls="yes", uplinks=2, states=["nic1.hostless"]) as relay:
         assert "host does not answer; set the physical function up. Serving without" in relay.log(), relay.log()
         end(relay, 1, "hostless")
         lab.wait_for(lambda: is_back(relay, 1), 15, "the second port to come")
@@ -177,11 +177,12 @@ def _():
         end(relay, 0, "hostless")
         resumes(calls[0])
 
-        # The host is down while all ports are reopened, because larger buffers do not fit beside the others.
+        # The host is down while the dataplane restarts for larger buffers.
         (relay.folder / "nic0.hostless").touch()
         with relay.inside():
             nic_lab.ip("link set relay1 mtu 9000")
-        lab.wait_for(lambda: "the ports are open again" in relay.log() and is_away(relay, 0), 15, relay.log)
+        relay.has_restarted()
+        lab.wait_for(lambda: is_away(relay, 0), 15, relay.log)
         expect("the MAC address", relay.link("relay0")["address"], "02:00:00:00:00:01")
         end(relay, 0, "hostless")
         resumes(calls[0])

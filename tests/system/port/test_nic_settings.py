@@ -34,15 +34,11 @@ def tap(relay):
     return relay.link("relay0")
 
 
-def reopenings(relay):
-    return relay.log().count("the ports are open again")
-
-
 def raise_mtu(relay, mtu):
-    before = reopenings(relay)
+    before = relay.restarts
     ip(f"link set cable mtu {mtu}")
     configure(relay, f"link set relay0 mtu {mtu}")
-    lab.wait_for(lambda: reopenings(relay) > before, 15, relay.log)
+    relay.has_restarted(before + 1)
 
 
 def is_set_back(relay, wanted, mtu, reason):
@@ -115,14 +111,14 @@ def _():
         is_set_back(relay, 9800, 9000, "the NIC takes 9702 at most")
         relay.restart_dataplane()
         carries(relay, call, 8960)
-        expect("MTU, MAC address, reopenings", (tap(relay)["mtu"], tap(relay)["address"], reopenings(relay)), (9000, OWN_MAC, 1))
+        expect("MTU, MAC address, restarts", (tap(relay)["mtu"], tap(relay)["address"], relay.restarts), (9000, OWN_MAC, 1))
 
 
 @check("with too little memory the MTU goes back, and the advised memory is enough")
 def _():
     with nic_lab.Relay("ena", 4, (4,), memory=256, keep_calls="yes") as relay:
         ip("link set cable mtu 9000")
-        is_set_back(relay, 9000, 1500, "it needs [dataplane] memory")
+        is_set_back(relay, 9000, 1500, "set [dataplane] memory")
         assert "raise [dataplane] memory" in relay.warnings(), relay.warnings()
         carries(relay, begin_call(relay), 1400)
         relay.memory = int(re.search(r"memory = (\d+) or more", relay.log())[1])
@@ -135,22 +131,24 @@ def _():
 @check("the advised memory is also enough if the NIC grants fewer queues than there are workers")
 def _():
     with nic_lab.Relay("iavf-2", 4, (4,), memory=256, keep_calls="yes") as relay:
-        is_set_back(relay, 9000, 1500, "it needs [dataplane] memory")
+        is_set_back(relay, 9000, 1500, "set [dataplane] memory")
         relay.memory = int(re.search(r"memory = (\d+) or more", relay.log())[1])
         relay.restart_dataplane()
         raise_mtu(relay, 9000)
         carries(relay, begin_call(relay), 8960)
-        expect("reopenings", reopenings(relay), 1)
+        expect("restarts", relay.restarts, 1)
 
 
 @check("an MTU that the NIC reports and refuses is tried once; a MAC address that the host has changed reaches the TAP")
 def _():
-    with nic_lab.Relay("iavf", 1, (4,)) as relay:
+    with nic_lab.Relay("iavf", 1, (4,), keep_calls="yes") as relay:
         call = begin_call(relay)
-        (relay.folder / "nic0.renamed").touch()
         for _ in range(2):
             is_set_back(relay, 9500, 1500, "the NIC did not start with it")
-        expect("MAC address, reopenings", (tap(relay)["address"], reopenings(relay)), ("02:00:00:00:01:01", 1))
+        (relay.folder / "nic0.renamed").touch()
+        relay.dataplane.send_signal(signal.SIGUSR1)
+        lab.wait_for(lambda: "is open again" in relay.log(), 15, relay.log)
+        expect("MAC address, restarts", (tap(relay)["address"], relay.restarts), ("02:00:00:00:01:01", 1))
         ip("neighbour flush dev cable")
         carries(relay, call, 1400)
 
@@ -173,7 +171,7 @@ def _():
 
 @check("a TAP that was renamed stays the port's: calls pass the NIC, which follows its MAC address and MTU, also after a reset")
 def _():
-    with nic_lab.Relay("iavf", 1, (4,), memory=400) as relay:
+    with nic_lab.Relay("iavf", 1, (4,), memory=400, keep_calls="yes") as relay:
         call = begin_call(relay)
         configure(relay, "link set relay0 down", "link set relay0 name wan", f"link set wan address {OWN_MAC} up",
                   "route add default via 11.0.0.2")
@@ -185,7 +183,7 @@ def _():
         lab.wait_for(lambda: "is open again" in relay.log(), 15, relay.log)
         ip("link set cable mtu 9000")
         configure(relay, "link set wan mtu 9000")
-        lab.wait_for(lambda: reopenings(relay), 15, relay.log)
+        relay.has_restarted()
         carries(relay, call, 8960)
         expect("the port's interface", relay.ask("ports")[0]["kernel_interface"], "wan")
         before = relay.link("wan", "-s")["stats64"]["tx"]["packets"]

@@ -61,8 +61,19 @@ def reopens(command):
     lab.wait_for(lambda: log().count(" open again") > before, 15, log)
 
 
-def lay_wire(queues=1):
-    reopens(f"LAB_QUEUES={queues} lab_wire peer p0 relay r1; lab_address peer p0 {lab.PEER4}/24; "
+def restarts(command):
+    """Plays the supervisor of a dataplane that the command makes restart."""
+    before = log().count("Restarting for that")
+    done = lab.shell(command)
+    expect(done.stderr, done.returncode, 0)
+    lab.wait_for(lambda: log().count("Restarting for that") > before, 15, log)
+    done = lab.shell(f"lab_wait 30 'the dataplane to end' lab_gone {lab.pid('dataplane')}; lab_dataplane_start")
+    expect(done.stderr, done.returncode, 0)
+    lab.wait_for(lambda: lab.status()["state"] == "serving", 15, log)
+
+
+def lay_wire(queues=1, how=reopens):
+    how(f"LAB_QUEUES={queues} lab_wire peer p0 relay r1; lab_address peer p0 {lab.PEER4}/24; "
             "lab_address relay r1 11.0.1.1/24; lab_ip peer 'route add default via 11.0.1.1'")
 
 
@@ -134,7 +145,7 @@ def nothing_reopens():
     start = len(log())
     yield
     time.sleep(2.5)  # the dataplane reads the MTUs each second
-    assert "again" not in log()[start:], log()
+    assert "again" not in log()[start:] and "Restarting" not in log()[start:], log()
 
 
 def mtu_warnings():
@@ -159,13 +170,19 @@ def sockets_kept():
         yield
 
 
-@check("while an interface is made again, also with more queues, the other port loses nothing and nothing leaks",
-       coturn="has no ports")
+@check("an interface that returns with more queues gets buffers for them, and its call goes on", coturn="has no ports")
+def _():
+    client, _ = begin_call(lab.udp("peer", lab.PEER4))
+    take_wire()
+    lay_wire(3, restarts if XDP else reopens)
+    second_port_serves(client)
+
+
+@check("while an interface is made again, the other port loses nothing and nothing leaks", coturn="has no ports")
 def _():
     steady, (client, _) = begin_call(lab.udp("client", lab.CLIENT4)), begin_call(lab.udp("peer", lab.PEER4))
     received, seen = ports()[0]["rx_packets"], []
     with Stream(*steady) as stream:
-        # The relay has started with one queue. If it kept each round's further buffers, the long run would exhaust its memory.
         for queues in (3, 3, 1, 3) * 5 if LONG else (3, 3):
             take_wire()
             lay_wire(queues)
@@ -178,9 +195,8 @@ def _():
     # The main thread may just have a socket open for a query.
     lab.wait_for(lambda: holdings()[0] <= seen[0][0] and holdings()[1] == seen[0][1], 3, lambda: f"no more than in {seen}")
     assert seen[-1][2] - seen[0][2] < 4096, f"the heap grows: {seen}"
-    holds_buffers(2 * RING if XDP else 0)
+    holds_buffers(4 * RING if XDP else 0)
     expect("warnings", lab.status()["warnings"], [])
-    assert "the ports are open again" not in log(), log()
     is_wiped()
 
 
@@ -205,7 +221,7 @@ if XDP:
         is_wiped()
         holds_buffers(RING)
         lay_wire(3)
-        holds_buffers(2 * RING)
+        holds_buffers(4 * RING)
 
 if XDP and LONG:
     @check("an interface gets more queues while it serves, and the other port loses nothing", coturn="has no ports")
@@ -217,7 +233,6 @@ if XDP and LONG:
             reopens("lab_in relay ethtool -L r1 rx 3 tx 3; lab_in peer ethtool -L p0 rx 3 tx 3")
             second_port_serves(client)
         expect("queues", ports()[1]["queues"], 3)
-        assert "the ports are open again" not in log(), log()
 
     @check("a closed port's buffers stay out of use until the kernel has let go of them", coturn="has no ports")
     def _():
@@ -234,42 +249,26 @@ if XDP and LONG:
                 assert "the kernel still has its packet buffers" in log()[start:], log()
             lab.wait_for(lambda: "r1 is open again" in log()[start:], 15, log)
             second_port_serves(client)
-        holds_buffers(2 * RING)
-
-    @check("new buffers for all ports wait until the kernel has let go of the old ones", coturn="has no ports")
-    def _():
-        take_wire()
-        start = len(log())
-        with sockets_kept():
-            lab.run_in("relay", *"ip link add r1 mtu 3000 type veth peer name spare mtu 3000".split())
-            lab.run_in("relay", *"ip link set r1 up".split())
-            lab.wait_for(lambda: "xdp" not in lab.run_in("relay", *"ip link show r0".split()).stdout, 15, log)
-            time.sleep(2)  # longer than all attempts to open the ports take
-            assert "open again" not in log()[start:], log()
-        lab.wait_for(lambda: "the ports are open again" in log()[start:], 15, log)
-        assert "without this port" not in log()[start:], log()
-        expect("Allocate", lab.client().allocate().code, 0)
-        # The next checks begin with small buffers.
-        take_wire()
-        lay_wire()
-        done = lab.shell("lab_stop dataplane; lab_dataplane_start")
-        expect(done.stderr, done.returncode, 0)
-        lab.wait_for(lambda: lab.client().allocate().code == 0, 15, log)
+        holds_buffers(4 * RING)
 
 
-@check("a port follows a higher MTU while it serves, and the other port loses nothing", coturn="has no ports")
+@check("a port gets larger buffers by a restart; the other then follows alone", coturn="has no ports")
 def _():
     steady, peer = begin_call(lab.udp("client", lab.CLIENT4)), lab.udp("peer", lab.PEER4)
     if LONG:
         with nothing_reopens():
             set_mtu(1700)
         expect_arrival(peer, 1650)
-    start = len(log())
+    second = begin_call(peer)
+    restarts("lab_in peer ip link set p0 mtu 3000; lab_in relay ip link set r1 mtu 3000")
+    expect_arrival(peer, 2900)
+    with Stream(*second):
+        if XDP:  # its buffers are all that it needs
+            set_mtu(3000, ("relay", "r0"))
+        else:
+            reopens("lab_in relay ip link set r0 mtu 3000")
     with Stream(*steady):
-        set_mtu(3000)
-        lab.wait_for(lambda: " open again" in log()[start:], 15, log)
-        expect_arrival(peer, 2900)
-    assert "the ports are open again" not in log()[start:], log()
+        pass
     is_wiped()
     expect("warnings", mtu_warnings(), [])
     if LONG:
@@ -293,12 +292,11 @@ if LONG:
         client, word = begin_call(peer)[0], MARK.ljust(8000, b".")
         client.send_channel(0x4000, word)
         assert receive(peer, lab.patient(3))[0] == word, "a datagram beyond the buffers did not leave in fragments"
-        # New buffers for the first port would close the second one for good.
+        # A restart for the first port would fail at the second one.
         with nothing_reopens():
-            set_mtu(3200, ("relay", "r0"))
+            set_mtu(3300, ("relay", "r0"))
             lab.wait_for(lambda: log()[start:].count("ip link set r1 mtu") == 2, 15, log)
-        set_mtu(3000, ("relay", "r1"))
-        lab.wait_for(lambda: " open again" in log()[start:], 15, log)
+        restarts("lab_in relay ip link set r1 mtu 3000")
         lab.wait_for(lambda: not mtu_warnings(), 15, log)
         expect_arrival(peer, 1400)
 

@@ -141,13 +141,14 @@ def crash_and_mistake(folder):
     sample = (ROOT / "scripts/install.d/blindrelay.conf.sample").read_text().replace("change-me", "5f1d0c9b7a3e48e2" * 4)
     fresh = re.sub("^(port|listen) = ", r"#\g<0>", sample, flags=re.M)  # as the package writes it
 
-    def run(key, result="", unit=None):
+    def run(key, result="", unit=None, status=""):
         codes = []
         for command in re.findall(rf"^{key}=[-+]*(.*LAST_GOOD.*)", (unit or text).replace("\\\n", " "), re.M):
             command = command.replace("${LAST_GOOD}", str(copy)).replace("$$", "$").replace("@PREFIX@", str(folder))
             command = command.replace("/etc/blindrelay/blindrelay.conf", str(config))
             if "config release" not in command:
-                env = {"LAST_GOOD": copy, "SERVICE_RESULT": result, "PATH": f"{folder}/bin:/usr/bin:/bin"}
+                env = {"LAST_GOOD": copy, "SERVICE_RESULT": result, "EXIT_STATUS": status,
+                       "PATH": f"{folder}/bin:/usr/bin:/bin"}
                 codes.append(subprocess.run(shlex.split(command), env=env, capture_output=True, check=False).returncode)
         return codes
 
@@ -161,6 +162,10 @@ def crash_and_mistake(folder):
             copy.write_text("settings")
             run("ExecStopPost", result)
             lab.expect(f"the condition of relay-{name} after {result}", run("ExecCondition"), [code])
+        copy.write_text("settings")
+        run("ExecStopPost", "success", status="75")
+        lab.expect(f"the settings of relay-{name} outlive a restart that it asks for", copy.exists(), name == "dataplane")
+        copy.unlink(missing_ok=True)
         final = [int(code) for code in re.findall(r"^RestartPreventExitStatus=(\d+)$", text, re.M)]
         for what, wrong, waits in (("a mistyped key", sample + "qouta = 5\n", 0), ("an empty file", "", 0),
                                    ("a port without an address", fresh.replace("#port = af", "port = af"), 1)):

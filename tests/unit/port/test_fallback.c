@@ -18,6 +18,7 @@
 
 static struct interface_facts nic;
 static struct fallback fallback;
+static struct fallback_reasons reasons;
 
 int __real_glob(const char *pattern, int flags, int (*failed)(const char *, int), glob_t *out);
 int __wrap_glob(const char *pattern, int flags, int (*failed)(const char *, int), glob_t *out);
@@ -50,7 +51,7 @@ static enum config_port_type choose(const char *driver, unsigned queues, unsigne
 		.hardware = ARPHRD_ETHER,
 		.combined_queues = queues};
 	snprintf(nic.driver, sizeof(nic.driver), "%s", driver);
-	fallback_choose(config, &fallback);
+	fallback_choose(config, &reasons, &fallback);
 	config_free(config);
 	return fallback.config.dataplane.ports[0].type;
 }
@@ -62,9 +63,14 @@ static void a_nic_that_dpdk_can_have_stays(void **state)
 	assert_false(fallback.config.dataplane.ports[0].bifurcated);
 	assert_int_equal(choose("mlx5_core", 4, 1500), CONFIG_PORT_PCI);
 	assert_true(fallback.config.dataplane.ports[0].bifurcated);
-	assert_int_equal(fallback.spare.dataplane.ports[0].type, CONFIG_PORT_AF_XDP);
 	assert_int_equal(choose("mlx5_core", 4, 9000), CONFIG_PORT_PCI);
-	assert_int_equal(fallback.spare.dataplane.ports[0].type, CONFIG_PORT_AF_PACKET);
+	reasons.bifurcated = API_FALLBACK_FAILED;
+	assert_int_equal(choose("vfio-pci", 4, 1500), CONFIG_PORT_PCI);
+	assert_int_equal(choose("mlx5_core", 4, 1500), CONFIG_PORT_AF_XDP);
+	assert_int_equal(choose("mlx5_core", 4, 9000), CONFIG_PORT_AF_PACKET);
+	reasons.refuses_xdp[0] = true;
+	assert_int_equal(choose("mlx5_core", 4, 1500), CONFIG_PORT_AF_PACKET);
+	reasons = (struct fallback_reasons){};
 }
 
 static void another_gets_the_fastest_port_that_starts(void **state)

@@ -74,7 +74,8 @@ static unsigned open_port(unsigned workers, const struct port_steering *lender)
 			.made = true,
 			.started = true,
 			.queue_owner = owners,
-			.config = &port,
+			.means = STEERING_BY_ETHTOOL,
+			.interface = port.target,
 			.ways = &ways}}};
 	ways = (struct port_steering){0};
 	if (lender)

@@ -226,7 +226,7 @@ static unsigned sweep_all(struct rte_mempool *pool)
 	struct scrub_sweep sweep = {.transmit_ports = 1 << 15,
 		.receive_ports = 1 << 15,
 		.zero_copy_ports = 1 << 15,
-		.left = scrub_count(pool)};
+		.left = pool->size};
 	unsigned wiped = 0;
 	while (sweep.left > 0)
 		wiped += scrub_sweep(pool, &sweep, COUNT, COUNT);
@@ -306,40 +306,6 @@ static void a_packet_moves_to_another_pool(void **state)
 		rte_mempool_free(pools[i]);
 }
 
-static void a_former_pool_keeps_no_packet(void **state)
-{
-	(void)state;
-	enum { SENT, POSTED, LOST, FREE, LATER, ALL };
-	struct rte_mempool *former, *pool;
-	struct rte_mbuf *mbufs[ALL];
-	assert_int_equal(pool_create(COUNT, rooms[0], POOL_SCRUBBED, &former), 0);
-	assert_int_equal(pool_create(COUNT / 2, rooms[2], POOL_SCRUBBED, &pool), 0);
-	scrub_set_period(0);
-	assert_int_equal(rte_pktmbuf_alloc_bulk(former, mbufs, ALL), 0);
-	for (unsigned i = 0; i < ALL; i++)
-		receive_into(mbufs[i]);
-	scrub_note_sent(&mbufs[SENT], 1, 0, 15);
-	scrub_note_sent(&mbufs[LOST], 1, 0, 1);
-	rte_pktmbuf_free(mbufs[POSTED]);
-	assert_ptr_equal(post(former, 0, 15, true), mbufs[POSTED]);
-	rte_pktmbuf_free(mbufs[FREE]);
-
-	scrub_replace(former, pool);
-	scrub_finish_free(former);
-	rte_pktmbuf_free(mbufs[LATER]);
-	scrub_reclaim(pool, 1);
-	assert_int_equal(sweep_all(pool), 0);
-	assert_int_equal(sweep_all(pool), 2);
-	for (unsigned i = 0; i < ALL; i++)
-		assert_true(is_clean(mbufs[i]));
-	scrub_reclaim(pool, 15);
-	assert_true(rte_mempool_full(former));
-	char name[RTE_MEMPOOL_NAMESIZE];
-	memcpy(name, former->name, sizeof(name));
-	rte_mempool_free(pool);
-	assert_null(rte_mempool_lookup(name));
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -349,7 +315,6 @@ int main(void)
 		cmocka_unit_test(no_buffer_of_a_nic_crosses_a_hugepage),
 		cmocka_unit_test(a_worker_scrubs_only_what_rests_in_its_rings),
 		cmocka_unit_test(a_packet_moves_to_another_pool),
-		cmocka_unit_test(a_former_pool_keeps_no_packet),
 		cmocka_unit_test(a_buffer_in_use_is_scrubbed_once_in_a_period),
 		cmocka_unit_test(another_thread_leaves_and_gets_clean_buffers),
 	};

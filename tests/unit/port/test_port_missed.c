@@ -34,8 +34,11 @@ int __wrap_interface_link_ask(
 static void missed_frames_add_up_across_a_reset_of_the_nic(void **state)
 {
 	static const struct config_port config = {.type = CONFIG_PORT_AF_XDP, .target = "eth0"};
-	static struct port port = {.config = &config, .started = true, .nic_missed = 1000};
+	static struct port port;
 	(void)state;
+	port_init(&port, &config, 0, 1);
+	port.started = true;
+	port.nic_missed = 1000;
 	missed = 1030;
 	assert_int_equal(port_ring_drops(&port), 30);
 	assert_int_equal(port_ring_drops(&port), 30);

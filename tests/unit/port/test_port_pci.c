@@ -85,13 +85,14 @@ static int join(unsigned count)
 
 static int open_port(const struct nic_model *model, unsigned workers, uint16_t queues)
 {
-	port_close(&port);
+	port_end(&port);
 	nic.model = *model;
 	config.queues = queues;
-	port = (struct port){.sleeps = true};
-	const int result = port_make(&port, &config, 0, workers, error);
+	port_init(&port, &config, 0, workers);
+	port.sleeps = true;
+	const int result = port_make(&port, error);
 	port.ways.planned = !model->no_rss && workers > 1 && port.queues >= workers;
-	return result ? result : port_start(&port, NULL, error);
+	return result ? result : port_start(&port, error);
 }
 
 static void each_nic_starts_with_what_it_can_do(void **state)
@@ -130,7 +131,7 @@ static void each_nic_starts_with_what_it_can_do(void **state)
 			port.queues > 1 && !nic.model.no_rss);
 		assert_int_equal(!port.warning[0], !rows[i].warning[0]);
 		assert_non_null(strstr(port.warning, rows[i].warning));
-		assert_int_equal(port_pci_health(&port), PORT_HEALTHY);
+		assert_true(port_is_healthy(&port));
 		assert_int_equal(join(1), 0);
 		assert_true(nic_receives("\x33\x33\xff\0\0\x01"));
 	}
@@ -158,10 +159,10 @@ static void a_reset_is_noted_until_the_port_is_opened_again(void **state)
 	assert_int_equal(open_port(&iavf, 4, 0), 0);
 	nic_report(RTE_ETH_EVENT_INTR_RESET);
 	nic.spoiled = true;
-	assert_int_equal(port_pci_health(&port), PORT_RESET);
+	assert_int_equal(pci_fault(&port, 0).degree, LIFE_BROKEN);
 	assert_int_equal(open_port(&iavf, 4, 0), 0);
 	assert_string_equal(port.warning, "");
-	assert_int_equal(port_pci_health(&port), PORT_HEALTHY);
+	assert_true(port_is_healthy(&port));
 }
 
 static void a_driver_that_recovers_is_left_alone(void **state)
@@ -171,10 +172,11 @@ static void a_driver_that_recovers_is_left_alone(void **state)
 		assert_int_equal(open_port(&bnxt, 1, 0), 0);
 		nic_report(RTE_ETH_EVENT_ERR_RECOVERING);
 		nic.spoiled = true;
-		assert_int_equal(port_pci_health(&port), PORT_RECOVERING);
+		assert_false(port_is_healthy(&port));
+		assert_int_equal(pci_fault(&port, PORT_LOOK_DEVICE).degree, LIFE_FINE);
 		assert_int_equal(wake_arm(&port.wake[0], 0, 0), -1);
 		nic_report(fails ? RTE_ETH_EVENT_RECOVERY_FAILED : RTE_ETH_EVENT_RECOVERY_SUCCESS);
-		assert_int_equal(port_pci_health(&port), PORT_RESET);
+		assert_int_equal(pci_fault(&port, 0).degree, LIFE_BROKEN);
 	}
 }
 

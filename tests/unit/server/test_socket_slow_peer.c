@@ -6,7 +6,7 @@
 
 #include "tests/unit/fixtures/socket_bench.h"
 
-#include "dataplane/server/requests/socket.h"
+#include "dataplane/server/requests/api_socket.h"
 
 #include <sys/epoll.h>
 #include <sys/socket.h>

@@ -134,8 +134,8 @@ static void add_port(uint16_t queues)
 {
 	unsigned p = dataplane->port_count++;
 	struct port *port = &dataplane->ports[p];
-	port->config = &config->dataplane.ports[p];
 	config->dataplane.ports[p].type = CONFIG_PORT_PCI;
+	port_init(port, &config->dataplane.ports[p], p, queues);
 	snprintf(port->device, sizeof(port->device), "net_null%u", p);
 	assert_int_equal(rte_eal_hotplug_add("vdev", port->device, ""), 0);
 	assert_int_equal(rte_eth_dev_get_port_by_name(port->device, &port->id), 0);

@@ -39,7 +39,6 @@ static struct relay_ports *relay_ports;
 // Starts a relay with one pci port, on which worker n serves queue n.
 static void start(const char *driver, enum nic_fault fault, unsigned workers, unsigned families)
 {
-	static const struct config_port config = {.type = CONFIG_PORT_PCI};
 	static uint16_t owners[WORKERS_MAX];
 	addresses.listen_count = 0;
 	if (families & IPV4)
@@ -58,7 +57,6 @@ static void start(const char *driver, enum nic_fault fault, unsigned workers, un
 		.ports = {{.queues = (uint16_t)workers,
 			.made = true,
 			.queue_owner = owners,
-			.config = &config,
 			.ways = &ways}}};
 	srandom(1);
 	nic_probe(&nic, nic_profile_find(driver));
@@ -233,13 +231,12 @@ static void tcp_gets_rows_only_if_udp_loses_no_column(void **state)
 static void tcp_gets_rows_for_an_af_xdp_port_that_is_away(void **state)
 {
 	(void)state;
-	static const struct config_port config = {.type = CONFIG_PORT_AF_XDP};
 	settings.front.enabled = true;
 	settings.front.ports[0] = 443;
 	settings.front.ports[1] = 5349;
 	start("i40e", NIC_SOUND, 6, IPV4);
 	assert_int_not_equal(rss_plan_home(&ways.plan, 443), RSS_NOBODY);
-	relay.ports[relay.port_count++] = (struct steering_port){.config = &config};
+	relay.ports[relay.port_count++] = (struct steering_port){.means = STEERING_BY_ETHTOOL};
 	steering_plan(&relay);
 	settings.front.enabled = false;
 	assert_int_equal(rss_plan_home(&ways.plan, 443), RSS_NOBODY);

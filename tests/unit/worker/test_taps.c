@@ -184,22 +184,6 @@ static void frames_also_pass_without_aio(void **state)
 	move_both_ways();
 }
 
-static void a_closed_queue_holds_up_no_other(void **state)
-{
-	(void)state;
-	uint8_t byte;
-	worker.machine->port_count = 2;
-	assert_int_equal(taps_add(worker.machine, 1, dup(kernel)), 0);
-	struct rte_mbuf *mbuf = rte_pktmbuf_alloc(worker.pool);
-	receive_tcp(false, 1);
-	worker_to_kernel(&worker, mbuf, 1);
-	receive_tcp(false, 2);
-	close(taps_remove(worker.machine, 1));
-	assert_int_equal(taps_turn(&worker, tsc_now()), 3);
-	assert_int_equal(worker.stats.drop[DROP_no_kernel_path], 1);
-	assert_int_equal(recv(kernel, &byte, 1, 0) + recv(kernel, &byte, 1, 0), 2);
-}
-
 // At a million packets a second, a nap takes 40 us of the budget of 200.
 static void frames_wait_only_for_what_the_naps_leave_of_the_latency(void **state)
 {
@@ -271,8 +255,6 @@ int main(void)
 			open_worker, close_worker),
 		cmocka_unit_test_setup_teardown(
 			frames_also_pass_without_aio, open_worker, close_worker),
-		cmocka_unit_test_setup_teardown(
-			a_closed_queue_holds_up_no_other, open_worker, close_worker),
 		cmocka_unit_test_setup_teardown(
 			frames_wait_only_for_what_the_naps_leave_of_the_latency, open_worker,
 			close_worker),

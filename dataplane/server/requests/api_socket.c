@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The API socket's I/O; see socket.h.
+// The API socket's I/O; see api_socket.h.
 
-#include "dataplane/server/requests/socket.h"
+#include "dataplane/server/requests/api_socket.h"
 
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/say.h"

@@ -1,0 +1,317 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// A port of AF_XDP sockets on a kernel interface. An XDP program gives them the relay's packets,
+// and leaves all others to the kernel.
+
+#include "dataplane/port/interface.h"
+#include "dataplane/port/interface_link.h"
+#include "dataplane/port/kinds/device.h"
+#include "dataplane/port/kinds/on_interface.h"
+#include "dataplane/port/kinds/port_calls.h"
+#include "dataplane/port/kinds/port_cause.h"
+#include "dataplane/port/kinds/port_frames.h"
+#include "dataplane/port/kinds/table.h"
+#include "dataplane/port/kinds/xdp_hold.h"
+#include "dataplane/port/nic_queues.h"
+#include "dataplane/port/port_error.h"
+#include "lib/config/footprint.h"
+
+#include <rte_ethdev.h>
+#include <rte_mempool.h>
+
+#include <sys/resource.h>
+#include <sys/socket.h>
+#include <sys/utsname.h>
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+static_assert(FOOTPRINT_XDP_QUEUE == PORT_FRAMES + PORT_FRAMES_DRIVER + 512,
+	"the pool has the buffers that a queue holds");
+
+static int sit_on(
+	struct port *port, struct interface_facts *facts, char error[static PORT_ERROR_SIZE])
+{
+	const int result = on_interface_check(port, INTERFACE_AF_XDP, facts, error);
+	port->card = result == 0 && interface_is_nic(facts);
+	return result;
+}
+
+static int check(struct port *port, char error[static PORT_ERROR_SIZE])
+{
+	struct interface_facts facts;
+	return sit_on(port, &facts, error);
+}
+
+// Replaces the message of a failure by its cause, if that is known. `pool`: the memory that the
+// sockets lock, or nullptr.
+static void find_cause(
+	const struct port *port, const struct rte_mempool *pool, char error[static PORT_ERROR_SIZE])
+{
+	char cause[PORT_ERROR_SIZE];
+	struct utsname system = {0};
+	struct rlimit limit = {.rlim_cur = RLIM_INFINITY};
+	uname(&system);
+	getrlimit(RLIMIT_MEMLOCK, &limit);
+	const struct port_circumstances circumstances = {
+		.release = system.release,
+		.may_lock = port->may_lock || !pool,
+		.lock_limit = limit.rlim_cur == RLIM_INFINITY ? UINT64_MAX : limit.rlim_cur,
+		.locked_bytes =
+			pool ? (uint64_t)port->queues * STAILQ_FIRST(&pool->mem_list)->len : 0,
+	};
+	if (port_cause(&circumstances, cause, sizeof(cause)))
+		port_fail(error, port, 0, "%s", cause);
+}
+
+static int prepare(
+	struct port *port, const struct steer_config *steer, char error[static PORT_ERROR_SIZE])
+{
+	char foreign[STEER_NAME_SIZE];
+	// Later, the process may not look at a program that a crash has left.
+	steer_detach_stale(port->config->target, foreign);
+	int result = steer_load_spare(true, steer, &port->steering, &port->kept);
+	if (result == 0)
+		result = steer_guard_open_program(port->kept.program, &port->guard);
+	if (result == 0)
+		return 0;
+	on_interface_fail(error, port, result, "");
+	find_cause(port, nullptr, error);
+	return result;
+}
+
+// ---- opening ----
+
+// The port serves each queue that the interface receives on. What comes in on a queue without an
+// AF_XDP socket would go to the kernel.
+static int choose_queues(struct port *port, char error[static PORT_ERROR_SIZE])
+{
+	// Read anew, because virtio_net counts the queues of a stale XDP program as channels.
+	struct interface_facts facts;
+	const int result = sit_on(port, &facts, error);
+	if (result)
+		return result;
+	const unsigned queues = nic_queues_arrange(&facts, port->queues, port->warning);
+	if (queues > PORT_QUEUES_MAX)
+		return port_fail(error, port, -EINVAL,
+			"%s. af_xdp serves up to %d queues; set port = af_packet:%s", port->warning,
+			PORT_QUEUES_MAX, facts.name);
+	port->queues = (uint16_t)queues;
+	return 0;
+}
+
+// Tells if VLAN interfaces get frames from the interface. Those on a bond may come later.
+static bool carries_vlans(const struct interface_facts *facts)
+{
+	struct interface_filters filters;
+	return interface_is_bonded(facts) ||
+	       (interface_filters_ask((uint32_t)facts->index, true, &filters) == 0 &&
+		       memchr(filters.vlans, 1, sizeof(filters.vlans)));
+}
+
+// XDP does not see a tag that the NIC has removed. So an answer in its request's buffer would leave
+// without one.
+static void keep_tags(struct port *port, const struct interface_facts *facts)
+{
+	if (!carries_vlans(facts))
+		return;
+	nic_queues_save(facts);
+	const int result = interface_keep_vlan_tags(facts->name);
+	if (result)
+		snprintf(port->warning, sizeof(port->warning),
+			"the NIC removes VLAN tags, and switching that off has failed: %s; if "
+			"clients come by a VLAN, name that VLAN's interface as the port",
+			strerror(-result));
+}
+
+static int make(struct port *port, char error[static PORT_ERROR_SIZE])
+{
+	char foreign[STEER_NAME_SIZE] = "", arguments[DEVICE_ARGUMENTS_SIZE];
+	struct interface_facts facts;
+	int result = sit_on(port, &facts, error);
+	if (result)
+		return result;
+	steer_detach_kept(port->config->target, &port->kept);
+	result = steer_detach_stale(port->config->target, foreign);
+	if (result < 0) // -EPERM: the process may no longer ask for the program's name
+		return on_interface_fail(error, port, result == -EPERM ? -EBUSY : result, foreign);
+	result = choose_queues(port, error);
+	if (result)
+		return result;
+	keep_tags(port, &facts);
+	// The program file is opened by the driver when queues are set up; /proc/self/fd names it.
+	port->program_file = steer_pass_file(port->program);
+	if (port->program_file < 0)
+		return on_interface_fail(error, port, port->program_file, "");
+	// Busy polling of the socket would move the kernel's share of receiving into our poll at
+	// the price of a system call per empty poll; softirq does it for us instead.
+	snprintf(arguments, sizeof(arguments),
+		"iface=%s,start_queue=0,queue_count=%u,xdp_prog=%s,busy_budget=0",
+		port->config->target, port->queues, port->program);
+	port_calls_combine(true);
+	result = device_add(port, "net_af_xdp", arguments, error);
+	port_calls_combine(false);
+	return result;
+}
+
+// DPDK's driver does not tell which of its steps has failed. So this attaches the program to see if
+// the NIC's driver refuses XDP. Otherwise the cause may pass, as with a queue that is still busy.
+static bool is_refused(struct port *port, char error[static PORT_ERROR_SIZE])
+{
+	struct interface_facts facts;
+	if (interface_facts(port->config->target, &facts) != 0)
+		return false;
+	const int result = steer_attach_kept(port->config->target, &port->kept, nullptr, 0);
+	steer_detach_kept(port->config->target, &port->kept);
+	if (result != -EINVAL && result != -EOPNOTSUPP && result != -ERANGE)
+		return false;
+	const struct interface_verdict doubt = interface_predict_xdp(&facts);
+	port_fail(error, port, result, "%s",
+		doubt.judgement == INTERFACE_REFUSED
+			? doubt.text
+			: "the driver refuses XDP, and \"dmesg\" may say why");
+	return true;
+}
+
+// The driver opens a queue's socket when the queue is set up, and leaves it open if it fails.
+static int receive(
+	struct port *port, uint16_t queue, uint16_t size, char error[static PORT_ERROR_SIZE])
+{
+	struct descriptors before;
+	descriptors_note(&before);
+	port_frames_add(port->pools[queue]);
+	const int result = device_receive(port, queue, size, error);
+	port_frames_add(nullptr);
+	const int socket = descriptors_new(&before, DESCRIPTOR_XDP, 0);
+	port->wake[queue] = wake_by(socket);
+	stall_find(&port->stall[queue], socket);
+	port->zero_copy |= (uint64_t)xdp_is_zero_copy(socket) << queue;
+	if (result == 0 && socket < 0)
+		return port_fail(
+			error, port, -ENOENT, "the AF_XDP socket was not found; is /proc mounted?");
+	if (result)
+		port->refused = is_refused(port, error);
+	if (result && !port->refused)
+		find_cause(port, port->pools[queue], error);
+	return result;
+}
+
+static int attach(const struct port *port)
+{
+	int sockets[PORT_QUEUES_MAX];
+	for (uint16_t q = 0; q < port->queues; q++)
+		sockets[q] = port->wake[q].fd;
+	return steer_attach_kept(port->config->target, &port->kept, sockets, port->queues);
+}
+
+static bool holds(const struct port *port, unsigned mtu)
+{
+	const struct footprint_port shape = {.type = CONFIG_PORT_AF_XDP, .mtu = mtu};
+	return footprint_room(&shape) <= rte_pktmbuf_data_room_size(port->pools[0]);
+}
+
+static void close_program_file(struct port *port)
+{
+	if (port->program_file >= 0)
+		close(port->program_file);
+	port->program_file = -1;
+}
+
+static int start(struct port *port, char error[static PORT_ERROR_SIZE])
+{
+	descriptors_note(&port->before);
+	int result = device_start(port, PORT_FRAMES_DRIVER, receive, error);
+	descriptors_note(&port->after);
+	close_program_file(port);
+	if (result)
+		return result;
+	on_interface_find_limit(port, holds);
+	result = attach(port);
+	return result ? on_interface_fail(error, port, result, "") : 0;
+}
+
+// ---- closing ----
+
+// The driver of DPDK 22.11 closes the first queue's socket at most, and never unmaps the rings that
+// it shares with the kernel. The socket would go on holding the interface's queue.
+static void close_sockets(struct port *port)
+{
+	struct descriptors_socket sockets[PORT_QUEUES_MAX] = {0};
+	const uint16_t queues = port->made ? port->queues : 0;
+	close_program_file(port);
+	if (port->made)
+		port->hold = xdp_hold_of(port);
+	for (uint16_t q = 0; q < queues; q++)
+		sockets[q] = descriptors_socket(port->wake[q].fd);
+	device_remove(port);
+	for (uint16_t q = 0; q < queues; q++)
+		descriptors_socket_end(&sockets[q]);
+	if (port->made)
+		descriptors_close_new(&port->before, &port->after, DESCRIPTOR_BPF);
+}
+
+static bool release(struct port *port)
+{
+	return xdp_hold_wait(&port->hold);
+}
+
+// ---- while it serves ----
+
+// AF_XDP has no getsockname. It refuses a send that may block with EOPNOTSUPP, but first checks
+// the binding (xsk_sendmsg). SO_ERROR would tell only the first caller.
+static bool is_unbound(int socket)
+{
+	return sendto(socket, nullptr, 0, 0, nullptr, 0) < 0 && errno == ENXIO;
+}
+
+// A NIC's RSS table keeps packets from further queues (nic_queues.h).
+static bool has_more_queues(const struct port *port)
+{
+	struct interface_facts facts;
+	return !port->card && interface_facts(port->kernel_interface, &facts) == 0 &&
+	       interface_receive_queues(&facts) > port->queues;
+}
+
+static struct port_fault find_fault(struct port *port, unsigned looks)
+{
+	struct port_fault fault = {};
+	bool stalls = false;
+	for (uint16_t q = 0; looks & PORT_LOOK_RINGS && q < port->queues; q++)
+		stalls |= stall_look(&port->stall[q]);
+	if (stalls || looks & PORT_LOOK_DEVICE)
+		fault = on_interface_fault(port, is_unbound);
+	if (fault.degree != LIFE_FINE)
+		return fault;
+	if (looks & PORT_LOOK_SETTINGS && has_more_queues(port))
+		return (struct port_fault){LIFE_IMPAIRED, "its interface has got more queues"};
+	if (stalls && interface_has_carrier(port->kernel_interface)) // else opening does not help
+		return (struct port_fault){LIFE_STALLED,
+			"the kernel no longer accepts packets from this port; opening it again"};
+	return fault;
+}
+
+static bool follow(struct port *port, unsigned looks, char news[static PORT_ERROR_SIZE])
+{
+	if (looks & PORT_LOOK_SETTINGS && steer_is_missing(port->config->target))
+		on_interface_tell_attached(attach(port), news);
+	return false;
+}
+
+const struct port_kind port_af_xdp = {
+	.name = "af_xdp",
+	.has_kernel = true,
+	.on_interface = true,
+	.lends_pool = true,
+	.steering = STEERING_BY_ETHTOOL,
+	.check = check,
+	.is_missing = on_interface_is_missing,
+	.prepare = prepare,
+	.make = make,
+	.start = start,
+	.close = close_sockets,
+	.release = release,
+	.fault = find_fault,
+	.follow = follow,
+	.check_mtu = on_interface_check_mtu,
+};
