@@ -57,8 +57,8 @@ struct port_kind {
 	// Tells if the port's TAP should have a carrier. Without this operation, it always has.
 	bool (*has_link)(const struct port *port);
 	// Applies what the operator has changed on the kernel's interface. Writes what the log
-	// should say into `news`. Returns true if the port's flow rules need an update.
-	bool (*follow)(struct port *port, unsigned looks, char news[static PORT_ERROR_SIZE]);
+	// should say into `notice`. Returns true if the port's flow rules need an update.
+	bool (*follow)(struct port *port, unsigned looks, char notice[static PORT_ERROR_SIZE]);
 	// Tells if the port can be opened with this MTU. Without this operation, its MTU is fixed.
 	int (*check_mtu)(const struct port *port, uint16_t mtu, char error[static PORT_ERROR_SIZE]);
 	// Returns the arguments for the driver of a NIC on the bus.

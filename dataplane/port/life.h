@@ -12,7 +12,7 @@
 // from looping.
 #pragma once
 
-#include "dataplane/table/limits.h"
+#include "lib/config/config.h"
 
 #include <stdint.h>
 
@@ -58,7 +58,7 @@ struct life {
 
 // The caller sets `count`, and each port's `state` and `on_interface`. The rest starts zeroed.
 struct lives {
-	struct life ports[PORTS_MAX];
+	struct life ports[CONFIG_PORTS_MAX];
 	unsigned count;
 	unsigned current; // the port of the latest step other than LIFE_WITHDRAW
 	bool busy;        // that port is being closed or opened
@@ -76,7 +76,7 @@ struct life_step {
 	unsigned port;
 };
 
-// Reports a port's fault. Returns true if that is news: the port will be reopened, or sooner.
+// Reports a port's fault. Returns true if it is new: the port will be reopened, or sooner.
 bool life_report(struct life *life, enum life_fault fault, uint64_t now_ms);
 // Returns the next step. Call it until that is LIFE_REST.
 [[nodiscard]] struct life_step life_next(struct lives *lives, uint64_t now_ms);
@@ -105,7 +105,7 @@ struct life_wish {
 struct life_restarts {
 	// When each of the latest restarts stops counting, the oldest first.
 	uint64_t until_ms[LIFE_RESTARTS_MAX];
-	struct life_wish tried[PORTS_MAX]; // each port's last wish, until it is granted
+	struct life_wish tried[CONFIG_PORTS_MAX]; // each port's last wish, until it is granted
 };
 
 enum life_verdict : uint8_t { LIFE_RESTART, LIFE_IN_VAIN, LIFE_TOO_OFTEN };

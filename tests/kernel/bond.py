@@ -229,7 +229,6 @@ def _():
         run("world", "ip link set w1 master switch")
         relay.taps[1] = relay.enter_context(relay.tap("w1"))
         expect("the members of the flows", relay.runs_on(0, 1), both)
-        assert "the ports are open again" not in (FOLDER / "bond-dataplane.log").read_text(), "r0 was reopened too"
 
         step("r2 joins, and is no port")
         run("relay", "ip link set r2 down; ip link set r2 master bond0")

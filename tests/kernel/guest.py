@@ -80,6 +80,13 @@ def start_dataplane():
         start("dataplane", stderr=log, env={**os.environ, "LD_PRELOAD": str(lab.ROOT / "build/tests/report-reset.so")})
 
 
+def restart_when_asked():
+    """Plays the supervisor of a dataplane that restarts for a port."""
+    lab.expect("exit code", DAEMONS["dataplane"].wait(120), 75)
+    start_dataplane()
+    wait_until_it_serves()
+
+
 def stop_dataplane():
     DAEMONS["dataplane"].send_signal(signal.SIGINT)
     lab.expect("exit code", DAEMONS["dataplane"].wait(120), 0)

@@ -23,7 +23,8 @@ import subprocess
 import lab
 from fixtures import nic_lab
 from guest import (CONFIG, LOG, RELAY, RELAY6, ROUTER, ROUTER6, WORDS, answers, check_if, find_nic, give_to_vfio, lay_network,
-                   pci_address, report_reset, says, serves, shell, start, start_dataplane, stop_dataplane, wait_until_it_serves)
+                   pci_address, report_reset, restart_when_asked, says, serves, shell, start, start_dataplane, stop_dataplane,
+                   wait_until_it_serves)
 from lab import check, expect
 from steady_traffic import Traffic
 from turn_client import REQUESTED_ADDRESS_FAMILY, Client, u8x4
@@ -246,7 +247,6 @@ def _():
 
 @contextlib.contextmanager
 def second_uplink_loses_nothing():
-    reopenings = LOG.read_text().count("are open again")
     client, peer = begin_call(SECOND)
     for sock in client.sock, peer:
         sock.setblocking(False)
@@ -256,16 +256,16 @@ def second_uplink_loses_nothing():
         assert traffic.is_alive(), "the second uplink's traffic has ended early"
     finally:
         traffic.finish()
-    expect("reopenings of all ports", LOG.read_text().count("are open again"), reopenings)
 
 
-@check("the first NIC gets jumbo frames, also on the VLAN, while the second uplink loses nothing")
+@check("the first NIC gets jumbo frames, also on the VLAN, and all calls outlive the restart")
 def _():
-    with second_uplink_loses_nothing():
-        shell(f"""ip link set eth0 mtu 9000; ip link set tagged mtu 9000
-                  {WORLD} link set wire mtu 9000; {WORLD} link set tagged mtu 9000""")
-        lab.wait_for(lambda: " open again" in LOG.read_text() and serves(), 120, "the port")
-        talk_in_all_calls()
+    shell(f"""ip link set eth0 mtu 9000; ip link set tagged mtu 9000
+              {WORLD} link set wire mtu 9000; {WORLD} link set tagged mtu 9000""")
+    restart_when_asked()
+    for network in FIRST, SECOND:
+        answers(network[0])
+    talk_in_all_calls()
     for network in FIRST, TAGGED:
         answers(network[0], 8972)
         talk(CALLS[network], 8968)

@@ -18,7 +18,7 @@ import re
 
 from guest import CONFIG, DAEMONS, LOG, RELAY, RELAY6, ROUTER6, WORDS, answers, check_calls_survive, check_if
 from guest import check_tls_and_a_letter, give_addresses, lay_network, open_channel, pci_address, report_reset, says, shell
-from guest import start, start_dataplane, stop_dataplane, wait_until_it_serves
+from guest import restart_when_asked, start, start_dataplane, stop_dataplane, wait_until_it_serves
 import lab
 from lab import check, expect
 
@@ -117,7 +117,6 @@ def _():
         if "ipv6" in WORDS:
             expect("ping by IPv6", lab.run_in("world", "ping", "-c1", "-w30", RELAY6).returncode, 0)
         talk()
-    assert "ports are open again" not in LOG.read_text(), "a reset has closed all ports"
 
 
 @check_if(WHOLE, "a VLAN and the MAC address of VRRP are reachable, and the port follows an MTU of 9,000 or sets it back")
@@ -129,7 +128,7 @@ def _():
         answers("11.0.100.1")  # before the macvlan, whose promiscuous mode lets in each VLAN
         shell("ip link set eth0 mtu 9000")
         if "jumbo" in WORDS:
-            lab.wait_for(lambda: LOG.read_text().count("are open again") == 1, 120, "the port")
+            restart_when_asked()
             shell(f"{world} link set wire mtu 9000")
             answers(RELAY, 8972)
         else:

@@ -129,11 +129,11 @@ static struct port_fault find_fault(struct port *port, unsigned looks)
 	return (struct port_fault){};
 }
 
-static bool follow(struct port *port, unsigned looks, char news[static PORT_ERROR_SIZE])
+static bool follow(struct port *port, unsigned looks, char notice[static PORT_ERROR_SIZE])
 {
 	const char *interface = port->config->target;
 	if (looks & PORT_LOOK_SETTINGS && !port->without_program && steer_tc_is_missing(interface))
-		on_interface_tell_attached(steer_tc_attach_kept(interface, &port->kept), news);
+		on_interface_tell_attached(steer_tc_attach_kept(interface, &port->kept), notice);
 	return false;
 }
 

@@ -291,10 +291,10 @@ static struct port_fault find_fault(struct port *port, unsigned looks)
 	return fault;
 }
 
-static bool follow(struct port *port, unsigned looks, char news[static PORT_ERROR_SIZE])
+static bool follow(struct port *port, unsigned looks, char notice[static PORT_ERROR_SIZE])
 {
 	if (looks & PORT_LOOK_SETTINGS && steer_is_missing(port->config->target))
-		on_interface_tell_attached(attach(port), news);
+		on_interface_tell_attached(attach(port), notice);
 	return false;
 }
 

@@ -80,9 +80,10 @@ struct port_fault on_interface_fault(const struct port *port, bool (*is_unbound)
 		LIFE_BROKEN, "its interface was deleted; waiting until the interface exists again"};
 }
 
-void on_interface_tell_attached(int result, char news[static PORT_ERROR_SIZE])
+void on_interface_tell_attached(int result, char notice[static PORT_ERROR_SIZE])
 {
-	snprintf(news, PORT_ERROR_SIZE, "its steering program was removed from the interface; %s%s",
+	snprintf(notice, PORT_ERROR_SIZE,
+		"its steering program was removed from the interface; %s%s",
 		result ? "attaching it again: " : "it is attached again",
 		result ? strerror(-result) : "");
 }

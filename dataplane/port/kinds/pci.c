@@ -375,9 +375,9 @@ static int check(struct port *port, char error[static PORT_ERROR_SIZE])
 }
 
 static void tell_refused(const struct port *port, const char *what, const char *effect,
-	char news[static PORT_ERROR_SIZE])
+	char notice[static PORT_ERROR_SIZE])
 {
-	snprintf(news, PORT_ERROR_SIZE,
+	snprintf(notice, PORT_ERROR_SIZE,
 		"the NIC did not take %s of %s, so %s. If it is a virtual function, set \"trust "
 		"on\" "
 		"for it on the host",
@@ -385,23 +385,23 @@ static void tell_refused(const struct port *port, const char *what, const char *
 }
 
 // Gives the NIC the multicast groups, further MAC addresses and VLANs of its TAP.
-static bool follow(struct port *port, unsigned, char news[static PORT_ERROR_SIZE])
+static bool follow(struct port *port, unsigned, char notice[static PORT_ERROR_SIZE])
 {
 	struct nic_filters *filters = &port->filters;
 	const bool lacked_macs = filters->lacks_macs, lacked_vlans = filters->lacks_vlans;
 	const int index = interface_index(port->kernel_interface);
 	struct interface_filters wanted;
 	if (multicast_follow(&port->multicast, port->id, port->kernel_interface) != 0)
-		tell_refused(port, "all multicast groups", "IPv6 may be unreachable", news);
+		tell_refused(port, "all multicast groups", "IPv6 may be unreachable", notice);
 	if (index <= 0 || interface_filters_ask((uint32_t)index,
 				  nic_filters_need_vlans(port->driver), &wanted) != 0)
 		return false;
 	nic_filters_follow(filters, port->id, port->mac, &wanted);
-	// The status warns of these two as well, so the news of the multicast groups goes first.
-	if (!news[0] && filters->lacks_macs && !lacked_macs)
-		tell_refused(port, "all MAC addresses", "some are unreachable", news);
-	if (!news[0] && filters->lacks_vlans && !lacked_vlans)
-		tell_refused(port, "all VLANs", "some are unreachable", news);
+	// The status warns of these two as well, so the notice of the multicast groups goes first.
+	if (!notice[0] && filters->lacks_macs && !lacked_macs)
+		tell_refused(port, "all MAC addresses", "some are unreachable", notice);
+	if (!notice[0] && filters->lacks_vlans && !lacked_vlans)
+		tell_refused(port, "all VLANs", "some are unreachable", notice);
 	return false;
 }
 

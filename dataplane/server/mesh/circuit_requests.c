@@ -5,7 +5,7 @@
 #include "dataplane/server/connection.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/mesh/native_requests.h"
-#include "dataplane/server/requests/private.h"
+#include "dataplane/server/connection.h"
 #include "dataplane/stage/far.h"
 #include "dataplane/table/circuits.h"
 #include "dataplane/table/trunks.h"

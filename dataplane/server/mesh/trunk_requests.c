@@ -4,7 +4,7 @@
 
 #include "dataplane/server/command_all.h"
 #include "dataplane/server/dataplane.h"
-#include "dataplane/server/requests/private.h"
+#include "dataplane/server/connection.h"
 #include "dataplane/stage/cookies.h"
 #include "dataplane/stage/far.h"
 #include "dataplane/table/trunks.h"

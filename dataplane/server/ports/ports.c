@@ -244,15 +244,15 @@ int ports_start(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_S
 
 void ports_follow(struct dataplane *dataplane, struct port *port, unsigned looks)
 {
-	char news[PORT_ERROR_SIZE] = "";
+	char notice[PORT_ERROR_SIZE] = "";
 	if (!port_is_healthy(port) || !port->kind->follow)
 		return;
-	if (port->kind->follow(port, looks, news)) {
+	if (port->kind->follow(port, looks, notice)) {
 		const struct steering_relay relay = ports_steering(dataplane);
 		steering_update_isolated(&relay, port->index);
 	}
-	if (news[0])
-		dataplane_say(LOG_WARNING, "port %s: %s", port->name, news);
+	if (notice[0])
+		dataplane_say(LOG_WARNING, "port %s: %s", port->name, notice);
 }
 
 void ports_keep_tables(struct dataplane *dataplane)

@@ -168,7 +168,7 @@ static bool take_back(struct dataplane *dataplane, struct port *port)
 // ---- troubles ----
 
 // Returns true if a port's trouble differs from the one that was logged last.
-static bool is_news(struct dataplane *dataplane, const struct port *port, int trouble)
+static bool is_new(struct dataplane *dataplane, const struct port *port, int trouble)
 {
 	const int before = dataplane->recovery.told[port->index];
 	dataplane->recovery.told[port->index] = trouble;
@@ -180,7 +180,7 @@ static void ask_for_restart(struct dataplane *dataplane, const struct port *port
 {
 	char obstacle[PORT_ERROR_SIZE];
 	const int result = self_restart_ask(dataplane, port, wish, reasons, cause, obstacle);
-	if (result != 0 && result != -EAGAIN && is_news(dataplane, port, result))
+	if (result != 0 && result != -EAGAIN && is_new(dataplane, port, result))
 		dataplane_say(LOG_WARNING,
 			"%s. %s, because the dataplane cannot restart for that: %s", cause,
 			port->away ? "Serving without this port" : "The port stays as it is",
@@ -229,7 +229,7 @@ static void follow_failure(struct dataplane *dataplane, const struct port *port)
 		return;
 	else if (life->failures >= LIFE_QUICK_ATTEMPTS &&
 		 !(port->kind->is_missing && port->kind->is_missing(port)) &&
-		 is_news(dataplane, port, -EIO))
+		 is_new(dataplane, port, -EIO))
 		dataplane_say(LOG_WARNING, "%s. %s", recovery->error,
 			life->on_interface ? "Serving without this port"
 					   : "Trying again each second");
@@ -286,7 +286,7 @@ static bool end_attempt(struct dataplane *dataplane, uint64_t now_ms)
 		return take_back(dataplane, port);
 	if (recovery->opens)
 		follow_failure(dataplane, port);
-	else if (recovery->held && is_news(dataplane, port, -ETXTBSY))
+	else if (recovery->held && is_new(dataplane, port, -ETXTBSY))
 		dataplane_say(LOG_WARNING,
 			"port %s: the kernel still has its packet buffers. Serving without this "
 			"port until it returns them",
@@ -306,7 +306,7 @@ static bool check(struct dataplane *dataplane, const struct port *port)
 		// The interface that returns is another one, so it gets a restart of its own.
 		dataplane->self_restart.note.restarts.tried[port->index] = (struct life_wish){};
 		dataplane->recovery.told[port->index] = 0;
-	} else if (result != 0 && is_news(dataplane, port, result)) {
+	} else if (result != 0 && is_new(dataplane, port, result)) {
 		dataplane_say(LOG_WARNING, "%s. Serving without this port", error);
 	}
 	return result == 0;

@@ -13,6 +13,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -20,7 +21,8 @@
 bool self_restart_open(struct self_restart *restart, const struct config *config)
 {
 	struct self_restart_note *note = &restart->note;
-	snprintf(restart->path, sizeof(restart->path), "%s/dataplane.restarts", config->node.run);
+	snprintf(restart->path, sizeof(restart->path), "%s/relay-dataplane.restarts",
+		config->node.run);
 	const int fd = open(restart->path, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
 	restart->fd = fd < 0 ? -errno : fd;
 	const bool is_whole = fd >= 0 && read(fd, note, sizeof(*note)) == sizeof(*note);
@@ -91,7 +93,10 @@ int self_restart_ask(struct dataplane *dataplane, const struct port *port, struc
 {
 	struct self_restart *restart = &dataplane->self_restart;
 	struct self_restart_note note = {.restarts = restart->note.restarts, .reasons = *reasons};
-	bool waits = restart->is_due || dataplane->recovery.lives.busy;
+	struct pollfd keeper = {.fd = dataplane->restart.keeper};
+	const bool lacks_keeper =
+		dataplane->restart.ledger.memory && (keeper.fd < 0 || poll(&keeper, 1, 0) > 0);
+	bool waits = restart->is_due || lacks_keeper || dataplane->recovery.lives.busy;
 	for (unsigned p = 0; p < dataplane->port_count; p++)
 		waits |= !dataplane->ports[p].away && !port_is_healthy(&dataplane->ports[p]);
 	if (waits)

@@ -32,7 +32,7 @@ void self_restart_forget(const struct self_restart *restart);
 // `reasons` are those for the next choice of ports. The next start must be able to succeed.
 // Returns:
 // - 0: the restart is due.
-// - -EAGAIN: a driver is busy, and would hold up the start. Ask again later.
+// - -EAGAIN: a driver would hold up the start, or no keeper would hold the calls. Ask again later.
 // - Another negative errno, and the obstacle. -ENOMEM: [dataplane] memory is too small.
 [[nodiscard]] int self_restart_ask(struct dataplane *dataplane, const struct port *port,
 	struct life_wish wish, const struct fallback_reasons *reasons, const char *cause,

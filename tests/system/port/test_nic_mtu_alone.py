@@ -57,7 +57,14 @@ def _():
     with nic_lab.Relay("ice", 2, (4,), memory=256, keep_calls="yes", uplinks=2) as relay:
         calls = [begin_call(relay, nic) for nic in (0, 1)]
         for count, mtu in enumerate((3000, 5000, 9000), 1):  # three crashes in a minute would end the calls
+            if count == 1:  # without the control plane, the calls would end
+                relay.controlplane.terminate()
+                relay.controlplane.wait()
             set_mtu(relay, 0, mtu)
+            if count == 1:
+                lab.stays(lambda: "Restarting" not in relay.log(), 1.5, "the dataplane waits")
+                with relay.inside():
+                    relay.controlplane = relay.spawn("controlplane")
             relay.has_restarted(count)
             assert f"the MTU {mtu} of relay0 needs larger buffers. Restarting for that" in relay.log(), relay.log()
             carries(calls[0], mtu - 40)

@@ -74,7 +74,7 @@ def restarts(command):
 
 def lay_wire(queues=1, how=reopens):
     how(f"LAB_QUEUES={queues} lab_wire peer p0 relay r1; lab_address peer p0 {lab.PEER4}/24; "
-            "lab_address relay r1 11.0.1.1/24; lab_ip peer 'route add default via 11.0.1.1'")
+        "lab_address relay r1 11.0.1.1/24; lab_ip peer 'route add default via 11.0.1.1'")
 
 
 def second_port_serves(client):

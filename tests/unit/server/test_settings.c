@@ -91,7 +91,10 @@ static int up(void **state)
 	relay_ports_set(
 		&ports, &(struct relay_range){50000, 50099}, &(struct relay_range){50000, 50099});
 	dataplane->relay_ports = &ports;
+	static const struct config_port ring = {.type = CONFIG_PORT_RING};
 	dataplane->port_count = 3;
+	for (unsigned p = 0; p < dataplane->port_count; p++)
+		port_init(&dataplane->ports[p], &ring, p, 1);
 	dataplane->ports[0].steering.settings = 1000;
 	dataplane->ports[1].steering.settings = -1; // a port without a program
 	dataplane->ports[2].steering.settings = 1001;
