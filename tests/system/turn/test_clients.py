@@ -14,6 +14,8 @@ Both ends share a host, but can only meet at the near end's relayed address. Eac
     away                the far end is gone for some seconds, and the NAT answers its media with ICMP errors
     entrance            the server's address is an entrance
     prosody, ejabberd   the XMPP server supplies the URL and the credential
+    unlisted-root       libwebrtc refuses the certificate, because its own list lacks the root
+    no-name             libwebrtc refuses the certificate, because the URL has its IP address
 
 Arguments or CELLS choose cells: `all`, `pion`, `udp,entrance`. The default is a sample. RELAY chooses one server.
 With both servers, the test also fails if their messages differ in a way that the manual does not list.
@@ -50,11 +52,13 @@ def goes_on(call, what):
 def servers(cell, address, secret):
     """Returns the RTCIceServers of both ends."""
     far = {"urls": f"stun:{address}:3478"}
+    if cell.transport == "tls" and cell.situation != "no-name":
+        address = CLIENTS[cell.client].tls_name or address
     if cell.situation in xmpp_credentials.SERVERS:
         return xmpp_credentials.mint(cell.situation, cell.client, address, secret, cell.transport), far
     url = f"turn:{address}:{PORTS[cell.transport]}?transport={cell.transport}"
     if cell.transport == "tls":
-        url = f"turns:{CLIENTS[cell.client].tls_name or address}:{PORTS['tls']}?transport=tcp"
+        url = f"turns:{address}:{PORTS['tls']}?transport=tcp"
     user, password = rest_credentials(secret, "-".join(cell))
     return {"urls": url, "username": user, "credential": password}, far
 
@@ -70,11 +74,19 @@ def make_call(cell, start, router, server):
             goes_on(call, "after the peer's return")
 
 
+def be_refused(cell, start, _, server):
+    """Only the root or the URL differs from the client's other calls by TLS."""
+    with contextlib.closing(start(*servers(cell, *server), as_published=cell.situation == "unlisted-root")) as call:
+        lab.wait_for(lambda: any(call.status()[0]) or "no candidate from turns:" in call.status()[1], 15,
+                     lambda: f"the refusal; the ends say {call.status()}")
+        lab.expect("the packets at each end", call.status()[0], [0, 0])
+
+
 def passes(cell, *arguments):
     for left in reversed(range(CLIENTS[cell.client].attempts)):
         began, fault = time.monotonic(), ""
         try:
-            make_call(cell, *arguments)
+            (be_refused if cell.situation in client_table.REFUSALS else make_call)(cell, *arguments)
         except Exception as error:  # the other cells still run
             fault = f"  -- {type(error).__name__}: {error}"
         verdict = "ok" if not fault else "again" if left else "FAIL"
