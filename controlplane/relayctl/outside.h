@@ -13,8 +13,8 @@
 #include "lib/wire/turn_client.h"
 
 enum { OUTSIDE_TEXT_SIZE = 640 };
-// The only cause that is a warning and no failure, because browsers accept such a certificate.
-constexpr char OUTSIDE_ROOT_NOT_IN_APPS[] = "root_not_in_apps";
+// The only check that warns instead of failing, because browsers accept such a certificate.
+constexpr char OUTSIDE_CHECK_APPS[] = "mobile apps";
 
 struct outside {
 	// ---- set by the caller ----
@@ -42,7 +42,7 @@ void outside_run(struct outside *test);
 bool outside_tell(const struct outside *test, const char *check, const char *cause,
 	const char *format, ...) __attribute__((format(printf, 4, 5)));
 // Judges the certificate of the open link, as a client that dials the server's name does. If it is
-// valid, also tells whether apps with libwebrtc know its root.
+// valid, also tells whether apps with libwebrtc accept it.
 void outside_check_certificate(const struct outside *test);
 // Sends packets through the relayed port in both directions. It needs a permission for `mapped`.
 void outside_check_relayed(struct outside *test);

@@ -4,6 +4,7 @@
 
 #include "controlplane/machine/certificates.h"
 #include "controlplane/relayctl/app_roots.h"
+#include "lib/net/address_text.h"
 
 #include <string.h>
 #include <time.h>
@@ -59,12 +60,18 @@ static void judge(const struct outside *test, gnutls_x509_crt_t leaf, unsigned s
 static void check_apps(const struct outside *test, const gnutls_datum_t *chain, unsigned count)
 {
 	char root[APP_ROOT_NAME_SIZE];
+	struct net_address address;
 
-	if (app_roots_accept(chain, count, root))
-		outside_tell(
-			test, "mobile apps", nullptr, "libwebrtc has the chain's root (%s)", root);
+	// libwebrtc compares the URL's host only with the certificate's DNS names.
+	if (net_address_parse(test->server.host, &address) == 0)
+		outside_tell(test, OUTSIDE_CHECK_APPS, "address_not_in_apps",
+			"libwebrtc accepts no certificate for an IP address, so apps with it "
+			"cannot use this URL: if you serve such apps, give them a host name");
+	else if (app_roots_accept(chain, count, root))
+		outside_tell(test, OUTSIDE_CHECK_APPS, nullptr,
+			"libwebrtc has the chain's root (%s)", root);
 	else
-		outside_tell(test, "mobile apps", OUTSIDE_ROOT_NOT_IN_APPS,
+		outside_tell(test, OUTSIDE_CHECK_APPS, "root_not_in_apps",
 			"many builds of libwebrtc lack the chain's root (%s), so apps with them "
 			"cannot use TLS: if you serve such apps, get a certificate from Google "
 			"Trust Services or ZeroSSL",

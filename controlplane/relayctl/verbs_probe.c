@@ -47,7 +47,7 @@ static void tell(const struct outside *test, const char *check, const char *caus
 {
 	struct results *results = test->context;
 
-	if (cause != nullptr && strcmp(cause, OUTSIDE_ROOT_NOT_IN_APPS) == 0) {
+	if (cause != nullptr && strcmp(check, OUTSIDE_CHECK_APPS) == 0) {
 		add(test, check, "warning", cause, text);
 		return;
 	}

@@ -205,6 +205,13 @@ def _():
         assert ("(USERTrust ECC" if is_known else "(ISRG Root X1)") in apps["text"], apps
 
 
+@check("it warns that libwebrtc accepts no certificate for an IP address")
+def _():
+    checks = probe(f"turns:[{lab.RELAY6}]:443")
+    apps, = (one for one in checks if one["check"] == "mobile apps")
+    expect("the results", (causes(checks), apps["result"], apps["cause"]), ([], "warning", "address_not_in_apps"))
+
+
 @check("it names a port of another program, and a loop of redirects")
 def _():
     serve(socket.SOCK_STREAM, 80, lambda _: b"HTTP/1.1 400 Bad Request\r\n\r\n")
@@ -251,7 +258,7 @@ KNOWN_ROOT = authority.Certificate(None, subject="USERTrust ECC Certification Au
 NEW_ROOT = authority.Certificate(None, subject="ISRG Root X1", extensions=[authority.CA])
 CROSSED, LAPSED = (authority.Certificate(KNOWN_ROOT, subject="ISRG Root X1", key=NEW_ROOT.key, extensions=[authority.CA],
                                          days=days) for days in ((-9, 99), (-9, -1)))
-CERTIFICATES = [authority.Certificate(authority.ISSUER, "relay.test").write(DIR / "relay.pem", DIR / "relay.key"),
+CERTIFICATES = [authority.Certificate(authority.ISSUER, "relay.test", lab.RELAY6).write(DIR / "relay.pem", DIR / "relay.key"),
                 authority.Certificate(None, "own.test", subject="own").write(DIR / "own.pem", DIR / "own.key"),
                 *(authority.Certificate(issuer, f"{name}.test").write(DIR / f"{name}.pem", DIR / f"{name}.key")
                   for name, issuer in (("known", KNOWN_ROOT), ("new", NEW_ROOT), ("crossed", CROSSED), ("lapsed", LAPSED)))]
