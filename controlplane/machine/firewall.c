@@ -28,7 +28,7 @@ struct walk {
 	struct firewall_finding finding;
 };
 
-// Whoever administers the machine has chosen the name, but it goes into a file and a log.
+// The administrator has chosen the name, but it goes into a file and a log.
 static void copy_name(char *out, size_t size, struct attribute name)
 {
 	size_t i = 0;
