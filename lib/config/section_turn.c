@@ -238,7 +238,7 @@ static const struct config_key keys[] = {
 		CONFIG_CHOICE(turn.channel_last, channel_ranges),
 		.usual = "rfc5766",
 		.help = "Channel numbers that clients may bind.\n\n"
-			"`rfc8656` refuses older clients that choose higher numbers, such as "
+			"`rfc8656` refuses clients of RFC 5766 that choose higher numbers, such as "
 			"coturn's `turnutils_uclient`.",
 	},
 	{
