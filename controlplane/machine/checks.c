@@ -434,8 +434,7 @@ static void check_firewall(
 		!config->guard.block_count)
 		status_warn(warnings,
 			"this machine's firewall does not see the relay's packets, and its rules "
-			"are "
-			"of iptables-legacy or too many to check: if they name addresses, set "
+			"are unreadable or too many to check: if they name addresses, set "
 			"[dataplane] port = socket, or use [guard] block or \"relayctl guard "
 			"block\"");
 	if (firewall_needs_sockets(&finding) || !machine->coturn_user)

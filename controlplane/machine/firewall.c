@@ -14,7 +14,7 @@
 #include <linux/netfilter/nf_tables.h>
 
 constexpr unsigned RULES_MAX = 2000000; // evaluations for one judgement
-constexpr unsigned DEPTH_MAX = 16;      // of jumps, as in the kernel
+constexpr unsigned DEPTH_MAX = 16;      // of jumps, as in nf_tables
 // Samples of the relayed range. They miss a rule for another program's single port in it.
 constexpr unsigned RELAYED_SAMPLES = 4;
 constexpr uint16_t REMOTE_PORT = 41207; // of no known service
@@ -46,13 +46,13 @@ static void find(struct walk *walk, const struct ruleset_item *chain, enum firew
 	copy_name(name, sizeof(name), chain->name);
 	walk->finding.effect = effect;
 	snprintf(walk->finding.text, sizeof(walk->finding.text),
-		"this machine's firewall %s the relay's UDP by address (chain %s of table %s %s)",
+		"this machine's firewall %s the relay's UDP by address (chain %s of table %s %s%s)",
 		effect == FIREWALL_REWRITES ? "rewrites" : "restricts", name,
 		chain->family == NFPROTO_IPV4   ? "ip"
 		: chain->family == NFPROTO_IPV6 ? "ip6"
 		: chain->family == NFPROTO_INET ? "inet"
 						: "netdev",
-		table);
+		table, chain->is_legacy ? " in iptables-legacy" : "");
 }
 
 // Returns true if some packets return from the chain. With `selected`, only some remote addresses
@@ -66,7 +66,9 @@ static bool walk_chain(struct walk *walk, const struct ruleset_item *beside, str
 		ruleset_find(&walk->ruleset->rules, beside, name, &count);
 	bool returns = false;
 
-	for (size_t i = 0; i < count && depth <= DEPTH_MAX; i++) {
+	if (depth > DEPTH_MAX) // only iptables-legacy allows that
+		walk->rules_left = 0;
+	for (size_t i = 0; i < count; i++) {
 		if (walk->finding.effect || walk->rules_left == 0)
 			return false;
 		walk->rules_left--;

@@ -5,6 +5,7 @@
 #include "controlplane/machine/client_tables.h"
 #include "controlplane/machine/firewall_watch.h"
 #include "controlplane/machine/tcp_metrics.h"
+#include "controlplane/machine/xtables.h"
 #include "controlplane/service.h"
 #include "lib/host/clock_ms.h"
 
@@ -30,6 +31,7 @@ static int open_state(struct service_context *context, void **self, char error[S
 	if (!seen)
 		return -ENOMEM;
 	seen->context = context;
+	xtables_open();
 	*self = seen;
 	return 0;
 }

@@ -3,18 +3,16 @@
 #include "controlplane/machine/ruleset.h"
 
 #include "controlplane/machine/netlink.h"
+#include "controlplane/machine/xtables.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
 #include <linux/netfilter.h>
 #include <linux/netfilter/nf_tables.h>
 #include <linux/netfilter/nfnetlink.h>
-#include <stdio.h>
 #include <stdlib.h>
 
-constexpr size_t ITEMS_MAX = 100000; // of one list
-constexpr size_t SETS_MAX = 1024;    // whose elements are read
-constexpr unsigned DUMP_TRIES = 3;
+constexpr size_t SETS_MAX = 1024; // whose elements are read
 
 uint32_t ruleset_number(struct attribute list, uint16_t type)
 {
@@ -46,6 +44,8 @@ static int compare_items(const void *left, const void *right)
 	int order = a->family - b->family;
 
 	if (order == 0)
+		order = a->is_legacy - b->is_legacy;
+	if (order == 0)
 		order = compare_names(a->table, b->table);
 	if (order == 0)
 		order = compare_names(a->name, b->name);
@@ -69,9 +69,11 @@ static size_t count_before(const struct ruleset_list *list, const struct ruleset
 const struct ruleset_item *ruleset_find(const struct ruleset_list *list,
 	const struct ruleset_item *beside, struct attribute name, size_t *count)
 {
-	struct ruleset_item key = {.family = beside->family, .table = beside->table, .name = name};
-	const size_t first = count_before(list, &key);
+	struct ruleset_item key = *beside;
 
+	key.name = name;
+	key.order = 0;
+	const size_t first = count_before(list, &key);
 	key.order = SIZE_MAX;
 	*count = count_before(list, &key) - first;
 	return *count ? &list->items[first] : nullptr;
@@ -83,7 +85,7 @@ struct dump {
 	struct ruleset_list *list;
 	uint16_t name_type;
 	size_t limit; // of list->count
-	bool of_elements;
+	bool of_elements, is_legacy;
 };
 
 static_assert((int)NFTA_CHAIN_TABLE == 1 && (int)NFTA_RULE_TABLE == 1 && (int)NFTA_SET_TABLE == 1 &&
@@ -120,6 +122,7 @@ static int take_item(const struct nlmsghdr *message, void *context)
 	memcpy(copy, given.data, given.length);
 	const struct attribute all = {.data = copy, .length = given.length};
 	list->items[list->count] = (struct ruleset_item){.family = head->nfgen_family,
+		.is_legacy = dump->is_legacy,
 		.table = attribute_find(all, NFTA_CHAIN_TABLE),
 		.name = attribute_find(all, dump->name_type),
 		.all = all,
@@ -152,22 +155,60 @@ static int read_list(uint16_t type, const struct ruleset_item *set, struct dump 
 			   mnl_attr_put_check(request, sizeof(buffer), NFTA_SET_ELEM_LIST_SET,
 				   set->name.length, set->name.data)))
 		return -EINVAL;
-	for (unsigned try = 0; result == -EINTR && try < DUMP_TRIES; try++)
+	for (unsigned try = 0; result == -EINTR && try < RULESET_TRIES; try++)
 		if ((result = netlink_ask(NETLINK_NETFILTER, request, take_item, &dump)) != 0)
 			shorten(dump.list, before);
 	return result;
 }
 
-// The kernel lists the tables that somebody has used.
-static bool has_legacy_tables(const char *path)
+static int take_legacy(const struct nlmsghdr *message, void *context)
 {
-	char name[32];
-	FILE *file = fopen(path, "re");
-	const bool found = file && fgets(name, sizeof(name), file);
+	struct ruleset *out = context;
+	const bool is_rule = message->nlmsg_type == NFT_MSG_NEWRULE;
+	struct dump dump = {.list = is_rule ? &out->rules : &out->chains,
+		.name_type = is_rule ? (uint16_t)NFTA_RULE_CHAIN : (uint16_t)NFTA_CHAIN_NAME,
+		.limit = RULESET_ITEMS_MAX,
+		.is_legacy = true};
 
-	if (file)
-		fclose(file);
-	return found;
+	return take_item(message, &dump);
+}
+
+// Appends all tables of the family, or none.
+static void read_legacy(struct ruleset *out, uint8_t family)
+{
+	const size_t chains = out->chains.count, rules = out->rules.count;
+
+	if (xtables_read(family, take_legacy, out) == 0)
+		return;
+	shorten(&out->chains, chains);
+	shorten(&out->rules, rules);
+	out->incomplete = true;
+}
+
+static void read_nf_tables(struct ruleset *out)
+{
+	const int result = read_list(NFT_MSG_GETCHAIN, nullptr,
+		(struct dump){.list = &out->chains,
+			.name_type = NFTA_CHAIN_NAME,
+			.limit = RULESET_ITEMS_MAX});
+	out->incomplete |= result == -E2BIG || result == -EINTR;
+	if (out->chains.count == 0)
+		return;
+	out->incomplete |= read_list(NFT_MSG_GETRULE, nullptr,
+				   (struct dump){.list = &out->rules,
+					   .name_type = NFTA_RULE_CHAIN,
+					   .limit = RULESET_ITEMS_MAX}) != 0;
+	read_list(NFT_MSG_GETSET, nullptr,
+		(struct dump){.list = &out->sets,
+			.name_type = NFTA_SET_NAME,
+			.limit = RULESET_ITEMS_MAX});
+	// A set that needs several messages is a list of remote addresses, and its elements do not
+	// matter.
+	for (size_t i = 0; i < out->sets.count && i < SETS_MAX; i++)
+		read_list(NFT_MSG_GETSETELEM, &out->sets.items[i],
+			(struct dump){.list = &out->elements,
+				.name_type = NFTA_SET_ELEM_LIST_SET,
+				.limit = out->elements.count + 1});
 }
 
 static void sort(struct ruleset_list *list)
@@ -178,27 +219,10 @@ static void sort(struct ruleset_list *list)
 
 void ruleset_read(struct ruleset *out)
 {
-	*out = (struct ruleset){.incomplete = has_legacy_tables("/proc/net/ip_tables_names") ||
-					      has_legacy_tables("/proc/net/ip6_tables_names")};
-	const int result = read_list(NFT_MSG_GETCHAIN, nullptr,
-		(struct dump){
-			.list = &out->chains, .name_type = NFTA_CHAIN_NAME, .limit = ITEMS_MAX});
-	out->incomplete |= result == -E2BIG || result == -EINTR;
-	if (out->chains.count == 0)
-		return;
-	out->incomplete |= read_list(NFT_MSG_GETRULE, nullptr,
-				   (struct dump){.list = &out->rules,
-					   .name_type = NFTA_RULE_CHAIN,
-					   .limit = ITEMS_MAX}) != 0;
-	read_list(NFT_MSG_GETSET, nullptr,
-		(struct dump){.list = &out->sets, .name_type = NFTA_SET_NAME, .limit = ITEMS_MAX});
-	// A set that needs several messages is a list of remote addresses, and its elements do not
-	// matter.
-	for (size_t i = 0; i < out->sets.count && i < SETS_MAX; i++)
-		read_list(NFT_MSG_GETSETELEM, &out->sets.items[i],
-			(struct dump){.list = &out->elements,
-				.name_type = NFTA_SET_ELEM_LIST_SET,
-				.limit = out->elements.count + 1});
+	*out = (struct ruleset){};
+	read_nf_tables(out);
+	read_legacy(out, NFPROTO_IPV4);
+	read_legacy(out, NFPROTO_IPV6);
 	sort(&out->chains);
 	sort(&out->rules);
 	sort(&out->sets);

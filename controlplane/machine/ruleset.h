@@ -1,21 +1,24 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A copy of the kernel's nf_tables ruleset. nft, ufw, firewalld, fail2ban, Docker and today's
-// iptables all write their rules there. The rules stay in their netlink form, which rule.h
-// evaluates.
+// A copy of the kernel's firewall and NAT rules. The rules of nf_tables stay in their netlink form,
+// which rule.h evaluates. Those of iptables-legacy are translated into that form.
 #pragma once
 
 #include "lib/net/attribute.h"
 
+constexpr size_t RULESET_ITEMS_MAX = 100000; // of one list
+constexpr unsigned RULESET_TRIES = 3;        // to read rules that change meanwhile
+
 // A netlink message about a chain, a rule or a set.
 struct ruleset_item {
 	uint8_t family;         // NFPROTO_*
+	bool is_legacy;         // nf_tables may have another table of the same name
 	struct attribute table; // name
 	struct attribute name;  // of the chain or set; for a rule, of its chain
 	struct attribute all;   // the message's attributes, in memory of their own
 	size_t order;           // in the kernel's list
 };
 
-// Sorted by family, table, name and order.
+// Sorted by family, is_legacy, table, name and order.
 struct ruleset_list {
 	struct ruleset_item *items;
 	size_t count, room;
@@ -25,7 +28,7 @@ struct ruleset {
 	struct ruleset_list chains, rules, sets;
 	// Each item has all elements of a set. A large set has no item.
 	struct ruleset_list elements;
-	// The machine has rules that are not here: those of iptables-legacy, or too many.
+	// The machine has rules that are not here: they are too many, or reading them failed.
 	bool incomplete;
 };
 
