@@ -12,6 +12,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+// The first version of the dataplane that knows the types in is_known.
+static constexpr char NEW_TYPES_SINCE[] = "0.6";
+
 enum session_phase { SESSION_IDLE, SESSION_GREETING, SESSION_READY };
 
 struct request {
@@ -25,6 +28,7 @@ struct request {
 struct dataplane_session {
 	struct dataplane_events events;
 	enum session_phase phase;
+	bool is_older; // the dataplane is older than NEW_TYPES_SINCE
 	uint32_t next_id;
 	uint32_t in_flight;
 	uint64_t now_ms;             // as of the last call that told the time
@@ -152,10 +156,17 @@ bool dataplane_session_has_room(const struct dataplane_session *session)
 	       session->count < DATAPLANE_BATCHES_BULK;
 }
 
+// Tells if the dataplane knows a request. It would close the connection at any other.
+static bool is_known(const struct dataplane_session *session, enum api_type type)
+{
+	return !session->is_older || (type != API_WATCH && type != API_SITE_SET);
+}
+
 uint32_t dataplane_session_request(struct dataplane_session *session, enum api_type type,
 	const void *payload, uint32_t size, bool bulk, dataplane_callback callback, void *context)
 {
-	if (session->phase != SESSION_READY || (bulk && !dataplane_session_has_room(session)))
+	if (session->phase != SESSION_READY || !is_known(session, type) ||
+		(bulk && !dataplane_session_has_room(session)))
 		return 0;
 	return request_make(session, type, payload, size, callback, context);
 }
@@ -245,6 +256,7 @@ static int receive_hello(struct dataplane_session *session, const struct api_fra
 		rc = -ECONNREFUSED;
 	} else {
 		session->phase = SESSION_READY;
+		session->is_older = strverscmp(hello.program_version, NEW_TYPES_SINCE) < 0;
 		session->events.connected(session->events.context, &hello);
 	}
 	explicit_bzero(&hello, sizeof(hello));

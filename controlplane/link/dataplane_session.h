@@ -78,8 +78,8 @@ int dataplane_session_receive(
 	struct dataplane_session *session, uint8_t *datagram, size_t size, uint64_t now_ms);
 
 // Queues a request, and returns its id. `callback` gets the answers; NULL discards them. Returns 0
-// if there is no connection, or the queue is full. With `bulk` set, a lower queue limit applies,
-// which leaves space for other requests.
+// if there is no connection, the queue is full, or the dataplane is too old for this type. With
+// `bulk` set, a lower queue limit applies, which leaves space for other requests.
 uint32_t dataplane_session_request(struct dataplane_session *session, enum api_type type,
 	const void *payload, uint32_t size, bool bulk, dataplane_callback callback, void *context);
 // Queues one message that gets no answer, such as API_PACKET_SEND. Its payload is part1 followed by

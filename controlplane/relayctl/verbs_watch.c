@@ -81,10 +81,6 @@ static int explain(const struct relayctl_options *options, int error)
 	case EOPNOTSUPP:
 		return relayctl_complain("watch: with [turn] auth = open, clients have no names: "
 					 "use \"relayctl stats\"");
-	case ENOENT:
-		return relayctl_complain("watch: relay-controlplane is of an earlier release: "
-					 "restart it (%s)",
-			ADVICE_RESTART("relay-controlplane"));
 	default:
 		return relayctl_client_explain(options->socket, "watch", error);
 	}

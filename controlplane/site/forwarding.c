@@ -64,9 +64,7 @@ void forwarding_update(struct forwarding *self, const struct service_context *co
 	const struct config *config = context->config;
 	const bool redirects = config->turn.redirect & CONFIG_BY_UDP;
 	const struct api_site site = describe(config, redirects ? nullptr : &context->overflow);
-	// An older dataplane would close the connection.
 	if (!dataplane_link_up(context->link) ||
-		strverscmp(context->hello.program_version, "0.6") < 0 ||
 		(self->is_told && memcmp(&site, &self->told, sizeof(site)) == 0))
 		return;
 	self->told = site;

@@ -32,12 +32,6 @@ void turn_watches_end(struct turn_service *turn)
 
 // ---- the dataplane ----
 
-// The last release's dataplane would close the connection at API_WATCH.
-static bool can_measure(const struct turn_service *turn)
-{
-	return strverscmp(turn->context->hello.program_version, API_WATCH_RELEASE) >= 0;
-}
-
 static void reading_answered(void *context, const struct dataplane_answer *answer)
 {
 	struct turn_service *turn = context;
@@ -64,10 +58,9 @@ static void measure(struct turn_service *turn, struct watch *watch, struct watch
 	if (live != nullptr) // a restarted dataplane may have moved it
 		of->worker = live->worker;
 	const struct api_watch request = {.allocation_id = of->id, .worker = of->worker};
-	if (can_measure(turn))
-		of->request = dataplane_link_request(turn->context->link, API_WATCH, &request,
-			sizeof(request), reading_answered, turn);
-	else
+	of->request = dataplane_link_request(
+		turn->context->link, API_WATCH, &request, sizeof(request), reading_answered, turn);
+	if (of->request == 0)
 		watch_take_reading(turn->core, watch, of, nullptr, now_ms);
 }
 
@@ -205,13 +198,12 @@ static int begin(struct turn_service *turn, const char *argument, struct admin_r
 		return result;
 	watcher->read_ms = uv_now(turn->context->loop);
 	admin_tie_make(&watcher->tie, reply);
-	if (!dataplane_link_up(turn->context->link) || !can_measure(turn))
+	if (!dataplane_link_up(turn->context->link))
 		watch_report(watcher->watch, nullptr,
 			(struct watch_event){.reason = "not_measured",
 				.at_ms = watcher->read_ms,
-				.remedy = "start or restart relay-dataplane"},
-			"rates and drops are missing, because relay-dataplane is stopped or of an "
-			"earlier release");
+				.remedy = "start relay-dataplane"},
+			"rates and drops are missing, because relay-dataplane is stopped");
 	return 0;
 }
 

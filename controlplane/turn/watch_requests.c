@@ -122,8 +122,6 @@ static void report(const struct turn_core *core, struct watch *watch,
 		return;
 	struct watch_allocation *of = watch_follow(core, watch,
 		call != nullptr ? call->context->allocation_id : request->allocation_id, now_ms);
-	if (of != nullptr && event.transport != 0)
-		of->transport = event.transport;
 	if (of != nullptr && granted && request->method == STUN_REFRESH)
 		of->is_deleted = request->families == 3;
 	// Any sender can put the name into a request, so these events have a limit of their own.

@@ -18,7 +18,7 @@ enum {
 	API_ALLOCATION_HAS_RESERVATION = 1, // EVEN-PORT with R was granted
 	API_ALLOCATION_OPEN = 2,            // made without authentication
 	API_ALLOCATION_ICMP_ERRORS = 4,     // its client gets Data indications with ICMP
-	// Two bits for the client's transport. They are 0 if release 0.5 made the allocation.
+	// Two bits for the client's transport.
 	API_ALLOCATION_BY_UDP = 8,
 	API_ALLOCATION_BY_TCP = 16,
 	API_ALLOCATION_BY_TLS = 24,

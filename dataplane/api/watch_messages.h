@@ -5,9 +5,6 @@
 
 #include "dataplane/api/bandwidth_messages.h"
 
-// The first release whose dataplane knows API_WATCH.
-#define API_WATCH_RELEASE "0.6.0"
-
 constexpr unsigned API_WATCHED_MAX = 128;     // allocations of one worker
 constexpr unsigned API_WATCH_LEASE_MS = 5000; // a count ends this long after its last request
 constexpr unsigned API_WATCH_REASONS = 16;

@@ -117,6 +117,26 @@ static void test_refused(void **state)
 	assert_int_equal(bench->seen.ups, 0);
 }
 
+static void test_an_older_dataplane_gets_no_new_type(void **state)
+{
+	static const struct api_hello_answer hellos[] = {
+		{.version = API_VERSION, .program_version = "0.5.0"},
+		{.version = API_VERSION, .program_version = "0.10.0"}};
+	struct bench *bench = *state;
+	struct answers answers = {};
+	for (uint32_t i = 0; i < 2; i++) {
+		const uint32_t id = 1 + 2 * i; // API_PORTS takes one in between
+		assert_int_equal(
+			receive(bench, add(empty(), id, API_HELLO, &hellos[i], sizeof(*hellos))),
+			0);
+		assert_int_not_equal(ask(bench, API_PORTS, &answers), 0);
+		assert_int_equal(ask(bench, API_WATCH, &answers) != 0, i);
+		assert_int_equal(ask(bench, API_SITE_SET, &answers) != 0, i);
+		dataplane_session_end(bench->session);
+		assert_true(dataplane_session_begin(bench->session, bench->now));
+	}
+}
+
 static void test_stream_in_parts(void **state)
 {
 	struct bench *bench = *state;
@@ -464,6 +484,7 @@ int main(void)
 #define SESSION(name) cmocka_unit_test_setup_teardown(name, session_set_up, session_tear_down)
 		GREETING(test_hello),
 		GREETING(test_refused),
+		GREETING(test_an_older_dataplane_gets_no_new_type),
 		GREETING(test_greeting_never_answered),
 		SESSION(test_stream_in_parts),
 		SESSION(test_stream_tells_what_comes_soon),
