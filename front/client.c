@@ -50,10 +50,17 @@ ssize_t client_write(struct client *client, const uint8_t *bytes, size_t length)
 	return sent < 0 ? -errno : sent;
 }
 
+static void count_slow_drops(struct front *front, struct client *client, unsigned dropped)
+{
+	if (dropped == 0)
+		return;
+	count_more(front, FRONT_COUNT_slow_reader_drops, dropped);
+	client->drops[FRONT_DROP_slow_reader] += dropped;
+}
+
 void client_expire(struct front *front, struct client *client)
 {
-	count_more(
-		front, FRONT_COUNT_slow_reader_drops, queue_expire(&client->queue, front->now_ms));
+	count_slow_drops(front, client, queue_expire(&client->queue, front->now_ms));
 }
 
 // Returns how many bytes the next write may take from the queue, where they can still be dropped.
@@ -143,8 +150,7 @@ void client_take(
 	uint8_t *at =
 		queue_add(&client->queue, (uint32_t)frame.before + length + (uint32_t)frame.behind,
 			data, front->now_ms, &dropped);
-	if (dropped)
-		count_more(front, FRONT_COUNT_slow_reader_drops, dropped);
+	count_slow_drops(front, client, dropped);
 	if (!at) {
 		clients_end(front, client, FRONT_COUNT_closed_slow);
 		return;
@@ -175,7 +181,8 @@ static ssize_t relay(
 	struct stream_piece piece;
 	int found = 0;
 	while ((found = stream_next(client->kind, bytes, length, &piece)) > 0) {
-		links_send(front, client, FRONT_DATAGRAM, piece.datagram, piece.length);
+		if (!links_send(front, client, FRONT_DATAGRAM, piece.datagram, piece.length))
+			client->drops[FRONT_DROP_to_worker]++;
 		if (client->kind == STREAM_TURN && piece.datagram[0] == 0 &&
 			piece.datagram[1] < REQUESTS_END)
 			requests_keep(client, piece.datagram, piece.length, front->now_ms);

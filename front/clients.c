@@ -224,13 +224,44 @@ struct client *clients_add(struct front *front, const struct client *from)
 
 // ---- going ----
 
-void clients_end(struct front *front, struct client *client, enum front_counter reason)
+// Sends FRONT_CLOSED or FRONT_DROPPED. Returns false if the ring does not take it.
+static bool tell_losses(
+	struct front *front, struct client *client, enum front_kind kind, enum front_ending ending)
+{
+	struct front_losses losses = {.ending = ending};
+	memcpy(losses.drops, client->drops, sizeof(losses.drops));
+	if (!links_send(front, client, kind, (const uint8_t *)&losses, sizeof(losses)))
+		return false;
+	memset(client->drops, 0, sizeof(client->drops));
+	return true;
+}
+
+static enum front_ending ending_of(enum front_counter reason)
+{
+	switch (reason) {
+	case FRONT_COUNT_none:
+		return FRONT_ENDING_CLOSED;
+	case FRONT_COUNT_closed_silent:
+		return FRONT_ENDING_SILENT;
+	case FRONT_COUNT_closed_slow:
+		return FRONT_ENDING_SLOW;
+	case FRONT_COUNT_closed_too_big:
+		return FRONT_ENDING_TOO_BIG;
+	case FRONT_COUNT_closed_malformed:
+		return FRONT_ENDING_MALFORMED;
+	default:
+		return FRONT_ENDING_NONE;
+	}
+}
+
+static void end(struct front *front, struct client *client, enum front_counter reason,
+	enum front_ending ending)
 {
 	if (client->state == CLIENT_CLOSED)
 		return;
 	if (reason != FRONT_COUNT_none)
 		count(front, reason);
-	if (client->state == CLIENT_OPEN && !links_send(front, client, FRONT_CLOSED, NULL, 0))
+	if (client->state == CLIENT_OPEN && !tell_losses(front, client, FRONT_CLOSED, ending))
 		gap_note_closed(front, client);
 	if (client->state == CLIENT_TUNNEL)
 		close(client->tunnel);
@@ -250,6 +281,11 @@ void clients_end(struct front *front, struct client *client, enum front_counter 
 	TAILQ_INSERT_HEAD(&front->dead, client, link);
 }
 
+void clients_end(struct front *front, struct client *client, enum front_counter reason)
+{
+	end(front, client, reason, ending_of(reason));
+}
+
 // The control plane may stop too, and then cannot remove the TIME_WAIT sockets. So the kernel is
 // told to reset each connection once the client has acknowledged all data and the FIN. That may
 // discard unread data, so HTTP is exempt.
@@ -262,7 +298,7 @@ void clients_end_all(struct front *front)
 			continue;
 		if (client->state != CLIENT_CLOSED && client->state != CLIENT_TUNNEL)
 			setsockopt(client->fd, IPPROTO_TCP, TCP_LINGER2, &never, sizeof(never));
-		clients_end(front, client, FRONT_COUNT_none);
+		end(front, client, FRONT_COUNT_none, FRONT_ENDING_STOPPED);
 	}
 }
 
@@ -299,7 +335,7 @@ static void judge(struct front *front, struct client *client)
 {
 	const uint64_t now = front->now_ms;
 	if (client->state != CLIENT_PROXY && blocklist_has(&client->address))
-		clients_end(front, client, FRONT_COUNT_none);
+		end(front, client, FRONT_COUNT_none, FRONT_ENDING_BLOCKED);
 	else if (client->stuck_ms != 0 && now - client->stuck_ms >= STUCK_MS)
 		clients_end(front, client, FRONT_COUNT_closed_slow);
 	else if (now >= client->deadline_ms && now >= client->until_ms)
@@ -310,6 +346,9 @@ static void judge(struct front *front, struct client *client)
 		return;
 	client_expire(front, client);
 	requests_repeat(front, client);
+	static const uint32_t none[FRONT_DROP_COUNT];
+	if (memcmp(client->drops, none, sizeof(none)) != 0 && links_have_room(front, client))
+		tell_losses(front, client, FRONT_DROPPED, FRONT_ENDING_NONE);
 }
 
 void clients_tick(struct front *front)

@@ -74,10 +74,11 @@ struct client {
 	uint16_t requests_cost;        // of `requests`, in bytes
 	struct kept_request *requests; // the oldest first; NULL: none
 	struct queue queue;
-	uint64_t deadline_ms;  // of silence
-	uint64_t until_ms;     // of its allocation; 0: it has none
-	uint64_t stuck_ms;     // since when nothing could be sent; 0: it can
-	uint64_t connected_ms; // when
+	uint64_t deadline_ms;             // of silence
+	uint64_t until_ms;                // of its allocation; 0: it has none
+	uint64_t stuck_ms;                // since when nothing could be sent; 0: it can
+	uint64_t connected_ms;            // when
+	uint32_t drops[FRONT_DROP_COUNT]; // that its worker has yet to be told
 };
 
 TAILQ_HEAD(client_list, client);

@@ -39,6 +39,12 @@ struct turn_service {
 		struct admin_tie tie;
 		uint64_t read_ms; // when relayctl last fetched events
 	} watchers[WATCHES_MAX];
+	// The guard's totals, which are read while a watch has seen nothing of its user.
+	struct {
+		bool is_reading;
+		uint64_t due_ms;
+		struct watch_guard coming;
+	} guard_totals;
 };
 
 // Users by token, for struct turn_output, whose context is a struct turn_service; empty without a

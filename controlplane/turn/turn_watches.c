@@ -64,6 +64,34 @@ static void measure(struct turn_service *turn, struct watch *watch, struct watch
 		watch_take_reading(turn->core, watch, of, nullptr, now_ms);
 }
 
+static void take_counter(void *context, const void *counter, uint32_t, int result)
+{
+	struct turn_service *turn = context;
+
+	if (counter != nullptr) {
+		watch_guard_count(&turn->guard_totals.coming, counter);
+		return;
+	}
+	turn->guard_totals.is_reading = false;
+	for (struct watch *watch = turn->core->watches; watch != nullptr && result == 0;
+		watch = watch->next)
+		watch_guard_take_totals(
+			watch, &turn->guard_totals.coming, uv_now(turn->context->loop));
+}
+
+static void read_guard(struct turn_service *turn, uint64_t now_ms)
+{
+	const struct service_context *context = turn->context;
+
+	if (turn->guard_totals.is_reading || now_ms < turn->guard_totals.due_ms)
+		return;
+	turn->guard_totals.due_ms = now_ms + WATCH_READING_MS;
+	turn->guard_totals.coming = (struct watch_guard){.is_known = true};
+	turn->guard_totals.is_reading = true;
+	if (context->ask(context->node, ADMIN_STATS, take_counter, turn) != 0)
+		turn->guard_totals.is_reading = false;
+}
+
 void turn_watches_step(struct turn_service *turn)
 {
 	if (turn->core->watches == nullptr)
@@ -81,6 +109,8 @@ void turn_watches_step(struct turn_service *turn)
 		}
 		if (!watch_update(turn->core, watch, now_ms))
 			continue;
+		if (!watch->has_seen)
+			read_guard(turn, now_ms);
 		for (unsigned k = 0; k < WATCH_ALLOCATIONS_MAX; k++) {
 			struct watch_allocation *of = &watch->allocations[k];
 			if (of->id != 0 && of->request == 0 && now_ms >= of->due_ms)
@@ -131,6 +161,7 @@ static void put_event(
 		[WATCH_REQUEST] = "request",
 		[WATCH_TRAFFIC] = "traffic",
 		[WATCH_DROP] = "drop",
+		[WATCH_BLOCK] = "block",
 		[WATCH_END] = "end"};
 	static const char *const transports[API_ALLOCATION_BY_MASK + 1] = {
 		[API_ALLOCATION_BY_UDP] = "udp",
@@ -180,6 +211,24 @@ static int refusal_of(const struct config *config, const struct blocked_user *na
 	return config->turn.auth == CONFIG_AUTH_OPEN ? -EOPNOTSUPP : 0;
 }
 
+// relay-front does not count the connections that it refuses by a rule, so the totals miss them.
+static void note_blocks(const struct service_context *context, const struct turn_watcher *watcher)
+{
+	unsigned blocks = 0;
+
+	for (unsigned i = 0; i < context->rules.count; i++)
+		blocks += context->rules.list[i].action == API_GUARD_BLOCK;
+	if (blocks > 0)
+		watch_report(watcher->watch, nullptr,
+			(struct watch_event){.reason = "has_blocks",
+				.at_ms = watcher->read_ms,
+				.remedy = "if nothing appears, compare the user's address with the "
+					  "rules of \"relayctl guard\""},
+			"the guard has %u block rule%s, and a new client at a blocked address does "
+			"not appear here",
+			blocks, blocks == 1 ? "" : "s");
+}
+
 static int begin(struct turn_service *turn, const char *argument, struct admin_reply *reply)
 {
 	struct turn_watcher *watcher = turn->watchers;
@@ -198,6 +247,8 @@ static int begin(struct turn_service *turn, const char *argument, struct admin_r
 		return result;
 	watcher->read_ms = uv_now(turn->context->loop);
 	admin_tie_make(&watcher->tie, reply);
+	turn->guard_totals.due_ms = 0; // for the new watch's baseline
+	note_blocks(turn->context, watcher);
 	if (!dataplane_link_up(turn->context->link))
 		watch_report(watcher->watch, nullptr,
 			(struct watch_event){.reason = "not_measured",

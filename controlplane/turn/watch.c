@@ -38,6 +38,7 @@ void watch_report(struct watch *watch, const struct watch_allocation *of, struct
 {
 	va_list arguments;
 
+	watch->has_seen |= event.kind != WATCH_NOTE;
 	if (watch->count == WATCH_EVENTS_MAX) {
 		watch->skipped++;
 		return;

@@ -20,6 +20,7 @@ constexpr unsigned WATCH_READING_MS = 1000;
 constexpr unsigned WATCH_RULE_SIZE = 128;
 static_assert(WATCHES_MAX * WATCH_ALLOCATIONS_MAX <= API_WATCHED_MAX, "one worker may own all");
 
+struct api_counter;
 struct turn_call;
 struct turn_request;
 
@@ -29,6 +30,7 @@ enum watch_kind : uint8_t {
 	WATCH_REQUEST,
 	WATCH_TRAFFIC,
 	WATCH_DROP,
+	WATCH_BLOCK,
 	WATCH_END,
 };
 
@@ -65,6 +67,14 @@ struct watch_allocation {
 	struct api_watch_reading last;
 };
 
+constexpr unsigned WATCH_GUARD_REASONS = 4;
+
+// The guard's drops of all senders, by the reasons that can stop a request before its name is read.
+struct watch_guard {
+	bool is_known;
+	uint64_t packets[WATCH_GUARD_REASONS];
+};
+
 struct watch {
 	struct watch *next; // in core->watches
 	struct blocked_user name;
@@ -72,7 +82,9 @@ struct watch {
 	struct id_table keys;
 	uint64_t indexed[API_TENANTS_MAX / 64], indexed_ms;
 	bool has_searched; // the allocations that were there before the watch
+	bool has_seen;     // an allocation or a request of the user
 	uint32_t numbers;  // given out
+	struct watch_guard guard;
 	struct watch_allocation allocations[WATCH_ALLOCATIONS_MAX];
 	struct token_bucket requests;
 	uint64_t skipped; // events that were left out
@@ -121,3 +133,18 @@ void watch_request_end(struct turn_core *core, const struct turn_request *reques
 // the allocation has ended.
 void watch_take_reading(const struct turn_core *core, struct watch *watch,
 	struct watch_allocation *of, const struct api_watch_reading *reading, uint64_t now_ms);
+// Reports dropped packets with the cause and the remedy of that reason. With `of` nullptr, they are
+// of any sender.
+void watch_report_drops(struct watch *watch, const struct watch_allocation *of, const char *reason,
+	uint64_t packets, uint64_t now_ms);
+
+// ---- watch_guard.c ----
+
+// Reports the blocks that have begun or ended since the allocation's last reading.
+void watch_guard_report_blocks(struct watch *watch, const struct watch_allocation *of,
+	const struct api_watch_reading *reading, uint64_t now_ms);
+// Adds a counter of `relayctl stats` to the totals, if it is one of theirs.
+void watch_guard_count(struct watch_guard *totals, const struct api_counter *counter);
+// Reports the rise of the totals, if the watch has seen nothing of its user.
+void watch_guard_take_totals(
+	struct watch *watch, const struct watch_guard *totals, uint64_t now_ms);

@@ -7,27 +7,60 @@
 
 #include <sodium.h>
 
+#define REMEDY_REFRESH "if the call was not over, have the client send its Refresh in time"
+
 struct drop_text {
 	const char *reason, *cause, *remedy;
 };
 
 #define DROP_TEXT(name, cause, remedy) {#name, cause, remedy},
-static const struct drop_text drop_texts[] = {STATS_DROPS(DROP_TEXT)};
+static const struct drop_text drop_texts[] = {STATS_DROPS(DROP_TEXT) FRONT_DROPS(DROP_TEXT)};
+constexpr size_t REASON_SIZE = sizeof((struct api_watch_drop){}.reason);
 
-static bool has_reason(const struct api_watch_drop *drop, const char *reason)
-{
-	return strncmp(drop->reason, reason, sizeof(drop->reason)) == 0;
-}
+static const struct drop_text ending_texts[FRONT_ENDINGS] = {
+	[FRONT_ENDING_CLOSED] = {"connection_closed",
+		"the client closed its connection, or the connection broke", nullptr},
+	[FRONT_ENDING_SILENT] = {"expired", "its lifetime was over", REMEDY_REFRESH},
+	[FRONT_ENDING_SLOW] = {"closed_slow",
+		"relay-front closed its connection, which took no more data",
+		"check whether the client has lost its network, or has stopped reading"},
+	[FRONT_ENDING_TOO_BIG] = {"closed_too_big",
+		"relay-front closed its connection at a message that was too big",
+		"have the application send smaller packets"},
+	[FRONT_ENDING_MALFORMED] = {"closed_malformed",
+		"relay-front closed its connection at bytes that were no TURN message",
+		REMEDY_CLIENT_FAULT},
+	[FRONT_ENDING_BLOCKED] = {"closed_blocked",
+		"relay-front closed its connection from a blocked address", nullptr},
+	[FRONT_ENDING_STOPPED] = {"front_stopped", "relay-front stopped, and closed its connection",
+		"if you did not stop or replace it, read \"journalctl -u relay-front\""},
+};
 
-static const struct drop_text *text_of(const struct api_watch_drop *drop)
+static const struct drop_text *text_of(const char *reason)
 {
 	static const struct drop_text unknown = {"unknown", "of a reason of a later release",
 		"restart relay-controlplane, so that both daemons are of one release"};
 
 	for (size_t i = 0; i < sizeof(drop_texts) / sizeof(*drop_texts); i++)
-		if (has_reason(drop, drop_texts[i].reason))
+		if (strncmp(reason, drop_texts[i].reason, REASON_SIZE) == 0)
 			return &drop_texts[i];
 	return &unknown;
+}
+
+void watch_report_drops(struct watch *watch, const struct watch_allocation *of, const char *reason,
+	uint64_t packets, uint64_t now_ms)
+{
+	const struct drop_text *text = text_of(reason);
+	const struct watch_event event = {.kind = of != nullptr ? WATCH_DROP : WATCH_NOTE,
+		.at_ms = now_ms,
+		.reason = text->reason,
+		.remedy = text->remedy,
+		.dropped = packets};
+
+	watch_report(watch, of, event, "%sdropped %llu packet%s%s, because %s",
+		of != nullptr ? "" : "nothing has come from the user, but the guard has ",
+		(unsigned long long)packets, packets == 1 ? "" : "s",
+		of != nullptr ? "" : " that may be theirs", text->cause);
 }
 
 static void report_drops(struct watch *watch, const struct watch_allocation *of,
@@ -37,19 +70,10 @@ static void report_drops(struct watch *watch, const struct watch_allocation *of,
 		const struct api_watch_drop *drop = &reading->drops[i];
 		uint64_t before = 0;
 		for (unsigned k = 0; k < API_WATCH_REASONS; k++)
-			if (has_reason(&of->last.drops[k], drop->reason))
+			if (strncmp(of->last.drops[k].reason, drop->reason, REASON_SIZE) == 0)
 				before = of->last.drops[k].packets;
-		if (drop->packets <= before)
-			continue;
-		const struct drop_text *text = text_of(drop);
-		const struct watch_event event = {.kind = WATCH_DROP,
-			.at_ms = now_ms,
-			.reason = text->reason,
-			.remedy = text->remedy,
-			.dropped = drop->packets - before};
-		watch_report(watch, of, event, "dropped %llu packet%s, because %s",
-			(unsigned long long)event.dropped, event.dropped == 1 ? "" : "s",
-			text->cause);
+		if (drop->packets > before)
+			watch_report_drops(watch, of, drop->reason, drop->packets - before, now_ms);
 	}
 }
 
@@ -91,12 +115,17 @@ static void report_end(struct watch *watch, const struct watch_allocation *of, u
 	if (of->is_deleted) {
 		event.reason = "deleted";
 		cause = "the client deleted it";
+	} else if (of->last.ending != FRONT_ENDING_NONE && of->last.ending < FRONT_ENDINGS) {
+		const struct drop_text *text = &ending_texts[of->last.ending];
+		event.reason = text->reason;
+		event.remedy = text->remedy;
+		cause = text->cause;
 	} else if (of->until_ms == 0) {
 		watch_report(watch, of, event, "the allocation has ended");
 		return;
 	} else if (now_ms + WATCH_READING_MS >= of->until_ms) {
 		event.reason = "expired";
-		event.remedy = "if the call was not over, have the client send its Refresh in time";
+		event.remedy = REMEDY_REFRESH;
 		cause = "its lifetime was over";
 	} else if (of->transport != API_ALLOCATION_BY_UDP) {
 		cause = "its connection closed, or the relay ended it";
@@ -108,6 +137,7 @@ void watch_take_reading(const struct turn_core *core, struct watch *watch,
 	struct watch_allocation *of, const struct api_watch_reading *reading, uint64_t now_ms)
 {
 	if (reading != nullptr) {
+		watch_guard_report_blocks(watch, of, reading, now_ms);
 		// The first reading is only the baseline, because another watch may have begun the
 		// count. A later count has begun at 0.
 		if (of->has_reading && reading->began != of->last.began)

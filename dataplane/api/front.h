@@ -12,6 +12,7 @@
 // drop or forge messages.
 #pragma once
 
+#include "dataplane/api/front_losses.h"
 #include "lib/host/architecture.h"
 #include "lib/net/address.h"
 
@@ -73,7 +74,8 @@ enum front_kind : uint16_t {
 	// To the worker, after a dataplane restart: this client is still connected, so keep its
 	// TURN allocation. The worker soon deletes the allocations that the front does not confirm.
 	FRONT_KEPT,
-	FRONT_LOST, // to the front: the answer to FRONT_KEPT if the client has no allocation
+	FRONT_LOST,    // to the front: the answer to FRONT_KEPT if the client has no allocation
+	FRONT_DROPPED, // to the worker, about once a second while a connection loses datagrams
 };
 
 // The header of a message in a ring. `length` bytes of payload follow.

@@ -16,8 +16,10 @@ typedef unsigned __int128 wide;
 // An open prefix.
 struct open {
 	wide last;
-	bool blocked;
+	const struct api_guard_rule *rule;
 };
+
+static const struct guard_range unblocked;
 
 static wide number_of(const uint8_t *bytes, unsigned family)
 {
@@ -49,15 +51,21 @@ static int compare(const void *a, const void *b)
 }
 
 // A range that begins where the last one does replaces it; one that is like the last one is none.
-static void emit(struct guard_table *table, unsigned v6, wide first, bool blocked)
+// rule: nullptr outside of all prefixes.
+static void emit(
+	struct guard_table *table, unsigned v6, wide first, const struct api_guard_rule *rule)
 {
+	struct guard_range range = {.first = first};
 	struct guard_range *ranges = table->ranges[v6];
 	unsigned *count = &table->count[v6];
+	if (rule != nullptr && rule->action == API_GUARD_BLOCK)
+		range = (struct guard_range){first, true, rule->prefix.length, rule->origin};
 	if (*count && ranges[*count - 1].first == first)
 		--*count;
-	if (*count ? ranges[*count - 1].blocked == blocked : !blocked)
-		return;
-	ranges[(*count)++] = (struct guard_range){first, blocked};
+	const struct guard_range *last = *count ? &ranges[*count - 1] : &unblocked;
+	if (last->blocked != range.blocked || last->length != range.length ||
+		last->origin != range.origin)
+		ranges[(*count)++] = range;
 }
 
 // sorted: of one family.
@@ -73,13 +81,12 @@ static void cut(
 		while (depth && (!p || stack[depth - 1].last < first)) {
 			wide last = stack[--depth].last;
 			if (last != end)
-				emit(table, v6, last + 1, depth && stack[depth - 1].blocked);
+				emit(table, v6, last + 1, depth ? stack[depth - 1].rule : nullptr);
 		}
 		if (!p)
 			return;
-		bool blocked = sorted[i].action == API_GUARD_BLOCK;
-		stack[depth++] = (struct open){last_of(p), blocked};
-		emit(table, v6, first, blocked);
+		stack[depth++] = (struct open){last_of(p), &sorted[i]};
+		emit(table, v6, first, &sorted[i]);
 	}
 }
 
@@ -118,13 +125,14 @@ void guard_table_free(struct guard_table *table)
 	free(table);
 }
 
-bool guard_table_search(const struct guard_table *table, const uint8_t *source, unsigned family)
+[[gnu::always_inline]] static inline const struct guard_range *range_of(
+	const struct guard_table *table, const uint8_t *source, unsigned family)
 {
 	unsigned v6 = family != NET_IPV4;
 	const struct guard_range *ranges = table->ranges[v6];
 	unsigned count = table->count[v6];
 	if (count == 0)
-		return false;
+		return &unblocked;
 	wide address = number_of(source, family);
 	// ranges[0..low) begin at or below it.
 	unsigned low = 0;
@@ -137,5 +145,25 @@ bool guard_table_search(const struct guard_table *table, const uint8_t *source, 
 			count = half;
 		}
 	}
-	return low && ranges[low - 1].blocked;
+	return low ? &ranges[low - 1] : &unblocked;
+}
+
+bool guard_table_search(const struct guard_table *table, const uint8_t *source, unsigned family)
+{
+	return range_of(table, source, family)->blocked;
+}
+
+struct api_guard_rule guard_table_rule(
+	const struct guard_table *table, const uint8_t *source, unsigned family)
+{
+	const struct guard_range *range = range_of(table, source, family);
+	if (!range->blocked)
+		return (struct api_guard_rule){};
+	struct net_address address =
+		family == NET_IPV4 ? net_address_v4(source) : net_address_v6(source);
+	const struct api_guard_rule rule = {.prefix = net_prefix_of(&address, range->length),
+		.action = API_GUARD_BLOCK,
+		.origin = range->origin};
+	explicit_bzero(&address, sizeof(address));
+	return rule;
 }

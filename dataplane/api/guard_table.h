@@ -11,6 +11,8 @@
 struct guard_range {
 	unsigned __int128 first;
 	bool blocked;
+	uint8_t length;               // of the prefix that blocks it; else 0
+	enum api_guard_origin origin; // of that rule; else 0
 };
 
 struct guard_table {
@@ -30,6 +32,10 @@ void guard_table_free(struct guard_table *table);
 // Returns true if the source address is blocked. This is the slow path of guard_table_blocks: it
 // searches the table without asking the Bloom filter first.
 __attribute__((pure)) bool guard_table_search(
+	const struct guard_table *table, const uint8_t *source, unsigned family);
+
+// Returns the rule that blocks the address, or zeros. Any thread may call it.
+[[nodiscard]] struct api_guard_rule guard_table_rule(
 	const struct guard_table *table, const uint8_t *source, unsigned family);
 
 // Returns true if the source address (4 or 16 bytes) is blocked. Any thread may call it.

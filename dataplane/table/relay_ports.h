@@ -41,6 +41,9 @@ struct relay_ports {
 	_Atomic uint64_t *guards[PORTS_MAX + 1]; // the door's, too
 	unsigned guard_count;
 	_Atomic uint8_t unallocated; // enum steer_unallocated; main: rw, workers: ro
+	// A bit for each worker that has a watched allocation (stage/watch_count.h). Each worker
+	// writes its own, and reads all at each drop.
+	_Atomic uint64_t watching;
 	// Each worker's tables, for receiver.h. A worker sets its own before it claims a port.
 	const struct mappings *mappings[WORKERS_MAX];
 };

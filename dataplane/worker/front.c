@@ -77,15 +77,21 @@ static struct rte_mbuf *copy_in(struct worker *worker, struct worker_front *fron
 	return NULL;
 }
 
-// Takes FRONT_CLOSED or FRONT_KEPT.
-static void take_notice(
-	struct worker *worker, struct front_ring_pair *pair, struct front_message m, uint64_t now)
+// Takes a message that is no datagram.
+static void take_notice(struct worker *worker, struct front_ring_pair *pair, struct front_message m,
+	const uint8_t *bytes, uint64_t now)
 {
 	struct front_ring *back = &pair->rings.ring[FRONT_TO_CLIENT];
 	const struct client_key key = key_of(&m);
+	struct front_losses losses;
+	if (worker->watched != nullptr && m.length >= sizeof(losses)) {
+		memcpy(&losses, bytes, sizeof(losses));
+		watch_count_front(worker, &key, &losses);
+	}
 	if (m.kind == FRONT_CLOSED) {
 		install_end_client(worker, &key);
-	} else if (!install_keep_client(worker, &key, now) && front_room(back) >= front_padded(0)) {
+	} else if (m.kind == FRONT_KEPT && !install_keep_client(worker, &key, now) &&
+		   front_room(back) >= front_padded(0)) {
 		m.kind = FRONT_LOST;
 		m.length = 0;
 		m.latency_us = worker->machine->rest.latency_us;
@@ -128,10 +134,10 @@ static unsigned receive(struct worker *worker, struct worker_front *front,
 		count++;
 		if (!plausible(worker->addresses, &message, front->ways)) {
 			worker->stats.drop[DROP_front_malformed]++;
-		} else if (message.kind == FRONT_CLOSED || message.kind == FRONT_KEPT) {
+		} else if (message.kind != FRONT_DATAGRAM) {
 			// What it has sent before comes first.
 			run(worker, message.way, &of[message.way - first], now);
-			take_notice(worker, pair, message, now);
+			take_notice(worker, pair, message, bytes, now);
 		} else {
 			struct gathered *gathered = &of[message.way - first];
 			struct rte_mbuf *mbuf = copy_in(worker, front, &message, bytes);

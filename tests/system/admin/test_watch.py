@@ -17,6 +17,7 @@ import subprocess
 import tempfile
 
 import lab
+import spoof
 from fixtures import front_lab
 from fixtures.restart_lab import restart, run
 from lab import check, expect, wait_for
@@ -24,6 +25,7 @@ from tests.privacy.search import Search
 from turn_client import ALLOCATE, REQUESTED_TRANSPORT, long_term_key, rest_credentials, transport
 
 DENIED = {"11.0.3.77": "11.0.3.64/26", "11.0.3.201": "11.0.3.200-11.0.3.202"}
+NETWORK = "11.0.1.0/24"  # of the peers
 lab.enter(cache=1, workers=2, auth="static rest", front_lines="enabled = yes\nmetrics = no",
           peers_lines="\n".join(f"deny = {rule}" for rule in DENIED.values()))
 if lab.coturn():
@@ -33,7 +35,8 @@ PLAIN = CONFIG.read_text()
 RELAYCTL = [f"{lab.LAB_BIN}/relayctl", "-s", lab.LAB_CONTROL]
 ADDRESS = re.compile(r"\d+\.\d+\.\d+\.\d+|2a00:|::")
 TENANTS = "tenant = acme secret=acme-has-a-long-secret\ntenant = zeta secret=zeta-has-a-long-secret"
-WAYS = {"udp": lab.client, "tcp": front_lab.turn, "tls": lambda: front_lab.turn(port=443, tls=front_lab.unchecked())}
+WAYS = {"udp": lab.client, "tcp": front_lab.turn,
+        "tls": lambda address: front_lab.turn(address=address, port=443, tls=front_lab.unchecked())}
 
 
 class Watch:
@@ -52,7 +55,7 @@ class Watch:
         self.process.kill()
         self.process.wait()
         text = self.text()
-        for rule in DENIED.values():
+        for rule in *DENIED.values(), NETWORK:
             text = text.replace(rule, "")
         expect("addresses in the output", ADDRESS.findall(text), [])
 
@@ -73,19 +76,29 @@ class Watch:
 
 
 @contextlib.contextmanager
-def configured(lines):
+def configured(lines, section="turn"):
     def load(text):
         CONFIG.write_text(text)
         expect("reload", lab.relayctl("reload").returncode, 0)
-    load(PLAIN.replace("[turn]\n", f"[turn]\n{lines}\n"))
+    header = f"[{section}]\n"
+    load((PLAIN if header in PLAIN else PLAIN + header).replace(header, f"{header}{lines}\n"))
     try:
         yield
     finally:
         load(PLAIN)
 
 
-def user(name, way="udp", secret=None, lifetime=3600):
-    client = WAYS[way]()
+@contextlib.contextmanager
+def blocked(prefix):
+    expect("the block", lab.relayctl("guard", "block", prefix).returncode, 0)
+    try:
+        yield
+    finally:
+        expect("its removal", lab.relayctl("guard", "remove", prefix).returncode, 0)
+
+
+def user(name, way="udp", secret=None, lifetime=3600, address=None):
+    client = WAYS[way](address=address)
     client.user, client.password = rest_credentials(secret or lab.LAB_SECRET, name, lifetime)
     return client
 
@@ -162,7 +175,7 @@ def _():
         expect("Refresh", calls["udp"].client.refresh(0).code, 0)
         calls["tls"].client.close()
         watch.wait(event="end", transport="udp", reason="deleted")
-        watch.wait(event="end", transport="tls", reason="ended")
+        watch.wait(event="end", transport="tls", reason="connection_closed")
         expect("requests", [one["method"] for one in watch.events(event="request")], ["Allocate", "ChannelBind", "Refresh"])
         expect("allocations", len(watch.events(event="allocation")), 3)
 
@@ -221,6 +234,83 @@ def _():
         wait_for(lambda: re.search(r"(?m)^\d\d:\d\d:\d\d\.\d{3}  #1  udp  CreatePermission: refused with 403, because the peer "
                                    r"is denied; rule: \[peers\] deny = 11.0.3.64/26\n +if that is not intended", lines.text()),
                  10, lines.text)
+
+
+@check("a block of a client or a peer names its rule, but no single address")
+def _():
+    calls = [Call(user("ivan", way, address=lab.CLIENT4B)) for way in ("udp", "tls")]
+    with configured(f"block = {NETWORK}", "guard"), Watch("ivan") as watch:
+        for way in "udp", "tls":
+            watch.wait(event="block", reason="peer_blocked", rule=f"[guard] block = {NETWORK}", transport=way)
+        expect("the exception", lab.relayctl("guard", "allow", lab.PEER4).returncode, 0)
+        with blocked(lab.CLIENT4B):
+            watch.wait(reason="peer_unblocked", transport="udp")
+            for way in "udp", "tls":
+                watch.wait(reason="client_blocked", rule="relayctl guard block hidden/32", transport=way)
+            watch.wait(event="end", reason="closed_blocked", transport="tls")
+        watch.wait(reason="client_unblocked", transport="udp")
+        calls[0].talk()
+        expect("its removal", lab.relayctl("guard", "remove", lab.PEER4).returncode, 0)
+        expect("blocks of the UDP client", len(watch.events(event="block", transport="udp")), 4)
+
+
+@check("a watch that has seen nothing of its user tells that the guard drops packets")
+def _():
+    client, known = (user(name, address=lab.CLIENT4B) for name in ("judy", "known"))
+    expect("Allocate", known.allocate().code, 0)
+    with blocked(lab.CLIENT4B), Watch("judy") as watch, Watch("known") as informed:
+        assert "relayctl guard" in watch.wait(event="note", reason="has_blocks")["remedy"]
+        request = client.message(ALLOCATE, [(REQUESTED_TRANSPORT, transport())])
+        wait_for(lambda: client.send_raw(request) or watch.events(event="note", reason="blocked"), 10, watch.text)
+        assert "relayctl guard" in watch.wait(reason="blocked")["remedy"]
+        informed.wait(reason="client_blocked")
+        expect("notes of a watch that has an allocation", informed.events(event="note", reason="blocked"), [])
+
+
+@check("the drops and closes of relay-front have their reasons, and those of other users do not show")
+def _():
+    calls = {way: Call(user("karl", way)) for way in ("tcp", "tls")}
+    other, big, garbled = Call(user("other", "tcp")), user("karl", "tcp"), user("karl", "tls")
+    with Watch("karl") as watch:
+        wait_for(lambda: len(watch.events(event="traffic")) == 2, 10, watch.text)
+        expect("Allocate", [big.allocate().code, garbled.allocate().code], [0, 0])
+        watch.wait(event="traffic", allocation=4)
+        big.sock.send_bytes(b"\x40\x00\xff\xff")
+        garbled.sock.send_bytes(b"\xff" * 20)
+
+        def flood():
+            for call in other, calls["tls"]:
+                for _ in range(100):
+                    call.peer.sendto(bytes(1000), call.client.relayed[0])
+            return watch.events(event="drop", reason="slow_reader")
+
+        def burst():  # each of these empty messages takes 64 bytes of the ring to the worker
+            calls["tcp"].client.sock.send_bytes(b"\x40\x01\x00\x00" * 65536)
+            return watch.events(event="drop", reason="to_worker", transport="tcp")
+        with other.client.sock.lock, calls["tls"].client.sock.lock:  # they do not read
+            wait_for(flood, 20, watch.text)
+            for call in other, calls["tls"]:
+                call.client.close()
+        watch.wait(event="end", reason="closed_too_big", allocation=3)
+        watch.wait(event="end", reason="closed_malformed", allocation=4)
+        wait_for(burst, 20, watch.text)
+        expect("slow readers", sorted({one["transport"] for one in watch.events(reason="slow_reader")}), ["tls"])
+
+
+@check("a packet counts at whichever worker drops it")
+def _():
+    def by_worker():
+        workers = json.loads(lab.relayctl("-j", "stats").stdout)["workers"]
+        return [one["drops"].get("bad_checksum", 0) for one in workers]
+    call = Call(user("lena"))
+    damaged = bytearray(spoof.packet(lab.endpoint(call.peer), call.client.relayed[0], b"sound"))
+    damaged[10] ^= 1  # the checksum of the IP header
+    with Watch("lena") as watch:
+        watch.wait(event="traffic")
+        for wire in spoof.Spoofer(), spoof.Spoofer("peer", "p0", "r1"):  # each has a worker of its own
+            wire.sock.send(wire.ethernet + b"\x08\x00" + damaged)
+        wait_for(lambda: by_worker() == [1, 1], 10, by_worker)
+        watch.wait_for_sum(2, lambda one: one["dropped"], reason="bad_checksum")
 
 
 @check("a wrong password, an expired credential and an unknown name are told apart, for each kind of user")
@@ -299,6 +389,16 @@ def _():
         wait_for(lambda: calls[0].talk() or any(one["to_peer"]["packets"] for one in watch.events(event="traffic")),
                  10, watch.text)
         expect("ends", watch.events(event="end", transport="udp"), [])
+
+
+@check("the end of an allocation tells that relay-front has stopped")
+def _():
+    client = user("mia", "tls")
+    expect("Allocate", client.allocate().code, 0)
+    with Watch("mia") as watch:
+        watch.wait(event="traffic")
+        run("lab_stop front")
+        watch.wait(event="end", reason="front_stopped")
 
 
 lab.run_checks()

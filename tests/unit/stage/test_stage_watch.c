@@ -3,6 +3,7 @@
 // path. The counts are bounded, and end by themselves.
 #include "dataplane/stage/watch_count.h"
 
+#include "dataplane/api/guard_table.h"
 #include "dataplane/stage/expiry.h"
 #include "tests/unit/fixtures/relay_world.h"
 
@@ -52,18 +53,21 @@ static void only_the_watched_allocation_leaves_the_fast_path(void **)
 	world.now += seconds(API_WATCH_LEASE_MS / 1000 + 1);
 	expiry_scan(worker, world.now, 1);
 	assert_null(worker->watched);
+	assert_int_equal(worker->relay_ports->watching, 0);
 	static const struct watched wiped;
 	assert_memory_equal(&worker->mappings->meters->watched, &wiped, sizeof(wiped));
 	assert_int_equal(entries_after_packet(1), 1);
 	world_close();
 }
 
-// offset: how many bytes of the frame are cut off.
+// Drops a frame at the owner and at another worker. offset: how many bytes of the frame are cut
+// off.
 static void drop(const struct frame *frame, uint16_t offset)
 {
 	struct rte_mbuf *mbuf = frame_make(frame);
 	rte_pktmbuf_adj(mbuf, offset);
-	watch_count_dropped(worker, &mbuf, 1, DROP_no_route);
+	for (unsigned w = 0; w < 2; w++)
+		watch_count_dropped(&world.workers[w], &mbuf, 1, DROP_no_route);
 	rte_pktmbuf_free(mbuf);
 }
 
@@ -92,7 +96,40 @@ static void a_drop_is_matched_in_each_form_of_its_packet(void **)
 		}
 		const struct api_watch_reading reading = reading_of(id);
 		assert_string_equal(reading.drops[0].reason, "no_route");
-		assert_int_equal(reading.drops[0].packets, 3 * RTE_DIM(ends));
+		assert_int_equal(reading.drops[0].packets, 2 * 3 * RTE_DIM(ends));
+	}
+	world_close();
+}
+
+static struct api_guard_rule rule_for(
+	const struct net_address *address, unsigned length, enum api_guard_origin origin)
+{
+	return (struct api_guard_rule){.prefix = net_prefix_of(address, length),
+		.action = API_GUARD_BLOCK,
+		.origin = origin};
+}
+
+static void a_reading_has_the_longest_rule_and_hides_a_narrow_prefix(void **)
+{
+	world_open();
+	for (unsigned family = 0; family < 2; family++) {
+		const uint64_t id = family + 1;
+		const unsigned shown = family ? 48 : 24;
+		const struct net_address client = allocation_for(family, id).client.address;
+		const struct net_address peer = address(world_peer[family]);
+		struct api_guard_rule rules[] = {rule_for(&client, shown + 1, API_GUARD_ADDED),
+			rule_for(&peer, shown, API_GUARD_CONFIGURED),
+			rule_for(&peer, 0, API_GUARD_CONFIGURED)};
+		struct guard_table *table = guard_table_create(rules, RTE_DIM(rules));
+		assert_int_equal(install_allocation_for(0, family, id), 0);
+		assert_int_equal(install_permission(0, id, world_peer[family]), 0);
+		worker->blocked = table;
+		memset(rules[0].prefix.address.bytes, 0, sizeof(rules[0].prefix.address.bytes));
+		const struct api_watch_reading reading = reading_of(id);
+		assert_memory_equal(reading.blocks, rules, sizeof(reading.blocks));
+		worker->blocked = nullptr;
+		guard_table_free(table);
+		assert_int_equal(reading_of(id).blocks[API_WATCH_CLIENT].action, 0);
 	}
 	world_close();
 }
@@ -137,6 +174,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(only_the_watched_allocation_leaves_the_fast_path),
 		cmocka_unit_test(a_drop_is_matched_in_each_form_of_its_packet),
+		cmocka_unit_test(a_reading_has_the_longest_rule_and_hides_a_narrow_prefix),
 		cmocka_unit_test(
 			the_last_counts_outlast_the_allocation_and_do_not_pass_to_the_next),
 		cmocka_unit_test(a_worker_refuses_unknown_allocations_and_too_many),
