@@ -5,13 +5,18 @@
 
 #include "dataplane/port/hugepages.h"
 #include "dataplane/port/kind.h"
+#include "lib/host/clock_ms.h"
+#include "lib/log/driver_log.h"
+#include "lib/log/log.h"
 
 #include <rte_cpuflags.h>
 #include <rte_eal.h>
 #include <rte_errno.h>
+#include <rte_lcore.h>
 #include <rte_log.h>
 
 #include <linux/mempolicy.h>
+#include <sys/param.h>
 #include <sys/syscall.h>
 
 #include <ctype.h>
@@ -29,46 +34,90 @@ enum {
 	LCORES_TEXT = 64 * 12 + 16,
 };
 
-// DPDK writes its log here. It is never shown while all goes well, and nothing in it is about a
-// packet: the drivers speak of devices only.
-static FILE *words;
-static char *words_text;
-static size_t words_size;
+// DPDK writes its log to `words`, from any thread. The stream's lock guards `waiting`. A worker may
+// need that lock, so no thread does I/O while it holds it, unless the process is ending.
+static FILE *_Atomic words;
+static struct driver_log waiting;
+static _Atomic bool initialising;
+// The end of what this thread has logged, at any level.
+static thread_local char recent[EAL_ERROR_SIZE];
+static thread_local size_t recent_length;
+
+static void remember(const char *text, size_t length)
+{
+	const size_t taken = MIN(length, sizeof(recent));
+	const size_t kept = MIN(recent_length, sizeof(recent) - taken);
+	memmove(recent, recent + recent_length - kept, kept);
+	memcpy(recent + kept, text + length - taken, taken);
+	recent_length = kept + taken;
+}
+
+static ssize_t take_words(void *, const char *text, size_t length)
+{
+	const int level = rte_log_cur_msg_loglevel();
+	const bool is_worker = rte_lcore_id() != 0 && rte_lcore_id() != LCORE_ID_ANY;
+	const bool of_eal = rte_log_cur_msg_logtype() == RTE_LOGTYPE_EAL;
+	// rte_panic and rte_exit log this way, and then end the process.
+	const bool is_last = of_eal && level <= (int)RTE_LOG_CRIT;
+	if (!is_worker)
+		remember(text, length);
+	// EAL warns of each kind of hugepage and each kernel module that it looks for in vain.
+	if (level > (int)RTE_LOG_WARNING || (of_eal && initialising && !is_last))
+		return (ssize_t)length;
+	driver_log_add(&waiting, text, length, level == RTE_LOG_WARNING ? LOG_WARNING : LOG_ERR,
+		is_worker, clock_ms(CLOCK_MONOTONIC));
+	if (is_last)
+		eal_write_log(UINT64_MAX);
+	return (ssize_t)length;
+}
 
 static void words_open(void)
 {
-	words = open_memstream(&words_text, &words_size);
-	if (words)
-		rte_openlog_stream(words);
+	static char buffer[BUFSIZ];
+	words = fopencookie(nullptr, "w", (cookie_io_functions_t){.write = take_words});
+	if (!words)
+		return;
+	// Line buffering makes each thread pass on its own lines, before it unlocks the stream.
+	setvbuf(words, buffer, _IOLBF, sizeof(buffer));
+	rte_openlog_stream(words);
 }
 
 void eal_read_log_tail(char *out, size_t size)
 {
-	out[0] = '\0';
-	if (!words)
-		return;
-	flockfile(words); // a driver's thread may write, which moves words_text
-	fflush(words);
-	size_t from = words_size > size - 1 ? words_size - (size - 1) : 0;
 	size_t length = 0;
-	for (size_t i = from; i < words_size; i++) {
-		char c = words_text[i];
-		if (c == '\n')
-			c = ';';
+	for (size_t i = recent_length - MIN(recent_length, size - 1); i < recent_length; i++) {
+		const char c = recent[i] == '\n' ? ';' : recent[i];
 		if (isprint((unsigned char)c))
 			out[length++] = c;
 	}
 	while (length && (out[length - 1] == ';' || out[length - 1] == ' '))
 		length--;
 	out[length] = '\0';
-	rewind(words);
+	recent_length = 0;
+	if (!words)
+		return;
+	flockfile(words);
+	driver_log_withdraw(&waiting, out);
 	funlockfile(words);
 }
 
 void eal_clear_log(void)
 {
-	if (words)
-		rewind(words);
+	recent_length = 0;
+}
+
+void eal_write_log(uint64_t now_ms)
+{
+	struct driver_log_line line;
+	// The bound keeps a talkative driver and a slow journal from holding the caller here.
+	for (unsigned i = 0; words && i <= 2 * DRIVER_LOG_SLOTS; i++) {
+		flockfile(words);
+		const bool due = driver_log_next(&waiting, now_ms, &line);
+		funlockfile(words);
+		if (!due)
+			return;
+		log_say("relay-dataplane", line.priority, "DPDK: %s", line.text);
+	}
 }
 
 // The CPUs this process may use, in order. Returns how many were written to cpus.
@@ -230,7 +279,10 @@ int eal_start(const struct config *config, struct eal *eal, char error[static EA
 	words_open();
 	if (!words)
 		return -ENOMEM;
-	if (rte_eal_init(arguments->count, arguments->argv) < 0) {
+	initialising = true;
+	result = rte_eal_init(arguments->count, arguments->argv);
+	initialising = false;
+	if (result < 0) {
 		char why[512];
 		eal_read_log_tail(why, sizeof(why));
 		snprintf(error, EAL_ERROR_SIZE,
@@ -240,7 +292,7 @@ int eal_start(const struct config *config, struct eal *eal, char error[static EA
 			rte_strerror(rte_errno), why);
 		return rte_errno > 0 ? -rte_errno : -EIO;
 	}
-	rewind(words);
+	eal_clear_log();
 	return 0;
 }
 
@@ -248,11 +300,7 @@ void eal_stop(void)
 {
 	// rte_eal_cleanup would unmap memory under DPDK's interrupt thread, which may be looking at
 	// its list of sources there at that moment. All devices are closed by now, nothing of ours
-	// is in a file, and what memory holds ends with the process.
-	rte_openlog_stream(NULL);
-	if (words)
-		fclose(words);
-	free(words_text);
-	words = NULL;
-	words_text = NULL;
+	// is in a file, and what memory holds ends with the process. For the same reason, the
+	// log's stream stays open.
+	eal_write_log(UINT64_MAX);
 }

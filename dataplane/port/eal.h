@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Starts DPDK's environment (EAL) with the configured lcores and memory, without telemetry and
-// without creating files. DPDK's log is buffered, and shown only after a failure. Only the main
-// lcore calls these functions.
+// without creating files. Passes the warnings and errors of DPDK and its drivers on to the log.
+// Only the main lcore calls these functions, unless their comment says otherwise.
 #pragma once
 
 #include "lib/config/config.h"
 
 #include <stddef.h>
+#include <stdint.h>
 
 enum { EAL_ERROR_SIZE = 1024 };
 
@@ -25,8 +26,12 @@ int eal_start(const struct config *config, struct eal *eal, char error[static EA
 // Stops DPDK. Call it at exit, after the devices are closed.
 void eal_stop(void);
 
-// Fills `out` with the end of DPDK's log, as one line for an error message. Includes only text that
-// was logged since the previous call.
+// Writes the messages of DPDK that are due (lib/log/driver_log.h). Call it at least once a second,
+// with the time of CLOCK_MONOTONIC. Before an exit without eal_stop, call it with UINT64_MAX.
+// Any thread but a worker.
+void eal_write_log(uint64_t now_ms);
+// Fills `out` with the end of what DPDK has logged on this thread, as one line for an error
+// message. The log does not get these messages a second time. Any thread.
 void eal_read_log_tail(char *out, size_t size);
-// Discards the buffered text of DPDK's log.
+// Makes this thread's next eal_read_log_tail begin here, as each call of that function does.
 void eal_clear_log(void);

@@ -3,7 +3,9 @@
 
 #include "dataplane/server/progress.h"
 
+#include "dataplane/port/eal.h"
 #include "dataplane/server/say.h"
+#include "lib/host/clock_ms.h"
 
 #include <systemd/sd-daemon.h>
 
@@ -39,6 +41,7 @@ static void *run(void *argument)
 		unsigned number = progress.number, ms = 0;
 		while (wait_ms(number, PROGRESS_SAY_MS)) {
 			ms += PROGRESS_SAY_MS;
+			eal_write_log(clock_ms(CLOCK_MONOTONIC));
 			dataplane_say(LOG_WARNING, "still %s after %u s", progress.step, ms / 1000);
 			sd_notifyf(0, "STATUS=Starting: %s", progress.step);
 		}
