@@ -374,6 +374,7 @@ static int run(struct program *program)
 	if (!recovery_end(&program->dataplane->recovery)) {
 		dataplane_say(
 			LOG_WARNING, "the driver of a NIC does not answer; ending without it");
+		eal_write_log(UINT64_MAX);
 		_exit(code);
 	}
 	serve_close(&program->serve);
